@@ -1,0 +1,13 @@
+# Each NAME.session is the test session_NAME. Those in nightly/ take long, and run only with ctest -C nightly.
+file(GLOB sessions CONFIGURE_DEPENDS *.session nightly/*.session)
+foreach(session ${sessions})
+    cmake_path(GET session STEM name)
+    set(command COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run $<TARGET_FILE_DIR:quorate> ${session})
+    if(session MATCHES "/nightly/[^/]*$")
+        add_test(NAME session_${name} CONFIGURATIONS nightly ${command})
+        set_tests_properties(session_${name} PROPERTIES LABELS nightly TIMEOUT 1200 SKIP_RETURN_CODE 77)
+    else()
+        add_test(NAME session_${name} ${command})
+        set_tests_properties(session_${name} PROPERTIES LABELS cluster TIMEOUT 300 COST 200 SKIP_RETURN_CODE 77)
+    endif()
+endforeach()

@@ -1,0 +1,38 @@
+# shellcheck shell=bash
+# The functions that each session has.
+set -o pipefail
+
+# cluster NODES [OPTION...] [-- FLAG...]: starts a local cluster in ./c on this session's ports, and makes it the endpoint. The options are
+# those of quorate local start, the flags those of quorated.
+cluster() {
+    local nodes=$1
+    shift
+    QUORATE_BALLAST_BYTES=0 quorate local start --dir "$HOME/c" --nodes "$nodes" --http-port "$PORT" --peer-port $((PORT + 10)) "$@" >started || return
+    # shellcheck source=/dev/null
+    [ ! -f c/env ] || . c/env
+}
+
+# url N: where node N of the cluster serves HTTP.
+url() { echo "${QUORATE_ENDPOINT%%:*}://127.0.0.1:$((PORT + $1 - 1))"; }
+
+# value SQL: the values that a SELECT finds, with | between columns.
+value() { quorate sql --list --no-header "$1"; }
+
+# http PATH [OPTION...]: asks node 1 with curl. Prints the status; the body is in ./answer, the head in ./head.
+http() { curl -s -m 60 -o answer -D head -w '%{http_code}\n' "$(url 1)$1" "${@:2}"; }
+
+# post PATH JSON: sends JSON to node 1, and prints the body of the answer.
+post() { curl -s -m 60 "$(url 1)$1" -H 'Content-Type: application/json' -d "$2"; }
+
+# eventually COMMAND: runs the text COMMAND until it succeeds, for at most a minute. Prints what the last run printed.
+eventually() {
+    local end=$((SECONDS + 60))
+    until (eval "$1") >"$HOME/.last" 2>&1; do
+        ((SECONDS < end)) || { cat "$HOME/.last"; return 1; }
+        sleep 0.1
+    done
+    cat "$HOME/.last"
+}
+
+# needs PROGRAM: skips the session on a machine without this program.
+needs() { command -v "$1" >/dev/null || { echo "needs $1"; return 77; }; }
