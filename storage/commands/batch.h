@@ -41,8 +41,9 @@ enum {
  * */
 enum batch_rules {
     BATCH_RULES_0, /* the first release */
-    BATCH_RULES_1,
-    BATCH_RULES_MAX = BATCH_RULES_1,
+    BATCH_RULES_1, /* the second; docs/formats.md says what each adds */
+    BATCH_RULES_2,
+    BATCH_RULES_MAX = BATCH_RULES_2,
 };
 
 struct batch {

@@ -1,7 +1,7 @@
 /* state: the store's own tables, and the few facts about the database that live inside it, so that they are
  * always as old as its content.
  *
- * Format, versions 1 and 2. The schema is made before entry 1 and is the same on every node:
+ * Format, versions 1 to 3. The schema is made before entry 1 and is the same on every node:
  *     quorate_state (key, value): one row a fact
  *         format     1 + the rules in force (batch.h), written by the first entry that has them; a reader
  *                    refuses a larger one than it knows

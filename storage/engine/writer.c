@@ -563,8 +563,9 @@ static int begin(struct writer *w, uint8_t rules, bool saves, struct error *e)
         return (int)e->code;
     }
     if (rules > w->state.rules) {
-        w->recounts = true;
-        if (state_save_rules(w->db, rules, e) || digest_use_rules(w->digest, rules, &w->recounted, e)) {
+        w->recounts = w->state.rules < BATCH_RULES_1; /* later rules count alike */
+        if (state_save_rules(w->db, rules, e) ||
+            digest_use_rules(w->digest, rules, w->recounts ? &w->recounted : NULL, e)) {
             return (int)e->code;
         }
     }

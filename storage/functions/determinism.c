@@ -346,7 +346,7 @@ int determinism_set_rules(struct determinism *d, uint8_t rules, struct error *e)
     if (rc != SQLITE_OK) {
         return sql_error(d->db, rc, "configuring the connection", e);
     }
-    if (rules >= BATCH_RULES_1 &&
+    if (d->rules < BATCH_RULES_1 && rules >= BATCH_RULES_1 &&
         (hide_build(d->db, e) || restore_functions(d->db, e) || extensions_hide(d->db, e) ||
          call_functions_attach(&d->call_functions, d->db, &d->authorizer, e))) {
         return (int)e->code;

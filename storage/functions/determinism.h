@@ -53,7 +53,7 @@ int determinism_check(const char *sql, size_t n, struct error *e);
  * functions and virtual tables that SQLite does not call harmless are refused in what the schema holds. */
 int determinism_set_rules(struct determinism *d, uint8_t rules, struct error *e);
 
-/* As call_functions_next_id(). Only while BATCH_RULES_1 are in force. */
+/* As call_functions_next_id(). From BATCH_RULES_1 on. */
 int determinism_next_id(struct determinism *d, int64_t *ret_id);
 
 /* Judges the client's statements. */

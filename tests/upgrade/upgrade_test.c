@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "storage/commands/batch.h"
 #include "tests/cluster/scene.h"
 #include "tests/upgrade/sql_load.h"
 
@@ -192,7 +193,7 @@ static void three_nodes_are_upgraded_in_turn_under_load_and_nothing_acknowledged
     wait_for_work(u);
     processes_stop(nodes, last);
     restart_with(nodes, last, QUORATED);
-    wait_for_rules(nodes, 1);
+    wait_for_rules(nodes, BATCH_RULES_MAX);
     process_wait_said(&nodes->node[first].process, "encryption=tls", PROCESSES_WAIT_MS);
     wait_for_work(u);
 
@@ -259,7 +260,7 @@ static void old_and_new_nodes_do_the_same_with_every_statement(void **state)
         }
     }
     run_statements(nodes, 0);
-    wait_for_rules(nodes, 1);
+    wait_for_rules(nodes, BATCH_RULES_MAX);
     check_settled(nodes);
     check_never_differed(nodes, "all statements");
     scene_finish(&u->scene);
@@ -326,7 +327,7 @@ static void a_node_can_go_back_until_the_last_one_is_upgraded(void **state)
         processes_stop(nodes, i);
         restart_with(nodes, i, QUORATED);
     }
-    wait_for_rules(nodes, 1);
+    wait_for_rules(nodes, BATCH_RULES_MAX);
 
     processes_stop(nodes, 0);
     process_set_program(p, OLD_QUORATED);

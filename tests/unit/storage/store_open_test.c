@@ -29,8 +29,8 @@ static void fail_to_start_after(struct kit *k, const char *sql, enum error_code 
 
 KIT_TEST(a_database_of_a_newer_format_is_refused, kit_open_file)
 {
-    fail_to_start_after(k, "UPDATE quorate_state SET value = 3 WHERE key = 'format'", Q_MISMATCH,
-                        "its format is 3");
+    fail_to_start_after(k, "UPDATE quorate_state SET value = 4 WHERE key = 'format'", Q_MISMATCH,
+                        "its format is 4");
 }
 
 KIT_TEST(a_state_that_lacks_a_fact_is_corrupt, kit_open_file)
@@ -87,6 +87,10 @@ KIT_TEST(rules_that_an_entry_had_stay_in_force, kit_open_file)
 
     assert_int_equal(kit_position(k).rules, BATCH_RULES_1);
     expect_read(k, "SELECT value FROM quorate_state WHERE key = 'format'", "rows value | 2");
+    put_by_rules(k, BATCH_RULES_1);
+    put_by_rules(k, BATCH_RULES_2);
+    put_by_rules(k, BATCH_RULES_1);
+    expect_read(k, "SELECT value FROM quorate_state WHERE key = 'format'", "rows value | 3");
     kit_stop(k);
     k->config.first_release = true;
     kit_fail_to_start(k, Q_MISMATCH, "");
