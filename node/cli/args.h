@@ -32,7 +32,7 @@ struct args_option {
     const char *help;
 };
 
-enum { ARGS_OPTIONS_MAX = 32, ARGS_ENDPOINTS_MAX = 16 };
+enum { ARGS_OPTIONS_MAX = 48, ARGS_ENDPOINTS_MAX = 16 };
 
 struct args_value {
     const char *text;

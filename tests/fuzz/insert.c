@@ -23,6 +23,7 @@ static struct insert_value take_value(struct cursor *input)
     case INSERT_REAL:
         bits = cursor_u64(input);
         memcpy(&v.real, &bits, sizeof bits);
+        v.real = isnan(v.real) ? 0 : v.real;
         break;
     case INSERT_TEXT:
         text = input_bytes(input, 60);
@@ -46,7 +47,8 @@ static void check_value(const struct insert_value *was, const struct value *is)
         if (isfinite(was->real)) {
             FUZZ_CHECK(is->type == VALUE_REAL && is->real == was->real, "a real stays what it is");
         } else {
-            FUZZ_CHECK(is->type == VALUE_NULL, "what JSON has no form for is NULL");
+            FUZZ_CHECK(is->type == VALUE_REAL && (is->real < 0) == (was->real < 0),
+                       "an infinity keeps its sign");
         }
         break;
     case INSERT_BLOB: break; /* not made here */

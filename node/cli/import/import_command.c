@@ -12,7 +12,7 @@
 #include "node/cli/import/copy_command.h"
 #include "node/cli/import/import.h"
 #include "node/cli/net/cluster_view.h"
-#include "node/cli/records/text_input.h"
+#include "node/cli/records/records_options.h"
 
 enum { DEPTH = 8, JOBS_PER_PLACE = 4, ATTEMPT_MS = 1500, NODE_MS = 10000 };
 
@@ -23,18 +23,7 @@ static const struct args_option options[] = {
     {"csv", ARGS_TEXT, "FILE", .help = "the same as FILE --format csv"},
     {"deb822", ARGS_TEXT, "FILE", .help = "the same as FILE --format deb822"},
     {"jsonl", ARGS_TEXT, "FILE", .help = "the same as FILE --format json"},
-    {"encoding", ARGS_TEXT, "NAME",
-     .help = "such as windows-1252 (default: UTF-8, or UTF-16 if the file shows it)"},
-    {"separator", ARGS_TEXT, "CHAR",
-     .help = "CSV: character between fields, or tab (default: found in the file)"},
-    {"quote", ARGS_TEXT, "CHAR", .help = "CSV: character around fields, or none (default: \")"},
-    {"header", ARGS_NUMBER, "LINE", NULL, 0, INT64_MAX,
-     "CSV: line with the column names; 0: none (default: found in the file)"},
-    {"escape", ARGS_TEXT, "CHAR",
-     .help = "CSV: \\ if the file writes \\\" for a quote in a field, or \\N for NULL"},
-    {"decimal", ARGS_TEXT, "CHAR", .help = "CSV: , if numbers are written 1.234,50, or . for 1,234.50"},
-    {"null", ARGS_TEXT, "TEXT", .help = "CSV: text that means NULL, besides the empty field"},
-    {"skip-bad", .help = "CSV: leave out rows that cannot be read, and name them"},
+    RECORDS_OPTIONS,
     {"table", ARGS_TEXT, "TABLE", .help = "table for the rows"},
     {"namespace", ARGS_TEXT, "NS", .help = "key-value namespace for the entries"},
     {"key", ARGS_TEXT, "FIELD", .help = "field that is the key; not for deb822"},
@@ -52,7 +41,7 @@ static const struct args_option options[] = {
 struct request {
     const char *path;
     enum import_format format; /* FORMAT_UNKNOWN: not known before the file is opened */
-    struct records_csv_options csv;
+    struct records_options reading;
 };
 
 static int read_path(const struct args *a, struct request *r, struct error *e)
@@ -83,55 +72,21 @@ static int read_path(const struct args *a, struct request *r, struct error *e)
     return 0;
 }
 
-/* One character, or one of the NAMES, which stands for VALUE. */
-static int read_character(const struct args *a, const char *option, const char *name, int value,
-                          int *ret_character, struct error *e)
-{
-    const char *text = args_text(a, option);
-
-    if (text == NULL) {
-        return 0;
-    }
-    if (strcmp(text, name) == 0 || (value == '\t' && strcmp(text, "\\t") == 0)) {
-        *ret_character = value;
-    } else if (strlen(text) == 1 && (unsigned char)text[0] < 128 && strchr("\r\n", text[0]) == NULL) {
-        *ret_character = (unsigned char)text[0];
-    } else {
-        return error_set(e, Q_INVALID, "--%s \"%s\" is neither one character nor \"%s\"", option, text, name);
-    }
-    return 0;
-}
-
 static int check(const struct args *a, struct request *r, struct error *e)
 {
-    struct records_csv_options *csv = &r->csv;
-
-    if (read_path(a, r, e) != 0 || read_character(a, "separator", "tab", '\t', &csv->separator, e) != 0 ||
-        read_character(a, "quote", "none", -1, &csv->quote, e) != 0 ||
-        read_character(a, "escape", "none", 0, &csv->escape, e) != 0 ||
-        read_character(a, "decimal", ".", '.', &csv->decimal, e) != 0) {
+    if (read_path(a, r, e) != 0 || records_options_read(a, &r->reading, e) != 0) {
         return (int)e->code;
     }
-    if (csv->decimal != 0 && csv->decimal != '.' && csv->decimal != ',') {
-        return error_set(e, Q_INVALID, "--decimal \"%c\" is neither . nor ,", csv->decimal);
-    }
-    csv->header = args_given(a, "header") ? args_number(a, "header") : -1;
-    csv->null_text = args_text(a, "null");
-    csv->skip_bad = args_flag(a, "skip-bad");
-    csv->wants_text = args_given(a, "namespace");
     return args_flag(a, "append") && args_given(a, "key")
                ? error_set(e, Q_INVALID,
                            "--append is for imports without --key: rows of a key replace each other")
                : 0;
 }
 
-/* The options of formats with rows; the first ones are for CSV alone. */
-static const char *const of_rows[] = {"separator", "quote",     "header", "decimal", "null",  "skip-bad",
-                                      "escape",    "namespace", "key",    "append",  "limit", "rate"};
-enum { OF_CSV = 7 };
-
 static int check_script(const struct args *a, const struct request *r, struct error *e)
 {
+    static const char *const of_rows[] = {"namespace", "key", "append", "limit", "rate"};
+
     for (unsigned i = 0; i < sizeof of_rows / sizeof of_rows[0]; i++) {
         if (args_given(a, of_rows[i])) {
             return error_set(e, Q_INVALID, "--%s is not for %s", of_rows[i],
@@ -149,8 +104,9 @@ static int check_script(const struct args *a, const struct request *r, struct er
 
 static int check_format(const struct args *a, const struct request *r, struct error *e)
 {
-    bool csv = r->format == FORMAT_CSV || r->format == FORMAT_TSV;
-
+    if (records_options_check(a, r->format, r->path, e) != 0) {
+        return (int)e->code;
+    }
     if (r->format == FORMAT_SQL || r->format == FORMAT_SQLITE) {
         return check_script(a, r, e);
     }
@@ -164,12 +120,6 @@ static int check_format(const struct args *a, const struct request *r, struct er
     }
     if (r->format != FORMAT_DEB822 && args_given(a, "namespace") && !args_given(a, "key")) {
         return error_set(e, Q_INVALID, "--namespace needs --key: the field that is the key of an entry");
-    }
-    for (unsigned i = 0; !csv && i < OF_CSV; i++) {
-        if (args_given(a, of_rows[i])) {
-            return error_set(e, Q_INVALID, "--%s is for CSV, and %s is not read as CSV (--format csv)",
-                             of_rows[i], r->path);
-        }
     }
     return 0;
 }
@@ -231,15 +181,6 @@ static void print_totals(const struct import *im, bool json, bool failed)
     print_count("retried", t->retried, "");
     printf("longest gap   %.1f ms\n", gap_ms);
     printf("rows/s        %.0f\n", rate);
-}
-
-static int open_records(const struct request *r, FILE *from, struct records **ret_records, struct error *e)
-{
-    if (r->format != FORMAT_JSON && r->format != FORMAT_DEB822) {
-        return records_csv_new(from, &r->csv, ret_records, e);
-    }
-    *ret_records = r->format == FORMAT_JSON ? records_json_new(from) : records_deb822_new(from);
-    return 0;
 }
 
 static void say_how_to_continue(int signal_number)
@@ -373,21 +314,15 @@ static int run(const struct args *a, struct error *e)
     if (rv != 0) {
         return rv;
     }
-    if (r.format == FORMAT_TSV && r.csv.separator == 0) {
-        r.csv.separator = '\t';
-    }
-    r.csv.for_spreadsheets = input.marked;
-    if (r.format == FORMAT_UNKNOWN) {
-        r.format = input.suggested;
-        r.csv.likely_separator = r.format == FORMAT_TSV ? '\t' : 0; /* the name may be wrong */
-    }
+    enum import_format named = r.format;
+    r.format = named != FORMAT_UNKNOWN ? named : input.suggested;
     if (check_format(a, &r, e) != 0) {
         rv = OUTCOME_USAGE;
     } else if (r.format == FORMAT_SQL || r.format == FORMAT_SQLITE) {
         rv = run_script(a, &r, input.from, e);
     } else {
         im.bytes_total = input.bytes;
-        rv = open_records(&r, input.from, &records, e);
+        rv = records_open(&input, named, &r.reading, &records, e);
         rv = rv == 0 ? load(&im, a, records, e) : rv;
     }
     records_free(records);

@@ -92,10 +92,6 @@ static void put_real(struct buf *b, double v)
 {
     char text[40];
 
-    if (!isfinite(v)) {
-        buf_printf(b, "null");
-        return;
-    }
     snprintf(text, sizeof text, "%.17g", v);
     /* A whole number must not become an integer on its way. */
     buf_printf(b, "%s%s", text, strpbrk(text, ".e") == NULL ? ".0" : "");
@@ -113,7 +109,10 @@ void insert_add(struct insert *in, const struct insert_value *values)
         switch (v->type) {
         case INSERT_NULL: buf_printf(p, "null"); break;
         case INSERT_INTEGER: buf_printf(p, "%" PRId64, v->integer); break;
-        case INSERT_REAL: put_real(p, v->real); break;
+        case INSERT_REAL:
+            put_real(p, isinf(v->real) ? copysign(1, v->real) : v->real);
+            place = isinf(v->real) ? "? * 9e999" : place; /* JSON has no infinity */
+            break;
         case INSERT_BLOB: put_string(p, v->text, v->len); break;
         case INSERT_TEXT:
             if (looks_like_blob(v->text, v->len) || !put_string(p, v->text, v->len)) {

@@ -15,7 +15,7 @@
 
 #include "base/buf.h"
 
-enum { INSERT_COLUMNS_MAX = 1000, INSERT_PARAMETERS_MAX = 32000, INSERT_BODY_MAX = 32 * 1024 * 1024 };
+enum { INSERT_COLUMNS_MAX = 2000, INSERT_PARAMETERS_MAX = 32000, INSERT_BODY_MAX = 32 * 1024 * 1024 };
 
 enum insert_type {
     INSERT_NULL,
@@ -28,8 +28,8 @@ enum insert_type {
 struct insert_value {
     enum insert_type type;
     int64_t integer;
-    double real;
-    const char *text; /* borrowed */
+    double real;      /* may be infinite, but is a number */
+    const char *text; /* borrowed; a number of CSV has the one that it was read from */
     size_t len;
 };
 

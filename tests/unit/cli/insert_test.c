@@ -137,10 +137,10 @@ INSERT_TEST(a_statement_is_full_by_rows_bytes_or_parameters)
     assert_true(insert_is_full(&in, 1000, 1000000));
 }
 
-INSERT_TEST(numbers_that_json_does_not_know_become_null)
+INSERT_TEST(an_infinity_is_computed_since_json_has_none)
 {
     ADD({.type = INSERT_REAL, .real = 1.0 / 0.0}, {.type = INSERT_REAL, .real = 1e300});
 
     expect_body("[[\"INSERT OR REPLACE INTO \\\"t\\\"(\\\"a\\\",\\\"b\\\") VALUES "
-                "(?,?)\",null,1.0000000000000001e+300]]");
+                "(? * 9e999,?)\",1.0,1.0000000000000001e+300]]");
 }
