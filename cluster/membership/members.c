@@ -180,7 +180,7 @@ static int read_file(struct members *m, struct buf *bytes, struct error *e)
 static int load(struct members *m, struct error *e)
 {
     struct member *all = NULL, *copy = NULL;
-    unsigned known = 0, copy_known, whole = 0;
+    unsigned known = 0, copy_known = 0, whole = 0;
     struct buf bytes;
 
     buf_init(&bytes, 2 * (size_t)COPY_MAX);

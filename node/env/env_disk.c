@@ -15,7 +15,8 @@
 #include "storage/sqlite/database_file.h"
 #include "storage/sqlite/vfs_layer.h"
 
-enum { FILE_MAGIC = 0xf11e0001, FILE_MODE = 0600, DIR_MODE = 0700, LOCKS_MAX = 256 };
+enum { FILE_MAGIC = 0xf11e0001 };
+enum { FILE_MODE = 0600, DIR_MODE = 0700, LOCKS_MAX = 256 };
 
 /* The descriptors of locks, plus one, so that 0 is a free place. A child that is forked has them, too, and
  * would keep the directories locked for as long as it lives: it closes its own. */

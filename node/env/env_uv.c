@@ -16,9 +16,9 @@
 #include "node/env/net/env_net.h"
 #include "storage/sqlite/vfs_layer.h"
 
+enum { ENV_UV_MAGIC = 0xe4710001, TIMER_MAGIC = 0x713e0001 };
+
 enum {
-    ENV_UV_MAGIC = 0xe4710001,
-    TIMER_MAGIC = 0x713e0001,
     RING_DEPTH = 64,     /* writes that the kernel is given at once; more wait here */
     WRITE_MAX = 1 << 30, /* bytes of one system call; the kernel's own limit is just under 2 GiB */
     WRITE_PARTS_MAX = 16,
