@@ -27,10 +27,10 @@ signed_by() {
     esac
 }
 
-# derive_backports CODENAME: prints a source of CODENAME-backports, made from the machine's own entry for CODENAME: the same
-# mirror and key, another suite. Fails if there is no such entry.
-derive_backports() {
-    local codename=$1 found
+# derive_source CODENAME SUITE: prints a source of SUITE, made from the machine's own entry for CODENAME: the same mirror and
+# key, another suite. Fails if there is no such entry.
+derive_source() {
+    local codename=$1 suite=$2 found
     # shellcheck disable=SC2016
     found=$(package_lists '$(ORIGIN)|$(COMPONENT)|$(CODENAME)|$(REPO_URI)|$(SOURCESENTRY)' |
         awk -F '|' -v codename="$codename" '
@@ -38,6 +38,6 @@ derive_backports() {
                 print $4 "|" $5
             }')
     [ -n "$found" ] || return 1
-    printf 'Types: deb\nURIs: %s\nSuites: %s-backports\nComponents: main\n' "${found%|*}" "$codename"
+    printf 'Types: deb\nURIs: %s\nSuites: %s\nComponents: main\n' "${found%|*}" "$suite"
     signed_by "${found#*|}"
 }
