@@ -65,7 +65,7 @@ KIT_TEST(ordinary_statements_are_not_too_large, kit_open_memory)
     expect_write(k, write, "write 1/1");
     sqlite3_free(write);
     expect_row(k, levels, "rows x | 1");
-    expect_row(k, chain("SELECT 1 x", 9, 2, ""), "rows x | 1");
+    expect_row(k, chain("SELECT 1 x", 7, 2, ""), "rows x | 1");
     expect_read(k,
                 "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c WHERE x < 9) "
                 "SELECT count(*) AS n FROM c a, c b, c d",

@@ -1,7 +1,16 @@
 /* ANALYZE, PRAGMA optimize, user_version and application_id as commands like others. */
+#include <sqlite3.h>
+
 #include "tests/unit/storage/kit.h"
 
 #define STATISTICS "SELECT rowid, tbl, idx, stat FROM sqlite_stat1"
+
+/* Newer versions of SQLite write a row for the partial index z_b, which is empty. */
+#if SQLITE_VERSION_NUMBER < 3046000
+#define ROWS_OF_Z "4,'z','sqlite_autoindex_z_1','40 4 1'"
+#else
+#define ROWS_OF_Z "4,'z','z_b','0 0' | 5,'z','sqlite_autoindex_z_1','40 4 1'"
+#endif
 
 /* Its tables are made in this order, and the views between them. */
 static void make_tables(struct kit *k, bool views_last)
@@ -35,7 +44,7 @@ static void open_with_tables(struct kit *k)
 KIT_TEST(analyze_gives_the_same_rows_whatever_the_history, open_with_tables)
 {
     static const char rows[] = "rows rowid:INTEGER,tbl,idx,stat | 1,'a \"b',NULL,'3' | 2,'m','m_n','40 4' | "
-                               "3,'m','m','40 1' | 4,'z','sqlite_autoindex_z_1','40 4 1'";
+                               "3,'m','m','40 1' | " ROWS_OF_Z;
     struct kit other;
 
     kit_put(k, "app", "key", "value");
@@ -147,7 +156,7 @@ KIT_TEST(optimize_analyzes_what_lacks_statistics_or_has_grown, open_with_tables)
     expect_write(k, "PRAGMA optimize", "write 0/0");
     expect_read(k, STATISTICS,
                 "rows rowid:INTEGER,tbl,idx,stat | 1,'a \"b',NULL,'3' | 2,'m','m_n','40 4' | "
-                "3,'m','m','40 1' | 4,'z','sqlite_autoindex_z_1','40 4 1'");
+                "3,'m','m','40 1' | " ROWS_OF_Z);
 
     snprintf(version, sizeof version, "%s", kit_query(k, "PRAGMA schema_version"));
     RUN(k, "INSERT INTO z SELECT 99, b + 100 FROM z; INSERT INTO \"a \"\"b\" SELECT 5 FROM z LIMIT 26");
@@ -156,7 +165,7 @@ KIT_TEST(optimize_analyzes_what_lacks_statistics_or_has_grown, open_with_tables)
 
     RUN(k, "INSERT INTO \"a \"\"b\" VALUES (6); DELETE FROM m WHERE n > 1; CREATE INDEX z_new ON z (b)");
     RUN(k, "PRAGMA optimize");
-    expect_read(k, "SELECT tbl, idx, stat FROM sqlite_stat1 ORDER BY 1, 2",
+    expect_read(k, "SELECT tbl, idx, stat FROM sqlite_stat1 WHERE idx IS NOT 'z_b' ORDER BY 1, 2",
                 "rows tbl,idx,stat | 'a \"b',NULL,'30' | 'm','m','40 1' | 'm','m_n','40 4' | "
                 "'z','sqlite_autoindex_z_1','80 7 1' | 'z','z_new','80 1'");
     RUN(k, "DELETE FROM m WHERE k > 'key 3'; PRAGMA optimize");
@@ -169,7 +178,7 @@ KIT_TEST(optimize_takes_a_mask_as_sqlite_does, open_with_tables)
     expect_read(k, STATISTICS, "error no such table: sqlite_stat1");
     expect_write(k, "PRAGMA optimize(-1)", "...cannot list...");
     RUN(k, "PRAGMA optimize = 0x10002");
-    expect_read(k, "SELECT count(*) FROM sqlite_stat1", "rows count(*) | 4");
+    expect_read(k, "SELECT count(*) FROM sqlite_stat1 WHERE idx IS NOT 'z_b'", "rows count(*) | 4");
 }
 
 KIT_TEST(versions_of_the_schema_are_content, kit_open_file)
