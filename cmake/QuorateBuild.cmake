@@ -5,7 +5,8 @@ set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
-# Asserts stay on in every build: a stopped replica is better than a wrong one.
+# Assertions stay on in every build, also in that of another project: a stopped replica is better than a wrong one.
+add_compile_options(-UNDEBUG)
 set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g")
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 # Links of lists are inside the objects of many types: with this assumption, GCC 12 takes an item out of a list and goes on with
@@ -107,7 +108,26 @@ function(quorate_constants out prefix)
     set(${out} ${sources} PARENT_SCOPE)
 endfunction()
 
-# quorate_test(NAME LABEL unit SOURCES ... LINKS ... [TIMEOUT seconds] [ARGS ...])
+# quorate_test_helpers(EXECUTABLE SOURCES...)
+#
+# Adds sources that are compiled once, however many tests have them. They do not see the definitions of EXECUTABLE.
+function(quorate_test_helpers executable)
+    foreach(source ${ARGN})
+        cmake_path(ABSOLUTE_PATH source NORMALIZE)
+        cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR} OUTPUT_VARIABLE helper)
+        string(MAKE_C_IDENTIFIER ${helper} helper)
+        if(NOT TARGET ${helper})
+            add_library(${helper} OBJECT ${source})
+            target_include_directories(${helper} PRIVATE ${PROJECT_SOURCE_DIR})
+            target_compile_definitions(${helper} PRIVATE _GNU_SOURCE)
+            target_link_libraries(${helper} PRIVATE quorate_warnings
+                PkgConfig::CMOCKA PkgConfig::JANSSON PkgConfig::RAFT PkgConfig::SQLITE PkgConfig::SSL PkgConfig::UV)
+        endif()
+        target_sources(${executable} PRIVATE $<TARGET_OBJECTS:${helper}>)
+    endforeach()
+endfunction()
+
+# quorate_test(NAME LABEL unit SOURCES TEST [HELPERS...] LINKS ... [TIMEOUT seconds] [ARGS ...])
 #
 # A cmocka executable and its CTest entry. Tests are independent of each other and of fixed ports or paths.
 function(quorate_test name)
@@ -115,7 +135,9 @@ function(quorate_test name)
     if(NOT arg_TIMEOUT)
         set(arg_TIMEOUT 120)
     endif()
-    add_executable(${name} ${arg_SOURCES})
+    list(POP_FRONT arg_SOURCES test)
+    add_executable(${name} ${test})
+    quorate_test_helpers(${name} ${arg_SOURCES})
     target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
     target_compile_definitions(${name} PRIVATE _GNU_SOURCE)
     target_link_libraries(${name} PRIVATE ${arg_LINKS} unit_main quorate_warnings PkgConfig::CMOCKA)
