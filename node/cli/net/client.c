@@ -17,10 +17,7 @@ enum {
     PAUSE_FIRST_MS = 20,
     PAUSE_MAX_MS = 500,
     RETRY_AFTER_MAX_MS = 1000,
-    ATTEMPT_MIN_MS = 1000,
     ATTEMPT_LEAST_MS = 50,
-    LOOK_AFTER_MAX_MS = 5000, /* of silence, until the node is asked whether it is alive */
-    LOOK_MS = 2000,
     LATE_MS = 500,              /* how long the node's own last word is waited for */
     NODE_DEFAULT_MS = 10000,    /* linearizable_timeout, if it is not given */
     MAJORITY_LOOK_MS = 500,     /* without a leader, until it is asked whether there can be one */
@@ -45,8 +42,8 @@ int client_new(const struct endpoints *endpoints, uint64_t timeout_ms, struct cl
     struct client *c = memory_or_end(calloc(1, sizeof *c));
     done_or_end(curl_global_init(CURL_GLOBAL_NOTHING) == CURLE_OK);
     c->curl = memory_or_end(curl_easy_init());
-    c->look = memory_or_end(curl_easy_init());
     c->endpoints = *endpoints;
+    c->current = silence_first_endpoint(endpoints);
     c->timeout_ms = timeout_ms;
     *ret_client = c;
     return 0;
@@ -55,7 +52,7 @@ int client_new(const struct endpoints *endpoints, uint64_t timeout_ms, struct cl
 void client_free(struct client *c)
 {
     if (c != NULL) {
-        curl_easy_cleanup(c->look);
+        silence_close(&c->silence);
         curl_easy_cleanup(c->curl);
         curl_global_cleanup();
         free(c);
@@ -187,10 +184,8 @@ static void prepare(CURL *curl, const struct client_request *request, const char
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, body);
 }
 
-/* A short question to ENDPOINT, on one of the handles, of which nothing else depends. NULL: no answer that is
- * JSON. RET_STATUS: 0 if there was none at all. */
-static json_t *inquire(struct client *c, CURL *curl, const char *endpoint, const char *target,
-                       uint64_t timeout_ms, long *ret_status)
+/* A short question to ENDPOINT, of which nothing else depends. NULL: no answer that is JSON. */
+static json_t *inquire(struct client *c, const char *endpoint, const char *target)
 {
     const struct client_request request = {.method = "GET", .policy = CLIENT_PROBE};
     struct curl_slist *headers = make_headers(&request, true);
@@ -198,13 +193,11 @@ static json_t *inquire(struct client *c, CURL *curl, const char *endpoint, const
     json_t *root = NULL;
     struct buf body;
 
-    *ret_status = 0;
     buf_init(&body, CLIENT_BODY_MAX);
     snprintf(url, sizeof url, "%s%s", endpoint, target);
-    prepare(curl, &request, url, headers, timeout_ms, &body);
-    if (curl_easy_perform(curl) == CURLE_OK) {
+    prepare(c->curl, &request, url, headers, PROBE_MS, &body);
+    if (curl_easy_perform(c->curl) == CURLE_OK) {
         c->answered = true;
-        *ret_status = status_of(curl);
         root = json_loadb((const char *)body.data, body.len, JSON_DECODE_ANY, NULL);
     }
     curl_slist_free_all(headers);
@@ -214,42 +207,35 @@ static json_t *inquire(struct client *c, CURL *curl, const char *endpoint, const
 
 /* ---- a node that is silent ---- */
 
-/* Other than 0 ends the request. A long query is waited for, a node that stands still is not. */
+/* Other than 0 ends the request. */
 static int on_waiting(void *ctx, curl_off_t all_down UNUSED, curl_off_t down, curl_off_t all_up UNUSED,
-                      curl_off_t up UNUSED)
+                      curl_off_t up)
 {
     struct client *c = ctx;
-    uint64_t now = clock_ms(), left = now < c->deadline_ms ? c->deadline_ms - now : 0;
-    long status;
 
-    if (is_cancelled(c)) {
-        return 1;
-    }
-    if (down > 0 || now < c->look_ms || left == 0) {
-        return 0;
-    }
-    json_decref(inquire(c, c->look, c->asked, "/readyz?noleader", left / 2 < LOOK_MS ? left / 2 + 1 : LOOK_MS,
-                        &status));
-    c->look_ms = clock_ms() + LOOK_AFTER_MAX_MS;
-    return status == 0; /* any answer will do */
+    return is_cancelled(c) ||
+           (c->silence.patience_ms != 0 && silence_lasts(&c->silence, (uint64_t)up, (uint64_t)down));
 }
 
-/* A request that may be repeated leaves time for another node to be asked. */
-static void be_patient(struct client *c, const struct client_request *request, const char *endpoint,
-                       uint64_t timeout_ms)
+static bool has_choice(const struct client *c, const struct client_request *request)
 {
-    uint64_t half = timeout_ms / 2 > ATTEMPT_MIN_MS ? timeout_ms / 2 : ATTEMPT_MIN_MS, now = clock_ms();
-    bool repeats = request->policy == CLIENT_REPEATABLE && request->endpoint == NULL &&
-                   c->endpoints.count > 1 && half < timeout_ms;
+    return request->endpoint == NULL && c->endpoints.count > 1;
+}
 
-    c->asked = endpoint;
-    c->look_ms = now + (half < LOOK_AFTER_MAX_MS ? half : LOOK_AFTER_MAX_MS);
-    c->deadline_ms = repeats ? now + timeout_ms : 0;
-    if (repeats || c->cancel != NULL) {
-        curl_easy_setopt(c->curl, CURLOPT_NOPROGRESS, 0L);
-        curl_easy_setopt(c->curl, CURLOPT_XFERINFOFUNCTION, on_waiting);
-        curl_easy_setopt(c->curl, CURLOPT_XFERINFODATA, c);
-    }
+/* Sends what is prepared. A request that may be repeated leaves time for another node to be asked; any other
+ * has all of its time. */
+static CURLcode perform(struct client *c, const struct client_request *request, uint64_t timeout_ms)
+{
+    enum { SHARE = 4 };
+    uint64_t brief_ms = timeout_ms / SHARE < SILENCE_BRIEF_MS ? timeout_ms / SHARE : SILENCE_BRIEF_MS;
+
+    c->silence.patience_ms = request->policy == CLIENT_REPEATABLE && has_choice(c, request) ? brief_ms : 0;
+    c->silence.stall_ms = timeout_ms / 2;
+    silence_begin(&c->silence, c->curl);
+    curl_easy_setopt(c->curl, CURLOPT_NOPROGRESS, 0L);
+    curl_easy_setopt(c->curl, CURLOPT_XFERINFOFUNCTION, on_waiting);
+    curl_easy_setopt(c->curl, CURLOPT_XFERINFODATA, c);
+    return curl_easy_perform(c->curl);
 }
 
 /* ENDPOINT and target, and how long the node may take. To be freed by the caller. */
@@ -359,7 +345,6 @@ static bool is_member(struct client *c, const char *endpoint, const char *url)
 {
     bool found = false;
     json_t *root, *one;
-    long status;
     size_t i;
 
     for (unsigned k = 0; k < c->endpoints.count && !found; k++) {
@@ -368,7 +353,7 @@ static bool is_member(struct client *c, const char *endpoint, const char *url)
     if (found) {
         return true;
     }
-    root = inquire(c, c->curl, endpoint, "/v1/cluster/members", PROBE_MS, &status);
+    root = inquire(c, endpoint, "/v1/cluster/members");
     json_array_foreach(json_object_get(root, "members"), i, one)
     {
         found = found || begins_at(url, json_string_value(json_object_get(one, "api_address")));
@@ -398,7 +383,7 @@ static CURLcode follow(struct client *c, const struct client_request *request, c
         struct curl_slist *headers = make_headers(request, is_member(c, endpoint, to));
         buf_clear(body);
         prepare(c->curl, request, to, headers, timeout_ms, body);
-        code = curl_easy_perform(c->curl);
+        code = perform(c, request, timeout_ms);
         curl_slist_free_all(headers);
         free(to);
     }
@@ -420,8 +405,7 @@ static int attempt(struct client *c, const struct client_request *request, const
     buf_clear(&response->body);
     snprintf(response->endpoint, sizeof response->endpoint, "%s", endpoint);
     prepare(c->curl, request, url, headers, timeout_ms, &response->body);
-    be_patient(c, request, endpoint, timeout_ms);
-    CURLcode code = curl_easy_perform(c->curl);
+    CURLcode code = perform(c, request, timeout_ms);
     code = code == CURLE_OK ? follow(c, request, endpoint, timeout_ms, &response->body) : code;
     if (code == CURLE_OK) {
         c->answered = true;
@@ -452,6 +436,11 @@ struct round {
     unsigned vacant;        /* signs, one after the other, that no node listens at the endpoints */
 };
 
+static uint64_t time_left(const struct round *round, uint64_t now_ms)
+{
+    return now_ms < round->deadline_ms ? round->deadline_ms - now_ms : 1;
+}
+
 /* A node's own reason says more than that another one could not be reached. */
 static int give_up(const struct client *c, const struct client_request *request, const struct round *round,
                    uint64_t timeout_ms, struct error *e)
@@ -474,7 +463,7 @@ static int give_up(const struct client *c, const struct client_request *request,
                          (double)timeout_ms / 1000, last.text, maybe ? unknown : "");
     }
     /* There was no point in waiting longer. */
-    return round->vacant > 0 && request->endpoint == NULL && c->endpoints.count > 1
+    return round->vacant > 0 && has_choice(c, request)
                ? error_set(e, last.code, "none of %u endpoints answers (last: %s)%s", c->endpoints.count,
                            last.text, maybe ? unknown : "")
                : error_set(e, last.code, "%s%s", last.text, maybe ? unknown : "");
@@ -529,7 +518,6 @@ static bool lacks_majority(const json_t *root, struct error *ret_why)
 static bool may_find_leader(struct client *c, struct round *round, const char *endpoint, uint64_t asked_ms)
 {
     uint64_t now = clock_ms();
-    long status;
 
     if (round->leaderless_ms == 0) {
         round->leaderless_ms = asked_ms;
@@ -538,7 +526,7 @@ static bool may_find_leader(struct client *c, struct round *round, const char *e
     if (now < round->majority_ms) {
         return true;
     }
-    json_t *root = inquire(c, c->curl, endpoint, "/status", PROBE_MS, &status);
+    json_t *root = inquire(c, endpoint, "/status");
     if (!lacks_majority(root, &round->missing)) {
         round->leaderless_ms = now;
         round->missing.code = Q_OK;
@@ -574,32 +562,52 @@ static bool nobody_there(struct client *c, const struct client_request *request,
     return round->vacant >= SIGNS * count;
 }
 
-/* Whether the cluster has begun to use the rules that have idempotency keys. They never go back, so what is
- * sent from now on is done once by whichever node. */
-static bool ask_for_keys(struct client *c, const char *endpoint, uint64_t timeout_ms)
+/* Learns whether the cluster has begun to use the rules that have idempotency keys. They never go back, so
+ * what is sent from now on is done once by whichever node. Errors: Q_NO_LEADER ENDPOINT does not answer. */
+static int ask_for_keys(struct client *c, const struct client_request *request, const char *endpoint,
+                        uint64_t timeout_ms, struct error *e)
 {
-    long status;
-    json_t *rules = inquire(c, c->curl, endpoint, "/status?key=quorate.rules",
-                            timeout_ms < PROBE_MS ? timeout_ms : PROBE_MS, &status);
-    bool knows = status == 401 || /* a node with accounts knows them, and refuses a key that others do not */
-                 (status == 200 && json_integer_value(rules) >= RULES_WITH_KEYS);
+    const struct client_request question = {.method = "GET",
+                                            .target = "/status?key=quorate.rules",
+                                            .policy = CLIENT_REPEATABLE,
+                                            .own_time = true,
+                                            .endpoint = request->endpoint};
+    struct client_response response = {0};
+    uint64_t retry_after_ms;
 
-    json_decref(rules);
-    return knows;
+    buf_init(&response.body, OUTCOME_BODY_MAX);
+    int rv = attempt(c, &question, endpoint, timeout_ms, &response, &retry_after_ms, e);
+    /* A node with accounts knows them, and refuses a key that others do not. */
+    c->knows_keys =
+        response.status == 401 || (response.status == 200 && response.body.failed == Q_OK &&
+                                   strtol((const char *)response.body.data, NULL, 10) >= RULES_WITH_KEYS);
+    client_response_close(&response);
+    if (rv != 0) {
+        e->code = Q_NO_LEADER; /* REQUEST has not left */
+    }
+    return rv != 0 ? Q_NO_LEADER : 0;
 }
 
-/* REQUEST as it is sent to ENDPOINT. KEY is a new one. False: it needs a key, and cannot have one yet. */
-static bool settle_key(struct client *c, const struct client_request *request, const char *endpoint,
-                       uint64_t timeout_ms, char *key, struct client_request *ret_request)
+/* REQUEST as it is sent to ENDPOINT. KEY is a new one. What cannot be repeated goes only to a node that has
+ * just answered. Errors: Q_NO_LEADER the node is silent, or REQUEST needs a key and cannot have one yet. */
+static int settle(struct client *c, const struct client_request *request, const char *endpoint,
+                  uint64_t timeout_ms, char *key, struct client_request *ret_request, struct error *e)
 {
+    bool keyed = request->policy == CLIENT_KEYED;
+    bool asks = keyed ? !c->knows_keys : request->policy == CLIENT_ONCE && has_choice(c, request);
+    int rv = asks ? ask_for_keys(c, request, endpoint, timeout_ms, e) : 0;
+
     *ret_request = *request;
-    if (request->policy != CLIENT_KEYED) {
-        return true;
+    if (!keyed) {
+        return rv;
     }
-    c->knows_keys = c->knows_keys || ask_for_keys(c, endpoint, timeout_ms);
     ret_request->policy = c->knows_keys || request->repeats ? CLIENT_REPEATABLE : CLIENT_ONCE;
     ret_request->key = request->key != NULL ? request->key : c->knows_keys ? key : NULL;
-    return c->knows_keys || request->key == NULL;
+    return rv != 0 || c->knows_keys || request->key == NULL
+               ? rv
+               : error_set(e, Q_NO_LEADER,
+                           "%s: not all members of the cluster are known to support idempotency keys",
+                           endpoint);
 }
 
 void client_draw_key(char key[CLIENT_KEY_MAX])
@@ -625,15 +633,13 @@ static int call(struct client *c, const struct client_request *asked, struct cli
     buf_init(&response.body, CLIENT_BODY_MAX);
     while (again) {
         const char *endpoint = request->endpoint != NULL ? request->endpoint : c->endpoints.url[c->current];
-        uint64_t left = now < round.deadline_ms ? round.deadline_ms - now : 1, retry_after = 0;
+        uint64_t left = time_left(&round, now), retry_after = 0;
         int rv;
 
         response.status = 0;
-        rv = settle_key(c, asked, endpoint, left, key, request)
-                 ? attempt(c, request, endpoint, left, &response, &retry_after, &last)
-                 : error_set(&last, Q_NO_LEADER,
-                             "%s: not all members of the cluster are known to support idempotency keys",
-                             endpoint);
+        rv = settle(c, asked, endpoint, left, key, request, &last);
+        left = clock_ms() - now > ATTEMPT_LEAST_MS ? time_left(&round, clock_ms()) : left;
+        rv = rv == 0 ? attempt(c, request, endpoint, left, &response, &retry_after, &last) : rv;
         response.attempts++;
         if (rv == 0 && (rv = buf_check(&response.body, "the answer", e)) != 0) {
             client_response_close(&response);

@@ -5,6 +5,7 @@
  *
  *     what happened                                    ONCE      REPEATABLE   PROBE
  *     connection refused, host unknown                 next      next         error
+ *     silent before the request (silence.h)            next      next         UNKNOWN
  *     503 (nothing was done), 429                      next      next         error
  *     connection lost or silent after the request      UNKNOWN   next         UNKNOWN
  *     the node says itself that it does not know       UNKNOWN   next         UNKNOWN
@@ -29,6 +30,7 @@
 
 #include "base/buf.h"
 #include "node/cli/net/endpoints.h"
+#include "node/cli/net/silence.h"
 
 struct client {
     struct endpoints endpoints; /* to be read */
@@ -40,14 +42,12 @@ struct client {
     bool hasty;
     /* Private. */
     void *curl;
-    void *look; /* for a second question while the first one waits */
+    struct silence silence;
     unsigned current;
     uint64_t timeout_ms;
-    bool answered;                 /* a node has answered a request */
-    bool knows_keys;               /* all members know idempotency keys */
-    int code;                      /* of libcurl for the last attempt */
-    const char *asked;             /* where that is under way */
-    uint64_t look_ms, deadline_ms; /* between them ASKED is asked whether it is alive */
+    bool answered;   /* a node has answered a request */
+    bool knows_keys; /* all members know idempotency keys */
+    int code;        /* of libcurl for the last attempt */
 };
 
 enum client_policy { CLIENT_ONCE, CLIENT_REPEATABLE, CLIENT_PROBE, CLIENT_KEYED };

@@ -36,6 +36,16 @@ const char *endpoint_address(const char *url)
     return strstr(url, "://") + 3;
 }
 
+bool endpoints_has(const struct endpoints *list, const char *url)
+{
+    for (unsigned i = 0; i < list->count; i++) {
+        if (strcmp(list->url[i], url) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int add_one(struct endpoints *list, const char *url, size_t n, struct error *e)
 {
     const char *at = memrchr(url, '@', n), *scheme = memmem(url, n, "://", 3);
@@ -68,10 +78,8 @@ static int add_one(struct endpoints *list, const char *url, size_t n, struct err
         return error_set(e, Q_INVALID, "endpoint \"%s\" is not http://HOST:PORT with a port from 1 to 65535",
                          one);
     }
-    for (unsigned i = 0; i < list->count; i++) {
-        if (strcmp(list->url[i], one) == 0) {
-            return 0;
-        }
+    if (endpoints_has(list, one)) {
+        return 0;
     }
     if (list->count == ENDPOINTS_MAX) {
         return error_set(e, Q_TOO_BIG, "more than %d endpoints", ENDPOINTS_MAX);

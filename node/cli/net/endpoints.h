@@ -18,6 +18,7 @@ struct endpoints {
  * host goes to credentials.h. "host:port" is taken as http. Errors: Q_INVALID (another scheme, no host, a
  * path, too long), Q_TOO_BIG (too many). */
 int endpoints_add(struct endpoints *list, const char *urls, struct error *e);
+bool endpoints_has(const struct endpoints *list, const char *url);
 /* Host (without the brackets of an IPv6 address) and port, both terminated. PORT is "80", or "443" for https,
  * if the URL has none. */
 void endpoint_split(const char *url, char ret_host[ENDPOINT_MAX], char ret_port[8]);

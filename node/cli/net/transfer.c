@@ -6,22 +6,33 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 #include "base/object.h"
 #include "node/cli/clock.h"
+#include "node/cli/input.h"
 #include "node/cli/memory.h"
 #include "node/cli/net/client.h"
 #include "node/cli/net/credentials.h"
+#include "node/cli/net/silence.h"
 #include "node/cli/net/trust.h"
 #include "node/cli/progress.h"
 
-enum { SHOW_US = 200000, STATUS_OK = 200, ANSWER_MAX = 65536 };
+enum { SHOW_US = 200000, STATUS_OK = 200, ANSWER_MAX = 65536, TARGET_MAX = 8192 };
 
 struct transfer {
     const struct transfer_config *config;
     CURL *curl;
     FILE *to, *from; /* TO NULL: the body goes to ANSWER */
-    uint64_t received, sent;
+    bool truncates;  /* TO is a file of our own, which each node writes anew */
+    uint64_t size;   /* of FROM; UINT64_MAX: not known yet */
+    FILE *kept;      /* what was read from FROM, if that is a pipe and there is another node to send it to */
+    uint64_t kept_bytes;
+    uint64_t received, sent;                /* in this attempt */
+    uint64_t written;                       /* to TO, in all attempts */
+    XXH3_state_t *of_written, *of_received; /* hashes; the second ends where the first began this attempt */
+    bool differs;                           /* they are not equal */
+    struct silence silence;
     int disk_failed;   /* errno; 0: it did not */
     struct buf answer; /* of a refusal, or of a post */
     bool shows;        /* its progress */
@@ -43,13 +54,23 @@ static void show(struct transfer *t, uint64_t all, bool last)
     }
 }
 
+/* A node does nothing with a request that it has not got whole. */
+static bool may_repeat(const struct transfer *t)
+{
+    return t->from == NULL || t->config->repeats || t->sent < t->size;
+}
+
 static int on_progress(void *ctx, curl_off_t all_down, curl_off_t down UNUSED, curl_off_t all_up,
-                       curl_off_t up UNUSED)
+                       curl_off_t up)
 {
     struct transfer *t = ctx;
+    uint64_t timeout_ms = t->config->connect_ms;
+    bool brief = may_repeat(t) && t->config->endpoints->count > 1 && timeout_ms > SILENCE_BRIEF_MS;
 
     show(t, (uint64_t)(t->from != NULL ? all_up : all_down), false);
-    return 0;
+    t->silence.patience_ms = brief ? SILENCE_BRIEF_MS : timeout_ms;
+    t->silence.stall_ms = timeout_ms;
+    return silence_lasts(&t->silence, (uint64_t)up, t->received);
 }
 
 /* 0 while there is no answer: "100 Continue" is none. */
@@ -61,35 +82,69 @@ static long status_of(struct transfer *t)
     return status >= STATUS_OK ? status : 0;
 }
 
+/* Keeps the cause of a failed read or write. Returns false. */
+static bool disk_fails(struct transfer *t)
+{
+    t->disk_failed = errno != 0 ? errno : EIO;
+    return false;
+}
+
+/* TO gets what it has not got from an earlier node. */
+static bool write_new(struct transfer *t, const char *p, size_t n)
+{
+    size_t known = t->written - t->received < n ? (size_t)(t->written - t->received) : n;
+
+    t->received += n;
+    XXH3_64bits_update(t->of_received, p, known);
+    if (known > 0 && t->received >= t->written &&
+        XXH3_64bits_digest(t->of_received) != XXH3_64bits_digest(t->of_written)) {
+        t->differs = true;
+        return false;
+    }
+    XXH3_64bits_update(t->of_written, p + known, n - known);
+    t->written += n - known;
+    errno = 0;
+    return fwrite(p + known, 1, n - known, t->to) == n - known || disk_fails(t);
+}
+
 static size_t on_body(char *p, size_t size, size_t n, void *ctx)
 {
     struct transfer *t = ctx;
 
     n *= size;
     if (t->to != NULL && status_of(t) == STATUS_OK) {
-        errno = 0;
-        if (fwrite(p, 1, n, t->to) != n) {
-            t->disk_failed = errno != 0 ? errno : EIO;
-            return 0;
-        }
-        t->received += n;
-        return n;
+        return write_new(t, p, n) ? n : 0;
     }
     buf_put_bytes(&t->answer, p, n);
     return n;
 }
 
-static size_t on_read(char *p, size_t size, size_t n, void *ctx)
+/* The next bytes to send; -1 after an error. */
+static ssize_t read_next(struct transfer *t, char *p, size_t most)
+{
+    if (t->sent < t->kept_bytes) {
+        return pread(fileno(t->kept), p, most, (off_t)t->sent);
+    }
+    size_t n = fread(p, 1, most, t->from);
+    if (t->kept != NULL) {
+        t->kept_bytes += n;
+        return !ferror(t->from) && fwrite(p, 1, n, t->kept) == n && fflush(t->kept) == 0 ? (ssize_t)n : -1;
+    }
+    return !ferror(t->from) ? (ssize_t)n : -1;
+}
+
+static size_t on_read(char *p, size_t size, size_t most, void *ctx)
 {
     struct transfer *t = ctx;
+    ssize_t n = read_next(t, p, size * most);
 
-    n = fread(p, 1, n * size, t->from);
-    if (n == 0 && ferror(t->from)) {
-        t->disk_failed = errno != 0 ? errno : EIO;
+    if (n < 0) {
+        disk_fails(t);
         return CURL_READFUNC_ABORT;
     }
-    t->sent += n;
-    return n;
+    t->sent += (uint64_t)n;
+    t->size = n == 0 ? t->sent : t->size;
+    return (size_t)n;
 }
 
 static bool has_no_leader(const struct transfer *t)
@@ -115,24 +170,46 @@ static int broken(struct transfer *t, const char *endpoint, CURLcode rc, struct 
     if (t->disk_failed != 0) {
         return error_errno(e, t->disk_failed, "%s", t->config->file);
     }
+    if (t->differs) {
+        return error_set(e, Q_CORRUPT,
+                         "%s is incomplete: a node broke off, and %s has other content by now; try again",
+                         t->config->file, endpoint);
+    }
     curl_reason(t->curl, rc, reason);
-    if (t->from != NULL && status_of(t) == 0 && t->sent > 0) {
+    if (t->from != NULL && status_of(t) == 0 && t->sent >= t->size) {
         return error_set(e, Q_UNKNOWN, "%s: %s; the outcome is unknown: it may or may not have been %s",
                          endpoint, reason, t->config->method != NULL ? "stored" : "loaded");
     }
     return error_set(e, t->received > 0 ? Q_CORRUPT : Q_IO, "%s: %s", endpoint, reason);
 }
 
+/* For the next attempt. False: errno says why not. */
+static bool start_over(struct transfer *t)
+{
+    buf_clear(&t->answer);
+    t->sent = t->received = 0;
+    XXH3_64bits_reset(t->of_received);
+    silence_begin(&t->silence, t->curl);
+    if (t->truncates && t->written > 0) {
+        t->written = 0;
+        return fseeko(t->to, 0, SEEK_SET) == 0 && ftruncate(fileno(t->to), 0) == 0;
+    }
+    return t->from == NULL || fseeko(t->from, 0, SEEK_SET) == 0 || errno == ESPIPE;
+}
+
 /* RET_AGAIN: another endpoint may be asked. */
 static int ask(struct transfer *t, const char *endpoint, bool *ret_again, struct error *e)
 {
-    char url[ENDPOINT_MAX + 1024], reason[CURL_REASON_MAX];
+    char url[ENDPOINT_MAX + TARGET_MAX], reason[CURL_REASON_MAX];
     CURLcode rc;
 
     *ret_again = false;
-    buf_clear(&t->answer);
-    t->sent = 0;
-    if (t->from != NULL && fseeko(t->from, 0, SEEK_SET) != 0 && errno != ESPIPE) {
+    if (t->from != NULL && !t->config->repeats && t->config->endpoints->count > 1 &&
+        silence_node_hangs(&t->silence, endpoint)) {
+        *ret_again = true;
+        return error_set(e, Q_NO_LEADER, "%s: the node does not respond", endpoint);
+    }
+    if (!start_over(t)) {
         return error_errno(e, errno, "%s", t->config->file);
     }
     snprintf(url, sizeof url, "%s%s", endpoint, t->config->target);
@@ -145,15 +222,12 @@ static int ask(struct transfer *t, const char *endpoint, bool *ret_again, struct
         return error_set(e, Q_NO_LEADER, "%s: %s", endpoint, reason);
     }
     bool is_refused = status_of(t) != 0 && status_of(t) != STATUS_OK;
-    if (rc == CURLE_OK && !is_refused) {
+    t->differs = t->differs || (rc == CURLE_OK && !is_refused && t->received < t->written);
+    if (rc == CURLE_OK && !is_refused && !t->differs) {
         return 0;
     }
-    /* This endpoint has done nothing, or what it has done does no harm: what only reads does nothing anyway.
-     */
-    *ret_again =
-        (is_refused ? status_of(t) == 503 && (t->from == NULL || t->config->repeats || has_no_leader(t))
-                    : t->config->repeats && t->disk_failed == 0) &&
-        (t->from == NULL || t->sent == 0 || fseeko(t->from, 0, SEEK_SET) == 0);
+    *ret_again = is_refused ? status_of(t) == 503 && (may_repeat(t) || has_no_leader(t))
+                            : may_repeat(t) && t->disk_failed == 0 && !t->differs;
     return is_refused ? refused(t, endpoint, e) : broken(t, endpoint, rc, e);
 }
 
@@ -161,17 +235,22 @@ static int ask(struct transfer *t, const char *endpoint, bool *ret_again, struct
 static int ask_in_turn(struct transfer *t, struct error *e)
 {
     const struct endpoints *all = t->config->endpoints;
+    unsigned first = silence_first_endpoint(all), attempts = all->count;
     bool again = true, heard = false;
     struct error why;
 
-    for (unsigned i = 0; i < all->count && again; i++) {
-        if (ask(t, all->url[i], &again, &why) == 0) {
+    for (unsigned i = 0; i < attempts && again; i++) {
+        if (ask(t, all->url[(first + i) % all->count], &again, &why) == 0) {
             return 0;
         }
-        if (!heard || !again || status_of(t) != 0) {
+        bool answered = why.code != Q_NO_LEADER && status_of(t) != 0;
+        if (!heard || !again || answered || (why.code == Q_UNKNOWN && e->code != Q_UNKNOWN)) {
             *e = why;
         }
-        heard = heard || status_of(t) != 0;
+        heard = heard || answered || why.code == Q_UNKNOWN;
+        if (all->count > 1 && attempts == all->count && why.code != Q_NO_LEADER) {
+            attempts *= 2; /* the others may have been electing a leader in place of this node */
+        }
     }
     return (int)e->code;
 }
@@ -186,6 +265,10 @@ static int run(struct transfer *t, uint64_t bytes, struct error *e)
     buf_init(&t->answer, ANSWER_MAX);
     done_or_end(curl_global_init(CURL_GLOBAL_NOTHING) == CURLE_OK);
     t->curl = memory_or_end(curl_easy_init());
+    t->of_written = memory_or_end(XXH3_createState());
+    t->of_received = memory_or_end(XXH3_createState());
+    XXH3_64bits_reset(t->of_written);
+    t->size = bytes;
     if (t->from != NULL) {
         headers = config->method == NULL
                       ? curl_slist_append(headers, "Content-Type: application/octet-stream")
@@ -207,6 +290,7 @@ static int run(struct transfer *t, uint64_t bytes, struct error *e)
         headers = curl_slist_append(headers, credentials_header());
     }
     curl_easy_setopt(t->curl, CURLOPT_HTTPHEADER, headers);
+    curl_easy_setopt(t->curl, CURLOPT_PATH_AS_IS, 1L); /* a blob may be called ".." */
     curl_easy_setopt(t->curl, CURLOPT_TCP_KEEPALIVE, 1L);
     curl_easy_setopt(t->curl, CURLOPT_CONNECTTIMEOUT_MS, (long)config->connect_ms);
     curl_easy_setopt(t->curl, CURLOPT_WRITEFUNCTION, on_body);
@@ -217,14 +301,18 @@ static int run(struct transfer *t, uint64_t bytes, struct error *e)
     int rv = ask_in_turn(t, e);
     show(t, t->from != NULL ? t->sent : t->received, true);
     curl_slist_free_all(headers);
+    XXH3_freeState(t->of_written);
+    XXH3_freeState(t->of_received);
+    silence_close(&t->silence);
     curl_easy_cleanup(t->curl);
     curl_global_cleanup();
     return rv;
 }
 
-int transfer_get(const struct transfer_config *config, FILE *to, uint64_t *ret_bytes, struct error *e)
+static int get(const struct transfer_config *config, FILE *to, bool truncates, uint64_t *ret_bytes,
+               struct error *e)
 {
-    struct transfer t = {.config = config, .to = to};
+    struct transfer t = {.config = config, .to = to, .truncates = truncates};
     int rv = run(&t, 0, e);
 
     buf_close(&t.answer);
@@ -235,6 +323,11 @@ int transfer_get(const struct transfer_config *config, FILE *to, uint64_t *ret_b
         *ret_bytes = t.received;
     }
     return rv;
+}
+
+int transfer_get(const struct transfer_config *config, FILE *to, uint64_t *ret_bytes, struct error *e)
+{
+    return get(config, to, false, ret_bytes, e);
 }
 
 int transfer_get_file(const struct transfer_config *config, const char *path, uint64_t *ret_bytes,
@@ -257,16 +350,10 @@ int transfer_get_file(const struct transfer_config *config, const char *path, ui
     if (to == NULL) {
         return error_errno(e, errno, "%s", part);
     }
-    int rv = transfer_get(config, to, ret_bytes, e);
+    int rv = get(config, to, is_file, ret_bytes, e);
     if (!is_file) {
         fclose(to);
         return rv;
-    }
-    for (unsigned i = 1; rv == Q_CORRUPT && i < config->endpoints->count; i++) {
-        /* The node has died since: the next one gives all of it. */
-        rewind(to);
-        rv = ftruncate(fileno(to), 0) == 0 ? transfer_get(config, to, ret_bytes, e)
-                                           : error_errno(e, errno, "%s", part);
     }
     if (rv == 0 && (fsync(fileno(to)) != 0 || rename(part, path) != 0)) {
         rv = error_errno(e, errno, "%s", path);
@@ -282,8 +369,14 @@ int transfer_send(const struct transfer_config *config, FILE *from, uint64_t byt
                   struct error *e)
 {
     struct transfer t = {.config = config, .from = from};
-    int rv = run(&t, bytes, e);
 
+    if (config->endpoints->count > 1 && ftello(from) < 0 && (t.kept = input_temporary()) == NULL) {
+        return error_errno(e, errno, "creating a temporary file");
+    }
+    int rv = run(&t, bytes, e);
+    if (t.kept != NULL) {
+        fclose(t.kept);
+    }
     if (rv == 0) {
         buf_put_bytes(ret_answer, t.answer.data, t.answer.len);
         rv = buf_check(ret_answer, "the answer", e);

@@ -173,13 +173,25 @@ CLIENT_TEST(a_kept_connection_that_breaks_sends_nothing_twice)
 
 CLIENT_TEST(a_silent_node_leaves_time_for_another)
 {
-    FAKE_NODE(silent);
+    FAKE_NODE({.action = FAKE_HANG});
     struct fake_node *node = FAKE_NODE(ok);
     open_client(2500, NULL);
 
     assert_int_equal(call("PUT", CLIENT_REPEATABLE), 0);
 
     assert_string_equal(response.endpoint, fake_node_url(node));
+}
+
+CLIENT_TEST(a_write_is_not_sent_to_a_node_that_hangs)
+{
+    struct fake_node *hung = fake_node_hung(), *node = FAKE_NODE(ok);
+    fake_node_know_keys(node);
+    open_client(2500, NULL);
+
+    assert_int_equal(call("POST", CLIENT_KEYED), 0);
+
+    assert_int_equal(fake_node_requests(hung), 0);
+    expect_request(node, 0, "Idempotency-Key");
 }
 
 CLIENT_TEST(time_that_runs_out_without_a_leader_means_nothing_was_done)
@@ -256,7 +268,7 @@ CLIENT_TEST(a_read_has_no_outcome_that_could_be_unknown)
 
 CLIENT_TEST(a_node_that_works_on_a_long_query_is_waited_for)
 {
-    fake_node_set_answer(FAKE_NODE(silent), "/readyz", &ok);
+    FAKE_NODE(silent);
     struct fake_node *other = FAKE_NODE(ok);
     open_client(2500, NULL);
 

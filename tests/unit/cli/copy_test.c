@@ -69,6 +69,41 @@ COPY_TEST(a_dump_that_was_broken_off_is_begun_anew_if_there_are_more_nodes)
     assert_int_equal(st.st_size, 6);
 }
 
+COPY_TEST(the_next_node_goes_on_with_the_output_where_one_hangs)
+{
+    FAKE_NODE({.action = FAKE_PART_HANG, .body = "one two"});
+    fake_node_says("one two three");
+
+    TOOL("blob", "get", "a", "--timeout", "1s");
+
+    expect_printed("one two three");
+}
+
+COPY_TEST(output_is_never_pieced_together_from_different_content)
+{
+    static const char *const others[] = {"one 2 three", "one"};
+
+    for (unsigned i = 0; i < 2; i++) {
+        FAKE_NODE({.action = FAKE_PART, .body = "one two"});
+        fake_node_says(others[i]);
+
+        assert_int_equal(TOOL("dump", "-"), 1);
+
+        assert_string_equal(run.out, "one tw");
+        assert_says(run.err, "incomplete");
+        fake_nodes_end(NULL);
+    }
+}
+
+COPY_TEST(a_dump_from_the_only_node_ends_if_that_hangs)
+{
+    fake_node_hung();
+
+    TOOL("dump", "-", "--timeout", "100ms");
+
+    expect_failed("does not respond");
+}
+
 COPY_TEST(what_a_dump_goes_to_stays_what_it_is)
 {
     char text[64], link[200];

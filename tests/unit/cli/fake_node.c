@@ -39,7 +39,7 @@ struct fake_node {
     struct fake_step answer;
     struct connection connections[CONNECTIONS_MAX];
     unsigned open;
-    atomic_bool knows_keys;
+    atomic_bool knows_keys, hangs;
 };
 
 static struct fake_node *nodes[NODES_MAX];
@@ -77,13 +77,16 @@ static size_t request_length(const struct connection *c)
 
 static const struct fake_step *take(struct fake_node *f, const char *request, size_t n)
 {
-    static const char about_keys[] = "GET /status?key=quorate.rules ";
-    static const struct fake_step yes = {.body = "1"}, no = {.body = "0"};
+    static const char about_keys[] = "GET /status?key=quorate.rules ", alive[] = "GET /healthz ";
+    static const struct fake_step yes = {.body = "1"}, no = {.body = "0"}, nothing = {.action = FAKE_SILENT};
     const char *target = memchr(request, ' ', n);
     const struct fake_step *step = NULL;
 
+    if (n > sizeof alive && memcmp(request, alive, sizeof alive - 1) == 0) {
+        return atomic_load(&f->hangs) ? &nothing : &yes;
+    }
     if (n > sizeof about_keys && memcmp(request, about_keys, sizeof about_keys - 1) == 0) {
-        return atomic_load(&f->knows_keys) ? &yes : &no;
+        return atomic_load(&f->hangs) ? &nothing : atomic_load(&f->knows_keys) ? &yes : &no;
     }
     pthread_mutex_lock(&f->mutex);
     assert(f->taken < REQUESTS_MAX);
@@ -117,17 +120,20 @@ static bool serve(struct fake_node *f, struct connection *c)
             }
             return false;
         }
-        if (step->action == FAKE_SILENT) {
+        if (step->action == FAKE_HANG || step->action == FAKE_PART_HANG) {
+            atomic_store(&f->hangs, true);
+        }
+        if (step->action == FAKE_SILENT || step->action == FAKE_HANG) {
             continue;
         }
         /* The test may be over as soon as it has the answer, so nothing of the step is read after that. */
         int len = asprintf(&text, "HTTP/1.1 %d Fake\r\nContent-Length: %zu\r\n%s\r\n%s",
                            step->status != 0 ? step->status : 200, strlen(body),
                            step->headers != NULL ? step->headers : "", body);
-        bool part = step->action == FAKE_PART;
+        bool closes = step->action == FAKE_PART, part = closes || step->action == FAKE_PART_HANG;
         bool sent = send(c->fd, text, (size_t)len - part, MSG_NOSIGNAL) >= 0;
         free(text);
-        if (!sent || part) {
+        if (!sent || closes) {
             return false;
         }
     }
@@ -274,6 +280,14 @@ void fake_node_set_answer(struct fake_node *f, const char *path, const struct fa
     f->path = path;
     f->answer = *step;
     pthread_mutex_unlock(&f->mutex);
+}
+
+struct fake_node *fake_node_hung(void)
+{
+    struct fake_node *f = FAKE_NODE({.action = FAKE_HANG});
+
+    atomic_store(&f->hangs, true);
+    return f;
 }
 
 void fake_node_know_keys(struct fake_node *f)

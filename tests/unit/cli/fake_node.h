@@ -8,7 +8,9 @@ enum fake_action {
     FAKE_ANSWER,
     FAKE_CLOSE,  /* reads the request and closes the connection, after 100 Continue if that is its status */
     FAKE_PART,   /* answers with all but the last byte of the body, and closes the connection */
-    FAKE_SILENT, /* reads the request and never answers */
+    FAKE_SILENT, /* reads the request and never answers, but says that it is alive */
+    FAKE_HANG,   /* reads the request, and answers no question from then on */
+    FAKE_PART_HANG, /* the same after all but the last byte of the body */
 };
 
 struct fake_step {
@@ -34,6 +36,8 @@ struct fake_node *fake_node_new(const struct fake_step *steps, size_t count);
 struct fake_node *fake_node_says(const char *body);
 /* A node that cannot be reached: it has only a URL. */
 struct fake_node *fake_node_absent(void);
+/* A node that takes connections and answers nothing. */
+struct fake_node *fake_node_hung(void);
 /* Before the end of the test. */
 void fake_node_free(struct fake_node *f);
 /* Requests whose path begins with PATH get STEP from now on, and take none of the others. */
