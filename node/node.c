@@ -23,6 +23,7 @@
 #include "node/env/env_thread.h"
 #include "node/env/env_uv.h"
 #include "node/env/net/env_listener.h"
+#include "node/env/net/tls.h"
 #include "node/http/access/accounts.h"
 #include "node/http/access/admission.h"
 #include "node/http/server/server.h"
@@ -1138,6 +1139,7 @@ static int start(struct quorate *node, const struct options *options, const stru
     int give_up_fd = -1, rv = 0;
 
     descriptors_fill();
+    tls_init();
     if (hooks->cancel_fd < 0) {
         give_up_fd = descriptor_above(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
         rv = give_up_fd < 0 ? error_errno(e, errno, "cannot make an event for the start") : 0;

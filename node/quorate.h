@@ -108,7 +108,11 @@ int quorate_start(const struct quorate_options *options, struct quorate **ret_no
                   struct quorate_error *error);
 /* Transfers leadership, makes everything durable, ends the threads and frees NODE. Calls that other threads
  * are in end first, with their result or with QUORATE_CLOSED. A thread that hangs in the backup directory is
- * not waited for: it and what it uses go when the directory answers. NULL is fine. */
+ * not waited for: it and what it uses go when the directory answers. NULL is fine.
+ *
+ * A program may exit() without this call: for the data that is like a kill. If the program itself uses
+ * OpenSSL before quorate_start(), it must first call OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL), or
+ * stop the node before it exits: else OpenSSL frees itself while the node's threads use it. */
 void quorate_stop(struct quorate *node);
 /* Waits until this node is ready (a leader is known and its first entry is applied here). QUORATE_TIMEOUT. */
 int quorate_wait_ready(struct quorate *node, uint64_t timeout_ms, struct quorate_error *error);

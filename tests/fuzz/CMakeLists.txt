@@ -51,6 +51,7 @@ quorate_fuzz(sql SOURCES machine.c LINKS quorate_storage quorate_testlib PkgConf
 quorate_fuzz(sql_json LINKS quorate_node_http)
 quorate_fuzz(sql_text LINKS quorate_node_cli quorate_node_http)
 quorate_fuzz(text LINKS quorate_node_cli quorate_node_env quorate_node_http PkgConfig::JANSSON)
+quorate_fuzz(tls SOURCES tls_client.c LINKS quorate_node_env quorate_node_http PkgConfig::SSL PkgConfig::CRYPTO)
 
 # Their names, for scripts/fuzz.
 get_property(fuzzers GLOBAL PROPERTY QUORATE_FUZZERS)

@@ -206,7 +206,8 @@ static int seal(struct env_conn *c, struct error *e)
 /* Whether what env_net_send() got can go now. */
 static bool flows(const struct env_conn *c)
 {
-    return c->state == CONN_OPEN && (c->cover == COVER_PLAIN || c->cover == COVER_TLS);
+    return c->state == CONN_OPEN &&
+           (c->cover == COVER_PLAIN || (c->cover == COVER_TLS && tls_writable(c->tls->session)));
 }
 
 /* Hands the first chunks to libuv, which tries the socket at once and waits for it if need be. */
@@ -241,6 +242,13 @@ static void write_more(struct env_conn *c)
     }
 }
 
+static void flush(struct env_conn *c)
+{
+    if (flows(c) && !list_empty(&c->chunks) && c->writing == 0) {
+        write_more(c);
+    }
+}
+
 static void on_written(uv_write_t *write, int status)
 {
     struct env_conn *c = CAST(struct env_conn, write->data, CONN_MAGIC);
@@ -255,7 +263,7 @@ static void on_written(uv_write_t *write, int status)
     if (status < 0) {
         fail_uv(c, status, "cannot send to");
     } else if (!list_empty(&c->chunks)) {
-        write_more(c);
+        flush(c);
     } else {
         c->callbacks.drained(c->owner);
     }
@@ -279,9 +287,7 @@ void env_net_send(struct env_conn *c, uint8_t *bytes, size_t n)
     *chunk = (struct chunk){.bytes = bytes, .n = n};
     list_push(&c->chunks, &chunk->link);
     c->queued += n;
-    if (flows(c) && c->writing == 0) {
-        write_more(c);
-    }
+    flush(c);
 }
 
 size_t env_net_unsent(struct env_conn *c)
@@ -348,13 +354,7 @@ static void receive_sealed(struct env_conn *c, const void *p, size_t n)
         error_wrap(&e, "connection to %s", c->peer);
         fail(c, &e);
     }
-}
-
-static void flush(struct env_conn *c)
-{
-    if (flows(c) && !list_empty(&c->chunks) && c->writing == 0) {
-        write_more(c);
-    }
+    flush(c); /* the session may be writable again */
 }
 
 static void on_connected(struct env_conn *c)

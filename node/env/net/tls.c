@@ -1,7 +1,6 @@
 #include "node/env/net/tls.h"
 
 #include <arpa/inet.h>
-#include <assert.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
@@ -114,9 +113,9 @@ static bool print_name(const GENERAL_NAME *name, struct tls_name *ret_name)
         kind = "email";
         break;
     case GEN_IPADD:
-        if (inet_ntop(name->d.iPAddress->length == 4 ? AF_INET : AF_INET6, name->d.iPAddress->data, address,
-                      sizeof address) == NULL ||
-            (name->d.iPAddress->length != 4 && name->d.iPAddress->length != 16)) {
+        if ((name->d.iPAddress->length != 4 && name->d.iPAddress->length != 16) ||
+            inet_ntop(name->d.iPAddress->length == 4 ? AF_INET : AF_INET6, name->d.iPAddress->data, address,
+                      sizeof address) == NULL) {
             return false;
         }
         snprintf(ret_name->text, sizeof ret_name->text, "IP:%s", address);
@@ -330,6 +329,8 @@ static int set_certificates(struct tls_context *c, const struct tls_config *conf
             rv = take_key(c, config->key != NULL ? config->key : "", e);
         }
     }
+    /* As in curl: each certificate among the CAs is trusted, also one that another CA has issued. */
+    X509_STORE_set_flags(SSL_CTX_get_cert_store(c->ssl), X509_V_FLAG_PARTIAL_CHAIN);
     if (rv == 0 && config->ca != NULL) {
         rv = each_certificate(config->ca, "the CA certificate", c, take_ca, e);
     } else if (rv == 0 && config->verify != TLS_VERIFY_NOTHING &&
@@ -370,11 +371,17 @@ static int set_protocol(struct tls_context *c, const struct tls_config *config, 
     return 0;
 }
 
+void tls_init(void)
+{
+    OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL); /* a failure shows at the first use */
+}
+
 int tls_context_new(const struct tls_config *config, struct tls_context **ret_context, struct error *e)
 {
     struct tls_context *c = calloc(1, sizeof *c);
     int rv;
 
+    tls_init();
     ERR_clear_error();
     if (c == NULL || (c->ssl = SSL_CTX_new(TLS_method())) == NULL) {
         free(c);
@@ -637,7 +644,6 @@ enum tls_result tls_handshake(struct tls_session *s, struct cursor *in, struct b
 enum tls_result tls_read(struct tls_session *s, struct cursor *in, struct buf *out, void *to, size_t n,
                          size_t *ret_n, struct error *e)
 {
-    assert(SSL_is_init_finished(s->ssl));
     begin(s, in, out);
     return finish(s, SSL_read_ex(s->ssl, to, n, ret_n), e);
 }
@@ -645,6 +651,11 @@ enum tls_result tls_read(struct tls_session *s, struct cursor *in, struct buf *o
 bool tls_pending(const struct tls_session *s)
 {
     return SSL_has_pending(s->ssl) != 0;
+}
+
+bool tls_writable(const struct tls_session *s)
+{
+    return SSL_is_init_finished(s->ssl) != 0;
 }
 
 /* The new one is announced with the next record. */

@@ -40,7 +40,7 @@ enum tls_verify {
 struct tls_config {
     const char *certificate; /* PEM, behind it those of its issuers; NULL: none, for clients */
     const char *key;         /* PEM, without a passphrase */
-    const char *ca;          /* PEM, one or several; NULL: those of the operating system */
+    const char *ca;          /* PEM, one or several, roots or not; NULL: those of the operating system */
     enum tls_verify verify;
     bool only_13; /* no TLS 1.2 */
     /* Servers: a client may resume an earlier session, which saves the signature. Only with
@@ -49,6 +49,10 @@ struct tls_config {
     bool keep_buffers;    /* tls_keep_buffers() for each session */
     unsigned key_records; /* that one key encrypts with TLS 1.3; 0: TLS_KEY_RECORDS */
 };
+
+/* Before the process first uses OpenSSL: keeps OpenSSL from freeing itself in exit(), while other threads may
+ * still use it. Later it has no effect. tls_context_new() and tls_make_certificate() call it. */
+void tls_init(void);
 
 struct tls_context;
 
@@ -101,7 +105,11 @@ enum tls_result tls_read(struct tls_session *s, struct cursor *in, struct buf *o
                          size_t *ret_n, struct error *e);
 /* Whether tls_read() could return something without more input. It saves the call that would find nothing. */
 bool tls_pending(const struct tls_session *s);
-/* After the handshake. Encrypts all N bytes, in records of TLS_RECORD_MAX at most. */
+/* After the handshake. False while a message of TLS itself, such as a KeyUpdate, has arrived in part: OpenSSL
+ * writes nothing until tls_read() has the rest. */
+bool tls_writable(const struct tls_session *s);
+/* Encrypts all N bytes, in records of TLS_RECORD_MAX at most. Errors: Q_CLOSED unless tls_writable();
+ * Q_NOMEM, Q_TOO_BIG: of OUT. */
 int tls_write(struct tls_session *s, const void *p, size_t n, struct buf *out, struct error *e);
 /* No more tls_write() follows: says so to the other side, whose bytes can still be read. */
 void tls_end(struct tls_session *s, struct buf *out);

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "node/env/net/tls.h"
+
 enum { SERIAL_BYTES = 16, PEM_MAX = 64 * 1024 };
 
 static int add_name(GENERAL_NAMES *names, const char *text, struct error *e)
@@ -150,6 +152,7 @@ static bool write_pem(const X509 *x, const EVP_PKEY *key, struct buf *ret_certif
 int tls_make_certificate(const struct tls_subject *subject, struct buf *ret_certificate, struct buf *ret_key,
                          struct error *e)
 {
+    tls_init();
     X509 *x = X509_new(), *ca = NULL;
     EVP_PKEY *key = EVP_EC_gen("P-256"), *ca_key = NULL;
     int rv = 0;

@@ -106,12 +106,22 @@ static struct buf *begin_line(struct http_request *r, const char *name)
     return b;
 }
 
+/* Control characters, which could end the line, become blanks. */
+static void put_line(struct buf *b, const char *p, size_t n)
+{
+    size_t at = b->len;
+
+    buf_put_bytes(b, p, n);
+    for (; at < b->len; at++) {
+        b->data[at] = b->data[at] < ' ' || b->data[at] == 0x7f ? ' ' : b->data[at];
+    }
+}
+
 void http_set_header(struct http_request *r, const char *name, const char *value)
 {
     struct buf *b = begin_line(r, name);
 
-    assert(http_is_plain(value, strlen(value), true));
-    buf_put_text(b, value);
+    put_line(b, value, strlen(value));
     buf_put_bytes(b, "\r\n", 2);
 }
 

@@ -673,11 +673,18 @@ static void drop_incoming(struct connection *c)
 
 /* ---- the socket ---- */
 
+/* Whether answers wait for the rest of a message of TLS itself. That is read even if no request may be: a
+ * byte at a time, so that no plaintext comes with it. */
+static bool awaits_tls(const struct connection *c)
+{
+    return c->line.tls != NULL && tls_stream_needs_input(c->line.tls);
+}
+
 static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_room)
 {
     struct connection *c = CAST(struct connection, handle->data, CONNECTION_MAGIC);
     (void)suggested;
-    *ret_room = uv_buf_init((char *)c->all->read_buffer, CONNECTION_READ_MAX);
+    *ret_room = uv_buf_init((char *)c->all->read_buffer, awaits_tls(c) ? 1 : CONNECTION_READ_MAX);
 }
 
 static bool is_loopback(const uv_tcp_t *tcp)
@@ -784,7 +791,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *room)
 {
     struct connection *c = CAST(struct connection, stream->data, CONNECTION_MAGIC);
 
-    if (n == UV_EOF) {
+    if (n == UV_EOF && !awaits_tls(c)) {
         c->eof = true;
         drop_incoming(c);
         LIST_EACH (&c->line.requests, link) {
@@ -795,14 +802,20 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *room)
         return;
     } else {
         metric_add(&c->all->metrics[CONNECTIONS_RECEIVED], n);
-        if (c->line.tls != NULL && !c->last && n > 0) {
+        if (awaits_tls(c) && n > 0) {
+            tls_stream_receive(c->tls, room->base, (size_t)n);
+            look_at_tls(c);
+        } else if (c->line.tls != NULL && !c->last && n > 0) {
             c->input = tls_stream_receive(c->tls, room->base, (size_t)n);
             look_at_tls(c);
-        } else if (!c->last) {
+        } else if (!c->last && n > 0) {
             c->input = cursor_of(room->base, (size_t)n);
         }
     }
     step(c);
+    if (c->line.tls != NULL) {
+        tls_stream_resume(c->tls);
+    }
 }
 
 /* ---- what happens next ---- */
@@ -893,7 +906,8 @@ static void step(struct connection *c)
             return;
         }
     }
-    read = !c->eof && (c->last || wants_more(c)) && !(c->line.tls != NULL && tls_stream_busy(c->line.tls));
+    read = !c->eof && (c->last || wants_more(c) || awaits_tls(c)) &&
+           !(c->line.tls != NULL && tls_stream_busy(c->line.tls));
     if (read != c->reading) {
         c->reading = read;
         if (!read) {

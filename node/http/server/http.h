@@ -48,8 +48,8 @@ bool http_is_plain(const char *p, size_t n, bool blanks);
 /* Decodes %XX in N bytes of a path segment; TO needs N bytes. False on a malformed escape. */
 bool http_decode_segment(const char *from, size_t n, char *to, size_t *ret_len);
 
-/* Sets a header of the answer, in place of an earlier one of that name. Name and value are copied; a value
- * with control characters is refused by assert (they come from us). */
+/* Sets a header of the answer, in place of an earlier one of that name. Name and value are copied; control
+ * characters in the value become blanks. */
 void http_set_header(struct http_request *r, const char *name, const char *value);
 void http_set_number(struct http_request *r, const char *name, uint64_t value);
 bool http_header_is_set(const struct http_request *r, const char *name);

@@ -14,6 +14,7 @@ enum {
     HANDSHAKE_OUT_MAX = 256 * 1024,         /* certificates may be long */
     RECORD_OUT_MAX = TLS_RECORD_MAX + 4096, /* and what the session says by itself */
     BUFFERED_MAX = 256,                     /* streams that keep their buffers */
+    LATE_MAX = 64, /* writes that wait for the socket: all but one are alerts that the client provokes */
 };
 
 enum { COUNT_DONE, COUNT_FAILED, COUNT_UNDER_WAY, COUNTS };
@@ -87,7 +88,8 @@ struct tls_stream {
     enum tls_stream_state state;
     struct handshake shake;
     bool freed;    /* while the thread has it */
-    bool stepping; /* in step_writes() */
+    bool stepping; /* in tls_stream_resume() */
+    bool broken;   /* a write has failed: so do all later ones */
     unsigned late; /* writes of ciphertext that the socket did not take at once */
     struct list writes;
     size_t queued; /* bytes in WRITES */
@@ -175,21 +177,19 @@ static void serve(struct thread *thread, struct list *taken, unsigned brief_ms)
 
 /* ---- ciphertext out ---- */
 
-static void step_writes(struct tls_stream *s);
-
 static void on_late(uv_write_t *write, int status)
 {
     struct tls_stream *s = CAST(struct tls_stream, write->data, STREAM_MAGIC);
 
     free(CONTAINER_OF(write, struct late, write));
-    if (--s->late == 0 && status == 0) {
-        step_writes(s);
-    } /* else the reader hears of it, or the stream is being closed */
+    s->late--;
+    s->broken = s->broken || status < 0;
+    tls_stream_resume(s);
 }
 
 static bool send_later(struct tls_stream *s, const uint8_t *p, size_t n)
 {
-    struct late *late = malloc(sizeof *late + n);
+    struct late *late = s->late < LATE_MAX ? malloc(sizeof *late + n) : NULL;
     uv_buf_t all;
 
     if (late == NULL) {
@@ -216,7 +216,19 @@ static bool send_out(struct tls_stream *s, struct buf *b)
                  (taken == b->len || send_later(s, b->data + taken, b->len - taken));
 
     buf_clear(b);
-    return sound;
+    s->broken = s->broken || !sound;
+    return !s->broken;
+}
+
+static bool is_broken(const struct tls_stream *s)
+{
+    return s->broken || s->state != TLS_STREAM_OPEN;
+}
+
+/* Whether the next record waits: for room in the socket, or for the rest of a message of the client. */
+static bool is_blocked(const struct tls_stream *s)
+{
+    return !is_broken(s) && (s->late > 0 || !tls_writable(s->session));
 }
 
 /* Encrypts and sends what fits into one record, from byte SKIP of PARTS. Returns how much that was; 0: the
@@ -240,17 +252,18 @@ static size_t send_record(struct tls_stream *s, const uv_buf_t *parts, unsigned 
         }
         n += part;
     }
-    return tls_write(s->session, from, n, &t->out, NULL) == 0 && send_out(s, &t->out) ? n : 0;
+    s->broken = is_broken(s) || tls_write(s->session, from, n, &t->out, NULL) != 0;
+    return send_out(s, &t->out) ? n : 0; /* also after a failure: OUT is shared with other streams */
 }
 
 int tls_stream_try_write(struct tls_stream *s, const uv_buf_t *parts, unsigned count)
 {
     size_t size = 0, taken = 0;
 
-    if (s->state != TLS_STREAM_OPEN) {
+    if (is_broken(s)) {
         return UV_EPIPE;
     }
-    if (s->late > 0 || s->stepping || !list_empty(&s->writes)) {
+    if (is_blocked(s) || s->stepping || !list_empty(&s->writes)) {
         return UV_EAGAIN;
     }
     for (unsigned i = 0; i < count; i++) {
@@ -269,11 +282,11 @@ int tls_stream_try_write(struct tls_stream *s, const uv_buf_t *parts, unsigned c
 int tls_stream_write(struct tls_stream *s, uv_write_t *write, const uv_buf_t *parts, unsigned count,
                      uv_write_cb done)
 {
-    struct waiting_write *w = calloc(1, sizeof *w);
+    struct waiting_write *w = is_broken(s) ? NULL : calloc(1, sizeof *w);
 
-    assert((s->late > 0 || s->stepping) && count <= 2);
+    assert(count <= 2);
     if (w == NULL) {
-        return UV_ENOMEM;
+        return is_broken(s) ? UV_EPIPE : UV_ENOMEM;
     }
     w->write = write;
     w->done = done;
@@ -307,11 +320,10 @@ static void give_back(struct waiting_write *w, int status)
     done(write, status);
 }
 
-/* The socket has room again. The callbacks may write more, or close the socket. */
-static void step_writes(struct tls_stream *s)
+void tls_stream_resume(struct tls_stream *s)
 {
     s->stepping = true;
-    while (s->late == 0 && !list_empty(&s->writes) && !uv_is_closing((uv_handle_t *)s->tcp)) {
+    while (!list_empty(&s->writes) && !is_blocked(s) && !uv_is_closing((uv_handle_t *)s->tcp)) {
         struct waiting_write *w = CONTAINER_OF(s->writes.next, struct waiting_write, link);
         size_t n = send_record(s, w->parts, 2, 0);
 
@@ -324,6 +336,11 @@ static void step_writes(struct tls_stream *s)
     s->stepping = false;
 }
 
+bool tls_stream_needs_input(const struct tls_stream *s)
+{
+    return !is_broken(s) && !tls_writable(s->session);
+}
+
 size_t tls_stream_queued(const struct tls_stream *s)
 {
     return s->queued + uv_stream_get_write_queue_size(s->tcp);
@@ -331,7 +348,7 @@ size_t tls_stream_queued(const struct tls_stream *s)
 
 void tls_stream_end(struct tls_stream *s)
 {
-    if (s->state == TLS_STREAM_OPEN && list_empty(&s->writes)) {
+    if (!is_broken(s) && list_empty(&s->writes)) {
         tls_end(s->session, &s->shared->out);
         send_out(s, &s->shared->out); /* without it the client only knows less */
     }
@@ -349,7 +366,11 @@ static struct cursor decrypt(struct tls_stream *s, struct cursor in)
         result = tls_read(s->session, &in, &t->out, t->plain + len, PLAIN_MAX - len, &n, &s->shake.e);
         len += result == TLS_OK ? n : 0;
     } while (result == TLS_OK && (cursor_left(&in) > 0 || tls_pending(s->session)));
-    if (!send_out(s, &t->out) || result == TLS_FAILED) {
+    if (!send_out(s, &t->out) && result != TLS_FAILED) {
+        error_set(&s->shake.e, Q_CLOSED, "the client has closed the connection");
+        result = TLS_FAILED;
+    }
+    if (result == TLS_FAILED) {
         s->state = TLS_STREAM_FAILED;
     }
     return cursor_of(t->plain, len); /* after TLS_ENDED, the socket's end follows */

@@ -63,9 +63,15 @@ struct cursor tls_stream_receive(struct tls_stream *s, const void *p, size_t n);
 
 /* As uv_try_write(): the number of bytes that were taken; UV_EAGAIN; another one if the stream is broken. */
 int tls_stream_try_write(struct tls_stream *s, const uv_buf_t *parts, unsigned count);
-/* As uv_write(), for what tls_stream_try_write() has just not taken: at most two parts. */
+/* As uv_write(), for what tls_stream_try_write() has just not taken: at most two parts. Errors:
+ * UV_EPIPE, UV_ENOMEM. DONE hears of a broken connection also while the socket is not read. */
 int tls_stream_write(struct tls_stream *s, uv_write_t *write, const uv_buf_t *parts, unsigned count,
                      uv_write_cb done);
+/* Whether writes wait for the rest of a message of the client: see tls_writable(). */
+bool tls_stream_needs_input(const struct tls_stream *s);
+/* After tls_stream_receive(): sends the writes that wait, or fails them. Their callbacks may write more, or
+ * close the socket. */
+void tls_stream_resume(struct tls_stream *s);
 /* Two parts without their first N bytes. True: nothing is left. */
 bool tls_stream_skip(uv_buf_t parts[2], size_t n);
 /* Bytes that the client has not taken yet. */

@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 #include <sys/wait.h>
 
+#include "node/env/net/tls_certificate.h"
 #include "tests/unit/node/embedded.h"
 
 enum { WAIT_MS = 30000, ROW_BYTES = 200 * 1000 };
@@ -112,6 +113,34 @@ END_TEST(rights_that_are_given_up_too_late_are_named)
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_true(WIFEXITED(status));
     assert_int_equal(WEXITSTATUS(status), 0);
+}
+
+static bool exits_with_a_node;
+
+/* Runs behind all handlers of exit(), when the node's threads still do. */
+__attribute__((destructor)) static void use_openssl_last(void)
+{
+    struct buf certificate = {0}, key = {0};
+
+    if (exits_with_a_node) {
+        _exit(tls_make_certificate(&(struct tls_subject){0}, &certificate, &key, NULL));
+    }
+}
+
+END_TEST(a_program_that_exits_while_its_node_runs_leaves_openssl_usable)
+{
+    int status;
+
+    fflush(NULL);
+    pid_t child = fork();
+    if (child == 0) {
+        embedded_start(n);
+        exits_with_a_node = true;
+        exit(1);
+    }
+
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
 }
 
 static sem_t stopped;

@@ -46,16 +46,23 @@ void kit_make(const struct identity *ca, int begins, int expires, const char *co
     make(&subject, ret_identity);
 }
 
+void kit_make_ca(const struct identity *ca, const char *name, struct identity *ret_identity)
+{
+    make(&(struct tls_subject){.common_name = name,
+                               .is_ca = true,
+                               .begins = now_s() - DAY_S,
+                               .expires = now_s() + DAY_S,
+                               .ca = ca != NULL ? ca->certificate : NULL,
+                               .ca_key = ca != NULL ? ca->key : NULL},
+         ret_identity);
+}
+
 const struct identity *kit_ca(void)
 {
     static struct identity ca;
 
     if (ca.key[0] == '\0') {
-        make(&(struct tls_subject){.common_name = "CA of a test",
-                                   .is_ca = true,
-                                   .begins = now_s() - DAY_S,
-                                   .expires = now_s() + DAY_S},
-             &ca);
+        kit_make_ca(NULL, "CA of a test", &ca);
     }
     return &ca;
 }

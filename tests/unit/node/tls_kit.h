@@ -14,5 +14,7 @@ const struct identity *kit_ca(void);
  * now. */
 void kit_make(const struct identity *ca, int begins, int expires, const char *const *names,
               struct identity *ret_identity);
+/* Another CA, signed by CA, NULL: by itself. */
+void kit_make_ca(const struct identity *ca, const char *name, struct identity *ret_identity);
 
 #endif

@@ -193,6 +193,26 @@ static void expect_refusal(struct pair *p, const char *name, const char *client_
     }
 }
 
+TLS_TEST(the_issuing_ca_alone_is_enough_to_trust_a_certificate)
+{
+    static const char *const names[] = {"DNS:localhost", NULL};
+    struct identity issuing, issued;
+    kit_make_ca(kit_ca(), "issuing CA", &issuing);
+    kit_make(&issuing, -1, 1, names, &issued);
+    p->client.config.ca = p->server.config.ca = issuing.certificate;
+    p->server.config.verify = TLS_VERIFY_CA;
+    show(&p->client, &issued);
+    show(&p->server, &issued);
+    struct tls_context *own = context(&p->server.config);
+
+    expect_open(p, "localhost");
+    assert_int_equal(tls_context_check(own, tls_context_begins(own) + 1, NULL), 0);
+    tls_context_release(own);
+
+    show(&p->server, kit_localhost()); /* of the root, which the client does not know */
+    expect_refusal(p, "localhost", "unknown CA", "does not know the CA");
+}
+
 TLS_TEST(a_key_is_replaced_when_it_has_encrypted_enough)
 {
     enum { MESSAGES = 9, EACH = 3 };
