@@ -6,10 +6,9 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "snapshots/chunks/rebase.h"
 #include "snapshots/chunks/sweep.h"
 #include "storage/integrity/page_sum.h"
-
-#define CURE "set backup-dir, or --to, to a new directory (quorate recover and restore make another cluster)"
 
 static int open_dir(struct backup *b, const char *dir, bool reads, struct error *e)
 {
@@ -94,6 +93,19 @@ static int load_before(struct backup *b, struct error *e)
                                  &b->before, e);
 }
 
+/* E says that the backups are those of another cluster. The directory that is proposed needs no new rights.
+ */
+static int propose_directory(const struct backup *b, const uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES],
+                             struct error *e)
+{
+    struct error why = *e;
+
+    return error_set(e, Q_MISMATCH,
+                     "%.200s: set backup-dir, or --to, to a new directory, such as %.160s/%08" PRIx32
+                     " (quorate recover and restore make another cluster)",
+                     why.text, b->dir, get_le32(cluster_id));
+}
+
 int backup_check_cluster(struct backup *b, const uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES],
                          struct error *e)
 {
@@ -104,10 +116,10 @@ int backup_check_cluster(struct backup *b, const uint8_t cluster_id[MANIFEST_CLU
         return rv;
     }
     if (other->chunks > 0 && memcmp(other->cluster_id, cluster_id, sizeof other->cluster_id) != 0) {
-        return error_set(e, Q_MISMATCH,
-                         "it holds backups of another cluster (\"%s\", backup %" PRIu64 "-%" PRIu64
-                         "): " CURE,
-                         other->cluster_name, other->index, other->term);
+        error_set(e, Q_MISMATCH,
+                  "it holds backups of another cluster (\"%s\", backup %" PRIu64 "-%" PRIu64 ")",
+                  other->cluster_name, other->index, other->term);
+        return propose_directory(b, cluster_id, e);
     }
     return 0;
 }
@@ -154,11 +166,11 @@ static int check_new(struct backup *b, const struct manifest *m, struct error *e
     bool whole = !lacks(b, &there, &first);
     manifest_close(&there);
     if (!same) {
-        return error_set(e, Q_MISMATCH,
-                         "backup %" PRIu64 "-%" PRIu64
-                         " is there with other content: it is of another cluster "
-                         "that was begun with the same members: " CURE,
-                         m->index, m->term);
+        error_set(e, Q_MISMATCH,
+                  "backup %" PRIu64 "-%" PRIu64 " is there with other content: it is of another cluster "
+                  "that was begun with the same members",
+                  m->index, m->term);
+        return propose_directory(b, m->cluster_id, e);
     }
     return whole ? error_set(e, Q_CONFLICT, "backup %" PRIu64 "-%" PRIu64 " is there already", m->index,
                              m->term)
@@ -286,8 +298,11 @@ static unsigned count_old(const struct backup *b, const struct backup_prune *pru
 static int sweep(struct backup *b, struct backup_prune *prune, struct error *e)
 {
     struct sweep sweep = {.store = b->chunks};
-    int rv = sweep_keep(&sweep, &b->manifest, e);
+    uint64_t chunks, bytes;
+    /* A chunk that was rewritten, also by an earlier process, needs its old base until that is durable. */
+    int rv = chunk_store_sync(b->chunks, e);
 
+    rv = rv == 0 ? sweep_keep(&sweep, &b->manifest, e) : rv;
     for (unsigned i = 0; rv == 0 && i < b->catalog->count; i++) {
         const struct catalog_entry *entry = &b->catalog->entry[i];
         struct manifest m;
@@ -297,7 +312,45 @@ static int sweep(struct backup *b, struct backup_prune *prune, struct error *e)
             manifest_close(&m);
         }
     }
-    return sweep_end(&sweep, rv, &prune->chunks, &prune->bytes, e);
+    rv = sweep_end(&sweep, rv, &chunks, &bytes, e);
+    prune->chunks += chunks;
+    prune->bytes += bytes;
+    return rv;
+}
+
+static int rebase(struct backup *b, const struct backup_prune *prune, struct error *e)
+{
+    struct rebase rebase = {.store = b->chunks, .progress = prune->progress, .ctx = prune->ctx};
+    int rv = 0;
+
+    for (unsigned i = b->catalog->count; rv == 0 && i > 0; i--) {
+        const struct catalog_entry *entry = &b->catalog->entry[i - 1];
+        struct manifest m;
+        rv = catalog_load(b->catalog, entry->index, entry->term, &m, e);
+        if (rv == 0) {
+            rv = rebase_keep(&rebase, &m, e);
+            manifest_close(&m);
+        }
+    }
+    return rebase_end(&rebase, rv, e);
+}
+
+/* Leaves only the chunks that backups name. On a full disk it takes turns: each sweep makes room for more. */
+static int remove_unnamed(struct backup *b, struct backup_prune *prune, struct error *e)
+{
+    uint64_t removed;
+    int rv;
+
+    do {
+        removed = prune->chunks;
+        rv = rebase(b, prune, e);
+        if (rv == 0 || rv == Q_NO_SPACE) {
+            int swept = sweep(b, prune, e);
+            rv = swept != 0 ? swept : rv;
+        }
+    } while (rv == Q_NO_SPACE && prune->chunks > removed);
+    rv = rv == 0 ? chunk_store_sync(b->chunks, e) : rv;
+    return rv == 0 ? 0 : error_wrap(e, "data of removed backups is left until a prune succeeds");
 }
 
 static unsigned count_damaged(const struct backup *b)
@@ -335,7 +388,7 @@ int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e)
     }
     prune->damaged = count_damaged(b);
     prune->kept = b->catalog->count - prune->damaged;
-    return prune->damaged == 0 ? sweep(b, prune, e) : 0;
+    return prune->damaged == 0 ? remove_unnamed(b, prune, e) : 0;
 }
 
 /* ---- verifying all ---- */

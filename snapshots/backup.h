@@ -83,13 +83,17 @@ bool backup_make_room(struct backup *b);
 struct backup_prune {
     unsigned keep;      /* 0: no limit */
     uint64_t before_ms; /* 0: no limit */
+    void (*progress)(void *ctx, uint64_t chunks_done,
+                     uint64_t chunks_all); /* of those that are rewritten; may be NULL */
+    void *ctx;
     /* What has happened. */
     unsigned backups;       /* that were removed */
     unsigned kept;          /* that are left */
     unsigned damaged;       /* manifests among them: chunks were not looked at */
     uint64_t chunks, bytes; /* that were removed */
 };
-/* After an error some may have gone: the same again goes on. Errors: Q_IO, Q_NOMEM, Q_CORRUPT. */
+/* Afterwards the directory durably has only the chunks that the remaining backups name (chunks/rebase.h).
+ * After an error some may have gone: the same again goes on. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM, Q_CORRUPT. */
 int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e);
 
 /* Reads all that a directory of backups holds, and names what is damaged. It changes nothing, unless it is

@@ -47,6 +47,13 @@ int chunk_store_open(struct env *env, const char *dir, bool reads, struct chunk_
     return 0;
 }
 
+static void forget_waiting(struct chunk_store *s, unsigned i)
+{
+    if (!s->waiting[i].replaces) {
+        name_set_remove(&s->names, &s->waiting[i].name);
+    }
+}
+
 /* Those from FROM on, as if they had never been put. */
 static void drop_waiting(struct chunk_store *s, unsigned from)
 {
@@ -54,7 +61,7 @@ static void drop_waiting(struct chunk_store *s, unsigned from)
         char text[CHUNK_HEX];
         chunk_name_text(&s->waiting[i].name, text);
         whole_file_drop(s->env, s->dir, text, s->waiting[i].file);
-        name_set_remove(&s->names, &s->waiting[i].name);
+        forget_waiting(s, i);
     }
     s->waiting_count = 0;
 }
@@ -69,7 +76,7 @@ static int settle(struct chunk_store *s, struct error *e)
         rc = whole_file_end(s->env, s->dir, text, s->waiting[i].file, e);
         if (rc != 0) {
             error_wrap(e, "chunk %s", text);
-            name_set_remove(&s->names, &s->waiting[i].name);
+            forget_waiting(s, i);
             drop_waiting(s, i + 1);
         }
     }
@@ -95,6 +102,8 @@ static int put(struct chunk_store *s, const struct chunk_name *name, const void 
                struct error *e)
 {
     char text[CHUNK_HEX];
+    s->waiting[s->waiting_count].name = *name;
+    s->waiting[s->waiting_count].replaces = chunk_store_has(s, name);
     /* First: what cannot be remembered is not written. */
     int rc = name_set_add(&s->names, name, e);
     if (rc != 0) {
@@ -103,10 +112,9 @@ static int put(struct chunk_store *s, const struct chunk_name *name, const void 
     chunk_name_text(name, text);
     struct env_file *file;
     if ((rc = whole_file_begin(s->env, s->dir, text, bytes, n, &file, e)) != 0) {
-        name_set_remove(&s->names, name);
+        forget_waiting(s, s->waiting_count);
         return error_wrap(e, "chunk %s", text);
     }
-    s->waiting[s->waiting_count].name = *name;
     s->waiting[s->waiting_count++].file = file;
     s->unsynced = true;
     s->written += n;
@@ -208,6 +216,15 @@ static int resolve(struct env *env, const char *chunks, const struct chunk_name 
     return rc != 0 ? rc : chunk_encode(p->plain, p->n, bytes, e);
 }
 
+static bool has_left_base(struct env *env, const char *chunks, const struct chunk_name *name,
+                          const struct chunk_name *base, struct buf *bytes)
+{
+    struct chunk_name now;
+    struct error ignored;
+    return read_file(env, chunks, name, bytes, &ignored) == 0 &&
+           !(chunk_over_base(bytes->data, bytes->len, &now) && chunk_name_equal(&now, base));
+}
+
 static int read_chunk(struct env *env, const char *chunks, const struct chunk_name *name, unsigned depth,
                       struct buf *ret_encoded, struct error *e)
 {
@@ -220,6 +237,10 @@ static int read_chunk(struct env *env, const char *chunks, const struct chunk_na
     if ((rc = pair_new(&p, e)) == 0) {
         rc = resolve(env, chunks, &base, depth, p, ret_encoded, e);
         pair_free(p);
+    }
+    /* Another process may have rewritten it since its file was read, and removed the base. */
+    if (rc == Q_CORRUPT && depth < DEPTH_MAX && has_left_base(env, chunks, name, &base, ret_encoded)) {
+        return read_chunk(env, chunks, name, depth + 1, ret_encoded, e);
     }
     if (rc != 0) {
         char text[CHUNK_HEX];
@@ -302,14 +323,11 @@ static int load_base(struct chunk_store *s, struct chunk_name *base, struct pair
     return rc != 0 ? rc : chunk_decode(p->bytes.data, p->bytes.len, base, p->base, &p->base_n, e);
 }
 
-int chunk_store_put(struct chunk_store *s, const struct chunk_name *name, const void *encoded, size_t n,
+static int put_over(struct chunk_store *s, const struct chunk_name *name, const void *encoded, size_t n,
                     const struct chunk_name *base, struct error *e)
 {
     struct error no_base;
     struct pair *p = NULL;
-    if (chunk_store_has(s, name)) {
-        return 0;
-    }
     if (base == NULL || !chunk_store_has(s, base)) {
         return put(s, name, encoded, n, e);
     }
@@ -332,6 +350,37 @@ int chunk_store_put(struct chunk_store *s, const struct chunk_name *name, const 
     return rc;
 }
 
+int chunk_store_put(struct chunk_store *s, const struct chunk_name *name, const void *encoded, size_t n,
+                    const struct chunk_name *base, struct error *e)
+{
+    return chunk_store_has(s, name) ? 0 : put_over(s, name, encoded, n, base, e);
+}
+
+static bool is_waiting(const struct chunk_store *s, const struct chunk_name *name)
+{
+    for (unsigned i = 0; i < s->waiting_count; i++) {
+        if (chunk_name_equal(&s->waiting[i].name, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int chunk_store_rewrite(struct chunk_store *s, const struct chunk_name *name, const struct chunk_name *base,
+                        struct error *e)
+{
+    struct pair *p = NULL;
+    int rc = base != NULL && is_waiting(s, base) ? settle(s, e) : 0; /* else its old file would be read */
+    if (rc != 0 || (rc = pair_new(&p, e)) != 0) {
+        return rc;
+    }
+    rc = chunk_store_get(s, name, &p->bytes, e);
+    rc = rc == 0 ? chunk_decode(p->bytes.data, p->bytes.len, name, p->plain, &p->n, e) : rc;
+    rc = rc == 0 ? put_over(s, name, p->bytes.data, p->bytes.len, base, e) : rc;
+    pair_free(p);
+    return rc;
+}
+
 int chunk_store_remove(struct chunk_store *s, const struct chunk_name *name, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
@@ -340,6 +389,7 @@ int chunk_store_remove(struct chunk_store *s, const struct chunk_name *name, str
         return rc;
     }
     name_set_remove(&s->names, name);
+    s->unsynced = !s->reads;
     return 0;
 }
 

@@ -26,6 +26,7 @@ struct chunk_store {
     struct { /* files that are written and wait for their sync: the first one of them pays for all */
         struct chunk_name name;
         struct env_file *file;
+        bool replaces; /* an older file of the chunk, which stays if this one fails */
     } waiting[CHUNK_STORE_WAITING];
     unsigned waiting_count;
     bool reads;      /* somebody else's files: they stay as they are */
@@ -51,6 +52,11 @@ bool chunk_store_has(const struct chunk_store *s, const struct chunk_name *name)
  * that is not there, or damaged, is no error: the chunk is stored whole. */
 int chunk_store_put(struct chunk_store *s, const struct chunk_name *name, const void *encoded, size_t n,
                     const struct chunk_name *base, struct error *e);
+/* Stores a chunk that is there again, whole or over BASE as above. BASE is whole, or was just rewritten so.
+ * Until the next chunk_store_sync(), and after a failure, the old file may count, and needs its base. Errors:
+ * as chunk_store_get() and chunk_store_put(). */
+int chunk_store_rewrite(struct chunk_store *s, const struct chunk_name *name, const struct chunk_name *base,
+                        struct error *e);
 /* All that was put is durable. Q_NO_SPACE; Q_IO: final, as after any failed sync. */
 int chunk_store_sync(struct chunk_store *s, struct error *e);
 /* RET_ENCODED is emptied first and gets the encoded chunk, whichever way it is stored. It is anything until
@@ -64,8 +70,8 @@ int chunk_store_read(struct env *env, const char *dir, const struct chunk_name *
 /* Whether RC, of reading a chunk or a manifest that is kept, says that it is damaged, lost or unreadable: the
  * snapshot is of no use then. Else memory was lacking, or the process ends. */
 bool chunk_store_is_damage(int rc);
-/* Not there is fine. What is removed may come back by a power loss. Of a store that was opened to read only
- * the name is forgotten. Q_IO. */
+/* Not there is fine. What is removed may come back by a power loss before the next chunk_store_sync(). Of a
+ * store that was opened to read only the name is forgotten. Q_IO. */
 int chunk_store_remove(struct chunk_store *s, const struct chunk_name *name, struct error *e);
 /* What the chunk is stored as a difference to; *RET_IS_OVER false: nothing. Errors: Q_NOT_FOUND, Q_IO. */
 int chunk_store_base(struct chunk_store *s, const struct chunk_name *name, bool *ret_is_over,

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "node/cli/answer.h"
+#include "node/cli/backup/pruning.h"
 #include "node/cli/clock.h"
 #include "node/cli/command.h"
 #include "node/cli/progress.h"
@@ -170,7 +171,7 @@ static int run_prune(const struct args *a, struct env *env, struct error *e)
     if (rv != 0) {
         return rv;
     }
-    rv = backup_prune(backup, &prune, e);
+    rv = pruning_run(backup, &prune, e);
     backup_close(backup);
     if (rv != 0) {
         return rv;
@@ -181,10 +182,6 @@ static int run_prune(const struct args *a, struct env *env, struct error *e)
     } else {
         printf("removed %u backups and %" PRIu64 " chunks, %.1f MB; %u backups are left\n", prune.backups,
                prune.chunks, (double)prune.bytes / 1e6, prune.kept);
-    }
-    if (prune.damaged > 0 && !args_flag(a, "json")) {
-        printf("%u damaged manifests stay until they are older than what is kept, and so does every chunk\n",
-               prune.damaged);
     }
     return 0;
 }

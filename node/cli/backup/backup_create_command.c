@@ -7,6 +7,7 @@
 #include "base/pace.h"
 #include "node/cli/answer.h"
 #include "node/cli/backup/local_files.h"
+#include "node/cli/backup/pruning.h"
 #include "node/cli/clock.h"
 #include "node/cli/command.h"
 #include "node/cli/net/client.h"
@@ -449,7 +450,7 @@ static int create(struct copy *c, struct env *env, struct error *e)
     }
     if (rv == 0 && args_given(c->args, "keep")) {
         c->prune.keep = (unsigned)args_number(c->args, "keep");
-        rv = backup_prune(c->backup, &c->prune, e);
+        rv = pruning_run(c->backup, &c->prune, e);
     }
     backup_close(c->backup);
     c->elapsed_us = clock_us() - started_us;

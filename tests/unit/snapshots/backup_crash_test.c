@@ -92,8 +92,8 @@ TEST_CASE(power_fails_anywhere_in_pruning)
         rig_crash(&r);
         expect_whole(&r, at, &backups);
         assert_int_equal(backups, 2);
-        assert_int_equal(prune(&r, 2), 0);                /* what a crash brought back */
-        assert_int_equal(backups_count(&r, "chunks"), 7); /* two of them only as bases */
+        assert_int_equal(prune(&r, 2), 0); /* what a crash brought back */
+        assert_int_equal(backups_count(&r, "chunks"), 5);
         assert_true(backups_restore(&r, 40, &snapshot));
         snapshot_close(&snapshot);
         rig_done(&r);
@@ -130,6 +130,57 @@ TEST_CASE(a_disk_that_is_full_costs_nothing_that_is_there)
     assert_int_equal(backups, 2);
     assert_true(backups_restore(&r, 20, &snapshot));
     manifest_close(&m);
+    snapshot_close(&snapshot);
+    rig_done(&r);
+}
+
+/* Each chunk of the newer backups is a difference to one of the oldest. */
+static void make_differences(struct rig *r, struct snapshot *snapshot, unsigned chunks)
+{
+    for (unsigned i = 1; i <= 3; i++) {
+        for (unsigned k = 0; k < chunks; k++) {
+            snapshot_change(snapshot, k * CHUNK_PAGES + 1, i);
+        }
+        backups_make(r, snapshot, 10 * i);
+    }
+}
+
+TEST_CASE(a_prune_needs_room_for_a_few_chunks_only_and_loses_nothing_without)
+{
+    struct snapshot snapshot = snapshot_make(10 * CHUNK_PAGES, 1);
+    struct rig r;
+    unsigned backups;
+
+    rig_init(&r, 5);
+    make_differences(&r, &snapshot, 10);
+
+    sim_disk_capacity(r.node, sim_disk_used(sim_node_disk(r.node)));
+    assert_int_equal(prune(&r, 2), Q_NO_SPACE);
+    expect_whole(&r, 0, &backups);
+    sim_disk_capacity(r.node, sim_disk_used(sim_node_disk(r.node)) + 2 * CHUNK_BYTES);
+    assert_int_equal(prune(&r, 2), 0);
+
+    sim_disk_capacity(r.node, 0);
+    expect_whole(&r, 0, &backups);
+    assert_int_equal(backups, 2);
+    assert_int_equal(backups_count(&r, "chunks"), 20);
+    assert_true(backups_restore(&r, 30, &snapshot));
+    snapshot_close(&snapshot);
+    rig_done(&r);
+}
+
+TEST_CASE(backups_that_stay_are_still_stored_as_differences)
+{
+    struct snapshot snapshot = snapshot_make(10 * CHUNK_PAGES, 1);
+    struct rig r;
+
+    rig_init(&r, 5);
+    make_differences(&r, &snapshot, 10);
+    uint64_t before = sim_disk_used(sim_node_disk(r.node));
+
+    assert_int_equal(prune(&r, 2), 0);
+
+    assert_true(sim_disk_used(sim_node_disk(r.node)) < before);
     snapshot_close(&snapshot);
     rig_done(&r);
 }

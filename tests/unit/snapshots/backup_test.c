@@ -343,9 +343,9 @@ RIG_TEST(all_but_the_newest_few_go)
 
     assert_int_equal(p.backups, 3);
     assert_int_equal(p.kept, 2);
-    assert_int_equal(p.chunks, 2); /* what the others are differences to stays */
+    assert_int_equal(p.chunks, 3); /* also what the others were differences to */
     assert_true(p.bytes > 0);
-    assert_int_equal(backups_count(r, "chunks"), 22);
+    assert_int_equal(backups_count(r, "chunks"), 21);
     assert_string_equal(backups_verify(r, &verify), "");
     assert_int_equal(verify.backups, 2);
     assert_true(backups_restore(r, 50, &snapshot));
@@ -397,7 +397,7 @@ RIG_TEST(nothing_is_swept_while_nobody_knows_what_a_backup_needs)
     p = prune(r, 1, 0);
     assert_int_equal(p.damaged, 0);
     assert_int_equal(p.kept, 1);
-    assert_int_equal(p.chunks, 2);
+    assert_int_equal(p.chunks, 3);
     assert_true(backups_restore(r, 40, &snapshot));
 }
 
@@ -456,13 +456,26 @@ RIG_TEST(a_lost_chunk_of_a_pruned_backup_breaks_no_later_one)
     struct backup_verify verify = {.remove_damaged = false};
     const char *lost = make_two(r);
 
-    assert_int_equal(prune(r, 1, 0).backups, 1);
+    rig_unlink(r, "backups/manifests/10-1.manifest"); /* as a prune of release 0.2 left it */
     rig_unlink(r, lost);
 
     snapshot_change(&snapshot, CHUNK_PAGES + 1, 2);
     assert_int_equal(backups_make(r, &snapshot, 30).chunks_new, 2);
     assert_string_equal(backups_verify(r, &verify), "");
     assert_true(backups_restore(r, 30, &snapshot));
+}
+
+RIG_TEST(a_prune_removes_the_bases_that_an_older_release_kept)
+{
+    const char *base = make_two(r);
+
+    rig_unlink(r, "backups/manifests/10-1.manifest");
+    assert_true(rig_exists(r, base));
+
+    assert_int_equal(prune(r, 1, 0).backups, 0);
+
+    assert_int_equal(backups_count(r, "chunks"), 20);
+    assert_true(backups_restore(r, 20, &snapshot));
 }
 
 RIG_TEST(what_broken_off_backups_left_gives_way_when_the_disk_is_full)
