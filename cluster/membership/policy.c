@@ -51,6 +51,11 @@ static bool majority_answers_without(const struct policy_view *view, uint64_t id
 
 /* Requests. */
 
+/* For a node that asks to join as a member that exists. Takes the id of that member twice. */
+#define LOST_FILES                                                                                           \
+    "If this machine has lost the files of that node, run quorate setup DIR --replace %" PRIu64              \
+    ", or start it with --replace %" PRIu64 " and without --id"
+
 struct check {
     const struct policy_view *view;
     const struct member_request *request;
@@ -123,7 +128,10 @@ static int check_address(const struct check *c, uint64_t id, uint64_t replaced, 
     for (EACH(m, c->view)) {
         if (!is_leaving(m) && m->id != replaced && m->id != id &&
             strcmp(m->address, c->request->address) == 0) {
-            return error_set(e, Q_CONFLICT, "address %s is that of member %" PRIu64, m->address, m->id);
+            return c->request->incarnation != 0
+                       ? error_set(e, Q_CONFLICT, "address %s is that of member %" PRIu64 ". " LOST_FILES,
+                                   m->address, m->id, m->id, m->id)
+                       : error_set(e, Q_CONFLICT, "address %s is that of member %" PRIu64, m->address, m->id);
         }
     }
     return 0;
@@ -189,8 +197,9 @@ static int check_same_node(const struct check *c, const struct policy_member *m,
     }
     if (incarnation != 0 && m->incarnation != incarnation && (m->incarnation != 0 || m->changed == 0)) {
         return error_set(e, Q_CONFLICT,
-                         "id %" PRIu64 " belongs to the node at %s: an id is used once, choose another",
-                         m->id, m->address);
+                         "id %" PRIu64 " belongs to the node at %s, and an id is used once. " LOST_FILES
+                         ". Another machine needs another id",
+                         m->id, m->address, m->id, m->id);
     }
     if (incarnation == 0 && strcmp(m->address, c->request->address) != 0) {
         return error_set(e, Q_CONFLICT, "id %" PRIu64 " is that of the member at %s", m->id, m->address);
@@ -358,6 +367,16 @@ static int check_replace(struct check *c, uint64_t old, uint64_t with, struct er
 
     if (old == with) {
         return error_set(e, Q_INVALID, "node %" PRIu64 " cannot take its own place", old);
+    }
+    if (joins && find(c->view, old) == NULL) {
+        /* A recovered cluster has forgotten its lost members, and lacks their votes. */
+        return count_voters(c->view) < c->view->target
+                   ? check_add(c, with, 0, e)
+                   : error_set(
+                         e, Q_NOT_FOUND,
+                         "no member has the id %" PRIu64
+                         ": set replace to an id in quorate member list, or leave it out to add this machine",
+                         old);
     }
     if ((!joins && check_successor(c, old, with, e)) || check_remove(c, old, e)) {
         return (int)e->code;

@@ -482,6 +482,10 @@ static void route_write(struct replica_request *q)
     struct error e;
 
     if ((q->decoded.flags & COMMAND_KEYED) != 0 && !takes_parts(rs)) {
+        if (leader == 0) {
+            no_leader(q); /* the rules of the cluster may only be unknown here */
+            return;
+        }
         finish_code(q, Q_BUSY,
                     "idempotency keys need all members of the cluster to run this release: nothing "
                     "was done");

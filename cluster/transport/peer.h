@@ -39,7 +39,7 @@ struct peer {
     char address[PEERS_ADDRESS_MAX + 1];
     char told[PEERS_ADDRESS_MAX + 1]; /* the address that it says is its own, if that is another one; or "" */
     char api_address[PEERS_ADDRESS_MAX + 1]; /* what it told last */
-    char refusal[ENV_REFUSAL_MAX];           /* why the last connection was refused; "": it was not */
+    char refusal[ERROR_TEXT_MAX];            /* why the last connection was refused; "": it was not */
     uint64_t last_received_ms;
     struct transport_reports reports;
     bool gone;

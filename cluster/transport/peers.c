@@ -374,7 +374,7 @@ void transport_refused(struct peers *p, enum handshake_role role, enum transport
 
     transport_count(p, by, 1);
     if (member != NULL) {
-        snprintf(member->refusal, sizeof member->refusal, "%.*s", ENV_REFUSAL_MAX - 1, why->text);
+        snprintf(member->refusal, sizeof member->refusal, "%s", why->text);
     }
     last->times++;
     if (p->self.closing ||

@@ -1609,12 +1609,11 @@ int consensus_recognise(struct consensus *c, uint64_t from, const struct meta_pe
         return 0;
     }
     error_set(e, Q_CONFLICT,
-              "the disk of node %" PRIu64 " is an old copy: node %" PRIu64 " has seen it in boot %" PRIu64
-              ", term %" PRIu64 ", with entry %" PRIu64 " of term %" PRIu64
-              " durable, but it is in boot %" PRIu64 ", term %" PRIu64 ", and durable up to entry %" PRIu64
-              ": " META_OLD_COPY,
-              c->config.id, from, seen->boots, seen->term, seen->durable_index, seen->durable_term,
-              state->boots, consensus_term(c), log_durable(c->log));
+              "the disk of node %" PRIu64 " is an old copy: " META_OLD_COPY " (node %" PRIu64
+              " saw boot %" PRIu64 ", term %" PRIu64 ", entry %" PRIu64 " of term %" PRIu64
+              "; the disk has boot %" PRIu64 ", term %" PRIu64 ", entry %" PRIu64 ")",
+              c->config.id, c->config.id, c->config.id, from, seen->boots, seen->term, seen->durable_index,
+              seen->durable_term, state->boots, consensus_term(c), log_durable(c->log));
     if (!c->dead) {
         retire(c, e);
     }

@@ -177,8 +177,10 @@ int consensus_seed_open(struct consensus_config *config, struct meta **ret_meta,
         return rv == Q_NOT_FOUND ? create_meta(config, ret_meta, e) : rv;
     }
     if (meta_state(*ret_meta)->retired) {
-        return error_set(e, Q_CONFLICT, "%s was found to be an old copy of its node's disk: " META_OLD_COPY,
-                         config->dir);
+        uint64_t id = meta_state(*ret_meta)->node_id;
+        return error_set(e, Q_CONFLICT,
+                         "%.150s was found to be an old copy of its node's disk: " META_OLD_COPY, config->dir,
+                         id, id);
     }
     if (config->any_cluster) {
         memcpy(config->cluster_id, meta_state(*ret_meta)->cluster_id, CLUSTER_ID_BYTES);

@@ -45,16 +45,18 @@
 enum { META_SLOT_BYTES = 8192, META_CONFIGURATION_MAX = 4096, META_PEERS_MAX = 64, META_MARKS = 32 };
 enum { CLUSTER_ID_BYTES = 16, META_ORIGIN_BYTES = 32 };
 
-/* For the operator of a node that has forgotten what it promised. */
-#define META_REPLACE_IT                                                                                      \
-    "keep its directory, which may be the last copy of some data, and replace it by a new member: quorated " \
-    "--join HOST:PORT --replace ID --dir NEW"
-/* Where two directories claim one id. It is short: see ENV_REFUSAL_MAX. */
+/* For the operator of a node that has forgotten what it promised. ID: a text, or a conversion of printf(). */
+#define META_REPLACE(id)                                                                                     \
+    "keep its directory, which may be the last copy of some data, and replace it: quorate setup DIR "        \
+    "--replace " id ", or quorated --join HOST:PORT --replace " id " --dir NEW"
+#define META_REPLACE_IT META_REPLACE("ID")
+/* Where two directories claim one id. */
 #define META_KEEP_BOTH "Delete neither: one may be the last copy of older data (docs/recovery.md)"
-/* The same where the node itself may be well, and this a copy that was started beside it. */
+/* The same where the node itself may be well, and this a copy that was started beside it. Takes its id twice.
+ */
 #define META_OLD_COPY                                                                                        \
-    "it must not vote any more. If that node runs elsewhere, leave that one alone, and move this directory " \
-    "away. If not, put its newest disk back, or " META_REPLACE_IT
+    "it must not vote any more. If that node runs elsewhere, leave that one alone. If not, put its newest "  \
+    "disk back, or " META_REPLACE("%" PRIu64)
 
 /* Why the database of this node is not served any more, at the index where it was found wrong. The numbers
  * are on disk. */

@@ -22,9 +22,10 @@ struct node_view {
     /* Of the connections that other nodes have to it, the weakest: "certificate", "tls", "none"; "" if no
      * node says. */
     char encryption[16];
-    char refusal[400]; /* why another node refuses its connections or its certificate; "": none does */
-    bool refused;      /* its connections */
-    char error[160];   /* why it did not answer */
+    char refusal[ERROR_TEXT_MAX]; /* why another node refuses its connections or its certificate; "": none
+                                     does */
+    bool refused;                 /* its connections */
+    char error[160];              /* why it did not answer */
 };
 
 struct cluster_view {
