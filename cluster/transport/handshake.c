@@ -288,7 +288,7 @@ static int check_wanted(const struct handshake *h, struct error *e)
     return h->role == HANDSHAKE_ACCEPTOR || h->other.id == h->wanted
                ? 0
                : error_set(e, Q_MISMATCH,
-                           "node %" PRIu64 " looks for node %" PRIu64 " there, but meets node %" PRIu64,
+                           "node %" PRIu64 " looks for node %" PRIu64 HANDSHAKE_MEETS_ANOTHER "%" PRIu64,
                            h->self->id, h->wanted, h->other.id);
 }
 

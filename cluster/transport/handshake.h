@@ -112,6 +112,9 @@ enum handshake_state {
     HANDSHAKE_REFUSED_THERE, /* the other side refused */
 };
 
+/* Part of the error with which a dialler refuses another node than the one that it wants. */
+#define HANDSHAKE_MEETS_ANOTHER " there, but meets node "
+
 struct handshake {
     const struct peers_self *self;
     enum handshake_role role;

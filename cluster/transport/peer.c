@@ -200,6 +200,7 @@ void peer_dial(struct peer *p)
     if (session_dial(&p->session, p->peers, p->id, peer_address(p), &session_callbacks, p, &e) != 0) {
         dial_later(p);
     }
+    p->session.searches = p->place >= PEER_ELSEWHERE;
 }
 
 void peer_redial(struct peer *p, bool close_up)

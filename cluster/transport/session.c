@@ -37,6 +37,10 @@ static void report(struct session *s, enum transport_metric by, const struct err
     enum handshake_role role = s->handshake.role;
     uint64_t id = role == HANDSHAKE_DIALLER ? s->handshake.wanted : s->handshake.other.id;
 
+    /* Only the dialler knows whether it has tried a wrong address, or one of several. */
+    if ((s->searches || role == HANDSHAKE_ACCEPTOR) && strstr(why->text, HANDSHAKE_MEETS_ANOTHER) != NULL) {
+        return;
+    }
     if (s->callbacks->refused != NULL) {
         s->callbacks->refused(s->owner, why);
     } else {

@@ -62,6 +62,7 @@ struct session {
     OBJECT_MAGIC;
     enum session_state state;
     bool was_ready;
+    bool searches; /* set by the owner after session_dial(): another member may well be at this address */
     struct peers *peers;
     struct env_conn *conn;
     struct env_timer *timer;
