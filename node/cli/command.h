@@ -41,6 +41,7 @@ struct command {
     unsigned option_count;
     const char *how; /* where several commands share a function: what it does for this one, as a->how */
     unsigned words_min, words_max; /* how many words may follow; words_max 0: no more than words_min */
+    bool offline; /* it asks no node, like those with FILES: certificates and logins do not matter */
     /* One of these does the work. It returns 0, the code of E, or an outcome. ASK gets a client for the
      * endpoints and the timeout that the arguments name; FILES the files of this machine as an env
      * (local_files.h); LOCAL the cluster on this machine that --dir names, and the node whose number is the

@@ -46,6 +46,8 @@ static void help_all(FILE *to)
     fprintf(to, "\nOptions of every command:\n");
     args_help(common, count, to);
     fprintf(to, "  %-22s %s\n", "-V, --version", "print the version");
+    fprintf(to,
+            "\nPages that messages name, such as docs/backup.md, are in /usr/share/doc/quorate-client.\n");
     fprintf(to, "\nExit status: 0 done, 1 failed, 2 wrong usage. The reason is on standard error.\n"
                 "quorate COMMAND --help shows the options of a command.\n");
 }
@@ -226,6 +228,16 @@ static int check_words(const struct command *c, const struct args *a, struct err
     return error_set(e, Q_INVALID, "%.*s is missing (usage: quorate %s %s)", n, word, c->name, c->usage);
 }
 
+/* The environment may name the files of a cluster that is gone. A local cluster has its own CA. */
+static int take_access(const struct command *c, const struct args *a, struct error *e)
+{
+    if (c->offline || c->files != NULL) {
+        return 0;
+    }
+    int rv = trust_take(a, e);
+    return rv == 0 || strncmp(c->name, "local ", strlen("local ")) == 0 ? credentials_take(a, e) : rv;
+}
+
 static int parse_and_run(const struct command *c, struct args *a, int argc, char **argv, struct error *e)
 {
     struct error wrong;
@@ -239,8 +251,7 @@ static int parse_and_run(const struct command *c, struct args *a, int argc, char
         help_command(c, stdout);
         return 0;
     }
-    if (check_words(c, a, e) != 0 || trust_take(a, e) != 0 || credentials_take(a, e) != 0 ||
-        command_check_options(a, e) != 0) {
+    if (check_words(c, a, e) != 0 || take_access(c, a, e) != 0 || command_check_options(a, e) != 0) {
         return OUTCOME_USAGE;
     }
     return is_quiet(c, a) ? run_quietly(c, a, e) : run_command(c, a, e);

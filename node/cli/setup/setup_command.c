@@ -580,7 +580,7 @@ const struct command setup_commands[] = {
      "address by which others reach the machine [NAME]. Prints the commands that come next.\n"
      "Files that exist stay, except that each machine gets the present accounts and secret of DIR.\n"
      "Later, more names add machines, with the ports of the first one.\n",
-     COMMAND_OPTIONS(options), .words_min = 1, .words_max = NODES_MAX + 1, .run = run},
+     COMMAND_OPTIONS(options), .words_min = 1, .words_max = NODES_MAX + 1, .offline = true, .run = run},
     {.name = NULL},
 };
 
@@ -639,11 +639,11 @@ const struct command account_commands[] = {
     {"account hash", "", "print the hash of a password, for the file of accounts",
      "The password is typed, or the first line of standard input. The hash is the value of\n"
      "\"password\" in the file that the option auth of quorated names.\n",
-     .run = run_hash},
+     .offline = true, .run = run_hash},
     {"account token", "NAME", "make a token, and its line for the file of accounts",
      "The token goes to standard output: > FILE, which only you can read then, and later\n"
      "--token-file FILE. The line for the file of accounts goes to standard error; the token\n"
      "cannot be read out of it.\n",
-     .words_min = 1, .run = run_token},
+     .words_min = 1, .offline = true, .run = run_token},
     {.name = NULL},
 };
