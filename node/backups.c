@@ -8,6 +8,7 @@
 #include "base/object.h"
 #include "base/whole_file.h"
 #include "node/log/log_lines.h"
+#include "node/path_advice.h"
 #include "snapshots/backup.h"
 
 enum {
@@ -54,6 +55,7 @@ static const struct metric counter_table[COUNTERS] = {
 };
 
 enum step {
+    PEEK,  /* out of turn: reads NEWEST_MS, and changes nothing; always succeeds */
     LOOK,  /* opens and locks it, if its backups are those of CLUSTER_ID: NEWEST_MS */
     BEGIN, /* a backup of the snapshot INDEX-TERM in SOURCE: MANIFEST; EXISTS if it is there already */
     COPY,  /* some of the chunks that it lacks; after the last one the backup is there: COMPLETE */
@@ -96,6 +98,7 @@ struct backups {
     struct env_timer *timer;
     bool running;      /* not IDLE; DIR is busy then, or a snapshot is being taken */
     uint64_t next_ms;  /* monotonic: not before */
+    uint64_t peek_ms;  /* the same for PEEK */
     uint64_t began_ms; /* monotonic: when the backup under way began */
     bool hangs;        /* so it was told of this step */
     struct replica_take take;
@@ -108,12 +111,12 @@ struct backups {
 
 /* ---- on the thread ---- */
 
-static int look(struct dir *d)
+static int open_and_find_newest(struct dir *d, enum backup_use use)
 {
     struct catalog *catalog;
 
     d->newest_ms = 0;
-    if (backup_open(d->env, d->path, BACKUP_CREATE, &d->backup, &d->failed) != 0 ||
+    if (backup_open(d->env, d->path, use, &d->backup, &d->failed) != 0 ||
         backup_check_cluster(d->backup, d->cluster_id, &d->failed) != 0) {
         return (int)d->failed.code;
     }
@@ -122,6 +125,20 @@ static int look(struct dir *d)
         uint64_t made_ms = catalog->entry[i].made_ms;
         d->newest_ms = made_ms > d->newest_ms ? made_ms : d->newest_ms;
     }
+    return 0;
+}
+
+static int look(struct dir *d)
+{
+    return open_and_find_newest(d, BACKUP_CREATE);
+}
+
+/* The node whose turn it is reports what is wrong with the directory. */
+static int peek(struct dir *d)
+{
+    open_and_find_newest(d, BACKUP_READ);
+    backup_close(d->backup);
+    d->backup = NULL;
     return 0;
 }
 
@@ -164,13 +181,11 @@ static int copy(struct dir *d)
     return rv;
 }
 
-/* Chunks that no backup names are looked for only when a backup goes: that reads something of every chunk. */
+/* Also if no backup is too many: an interrupted run may have left chunks with data that was deleted since. */
 static int prune(struct dir *d)
 {
-    unsigned keep = d->prune.keep;
-
-    d->prune = (struct backup_prune){.keep = keep};
-    return keep > 0 && d->backup->catalog->count > keep ? backup_prune(d->backup, &d->prune, &d->failed) : 0;
+    d->prune = (struct backup_prune){.keep = d->prune.keep};
+    return backup_prune(d->backup, &d->prune, &d->failed);
 }
 
 static int close_all(struct dir *d)
@@ -192,7 +207,7 @@ static struct dir *dir_of(struct env_work *work)
 static void on_thread(struct env_work *work)
 {
     static int (*const steps[])(struct dir *) = {
-        [LOOK] = look, [BEGIN] = begin, [COPY] = copy, [PRUNE] = prune, [CLOSE] = close_all};
+        [PEEK] = peek, [LOOK] = look, [BEGIN] = begin, [COPY] = copy, [PRUNE] = prune, [CLOSE] = close_all};
     struct dir *d = dir_of(work);
 
     d->rc = steps[d->step](d);
@@ -245,21 +260,36 @@ static void on_done(struct env_work *work)
     }
 }
 
-bool backups_is_turn(const struct replica_status *status, bool leader)
+/* The member with the lowest rank makes the backups. */
+enum rank { CHOSEN_LEADER, FOLLOWER, LEADER, STANDBY, UNABLE };
+
+static enum rank rank_of(const struct replica_status *status, const struct replica_member *m)
 {
+    if (m->backup_role == BACKUP_ROLE_NONE || !m->reachable || m->disk_full) {
+        return UNABLE;
+    }
+    if (m->id == status->leader) {
+        return m->backup_role == BACKUP_ROLE_LEADER ? CHOSEN_LEADER : LEADER;
+    }
+    return m->voter ? FOLLOWER : STANDBY;
+}
+
+bool backups_is_turn(const struct replica_status *status)
+{
+    enum rank lowest = UNABLE;
     uint64_t chosen = 0;
 
     if (!status->ready || status->removed || status->fenced || status->disk_full || status->leader == 0) {
         return false;
     }
-    for (unsigned i = 0; !leader && i < status->count; i++) {
-        const struct replica_member *m = &status->members[i];
-        if (m->voter && m->id != status->leader && (m->reachable || m->id == status->id) && !m->disk_full &&
-            (chosen == 0 || m->id < chosen)) {
+    for (const struct replica_member *m = status->members; m < status->members + status->count; m++) {
+        enum rank rank = rank_of(status, m);
+
+        if (rank < lowest || (rank == lowest && m->id < chosen)) {
+            lowest = rank;
             chosen = m->id;
         }
     }
-    chosen = chosen == 0 ? status->leader : chosen;
     return chosen == status->id;
 }
 
@@ -287,14 +317,20 @@ static void rest(struct backups *b, uint64_t ms)
     }
 }
 
+static uint64_t retry_ms(const struct backups *b)
+{
+    return b->config.every_ms < RETRY_MS ? b->config.every_ms : RETRY_MS;
+}
+
 static void fail(struct backups *b, const struct error *why)
 {
-    uint64_t retry_ms = b->config.every_ms < RETRY_MS ? b->config.every_ms : RETRY_MS;
+    struct error advised = *why;
 
-    snprintf(b->error, sizeof b->error, "%s", why->text);
+    path_advice_add(&advised, b->config.dir, true);
+    snprintf(b->error, sizeof b->error, "%s", advised.text);
     metric_add(&b->counters[C_FAILURES], 1);
-    say(b, "backup_failed error=\"%s\" retry_ms=%" PRIu64, why->text, retry_ms);
-    rest(b, retry_ms);
+    say(b, "backup_failed error=\"%s\" retry_ms=%" PRIu64, b->error, retry_ms(b));
+    rest(b, retry_ms(b));
 }
 
 static void on_taken(struct replica_take *take, const struct error *failed)
@@ -311,6 +347,17 @@ static void on_taken(struct replica_take *take, const struct error *failed)
     run(b->dir, BEGIN);
 }
 
+/* A backup of an unchanged database counts, though the directory does not show it. */
+static void after_peek(struct backups *b)
+{
+    uint64_t newest = b->dir->newest_ms;
+
+    if (newest > (uint64_t)metric_get(&b->counters[G_LAST_MS])) {
+        set_time(b, G_LAST_MS, newest);
+    }
+    b->peek_ms = env_now_ms(b->config.env) + (newest != 0 ? b->config.every_ms : retry_ms(b));
+}
+
 /* The directory is open: is its newest backup old enough? A clock that was put back must not stop backups. */
 static void after_look(struct backups *b)
 {
@@ -320,6 +367,7 @@ static void after_look(struct backups *b)
 
     set_time(b, G_LAST_MS, newest);
     if (newest != 0 && apart < b->config.every_ms) {
+        b->error[0] = 0;
         rest(b, b->config.every_ms - (now > newest ? apart : 0));
         return;
     }
@@ -370,9 +418,9 @@ static void after_prune(struct backups *b)
     const struct backup_prune *prune = &b->dir->prune;
     uint64_t spent_ms = env_now_ms(b->config.env) - b->began_ms;
 
-    if (prune->backups > 0) {
-        say(b, "backups_pruned removed=%u kept=%u chunks=%" PRIu64 " bytes=%" PRIu64, prune->backups,
-            prune->kept, prune->chunks, prune->bytes);
+    if (prune->backups > 0 || prune->chunks > 0) {
+        say(b, "backups_pruned removed=%u kept=%u chunks=%" PRIu64 " bytes=%" PRIu64 " damaged=%u",
+            prune->backups, prune->kept, prune->chunks, prune->bytes, prune->damaged);
     }
     rest(b, b->config.every_ms > spent_ms ? b->config.every_ms - spent_ms : 0);
 }
@@ -396,6 +444,7 @@ static void on_step_done(struct backups *b)
         return;
     }
     switch (d->step) {
+    case PEEK: after_peek(b); break;
     case LOOK: after_look(b); break;
     case BEGIN:
     case COPY: after_copy(b); break;
@@ -417,26 +466,34 @@ static void look_for_hanging(struct backups *b, uint64_t now)
     say(b, "backup_hangs error=\"%s\"", b->error);
 }
 
+/* Nothing is under way. */
+static void start_what_is_due(struct backups *b, uint64_t now, bool may_back_up)
+{
+    struct replica_status status;
+
+    replica_status(b->config.replica, &status);
+    memcpy(b->dir->cluster_id, status.cluster_id, sizeof b->dir->cluster_id);
+    if (!may_back_up || !backups_is_turn(&status)) {
+        if (now >= b->peek_ms) {
+            run(b->dir, PEEK);
+        }
+    } else if (now >= b->next_ms) {
+        b->began_ms = now;
+        set_running(b, true);
+        run(b->dir, LOOK);
+    }
+}
+
 static void on_tick(void *owner)
 {
     struct backups *b = CAST(struct backups, owner, BACKUPS_MAGIC);
-    struct replica_status status;
     uint64_t now = env_now_ms(b->config.env);
 
     env_timer_start(b->config.env, b->timer, env_now_us(b->config.env) + TICK_MS * UINT64_C(1000));
-    if (b->running) {
+    if (b->running || b->dir->busy) {
         look_for_hanging(b, now);
-        return;
-    }
-    if (now < b->next_ms) {
-        return;
-    }
-    replica_status(b->config.replica, &status);
-    if (backups_is_turn(&status, b->config.leader)) {
-        b->began_ms = now;
-        set_running(b, true);
-        memcpy(b->dir->cluster_id, status.cluster_id, sizeof b->dir->cluster_id);
-        run(b->dir, LOOK);
+    } else {
+        start_what_is_due(b, now, true);
     }
 }
 
@@ -465,6 +522,7 @@ int backups_new(const struct backups_config *config, struct backups **ret_backup
     b->dir = d;
     memcpy(b->counters, counter_table, sizeof counter_table);
     env_timer_start(config->env, b->timer, env_now_us(config->env) + TICK_MS * UINT64_C(1000));
+    start_what_is_due(b, env_now_ms(config->env), false);
     *ret_backups = b;
     return 0;
 }
@@ -495,9 +553,10 @@ void backups_put_status(const struct backups *b, struct json *j)
     replica_status(b->config.replica, &status);
     js_put_object(j, "backup");
     js_put_string(j, "dir", b->config.dir);
-    js_put_bool(j, "turn", backups_is_turn(&status, b->config.leader));
+    js_put_bool(j, "turn", backups_is_turn(&status));
     js_put_bool(j, "running", b->running);
     js_put_unsigned(j, "every_ms", b->config.every_ms);
+    js_put_unsigned(j, "keep", b->config.keep);
     put_counter(b, j, "running_since_ms", G_SINCE_MS);
     put_counter(b, j, "made", C_MADE);
     put_counter(b, j, "failures", C_FAILURES);

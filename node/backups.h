@@ -16,11 +16,12 @@
  *                                          v
  *     IDLE <--------------------------- CLOSING   DIR, at whatever point it ends: not yet due, or it failed
  *
- * Every member that has a directory asks itself whether it is its turn: of the followers that are connected,
- * have room and vote, the one with the lowest id; the leader if there is none, or always if it was told so.
- * Two that see this differently for a moment make one backup too many, which costs little. What fails is
- * said, counted and tried again; it never stops the node. Neither does a DIR that does not answer any more:
- * that is said after some minutes, and the node works, and stops, without it.
+ * Every member that has a directory asks itself whether it is its turn. Of the members that make backups, are
+ * connected and have room, it is the voting follower with the lowest id, else the leader, else a standby; a
+ * leader with BACKUP_ROLE_LEADER comes first. The others read the time of the newest backup at their start
+ * and once an interval. Two that see this differently for a moment make one backup too many, which costs
+ * little. What fails is said, counted and tried again; it never stops the node. Neither does a DIR that does
+ * not answer any more: that is said after some minutes, and the node works, and stops, without it.
  *
  * The directory may be somebody else's disk that never answers any more: it is touched one step at a time on
  * a thread of its own, ENV_BACKUP. All functions are for the loop. */
@@ -39,7 +40,6 @@ struct backups_config {
     const char *dir;         /* kept */
     uint64_t every_ms;
     unsigned keep;
-    bool leader; /* the leader makes them */
     /* One line for the operator: `event key=value ...`. */
     void (*log)(void *ctx, const char *line);
     void *ctx;
@@ -56,6 +56,6 @@ void backups_put_status(const struct backups *b, struct json *j);
 void backups_metrics(struct backups *b, struct metrics *metrics);
 
 /* Whether it is the turn of the node that says STATUS of itself. */
-bool backups_is_turn(const struct replica_status *status, bool leader);
+bool backups_is_turn(const struct replica_status *status);
 
 #endif

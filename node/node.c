@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/object.h"
+#include "base/whole_file.h"
 #include "cluster/directory/recovery.h"
 #include "cluster/directory/restoring.h"
 #include "cluster/transport/node_identity.h"
@@ -34,6 +35,7 @@
 #include "node/log/events.h"
 #include "node/log/log_lines.h"
 #include "node/node_metrics.h"
+#include "node/path_advice.h"
 #include "node/quorate.h"
 #include "node/security/certificates.h"
 #include "node/security/reload.h"
@@ -53,6 +55,7 @@ enum {
     HTTP_WRITE_MS = 30000,
     JOIN_SAY_MS = 5000,
     TICK_MS = 500,
+    STALL_MS = 5000,       /* a tick that is so late is told */
     TELL_MS = 10000,       /* the same again after so long */
     DESCRIPTORS_KEPT = 24, /* for segments of the log, temporary files of SQLite, members that connect */
     DESCRIPTORS_OWN = 96,  /* that a node has open besides its clients, and those that are kept back */
@@ -84,7 +87,9 @@ struct quorate {
     struct env_timer *tick, *fall;
     bool falling, http_closing, lost_rights;
     uint64_t refusals, refusals_told_ms; /* of descriptors */
-    uid_t user;                          /* that opened the files */
+    uint64_t tick_ms;                    /* monotonic: of the last tick; 0: there was none */
+    bool files_missing;
+    uid_t user; /* that opened the files */
     struct env_uv *env;
     struct replica *replica;
     struct http_server *http;
@@ -618,6 +623,33 @@ static void look_at_rights(struct quorate *node)
     node->lost_rights = lost;
 }
 
+static bool is_missing(const char *dir, const char *name)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+
+    return whole_file_path(dir, name, path, NULL) == 0 && access(path, F_OK) != 0 && errno == ENOENT;
+}
+
+/* The node goes on with the files that it has open: they may be the last copy, which a dump can save. */
+static void look_at_files(struct quorate *node)
+{
+    const char *dir = node->settings.replica.dir;
+    bool missing = is_missing(dir, "meta") || is_missing(dir, "db.sqlite");
+
+    if (missing && !node->files_missing) {
+        say(node, "files_missing dir=\"%s\"", dir);
+    }
+    node->files_missing = missing;
+}
+
+static void look_at_delay(struct quorate *node, uint64_t now_ms)
+{
+    if (node->tick_ms != 0 && now_ms >= node->tick_ms + TICK_MS + STALL_MS) {
+        say(node, "stalled ms=%" PRIu64, now_ms - node->tick_ms - TICK_MS);
+    }
+    node->tick_ms = now_ms;
+}
+
 /* What the system has and the node needs: looked at now and then. */
 static void on_tick(void *ctx)
 {
@@ -638,6 +670,8 @@ static void on_tick(void *ctx)
     }
     descriptors_refill(d);
     look_at_rights(node);
+    look_at_files(node);
+    look_at_delay(node, env_now_ms(env));
     if (refusals != node->refusals && env_now_ms(env) >= node->refusals_told_ms + TELL_MS) {
         descriptors_count(&open, &limit);
         say(node,
@@ -670,6 +704,7 @@ static void put_status(void *ctx, struct json *j)
 
     js_put_string(j, "version", QUORATE_VERSION);
     js_put_string(j, "sqlite", build_sqlite());
+    js_put_bool(j, "files_missing", node->files_missing);
     if (node->backups != NULL) {
         backups_put_status(node->backups, j);
     }
@@ -753,7 +788,6 @@ static int open_backups(struct quorate *node, struct error *e)
         .dir = options_text(o, OPTION_backup_dir),
         .every_ms = (uint64_t)options_number(o, OPTION_backup_every),
         .keep = (unsigned)options_number(o, OPTION_backup_keep),
-        .leader = options_number(o, OPTION_backup_leader) != 0,
         .log = on_log,
         .ctx = node,
     };
@@ -1014,12 +1048,26 @@ static int fix_path(struct options *o, enum option option, struct error *e)
     return options_set(o, options_name(option), whole, FROM_FLAG, e);
 }
 
+static const enum option paths[] = {OPTION_dir,           OPTION_backup_dir,   OPTION_http_cert,
+                                    OPTION_http_key,      OPTION_http_ca_cert, OPTION_secret_file,
+                                    OPTION_secret_file_2, OPTION_node_cert,    OPTION_node_key,
+                                    OPTION_node_ca_cert,  OPTION_auth};
+
+/* The start has failed, perhaps at a path. The last ones first: a file can lie in the directory. */
+static void advise_on_paths(const struct quorate *node, struct error *e)
+{
+    for (size_t i = sizeof paths / sizeof paths[0]; i > 0; i--) {
+        enum option option = paths[i - 1];
+
+        if (path_advice_add(e, options_text(&node->options, option),
+                            option == OPTION_dir || option == OPTION_backup_dir)) {
+            return;
+        }
+    }
+}
+
 static int prepare(struct quorate *node, struct error *e)
 {
-    static const enum option paths[] = {OPTION_dir,           OPTION_backup_dir,   OPTION_http_cert,
-                                        OPTION_http_key,      OPTION_http_ca_cert, OPTION_secret_file,
-                                        OPTION_secret_file_2, OPTION_node_cert,    OPTION_node_key,
-                                        OPTION_node_ca_cert,  OPTION_auth};
     struct log_lines_config log = node->hooks.log;
     int rv = options_copy(node->given, &node->options, e);
 
@@ -1045,6 +1093,7 @@ static void *run(void *arg)
         rv = error_set(&e, Q_NOMEM, "the event loop cannot be made");
     }
     if (rv != 0) {
+        advise_on_paths(node, &e);
         publish_start(node, rv, &e);
         return NULL;
     }
@@ -1061,6 +1110,7 @@ static void *run(void *arg)
     }
     uv_loop_close(&node->loop);
     if (rv != 0) {
+        advise_on_paths(node, &e);
         publish_start(node, rv, &e);
     }
     return NULL;

@@ -340,6 +340,9 @@ static int make(const struct options *o, struct settings *s, struct error *e)
     s->replica.voters = (unsigned)options_number(o, OPTION_voters);
     s->replaces = (uint64_t)options_number(o, OPTION_replace);
     s->replica.adopt_sqlite = options_number(o, OPTION_adopt_sqlite) != 0;
+    s->replica.backup_role = options_number(o, OPTION_backup_every) == 0    ? BACKUP_ROLE_NONE
+                             : options_number(o, OPTION_backup_leader) != 0 ? BACKUP_ROLE_LEADER
+                                                                            : BACKUP_ROLE_FOLLOWER;
     s->replica.foreign_keys = options_number(o, OPTION_foreign_keys) != 0;
     s->replica.instructions_max = (uint64_t)options_number(o, OPTION_sql_instructions);
     s->replica.write_time_max_ms = (uint64_t)options_number(o, OPTION_write_time_max);

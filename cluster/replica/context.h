@@ -21,6 +21,7 @@ enum frame_type {
     FRAME_SNAPSHOT_ANSWER = 9,
     FRAME_RULES = 10,
     FRAME_VACUUM = 11,
+    FRAME_BACKUPS = 16,
 };
 
 struct context {

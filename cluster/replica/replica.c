@@ -210,6 +210,8 @@ static void replica_on_received(void *ctx, uint64_t from, uint8_t type, const ui
         rv = rpc_received(r->context.rpc, from, type, body, n, &e);
     } else if (type == FRAME_SPACE) {
         rv = capacity_received(&r->capacity, from, body, n, &e);
+    } else if (type == FRAME_BACKUPS) {
+        rv = backup_roles_received(&r->backup_roles, from, body, n, &e);
     } else if (type == FRAME_VACUUM && !r->config.first_release) {
         rv = vacuum_received(&r->vacuum, from, body, n, &e);
     } else if (type == FRAME_RULES && !r->config.first_release) {
@@ -259,6 +261,7 @@ static void replica_on_up(void *ctx, uint64_t id)
         peers_send(r->context.peers, id, PEERS_URGENT, FRAME_RULES, &r->rules.own, 1);
     }
     capacity_up(&r->capacity, id);
+    backup_roles_announce(&r->context, id);
     repair_up(&r->repair);
     if (r->installer.receiver != NULL) {
         snapshot_receiver_up(r->installer.receiver);
@@ -280,6 +283,7 @@ static void replica_on_reconnected(void *ctx, uint64_t id)
 {
     struct replica *r = replica_of(ctx);
     rules_forget(&r->rules, id);
+    backup_roles_forget(&r->backup_roles, id);
     rpc_lost(r->context.rpc, id);
     if (r->installer.receiver != NULL) {
         snapshot_receiver_lost(r->installer.receiver, id);

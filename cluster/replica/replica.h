@@ -76,11 +76,12 @@ struct replica_member {
     uint64_t changed; /* index of the entry that changed what is wanted, or the address; 0: the first list */
     bool caught_up;   /* on the leader: its log is the leader's but for the last moments */
     bool disk_full;   /* as it told us */
-    char encryption[16];           /* of the connection to it: see peers_protection() */
-    char proof[16];                /* as above */
-    char refusal[ENV_REFUSAL_MAX]; /* as above */
-    uint64_t match;                /* on the leader: durable there up to this index; 0 elsewhere */
-    uint64_t last_heard_ms;        /* milliseconds ago; 0 for this node */
+    enum backup_role backup_role; /* the same */
+    char encryption[16];          /* of the connection to it: see peers_protection() */
+    char proof[16];               /* as above */
+    char refusal[ERROR_TEXT_MAX]; /* as above */
+    uint64_t match;               /* on the leader: durable there up to this index; 0 elsewhere */
+    uint64_t last_heard_ms;       /* milliseconds ago; 0 for this node */
 };
 
 /* Other members have other content than this node, and nobody can show yet which is right. */

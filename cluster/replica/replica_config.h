@@ -10,6 +10,13 @@ struct join_answer;
 
 enum { REPLICA_DIR_MAX = 4096 };
 
+/* Whether a node makes backups. The numbers are sent to other nodes. */
+enum backup_role {
+    BACKUP_ROLE_NONE = 0,
+    BACKUP_ROLE_FOLLOWER = 1, /* preferably while it follows */
+    BACKUP_ROLE_LEADER = 2,   /* also whenever it leads */
+};
+
 struct replica_config {
     struct env *env;
     const char *dir;                    /* of this node alone; made if need be; copied, as are all strings */
@@ -32,6 +39,7 @@ struct replica_config {
     const struct peers_secrets *secrets; /* copied */
     bool in_memory; /* for tests: the database is rebuilt at each start from the log, which only grows */
     const char *vfs;
+    enum backup_role backup_role;
     bool first_release;        /* behave as the first release does (BATCH_RULES_0): for tests of upgrades */
     bool adopt_sqlite;         /* take what another SQLite has written, here and in snapshots: an upgrade */
     bool foreign_keys;         /* the same on all members */

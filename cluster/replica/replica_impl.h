@@ -14,6 +14,7 @@
 #include "cluster/integrity/fence.h"
 #include "cluster/integrity/repair.h"
 #include "cluster/membership/membership.h"
+#include "cluster/replica/backup_roles.h"
 #include "cluster/replica/context.h"
 #include "cluster/replica/replica.h"
 #include "cluster/replica/rules.h"
@@ -41,6 +42,7 @@ struct replica {
     struct membership membership;
     struct rules rules;
     uint8_t told_rules; /* in force, as the operator's log said last */
+    struct backup_roles backup_roles;
     struct repair repair;
     struct compactor compactor;
     struct wal_flush wal_flush;

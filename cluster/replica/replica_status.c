@@ -49,12 +49,12 @@ static void explain_superseded(const struct replica *r, const struct bootstrap *
     }
     error_set(ret_why, Q_NO_LEADER,
               "leader not found: this directory is new, but node %" PRIu64 " remembers data of node %" PRIu64
-              ". If node %" PRIu64
+              ". If this machine has lost them, delete %.50s and run quorate setup DIR --replace %" PRIu64
+              ", or start with --join %.40s --replace %" PRIu64
+              " --advertise %.40s, not --id and --members, and a new node-cert if any. If node %" PRIu64
               " is another machine, use another id here. If a majority of the disks is lost, stop this node, "
-              "and run quorate recover on one that is left. Else delete %.50s and use "
-              "quorate setup DIR --replace NAME, or start with --join %.40s --replace %" PRIu64
-              " --advertise %.40s, not --id and --members, and a new node-cert if any",
-              by, id, id, r->dir, address_of(r, by), id, address_of(r, id));
+              "and run quorate recover on one that is left",
+              by, id, r->dir, id, address_of(r, by), id, address_of(r, id), id);
 }
 
 bool replica_waits_to_begin(void *ctx, struct error *ret_why)
@@ -237,6 +237,7 @@ static void member_status(struct replica *r, const struct member *member, struct
         .reachable = self || peers_connected(r->context.peers, member->id),
         .match = consensus_match(r->context.consensus, member->id),
         .disk_full = capacity_member_is_full(&r->capacity, member->id),
+        .backup_role = self ? r->config.backup_role : backup_roles_of(&r->backup_roles, member->id),
         .last_heard_ms = heard ? env_now_ms(r->config.env) - heard : 0,
     };
     memcpy(to->address, member->address, sizeof to->address);

@@ -288,12 +288,14 @@ static void put_plain(struct json *j, const char *key, const char *markdown)
     size_t n = 0;
 
     for (const char *p = markdown != NULL ? markdown : ""; *p != '\0' && n < sizeof text - 1; p++) {
-        if (strncmp(p, "](../", 5) == 0) {
-            size_t link = strcspn(p, ")");
+        if (strncmp(p, "](", 2) == 0) {
+            bool up = strncmp(p + 2, "../", 3) == 0; /* from docs/reference/ */
+            const char *page = p + (up ? 5 : 2);
 
-            n += (size_t)snprintf(text + n, sizeof text - n, " (docs/%.*s)", (int)link - 5, p + 5);
+            p += strcspn(p, ")");
+            n += (size_t)snprintf(text + n, sizeof text - n, " (docs/%s%.*s)", up ? "" : "reference/",
+                                  (int)(p - page), page);
             n = n < sizeof text ? n : sizeof text - 1;
-            p += link;
         } else if (*p != '`' && *p != '[') {
             text[n++] = *p;
         }

@@ -123,8 +123,11 @@ static int set_up(void **state)
         .applied = 10,
     };
     for (unsigned i = 0; i < 3; i++) {
-        s->replica.status.members[i] =
-            (struct replica_member){.id = i + 1, .voter = true, .reachable = true, .leader = i == 0};
+        s->replica.status.members[i] = (struct replica_member){.id = i + 1,
+                                                               .voter = true,
+                                                               .reachable = true,
+                                                               .leader = i == 0,
+                                                               .backup_role = BACKUP_ROLE_FOLLOWER};
     }
     s->replica.timer = env_timer_new(s->rig.env, on_taken, &s->replica);
     s->config = (struct backups_config){.env = s->rig.env,
@@ -241,7 +244,7 @@ static void lose(struct scene *s, const char *path)
 
 TEST_CASE(the_lowest_follower_that_can_makes_them)
 {
-    enum { HERE, AWAY, STANDBY, FULL };
+    enum { HERE, AWAY, STANDBY, FULL, WITHOUT };
     static const struct {
         const char *name;
         struct replica_status status;
@@ -255,6 +258,19 @@ TEST_CASE(the_lowest_follower_that_can_makes_them)
         {"the next if the lowest is away", {.id = 3, .leader = 1, .ready = true}, AWAY, HERE, false, true},
         {"or does not vote", {.id = 3, .leader = 1, .ready = true}, STANDBY, HERE, false, true},
         {"or has no space", {.id = 3, .leader = 1, .ready = true}, FULL, HERE, false, true},
+        {"or makes no backups", {.id = 3, .leader = 1, .ready = true}, WITHOUT, HERE, false, true},
+        {"the leader if no follower makes any",
+         {.id = 1, .leader = 1, .ready = true},
+         WITHOUT,
+         WITHOUT,
+         false,
+         true},
+        {"no standby while a voter can",
+         {.id = 3, .leader = 2, .ready = true},
+         WITHOUT,
+         STANDBY,
+         false,
+         false},
         {"the leader if it is told", {.id = 1, .leader = 1, .ready = true}, HERE, HERE, true, true},
         {"or nobody else can", {.id = 1, .leader = 1, .ready = true}, AWAY, AWAY, false, true},
         {"no follower if the leader is told", {.id = 2, .leader = 1, .ready = true}, HERE, HERE, true, false},
@@ -274,11 +290,17 @@ TEST_CASE(the_lowest_follower_that_can_makes_them)
 
         for (unsigned k = 0; k < 3; k++) {
             int is = k == 0 ? HERE : k == 1 ? cases[i].second : cases[i].third;
-            status.members[k] = (struct replica_member){
-                .id = k + 1, .voter = is != STANDBY, .reachable = is != AWAY, .disk_full = is == FULL};
+            status.members[k] =
+                (struct replica_member){.id = k + 1,
+                                        .voter = is != STANDBY,
+                                        .reachable = is != AWAY,
+                                        .disk_full = is == FULL,
+                                        .backup_role = is == WITHOUT          ? BACKUP_ROLE_NONE
+                                                       : cases[i].leader_does ? BACKUP_ROLE_LEADER
+                                                                              : BACKUP_ROLE_FOLLOWER};
         }
         status.count = 3;
-        if (backups_is_turn(&status, cases[i].leader_does) != cases[i].turn) {
+        if (backups_is_turn(&status) != cases[i].turn) {
             fail_msg("%s", cases[i].name);
         }
     }
@@ -304,8 +326,7 @@ SCENE_TEST(one_is_made_each_interval_and_the_oldest_go)
     expect_sound(s);
 }
 
-/* To look for them something of every chunk has to be read. */
-SCENE_TEST(chunks_that_no_backup_names_are_looked_for_only_when_a_backup_goes)
+SCENE_TEST(chunks_that_no_backup_names_go_though_no_backup_does)
 {
     char path[120] = "backups/chunks/";
     struct chunk_name nobodys = {.sha256 = {1, 2, 3}};
@@ -313,17 +334,22 @@ SCENE_TEST(chunks_that_no_backup_names_are_looked_for_only_when_a_backup_goes)
     run_ms(s, EVERY_MS / 2);
     chunk_name_text(&nobodys, path + strlen(path));
     rig_put(&s->rig, path, "left", 4);
-    for (unsigned i = 0; i < 2; i++) {
-        change(s);
-        run_ms(s, EVERY_MS);
-    }
-    assert_int_equal(status_of(s).made, 3);
-    assert_true(rig_exists(&s->rig, path));
-    change(s);
     run_ms(s, EVERY_MS);
 
-    expect_logged(s, "backups_pruned removed=1 kept=3");
+    expect_logged(s, "backups_pruned removed=0 kept=1 chunks=1");
     assert_false(rig_exists(&s->rig, path));
+}
+
+SCENE_TEST(the_newest_backup_is_known_after_a_restart_without_a_leader)
+{
+    run_ms(s, EVERY_MS / 2);
+    s->replica.status.leader = 0;
+
+    restart(s);
+    run_ms(s, 500);
+
+    assert_int_not_equal(status_of(s).last_ms, 0);
+    assert_int_equal(status_of(s).made, 0);
 }
 
 SCENE_TEST(an_unchanged_database_costs_no_further_backup)
@@ -496,6 +522,7 @@ SCENE_TEST(a_directory_that_does_not_answer_is_told_and_waited_for)
 {
     uint64_t began_ms = env_wall_ms(s->rig.env);
 
+    run_ms(s, 500); /* the first look is over */
     sim_node_disk_faults(s->rig.node, &(struct sim_disk_faults){.stuck = true});
     run_ms(s, EVERY_MS);
     assert_true(status_of(s).running);
