@@ -23,11 +23,13 @@ struct env_conn;
 
 /* Where work runs besides the loop. */
 enum env_thread {
-    ENV_APPLY,  /* one thread, first in first out: the SQLite writer */
-    ENV_READER, /* a pool, no order: read-only SQLite connections; see BRIEF_MS */
-    ENV_WORKER, /* one thread, first in first out: checkpoints, segments, hashing; may take seconds */
-    ENV_SCAN,   /* one thread, first in first out: whoever reads a whole database; may take minutes */
-    ENV_BACKUP, /* one thread, first in first out: a directory that may never answer; see LEFT */
+    ENV_APPLY,   /* one thread, first in first out: the SQLite writer */
+    ENV_READER,  /* a pool, no order: read-only SQLite connections; see BRIEF_MS */
+    ENV_REQUEST, /* a pool, no order: parses requests and formats answers, so that no write waits for a read
+                  */
+    ENV_WORKER,  /* one thread, first in first out: checkpoints, segments, hashing; may take seconds */
+    ENV_SCAN,    /* one thread, first in first out: whoever reads a whole database; may take minutes */
+    ENV_BACKUP,  /* one thread, first in first out: a directory that may never answer; see LEFT */
     ENV_THREADS
 };
 

@@ -109,6 +109,9 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "bytes that a write may put on the disk when the leader tries it; 0: all that are free", "")           \
     X(readers, "readers", OPTION_NUMBER, "2", 1, 16, "threads that run reads; one more runs short ones",     \
       "Raise it if reads wait for each other and processors are idle.")                                      \
+    X(wal_max, "wal-max", OPTION_SIZE, "1G", 1 << 20, INT64_C(1) << 40,                                      \
+      "size of the WAL at which a long read that keeps it from being emptied is ended",                      \
+      "Raise it if `quorate_reads_ended_total` grows. See [long reads](../limits.md#long-reads).")           \
     X(caller_reads, "caller-reads", OPTION_FLAG, "false", 0, 1,                                              \
       "C library: run short reads on the calling thread", "")                                                \
     X(adopt_sqlite, "adopt-sqlite", OPTION_FLAG, "false", 0, 1,                                              \

@@ -14,7 +14,8 @@ enum {
     SPACE_BELIEVE_MS = 5000, /* and is believed for so long */
     KEY_BYTES =
         13 * 1024 * 1024, /* a delete of one key takes at most: the largest value, and what leads there */
-    WAL_IDLE_BYTES = 1024 * 1024,  /* of WAL that a full disk may keep between checkpoints */
+    WAL_IDLE_BYTES = 1024 * 1024,       /* of WAL that a full disk may keep between checkpoints */
+    WAL_LEAST_BYTES = 64 * 1024 * 1024, /* the WAL may always have as much as its file keeps */
     REMOVAL_BYTES_MAX = 64 * 1024, /* of a command that only deletes: it has to find room in the log, too */
 };
 
@@ -283,9 +284,22 @@ static bool anybody_is_full(struct capacity *c)
     return false;
 }
 
+/* A long read must not fill the disk, which would stop writes: it may take half of the room that they have.
+ */
+static uint64_t wal_max(const struct capacity *c)
+{
+    uint64_t max = c->context->config->wal_max > 0 ? c->context->config->wal_max : UINT64_MAX;
+    uint64_t spare = space_spare_bytes(c->space), free = c->space->free;
+    uint64_t half = store_wal_bytes(c->context->store) / 2 + (free > spare ? free - spare : 0) / 2;
+
+    half = half > WAL_LEAST_BYTES ? half : WAL_LEAST_BYTES;
+    return half < max ? half : max;
+}
+
 void capacity_tick(struct capacity *c)
 {
     space_tick(c->space);
+    store_limit_wal(c->context->store, wal_max(c));
     store_save_room(c->context->store, anybody_is_full(c));
     if (c->space->full && !c->context->stopping &&
         env_now_ms(c->context->env) >= c->told_ms + SPACE_TELL_MS) {

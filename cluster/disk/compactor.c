@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+enum { AGAIN_MS = 200 }; /* after a checkpoint that has left the WAL full */
+
 static void checkpoint_on_thread(struct env_work *work)
 {
     struct compactor *c = CONTAINER_OF(work, struct compactor, work);
@@ -63,6 +65,7 @@ static void checkpoint_done(struct env_work *work)
     c->busy = false;
     c->no_room = c->failed && c->error.code == Q_NO_SPACE;
     c->last_wal = store_wal_bytes(c->context->store);
+    c->again_ms = store_wal_is_full(c->context->store) ? env_now_ms(c->context->env) + AGAIN_MS : 0;
     if (c->failed && !c->no_room) {
         c->done(c->context, 0, &c->error);
     } else if (!c->failed && c->finished == NULL) {
@@ -83,7 +86,8 @@ void compactor_poll(struct compactor *c, uint64_t applied, uint64_t floor)
     c->last_wal = wal < c->last_wal ? wal : c->last_wal;
     uint64_t half = c->last_wal / 2;
     bool due = bytes - c->last_bytes >= c->log_bytes ||
-               wal - c->last_wal >= (half > c->wal_bytes ? half : c->wal_bytes);
+               wal - c->last_wal >= (half > c->wal_bytes ? half : c->wal_bytes) ||
+               (store_wal_is_full(c->context->store) && env_now_ms(c->context->env) >= c->again_ms);
 
     if (!c->busy && !c->held && !c->no_room && c->finished == NULL && due && applied > 0) {
         c->floor = floor;

@@ -18,7 +18,8 @@ struct compactor {
     uint64_t log_bytes;
     /* Growth of the WAL since the last checkpoint that starts one; UINT64_MAX: never. While a reader keeps
      * the WAL from being emptied, it is half of the WAL if that is more: a long read costs few checkpoints,
-     * and the WAL gets half as large again as the read makes it, at most. */
+     * and the WAL gets half as large again as the read makes it, at most. A full WAL (store_limit_wal())
+     * starts one, too. */
     uint64_t wal_bytes;
     /* Of log that is kept, at most, for members that lack it: beyond that a snapshot has to help them. */
     uint64_t keep_bytes;
@@ -43,6 +44,7 @@ struct compactor {
                             move costs no checkpoints */
     uint64_t last_wal;   /* bytes of WAL after the last checkpoint, or less if there was less since: a reader
                             that keeps the WAL costs few checkpoints */
+    uint64_t again_ms;   /* when a WAL that is still full starts the next one */
     bool is_last;        /* the checkpoint that is under way was started to be the last one */
     struct error error;
     void (*finished)(void *ctx);

@@ -48,6 +48,7 @@ struct replica_config {
     uint64_t write_time_max_ms, write_memory_max, write_disk_max; /* of a write that this node tries as
                                         leader; 0: half of its request's time, 512 MiB, what is free */
     unsigned readers;
+    uint64_t wal_max;      /* bytes of WAL at which a long read is ended; 0: only the disk limits it */
     uint64_t bootstrap_ms; /* how long a majority of new nodes waits for the rest before a cluster begins */
     unsigned election_ms, heartbeat_ms;
     unsigned batches_inflight;            /* entries that may be on their way at once, 1 to 4 */

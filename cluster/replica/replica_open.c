@@ -388,7 +388,7 @@ static int open_store(struct replica *r, struct error *e)
     struct store_config config = {
         .path = r->config.in_memory ? NULL : r->context.database,
         .vfs = r->config.vfs,
-        .readers = r->config.readers + 2, /* ENV_SCAN has one for itself, and so have brief reads */
+        .readers = r->config.readers + 3, /* one each for ENV_SCAN, ENV_REQUEST and brief reads */
         .result_max = r->config.result_max,
         .foreign_keys = r->config.foreign_keys,
         .instructions_max = r->config.instructions_max,

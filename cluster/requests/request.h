@@ -17,10 +17,10 @@ enum read_level {
 };
 
 struct replica_answer {
-    struct error error; /* Q_OK: there is a result. Q_SQL: a write passed a limit when it was tried;
-                           Q_NO_LEADER, Q_BUSY, Q_TIMEOUT, Q_TOO_BIG: nothing was done. Q_UNKNOWN: a write
-                           that may or may not be applied later. Q_CONFLICT with a REPLAY: there is no answer
-                           for this idempotency key */
+    struct error error; /* Q_OK: there is a result. Q_SQL: a write passed a limit when it was tried, or a long
+                           read was ended; Q_NO_LEADER, Q_BUSY, Q_TIMEOUT, Q_TOO_BIG: nothing was done.
+                           Q_UNKNOWN: a write that may or may not be applied later. Q_CONFLICT with a REPLAY:
+                           there is no answer for this idempotency key */
     /* storage/commands/result.h; borrowed until done returns. NULL if FORMAT was called instead. */
     const uint8_t *result;
     size_t len;
@@ -104,7 +104,7 @@ struct replica_request {
     struct replica_answer answer;
 };
 
-/* One who waits for the end of a vacuum (cluster/disk/vacuum.h). */
+/* A wait for the end of a vacuum (cluster/disk/vacuum.h). */
 struct vacuum_wait {
     /* FAILED NULL: the view of the replica says how it ended for each node. Comes once, not inside
      * replica_vacuum(). Q_NO_LEADER: nobody gives the turn; Q_BUSY another node has it; Q_CLOSED. */

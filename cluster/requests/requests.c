@@ -23,6 +23,7 @@ enum request_counter {
     C_FORWARDED,
     C_TIMEOUTS,
     C_REPLAYED,
+    C_READS_ENDED,
     G_UNDER_WAY,
 };
 
@@ -37,6 +38,9 @@ static const struct metric counter_table[REQUESTS_COUNTERS] = {
                     "Requests that reached their deadline."},
     [C_REPLAYED] = {METRIC_COUNTER, "quorate_requests_replayed_total", NULL,
                     "Writes not repeated, because their idempotency key was used before."},
+    [C_READS_ENDED] =
+        {METRIC_COUNTER, "quorate_reads_ended_total", NULL,
+         "Long reads that were ended, because the WAL reached its limit or snapshots needed the file."},
     [G_UNDER_WAY] = {METRIC_GAUGE, "quorate_requests_under_way", NULL,
                      "Requests that wait for their answer."},
 };
@@ -159,6 +163,9 @@ static void read_done(struct env_work *work)
     struct replica_request *q = CONTAINER_OF(work, struct replica_request, work);
     struct error why;
 
+    if (q->answer.error.code == Q_SQL) {
+        metric_add(&q->owner->counters[C_READS_ENDED], 1);
+    }
     if (may_answer(q->owner, &why)) {
         finish(q);
     } else {
@@ -215,7 +222,7 @@ void requests_advanced(struct requests *rs)
     }
 }
 
-/* Nothing was done. An election takes moments, and who waits for it notices nothing. */
+/* Nothing was done. An election takes moments, and a client that waits for it notices nothing. */
 static void no_leader(struct replica_request *q)
 {
     struct requests *rs = q->owner;
@@ -608,7 +615,7 @@ void requests_submit(struct requests *rs, struct replica_request *q)
         send_split(q);
     } else if (q->decoded.op == COMMAND_SQL_REQUEST && q->level != READ_STRONG) {
         q->phase = REQUEST_CLASSIFY;
-        q->work = (struct env_work){.run = classify_on_thread, .done = classified, .thread = ENV_READER};
+        q->work = (struct env_work){.run = classify_on_thread, .done = classified, .thread = ENV_REQUEST};
         env_run(rs->context->env, &q->work);
     } else {
         q->reads = command_reads(q->decoded.op) && q->level != READ_STRONG;

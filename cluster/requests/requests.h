@@ -11,7 +11,7 @@
 /* How long the leader has to say what became of a write that was given up. */
 enum { REQUESTS_WITHDRAW_MS = 100 };
 /* A command that is larger than this, or than an entry of the log, goes in parts. */
-enum { REQUESTS_WHOLE_MAX = 8 * 1024 * 1024, REQUESTS_COUNTERS = 8 };
+enum { REQUESTS_WHOLE_MAX = 8 * 1024 * 1024, REQUESTS_COUNTERS = 9 };
 
 /* Memory of the owner, who sets the first part; the rest begins as zeros. */
 struct requests {

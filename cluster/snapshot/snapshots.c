@@ -12,7 +12,8 @@ enum {
     SNAPSHOTS_MAGIC = 0x51c0de11,
     STEP_CHUNKS = 4, /* in one piece of work: others wait for the worker thread, too */
     AGAIN_MS = 100,
-    LEFT_MS = 60000, /* what a start finds is kept for so long */
+    INSIST_MS = 2000, /* a snapshot waits so long for long queries; then they begin again */
+    LEFT_MS = 60000,  /* what a start finds is kept for so long */
 };
 
 enum counter { C_TAKEN, C_FAILED, C_CHUNKS_NEW, C_SWEPT, C_DAMAGED };
@@ -135,7 +136,9 @@ uint64_t snapshots_log_limit(const struct snapshots *s)
 
 static void hold_on_thread(struct snapshots *s)
 {
-    s->rc = store_hold(s->context->store, &s->held, &s->error);
+    bool insists = env_now_ms(s->context->env) >= s->since_ms + INSIST_MS;
+
+    s->rc = store_hold(s->context->store, insists, &s->held, &s->error);
     s->holds = s->rc == 0;
 }
 

@@ -491,15 +491,18 @@ static void release(void *owner)
 
 static void on_before_wait(uv_prepare_t *before_wait)
 {
-    thread_wake_pool(&CAST(struct env_uv, before_wait->data, ENV_UV_MAGIC)->threads[ENV_READER]);
+    struct env_uv *u = CAST(struct env_uv, before_wait->data, ENV_UV_MAGIC);
+
+    thread_wake_pool(&u->threads[ENV_READER]);
+    thread_wake_pool(&u->threads[ENV_REQUEST]);
 }
 
 static int start_threads(struct env_uv *u, unsigned readers, struct error *e)
 {
     static const char *const names[THREADS] = {
-        [ENV_APPLY] = "quorate-apply", [ENV_READER] = "quorate-reader", [ENV_WORKER] = "quorate-worker",
-        [ENV_SCAN] = "quorate-scan",   [ENV_BACKUP] = "quorate-backup", [NET_TLS_THREAD] = "quorate-tls",
-        [WRITER] = "quorate-writer",
+        [ENV_APPLY] = "quorate-apply", [ENV_READER] = "quorate-reader",   [ENV_WORKER] = "quorate-worker",
+        [ENV_SCAN] = "quorate-scan",   [ENV_BACKUP] = "quorate-backup",   [NET_TLS_THREAD] = "quorate-tls",
+        [WRITER] = "quorate-writer",   [ENV_REQUEST] = "quorate-request",
     };
     int rv = 0;
 
@@ -507,7 +510,7 @@ static int start_threads(struct env_uv *u, unsigned readers, struct error *e)
         const struct thread_config config = {
             .loop = u->loop,
             .name = names[i],
-            .pool = i == ENV_READER ? readers : 0,
+            .pool = i == ENV_READER || i == ENV_REQUEST ? readers : 0,
             .serve = i == WRITER ? serve_writes : serve,
             .done = i == WRITER ? on_written : on_work_done,
             .settled = on_settled,

@@ -22,7 +22,6 @@ struct checkpoint {
     bool ran;
     int copied;        /* by the last run: so many of the pages in the WAL are in the file */
     uint64_t finished; /* the index at the last checkpoint_finish(), or when the database was opened */
-    int large_pages;   /* of WAL, from which on readers of it are waited for longer */
 };
 
 int checkpoint_new(const struct connection_place *place, struct checkpoint **ret_checkpoint, struct error *e)
@@ -33,7 +32,6 @@ int checkpoint_new(const struct connection_place *place, struct checkpoint **ret
     if (c == NULL) {
         return error_set(e, Q_NOMEM, "out of memory");
     }
-    c->large_pages = CHECKPOINT_LARGE_PAGES;
     if (vfs_layer_new_clock(place->vfs, &c->vfs, e)) {
         checkpoint_free(c);
         return (int)e->code;
@@ -177,30 +175,18 @@ static int file_bytes(struct checkpoint *c, uint64_t *ret_bytes, struct error *e
 
 int checkpoint_finish(struct checkpoint *c, struct checkpoint_end *ret_end, struct error *e)
 {
-    int pages, copied, patience_ms = CHECKPOINT_PATIENCE_MS;
+    int pages, copied;
     struct checkpoint_end end = {.index = 0};
 
     if (read_index(c, &end.index, e) || copy(c, SQLITE_CHECKPOINT_PASSIVE, &pages, &copied, e)) {
         return (int)e->code;
     }
-    if (pages > c->large_pages) {
-        patience_ms = CHECKPOINT_LARGE_PATIENCE_MS;
-    }
-    sqlite3_busy_timeout(c->db, patience_ms);
+    sqlite3_busy_timeout(c->db, 0);
     int rc = copy(c, SQLITE_CHECKPOINT_RESTART, &pages, &copied, e);
     sqlite3_busy_timeout(c->db, CONNECTION_BUSY_MS);
     end.whole = copied >= 0 && copied == pages;
     end.anew = end.whole && c->copied == 0;
-    if (end.anew) {
-        c->large_pages = CHECKPOINT_LARGE_PAGES;
-    } else if (patience_ms == CHECKPOINT_LARGE_PATIENCE_MS) {
-        c->large_pages = pages < INT32_MAX / 2 ? 2 * pages : INT32_MAX;
-    }
     c->finished = end.index;
-    if (rc == 0 && !end.whole) {
-        /* A reader of an old snapshot keeps pages from being copied. The WAL holds them: it must last. */
-        rc = sync_file(c, SQLITE_FCNTL_JOURNAL_POINTER, e);
-    }
     rc = rc == 0 ? file_bytes(c, &end.bytes, e) : rc;
     if (rc == 0) {
         *ret_end = end;

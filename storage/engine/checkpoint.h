@@ -23,10 +23,6 @@ struct checkpoint;
 enum {
     CHECKPOINT_STEPS_MAX = 8,        /* beside the writer */
     CHECKPOINT_REMAINDER_PAGES = 64, /* small enough to stop the writer for */
-    CHECKPOINT_PATIENCE_MS = 20,     /* the writer is stopped so long for readers of the old WAL, ... */
-    CHECKPOINT_LARGE_PAGES = CONNECTION_WAL_KEPT_BYTES / 4096,
-    /* ... and so long once it has CHECKPOINT_LARGE_PAGES, or twice as many as when that was in vain */
-    CHECKPOINT_LARGE_PATIENCE_MS = 1000,
 };
 
 /* Errors: SQLite's; Q_NOMEM. */
@@ -55,12 +51,13 @@ uint64_t checkpoint_left(const struct checkpoint *c, uint64_t index, uint64_t wa
 int checkpoint_step(struct checkpoint *c, struct error *e);
 
 struct checkpoint_end {
-    uint64_t index; /* applied, and durable now */
+    uint64_t index; /* applied */
     bool whole;     /* the file alone holds it: no reader kept a page in the WAL */
     bool anew;      /* the next commit starts the WAL anew */
     uint64_t bytes; /* of the file */
 };
-/* The rest, while the writer is stopped. Errors: as store_checkpoint(). */
+/* The rest, while the writer is stopped. It waits for no reader: unless the file is whole, INDEX is durable
+ * only after checkpoint_sync_wal(). Errors: as store_checkpoint(). */
 int checkpoint_finish(struct checkpoint *c, struct checkpoint_end *ret_end, struct error *e);
 
 #endif

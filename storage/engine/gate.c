@@ -1,8 +1,8 @@
 #include "storage/engine/gate.h"
 
 #include <assert.h>
-#include <errno.h>
-#include <time.h>
+
+#include "storage/engine/deadline.h"
 
 int gate_init(struct gate *g)
 {
@@ -12,7 +12,7 @@ int gate_init(struct gate *g)
     if (rc != 0) {
         return rc;
     }
-    /* The default lets those who share overtake for ever the one who waits to be alone. */
+    /* By default, threads that share it can overtake for ever one that wants it alone. */
     rc = pthread_rwlockattr_setkind_np(&attributes, PTHREAD_RWLOCK_PREFER_WRITER_NONRECURSIVE_NP);
     if (rc == 0) {
         rc = pthread_rwlock_init(&g->lock, &attributes);
@@ -38,23 +38,23 @@ void gate_alone(struct gate *g)
     assert(rc == 0);
 }
 
+/* It polls: pthread_rwlock_timedwrlock() waits by the wall clock. */
 bool gate_alone_within(struct gate *g, unsigned patience_ms)
 {
-    struct timespec until;
+    const struct deadline until = deadline_after(patience_ms);
+    const struct timespec pause = {.tv_nsec = 200000};
 
-    if (patience_ms == GATE_NO_LIMIT) { /* the clock may jump by any time */
+    if (until.never) {
         gate_alone(g);
         return true;
     }
-    int rc = clock_gettime(CLOCK_REALTIME, &until);
-    assert(rc == 0);
-    until.tv_sec += patience_ms / 1000;
-    until.tv_nsec += (long)(patience_ms % 1000) * 1000000;
-    until.tv_sec += until.tv_nsec / 1000000000;
-    until.tv_nsec %= 1000000000;
-    rc = pthread_rwlock_timedwrlock(&g->lock, &until);
-    assert(rc == 0 || rc == ETIMEDOUT);
-    return rc == 0;
+    while (pthread_rwlock_trywrlock(&g->lock) != 0) {
+        if (deadline_has_passed(&until)) {
+            return false;
+        }
+        nanosleep(&pause, NULL);
+    }
+    return true;
 }
 
 void gate_leave(struct gate *g)

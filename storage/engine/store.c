@@ -1,6 +1,7 @@
 #include "storage/engine/store.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -10,6 +11,8 @@
 #include "base/object.h"
 #include "storage/commands/member_table.h"
 #include "storage/engine/checkpoint.h"
+#include "storage/engine/gate.h"
+#include "storage/engine/reads.h"
 #include "storage/engine/state.h"
 #include "storage/engine/writer.h"
 #include "storage/integrity/convert.h"
@@ -27,9 +30,12 @@
 enum {
     STORE_MAGIC = 0x51535452,
     APART_PATIENCE_MS = 5,
-    /* With a patience, one who waits is woken after so many reads of the others, or looks by himself when his
-     * patience ends: to wake a thread takes longer than to read a key. */
+    /* With a patience, a thread that waits is woken after so many reads of the others, or when its patience
+     * ends: to wake a thread takes longer than to read a key. */
     TURNS = 16,
+    RUNS_MAX = 4,       /* of one long query that is stopped again and again */
+    STOP_LONG_MS = 200, /* for long queries to notice that they are stopped; the writer goes on */
+    STOP_SHORT_MS = 10, /* the same for short ones, at the end of a checkpoint; it takes microseconds */
 };
 
 /* A read-only connection. A command runs on one snapshot of the database, which is held by the statement that
@@ -53,7 +59,7 @@ struct reader {
 };
 
 struct readers {
-    unsigned patience_ms; /* who finds none free for so long is told so; 0: he waits */
+    unsigned patience_ms; /* of a thread that finds none free; DEADLINE_NEVER: it waits */
     unsigned count;
     pthread_mutex_t lock; /* guards what follows */
     bool keeps_none;
@@ -80,8 +86,9 @@ struct store {
     _Atomic(struct readers *) apart; /* of store_read_apart(); NULL until it is called */
     const char *why;
 
-    struct gate writing; /* shared by an entry; alone: the end of a checkpoint, a swap. Before READING */
-    struct gate reading; /* shared by a read; alone: a swap, and an entry in memory, where are no snapshots */
+    struct gate writing; /* shared by an entry; alone: the end of a checkpoint, a swap. Before READS */
+    struct reads reads;  /* closed for a swap, and for an entry in memory, where there are no snapshots */
+    _Atomic uint64_t wal_max;
 
     atomic_bool held; /* by store_hold(); worker thread */
     uint64_t held_index;
@@ -155,10 +162,12 @@ static int make(const struct store_config *config, struct store **ret_store, str
     pthread_mutex_init(&s->position_lock, NULL);
     pthread_mutex_init(&s->apart_lock, NULL);
     slow_list_init(&s->slow, &s->config);
-    if (gate_init(&s->writing) != 0 || gate_init(&s->reading) != 0) {
+    if (gate_init(&s->writing) != 0) {
         free(s);
         return error_set(e, Q_NOMEM, "out of memory");
     }
+    reads_init(&s->reads, &s->config, &s->shared);
+    s->wal_max = UINT64_MAX;
     s->path = config->path != NULL ? strdup(config->path) : NULL;
     s->vfs = config->vfs != NULL ? strdup(config->vfs) : NULL;
     if ((config->path != NULL && s->path == NULL) || (config->vfs != NULL && s->vfs == NULL)) {
@@ -183,6 +192,16 @@ static int make(const struct store_config *config, struct store **ret_store, str
 uint64_t store_wal_bytes(const struct store *s)
 {
     return atomic_load(&s->shared.wal_bytes);
+}
+
+void store_limit_wal(struct store *s, uint64_t bytes)
+{
+    atomic_store(&s->wal_max, bytes);
+}
+
+bool store_wal_is_full(const struct store *s)
+{
+    return store_wal_bytes(s) >= atomic_load(&s->wal_max);
 }
 
 uint64_t store_bad_pages(const struct store *s)
@@ -256,7 +275,7 @@ static int open_readers(struct store *s, unsigned count, unsigned patience_ms, s
     }
     r->patience_ms = patience_ms;
     pthread_mutex_init(&r->lock, NULL);
-    pthread_cond_init(&r->freed, NULL);
+    deadline_cond_init(&r->freed);
     for (; r->count < count; r->count++) {
         struct reader *reader = &r->reader[r->count];
 
@@ -275,16 +294,9 @@ static int open_readers(struct store *s, unsigned count, unsigned patience_ms, s
 /* With the lock. False: there was none within their patience. */
 static bool wait_for_free(struct readers *r)
 {
-    struct timespec until;
-    int rc = 0;
+    const struct deadline until = deadline_after(r->patience_ms);
 
-    clock_gettime(CLOCK_REALTIME, &until);
-    until.tv_nsec += r->patience_ms * 1000000L;
-    until.tv_sec += until.tv_nsec / 1000000000L;
-    until.tv_nsec %= 1000000000L;
-    while (r->free_ones == NULL && rc == 0) {
-        rc = r->patience_ms > 0 ? pthread_cond_timedwait(&r->freed, &r->lock, &until)
-                                : pthread_cond_wait(&r->freed, &r->lock);
+    while (r->free_ones == NULL && deadline_wait(&until, &r->freed, &r->lock)) {
     }
     return r->free_ones != NULL;
 }
@@ -311,7 +323,7 @@ static void give_back(struct readers *r, struct reader *reader)
     }
     reader->next_free = r->free_ones;
     r->free_ones = reader;
-    bool wakes = r->patience_ms == 0 || ++r->turns % TURNS == 0;
+    bool wakes = r->patience_ms == DEADLINE_NEVER || ++r->turns % TURNS == 0;
     pthread_mutex_unlock(&r->lock);
     if (wakes) {
         pthread_cond_signal(&r->freed);
@@ -350,7 +362,7 @@ static int open_once(struct store *s, struct error *e)
     if (writer_new(&s->config, &s->place, &s->shared, &s->writer, e) == 0 &&
         (in_memory(s) ||
          (checkpoint_new(&s->place, &s->checkpoint, e) == 0 && checkpoint_settle(s->checkpoint, e) == 0)) &&
-        open_readers(s, s->config.readers, 0, &s->readers, e) == 0) {
+        open_readers(s, s->config.readers, DEADLINE_NEVER, &s->readers, e) == 0) {
         set_position(s);
         return 0;
     }
@@ -422,7 +434,7 @@ void store_close(struct store *s)
     page_vfs_free(s->pages);
     vfs_layer_free(s->temps);
     gate_close(&s->writing);
-    gate_close(&s->reading);
+    reads_close(&s->reads);
     pthread_mutex_destroy(&s->position_lock);
     pthread_mutex_destroy(&s->apart_lock);
     slow_list_close(&s->slow);
@@ -432,7 +444,7 @@ void store_close(struct store *s)
     free(s);
 }
 
-/* Inside a gate. */
+/* Inside the gate, or a run of a read. */
 static int check_present(const struct store *s, struct error *e)
 {
     return s->writer != NULL ? 0 : error_set(e, Q_CORRUPT, "%s %s", s->path, s->why);
@@ -445,14 +457,14 @@ static void begin_write(struct store *s)
     assert(s->magic == STORE_MAGIC);
     gate_share(&s->writing);
     if (in_memory(s)) {
-        gate_alone(&s->reading);
+        reads_drain(&s->reads);
     }
 }
 
 static void end_write(struct store *s)
 {
     if (in_memory(s)) {
-        gate_leave(&s->reading);
+        reads_resume(&s->reads);
     }
     gate_leave(&s->writing);
 }
@@ -548,52 +560,7 @@ static int run(const struct store *s, struct reader *reader, const struct comman
     return rc == 0 ? result_finish(result, e) : rc;
 }
 
-/* Inside a gate. */
-static int read_on(struct store *s, struct readers *readers, const struct command *command,
-                   uint64_t timeout_ms, unsigned brief_ms, struct buf *result, uint64_t *ret_index,
-                   struct error *e)
-{
-    uint64_t began_ns = store_now_ns(&s->config), index = 0;
-    struct buf answer = {.max = s->config.result_max};
-    struct reader *reader = take(readers);
-
-    if (reader == NULL) {
-        return error_set(e, Q_BUSY, "all connections are in use");
-    }
-    struct sql *sql = &reader->sql;
-    bool brief = brief_ms > 0 && s->config.elapsed_ns != NULL;
-    sql->brief_until_ns = brief ? store_now_ns(&s->config) + brief_ms * UINT64_C(1000000) : 0;
-    int rc = run(s, reader, command, timeout_ms, &answer, &index, e);
-    if (sql->is_long) { /* what was interrupted looks like any failure; so does what ran beside it */
-        rc = error_set(e, Q_BUSY, "the read takes longer than %u ms", brief_ms);
-    }
-    sql->brief_until_ns = 0;
-    sql->is_long = false;
-    give_back(readers, reader);
-    if (rc == 0) {
-        buf_put_bytes(result, answer.data, answer.len);
-        rc = buf_check(result, "the result", e);
-    }
-    if (rc == 0) {
-        *ret_index = index;
-        slow_tell_read(&s->slow, store_now_ns(&s->config) - began_ns, index, command,
-                       cursor_of(answer.data, answer.len));
-    }
-    buf_close(&answer);
-    return rc;
-}
-
-int store_read(struct store *s, const struct command *command, uint64_t timeout_ms, unsigned brief_ms,
-               struct buf *result, uint64_t *ret_index, struct error *e)
-{
-    gate_share(&s->reading);
-    int rc = check_present(s, e);
-    rc = rc == 0 ? read_on(s, s->readers, command, timeout_ms, brief_ms, result, ret_index, e) : rc;
-    gate_leave(&s->reading);
-    return rc;
-}
-
-/* Inside a gate. NULL after an error. */
+/* In a run of a read. NULL after an error. */
 static struct readers *readers_apart(struct store *s, struct error *e)
 {
     struct readers *apart = atomic_load(&s->apart);
@@ -609,26 +576,135 @@ static struct readers *readers_apart(struct store *s, struct error *e)
     return apart;
 }
 
-int store_read_apart(struct store *s, const struct command *command, unsigned brief_ms, struct buf *result,
-                     uint64_t *ret_index, struct error *e)
+/* A client's command that only reads. */
+struct query {
+    const struct command *command;
+    uint64_t timeout_ms;
+    unsigned brief_ms;
+    bool apart;
+    struct reading reading;
+    struct buf answer;
+    uint64_t index; /* of ANSWER */
+};
+
+/* Between reading_enter() and reading_leave(). */
+static int run_query(struct store *s, struct query *q, struct error *e)
 {
-    if (in_memory(s)) {
-        return error_set(e, Q_BUSY, "a database in memory has no snapshots");
+    struct readers *readers = check_present(s, e) ? NULL : q->apart ? readers_apart(s, e) : s->readers;
+
+    if (readers == NULL) {
+        return (int)e->code;
     }
-    gate_share(&s->reading);
-    int rc = check_present(s, e);
-    struct readers *apart = rc == 0 ? readers_apart(s, e) : NULL;
-    rc = apart != NULL ? read_on(s, apart, command, 0, brief_ms, result, ret_index, e) : (int)e->code;
-    gate_leave(&s->reading);
+    struct reader *reader = take(readers);
+    if (reader == NULL) {
+        return error_set(e, Q_BUSY, "all connections are in use");
+    }
+    struct sql *sql = &reader->sql;
+    bool brief = q->brief_ms > 0 && s->config.elapsed_ns != NULL;
+    sql->brief_until_ns = brief ? store_now_ns(&s->config) + q->brief_ms * UINT64_C(1000000) : 0;
+    sql->reading = &q->reading;
+    int rc = run(s, reader, q->command, q->timeout_ms, &q->answer, &q->index, e);
+    if (sql->is_long) { /* what was interrupted looks like any failure; so does what ran beside it */
+        rc = error_set(e, Q_BUSY, "the read takes longer than %u ms", q->brief_ms);
+    }
+    sql->brief_until_ns = 0;
+    sql->is_long = false;
+    sql->reading = NULL;
+    give_back(readers, reader);
     return rc;
 }
 
-/* A reader without a snapshot; NULL: there is no database. end_read() it. */
-static struct reader *begin_read(struct store *s, struct error *e)
+/* Whether Q, which was stopped, may run again. WAL_BEFORE: bytes of the WAL when its run began. */
+static int check_rerun(const struct store *s, const struct query *q, uint64_t wal_before, unsigned runs,
+                       struct error *e)
 {
-    gate_share(&s->reading);
+    uint64_t wal = store_wal_bytes(s), max = atomic_load(&s->wal_max);
+
+    if (!reading_is_long(&q->reading, store_now_ns(&s->config))) {
+        return 0;
+    }
+    if (wal >= max && wal >= wal_before + max / 2) { /* the next run would end in the same way */
+        return error_set(
+            e, Q_SQL,
+            "this read was ended because it kept the WAL from being emptied, which has reached its "
+            "limit of %" PRIu64 " bytes (option wal-max, or half of the free disk space): read less "
+            "at once, or raise the limit",
+            max);
+    }
+    return runs < RUNS_MAX
+               ? 0
+               : error_set(e, Q_SQL,
+                           "this read was ended because it was in the way of a snapshot, a vacuum or "
+                           "a checkpoint %u times: read less at once, or try again",
+                           runs);
+}
+
+/* Runs Q until a run is not stopped. */
+static int run_to_end(struct store *s, struct query *q, struct error *e)
+{
+    for (unsigned runs = 1;; runs++) {
+        uint64_t index_before = q->index;
+
+        buf_clear(&q->answer);
+        reading_enter(&q->reading);
+        uint64_t wal_before = store_wal_bytes(s);
+        int rc = run_query(s, q, e);
+        rc = q->reading.stopped ? check_rerun(s, q, wal_before, runs, e) : rc;
+        reading_leave(&q->reading);
+        if (rc == 0 && q->index < index_before) {
+            return error_set(e, Q_TIMEOUT,
+                             "the database was replaced by an older one during the read: try again");
+        }
+        if (rc != 0 || !q->reading.stopped) {
+            return rc;
+        }
+    }
+}
+
+static int answer_query(struct store *s, struct query *q, struct buf *result, uint64_t *ret_index,
+                        struct error *e)
+{
+    buf_init(&q->answer, s->config.result_max);
+    reading_init(&q->reading, &s->reads, READING_QUERY);
+    int rc = run_to_end(s, q, e);
+    if (rc == 0) {
+        buf_put_bytes(result, q->answer.data, q->answer.len);
+        rc = buf_check(result, "the result", e);
+    }
+    if (rc == 0) {
+        *ret_index = q->index;
+        slow_tell_read(&s->slow, store_now_ns(&s->config) - q->reading.began_ns, q->index, q->command,
+                       cursor_of(q->answer.data, q->answer.len));
+    }
+    buf_close(&q->answer);
+    return rc;
+}
+
+int store_read(struct store *s, const struct command *command, uint64_t timeout_ms, unsigned brief_ms,
+               struct buf *result, uint64_t *ret_index, struct error *e)
+{
+    struct query q = {.command = command, .timeout_ms = timeout_ms, .brief_ms = brief_ms};
+
+    return answer_query(s, &q, result, ret_index, e);
+}
+
+int store_read_apart(struct store *s, const struct command *command, unsigned brief_ms, struct buf *result,
+                     uint64_t *ret_index, struct error *e)
+{
+    struct query q = {.command = command, .brief_ms = brief_ms, .apart = true};
+
+    return in_memory(s) ? error_set(e, Q_BUSY, "a database in memory has no snapshots")
+                        : answer_query(s, &q, result, ret_index, e);
+}
+
+/* A reader without a snapshot, for READING of KIND; NULL: there is no database. end_read() it. */
+static struct reader *begin_read(struct store *s, struct reading *reading, enum reading_kind kind,
+                                 struct error *e)
+{
+    reading_init(reading, &s->reads, kind);
+    reading_enter(reading);
     if (check_present(s, e)) {
-        gate_leave(&s->reading);
+        reading_leave(reading);
         return NULL;
     }
     struct reader *reader = take(s->readers);
@@ -636,35 +712,50 @@ static struct reader *begin_read(struct store *s, struct error *e)
     return reader;
 }
 
-static void end_read(struct store *s, struct reader *reader)
+static void end_read(struct store *s, struct reading *reading, struct reader *reader)
 {
     give_back(s->readers, reader);
-    gate_leave(&s->reading);
+    reading_leave(reading);
 }
 
-static void end_own_read(struct store *s, struct reader *reader)
+static void end_own_read(struct store *s, struct reading *reading, struct reader *reader)
 {
     statement_end(reader->index);
     authorizer_trust(&reader->authorizer, false);
     sql_allow_timeouts(&reader->sql);
-    end_read(s, reader);
+    end_read(s, reading, reader);
 }
 
-/* For statements of the store's own, on the snapshot of RET_INDEX. ALL: they read the whole content, and give
- * up with the process. NULL after an error. end_own_read() it. */
-static struct reader *begin_own_read(struct store *s, bool all, uint64_t *ret_index, struct error *e)
+static int scan_stops(void *ctx)
 {
-    struct reader *reader = begin_read(s, e);
+    struct reading *reading = ctx;
+
+    return atomic_load(&reading->owner->shared->gives_up) || reading_stops(reading);
+}
+
+/* Returns RC, with the reason if the scan was stopped. */
+static int explain_scan(const struct reading *reading, int rc, struct error *e)
+{
+    return rc != 0 && reading->stopped
+               ? error_set(e, Q_TIMEOUT, "this node has replaced its database by a snapshot: try again")
+               : rc;
+}
+
+/* For statements of the store's own, on the snapshot of RET_INDEX. NULL after an error. end_own_read() it. */
+static struct reader *begin_own_read(struct store *s, struct reading *reading, enum reading_kind kind,
+                                     uint64_t *ret_index, struct error *e)
+{
+    struct reader *reader = begin_read(s, reading, kind, e);
 
     if (reader == NULL) {
         return NULL;
     }
     authorizer_trust(&reader->authorizer, true);
-    if (all) {
-        connection_may_give_up(reader->db, &s->shared.gives_up);
+    if (kind == READING_SCAN) {
+        connection_watch(reader->db, scan_stops, reading);
     }
     if (state_index(reader->index, ret_index, e)) {
-        end_own_read(s, reader);
+        end_own_read(s, reading, reader);
         return NULL;
     }
     return reader;
@@ -675,13 +766,14 @@ int store_check(struct store *s, struct store_check *ret_check, struct error *e)
     struct store_check found = {.ok = false};
     struct digest_difference difference;
     struct buf names = {.max = SIZE_MAX};
-    struct reader *reader = begin_own_read(s, true, &found.index, e);
+    struct reading reading;
+    struct reader *reader = begin_own_read(s, &reading, READING_SCAN, &found.index, e);
 
     if (reader == NULL) {
         return (int)e->code;
     }
     int rc = state_check_content(reader->db, found.digest, &names, &difference, e);
-    end_own_read(s, reader);
+    end_own_read(s, &reading, reader);
     if (rc == 0) {
         found.ok = names.len == 0;
         found.recount = found.ok ? found.recount : difference.recount;
@@ -690,20 +782,21 @@ int store_check(struct store *s, struct store_check *ret_check, struct error *e)
         *ret_check = found;
     }
     buf_close(&names);
-    return rc;
+    return explain_scan(&reading, rc, e);
 }
 
 int store_dump(struct store *s, const char *tables, const struct dump_out *out, uint64_t *ret_index,
                struct error *e)
 {
-    struct reader *reader = begin_own_read(s, true, ret_index, e);
+    struct reading reading;
+    struct reader *reader = begin_own_read(s, &reading, READING_SCAN, ret_index, e);
 
     if (reader == NULL) {
         return (int)e->code;
     }
     int rc = dump_sql(reader->db, tables, out, false, e);
-    end_own_read(s, reader);
-    return rc;
+    end_own_read(s, &reading, reader);
+    return explain_scan(&reading, rc, e);
 }
 
 int store_vacuum(struct store *s, const char *path, uint64_t room, uint64_t *ret_index, struct error *e)
@@ -711,11 +804,13 @@ int store_vacuum(struct store *s, const char *path, uint64_t room, uint64_t *ret
     if (in_memory(s)) {
         return error_set(e, Q_INVALID, "a database in memory gives no file");
     }
-    gate_share(&s->reading);
+    struct reading reading;
+    reading_init(&reading, &s->reads, READING_SCAN);
+    reading_enter(&reading);
     int rc = check_present(s, e);
-    rc = rc == 0 ? vacuum_into(&s->place, path, room, &s->shared.gives_up, ret_index, e) : rc;
-    gate_leave(&s->reading);
-    return rc;
+    rc = rc == 0 ? vacuum_into(&s->place, path, room, scan_stops, &reading, ret_index, e) : rc;
+    reading_leave(&reading);
+    return explain_scan(&reading, rc, e);
 }
 
 void store_give_up(struct store *s)
@@ -732,13 +827,14 @@ int store_members(struct store *s, struct member *ret_members, unsigned max, uns
                   struct error *e)
 {
     uint64_t index;
-    struct reader *reader = begin_own_read(s, false, &index, e);
+    struct reading reading;
+    struct reader *reader = begin_own_read(s, &reading, READING_LOOKUP, &index, e);
 
     if (reader == NULL) {
         return (int)e->code;
     }
     int rc = member_table_list(reader->db, ret_members, max, ret_count, e);
-    end_own_read(s, reader);
+    end_own_read(s, &reading, reader);
     return rc;
 }
 
@@ -757,12 +853,13 @@ bool store_is_read_only(struct store *s, const struct command *command)
     if (!command_is_sql(command->op)) {
         return command_reads(command->op);
     }
-    struct reader *reader = begin_read(s, NULL);
+    struct reading reading;
+    struct reader *reader = begin_read(s, &reading, READING_LOOKUP, NULL);
     if (reader == NULL) {
         return false;
     }
     bool reads = sql_only_reads(&reader->sql, command);
-    end_read(s, reader);
+    end_read(s, &reading, reader);
     return reads;
 }
 
@@ -774,10 +871,11 @@ void store_read_tables(struct store *s, const struct command *command, struct to
         touched_add_table(ret_tables, "quorate_kv_expiry");
         return;
     }
-    struct reader *reader = begin_read(s, NULL);
+    struct reading reading;
+    struct reader *reader = begin_read(s, &reading, READING_LOOKUP, NULL);
     if (reader != NULL) {
         sql_tables(&reader->sql, command, ret_tables);
-        end_read(s, reader);
+        end_read(s, &reading, reader);
     }
 }
 
@@ -788,22 +886,29 @@ bool store_touched(const struct store *s, const struct touched_tables *tables, u
 
 /* ---- checkpoints ---- */
 
-/* Copies most of the WAL beside the writer, then stops the writer: S->WRITING is held alone after success. */
-static int copy_most(struct store *s, struct error *e)
+/* Copies most of the WAL beside the writer. *RET_ALONE: the rest is small and no read is in its way, so the
+ * writer is stopped, with S->WRITING, and reads are paused. INSISTS: long queries are stopped. */
+static int copy_most(struct store *s, bool insists, bool *ret_alone, struct error *e)
 {
     struct store_position position;
     uint64_t before = 0;
 
     for (unsigned steps = 0;; steps++) {
+        bool blocked = insists ? !reads_stop_long(&s->reads, STOP_LONG_MS) : reads_any_long(&s->reads);
+
         gate_alone(&s->writing);
         store_position(s, &position);
-        uint64_t left =
-            checkpoint_left(s->checkpoint, position.index, atomic_load(&s->shared.wal_bytes) / PAGE_BYTES);
-        if (left <= CHECKPOINT_REMAINDER_PAGES || (steps > 0 && left >= before) ||
-            steps == CHECKPOINT_STEPS_MAX) {
+        uint64_t left = checkpoint_left(s->checkpoint, position.index, store_wal_bytes(s) / PAGE_BYTES);
+        bool last = left <= CHECKPOINT_REMAINDER_PAGES || (steps > 0 && (blocked || left >= before)) ||
+                    steps == CHECKPOINT_STEPS_MAX;
+        *ret_alone = last && !blocked && (insists || !reads_any_long(&s->reads)) &&
+                     reads_pause(&s->reads, READS_PAUSED, STOP_SHORT_MS);
+        if (!*ret_alone) {
+            gate_leave(&s->writing);
+        }
+        if (last) {
             return 0;
         }
-        gate_leave(&s->writing);
         if (checkpoint_step(s->checkpoint, e)) {
             return (int)e->code;
         }
@@ -812,9 +917,10 @@ static int copy_most(struct store *s, struct error *e)
 }
 
 /* RET_POSITION: of the same moment. Worker thread: the swap, which closes the connections, is on it too. */
-static int copy_back(struct store *s, struct checkpoint_end *ret_end, struct store_position *ret_position,
-                     struct error *e)
+static int copy_back(struct store *s, bool insists, struct checkpoint_end *ret_end,
+                     struct store_position *ret_position, struct error *e)
 {
+    bool alone = false;
     int rc = check_present(s, e);
 
     if (rc != 0) {
@@ -822,18 +928,22 @@ static int copy_back(struct store *s, struct checkpoint_end *ret_end, struct sto
     }
     keep_snapshots(s->readers, false);
     keep_snapshots(atomic_load(&s->apart), false);
-    rc = copy_most(s, e);
-    if (rc == 0) {
+    rc = copy_most(s, insists, &alone, e);
+    store_position(s, ret_position);
+    if (alone) {
         rc = checkpoint_finish(s->checkpoint, ret_end, e);
         if (rc == 0 && ret_end->anew) {
             atomic_store(&s->shared.wal_bytes, 0);
         }
-        store_position(s, ret_position);
         gate_leave(&s->writing);
+    } else {
+        *ret_end = (struct checkpoint_end){.index = ret_position->index};
     }
+    reads_resume(&s->reads);
     keep_snapshots(s->readers, true);
     keep_snapshots(atomic_load(&s->apart), true);
-    return rc;
+    /* The WAL holds the pages that a reader keeps from being copied: it must be durable. */
+    return rc == 0 && !ret_end->whole ? checkpoint_sync_wal(s->checkpoint, e) : rc;
 }
 
 int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e)
@@ -849,7 +959,7 @@ int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e)
         *ret_index = s->held_index;
         return 0;
     }
-    if (copy_back(s, &end, &position, e)) {
+    if (copy_back(s, store_wal_is_full(s), &end, &position, e)) {
         return (int)e->code;
     }
     *ret_index = end.index;
@@ -861,7 +971,7 @@ int store_sync_wal(struct store *s, struct error *e)
     return s->checkpoint != NULL ? checkpoint_sync_wal(s->checkpoint, e) : 0;
 }
 
-int store_hold(struct store *s, struct store_snapshot *ret_snapshot, struct error *e)
+int store_hold(struct store *s, bool insists, struct store_snapshot *ret_snapshot, struct error *e)
 {
     struct store_snapshot snapshot = {.path = s->path};
     struct checkpoint_end end;
@@ -869,7 +979,7 @@ int store_hold(struct store *s, struct store_snapshot *ret_snapshot, struct erro
         return error_set(e, Q_INVALID, "a database in memory has no file to hold");
     }
     assert(!s->held);
-    if (copy_back(s, &end, &snapshot.position, e) ||
+    if (copy_back(s, insists, &end, &snapshot.position, e) ||
         build_text(snapshot.sqlite, snapshot.position.rules, e)) {
         return (int)e->code;
     }
@@ -901,8 +1011,7 @@ int store_open_beside(const struct store *s, const char *path, struct store **re
     return store_open(&config, ret_store, e);
 }
 
-static int swap_behind_gates(struct store *s, int (*swap)(void *ctx, struct error *e), void *ctx,
-                             struct error *e)
+static int swap_alone(struct store *s, int (*swap)(void *ctx, struct error *e), void *ctx, struct error *e)
 {
     if (s->writer != NULL) {
         writer_keep_wal(s->writer);
@@ -928,12 +1037,11 @@ int store_swap(struct store *s, unsigned patience_ms, int (*swap)(void *ctx, str
     if (!gate_alone_within(&s->writing, patience_ms)) {
         return error_set(e, Q_BUSY, "a write lasted longer than %u ms", patience_ms);
     }
-    if (!gate_alone_within(&s->reading, patience_ms)) {
-        gate_leave(&s->writing);
-        return error_set(e, Q_BUSY, "a read lasted longer than %u ms", patience_ms);
-    }
-    int rc = swap_behind_gates(s, swap, ctx, e);
-    gate_leave(&s->reading);
+    bool closed = (patience_ms == DEADLINE_NEVER || reads_stop_long(&s->reads, patience_ms)) &&
+                  reads_pause(&s->reads, READS_CLOSED, patience_ms);
+    int rc = closed ? swap_alone(s, swap, ctx, e)
+                    : error_set(e, Q_BUSY, "a read lasted longer than %u ms", patience_ms);
+    reads_resume(&s->reads);
     gate_leave(&s->writing);
     return rc;
 }

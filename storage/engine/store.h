@@ -17,14 +17,14 @@
 #include "storage/commands/batch.h"
 #include "storage/commands/command.h"
 #include "storage/commands/result.h"
-#include "storage/engine/gate.h"
+#include "storage/engine/deadline.h"
 #include "storage/engine/store_types.h"
 #include "storage/limits/slow.h"
 #include "storage/sqlite/build.h"
 
 struct store;
 
-enum { STORE_READERS_MAX = 18, STORE_READERS_APART = 4, STORE_RESULT_MIN = 64 * 1024 };
+enum { STORE_READERS_MAX = 19, STORE_READERS_APART = 4, STORE_RESULT_MIN = 64 * 1024 };
 
 /* Opens or creates; restores applied index and digest; recovers SQLite's own journal; converts a file whose
  * pages have no room for checksums (convert.h), which takes a while and is said first. Blocking. Errors:
@@ -79,7 +79,9 @@ void store_save_room(struct store *s, bool saves);
  * result (not a blob: just the result). Waits for a free reader. A command that would write gets an error
  * item or result. TIMEOUT_MS stops each statement that runs longer (error item "query timeout"), 0 for none.
  * BRIEF_MS: if the whole command takes longer, Q_BUSY, and nothing is in RESULT: it is to be run again
- * without this limit, which is 0. ret_index: the applied index that the answer reflects. */
+ * without this limit, which is 0. ret_index: the applied index that the answer reflects. A read that is in
+ * the way of a checkpoint, a hold or a swap begins again, with the same limits. Q_SQL: it was ended instead,
+ * since it made the WAL reach its limit, or was in the way too often. */
 int store_read(struct store *s, const struct command *command, uint64_t timeout_ms, unsigned brief_ms,
                struct buf *result, uint64_t *ret_index, struct error *e);
 
@@ -99,11 +101,11 @@ void store_read_tables(struct store *s, const struct command *command, struct to
 bool store_touched(const struct store *s, const struct touched_tables *tables, uint64_t index);
 
 /* Makes the database durable up to some applied index at or above the one at the call, by copying the WAL
- * back in steps that do not block the writer for long; ret_index says which. Unless a reader keeps an old
- * snapshot all the while, the database file alone, without its WAL, then holds that index, and the WAL starts
- * anew. In-memory stores say their applied index without doing anything. Q_NO_SPACE: the file could not grow;
- * it may be tried again. Any other error: the caller stops the process, because a failed fsync must not be
- * tried again. */
+ * back in steps that do not block the writer for long; ret_index says which. Unless a long read runs
+ * (reads.h), the database file alone, without its WAL, then holds that index, and the WAL starts anew. If the
+ * WAL is full, long queries are stopped for that. In-memory stores say their applied index without doing
+ * anything. Q_NO_SPACE: the file could not grow; it may be tried again. Any other error: the caller stops the
+ * process, because a failed fsync must not be tried again. */
 int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e);
 
 /* Syncs the WAL as far as it is written. Nothing needs it to be durable; but a checkpoint then has less to
@@ -119,24 +121,29 @@ struct store_snapshot {
 };
 /* A checkpoint after which the file stands still: until store_release() it is, without its WAL, the database
  * at one position, durable, and may be read as a file. The writer goes on meanwhile, in the WAL, which grows;
- * store_checkpoint() copies nothing and says the held index. Not held already. Q_BUSY: a reader of an older
- * snapshot was in the way for too long, try again; Q_INVALID: in memory; others as store_checkpoint(). */
-int store_hold(struct store *s, struct store_snapshot *ret_snapshot, struct error *e);
+ * store_checkpoint() copies nothing and says the held index. Not held already. INSISTS: long queries are
+ * stopped. Q_BUSY: a long read is in the way, try again; Q_INVALID: in memory; others as store_checkpoint().
+ */
+int store_hold(struct store *s, bool insists, struct store_snapshot *ret_snapshot, struct error *e);
 /* Lets checkpoints go on. Not held is fine. */
 void store_release(struct store *s);
 
-/* Puts another database in the place of this one, in the same struct store: waits for the reads that are
- * running and lets no new one begin, closes every connection without copying the WAL back (it would be copied
- * over the new file), calls SWAP, which may do with the files what it likes, and opens what it finds as
- * store_open() would. Nobody may apply meanwhile. A hold ends. After success position and answers are those
- * of the new database, which may be of a lower index. After an error, SWAP's or that of opening, there is no
- * database: every call is Q_CORRUPT, and the caller stops the process or swaps again. Q_BUSY: nothing was
- * done, as a read, or a trial, lasts longer than PATIENCE_MS (GATE_NO_LIMIT: never). */
+/* Puts another database in the place of this one, in the same struct store: stops the queries that are
+ * running and lets no new read begin, closes every connection without copying the WAL back (it would be
+ * copied over the new file), calls SWAP, which may do with the files what it likes, and opens what it finds
+ * as store_open() would. Nobody may apply meanwhile. A hold ends. After success position and answers are
+ * those of the new database, which may be of a lower index. After an error, SWAP's or that of opening, there
+ * is no database: every call is Q_CORRUPT, and the caller stops the process or swaps again. Q_BUSY: nothing
+ * was done, as a read, or a trial, lasts longer than PATIENCE_MS. With DEADLINE_NEVER, store_check(),
+ * store_dump() and store_vacuum() end with Q_TIMEOUT instead. */
 int store_swap(struct store *s, unsigned patience_ms, int (*swap)(void *ctx, struct error *e), void *ctx,
                struct error *e);
 
 /* Bytes of the WAL that a start would have to read, as of the last commit or checkpoint; 0 in memory. */
 uint64_t store_wal_bytes(const struct store *s);
+/* From BYTES on the WAL is full; at first it never is. */
+void store_limit_wal(struct store *s, uint64_t bytes);
+bool store_wal_is_full(const struct store *s);
 
 /* The rows of quorate_members (storage/commands/member_table.h), by id; none if there is no table. Errors:
  * Q_TOO_BIG there are more than MAX. */
@@ -144,7 +151,7 @@ int store_members(struct store *s, struct member *ret_members, unsigned max, uns
                   struct error *e);
 /* Grows with each entry that changed a row, and when the database is replaced; 0: there is none yet. */
 uint64_t store_members_version(const struct store *s);
-/* Forgets who the members of the cluster are, at the index that is applied: what a new cluster begins with
+/* Forgets the members of the cluster, at the index that is applied: what a new cluster begins with
  * that is made of this content. Nothing else may run. */
 int store_forget_members(struct store *s, struct error *e);
 

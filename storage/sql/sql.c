@@ -66,7 +66,8 @@ static uint64_t elapsed_ns(const struct run *run)
 
 static bool is_long(struct sql *s)
 {
-    s->is_long = s->is_long || (s->brief_until_ns > 0 && store_now_ns(s->config) > s->brief_until_ns);
+    s->is_long = s->is_long || (s->brief_until_ns > 0 && store_now_ns(s->config) > s->brief_until_ns) ||
+                 (s->reading != NULL && reading_stops(s->reading));
     return s->is_long;
 }
 

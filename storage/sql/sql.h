@@ -35,6 +35,7 @@
 
 #include <stdatomic.h>
 
+#include "storage/engine/reads.h"
 #include "storage/engine/store_types.h"
 #include "storage/engine/transaction.h"
 #include "storage/functions/determinism.h"
@@ -59,8 +60,9 @@ struct sql {
     struct changes *changes;           /* of the writer; NULL on a reader */
     uint64_t index, time_ms;           /* of the entry that the writer applies */
     const atomic_bool *ends; /* of a reader: each statement is stopped when it is set; NULL: none is */
+    struct reading *reading; /* of a reader: when it is stopped, the command ends as one that is long */
 
-    uint64_t deadline_ns; /* private; 0: none */
+    uint64_t deadline_ns; /* of the string that is run; 0: none. Private */
     /* On a reader: the whole command must be over then; 0: none. What is later ends at once, with any result,
      * and sets IS_LONG. So does what cannot be interrupted (bounded.h). */
     uint64_t brief_until_ns;

@@ -7,7 +7,7 @@
 #include "base/buf.h"
 #include "storage/sqlite/statement.h"
 
-enum { PROGRESS_STEPS = 1000 }; /* of SQLite's virtual machine between two looks at whether to give up */
+enum { PROGRESS_STEPS = 200 }; /* of SQLite's virtual machine between two looks at whether to give up */
 
 /* Page size and encoding count only for a database that is being made. The size of pages must be the same
  * everywhere, as what is sent between nodes are pages. */
@@ -132,9 +132,14 @@ static int on_progress(void *gives_up)
     return atomic_load((atomic_bool *)gives_up);
 }
 
+void connection_watch(sqlite3 *db, int (*stops)(void *ctx), void *ctx)
+{
+    sqlite3_progress_handler(db, PROGRESS_STEPS, stops, ctx);
+}
+
 void connection_may_give_up(sqlite3 *db, atomic_bool *gives_up)
 {
-    sqlite3_progress_handler(db, PROGRESS_STEPS, on_progress, gives_up);
+    connection_watch(db, on_progress, gives_up);
 }
 
 void connection_keep_wal(sqlite3 *db)

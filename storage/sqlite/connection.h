@@ -43,7 +43,9 @@ int connection_open_alone(const char *path, const char *vfs, sqlite3 **ret_db, s
 /* From now on what DB makes (a new database, VACUUM, VACUUM INTO) keeps BYTES free at the end of each page.
  * Errors: SQLite's. */
 int connection_reserve(sqlite3 *db, int bytes, struct error *e);
-/* Its statements end with SQLITE_INTERRUPT once *GIVES_UP, which is kept, is true. */
+/* Its statements call STOPS as they run, and end with SQLITE_INTERRUPT when that is not 0. */
+void connection_watch(sqlite3 *db, int (*stops)(void *ctx), void *ctx);
+/* The same, once *GIVES_UP, which is kept, is true. */
 void connection_may_give_up(sqlite3 *db, atomic_bool *gives_up);
 /* Its end then leaves database file and WAL as they are, even if it is the last connection. */
 void connection_keep_wal(sqlite3 *db);

@@ -146,8 +146,8 @@ static int settle(const struct connection_place *made, const struct schema_order
     return rc;
 }
 
-int vacuum_into(const struct connection_place *place, const char *path, uint64_t room, atomic_bool *gives_up,
-                uint64_t *ret_index, struct error *e)
+int vacuum_into(const struct connection_place *place, const char *path, uint64_t room,
+                int (*stops)(void *ctx), void *ctx, uint64_t *ret_index, struct error *e)
 {
     struct connection_place made = {.name = path, .vfs = place->vfs};
     struct schema_order order = {.places = {.max = SIZE_MAX}};
@@ -159,7 +159,7 @@ int vacuum_into(const struct connection_place *place, const char *path, uint64_t
     }
     int rc = determinism_attach_own(&authorizer, db, e);
     if (rc == 0) {
-        connection_may_give_up(db, gives_up);
+        connection_watch(db, stops, ctx);
         rc = check_room(db, room, e);
         rc = rc == 0 ? schema_order_read(db, &order, e) : rc;
         rc = rc == 0 ? write_file(db, path, e) : rc;

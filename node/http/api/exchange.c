@@ -389,7 +389,7 @@ void exchange_understand(struct exchange *x, int (*how)(struct exchange *x, stru
     http_body(x->http, &n);
     x->understand = how;
     x->understood = done;
-    x->work = (struct env_work){.run = understand, .done = understood, .thread = ENV_READER};
+    x->work = (struct env_work){.run = understand, .done = understood, .thread = ENV_REQUEST};
     if (n <= ON_LOOP_MAX) {
         understand(&x->work);
         understood(&x->work);
@@ -552,7 +552,7 @@ static void on_done(struct replica_request *request, const struct replica_answer
     if (answer->len > ON_LOOP_MAX && x->render != NULL && answer->result != NULL) {
         buf_put_bytes(&x->result, answer->result, answer->len);
         x->answer = *answer;
-        x->work = (struct env_work){.run = render_on_thread, .done = rendered, .thread = ENV_READER};
+        x->work = (struct env_work){.run = render_on_thread, .done = rendered, .thread = ENV_REQUEST};
         env_run(x->api->config.env, &x->work);
         return;
     }

@@ -16,6 +16,7 @@ struct consensus {
 
 struct store {
     uint64_t applied, wal, durable; /* durable: by the last checkpoint */
+    uint64_t wal_max;               /* 0: none */
     unsigned checkpoints;
     bool failing, full, read; /* read: a reader keeps the WAL as it is */
 };
@@ -55,6 +56,11 @@ uint64_t consensus_index_within(const struct consensus *c, uint64_t bytes)
 uint64_t store_wal_bytes(const struct store *s)
 {
     return s->wal;
+}
+
+bool store_wal_is_full(const struct store *s)
+{
+    return s->wal_max > 0 && s->wal >= s->wal_max;
 }
 
 int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e)
@@ -232,6 +238,21 @@ TEST_CASE_WITH(checkpoints_behind_a_long_read_get_rarer_as_the_wal_grows, set_up
     scene.store.wal += scene.store.wal / 2; /* what the disk has to have room for */
     poll_and_settle(100);
     assert_int_equal(scene.store.wal, 0);
+}
+
+TEST_CASE_WITH(a_full_wal_starts_a_checkpoint_but_not_one_with_each_entry, set_up, tear_down)
+{
+    scene.store.read = true;
+    scene.store.wal = scene.store.wal_max = WAL_BYTES / 2;
+
+    poll(100);
+    while (scene.compactor.busy) {
+        sim_step(scene.sim);
+    }
+    poll(100);
+
+    assert_int_equal(scene.store.checkpoints, 1);
+    assert_false(scene.compactor.busy);
 }
 
 TEST_CASE_WITH(no_more_goes_than_every_member_has, set_up, tear_down)

@@ -58,7 +58,7 @@ int consensus_snapshot_at(struct consensus *c, uint64_t index, struct consensus_
     return 0;
 }
 
-int store_hold(struct store *s, struct store_snapshot *ret_snapshot, struct error *e)
+int store_hold(struct store *s, bool insists, struct store_snapshot *ret_snapshot, struct error *e)
 {
     assert_false(s->held);
     if (s->busy > 0) {

@@ -71,7 +71,7 @@ static void hold_and_lose_the_wal(struct kit *k, struct sim_node *node)
     struct error e;
 
     put_some(k, ENTRIES);
-    must(store_hold(k->s, &snapshot, &e), &e);
+    must(store_hold(k->s, false, &snapshot, &e), &e);
     assert_int_equal(snapshot.position.index, ENTRIES);
     put_some(k, ENTRIES);
     sim_node_crash(node);

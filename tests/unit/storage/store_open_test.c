@@ -105,12 +105,12 @@ KIT_TEST(the_architecture_is_recorded_with_the_first_entry_of_newer_rules, kit_o
     k->rules = BATCH_RULES_0;
     kit_put(k, "a", "b", "c");
     kit_reopen(k);
-    must(store_hold(k->s, &snapshot, &e), &e);
+    must(store_hold(k->s, false, &snapshot, &e), &e);
     assert_null(strstr(snapshot.sqlite, build_architecture));
     store_release(k->s);
     k->rules = BATCH_RULES_1;
     kit_put(k, "a", "b", "d");
-    must(store_hold(k->s, &snapshot, &e), &e);
+    must(store_hold(k->s, false, &snapshot, &e), &e);
     assert_says(snapshot.sqlite, build_architecture);
     store_release(k->s);
 }
