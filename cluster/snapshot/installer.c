@@ -130,7 +130,7 @@ static void swap_on_thread(struct env_work *work)
     struct installer *i = CONTAINER_OF(work, struct installer, work);
     const struct context *c = i->context;
 
-    i->rc = store_swap(c->store, DEADLINE_NEVER, swap_files, i, &i->error);
+    i->rc = store_swap(c->store, TIMED_WAIT_NO_LIMIT, swap_files, i, &i->error);
     i->rc = i->rc == 0 ? context_keep_wal_name(c, &i->error) : i->rc;
     i->verified = i->rc == 0 && c->config->verify_installs ? store_verify(c->store, &i->error) : 0;
 }

@@ -2,7 +2,7 @@
 
 #include <assert.h>
 
-#include "storage/engine/deadline.h"
+#include "storage/engine/timed_wait.h"
 
 int gate_init(struct gate *g)
 {
@@ -41,7 +41,7 @@ void gate_alone(struct gate *g)
 /* It polls: pthread_rwlock_timedwrlock() waits by the wall clock. */
 bool gate_alone_within(struct gate *g, unsigned patience_ms)
 {
-    const struct deadline until = deadline_after(patience_ms);
+    const struct timed_wait until = timed_wait_begin(patience_ms);
     const struct timespec pause = {.tv_nsec = 200000};
 
     if (until.never) {
@@ -49,7 +49,7 @@ bool gate_alone_within(struct gate *g, unsigned patience_ms)
         return true;
     }
     while (pthread_rwlock_trywrlock(&g->lock) != 0) {
-        if (deadline_has_passed(&until)) {
+        if (timed_wait_is_over(&until)) {
             return false;
         }
         nanosleep(&pause, NULL);

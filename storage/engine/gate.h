@@ -15,7 +15,8 @@ void gate_close(struct gate *g);
 /* Neither nests, not even in itself. */
 void gate_share(struct gate *g);
 void gate_alone(struct gate *g);
-/* False: it was not free within PATIENCE_MS (DEADLINE_NEVER: no limit). With a limit, others go first. */
+/* False: it was not free within PATIENCE_MS (TIMED_WAIT_NO_LIMIT: no limit). With a limit, others go first.
+ */
 bool gate_alone_within(struct gate *g, unsigned patience_ms);
 void gate_leave(struct gate *g);
 

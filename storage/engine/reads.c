@@ -17,8 +17,8 @@ void reads_init(struct reads *rs, const struct store_config *config, const struc
 {
     *rs = (struct reads){.config = config, .shared = shared};
     pthread_mutex_init(&rs->lock, NULL);
-    deadline_cond_init(&rs->left);
-    deadline_cond_init(&rs->resumed);
+    timed_wait_cond_init(&rs->left);
+    timed_wait_cond_init(&rs->resumed);
     list_init(&rs->running);
 }
 
@@ -60,9 +60,9 @@ static bool may_run(const struct reading *r)
 /* With the lock. Scans that follow each other without a gap would keep the WAL for ever. */
 static void leave_a_gap(struct reads *rs)
 {
-    const struct deadline until = deadline_after(SCAN_WAIT_MS);
+    const struct timed_wait until = timed_wait_begin(SCAN_WAIT_MS);
 
-    while (rs->scan_in_the_way && deadline_wait(&until, &rs->resumed, &rs->lock)) {
+    while (rs->scan_in_the_way && timed_wait_on(&until, &rs->resumed, &rs->lock)) {
     }
     rs->scan_in_the_way = false;
 }
@@ -143,9 +143,9 @@ static bool any_in_the_way(struct reads *rs)
 
 static bool wait_until_clear(struct reads *rs, unsigned patience_ms)
 {
-    const struct deadline until = deadline_after(patience_ms);
+    const struct timed_wait until = timed_wait_begin(patience_ms);
 
-    while (any_in_the_way(rs) && deadline_wait(&until, &rs->left, &rs->lock)) {
+    while (any_in_the_way(rs) && timed_wait_on(&until, &rs->left, &rs->lock)) {
     }
     return !any_in_the_way(rs);
 }
@@ -201,7 +201,7 @@ bool reads_pause(struct reads *rs, enum reads_state state, unsigned patience_ms)
 {
     pthread_mutex_lock(&rs->lock);
     rs->state = state;
-    set_must_stop(rs, patience_ms == DEADLINE_NEVER, true);
+    set_must_stop(rs, patience_ms == TIMED_WAIT_NO_LIMIT, true);
     bool clear = wait_until_clear(rs, patience_ms);
     set_must_stop(rs, false, false); /* a query that has not noticed yet may go on */
     pthread_mutex_unlock(&rs->lock);
@@ -212,7 +212,7 @@ void reads_drain(struct reads *rs)
 {
     pthread_mutex_lock(&rs->lock);
     rs->state = READS_CLOSED;
-    wait_until_clear(rs, DEADLINE_NEVER);
+    wait_until_clear(rs, TIMED_WAIT_NO_LIMIT);
     pthread_mutex_unlock(&rs->lock);
 }
 

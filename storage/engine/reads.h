@@ -18,8 +18,8 @@
 #define QUORATE_STORAGE_ENGINE_READS_H
 
 #include "base/list.h"
-#include "storage/engine/deadline.h"
 #include "storage/engine/store_types.h"
+#include "storage/engine/timed_wait.h"
 
 enum { READS_LONG_MS = 100 }; /* a query that has run for so long is not stopped without need */
 
@@ -79,7 +79,7 @@ bool reads_any_long(struct reads *rs);
  * runs. */
 bool reads_stop_long(struct reads *rs, unsigned patience_ms);
 /* Stops all queries, and waits until nothing runs that STATE does not allow. False: PATIENCE_MS have passed.
- * With DEADLINE_NEVER, scans are stopped, too. */
+ * With TIMED_WAIT_NO_LIMIT, scans are stopped, too. */
 bool reads_pause(struct reads *rs, enum reads_state state, unsigned patience_ms);
 /* As reads_pause() for READS_CLOSED, but stops nothing: waits for all reads to end. */
 void reads_drain(struct reads *rs);

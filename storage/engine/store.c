@@ -59,7 +59,7 @@ struct reader {
 };
 
 struct readers {
-    unsigned patience_ms; /* of a thread that finds none free; DEADLINE_NEVER: it waits */
+    unsigned patience_ms; /* of a thread that finds none free; TIMED_WAIT_NO_LIMIT: it waits */
     unsigned count;
     pthread_mutex_t lock; /* guards what follows */
     bool keeps_none;
@@ -275,7 +275,7 @@ static int open_readers(struct store *s, unsigned count, unsigned patience_ms, s
     }
     r->patience_ms = patience_ms;
     pthread_mutex_init(&r->lock, NULL);
-    deadline_cond_init(&r->freed);
+    timed_wait_cond_init(&r->freed);
     for (; r->count < count; r->count++) {
         struct reader *reader = &r->reader[r->count];
 
@@ -294,9 +294,9 @@ static int open_readers(struct store *s, unsigned count, unsigned patience_ms, s
 /* With the lock. False: there was none within their patience. */
 static bool wait_for_free(struct readers *r)
 {
-    const struct deadline until = deadline_after(r->patience_ms);
+    const struct timed_wait until = timed_wait_begin(r->patience_ms);
 
-    while (r->free_ones == NULL && deadline_wait(&until, &r->freed, &r->lock)) {
+    while (r->free_ones == NULL && timed_wait_on(&until, &r->freed, &r->lock)) {
     }
     return r->free_ones != NULL;
 }
@@ -323,7 +323,7 @@ static void give_back(struct readers *r, struct reader *reader)
     }
     reader->next_free = r->free_ones;
     r->free_ones = reader;
-    bool wakes = r->patience_ms == DEADLINE_NEVER || ++r->turns % TURNS == 0;
+    bool wakes = r->patience_ms == TIMED_WAIT_NO_LIMIT || ++r->turns % TURNS == 0;
     pthread_mutex_unlock(&r->lock);
     if (wakes) {
         pthread_cond_signal(&r->freed);
@@ -362,7 +362,7 @@ static int open_once(struct store *s, struct error *e)
     if (writer_new(&s->config, &s->place, &s->shared, &s->writer, e) == 0 &&
         (in_memory(s) ||
          (checkpoint_new(&s->place, &s->checkpoint, e) == 0 && checkpoint_settle(s->checkpoint, e) == 0)) &&
-        open_readers(s, s->config.readers, DEADLINE_NEVER, &s->readers, e) == 0) {
+        open_readers(s, s->config.readers, TIMED_WAIT_NO_LIMIT, &s->readers, e) == 0) {
         set_position(s);
         return 0;
     }
@@ -1037,7 +1037,7 @@ int store_swap(struct store *s, unsigned patience_ms, int (*swap)(void *ctx, str
     if (!gate_alone_within(&s->writing, patience_ms)) {
         return error_set(e, Q_BUSY, "a write lasted longer than %u ms", patience_ms);
     }
-    bool closed = (patience_ms == DEADLINE_NEVER || reads_stop_long(&s->reads, patience_ms)) &&
+    bool closed = (patience_ms == TIMED_WAIT_NO_LIMIT || reads_stop_long(&s->reads, patience_ms)) &&
                   reads_pause(&s->reads, READS_CLOSED, patience_ms);
     int rc = closed ? swap_alone(s, swap, ctx, e)
                     : error_set(e, Q_BUSY, "a read lasted longer than %u ms", patience_ms);

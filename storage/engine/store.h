@@ -17,8 +17,8 @@
 #include "storage/commands/batch.h"
 #include "storage/commands/command.h"
 #include "storage/commands/result.h"
-#include "storage/engine/deadline.h"
 #include "storage/engine/store_types.h"
+#include "storage/engine/timed_wait.h"
 #include "storage/limits/slow.h"
 #include "storage/sqlite/build.h"
 
@@ -134,7 +134,7 @@ void store_release(struct store *s);
  * as store_open() would. Nobody may apply meanwhile. A hold ends. After success position and answers are
  * those of the new database, which may be of a lower index. After an error, SWAP's or that of opening, there
  * is no database: every call is Q_CORRUPT, and the caller stops the process or swaps again. Q_BUSY: nothing
- * was done, as a read, or a trial, lasts longer than PATIENCE_MS. With DEADLINE_NEVER, store_check(),
+ * was done, as a read, or a trial, lasts longer than PATIENCE_MS. With TIMED_WAIT_NO_LIMIT, store_check(),
  * store_dump() and store_vacuum() end with Q_TIMEOUT instead. */
 int store_swap(struct store *s, unsigned patience_ms, int (*swap)(void *ctx, struct error *e), void *ctx,
                struct error *e);

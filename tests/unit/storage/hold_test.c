@@ -107,7 +107,7 @@ KIT_TEST(a_database_in_memory_is_neither_held_nor_swapped_nor_absent, kit_open_m
     struct error e;
 
     assert_int_equal(store_hold(k->s, false, &snapshot, &e), Q_INVALID);
-    assert_int_equal(store_swap(k->s, DEADLINE_NEVER, NULL, NULL, &e), Q_INVALID);
+    assert_int_equal(store_swap(k->s, TIMED_WAIT_NO_LIMIT, NULL, NULL, &e), Q_INVALID);
     assert_int_equal(store_open_absent(&k->config, &s, &e), Q_INVALID);
 }
 
@@ -150,7 +150,7 @@ KIT_TEST(a_swap_puts_another_database_in_the_place_of_this_one, open_with_snapsh
     kit_checkpoint(k);
     put_some(k, 50);
 
-    must(store_swap(k->s, DEADLINE_NEVER, replace, k, &e), &e);
+    must(store_swap(k->s, TIMED_WAIT_NO_LIMIT, replace, k, &e), &e);
 
     assert_at(k, 3);
     expect_read(k, "SELECT count(*) AS n FROM quorate_kv", "rows n | 3");
@@ -190,7 +190,7 @@ KIT_TEST(a_swap_waits_for_the_reads_that_are_running, open_with_snapshot)
         sched_yield();
     }
 
-    must(store_swap(k->s, DEADLINE_NEVER, replace, k, &e), &e);
+    must(store_swap(k->s, TIMED_WAIT_NO_LIMIT, replace, k, &e), &e);
     pthread_join(thread, &read);
 
     assert_ptr_equal(read, k);
@@ -203,14 +203,14 @@ KIT_TEST(after_a_swap_that_failed_there_is_no_database_until_one_succeeds, open_
     struct error e;
     uint64_t index;
 
-    assert_int_equal(store_swap(k->s, DEADLINE_NEVER, fail_to_replace, NULL, &e), Q_IO);
+    assert_int_equal(store_swap(k->s, TIMED_WAIT_NO_LIMIT, fail_to_replace, NULL, &e), Q_IO);
 
     assert_int_equal(store_verify(k->s, &e), Q_CORRUPT);
     assert_int_equal(store_apply(k->s, kit_position(k).index + 1, 1, NULL, 0, &k->results, &e), Q_CORRUPT);
     assert_int_equal(store_checkpoint(k->s, &index, &e), Q_CORRUPT);
     must_fail(store_hold(k->s, false, &snapshot, &e), &e, Q_CORRUPT, "was being replaced when that failed");
 
-    must(store_swap(k->s, DEADLINE_NEVER, replace, k, &e), &e);
+    must(store_swap(k->s, TIMED_WAIT_NO_LIMIT, replace, k, &e), &e);
     assert_at(k, 3);
     put_some(k, 2);
 }
@@ -230,7 +230,7 @@ KIT_TEST(an_absent_database_answers_nothing_until_a_swap_brings_one, open_with_s
     must_fail(store_checkpoint(k->s, &index, &e), &e, Q_CORRUPT, "has no database yet");
     assert_int_not_equal(access(k->path, F_OK), 0);
 
-    must(store_swap(k->s, DEADLINE_NEVER, replace, k, &e), &e);
+    must(store_swap(k->s, TIMED_WAIT_NO_LIMIT, replace, k, &e), &e);
     assert_at(k, 3);
     put_some(k, 2);
 }

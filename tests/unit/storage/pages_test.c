@@ -210,7 +210,7 @@ KIT_TEST(a_wal_that_an_earlier_process_left_is_verified_too, fill)
     struct store_check check;
     struct error e;
     /* Copies nothing back, as if the process had been killed. */
-    must(store_swap(k->s, DEADLINE_NEVER, leave_everything, NULL, &e), &e);
+    must(store_swap(k->s, TIMED_WAIT_NO_LIMIT, leave_everything, NULL, &e), &e);
 
     const char *text = damage_wal(k);
     must_fail(store_check(k->s, &check, &e), &e, Q_CORRUPT, text);

@@ -1,23 +1,23 @@
-/* deadline: times for waits of threads, by CLOCK_MONOTONIC. A wait by the wall clock lasts a minute longer if
- * that clock is set back by a minute. */
-#ifndef QUORATE_STORAGE_ENGINE_DEADLINE_H
-#define QUORATE_STORAGE_ENGINE_DEADLINE_H
+/* timed_wait: waits of threads with a time limit, by CLOCK_MONOTONIC. A wait by the wall clock lasts a minute
+ * longer if that clock is set back by a minute. */
+#ifndef QUORATE_STORAGE_ENGINE_TIMED_WAIT_H
+#define QUORATE_STORAGE_ENGINE_TIMED_WAIT_H
 
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <time.h>
 
-#define DEADLINE_NEVER UINT32_MAX /* as a number of milliseconds */
+#define TIMED_WAIT_NO_LIMIT UINT32_MAX /* as a number of milliseconds */
 
-struct deadline {
+struct timed_wait {
     bool never;
     struct timespec at;
 };
 
-static inline struct deadline deadline_after(unsigned ms)
+static inline struct timed_wait timed_wait_begin(unsigned ms)
 {
-    struct deadline d = {.never = ms == DEADLINE_NEVER};
+    struct timed_wait d = {.never = ms == TIMED_WAIT_NO_LIMIT};
 
     clock_gettime(CLOCK_MONOTONIC, &d.at);
     long ns = d.at.tv_nsec + (long)(ms % 1000) * 1000000;
@@ -26,16 +26,16 @@ static inline struct deadline deadline_after(unsigned ms)
     return d;
 }
 
-static inline bool deadline_has_passed(const struct deadline *d)
+static inline bool timed_wait_is_over(const struct timed_wait *d)
 {
-    struct timespec now = deadline_after(0).at;
+    struct timespec now = timed_wait_begin(0).at;
 
     return !d->never &&
            (now.tv_sec != d->at.tv_sec ? now.tv_sec > d->at.tv_sec : now.tv_nsec >= d->at.tv_nsec);
 }
 
-/* A condition for deadline_wait(). */
-static inline void deadline_cond_init(pthread_cond_t *cond)
+/* A condition for timed_wait_on(). */
+static inline void timed_wait_cond_init(pthread_cond_t *cond)
 {
     pthread_condattr_t attributes;
 
@@ -46,7 +46,7 @@ static inline void deadline_cond_init(pthread_cond_t *cond)
 }
 
 /* As pthread_cond_wait(). False: D has passed. */
-static inline bool deadline_wait(const struct deadline *d, pthread_cond_t *cond, pthread_mutex_t *lock)
+static inline bool timed_wait_on(const struct timed_wait *d, pthread_cond_t *cond, pthread_mutex_t *lock)
 {
     return (d->never ? pthread_cond_wait(cond, lock) : pthread_cond_timedwait(cond, lock, &d->at)) == 0;
 }
