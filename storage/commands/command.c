@@ -242,7 +242,8 @@ static int get_recount(struct cursor *c, struct recount_command *recount, struct
 
 static bool has_number(enum load_step step)
 {
-    return step == LOAD_PIECE || step == LOAD_FINISH || step == LOAD_PART || step == LOAD_RUN;
+    return step == LOAD_PIECE || step == LOAD_FINISH || step == LOAD_ADD || step == LOAD_PART ||
+           step == LOAD_RUN;
 }
 
 static bool has_bytes(enum load_step step)
@@ -255,7 +256,7 @@ static int get_load(struct cursor *c, struct load_command *ret_load, struct erro
     uint8_t step = cursor_u8(c);
     struct load_command load = {.load = cursor_u64(c)};
 
-    bool known = (step >= LOAD_BEGIN && step <= LOAD_ABORT) || (step >= LOAD_PART && step <= LOAD_DROP);
+    bool known = (step >= LOAD_BEGIN && step <= LOAD_ADD) || (step >= LOAD_PART && step <= LOAD_DROP);
     if (!c->bad && !known) {
         return error_set(e, Q_MISMATCH, "unknown step %u of a load", step);
     }

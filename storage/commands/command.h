@@ -27,7 +27,7 @@
  *     BEGIN, ABORT: nothing
  *     PIECE:  u64 number  from 1
  *             blob        1 to LOAD_PIECE_MAX bytes of the stream
- *     FINISH: u64 pieces  as many as there are
+ *     FINISH, ADD: u64 pieces  as many as there are
  *     PART:   u64 number  from 1 to LOAD_PARTS_MAX
  *             blob        1 to LOAD_PART_BYTES bytes of the command
  *     RUN:    u64 parts   as many as there are
@@ -91,6 +91,11 @@ enum {
     IDEMPOTENCY_KEY_MAX = 255, /* bytes of a client's key */
 };
 
+/* The name of a parameter whose blob holds values for many runs of its statement (storage/sql/sql.h). */
+#define COMMAND_ROWS_PARAMETER "[]"
+/* The Content-Type of a request for SQL whose body is the command itself. */
+#define COMMAND_MEDIA_TYPE "application/x-quorate-command"
+
 enum value_type { VALUE_NULL, VALUE_INTEGER, VALUE_REAL, VALUE_TEXT, VALUE_BLOB };
 
 struct value {
@@ -124,6 +129,7 @@ enum load_step {
     LOAD_PIECE = 2,
     LOAD_FINISH = 3,
     LOAD_ABORT = 4,
+    LOAD_ADD = 5, /* only while BATCH_RULES_2 are in force */
     /* Not known to the first release. */
     LOAD_PART = 16,
     LOAD_RUN = 17,
@@ -132,7 +138,7 @@ enum load_step {
 
 struct load_command {
     enum load_step step;
-    uint64_t load, number; /* NUMBER: of PIECE and PART; of FINISH and RUN, how many */
+    uint64_t load, number; /* NUMBER: of PIECE and PART; of FINISH, ADD and RUN, how many */
     struct cursor bytes;   /* borrowed */
 };
 

@@ -6,6 +6,8 @@
  *            that it never runs twice
  *     DROP   throws the parts away
  *
+ * From BATCH_RULES_2 on the parts may hold a script, which is never whole in memory (script_parts.h).
+ *
  * Any number of commands may be on their way at once. The parts of a sender that died go when a first part
  * comes an hour later, or when the clock of a leader is an hour behind theirs.
  *
@@ -25,6 +27,9 @@ int parts_keep(sqlite3 *db, const struct load_command *step, struct error *e);
 /* Appends the command that the step RUN is about to RET_COMMAND. Q_CONFLICT: parts are missing; others: this
  * node's. */
 int parts_collect(sqlite3 *db, const struct load_command *step, struct buf *ret_command, struct error *e);
+/* Appends one of these parts to TO. Errors: the same. */
+int parts_read(sqlite3 *db, const struct load_command *step, uint64_t number, struct buf *to,
+               struct error *e);
 /* Throws the parts away that STEP is about. Errors: this node's. */
 int parts_drop(sqlite3 *db, const struct load_command *step, struct error *e);
 

@@ -43,6 +43,32 @@ bool sql_bind_column(sqlite3_stmt *row, int i, struct value *ret_value)
     return true;
 }
 
+bool sql_bind_has_rows(const struct sql_bind *b, struct cursor *ret_rows)
+{
+    static const char wanted[] = COMMAND_ROWS_PARAMETER;
+    struct cursor parameter = b->given.parameter, name;
+
+    if (b->given.parameters != 1) {
+        return false;
+    }
+    struct value v = command_parameter(&parameter, &name);
+    *ret_rows = v.bytes;
+    return v.type == VALUE_BLOB && cursor_left(&name) == strlen(wanted) &&
+           memcmp(name.p, wanted, strlen(wanted)) == 0;
+}
+
+int sql_bind_row(sqlite3_stmt *statement, struct cursor *rows)
+{
+    int wanted = sqlite3_bind_parameter_count(statement), rc = wanted > 0 ? SQLITE_OK : SQLITE_RANGE;
+
+    for (int i = 1; i <= wanted && rc == SQLITE_OK; i++) {
+        struct value v = value_get(rows);
+
+        rc = rows->bad ? SQLITE_RANGE : sql_bind_value(statement, i, &v);
+    }
+    return rc;
+}
+
 /* NAME is in memory that has a byte before it, for the sigil, and ends in NUL. */
 static int bind_named(sqlite3_stmt *statement, char *name, const struct value *v, bool *bound)
 {

@@ -20,6 +20,12 @@ int sql_bind_value(sqlite3_stmt *statement, int at, const struct value *v);
 /* The value in column I, borrowed from ROW. False when SQLite had no memory for it. */
 bool sql_bind_column(sqlite3_stmt *row, int i, struct value *ret_value);
 
+/* Whether the string's only parameter is COMMAND_ROWS_PARAMETER. RET_ROWS: its blob. */
+bool sql_bind_has_rows(const struct sql_bind *b, struct cursor *ret_rows);
+/* Gives each parameter of STATEMENT the next value of ROWS. Returns SQLite's code; SQLITE_RANGE: they end
+ * early, or the statement takes none. */
+int sql_bind_row(sqlite3_stmt *statement, struct cursor *rows);
+
 /* Binds STATEMENT, the next one of the string. The bytes stay borrowed from the command. Returns SQLite's
  * code; SQLITE_RANGE: too few were given: ret_wanted says how many the statement has, ret_got how many of
  * them have a value, and ret_name which has none, or NULL, if that has no name. */

@@ -125,6 +125,16 @@ bool token_holds(const char *sql, size_t n, const char *text)
     return at + len <= n;
 }
 
+size_t token_line_ends(const char *sql, const char *end)
+{
+    size_t count = 0;
+
+    for (; sql < end && (sql = memchr(sql, '\n', (size_t)(end - sql))) != NULL; sql++) {
+        count++;
+    }
+    return count;
+}
+
 /* CREATE TRIGGER, CREATE TEMP TRIGGER; EXPLAIN may stand before them. */
 static bool makes_trigger(const struct token_statement *s)
 {

@@ -36,6 +36,9 @@ bool token_first_is(const char *sql, const char *end, const char *words);
  * hold what is looked for, and need no tokens. */
 bool token_holds(const char *sql, size_t n, const char *text);
 
+/* How many lines end between SQL and END. */
+size_t token_line_ends(const char *sql, const char *end);
+
 /* Tokens that are kept of the beginning of a statement. */
 enum { TOKEN_STATEMENT_WORDS = 6 };
 

@@ -209,22 +209,35 @@ static bool is_on(const struct token_statement *s)
     return token_is_one_of(&s->word[3], "on yes true 1");
 }
 
-void script_clean(char *sql, size_t n, bool turns_off)
+/* Returns the OFF that nothing follows, if there is one. */
+static struct token_statement clean(char *sql, size_t n, bool turns_off, bool *was_off)
 {
     const char *at = sql, *end = sql + n;
-    struct token_statement s, off = {.words = 0}; /* OFF, as long as nothing follows it */
-    bool was_off = false;
+    struct token_statement s, off = {.words = 0};
 
     while (token_next_statement(&at, end, &s)) {
         if (token_is_one_of(&s.word[0], "begin commit end") ||
-            (is_foreign_keys(&s) && (!turns_off || (is_on(&s) && !was_off)))) {
+            (is_foreign_keys(&s) && (!turns_off || (is_on(&s) && !*was_off)))) {
             blank(sql + (s.from - sql), s.to);
         } else {
             off = is_foreign_keys(&s) && !is_on(&s) ? s : (struct token_statement){.words = 0};
-            was_off = was_off || off.words > 0;
+            *was_off = *was_off || off.words > 0;
         }
     }
+    return off;
+}
+
+void script_clean(char *sql, size_t n, bool turns_off)
+{
+    bool was_off = false;
+    struct token_statement off = clean(sql, n, turns_off, &was_off);
+
     if (off.words > 0) {
         blank(sql + (off.from - sql), off.to);
     }
+}
+
+void script_clean_piece(char *sql, size_t n, bool *was_off)
+{
+    clean(sql, n, true, was_off);
 }

@@ -26,5 +26,7 @@ bool transaction_control_undoes(const struct token_statement *s);
  * transaction, since the script is one in any case. TURNS_OFF: PRAGMA foreign_keys = OFF stays, for the store
  * knows what it means (sql.h), and so does ON behind it; otherwise PRAGMA foreign_keys is left out. */
 void script_clean(char *sql, size_t n, bool turns_off);
+/* The same with TURNS_OFF for one piece of a script. *WAS_OFF is false before the first one. */
+void script_clean_piece(char *sql, size_t n, bool *was_off);
 
 #endif

@@ -85,6 +85,8 @@ static void put_what(struct buf *out, const struct command *command)
             buf_printf(out, "a request that is larger than a log entry");
         } else if (command->load.step == LOAD_FINISH) {
             buf_printf(out, "load: all content is replaced");
+        } else if (command->load.step == LOAD_ADD) {
+            buf_printf(out, "load: tables are added");
         }
         break;
     default: break;

@@ -4,6 +4,7 @@
 
 #include "storage/functions/functions.h"
 #include "storage/integrity/digest_table.h"
+#include "storage/sql/foreign_keys.h"
 #include "storage/sql/sql_bind.h"
 #include "storage/sql/token.h"
 #include "storage/sqlite/statement.h"
@@ -261,7 +262,9 @@ struct stream {
     bool begun, ended;    /* HEADER came; END came */
     sqlite3_stmt *insert; /* of the table that rows are for; NULL: none */
     unsigned values;
-    bool twin; /* that table's rows came before */
+    bool twin;      /* that table's rows came before */
+    bool adds;      /* the old content stays */
+    bool renumbers; /* the rows go beside others, and get new rowids */
 };
 
 static struct stream stream_of(struct sql *w, struct stage *stage)
@@ -281,9 +284,16 @@ static int malformed(struct error *e)
     return error_set(e, Q_INVALID, "the pieces are not the stream of a load");
 }
 
-static int run_header(struct stream *s, struct cursor *c, struct error *e)
+static int run_setting(struct stream *s, const char *name, uint32_t value, struct error *e)
 {
     char sql[100];
+
+    sqlite3_snprintf(sizeof sql, sql, "PRAGMA %s = %d", name, (int)value);
+    return s->adds && value == 0 ? 0 : statement_once(s->w->db, sql, e);
+}
+
+static int run_header(struct stream *s, struct cursor *c, struct error *e)
+{
     uint8_t version = cursor_u8(c);
     uint32_t user_version = cursor_u32(c), application_id = cursor_u32(c);
 
@@ -291,9 +301,8 @@ static int run_header(struct stream *s, struct cursor *c, struct error *e)
         return malformed(e);
     }
     s->begun = true;
-    sqlite3_snprintf(sizeof sql, sql, "PRAGMA user_version = %d; PRAGMA application_id = %d",
-                     (int)user_version, (int)application_id);
-    return statement_once(s->w->db, sql, e);
+    int rc = run_setting(s, "user_version", user_version, e);
+    return rc == 0 ? run_setting(s, "application_id", application_id, e) : rc;
 }
 
 /* The words of SQLite, or of the authorizer, which it cannot say. Keeps a failure of this node as it is. */
@@ -408,8 +417,9 @@ static int run_table(struct stream *s, struct cursor *c, struct error *e)
     if (!good || token_begins(&name, AUTHORIZER_OWN_PREFIX)) {
         return malformed(e);
     }
+    s->renumbers = s->adds && token_is(&name, "sqlite_sequence");
     return digest_follow(s->w->digest, e) || find_twin(s->w, t.name, NULL, &s->twin, e) ||
-                   empty_table(s, t.name, e) || begin_rows(s, &t, t.name, c, e)
+                   (!s->renumbers && empty_table(s, t.name, e)) || begin_rows(s, &t, t.name, c, e)
                ? (int)e->code
                : 0;
 }
@@ -423,7 +433,7 @@ static int run_row(struct stream *s, struct cursor *c, struct error *e)
     }
     for (unsigned i = 0; rc == SQLITE_OK && i < s->values; i++) {
         struct value v = value_get(c);
-        rc = sql_bind_value(s->insert, (int)i + 1, &v);
+        rc = i == 0 && s->renumbers ? SQLITE_OK : sql_bind_value(s->insert, (int)i + 1, &v);
     }
     if (c->bad) {
         return malformed(e);
@@ -779,7 +789,7 @@ static int check_foreign_keys(struct sql *w, struct error *e)
 }
 
 /* Foreign keys are looked at when all is there; shadow tables and the schema may be written. */
-static int replace(struct sql *w, bool staged, bool foreign_keys, struct error *e)
+static int finish(struct sql *w, bool adds, bool staged, bool foreign_keys, struct error *e)
 {
     /* What waited for the end, then the pieces. */
     static const char sql[] = "SELECT data FROM quorate_load WHERE number NOT IN (-1, 0) AND number <= ?1"
@@ -789,13 +799,16 @@ static int replace(struct sql *w, bool staged, bool foreign_keys, struct error *
 
     sqlite3_db_config(w->db, SQLITE_DBCONFIG_DEFENSIVE, -1, &defensive);
     sqlite3_db_config(w->db, SQLITE_DBCONFIG_DEFENSIVE, 0, &off);
-    int rc = drop_all(w, e);
+    s.adds = adds;
+    int rc = adds ? 0 : drop_all(w, e);
     rc = rc == 0 ? put_pieces(&s, sql, INT64_MAX, e) : rc;
     rc = rc == 0 && (!s.ended || s.bytes.len > 0) ? malformed(e) : rc;
     close_stream(&s);
     rc = rc == 0 ? digest_follow(w->digest, e) : rc;
     rc = rc == 0 && staged ? swap_twins(w, e) : rc;
-    rc = rc == 0 && foreign_keys ? check_foreign_keys(w, e) : rc;
+    if (rc == 0 && foreign_keys) {
+        rc = adds ? foreign_keys_check(w->db, e) : check_foreign_keys(w, e);
+    }
     sqlite3_db_config(w->db, SQLITE_DBCONFIG_DEFENSIVE, defensive, &off);
     return rc;
 }
@@ -832,7 +845,8 @@ static int run_step(struct sql *w, const struct load_command *command, bool fore
     if (command->step == LOAD_PIECE) {
         return put_piece(w, command->number, &command->bytes, e);
     }
-    return check_pieces(w, command->number, &staged, e) || replace(w, staged, foreign_keys, e) ||
+    return check_pieces(w, command->number, &staged, e) ||
+                   finish(w, command->step == LOAD_ADD, staged, foreign_keys, e) ||
                    make_table(w, command->load, true, e)
                ? (int)e->code
                : 0;

@@ -7,6 +7,8 @@
  *               once, to tables that nobody sees
  *     FINISH    the old tables, indexes, views and triggers go, what the pieces say comes, all in this one
  *               entry; or, if that fails, nothing changes
+ *     ADD       in place of FINISH, from BATCH_RULES_2 on: nothing goes, so the names must be new.
+ *               sqlite_sequence keeps its rows, and a setting of the HEADER that is 0 its value
  *     ABORT     throws the pieces away
  *
  * So readers see the old content, all of it, and then the new one, all of it. Every step may be sent again

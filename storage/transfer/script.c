@@ -1,6 +1,14 @@
 #include "storage/transfer/script.h"
 
+#include <inttypes.h>
+
+#include "storage/functions/determinism.h"
 #include "storage/sql/token.h"
+#include "storage/sql/transaction_control.h"
+
+enum { PIECE_BYTES = 128 * 1024 };
+
+/* ---- counters ---- */
 
 /* No other name can begin so. */
 static bool is_sequence(const struct token *t)
@@ -64,30 +72,31 @@ static void put_counter(struct buf *b, const struct cursor *name, const struct c
     buf_put_text(b, ");");
 }
 
-int script_keep_counters(struct buf *script, struct error *e)
+static int keep_counters(struct buf *script, struct script_dump *dump, struct error *e)
 {
-    const char *from = (const char *)script->data, *at = from, *end = from + script->len;
+    const char *begin = (const char *)script->data, *from = begin, *at = begin, *end = begin + script->len;
     struct buf changed = {.max = SIZE_MAX};
     struct token_statement s;
-    bool begun = false, emptied = false, known = true;
+    bool known = true;
 
-    while (known && token_next_statement(&at, end, &s) && is_of_dump(&s, begun)) {
+    while (!dump->over && token_next_statement(&at, end, &s)) {
         struct cursor name = {.p = NULL}, row = {.p = NULL};
         bool empties = s.words == 3 && token_is(&s.word[0], "delete");
-        bool counter = emptied && token_is(&s.word[0], "insert") && is_sequence(&s.word[2]);
+        bool counter = dump->emptied && token_is(&s.word[0], "insert") && is_sequence(&s.word[2]);
 
-        begun = begun || token_is(&s.word[0], "begin");
-        emptied = emptied || empties;
         known = !counter || read_counter(&s, &name, &row);
-        if (empties || counter) {
+        dump->over = !known || !is_of_dump(&s, dump->begun);
+        dump->begun = dump->begun || token_is(&s.word[0], "begin");
+        if (!dump->over && (empties || counter)) {
+            dump->emptied = true;
             buf_put_bytes(&changed, from, (size_t)(s.from - from));
             from = s.to;
         }
-        if (counter && known) {
+        if (!dump->over && counter) {
             put_counter(&changed, &name, &row);
         }
     }
-    if (!emptied || !known) {
+    if (from == begin || !known) {
         buf_close(&changed);
         return 0;
     }
@@ -99,4 +108,97 @@ int script_keep_counters(struct buf *script, struct error *e)
     buf_close(script);
     *script = changed;
     return 0;
+}
+
+int script_keep_counters(struct buf *script, struct error *e)
+{
+    return keep_counters(script, &(struct script_dump){.begun = false}, e);
+}
+
+/* ---- pieces ---- */
+
+/* How many bytes from r->at on are whole statements: PIECE_BYTES at most, unless the first one has more. */
+static size_t measure_piece(const struct script_reader *r)
+{
+    struct token_statement s;
+    size_t n = 0, left = r->text.len - r->at;
+
+    if (left == 0) {
+        return 0;
+    }
+    const char *from = (const char *)r->text.data + r->at, *at = from;
+    while (token_next_statement(&at, from + left, &s) && s.ended && (n == 0 || s.to - from <= PIECE_BYTES)) {
+        n = (size_t)(s.to - from);
+    }
+    return n == 0 && r->ended ? left : n;
+}
+
+/* As much again as waits: so a long statement is not measured more often than its length doubles. */
+static int read_more(struct script_reader *r, struct error *e)
+{
+    static const char mark[] = "\xef\xbb\xbf";
+    size_t left = r->text.len - r->at, wanted = left > PIECE_BYTES ? left : PIECE_BYTES, n = 0;
+
+    if (r->at > 0) {
+        memmove(r->text.data, r->text.data + r->at, left);
+    }
+    r->text.len = left;
+    r->at = 0;
+    r->text.max = r->piece.max = SIZE_MAX;
+    uint8_t *to = buf_reserve(&r->text, wanted);
+    if (buf_check(&r->text, "a statement", e) || r->read(r->ctx, r->offset, to, wanted, &n, e)) {
+        return (int)e->code;
+    }
+    if (r->offset == 0 && n >= strlen(mark) && memcmp(to, mark, strlen(mark)) == 0) {
+        r->at = strlen(mark);
+    }
+    r->offset += n;
+    r->text.len += n;
+    r->ended = n == 0;
+    return 0;
+}
+
+static int too_long(const struct script_reader *r, struct error *e)
+{
+    const char *from = (const char *)r->text.data + r->at, *at = from;
+    struct token first = {.p = from};
+
+    token_next(&at, (const char *)r->text.data + r->text.len, &first);
+    return error_set(e, Q_SQL,
+                     "a statement has more than %d MiB, or a quote is never closed (line %" PRIu64 ")",
+                     DETERMINISM_LENGTH_MAX >> 20, 1 + r->lines + token_line_ends(from, first.p));
+}
+
+int script_reader_next(struct script_reader *r, struct cursor *ret_piece, struct error *e)
+{
+    struct cursor last = cursor_of(r->piece.data, r->piece.len);
+    size_t n;
+
+    r->lines += token_line_ends((const char *)last.p, (const char *)last.end);
+    buf_clear(&r->piece);
+    while ((n = measure_piece(r)) == 0 && !r->ended) {
+        if (r->text.len - r->at > DETERMINISM_LENGTH_MAX ? too_long(r, e) : read_more(r, e)) {
+            return (int)e->code;
+        }
+    }
+    if (n > DETERMINISM_LENGTH_MAX) {
+        return too_long(r, e);
+    }
+    if (n > 0) {
+        buf_put_bytes(&r->piece, r->text.data + r->at, n);
+        r->at += n;
+        if (buf_check(&r->piece, "a piece of the script", e) || keep_counters(&r->piece, &r->dump, e)) {
+            return (int)e->code;
+        }
+        script_clean_piece((char *)r->piece.data, r->piece.len, &r->keys_off);
+    }
+    *ret_piece = cursor_of(r->piece.data, r->piece.len);
+    return 0;
+}
+
+void script_reader_reset(struct script_reader *r)
+{
+    buf_close(&r->text);
+    buf_close(&r->piece);
+    *r = (struct script_reader){.read = r->read, .ctx = r->ctx};
 }

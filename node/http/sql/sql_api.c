@@ -104,10 +104,25 @@ static void answer_nothing(struct sql_exchange *s, const char *why)
 
 /* ---- requests ---- */
 
-static bool is_plain_text(const struct http_request *r)
+static bool has_type(const struct http_request *r, const char *wanted)
 {
     const char *type = http_header(r, "Content-Type");
-    return type != NULL && strncasecmp(type, "text/plain", strlen("text/plain")) == 0;
+    return type != NULL && strncasecmp(type, wanted, strlen(wanted)) == 0;
+}
+
+/* BODY is a command, whose statements are taken. Its sender does not choose the flags, nor what follows. */
+static int put_encoded(struct exchange *x, enum command_op op, unsigned flags, const void *body, size_t n,
+                       uint32_t *ret_statements, struct error *e)
+{
+    struct command given;
+
+    if (command_decode(body, n, &given, NULL) != 0 || given.op != op || given.flags != 0) {
+        return error_set(e, Q_INVALID, "the body is not a command for this route");
+    }
+    command_put_sql(&x->command, op, flags, given.statements);
+    buf_put_bytes(&x->command, given.statement.p, n - (size_t)(given.statement.p - (const uint8_t *)body));
+    *ret_statements = given.statements;
+    return buf_check(&x->command, "the command", e);
 }
 
 /* One SQL string. The empty one is no statement. */
@@ -173,11 +188,14 @@ static int put_command(struct sql_exchange *s, enum command_op op, uint32_t *ret
         *ret_statements = put_one(&s->x, op, flags, q, q != NULL ? n : 0);
         return 0;
     }
-    if (is_plain_text(r) && op != COMMAND_SQL_REQUEST) {
+    if (has_type(r, COMMAND_MEDIA_TYPE)) {
+        return put_encoded(&s->x, op, flags, body, n, ret_statements, e);
+    }
+    if (has_type(r, "text/plain") && op != COMMAND_SQL_REQUEST) {
         *ret_statements = put_one(&s->x, op, flags, body, n);
         return 0;
     }
-    if (is_plain_text(r)) {
+    if (has_type(r, "text/plain")) {
         return error_set(e, Q_INVALID, "invalid JSON body");
     }
     return sql_json_parse(body, n, op, flags, &s->x.command, ret_statements, e);

@@ -378,7 +378,7 @@ SCENE_TEST(a_step_of_a_load_out_of_bounds_is_refused)
     struct cursor piece = cursor_of(bytes, 1), nothing = cursor_of(bytes, 0),
                   large = cursor_of(bytes, LOAD_PIECE_MAX + 1);
 
-    assert_int_equal(decode_load(s, (struct load_command){LOAD_ABORT + 1, 5, 0, nothing}), Q_MISMATCH);
+    assert_int_equal(decode_load(s, (struct load_command){LOAD_ADD + 1, 5, 0, nothing}), Q_MISMATCH);
     assert_int_equal(decode_load(s, (struct load_command){0, 5, 0, nothing}), Q_MISMATCH);
     assert_int_equal(decode_load(s, (struct load_command){LOAD_BEGIN, 0, 0, nothing}), Q_CORRUPT);
     assert_int_equal(decode_load(s, (struct load_command){LOAD_PIECE, 5, 0, piece}), Q_CORRUPT);

@@ -1,0 +1,172 @@
+#include "storage/transfer/script_file.h"
+
+#include <inttypes.h>
+
+#include "storage/commands/command.h"
+#include "storage/functions/determinism.h"
+#include "storage/sql/token.h"
+#include "storage/sqlite/connection.h"
+#include "storage/sqlite/statement.h"
+#include "storage/sqlite/temp_vfs.h"
+
+struct making {
+    sqlite3 *db;
+    struct authorizer authorizer;
+    const struct buf *taken;
+    bool is_dump; /* so far */
+    bool has_trigger;
+};
+
+static bool has_select(const struct token_statement *s)
+{
+    const char *at = token_holds(s->from, (size_t)(s->to - s->from), "select") ? s->from : s->to;
+    struct token t;
+
+    while (token_next(&at, s->to, &t)) {
+        if (token_is(&t, "select")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_pragma(const struct token_statement *s, const char *names)
+{
+    return token_is(&s->word[0], "pragma") && token_is_one_of(&s->word[1], names);
+}
+
+/* A load checks foreign keys at its end, and brings no statistics. */
+static bool is_left_out(const struct token_statement *s)
+{
+    return is_pragma(s, "foreign_keys") ||
+           (token_is(&s->word[0], "analyze") && token_begins(&s->word[1], "sqlite_")) ||
+           (token_is_one_of(&s->word[0], "insert delete") && token_begins(&s->word[2], "sqlite_stat"));
+}
+
+static bool is_of_dump(const struct making *m, const struct token_statement *s)
+{
+    const struct token *word = s->word;
+
+    if (token_is(&word[0], "create")) {
+        return token_is_one_of(&word[1], "view trigger") ||
+               (token_is_one_of(&word[1], "table virtual index unique") && !has_select(s));
+    }
+    if (token_is(&word[0], "insert")) {
+        return token_is(&word[1], "into") && !m->has_trigger && !has_select(s);
+    }
+    return (token_is(&word[0], "delete") && token_begins(&word[2], "sqlite_sequence")) ||
+           is_pragma(s, "user_version application_id");
+}
+
+static bool is_taken(const struct making *m, const char *name)
+{
+    for (size_t at = 0; at < m->taken->len; at += strlen((const char *)m->taken->data + at) + 1) {
+        if (sqlite3_stricmp((const char *)m->taken->data + at, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* After CREATE. With IF NOT EXISTS, the script goes on with what the cluster has. */
+static int check_name(struct making *m, const struct token_statement *s, struct error *e)
+{
+    static const char sql[] =
+        "SELECT type, name FROM sqlite_schema WHERE name NOT LIKE 'sqlite\\_%' ESCAPE '\\'"
+        " ORDER BY rowid DESC LIMIT 1";
+    sqlite3_stmt *row = NULL;
+    int rc = statement_new(m->db, sql, &row, e);
+
+    if (statement_next(row, "reading the schema", &rc, e) && sqlite3_column_text(row, 1) != NULL &&
+        is_taken(m, (const char *)sqlite3_column_text(row, 1))) {
+        m->is_dump = !token_is(&s->word[2], "if") && !token_is(&s->word[3], "if");
+        rc = m->is_dump ? error_set(e, Q_SQL, "%s %s already exists", sqlite3_column_text(row, 0),
+                                    sqlite3_column_text(row, 1))
+                        : 0;
+    }
+    sqlite3_finalize(row);
+    return rc;
+}
+
+/* After SQLite returned RC. What is missing here, or is refused, is for the cluster to judge. */
+static int failed(struct making *m, int rc, struct error *e)
+{
+    const char *text = sqlite3_errmsg(m->db);
+    int code = sql_error(m->db, rc, "running the script", e);
+
+    if (code == Q_TIMEOUT || sql_error_is_nodes((enum error_code)code)) {
+        return code;
+    }
+    m->is_dump = authorizer_reason(&m->authorizer) == NULL && strstr(text, "no such ") == NULL &&
+                 strstr(text, "unsafe use") == NULL;
+    return m->is_dump ? error_set(e, Q_SQL, "%s", text) : 0;
+}
+
+static int run_statement(struct making *m, const struct token_statement *s, struct error *e)
+{
+    sqlite3_stmt *statement = NULL;
+
+    authorizer_trust(&m->authorizer, token_is(&s->word[0], "pragma"));
+    int rc = sqlite3_prepare_v2(m->db, s->from, (int)(s->to - s->from), &statement, NULL);
+    m->is_dump = sqlite3_bind_parameter_count(statement) == 0;
+    rc = rc == SQLITE_OK && statement != NULL && m->is_dump ? statement_run(statement) : rc;
+    rc = rc == SQLITE_OK ? 0 : failed(m, rc, e);
+    sqlite3_finalize(statement);
+    authorizer_trust(&m->authorizer, true);
+    m->has_trigger = m->has_trigger || token_is(&s->word[1], "trigger");
+    return rc == 0 && m->is_dump && token_is(&s->word[0], "create") ? check_name(m, s, e) : rc;
+}
+
+/* LINES: before it. */
+static int run_piece(struct making *m, struct cursor piece, uint64_t lines, struct error *e)
+{
+    const char *begin = (const char *)piece.p, *at = begin;
+    struct token_statement s;
+    int rc = 0;
+
+    m->is_dump = command_check_text(&piece, NULL) == 0;
+    while (rc == 0 && m->is_dump && token_next_statement(&at, (const char *)piece.end, &s)) {
+        if (!is_left_out(&s)) {
+            m->is_dump = is_of_dump(m, &s);
+            rc = m->is_dump ? run_statement(m, &s, e) : 0;
+        }
+    }
+    if (rc == Q_SQL) {
+        struct error why = *e;
+        error_set(e, Q_SQL, "%s (line %" PRIu64 ")", why.text, 1 + lines + token_line_ends(begin, s.from));
+    }
+    return rc;
+}
+
+static int run_all(struct making *m, struct script_reader *script, struct error *e)
+{
+    struct cursor piece;
+    int rc = statement_once(m->db, "PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF; BEGIN", e);
+
+    while (rc == 0 && m->is_dump && (rc = script_reader_next(script, &piece, e)) == 0 &&
+           cursor_left(&piece) > 0) {
+        rc = run_piece(m, piece, script->lines, e);
+    }
+    return rc == 0 && m->is_dump ? statement_once(m->db, "COMMIT", e) : rc;
+}
+
+int script_file_make(struct script_reader *script, const char *path, const struct buf *taken,
+                     atomic_bool *gives_up, bool *ret_is_dump, struct error *e)
+{
+    struct making m = {.taken = taken, .is_dump = true};
+    struct vfs_layer *temps = NULL;
+    int rc = temp_vfs_new(NULL, path, &temps, e);
+
+    rc = rc == 0 ? connection_open_file(path, temps->name, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
+                                        "a file for the script", &m.db, e)
+                 : rc;
+    rc = rc == 0 ? determinism_attach_own(&m.authorizer, m.db, e) : rc;
+    if (rc == 0) {
+        connection_may_give_up(m.db, gives_up);
+        rc = run_all(&m, script, e);
+    }
+    sqlite3_close(m.db);
+    vfs_layer_free(temps);
+    *ret_is_dump = m.is_dump;
+    return rc;
+}
