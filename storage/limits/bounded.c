@@ -193,7 +193,7 @@ static bool judge(struct reading *r)
 static bool judge_text(sqlite3 *db, int sequence, const char *text)
 {
     struct reading r = {.sequence = sequence};
-    bool bounded = expansion_check(db, text, text + strlen(text), NULL) == 0 &&
+    bool bounded = expansion_check(db, text, text + strlen(text), true, NULL) == 0 &&
                    sqlite3_prepare_v2(db, text, -1, &r.explain, NULL) == SQLITE_OK && r.explain != NULL;
     int rc = SQLITE_ROW;
 

@@ -12,8 +12,9 @@
 
 enum {
     NONE = UINT32_MAX,
-    DEPTH_MAX = 1000, /* of parentheses, and of expressions that name each other; SQLite takes fewer */
-    TABLES_BRIEF = 8, /* a statement that names fewer is not looked at when it has no WITH */
+    DEPTH_MAX = 1000,  /* of parentheses, and of expressions that name each other */
+    TABLES_BRIEF = 8,  /* a statement that names fewer is not looked at when it has no WITH */
+    DEPTH_BRIEF = 100, /* nor one that is less deep */
     SATURATED = 1 << 30,
 };
 
@@ -23,6 +24,7 @@ struct part {
     uint32_t with;                     /* the WITH that it is in; NONE: a view, or the statement */
     uint32_t first;                    /* of the tables that it names, which are linked */
     uint64_t words, copies, all_words; /* the last two: with all that it names; copies 0: not counted yet */
+    uint64_t depth, all_depth;         /* as EXPANSION_DEPTH_MAX counts it; the same with all that it names */
     bool counting;
 };
 
@@ -41,6 +43,7 @@ struct list {
 struct graph {
     struct list parts, tables, withs; /* struct part, struct named, uint32_t: the WITH around each */
     bool failed;                      /* no memory */
+    bool limits_depth;
 };
 
 /* A new item of SIZE bytes at the end; NULL: no memory. */
@@ -77,7 +80,8 @@ enum place { OUTSIDE, NAME, BEHIND_NAME, BODY, BEHIND_BODY };
 /* What stands in one pair of parentheses. */
 struct level {
     uint32_t with, part;
-    uint32_t expression; /* whose body comes next */
+    uint32_t expression;     /* whose body comes next */
+    uint32_t selects, inner; /* its own; the depth of the deepest parentheses in it */
     enum place place;
     bool tables; /* commas separate tables */
     bool table;  /* the next name is one */
@@ -153,7 +157,32 @@ static void read_word(struct reader *r, struct level *l, const struct token *t)
     }
 }
 
-/* From SQL to END, into PART. False: parentheses are deeper than SQLite takes. */
+static bool is_select(const struct token *t)
+{
+    return token_is(t, "select") || token_is(t, "values");
+}
+
+static uint32_t depth_of(const struct level *l)
+{
+    return l->selects + l->inner;
+}
+
+static void close_level(struct reader *r)
+{
+    if (r->depth == 0) {
+        return;
+    }
+    const struct level *closed = &r->level[r->depth--];
+    struct level *around = &r->level[r->depth];
+
+    if (closed->part != around->part) {
+        part_at(r->g, closed->part)->depth = depth_of(closed);
+    } else if (depth_of(closed) >= around->inner) {
+        around->inner = depth_of(closed) + 1;
+    }
+}
+
+/* From SQL to END, into PART. False: it has DEPTH_MAX parentheses within each other. */
 static bool read_text(struct reader *r, uint32_t part, const char *sql, const char *end)
 {
     struct token t;
@@ -164,6 +193,7 @@ static bool read_text(struct reader *r, uint32_t part, const char *sql, const ch
         struct level *l = &r->level[r->depth];
 
         part_at(r->g, l->part)->words++;
+        l->selects += is_select(&t);
         if (token_is_byte(&t, '(')) {
             if (r->depth + 1 == DEPTH_MAX) {
                 return false;
@@ -178,11 +208,12 @@ static bool read_text(struct reader *r, uint32_t part, const char *sql, const ch
             l->table = false;
             r->depth++;
         } else if (token_is_byte(&t, ')')) {
-            r->depth -= r->depth > 0;
+            close_level(r);
         } else if (!read_with(r, l, &t)) {
             read_word(r, l, &t);
         }
     }
+    part_at(r->g, part)->depth = depth_of(&r->level[0]);
     return true;
 }
 
@@ -231,7 +262,7 @@ static uint64_t sum(uint64_t a, uint64_t b)
 
 static void count(const struct graph *g, struct part *p, unsigned depth)
 {
-    uint64_t copies = 1, words = p->words;
+    uint64_t copies = 1, words = p->words, below = 0;
 
     p->counting = true;
     for (uint32_t i = p->first; i != NONE;) {
@@ -245,12 +276,23 @@ static void count(const struct graph *g, struct part *p, unsigned depth)
             }
             copies = sum(copies, named->copies > 0 ? named->copies : SATURATED);
             words = sum(words, named->all_words);
+            below = named->all_depth > below ? named->all_depth : below;
         }
         i = n->next;
     }
     p->counting = false;
     p->copies = copies;
     p->all_words = words;
+    p->all_depth = sum(p->depth, below);
+}
+
+static int refuse_depth(struct error *e)
+{
+    return error_set(
+        e, Q_SQL,
+        "this statement is nested too deeply: the limits are %d parentheses, and %d parentheses and "
+        "SELECTs together with its common table expressions and views; put a part of it into a table",
+        DEPTH_MAX - 1, EXPANSION_DEPTH_MAX);
 }
 
 static int check(const struct graph *g, struct part *p, uint64_t words_there, struct error *e)
@@ -259,7 +301,7 @@ static int check(const struct graph *g, struct part *p, uint64_t words_there, st
         count(g, p, 0);
     }
     if (p->copies <= EXPANSION_COPIES_MAX && p->all_words <= words_there + EXPANSION_WORDS_MAX) {
-        return 0;
+        return g->limits_depth && p->all_depth > EXPANSION_DEPTH_MAX ? refuse_depth(e) : 0;
     }
     return error_set(
         e, Q_SQL,
@@ -403,13 +445,15 @@ static bool read_view(const char **sql, const char *end, struct token *ret_name)
 }
 
 /* Most statements are not. */
-static bool may_grow(const char *sql, const char *end)
+static bool may_grow(const char *sql, const char *end, bool limits_depth)
 {
     unsigned tables = 0;
+    int depth = 0;
     struct token t;
 
     while (tables < TABLES_BRIEF && token_next(&sql, end, &t)) {
-        if (token_is(&t, "with")) {
+        depth += (token_is_byte(&t, '(') || is_select(&t)) - token_is_byte(&t, ')');
+        if (token_is(&t, "with") || (limits_depth && depth >= DEPTH_BRIEF)) {
             return true;
         }
         tables += token_is(&t, "from") || token_is(&t, "join");
@@ -455,7 +499,7 @@ static int check_statement(sqlite3 *db, const struct token_statement *s, bool ma
 
     add_part(g, &(struct token){.kind = TOKEN_OTHER, .p = ""}, NONE);
     if (!g->failed && !(makes_view ? add_view(r, s->from, s->to) : read_text(r, 0, s->from, s->to))) {
-        return 0; /* SQLite says why not */
+        return g->limits_depth ? refuse_depth(e) : 0;
     }
     for (uint32_t i = 0; i < g->parts.count; i++) {
         words_there += part_at(g, i)->words;
@@ -469,9 +513,9 @@ static int check_statement(sqlite3 *db, const struct token_statement *s, bool ma
     return rc;
 }
 
-int expansion_check(sqlite3 *db, const char *sql, const char *end, struct error *e)
+int expansion_check(sqlite3 *db, const char *sql, const char *end, bool limits_depth, struct error *e)
 {
-    struct graph g = {.failed = false};
+    struct graph g = {.limits_depth = limits_depth};
     struct token_statement s;
     struct token name;
     struct error mine;
@@ -485,7 +529,7 @@ int expansion_check(sqlite3 *db, const char *sql, const char *end, struct error 
     }
     const char *from = s.from;
     bool makes_view = read_view(&from, s.to, &name);
-    if (!makes_view && !may_grow(s.from, s.to)) {
+    if (!makes_view && !may_grow(s.from, s.to, limits_depth)) {
         return 0;
     }
     struct reader *r = malloc(sizeof *r);

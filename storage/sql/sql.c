@@ -59,6 +59,11 @@ static bool has_rules_1(const struct sql *s)
     return s->transaction == NULL || s->rules >= BATCH_RULES_1;
 }
 
+static bool has_rules_2(const struct sql *s)
+{
+    return s->transaction == NULL || s->rules >= BATCH_RULES_2;
+}
+
 static uint64_t elapsed_ns(const struct run *run)
 {
     return store_now_ns(run->s->config) - run->started_ns;
@@ -466,7 +471,7 @@ static int follow(struct run *run, struct error *e)
 /* Whether the first statement at SQL does not become too large (expansion.h). */
 static int check_expansion(struct run *run, const char *sql, const char *end, struct error *e)
 {
-    if (expansion_check(run->s->db, sql, end, e) == 0) {
+    if (expansion_check(run->s->db, sql, end, has_rules_2(run->s), e) == 0) {
         return 0;
     }
     return e->code == Q_SQL              ? fail_with(run, e)
@@ -1316,7 +1321,7 @@ static bool judge_all(struct run *run, struct cursor text, bool reads)
             }
             continue;
         }
-        if (expansion_check(run->s->db, (const char *)text.p, end, NULL)) {
+        if (expansion_check(run->s->db, (const char *)text.p, end, has_rules_2(run->s), NULL)) {
             return reads; /* a reader refuses it */
         }
         good = compile(run, &text, &compiled) == SQLITE_OK &&

@@ -16,7 +16,7 @@ static void compile_all(struct sql *s, const char *sql, const char *end, struct 
     while (sql < end && !tables->any) {
         sqlite3_stmt *statement = NULL;
 
-        int rc = expansion_check(s->db, sql, end, NULL) != 0
+        int rc = expansion_check(s->db, sql, end, true, NULL) != 0
                      ? SQLITE_TOOBIG
                      : sqlite3_prepare_v2(s->db, sql, (int)(end - sql) + 1, &statement, &sql);
 

@@ -58,6 +58,45 @@ KIT_TEST(expressions_that_double_each_other_are_refused_at_once, kit_open_memory
                 "...too many references...");
 }
 
+/* SELECT 1 x, within LEVELS of BEFORE and ")", each followed by TERMS of a compound. */
+static char *nested(const char *before, unsigned levels, unsigned terms)
+{
+    struct buf b;
+    size_t n;
+
+    buf_init(&b, SIZE_MAX);
+    for (unsigned i = 0; i < levels; i++) {
+        buf_printf(&b, "%s", before);
+    }
+    buf_printf(&b, "SELECT 1 x");
+    for (unsigned i = 0; i < levels * (terms + 1); i++) {
+        buf_printf(&b, "%s", i % (terms + 1) == 0 ? ")" : " UNION SELECT 1");
+    }
+    buf_put_u8(&b, 0);
+    return (char *)buf_detach(&b, &n);
+}
+
+KIT_TEST(a_statement_that_is_too_deep_for_the_stack_is_refused, kit_open_memory)
+{
+    expect_row(k, nested("SELECT x FROM (", 5, 499), "rows x | 1");
+    expect_row(k, nested("SELECT x FROM (", 7, 499), "...nested too deeply...");
+    expect_row(k, nested("SELECT (", 7, 499), "...nested too deeply...");
+    expect_row(k, nested("SELECT x FROM (", 100000, 0), "...nested too deeply...");
+}
+
+KIT_TEST(entries_of_older_rules_have_no_limit_of_depth, kit_open_memory)
+{
+    char *deep = nested("SELECT x FROM (", 7, 499), *write = sqlite3_mprintf("INSERT INTO t %s", deep);
+
+    k->rules = BATCH_RULES_1;
+    kit_execute(k, "CREATE TABLE t (x)");
+    expect_write(k, write, "write 1/1");
+    k->rules = BATCH_RULES_2;
+    expect_write(k, write, "...nested too deeply...");
+    sqlite3_free(write);
+    free(deep);
+}
+
 KIT_TEST(ordinary_statements_are_not_too_large, kit_open_memory)
 {
     kit_execute(k, "CREATE TABLE t (x)");
@@ -65,7 +104,7 @@ KIT_TEST(ordinary_statements_are_not_too_large, kit_open_memory)
     expect_write(k, write, "write 1/1");
     sqlite3_free(write);
     expect_row(k, levels, "rows x | 1");
-    expect_row(k, chain("SELECT 1 x", 7, 2, ""), "rows x | 1");
+    expect_row(k, chain("SELECT 1 x", 6, 2, ""), "rows x | 1");
     expect_read(k,
                 "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c WHERE x < 9) "
                 "SELECT count(*) AS n FROM c a, c b, c d",
