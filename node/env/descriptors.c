@@ -10,6 +10,7 @@
 enum {
     WAIT_MS = 20,
     SHARE = 16, /* of the process's descriptors, that are kept back at most: else none are left for clients */
+    UNUSED_MAX = 1024, /* numbers in a row, behind which no open descriptor is expected */
 };
 
 int descriptor_above(int fd)
@@ -38,22 +39,38 @@ void descriptors_fill(void)
     }
 }
 
+/* Where /proc is not mounted, as in a chroot. The lowest numbers are used first. */
+static uint64_t count_by_trying(uint64_t limit)
+{
+    uint64_t n = 0;
+
+    for (int fd = 0, unused = 0; (uint64_t)fd < limit && unused < UNUSED_MAX; fd++) {
+        bool open = fcntl(fd, F_GETFD) >= 0;
+
+        n += open;
+        unused = open ? 0 : unused + 1;
+    }
+    return n;
+}
+
 void descriptors_count(uint64_t *ret_open, uint64_t *ret_limit)
 {
     struct rlimit limit = {.rlim_cur = RLIM_INFINITY};
     DIR *dir = opendir("/proc/self/fd");
     uint64_t n = 0;
+    bool full = dir == NULL && (errno == EMFILE || errno == ENFILE);
 
-    while (dir != NULL && readdir(dir) != NULL) {
-        n++;
-    }
-    if (dir != NULL) {
-        closedir(dir);
-    }
     getrlimit(RLIMIT_NOFILE, &limit);
     *ret_limit = limit.rlim_cur == RLIM_INFINITY ? UINT64_MAX : limit.rlim_cur;
-    *ret_open =
-        n > 3 ? n - 3 : *ret_limit; /* without ., .. and the list's own, for which there must be one */
+    if (dir == NULL) {
+        *ret_open = full ? *ret_limit : count_by_trying(*ret_limit);
+        return;
+    }
+    while (readdir(dir) != NULL) {
+        n++;
+    }
+    closedir(dir);
+    *ret_open = n - 3; /* without ., .. and the list's own */
 }
 
 void descriptors_init(struct descriptors *d, unsigned wanted)
