@@ -4,7 +4,7 @@ project(quorate VERSION 0.2.0 LANGUAGES C)
 # As a part of another project (FetchContent, add_subdirectory) only the library is built, unless more is asked for.
 option(QUORATE_PROGRAMS "Build quorated and quorate" ${PROJECT_IS_TOP_LEVEL})
 option(QUORATE_TESTS "Build the tests; needs the programs" ${PROJECT_IS_TOP_LEVEL})
-option(QUORATE_INSTALL "Install what is built" ${PROJECT_IS_TOP_LEVEL})
+option(QUORATE_INSTALL "Install all that is built, and not only the shared library" ${PROJECT_IS_TOP_LEVEL})
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(QuorateBuild)
@@ -19,6 +19,9 @@ add_subdirectory(node)
 
 if(QUORATE_INSTALL)
     add_subdirectory(packaging)
+elseif(NOT PROJECT_IS_TOP_LEVEL AND (BUILD_SHARED_LIBS OR NOT DEFINED BUILD_SHARED_LIBS))
+    # The installed programs of the other project need it to run.
+    install(TARGETS libquorate LIBRARY NAMELINK_SKIP)
 endif()
 
 if(QUORATE_TESTS)
