@@ -20,7 +20,6 @@
 #include "cluster/directory/restoring.h"
 #include "cluster/transport/node_identity.h"
 #include "node/backups.h"
-#include "node/env/c_locale.h"
 #include "node/env/env_thread.h"
 #include "node/env/env_uv.h"
 #include "node/env/net/env_listener.h"
@@ -1087,7 +1086,6 @@ static void *run(void *arg)
     struct error e;
     int rv;
 
-    c_locale_enter();
     rv = prepare(node, &e);
     if (rv == 0 && uv_loop_init(&node->loop) != 0) {
         rv = error_set(&e, Q_NOMEM, "the event loop cannot be made");

@@ -235,11 +235,12 @@ static int refuse_name(const char *name, size_t n, const char *before, const cha
     for (enum option i = 0; i < OPTION_COUNT && n > 0 && n <= NAME_MAX_BYTES; i++) {
         spelling_try(&meant, rows[i].name);
     }
-    return meant.best != NULL
-               ? error_set(e, Q_INVALID, "unknown option %s%.*s%s (did you mean %s? see --help)", before,
-                           (int)shown, name, behind, meant.best)
-               : error_set(e, Q_INVALID, "unknown option %s%.*s%s (see --help)", before, (int)shown, name,
-                           behind);
+    const char *list = *before == '-' ? "--help" : "docs/reference/options.md";
+
+    return meant.best != NULL ? error_set(e, Q_INVALID, "unknown option %s%.*s%s (did you mean %s? see %s)",
+                                          before, (int)shown, name, behind, meant.best, list)
+                              : error_set(e, Q_INVALID, "unknown option %s%.*s%s (see %s)", before,
+                                          (int)shown, name, behind, list);
 }
 
 int options_set(struct options *o, const char *name, const char *value, enum option_source source,

@@ -2,7 +2,10 @@
  * says what that means for signals, children, threads and files of the process.
  *
  *     struct quorate_options *o = quorate_options_new();
- *     quorate_options_set(o, "id", "1", &e); quorate_options_set(o, "dir", "/var/lib/app/node1", &e); ...
+ *     quorate_options_set(o, "dir", "/var/lib/app/node1", &e);
+ *     quorate_options_set(o, "id", "1", &e);
+ *     quorate_options_set(o, "members", "1=10.0.0.1:7001,2=10.0.0.2:7001,3=10.0.0.3:7001", &e);
+ *     quorate_options_set(o, "secret-file", "/etc/app/secret", &e);
  *     struct quorate *node;
  *     quorate_start(o, &node, &e);
  *     quorate_execute(node, "INSERT INTO t VALUES (?)", &value, 1, &result, &e);
@@ -10,7 +13,8 @@
  *
  * Every function may be called from any thread, also at the same time, but for the functions on one result
  * and on one set of options, and quorate_stop(), which must be the last call on a node. Calls block until
- * they are done or their time is over (quorate_limit_calls()).
+ * they are done or their time is over (struct quorate_call_options). They need 64 KiB of the caller's stack,
+ * and neither depend on its locale and floating-point mode nor change them.
  *
  * Errors: functions that can fail return 0 or an enum quorate_code, and explain themselves in *ERROR (which
  * may be NULL). Then what they return by pointer is NULL or 0, unless a function says otherwise. Texts name
@@ -36,23 +40,23 @@ const char *quorate_version(void);
 
 enum quorate_code {
     QUORATE_OK = 0,
-    QUORATE_INVALID,    /* an argument, option or request is wrong */
-    QUORATE_TOO_BIG,    /* a limit is exceeded; the text names it */
-    QUORATE_NOMEM,      /* out of memory */
-    QUORATE_IO,         /* a file or network operation failed */
-    QUORATE_NO_SPACE,   /* the disk is full */
-    QUORATE_CORRUPT,    /* stored bytes are damaged */
-    QUORATE_MISMATCH,   /* it belongs to another cluster, node or version */
-    QUORATE_DENIED,     /* not allowed */
-    QUORATE_NOT_FOUND,  /* no such key, member, file or directory */
-    QUORATE_CONFLICT,   /* a condition does not hold, or a directory or port is in use */
-    QUORATE_NO_LEADER,  /* no leader can be reached; nothing was done */
-    QUORATE_NOT_LEADER, /* this node does not lead; nothing was done */
-    QUORATE_BUSY,       /* a queue is full; nothing was done */
-    QUORATE_TIMEOUT, /* time ran out; nothing was done, but see quorate_member_change(), quorate_vacuum() */
-    QUORATE_UNKNOWN, /* the outcome is unknown */
-    QUORATE_CLOSED,  /* the node is stopping, has ended by itself, or is another process's */
-    QUORATE_SQL      /* SQLite refused the statement; the text is SQLite's */
+    QUORATE_INVALID = 1,     /* an argument, option or request is wrong */
+    QUORATE_TOO_BIG = 2,     /* a limit is exceeded; the text names it */
+    QUORATE_NOMEM = 3,       /* out of memory */
+    QUORATE_IO = 4,          /* a file or network operation failed */
+    QUORATE_NO_SPACE = 5,    /* the disk is full */
+    QUORATE_CORRUPT = 6,     /* stored bytes are damaged */
+    QUORATE_MISMATCH = 7,    /* it belongs to another cluster, node or version */
+    QUORATE_DENIED = 8,      /* not allowed */
+    QUORATE_NOT_FOUND = 9,   /* no such key, member, file or directory */
+    QUORATE_CONFLICT = 10,   /* a condition does not hold, or a directory or port is in use */
+    QUORATE_NO_LEADER = 11,  /* no leader can be reached; nothing was done */
+    QUORATE_NOT_LEADER = 12, /* this node does not lead; nothing was done */
+    QUORATE_BUSY = 13,       /* a queue is full; nothing was done */
+    QUORATE_TIMEOUT = 14,    /* time ran out; nothing was done, unless the function says otherwise */
+    QUORATE_UNKNOWN = 15,    /* the outcome is unknown */
+    QUORATE_CLOSED = 16,     /* the node is stopping, has ended by itself, or is another process's */
+    QUORATE_SQL = 17         /* the statement failed, or exceeded a limit while it ran */
 };
 
 struct quorate_error {
@@ -60,6 +64,8 @@ struct quorate_error {
     char text[512]; /* a sentence for a person; terminated */
 };
 
+/* The name of CODE, as in answers over HTTP: "not_found" for QUORATE_NOT_FOUND. Static, never NULL. */
+const char *quorate_errstr(int code);
 /* Whether a call that failed with CODE has done nothing, and may succeed later as it is: NO_LEADER,
  * NOT_LEADER, BUSY, TIMEOUT and NO_SPACE. Not QUORATE_UNKNOWN: only you know what may be done twice. */
 int quorate_may_retry(int code);
@@ -70,8 +76,10 @@ int quorate_sqlite_code(const struct quorate_error *error);
 /* free(), for languages that have another one: what quorate_kv_get() returned. */
 void quorate_free(void *memory);
 
-/* Options: the same names, values and defaults as quorated's flags (quorated --help), without the dashes; and
- * "secret", the secret itself. "config" reads a file at once, as quorate_options_file(). http is on by
+/* Options: the same names, values and defaults as quorated's flags (docs/reference/options.md), without the
+ * dashes; and "secret", the secret itself. The environment is not read. Each start needs "dir", and "secret"
+ * or "secret-file". The first start also needs "id" and "members" (ID=HOST:PORT of each member, with commas),
+ * or "join" and "listen". "config" reads a file at once, as quorate_options_file(). http is on by
  * default: set it to "" if nobody but this program is to reach the database. Relative paths are those of the
  * moment of quorate_start(). A node that is the sole member needs no port: set listen to "127.0.0.1:0"; the
  * port in "members" is not used then. */
@@ -123,12 +131,16 @@ int quorate_wait_end(struct quorate *node, uint64_t timeout_ms, struct quorate_e
  * TIMEOUT_MS (0: the option request-timeout), and soon after *CANCEL is not 0 any more (NULL: never), which a
  * signal handler or another thread may set. Functions with a time of their own, such as quorate_wait_end(),
  * use that in place of TIMEOUT_MS. A call that is left so fails with QUORATE_TIMEOUT, or with
- * QUORATE_UNKNOWN if it may still change something. */
+ * QUORATE_UNKNOWN if it may still change something. *CANCEL must live until this thread sets other limits.
+ *
+ * This function and the next keep their values in the thread. In Go, asyncio and wherever else a task may
+ * change or share its thread between two calls, use struct quorate_call_options instead. */
 void quorate_limit_calls(uint64_t timeout_ms, const volatile int *cancel);
 /* Gives the next call that this thread makes to quorate_execute(), quorate_call(), quorate_kv_put(),
  * quorate_kv_create() or quorate_kv_delete() an idempotency key: the same call with the same KEY again, on
  * any node, after QUORATE_UNKNOWN or a restart, does nothing and returns the first result. KEY, 1 to 255
- * bytes, is copied; NULL: no key. Such a call fails with QUORATE_CONFLICT if another one had this key, or if
+ * bytes, is copied; NULL: no key. A call that fails uses it up, too: give it again before each repetition.
+ * Such a call fails with QUORATE_CONFLICT if another one had this key, or if
  * its result was too long to be kept, which the text says; with QUORATE_BUSY, until all members run this
  * release. */
 int quorate_idempotency_key(const char *key, struct quorate_error *error);
@@ -199,7 +211,15 @@ struct quorate_result;
 int quorate_vacuum(struct quorate *node, uint64_t wait_ms, struct quorate_result **ret_result,
                    struct quorate_error *error);
 
-enum quorate_type { QUORATE_NULL, QUORATE_INTEGER, QUORATE_REAL, QUORATE_TEXT, QUORATE_BLOB };
+enum quorate_type {
+    QUORATE_NULL = 0,
+    QUORATE_INTEGER = 1,
+    QUORATE_REAL = 2,
+    QUORATE_TEXT = 3,
+    QUORATE_BLOB = 4
+};
+/* The name of TYPE, as SQL's typeof() has it. Static, never NULL. */
+const char *quorate_type_name(int type);
 
 /* A parameter or a column value. TEXT and BLOB are LEN bytes at BYTES, text in UTF-8. Of a parameter they are
  * borrowed until the call returns, and need no terminating zero; LEN above 0 without an address is
@@ -212,16 +232,27 @@ struct quorate_value {
     size_t len;
 };
 
-/* QUORATE_NONE, what this node has, is by far the fastest with the option caller-reads (docs/embedding.md).
- */
-enum quorate_level { QUORATE_NONE, QUORATE_WEAK, QUORATE_LINEARIZABLE, QUORATE_STRONG };
+/* What a read sees. QUORATE_NONE is by far the fastest with the option caller-reads (docs/embedding.md). */
+enum quorate_level {
+    QUORATE_NONE = 0,         /* what this node has applied, however old; it needs no leader */
+    QUORATE_WEAK = 1,         /* what the leader has; stale if that was just replaced and does not know it */
+    QUORATE_LINEARIZABLE = 2, /* every write that was acknowledged before the call */
+    QUORATE_STRONG = 3        /* the same, but slower: the read goes through the log */
+};
 
+/* A copy that belongs to the caller: it stays valid after quorate_stop(). */
 struct quorate_result;
 
 /* Runs one SQL string (of one or more statements) as one command of the replicated log, all or nothing, with
  * COUNT positional parameters: each statement takes as many as it has, where the one before it ended. The
- * result is that of the last statement: its rows if it has any columns (RETURNING), else what it has changed.
- * ret_result may be NULL if nobody wants it; otherwise it is returned: quorate_result_free(). */
+ * result is that of the last statement: its rows if it has any columns (SELECT, RETURNING), else what it has
+ * changed. EXPLAIN and PRAGMAs about one node (page_count) have rows in quorate_query() only. ret_result may
+ * be NULL if nobody wants it; otherwise it is returned: quorate_result_free().
+ *
+ * SELECT assert(CONDITION, 'conflict', TEXT) undoes the whole call unless CONDITION holds, and it fails with
+ * QUORATE_CONFLICT; likewise 'not_found' and 'invalid'. QUORATE_INVALID: too few or too many parameters.
+ * QUORATE_TOO_BIG: a parameter of 64 MiB or more. QUORATE_SQL: among others, a write that needs more than
+ * half of the call's time, which would be refused again. */
 int quorate_execute(struct quorate *node, const char *sql, const struct quorate_value *parameters,
                     size_t count, struct quorate_result **ret_result, struct quorate_error *error);
 /* Runs one SQL string that only reads. QUORATE_TIMEOUT: it took longer than the call may. */
@@ -277,6 +308,46 @@ int quorate_kv_list(struct quorate *node, enum quorate_level level, const char *
 /* The namespaces that have keys, as a result with the column namespace. */
 int quorate_kv_namespaces(struct quorate *node, enum quorate_level level, struct quorate_result **ret_result,
                           struct quorate_error *error);
+
+/* Options of one call. A member that is 0 or NULL has its default. Later versions add members at the end.
+ *
+ *     struct quorate_call_options options = {.size = sizeof options, .idempotency_key = "order 17"};
+ */
+struct quorate_call_options {
+    size_t size;                 /* sizeof(struct quorate_call_options) */
+    const char *idempotency_key; /* as of quorate_idempotency_key(); reads ignore it */
+    uint64_t timeout_ms;         /* as of quorate_limit_calls() */
+    const volatile int *cancel;  /* as well; it must live until the call has ended */
+};
+
+/* The functions above, with OPTIONS (NULL: the defaults) in place of the limits and the key of the calling
+ * thread, which stay as they are. OPTIONS and its key are only read, and not kept. QUORATE_INVALID: a wrong
+ * size or key. */
+int quorate_execute_with(struct quorate *node, const struct quorate_call_options *options, const char *sql,
+                         const struct quorate_value *parameters, size_t count,
+                         struct quorate_result **ret_result, struct quorate_error *error);
+int quorate_query_with(struct quorate *node, const struct quorate_call_options *options,
+                       enum quorate_level level, const char *sql, const struct quorate_value *parameters,
+                       size_t count, struct quorate_result **ret_result, struct quorate_error *error);
+int quorate_call_with(struct quorate *node, const struct quorate_call_options *options, const char *procedure,
+                      const char *parameters, struct quorate_result **ret_result,
+                      struct quorate_error *error);
+int quorate_kv_put_with(struct quorate *node, const struct quorate_call_options *options, const char *ns,
+                        const void *key, size_t key_len, const void *value, size_t len, uint64_t if_version,
+                        uint64_t *ret_version, struct quorate_error *error);
+int quorate_kv_create_with(struct quorate *node, const struct quorate_call_options *options, const char *ns,
+                           const void *key, size_t key_len, const void *value, size_t len,
+                           uint64_t *ret_version, struct quorate_error *error);
+int quorate_kv_get_with(struct quorate *node, const struct quorate_call_options *options,
+                        enum quorate_level level, const char *ns, const void *key, size_t key_len,
+                        void **ret_value, size_t *ret_len, uint64_t *ret_version,
+                        struct quorate_error *error);
+int quorate_kv_delete_with(struct quorate *node, const struct quorate_call_options *options, const char *ns,
+                           const void *key, size_t key_len, uint64_t if_version, struct quorate_error *error);
+int quorate_kv_list_with(struct quorate *node, const struct quorate_call_options *options,
+                         enum quorate_level level, const char *ns, const void *prefix, size_t prefix_len,
+                         const void *after, size_t after_len, size_t limit,
+                         struct quorate_result **ret_result, struct quorate_error *error);
 
 #ifdef __cplusplus
 }

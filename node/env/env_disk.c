@@ -98,6 +98,9 @@ static int open_retry(struct env_disk *d, const char *path, int flags)
     do {
         fd = descriptor_above(open(path, flags | O_CLOEXEC, FILE_MODE));
     } while (fd < 0 && (errno == EINTR || env_disk_wait(d, errno)));
+    if (fd >= 0 && (flags & O_CREAT) != 0) {
+        (void)fchmod(fd, FILE_MODE); /* whatever the umask of the program is */
+    }
     return fd;
 }
 
@@ -306,8 +309,14 @@ int env_disk_make_dir(struct env *env, const char *path, struct error *e)
     struct stat st;
     int rv = check(disk_of(env), "make directory", path, e);
 
-    if (rv != 0 || mkdir(path, DIR_MODE) == 0) {
+    if (rv != 0) {
         return rv;
+    }
+    if (mkdir(path, DIR_MODE) == 0) {
+        if (stat(path, &st) == 0 && (st.st_mode & DIR_MODE) != DIR_MODE) {
+            (void)chmod(path, st.st_mode | DIR_MODE); /* the umask of the program took rights away */
+        }
+        return 0;
     }
     if (errno != EEXIST || stat(path, &st) != 0) {
         return error_errno(e, errno, "cannot make directory %s", path);

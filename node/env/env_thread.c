@@ -1,8 +1,10 @@
 #include "node/env/env_thread.h"
 
+#include <errno.h>
 #include <signal.h>
+#include <stdlib.h>
 
-#include "node/env/c_locale.h"
+#include "node/env/thread_state.h"
 
 enum { THREAD_MAGIC = 0x1a7e0001 };
 
@@ -108,7 +110,6 @@ static void serve_all(struct thread *l, bool brief)
 
 static void *brief_main(void *arg)
 {
-    c_locale_enter();
     serve_all(CAST(struct thread, arg, THREAD_MAGIC), true);
     return NULL;
 }
@@ -117,7 +118,6 @@ static void *thread_main(void *arg)
 {
     struct thread *l = CAST(struct thread, arg, THREAD_MAGIC);
 
-    c_locale_enter();
     serve_all(l, false);
     if (l->is_left) {
         go(l);
@@ -174,17 +174,42 @@ static void join(struct thread *l)
     }
 }
 
+struct start {
+    void *(*main)(void *arg);
+    void *arg;
+};
+
+static void *begin(void *arg)
+{
+    struct start start = *(struct start *)arg;
+
+    free(arg);
+    thread_state_reset();
+    return start.main(start.arg);
+}
+
 int thread_start(pthread_t *ret_thread, const char *name, void *(*main)(void *arg), void *arg)
 {
+    struct start *start = malloc(sizeof *start);
+    pthread_attr_t attributes;
     sigset_t all, before;
     int rc;
 
+    if (start == NULL) {
+        return ENOMEM;
+    }
+    *start = (struct start){main, arg};
+    pthread_attr_init(&attributes);
+    pthread_attr_setstacksize(&attributes, THREAD_STACK_BYTES);
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before); /* threads inherit it */
-    rc = pthread_create(ret_thread, NULL, main, arg);
+    rc = pthread_create(ret_thread, &attributes, begin, start);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
+    pthread_attr_destroy(&attributes);
     if (rc == 0) {
         pthread_setname_np(*ret_thread, name);
+    } else {
+        free(start);
     }
     return rc;
 }

@@ -33,6 +33,9 @@ enum {
     THREAD_GATHERED_MAX = 16,  /* items that a pool may get before its threads are woken */
 };
 
+/* Twice what the deepest statement needs (storage/limits/expansion.h), whatever `ulimit -s` says. */
+enum { THREAD_STACK_BYTES = 8 * 1024 * 1024 };
+
 struct thread;
 
 struct thread_config {
@@ -76,8 +79,9 @@ struct thread {
     bool is_left; /* the loop is not there any more for the thread */
 };
 
-/* Starts a thread that runs MAIN, with all signals blocked: they are the program's, or the loop's. Returns 0
- * or an errno. */
+/* Starts a thread that runs MAIN in a known state (thread_state.h), with all signals blocked: they are the
+ * program's, or the loop's. Each thread of a node begins here: libuv's pool, which the process shares, is
+ * not used. Returns 0 or an errno. */
 int thread_start(pthread_t *ret_thread, const char *name, void *(*main)(void *arg), void *arg);
 /* A condition whose timed waits have a time of CLOCK_MONOTONIC. */
 void thread_cond_init(pthread_cond_t *cond);

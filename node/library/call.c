@@ -8,17 +8,21 @@
 #include <time.h>
 
 #include "cluster/disk/vacuum.h"
-#include "node/env/c_locale.h"
 #include "node/env/env_thread.h"
+#include "node/env/thread_state.h"
 #include "node/http/cluster/member_list.h"
+#include "storage/limits/expansion.h"
 
 /* The loop ends calls at their deadline, with the better words, so their callers leave a moment later. */
 enum { LEAVE_MS = 500 };
 
+/* Bytes of its stack that each caller has to spare: half of what quorate.h asks for. */
+enum { CALLER_STACK = 32 * 1024 };
+
 /* Reads on the calling thread. */
 enum {
     APART_MS = 5,             /* one that takes longer is a reader's, which the thread can leave */
-    APART_STACK = 256 * 1024, /* bytes that SQLite may need */
+    APART_STACK = 256 * 1024, /* bytes that a read of keys may need; SQL needs EXPANSION_STACK_BYTES */
     APART_SKIPPED_MAX = 63,   /* reads, after one that took longer */
 };
 
@@ -177,8 +181,8 @@ static void command_enter(struct loop_queue_item *visit)
     replica_submit(node_replica(c->call.node), &c->request);
 }
 
-/* Whether the calling thread has the stack for a read: it may be a small one, or not the thread's own. */
-static bool has_room(void)
+/* Whether the calling thread has NEEDED bytes of stack: it may be a small one, or not the thread's own. */
+static bool has_room(size_t needed)
 {
     static _Thread_local uintptr_t low, high;
     uintptr_t here = (uintptr_t)__builtin_frame_address(0);
@@ -192,13 +196,37 @@ static bool has_room(void)
         low = (uintptr_t)stack;
         high = low + bytes;
     }
-    return here < high && here > low && here - low >= APART_STACK;
+    return here < high && here > low && here - low >= needed;
+}
+
+int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct error *e)
+{
+    struct thread_state state;
+    pthread_t thread;
+    int rc, before;
+
+    if (stack_bytes <= CALLER_STACK || has_room(stack_bytes)) {
+        thread_state_enter(&state);
+        main(arg);
+        thread_state_leave(&state);
+        return 0;
+    }
+    rc = thread_start(&thread, "quorate-call", main, arg);
+    if (rc != 0) {
+        return error_errno(e, rc, "cannot start a thread for a caller with a small stack");
+    }
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    pthread_join(thread, NULL);
+    pthread_setcancelstate(before, NULL);
+    return 0;
 }
 
 static _Thread_local unsigned skipped, skips; /* reads, as long ones come in rows */
 
-static bool may_read_apart(const struct quorate *node)
+static bool may_read_apart(const struct quorate *node, const struct buf *command)
 {
+    struct command decoded;
+
     if (!node_reads_on_callers(node)) {
         return false;
     }
@@ -206,23 +234,25 @@ static bool may_read_apart(const struct quorate *node)
         skips--;
         return false;
     }
-    return !call_is_cancelled() && has_room();
+    return !call_is_cancelled() && command_decode(command->data, command->len, &decoded, NULL) == 0 &&
+           has_room(command_is_sql(decoded.op) ? EXPANSION_STACK_BYTES : APART_STACK);
 }
 
 /* Runs COMMAND on this thread. False: the loop has to do it. */
 static bool read_apart(struct quorate *node, const struct buf *command, uint64_t min_index,
                        struct call_result *ret_result)
 {
+    struct thread_state state;
     struct buf result;
     uint64_t index = 0;
     int before;
 
     buf_init(&result, SIZE_MAX);
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
-    locale_t locale = c_locale_enter();
+    thread_state_enter(&state);
     int rv =
         node_read_apart(node, cursor_of(command->data, command->len), min_index, APART_MS, &result, &index);
-    uselocale(locale);
+    thread_state_leave(&state);
     buf_put_u8(&result, 0); /* the last text in it is terminated there */
     if (rv == 0 && result.failed == Q_OK) {
         skipped = 0;
@@ -299,13 +329,16 @@ static void add_key(struct buf *command)
 int call_run(struct quorate *node, struct buf *command, enum read_level level, struct call_result *ret_result,
              struct error *e)
 {
+    if (call_limits()->invalid != NULL) {
+        return error_set(e, Q_INVALID, "%s", call_limits()->invalid);
+    }
     add_key(command);
     int rv = buf_check(command, "the command", e);
 
     if (rv != 0) {
         return rv;
     }
-    if ((level != READ_NONE && level != READ_LINEARIZABLE) || !may_read_apart(node)) {
+    if ((level != READ_NONE && level != READ_LINEARIZABLE) || !may_read_apart(node, command)) {
         return run(node, command, level, false, ret_result, e);
     }
     node_enter(node);

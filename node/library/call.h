@@ -21,6 +21,9 @@ struct call_result {
  * a call that was left: Q_TIMEOUT, or Q_UNKNOWN if it may change something. */
 int call_run(struct quorate *node, struct buf *command, enum read_level level, struct call_result *ret_result,
              struct error *e);
+/* Runs MAIN in the state of a node's thread (thread_state.h), and waits for it: on the calling thread if that
+ * has STACK_BYTES left, else on a new one. Errors: Q_IO, Q_NOMEM if there is no thread. */
+int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct error *e);
 /* A change of the members: returns when it is decided, or with WAIT_MS when it is done. Errors: those of
  * replica_change_member(); Q_TIMEOUT also if it is decided but not done. */
 int call_change(struct quorate *node, const struct replica_change *change, uint64_t wait_ms, struct error *e);

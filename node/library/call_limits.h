@@ -14,6 +14,7 @@ struct call_limits {
     uint64_t timeout_ms;               /* 0: the node's request-timeout */
     const volatile int *cancel;        /* not 0 any more: soon; NULL: nothing */
     char key[IDEMPOTENCY_KEY_MAX + 1]; /* "": none */
+    const char *invalid; /* why a command fails with Q_INVALID before it begins; NULL: it does not */
 };
 
 enum { CALL_LOOK_MS = 20 /* between two looks at CANCEL */ };

@@ -13,6 +13,7 @@
 #include "node/version.h"
 #include "storage/commands/command.h"
 #include "storage/commands/result.h"
+#include "storage/functions/determinism.h"
 #include "storage/sql/token.h"
 #include "storage/sql/transaction_control.h"
 #include "storage/stores/kv.h"
@@ -74,6 +75,18 @@ const char *quorate_version(void)
 void quorate_free(void *memory)
 {
     free(memory);
+}
+
+const char *quorate_errstr(int code)
+{
+    return error_name((enum error_code)code);
+}
+
+const char *quorate_type_name(int type)
+{
+    static const char *const names[] = {"null", "integer", "real", "text", "blob"};
+
+    return type >= QUORATE_NULL && type <= QUORATE_BLOB ? names[type] : "unheard_of";
 }
 
 int quorate_may_retry(int code)
@@ -222,6 +235,7 @@ int quorate_idempotency_key(const char *key, struct quorate_error *error)
     struct error e;
 
     if (n > IDEMPOTENCY_KEY_MAX || (key != NULL && n == 0)) {
+        call_limits()->key[0] = '\0';
         error_set(&e, Q_INVALID, "an idempotency key has 1 to %d bytes, this one has %zu",
                   IDEMPOTENCY_KEY_MAX, n);
         return report(error, Q_INVALID, &e);
@@ -446,6 +460,11 @@ static int check_parameters(const char *sql, const struct quorate_value *paramet
         if ((v->type == QUORATE_TEXT || v->type == QUORATE_BLOB) && v->bytes == NULL && v->len > 0) {
             return error_set(e, Q_INVALID, "parameter %zu has %zu bytes and no address", i + 1, v->len);
         }
+        if ((v->type == QUORATE_TEXT || v->type == QUORATE_BLOB) && v->len >= DETERMINISM_LENGTH_MAX) {
+            return error_set(e, Q_TOO_BIG,
+                             "parameter %zu has %zu bytes: a row cannot be larger than %d bytes", i + 1,
+                             v->len, DETERMINISM_LENGTH_MAX);
+        }
     }
     if (count > wanted) {
         return error_set(e, Q_INVALID, "too many parameters: the SQL takes %zu, and %zu were given", wanted,
@@ -600,7 +619,53 @@ static struct quorate_value blob(const struct cursor *c)
     return (struct quorate_value){.type = QUORATE_BLOB, .bytes = c->p, .len = cursor_left(c)};
 }
 
-static int run_sql(struct quorate *node, enum command_op op, enum quorate_level level, const char *sql,
+/* COMMAND_SQL_EXECUTE drops the rows of a statement that reads, so SQL that ends with one is a request. All
+ * other SQL stays the command that earlier releases made of it, which its idempotency key is compared with.
+ */
+static enum command_op op_of_write(const char *sql)
+{
+    const char *end = sql + strlen(sql);
+    struct token_statement s;
+    bool reads = false;
+
+    while (token_next_statement(&sql, end, &s)) {
+        if (token_is(&s.word[0], "pragma")) {
+            unsigned at = s.words > 3 && token_is_byte(&s.word[2], '.') ? 3 : 1; /* of its name */
+
+            reads = s.words == at + 1 || (s.words > at + 1 && token_is_byte(&s.word[at + 1], '('));
+        } else if (!token_is_one_of(&s.word[0], "commit end rollback")) {
+            reads = token_is_one_of(&s.word[0], "select values with");
+        }
+    }
+    return reads ? COMMAND_SQL_REQUEST : COMMAND_SQL_EXECUTE;
+}
+
+/* Takes BEGIN and COMMIT out of COMMAND, as each call is a transaction. */
+static int settle(struct buf *command, struct error *e)
+{
+    int rv = transaction_control_settle(command, e);
+
+    return rv != Q_SQL
+               ? rv
+               : error_set(e, Q_SQL,
+                           "BEGIN, COMMIT and ROLLBACK are not allowed here, and nothing was done: a "
+                           "transaction cannot stay open between calls. Give all its statements to one call");
+}
+
+/* The code of a statement that failed with E: that of its assert(), or of a parameter that is missing. */
+static int explain_sql(const char *sql, size_t count, struct error *e)
+{
+    const struct call_refusal *refusal = call_sql_refusal(e->text);
+
+    if (refusal != NULL) {
+        e->code = refusal->code;
+    } else if (count < token_parameters(sql, strlen(sql))) {
+        e->code = Q_INVALID;
+    }
+    return (int)e->code;
+}
+
+static int run_sql(struct quorate *node, bool writes, enum quorate_level level, const char *sql,
                    const struct quorate_value *parameters, size_t count, struct quorate_result **ret_result,
                    struct quorate_error *error)
 {
@@ -615,30 +680,61 @@ static int run_sql(struct quorate *node, enum command_op op, enum quorate_level 
     rv = rv == 0 ? check_level(level, &e) : rv;
     rv = rv == 0 ? check_parameters(sql, parameters, count, &e) : rv;
     if (rv == 0) {
-        command_put_sql(&command, op, COMMAND_TRANSACTION, 1);
+        command_put_sql(&command, writes ? op_of_write(sql) : COMMAND_SQL_QUERY, COMMAND_TRANSACTION, 1);
         command_put_statement(&command, sql, strlen(sql), (uint32_t)count);
         for (size_t i = 0; i < count; i++) {
             put_parameter(&command, &parameters[i]);
         }
-        rv = transaction_control_settle(&command, &e);
+        rv = settle(&command, &e);
     }
     rv = rv == 0 ? call_run(node, &command, (enum read_level)level, &r->raw, &e) : rv;
-    rv = rv == 0 ? parse_sql(r, &e) : rv;
+    if (rv == 0) {
+        rv = parse_sql(r, &e);
+        rv = rv == Q_SQL ? explain_sql(sql, count, &e) : rv;
+    }
     return end(r, ret_result, &command, rv, &e, error);
 }
 
 int quorate_execute(struct quorate *node, const char *sql, const struct quorate_value *parameters,
                     size_t count, struct quorate_result **ret_result, struct quorate_error *error)
 {
-    return end_keyed(
-        run_sql(node, COMMAND_SQL_EXECUTE, QUORATE_STRONG, sql, parameters, count, ret_result, error));
+    return end_keyed(run_sql(node, true, QUORATE_STRONG, sql, parameters, count, ret_result, error));
 }
 
 int quorate_query(struct quorate *node, enum quorate_level level, const char *sql,
                   const struct quorate_value *parameters, size_t count, struct quorate_result **ret_result,
                   struct quorate_error *error)
 {
-    return run_sql(node, COMMAND_SQL_QUERY, level, sql, parameters, count, ret_result, error);
+    return run_sql(node, false, level, sql, parameters, count, ret_result, error);
+}
+
+struct procedure_call {
+    const char *name, *parameters;
+    struct buf *command;
+    struct error *e;
+    int rv;
+};
+
+static void *put_procedure_call(void *arg)
+{
+    struct procedure_call *c = arg;
+    bool several;
+
+    c->rv = call_sql_put_json(c->name, c->parameters, strlen(c->parameters), c->command, &several, c->e);
+    return NULL;
+}
+
+/* The most stack that the parsers need: they recurse for each object and array, up to their limit. */
+static size_t stack_for_json(const char *json)
+{
+    enum { LEVEL_BYTES = 512, LEVELS_MAX = 2048 };
+    size_t levels = 0;
+
+    while (levels < LEVELS_MAX && (json = strpbrk(json, "[{")) != NULL) {
+        json++;
+        levels++;
+    }
+    return levels * LEVEL_BYTES;
 }
 
 int quorate_call(struct quorate *node, const char *procedure, const char *parameters,
@@ -647,15 +743,14 @@ int quorate_call(struct quorate *node, const char *procedure, const char *parame
     struct quorate_result *r;
     struct error e;
     struct buf command;
-    bool several;
+    struct procedure_call c = {procedure, parameters != NULL ? parameters : "", &command, &e, 0};
     int rv = begin(&r, ret_result, &command, &e);
 
-    if (rv == 0) {
-        rv = procedure != NULL
-                 ? call_sql_put_json(procedure, parameters, parameters != NULL ? strlen(parameters) : 0,
-                                     &command, &several, &e)
-                 : error_set(&e, Q_INVALID, "there is no name of a procedure");
+    if (rv == 0 && procedure == NULL) {
+        rv = error_set(&e, Q_INVALID, "there is no name of a procedure");
     }
+    rv = rv == 0 ? call_compute(stack_for_json(c.parameters), put_procedure_call, &c, &e) : rv;
+    rv = rv == 0 ? c.rv : rv;
     rv = rv == 0 ? call_run(node, &command, READ_LINEARIZABLE, &r->raw, &e) : rv;
     rv = rv == 0 ? parse_sql(r, &e) : rv;
     rv = rv == Q_SQL ? call_sql_explain(&e, "procedures") : rv;

@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "base/list.h"
-#include "node/env/c_locale.h"
 #include "node/env/env_thread.h"
 #include "node/library/call_limits.h"
 #include "node/log/events.h"
@@ -179,7 +178,6 @@ static void *run(void *arg)
     struct log_lines *l = CAST(struct log_lines, arg, LOG_MAGIC);
     bool left;
 
-    c_locale_enter();
     pthread_mutex_lock(&l->lock);
     for (;;) {
         struct list mine;

@@ -236,6 +236,7 @@ static void make_private(const sqlite3_vfs *vfs, const char *path)
     /* Only a file that is made here is opened: to close any other would drop SQLite's locks on it. */
     int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd >= 0) {
+        (void)fchmod(fd, 0600); /* whatever the umask of the program is */
         close(fd);
         return;
     }

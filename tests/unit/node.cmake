@@ -6,6 +6,7 @@ foreach(test connect cut database disk threads net timers tls writes writes_erro
     # These also run under ThreadSanitizer.
     quorate_threaded(node_env_${test}_test)
 endforeach()
+target_link_options(node_env_threads_test PRIVATE -Wl,--wrap=pthread_create)
 quorate_test(node_env_certificate_test LABEL unit
     SOURCES node/env_certificate_test.c node/tls_kit.c LINKS quorate_node_env)
 quorate_threaded(node_env_certificate_test)
@@ -56,14 +57,14 @@ quorate_test(node_certificates_test LABEL unit
 
 # The library, with threads of its own and of its callers.
 quorate_test(node_loop_queue_test LABEL unit SOURCES node/loop_queue_test.c LINKS quorate_node)
-foreach(test library library_end library_host library_join library_life library_members library_threads)
+foreach(test library library_calls library_end library_host library_inherit library_join library_life library_members library_threads)
     quorate_test(node_${test}_test LABEL unit SOURCES node/${test}_test.c node/embedded.c LINKS quorate_node storage_kit m)
 endforeach()
-foreach(test loop_queue library library_end library_host library_join library_life library_members library_threads)
+foreach(test loop_queue library library_calls library_end library_host library_inherit library_join library_life library_members library_threads)
     quorate_threaded(node_${test}_test)
 endforeach()
 # The same with reads on the callers' threads.
-foreach(test library library_end library_life library_threads)
+foreach(test library library_end library_inherit library_life library_threads)
     add_test(NAME node_${test}_caller_reads COMMAND node_${test}_test)
     set_tests_properties(node_${test}_caller_reads PROPERTIES LABELS "unit;threads" TIMEOUT 120 ENVIRONMENT EMBEDDED_CALLER_READS=1)
     if(QUORATE_SANITIZE STREQUAL "thread")

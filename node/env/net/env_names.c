@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/object.h"
-#include "node/env/c_locale.h"
 #include "node/env/env_thread.h"
 #include "node/env/loop_queue.h"
 
@@ -69,7 +68,6 @@ static void *run(void *arg)
 {
     struct name *name = arg;
 
-    c_locale_enter();
     look_up(name->host, &name->found);
     deliver(name);
     return NULL;

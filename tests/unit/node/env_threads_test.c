@@ -423,24 +423,26 @@ TEST_CASE(a_count_of_readers_out_of_range_is_refused)
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
+static bool no_threads;
+
+/* The linker puts this between the node and the C library. */
+int __real_pthread_create(pthread_t *thread, const pthread_attr_t *attr, void *(*main)(void *), void *arg);
+int __wrap_pthread_create(pthread_t *thread, const pthread_attr_t *attr, void *(*main)(void *), void *arg);
+int __wrap_pthread_create(pthread_t *thread, const pthread_attr_t *attr, void *(*main)(void *), void *arg)
+{
+    return no_threads ? EAGAIN : __real_pthread_create(thread, attr, main, arg);
+}
+
 TEST_CASE(a_thread_that_cannot_be_had_is_an_error_that_leaves_nothing)
 {
-    const size_t huge = (size_t)1 << 46;
-    pthread_attr_t attr;
-    size_t was;
     uv_loop_t loop;
     struct env_uv *u = NULL;
     struct error e;
     uv_loop_init(&loop);
-    pthread_getattr_default_np(&attr);
-    pthread_attr_getstacksize(&attr, &was);
 
-    pthread_attr_setstacksize(&attr, huge);
-    assert_int_equal(pthread_setattr_default_np(&attr), 0);
+    no_threads = true;
     int rc = env_uv_new(&(struct env_uv_config){.loop = &loop, .readers = 1}, &u, &e);
-    pthread_attr_setstacksize(&attr, was);
-    assert_int_equal(pthread_setattr_default_np(&attr), 0);
-    pthread_attr_destroy(&attr);
+    no_threads = false;
 
     assert_true(rc == Q_IO || rc == Q_NOMEM);
     assert_says(e.text, "cannot start a thread for quorate-apply");

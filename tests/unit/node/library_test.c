@@ -111,7 +111,7 @@ STARTED_TEST(mistakes_are_told_in_sqlites_words)
                  "syntax error");
     assert_null(n->result); /* untouched */
     expect_error(n, quorate_query(n->node, QUORATE_STRONG, "SELECT ?, ?", &one, 1, &n->result, &n->e),
-                 QUORATE_SQL, "not enough args");
+                 QUORATE_INVALID, "not enough args");
 }
 
 STARTED_TEST(more_parameters_than_the_sql_takes_are_an_error)

@@ -402,7 +402,8 @@ SCENE_TEST(a_mistyped_name_is_answered_with_the_one_that_was_meant)
         expect_error(s, set(s, names[i][0], "x"), Q_INVALID, text);
     }
     expect_error(s, arguments(s, "--reader", "5", NULL), Q_INVALID, "did you mean readers?");
-    expect_error(s, set(s, "something-else", "x"), Q_INVALID, "(see --help)");
+    expect_error(s, arguments(s, "--something-else", "x", NULL), Q_INVALID, "(see --help)");
+    expect_error(s, set(s, "something-else", "x"), Q_INVALID, "options.md");
 }
 
 SCENE_TEST(an_option_that_a_file_gives_twice_is_named)

@@ -1,0 +1,146 @@
+/* Options of one call, the rows of quorate_execute(), and the codes of statements that fail. */
+#include "tests/unit/node/embedded.h"
+
+#define INSERT "INSERT INTO t VALUES (1)"
+
+static int execute(struct embedded *n, const struct quorate_call_options *options, const char *sql)
+{
+    embedded_forget(n);
+    return quorate_execute_with(n->node, options, sql, NULL, 0, &n->result, &n->e);
+}
+
+static struct quorate_call_options with_key(const char *key)
+{
+    return (struct quorate_call_options){.size = sizeof(struct quorate_call_options), .idempotency_key = key};
+}
+
+STARTED_TEST(a_key_in_the_options_belongs_to_its_call_alone)
+{
+    const struct quorate_call_options options = with_key("of the call");
+    embedded_execute(n, "CREATE TABLE t (x)");
+
+    expect_ok(n, quorate_idempotency_key("of the thread", &n->e)); /* by another task on this thread */
+    expect_ok(n, execute(n, &options, INSERT));
+    expect_ok(n, execute(n, &options, INSERT));
+    assert_int_equal(quorate_result_last_insert_id(n->result), 1);
+    expect_ok(n, execute(n, NULL, INSERT));
+    embedded_execute(n, INSERT);
+    expect_ok(n, quorate_idempotency_key("of the thread", &n->e));
+    embedded_execute(n, INSERT);
+
+    assert_int_equal(embedded_number(n, "SELECT count(*) FROM t"), 3);
+    expect_error(n, execute(n, &options, "DELETE FROM t"), QUORATE_CONFLICT, "idempotency key");
+}
+
+STARTED_TEST(keys_and_procedures_take_options)
+{
+    const struct quorate_call_options create = with_key("1"), put = with_key("2"), call = with_key("3"),
+                                      remove = with_key("4");
+    uint64_t first = 0, version;
+    void *value;
+    size_t len;
+
+    for (unsigned i = 0; i < 2; i++) {
+        expect_ok(n, quorate_kv_create_with(n->node, &create, "ns", "k", 1, "a", 1, &first, &n->e));
+        expect_ok(n, quorate_kv_put_with(n->node, &put, "ns", "k", 1, "b", 1, first, &version, &n->e));
+        expect_ok(n, quorate_call_with(n->node, &call, "kv.put",
+                                       "{\"ns\":\"ns\",\"key\":\"l\",\"value\":\"c\"}", NULL, &n->e));
+        expect_ok(n, quorate_kv_delete_with(n->node, &remove, "ns", "k", 1, version, &n->e));
+    }
+
+    expect_ok(n,
+              quorate_kv_get_with(n->node, &put, QUORATE_STRONG, "ns", "l", 1, &value, &len, &first, &n->e));
+    quorate_free(value);
+    assert_int_equal(first, 1);
+    expect_ok(n,
+              quorate_kv_list_with(n->node, &put, QUORATE_WEAK, "ns", "", 0, "", 0, 10, &n->result, &n->e));
+    assert_int_equal(quorate_result_rows(n->result), 1);
+}
+
+LIBRARY_TEST(limits_in_the_options_end_their_call_alone)
+{
+    static const char endless[] =
+        "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x FROM c) SELECT count(*) FROM c";
+    const int cancel = 1;
+    const struct quorate_call_options brief = {.size = sizeof brief, .timeout_ms = 50};
+    const struct quorate_call_options cancelled = {.size = sizeof cancelled, .cancel = &cancel};
+    embedded_set(n, "request-timeout", "1h");
+    embedded_start(n);
+
+    assert_int_equal(quorate_query_with(n->node, &brief, QUORATE_NONE, endless, NULL, 0, NULL, NULL),
+                     QUORATE_TIMEOUT);
+    expect_error(n, execute(n, &cancelled, "CREATE TABLE t (x)"), QUORATE_TIMEOUT, "cancelled");
+
+    embedded_execute(n, "CREATE TABLE t (x)");
+}
+
+STARTED_TEST(wrong_options_are_refused_and_nothing_is_done)
+{
+    const struct quorate_call_options no_size = {.idempotency_key = "a"}, empty = with_key("");
+    struct {
+        struct quorate_call_options known;
+        uint64_t later;
+    } newer = {.known.size = sizeof newer, .later = 1};
+
+    expect_error(n, execute(n, &no_size, "CREATE TABLE t (x)"), QUORATE_INVALID, "size");
+    expect_error(n, execute(n, &empty, "CREATE TABLE t (x)"), QUORATE_INVALID, "255");
+    expect_error(n, execute(n, &newer.known, "CREATE TABLE t (x)"), QUORATE_INVALID, "version");
+
+    newer.later = 0;
+    expect_ok(n, execute(n, &newer.known, "CREATE TABLE t (x)"));
+}
+
+STARTED_TEST(execute_returns_the_rows_of_its_last_statement)
+{
+    static const char *const sevens[] = {
+        "SELECT 7",
+        "VALUES (7); -- a comment",
+        "INSERT INTO t VALUES (7); SELECT x FROM t",
+        "BEGIN; SELECT 1, 2; WITH c AS (SELECT x FROM t) SELECT x FROM c; COMMIT",
+        "PRAGMA journal_mode = WAL; PRAGMA user_version = 7; PRAGMA main.user_version",
+    };
+    static const char *const without_rows[] = {"SELECT 7; " INSERT};
+    embedded_execute(n, "CREATE TABLE t (x)");
+
+    for (size_t i = 0; i < sizeof sevens / sizeof sevens[0]; i++) {
+        embedded_execute(n, sevens[i]);
+        assert_int_equal(quorate_result_rows(n->result), 1);
+        assert_int_equal(quorate_result_columns(n->result), 1);
+        assert_int_equal(quorate_result_value(n->result, 0, 0).integer, 7);
+    }
+    for (size_t i = 0; i < sizeof without_rows / sizeof without_rows[0]; i++) {
+        embedded_execute(n, without_rows[i]);
+        assert_int_equal(quorate_result_columns(n->result), 0);
+    }
+    embedded_execute(n, "WITH c AS (SELECT 1) INSERT INTO t SELECT * FROM c");
+    assert_int_equal(quorate_result_rows_affected(n->result), 1);
+    embedded_execute(n, "PRAGMA table_info(t)");
+    embedded_stop(n);
+    assert_string_equal(quorate_result_value(n->result, 0, 1).bytes, "x");
+}
+
+STARTED_TEST(a_statement_that_fails_has_the_code_of_its_cause)
+{
+    const struct quorate_value huge = {.type = QUORATE_BLOB, .bytes = "is not read", .len = 64 * 1024 * 1024};
+    embedded_execute(n, "CREATE TABLE t (x)");
+
+    expect_error(n, execute(n, NULL, INSERT "; SELECT assert(0, 'conflict', 'no money')"), QUORATE_CONFLICT,
+                 "no money");
+    expect_error(n, execute(n, NULL, "SELECT assert(0, 'not_found', 'no account')"), QUORATE_NOT_FOUND,
+                 "no account");
+    expect_error(n, execute(n, NULL, "INSERT INTO t VALUES (?)"), QUORATE_INVALID, "not enough");
+    expect_error(n, quorate_execute(n->node, "INSERT INTO t VALUES (?)", &huge, 1, NULL, &n->e),
+                 QUORATE_TOO_BIG, "parameter 1");
+    expect_error(n, execute(n, NULL, "BEGIN"), QUORATE_SQL, "one call");
+
+    assert_int_equal(embedded_number(n, "SELECT count(*) FROM t"), 0);
+}
+
+TEST_CASE(codes_and_types_have_names)
+{
+    assert_string_equal(quorate_errstr(QUORATE_OK), "ok");
+    assert_string_equal(quorate_errstr(QUORATE_NOT_FOUND), "not_found");
+    assert_non_null(quorate_errstr(-1));
+    assert_string_equal(quorate_type_name(QUORATE_REAL), "real");
+    assert_non_null(quorate_type_name(5));
+}
