@@ -117,6 +117,9 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(adopt_sqlite, "adopt-sqlite", OPTION_FLAG, "false", 0, 1,                                              \
       "accept a database that another version of SQLite has written",                                        \
       "Set it only during an [upgrade](../upgrade.md#another-version-of-sqlite).")                           \
+    X(max_rules, "max-rules", OPTION_NUMBER, "255", 0, 255,                                                  \
+      "keep the cluster at these rules for log entries, though all members know newer ones",                 \
+      "Set it during an [upgrade](../upgrade.md#go-back-to-the-older-version), to be able to go back.")      \
     X(storage, "storage", OPTION_TEXT, "sqlite", 1, 16, "sqlite, or memory, which means the same", "")       \
     X(election, "election-timeout", OPTION_TIME, "300ms", 50, 60000,                                         \
       "start an election after this long without a leader",                                                  \

@@ -23,6 +23,9 @@ groups:
       - alert: QuorateContentDisputed
         expr: quorate_content_disputed == 1
         for: 5m
+      - alert: QuorateSqliteDiffers
+        expr: quorate_sqlite_differs == 1
+        for: 1d
       - alert: QuorateClockWrong
         expr: quorate_clock_behind_seconds > 5
         for: 1m

@@ -157,15 +157,20 @@ static bool stray(const struct batcher *b, const struct batcher_flight *f)
            f->term != consensus_term(b->config.consensus);
 }
 
-static void give_up_flights(struct batcher *b, bool all, const char *reason)
+static void land_unknown(struct batcher *b, struct batcher_flight *f, const char *reason)
 {
     struct error why;
 
     error_set(&why, Q_UNKNOWN, "%s: the outcome is unknown, the write may still be applied", reason);
+    land(b, f, (struct cursor){.p = NULL}, &why);
+}
+
+static void give_up_flights(struct batcher *b, bool all, const char *reason)
+{
     LIST_EACH_SAFE (&b->flights, item) {
         struct batcher_flight *f = CONTAINER_OF(item, struct batcher_flight, link);
         if (all || stray(b, f)) {
-            land(b, f, (struct cursor){.p = NULL}, &why);
+            land_unknown(b, f, reason);
         }
     }
 }
@@ -479,6 +484,30 @@ void batcher_applied(struct batcher *b, uint64_t index, uint64_t term, struct cu
                       "the outcome is unknown: the entry was taken over inside a snapshot");
             land(b, f, results, &unknown);
         }
+    }
+}
+
+static struct batcher_flight *flight_at(const struct batcher *b, uint64_t index)
+{
+    LIST_EACH (&b->flights, item) {
+        if (CONTAINER_OF(item, struct batcher_flight, link)->index == index) {
+            return CONTAINER_OF(item, struct batcher_flight, link);
+        }
+    }
+    return NULL;
+}
+
+bool batcher_waits_for(const struct batcher *b, uint64_t index)
+{
+    return flight_at(b, index) != NULL;
+}
+
+void batcher_doubt(struct batcher *b, uint64_t index, const char *reason)
+{
+    struct batcher_flight *f;
+
+    while ((f = flight_at(b, index)) != NULL) {
+        land_unknown(b, f, reason);
     }
 }
 

@@ -86,6 +86,10 @@ uint64_t batcher_poll(struct batcher *b);
 /* Entry INDEX of TERM was applied; RESULTS holds one blob a command, in order (empty for other kinds of
  * entries). */
 void batcher_applied(struct batcher *b, uint64_t index, uint64_t term, struct cursor results);
+/* Whether commands wait for the results of entry INDEX. */
+bool batcher_waits_for(const struct batcher *b, uint64_t index);
+/* In place of batcher_applied(): the outcome of the commands in entry INDEX is unknown, for REASON. */
+void batcher_doubt(struct batcher *b, uint64_t index, const char *reason);
 /* What this node answers is not to be trusted any more: queued commands fail with Q_NOT_LEADER, those on
  * their way with Q_UNKNOWN. */
 void batcher_abandon(struct batcher *b);

@@ -75,7 +75,7 @@ static int look_at_database(struct recovery *r, struct error *e)
     r->bytes = bytes + wal;
     r->needed = r->bytes + SPARE_BYTES;
     path_of(r->dir, database_files[0], path);
-    rv = store_peek(path, r->vfs, wal > 0, &at, e);
+    rv = store_peek(path, r->vfs, wal > 0, &at, NULL, e);
     if (rv != 0) {
         return error_wrap(e, "its database cannot be read");
     }

@@ -308,6 +308,14 @@ bool divergence_compare(struct divergence *d, uint64_t index)
     return true;
 }
 
+void divergence_ask(struct divergence *d, uint64_t to, uint64_t index)
+{
+    struct member_digest own;
+
+    state_own(d, index, &own);
+    send(d, to, KIND_ASK, index, &own);
+}
+
 bool divergence_compares(const struct divergence *d)
 {
     return d->open && (d->comparing || !d->disputed);
@@ -367,6 +375,9 @@ int divergence_received(struct divergence *d, uint64_t from, const uint8_t *body
         return error_set(e, Q_CORRUPT, "a statement about a digest of %zu bytes is not understood", n);
     }
     memcpy(said.digest, digest, DIGEST_BYTES);
+    if (d->heard != NULL) {
+        d->heard(d->context, kind == KIND_ASK, index, &said);
+    }
     if (kind == KIND_ASK) {
         on_ask(d, index, &said);
     } else if (d->open && index == d->index) {

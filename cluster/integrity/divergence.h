@@ -83,6 +83,8 @@ struct divergence {
     void (*settled)(void *ctx, const struct divergence_verdict *verdict);
     /* The content is disputed from now on. ODD or SETTLED comes later. */
     void (*undecided)(void *ctx, const struct divergence_verdict *verdict);
+    /* Optional. A member states its digest at INDEX, in a question (ASKS) or in an answer. */
+    void (*heard)(void *ctx, bool asks, uint64_t index, const struct member_digest *said);
 
     /* Set by the owner: this node has applied what the others' log has lost. However many agree, that does
      * not show that its content is wrong. */
@@ -114,6 +116,8 @@ void divergence_differs(struct divergence *d, uint64_t index);
  * False: not now, as another inquiry is under way, or this node is fenced or does not know its own digest
  * there. */
 bool divergence_compare(struct divergence *d, uint64_t index);
+/* Asks member TO once what it has at INDEX, without an inquiry here. The answer goes to HEARD. */
+void divergence_ask(struct divergence *d, uint64_t to, uint64_t index);
 /* An inquiry is under way that ends soon. */
 bool divergence_compares(const struct divergence *d);
 /* A frame of member FROM. Errors: Q_CORRUPT, Q_MISMATCH (a newer version). */

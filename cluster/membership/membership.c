@@ -7,6 +7,7 @@
 
 #include "cluster/disk/capacity.h"
 #include "cluster/integrity/fence.h"
+#include "cluster/replica/sqlite_versions.h"
 
 enum {
     CLOSE_ENTRIES = 1000, /* that a log may be behind and still count as close */
@@ -97,6 +98,7 @@ static void add_to_view(struct membership *m, const struct member *member, uint6
         .close = membership_is_close(m, member->id),
         .caught_up = consensus_catch_up_state(consensus, member->id) == CONSENSUS_CATCH_UP_FINISHED,
         .match = consensus_match(consensus, member->id),
+        .other_sqlite = sqlite_versions_check_leader(m->context->sqlite_versions, member->id, NULL) != 0,
         .agrees = fence_agrees(m->context->fence, member->id),
         .has_room = !capacity_member_is_full(m->context->capacity, member->id),
     };
@@ -158,6 +160,10 @@ int membership_transfer(struct membership *m, uint64_t to, struct error *e)
         to = to != 0 ? to : membership_next_leader(m->context);
         if (consensus_is_voter(consensus, to) && !membership_answers(m, to)) {
             return error_set(e, Q_CONFLICT, "node %" PRIu64 " does not answer", to);
+        }
+        if (consensus_is_voter(consensus, to) &&
+            sqlite_versions_check_leader(m->context->sqlite_versions, to, e)) {
+            return (int)e->code;
         }
     }
     return consensus_transfer(consensus, to, e);

@@ -468,7 +468,7 @@ const struct policy_member *policy_next_leader(const struct policy_view *view)
 
     for (EACH(m, view)) {
         bool may = m->role == ROLE_VOTER && m->id != view->leader && m->answers && !is_leaving(m) &&
-                   m->wanted != MEMBER_STANDBY;
+                   m->wanted != MEMBER_STANDBY && !m->other_sqlite;
         if (may && (best == NULL || is_better_leader(view, m, best))) {
             best = m;
         }

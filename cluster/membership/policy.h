@@ -38,8 +38,9 @@ struct policy_member {
     bool close;       /* its log lacks at most the leader's last entries */
     bool caught_up;   /* consensus_catch_up() has finished */
     uint64_t match;
-    bool agrees;   /* its content is not known to be wrong */
-    bool has_room; /* for writes, on its disk */
+    bool other_sqlite; /* than the one that may lead (cluster/replica/sqlite_versions.h) */
+    bool agrees;       /* its content is not known to be wrong */
+    bool has_room;     /* for writes, on its disk */
 };
 
 struct policy_view {
@@ -102,8 +103,9 @@ struct policy_step {
 void policy_next_step(const struct policy_view *view, struct policy_step *ret_step);
 
 /* The member that leads next when the leader transfers leadership, whatever the reason: an operator's
- * request, a stop, a removal, wrong content, a full disk, a write that hangs. It is a voter that answers and
- * keeps its vote; NULL: there is none. Of several, the first of these rules that tells them apart decides:
+ * request, a stop, a removal, wrong content, a full disk, a write that hangs. It is a voter that answers,
+ * keeps its vote and has the leading SQLite; NULL: there is none. Of several, the first of these rules that
+ * tells them apart decides:
  *     1. Its content agrees with the majority's.
  *     2. Its disk has room.
  *     3. Its log is the longest.

@@ -21,6 +21,7 @@ enum frame_type {
     FRAME_SNAPSHOT_ANSWER = 9,
     FRAME_RULES = 10,
     FRAME_VACUUM = 11,
+    FRAME_SQLITE = 12,
     FRAME_BACKUPS = 16,
 };
 
@@ -49,6 +50,8 @@ struct context {
     struct rpc *rpc;
     struct requests *requests;
     struct rules *rules;
+    struct sqlite_versions *sqlite_versions;
+    struct confirmations *confirmations;
     struct divergence *divergence;
     struct content_check *check;
     struct fence *fence;

@@ -106,11 +106,6 @@ void replica_on_advanced(void *ctx)
     wal_flush_poll(&r->wal_flush, at->index);
 }
 
-void replica_on_applied(void *ctx, uint64_t index, uint64_t term, struct cursor results)
-{
-    batcher_applied(replica_of(ctx)->context.batcher, index, term, results);
-}
-
 void replica_on_compacted(void *ctx, uint64_t index, const struct error *failed)
 {
     struct replica *r = replica_of(ctx);
@@ -216,6 +211,8 @@ static void replica_on_received(void *ctx, uint64_t from, uint8_t type, const ui
         rv = vacuum_received(&r->vacuum, from, body, n, &e);
     } else if (type == FRAME_RULES && !r->config.first_release) {
         rv = rules_received(&r->rules, from, body, n, &e);
+    } else if (type == FRAME_SQLITE && !r->config.first_release) {
+        rv = sqlite_versions_received(&r->sqlite_versions, from, body, n, &e);
     } else if (type == FRAME_REPAIR_QUESTION || type == FRAME_REPAIR_ANSWER) {
         rv = repair_received(&r->repair, from, type, body, n, &e);
     } else if (type == FRAME_SNAPSHOT_QUESTION && r->snapshot_sender != NULL) {
@@ -259,6 +256,7 @@ static void replica_on_up(void *ctx, uint64_t id)
     }
     if (!r->config.first_release) {
         peers_send(r->context.peers, id, PEERS_URGENT, FRAME_RULES, &r->rules.own, 1);
+        sqlite_versions_up(&r->sqlite_versions, id);
     }
     capacity_up(&r->capacity, id);
     backup_roles_announce(&r->context, id);
@@ -273,6 +271,7 @@ static void replica_on_down(void *ctx, uint64_t id)
     struct replica *r = replica_of(ctx);
     replica_say(r, "peer_down id=%" PRIu64, id);
     save_met(r); /* it may come back with another disk */
+    sqlite_versions_down(&r->sqlite_versions, id);
     rpc_down(r->context.rpc, id);
     if (r->installer.receiver != NULL) {
         snapshot_receiver_down(r->installer.receiver, id);
@@ -283,6 +282,7 @@ static void replica_on_reconnected(void *ctx, uint64_t id)
 {
     struct replica *r = replica_of(ctx);
     rules_forget(&r->rules, id);
+    sqlite_versions_down(&r->sqlite_versions, id);
     backup_roles_forget(&r->backup_roles, id);
     rpc_lost(r->context.rpc, id);
     if (r->installer.receiver != NULL) {
@@ -450,6 +450,7 @@ void replica_stop(struct replica *r, void (*stopped)(void *ctx))
     r->stop_deadline_ms = env_now_ms(r->config.env) + STOP_MS;
     replica_say(r, "stopping");
     refuse_new_work(r);
+    applier_need(r->context.applier, consensus_commit(r->context.consensus)); /* with this SQLite */
     if (consensus_leads(r->context.consensus) && other_voters(r) > 0 &&
         membership_transfer(&r->membership, 0, &e) != 0) {
         replica_say(r, "transfer_failed error=\"%s\"", e.text);
@@ -470,6 +471,7 @@ void replica_on_tick(void *owner)
     trials_tick(r->context.trials);
     jobs_tick(&r->jobs);
     membership_tick(&r->membership);
+    sqlite_versions_tick(&r->sqlite_versions);
     replica_bootstrap_tick(r);
     repair_poll(&r->repair);
     divergence_tick(&r->divergence);

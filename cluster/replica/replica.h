@@ -117,10 +117,11 @@ struct replica_status {
      * damage. */
     uint64_t log_lost, log_lost_first, log_lost_last;
     char log_damage[ERROR_TEXT_MAX];
-    uint8_t rules;          /* by which commands are executed (storage/commands/batch.h) */
-    uint64_t rules_waiting; /* a member that does not know the newest ones; 0: none */
-    unsigned voters;        /* as many as there are to be */
-    bool removed;           /* this node was: it takes no part any more */
+    uint8_t rules;                       /* by which commands are executed (storage/commands/batch.h) */
+    uint64_t rules_waiting;              /* a member that does not know or use the newest ones; 0: none */
+    char sqlite_differs[ERROR_TEXT_MAX]; /* which member has which SQLite; "" if all have the same */
+    unsigned voters;                     /* as many as there are to be */
+    bool removed;                        /* this node was: it takes no part any more */
     /* "leader not found: ..." while this node, whose directory is new, waits for the other members, or as it
      * lost its disk (consensus_bootstrap()); else "". */
     char waits[ERROR_TEXT_MAX];

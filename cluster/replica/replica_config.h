@@ -40,7 +40,9 @@ struct replica_config {
     bool in_memory; /* for tests: the database is rebuilt at each start from the log, which only grows */
     const char *vfs;
     enum backup_role backup_role;
-    bool first_release;        /* behave as the first release does (BATCH_RULES_0): for tests of upgrades */
+    bool first_release;    /* behave as the first release does (BATCH_RULES_0): for tests of upgrades */
+    unsigned sqlite_later; /* tell the members that SQLite is so many versions later: for such tests, too */
+    unsigned rules_held_back;  /* so many of the newest rules are not used yet (rules.h) */
     bool adopt_sqlite;         /* take what another SQLite has written, here and in snapshots: an upgrade */
     bool foreign_keys;         /* the same on all members */
     bool guards;               /* clients of this node have accounts */

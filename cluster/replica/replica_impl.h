@@ -11,6 +11,7 @@
 #include "cluster/disk/compactor.h"
 #include "cluster/disk/space.h"
 #include "cluster/disk/wal_flush.h"
+#include "cluster/integrity/confirmations.h"
 #include "cluster/integrity/fence.h"
 #include "cluster/integrity/repair.h"
 #include "cluster/membership/membership.h"
@@ -18,6 +19,7 @@
 #include "cluster/replica/context.h"
 #include "cluster/replica/replica.h"
 #include "cluster/replica/rules.h"
+#include "cluster/replica/sqlite_versions.h"
 #include "cluster/requests/jobs.h"
 #include "cluster/requests/requests.h"
 #include "cluster/snapshot/installer.h"
@@ -42,6 +44,8 @@ struct replica {
     struct membership membership;
     struct rules rules;
     uint8_t told_rules; /* in force, as the operator's log said last */
+    struct sqlite_versions sqlite_versions;
+    struct confirmations confirmations;
     struct backup_roles backup_roles;
     struct repair repair;
     struct compactor compactor;
@@ -96,7 +100,6 @@ void replica_on_fatal(void *ctx, const struct error *why);
 void replica_on_changed(void *ctx);
 void replica_consensus_sends(void *ctx, uint64_t to, const uint8_t *bytes, size_t n);
 bool replica_batch_position(void *ctx, struct store_position *ret_position);
-void replica_on_applied(void *ctx, uint64_t index, uint64_t term, struct cursor results);
 void replica_on_compacted(void *ctx, uint64_t index, const struct error *failed);
 void replica_on_hanging_try(void *ctx);
 /* Starts what comes after the peers: consensus, or the recovery of a damaged log. */

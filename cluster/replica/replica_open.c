@@ -410,6 +410,9 @@ static int open_store(struct replica *r, struct error *e)
     if (!r->config.in_memory) {
         rewrite_sweep(&r->context);
     }
+    if (sqlite_versions_open(&r->sqlite_versions, e)) {
+        return (int)e->code;
+    }
     int rv = store_open(&config, &r->context.store, e);
     if (rv == Q_CORRUPT && !r->config.in_memory && members_count(r->context.members) > 1) {
         absent = *e; /* the others have it */
@@ -553,7 +556,7 @@ static int make_parts(struct replica *r, struct error *e)
         .env = env,
         .consensus = r->context.consensus,
         .store = r->context.store,
-        .applied = replica_on_applied,
+        .applied = confirmations_applied,
         .advanced = replica_on_advanced,
         .differs = fence_differs,
         .fatal = fence_apply_failed,
@@ -580,6 +583,7 @@ static int make_parts(struct replica *r, struct error *e)
         .odd = fence_odd,
         .settled = fence_settled,
         .undecided = fence_undecided,
+        .heard = confirmations_heard,
     };
     divergence_init(&r->divergence);
     r->capacity = (struct capacity){
@@ -591,10 +595,12 @@ static int make_parts(struct replica *r, struct error *e)
 
     rv = rv == 0 ? applier_new(&applier, &r->context.applier, e) : rv;
     if (rv == 0) {
-        r->rules.own = r->config.first_release ? BATCH_RULES_0 : BATCH_RULES_MAX;
+        r->rules.own =
+            r->config.first_release ? BATCH_RULES_0 : (uint8_t)(BATCH_RULES_MAX - r->config.rules_held_back);
         replica_clock_init(r);
         r->told_rules = applier_position(r->context.applier)->rules;
     }
+    rv = rv == 0 ? confirmations_open(&r->confirmations, e) : rv;
     rv = rv == 0 ? rpc_new(&r->context, &r->context.rpc, e) : rv;
     rv = rv == 0 ? trials_new(&r->context, fence_apply_failed, replica_on_hanging_try, &r->context.trials, e)
                  : rv;
@@ -634,6 +640,11 @@ int replica_open(const struct replica_config *config, struct replica **ret_repli
     r->repair.context = &r->context;
     r->repair.run = replica_run;
     r->context.rules = &r->rules;
+    r->context.sqlite_versions = &r->sqlite_versions;
+    r->sqlite_versions =
+        (struct sqlite_versions){.context = &r->context, .next_leader = membership_next_leader};
+    r->context.confirmations = &r->confirmations;
+    r->confirmations = (struct confirmations){.context = &r->context};
     r->context.divergence = &r->divergence;
     r->context.check = &r->check;
     r->context.fence = &r->fence;
@@ -713,6 +724,7 @@ void replica_free(struct replica *r)
     requests_close(&r->requests);
     rewrite_close(&r->rewrite);
     jobs_close(&r->jobs);
+    confirmations_close(&r->confirmations);
     rpc_free(r->context.rpc);
     applier_free(r->context.applier);
     trials_free(r->context.trials);

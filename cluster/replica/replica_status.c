@@ -66,6 +66,10 @@ bool replica_waits_to_begin(void *ctx, struct error *ret_why)
     const char *kind = restored ? "restored" : "new";
     char missing[LIST_BYTES];
 
+    if (!consensus_superseded(r->context.consensus) &&
+        sqlite_versions_hold_back(&r->sqlite_versions, ret_why)) {
+        return true;
+    }
     if (!b->waits || consensus_removed(r->context.consensus)) {
         return false;
     }
@@ -346,6 +350,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     }
     s->rules = applier_position(r->context.applier)->rules;
     rules_common(&r->context, &s->rules_waiting);
+    sqlite_versions_describe(&r->sqlite_versions, s->sqlite_differs);
     s->count = members_count(r->context.members);
     for (unsigned i = 0; i < s->count; i++) {
         member_status(r, members_at(r->context.members, i), &s->members[i]);
@@ -404,6 +409,7 @@ void replica_metrics(struct replica *r, struct metrics *metrics)
     peers_metrics(r->context.peers, metrics);
     metrics_register(metrics, r->space.gauges, SPACE_GAUGES);
     metrics_register(metrics, r->repair.counters, REPAIR_COUNTERS);
+    metrics_register(metrics, &r->sqlite_versions.gauge, 1);
     metrics_register(metrics, &r->clock.behind, 1);
     metrics_register(metrics, &r->clock.delay, 1);
     metrics_register(metrics, r->rewrite.metrics, REWRITE_METRICS);

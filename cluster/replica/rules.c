@@ -46,7 +46,7 @@ uint8_t rules_common(const struct context *c, uint64_t *ret_waiting)
 {
     const struct rules *r = c->rules;
     uint8_t common = r->own;
-    uint64_t waiting = 0;
+    uint64_t waiting = c->config->rules_held_back > 0 ? c->id : 0;
 
     for (unsigned i = 0; i < members_count(c->members); i++) {
         uint64_t id = members_at(c->members, i)->id;
@@ -59,7 +59,7 @@ uint8_t rules_common(const struct context *c, uint64_t *ret_waiting)
         }
     }
     if (ret_waiting != NULL) {
-        *ret_waiting = waiting;
+        *ret_waiting = applier_position(c->applier)->rules < BATCH_RULES_MAX ? waiting : 0;
     }
     return common;
 }

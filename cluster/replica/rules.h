@@ -3,7 +3,8 @@
  * Each node announces the highest that it knows as the first frame of a connection: FRAME_RULES, whose body
  * is one byte. A node of the first release announces nothing and logs the frame as unknown. A leader writes
  * entries by the highest rules that every member has announced, so an upgrade takes effect when the last
- * member has been upgraded and was connected once.
+ * member has been upgraded and was connected once. With the option max-rules a node announces fewer than it
+ * knows, so that the operator can still go back.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_REPLICA_RULES_H
@@ -26,8 +27,8 @@ void rules_forget(struct rules *r, uint64_t id);
 int rules_received(struct rules *r, uint64_t id, const uint8_t *body, size_t n, struct error *e);
 /* Whether member ID has announced any, as nodes of the first release do not. */
 bool rules_has_announced(const struct rules *r, uint64_t id);
-/* The highest rules that all members know. ret_waiting, if not NULL, gets a member that knows fewer than this
- * node, or 0. */
+/* The highest rules that all members know. ret_waiting, if not NULL, gets a member that announces fewer than
+ * this node knows, or 0. */
 uint8_t rules_common(const struct context *c, uint64_t *ret_waiting);
 /* Those of an entry that is written now, as far as this node knows: rules in force stay so. */
 uint8_t rules_next(const struct context *c);

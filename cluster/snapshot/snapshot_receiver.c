@@ -195,6 +195,7 @@ static void use(struct snapshot_receiver *t, struct manifest *m)
     manifest_close(&t->manifest);
     t->manifest = *m;
     t->source = t->asked;
+    t->logged.text[0] = '\0';
     t->staged = t->seen = (struct stage_progress){.chunks_all = t->manifest.chunks};
     forget_question(t);
     t->reopen = true;
@@ -808,6 +809,9 @@ struct replica_snapshot_transfer snapshot_receiver_progress(const struct snapsho
         .eta_ms = UINT64_MAX,
     };
 
+    if (t->state == SNAPSHOT_ASKING) {
+        memcpy(p.waits, t->logged.text, sizeof p.waits);
+    }
     if (t->state <= SNAPSHOT_ASKING) {
         return p;
     }

@@ -25,7 +25,8 @@ struct replica_snapshot_transfer {
     const char *role; /* "target", "source", or "" if there is none */
     /* Of a target: "asking", "scanning", "fetching", "verifying", "staged", "installing". */
     const char *state;
-    uint64_t peer; /* who gives, or gets */
+    char waits[ERROR_TEXT_MAX]; /* "asking": why no member has given one so far; else "" */
+    uint64_t peer;              /* who gives, or gets */
     uint64_t index, term;
     uint64_t bytes_all, bytes_wire, bytes_per_s;
     uint32_t chunks_all, chunks_reused, chunks_fetched; /* of a source: FETCHED are those that it sent */

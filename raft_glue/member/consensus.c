@@ -69,6 +69,16 @@ static void die_if(struct consensus *c, int rv, const struct error *e)
     }
 }
 
+/* Call when the fence or the claim has changed. */
+static void permit_campaigns(struct consensus *c)
+{
+    bool trusted = meta_state(c->meta)->fence == META_NO_FENCE || c->campaigns_fenced;
+
+    if (c->driver != NULL) {
+        driver_let_campaign(c->driver, trusted && c->claim != CONSENSUS_FOLLOWS_ONLY);
+    }
+}
+
 /* A snapshot that takes the place of the log */
 
 bool consensus_installing(const struct consensus *c)
@@ -314,7 +324,7 @@ static uint64_t first_term(const struct meta_state *state)
 }
 
 /* The log has only the first configuration, and this node has not voted. */
-static bool is_new(const struct consensus *c)
+bool consensus_is_new(const struct consensus *c)
 {
     const struct meta_state *state = meta_state(c->meta);
 
@@ -361,7 +371,7 @@ static int begin_waiting(struct consensus *c, struct error *e)
 {
     struct meta_state state = *meta_state(c->meta);
     struct raft_snapshot_metadata newest;
-    bool first = c->config.bootstrap && is_new(c);
+    bool first = c->config.bootstrap && consensus_is_new(c);
     bool knows_others = state.peers > 0 && !c->removed;
 
     if (!first && !knows_others) {
@@ -419,7 +429,7 @@ static int make_driver(struct consensus *c, struct error *e)
     if (rv != 0) {
         return error_wrap(e, "consensus core, start");
     }
-    driver_let_campaign(c->driver, state->fence == META_NO_FENCE);
+    permit_campaigns(c);
     c->starting = false;
     c->dirty = true;
     settle_soon(c);
@@ -884,9 +894,7 @@ static int end_install(struct consensus *c, struct error *e)
     state.fence = META_NO_FENCE;
     state.fence_index = 0;
     int rv = meta_save(c->meta, &state, e);
-    if (rv == 0 && c->driver != NULL) {
-        driver_let_campaign(c->driver, true);
-    }
+    permit_campaigns(c);
     return rv;
 }
 
@@ -1466,16 +1474,24 @@ void consensus_fence(struct consensus *c, enum meta_fence why, uint64_t index)
         error_wrap(&e, "the fence at index %" PRIu64, index);
         die(c, &e);
     }
-    if (c->driver != NULL) {
-        driver_let_campaign(c->driver, why == META_NO_FENCE);
-    }
+    c->campaigns_fenced = false;
+    permit_campaigns(c);
 }
 
 void consensus_let_campaign(struct consensus *c, bool may)
 {
-    if (c->driver != NULL) {
-        driver_let_campaign(c->driver, may);
+    c->campaigns_fenced = may;
+    permit_campaigns(c);
+}
+
+void consensus_set_claim(struct consensus *c, enum consensus_claim claim)
+{
+    if (claim != c->claim && leads(c)) {
+        c->dirty = true;
+        settle_soon(c);
     }
+    c->claim = claim;
+    permit_campaigns(c);
 }
 
 void consensus_step_down(struct consensus *c)
@@ -1639,7 +1655,8 @@ enum consensus_role consensus_role(const struct consensus *c)
 
 bool consensus_leads(const struct consensus *c)
 {
-    return leads(c) && !driver_transferring(c->driver) && meta_state(c->meta)->fence == META_NO_FENCE;
+    return leads(c) && !driver_transferring(c->driver) && meta_state(c->meta)->fence == META_NO_FENCE &&
+           c->claim == CONSENSUS_MAY_LEAD;
 }
 
 uint64_t consensus_term(const struct consensus *c)

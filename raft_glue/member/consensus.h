@@ -62,6 +62,8 @@ void consensus_free(struct consensus *c); /* NULL is fine */
 
 /* What a member with a new directory waits for before it takes part, if it does. */
 const struct bootstrap *consensus_bootstrap(const struct consensus *c);
+/* Whether this is a founder that has taken part in no election yet. */
+bool consensus_is_new(const struct consensus *c);
 /* It waits, because the cluster has data, and this node's part of it is lost. */
 bool consensus_superseded(const struct consensus *c);
 
@@ -79,7 +81,7 @@ int consensus_transfer(struct consensus *c, uint64_t to, struct error *e);
 
 enum consensus_role { CONSENSUS_FOLLOWER, CONSENSUS_CANDIDATE, CONSENSUS_LEADER };
 enum consensus_role consensus_role(const struct consensus *c);
-bool consensus_leads(const struct consensus *c); /* and neither transfers leadership nor is fenced */
+bool consensus_leads(const struct consensus *c); /* and takes writes: no transfer, fence or lesser claim */
 uint64_t consensus_term(const struct consensus *c);
 uint64_t consensus_leader(const struct consensus *c); /* 0: unknown */
 uint64_t consensus_commit(const struct consensus *c);
@@ -229,6 +231,8 @@ void consensus_fence(struct consensus *c, enum meta_fence why, uint64_t index);
 /* Whether a node with META_FENCE_LEADER may campaign all the same, until the fence changes. It serves no
  * writes when it leads. */
 void consensus_let_campaign(struct consensus *c, bool may);
+/* At first CONSENSUS_MAY_LEAD. A fence forbids more. */
+void consensus_set_claim(struct consensus *c, enum consensus_claim claim);
 /* A leader ceases to lead, in a new term. */
 void consensus_step_down(struct consensus *c);
 

@@ -5,6 +5,7 @@
 #include "base/object.h"
 #include "raft_glue/core/driver.h"
 #include "raft_glue/core/message.h"
+#include "raft_glue/member/consensus_types.h"
 #include "raft_glue/member/meta.h"
 #include "raft_glue/read_index.h"
 
@@ -58,6 +59,8 @@ struct consensus {
     struct driver_fetch fetch; /* for the callback; index 0: nothing */
     bool install_due;          /* the commit point is passed, and the callback is still to come */
     bool removed;              /* as meta says; it takes part in nothing */
+    enum consensus_claim claim;
+    bool campaigns_fenced; /* consensus_let_campaign() */
     /* State of the callbacks. */
     bool dirty, settling, unsettled, dead;
     struct error cause; /* of dead */

@@ -5,6 +5,13 @@
 #include "base/list.h"
 #include "raft_glue/member/meta.h"
 
+/* How far a member takes part in leading. */
+enum consensus_claim {
+    CONSENSUS_MAY_LEAD,
+    CONSENSUS_REPLICATES_ONLY, /* it campaigns, but as a leader it takes no writes */
+    CONSENSUS_FOLLOWS_ONLY,    /* it does not campaign either */
+};
+
 struct consensus_server {
     uint64_t id;
     const char *address;

@@ -117,6 +117,7 @@ int state_open(sqlite3 *db, bool adopt, struct store_position *ret_state, struct
     rc = rc == 0 ? state_read(db, ret_state, ret_digest, &recorded, e) : rc;
     buf_put_u8(&recorded, 0);
     rc = rc == 0 ? buf_check(&recorded, "the recorded SQLite", e) : rc;
+    adopt = adopt || (rc == 0 && ret_state->index == 0); /* no SQL has run */
     rc = rc == 0 ? check_build(db, adopt, (const char *)recorded.data, ret_state->rules, e) : rc;
     buf_close(&recorded);
     return rc;

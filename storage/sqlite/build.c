@@ -4,7 +4,9 @@
 #include <link.h>
 #include <sqlite3.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "storage/commands/batch.h"
 
@@ -120,11 +122,41 @@ int build_compare(const char *recorded, const char *mine, struct error *e)
     if (lacks_n == 0 && adds_n == 0) {
         return 0;
     }
-    return error_set(e, Q_MISMATCH,
-                     "the database was written by another SQLite%s%.*s, which this one (%s) %s; "
-                     "--adopt-sqlite takes it over, for an upgrade",
-                     lacks_n > 0 ? ": " : ", without ", lacks_n > 0 ? lacks_n : adds_n,
-                     lacks_n > 0 ? lacks : adds, sqlite3_libversion(), lacks_n > 0 ? "is or has not" : "has");
+#define CURE                                                                                                 \
+    ". All members need the same SQLite. If you upgrade all of them now, start each with --adopt-sqlite: "   \
+    "docs/upgrade.md"
+    if (build_id_of(recorded).number != build_id_of(mine).number) {
+        return error_set(e, Q_MISMATCH, "the database was written by SQLite %.*s, and this node has %s" CURE,
+                         (int)strcspn(recorded, " "), recorded, sqlite3_libversion());
+    }
+    return error_set(
+        e, Q_MISMATCH,
+        "the database was written by an SQLite %s the option %.*s, and that of this node (%s) %s "
+        "it" CURE,
+        lacks_n > 0 ? "with" : "without", lacks_n > 0 ? lacks_n : adds_n, lacks_n > 0 ? lacks : adds,
+        sqlite3_libversion(), lacks_n > 0 ? "lacks" : "has");
+#undef CURE
+}
+
+struct build_id build_id_of(const char *text)
+{
+    char *end;
+    unsigned long major = strtoul(text, &end, 10), minor = *end == '.' ? strtoul(end + 1, &end, 10) : 0;
+    struct build_id id = {.number = (uint32_t)(major * 1000 + minor)};
+
+    for (const char *word = end; *(word += strspn(word, " ")) != '\0'; word += strcspn(word, " ")) {
+        id.options += XXH3_64bits(word, strcspn(word, " "));
+    }
+    if (strstr(text, ARCHITECTURE) == NULL) {
+        id.options += XXH3_64bits(build_architecture, strlen(build_architecture));
+    }
+    return id;
+}
+
+int build_id_compare(struct build_id a, struct build_id b)
+{
+    return a.number != b.number ? (a.number > b.number) - (a.number < b.number)
+                                : (a.options > b.options) - (a.options < b.options);
 }
 
 int build_check(const char *text, struct error *e)

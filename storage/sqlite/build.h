@@ -26,6 +26,17 @@ int build_compare(const char *recorded, const char *mine, struct error *e);
  * Q_MISMATCH, Q_NOMEM. */
 int build_check(const char *text, struct error *e);
 
+/* Such a text in a few bytes. Builds with equal ids give equal results. */
+struct build_id {
+    uint32_t number;  /* 3040 for 3.40 */
+    uint64_t options; /* a hash of the other words */
+};
+
+/* A text without an architecture counts as one of this program's. */
+struct build_id build_id_of(const char *text);
+/* As strcmp(): the older version comes first. */
+int build_id_compare(struct build_id a, struct build_id b);
+
 /* Whether the SQLite that this process has is one that storage can work with. A program that has a copy of
  * its own gives that to the libraries it uses, function by function, and those that the copy lacks come from
  * another one: each then takes the other's objects for its own. Q_MISMATCH says what is wrong and how to

@@ -226,7 +226,7 @@ int store_adopt(const char *from, const char *to, const char *vfs, bool foreign_
 }
 
 int store_peek(const char *path, const char *vfs, bool wal, struct store_position *ret_position,
-               struct error *e)
+               struct buf *ret_sqlite, struct error *e)
 {
     struct store_position at;
     struct buf digest = {.max = SIZE_MAX};
@@ -239,7 +239,7 @@ int store_peek(const char *path, const char *vfs, bool wal, struct store_positio
         /* With an exclusive lock SQLite keeps the index of the WAL in memory, not in a file. */
         rc = statement_once(db, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA query_only = ON", e);
     }
-    rc = rc == 0 ? state_read(db, &at, &digest, NULL, e) : rc;
+    rc = rc == 0 ? state_read(db, &at, &digest, ret_sqlite, e) : rc;
     if (rc == 0) {
         digest_saved_value(digest.data, digest.len, at.digest);
         *ret_position = at;

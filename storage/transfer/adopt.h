@@ -29,9 +29,10 @@ int store_adopt(const char *from, const char *to, const char *vfs, bool foreign_
                 struct adopt_notes *ret_notes, struct error *e);
 
 /* Which log index and content the database at PATH has. Changes no file. WAL: there is a file PATH-wal that
- * is not empty. The digest is zeros where none is saved. VFS as above. Errors: Q_NOT_FOUND; Q_MISMATCH a
+ * is not empty. The digest is zeros where none is saved. RET_SQLITE, if not NULL, gets the text of the SQLite
+ * that has written it (storage/sqlite/build.h). VFS as above. Errors: Q_NOT_FOUND; Q_MISMATCH a
  * newer format; Q_CORRUPT; SQLite's. */
 int store_peek(const char *path, const char *vfs, bool wal, struct store_position *ret_position,
-               struct error *e);
+               struct buf *ret_sqlite, struct error *e);
 
 #endif

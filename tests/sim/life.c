@@ -192,6 +192,7 @@ static void tune(struct group_node *node, struct replica_config *config)
     config->log_keep_bytes = life->swarm.keep_bytes;
     config->snapshot_rate = life->swarm.snapshot_rate;
     config->first_release = life->swarm.upgrade && node->founder && node->boots < 1 + node->id % 3;
+    config->sqlite_later = life->swarm.other_sqlite && life->ledger.commit > 1 && node->boots > node->id % 3;
     config->voters = life->swarm.member_request_us > 0 ? life->swarm.voters : life->swarm.nodes;
 }
 

@@ -61,6 +61,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
         rng_between(&rng, 1, RESTLESS_IN) == 1 && !s->ruthless ? scaled(&rng, 2000000, 3) : 0;
     s->upgrade = rng_between(&rng, 1, UPGRADE_IN) == 1;
     s->stores = rng_between(&rng, 1, STORES_IN) == 1 && !s->upgrade;
+    s->other_sqlite = rng_between(&rng, 1, UPGRADE_IN) == 1;
     if (s->ruthless) {
         s->faults |= UINT32_C(1) << FAULT_FLIP;
     }

@@ -19,6 +19,7 @@ struct swarm {
     uint64_t fault_us;  /* between two acts of the nemesis, on average */
     uint64_t faults_us; /* how long there are faults */
     uint32_t faults;    /* which kinds: one bit each */
+    bool other_sqlite;  /* after some starts a node has a later SQLite */
     bool upgrade;       /* the founders begin as nodes of the first release */
     bool stores;        /* there are workers (workers.h) */
     bool on_disk;       /* SQLite on the simulated disk, instead of in memory */

@@ -28,6 +28,9 @@ static void print_snapshot_transfer(const struct node_view *n)
         return;
     }
     printf("node %" PRIu64 " gets an image of the database: %s", n->id, answer_text(s, "state"));
+    if (answer_text(s, "waits")[0] != '\0') {
+        printf(", and waits: %s", answer_text(s, "waits"));
+    }
     if (chunks > 0) {
         printf(", from node %" PRIu64 ", %" PRIu64 " of %" PRIu64 " chunks (%" PRIu64
                " were here), %.1f MB on the wire, %.1f MB/s",
@@ -80,6 +83,19 @@ static void print_accounts(const struct cluster_view *view)
     for (unsigned i = 0; i < view->count; i++) {
         if (account_list_differs(lists, view->count, i, why, sizeof why)) {
             printf("node %" PRIu64 " %s: copy the file of the option auth to all nodes\n", lists[i].id, why);
+        }
+    }
+}
+
+/* As the first node that knows of it says. */
+static void print_sqlite_versions(const struct cluster_view *view)
+{
+    for (unsigned i = 0; i < view->count; i++) {
+        const char *text = answer_text(view->nodes[i].own, "sqlite_differs");
+
+        if (text[0] != '\0') {
+            printf("SQLite differs: %s. Finish the upgrade: docs/upgrade.md\n", text);
+            return;
         }
     }
 }
@@ -143,6 +159,9 @@ static void print_notes(const struct node_view *n)
     if (!n->answered && n->error[0] != '\0') {
         printf("no status from %s\n", n->error);
     }
+    if (answer_text(n->own, "waits")[0] != '\0') {
+        printf("node %" PRIu64 ": %s\n", n->id, answer_text(n->own, "waits"));
+    }
     if (n->refusal[0] != '\0') {
         printf("node %" PRIu64 ": %s\n", n->id, n->refusal);
     }
@@ -174,6 +193,7 @@ static int print_table(const struct cluster_view *view, struct error *e)
                "directory, stop its node, and see what it has: quorate recover --dry-run DIR "
                "(docs/recovery.md)\n");
     }
+    print_sqlite_versions(view);
     print_secrets(view);
     print_accounts(view);
     if (last_copy) {

@@ -116,6 +116,9 @@ static void put_snapshots(struct json *j, const struct replica_status *status)
     js_put_object(j, "shipment");
     js_put_string(j, "role", s->role);
     js_put_string(j, "state", s->state);
+    if (s->waits[0] != '\0') {
+        js_put_string(j, "waits", s->waits);
+    }
     js_put_unsigned(j, "peer", s->peer);
     js_put_unsigned(j, "index", s->index);
     js_put_unsigned(j, "term", s->term);
@@ -218,6 +221,9 @@ static void put_quorate(struct json *j, const struct api *api, const struct repl
     js_put_unsigned(j, "rules", status->rules);
     if (status->rules_waiting != 0) {
         js_put_unsigned(j, "rules_wait_for_member", status->rules_waiting);
+    }
+    if (status->sqlite_differs[0] != '\0') {
+        js_put_string(j, "sqlite_differs", status->sqlite_differs);
     }
     js_put_unsigned(j, "term_changes", status->term_changes);
     js_put_unsigned(j, "leader_changes", status->leader_changes);

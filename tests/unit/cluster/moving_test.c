@@ -97,8 +97,13 @@ static void expect_the_sleeper_back(void)
 NEWCOMERS_TEST(a_member_that_knows_none_of_the_others_any_more_is_brought_up_to_date)
 {
     replace_all_but_the_sleeper(16);
+    machine_kill(machine(4)); /* else one of these may be the first to reach it */
+    machine_kill(machine(5));
 
     machine_restart(machine(3));
+    CLUSTER_UNTIL(cluster_said(machine(3), "member_introduced", NULL) > 0);
+    machine_restart(machine(4));
+    machine_restart(machine(5));
 
     expect_the_sleeper_back();
 }

@@ -2,6 +2,7 @@
 #include "cluster/directory/recovery.h"
 
 #include "base/crc32c.h"
+#include "cluster/replica/replica_impl.h"
 #include "tests/unit/cluster/cluster.h"
 #include "tests/unit/cluster/log_damage.h"
 
@@ -40,13 +41,18 @@ static void put(const char *key, const char *value)
 }
 
 /* A follower is left, with everything that was acknowledged. */
+static void crash_all(void)
+{
+    for (unsigned i = 0; i < cluster.count; i++) {
+        group_crash(&cluster.nodes[i]);
+    }
+}
+
 static void lose_the_others(void)
 {
     cluster_settled();
     scene.survivor = cluster_follower(0);
-    for (unsigned i = 0; i < cluster.count; i++) {
-        group_crash(&cluster.nodes[i]);
-    }
+    crash_all();
 }
 
 static struct env *machine_on(void)
@@ -98,10 +104,14 @@ TEST_CASE_WITH(a_recovered_node_leads_alone_with_every_acknowledged_write, set_u
 /* The power went before the database had them. */
 TEST_CASE_WITH(entries_that_only_the_log_has_are_recovered, set_up, tear_down)
 {
+    cluster_settled();
+    scene.survivor = cluster_follower(0);
+    applier_limit(scene.survivor->replica->context.applier, status_of(scene.survivor).commit);
     for (unsigned i = 0; i < 20; i++) {
         put("key", "value");
     }
-    lose_the_others();
+    CLUSTER_UNTIL(status_of(scene.survivor).log_durable >= client.a.index);
+    crash_all();
     open_recovery();
     assert_true(scene.recovery.applied < scene.recovery.index);
     recovery_close(&scene.recovery);

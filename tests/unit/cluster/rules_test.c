@@ -5,15 +5,18 @@
 
 /* By id: the node starts as one of the first release. */
 static bool first_release[GROUP_MAX + 1];
+static unsigned held_back[GROUP_MAX + 1]; /* by id: so many rules are not used yet */
 
 static void tune(struct group_node *node, struct replica_config *config)
 {
     config->first_release = first_release[node->id];
+    config->rules_held_back = held_back[node->id];
 }
 
 static int set_up(void **state)
 {
     memset(first_release, 0, sizeof first_release);
+    memset(held_back, 0, sizeof held_back);
     cluster_new(21);
     cluster.tune = tune;
     return 0;
@@ -60,6 +63,25 @@ CLUSTER_TEST(new_rules_wait_for_the_last_member_that_is_upgraded, set_up)
     assert_int_equal(status_of(&cluster.nodes[0]).rules_waiting, 0);
 }
 
+CLUSTER_TEST(one_member_holds_the_new_rules_back_until_the_operator_agrees, set_up)
+{
+    held_back[2] = 1;
+    group_init(&cluster, cluster.sim, 3);
+    assert_int_equal(rules_of_a_write(), BATCH_RULES_MAX - 1);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(status_of(&cluster.nodes[i]).rules_waiting, 2);
+    }
+
+    held_back[2] = 0;
+    restart(2, false);
+    assert_int_equal(rules_of_a_write(), BATCH_RULES_MAX);
+
+    held_back[2] = 1; /* too late */
+    restart(2, false);
+    assert_int_equal(rules_of_a_write(), BATCH_RULES_MAX);
+    assert_int_equal(status_of(&cluster.nodes[1]).rules_waiting, 0);
+}
+
 CLUSTER_TEST(a_member_that_goes_back_to_the_old_release_before_that_can_still_take_part, set_up)
 {
     first_release[3] = true;
@@ -90,8 +112,12 @@ CLUSTER_TEST(a_command_for_the_first_rules_alone_is_written_only_by_them, set_up
     client.a.request.rules_0 = true;
     first_release[3] = true;
     group_init(&cluster, cluster.sim, 3);
-    cluster_settled();
-    for (unsigned i = 0; i < 2; i++) { /* one of them is a follower */
+    if (cluster_settled() != &cluster.nodes[0]) {
+        assert_int_equal(cluster_transfer(&cluster.nodes[0], 1).code, Q_OK);
+        CLUSTER_UNTIL(cluster_leader() == &cluster.nodes[0]);
+        cluster_settled();
+    }
+    for (unsigned i = 0; i < 2; i++) { /* the leader and a follower */
         expect_shown(ask_put(&client.a, &cluster.nodes[i], "key", "value"), client.a.shown);
     }
 

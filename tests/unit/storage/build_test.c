@@ -47,10 +47,21 @@ TEST_CASE(what_differs_is_named)
     assert_int_equal(build_compare("3.39 A B", "3.40 A B", &e), Q_MISMATCH);
     assert_says(e.text, "3.39");
     assert_int_equal(build_compare("3.40 A B", "3.40 A", &e), Q_MISMATCH);
-    assert_says(e.text, "another SQLite: B,");
+    assert_says(e.text, "with the option B,");
     assert_int_equal(build_compare("3.40 A", "3.40 A BB", &e), Q_MISMATCH);
-    assert_says(e.text, "without BB,");
+    assert_says(e.text, "without the option BB,");
     assert_int_equal(build_compare("3.40 A B", "3.40 A BB", &e), Q_MISMATCH);
+}
+
+TEST_CASE(builds_that_fit_together_have_one_id_and_the_older_comes_first)
+{
+    char with_architecture[100];
+
+    snprintf(with_architecture, sizeof with_architecture, "3.40 B A %s", build_architecture);
+    assert_int_equal(build_id_compare(build_id_of("3.40 A B"), build_id_of(with_architecture)), 0);
+    assert_int_not_equal(build_id_compare(build_id_of("3.40 A B"), build_id_of("3.40 A")), 0);
+    assert_int_not_equal(build_id_compare(build_id_of("3.40 A"), build_id_of("3.40 A ARCHITECTURE=vax")), 0);
+    assert_true(build_id_compare(build_id_of("3.46 A"), build_id_of("3.100 A")) < 0);
 }
 
 TEST_CASE(members_have_processors_of_one_architecture)

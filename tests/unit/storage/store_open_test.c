@@ -53,6 +53,8 @@ static void adopt_sqlite(struct kit *k)
 
 KIT_TEST(a_database_of_another_sqlite_is_refused_until_it_is_adopted, kit_open_file)
 {
+    kit_put(k, "a", "b", "c");
+
     fail_to_start_after(k,
                         "UPDATE quorate_state SET value = '3.39 ' || substr(value, 6) WHERE key = 'sqlite'",
                         Q_MISMATCH, "3.39");

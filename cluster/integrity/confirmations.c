@@ -1,0 +1,193 @@
+#include "cluster/integrity/confirmations.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/integrity/fence.h"
+#include "cluster/membership/membership.h"
+#include "cluster/replica/sqlite_versions.h"
+#include "raft_glue/applier.h"
+#include "raft_glue/batcher.h"
+
+/* Members that have not applied the entry are asked again after a quarter of the time so far. */
+enum { AGAIN_LEAST_US = 500, AGAIN_MOST_US = 50000 };
+
+struct held_entry {
+    struct list link;
+    uint64_t index, term;
+    uint8_t digest[DIGEST_BYTES];
+    size_t len;
+    uint8_t results[];
+};
+
+static struct confirmations *of(void *ctx)
+{
+    return ((struct context *)ctx)->confirmations;
+}
+
+static struct held_entry *first_held(const struct confirmations *c)
+{
+    return list_empty(&c->held) ? NULL : CONTAINER_OF(c->held.next, struct held_entry, link);
+}
+
+static const struct member_digest *statement_of(const struct confirmations *c, uint64_t id)
+{
+    for (unsigned i = 0; i < c->count; i++) {
+        if (c->statements[i].id == id) {
+            return &c->statements[i];
+        }
+    }
+    return NULL;
+}
+
+enum verdict { OPEN, CONFIRMED, UNCONFIRMED };
+
+static enum verdict judge(const struct confirmations *c, const struct held_entry *entry)
+{
+    struct consensus_member all[PEERS_MAX];
+    unsigned n = consensus_members(c->context->consensus, all, PEERS_MAX), voters = 0, agree = 0, awaited = 0;
+
+    for (unsigned i = 0; i < n; i++) {
+        const struct member_digest *said = statement_of(c, all[i].id);
+
+        if (all[i].role != CONSENSUS_VOTER) {
+            continue;
+        }
+        voters++;
+        if (all[i].id == c->context->id) {
+            agree++;
+        } else if (said != NULL) {
+            agree += said->known != NOT_KNOWN && memcmp(said->digest, entry->digest, DIGEST_BYTES) == 0;
+        } else {
+            awaited += membership_answers(c->context->membership, all[i].id);
+        }
+    }
+    return agree > voters / 2 ? CONFIRMED : awaited > 0 ? OPEN : UNCONFIRMED;
+}
+
+static void ask_members(struct confirmations *c, uint64_t index)
+{
+    struct context *context = c->context;
+    uint64_t now = env_now_us(context->env);
+
+    for (unsigned i = 0; i < members_count(context->members); i++) {
+        uint64_t id = members_at(context->members, i)->id;
+
+        if (id != context->id && statement_of(c, id) == NULL) {
+            divergence_ask(context->divergence, id, index);
+        }
+    }
+    c->asked_us = c->asked_us != 0 ? c->asked_us : now;
+    uint64_t wait = AGAIN_LEAST_US + (now - c->asked_us) / 4;
+    env_timer_start(context->env, c->timer, now + (wait < AGAIN_MOST_US ? wait : AGAIN_MOST_US));
+}
+
+/* Gives the batcher what is decided. AGAIN: the members are asked once more about the rest. */
+static void release(struct confirmations *c, bool again)
+{
+    struct batcher *batcher = c->context->batcher;
+    struct held_entry *entry;
+
+    while (!c->context->dead && (entry = first_held(c)) != NULL) {
+        enum verdict verdict = judge(c, entry);
+
+        if (verdict == OPEN && batcher_waits_for(batcher, entry->index)) {
+            if (again || c->asked_us == 0) {
+                ask_members(c, entry->index);
+            }
+            break;
+        }
+        list_remove(&entry->link);
+        c->asked_us = c->count = 0;
+        if (verdict == CONFIRMED) {
+            batcher_applied(batcher, entry->index, entry->term, cursor_of(entry->results, entry->len));
+        } else {
+            batcher_doubt(batcher, entry->index,
+                          "no majority got the same result, and members run different versions of SQLite or "
+                          "of Quorate (docs/upgrade.md)");
+        }
+        free(entry);
+    }
+    batcher_poll(batcher);
+}
+
+static void on_timer(void *owner)
+{
+    release(owner, true);
+}
+
+static void compare_with_leader(struct confirmations *c)
+{
+    uint64_t index = c->leader_index;
+    uint8_t own[DIGEST_BYTES];
+
+    if (applier_digest(c->context->applier, index, own)) {
+        c->leader_index = 0;
+        if (memcmp(own, c->leader_digest, DIGEST_BYTES) != 0) {
+            fence_differs(c->context, index);
+        }
+    }
+}
+
+void confirmations_applied(void *ctx, uint64_t index, uint64_t term, struct cursor results)
+{
+    struct confirmations *c = of(ctx);
+    struct context *context = c->context;
+    bool awaited = batcher_waits_for(context->batcher, index);
+    size_t len = cursor_left(&results);
+
+    compare_with_leader(c);
+    if (list_empty(&c->held) && (!awaited || !sqlite_versions_may_differ(context->sqlite_versions))) {
+        batcher_applied(context->batcher, index, term, results);
+        return;
+    }
+    struct held_entry *entry = awaited ? malloc(sizeof *entry + len) : NULL;
+    if (entry == NULL) {
+        batcher_doubt(context->batcher, index, "out of memory for the result");
+        return;
+    }
+    *entry = (struct held_entry){.index = index, .term = term, .len = len};
+    memcpy(entry->digest, applier_position(context->applier)->digest, DIGEST_BYTES);
+    if (len > 0) {
+        memcpy(entry->results, results.p, len);
+    }
+    list_push(&c->held, &entry->link);
+    env_timer_start(context->env, c->timer, 0);
+}
+
+void confirmations_heard(void *ctx, bool asks, uint64_t index, const struct member_digest *said)
+{
+    struct confirmations *c = of(ctx);
+    struct context *context = c->context;
+    const struct held_entry *entry = first_held(c);
+
+    if (asks && said->id == consensus_leader(context->consensus) && said->known == KNOWN &&
+        sqlite_versions_may_differ(context->sqlite_versions)) {
+        c->leader_index = index;
+        memcpy(c->leader_digest, said->digest, DIGEST_BYTES);
+        applier_need(context->applier, index);
+        compare_with_leader(c);
+    } else if (!asks && entry != NULL && entry->index == index && said->known != NOT_YET &&
+               statement_of(c, said->id) == NULL && c->count < PEERS_MAX) {
+        c->statements[c->count++] = *said;
+        release(c, false);
+    }
+}
+
+int confirmations_open(struct confirmations *c, struct error *e)
+{
+    list_init(&c->held);
+    c->timer = env_timer_new(c->context->env, on_timer, c);
+    return c->timer != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a timer");
+}
+
+void confirmations_close(struct confirmations *c)
+{
+    if (c->timer == NULL) {
+        return;
+    }
+    LIST_EACH_SAFE (&c->held, item) {
+        free(CONTAINER_OF(item, struct held_entry, link));
+    }
+    env_timer_free(c->context->env, c->timer);
+}

@@ -1,0 +1,458 @@
+#include "cluster/replica/sqlite_versions.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/crc32c.h"
+#include "base/whole_file.h"
+#include "cluster/membership/members.h"
+#include "storage/transfer/adopt.h"
+
+enum {
+    TABLE_VERSION = 1,
+    ROW_BYTES = 8 + 8 + 4 + 8,
+    TABLE_BYTES_MAX = 1 + PEERS_MAX * ROW_BYTES,
+    NAME_BYTES = 48,
+    LIST_BYTES = 250,
+    WAIT_ELECTIONS = 2, /* election timeouts that each wait of this module lasts */
+};
+
+static const char file_name[] = "sqlite-versions";
+
+/* ---- The table ---- */
+
+/* PEERS_MAX: there is none. */
+static unsigned place_of(const struct sqlite_versions *v, uint64_t id)
+{
+    unsigned i = 0;
+
+    while (i < PEERS_MAX && v->rows[i].id != id) {
+        i++;
+    }
+    return i;
+}
+
+static struct member_version version_of(const struct sqlite_versions *v, uint64_t id)
+{
+    unsigned i = place_of(v, id);
+
+    if (id == v->context->id) {
+        return (struct member_version){id, consensus_meta(v->context->consensus)->boots, v->own, true};
+    }
+    return i < PEERS_MAX ? v->rows[i] : (struct member_version){.id = id, .build = v->own};
+}
+
+static bool has(const struct sqlite_versions *v, uint64_t id, struct build_id build)
+{
+    return build_id_compare(version_of(v, id).build, build) == 0;
+}
+
+/* Returns whether the member counts with another version from now on. */
+static bool set_row(struct sqlite_versions *v, const struct member_version *row)
+{
+    unsigned i = place_of(v, row->id);
+    bool changes = build_id_compare(i < PEERS_MAX ? v->rows[i].build : v->own, row->build) != 0;
+
+    for (unsigned k = 0; i == PEERS_MAX && k < PEERS_MAX; k++) {
+        i = members_in(v->context->members, v->rows[k].id) == NULL ? k : i;
+    }
+    if (i == PEERS_MAX) {
+        return false;
+    }
+    v->rows[i] = *row;
+    v->unsaved |= changes;
+    return changes;
+}
+
+static size_t encode_row(const struct member_version *row, uint8_t *to)
+{
+    put_le64(to, row->id);
+    put_le64(to + 8, row->boots);
+    put_le32(to + 16, row->build.number);
+    put_le64(to + 20, row->build.options);
+    return ROW_BYTES;
+}
+
+/* Returns its length. OWN: with a row for this node, as it is now. */
+static size_t encode(const struct sqlite_versions *v, bool own, uint8_t ret_table[TABLE_BYTES_MAX])
+{
+    size_t n = 1;
+
+    ret_table[0] = TABLE_VERSION;
+    for (unsigned i = 0; i < members_count(v->context->members); i++) {
+        uint64_t id = members_at(v->context->members, i)->id;
+
+        if (id == v->context->id ? own : place_of(v, id) < PEERS_MAX) {
+            struct member_version row = version_of(v, id);
+            n += encode_row(&row, ret_table + n);
+        }
+    }
+    return n;
+}
+
+/* Takes what is newer in a table of member FROM, or of the file (0). */
+static int merge(struct sqlite_versions *v, uint64_t from, struct cursor table, bool *ret_changed,
+                 struct error *e)
+{
+    uint8_t version = cursor_u8(&table);
+
+    if (!table.bad && version != TABLE_VERSION) {
+        return error_set(e, Q_MISMATCH, "a table of SQLite versions has format %u, this node knows %d",
+                         (unsigned)version, TABLE_VERSION);
+    }
+    if (table.bad || cursor_left(&table) % ROW_BYTES != 0) {
+        return error_set(e, Q_CORRUPT, "a table of SQLite versions is not understood");
+    }
+    while (cursor_left(&table) > 0) {
+        struct member_version row = {.id = cursor_u64(&table)};
+        unsigned i = place_of(v, row.id);
+
+        row.boots = cursor_u64(&table);
+        row.build.number = cursor_u32(&table);
+        row.build.options = cursor_u64(&table);
+        row.heard = row.id == from;
+        bool newer = row.heard || i == PEERS_MAX || (!v->rows[i].heard && row.boots > v->rows[i].boots);
+        if (newer && row.id != v->context->id && members_in(v->context->members, row.id) != NULL) {
+            *ret_changed |= set_row(v, &row);
+        }
+    }
+    return 0;
+}
+
+static int save(struct sqlite_versions *v, struct error *e)
+{
+    const struct context *c = v->context;
+    uint8_t file[TABLE_BYTES_MAX + 4];
+
+    if (!v->unsaved) {
+        return 0;
+    }
+    size_t n = encode(v, false, file);
+    put_le32(file + n, crc32c(0, file, n));
+    int rv = whole_file_write(c->env, c->config->dir, file_name, file, n + 4, e);
+    rv = rv == 0 ? env_sync_dir(c->env, c->config->dir, e) : rv;
+    v->unsaved = rv != 0;
+    return rv == Q_NO_SPACE ? 0 : rv; /* the next connection tries again */
+}
+
+static int load(struct sqlite_versions *v, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    struct buf file = {.max = TABLE_BYTES_MAX + 4};
+    bool changed = false;
+    int rv = whole_file_path(v->context->config->dir, file_name, path, e);
+
+    rv = rv == 0 ? whole_file_read(v->context->env, path, &file, e) : rv;
+    if (rv == 0 && file.len > 4 && get_le32(file.data + file.len - 4) == crc32c(0, file.data, file.len - 4)) {
+        merge(v, 0, cursor_of(file.data, file.len - 4), &changed, NULL);
+    }
+    v->unsaved = false;
+    buf_close(&file);
+    return rv == Q_NOT_FOUND || rv == Q_TOO_BIG ? 0 : rv;
+}
+
+/* Gives the members without a row the SQLite that has written the database. What is wrong with the database
+ * is said when it is opened. */
+static int assume_last_sqlite(struct sqlite_versions *v, struct error *e)
+{
+    const struct context *c = v->context;
+    bool wal = whole_file_is_there(c->env, c->config->dir, "db.sqlite-wal");
+    struct buf text = {.max = BUILD_TEXT_MAX};
+    struct store_position at;
+    struct error ignored;
+    int rv = store_peek(c->database, c->config->vfs, wal, &at, &text, &ignored);
+
+    buf_put_u8(&text, 0);
+    for (unsigned i = 0; rv == 0 && text.failed == Q_OK && text.len > 1 && i < members_count(c->members);
+         i++) {
+        uint64_t id = members_at(c->members, i)->id;
+
+        if (place_of(v, id) == PEERS_MAX) {
+            set_row(v, &(struct member_version){.id = id, .build = build_id_of((const char *)text.data)});
+        }
+    }
+    buf_close(&text);
+    return save(v, e);
+}
+
+int sqlite_versions_open(struct sqlite_versions *v, struct error *e)
+{
+    const struct replica_config *config = v->context->config;
+    char text[BUILD_TEXT_MAX];
+
+    v->gauge = (struct metric){.kind = METRIC_GAUGE,
+                               .name = "quorate_sqlite_differs",
+                               .help = "1 while members run different versions of SQLite."};
+    if (build_text(text, BATCH_RULES_MAX, e)) {
+        return (int)e->code;
+    }
+    v->own = build_id_of(text);
+    v->own.number += config->sqlite_later;
+    int rv = config->first_release ? 0 : load(v, e);
+    return rv == 0 && config->adopt_sqlite && !config->in_memory ? assume_last_sqlite(v, e) : rv;
+}
+
+/* ---- What follows from it ---- */
+
+/* Whether a member has another SQLite than this node; CONNECTED: only such members count. */
+static bool differ(const struct sqlite_versions *v, bool connected)
+{
+    for (unsigned i = 0; i < members_count(v->context->members); i++) {
+        uint64_t id = members_at(v->context->members, i)->id;
+
+        if (!has(v, id, v->own) && (!connected || version_of(v, id).heard)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct support {
+    unsigned all;     /* voters */
+    unsigned voters;  /* of them, with one version */
+    unsigned certain; /* ... that have said so */
+    unsigned staying; /* ... that are to stay voters */
+};
+
+static struct support support_of(const struct sqlite_versions *v, struct build_id build)
+{
+    struct consensus_member all[PEERS_MAX];
+    unsigned n = consensus_members(v->context->consensus, all, PEERS_MAX);
+    struct support s = {0};
+
+    for (unsigned i = 0; i < n; i++) {
+        const struct member *m = members_in(v->context->members, all[i].id);
+
+        s.all += all[i].role == CONSENSUS_VOTER;
+        if (all[i].role == CONSENSUS_VOTER && has(v, all[i].id, build)) {
+            s.voters++;
+            s.certain += version_of(v, all[i].id).boots > 0;
+            s.staying += m != NULL && m->state != MEMBER_LEAVING && m->state != MEMBER_STANDBY;
+        }
+    }
+    return s;
+}
+
+static bool leads_before(const struct sqlite_versions *v, struct build_id one, struct build_id other)
+{
+    struct support a = support_of(v, one), b = support_of(v, other);
+
+    return a.voters != b.voters     ? a.voters > b.voters
+           : a.staying != b.staying ? a.staying > b.staying
+                                    : build_id_compare(one, other) < 0;
+}
+
+static struct build_id leading_version(const struct sqlite_versions *v)
+{
+    struct build_id best = v->own;
+
+    for (unsigned i = 0; i < members_count(v->context->members); i++) {
+        struct build_id build = version_of(v, members_at(v->context->members, i)->id).build;
+
+        best = build_id_compare(build, best) != 0 && leads_before(v, build, best) ? build : best;
+    }
+    return best;
+}
+
+bool sqlite_versions_may_differ(const struct sqlite_versions *v)
+{
+    struct support s = support_of(v, v->own);
+
+    return !v->context->config->first_release && (differ(v, false) || s.certain <= s.all / 2);
+}
+
+/* Builds of one version are told apart by the hash of their options. */
+static const char *name_of(const struct sqlite_versions *v, struct build_id build, char ret_name[NAME_BYTES])
+{
+    int n = snprintf(ret_name, NAME_BYTES, "%u.%u", build.number / 1000, build.number % 1000);
+
+    for (unsigned i = 0; i < members_count(v->context->members); i++) {
+        struct build_id other = version_of(v, members_at(v->context->members, i)->id).build;
+
+        if (other.number == build.number && other.options != build.options) {
+            snprintf(ret_name + n, NAME_BYTES - (size_t)n, " (build %04x)", (unsigned)build.options & 0xffff);
+        }
+    }
+    return ret_name;
+}
+
+/* "node 1 has 3.40, node 2 has 3.46" */
+static const char *list_members(const struct sqlite_versions *v, bool connected, char ret_list[LIST_BYTES])
+{
+    char name[NAME_BYTES];
+    size_t at = 0;
+
+    for (unsigned i = 0; i < members_count(v->context->members) && at < LIST_BYTES; i++) {
+        struct member_version row = version_of(v, members_at(v->context->members, i)->id);
+
+        if (row.heard || !connected) {
+            at += (size_t)snprintf(ret_list + at, LIST_BYTES - at, "%snode %" PRIu64 " has %s",
+                                   at > 0 ? ", " : "", row.id, name_of(v, row.build, name));
+        }
+    }
+    return ret_list;
+}
+
+int sqlite_versions_check_leader(const struct sqlite_versions *v, uint64_t id, struct error *e)
+{
+    struct build_id leading = leading_version(v);
+    char its[NAME_BYTES], theirs[NAME_BYTES];
+
+    return has(v, id, leading)
+               ? 0
+               : error_set(e, Q_CONFLICT,
+                           "node %" PRIu64 " has SQLite %s, and only nodes with %s lead until most voters "
+                           "have another version (docs/upgrade.md)",
+                           id, name_of(v, version_of(v, id).build, its), name_of(v, leading, theirs));
+}
+
+static bool cluster_is_new(const struct sqlite_versions *v)
+{
+    return consensus_is_new(v->context->consensus) && consensus_leader(v->context->consensus) == 0;
+}
+
+bool sqlite_versions_hold_back(const struct sqlite_versions *v, struct error *ret_why)
+{
+    char list[LIST_BYTES] = "";
+
+    if (!cluster_is_new(v) || !differ(v, true)) {
+        return false;
+    }
+    error_set(ret_why, Q_NO_LEADER,
+              "leader not found: a new cluster does not begin with different versions of SQLite (%s): "
+              "install the same version on all machines, and restart the nodes that change",
+              list_members(v, true, list));
+    return true;
+}
+
+bool sqlite_versions_describe(const struct sqlite_versions *v, char ret_text[ERROR_TEXT_MAX])
+{
+    char list[LIST_BYTES] = "", name[NAME_BYTES];
+
+    if (!differ(v, false) || cluster_is_new(v)) {
+        return false;
+    }
+    snprintf(ret_text, ERROR_TEXT_MAX,
+             "%s: only nodes with %s lead, and a write is acknowledged when a majority has the same result",
+             list_members(v, false, list), name_of(v, leading_version(v), name));
+    return true;
+}
+
+/* ---- Leading ---- */
+
+static bool is_over(const struct sqlite_versions *v, uint64_t since_ms)
+{
+    return env_now_ms(v->context->env) - since_ms >=
+           WAIT_ELECTIONS * (uint64_t)v->context->config->election_ms;
+}
+
+/* A member has just been connected, and its table may still come. */
+static bool expects_table(const struct sqlite_versions *v)
+{
+    for (unsigned i = 0; i < members_count(v->context->members) && !is_over(v, v->connected_ms); i++) {
+        uint64_t id = members_at(v->context->members, i)->id;
+
+        if (!version_of(v, id).heard && peers_connected(v->context->peers, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum consensus_claim claim_of(const struct sqlite_versions *v)
+{
+    if (cluster_is_new(v)) {
+        return differ(v, true) || expects_table(v) ? CONSENSUS_FOLLOWS_ONLY : CONSENSUS_MAY_LEAD;
+    }
+    if (has(v, v->context->id, leading_version(v))) {
+        return CONSENSUS_MAY_LEAD;
+    }
+    return v->leaderless_ms != 0 && is_over(v, v->leaderless_ms) ? CONSENSUS_REPLICATES_ONLY
+                                                                 : CONSENSUS_FOLLOWS_ONLY;
+}
+
+static void log_state(struct sqlite_versions *v)
+{
+    char text[ERROR_TEXT_MAX];
+    bool differs = sqlite_versions_describe(v, text);
+    uint32_t sum = differs ? crc32c(0, text, strlen(text)) : 0;
+
+    metric_set(&v->gauge, differs);
+    if (sum != v->logged && differs) {
+        context_log(v->context, "sqlite_differs detail=\"%s\"", text);
+    } else if (sum != v->logged) {
+        context_log(v->context, "sqlite_equal version=%s", build_sqlite());
+    }
+    v->logged = sum;
+}
+
+void sqlite_versions_tick(struct sqlite_versions *v)
+{
+    struct context *c = v->context;
+    uint64_t now = env_now_ms(c->env), next;
+    struct error e;
+
+    if (c->config->first_release || c->peers == NULL) {
+        return;
+    }
+    bool leaderless = consensus_leader(c->consensus) == 0 && consensus_is_voter(c->consensus, c->id);
+    v->leaderless_ms = !leaderless ? 0 : v->leaderless_ms != 0 ? v->leaderless_ms : now;
+    enum consensus_claim claim = claim_of(v);
+    consensus_set_claim(c->consensus, claim);
+    log_state(v);
+    if (claim != CONSENSUS_MAY_LEAD && consensus_role(c->consensus) == CONSENSUS_LEADER &&
+        is_over(v, v->transfer_ms) && (next = v->next_leader(c)) != 0) {
+        v->transfer_ms = now;
+        if (consensus_transfer(c->consensus, next, &e) != 0 && e.code != Q_BUSY) {
+            context_log(c, "transfer_failed error=\"%s\"", e.text);
+        }
+    }
+}
+
+/* ---- Connections ---- */
+
+static void send_table(const struct sqlite_versions *v, uint64_t to)
+{
+    uint8_t table[TABLE_BYTES_MAX];
+
+    context_send(v->context, to, PEERS_URGENT, FRAME_SQLITE, table, encode(v, true, table));
+}
+
+void sqlite_versions_up(struct sqlite_versions *v, uint64_t id)
+{
+    v->connected_ms = env_now_ms(v->context->env);
+    send_table(v, id);
+    sqlite_versions_tick(v);
+}
+
+void sqlite_versions_down(struct sqlite_versions *v, uint64_t id)
+{
+    unsigned i = place_of(v, id);
+
+    if (i < PEERS_MAX) {
+        v->rows[i].heard = false;
+    }
+}
+
+int sqlite_versions_received(struct sqlite_versions *v, uint64_t from, const uint8_t *body, size_t n,
+                             struct error *e)
+{
+    struct error failed;
+    bool changed = false;
+
+    if (merge(v, from, cursor_of(body, n), &changed, e)) {
+        return (int)e->code;
+    }
+    if (save(v, &failed) != 0) {
+        v->context->fatal(v->context, &failed);
+        return 0;
+    }
+    for (unsigned i = 0; i < PEERS_MAX && changed; i++) {
+        if (v->rows[i].boots > 0 && v->rows[i].id != from) { /* older releases would log the frame */
+            send_table(v, v->rows[i].id);
+        }
+    }
+    sqlite_versions_tick(v);
+    return 0;
+}
