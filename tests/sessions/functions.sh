@@ -36,3 +36,9 @@ eventually() {
 
 # needs PROGRAM: skips the session on a machine without this program.
 needs() { command -v "$1" >/dev/null || { echo "needs $1"; return 77; }; }
+
+# release COMMIT: sets $OLD to the folder with quorate and quorated of a release, which tests/upgrade builds. Skips the session without them.
+release() {
+    OLD=$(realpath -m "$PROGRAMS/../releases/${1:0:7}/bin")
+    [ -x "$OLD/quorate" ] || { echo "needs release $1: ctest -R upgrade_build_"; return 77; }
+}
