@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "cluster/disk/compactor.h"
+#include "cluster/disk/wal_flush.h"
 #include "raft_glue/applier.h"
 #include "storage/commands/command.h"
 #include "storage/sql/token.h"
@@ -14,8 +15,7 @@ enum {
     SPACE_BELIEVE_MS = 5000, /* and is believed for so long */
     KEY_BYTES =
         13 * 1024 * 1024, /* a delete of one key takes at most: the largest value, and what leads there */
-    WAL_IDLE_BYTES = 1024 * 1024,       /* of WAL that a full disk may keep between checkpoints */
-    WAL_LEAST_BYTES = 64 * 1024 * 1024, /* the WAL may always have as much as its file keeps */
+    WAL_IDLE_BYTES = 1024 * 1024,  /* of WAL that a full disk may keep between checkpoints */
     REMOVAL_BYTES_MAX = 64 * 1024, /* of a command that only deletes: it has to find room in the log, too */
 };
 
@@ -292,7 +292,7 @@ static uint64_t wal_max(const struct capacity *c)
     uint64_t spare = space_spare_bytes(c->space), free = c->space->free;
     uint64_t half = store_wal_bytes(c->context->store) / 2 + (free > spare ? free - spare : 0) / 2;
 
-    half = half > WAL_LEAST_BYTES ? half : WAL_LEAST_BYTES;
+    half = half > WAL_FLUSH_KEPT_BYTES ? half : WAL_FLUSH_KEPT_BYTES; /* the file has them anyway */
     return half < max ? half : max;
 }
 

@@ -2,6 +2,9 @@
 
 #include "base/object.h"
 
+/* Of pages, whose file is larger by the headers of their frames. */
+enum { LARGE_BYTES = WAL_FLUSH_KEPT_BYTES / 100 * 99 };
+
 static void sync_on_thread(struct env_work *work)
 {
     struct wal_flush *f = CONTAINER_OF(work, struct wal_flush, work);
@@ -10,7 +13,15 @@ static void sync_on_thread(struct env_work *work)
     store_sync_wal(f->context->store, &f->error);
 }
 
-static void on_synced(struct env_work *work)
+static void trim_on_thread(struct env_work *work)
+{
+    struct wal_flush *f = CONTAINER_OF(work, struct wal_flush, work);
+
+    f->error.code = Q_OK;
+    store_trim_wal(f->context->store, WAL_FLUSH_KEPT_BYTES, &f->error);
+}
+
+static void on_done(struct env_work *work)
 {
     struct wal_flush *f = CONTAINER_OF(work, struct wal_flush, work);
 
@@ -18,6 +29,13 @@ static void on_synced(struct env_work *work)
     if (f->error.code != Q_OK) {
         f->context->fatal(f->context, &f->error);
     }
+}
+
+static void start(struct wal_flush *f, void (*run)(struct env_work *work))
+{
+    f->running = true;
+    f->work = (struct env_work){.run = run, .done = on_done, .thread = ENV_WORKER};
+    env_run(f->context->env, &f->work);
 }
 
 void wal_flush_poll(struct wal_flush *f, uint64_t applied)
@@ -28,6 +46,12 @@ void wal_flush_poll(struct wal_flush *f, uint64_t applied)
         f->synced = 0;
         f->synced_index = applied;
     }
+    bool large = wal >= LARGE_BYTES;
+    if (f->was_large && !large && wal > 0 && !f->running) {
+        f->was_large = false;
+        start(f, trim_on_thread);
+    }
+    f->was_large = f->was_large || large;
     uint64_t grown = wal - f->synced;
     bool small = grown / WAL_FLUSH_ENTRY_BYTES < applied - f->synced_index;
     if (f->running || grown < (small ? WAL_FLUSH_SMALL_BYTES : WAL_FLUSH_BYTES)) {
@@ -35,7 +59,5 @@ void wal_flush_poll(struct wal_flush *f, uint64_t applied)
     }
     f->synced = wal;
     f->synced_index = applied;
-    f->running = true;
-    f->work = (struct env_work){.run = sync_on_thread, .done = on_synced, .thread = ENV_WORKER};
-    env_run(f->context->env, &f->work);
+    start(f, sync_on_thread);
 }

@@ -5,6 +5,8 @@
  * Many clients all wait for as long as one sync takes, so it is short. An entry then changes many pages. A
  * few clients, whose entries change few, lose more by the number of syncs.
  *
+ * When a WAL that was large has begun anew, its file is cut to WAL_FLUSH_KEPT_BYTES.
+ *
  * Threads: loop only; the sync runs on the worker thread. */
 #ifndef QUORATE_CLUSTER_DISK_WAL_FLUSH_H
 #define QUORATE_CLUSTER_DISK_WAL_FLUSH_H
@@ -16,6 +18,7 @@ enum {
     WAL_FLUSH_BYTES = 256 * 1024,
     WAL_FLUSH_ENTRY_BYTES = 32 * 1024, /* entries that add less WAL, on average, are small: then ... */
     WAL_FLUSH_SMALL_BYTES = 16 * 1024 * 1024,
+    WAL_FLUSH_KEPT_BYTES = 64 * 1024 * 1024,
 };
 
 /* Memory of the owner, who sets the context; the rest begins as zeros. No sync is under way when the memory
@@ -25,6 +28,7 @@ struct wal_flush {
 
     struct env_work work;
     bool running;
+    bool was_large;  /* and its file is not cut yet */
     uint64_t synced; /* bytes of the WAL when the last sync was started, and the applied index then */
     uint64_t synced_index;
     struct error error;

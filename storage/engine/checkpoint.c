@@ -12,6 +12,7 @@
 enum {
     SETTLE_FRAMES = 15, /* SQLite's own VFS writes at most 128 KiB - 1 at once, and calls more a full disk */
     SETTLE_BYTES = SETTLE_FRAMES * (WAL_FRAME_HEADER_BYTES + PAGE_BYTES),
+    TRIM_BYTES = 2 * 1024 * 1024, /* a file system frees them in about a millisecond */
 };
 
 struct checkpoint {
@@ -104,6 +105,21 @@ static int sync_file(struct checkpoint *c, int which, struct error *e)
 int checkpoint_sync_wal(struct checkpoint *c, struct error *e)
 {
     return sync_file(c, SQLITE_FCNTL_JOURNAL_POINTER, e);
+}
+
+int checkpoint_trim_wal(struct checkpoint *c, uint64_t keep_bytes, uint64_t wal_pages, bool *ret_more,
+                        struct error *e)
+{
+    sqlite3_file *wal = file_of(c, SQLITE_FCNTL_JOURNAL_POINTER);
+    uint64_t used = WAL_HEADER_BYTES + wal_pages * (WAL_FRAME_HEADER_BYTES + PAGE_BYTES);
+    sqlite3_int64 size = 0, least = (sqlite3_int64)(used > keep_bytes ? used : keep_bytes);
+    int rc = wal != NULL ? wal->pMethods->xFileSize(wal, &size) : SQLITE_OK;
+
+    *ret_more = size - TRIM_BYTES > least;
+    if (rc == SQLITE_OK && size > least) {
+        rc = wal->pMethods->xTruncate(wal, *ret_more ? size - TRIM_BYTES : least);
+    }
+    return rc == SQLITE_OK ? 0 : sql_error(c->db, rc, "shortening the WAL", e);
 }
 
 /* Writes the WAL once more, byte by byte what it is: its header, then whole frames (wal_sums.h). */

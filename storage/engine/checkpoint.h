@@ -41,6 +41,12 @@ void checkpoint_keep_wal(struct checkpoint *c);
 /* Syncs the WAL as far as it is written, and copies nothing. Errors: as store_checkpoint(). */
 int checkpoint_sync_wal(struct checkpoint *c, struct error *e);
 
+/* Cuts some megabytes off the WAL's file, but leaves KEEP_BYTES, and the WAL_PAGES that are in use, which
+ * must be more than 0: an old WAL that is cut short would take back what a checkpoint has copied. The writer
+ * is stopped during the call. *RET_MORE: there is more to cut. Errors: as store_checkpoint(). */
+int checkpoint_trim_wal(struct checkpoint *c, uint64_t keep_bytes, uint64_t wal_pages, bool *ret_more,
+                        struct error *e);
+
 /* Pages in the WAL that are not in the file yet, or CHECKPOINT_LEFT_UNKNOWN, which is more than 0. It may say
  * fewer than there are, never more than 0 where there are none. INDEX is applied, and WAL_PAGES are in the
  * WAL since the last commit. The writer is stopped during the call. */

@@ -971,6 +971,21 @@ int store_sync_wal(struct store *s, struct error *e)
     return s->checkpoint != NULL ? checkpoint_sync_wal(s->checkpoint, e) : 0;
 }
 
+int store_trim_wal(struct store *s, uint64_t keep_bytes, struct error *e)
+{
+    bool more = s->checkpoint != NULL;
+    int rc = 0;
+
+    while (more && rc == 0) {
+        gate_alone(&s->writing);
+        uint64_t pages = store_wal_bytes(s) / PAGE_BYTES;
+        more = pages > 0;
+        rc = more ? checkpoint_trim_wal(s->checkpoint, keep_bytes, pages, &more, e) : 0;
+        gate_leave(&s->writing);
+    }
+    return rc;
+}
+
 int store_hold(struct store *s, bool insists, struct store_snapshot *ret_snapshot, struct error *e)
 {
     struct store_snapshot snapshot = {.path = s->path};

@@ -9,8 +9,8 @@
  *
  * Threads: store_apply(), store_try() and store_verify() on the apply thread, one at a time; what reads on
  * any thread where waiting for a free reader does no harm, many at a time; store_checkpoint(),
- * store_sync_wal(), store_hold() and store_swap() on the worker thread, one at a time; store_release() and
- * what takes no struct error anywhere. */
+ * store_sync_wal(), store_trim_wal(), store_hold() and store_swap() on the worker thread, one at a time;
+ * store_release() and what takes no struct error anywhere. */
 #ifndef QUORATE_STORAGE_ENGINE_STORE_H
 #define QUORATE_STORAGE_ENGINE_STORE_H
 
@@ -111,6 +111,11 @@ int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e);
 /* Syncs the WAL as far as it is written. Nothing needs it to be durable; but a checkpoint then has less to
  * sync at once. Errors: as store_checkpoint(). */
 int store_sync_wal(struct store *s, struct error *e);
+
+/* Cuts what the WAL's file has beyond KEEP_BYTES and does not use, in steps between which entries are
+ * applied: SQLite would cut it inside a commit, which then lasts up to a second. Does nothing while
+ * store_wal_bytes() is 0. Errors: as store_checkpoint(). */
+int store_trim_wal(struct store *s, uint64_t keep_bytes, struct error *e);
 
 /* What the database file alone is, byte for byte, while it is held. */
 struct store_snapshot {

@@ -20,7 +20,7 @@ static const char read_settings[] =
 /* A checkpoint of its own would stop the writer for as long as it lasts. */
 static int use_wal(sqlite3 *db, struct error *e)
 {
-    char sql[200], mode[10];
+    char mode[10];
 
     if (statement_ask_text(db, "PRAGMA journal_mode = WAL", NULL, mode, sizeof mode, e)) {
         return (int)e->code;
@@ -28,10 +28,9 @@ static int use_wal(sqlite3 *db, struct error *e)
     if (strcmp(mode, "wal") != 0) {
         return error_set(e, Q_IO, "the file system cannot hold a WAL");
     }
-    snprintf(sql, sizeof sql, "PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = %d",
-             CONNECTION_WAL_KEPT_BYTES);
     int rc = sqlite3_wal_autocheckpoint(db, 0);
-    return rc == SQLITE_OK ? statement_once(db, sql, e) : sql_error(db, rc, "wal_autocheckpoint", e);
+    return rc == SQLITE_OK ? statement_once(db, "PRAGMA synchronous = NORMAL", e)
+                           : sql_error(db, rc, "wal_autocheckpoint", e);
 }
 
 int connection_reserve(sqlite3 *db, int bytes, struct error *e)

@@ -26,10 +26,7 @@ enum connection_use {
 /* The VFS for databases in memory that all connections of a process share by name. */
 #define CONNECTION_MEMORY_VFS "memdb"
 
-enum {
-    CONNECTION_BUSY_MS = 10000, /* how long to wait for another process that holds SQLite's locks */
-    CONNECTION_WAL_KEPT_BYTES = 64 * 1024 * 1024, /* a WAL that starts anew is cut to this */
-};
+enum { CONNECTION_BUSY_MS = 10000 }; /* how long to wait for another process that holds SQLite's locks */
 
 /* Opens PATH as FLAGS say; nothing is set up. sqlite3_close() it. Errors: SQLite's, about WHAT. */
 int connection_open_file(const char *path, const char *vfs, int flags, const char *what, sqlite3 **ret_db,

@@ -6,7 +6,7 @@
 
 struct store {
     uint64_t wal;
-    unsigned syncs;
+    unsigned syncs, trims;
     bool failing;
 };
 
@@ -19,6 +19,12 @@ int store_sync_wal(struct store *s, struct error *e)
 {
     s->syncs++;
     return s->failing ? error_set(e, Q_IO, "the disk is gone") : 0;
+}
+
+int store_trim_wal(struct store *s, uint64_t keep_bytes, struct error *e)
+{
+    s->trims++;
+    return 0;
 }
 
 static struct scene {
@@ -116,6 +122,18 @@ TEST_CASE_WITH(a_wal_that_began_anew_counts_from_its_beginning, set_up, tear_dow
     settle();
 
     assert_int_equal(scene.store.syncs, 2);
+}
+
+TEST_CASE_WITH(the_file_of_a_large_wal_is_cut_once_when_it_is_written_anew, set_up, tear_down)
+{
+    static const uint64_t sizes[] = {100, WAL_FLUSH_KEPT_BYTES, 0, 100, 200};
+    static const unsigned trims[] = {0, 0, 0, 1, 1};
+
+    for (unsigned i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
+        grow(sizes[i]);
+        settle();
+        assert_int_equal(scene.store.trims, trims[i]);
+    }
 }
 
 TEST_CASE_WITH(a_sync_that_fails_is_told, set_up, tear_down)

@@ -106,6 +106,25 @@ KIT_TEST(the_wal_starts_anew_after_a_checkpoint, kit_open_file)
     assert_true(wal_bytes(k) <= once);
 }
 
+KIT_TEST(the_wal_s_file_is_cut_only_behind_a_commit_and_keeps_all_that_is_in_use, kit_open_file)
+{
+    struct error e;
+    RUN(k, "CREATE TABLE t AS SELECT zeroblob(5000000) AS x");
+    kit_checkpoint(k);
+    must(store_trim_wal(k->s, 0, &e), &e);
+    assert_true(wal_bytes(k) > 5000000);
+    put_some(k, 3);
+
+    must(store_trim_wal(k->s, 1000000, &e), &e);
+    assert_int_equal(wal_bytes(k), 1000000);
+    must(store_trim_wal(k->s, 0, &e), &e);
+
+    assert_in_range(wal_bytes(k), store_wal_bytes(k->s), store_wal_bytes(k->s) + 4096);
+    assert_int_equal(index_on_disk(k, true), 4);
+    put_some(k, 3);
+    assert_int_equal(kit_checkpoint(k), 7);
+}
+
 /* A writer that never rests. */
 struct writer {
     struct kit *k;
