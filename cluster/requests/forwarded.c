@@ -19,6 +19,7 @@ struct forwarded_command {
 struct forwarded_read {
     struct rpc_request request;
     struct consensus_read reading;
+    const struct context *context;
 };
 
 /* Commands. */
@@ -87,14 +88,23 @@ static void withdraw_command(void *ctx, struct rpc_request *request)
 
 /* Reads. */
 
+/* The follower can apply INDEX only when it knows that it is committed, which it would otherwise learn with
+ * the next heartbeat. */
+static void reply_index(const struct context *c, struct rpc_request *request, uint64_t index)
+{
+    consensus_tell_commit(c->consensus, request->from, index);
+    rpc_reply(request, &(struct rpc_reply){.index = index});
+}
+
 static void on_index(struct consensus_read *read, uint64_t index, const struct error *failed)
 {
-    struct rpc_reply reply = {.index = index};
+    struct forwarded_read *q = CONTAINER_OF(read, struct forwarded_read, reading);
 
     if (failed != NULL) {
-        reply.error = *failed;
+        rpc_reply(&q->request, &(struct rpc_reply){.error = *failed});
+    } else {
+        reply_index(q->context, &q->request, index);
     }
-    rpc_reply(&CONTAINER_OF(read, struct forwarded_read, reading)->request, &reply);
 }
 
 static void serve_linearizable(void *ctx, struct rpc_request *request)
@@ -102,6 +112,7 @@ static void serve_linearizable(void *ctx, struct rpc_request *request)
     const struct context *c = ctx;
     struct forwarded_read *q = CONTAINER_OF(request, struct forwarded_read, request);
 
+    q->context = c;
     q->reading.done = on_index;
     consensus_read(c->consensus, &q->reading);
 }
@@ -109,12 +120,14 @@ static void serve_linearizable(void *ctx, struct rpc_request *request)
 static void serve_weak(void *ctx, struct rpc_request *request)
 {
     const struct context *c = ctx;
-    struct rpc_reply reply = {.index = consensus_commit(c->consensus)};
+    struct rpc_reply refused = {.result = NULL};
 
     if (consensus_role(c->consensus) != CONSENSUS_LEADER) {
-        error_set(&reply.error, Q_NOT_LEADER, "this node does not lead");
+        error_set(&refused.error, Q_NOT_LEADER, "this node does not lead");
+        rpc_reply(request, &refused);
+    } else {
+        reply_index(c, request, consensus_commit(c->consensus));
     }
-    rpc_reply(request, &reply);
 }
 
 void forwarded_serve(struct context *c)

@@ -34,6 +34,7 @@ struct driver {
     uint64_t result_ms;        /* when the last AppendEntries result was sent */
 
     uint64_t durable, applicable;
+    uint64_t leader_commit; /* in the last AppendEntries of a leader that this node followed */
     struct raft_snapshot_metadata snapshot; /* the last compaction or installation; index 0: none */
     struct guards guards;
     struct progress progress;
@@ -568,6 +569,7 @@ static int receive_append(struct driver *d, const struct raft_message *original)
     bool quiet = d->now_ms - d->result_ms >= d->heartbeat_ms / CONTACTS_PER_HEARTBEAT;
     bool followed = d->raft.state == RAFT_FOLLOWER && d->raft.current_term == message.append_entries.term &&
                     d->raft.follower_state.current_leader.id == message.server_id;
+    d->leader_commit = followed ? original->append_entries.leader_commit : d->leader_commit;
     if (guard_acts(&d->guards, GUARD_CONTACT,
                    rv == 0 && followed && waiting && quiet && message.append_entries.n_entries > 0)) {
         struct raft_message contact = contact_result(&d->raft, message.server_id, message.server_address);
@@ -854,6 +856,13 @@ int driver_durable(struct driver *d, uint64_t now_ms, uint64_t index, struct err
     return leave(d, rv, "durable", e);
 }
 
+int driver_tell_commit(struct driver *d, uint64_t now_ms, uint64_t id, uint64_t index, struct error *e)
+{
+    enter(d, now_ms);
+    progress_tell_commit(&d->progress, d->now_ms, id, index); /* only a leader has followers there */
+    return leave(d, 0, "commit index", e);
+}
+
 int driver_submit(struct driver *d, uint64_t now_ms, enum log_entry_type type, const void *p, uint32_t len,
                   struct error *e)
 {
@@ -1003,6 +1012,13 @@ uint64_t driver_commit(const struct driver *d)
 uint64_t driver_applicable(const struct driver *d)
 {
     return d->applicable;
+}
+
+uint64_t driver_leader_commit(const struct driver *d)
+{
+    bool lags = d->raft.state == RAFT_FOLLOWER && d->leader_commit > d->raft.commit_index;
+
+    return lags ? d->leader_commit : d->raft.commit_index;
 }
 
 bool driver_own_term_committed(const struct driver *d)

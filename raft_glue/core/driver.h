@@ -81,6 +81,8 @@ int driver_timeout(struct driver *d, uint64_t now_ms, struct error *e);
 uint64_t driver_deadline(const struct driver *d);
 /* The log is durable up to INDEX (as log.h's callback says it). */
 int driver_durable(struct driver *d, uint64_t now_ms, uint64_t index, struct error *e);
+/* As leader: sends follower ID a heartbeat now, unless it has been told that INDEX is committed. */
+int driver_tell_commit(struct driver *d, uint64_t now_ms, uint64_t id, uint64_t index, struct error *e);
 /* Appends one entry as leader (LOG_COMMANDS or LOG_BARRIER); it gets index last + 1 and the current term.
  * Q_NOT_LEADER (also while leadership is being transferred) is soft. */
 int driver_submit(struct driver *d, uint64_t now_ms, enum log_entry_type type, const void *p, uint32_t len,
@@ -135,6 +137,8 @@ uint64_t driver_term(const struct driver *d);
 uint64_t driver_vote(const struct driver *d);
 uint64_t driver_leader(const struct driver *d); /* 0: unknown */
 uint64_t driver_commit(const struct driver *d);
+/* The same, or that of the leader's last message if it is higher: this log may lack those entries. */
+uint64_t driver_leader_commit(const struct driver *d);
 uint64_t driver_applicable(const struct driver *d);
 bool driver_own_term_committed(const struct driver *d); /* leads, and an entry of its term is committed */
 /* Leads, has committed an entry of its term, and neither a change nor a catch-up is under way. */

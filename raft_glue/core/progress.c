@@ -86,6 +86,7 @@ static unsigned count_entries(struct progress *p, const struct follower *followe
 static void send(struct progress *p, struct follower *follower, uint64_t now_ms, const struct raft_message *m)
 {
     follower->sent_ms = now_ms;
+    follower->commit = m->append_entries.leader_commit;
     message_list_add(p->out, m);
 }
 
@@ -151,6 +152,20 @@ void progress_append(struct progress *p, uint64_t now_ms, uint64_t durable,
     }
     if (!has_pending(follower) || now_ms - follower->sent_ms >= p->heartbeat_ms / 2) {
         send_heartbeat(p, follower, now_ms, message);
+    }
+}
+
+void progress_tell_commit(struct progress *p, uint64_t now_ms, uint64_t id, uint64_t index)
+{
+    struct follower *follower = follower_find(p, id);
+
+    if (follower == NULL || follower->commit >= index || has_pending(follower) ||
+        configuration_find(&p->raft->configuration, id) == NULL) {
+        return;
+    }
+    struct raft_message m = message_for(p, follower);
+    if (is_anchored(&m)) {
+        send(p, follower, now_ms, &m);
     }
 }
 

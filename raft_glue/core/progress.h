@@ -27,6 +27,7 @@ struct follower {
     uint64_t acked;                     /* since the last restart; below everything in flight */
     uint64_t flight[PROGRESS_MESSAGES]; /* last index of each message in flight, oldest first */
     unsigned in_flight, window;         /* messages */
+    uint64_t commit;                    /* the commit index in the last message */
     uint64_t sent_ms;                   /* when the last message was sent, an empty one too */
 };
 
@@ -52,6 +53,9 @@ void progress_forget(struct progress *p, uint64_t id);
  * configurations excepted. */
 void progress_append(struct progress *p, uint64_t now_ms, uint64_t durable,
                      const struct raft_message *message);
+/* Sends follower ID an empty message if it has not been sent a commit index of at least INDEX, unless entries
+ * are pending for it, whose messages will have one. */
+void progress_tell_commit(struct progress *p, uint64_t now_ms, uint64_t id, uint64_t index);
 /* Follower FROM acknowledged everything up to INDEX. */
 void progress_acked(struct progress *p, uint64_t from, uint64_t index);
 /* Sends what the windows allow now: call after an acknowledgement, or when entries became durable. */

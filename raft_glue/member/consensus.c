@@ -1439,6 +1439,16 @@ void consensus_read(struct consensus *c, struct consensus_read *read)
     }
 }
 
+void consensus_tell_commit(struct consensus *c, uint64_t id, uint64_t index)
+{
+    struct error failed;
+
+    if (leads(c)) {
+        die_if(c, do_work(c, driver_tell_commit(c->driver, env_now_ms(c->config.env), id, index, &failed)),
+               &failed);
+    }
+}
+
 void consensus_forget(struct consensus_read *read)
 {
     list_remove(&read->link);
@@ -1673,6 +1683,11 @@ uint64_t consensus_leader(const struct consensus *c)
 uint64_t consensus_commit(const struct consensus *c)
 {
     return c->driver ? driver_commit(c->driver) : 0;
+}
+
+uint64_t consensus_leader_commit(const struct consensus *c)
+{
+    return c->driver ? driver_leader_commit(c->driver) : 0;
 }
 
 uint64_t consensus_applicable(const struct consensus *c)

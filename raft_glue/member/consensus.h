@@ -85,6 +85,8 @@ bool consensus_leads(const struct consensus *c); /* and takes writes: no transfe
 uint64_t consensus_term(const struct consensus *c);
 uint64_t consensus_leader(const struct consensus *c); /* 0: unknown */
 uint64_t consensus_commit(const struct consensus *c);
+/* The same, or what the leader has last called committed if that is more: this log may lack those entries. */
+uint64_t consensus_leader_commit(const struct consensus *c);
 uint64_t consensus_applicable(const struct consensus *c); /* committed and durable here */
 uint64_t consensus_first(const struct consensus *c);
 uint64_t consensus_last(const struct consensus *c);
@@ -239,6 +241,9 @@ void consensus_step_down(struct consensus *c);
 /* Leader: joins the next round of peers. READ is kept until DONE or consensus_forget(). Anywhere else DONE
  * says Q_NOT_LEADER. */
 void consensus_read(struct consensus *c, struct consensus_read *read);
+/* Leader: member ID waits for INDEX, which is committed. Sends it a heartbeat now, unless it has been told.
+ * Calls no callback but send, and may be called from the DONE of a read. */
+void consensus_tell_commit(struct consensus *c, uint64_t id, uint64_t index);
 /* Gives up waiting; DONE will not be called. */
 void consensus_forget(struct consensus_read *read);
 

@@ -48,6 +48,10 @@ void consensus_read(struct consensus *c, struct consensus_read *read)
     c->read = read;
 }
 
+void consensus_tell_commit(struct consensus *c, uint64_t id, uint64_t index)
+{
+}
+
 int trials_push(struct trials *b, struct trials_command *command, const struct command *decoded,
                 struct error *e)
 {

@@ -60,6 +60,27 @@ CLUSTER_TEST(a_linearizable_read_anywhere_sees_what_was_just_acknowledged, clust
     }
 }
 
+/* In virtual time; nor for the 10 ms that a follower collects entries. */
+CLUSTER_TEST(the_first_read_at_a_follower_after_a_write_waits_for_no_heartbeat, cluster_set_up)
+{
+    struct group_node *leader = start();
+    char shown[32];
+
+    for (unsigned i = 2; i < 30; i++) {
+        ask_put(&client.a, i % 3 ? leader : cluster_follower(0), "key", "x");
+        CLUSTER_UNTIL(client.a.done == 1);
+        uint64_t written_us = sim_now_us(cluster.sim);
+
+        client.b.request.level = i % 4 < 2 ? READ_LINEARIZABLE : READ_WEAK;
+        ask_get(&client.b, cluster_follower(i % 2), "key");
+        CLUSTER_UNTIL(client.b.done == 1);
+
+        assert_in_range(sim_now_us(cluster.sim) - written_us, 0, 9000);
+        snprintf(shown, sizeof shown, "v%u x", i);
+        assert_string_equal(client.b.shown, shown);
+    }
+}
+
 CLUSTER_TEST(reads_without_the_log_leave_it_as_it_was, cluster_set_up)
 {
     struct group_node *leader = start();
