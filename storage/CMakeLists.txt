@@ -1,7 +1,7 @@
 # The stores' SQL: stores/queue.sql becomes stores_queue_sql.
 quorate_constants(stores stores
     stores/audit.sql stores/queue.sql stores/log.sql stores/task.sql stores/usage.sql stores/kv.sql stores/job.sql
-    stores/blob.sql)
+    stores/blob.sql stores/rules_1.sql)
 
 quorate_folder(storage
     GENERATED ${stores}

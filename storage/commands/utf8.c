@@ -48,3 +48,31 @@ bool utf8_valid(const void *p, size_t n)
     }
     return true;
 }
+
+bool utf8_read_hex(const char *p, unsigned digits, uint32_t *ret_code)
+{
+    uint32_t code = 0;
+
+    for (unsigned i = 0; i < digits; i++) {
+        int letter = p[i] | 0x20;
+        bool is_digit = p[i] >= '0' && p[i] <= '9';
+
+        if (!is_digit && (letter < 'a' || letter > 'f')) {
+            return false;
+        }
+        code = code << 4 | (uint32_t)(is_digit ? p[i] - '0' : letter - 'a' + 10);
+    }
+    *ret_code = code;
+    return true;
+}
+
+void utf8_put(struct buf *b, uint32_t code)
+{
+    static const uint8_t lead[] = {0, 0xc0, 0xe0, 0xf0};
+    unsigned more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
+
+    buf_put_u8(b, (uint8_t)(lead[more] | (code & 0x1fffff) >> 6 * more));
+    while (more-- > 0) {
+        buf_put_u8(b, (uint8_t)(0x80 | (code >> 6 * more & 0x3f)));
+    }
+}

@@ -91,6 +91,8 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
     }
     sqlite3_wal_hook(w->db, on_commit, w);
     if (state_open(w->db, config->adopt_sqlite, &w->state, &w->sums, e) ||
+        /* The digest reads generated columns, which may call the functions of these rules. */
+        (w->state.rules >= BATCH_RULES_2 && determinism_set_rules(w->determinism, w->state.rules, e)) ||
         digest_new(w->db, w->sums.len > 0 ? w->sums.data : NULL, w->sums.len, &w->digest, e) ||
         digest_use_rules(w->digest, w->state.rules, NULL, e) ||
         transaction_init(&w->transaction, w->db, w->digest, &w->changes, e) ||
@@ -232,6 +234,7 @@ static int prepare(struct writer *w, uint8_t rules, bool saves, struct error *e)
     int rc = 0;
 
     w->sql.rules = rules;
+    procedures_use_rules(&w->procedures, rules);
     if (saves != w->saving_room) {
         w->saving_room = saves;
         rc = statement_once(w->db, saves ? "PRAGMA secure_delete = FAST" : "PRAGMA secure_delete = ON", e);

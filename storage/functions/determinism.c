@@ -23,8 +23,10 @@ struct determinism {
     struct rng rng;                       /* of random() and randomblob() */
     sqlite3_int64 changes_before;         /* total_changes() counts from here */
     sqlite3_stmt *no_change;              /* a DELETE of no row: after it changes() is 0 */
-    int64_t version;                      /* of the schema that the query planner knows */
-    int rules; /* that were set last; -1: none, and the store's own statements run */
+    sqlite3_stmt *one_change;      /* an UPDATE that leaves its row as it is: after it changes() is 1 */
+    int64_t restored, restored_at; /* that 1 stands for RESTORED, while SQLite's total is RESTORED_AT */
+    int64_t version;               /* of the schema that the query planner knows */
+    int rules;                     /* that were set last; -1: none, and the store's own statements run */
 };
 
 /* What a client can make SQLite do has the same bounds on every node. */
@@ -108,6 +110,18 @@ static void sql_total_changes(sqlite3_context *context, UNUSED int n, UNUSED sql
     sqlite3_result_int64(context, sqlite3_total_changes64(d->db) - d->changes_before);
 }
 
+static int64_t count_changes(const struct determinism *d)
+{
+    int64_t changes = sqlite3_changes64(d->db);
+
+    return changes == 1 && sqlite3_total_changes64(d->db) == d->restored_at ? d->restored : changes;
+}
+
+static void sql_changes(sqlite3_context *context, UNUSED int n, UNUSED sqlite3_value **arguments)
+{
+    sqlite3_result_int64(context, count_changes(self(context)));
+}
+
 /* A virtual table that has no rows and takes no changes. A DELETE from it is a statement that changed 0 rows,
  * and so the one way to set what sqlite3_changes() remembers. Nobody asks it for values or for a next row. */
 struct void_table {
@@ -189,6 +203,7 @@ static int replace_functions(struct determinism *d, struct error *e)
                                             {"total_changes", 0, sql_total_changes, d, 0}};
 
     d->changes_before = 0;
+    d->restored_at = -1;
     rng_init(&d->rng, 0);
     /* Innocuous: they work in defaults, triggers and views where the schema is not trusted. */
     if (function_list_add(d->db, replaced, 3, SQLITE_UTF8 | SQLITE_INNOCUOUS, e)) {
@@ -240,7 +255,8 @@ void determinism_detach(struct determinism *d)
     if (d != NULL && d->db != NULL) {
         call_functions_detach(&d->call_functions);
         sqlite3_finalize(d->no_change);
-        d->no_change = NULL;
+        sqlite3_finalize(d->one_change);
+        d->no_change = d->one_change = NULL;
         d->db = NULL;
     }
 }
@@ -294,6 +310,28 @@ int determinism_count_anew(struct determinism *d, struct error *e)
     return rc == SQLITE_OK ? Q_OK : sql_error(d->db, rc, "resetting the counters", e);
 }
 
+struct determinism_counters determinism_counters(const struct determinism *d)
+{
+    return (struct determinism_counters){sqlite3_last_insert_rowid(d->db), count_changes(d)};
+}
+
+/* SQLite has no function that sets changes(), but statements can make it 0 or 1. */
+int determinism_restore_counters(struct determinism *d, const struct determinism_counters *counters)
+{
+    sqlite3_set_last_insert_rowid(d->db, counters->last_rowid);
+    if (count_changes(d) == counters->changes) {
+        return SQLITE_OK;
+    }
+    if (counters->changes == 0) {
+        return statement_run(d->no_change);
+    }
+    int rc = statement_run(d->one_change);
+    d->changes_before += sqlite3_changes64(d->db);
+    d->restored = counters->changes;
+    d->restored_at = sqlite3_total_changes64(d->db);
+    return rc;
+}
+
 int determinism_check(const char *sql, size_t n, struct error *e)
 {
     const char *end = sql + n;
@@ -335,6 +373,24 @@ static int restore_functions(sqlite3 *db, struct error *e)
                : 0;
 }
 
+/* What BATCH_RULES_2 add, on the writer and on readers. */
+static int add_newer_functions(sqlite3 *db, struct error *e)
+{
+    return newer_functions_attach(db, e) || json_patch_attach(db, true, e) ? (int)e->code : 0;
+}
+
+static int begin_rules_2(struct determinism *d, struct error *e)
+{
+    const struct sql_function changes = {"changes", 0, sql_changes, d, 0};
+
+    return add_newer_functions(d->db, e) ||
+                   function_list_add(d->db, &changes, 1, SQLITE_UTF8 | SQLITE_INNOCUOUS, e) ||
+                   statement_new(d->db, "UPDATE quorate_state SET value = value WHERE key = 'format'",
+                                 &d->one_change, e)
+               ? (int)e->code
+               : 0;
+}
+
 int determinism_set_rules(struct determinism *d, uint8_t rules, struct error *e)
 {
     bool trusted = rules >= BATCH_RULES_1;
@@ -351,7 +407,11 @@ int determinism_set_rules(struct determinism *d, uint8_t rules, struct error *e)
          call_functions_attach(&d->call_functions, d->db, &d->authorizer, e))) {
         return (int)e->code;
     }
+    if (rules >= BATCH_RULES_2 && d->one_change == NULL && begin_rules_2(d, e)) {
+        return (int)e->code;
+    }
     d->authorizer.permits = rules >= BATCH_RULES_1;
+    d->authorizer.sets_flags = rules >= BATCH_RULES_2;
     d->rules = rules;
     return 0;
 }
@@ -371,6 +431,7 @@ int determinism_attach_reader(struct authorizer *a, sqlite3 *db, struct error *e
     int rc = configure(db, e);
 
     rc = rc == Q_OK ? restore_functions(db, e) : rc;
+    rc = rc == Q_OK ? add_newer_functions(db, e) : rc;
     rc = rc == Q_OK ? call_functions_attach_reader(db, e) : rc;
     return rc == Q_OK ? authorizer_attach(a, db, false, e) : rc;
 }

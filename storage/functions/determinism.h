@@ -44,6 +44,15 @@ void determinism_begin(struct determinism *d, uint64_t time_ms, const uint8_t se
  * command's. */
 int determinism_count_anew(struct determinism *d, struct error *e);
 
+/* What last_insert_rowid() and changes() answer. */
+struct determinism_counters {
+    int64_t last_rowid, changes;
+};
+struct determinism_counters determinism_counters(const struct determinism *d);
+/* Makes them answer as they did; from BATCH_RULES_2 on, inside the entry's transaction. The authorizer must
+ * trust the caller. Returns SQLite's code. */
+int determinism_restore_counters(struct determinism *d, const struct determinism_counters *counters);
+
 /* Before a client's statement is compiled for the writer: refuses what the authorizer cannot see: REFERENCES
  * or RENAME TO a quorate_* table, for a foreign key would let a client's rows stop the store's own
  * statements. SQL is N bytes of UTF-8. Q_DENIED; the text is for the client. */

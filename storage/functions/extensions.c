@@ -46,7 +46,8 @@ static int hide_functions(sqlite3 *db)
         const char *name = (const char *)sqlite3_column_text(added, 0);
         enum function_kind kind = name != NULL ? function_list_find(name) : FUNCTION_STORES;
 
-        if (kind == FUNCTION_FOREIGN || kind == FUNCTION_SQLITES) { /* those of SQLite are built in */
+        /* Those of SQLite are built in, and the store adds the newer ones afterwards. */
+        if (kind == FUNCTION_FOREIGN || kind == FUNCTION_SQLITES || kind == FUNCTION_NEWER) {
             buf_put_u32(&foreign, (uint32_t)sqlite3_column_int(added, 1));
             buf_put_u32(&foreign, (uint32_t)sqlite3_column_int(added, 2));
             buf_put_bytes(&foreign, name, strlen(name) + 1);

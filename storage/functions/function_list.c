@@ -12,7 +12,7 @@ static const char *const sqlites[] = {
     /* of many rows */
     "avg", "count", "cume_dist", "dense_rank", "first_value", "group_concat", "lag", "last_value", "lead",
     "max", "median", "min", "nth_value", "ntile", "percent_rank", "percentile", "percentile_cont",
-    "percentile_disc", "rank", "row_number", "string_agg", "sum", "total",
+    "percentile_disc", "rank", "row_number", "sum", "total",
     /* of time */
     "current_date", "current_time", "current_timestamp", "date", "datetime", "julianday", "strftime", "time",
     "timediff", "unixepoch",
@@ -23,10 +23,11 @@ static const char *const sqlites[] = {
     "jsonb_array", "jsonb_array_insert", "jsonb_extract", "jsonb_group_array", "jsonb_group_object",
     "jsonb_insert", "jsonb_object", "jsonb_patch", "jsonb_remove", "jsonb_replace", "jsonb_set", "subtype",
     /* of one value */
-    "changes", "char", "coalesce", "concat", "concat_ws", "format", "hex", "if", "ifnull", "iif",
-    "last_insert_rowid", "length", "likelihood", "likely", "nullif", "octet_length", "printf", "quote",
-    "round", "soundex", "sqlite_version", "substr", "substring", "typeof", "unhex", "unicode", "unistr",
-    "unistr_quote", "unlikely", "zeroblob", NULL};
+    "changes", "char", "coalesce", "format", "hex", "if", "ifnull", "iif", "last_insert_rowid", "length",
+    "likelihood", "likely", "nullif", "printf", "quote", "round", "soundex", "sqlite_version", "substr",
+    "substring", "typeof", "unicode", "unlikely", "zeroblob", NULL};
+static const char *const newer[] = {"concat", "concat_ws", "octet_length", "string_agg",
+                                    "unhex",  "unistr",    "unistr_quote", NULL};
 static const char *const stores[] = {
     /* of numbers */
     "abs", "acos", "acosh", "asin", "asinh", "atan", "atan2", "atanh", "ceil", "ceiling", "cos", "cosh",
@@ -49,6 +50,7 @@ static const struct {
     const char *const *names;
     enum function_kind kind;
 } lists[] = {{sqlites, FUNCTION_SQLITES},
+             {newer, FUNCTION_NEWER},
              {stores, FUNCTION_STORES},
              {modules, FUNCTION_MODULES},
              {local, FUNCTION_LOCAL}};

@@ -7,6 +7,7 @@
 #define QUORATE_STORAGE_FUNCTIONS_FUNCTIONS_H
 
 #include <sqlite3.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/error.h"
@@ -17,6 +18,7 @@ enum function_kind {
     FUNCTION_FOREIGN, /* not known: of an extension that the program around the node has loaded */
     FUNCTION_LOCAL,   /* SQLite's; it depends on the connection, the file or the build: refused */
     FUNCTION_SQLITES, /* SQLite's own */
+    FUNCTION_NEWER,   /* of later releases of SQLite; from BATCH_RULES_2 on the store has them itself */
     FUNCTION_MODULES, /* of FTS5 and R-tree, which register theirs as extensions do */
     FUNCTION_STORES,  /* the store registers its own version over SQLite's */
 };
@@ -50,8 +52,11 @@ int text_functions_attach(sqlite3 *db, struct error *e);
 /* LIKE and GLOB match by text_pattern, and SQLite still uses an index for them (docs/decisions/0015-like.md);
  * one that is not known keeps its own. */
 int like_attach(sqlite3 *db, struct error *e);
-/* json_patch(), which is an error if it would take more than a few seconds. */
-int json_patch_attach(sqlite3 *db, struct error *e);
+/* json_patch(), which is an error if it would take more than a few seconds. UNESCAPES: keys that differ only
+ * in their escapes are the same key, and the result has no more escapes in its keys than they need. */
+int json_patch_attach(sqlite3 *db, bool unescapes, struct error *e);
+/* unistr(), concat() and others that SQLite 3.40 lacks. */
+int newer_functions_attach(sqlite3 *db, struct error *e);
 
 /* bm25(), also for the column rank, and the next two. Without FTS5 it does nothing. */
 int rank_attach(sqlite3 *db, struct error *e);

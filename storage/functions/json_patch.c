@@ -1,16 +1,20 @@
 /* SQLite's json_patch() compares each key of the patch with each one of the target, and cannot be
- * interrupted. */
+ * interrupted. Before 3.45 it compares their bytes, so that "\u00e9" and "é" are two keys. */
 #include "storage/functions/functions.h"
 
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "storage/commands/utf8.h"
 #include "storage/sqlite/sql_error.h"
 
 enum {
     DEPTH_MAX = 2000,                 /* SQLite takes no deeper JSON */
     SUBTYPE_JSON = 'J',               /* by which SQLite's functions know JSON of each other */
     FLAG_RESULT_SUBTYPE = 0x01000000, /* of functions that give one, since SQLite 3.45 */
+    HIGH_SURROGATE = 0xd800,
+    LOW_SURROGATE = 0xdc00,
 };
 
 #define COMPARISONS_MAX UINT64_C(1000000000)
@@ -19,6 +23,7 @@ enum {
 struct patcher {
     sqlite3 *db;
     sqlite3_stmt *patch;
+    bool unescapes; /* keys get one spelling first */
 };
 
 struct keys {
@@ -72,6 +77,87 @@ static bool takes_long(sqlite3_value *target, sqlite3_value *patch)
     return b.all * (a.largest + b.largest) > COMPARISONS_MAX;
 }
 
+/* The escape \uXXXX at P, or two that are a surrogate pair. Returns its end; NULL: there is none. */
+static const char *read_escape(const char *p, uint32_t *ret_code)
+{
+    uint32_t low;
+
+    if (strncmp(p, "\\u", 2) != 0 || !utf8_read_hex(p + 2, 4, ret_code)) {
+        return NULL;
+    }
+    if (*ret_code >> 10 != HIGH_SURROGATE >> 10 || strncmp(p + 6, "\\u", 2) != 0 ||
+        !utf8_read_hex(p + 8, 4, &low) || low >> 10 != LOW_SURROGATE >> 10) {
+        return p + 6;
+    }
+    *ret_code = 0x10000 + ((*ret_code - HIGH_SURROGATE) << 10) + (low - LOW_SURROGATE);
+    return p + 12;
+}
+
+/* As itself if JSON allows that, else with the shortest escape. */
+static void put_character(struct buf *b, uint32_t code)
+{
+    static const char escaped[] = "\"\\\b\f\n\r\t", letters[] = "\"\\bfnrt";
+    const char *special = code < 0x80 ? memchr(escaped, (int)code, sizeof escaped - 1) : NULL;
+
+    if (special != NULL) {
+        buf_put_bytes(b, (const char[]){'\\', letters[special - escaped]}, 2);
+    } else if (code < ' ' || code >> 11 == HIGH_SURROGATE >> 11) {
+        buf_printf(b, "\\u%04x", code);
+    } else {
+        utf8_put(b, code);
+    }
+}
+
+static void put_key(struct buf *b, const char *p, const char *end)
+{
+    while (p < end) {
+        uint32_t code;
+        const char *behind = read_escape(p, &code);
+
+        if (behind != NULL) {
+            put_character(b, code);
+        } else {
+            behind = p + (*p == '\\' ? 2 : 1);
+            p += strncmp(p, "\\/", 2) == 0;
+            buf_put_bytes(b, p, (size_t)(behind - p));
+        }
+        p = behind;
+    }
+}
+
+/* Appends the text at P, which may as well be no JSON, with no more escapes in its keys than they need. */
+static void unescape_keys(struct buf *b, const char *p)
+{
+    while (*p != '\0') {
+        const char *end = *p == '"' ? end_of_string(p) : p + strcspn(p, "\"");
+
+        if (*p == '"' && end[strspn(end, " \t\r\n")] == ':') {
+            put_key(b, p, end);
+        } else {
+            buf_put_bytes(b, p, (size_t)(end - p));
+        }
+        p = end;
+    }
+}
+
+/* Returns SQLite's code. */
+static int bind_json(const struct patcher *p, int at, sqlite3_value *json)
+{
+    const char *text =
+        sqlite3_value_type(json) == SQLITE_TEXT ? (const char *)sqlite3_value_text(json) : NULL;
+    struct buf plain = {.max = SIZE_MAX};
+
+    if (!p->unescapes || text == NULL || strchr(text, '\\') == NULL) {
+        return sqlite3_bind_value(p->patch, at, json);
+    }
+    unescape_keys(&plain, text);
+    int rc = plain.failed != Q_OK ? SQLITE_NOMEM
+                                  : sqlite3_bind_text64(p->patch, at, (const char *)plain.data, plain.len,
+                                                        SQLITE_TRANSIENT, SQLITE_UTF8);
+    buf_close(&plain);
+    return rc;
+}
+
 static int open_patcher(struct patcher *p, sqlite3 *db)
 {
     int rc = p->db == NULL
@@ -105,7 +191,7 @@ static void sql_json_patch(sqlite3_context *context, int n, sqlite3_value **argu
     }
     int rc = p->patch == NULL ? open_patcher(p, sqlite3_context_db_handle(context)) : SQLITE_OK;
     for (int i = 0; rc == SQLITE_OK && i < n; i++) {
-        rc = sqlite3_bind_value(p->patch, i + 1, arguments[i]);
+        rc = bind_json(p, i + 1, arguments[i]);
     }
     rc = rc == SQLITE_OK ? sqlite3_step(p->patch) : rc;
     if (rc == SQLITE_ROW) {
@@ -124,13 +210,14 @@ static void sql_json_patch(sqlite3_context *context, int n, sqlite3_value **argu
     }
 }
 
-int json_patch_attach(sqlite3 *db, struct error *e)
+int json_patch_attach(sqlite3 *db, bool unescapes, struct error *e)
 {
     struct patcher *p = calloc(1, sizeof *p);
 
     if (p == NULL) {
         return error_set(e, Q_NOMEM, "out of memory");
     }
+    p->unescapes = unescapes;
     int rc = sqlite3_create_function_v2(
         db, "json_patch", 2, SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS | FLAG_RESULT_SUBTYPE, p,
         sql_json_patch, NULL, NULL, close_patcher); /* which it calls also when it fails */

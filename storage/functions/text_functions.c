@@ -328,7 +328,7 @@ int text_functions_attach(sqlite3 *db, struct error *e)
     };
 
     return function_list_add(db, replaced, sizeof replaced / sizeof replaced[0], FUNCTION_PURE, e) ||
-                   json_patch_attach(db, e) || like_attach(db, e)
+                   json_patch_attach(db, false, e) || like_attach(db, e)
                ? (int)e->code
                : 0;
 }

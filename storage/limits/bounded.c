@@ -237,8 +237,12 @@ static bool judge_call(sqlite3 *db, int sequence, const struct token_statement *
                        ? !stores_reads(&one) && !stores_adds_rule(call.name, call.name_len)
                        : judge_body(db, sequence, &call);
     if (bounded && call.arguments_len > 0) {
-        bounded = asprintf(&text, "EXPLAIN SELECT %.*s", (int)call.arguments_len, call.arguments) > 0 &&
-                  judge_text(db, sequence, text);
+        struct cursor names[PROCEDURES_PARAMETERS_MAX];
+        char *select = call_statement_select(&call, names);
+
+        bounded =
+            select != NULL && asprintf(&text, "EXPLAIN %s", select) > 0 && judge_text(db, sequence, text);
+        free(select);
         free(text);
     }
     return bounded;

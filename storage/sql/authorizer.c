@@ -144,6 +144,19 @@ static bool is_foreign_keys(const char *pragma)
     return sqlite3_stricmp(pragma, "foreign_keys") == 0;
 }
 
+/* The name of PRAGMA if a request may turn it on until its end; else NULL. */
+static const char *find_flag(const char *pragma)
+{
+    static const char *const flags[] = {"legacy_alter_table", "recursive_triggers"};
+
+    for (size_t i = 0; i < COUNT(flags); i++) {
+        if (sqlite3_stricmp(pragma, flags[i]) == 0) {
+            return flags[i];
+        }
+    }
+    return NULL;
+}
+
 /* Programs send PRAGMAs with each connect, to set what is so. */
 static bool changes_nothing(const struct authorizer *a, const struct pragma *p, const char *name,
                             const char *value)
@@ -196,6 +209,12 @@ static int judge_pragma(struct authorizer *a, const char *name, const char *valu
         a->pragma->mask = value != NULL ? (int)strtoll(value, NULL, 0) : AUTHORIZER_OPTIMIZE_ANALYZE;
         return SQLITE_IGNORE;
     }
+    if (a->pragma != NULL && a->sets_flags && value != NULL && find_flag(name) != NULL) {
+        /* SQLite would set it while it compiles, also for a statement that never runs. */
+        a->pragma->flag = find_flag(name);
+        a->pragma->flag_on = is_on(value);
+        return SQLITE_IGNORE;
+    }
     if (a->pragma != NULL && take_pragma(a->pragma, p, name, value)) {
         return SQLITE_OK;
     }
@@ -214,6 +233,9 @@ static int judge_pragma(struct authorizer *a, const char *name, const char *valu
         return refuse(a, "PRAGMA foreign_keys cannot be ", is_on(value) ? "turned on" : "turned off",
                       is_on(value) ? ": this cluster does not enforce them (option foreign-keys)"
                                    : " for a request that only reads");
+    }
+    if (value != NULL && !a->writer && find_flag(name) != NULL) {
+        return refuse(a, "PRAGMA ", name, " cannot be turned on for a request that only reads");
     }
     if (value != NULL && !replicated && sqlite3_stricmp(name, "writable_schema") == 0) {
         return refuse(

@@ -20,6 +20,9 @@ enum { AUTHORIZER_REASON_MAX = 200 };
 
 #define AUTHORIZER_WRITE_REFUSED "attempt to change database via query operation"
 
+/* Ends the PRAGMAs that last to the end of a request. */
+#define AUTHORIZER_FLAGS_OFF "PRAGMA legacy_alter_table = OFF; PRAGMA recursive_triggers = OFF"
+
 enum { AUTHORIZER_OPTIMIZE_LISTS = 1, AUTHORIZER_OPTIMIZE_ANALYZE = 2 }; /* of the mask of PRAGMA optimize */
 
 /* What a PRAGMA statement asks for that SQLite does not do for it: the caller does, or refuses it. */
@@ -27,8 +30,10 @@ struct authorizer_pragma {
     bool local;       /* its answer may differ between nodes */
     int foreign_keys; /* it sets them: 1 on, 0 off; -1 if not */
     bool defers;      /* it sets defer_foreign_keys, which SQLite has done when the statement is compiled */
-    bool changes;     /* it changes the content */
-    bool optimizes;   /* it is PRAGMA optimize with this MASK, of which SQLite does nothing */
+    const char *flag; /* it sets this one, which lasts to the end of the request; static, or NULL */
+    bool flag_on;
+    bool changes;   /* it changes the content */
+    bool optimizes; /* it is PRAGMA optimize with this MASK, of which SQLite does nothing */
     int mask;
 };
 
@@ -37,8 +42,9 @@ struct authorizer {
     /* For others to set. */
     bool permits; /* by the rules of this release (batch.h) a writer may use only what is known to be the same
                      everywhere; by those of the first one, all that is not known to differ */
-    bool planner; /* saw a statement that changes the schema or the statistics of the query planner */
-    bool statistics;              /* saw one that changes the statistics */
+    bool sets_flags; /* BATCH_RULES_2: a request may turn on the PRAGMAs of AUTHORIZER_FLAGS_OFF */
+    bool planner;    /* saw a statement that changes the schema or the statistics of the query planner */
+    bool statistics; /* saw one that changes the statistics */
     struct touched_tables *reads; /* gets the tables that the statements read which are compiled; or NULL */
     /* On the writer: what is compiled is a PRAGMA statement of a client, and this gets what it asks for.
      * NULL: it is none. Those that other statements use (pragma_...) are judged as ever. */

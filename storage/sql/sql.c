@@ -21,6 +21,7 @@
 #include "storage/sql/transaction_control.h"
 #include "storage/sqlite/statement.h"
 #include "storage/stores/kv.h"
+#include "storage/stores/retention.h"
 #include "storage/stores/stores.h"
 
 enum {
@@ -44,6 +45,7 @@ struct run {
     bool enforces;                  /* foreign keys, before and after the command */
     bool unenforced;                /* and not during a part of it, which must be checked */
     bool defers;                    /* defer_foreign_keys was set */
+    bool flagged;                   /* a PRAGMA of AUTHORIZER_FLAGS_OFF was turned on */
     bool closed;                    /* a statement was stopped because the node stops */
     bool lists_schema;              /* what is run may list the schema or keys: own_tables.h */
     const struct procedure *called; /* its statements are run; NULL: those of the command */
@@ -53,7 +55,7 @@ struct run {
     char *why;                      /* of FAILED; ours */
 };
 
-/* Whether the rules of this release hold: always for what only reads here. */
+/* Whether these rules, or later ones, hold: always for what only reads here. */
 static bool has_rules_1(const struct sql *s)
 {
     return s->transaction == NULL || s->rules >= BATCH_RULES_1;
@@ -357,6 +359,24 @@ static int set_foreign_keys(struct run *run, bool on, bool followed, struct erro
     return 0;
 }
 
+static int set_flag(struct run *run, const char *name, bool on, bool followed, struct error *e)
+{
+    char sql[60];
+
+    if (on && (!followed || run->t == NULL)) {
+        return fail(run, e,
+                    "PRAGMA %s = ON ends with its request: send it in one request with the statements that "
+                    "need it",
+                    name);
+    }
+    run->flagged = run->flagged || on;
+    snprintf(sql, sizeof sql, "PRAGMA %s = %d", name, on);
+    trust(run->s, true);
+    int rc = run->flagged ? statement_once(run->s->db, sql, e) : 0;
+    trust(run->s, false);
+    return rc;
+}
+
 static int optimize(struct run *run, int mask, struct error *e)
 {
     if (mask & AUTHORIZER_OPTIMIZE_LISTS) {
@@ -381,6 +401,9 @@ static int serve_pragma(struct run *run, const struct authorizer_pragma *pragma,
     if (pragma->optimizes) {
         return optimize(run, pragma->mask, e);
     }
+    if (pragma->flag != NULL) {
+        return set_flag(run, pragma->flag, pragma->flag_on, followed, e);
+    }
     if (pragma->foreign_keys >= 0) {
         return set_foreign_keys(run, pragma->foreign_keys == 1, followed, e);
     }
@@ -402,13 +425,20 @@ static int restore_settings(struct run *run, struct error *e)
     if (run->unenforced) {
         sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, run->enforces, &now);
     }
+    if (run->flagged && statement_once(run->s->db, AUTHORIZER_FLAGS_OFF, e)) {
+        return (int)e->code;
+    }
     return run->defers ? statement_once(run->s->db, "PRAGMA defer_foreign_keys = OFF", e) : 0;
 }
 
 static void put_write(const struct run *run)
 {
-    result_put_write(run->result, elapsed_ns(run), sqlite3_last_insert_rowid(run->s->db),
-                     (uint64_t)sqlite3_changes64(run->s->db));
+    struct determinism_counters counters = {0};
+
+    if (run->s->determinism != NULL) {
+        counters = determinism_counters(run->s->determinism);
+    }
+    result_put_write(run->result, elapsed_ns(run), counters.last_rowid, (uint64_t)counters.changes);
 }
 
 /* PRAGMA: what the statement asks for if it is one on the writer, else NULL. */
@@ -598,6 +628,9 @@ static int compile_next(struct run *run, struct procedure *p, struct error *e)
         int code = compile(run, &text, &statement);
         rc = code != SQLITE_OK ? failed(run, code, e) : 0;
         trust(s, true);
+        if (rc == FAILED && has_rules_2(s) && call_statement_unknown(run->why)) {
+            rc = fail(run, e, "invalid: " PROCEDURES_NO_CALL);
+        }
         if (statement != NULL) {
             rc = procedures_keep(p, statement, (const char *)text.p, e);
         }
@@ -656,18 +689,19 @@ static int run_procedure(struct run *run, struct procedure *p, struct buf *value
     return rc;
 }
 
-/* The values of the arguments in brackets, as parameters without names. */
+/* The values of the arguments in brackets, as parameters. */
 static int read_arguments(struct run *run, const struct call_statement *call, struct sql_bind *given,
                           struct buf *values, uint32_t *ret_count, struct error *e)
 {
     struct sql *s = run->s;
     sqlite3_stmt *statement = NULL;
-    char *text;
+    struct cursor names[PROCEDURES_PARAMETERS_MAX] = {{.p = NULL}};
 
     if (strspn(call->arguments, " \t\r\n") >= call->arguments_len) {
         return 0;
     }
-    if (asprintf(&text, "SELECT %.*s", (int)call->arguments_len, call->arguments) < 0) {
+    char *text = call_statement_select(call, has_rules_2(s) ? names : NULL);
+    if (text == NULL) {
         return error_set(e, Q_NOMEM, "out of memory");
     }
     trust(s, false);
@@ -679,12 +713,15 @@ static int read_arguments(struct run *run, const struct call_statement *call, st
 
         *ret_count = step == SQLITE_ROW ? (uint32_t)sqlite3_column_count(statement) : 0;
         for (int i = 0; i < (int)*ret_count; i++) {
+            const struct cursor *name =
+                i < PROCEDURES_PARAMETERS_MAX && names[i].p != NULL ? &names[i] : NULL;
             struct value v;
 
             if (!sql_bind_column(statement, i, &v)) {
                 step = SQLITE_NOMEM;
             }
-            command_put_parameter(values, "", 0, &v);
+            command_put_parameter(values, name != NULL ? (const char *)name->p : "",
+                                  name != NULL ? cursor_left(name) : 0, &v);
         }
         rc = step == SQLITE_ROW || step == SQLITE_DONE ? buf_check(values, "the arguments of a call", e)
                                                        : failed(run, step, e);
@@ -706,7 +743,7 @@ static int make_store(struct run *run, const struct call_statement *call, struct
     size_t at = run->result->len;
     struct stores_procedure one;
 
-    if (run->t == NULL || !stores_find(call->name, call->name_len, &one)) {
+    if (run->t == NULL || !stores_find_by_rules(call->name, call->name_len, run->s->rules, &one)) {
         return fail_with(run, e);
     }
     struct stores_text tables = stores_tables(&one);
@@ -757,29 +794,23 @@ static int compile_all(struct run *run, struct procedure *p, struct error *e)
         before = p->statements;
         rc = compile_next(run, p, e);
     }
-    return rc;
+    return rc == 0 && has_rules_2(run->s) && procedures_check_parameters(p, e) ? fail_with(run, e) : rc;
 }
 
-/* A rule that was added does what it does with the first rows, and that is taken back: so a column that is
- * not there, or a constraint, refuses the rule and not its first call. VALUES begin with its name. */
+/* A rule that was added with these VALUES is tried, and that is taken back. */
 static int try_rule(struct run *run, const struct buf *values, struct error *e)
 {
     const struct command_sql nothing = {.parameters = 0};
     struct sql_bind given = sql_bind_of(&nothing);
-    struct cursor parameter = cursor_of(values->data, values->len), ignored;
-    struct value name = command_parameter(&parameter, &ignored);
     size_t at = run->result->len;
-    char *sql;
+    char *sql = retention_trial(cursor_of(values->data, values->len), run->s->rules);
 
-    int n = asprintf(&sql, "CALL \"rule:%.*s.check\"; EXPLAIN CALL \"rule:%.*s.ready\"",
-                     (int)cursor_left(&name.bytes), (const char *)name.bytes.p, (int)cursor_left(&name.bytes),
-                     (const char *)name.bytes.p);
-    if (n < 0) {
+    if (sql == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for a rule");
     }
-    int rc =
-        transaction_save(run->t, e) != 0 ? (int)e->code : run_all(run, cursor_of(sql, (size_t)n), &given, e);
-    free(sql);
+    int rc = transaction_save(run->t, e) != 0 ? (int)e->code
+                                              : run_all(run, cursor_of(sql, strlen(sql)), &given, e);
+    sqlite3_free(sql);
     if (rc == 0) {
         rc = check_foreign_keys(run, e);
     }
@@ -907,6 +938,22 @@ static bool writes_own(const struct call_statement *call)
     return stores_owns(names[0]);
 }
 
+/* As after a trigger, last_insert_rowid() and changes() are after a call what they were before it. */
+static int call_keeping_counters(struct run *run, const struct call_statement *call, struct sql_bind *given,
+                                 struct error *e)
+{
+    if (run->t == NULL || !has_rules_2(run->s)) {
+        return call_procedure(run, call, given, e);
+    }
+    struct determinism_counters before = determinism_counters(run->s->determinism);
+    int rc = call_procedure(run, call, given, e);
+    if (rc > 0 || transaction_lost(run->t)) {
+        return rc;
+    }
+    int code = determinism_restore_counters(run->s->determinism, &before);
+    return code == SQLITE_OK ? rc : failed(run, code, e);
+}
+
 static int run_call(struct run *run, const struct call_statement *call, struct sql_bind *given,
                     struct error *e)
 {
@@ -917,7 +964,7 @@ static int run_call(struct run *run, const struct call_statement *call, struct s
         run->result->max = STORE_CALL_RESULT_MAX; /* until the command ends */
     }
     if (rc == 0) {
-        rc = call_procedure(run, call, given, e);
+        rc = call_keeping_counters(run, call, given, e);
         rc = rc == FAILED && run->t == NULL && writes_own(call) ? fail(run, e, SQL_WRITE_REFUSED) : rc;
     }
     run->may_only_read = before;
@@ -1230,7 +1277,9 @@ static int run_command(struct sql *s, const struct command *command, uint64_t ti
     if (rc == 0 && run.closed) {
         result_refuse(result, Q_CLOSED, "this node is stopping");
     }
-    rc = rc == 0 ? restore_settings(&run, e) : rc;
+    struct error later; /* after an error, too: the entry may be tried again */
+    int restored = restore_settings(&run, rc == 0 ? e : &later);
+    rc = rc == 0 ? restored : rc;
     if (t != NULL && s->changes != NULL && (rc != 0 || !keep || transaction_lost(t))) {
         changes_forget(s->changes);
     }

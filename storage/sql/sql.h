@@ -14,7 +14,7 @@
  * A statement reads if SQLite says that it cannot change the database, or if it begins with EXPLAIN. In a
  * QUERY, and on a reader, a statement that writes fails.
  *
- * By the rules of this release (batch.h), on the writer:
+ * From BATCH_RULES_1 on (batch.h), on the writer:
  *     PRAGMA foreign_keys = OFF    lasts to the end of the command or to ON; then all rows are
  *                                  checked: if one has no parent, nothing of the command is done
  *     PRAGMA of one node           is not run: WRITE in an EXECUTE, else an ERROR
@@ -23,6 +23,10 @@
  *                                  brackets its parameters are those of the string. A reader does
  *                                  it, too, if the procedure only reads
  *     ROLLBACK at the very end     of a COMMAND_TRANSACTION: EMPTY; nothing of the command is done
+ *
+ * From BATCH_RULES_2 on, PRAGMA legacy_alter_table and recursive_triggers can be on until the end of the
+ * command; a CALL takes arguments as NAME => VALUE, and leaves last_insert_rowid() and changes() as they
+ * were.
  *
  * Where the command says what its sender may do (rights.h), a statement that needs more fails. The body of a
  * procedure runs with the permissions to read and to write, whoever calls it, that of a store with all.

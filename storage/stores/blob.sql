@@ -61,7 +61,7 @@ SELECT content, size, sha256, type, at FROM blob_names WHERE name = :name;
 SELECT hash, (SELECT data FROM blob_pieces p WHERE p.hash = b.hash) AS data FROM blob_parts b WHERE content = :content AND number = :number;
 
 -- procedure blob.list(prefix='', after='', max=100)
-SELECT name, size, sha256, type, at FROM blob_names WHERE name >= :prefix AND name > :after AND name < :prefix || CAST(x'ff' AS TEXT)
+SELECT name, size, sha256, type, at FROM blob_names WHERE name >= max(CAST(:prefix AS TEXT), CAST(:after AS TEXT)) AND name <> :after AND name < :prefix || CAST(x'ff' AS TEXT)
   ORDER BY name LIMIT max(0, min(:max, 10000));
 
 -- procedure blob.delete(name, match=null)

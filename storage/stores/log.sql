@@ -14,21 +14,32 @@ CREATE VIEW log_surplus AS SELECT l.*, CASE WHEN e.first <= e.last - l.count OR 
 -- expected: the last position that the writer knows; another writer was faster if the log has grown since.
 SELECT assert(:expected IS NULL OR :expected = ifnull((SELECT last FROM log_ends WHERE log = :log), 0), 'conflict', 'the log has another last position');
 INSERT INTO log_ends(log, last, bytes) VALUES(:log, 1, length(CAST(:body AS BLOB))) ON CONFLICT DO UPDATE SET last = last + 1, bytes = bytes + excluded.bytes;
-INSERT INTO log_records SELECT log, last, now_ms(), length(CAST(:body AS BLOB)), :key, :body FROM log_ends WHERE log = :log RETURNING position;
+INSERT INTO log_records SELECT log, last, now_ms(), length(CAST(:body AS BLOB)), :key, :body FROM log_ends WHERE log = :log;
+-- A log that is beyond a limit loses a record for each that it gets: log.sweep alone would not keep up with a fast writer.
+UPDATE log_ends SET first = first + 1, bytes = bytes - (SELECT r.bytes FROM log_records r WHERE r.log = :log AND r.position = log_ends.first)
+  WHERE log = :log AND EXISTS(SELECT 1 FROM log_surplus WHERE log = :log AND since <= now_ms());
+DELETE FROM log_records WHERE log = :log AND position = (SELECT first - 1 FROM log_ends WHERE log = :log);
+SELECT last AS position FROM log_ends WHERE log = :log;
 
 -- procedure log.read(log, from=1, max=100, bytes=1000000)
 -- Never skips what a trim took away without saying so. At least one record, however large. Only bodies that it returns are read.
 SELECT assert(max(:from, 1) >= ifnull((SELECT first FROM log_ends WHERE log = :log), 1), 'gone', 'records from there on were trimmed; the log begins at ' || (SELECT first FROM log_ends WHERE log = :log));
+SELECT assert(:from <= last + 1, 'gone', 'the log ends at position ' || last || ', before ' || :from || ': it may have been restored from a backup')
+  FROM (SELECT ifnull((SELECT last FROM log_ends WHERE log = :log), 0) AS last);
 SELECT position, at, key, (SELECT body FROM log_records r WHERE r.rowid = l.id) AS body FROM (SELECT id, position, at, key, bytes, sum(bytes) OVER (ORDER BY position) AS upto
   FROM (SELECT rowid AS id, position, at, key, bytes FROM log_records WHERE log = :log AND position >= :from ORDER BY position LIMIT max(0, :max))) l
   WHERE upto <= :bytes OR upto = bytes ORDER BY position;
 
 -- procedure log.read.ready(log, from=1, max=100, bytes=1000000)
+SELECT assert(:from <= last + 1, 'gone', 'the log ends at position ' || last || ', before ' || :from || ': it may have been restored from a backup')
+  FROM (SELECT ifnull((SELECT last FROM log_ends WHERE log = :log), 0) AS last);
 SELECT CASE WHEN ifnull((SELECT last FROM log_ends WHERE log = :log), 0) >= :from THEN 0 END;
 
 -- procedure log.commit(log, group, position number, expected number=null)
 -- Repeating it is no error. Without expected it goes forward only.
-SELECT assert(:position BETWEEN 0 AND ifnull((SELECT last FROM log_ends WHERE log = :log), 0), 'invalid', 'the log has no such position');
+SELECT assert(:position >= 0, 'invalid', 'the log has no such position'),
+    assert(:position <= last, 'gone', 'the log has no such position: it ends at ' || last || ', and may have been restored from a backup')
+  FROM (SELECT ifnull((SELECT last FROM log_ends WHERE log = :log), 0) AS last);
 SELECT assert(CASE WHEN :expected IS NULL THEN :position >= now ELSE now IN (:expected, :position) END, 'conflict', 'the group is at position ' || now)
   FROM (SELECT ifnull((SELECT position FROM log_groups WHERE log = :log AND name = :group), 0) AS now);
 INSERT INTO log_groups VALUES(:log, :group, :position) ON CONFLICT DO UPDATE SET position = excluded.position RETURNING position;
@@ -45,10 +56,14 @@ DELETE FROM log_records WHERE log = :log AND position < (SELECT first FROM log_e
 SELECT changes() AS removed, first, last FROM log_ends WHERE log = :log;
 
 -- procedure log.configure(log, age=null, count number=null, bytes number=null)
--- From now on the log is trimmed by itself. Without a limit it is not.
-SELECT assert(min(ifnull(ms(:age), 0), ifnull(:count, 0), ifnull(:bytes, 0)) >= 0, 'invalid', 'a limit must not be negative');
-DELETE FROM log_limits WHERE log = :log;
-INSERT INTO log_limits SELECT :log, ms(:age), :count, :bytes WHERE coalesce(:age, :count, :bytes) IS NOT NULL RETURNING *;
+-- From now on the log is trimmed by itself. A limit that is not given stays, and -1 takes it away; a call without any takes all away.
+SELECT assert(min(ifnull(ms(nullif(nullif(:age, -1), '-1')), 0), ifnull(nullif(:count, -1), 0), ifnull(nullif(:bytes, -1), 0)) >= 0,
+  'invalid', 'a limit must not be negative, but -1 takes it away');
+INSERT INTO log_limits(log) VALUES(:log) ON CONFLICT DO NOTHING;
+UPDATE log_limits SET age = iif(:age IN (-1, '-1'), NULL, coalesce(ms(:age), age)), count = nullif(coalesce(:count, count), -1),
+  bytes = nullif(coalesce(:bytes, bytes), -1) WHERE log = :log;
+DELETE FROM log_limits WHERE log = :log AND (coalesce(:age, :count, :bytes) IS NULL OR coalesce(age, count, bytes) IS NULL);
+SELECT * FROM log_limits WHERE log = :log;
 
 -- procedure log.sweep() every 10s
 -- At most 1,000 records, of up to 10 logs.
@@ -81,7 +96,7 @@ DELETE FROM log_changes WHERE name = :table RETURNING name;
 -- Repeating it is no error: it goes forward only.
 SELECT assert(EXISTS (SELECT 1 FROM log_changes WHERE name = :table), 'not_found', 'the table ' || :table || ' is not followed: call changes.enable');
 SELECT assert(:position BETWEEN 0 AND ifnull((SELECT last FROM log_ends WHERE log = (SELECT 'changes.' || name FROM log_changes WHERE name = :table)), 0),
-  'invalid', 'the changes of ' || :table || ' have no such position');
+  iif(:position < 0, 'invalid', 'gone'), 'the changes of ' || :table || ' have no such position');
 INSERT INTO log_groups SELECT 'changes.' || name, :group, :position FROM log_changes WHERE name = :table
   ON CONFLICT DO UPDATE SET position = max(position, excluded.position) RETURNING position;
 
@@ -98,7 +113,8 @@ SELECT position, at, (SELECT body FROM log_records r WHERE r.rowid = l.id) AS bo
   WHERE upto <= :bytes OR upto = bytes ORDER BY position;
 
 -- procedure changes.read.ready(table, from=0, max=100, bytes=1000000, group=null)
-SELECT CASE WHEN last >= coalesce(nullif(:from, 0), (SELECT position + 1 FROM log_groups g WHERE g.log = e.log AND g.name = :group), 1) THEN 0 END
+-- Also behind the end, where the call says that the changes are gone.
+SELECT CASE WHEN last + 1 <> coalesce(nullif(:from, 0), (SELECT position + 1 FROM log_groups g WHERE g.log = e.log AND g.name = :group), 1) THEN 0 END
   FROM log_ends e WHERE log = (SELECT 'changes.' || name FROM log_changes WHERE name = :table);
 
 -- procedure changes.forget(keys, forget=1)

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/spelling.h"
+#include "storage/commands/batch.h"
 #include "storage/sqlite/statement.h"
 #include "storage/stores/stores.h"
 
@@ -38,7 +39,15 @@ static void forget(struct procedure *p)
 
 void procedures_init(struct procedures *p, sqlite3 *db)
 {
-    *p = (struct procedures){.db = db};
+    *p = (struct procedures){.db = db, .rules = BATCH_RULES_MAX};
+}
+
+void procedures_use_rules(struct procedures *p, uint8_t rules)
+{
+    if (rules != p->rules) {
+        procedures_close(p);
+        p->rules = rules;
+    }
 }
 
 void procedures_close(struct procedures *p)
@@ -265,8 +274,10 @@ static int not_found(const struct procedures *p, const char *name, size_t n, str
     struct stores_procedure one;
 
     for (unsigned i = 0; stores_procedure(i, &one); i++) {
-        buf_put_bytes(&names, one.name.p, one.name.n);
-        buf_put_u8(&names, 0);
+        if (stores_find_by_rules(one.name.p, one.name.n, p->rules, &one)) {
+            buf_put_bytes(&names, one.name.p, one.name.n);
+            buf_put_u8(&names, 0);
+        }
     }
     if (p->find != NULL) {
         statement_names(p->db, "SELECT name FROM main." PROCEDURES_TABLE " ORDER BY name", &names);
@@ -312,6 +323,7 @@ static int find_in_stores(struct procedures *p, const struct stores_procedure *o
             return rc;
         }
         stores_ends(one, (*place)->tables);
+        (*place)->null_is_default = p->rules >= BATCH_RULES_2;
     }
     struct procedure *found = *place;
     bool made = has_table(p->db, found->tables[0]) && has_table(p->db, found->tables[1]);
@@ -357,8 +369,8 @@ int procedures_find(struct procedures *p, const char *name, size_t n, struct pro
 {
     struct procedure **place = place_of(p, name, n);
     struct stores_procedure one;
-    bool of_store =
-        (is_kept(*place, name, n) && (*place)->tables[0][0] != '\0') || stores_find(name, n, &one);
+    bool of_store = (is_kept(*place, name, n) && (*place)->tables[0][0] != '\0') ||
+                    stores_find_by_rules(name, n, p->rules, &one);
 
     if (is_kept(*place, name, n) && (*place)->tables[0][0] != '\0') {
         one = (struct stores_procedure){.name = {name, n}};
@@ -416,6 +428,30 @@ static unsigned index_of(const struct procedure *p, const struct cursor *name)
     return i;
 }
 
+int procedures_check_parameters(const struct procedure *p, struct error *e)
+{
+    for (unsigned i = 0; i < p->statements; i++) {
+        for (int k = 1; k <= sqlite3_bind_parameter_count(p->statement[i]); k++) {
+            const char *used = sqlite3_bind_parameter_name(p->statement[i], k);
+            bool named = used != NULL && *used != '?';
+            const struct cursor name = named ? cursor_of(used + 1, strlen(used + 1)) : cursor_of(NULL, 0);
+
+            if (!named || (p->infers && index_of(p, &name) == p->parameters && *used != ':')) {
+                return error_set(e, Q_INVALID, "invalid: %s uses the parameter %.100s: write it as :NAME",
+                                 p->name, used != NULL ? used : "?");
+            }
+            if (index_of(p, &name) == p->parameters && strcmp(used, ":" PROCEDURES_CALL) != 0) {
+                return error_set(
+                    e, Q_INVALID,
+                    "invalid: %s uses %.100s, which is not in its list of parameters \"%.100s\": "
+                    "give a new list with --parameters",
+                    p->name, used, p->source);
+            }
+        }
+    }
+    return 0;
+}
+
 /* Text that is a number becomes one: command lines and forms have nothing else. False: V is neither a number
  * nor NULL. */
 static bool take_number(struct value *v)
@@ -458,7 +494,7 @@ int procedures_arguments(const struct procedure *p, struct cursor given, uint32_
                              p->parameter[at].name, p->name);
         }
         value[at] = v;
-        has[at] = true;
+        has[at] = v.type != VALUE_NULL || !p->null_is_default;
     }
     for (unsigned i = 0; i < p->parameters; i++) {
         const struct procedure_parameter *parameter = &p->parameter[i];
@@ -525,4 +561,39 @@ bool call_statement_read(const struct token_statement *s, struct call_statement 
     }
     *ret_call = call;
     return true;
+}
+
+char *call_statement_select(const struct call_statement *call, struct cursor *names)
+{
+    static const char select[] = "SELECT ";
+    const char *at = call->arguments, *end = at + call->arguments_len;
+    unsigned argument = 0, depth = 0;
+    struct token t, arrow;
+    char *text;
+
+    if (asprintf(&text, "%s%.*s", select, (int)call->arguments_len, call->arguments) < 0) {
+        return NULL;
+    }
+    for (bool begins = true;
+         names != NULL && argument < PROCEDURES_PARAMETERS_MAX && token_next(&at, end, &t);) {
+        const char *behind = at;
+
+        if (begins && t.kind == TOKEN_WORD && token_next(&behind, end, &arrow) && end - arrow.p >= 2 &&
+            memcmp(arrow.p, "=>", 2) == 0) {
+            names[argument] = cursor_of(t.p, t.n);
+            memset(text + strlen(select) + (t.p - call->arguments), ' ', (size_t)(arrow.p + 2 - t.p));
+        }
+        depth += token_is_byte(&t, '(');
+        depth -= token_is_byte(&t, ')');
+        begins = depth == 0 && token_is_byte(&t, ',');
+        argument += begins;
+    }
+    return text;
+}
+
+bool call_statement_unknown(const char *why)
+{
+    static const char near[] = "near \"CALL\"";
+
+    return strncasecmp(why, near, sizeof near - 1) == 0;
 }

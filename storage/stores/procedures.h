@@ -5,7 +5,8 @@
  *     stored_procedures(name, parameters, body)
  *
  * PARAMETERS is a list such as "queue, max=1, delay=5m, note='a, b', id number, key=null": one without a
- * value must be given, to a store's procedure also not as NULL. One that is a number, or has a number as its
+ * value must be given, to a store's procedure also not as NULL; for the others of a store's procedure NULL is
+ * their value, from BATCH_RULES_2 on. One that is a number, or has a number as its
  * value, takes numbers, also as text, and NULL. PARAMETERS NULL: those that BODY uses, all of them required.
  * BODY is statements, which use them as :queue, :max, ...; :call stands for a number that is drawn for each
  * call (call_functions.h). The statements are compiled when they first run, and kept as long as the table
@@ -26,6 +27,9 @@
     "CREATE TABLE IF NOT EXISTS " PROCEDURES_TABLE "(name TEXT PRIMARY KEY, parameters TEXT,"                \
     " body TEXT NOT NULL) WITHOUT ROWID"
 #define PROCEDURES_CALL "call" /* no parameter may have this name */
+#define PROCEDURES_NO_CALL                                                                                   \
+    "a procedure cannot contain CALL: send the calls in one transaction, or copy their SQL (quorate "        \
+    "procedure show NAME)"
 
 enum { PROCEDURES_KEPT = 64, PROCEDURES_PARAMETERS_MAX = 64, PROCEDURES_NAME_MAX = 128 };
 
@@ -49,6 +53,7 @@ struct procedure {
     const char *next; /* in BODY: behind the last statement that was compiled */
     uint64_t used;
     char tables[2][STORES_NAME_MAX]; /* of a store: it is made if both are there; "" for others */
+    bool null_is_default;            /* of a parameter that has one */
     bool made;                       /* it was when the statements were compiled */
     bool guarded;                    /* they were compiled with a look at permissions */
 };
@@ -57,12 +62,16 @@ struct procedure {
 struct procedures {
     sqlite3 *db;
     sqlite3_stmt *find; /* NULL: there was no table yet */
+    uint8_t rules;      /* of the stores' procedures */
     uint64_t calls;
     struct procedure *kept[PROCEDURES_KEPT];
 };
 
 /* DB is kept until close, which comes before sqlite3_close(). */
 void procedures_init(struct procedures *p, sqlite3 *db);
+/* The stores' procedures are from now on those of these RULES (batch.h); at first of the newest. Not during a
+ * call. */
+void procedures_use_rules(struct procedures *p, uint8_t rules);
 /* A zeroed struct may be closed. */
 void procedures_close(struct procedures *p);
 
@@ -75,6 +84,9 @@ int procedures_find(struct procedures *p, const char *name, size_t n, struct pro
 void procedures_guard(struct procedure *p, bool guarded);
 /* Keeps STATEMENT, the next one of BODY, which ends at NEXT. Errors: Q_NOMEM; then it is finalized. */
 int procedures_keep(struct procedure *p, sqlite3_stmt *statement, const char *next, struct error *e);
+
+/* Q_INVALID: a statement that P keeps uses a parameter that no call can give it; the text names it. */
+int procedures_check_parameters(const struct procedure *p, struct error *e);
 
 /* Appends the parameters of a call to VALUES (command_put_parameter()): those GIVEN, COUNT of them, by name
  * or in their order, and what the others are without. ret_count: how many there are. Errors: Q_INVALID: one
@@ -96,5 +108,10 @@ struct call_statement {
 bool call_statement_is(const struct token_statement *s);
 /* Only of such a statement. False: the rest is wrong. */
 bool call_statement_read(const struct token_statement *s, struct call_statement *ret_call);
+/* The SELECT of its arguments, to be freed; NULL: no memory. NAMES has PROCEDURES_PARAMETERS_MAX places: that
+ * of an argument "NAME => VALUE" gets the name, borrowed from CALL. NAMES NULL: no argument has one. */
+char *call_statement_select(const struct call_statement *call, struct cursor *names);
+/* Whether WHY is SQLite's error for a CALL in the SQL that it was given. */
+bool call_statement_unknown(const char *why);
 
 #endif

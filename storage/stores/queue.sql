@@ -96,18 +96,18 @@ SELECT CASE WHEN (SELECT running FROM queue_settings WHERE queue = :queue) <=
 
 -- procedure queue.ack(id number, lease number)
 -- A message that is gone is acknowledged already: repeating it is no error. Late is fine, unless another consumer has got it.
-SELECT assert(NOT EXISTS(SELECT 1 FROM queue_messages WHERE id = :id AND lease IS NOT :lease), 'conflict', 'the lease is no longer yours');
+SELECT assert(NOT EXISTS(SELECT 1 FROM queue_messages WHERE id = :id AND lease IS NOT :lease), 'conflict', 'the lease is no longer yours (message ' || :id || ')');
 DELETE FROM queue_messages WHERE id = :id RETURNING id;
 
 -- procedure queue.retry(id number, lease number, delay=null, error=null)
 -- Without a delay: 2 s after the first attempt, then twice as long each time, at most an hour and eight minutes.
-SELECT assert(EXISTS(SELECT 1 FROM queue_messages WHERE id = :id AND lease = :lease AND failed_at IS NULL), 'conflict', 'the lease is no longer yours');
+SELECT assert(EXISTS(SELECT 1 FROM queue_messages WHERE id = :id AND lease = :lease AND failed_at IS NULL), 'conflict', 'the lease is no longer yours (message ' || :id || ')');
 UPDATE queue_messages SET lease = NULL, due_at = now_ms() + coalesce(ms(:delay), 1000 << min(attempts, 12)), error = :error,
   failed_at = CASE WHEN attempts >= attempts_max THEN now_ms() END WHERE id = :id RETURNING id, due_at, failed_at;
 
 -- procedure queue.extend(id number, lease number, visible)
 SELECT assert(ms(:visible) > 0, 'invalid', 'visible must be more than 0');
-SELECT assert(EXISTS(SELECT 1 FROM queue_messages WHERE id = :id AND lease = :lease AND failed_at IS NULL), 'conflict', 'the lease is no longer yours');
+SELECT assert(EXISTS(SELECT 1 FROM queue_messages WHERE id = :id AND lease = :lease AND failed_at IS NULL), 'conflict', 'the lease is no longer yours (message ' || :id || ')');
 UPDATE queue_messages SET due_at = now_ms() + ms(:visible) WHERE id = :id RETURNING id, due_at;
 
 -- procedure queue.redrive(queue, max=1000)
@@ -134,4 +134,5 @@ SELECT (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at I
   (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 1) AS blocked,
   (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NOT NULL)
     + (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND attempts >= attempts_max AND due_at <= now_ms()) AS failed,
-  now_ms() - (SELECT min(due_at) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND due_at <= now_ms()) AS oldest;
+  now_ms() - (SELECT min(due_at) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND due_at <= now_ms()) AS oldest,
+  (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND due_at > now_ms() AND lease IS NULL) AS delayed;

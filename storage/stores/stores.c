@@ -4,10 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "storage/commands/batch.h"
 #include "storage/sql/authorizer.h"
 
 extern const char stores_audit_sql[], stores_queue_sql[], stores_log_sql[], stores_task_sql[],
-    stores_usage_sql[], stores_kv_sql[], stores_job_sql[], stores_blob_sql[];
+    stores_usage_sql[], stores_kv_sql[], stores_job_sql[], stores_blob_sql[], stores_rules_1_sql[];
 
 static const char *const stores[] = {stores_audit_sql, stores_queue_sql, stores_log_sql, stores_task_sql,
                                      stores_usage_sql, stores_kv_sql,    stores_job_sql, stores_blob_sql};
@@ -50,6 +51,11 @@ static bool next_procedure(const char **at, struct stores_procedure *ret_procedu
     return true;
 }
 
+static bool is_named(const struct stores_procedure *p, const char *name, size_t n)
+{
+    return p->name.n == n && memcmp(p->name.p, name, n) == 0;
+}
+
 /* The procedure NAME, or, if that is NULL, number I of all. */
 static bool find(const char *name, size_t n, unsigned i, struct stores_procedure *ret_procedure)
 {
@@ -57,8 +63,7 @@ static bool find(const char *name, size_t n, unsigned i, struct stores_procedure
         const char *at = stores[k];
 
         while (next_procedure(&at, ret_procedure)) {
-            const struct stores_text *one = &ret_procedure->name;
-            if (name != NULL ? one->n == n && memcmp(one->p, name, n) == 0 : i-- == 0) {
+            if (name != NULL ? is_named(ret_procedure, name, n) : i-- == 0) {
                 ret_procedure->store = stores[k];
                 return true;
             }
@@ -77,6 +82,24 @@ bool stores_find(const char *name, size_t n, struct stores_procedure *ret_proced
     return find(name, n, 0, ret_procedure);
 }
 
+bool stores_find_by_rules(const char *name, size_t n, uint8_t rules, struct stores_procedure *ret_procedure)
+{
+    const char *at = stores_rules_1_sql;
+    struct stores_procedure old;
+
+    if (!stores_find(name, n, ret_procedure)) {
+        return false;
+    }
+    while (rules < BATCH_RULES_2 && next_procedure(&at, &old)) {
+        if (is_named(&old, name, n)) {
+            ret_procedure->parameters = old.parameters;
+            ret_procedure->body = old.body;
+            break;
+        }
+    }
+    return ret_procedure->body.n > 0;
+}
+
 bool stores_asks(const char *name, size_t n)
 {
     return n > strlen(".ready") && memcmp(name + n - strlen(".ready"), ".ready", strlen(".ready")) == 0;
@@ -92,7 +115,7 @@ bool stores_reads(const struct stores_procedure *p)
         return true;
     }
     for (size_t i = 0; i < sizeof readers / sizeof readers[0]; i++) {
-        if (strlen(readers[i]) == p->name.n && memcmp(readers[i], p->name.p, p->name.n) == 0) {
+        if (is_named(p, readers[i], strlen(readers[i]))) {
             return true;
         }
     }

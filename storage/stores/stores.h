@@ -5,8 +5,8 @@
  * has it. With "every 10s" behind it the leader calls the procedure at that interval (in s, m or h), if
  * NAME.ready, which it must have, names a time that has come: see cluster/requests/jobs.h.
  *
- * Every node must make the same of them, so what a release has brought stays as it is: a change of these
- * files needs new rules (batch.h), and the files of the older ones. */
+ * Every node must make the same of them, so a change of a procedure needs new rules (batch.h), and its old
+ * text stays for entries of the older ones: see stores/rules_1.sql. The SQL of the tables never changes. */
 #ifndef QUORATE_STORAGE_STORES_STORES_H
 #define QUORATE_STORAGE_STORES_STORES_H
 
@@ -30,6 +30,8 @@ struct stores_procedure {
 bool stores_procedure(unsigned i, struct stores_procedure *ret_procedure);
 /* The one of this name. False: no store has it. */
 bool stores_find(const char *name, size_t n, struct stores_procedure *ret_procedure);
+/* The same for an entry of the log, which may have older RULES (batch.h). */
+bool stores_find_by_rules(const char *name, size_t n, uint8_t rules, struct stores_procedure *ret_procedure);
 /* Whether NAME is that of a procedure that says when to call another one: NAME.ready. */
 bool stores_asks(const char *name, size_t n);
 /* Whether it only reads, as each NAME.ready does. All others surely take little, whatever the tables hold. */

@@ -8,7 +8,10 @@ CREATE TABLE task_states(task TEXT NOT NULL, version INTEGER NOT NULL, agent TEX
 SELECT assert(ms(:lease) > 0, 'invalid', 'lease must be more than 0');
 SELECT assert(0, 'conflict', 'held by ' || agent || ' for ' || (until - now_ms()) || ' ms') FROM task_owners WHERE task = :task AND agent <> :agent AND until > now_ms();
 INSERT INTO task_owners VALUES(:task, :agent, :call, now_ms() + ms(:lease), 0)
-  ON CONFLICT DO UPDATE SET agent = excluded.agent, token = excluded.token, until = excluded.until RETURNING token, until, version;
+  ON CONFLICT DO UPDATE SET agent = excluded.agent, token = excluded.token, until = excluded.until;
+-- Larger data is left to task.load: the answer must be short enough to be kept for a retry.
+SELECT token, until, version,
+  (SELECT data FROM task_states s WHERE s.task = :task AND s.version = o.version AND length(CAST(data AS BLOB)) <= 15000) AS data FROM task_owners o WHERE task = :task;
 
 -- procedure task.claim.ready(task, agent, lease=60s)
 -- From when on a call can find something.

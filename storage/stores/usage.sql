@@ -22,7 +22,10 @@ SELECT assert(iif(type = 'text', json_type(iif(json_valid(value), value, 'null')
 SELECT assert(abs(CAST(value AS REAL)) < 9e12, 'invalid', 'the metric ' || key || ' must be below 9000000000000') FROM json_each(:metrics);
 INSERT INTO usage_records(number, id, agent_id, task_id, consumer_id, at) VALUES(:call, :id, :agent_id, :task_id, :consumer_id, coalesce(:at, now_ms()))
   ON CONFLICT(id) DO NOTHING;
-INSERT INTO usage_values SELECT :call, key, CAST(round(CAST(value AS REAL) * 1000000) AS INTEGER) FROM json_each(:metrics)
+-- The whole part and the fraction apart: together they may have more digits than a REAL.
+INSERT INTO usage_values SELECT :call, key, whole * 1000000 + CAST(round(1000000 * iif(digits, sign(number) * ('0' || substr(value, instr(value, '.'))), number - whole)) AS INTEGER)
+  FROM (SELECT *, CAST(iif(digits, value, number) AS INTEGER) AS whole
+    FROM (SELECT key, value, CAST(value AS REAL) AS number, type = 'text' AND value GLOB '*.*' AND value NOT GLOB '*[eE]*' AS digits FROM json_each(:metrics)))
   WHERE EXISTS(SELECT 1 FROM usage_records WHERE number = :call);
 SELECT :id AS id, EXISTS(SELECT 1 FROM usage_records WHERE number = :call) AS counted;
 
@@ -31,12 +34,21 @@ SELECT id, task_id, consumer_id, at,
     (SELECT json_group_object(metric, CASE WHEN millionths % 1000000 = 0 THEN millionths / 1000000 ELSE millionths / 1e6 END) FROM usage_values WHERE record = number) AS metrics
   FROM usage_records WHERE agent_id = :agent_id AND at >= coalesce(:from, 0) AND at < coalesce(:to, 9e15) ORDER BY at, number LIMIT max(0, min(:max, 10000));
 
--- procedure usage.total(agent_id=null, consumer_id=null, period=null, from number=null, to number=null)
--- period: hour, day or month, in UTC; without it one total for each metric.
-SELECT assert(:period IS NULL OR :period IN ('hour', 'day', 'month'), 'invalid', 'period must be hour, day or month');
-SELECT period, metric, CASE WHEN sum % 1000000 = 0 THEN sum / 1000000 ELSE sum / 1e6 END AS total, records FROM (
-  SELECT CASE :period WHEN 'hour' THEN strftime('%Y-%m-%dT%H', at / 1000, 'unixepoch') WHEN 'day' THEN date(at / 1000, 'unixepoch')
-      WHEN 'month' THEN strftime('%Y-%m', at / 1000, 'unixepoch') END AS period, metric, sum(millionths) AS sum, count(*) AS records
-    FROM usage_records JOIN usage_values ON record = number
-    WHERE (:agent_id IS NULL OR agent_id = :agent_id) AND (:consumer_id IS NULL OR consumer_id = :consumer_id) AND at >= coalesce(:from, 0) AND at < coalesce(:to, 9e15)
-    GROUP BY 1, 2) ORDER BY 1, 2;
+-- procedure usage.total(agent_id=null, consumer_id=null, period=null, from number=null, to number=null, by=null)
+-- period: hour, day or month, in UTC; by: agent_id, consumer_id or task_id; without them one total for each metric.
+SELECT assert(:period IS NULL OR :period IN ('hour', 'day', 'month'), 'invalid', 'period must be hour, day or month'),
+  assert(:by IS NULL OR :by IN ('agent_id', 'consumer_id', 'task_id'), 'invalid', 'by must be agent_id, consumer_id or task_id');
+-- Records are found by the index of consumers, or by that of agents: for one agent, or for each in turn.
+WITH RECURSIVE agents(id) AS (SELECT coalesce(CAST(:agent_id AS TEXT), (SELECT min(agent_id) FROM usage_records)) WHERE :consumer_id IS NULL
+    UNION ALL SELECT (SELECT min(agent_id) FROM usage_records WHERE agent_id > a.id) FROM agents a WHERE :agent_id IS NULL AND a.id IS NOT NULL),
+  chosen AS (SELECT r.* FROM agents a CROSS JOIN usage_records r ON r.agent_id = a.id AND at >= coalesce(:from, 0) AND at < coalesce(:to, 9e15)
+    UNION ALL SELECT * FROM usage_records WHERE consumer_id = :consumer_id AND at >= coalesce(:from, 0) AND at < coalesce(:to, 9e15)
+      AND (:agent_id IS NULL OR agent_id = :agent_id)),
+  -- sum() fails beyond 64 bits, so millions, ones and millionths are added apart; * and + go on with a REAL there.
+  sums AS (SELECT CASE :period WHEN 'hour' THEN strftime('%Y-%m-%dT%H', at / 1000, 'unixepoch') WHEN 'day' THEN date(at / 1000, 'unixepoch')
+        WHEN 'month' THEN strftime('%Y-%m', at / 1000, 'unixepoch') END AS period,
+      CASE :by WHEN 'agent_id' THEN agent_id WHEN 'consumer_id' THEN consumer_id WHEN 'task_id' THEN task_id END AS "by", metric, count(*) AS records,
+      sum(millionths / 1000000000000) * 1000000 + sum(millionths / 1000000 % 1000000) AS whole, sum(millionths % 1000000) AS fraction
+    FROM chosen CROSS JOIN usage_values ON record = number GROUP BY 1, 2, 3)
+SELECT period, metric, iif(fraction % 1000000 = 0, whole + fraction / 1000000, (whole * 1000000 + fraction) / 1e6) AS total, records, "by"
+  FROM sums ORDER BY period, "by", metric;

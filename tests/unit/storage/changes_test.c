@@ -161,7 +161,7 @@ KIT_TEST(a_group_goes_on_behind_what_it_has_committed, set_up)
     expect_write(k, "CALL changes.commit('t', 'g', 2)", "...| 2...");
     expect_write(k, "CALL changes.commit('t', 'g', 1)", "...| 2...");
     assert_null(strchr(kit_query(k, "CALL changes.read('t', 0, 1, 1000, 'g')"), '|'));
-    expect_write(k, "CALL changes.commit('t', 'g', 3)", "error invalid: ...");
+    expect_write(k, "CALL changes.commit('t', 'g', 3)", "error gone: ...");
 }
 
 KIT_TEST(only_tables_with_rowids_can_be_followed, set_up)

@@ -78,3 +78,40 @@ SCENE_TEST(a_setting_that_cannot_be_changed_is_answered_beside_writes)
     }
     expect_answer(&s->kit, REQUEST("DELETE FROM t", "PRAGMA page_count"), "...may differ between nodes...");
 }
+
+KIT_TEST(legacy_alter_table_lasts_to_the_end_of_its_request, kit_open_file)
+{
+#define REBUILD "CREATE TABLE new(a CHECK (a > 0)); DROP TABLE t; ALTER TABLE new RENAME TO t"
+    RUN(k, "CREATE TABLE t(a)", "CREATE VIEW v AS SELECT a FROM t");
+    expect_write(k, "PRAGMA legacy_alter_table = ON", "error ...ends with its request...");
+    expect_write(k, "PRAGMA legacy_alter_table = ON x; SELECT 1", "error ...syntax...");
+    expect_write(k, "PRAGMA legacy_alter_table = ON; SELECT nothing", "error ...");
+    expect_write(k, "PRAGMA legacy_alter_table = ON; PRAGMA legacy_alter_table = OFF; " REBUILD,
+                 "error ...view v...");
+    expect_write(k, REBUILD, "error ...view v...");
+    expect_answer(k, REQUEST("PRAGMA legacy_alter_table = 1", REBUILD, "PRAGMA legacy_alter_table"),
+                  "...write...| 1");
+    expect_answer(k, REQUEST("PRAGMA legacy_alter_table"), "... | 0");
+    expect_read(k, "SELECT count(*) FROM v", "... | 0");
+    /* SQLite would leave a name in the schema that it cannot read. */
+    expect_write(
+        k, "PRAGMA legacy_alter_table = ON; CREATE INDEX i ON t(a) WHERE t.a; ALTER TABLE t RENAME TO u",
+        "error ...");
+    kit_reopen(k);
+#undef REBUILD
+}
+
+/* Statements of procedures stay compiled. */
+KIT_TEST(recursive_triggers_last_to_the_end_of_their_request, kit_open_file)
+{
+    RUN(k, "CREATE TABLE t(a)", "CALL job.list",
+        "CREATE TRIGGER r AFTER INSERT ON t WHEN new.a < 5 BEGIN INSERT INTO t VALUES (new.a + 1); END",
+        "INSERT INTO stored_procedures VALUES ('p', NULL, 'DELETE FROM t; INSERT INTO t VALUES (1); SELECT "
+        "max(a) FROM t')");
+    expect_write(k, "CALL p", "... | 2");
+    expect_write(k, "PRAGMA recursive_triggers = ON; CALL p", "... | 5");
+    expect_write(k, "CALL p", "... | 2");
+    expect_write(k, "PRAGMA recursive_triggers = ON; CALL p; INSERT OR ROLLBACK INTO t(rowid) VALUES (1)",
+                 "...UNIQUE...");
+    expect_write(k, "CALL p", "... | 2");
+}

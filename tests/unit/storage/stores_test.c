@@ -129,13 +129,13 @@ KIT_TEST(a_message_whose_last_lease_has_ended_has_failed_at_once, set_up)
     int64_t id = ask(k, "CALL queue.put('q', 'a', 'key', 0, NULL, '5m', 1)");
     ask(k, "CALL queue.put('q', 'b', 'key')");
     ask(k, "CALL queue.take('q')");
-    expect_write(k, "CALL queue.stats('q')", "... | 0,1,1,0,NULL");
+    expect_write(k, "CALL queue.stats('q')", "... | 0,1,1,0,NULL,0");
     assert_int_equal(ask(k, "CALL queue.redrive('q')"), NOTHING);
     k->time_ms += 30000;
-    expect_write(k, "CALL queue.stats('q')", "... | 0,0,1,1,NULL");
+    expect_write(k, "CALL queue.stats('q')", "... | 0,0,1,1,NULL,0");
 
     assert_int_equal(ask(k, "CALL queue.redrive('q')"), id);
-    expect_write(k, "CALL queue.stats('q')", "... | 1,0,1,0,0");
+    expect_write(k, "CALL queue.stats('q')", "... | 1,0,1,0,0,0");
 }
 
 /* What a consumer that lives through anything believes of one message. */
@@ -200,7 +200,7 @@ KIT_TEST(positions_of_a_log_have_no_gaps_and_are_never_used_again, set_up)
     assert_int_equal(ask(k, "CALL log.commit('l', 'g', 3, 0)"), 3); /* its first answer was lost */
     assert_int_equal(ask(k, "CALL log.commit('l', 'g', 2, 0)"), CONFLICT);
     assert_int_equal(ask(k, "CALL log.commit('l', 'g', 2)"), CONFLICT);
-    assert_int_equal(ask(k, "CALL log.commit('l', 'g', 6)"), INVALID);
+    assert_int_equal(ask(k, "CALL log.commit('l', 'g', 6)"), GONE);
     assert_int_equal(ask(k, "CALL log.read('l', 0)"), 1);
     assert_int_equal(ask(k, "CALL log.trim('l', NULL, -1)"), INVALID);
     assert_int_equal(ask(k, "CALL log.trim('l', '-1s')"), INVALID);
@@ -310,8 +310,9 @@ KIT_TEST(usage_counts_a_record_once_and_adds_exactly, set_up)
                 i % 2 ? "0.1" : "\"0.1\"", i % 2);
         }
     }
-    expect_write(k, "CALL usage.total('agent')",
-                 "rows period,metric:TEXT,total,records | NULL,'cost',1,10 | NULL,'tokens',70,10");
+    expect_write(
+        k, "CALL usage.total('agent')",
+        "rows period,metric:TEXT,total,records,by | NULL,'cost',1,10,NULL | NULL,'tokens',70,10,NULL");
     expect_write(k, "CALL usage.total(NULL, 'c1', 'day')", "...'cost',0.5,5...");
     assert_int_equal(ask(k, "CALL usage.record('x', 'agent', '[1]')"), INVALID);
     for (const char *const *text =
@@ -497,4 +498,141 @@ KIT_TEST(statistics_of_a_short_queue_do_not_make_a_long_one_slow, set_up)
     for (unsigned i = 0; stores_procedure(i, &one); i++) {
         assert_true(one.name.n > 0 && one.body.n > 0);
     }
+}
+
+KIT_TEST(usage_of_any_size_is_added_without_losing_a_digit, set_up)
+{
+    for (int i = 0; i < 3; i++) {
+        ask(k,
+            "CALL usage.record(%d, 'a', "
+            "'{\"bytes\":5000000000001,\"credit\":\"-8000000000000.000001\",\"e\":\"1.5e2\"}',"
+            " consumer_id => %d)",
+            i, i % 2);
+    }
+    ask(k, "CALL usage.record('back', 'b', '{\"credit\":\"8000000000000.000003\"}')");
+    expect_read(k, "CALL usage.total()",
+                "... | NULL,'bytes',15000000000003,3,NULL | NULL,'credit',-16000000000000,4,NULL | "
+                "NULL,'e',450,3,NULL");
+    expect_read(k, "CALL usage.total('a', by => 'consumer_id')", "...'e',300,2,'0' | ...'e',150,1,'1'");
+    expect_read(k, "CALL usage.total('b', 1)", "rows period,metric:TEXT,total,records,by");
+    assert_int_equal(ask(k, "CALL usage.total(by => 'colour')"), INVALID);
+}
+
+/* With a budget that is less than a look at each row would take. */
+KIT_TEST(a_filter_reads_only_the_rows_that_it_names, set_up)
+{
+#define MANY "WITH RECURSIVE c(x) AS (VALUES (1) UNION ALL SELECT x + 1 FROM c WHERE x < 50000) "
+    ask(k, "CALL usage.record('a', 'agent', '{\"n\":1}', NULL, 'mine')");
+    ask(k, "CALL blob.list()");
+    RUN(k, MANY "INSERT INTO usage_records SELECT x, x, 'busy', NULL, 'other', x FROM c",
+        MANY "INSERT INTO blob_names SELECT 100000 + x, x, 0, '', '', 0 FROM c");
+    k->budget = BATCH_BUDGET_LEAST;
+
+    expect_write(k, "CALL usage.total(consumer_id => 'mine')", "...'n',1,1,NULL");
+    expect_write(k, "CALL usage.total('agent')", "...'n',1,1,NULL");
+    expect_write(k, "CALL usage.total(from => 60000)", "...'n',1,1,NULL");
+    expect_write(k, "CALL blob.list('1', '149999')", "rows ... | '150000',0,'','',0");
+    expect_write(k, "CALL blob.list('15')", "rows ... | '150000',0,'','',0");
+    expect_write(k, "CALL usage.total()", "failed ...");
+#undef MANY
+}
+
+KIT_TEST(messages_that_wait_for_their_time_are_counted, set_up)
+{
+    int64_t id = ask(k, "CALL queue.put('q', 'fails')");
+
+    ask(k, "CALL queue.put('q', 'later', delay => '1h')");
+    ask(k, "CALL queue.take('q')");
+    expect_read(k, "CALL queue.stats('q')",
+                "rows ready,running,blocked,failed,oldest,delayed | 0,1,0,0,NULL,1");
+    ask(k, "CALL queue.retry(%" PRId64 ", %" PRId64 ")", id, lease_of(k, id));
+    expect_read(k, "CALL queue.stats('q')", "... | 0,0,0,0,NULL,2");
+}
+
+KIT_TEST(a_position_behind_the_end_of_a_log_is_gone, set_up)
+{
+    ask(k, "CALL log.append('l', 'a')");
+    assert_int_equal(ask(k, "CALL log.read('l', 2)"), NOTHING);
+    assert_int_equal(ask(k, "CALL log.read('l', 3)"), GONE);
+    assert_int_equal(ask(k, "CALL log.read.ready('l', 3)"), GONE);
+    assert_int_equal(ask(k, "CALL log.read('none')"), NOTHING);
+    assert_int_equal(ask(k, "CALL log.read('none', 2)"), GONE);
+    assert_int_equal(ask(k, "CALL log.commit('l', 'g', -1)"), INVALID);
+    RUN(k, "CREATE TABLE t(a)", "CALL changes.enable('t')", "INSERT INTO t VALUES (1)");
+    expect_read(k, "CALL changes.read.ready('t', 900)", "... | 0");
+}
+
+KIT_TEST(a_log_keeps_its_limits_while_it_is_written, set_up)
+{
+    expect_write(k, "CALL log.configure('l', '1h')", "... | 'l',3600000,NULL,NULL");
+    expect_write(k, "CALL log.configure('l', count => 2, bytes => 99)", "... | 'l',3600000,2,99");
+    expect_write(k, "CALL log.configure('l', '-1', bytes => -1)", "... | 'l',NULL,2,NULL");
+    for (int i = 1; i <= 5; i++) {
+        assert_int_equal(ask(k, "CALL log.append('l', zeroblob(%d))", i), i);
+    }
+    expect_read(k, "SELECT first, last, bytes, (SELECT count(*) FROM log_records) FROM log_ends",
+                "... | 4,5,9,2");
+    assert_int_equal(ask(k, "CALL log.configure('l', count => -1)"), NOTHING);
+}
+
+KIT_TEST(a_claim_has_the_newest_data_if_it_is_short, set_up)
+{
+    ask(k, "CALL task.save('t', %" PRId64 ", 'state')", ask(k, "CALL task.claim('t', 'a')"));
+    expect_write(k, "CALL task.claim('t', 'a')", "...,1,'state'");
+    ask(k, "CALL task.save('t', (SELECT token FROM task_owners), zeroblob(15001))");
+    expect_write(k, "CALL task.claim('t', 'a')", "...,2,NULL");
+}
+
+KIT_TEST(a_key_that_is_touched_stays_with_its_version, set_up)
+{
+    ask(k, "CALL kv.put('n', 'k', 'v', ttl => '10s')");
+    assert_int_equal(ask(k, "CALL kv.touch('n', 'k', '1m', 2)"), CONFLICT);
+    assert_int_equal(ask(k, "CALL kv.touch('n', 'k', '1m', 1)"), k->time_ms + 60000);
+    k->time_ms += 59000;
+    assert_int_equal(ask(k, "CALL kv.get('n', 'k')"), 1);
+    k->time_ms += 1000;
+    expect_write(k, "CALL kv.touch('n', 'k', '1m')", "error not_found...");
+}
+
+KIT_TEST(null_for_a_parameter_of_a_store_is_its_default, set_up)
+{
+    int64_t id = ask(k, "CALL queue.put('q', 'x', NULL, NULL)");
+
+    assert_int_equal(ask(k, "CALL queue.take('q', NULL)"), id);
+}
+
+KIT_TEST(arguments_may_have_names, set_up)
+{
+    expect_write(k, "CALL log.append(body => max(1, 2) || ',a => b', log=>'l', key /* */ => 3 >= 2)",
+                 "... | 1");
+    expect_read(k, "CALL log.read('l', max => 1)", "...,'1','2,a => b'");
+    expect_write(k, "CALL log.append('l', bodi => 1)", "error invalid: ...did you mean body?");
+    expect_write(k, "CALL log.append('l', body =>)", "error ...");
+}
+
+KIT_TEST(a_call_leaves_last_insert_rowid_and_changes_as_they_were, set_up)
+{
+    RUN(k, "CREATE TABLE t(id INTEGER PRIMARY KEY)", "CREATE TABLE seen(n)",
+        "CREATE TRIGGER s AFTER DELETE ON t BEGIN UPDATE seen SET n = n WHERE 0; INSERT INTO seen VALUES "
+        "(changes()); END");
+    expect_answer(k,
+                  REQUEST("INSERT INTO t VALUES (2), (3), (4)", "CALL queue.put('q', 1)",
+                          "CALL queue.put('q', NULL)", "CALL queue.cancel(0)",
+                          "SELECT last_insert_rowid(), changes()", "DELETE FROM t WHERE id = 2",
+                          "SELECT changes(), n FROM seen"),
+                  "...; rows ... | 4,3; write 4/1; rows ... | 1,0");
+    expect_answer(k, REQUEST("CALL queue.put('q', 1); SELECT last_insert_rowid(), changes()"), "... | 0,0");
+}
+
+KIT_TEST(times_of_another_unit_refuse_a_rule, set_up)
+{
+    RUN(k, "CREATE TABLE t(s, ms, iso, none)",
+        "INSERT INTO t VALUES (1700000000, 1700000000000, '2023-11-14', NULL), (0, 0, '', 0)");
+    expect_write(k, "CALL rule.add('r', 't', 's', 'ms', '1d')",
+                 "error invalid: ...unit s, such as 1700000000...");
+    expect_write(k, "CALL rule.add('r', 't', 'ms', 's', '1d')", "error invalid: ...unit ms,...");
+    expect_write(k, "CALL rule.add('r', 't', 'iso', 's', '1d')", "error invalid: ...unit iso,...");
+    expect_write(k, "CALL rule.add('r', 't', 's', 'iso', '1d')", "error invalid: ...unit s,...");
+    RUN(k, "CALL rule.add('r', 't', 's', 's', '1d')", "CALL rule.add('r', 't', 'ms', 'ms', '1d')",
+        "CALL rule.add('r', 't', 'iso', 'iso', '1d')", "CALL rule.add('r', 't', 'none', 'ms', '1d')");
 }

@@ -1,0 +1,14 @@
+/* retention: the SQL that tries a rule for how long rows stay (stores/job.sql) when it is added, so that a
+ * mistake refuses the rule and not its first call. */
+#ifndef QUORATE_STORAGE_STORES_RETENTION_H
+#define QUORATE_STORAGE_STORES_RETENTION_H
+
+#include "base/buf.h"
+
+/* Statements that apply the rule to the first rows of its table, and that the caller takes back. They fail
+ * for a column that is not there, for a constraint, and from BATCH_RULES_2 on for times of another unit.
+ * PARAMETERS: those of a call of rule.add that has succeeded, in their order. To be freed with
+ * sqlite3_free(); NULL: no memory. */
+char *retention_trial(struct cursor parameters, uint8_t rules);
+
+#endif

@@ -1,0 +1,77 @@
+/* Entries of rules 1 still give the content and the answers that they gave in the release with these rules:
+ * nodes of both apply them during an upgrade. The sums are those of that release itself. */
+#include <inttypes.h>
+#include <sqlite3.h>
+
+#include "base/crc32c.h"
+#include "tests/unit/storage/kit.h"
+
+/* One entry each. Later rules do each of them differently, or its neighbour. */
+static const char *const requests[] = {
+    "CREATE TABLE t(id INTEGER PRIMARY KEY, at, v); INSERT INTO t VALUES (4, 1700000000, 'a'), (5, "
+    "1700000000, 'b')",
+    "INSERT INTO t(at) VALUES (1700000000); CALL queue.put('q', last_insert_rowid()); CALL queue.put('q', "
+    "last_insert_rowid())",
+    "DELETE FROM t WHERE 0; CALL queue.put('q', 'x', NULL, '1h'); INSERT INTO t(v) VALUES (changes())",
+    "CALL queue.put('q', 'x', NULL, NULL)",
+    "CALL queue.put(queue => 'q', body => 'x')",
+    "CALL queue.ack((SELECT min(id) FROM queue_messages), 1)",
+    "CALL queue.retry(1, 1)",
+    "CALL queue.extend(1, 1, '1s')",
+    "CALL queue.stats('q')",
+    "CALL log.configure('l', '1h'); CALL log.configure('l', NULL, 1)",
+    "CALL log.append('l', 'a'); CALL log.append('l', 'b'); CALL log.append('l', 'c')",
+    "CALL log.configure('l', NULL, -1)",
+    "CALL log.read('l', 900)",
+    "CALL log.read.ready('l', 900)",
+    "CALL log.commit('l', 'g', 900)",
+    "CALL changes.enable('t'); CALL changes.read.ready('t', 900)",
+    "CALL changes.commit('t', 'g', 900)",
+    "CALL task.claim('t', 'a')",
+    "CALL usage.record('a', 'x', '{\"n\":5000000000001}'); CALL usage.total()",
+    "CALL usage.record('b', 'x', '{\"n\":5000000000001}'); CALL usage.total()",
+    "CALL kv.put('n', 'k', '{\"caf\\u00e9\":1}'); CALL kv.patch('n', 'k', '{\"café\":2}')",
+    "CALL kv.touch('n', 'k', '1h')",
+    "CALL kv.touc('n', 'k', '1h')",
+    "CALL rule.add('r', 't', 'at', 'ms', '1d')",
+    "INSERT INTO stored_procedures VALUES ('a', NULL, 'CALL kv.sweep()'), ('b', 'x', 'SELECT :y'), "
+    "('kv.touch', NULL, 'SELECT 1')",
+    "CALL a",
+    "EXPLAIN CALL b",
+    "CALL kv.touch",
+    "INSERT INTO t(v) VALUES (unistr('a'))",
+    "INSERT INTO t(v) VALUES (concat('a', 'b'))",
+    "INSERT INTO t(v) SELECT string_agg(v, ',') FROM t",
+    "PRAGMA legacy_alter_table = ON; ALTER TABLE t RENAME TO u",
+    "PRAGMA recursive_triggers = ON; DELETE FROM t",
+    "PRAGMA legacy_alter_table = OFF; DELETE FROM t WHERE id = 4",
+};
+
+KIT_TEST(entries_of_rules_1_give_the_same_content_and_answers, kit_open_file)
+{
+    uint32_t answers = 0;
+    char sums[40];
+
+    if (sqlite3_libversion_number() != 3040001) {
+        skip(); /* the sums were taken with this one; later ones have some of the functions */
+    }
+    k->rules = BATCH_RULES_1;
+    k->time_ms = 1800000000000;
+    for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++) {
+        const char *answer = kit_answer(k, REQUEST(requests[i]));
+
+        answers = crc32c(answers, answer, strlen(answer));
+    }
+    snprintf(sums, sizeof sums, "%016" PRIx64 " %08" PRIx32, get_le64(kit_position(k).digest), answers);
+    assert_string_equal(sums, "7628cfddffe82e9e dd5d7c4c");
+}
+
+KIT_TEST(stores_of_rules_1_go_on_with_the_newest_procedures, kit_open_file)
+{
+    k->rules = BATCH_RULES_1;
+    RUN(k, "CALL log.append('l', 'a')", "CALL log.read('l', 900)", "CALL kv.put('n', 'k', 'v')");
+    k->rules = BATCH_RULES_MAX;
+    expect_write(k, "CALL log.read('l', 900)", "error gone: ...");
+    expect_write(k, "CALL log.append('l', 'b')", "... | 2");
+    expect_write(k, "CALL kv.touch('n', 'k', '1h')", "rows until...");
+}
