@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "cluster/replica/rules.h"
 #include "cluster/requests/requests.h"
@@ -302,7 +303,7 @@ static void on_asked(struct replica_request *request, const struct replica_answe
     } else if (job->walks) {
         job->due_ms = now_ms(j);
         rest(j, &found);
-    } else if (job->unfinished && !job->of_store) {
+    } else if (!job->of_store && (job->unfinished || job->has_error || job->table != 0)) {
         job->unfinished = false;
         record(j, job, NULL);
     }
@@ -346,11 +347,11 @@ static struct job *find(struct jobs *j, const struct value *name, bool of_store)
     return job;
 }
 
-/* One row: name, interval in ms, the last call, whether it failed. */
+/* One row: name, interval in ms, the last call, whether it failed, and of a rule the SQL of its table. */
 static void take_row(struct jobs *j, struct cursor *body)
 {
     struct value name = value_get(body), every = value_get(body), ran = value_get(body),
-                 failed = value_get(body);
+                 failed = value_get(body), sql = value_get(body);
     struct job *job = find(j, &name, every.type == VALUE_NULL);
 
     if (job == NULL) {
@@ -359,14 +360,18 @@ static void take_row(struct jobs *j, struct cursor *body)
     job->listed = true;
     job->has_error = failed.integer != 0;
     int64_t ran_ms = ran.type == VALUE_INTEGER ? ran.integer : -1;
-    if (job->of_store || ((uint64_t)every.integer == job->every_ms && ran_ms == job->ran_ms)) {
+    uint64_t table = sql.type == VALUE_TEXT ? XXH3_64bits(sql.bytes.p, cursor_left(&sql.bytes)) | 1 : 0;
+    bool altered = job->table != 0 && table != job->table;
+    job->table = table;
+    if (job->of_store || ((uint64_t)every.integer == job->every_ms && ran_ms == job->ran_ms && !altered)) {
         return;
     }
     int64_t since_ms = (int64_t)env_wall_ms(j->context->env) - ran_ms;
     job->every_ms = (uint64_t)every.integer;
     job->ran_ms = ran_ms;
     /* A clock that went back does not make it wait for longer than its interval. */
-    job->due_ms = now_ms(j) + (ran_ms < 0 || since_ms >= every.integer || job->unfinished || job->walks ? 0
+    bool is_due = ran_ms < 0 || since_ms >= every.integer || job->unfinished || job->walks || altered;
+    job->due_ms = now_ms(j) + (is_due         ? 0
                                : since_ms < 0 ? job->every_ms
                                               : job->every_ms - (uint64_t)since_ms);
 }
@@ -406,7 +411,11 @@ static void on_listed(struct replica_request *request, const struct replica_answ
 
 static void look(struct jobs *j)
 {
-    static const char sql[] = "SELECT name, ms(every), ran_at, error IS NOT NULL FROM stored_jobs";
+    static const char sql[] =
+        "SELECT j.name, ms(every), ran_at, error IS NOT NULL, iif(r.name IS NULL, NULL, ifnull(t.sql, "
+        "'none'))"
+        " FROM stored_jobs j LEFT JOIN stored_rules r ON j.name GLOB 'rule:*' AND r.name = substr(j.name, 6)"
+        " LEFT JOIN sqlite_schema t ON t.name = r.source COLLATE NOCASE AND t.type = 'table'";
 
     j->look_ms = now_ms(j) + LOOK_MS;
     j->looked_at = applier_position(j->context->applier)->index;

@@ -10,6 +10,10 @@
  * So an idle cluster writes nothing for the stores. A client's procedure may have no NAME.ready: then it is
  * called each time. Its last call is in the table, so a new leader keeps to the interval.
  *
+ * A rule for how long rows stay (stores/job.sql) is such a procedure. It is recorded also when it finds
+ * nothing, and is due at once when its table is altered or dropped, so that a rule which is broken now says
+ * so.
+ *
  * A call has left some work if its last statement changed JOBS_BATCH rows, or answers with a column "more"
  * that is not 0.
  *
@@ -45,6 +49,7 @@ struct job {
     bool walks;                /* NAME.ready goes on at POSITION */
     bool knows_more;           /* it says itself whether there is more */
     int64_t position;
+    uint64_t table; /* of a rule: a hash of the SQL of its table, as it was last seen */
     bool has_error; /* in the table */
     bool listed;    /* in the table, as it is being read */
 };
