@@ -110,11 +110,39 @@ static int show(const struct args *a, struct client *client, struct error *e)
     return 0;
 }
 
+/* Sends REQUEST with the condition that the options make. A second attempt under a condition would fail after
+ * the first has succeeded, so it has an idempotency key. */
+static int change(const struct args *a, struct client *client, struct client_request request,
+                  json_t **ret_root, struct error *e)
+{
+    char condition[COMMAND_CONDITION_MAX];
+
+    if (command_condition(a, "if-etag", condition, e) != 0) {
+        buf_close(request.path);
+        return OUTCOME_USAGE;
+    }
+    request.named = "the name";
+    request.headers[0] = condition[0] != '\0' ? condition : NULL;
+    request.policy = condition[0] != '\0' ? CLIENT_KEYED : CLIENT_REPEATABLE;
+    return answer_fetch(client, &request, ret_root, e);
+}
+
+#define CONDITION_OPTIONS                                                                                    \
+    {"if-etag", ARGS_TEXT, "ETAG",                                                                           \
+     .help = "only if it is still as procedure show --json told with this etag"},                            \
+    {                                                                                                        \
+        "if-exists", .help = "only if there is such a procedure"                                             \
+    }
+
+static const struct args_option delete_options[] = {CONDITION_OPTIONS};
+
 static int delete_procedure(const struct args *a, struct client *client, struct error *e)
 {
+    struct buf target = {.max = TARGET_MAX};
     json_t *root = NULL;
-    int rv = answer_manage(client, "DELETE", "/v1/procedures/", a->words[0], NULL, &root, e);
 
+    percent_add(&target, "/v1/procedures/", a->words[0]);
+    int rv = change(a, client, (struct client_request){.method = "DELETE", .path = &target}, &root, e);
     if (rv == 0 && answer_number(root, "changed") == 0) {
         rv = error_set(e, Q_NOT_FOUND, "there is no procedure \"%s\" (quorate procedure list shows them)",
                        a->words[0]);
@@ -126,31 +154,32 @@ static int delete_procedure(const struct args *a, struct client *client, struct 
 static const struct args_option put_options[] = {
     COMMAND_QUIET,
     {"parameters", ARGS_TEXT, "LIST",
-     .help = "parameters with defaults, such as \"from, to, amount=1\" (default: those of the SQL, all "
-             "required)"},
+     .help = "parameters with defaults, such as \"from, to, amount=1\"; \"\": those of the SQL, all required "
+             "(default: as before)"},
     {"every", ARGS_TEXT, "DURATION", .help = "interval at which the leader calls it, such as 1h; 0: no more"},
+    CONDITION_OPTIONS,
+    {"if-absent", .help = "only if there is no such procedure"},
 };
 
 static int put(const struct args *a, struct client *client, struct error *e)
 {
-    struct buf target, body;
+    struct buf target = {.max = TARGET_MAX}, body = {.max = BODY_MAX};
+    json_t *root = NULL;
 
-    buf_init(&body, BODY_MAX);
     int rv = input_read_file(a->words[1], &body, e);
     rv = rv == 0 ? buf_check(&body, "the file", e) : rv;
     if (rv == 0) {
-        buf_init(&target, TARGET_MAX);
         percent_add(&target, "/v1/procedures/", a->words[0]);
         percent_add(&target, "?parameters=", args_text(a, "parameters"));
         percent_add(&target, args_given(a, "parameters") ? "&every=" : "?every=", args_text(a, "every"));
-        const struct client_request request = {.method = "PUT",
-                                               .path = &target,
-                                               .named = "the name",
-                                               .body = body.data,
-                                               .len = body.len,
-                                               .policy = CLIENT_REPEATABLE};
-        rv = answer_fetch(client, &request, NULL, e);
+        const struct client_request request = {
+            .method = "PUT", .path = &target, .body = body.data, .len = body.len};
+        rv = change(a, client, request, &root, e);
     }
+    if (rv == 0 && args_flag(a, "json")) {
+        answer_print(json_incref(root));
+    }
+    json_decref(root);
     buf_close(&body);
     return rv;
 }
@@ -212,7 +241,8 @@ const struct command procedure_commands[] = {
      "FILE - is standard input. The SQL uses parameters as :name. It is one transaction, and its last\n"
      "statement gives the answer.\n",
      COMMAND_OPTIONS(put_options), .words_min = 2, .ask = put},
-    {"procedure delete", "NAME", "delete a procedure", .words_min = 1, .ask = delete_procedure},
+    {"procedure delete", "NAME", "delete a procedure", COMMAND_OPTIONS(delete_options), .words_min = 1,
+     .ask = delete_procedure},
     {.name = NULL},
 };
 

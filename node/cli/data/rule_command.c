@@ -145,41 +145,84 @@ static int delete_rule(const struct args *a, struct client *client, struct error
 static const struct args_option forget_options[] = {
     COMMAND_QUIET,
     {"dry-run", .help = "only say how many rows each rule would change"},
+    {"missing-ok", .help = "succeed also if no row has this subject"},
     {"timeout", ARGS_TIME, "TIME", "5m", 1, INT64_C(86400000),
      "give up after this long; the command may be repeated"},
 };
 
+/* How many rows the answer ROOT tells of. Nodes of older releases do not say "found". */
+static uint64_t count_rows(const json_t *root)
+{
+    uint64_t rows = answer_number(root, "changes");
+    const json_t *rule;
+    size_t i;
+
+    json_array_foreach(json_object_get(root, "rules"), i, rule)
+    {
+        rows += answer_number(rule, "rows");
+    }
+    return rows;
+}
+
+static void print_forgotten(const json_t *root, bool dry)
+{
+    const char *would = dry ? " would change" : "";
+    const json_t *rule;
+    size_t i;
+
+    json_array_foreach(json_object_get(root, "rules"), i, rule)
+    {
+        const char *failed = answer_text(rule, "error");
+
+        printf("%s: %" PRIu64 " rows%s%s%s\n", answer_text(rule, "name"), answer_number(rule, "rows"), would,
+               *failed != '\0' ? ", then it failed: " : "", failed);
+    }
+    if (!dry || answer_number(root, "changes") > 0) {
+        printf("recorded changes: %" PRIu64 " rows%s\n", answer_number(root, "changes"), would);
+    }
+    if (!dry && count_rows(root) > 0) {
+        puts("Logs, backups and answers kept for retries have copies for a while: see docs/PRIVACY.md");
+    }
+}
+
+/* A refusal has the rules, too, if some of them were applied. */
 static int forget(const struct args *a, struct client *client, struct error *e)
 {
     bool dry = args_flag(a, "dry-run");
-    json_t *body = json_pack("{s:s,s:b}", "subject", a->words[0], "dry_run", dry), *root = NULL, *rules,
-           *rule;
-    size_t i;
+    const struct client_request request = {.method = "POST",
+                                           .target = "/v1/forget",
+                                           .json =
+                                               json_pack("{s:s,s:b}", "subject", a->words[0], "dry_run", dry),
+                                           .policy = CLIENT_REPEATABLE};
+    struct client_response response;
 
-    if (body == NULL) {
+    if (request.json == NULL) {
         error_set(e, Q_INVALID, "the subject is not UTF-8");
         return OUTCOME_USAGE;
     }
-    int rv = answer_manage(client, "POST", "/v1/forget", NULL, body, &root, e);
-    rules = json_object_get(root, "rules");
-    if (rv == 0 && json_array_size(rules) == 0) {
+    if (client_call(client, &request, &response, e) != 0) {
+        return (int)e->code;
+    }
+    json_t *root = answer_read(&response);
+    bool has_rules = json_array_size(json_object_get(root, "rules")) > 0;
+    if (has_rules && args_flag(a, "json")) {
+        answer_print(json_incref(root));
+    } else if (has_rules) {
+        print_forgotten(root, dry);
+    }
+    int rv = client_refusal(&response, e);
+    if (rv == 0 && root == NULL) {
+        rv = error_set(e, Q_CORRUPT, "%s: the answer is not JSON", response.endpoint);
+    } else if (rv == 0 && !has_rules) {
         rv = error_set(e, Q_NOT_FOUND,
                        "no confirmed rule says whose rows they are (quorate rule add ... --subject COLUMN)");
-    } else if (rv == 0 && args_flag(a, "json")) {
-        answer_print(json_incref(root));
-    } else if (rv == 0 && !args_flag(a, "quiet")) {
-        json_array_foreach(rules, i, rule)
-        {
-            printf("%s: %" PRIu64 " rows%s\n", answer_text(rule, "name"), answer_number(rule, "rows"),
-                   dry ? " would change" : "");
-        }
-        if (!dry) {
-            printf(
-                "recorded changes: %" PRIu64 " rows\n"
-                "Logs, backups and answers kept for retries have copies for a while: see docs/PRIVACY.md\n",
-                answer_number(root, "changes"));
-        }
+    } else if (rv == 0 && count_rows(root) == 0 && !dry && !args_flag(a, "missing-ok")) {
+        rv = error_set(e, Q_NOT_FOUND,
+                       "no row of \"%.100s\" was found: the subject is misspelt, or was forgotten before "
+                       "(--missing-ok accepts that)",
+                       a->words[0]);
     }
+    client_response_close(&response);
     json_decref(root);
     return rv;
 }
@@ -197,7 +240,8 @@ const struct command rule_commands[] = {
     {"rule confirm", "NAME", "apply a rule from now on, every hour", .words_min = 1, .ask = confirm},
     {"rule delete", "NAME", "delete a rule", .words_min = 1, .ask = delete_rule},
     {"forget", "SUBJECT", "apply all rules with a subject to the rows of SUBJECT now, however new they are",
-     "Only confirmed rules count. Where copies stay for a while: docs/PRIVACY.md.\n",
+     "Only confirmed rules count. It fails if no row has this subject, or after all other rules if one is\n"
+     "broken. Where copies stay for a while: docs/PRIVACY.md.\n",
      COMMAND_OPTIONS(forget_options), .words_min = 1, .ask = forget},
     {.name = NULL},
 };

@@ -53,7 +53,8 @@ static const struct http_route routes[] = {
     {"/v1/call/{name}", POST, NEEDS_CALL, call_api_call, .help = "run a procedure as one transaction",
      "dry_run wait redirect" OF_READS OF_ALL,
      "`{\"PARAMETER\":VALUE}`, or an array of them: a call for each, all or none",
-     "`{\"rows\":[{\"COLUMN\":VALUE}],\"index\":N}`; for an array `results` with `rows` for each. "
+     "`{\"rows\":[{\"COLUMN\":VALUE}],\"index\":N}`; for an array `results` with `rows` for each, or "
+     "`element`, from 0, beside the error. "
      "Errors: 404 `not_found`, 409 `conflict`, 410 `gone`, 422 `invalid`",
      .group = "Procedures"},
     {"/v1/procedures", GET, RIGHT_QUERY, call_api_procedures, .help = "list the procedures",
@@ -61,12 +62,15 @@ static const struct http_route routes[] = {
      "`{\"procedures\":[{\"name\":NAME,\"parameters\":TEXT,\"every\":TEXT,\"ran_at\":MS,\"error\":"
      "TEXT}]}`"},
     {"/v1/procedures/{name}", GET, RIGHT_QUERY, call_api_procedures, .help = "show a procedure",
-     "redirect" OF_ALL, NULL, "the same with `body`"},
+     "redirect" OF_ALL, NULL,
+     "the same with `body`, and for your own `etag`, which is also the header `ETag`"},
     {"/v1/procedures/{name}", PUT, RIGHT_PROCEDURE, call_api_procedures,
      .help = "make or replace a procedure", "parameters every redirect" OF_ALL,
-     "its SQL statements, which use parameters as `:name`", "`{\"rows\":[],\"changed\":1,\"index\":N}`"},
+     "its SQL statements, which use parameters as `:name`",
+     "`{\"rows\":[],\"changed\":1,\"etag\":TEXT,\"index\":N}`; 412 if `If-Match` or `If-None-Match: *` does "
+     "not hold"},
     {"/v1/procedures/{name}", DELETE, RIGHT_PROCEDURE, call_api_procedures, .help = "delete a procedure",
-     "redirect" OF_ALL, NULL, "the same; `changed` is 0 if there was none"},
+     "redirect" OF_ALL, NULL, "the same without `etag`; `changed` is 0 if there was none"},
     {"/v1/rules", GET, RIGHT_PRIVACY, call_api_rules,
      .help = "list the [rules](../retention.md) for how long rows stay", "redirect" OF_ALL, NULL,
      "`rows` with `name` `source` `time` `unit` `after` `subject` `changes` `confirmed` `ran_at` "
@@ -95,8 +99,9 @@ static const struct http_route routes[] = {
     {"/v1/forget", POST, RIGHT_PRIVACY, forget_api_forget,
      .help = "apply all confirmed rules with a `subject` to the rows of this one now, and to the recorded "
              "changes; may be repeated",
-     "redirect" OF_ALL, "`{\"subject\":TEXT}`; with `\"dry_run\":true` rows are only counted",
-     "`{\"rules\":[{\"name\":NAME,\"rows\":N}],\"changes\":N,\"index\":N}`"},
+     "redirect" OF_ALL, "`{\"subject\":TEXT}`, or a number; with `\"dry_run\":true` rows are only counted",
+     "`{\"rules\":[{\"name\":NAME,\"rows\":N}],\"changes\":N,\"found\":BOOLEAN,\"index\":N}`; if rules fail, "
+     "the others are applied, and it is 400 with `error`, also beside the `name` of each"},
     {"/v1/audit", GET, RIGHT_AUDIT, call_api_audit,
      .help = "list the newest writes of the [audit](../audit.md)", "since like limit redirect" OF_ALL, NULL,
      "`{\"rows\":[{\"number\":N,\"at\":MS,\"log_index\":N,\"client\":ADDRESS,\"request\":TEXT,"
@@ -273,8 +278,8 @@ static const struct route_parameter parameters[] = {
     {"noleader", "`/readyz`: only whether the node answers; `/db/backup`: copy what the node has, without "
                  "asking the leader"},
     {"nonvoters", "show standbys, too"},
-    {"parameters",
-     "parameters with defaults, such as `from, to, amount=1`. Default: those of the SQL, all required"},
+    {"parameters", "parameters with defaults, such as `from, to, amount=1`; empty: those of the SQL, all "
+                   "required. Default: as before"},
     {"prefix", "only keys that begin with this"},
     {"pretty", "indent the JSON"},
     {"q", "the SQL statement"},

@@ -9,8 +9,12 @@
 #include "node/http/api/routes.h"
 #include "node/http/data/call_sql.h"
 #include "node/http/sql/result_json.h"
+#include "storage/commands/batch.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/stores.h"
+
+/* The ETag of a row of the table of procedures, without its quotes. */
+#define ETAG_SQL "content_id(quote(parameters) || body)"
 
 enum {
     EVENTS_RETRY_MS = 100,             /* until a client connects again */
@@ -27,6 +31,9 @@ struct call_exchange {
     unsigned
         answer; /* of an administrative command: which result is the answer; the others are only to succeed */
     struct error failed; /* a statement did, and nothing was done */
+    unsigned failed_at;  /* which one, from 0 */
+    bool conditional;    /* a conflict is that of If-Match or If-None-Match */
+    char etag[ETAG_MAX]; /* of the procedure that was put or asked for; "": none was */
     uint64_t rows;       /* of the answer */
     /* With `wait`: a call that finds nothing is made again when NAME.ready says so. */
     char name[PROCEDURES_NAME_MAX + 1];
@@ -166,8 +173,17 @@ static void skip_rows(struct cursor *body, uint32_t columns)
     }
 }
 
+/* Takes the value of ETAG_SQL out of ROW, for the answer and as a header. */
+static void put_etag(struct json *j, struct cursor *row, char ret_tag[ETAG_MAX])
+{
+    struct value tag = value_get(row);
+
+    js_put_text(j, "etag", tag.bytes.p, cursor_left(&tag.bytes));
+    snprintf(ret_tag, ETAG_MAX, "\"%.*s\"", (int)cursor_left(&tag.bytes), (const char *)tag.bytes.p);
+}
+
 /* First the jobs; then the procedures, whose columns are name, parameters and, for one that is asked for by
- * its name, body. */
+ * its name, body and ETag. */
 static int render_list(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
 {
     struct call_exchange *c = (struct call_exchange *)x;
@@ -195,6 +211,9 @@ static int render_list(struct exchange *x, const uint8_t *result, size_t n, stru
                 v[i] = value_get(&body);
             }
             put_procedure(j, v, item.columns > BODY, jobs);
+            if (item.columns > BODY) {
+                put_etag(j, &body, c->etag);
+            }
             js_end_object(j);
         }
     }
@@ -260,6 +279,7 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
     }
     for (unsigned i = 0; result_next_item(&body, &item); i++) {
         if (item.item == RESULT_STATEMENT_ERROR) {
+            c->failed_at = i;
             return fail(c, &item, e);
         }
         if (c->several) {
@@ -267,6 +287,11 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
         }
         if (c->several || i == c->answer) {
             c->rows += c->changes ? put_changes(j, &body, &item, c->from) : put_rows(j, &body, &item);
+        } else if (item.item == RESULT_ROWS) {
+            if (i > c->answer && result_next_row(&body)) { /* of put_definition() */
+                put_etag(j, &body, c->etag);
+            }
+            skip_rows(&body, item.columns);
         }
         if (c->several) {
             js_end_object(j);
@@ -288,7 +313,11 @@ static void respond_failed(struct call_exchange *c)
     if (refusal != NULL) {
         js_put_string(j, "code", refusal->name);
     }
-    exchange_respond(&c->x, refusal != NULL ? refusal->status : 400);
+    if (c->several) {
+        js_put_unsigned(j, "element", c->failed_at);
+    }
+    int status = refusal != NULL ? refusal->status : 400;
+    exchange_respond(&c->x, c->conditional && c->failed.code == Q_CONFLICT ? 412 : status);
 }
 
 static void finish(struct exchange *x, const struct replica_answer *answer)
@@ -303,6 +332,9 @@ static void finish(struct exchange *x, const struct replica_answer *answer)
         http_set_header(x->http, "Cache-Control", "no-store");
         http_respond(x->http, 200, "text/event-stream", &x->body);
         return;
+    }
+    if (c->etag[0] != '\0') {
+        http_set_header(x->http, "ETag", c->etag);
     }
     js_put_unsigned(&x->json, "index", answer->index);
     exchange_respond(x, 200);
@@ -514,34 +546,92 @@ void call_api_changes(void *ctx, struct http_request *r)
     submit(c, false);
 }
 
-/* EXPLAIN compiles the body, so that a mistake in it is told now. What runs at intervals gets no parameters:
- * with the brackets it needs none. */
-static void put_definition(struct call_exchange *c, const char *name)
+/* Begins the command that changes the procedure NAME, with room for MORE statements: the first is the answer.
+ * Those before them make the table, and check If-Match, with strong ETags only, or If-None-Match. */
+static int begin_change(struct call_exchange *c, const char *name, unsigned more, struct error *e)
 {
+    static const char check[] =
+        "SELECT assert(CASE WHEN ?2 IS NULL THEN tag IS NULL WHEN ?2 = '*' THEN tag IS NOT NULL"
+        " ELSE instr(replace(?2, 'W/\"', ''), '\"' || tag || '\"') END, 'conflict', 'the condition does not "
+        "hold: '"
+        " || ifnull('the procedure has the ETag ' || tag, 'there is no such procedure'))"
+        " FROM (SELECT (SELECT " ETAG_SQL " FROM " PROCEDURES_TABLE " WHERE name = ?1) AS tag)";
+    const struct value values[] = {call_sql_text(name), call_sql_text(http_header(c->x.http, "If-Match"))};
+    enum kv_condition condition;
+
+    if (exchange_read_condition(c->x.http, &condition, e) != 0) {
+        return (int)e->code;
+    }
+    c->conditional = condition != KV_ALWAYS;
+    c->answer = c->conditional ? 2 : 1;
+    command_put_sql(&c->x.command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, c->answer + more);
+    call_sql_put_statement(&c->x.command, PROCEDURES_TABLE_SQL, NULL, 0);
+    if (c->conditional) {
+        call_sql_put_statement(&c->x.command, check, values, 2);
+    }
+    return 0;
+}
+
+/* Whether the body of R has a CALL. The rules before BATCH_RULES_2 cannot tell that from a member that knows
+ * no procedures. */
+static bool has_call(const struct http_request *r)
+{
+    struct token_statement statement;
+    size_t n;
+    const char *at = (const char *)http_body(r, &n), *end = n > 0 ? at + n : at;
+    bool found = false;
+
+    while (!found && token_next_statement(&at, end, &statement)) {
+        found = call_statement_is(&statement);
+    }
+    return found;
+}
+
+/* EXPLAIN compiles the body, so that a mistake in it is told now. What runs at intervals gets no parameters:
+ * with the brackets it needs none. A list of parameters that is not given stays, once the rules can tell
+ * whether it fits the new body. */
+static int put_definition(struct call_exchange *c, const char *name, struct error *e)
+{
+    static const char put[] =
+        "INSERT INTO " PROCEDURES_TABLE
+        "(name, parameters, body) VALUES(?1, nullif(?2, ''), ?3) ON CONFLICT(name)"
+        " DO UPDATE SET parameters = iif(?4, parameters, excluded.parameters), body = excluded.body";
     struct buf *command = &c->x.command;
+    const char *parameters = http_param(c->x.http, "parameters");
+    bool keeps = parameters == NULL && replica_next_rules(c->x.api->config.replica) >= BATCH_RULES_2;
     char check[PROCEDURES_NAME_MAX + 20];
     size_t n;
     const void *body = http_body(c->x.http, &n);
     const struct value values[] = {call_sql_text(name),
-                                   call_sql_text(http_param(c->x.http, "parameters")),
-                                   {.type = VALUE_TEXT, .bytes = cursor_of(body, n)}};
-
+                                   call_sql_text(parameters),
+                                   {.type = VALUE_TEXT, .bytes = cursor_of(body, n)},
+                                   call_sql_number(keeps)};
     const struct value job[] = {values[0], call_sql_text(http_param(c->x.http, "every"))};
     bool runs = job[1].type != VALUE_NULL;
 
+    if (begin_change(c, name, runs ? 4 : 3, e) != 0) {
+        return (int)e->code;
+    }
     snprintf(check, sizeof check, "EXPLAIN CALL \"%s\"%s", name, runs ? "()" : "");
-    command_put_sql(command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, runs ? 4 : 3);
-    call_sql_put_statement(command, PROCEDURES_TABLE_SQL, NULL, 0);
-    call_sql_put_statement(command,
-                           "INSERT INTO " PROCEDURES_TABLE
-                           "(name, parameters, body) VALUES(?, ?, ?) ON CONFLICT(name) DO UPDATE SET"
-                           " parameters = excluded.parameters, body = excluded.body",
-                           values, 3);
+    call_sql_put_statement(command, put, values, 4);
     call_sql_put_statement(command, check, NULL, 0);
     if (runs) {
         call_sql_put_statement(command, "CALL job.set(?, ?)", job, 2);
     }
-    c->answer = 1;
+    call_sql_put_statement(command, "SELECT " ETAG_SQL " FROM " PROCEDURES_TABLE " WHERE name = ?", values,
+                           1);
+    return 0;
+}
+
+static int put_deletion(struct call_exchange *c, const char *name, struct error *e)
+{
+    const struct value value = call_sql_text(name);
+
+    if (begin_change(c, name, 1, e) != 0) {
+        return (int)e->code;
+    }
+    call_sql_put_statement(&c->x.command, "DELETE FROM " PROCEDURES_TABLE " WHERE name = ?", &value, 1);
+    return 0;
 }
 
 static void put_query(struct call_exchange *c, const char *name)
@@ -551,7 +641,7 @@ static void put_query(struct call_exchange *c, const char *name)
     command_put_sql(&c->x.command, COMMAND_SQL_REQUEST, 0, 2);
     call_sql_put_statement(&c->x.command, "SELECT name, every, ran_at, error FROM stored_jobs", NULL, 0);
     call_sql_put_statement(&c->x.command,
-                           name != NULL ? "SELECT name, parameters, body FROM " PROCEDURES_TABLE
+                           name != NULL ? "SELECT name, parameters, body, " ETAG_SQL " FROM " PROCEDURES_TABLE
                                           " WHERE name = ?"
                                         : "SELECT name, parameters FROM " PROCEDURES_TABLE " ORDER BY name",
                            &value, name != NULL);
@@ -577,18 +667,23 @@ void call_api_procedures(void *ctx, struct http_request *r)
         exchange_refuse(&c->x, &e);
         return;
     }
+    if (http_method(r) == HTTP_METHOD_PUT && has_call(r)) {
+        error_set(&c->failed, Q_SQL, "invalid: " PROCEDURES_NO_CALL);
+        respond_failed(c);
+        exchange_free(&c->x);
+        return;
+    }
+    int rc = 0;
     if (http_method(r) == HTTP_METHOD_PUT) {
-        put_definition(c, name);
+        rc = put_definition(c, name, &e);
     } else if (http_method(r) == HTTP_METHOD_DELETE) {
-        const struct value value = call_sql_text(name);
-        call_sql_put(&c->x.command, COMMAND_SQL_REQUEST, "DELETE FROM " PROCEDURES_TABLE " WHERE name = ?",
-                     &value, 1);
+        rc = put_deletion(c, name, &e);
     } else {
         put_query(c, all ? NULL : name);
         memcpy(c->asked, name, sizeof name);
         c->x.render = render_list;
     }
-    exchange_submit(&c->x);
+    exchange_submit_if(&c->x, rc, &e);
 }
 
 /* ---- rules ---- */
