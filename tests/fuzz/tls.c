@@ -410,6 +410,7 @@ static void seeds(struct seeds *s, struct buf *b)
             SEED("key_update_in_two_records", OPEN, KEY_UPDATE, i, RECORD, i, SEND, 0, REQUEST, SMALL);
         }
         for (uint8_t i = 0; i < 3; i++) {
+            SEED("key_updates_behind_a_request", OPEN, REQUEST, i, KEY_UPDATE, 1, KEY_UPDATE, 0);
             SEED("end_during_login", OPEN, REQUEST, LOGIN, FLUSH, END, i);
             SEED("end_behind_a_large_answer", OPEN, REQUEST, BIG, REQUEST, LATER, FLUSH, END, i, GO_ON, 0);
             SEED("end_inside_a_key_update", OPEN, REQUEST, LATER, FLUSH, KEY_UPDATE, 0, RECORD, 4, SEND, 0,

@@ -342,13 +342,11 @@ static void receive_sealed(struct env_conn *c, const void *p, size_t n)
             rv = net_tls_decrypt(c->tls, &in, to + got, NET_READ_MAX - got, &n_read, &more, &out, &e);
             got += n_read;
         } while (rv == 0 && more && got < NET_READ_MAX);
+        write_tls(c, &out); /* before the owner sends: records leave in the order in which they were made */
         if (got > 0) {
             c->callbacks.received(c->owner, to, got);
         }
     } while (c->state == CONN_OPEN && rv == 0 && more);
-    if (c->state == CONN_OPEN) {
-        write_tls(c, &out);
-    }
     buf_close(&out);
     if (rv != 0) {
         error_wrap(&e, "connection to %s", c->peer);
