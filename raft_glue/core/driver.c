@@ -163,8 +163,15 @@ static void truncate_log(struct driver *d, uint64_t index)
 
 static void append_entries(struct driver *d, const struct raft_update *update)
 {
-    truncate_log(d, update->entries.index);
-    assert(update->entries.index == log_last(d->log) + 1);
+    uint64_t index = update->entries.index;
+
+    if (index >= log_first(d->log) && index <= log_last(d->log) + 1) {
+        truncate_log(d, index);
+    } else { /* after messages that contradict each other */
+        d->failed = true;
+        error_set(&d->cause, Q_CORRUPT, "entry %llu does not continue the log, which ends at %llu",
+                  (unsigned long long)index, (unsigned long long)log_last(d->log));
+    }
     for (unsigned i = 0; i < update->entries.n && !d->failed; i++) {
         const struct raft_entry *entry = &update->entries.batch[i];
         bool empty = entry->type == RAFT_BARRIER; /* libraft's own has eight zeros */
@@ -622,8 +629,10 @@ static int deliver_snapshot(struct driver *d)
     if (!install_due(&d->install, d->raft.current_term)) {
         return 0;
     }
-    /* Entries may have come meanwhile that make do without it. */
-    if (!needs_snapshot(d, is->last_index, is->last_term) ||
+    /* Entries may have come meanwhile that make do without it, or this node may lead the sender's term. */
+    if (guard_acts(&d->guards, GUARD_SAMETERM,
+                   d->raft.state == RAFT_LEADER && is->term == d->raft.current_term) ||
+        !needs_snapshot(d, is->last_index, is->last_term) ||
         !needs_snapshot(d, d->install.snapshot.index, d->install.snapshot.term)) {
         install_drop(&d->install);
         return 0;

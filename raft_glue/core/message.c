@@ -232,8 +232,8 @@ static int decode_configuration(struct cursor *c, struct raft_install_snapshot *
     if (c->bad || n == 0 || n > cursor_left(c) / SERVER_BYTES_MIN) {
         return error_set(e, Q_CORRUPT, "message: %u servers do not fit", n);
     }
-    if (is->last_index == 0 || is->last_term == 0 || is->last_term > is->term || is->conf_index == 0 ||
-        is->conf_index > is->last_index) {
+    if (is->last_index == 0 || is->last_index > INT64_MAX || is->last_term == 0 || is->last_term > is->term ||
+        is->conf_index == 0 || is->conf_index > is->last_index) {
         return error_set(e, Q_CORRUPT, "message: impossible snapshot");
     }
     for (uint32_t i = 0; i < n; i++) {

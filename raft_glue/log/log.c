@@ -905,7 +905,14 @@ int log_get(struct log *l, uint64_t index, struct log_entry *ret_entry, struct e
 int log_append(struct log *l, uint64_t term, enum log_entry_type type, const void *p, uint32_t len,
                struct error *e)
 {
-    assert(!l->frozen && len <= log_entry_max(l) && type >= LOG_COMMANDS && type <= LOG_CONFIGURATION);
+    assert(!l->frozen && type >= LOG_COMMANDS && type <= LOG_CONFIGURATION);
+    if (len > log_entry_max(l)) {
+        return error_set(e, Q_TOO_BIG,
+                         "a log entry of %" PRIu32
+                         " bytes does not fit into a log file of this node (at most %" PRIu32
+                         "): set segment-bytes as on the leader",
+                         len, log_entry_max(l));
+    }
     struct log_entry entry = {.index = l->table.last + 1, .term = term, .type = type, .data = p, .len = len};
     return log_table_push(&l->table, &entry, e);
 }

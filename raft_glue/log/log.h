@@ -118,8 +118,8 @@ uint64_t log_bytes_from(const struct log *l, uint64_t index);
  * newest segment stays. At most durable + 1. */
 uint64_t log_index_within(const struct log *l, uint64_t bytes);
 
-/* Appends an entry with the index last + 1 to what waits to be written. The bytes are copied. LEN at most
- * log_entry_max(). Errors: Q_NOMEM. */
+/* Appends an entry with the index last + 1 to what waits to be written. The bytes are copied. Errors:
+ * Q_TOO_BIG: LEN is above log_entry_max(), which may be higher at the leader; Q_NOMEM. */
 int log_append(struct log *l, uint64_t term, enum log_entry_type type, const void *p, uint32_t len,
                struct error *e);
 /* Drops the entries from INDEX to the last; they may be in flight. INDEX is above first - 1. */
