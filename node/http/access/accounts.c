@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <time.h>
 
 #include "base/spelling.h"
@@ -530,33 +531,48 @@ struct account *accounts_find_certificate(struct accounts *a, const char *name)
 
 /* The letter behind $2 says which program made the hash. libcrypt takes "a" for one with a fault, and changes
  * some hashes of it. */
-static bool bcrypt_fits(const char *hash, const char *given)
+static int bcrypt_check(const char *hash, const char *given)
 {
     struct crypt_data *data = calloc(1, sizeof *data);
-    bool fits = false;
+    int rv = Q_NOMEM;
 
     if (data != NULL) {
         snprintf(data->setting, sizeof data->setting, "$2b%s", hash + strlen("$2b"));
         const char *own = crypt_r(given, data->setting, data);
-        fits = own != NULL && strcmp(own, data->setting) == 0;
+        rv = own != NULL && strcmp(own, data->setting) == 0 ? 0 : Q_DENIED;
         explicit_bzero(data, sizeof *data);
         free(data);
     }
-    return fits;
+    return rv;
 }
 
-bool accounts_password_fits(const char *password, bool hashed, const char *given)
+/* libsodium fails in the same way for a wrong password and for lack of memory. */
+static int argon2_check(const char *hash, const char *given)
+{
+    size_t needed = number_in(hash, "$m=") * 1024;
+
+    if (crypto_pwhash_str_verify(hash, given, strlen(given)) == 0) {
+        return 0;
+    }
+    void *probe = mmap(NULL, needed, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (probe == MAP_FAILED) {
+        return Q_NOMEM;
+    }
+    munmap(probe, needed);
+    return Q_DENIED;
+}
+
+int accounts_check_password(const char *password, bool hashed, const char *given)
 {
     uint8_t hash[2][crypto_hash_sha256_BYTES];
     size_t n = strlen(given);
 
     if (hashed) {
-        return is_bcrypt(password) ? bcrypt_fits(password, given)
-                                   : crypto_pwhash_str_verify(password, given, n) == 0;
+        return is_bcrypt(password) ? bcrypt_check(password, given) : argon2_check(password, given);
     }
     crypto_hash_sha256(hash[0], (const unsigned char *)password, strlen(password));
     crypto_hash_sha256(hash[1], (const unsigned char *)given, n);
-    return sodium_memcmp(hash[0], hash[1], sizeof hash[0]) == 0;
+    return sodium_memcmp(hash[0], hash[1], sizeof hash[0]) == 0 ? 0 : Q_DENIED;
 }
 
 struct account *account_now(struct account *one, uint64_t wall_ms)

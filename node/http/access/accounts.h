@@ -76,8 +76,9 @@ struct account *accounts_find_token(struct accounts *a, const char *token, size_
 /* The one that logs in with certificates for NAME, as in tls.h. */
 struct account *accounts_find_certificate(struct accounts *a, const char *name);
 
-/* Any thread. Takes long for a hash, always as long for a wrong one as for the right one. */
-bool accounts_password_fits(const char *password, bool hashed, const char *given);
+/* Any thread. Takes long for a hash, always as long for a wrong one as for the right one. Errors:
+ * Q_DENIED: it is wrong; Q_NOMEM: there is no memory to compare it. */
+int accounts_check_password(const char *password, bool hashed, const char *given);
 /* The account that has taken the place of ONE, as of now; NULL: there is none, or its time is over. */
 struct account *account_now(struct account *one, uint64_t wall_ms);
 

@@ -24,16 +24,26 @@ struct undecided {
 
 /* ---- permissions ---- */
 
+enum { CALLED_MAX = PROCEDURES_NAME_MAX * 3 + 1 };
+
+/* The procedure that R's path names. Returns the length of its name; 0: the path names none. */
+static size_t read_called(const struct http_request *r, char ret_name[CALLED_MAX])
+{
+    const char *path = http_path(r) + sizeof call_path - 1;
+    size_t n = strlen(path);
+
+    return n < CALLED_MAX && http_decode_segment(path, n, ret_name, &n) ? n : 0;
+}
+
 /* For a procedure it is enough to be allowed to call this one. Whoever may only read can call it, too, and
  * fails if it writes. */
 static bool may_call(const struct rights *rights, const struct http_request *r)
 {
-    const char *path = http_path(r) + sizeof call_path - 1;
-    char name[PROCEDURES_NAME_MAX * 3 + 1];
-    size_t n = strlen(path);
+    char name[CALLED_MAX];
+    size_t n = read_called(r, name);
 
     return (rights->bits & (RIGHT_ALL | RIGHT_QUERY | RIGHT_EXECUTE)) != 0 ||
-           (n < sizeof name && http_decode_segment(path, n, name, &n) && rights_name_call(rights, name, n));
+           (n > 0 && rights_name_call(rights, name, n));
 }
 
 static bool may(const struct rights *rights, const struct http_route *route, const struct http_request *r)
@@ -187,6 +197,11 @@ static void on_login(struct login_wait *wait, enum login_verdict verdict, struct
     struct undecided *u = CONTAINER_OF(wait, struct undecided, wait);
     struct http_request *r = u->http;
 
+    if (verdict == LOGIN_NO_MEMORY) {
+        http_set_client(r, NULL, NULL); /* U is gone */
+        http_decide(r, HTTP_NO_MEMORY);
+        return;
+    }
     if (verdict != LOGIN_RIGHT) {
         account = login_accounts(u->api->login)->everybody;
     }
@@ -200,13 +215,14 @@ static enum http_admission log_in(struct api *api, struct http_request *r, const
     struct account *account;
 
     if (u == NULL) {
-        return HTTP_CROWDED;
+        return HTTP_NO_MEMORY;
     }
     *u = (struct undecided){.wait = {.done = on_login}, .api = api, .http = r};
     http_client_address(r, address, sizeof address);
     switch (login_try(api->login, authorization, address, &u->wait, &account)) {
     case LOGIN_RIGHT: free(u); return judge(r, account);
     case LOGIN_BUSY: free(u); return HTTP_CROWDED;
+    case LOGIN_NO_MEMORY:
     case LOGIN_WRONG:
     case LOGIN_LATER: break;
     }
@@ -254,9 +270,17 @@ static void name_missing(struct http_request *r, const struct account *account, 
             snprintf(names + n, sizeof names - n, "%s%s", n > 0 ? ", " : "", rights[i].name);
         }
     }
+    if (route->needs == NEEDS_CALL) {
+        char name[CALLED_MAX];
+        size_t n = read_called(r, name);
+        bool printable =
+            n > 0 && http_is_plain(name, n, true) && memchr(name, '"', n) == NULL; /* in the log */
+
+        snprintf(names, sizeof names, RIGHTS_CALL "%.*s", printable ? (int)n : 1, printable ? name : "*");
+    }
     error_set(e, Q_DENIED, "%s may not do this; missing permission: %s",
               http_header(r, "Authorization") == NULL ? "the account of this certificate" : "this account",
-              route->needs == NEEDS_CALL ? "call:NAME" : names);
+              names);
 }
 
 static void explain(struct http_request *r, struct error *e)
@@ -303,9 +327,11 @@ void admission_deny(void *ctx, struct http_request *r, enum http_admission why)
     struct error e;
 
     origin_set_headers(&api->origins, r);
-    if (why == HTTP_CROWDED) {
+    if (why != HTTP_DENIED) {
         http_set_header(r, "Retry-After", "1");
-        http_respond_text(r, 503, "too many clients log in at the same time");
+        http_respond_text(r, 503,
+                          why == HTTP_CROWDED ? "too many clients log in at the same time"
+                                              : "the server has no memory to check the password now");
     } else if (params_check(r, &e) != 0) {
         http_respond_text(r, 400, e.text); /* as rqlite, which looks at these first */
     } else {
@@ -321,8 +347,10 @@ void admission_deny(void *ctx, struct http_request *r, enum http_admission why)
         http_set_header(r, "WWW-Authenticate", CHALLENGE);
         if (script || strncmp(http_path(r), "/v1/", 4) == 0) {
             api_respond_error(r, 401, e.text);
+        } else if (account != NULL) {
+            http_respond_text(r, 401, e.text);
         } else {
-            http_respond(r, 401, NULL, NULL);
+            http_respond(r, 401, NULL, NULL); /* as rqlite */
         }
     }
 }

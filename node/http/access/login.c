@@ -49,7 +49,7 @@ struct job {
     struct account *account; /* NULL: there is none of this name */
     const char *hash;        /* to be compared: for no account, of another one */
     char given[CREDENTIALS_MAX];
-    bool fits;
+    int result; /* of accounts_check_password() */
     struct list waits;
 };
 
@@ -78,7 +78,7 @@ static void compare(struct thread *thread, struct list *taken, UNUSED unsigned b
     struct list *item = list_pop(taken); /* it gets one at a time */
     struct job *job = CONTAINER_OF(item, struct job, work);
 
-    job->fits = accounts_password_fits(job->hash, true, job->given);
+    job->result = accounts_check_password(job->hash, true, job->given);
     thread_finish(thread, item);
 }
 
@@ -239,7 +239,7 @@ static void on_compared(struct thread *thread, struct list *item)
 {
     struct login *l = CONTAINER_OF(thread, struct login, thread);
     struct job *job = CONTAINER_OF(item, struct job, work);
-    struct account *account = job->fits ? account_now(job->account, env_wall_ms(l->env)) : NULL;
+    struct account *account = job->result == 0 ? account_now(job->account, env_wall_ms(l->env)) : NULL;
     uint64_t pair, *place;
 
     if (account != NULL) {
@@ -255,11 +255,14 @@ static void on_compared(struct thread *thread, struct list *item)
         if (account != NULL) {
             metric_add(&l->metrics[M_RIGHT], 1);
             w->done(w, LOGIN_RIGHT, account);
+        } else if (job->result == Q_NOMEM) {
+            metric_add(&l->metrics[M_BUSY], 1);
+            w->done(w, LOGIN_NO_MEMORY, NULL);
         } else {
             pause_wrong(l, job->address, w);
         }
     }
-    address_of(l, job->address)->failures += account == NULL;
+    address_of(l, job->address)->failures += account == NULL && job->result != Q_NOMEM;
     free_job(job);
 }
 
@@ -352,7 +355,7 @@ static enum login_verdict try_password(struct login *l, const struct digest_of_l
         account = NULL;
     }
     if (account != NULL && !account->hashed) {
-        *ret_account = accounts_password_fits(account->password, false, password) ? account : NULL;
+        *ret_account = accounts_check_password(account->password, false, password) == 0 ? account : NULL;
         return *ret_account != NULL ? LOGIN_RIGHT : LOGIN_WRONG;
     }
     hash = account != NULL ? account->password : l->accounts->hash;

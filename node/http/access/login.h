@@ -31,8 +31,9 @@ struct login;
 enum login_verdict {
     LOGIN_RIGHT,
     LOGIN_WRONG,
-    LOGIN_BUSY,  /* the queue is full */
-    LOGIN_LATER, /* DONE is called */
+    LOGIN_BUSY,      /* the queue is full */
+    LOGIN_NO_MEMORY, /* to compare the password */
+    LOGIN_LATER,     /* DONE is called */
 };
 
 /* One that waits; embedded by the caller, until DONE comes or he takes it out of its list. */

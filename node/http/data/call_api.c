@@ -237,6 +237,20 @@ static int fail(struct call_exchange *c, const struct result_sql *item, struct e
     return call_sql_explain(&why, "procedures") == Q_BUSY ? error_set(e, Q_BUSY, "%s", why.text) : 0;
 }
 
+/* The changes that the client asks for are gone: it must read the table again. The text of the refusal ends
+ * with the position to go on from. Pages that only look at changes get the reset as one of these, too. */
+static void put_reset(struct call_exchange *c)
+{
+    const char *number = strrchr(c->failed.text, ' ');
+    long long last = (number != NULL ? strtoll(number, NULL, 10) : 1) - 1;
+    unsigned long long at = env_wall_ms(c->x.api->config.env);
+
+    for (unsigned i = 0; i < 2; i++) {
+        buf_printf(&c->x.body, "%sdata: {\"position\":%lld,\"at\":%llu,\"op\":\"reset\"}\nid: %lld\n\n",
+                   i == 0 ? "event: reset\n" : "", last, at, last);
+    }
+}
+
 /* An answer has what is there; the client then connects again, and says which event was the last. */
 static int render_events(struct call_exchange *c, struct cursor *body, struct error *e)
 {
@@ -316,7 +330,8 @@ static void respond_failed(struct call_exchange *c)
     if (c->several) {
         js_put_unsigned(j, "element", c->failed_at);
     }
-    int status = refusal != NULL ? refusal->status : 400;
+    /* Without a refusal, reading changes fails only for what may pass, such as lack of time. */
+    int status = refusal != NULL ? refusal->status : c->events ? 503 : 400;
     exchange_respond(&c->x, c->conditional && c->failed.code == Q_CONFLICT ? 412 : status);
 }
 
@@ -324,13 +339,17 @@ static void finish(struct exchange *x, const struct replica_answer *answer)
 {
     struct call_exchange *c = (struct call_exchange *)x;
 
-    if (c->failed.code != Q_OK) {
+    const struct call_refusal *refusal = c->failed.code != Q_OK ? call_sql_refusal(c->failed.text) : NULL;
+
+    if (c->events && refusal != NULL && refusal->status == 410) {
+        put_reset(c);
+    } else if (c->failed.code != Q_OK) {
         respond_failed(c);
         return;
     }
     if (c->events) {
         http_set_header(x->http, "Cache-Control", "no-store");
-        http_respond(x->http, 200, "text/event-stream", &x->body);
+        http_respond(x->http, 200, HTTP_EVENTS, &x->body);
         return;
     }
     if (c->etag[0] != '\0') {
@@ -454,9 +473,9 @@ enum { CHANGES_MAX = 10000, CHANGES_DEFAULT = 100 };
 /* Browsers ask for server-sent events so, and say from the second time on which one was the last. */
 static void read_events(struct call_exchange *c, uint64_t *from)
 {
-    const char *accept = http_header(c->x.http, "Accept"), *last = http_header(c->x.http, "Last-Event-ID");
+    const char *last = http_header(c->x.http, "Last-Event-ID");
 
-    c->events = accept != NULL && strstr(accept, "text/event-stream") != NULL;
+    c->events = http_wants_events(c->x.http);
     if (c->events && last != NULL && *last >= '0' && *last <= '9') {
         *from = strtoull(last, NULL, 10) + 1;
     }

@@ -11,6 +11,8 @@ enum {
     ANSWER_FIRST_LINES = 192,
     ANSWER_HEADERS = 500, /* what most answers need */
     TOGETHER_MAX = 64,    /* answers that leave in one write */
+    EVENTS_RETRY_MS = 1000,
+    REASON_MAX = 400, /* so short an answer needs no more of the server's memory */
 };
 
 static const struct http_status statuses[] = {
@@ -202,6 +204,24 @@ void http_respond_text(struct http_request *r, int status, const char *text)
     }
     http_set_header(r, "X-Content-Type-Options", "nosniff");
     http_respond(r, status, "text/plain; charset=utf-8", &body);
+}
+
+void answer_retry_events(struct http_request *r, int status, struct buf *reason)
+{
+    struct buf body;
+
+    buf_init(&body, HTTP_REQUEST_ANSWER_MIN);
+    buf_printf(&body, "retry: %d\n: %d ", EVENTS_RETRY_MS, status);
+    if (reason != NULL) {
+        put_line(&body, (const char *)reason->data, reason->len < REASON_MAX ? reason->len : REASON_MAX);
+        buf_close(reason);
+    }
+    buf_put_u8(&body, '\n');
+    if (body.failed != Q_OK) {
+        buf_close(&body); /* an empty stream does, too */
+    }
+    http_set_header(r, "Cache-Control", "no-store");
+    http_respond(r, 200, HTTP_EVENTS, &body);
 }
 
 bool http_respond_stream(struct http_request *r, int status, const char *type, struct http_stream *s)

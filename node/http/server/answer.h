@@ -12,6 +12,9 @@ enum { ANSWER_DATE_MAX = 64 };
 void answer_date(char date[ANSWER_DATE_MAX]);
 /* Takes status, type and body, and builds R's answer head. DATE is an HTTP date. False: out of memory. */
 bool answer_build(struct http_request *r, const char *date);
+/* Answers R, which wants events, in place of a failure: 200, when to connect again, and STATUS and REASON
+ * (closed; may be NULL) as a comment. */
+void answer_retry_events(struct http_request *r, int status, struct buf *reason);
 /* RFC 9112, section 7.1: the piece's length before it, a line's end behind it; an empty one ends them. */
 void answer_frame(struct buf *piece, bool last);
 

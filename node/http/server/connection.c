@@ -203,6 +203,10 @@ void http_respond(struct http_request *r, int status, const char *type, struct b
         http_respond_text(r, 500, why.text);
         return;
     }
+    if (r->wants_events && status >= 500) {
+        answer_retry_events(r, status, body);
+        return;
+    }
     if (type != NULL) {
         http_set_header(r, "Content-Type", type);
     }

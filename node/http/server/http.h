@@ -71,6 +71,11 @@ bool http_is_local(const struct http_request *r);
 /* The request changed nothing, whatever its method (GET and HEAD never do): if the server has no memory for
  * the answer, it may say so, and the client may ask again. */
 void http_set_repeatable(struct http_request *r);
+/* Whether R asks for server-sent events, of a route whose ANSWER names them. Any status but 200 ends a
+ * browser's EventSource for good. So http_respond() turns a failure that may pass (5xx) into a stream without
+ * events, which tells the browser to connect again. */
+bool http_wants_events(const struct http_request *r);
+#define HTTP_EVENTS "text/event-stream"
 /* A text/plain answer: TEXT and a newline. */
 void http_respond_text(struct http_request *r, int status, const char *text);
 
@@ -131,6 +136,7 @@ enum http_admission {
     HTTP_ADMITTED,
     HTTP_DENIED,
     HTTP_CROWDED,   /* too many wait to be admitted */
+    HTTP_NO_MEMORY, /* to decide it */
     HTTP_UNDECIDED, /* http_decide() follows; until then no more of its connection is read */
 };
 

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/http/server/framing.h"
+
 #ifdef QUORATE_LLHTTP
 #include <llhttp.h>
 typedef llhttp_t library_t;
@@ -18,10 +20,9 @@ struct parser {
     library_settings_t settings;
     const struct parser_events *events;
     void *ctx;
-    const char *end; /* of the bytes being fed */
     bool stopped, done;
-    bool paused; /* behind a head */
-    bool named;  /* a header's name is whole and its value has not begun; only with http-parser */
+    bool paused;            /* behind a head */
+    struct framing framing; /* only with http-parser */
     /* Only with llhttp: */
     bool targeted;    /* the message's target is whole */
     const char *real; /* the byte that STAND_IN was fed for */
@@ -45,21 +46,12 @@ static int on_url(library_t *l, const char *at, size_t n)
 static int on_header_field(library_t *l, const char *at, size_t n)
 {
     struct parser *p = l->data;
-    if (p->named) {
-        return STOP;
-    }
-#ifndef QUORATE_LLHTTP
-    /* http-parser takes a line without a colon for a header without a value, and says so only by not calling
-     * on_header_value. A name goes on in the next call only where the bytes ended. */
-    p->named = at + n != p->end;
-#endif
     return answer(p, p->events->part(p->ctx, PARSER_NAME, at, n));
 }
 
 static int on_header_value(library_t *l, const char *at, size_t n)
 {
     struct parser *p = l->data;
-    p->named = false;
     return answer(p, p->events->part(p->ctx, PARSER_VALUE, at, n));
 }
 
@@ -89,15 +81,13 @@ static int on_headers_complete(library_t *l)
 {
     struct parser *p = l->data;
     struct parser_head head = {.major = l->http_major, .minor = l->http_minor};
-    if (p->named) {
-        return STOP;
-    }
 #ifdef QUORATE_LLHTTP
     head.method = llhttp_method_name((llhttp_method_t)l->method);
     head.keep_alive = llhttp_should_keep_alive(l) != 0;
 #else
     head.method = http_method_str((enum http_method)l->method);
     head.keep_alive = http_should_keep_alive(l) != 0;
+    p->framing.state = (l->flags & F_CHUNKED) != 0 ? FRAMING_SIZE : FRAMING_BODY;
 #endif
     /* With it set, the libraries would take the bytes that follow for another protocol. */
     l->upgrade = 0;
@@ -120,18 +110,11 @@ static int on_message_complete(library_t *l)
     p->targeted = false;
     return HPE_PAUSED;
 #else
+    p->framing = (struct framing){.state = FRAMING_REQUEST_LINE};
     http_parser_pause(l, 1);
     return GO_ON;
 #endif
 }
-
-#ifndef QUORATE_LLHTTP
-/* Its own limit, of 80 KiB, is one for the whole process; the limits of a server are in its configuration. */
-__attribute__((constructor)) static void lift_limit(void)
-{
-    http_parser_set_max_header_size(16 * 1024 * 1024);
-}
-#endif
 
 struct parser *parser_new(const struct parser_events *events, void *ctx)
 {
@@ -226,12 +209,23 @@ static enum parser_result feed(struct parser *p, const char *bytes, size_t n, si
                                            : PARSER_BAD;
 }
 #else
+/* http-parser's limit for a head, 80 KiB, is one for the whole process; a server has its own. So the library
+ * gets less than that at a time, and its count begins anew each time. */
+enum { FEED_MAX = 32 * 1024 };
+
 static enum parser_result feed(struct parser *p, const char *bytes, size_t n, size_t *ret_used)
 {
     enum http_errno code;
+
+    /* A pause has left the last byte of the head, which is checked already. */
+    n = p->paused ? 1 : framing_take(&p->framing, (const uint8_t *)bytes, n < FEED_MAX ? n : FEED_MAX);
     p->paused = false;
-    *ret_used =
-        http_parser_execute(&p->library, &p->settings, bytes, n); /* stops before the head's last byte */
+    *ret_used = 0;
+    if (n == 0) {
+        return PARSER_BAD;
+    }
+    p->library.nread = 0;
+    *ret_used = http_parser_execute(&p->library, &p->settings, bytes, n);
     code = HTTP_PARSER_ERRNO(&p->library);
     if (p->paused && code == HPE_PAUSED) {
         http_parser_pause(&p->library, 0);
@@ -253,7 +247,6 @@ static enum parser_result feed(struct parser *p, const char *bytes, size_t n, si
 enum parser_result parser_feed(struct parser *p, const uint8_t *bytes, size_t n, size_t *ret_used)
 {
     p->done = false;
-    p->end = (const char *)bytes + n;
     return feed(p, (const char *)bytes, n, ret_used);
 }
 

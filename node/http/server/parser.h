@@ -1,11 +1,9 @@
 /* parser: the one place that knows which library parses HTTP/1: llhttp where it is installed, else
  * http-parser. Bytes are pushed in, events come out.
  *
- * The library refuses what RFC 9112 says must be refused about framing; what it is too lax about (a request
- * with both Content-Length and Transfer-Encoding, spaces in header names, versions) is checked again by
- * request.c. What both libraries accept they read alike; llhttp refuses more: lines that end without a
- * carriage return, folded headers, any other word where HTTP stands. Protocol upgrades are ignored: the
- * request is an ordinary one. */
+ * It refuses what RFC 9112 says must be refused about framing: llhttp by itself, http-parser together with
+ * framing.h. What a library is too lax about (a request with both Content-Length and Transfer-Encoding,
+ * versions) is checked again by request.c. Protocol upgrades are ignored: the request is an ordinary one. */
 #ifndef QUORATE_NODE_HTTP_SERVER_PARSER_H
 #define QUORATE_NODE_HTTP_SERVER_PARSER_H
 
@@ -32,21 +30,21 @@ struct parser_events {
 };
 
 enum parser_result {
-    PARSER_MORE,       /* the message goes on; all bytes are used, unless parser_pause() was called */
+    PARSER_MORE,       /* the message goes on; call again with the bytes that are not used yet */
     PARSER_DONE,       /* a message ended; bytes behind it are not used yet */
     PARSER_STOPPED,    /* an event returned false */
     PARSER_BAD,        /* not HTTP */
     PARSER_BAD_METHOD, /* a method that the library does not know */
     PARSER_BAD_VERSION,
-    PARSER_TOO_LONG, /* the library's own limit for a head: 80 KiB in http-parser */
+    PARSER_TOO_LONG, /* the program around has lowered http-parser's limit for a head */
 };
 
 /* EVENTS is kept, so is CTX. NULL: out of memory. */
 struct parser *parser_new(const struct parser_events *events, void *ctx);
 void parser_free(struct parser *p); /* NULL is fine */
 
-/* Parses up to N bytes, at most to the end of one message. After PARSER_MORE and PARSER_DONE it may be called
- * again, after anything else not. */
+/* Parses up to N bytes, N > 0, at most to the end of one message. After PARSER_MORE and PARSER_DONE it may be
+ * called again, after anything else not. */
 enum parser_result parser_feed(struct parser *p, const uint8_t *bytes, size_t n, size_t *ret_used);
 
 /* Inside HEAD alone, which then returns true: parser_feed() returns, and the next one goes on. At least one

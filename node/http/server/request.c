@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "node/http/server/framing.h"
 #include "node/http/server/query.h"
 
 #define NO_ROOM "the server has no memory for this request now"
@@ -266,13 +267,11 @@ static unsigned count_headers(const struct http_request *r, const char *name)
     return n;
 }
 
-/* A token of RFC 9110, section 5.6.2. */
 static bool is_token(const char *s)
 {
     const char *p = s;
 
-    while ((*p >= 'a' && *p <= 'z') || (*p >= 'A' && *p <= 'Z') || (*p >= '0' && *p <= '9') ||
-           (*p != '\0' && strchr("-!#$%&'*+.^_`|~", *p) != NULL)) {
+    while (framing_is_token((uint8_t)*p)) {
         p++;
     }
     return p > s && *p == '\0';
@@ -349,6 +348,20 @@ static bool has_good_names(const struct http_request *r)
     return true;
 }
 
+static bool wants_events(struct http_request *r)
+{
+    const char *accept = r->method == HTTP_METHOD_GET ? http_header(r, "Accept") : NULL;
+    const struct http_route *route =
+        accept != NULL && strcasestr(accept, HTTP_EVENTS) != NULL ? http_route_of(r) : NULL;
+
+    return route != NULL && route->answer != NULL && strstr(route->answer, HTTP_EVENTS) != NULL;
+}
+
+bool http_wants_events(const struct http_request *r)
+{
+    return r->wants_events;
+}
+
 int http_request_finish_head(struct http_request *r, const char *method, unsigned major, unsigned minor,
                              const char **ret_why)
 {
@@ -400,6 +413,7 @@ int http_request_finish_head(struct http_request *r, const char *method, unsigne
             return refuse(checks[i].status, checks[i].why, ret_why);
         }
     }
+    r->wants_events = wants_events(r);
     return parse_query(r) ? 0 : refuse(503, NO_ROOM, ret_why);
 }
 

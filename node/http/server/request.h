@@ -62,6 +62,7 @@ struct http_request {
     const struct http_route *route; /* http_route_of(); NULL: none, or not sought yet */
     struct buf params;              /* query.h */
     char query_error[64];
+    bool wants_events;
 
     /* The answer. */
     void (*answered)(void *ctx); /* http_set_body() */

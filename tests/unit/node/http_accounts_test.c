@@ -41,7 +41,7 @@ static struct account *find(struct accounts *a, const char *name)
 
 static bool fits(const struct account *a, const char *password)
 {
-    return a->password != NULL && accounts_password_fits(a->password, a->hashed, password);
+    return a->password != NULL && accounts_check_password(a->password, a->hashed, password) == 0;
 }
 
 ACCOUNTS_TEST(a_file_of_rqlite_works_unchanged)

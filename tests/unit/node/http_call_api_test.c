@@ -166,6 +166,22 @@ API_TEST(changes_come_as_server_sent_events)
     expect_part(ask(w, "GET", "/v1/changes/none", accept, NULL), 404, "changes.enable");
 }
 
+API_TEST(events_whose_changes_were_deleted_are_a_reset_and_go_on)
+{
+    post(w, "/db/execute", "[\"CREATE TABLE t(id INTEGER PRIMARY KEY)\"]");
+    call(w, "changes.enable", "{\"table\":\"t\"}");
+    post(w, "/db/execute", "[\"INSERT INTO t VALUES(1), (2), (3)\"]");
+    call(w, "log.trim", "{\"log\":\"changes.t\",\"count\":1}");
+
+    expect(
+        ask(w, "GET", "/v1/changes/t", "Accept: text/event-stream\r\nLast-Event-ID: 1\r\n", NULL), 200,
+        "retry: 100\n\nevent: reset\ndata: {\"position\":4,\"at\":1700000000000,\"op\":\"reset\"}\nid: 4\n\n"
+        "data: {\"position\":4,\"at\":1700000000000,\"op\":\"reset\"}\nid: 4\n\n");
+    expect_part(ask(w, "GET", "/v1/changes/t", "Accept: text/event-stream\r\nLast-Event-ID: 9\r\n", NULL),
+                200, "\"reset\"}\nid: 4\n\n");
+    expect_part(get(w, "/v1/changes/t?from=2"), 410, "gone");
+}
+
 API_TEST(procedures_are_made_shown_replaced_and_deleted)
 {
     expect_part(get(w, "/v1/procedures"), 200, "\"name\":\"queue.put\"");

@@ -31,6 +31,8 @@ HTTP_TEST(an_unknown_expectation_is_refused)
     assert_int_equal(f->handled, 0);
 }
 
+#define CHUNKED "POST /echo HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n"
+
 /* Requests that must be refused, and how. None may reach a handler. */
 HTTP_TEST(malformed_requests_are_refused)
 {
@@ -70,6 +72,26 @@ HTTP_TEST(malformed_requests_are_refused)
         {400, "POST /echo HTTP/1.1\r\nHost: h\r\nContent-Length: 3x\r\n\r\nabc"},
         {400, "POST /echo HTTP/1.1\r\nHost: h\r\nContent-Length: 99999999999999999999999\r\n\r\n"},
         {400, "POST /echo HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n"},
+        {400, CHUNKED "5\r\nhelloXX0\r\n\r\n"},
+        {400, CHUNKED "5\r\nhello\rX0\r\n\r\n"},
+        {400, CHUNKED "5\r\nhello\n\n0\r\n\r\n"},
+        {400, CHUNKED "5\rXhello\r\n0\r\n\r\n"},
+        {400, CHUNKED "5 x\r\nhello\r\n0\r\n\r\n"},
+        {400, CHUNKED "5;a\nb\r\nhello\r\n0\r\n\r\n"},
+        {400, CHUNKED "5;a=\"\r\nhello\r\n0\r\n\r\n"},
+        {400, CHUNKED "5;a=\"\\\n\"\r\nhello\r\n0\r\n\r\n"},
+        {400, CHUNKED "\r\n\r\n"},
+        {400, CHUNKED "10000000000000005\r\nhello\r\n0\r\n\r\n"},
+        {400, CHUNKED "0\rX\r\n"},
+        {400, CHUNKED "0\r\n\rX"},
+        {400, CHUNKED "0\r\n\n"},
+        {400, CHUNKED "0\r\nA b: c\r\n\r\n"},
+        {400, "GET /echo HTTP/1.1\r\nHost: h\r\n\rX"},
+        {400, "GET /echo HTTP/1.1\r\nHost: h\r\n\n"},
+        {400, "GET /echo HTTP/1.1\r\nHost: h\nX: y\r\n\r\n"},
+        {400, "GET /echo HTTP/1.1\r\nHost: h\r\nX:\rY\r\n\r\n"},
+        {400, "GET /echo HTTP/1.1\r\nHost: h\r\nX: y\r\n z\r\n\r\n"},
+        {400, "GET /echo HXXP/1.1\r\nHost: h\r\n\r\n"},
         {501, "POST /echo HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: gzip\r\n\r\n"},
         {501, "POST /echo HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n"},
         {400, "POST /echo HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n"},

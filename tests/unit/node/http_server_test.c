@@ -160,8 +160,9 @@ HTTP_TEST(a_request_that_changes_something_waits_for_those_before_it)
 HTTP_TEST(chunked_bodies_are_put_together)
 {
     assert_says(world_ask(w, "POST /echo HTTP/1.1\r\n" CLOSE "Transfer-Encoding: chunked\r\n\r\n"
-                             "3\r\nabc\r\n5;x=y\r\ndefgh\r\n0\r\nTrailer: t\r\n\r\n"),
-                "[abcdefgh]");
+                             "3\r\nabc\r\n5;x=y\r\ndefgh\r\n00A;x;y=\"a "
+                             "\\\";\"\r\n\r\n34567\r\n0\r\n0;x\r\nTrailer: t\r\n\r\n"),
+                "[abcdefgh\r\n34567\r\n0]");
 }
 
 HTTP_TEST(a_client_that_expects_100_continue_gets_it_in_turn)
