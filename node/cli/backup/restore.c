@@ -30,9 +30,14 @@ enum {
 
 /* ---- where to ---- */
 
+/* A new file system has it. */
+static const char lost_and_found[] = "lost+found";
+
 static void on_entry(void *ctx, const char *name)
 {
-    snprintf(ctx, 64, "%s", name);
+    if (strcmp(name, lost_and_found) != 0) {
+        snprintf(ctx, 64, "%s", name);
+    }
 }
 
 static int make_empty_dir(struct restore *r, struct error *e)
@@ -54,12 +59,25 @@ static int make_empty_dir(struct restore *r, struct error *e)
     return rv;
 }
 
+static bool is_in_lost_and_found(const char *path, const struct FTW *at)
+{
+    const char *top = path + at->base;
+
+    for (int level = at->level; level > 1; level--) {
+        top = (const char *)memrchr(path, '/', (size_t)(top - 1 - path)) + 1;
+    }
+    return strcspn(top, "/") == strlen(lost_and_found) &&
+           strncmp(top, lost_and_found, strlen(lost_and_found)) == 0;
+}
+
 /* The mark goes last, and stays with what cannot be removed. */
 static int remove_one(const char *path, const struct stat *st, int type, struct FTW *at)
 {
     (void)st;
     (void)type;
-    return at->level == 0 || strcmp(path + at->base, RESTORING_NAME) == 0 ? 0 : remove(path);
+    return at->level == 0 || strcmp(path + at->base, RESTORING_NAME) == 0 || is_in_lost_and_found(path, at)
+               ? 0
+               : remove(path);
 }
 
 /* The next attempt finds DIR as this one did. A walk does not follow a link, not even at its beginning. */
@@ -83,14 +101,15 @@ static const struct catalog_entry *choose(const struct restore *r, const struct 
 
     for (unsigned i = catalog->count; i > 0; i--) {
         const struct catalog_entry *entry = &catalog->entry[i - 1];
-        if (index == 0 ? !entry->damaged : entry->index == index) {
+        if (index == 0 ? !entry->damaged
+                       : entry->index == index && (r->term == 0 || entry->term == r->term)) {
             return entry;
         }
     }
     error_set(e, Q_NOT_FOUND,
               index == 0 ? "%s holds no backup"
-                         : "%s holds no backup of index %" PRIu64 " (quorate backup list says which)",
-              r->from, index);
+                         : "%s holds no backup of index %" PRIu64 "%s (quorate backup list says which)",
+              r->from, index, r->term != 0 ? " and this term" : "");
     return NULL;
 }
 
@@ -251,7 +270,8 @@ static int make_node(struct restore *r, struct error *e)
     if (stat(r->from, &st) != 0) {
         return error_set(e, Q_NOT_FOUND, "%s does not exist", r->from);
     }
-    int rv = S_ISDIR(st.st_mode) ? from_backup(r, &config, digest, e) : from_file(r, &config, e);
+    r->of_backup = S_ISDIR(st.st_mode);
+    int rv = r->of_backup ? from_backup(r, &config, digest, e) : from_file(r, &config, e);
     if (r->cluster_name != NULL) {
         snprintf(r->name, sizeof r->name, "%s", r->cluster_name);
     }

@@ -15,6 +15,7 @@ struct restore {
     struct env *env;
     const char *from; /* a directory of backups, or an SQLite file */
     uint64_t index;   /* of the backup; 0: the newest that is not damaged */
+    uint64_t term;    /* of the backup; 0: any */
     const char *dir;  /* must be empty, or is made */
     uint64_t id;
     const struct peers_member *members;
@@ -26,6 +27,7 @@ struct restore {
     struct progress *progress;
     /* What was made. */
     uint64_t at_index, at_term;
+    bool of_backup;              /* else of an SQLite file */
     char name[RESTORE_NAME_MAX]; /* of the new cluster */
     /* What did not match on the way, though the content is sound: one sentence, or "". */
     char note[RESTORE_NOTE_MAX];

@@ -1,6 +1,9 @@
 /* restore: the directory of a node of a new cluster, out of a backup or of an SQLite file. */
+#include <ctype.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "cluster/membership/members.h"
@@ -12,8 +15,9 @@
 
 static const struct args_option options[] = {
     {"from", ARGS_TEXT, "DIR|FILE", .help = "a directory of backups, or an SQLite file"},
-    {"index", ARGS_NUMBER, "N", NULL, 1, INT64_MAX,
-     "log index of the backup, from quorate backup list (default: the newest)"},
+    {"index", ARGS_TEXT, "BACKUP",
+     .help =
+         "the backup as quorate backup list names it, such as 1938-3, or its index (default: the newest)"},
     {"dir", ARGS_TEXT, "DIR", .help = "directory for the node's data, empty or new"},
     {"id", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "id of this node in --members"},
     {"members", ARGS_TEXT, "LIST",
@@ -24,13 +28,29 @@ static const struct args_option options[] = {
     {"no-scan", .help = "do not read the new database again to compare it with its digest"},
 };
 
+/* INDEX or INDEX-TERM. */
+static int take_backup_name(const char *name, struct restore *r, struct error *e)
+{
+    char *end = NULL;
+
+    errno = 0;
+    r->index = isdigit((unsigned char)name[0]) ? strtoull(name, &end, 10) : 0;
+    if (r->index != 0 && end[0] == '-' && end[1] >= '1' && end[1] <= '9') {
+        r->term = strtoull(end + 1, &end, 10);
+    }
+    return r->index != 0 && *end == '\0' && errno == 0
+               ? 0
+               : error_set(e, Q_INVALID,
+                           "--index: \"%s\" is no name of a backup, such as 1938-3 in quorate backup list",
+                           name);
+}
+
 static int take_arguments(const struct args *a, struct peers_member members[PEERS_MAX],
                           struct restore *ret_restore, struct error *e)
 {
     static const char *const needed[] = {"from", "dir", "id", "members"};
     struct restore r = {
         .from = args_text(a, "from"),
-        .index = (uint64_t)args_number(a, "index"),
         .dir = args_text(a, "dir"),
         .id = (uint64_t)args_number(a, "id"),
         .members = members,
@@ -44,6 +64,9 @@ static int take_arguments(const struct args *a, struct peers_member members[PEER
         if (!args_given(a, needed[i])) {
             return error_set(e, Q_INVALID, "--%s is missing", needed[i]);
         }
+    }
+    if (args_given(a, "index") && take_backup_name(args_text(a, "index"), &r, e) != 0) {
+        return (int)e->code;
     }
     if (members_parse(args_text(a, "members"), address_with_port, members, &r.count, e) != 0) {
         return error_wrap(e, "--members");
@@ -76,6 +99,10 @@ static void tell(const struct args *a, const struct restore *r, uint64_t us)
         printf(" --sql-instructions %" PRIu64, r->instructions_max);
     }
     printf(" ... (the directory knows id, members and name)\n");
+    if (r->of_backup) {
+        printf("The new cluster needs a new backup-dir, such as %s/restored-%" PRIu64 ".\n", r->from,
+               r->at_index);
+    }
     if (r->count > 1) {
         printf("The other members are restored in the same way, from the same backup with the same "
                "--members.\n");

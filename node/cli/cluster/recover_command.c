@@ -347,9 +347,10 @@ static void on_copied(void *ctx, uint64_t bytes, uint64_t all)
 static void print_next(const struct recovery *which)
 {
     printf(
-        "%s holds a new cluster now. Start it with the options of before:\n"
+        "%s holds a new cluster now. Start it with the options of before, but a new backup-dir:\n"
         "    quorated --dir %s ...\n"
-        "Add each other machine as a new one: stop its node, move its directory away, and start it with "
+        "Add each other machine as a new one: stop its node, move its directory away, and run quorate setup "
+        "DIR --replace NAME, or start it with "
         "--join "
         "%s in place of --id, --members and --replace, and with --advertise HOST:PORT, its own address, if "
         "--listen is 0.0.0.0. The old members are refused.\n",
