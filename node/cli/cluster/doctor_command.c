@@ -64,9 +64,10 @@ static const struct {
                        "install the same version of SQLite on all machines"},
     [DOCTOR_BEHIND_OTHERS] = {"behind", "the node answers old data at level none, and cannot take over",
                               "look at its disk and network: quorate events"},
-    [DOCTOR_BACKUP] = {"backup", "deleted rows, and the loss of a majority of disks, need a backup",
-                       "set backup-dir on all nodes; if quorate backup create or another program makes "
-                       "the backups, leave out this check: --ignore backup"},
+    [DOCTOR_BACKUP] =
+        {"backup", "deleted rows, and the loss of a majority of disks, need a backup",
+         "set backup-dir and backup-every on all nodes; if quorate backup create or another program makes "
+         "the backups, leave out this check: --ignore backup"},
     [DOCTOR_CERTIFICATE] = {"certificate",
                             "clients and other nodes refuse one that is expired or of an unknown CA",
                             "replace the files of http-cert and http-key"},
@@ -81,11 +82,20 @@ static const struct {
                             "chmod 400 the file"},
     [DOCTOR_CONFIG] = {"config", "a node that is restarted with this file fails or does something else",
                        "correct what the reason names"},
+    [DOCTOR_FILES] = {"files", "the node loses its data when it stops",
+                      "move them back, or replace the node (docs/machines.md); if it is the only one, first "
+                      "run quorate dump FILE"},
 };
 
-static const char cure_refusal[] =
-    "correct what the reason names; before you delete or replace a directory, see which one has the data: "
-    "docs/recovery.md";
+static const char cure_in_reason[] = "do what the reason says";
+
+static const char *cure_refusal(const char *refusal)
+{
+    return strstr(refusal, "--replace") != NULL ? cure_in_reason
+                                                : "correct what the reason names; before you delete or "
+                                                  "replace a directory, see which one has the data: "
+                                                  "docs/recovery.md";
+}
 
 /* FIX: NULL for that of the table. */
 __attribute__((format(printf, 5, 6))) static void add(struct doctor *d, enum doctor_check check,
@@ -114,6 +124,12 @@ static const json_t *own(const struct doctor_node *node)
     const json_t *said = json_object_get(node->status, "quorate");
 
     return node->id != 0 && answer_number(said, "id") == node->id ? said : NULL;
+}
+
+/* It has a new directory, and says itself what it needs. That it lacks entries, or is refused, follows. */
+static bool is_waiting(const struct doctor_node *node)
+{
+    return answer_text(own(node), "waits")[0] != '\0';
 }
 
 /* ---- addresses ---- */
@@ -180,6 +196,9 @@ static void look_at_address(const struct doctor_node *node, const char *cluster,
             node->error);
     } else if (node->status == NULL) {
         const char *fix = cure_silence(node->error), *refusal = refusal_of(d, node->id);
+        /* A node that ends at its start has no time to tell the others why. */
+        bool refused = refusal[0] != '\0' && strstr(refusal, "connection ended before") == NULL;
+        char start[DOCTOR_FIX_MAX];
         bool runs = false, all_answer = true; /* of the members */
 
         for (unsigned i = 0; i < d->count; i++) {
@@ -190,10 +209,16 @@ static void look_at_address(const struct doctor_node *node, const char *cluster,
             fix = "it belongs to no member: remove it from --endpoint or QUORATE_ENDPOINT";
         } else if (fix == NULL && runs) {
             fix = "it runs, as another node is connected to it: correct http-advertise, or http, there";
+        } else if (fix == NULL && node->id != 0) {
+            snprintf(start, sizeof start,
+                     "%s; if it ends again, journalctl -u quorated says why; if its files are lost or an old "
+                     "copy: quorate setup DIR --replace %" PRIu64
+                     ", or quorated --join HOST:PORT --replace %" PRIu64,
+                     rows[DOCTOR_UNREACHABLE].fix, node->id, node->id);
+            fix = start;
         }
-        add(d, DOCTOR_UNREACHABLE, node->id, refusal[0] != '\0' ? cure_refusal : fix,
-            "gives no status: %s%s%s", node->error,
-            refusal[0] != '\0' ? "; its connections are refused: " : "", refusal);
+        add(d, DOCTOR_UNREACHABLE, node->id, refused ? cure_refusal(refusal) : fix, "gives no status: %s%s%s",
+            node->error, refusal[0] != '\0' ? "; its connections are refused: " : "", refusal);
     } else if (strcmp(answer_text(said, "cluster_id"), cluster) != 0) {
         add(d, DOCTOR_ADDRESS, node->id, NULL, "a node of another cluster (\"%s\") answers at %s",
             answer_text(said, "cluster_name"), node->url);
@@ -221,9 +246,11 @@ static void look_at_peers(const struct doctor_node *node, struct doctor *d)
                  " has another address: quorate member move %" PRIu64 " HOST:PORT",
                  id, id);
         for (unsigned k = 0; k < d->count; k++) {
-            if (d->nodes[k].id == id && own(&d->nodes[k]) != NULL &&
+            bool explained = refusal[0] != '\0' && (is_waiting(node) || is_waiting(&d->nodes[k]));
+
+            if (d->nodes[k].id == id && own(&d->nodes[k]) != NULL && !explained &&
                 json_is_false(json_object_get(member, "reachable"))) {
-                add(d, DOCTOR_PEERS, node->id, refusal[0] != '\0' ? cure_refusal : fix,
+                add(d, DOCTOR_PEERS, node->id, refusal[0] != '\0' ? cure_refusal(refusal) : fix,
                     "has no connection to node %" PRIu64 " at %s%s%s", id, address,
                     refusal[0] != '\0' ? ": " : "", refusal);
             }
@@ -271,8 +298,9 @@ static void look_at_clocks(struct doctor *d)
             }
         }
         if (others > 0 && (ahead == others || behind == others)) {
-            add(d, DOCTOR_CLOCK, d->nodes[i].id, NULL, "its clock is %" PRId64 " ms %s those of the others",
-                by, ahead > 0 ? "ahead of" : "behind");
+            add(d, DOCTOR_CLOCK, d->nodes[i].id, NULL,
+                "has a clock that is %" PRId64 " ms %s those of the others", by,
+                ahead > 0 ? "ahead of" : "behind");
         }
     }
 }
@@ -285,9 +313,9 @@ static void look_at_disk(const struct doctor_node *node, struct doctor *d)
     uint64_t free = answer_number(disk, "free_bytes");
 
     if (answer_flag(disk, "full")) {
-        add(d, DOCTOR_DISK_SPACE, node->id, NULL, "its disk is full: writes are refused while it leads");
+        add(d, DOCTOR_DISK_SPACE, node->id, NULL, "has a full disk: writes are refused while it leads");
     } else if (json_is_integer(json_object_get(disk, "free_bytes")) && free < FREE_BYTES) {
-        add(d, DOCTOR_DISK_SPACE, node->id, NULL, "its disk has %" PRIu64 " MB free", free / 1000000);
+        add(d, DOCTOR_DISK_SPACE, node->id, NULL, "has %" PRIu64 " MB free on its disk", free / 1000000);
     }
 }
 
@@ -296,9 +324,9 @@ static void look_at_one(const struct doctor_node *node, uint64_t applied, uint64
     static const struct {
         const char *key, *fix, *what;
     } certificates[] = {
-        {"certificate", NULL, "its certificate"},
+        {"certificate", NULL, "certificate"},
         {"node_certificate", "replace the files of node-cert, node-key and node-ca-cert",
-         "its certificate for the other nodes"},
+         "certificate for the other nodes"},
     };
     uint64_t has = answer_number(own(node), "applied");
 
@@ -308,15 +336,18 @@ static void look_at_one(const struct doctor_node *node, uint64_t applied, uint64
         char fix[DOCTOR_FIX_MAX];
 
         snprintf(fix, sizeof fix, "read the reasons: curl %s/readyz", node->url);
-        add(d, DOCTOR_READY, node->id, waits[0] != '\0' ? "do what the reason says" : fix, "is not ready%s%s",
+        add(d, DOCTOR_READY, node->id, waits[0] != '\0' ? cure_in_reason : fix, "is not ready%s%s",
             waits[0] != '\0' ? ": " : "", waits);
     }
     look_at_disk(node, d);
+    if (answer_flag(own(node), "files_missing")) {
+        add(d, DOCTOR_FILES, node->id, NULL, "runs, but files of its directory were deleted or moved");
+    }
     if (node->files_limit > 0 && node->files_open > node->files_limit / 10 * 8) {
         add(d, DOCTOR_OPEN_FILES, node->id, NULL, "has %" PRIu64 " of %" PRIu64 " possible files open",
             node->files_open, node->files_limit);
     }
-    if (has + BEHIND < applied) {
+    if (has + BEHIND < applied && !is_waiting(node)) {
         add(d, DOCTOR_BEHIND_OTHERS, node->id, NULL, "lacks %" PRIu64 " log entries", applied - has);
     }
     const char *files;
@@ -331,30 +362,38 @@ static void look_at_one(const struct doctor_node *node, uint64_t applied, uint64
         uint64_t expires = answer_number(certificate, "expires_ms");
 
         if (answer_text(certificate, "error")[0] != '\0') {
-            add(d, DOCTOR_CERTIFICATE, node->id, certificates[i].fix, "%s: %s", certificates[i].what,
-                answer_text(certificate, "error"));
+            add(d, DOCTOR_CERTIFICATE, node->id, certificates[i].fix, "cannot use the files of its %s: %s",
+                certificates[i].what, answer_text(certificate, "error"));
         }
 
         if (expires != 0 && expires < now_ms + CERTIFICATE_MS) {
-            add(d, DOCTOR_CERTIFICATE, node->id, certificates[i].fix, "%s %s", certificates[i].what,
-                expires < now_ms ? "has expired" : "expires within 14 days");
+            add(d, DOCTOR_CERTIFICATE, node->id, certificates[i].fix, "has a %s that %s",
+                certificates[i].what, expires < now_ms ? "has expired" : "expires within 14 days");
         }
     }
 }
 
 /* ---- all together ---- */
 
+/* "": unknown. The first release does not name its version. */
+static const char *version_of(const struct doctor_node *node, const char *key)
+{
+    const char *version = answer_text(own(node), key);
+
+    return version[0] == '\0' && own(node) != NULL && strcmp(key, "version") == 0 ? "0.1" : version;
+}
+
 static void look_at_versions(const char *key, enum doctor_check check, struct doctor *d)
 {
     const struct doctor_node *first = NULL;
 
     for (unsigned i = 0; i < d->count; i++) {
-        const char *version = answer_text(own(&d->nodes[i]), key);
+        const char *version = version_of(&d->nodes[i], key);
 
         first = first == NULL && version[0] != '\0' ? &d->nodes[i] : first;
-        if (version[0] != '\0' && strcmp(version, answer_text(own(first), key)) != 0) {
+        if (version[0] != '\0' && strcmp(version, version_of(first, key)) != 0) {
             add(d, check, d->nodes[i].id, NULL, "runs %s, and node %" PRIu64 " runs %s", version, first->id,
-                answer_text(own(first), key));
+                version_of(first, key));
         }
     }
 }
@@ -407,27 +446,62 @@ static void look_at_secrets(struct doctor *d)
     }
 }
 
+static const json_t *backup_of(const struct doctor_node *node)
+{
+    return json_object_get(own(node), "backup");
+}
+
+/* Older releases do not name all settings. */
+static void compare_backups(const struct doctor_node *node, const struct doctor_node *first, struct doctor *d)
+{
+    static const char fix[] =
+        "set the same backup-dir, backup-every and backup-keep on all nodes, and restart them";
+    static const struct {
+        const char *key, *option;
+    } settings[] = {{"every_ms", "backup-every"}, {"keep", "backup-keep"}};
+
+    if (backup_of(node) == NULL) {
+        add(d, DOCTOR_BACKUP, node->id, fix, "makes no backups, and node %" PRIu64 " does", first->id);
+    }
+    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
+        uint64_t its = answer_number(backup_of(node), settings[i].key);
+        uint64_t other = answer_number(backup_of(first), settings[i].key);
+
+        if (its != 0 && other != 0 && its != other) {
+            add(d, DOCTOR_BACKUP, node->id, fix, "has %s = %" PRIu64 ", and node %" PRIu64 " has %" PRIu64,
+                settings[i].option, its, first->id, other);
+        }
+    }
+}
+
 static void look_at_backups(uint64_t now_ms, struct doctor *d)
 {
+    const struct doctor_node *first = NULL, *failing = NULL, *end = d->nodes + d->count;
     uint64_t newest = 0;
-    const char *error = "";
-    bool made = false, any = false;
+    bool any = false;
 
-    for (unsigned i = 0; i < d->count; i++) {
-        const json_t *backup = json_object_get(own(&d->nodes[i]), "backup");
+    for (const struct doctor_node *node = d->nodes; node < end; node++) {
+        const json_t *backup = backup_of(node);
         uint64_t last = answer_number(backup, "last_success_ms");
 
-        any = any || own(&d->nodes[i]) != NULL;
-        made = made || backup != NULL;
+        any = any || own(node) != NULL;
+        first = first == NULL && backup != NULL ? node : first;
         newest = last > newest ? last : newest;
-        error = answer_text(backup, "error")[0] != '\0' ? answer_text(backup, "error") : error;
+        failing = answer_flag(backup, "turn") && answer_text(backup, "error")[0] != '\0' ? node : failing;
     }
-    if (any && !made) {
+    if (any && first == NULL) {
         add(d, DOCTOR_BACKUP, 0, NULL, "the nodes make no backups, and know of no others");
+    } else if (failing != NULL) {
+        add(d, DOCTOR_BACKUP, failing->id, cure_in_reason, "cannot make backups: %s",
+            answer_text(backup_of(failing), "error"));
     } else if (any && newest + BACKUP_MS < now_ms) {
-        add(d, DOCTOR_BACKUP, 0, "read the reason: quorate events", "%s%s%s",
-            newest == 0 ? "no backup has been made yet" : "the newest backup is older than a day",
-            error[0] != '\0' ? ": " : "", error);
+        add(d, DOCTOR_BACKUP, 0, "read the reason: quorate events", "%s",
+            newest == 0 ? "no backup has been made yet" : "the newest backup is older than a day");
+    }
+    for (const struct doctor_node *node = d->nodes; first != NULL && node < end; node++) {
+        if (own(node) != NULL) {
+            compare_backups(node, first, d);
+        }
     }
 }
 

@@ -7,12 +7,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/error.h"
 #include "node/cli/net/endpoints.h"
 
 enum {
     DOCTOR_NODES_MAX = 32,
     DOCTOR_FINDINGS_MAX = 128,
-    DOCTOR_WHAT_MAX = 700,
+    DOCTOR_WHAT_MAX = 2 * ERROR_TEXT_MAX + 100,
     DOCTOR_FIX_MAX = 400,
 };
 
@@ -36,6 +37,7 @@ enum doctor_check {
     DOCTOR_OPEN_PORT,
     DOCTOR_SECRET_FILE,
     DOCTOR_CONFIG,
+    DOCTOR_FILES,
     DOCTOR_CHECKS
 };
 

@@ -83,6 +83,11 @@ SCENE_TEST(what_one_node_says_is_found_and_names_it)
          "no connection to node 3 at db3:7001"},
         {"another version of SQLite", 2, "{\"sqlite\":\"3.46.0\"}", DOCTOR_SQLITE,
          "runs 3.46.0, and node 1 runs 3.40.1"},
+        {"the first release, which names no version", 2, "{\"version\":null}", DOCTOR_VERSION,
+         "runs 0.1, and node 1 runs 1.0"},
+        {"files that were deleted", 0, "{\"files_missing\":true}", DOCTOR_FILES, "deleted"},
+        {"a backup that fails, though an earlier one is fresh", 1,
+         "{\"backup\":{\"turn\":true,\"error\":\"Read-only\"}}", DOCTOR_BACKUP, "Read-only"},
         {"a node that lacks many entries", 1, "{\"applied\":3000}", DOCTOR_BEHIND_OTHERS,
          "lacks 2000 log entries"},
         {"a disk with little space", 0, "{\"disk\":{\"full\":false,\"free_bytes\":1000000000}}",
@@ -285,6 +290,16 @@ SCENE_TEST(the_newest_backup_of_all_nodes_counts)
 
     json_object_set_new(json_object_get(s->own[2], "backup"), "last_success_ms", json_integer(NOW_MS - 1));
     expect_none(s);
+}
+
+SCENE_TEST(different_settings_for_backups_are_found)
+{
+    json_object_set_new(json_object_get(s->own[0], "backup"), "keep", json_integer(24));
+    json_object_set_new(json_object_get(s->own[2], "backup"), "keep", json_integer(2));
+    expect_one(s, DOCTOR_BACKUP, 3, "backup-keep = 2");
+
+    json_object_del(s->own[2], "backup");
+    expect_one(s, DOCTOR_BACKUP, 3, "makes no backups");
 }
 
 SCENE_TEST(a_check_that_is_ignored_finds_nothing)
