@@ -642,7 +642,7 @@ int local_node_ready(const struct local_cluster *c, const struct local_node *nod
     struct client_response response;
     struct client *client;
     struct error refused;
-    char words[300];
+    char words[ERROR_TEXT_MAX];
     pid_t pid;
     int rv;
 

@@ -480,6 +480,59 @@ static void clean_up(struct local_cluster *c, const struct local_node *node, str
     }
 }
 
+/* Whether ROSTER shows that member OLD is out, and that member NEXT has the role that it will keep. */
+static bool shows_replacement(const json_t *roster, unsigned old, unsigned next)
+{
+    bool settled = false;
+    json_t *member;
+    size_t i;
+
+    json_array_foreach(json_object_get(roster, "members"), i, member)
+    {
+        if (answer_number(member, "id") == old) {
+            return false;
+        }
+        settled = settled || (answer_number(member, "id") == next && answer_flag(member, "settled"));
+    }
+    return settled;
+}
+
+/* NODE is ready as a standby already. The cluster survives a failure only when NODE itself knows of its vote.
+ */
+static int wait_replaced(const struct local_cluster *c, const struct local_node *node, uint64_t limit_ms,
+                         struct error *e)
+{
+    uint64_t begin = clock_ms();
+    char url[ENDPOINT_MAX];
+    struct client *client = NULL;
+    struct endpoints all;
+    bool done = false, said = false;
+
+    local_cluster_endpoints(c, NULL, &all);
+    int rv = client_new(&all, ASK_MS, &client, e);
+    while (rv == 0 && !done) {
+        json_t *roster = NULL;
+        struct error ignored;
+
+        done = answer_probe(client, local_node_url(c, node, url), "GET", "/v1/cluster/members", ASK_MS,
+                            &roster, &ignored) == 0 &&
+               shows_replacement(roster, node->replaces, node->id);
+        json_decref(roster);
+        if (!done && clock_ms() - begin > limit_ms) {
+            rv = error_set(
+                e, Q_TIMEOUT,
+                "node %u has joined, but has not replaced node %u after %.1f s: quorate member list says why",
+                node->id, node->replaces, (double)limit_ms / 1000);
+        } else if (!done && !said && clock_ms() - begin > SAY_AFTER_MS) {
+            fprintf(stderr, "waiting for node %u to replace node %u ...\n", node->id, node->replaces);
+            said = true;
+        }
+        clock_pause(done ? 0 : LOOK_EVERY_MS);
+    }
+    client_free(client);
+    return rv;
+}
+
 static int add(const struct args *a, struct local_cluster *c, const struct local_node *none UNUSED,
                struct error *e)
 {
@@ -497,7 +550,8 @@ static int add(const struct args *a, struct local_cluster *c, const struct local
         clean_up(c, node, e);
         return (int)e->code;
     }
-    if (old != NULL && (stop_node(c, old, NULL, e) != 0 || local_cluster_mark_removed(c, old->id, e) != 0)) {
+    if (old != NULL && (wait_replaced(c, node, (uint64_t)args_number(a, "wait"), e) != 0 ||
+                        stop_node(c, old, NULL, e) != 0 || local_cluster_mark_removed(c, old->id, e) != 0)) {
         return (int)e->code;
     }
     return answer_tell(
