@@ -3,26 +3,30 @@
  *     DIR/nodes                                  a line for each node, see read_nodes()
  *     DIR/secret, accounts.json, ca.pem, ca.key  what all have, and what signs new certificates
  *     DIR/admin/{env,ca.pem,password}            for who runs `quorate`
+ *     DIR/trial                                  all nodes run on this machine, with their files in DIR/NAME
  *     DIR/NAME/                                  what goes to /etc/quorate of that machine
  *
  * What exists is not written again, so an interrupted run is repeated, and what a person has changed stays.
  * Only the copies of what all have follow a change of it. --renew and --replace write files of nodes again,
  * and --remove deletes them. */
-#include <sodium.h>
+#include <inttypes.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/object.h"
 #include "cluster/transport/node_identity.h"
 #include "node/cli/answer.h"
 #include "node/cli/command.h"
-#include "node/cli/net/credentials.h"
 #include "node/cli/setup/setup_files.h"
+#include "node/env/ini.h"
 #include "node/env/net/address.h"
 #include "node/env/net/tls_certificate.h"
+#include "node/options.h"
 
-#define ETC "/etc/quorate"
+#define ETC      "/etc/quorate"
+#define DROP_INS "/etc/systemd/system/quorated.service.d"
 
 enum {
     NODES_MAX = 63,
@@ -30,7 +34,6 @@ enum {
     HOST_BYTES = 200, /* the same */
     JOIN_MAX = 16,    /* addresses in the option join */
     SECRET_BYTES = 32,
-    TOKEN_BYTES = 32,
 };
 
 struct setup_node {
@@ -50,6 +53,7 @@ struct setup {
     struct setup_node node[NODES_MAX];
     unsigned count, removed; /* those that this run removes are behind the others */
     unsigned last_id;        /* of all nodes, also of removed ones: a cluster takes no id twice */
+    bool trial;
     bool certified; /* the nodes prove who they are by certificates: not in directories of older releases */
 };
 
@@ -183,18 +187,38 @@ static int replace_node(struct setup *s, struct setup_node *old, struct setup_no
     return add_node(s, node, e);
 }
 
+/* By its name, or else by its id, which is all that the messages of nodes know. Behind the last one if there
+ * is none. */
+static struct setup_node *find_node(struct setup *s, const char *name, bool by_id)
+{
+    struct setup_node *end = s->node + s->count, *with_id = end;
+    char id[16];
+
+    for (struct setup_node *node = s->node; node < end; node++) {
+        if (strcmp(node->name, name) == 0) {
+            return node;
+        }
+        snprintf(id, sizeof id, "%u", node->id);
+        with_id = by_id && strcmp(id, name) == 0 ? node : with_id;
+    }
+    return with_id;
+}
+
 /* Does with the node in WORD what the options say. JOINS: the cluster was there before this run. */
 static int take_word(struct setup *s, const char *word, bool joins, struct error *e)
 {
     bool replaces = args_flag(s->args, "replace"), removes = args_flag(s->args, "remove");
     bool renews = args_flag(s->args, "renew");
-    struct setup_node node, *old = s->node, *end = s->node + s->count;
+    struct setup_node node, *end = s->node + s->count;
 
     if (read_word(word, &node, e) != 0) {
         return (int)e->code;
     }
-    while (old < end && strcmp(old->name, node.name) != 0) {
-        old++;
+    struct setup_node *old = find_node(s, node.name, replaces || removes || renews);
+    if (old < end) {
+        memcpy(node.name, old->name, sizeof node.name);
+    } else if (s->trial && strchr(word, '=') == NULL) {
+        snprintf(node.host, sizeof node.host, "127.0.0.%u", s->last_id + 1);
     }
     const struct setup_node *like = old < end ? old : s->node;
     node.joins = joins;
@@ -288,24 +312,29 @@ static void put_identity(const struct setup *s, const struct setup_node *node, s
                node->http_port);
 }
 
+/* Whether put_identity() decides the option whose name is the first N bytes of NAME. */
+static bool is_identity(const char *name, size_t n)
+{
+    static const char *const own[] = {"id", "members", "join", "replace", "advertise", "http-advertise"};
+    bool found = false;
+
+    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
+        found |= strlen(own[i]) == n && strncmp(own[i], name, n) == 0;
+    }
+    return found;
+}
+
 /* The configuration OLD, of NODE at another address or of the one that it replaces, with what a person has
  * changed in it. */
 static void put_changed(const struct setup *s, const struct setup_node *node, const char *old,
                         struct buf *text)
 {
-    static const char *const own[] = {"id", "members", "join", "replace", "advertise", "http-advertise"};
     bool done = false;
 
     for (size_t n; *old != '\0'; old += n) {
-        size_t key = strcspn(old, " \t=\n");
-        bool is_own = false;
-
         n = strcspn(old, "\n") + 1;
         n -= old[n - 1] == '\0';
-        for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
-            is_own |= strlen(own[i]) == key && strncmp(own[i], old, key) == 0;
-        }
-        if (!is_own) {
+        if (!is_identity(old, strcspn(old, " \t=\n"))) {
             buf_put_bytes(text, old, n);
         } else if (!done) {
             put_identity(s, node, text);
@@ -318,25 +347,83 @@ static void put_changed(const struct setup *s, const struct setup_node *node, co
     }
 }
 
-static void put_new(const struct setup *s, const struct setup_node *node, struct buf *text)
+static int put_new(const struct setup *s, const struct setup_node *node, struct buf *text, struct error *e)
 {
-    const char *any = node->host[0] == '[' ? "[::]" : "0.0.0.0";
+    const char *any = s->trial ? node->host : node->host[0] == '[' ? "[::]" : "0.0.0.0";
+    char real[PATH_MAX], etc[PATH_MAX + NAME_BYTES + 2] = ETC;
 
+    if (s->trial && realpath(s->files.dir, real) == NULL) {
+        return error_set(e, Q_IO, "cannot find %s", s->files.dir);
+    }
+    if (s->trial) {
+        snprintf(etc, sizeof etc, "%s/%s", real, node->name);
+    }
     buf_put_text(text,
                  "# Written by quorate setup, which does not write it again. All options: man quorated\n\n");
     put_identity(s, node, text);
     buf_printf(text,
-               "dir = /var/lib/quorate\nlisten = %s:%u\n"
-               "secret-file = " ETC "/secret\nsecret-file-2 = " ETC "/secret.new\npeer-security = tls\n%s\n"
-               "http = %s:%u\nhttp-cert = " ETC "/http.pem\nhttp-key = " ETC "/http.key\nauth = " ETC
-               "/accounts.json\n\n"
+               "dir = %s%s\nlisten = %s:%u\nsecret-file = %s/secret\nsecret-file-2 = "
+               "%s/secret.new\npeer-security = tls\n",
+               s->trial ? etc : "", s->trial ? "/data" : "/var/lib/quorate", any, node->peer_port, etc, etc);
+    if (s->certified) {
+        buf_printf(text, "node-cert = %s/http.pem\nnode-key = %s/http.key\nnode-ca-cert = %s/ca.pem\n", etc,
+                   etc, etc);
+    }
+    buf_printf(text,
+               "\nhttp = %s:%u\nhttp-cert = %s/http.pem\nhttp-key = %s/http.key\nauth = %s/accounts.json\n\n"
                "# Do not start with a port open to other machines that lacks encryption or accounts.\nsecure "
                "= true\n",
-               any, node->peer_port,
-               s->certified ? "node-cert = " ETC "/http.pem\nnode-key = " ETC "/http.key\nnode-ca-cert = " ETC
-                              "/ca.pem\n"
-                            : "",
-               any, node->http_port);
+               any, node->http_port, etc, etc, etc);
+    return 0;
+}
+
+/* The options in the configuration of NODE, to be closed also after an error. Errors: as options_file(). */
+static int read_options(const struct setup *s, const struct setup_node *node, struct options *ret_options,
+                        struct error *e)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/%s/quorated.ini", s->files.dir, node->name);
+    options_init(ret_options);
+    return options_file(ret_options, path, e);
+}
+
+static bool sets(const struct buf *text, const char *option)
+{
+    char line[NAME_BYTES + 4];
+    int n = snprintf(line, sizeof line, "\n%.*s =", NAME_BYTES, option);
+
+    return text->failed != Q_OK || memmem(text->data, text->len, line, (size_t)n) != NULL;
+}
+
+static int inherit_line(void *ctx, const struct ini_pair *pair, UNUSED struct error *e)
+{
+    char option[NAME_BYTES + 1];
+
+    snprintf(option, sizeof option, "%s", pair->name);
+    for (char *sign = option; (sign = strchr(sign, '_')) != NULL;) {
+        *sign = '-';
+    }
+    /* How a node proves who it is depends on the files that it gets. */
+    bool is_proof = strncmp(option, "node-", strlen("node-")) == 0 || strcmp(option, "secret") == 0;
+    if (!is_identity(option, strlen(option)) && !is_proof && !sets(ctx, option)) {
+        buf_printf(ctx, strpbrk(pair->value, "#;") != NULL ? "%s = \"%s\"\n" : "%s = %s\n", option,
+                   pair->value);
+    }
+    return 0;
+}
+
+/* A machine that is added gets the options that a person has added for the others, such as backup-dir. */
+static int inherit(const struct setup *s, struct buf *text, struct error *e)
+{
+    char path[PATH_MAX];
+    int rv = 0;
+
+    for (const struct setup_node *other = s->node; rv == 0 && other < s->node + s->count; other++) {
+        snprintf(path, sizeof path, "%s/%s/quorated.ini", s->files.dir, other->name);
+        rv = access(path, F_OK) == 0 ? ini_read(path, inherit_line, text, e) : 0;
+    }
+    return rv;
 }
 
 static int put_configuration(struct setup *s, const struct setup_node *node, const char *name,
@@ -353,8 +440,9 @@ static int put_configuration(struct setup *s, const struct setup_node *node, con
             put_changed(s, node, (const char *)old.data, &text);
         }
         buf_close(&old);
-    } else {
-        put_new(s, node, &text);
+    } else if (!setup_files_has(&s->files, name)) {
+        rv = put_new(s, node, &text, e);
+        rv = rv == 0 && node->joins ? inherit(s, &text, e) : rv;
     }
     rv = rv == 0 ? setup_files_put(&s->files, name, SETUP_GROUP, replaces, &text, e) : rv;
     buf_close(&text);
@@ -436,49 +524,182 @@ static int put_admin(struct setup *s, struct error *e)
     return rv;
 }
 
+/* ---- what the operator does next ---- */
+
+/* Begins a command that runs on the machine of NODE. */
+static void print_ssh(const struct setup_node *node)
+{
+    const char *host = node->host + (node->host[0] == '[');
+
+    printf("  ssh root@%.*s '", (int)strcspn(host, "]"), host);
+}
+
+static void print_trial_start(const struct setup *s, const struct setup_node *node)
+{
+    printf("  quorated --config %s/%s/quorated.ini 2>>%s/%s/log &\n", s->files.dir, node->name, s->files.dir,
+           node->name);
+}
+
+/* The systemd unit lets a node write to /var/lib/quorate only. */
+static void print_backup_rights(const struct setup *s, const struct setup_node *node)
+{
+    struct options o;
+    struct error ignored;
+    const char *dir = read_options(s, node, &o, &ignored) == 0 ? options_text(&o, OPTION_backup_dir) : "";
+
+    if (dir[0] == '/') {
+        print_ssh(node);
+        printf("install -d -o quorate %s && mkdir -p " DROP_INS
+               " && printf \"[Service]\\nReadWritePaths=%s\\n\" >" DROP_INS
+               "/backup.conf && systemctl daemon-reload'\n",
+               dir, dir);
+    }
+    options_close(&o);
+}
+
+static void print_heading(const struct setup *s)
+{
+    bool replaces = args_flag(s->args, "replace");
+
+    if (args_flag(s->args, "renew")) {
+        printf("\n%sThe nodes read certificates within 10 seconds%s\n",
+               s->trial ? "" : "Copy the new files to the machines. ", s->trial ? "." : ":");
+    } else if (s->trial) {
+        printf("\n%s the nodes:\n",
+               replaces ? "Stop the old nodes, and move their directories data away. Then start" : "Start");
+    } else {
+        printf("\nInstall the package quorate-server on each machine. %sThen:\n",
+               replaces ? "If it has an old /var/lib/quorate, move that away:\n"
+                          "  systemctl stop quorated; mv /var/lib/quorate /var/lib/quorate.old\n"
+                        : "");
+    }
+}
+
+static void print_installation(const struct setup *s, const struct setup_node *node)
+{
+    const char *dir = s->files.dir;
+    bool only_certificates = !node->added && !node->moved;
+
+    if (node->replaces != 0) {
+        printf("  # %s becomes member %u in place of member %u\n", node->name, node->id, node->replaces);
+    } else if (node->added) {
+        printf("  # %s becomes member %u\n", node->name, node->id);
+    } else if (node->moved) {
+        printf("  # %s has a new address. On a new machine, it first needs its old /var/lib/quorate\n",
+               node->name);
+    }
+    if (s->trial) {
+        if (!only_certificates) {
+            print_trial_start(s, node);
+        }
+        return;
+    }
+    printf("  scp %s/%s/%s", dir, node->name, only_certificates ? "http.*" : "*");
+    if (only_certificates && s->certified) {
+        printf(" %s/%s/ca.pem", dir, node->name);
+    }
+    printf(" root@%s:" ETC "/\n", node->host);
+    if (!only_certificates) {
+        print_backup_rights(s, node);
+    }
+    print_ssh(node);
+    printf("chgrp quorate " ETC "/*%s'\n", only_certificates ? ""
+                                           : node->replaces != 0 || node->moved
+                                               ? " && systemctl enable quorated && systemctl restart quorated"
+                                               : " && systemctl enable --now quorated");
+}
+
+static void print_account(const struct setup *s, const char *name)
+{
+    const char *dir = s->files.dir;
+
+    printf(
+        "\nThe account %s has the password in %s/admin/%s.password. The nodes read it within 10 seconds%s\n",
+        name, dir, name, s->trial ? "." : " after:");
+    for (const struct setup_node *node = s->node; !s->trial && node < s->node + s->count; node++) {
+        printf("  scp %s/%s/accounts.json root@%s:" ETC "/\n", dir, node->name, node->host);
+    }
+}
+
 static void print_next(const struct setup *s)
 {
     const char *dir = s->files.dir;
-    bool renews = args_flag(s->args, "renew"), replaces = args_flag(s->args, "replace"), any = false;
+    bool any = false;
 
     printf("%s: %u files written, %u kept\n", dir, s->files.written, s->files.kept);
-    for (unsigned i = 0; i < s->count; i++) {
-        const struct setup_node *node = &s->node[i];
-        const char *host = node->host + (node->host[0] == '['); /* as ssh has it */
-        int n = (int)strcspn(host, "]");
-
-        if (!node->added && !node->renewed) {
-            continue;
+    for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
+        if (node->added || node->renewed) {
+            if (!any) {
+                print_heading(s);
+            }
+            any = true;
+            print_installation(s, node);
         }
-        if (!any && renews) {
-            printf("\nCopy the new files to the machines. The nodes read certificates within 10 seconds:\n");
-        } else if (!any) {
-            printf("\nInstall the package quorate-server on each machine. %sThen:\n",
-                   replaces ? "If it has an old /var/lib/quorate, move that away:\n"
-                              "  systemctl stop quorated; mv /var/lib/quorate /var/lib/quorate.old\n"
-                            : "");
-        }
-        any = true;
-        if (replaces) {
-            printf("  # %s becomes member %u in place of member %u\n", node->name, node->id, node->replaces);
-        }
-        if (node->moved) {
-            printf("  # %s has a new address. On a new machine, it first needs its old /var/lib/quorate\n",
-                   node->name);
-        }
-        printf("  scp %s/%s/%s root@%s:" ETC "/\n", dir, node->name, renews && !node->moved ? "http.*" : "*",
-               node->host);
-        printf("  ssh root@%.*s 'chgrp quorate " ETC "/*%s'\n", n, host,
-               replaces || node->moved ? " && systemctl enable quorated && systemctl restart quorated"
-               : renews                ? ""
-                                       : " && systemctl enable --now quorated");
+    }
+    if (args_given(s->args, "account")) {
+        print_account(s, args_text(s->args, "account"));
     }
     printf("\nUse the cluster from this machine:\n  . %s/admin/env\n  quorate status\n", dir);
     for (unsigned i = s->count; i < s->count + s->removed; i++) {
         printf("  quorate member remove %u    # %s, if it is still a member\n", s->node[i].id,
                s->node[i].name);
     }
-    printf("\nKeep %s/ca.key, secret and admin/ safe: who has them controls the cluster.\n", dir);
+    printf("\nStatus page: https://%s:%u/ui, as admin with the password in %s/admin/password. The browser "
+           "must trust %s/ca.pem.\n",
+           s->node[0].host, s->node[0].http_port, dir, dir);
+    printf("Keep %s/ca.key, secret and admin/ safe: who has them controls the cluster.\n", dir);
+}
+
+/* With the ids that the certificates have, and the options that decide results. */
+static void print_restore_command(const struct setup *s, const struct setup_node *node,
+                                  const struct options *o)
+{
+    const char *data = options_text(o, OPTION_dir);
+
+    printf("mv -T %s %s.old && quorate restore --from %s --dir %s --id %u --members ", data, data,
+           args_text(s->args, "restore"), data, node->id);
+    for (const struct setup_node *m = s->node; m < s->node + s->count; m++) {
+        printf("%s%u=%s:%u", m > s->node ? "," : "", m->id, m->host, m->peer_port);
+    }
+    if (options_number(o, OPTION_foreign_keys) != 0) {
+        printf(" --foreign-keys");
+    }
+    if (o->source[OPTION_sql_instructions] == FROM_FILE) {
+        printf(" --sql-instructions %" PRId64, options_number(o, OPTION_sql_instructions));
+    }
+}
+
+static int print_restore(const struct setup *s, struct error *e)
+{
+    const struct setup_node *end = s->node + s->count;
+    int rv = 0;
+
+    printf("Stop all nodes%s\n", s->trial ? "." : ":");
+    for (const struct setup_node *node = s->node; !s->trial && node < end; node++) {
+        print_ssh(node);
+        printf("systemctl stop quorated'\n");
+    }
+    printf("\nEach machine needs the same %s. If its quorated.ini has backup-dir, set that to a new "
+           "directory. For an older backup, add --index. Then:\n",
+           args_text(s->args, "restore"));
+    for (const struct setup_node *node = s->node; rv == 0 && node < end; node++) {
+        struct options o;
+
+        rv = read_options(s, node, &o, e);
+        if (rv == 0 && s->trial) {
+            printf("  ");
+            print_restore_command(s, node, &o);
+            printf("\n");
+            print_trial_start(s, node);
+        } else if (rv == 0) {
+            print_ssh(node);
+            print_restore_command(s, node, &o);
+            printf(" && chown -R quorate: %s && systemctl start --no-block quorated'\n",
+                   options_text(&o, OPTION_dir));
+        }
+        options_close(&o);
+    }
+    return rv;
 }
 
 static void print_json(const struct setup *s)
@@ -509,6 +730,53 @@ static bool know_ca(const struct setup *s)
     return true;
 }
 
+/* EXISTS: the cluster was there before this run. */
+static int check_request(const struct setup *s, bool exists, struct error *e)
+{
+    bool renews = args_flag(s->args, "renew");
+    char certificate[NAME_BYTES + 32];
+
+    if (renews + args_flag(s->args, "replace") + args_flag(s->args, "remove") +
+            args_given(s->args, "restore") + args_given(s->args, "account") >
+        1) {
+        return error_set(e, Q_INVALID,
+                         "use only one of --account, --remove, --renew, --replace and --restore");
+    }
+    if (args_given(s->args, "perms") && !args_given(s->args, "account")) {
+        return error_set(e, Q_INVALID, "--perms goes with --account NAME");
+    }
+    if ((args_given(s->args, "restore") || args_given(s->args, "account")) &&
+        (!exists || s->args->word_count > 1)) {
+        return error_set(e, Q_INVALID,
+                         "--account and --restore need the directory of an earlier quorate setup, and no "
+                         "names of machines");
+    }
+    if (exists && s->trial && !setup_files_has(&s->files, "trial")) {
+        return error_set(e, Q_CONFLICT, "%s was made without --trial: choose another directory",
+                         s->files.dir);
+    }
+    snprintf(certificate, sizeof certificate, "%s/http.pem", s->node[0].name);
+    if (exists && setup_files_has(&s->files, certificate) && !setup_files_has(&s->files, "ca.pem") &&
+        (!renews || s->args->word_count > 1)) {
+        return error_set(e, Q_NOT_FOUND,
+                         "%.200s/ca.pem is missing: put it back, or make a new CA and new certificates for "
+                         "all machines: quorate setup %.200s --renew",
+                         s->files.dir, s->files.dir);
+    }
+    return 0;
+}
+
+static int mark_trial(struct setup *s, struct error *e)
+{
+    struct buf text;
+
+    buf_init(&text, SETUP_TEXT_MAX);
+    buf_put_text(&text, "All nodes run on this machine.\n");
+    int rv = setup_files_put(&s->files, "trial", SETUP_OWNER, false, &text, e);
+    buf_close(&text);
+    return rv;
+}
+
 static int set_up(struct setup *s, struct error *e)
 {
     bool renews = args_flag(s->args, "renew"), replaces = args_flag(s->args, "replace");
@@ -516,10 +784,12 @@ static int set_up(struct setup *s, struct error *e)
     int rv = read_nodes(s, e);
     bool joins = s->count > 0;
 
-    if (renews + replaces + removes > 1) {
-        return error_set(e, Q_INVALID, "use only one of --remove, --renew and --replace");
+    s->trial = args_flag(s->args, "trial") || setup_files_has(&s->files, "trial");
+    rv = rv == 0 ? check_request(s, joins, e) : rv;
+    if (rv != 0 || args_given(s->args, "restore")) {
+        return rv;
     }
-    s->certified = rv == 0 && know_ca(s);
+    s->certified = know_ca(s);
     for (unsigned i = 1; rv == 0 && i < s->args->word_count; i++) {
         rv = take_word(s, s->args->words[i], joins, e);
     }
@@ -532,12 +802,16 @@ static int set_up(struct setup *s, struct error *e)
     for (unsigned i = s->count; rv == 0 && i < s->count + s->removed; i++) {
         rv = delete_node(s, &s->node[i], e);
     }
+    rv = rv == 0 && s->trial ? mark_trial(s, e) : rv;
     /* First, so that a run which ends early is known to have begun. One that replaces or moves a node is
      * repeated as a whole, with the same id. */
     rv = rv == 0 && !replaces && !renews ? write_nodes(s, e) : rv;
     rv = rv == 0 ? setup_put_random(&s->files, "secret", SECRET_BYTES, e) : rv;
     rv = rv == 0 ? setup_put_ca(&s->files, e) : rv;
     rv = rv == 0 ? setup_put_accounts(&s->files, e) : rv;
+    if (rv == 0 && args_given(s->args, "account")) {
+        rv = setup_add_account(&s->files, args_text(s->args, "account"), args_text(s->args, "perms"), e);
+    }
     for (unsigned i = 0; rv == 0 && i < s->count; i++) {
         rv = put_node(s, &s->node[i], e);
     }
@@ -555,6 +829,8 @@ static int run(const struct args *a, struct error *e)
     }
     if (args_flag(a, "json")) {
         print_json(&s);
+    } else if (args_given(a, "restore")) {
+        return print_restore(&s, e);
     } else {
         print_next(&s);
     }
@@ -571,6 +847,12 @@ static const struct args_option options[] = {
     {"replace",
      .help = "the named machines have lost their data: write files for new members in their place"},
     {"remove", .help = "delete the files of the named machines"},
+    {"restore", ARGS_TEXT, "DIR|FILE",
+     .help = "change nothing; print the commands that restore all machines from this backup"},
+    {"account", ARGS_TEXT, "NAME", .help = "add an account with a new password"},
+    {"perms", ARGS_TEXT, "LIST", "query,status,ui",
+     .help = "permissions of that account; by default it can only read"},
+    {"trial", .help = "all nodes run on this machine, at 127.0.0.1, 127.0.0.2, ..., with their data in DIR"},
 };
 
 const struct command setup_commands[] = {
@@ -579,71 +861,8 @@ const struct command setup_commands[] = {
      "an account for the administrator, and a secret between the nodes. HOST is the name or IP\n"
      "address by which others reach the machine [NAME]. Prints the commands that come next.\n"
      "Files that exist stay, except that each machine gets the present accounts and secret of DIR.\n"
-     "Later, more names add machines, with the ports of the first one.\n",
+     "Later, more names add machines, with the ports of the first one and the options that you added\n"
+     "for the others. With --remove, --renew and --replace, NAME may be the id of the member.\n",
      COMMAND_OPTIONS(options), .words_min = 1, .words_max = NODES_MAX + 1, .offline = true, .run = run},
-    {.name = NULL},
-};
-
-/* ---- account hash, account token: for the file of accounts ---- */
-
-static int run_hash(const struct args *a, struct error *e)
-{
-    char password[CREDENTIALS_TEXT_MAX], hash[ACCOUNT_HASH_MAX];
-    int rv = credentials_ask("Password", true, password, e);
-
-    if (rv == 0 && password[0] == '\0') {
-        rv = error_set(e, Q_INVALID, "the password is empty");
-    }
-    rv = rv == 0 ? account_hash(password, hash, e) : rv;
-    explicit_bzero(password, sizeof password);
-    if (rv == 0) {
-        printf(args_flag(a, "json") ? "{\"password\":\"%s\"}\n" : "%s\n", hash);
-    }
-    return rv;
-}
-
-static int run_token(const struct args *a, struct error *e)
-{
-    const char *name = a->words[0];
-    unsigned char bytes[TOKEN_BYTES], digest[crypto_hash_sha256_BYTES];
-    char token[2 * sizeof bytes], hash[2 * sizeof digest + 1];
-    struct stat st;
-
-    if (name[0] == '\0' || strpbrk(name, "\"\\:") != NULL) { /* it goes into a line of JSON as it is */
-        error_set(e, Q_INVALID, "the name of an account has no colon, quote or backslash");
-        return OUTCOME_USAGE;
-    }
-    if (sodium_init() < 0) {
-        return error_set(e, Q_IO, "there are no random numbers");
-    }
-    randombytes_buf(bytes, sizeof bytes);
-    sodium_bin2base64(token, sizeof token, bytes, sizeof bytes, sodium_base64_VARIANT_URLSAFE_NO_PADDING);
-    crypto_hash_sha256(digest, (const unsigned char *)token, strlen(token));
-    sodium_bin2hex(hash, sizeof hash, digest, sizeof digest);
-    if (fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode)) {
-        fchmod(STDOUT_FILENO, SETUP_OWNER); /* as --token-file demands it; which says so if this fails */
-    }
-    if (args_flag(a, "json")) {
-        printf("{\"token\":\"%s\",\"token_sha256\":\"%s\"}\n", token, hash);
-    } else {
-        printf("%s\n", token);
-        fprintf(stderr,
-                "for the file of accounts, with the permissions that it needs:\n"
-                "{\"username\": \"%s\", \"token_sha256\": \"%s\", \"perms\": [\"query\"]}\n",
-                name, hash);
-    }
-    return 0;
-}
-
-const struct command account_commands[] = {
-    {"account hash", "", "print the hash of a password, for the file of accounts",
-     "The password is typed, or the first line of standard input. The hash is the value of\n"
-     "\"password\" in the file that the option auth of quorated names.\n",
-     .offline = true, .run = run_hash},
-    {"account token", "NAME", "make a token, and its line for the file of accounts",
-     "The token goes to standard output: > FILE, which only you can read then, and later\n"
-     "--token-file FILE. The line for the file of accounts goes to standard error; the token\n"
-     "cannot be read out of it.\n",
-     .words_min = 1, .offline = true, .run = run_token},
     {.name = NULL},
 };

@@ -14,6 +14,7 @@
 
 #include "base/base64.h"
 #include "node/env/text_file.h"
+#include "node/http/access/accounts.h"
 
 static void put_path(const struct setup_files *f, const char *name, char ret_path[PATH_MAX])
 {
@@ -189,9 +190,23 @@ int setup_put_certificate(struct setup_files *f, const char *name, const char *k
     return rv;
 }
 
+static int hash_password_file(struct setup_files *f, const char *name, char ret_hash[ACCOUNT_HASH_MAX],
+                              struct error *e)
+{
+    struct buf password;
+    int rv = setup_files_get(f, name, &password, e);
+
+    if (rv == 0) {
+        password.data[strcspn((char *)password.data, "\r\n")] = '\0';
+        rv = account_hash((char *)password.data, ret_hash, e);
+    }
+    buf_wipe(&password);
+    return rv;
+}
+
 int setup_put_accounts(struct setup_files *f, struct error *e)
 {
-    struct buf password, text;
+    struct buf text;
     char hash[ACCOUNT_HASH_MAX];
     int rv = setup_put_random(f, "admin/password", PASSWORD_BYTES, e);
 
@@ -200,11 +215,7 @@ int setup_put_accounts(struct setup_files *f, struct error *e)
         return rv;
     }
     buf_init(&text, SETUP_TEXT_MAX);
-    rv = setup_files_get(f, "admin/password", &password, e);
-    if (rv == 0) {
-        password.data[strcspn((char *)password.data, "\r\n")] = '\0';
-        rv = account_hash((char *)password.data, hash, e);
-    }
+    rv = hash_password_file(f, "admin/password", hash, e);
     if (rv == 0) {
         buf_printf(&text,
                    "[\n"
@@ -214,7 +225,65 @@ int setup_put_accounts(struct setup_files *f, struct error *e)
                    hash);
         rv = setup_files_put(f, "accounts.json", SETUP_GROUP, false, &text, e);
     }
-    buf_close(&password);
+    buf_close(&text);
+    return rv;
+}
+
+/* TEXT becomes the accounts OLD with one more in the first line; the others stay as they are written. */
+static void put_with_account(struct buf *text, const char *old, const char *name, const char *hash,
+                             const char *perms)
+{
+    const char *rest = old + strcspn(old, "[") + 1;
+
+    buf_clear(text);
+    buf_printf(text, "[\n  {\"username\": \"%s\", \"password\": \"%s\", \"perms\": [", name, hash);
+    for (const char *between = ""; *(perms += strspn(perms, ", ")) != '\0'; between = ", ") {
+        int n = (int)strcspn(perms, ", ");
+        buf_printf(text, "%s\"%.*s\"", between, n, perms);
+        perms += n;
+    }
+    buf_printf(text, "]}%s%s", strchr(rest, '{') != NULL ? "," : "", rest);
+}
+
+/* As a node reads them. ABSENT, if not NULL, is a name that none of them may have. */
+static int check_accounts(const struct buf *text, const char *absent, struct error *e)
+{
+    struct accounts *accounts = NULL;
+    int rv = buf_check(text, "accounts.json", e);
+
+    rv = rv == 0 ? accounts_parse((const char *)text->data, text->len, "accounts.json", &accounts, e) : rv;
+    if (rv == 0 && absent != NULL && accounts_find(accounts, absent, strlen(absent)) != NULL) {
+        rv = error_set(e, Q_CONFLICT, "accounts.json has the account \"%s\" already", absent);
+    }
+    accounts_release(accounts);
+    return rv;
+}
+
+int setup_add_account(struct setup_files *f, const char *name, const char *perms, struct error *e)
+{
+    char file[NAME_MAX], hash[ACCOUNT_HASH_MAX];
+    struct buf old, text;
+
+    if (name[0] == '\0' || strpbrk(name, "\"\\:/* ") != NULL || strpbrk(perms, "\"\\") != NULL ||
+        snprintf(file, sizeof file, "admin/%s.password", name) >= (int)sizeof file) {
+        return error_set(
+            e, Q_INVALID,
+            "invalid account \"%.100s\" or permissions: use letters, digits, \".\", \"-\", \"_\"", name);
+    }
+    buf_init(&text, SETUP_TEXT_MAX);
+    int rv = setup_files_get(f, "accounts.json", &old, e);
+    rv = rv == 0 ? check_accounts(&old, name, e) : rv;
+    if (rv == 0) { /* before a password is written */
+        put_with_account(&text, (const char *)old.data, name, "none yet", perms);
+        rv = check_accounts(&text, NULL, e);
+    }
+    rv = rv == 0 ? setup_put_random(f, file, PASSWORD_BYTES, e) : rv;
+    rv = rv == 0 ? hash_password_file(f, file, hash, e) : rv;
+    if (rv == 0) {
+        put_with_account(&text, (const char *)old.data, name, hash, perms);
+        rv = setup_files_put(f, "accounts.json", SETUP_GROUP, true, &text, e);
+    }
+    buf_close(&old);
     buf_close(&text);
     return rv;
 }

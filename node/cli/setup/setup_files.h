@@ -46,6 +46,9 @@ int setup_put_certificate(struct setup_files *f, const char *name, const char *k
 /* accounts.json: the administrator logs in as admin with the password in admin/password, whose hash alone the
  * nodes know. */
 int setup_put_accounts(struct setup_files *f, struct error *e);
+/* Adds the account NAME to accounts.json, with PERMS, a list with commas, and the password in
+ * admin/NAME.password. Errors: also Q_INVALID, for the name or a permission; Q_CONFLICT it is there. */
+int setup_add_account(struct setup_files *f, const char *name, const char *perms, struct error *e);
 /* NAME is a file for a shell with what the administrator needs for ENDPOINTS; CA is the file with the CA.
  * Replaces it. */
 int setup_put_env(struct setup_files *f, const char *name, const char *endpoints, const char *ca,

@@ -94,6 +94,22 @@ SCENE_TEST(a_machine_that_is_added_later_joins_the_first_ones)
     assert_null(strstr(text, "members"));
 }
 
+SCENE_TEST(a_machine_that_is_added_gets_the_options_that_a_person_added)
+{
+    TOOL("setup", s->dir, "db1", "db2");
+    scratch_text(
+        &s->scratch, "c/db2/quorated.ini",
+        "id = 2\nlisten = 10.0.0.2:7001\nbackup_dir = /backups/orders ; shared\nbackup-every = 1h\n");
+
+    assert_int_equal(TOOL("setup", s->dir, "db3"), 0);
+
+    assert_says(run.out, "ReadWritePaths=/backups/orders");
+    const char *text = scratch_read(&s->scratch, "c/db3/quorated.ini");
+    assert_says(text, "\nbackup-dir = /backups/orders\nbackup-every = 1h\n");
+    assert_null(strstr(text, "10.0.0.2"));
+    assert_null(strstr(text, "id = 2"));
+}
+
 SCENE_TEST(a_machine_that_lost_its_disk_gets_a_new_id_in_the_same_place)
 {
     char old[4096];
