@@ -155,6 +155,7 @@ function findingsOf(overview) {
         if (q.fenced) say("bad", `Node ${node.id} has wrong data and answers no requests: ${q.fence.reason}. It repairs itself from the others.`);
         if (q.disputed) say("bad", `Node ${node.id} and others have different data, and no majority can say which is right. Start the missing nodes.`);
         if (q.disk.full) say("bad", `The disk of node ${node.id} is full: ${bytes(q.disk.free_bytes)} free, ${bytes(q.disk.needed_bytes)} needed. Writes are refused while it leads.`);
+        if (q.files_missing) say("bad", `Files of node ${node.id} were deleted or moved: it loses its data when it stops. Move them back, or replace the node.`);
         if (q.recovery) say("warn", `The log of node ${node.id} is damaged: ${q.recovery.lost} entries are being repaired.`);
         if (q.waits) say("warn", `Node ${node.id}: ${q.waits}`);
         if (q.backup?.error) say("warn", `Backup on node ${node.id}: ${q.backup.error}`);
@@ -184,7 +185,7 @@ function nodeCard(node, rates, commit) {
     const voter = q?.members.find((m) => m.id === node.id)?.voter;
     const role = !node.reachable ? "away" : !q ? "older release" : q.fenced ? "fenced" : q.state === "follower" && !voter ? "standby" : q.state;
     title.append(make("span", `Node ${node.id}`), make("span", role, { class: `role ${role}` }));
-    const facts = make("dl"), fact = (name, value) => facts.append(make("dt", name), make("dd", value));
+    const facts = make("dl"), fact = (name, value, attributes) => facts.append(make("dt", name), make("dd", value, attributes));
     const address = make("dd");
     address.append(node.api_address ? make("a", node.api_address, { href: `${node.api_address}/ui` }) : "no HTTP");
     facts.append(make("dt", "Address"), address);
@@ -192,7 +193,7 @@ function nodeCard(node, rates, commit) {
         fact("Behind the leader", commit > q.applied ? entries(commit - q.applied) : "nothing");
         fact("Writes, reads a second", rates ? `${count(rates.writes)}, ${count(rates.reads)}` : "–");
         fact("Database, log", `${bytes(metrics.quorate_database_bytes ?? 0)}, ${bytes(metrics.quorate_log_bytes ?? 0)}`);
-        fact("Disk free", bytes(q.disk.free_bytes));
+        fact("Disk free", `${bytes(q.disk.free_bytes)}${q.disk.full ? ", full" : ""}`, q.disk.full ? { class: "bad" } : {});
         fact("Memory", bytes(metrics.process_resident_memory_bytes ?? 0));
         fact("Runs for", duration(q.uptime_ms));
         fact("Version", q.version);
@@ -224,9 +225,9 @@ function showTable(id, columns, rows) {
     $(id).querySelector("div").replaceChildren(table(columns, rows));
 }
 
-const shortTime = (ms) =>
-    new Date(ms).toDateString() === new Date().toDateString() ? new Date(ms).toLocaleTimeString() : timeOf(ms);
-const timeOf = (ms) => new Date(ms).toLocaleString([], { dateStyle: "short", timeStyle: "medium" });
+// In UTC, as the logs have it.
+const timeOf = (ms) => `${new Date(ms).toISOString().slice(0, 19).replace("T", " ")} UTC`;
+const shortTime = (ms) => timeOf(ms).replace(timeOf(Date.now()).slice(0, 11), "");
 
 function showBackups(overview) {
     const rows = [];
@@ -310,7 +311,7 @@ function show(overview, at) {
     showBackups(overview);
     showSlow(overview);
     showEvents(overview);
-    $("updated").textContent = `served by node ${overview.id}, ${new Date(at).toLocaleTimeString()}`;
+    $("updated").textContent = `served by node ${overview.id}, ${shortTime(at)}`;
 }
 
 function showFailure(error) {
