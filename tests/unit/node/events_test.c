@@ -76,6 +76,13 @@ SCENE_TEST(an_event_has_cause_evidence_and_advice)
                         "\\\"node 2\\\" is full\",\"advice\":\"Free space (docs/disk-full.md)\"}]}");
 }
 
+SCENE_TEST(a_link_within_the_reference_becomes_the_name_of_its_page)
+{
+    events_add(s->events, NODE, 5000, "request_refused level=warn");
+
+    assert_says(events_after(s, 0), "permission (docs/reference/http.md#permissions),");
+}
+
 SCENE_TEST(lines_that_tell_of_no_change_are_left_out)
 {
     events_add(s->events, NODE, 1, "compacted index=7 level=info");
