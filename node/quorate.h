@@ -19,7 +19,8 @@
  * Errors: functions that can fail return 0 or an enum quorate_code, and explain themselves in *ERROR (which
  * may be NULL). Then what they return by pointer is NULL or 0, unless a function says otherwise. Texts name
  * options as quorated's flags (--dir is the option dir). QUORATE_UNKNOWN means that a write may or may not
- * have been done: it is safe to try again what may be done twice. quorate_may_retry() knows the other codes.
+ * have been done: it is safe to try again with the same idempotency key, or what may be done twice.
+ * quorate_may_retry() knows the other codes.
  */
 #ifndef QUORATE_H
 #define QUORATE_H
