@@ -1,5 +1,6 @@
 #include "node/cli/records/csv.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -60,6 +61,32 @@ static int next_char(struct csv *c)
     return ch;
 }
 
+static void put(struct csv *c, int ch)
+{
+    if (c->text.len < c->text.cap) {
+        c->text.data[c->text.len++] = (uint8_t)ch;
+    } else {
+        buf_put_u8(&c->text, (uint8_t)ch);
+    }
+}
+
+/* Most of a file goes through here: copies what precedes STOP, the escape character or a control character,
+ * as far as the text has room. */
+static void copy_ordinary(struct csv *c, int stop)
+{
+    FILE *from = c->from;
+    uint8_t *to = c->text.data;
+    size_t len = c->text.len, room = c->text.cap;
+    int escape = c->escape, ch;
+
+    while ((ch = getc_unlocked(from)) >= ' ' && ch != stop && ch != escape && len < room) {
+        to[len++] = (uint8_t)ch;
+    }
+    ungetc(ch, from);
+    c->bytes += len - c->text.len;
+    c->text.len = len;
+}
+
 static bool ends_field(const struct csv *c, int ch)
 {
     return ch == EOF || ch == '\n' || ch == c->separator;
@@ -97,6 +124,7 @@ static int read_quoted(struct csv *c, int *ch, struct error *e)
     uint64_t line = c->line;
 
     for (;;) {
+        copy_ordinary(c, c->quote);
         int got = getc_unlocked(c->from);
         c->bytes += got != EOF;
         if (got == EOF) {
@@ -122,7 +150,7 @@ static int read_quoted(struct csv *c, int *ch, struct error *e)
                 break;
             }
         }
-        buf_put_u8(&c->text, (uint8_t)got);
+        put(c, got);
         if (c->text.failed != Q_OK) {
             *ch = '\n';
             return error_set(e, Q_TOO_BIG,
@@ -139,22 +167,17 @@ static int read_quoted(struct csv *c, int *ch, struct error *e)
     }
     bool escaped = c->text.len > 0 && c->text.data[c->text.len - 1] == '\\' && c->escape == 0;
     return error_set(e, Q_INVALID, "line %" PRIu64 " has text behind a closing quote; %s", c->line,
-                     escaped ? "if this file writes \\\" for a quote within a field, give --escape \\"
+                     escaped ? "if this file writes \\\" for a quote within a field, give --escape '\\'"
                              : "a quote within a field is written twice, and with --quote none quotes are "
                                "ordinary text");
 }
 
 static int read_field(struct csv *c, int *ch, struct error *e)
 {
-    struct csv_field *f;
+    struct csv_field *f = &c->fields[c->count++];
     size_t blanks = 0;
     int rv = 0;
 
-    if (c->count == CSV_FIELDS_MAX) {
-        return error_set(e, Q_TOO_BIG, "line %" PRIu64 " has more than %d fields", c->first_line,
-                         CSV_FIELDS_MAX);
-    }
-    f = &c->fields[c->count++];
     *f = (struct csv_field){.at = c->text.len};
     for (*ch = next_char(c); *ch == ' ' && c->separator != ' '; *ch = next_char(c)) {
         blanks++;
@@ -170,21 +193,51 @@ static int read_field(struct csv *c, int *ch, struct error *e)
             if (*ch == c->escape && c->escape != 0) {
                 put_escaped(c, f, ch);
             } else {
-                buf_put_u8(&c->text, (uint8_t)*ch);
+                put(c, *ch);
+                copy_ordinary(c, c->separator);
                 *ch = next_char(c);
             }
         }
         f->is_null = f->is_null && c->text.len == f->at + 2;
     }
     f->len = c->text.len - f->at;
-    buf_put_u8(&c->text, 0);
+    put(c, 0);
     c->is_empty = c->is_empty && !f->quoted && c->text.failed == Q_OK &&
                   strspn(csv_text(c, c->count - 1), " ") == f->len;
     if (rv == 0 && c->text.failed != Q_OK) {
         rv = error_set(e, c->text.failed, "line %" PRIu64 " is longer than %d bytes", c->first_line,
                        CSV_ROW_MAX);
     }
+    if (c->count > CSV_FIELDS_MAX) {
+        c->count--;
+        rv = rv == 0 && f->len > 0
+                 ? error_set(e, Q_TOO_BIG,
+                             "line %" PRIu64 " has more than the %d fields that a table can have",
+                             c->first_line, CSV_FIELDS_MAX)
+                 : rv;
+    }
     return rv;
+}
+
+bool csv_skip_line(struct csv *c)
+{
+    int ch;
+
+    do {
+        ch = next_char(c);
+    } while (ch != '\n' && ch != EOF);
+    return ch != EOF;
+}
+
+struct csv_place csv_place(const struct csv *c)
+{
+    return (struct csv_place){.at = ftello(c->from), .line = c->line};
+}
+
+int csv_return(struct csv *c, struct csv_place place, struct error *e)
+{
+    c->line = place.line;
+    return fseeko(c->from, place.at, SEEK_SET) == 0 ? 0 : error_errno(e, errno, "reading the input again");
 }
 
 int csv_next(struct csv *c, bool *ret_end, struct error *e)
@@ -203,8 +256,8 @@ int csv_next(struct csv *c, bool *ret_end, struct error *e)
         return records_read_error(c->first_line, e);
     }
     *ret_end = rv == 0 && ch == EOF && c->bytes == 0;
-    while (rv != 0 && ch != '\n' && ch != EOF) {
-        ch = next_char(c);
+    if (rv != 0 && ch != '\n' && ch != EOF) {
+        csv_skip_line(c);
     }
     return rv;
 }

@@ -14,10 +14,11 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <sys/types.h>
 
 #include "base/buf.h"
 
-enum { CSV_FIELDS_MAX = 1000, CSV_ROW_MAX = 4 * 1024 * 1024 };
+enum { CSV_FIELDS_MAX = 1999, CSV_ROW_MAX = 4 * 1024 * 1024 };
 
 struct csv_field {
     size_t at, len; /* in the row's text; a zero byte is behind it */
@@ -34,17 +35,29 @@ struct csv {
     uint64_t first_line;
     size_t bytes; /* of input */
     struct buf text;
-    struct csv_field fields[CSV_FIELDS_MAX];
+    struct csv_field fields[CSV_FIELDS_MAX + 1];
     unsigned count;
     bool is_empty; /* no field has more than blanks, or quotes */
+};
+
+/* Where a line begins. */
+struct csv_place {
+    off_t at;
+    uint64_t line;
 };
 
 /* FROM is kept. */
 void csv_init(struct csv *c, FILE *from, int separator, int quote);
 void csv_close(struct csv *c);
-/* Reads the next row; RET_END: there is none. Errors: Q_INVALID the line and what is wrong with its quotes;
- * Q_TOO_BIG; reading may go on after both, with the next line. Q_IO, Q_NOMEM. */
+/* Reads the next row; RET_END: there is none. Empty fields beyond CSV_FIELDS_MAX are left out. Errors:
+ * Q_INVALID the line and what is wrong with its quotes; Q_TOO_BIG; reading may go on after both, with the
+ * next line. Q_IO, Q_NOMEM. */
 int csv_next(struct csv *c, bool *ret_end, struct error *e);
+/* Reads over a line, whatever quotes it has. False: the file ends in it. */
+bool csv_skip_line(struct csv *c);
+/* Of the next row. The file must be seekable. */
+struct csv_place csv_place(const struct csv *c);
+int csv_return(struct csv *c, struct csv_place place, struct error *e);
 /* Whether spreadsheet programs compute a field with this text, or would without the ' before it. */
 bool csv_is_formula(const char *text, size_t n);
 /* Whether the file is one of a database, with an escape character and without quotes. */

@@ -10,8 +10,10 @@
 #include <sys/types.h>
 
 #include "node/cli/import/insert.h"
+#include "node/cli/progress.h"
+#include "node/cli/records/column_type.h"
 
-enum { RECORD_MAX_BYTES = 4 * 1024 * 1024 };
+enum { RECORD_MAX_BYTES = 4 * 1024 * 1024, RECORDS_NULLS_MAX = 16 };
 
 /* Everything in it is borrowed until the next call. */
 struct record {
@@ -43,6 +45,7 @@ struct records {
     const char *key, *schema; /* the column that is the key, and what follows "CREATE TABLE t (" for these
                                * columns; NULL: both are up to the caller */
     uint64_t rows, skipped;   /* of CSV: records, and bad rows that are left out */
+    bool has_advised;         /* an error has proposed encodings */
     int (*next)(struct records *r, struct record *ret_record, bool *ret_end, struct error *e);
     void (*free)(struct records *r);
 };
@@ -52,6 +55,25 @@ struct records *records_deb822_new(FILE *from);
 /* JSON objects: one a line, on several lines, or in an array. FROM is kept. */
 struct records *records_json_new(FILE *from);
 
+struct records_json_options {
+    const char *rows;  /* the field of the file's object that has the rows; NULL: found (json_tables.h) */
+    const char *table; /* that will be filled; may be NULL */
+    bool is_plain;     /* files of MongoDB and TinyDB are JSON like any other */
+    bool wants_text;   /* the text of a record has the values of MongoDB unwrapped, too */
+    const char *again; /* as for CSV */
+};
+
+/* The same, but the objects may also be a table within the file's one object. */
+int records_json_open(FILE *from, const struct records_json_options *options, struct records **ret_records,
+                      struct error *e);
+
+/* The type that the user gives a column. */
+struct records_type {
+    const char *column; /* NULL: all that have no other */
+    size_t len;
+    enum column_kind kind;
+};
+
 struct records_csv_options {
     int separator;         /* 0: the one that suits the file */
     int likely_separator;  /* tried before the others; 0: none */
@@ -60,14 +82,19 @@ struct records_csv_options {
     int64_t header;        /* the line of the column names; 0: there is none; -1: found */
     int decimal;           /* ',': numbers are written 1.234,50; '.': 1,234.50; 0: 1234.50 */
     bool for_spreadsheets; /* the file begins with a byte-order mark: "'=1" in quotes is the text =1 */
-    const char *null_text; /* a field without quotes that means NULL, besides the empty one; may be NULL */
     bool skip_bad;         /* leave out rows that cannot be read */
     bool wants_text;       /* struct record has its text */
+    uint64_t last_line;    /* rows that begin behind it are left out; 0: none */
+    const char *again;     /* notes put it behind an option that they propose; may be NULL */
+
+    const char *null_texts[RECORDS_NULLS_MAX]; /* fields that mean NULL: without quotes, or among numbers */
+    const struct records_type *types;          /* kept */
+    unsigned type_count;
 };
 
 /* Rows of fields with separators between them. Reads all of the file first: a row that cannot be read is an
- * error before any record is given, and a column has one type. Notes on standard error say what was left out.
- * FROM is kept. */
+ * error before any record is given, and a column has one type. Notes on standard error say what was decided
+ * and left out. FROM is kept. */
 int records_csv_new(FILE *from, const struct records_csv_options *options, struct records **ret_records,
                     struct error *e);
 
@@ -85,8 +112,14 @@ int records_return(struct records *r, const struct records_place *place, struct 
  * same value, and returns true. Else TO is not touched. QUOTES: with quotes around it instead, which makes it
  * a text that keeps all digits. */
 bool wide_numbers_rewrite(const char *json, size_t n, bool quotes, struct buf *to);
-/* Q_INVALID if text of line LINE is not UTF-8: names the byte and the option that helps. */
-int records_check_text(const char *text, size_t n, uint64_t line, struct error *e);
+
+/* ---- for the formats ---- */
+
+/* Q_INVALID if text that begins in line LINE is not UTF-8: names the byte, and encodings that fit the file.
+ */
+int records_check_text(struct records *r, const char *text, size_t n, uint64_t line, struct error *e);
+/* To be called for each row of a reading that comes before the first record. */
+void records_show_progress(const struct records *r, struct progress *progress, uint64_t rows);
 /* What a read that failed in line LINE says. */
 int records_read_error(uint64_t line, struct error *e);
 

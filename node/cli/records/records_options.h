@@ -6,7 +6,8 @@
 #include "node/cli/records/records.h"
 #include "node/cli/records/text_input.h"
 
-/* Rows of the command's table of options. */
+/* Rows of the command's table of options. A help that begins with "CSV:" or "JSON:" limits its option to that
+ * format. */
 /* clang-format off */
 #define RECORDS_OPTIONS \
     {"encoding", ARGS_TEXT, "NAME", \
@@ -19,20 +20,29 @@
     {"escape", ARGS_TEXT, "CHAR", \
      .help = "CSV: \\ if the file writes \\\" for a quote in a field, or \\N for NULL"}, \
     {"decimal", ARGS_TEXT, "CHAR", .help = "CSV: , if numbers are written 1.234,50, or . for 1,234.50"}, \
-    {"null", ARGS_TEXT, "TEXT", .help = "CSV: text that means NULL, besides the empty field"}, \
-    {"skip-bad", .help = "CSV: leave out rows that cannot be read, and name them"}
+    {"null", ARGS_TEXT, "TEXT", .help = "CSV: text that means NULL, besides the empty field; repeatable"}, \
+    {"type", ARGS_TEXT, "COLUMN=TYPE", \
+     .help = "CSV: text, integer, real, or any (each value by itself); TYPE alone is for all columns; " \
+             "repeatable (default: found from all values)"}, \
+    {"last-line", ARGS_NUMBER, "LINE", NULL, 1, INT64_MAX, "CSV: leave out the lines behind it, such as sums"}, \
+    {"skip-bad", .help = "CSV: leave out rows that cannot be read, and name them"}, \
+    {"rows", ARGS_TEXT, "FIELD", \
+     .help = "JSON: field of the file's one object that has the rows, such as a table of TinyDB"}, \
+    {"plain-json", .help = "JSON: read files of MongoDB and TinyDB like any other"}
 /* clang-format on */
 
 struct records_options {
-    struct records_csv_options csv;
+    struct records_csv_options csv; /* without its types */
+    struct records_type types[INSERT_COLUMNS_MAX];
+    struct records_json_options json;
 };
 
-/* A also has --table, --namespace and --key, and is kept. Errors: Q_INVALID names the option. */
+/* A also has --table and --namespace, and is kept. Errors: Q_INVALID names the option. */
 int records_options_read(const struct args *a, struct records_options *ret_options, struct error *e);
 /* Q_INVALID if an option is given that is not for the FORMAT of the file PATH. */
 int records_options_check(const struct args *a, enum import_format format, const char *path, struct error *e);
 /* The records of INPUT, which is kept. FORMAT: one that has records; FORMAT_UNKNOWN: the one that INPUT
- * suggests. Errors: those of records.h. */
+ * suggests. OPTIONS are kept. Errors: those of records.h; Q_INVALID also for HTML and XML. */
 int records_open(const struct text_input *input, enum import_format format,
                  const struct records_options *options, struct records **ret_records, struct error *e);
 

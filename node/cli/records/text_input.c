@@ -8,8 +8,11 @@
 #include <unistd.h>
 
 #include "node/cli/memory.h"
+#include "node/cli/progress.h"
+#include "node/cli/records/encodings.h"
+#include "node/cli/records/quoting.h"
 
-enum { HEAD_BYTES = 4096, PART_BYTES = 16 * 1024, CHARACTER_MAX = 8 };
+enum { HEAD_BYTES = 4096, PART_BYTES = 16 * 1024, MAGIC_MAX = 16 };
 
 /* What reads a file that is not plain UTF-8 or cannot be read twice. */
 struct decoder {
@@ -65,53 +68,88 @@ static enum import_format format_of_text(const char *text)
                                                : FORMAT_CSV;
 }
 
+/* Web applications call such files .xls. */
+static const char *markup_of(const char *text)
+{
+    static const char *const html[] = {"<!DOCTYPE html", "<html",  "<head", "<body",        "<meta",
+                                       "<style",         "<table", "<div",  "MIME-Version:"};
+    static const char *const xml[] = {"<?xml", "<!", "<Workbook"};
+
+    text += strspn(text, " \t\r\n");
+    for (unsigned i = 0; i < sizeof html / sizeof html[0]; i++) {
+        if (strncasecmp(text, html[i], strlen(html[i])) == 0) {
+            return "HTML";
+        }
+    }
+    for (unsigned i = 0; i < sizeof xml / sizeof xml[0]; i++) {
+        if (strncasecmp(text, xml[i], strlen(xml[i])) == 0) {
+            return "XML";
+        }
+    }
+    return NULL;
+}
+
 /* The content decides where it is unmistakable, else the name, else the content. */
-static enum import_format suggest(const char *path, const char *head, size_t n)
+static void suggest(const char *path, const char *head, size_t n, struct text_input *input)
 {
     const char *dot = strrchr(path, '.');
     enum import_format named = dot != NULL ? import_format_of(dot + 1) : FORMAT_UNKNOWN;
     char text[HEAD_BYTES + 1];
     size_t len = 0;
 
-    if (n >= 16 && memcmp(head, "SQLite format 3", 16) == 0) {
-        return FORMAT_SQLITE;
-    }
     for (size_t i = 0; i < n; i++) { /* the ASCII in any encoding */
-        if (head[i] > 0) {
+        if (head[i] != 0 && (unsigned char)head[i] < 0x80) {
             text[len++] = head[i];
         }
     }
     text[len] = 0;
-    return named != FORMAT_UNKNOWN && named != FORMAT_SQLITE ? named : format_of_text(text);
+    input->markup = markup_of(text);
+    input->suggested = n >= 16 && memcmp(head, "SQLite format 3", 16) == 0 ? FORMAT_SQLITE
+                       : named != FORMAT_UNKNOWN && named != FORMAT_SQLITE ? named
+                                                                           : format_of_text(text);
 }
 
-/* ---- encodings ---- */
-
-static int refuse_binary(const char *path, const unsigned char *head, size_t n, struct error *e)
+static int refuse_binary(const char *path, const char *head, size_t n, struct error *e)
 {
+#define MAGIC(at, bytes) (at), sizeof(bytes) - 1, (bytes)
     static const struct {
-        const char *magic, *text;
+        size_t at, len;
+        const char *magic, *text, *program; /* program: writes the text of such a file */
     } rows[] = {
-        {"\x1f\x8b", "compressed: gunzip -c FILE | quorate import -"},
-        {"BZh", "compressed: bunzip2 -c FILE | quorate import -"},
-        {"\xfd"
-         "7zXZ",
-         "compressed: xz -dc FILE | quorate import -"},
-        {"\x28\xb5\x2f\xfd", "compressed: zstd -dc FILE | quorate import -"},
-        {"PK\x03\x04", "a spreadsheet or a ZIP archive: save the sheet as CSV, or unpack the archive"},
-        {"\xd0\xcf\x11\xe0", "an Excel file: save the sheet as CSV"},
-        {"PGDMP", "a dump that only PostgreSQL reads: export each table with psql -c \"\\copy TABLE TO "
-                  "'TABLE.csv' CSV HEADER\""},
-        {"%PDF", "a PDF file, which cannot be imported"},
+        {MAGIC(0, "\x1f\x8b"), "compressed", "gunzip -c"},
+        {MAGIC(4, "1AY&SY"), "compressed", "bunzip2 -c"},
+        {MAGIC(0, "\3757zXZ"), "compressed", "xz -dc"},
+        {MAGIC(0, "\x28\xb5\x2f\xfd"), "compressed", "zstd -dc"},
+        {MAGIC(5, "_id\0"), "BSON of MongoDB", "bsondump"},
+        {MAGIC(0, "\x6d\xe2\x99\x81"), "an archive of mongodump: export each collection with mongoexport",
+         NULL},
+        {MAGIC(0, "PK\x03\x04"),
+         "a spreadsheet or a ZIP archive: save the sheet as CSV, or unpack the archive", NULL},
+        {MAGIC(0, "\xd0\xcf\x11\xe0"), "an Excel file: save the sheet as CSV", NULL},
+        {MAGIC(0, "PAR1\x15"), "a Parquet file: export its rows as CSV or JSON", NULL},
+        {MAGIC(0, "PGDMP"),
+         "a dump that only PostgreSQL reads: export each table with psql -c \"\\copy TABLE TO "
+         "'TABLE.csv' CSV HEADER\"",
+         NULL},
+        {MAGIC(0, "%PDF"), "a PDF file, which cannot be imported", NULL},
     };
+#undef MAGIC
+    char word[QUOTING_WORD_MAX];
 
     for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        if (n >= strlen(rows[i].magic) && memcmp(head, rows[i].magic, strlen(rows[i].magic)) == 0) {
+        if (n < rows[i].at + rows[i].len || memcmp(head + rows[i].at, rows[i].magic, rows[i].len) != 0) {
+            continue;
+        }
+        if (rows[i].program == NULL) {
             return error_set(e, Q_INVALID, "%s is %s", path, rows[i].text);
         }
+        return error_set(e, Q_INVALID, "%s is %s: %s %s | quorate import - --table TABLE", path, rows[i].text,
+                         rows[i].program, strcmp(path, "-") != 0 ? quoting_for_shell(path, word) : "FILE");
     }
     return 0;
 }
+
+/* ---- encodings ---- */
 
 /* RET_MARK: how long the byte-order mark is. */
 static const char *find_encoding(const unsigned char *p, size_t n, size_t *ret_mark)
@@ -251,23 +289,27 @@ int text_input_open(const char *path, const char *encoding, struct text_input *r
     int rv = d->fd < 0 || fstat(d->fd, &st) != 0 ? error_errno(e, errno, "%s", path)
              : S_ISDIR(st.st_mode)               ? error_set(e, Q_INVALID, "%s is a directory", path)
                                                  : 0;
-    while (rv == 0 && d->in_len < CHARACTER_MAX && !d->ended) {
+    while (rv == 0 && d->in_len < MAGIC_MAX && !d->ended) {
         rv = refill(d) < 0 ? error_errno(e, errno, "%s", path) : 0;
     }
-    rv = rv == 0 ? refuse_binary(path, (const unsigned char *)d->in, d->in_len, e) : rv;
+    rv = rv == 0 ? refuse_binary(path, d->in, d->in_len, e) : rv;
     if (rv != 0) {
         decoder_close(d);
         return rv;
     }
     size_t head = d->in_len < HEAD_BYTES ? d->in_len : HEAD_BYTES;
     const char *found = find_encoding((const unsigned char *)d->in, head, &mark);
-    input.suggested = suggest(path, d->in, head);
+    suggest(path, d->in, head, &input);
     input.marked = mark > 0;
     if (input.suggested == FORMAT_SQLITE) {
         found = encoding = NULL;
     }
     /* The mark is stronger than the option: it is never text. */
     encoding = mark > 0 || encoding == NULL ? found : is_utf8(encoding) ? NULL : encoding;
+    if (encoding != NULL && found == NULL && encodings_is_mostly_utf8(d->in, d->in_len)) {
+        progress_note("%s looks like UTF-8: read as %s, its letters become others (leave out --encoding)",
+                      path, encoding);
+    }
     input.bytes = encoding == NULL && S_ISREG(st.st_mode) ? (uint64_t)st.st_size : 0;
     if (encoding == NULL && !is_stdin && S_ISREG(st.st_mode)) {
         lseek(d->fd, (off_t)mark, SEEK_SET); /* it cannot fail in such a file */

@@ -180,13 +180,10 @@ NODE_TEST(what_is_read_in_another_way_than_it_looks_is_named)
         const char *input, *text;
     } rows[] = {
         {"id,n\n1,2\n2,3\n3,n/a\n4,5\n", "column n is text, since line 4 has \"n/a\": --null \"n/a\""},
-        {"id,n\n1,2\n2,3\n3,x\n4,5\n5,6\n6,y\n", "column n is text, since line 4 has \"x\"\n"},
-        {"id,n\n1,2\n2,3\n3,\xe2\x88\x92"
-         "5\n4,5\n",
-         "column n is text, since line 4 has \"\xe2\x88\x92"
-         "5\"\n"},
-        {"id;n\n1;2\n2;3,5\n", "column n is text, since line 3 has 3,5: --decimal ,"},
-        {"id;n\n1;2\n2;1,234.5\n", "line 3 has 1,234.5: --decimal . makes"},
+        {"id,n\n1,2\n2,3\n3,x\n4,5\n5,6\n6,y\n", "column n is text, since line 4 has \"x\": --type n=any"},
+        {"id,n\n1,$2\n2,3 kg\n", "column n is text, since line 2 has \"$2\""},
+        {"id;n\n1;2\n2;3,5\n", "column n is text, since line 3 has \"3,5\": --decimal ,"},
+        {"id;n\n1;2\n2;1,234.5\n", "line 3 has \"1,234.5\": --decimal ."},
     };
 
     for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {

@@ -1,9 +1,13 @@
 /* Files of rows as people have them, node/cli/records/records.h and text_input.h. */
 #include "node/cli/records/records.h"
 
+#include <iconv.h>
+#include <math.h>
 #include <stdlib.h>
 
 #include "node/cli/progress.h"
+#include "node/cli/records/csv.h"
+#include "node/cli/records/numeral.h"
 #include "node/cli/records/text_input.h"
 #include "tests/unit/node/scratch.h"
 
@@ -59,16 +63,38 @@ static const char *csv(const char *text)
     return csv_with(&plain, text);
 }
 
-static const char *json(const char *text)
+static const char *json_with(const struct records_json_options *options, const char *text)
 {
     static struct error e;
+    struct records *r;
     FILE *from = fmemopen((void *)(uintptr_t)text, strlen(text), "r");
     const char *all;
 
+    progress_be_quiet();
     assert_non_null(from);
-    all = read_all(records_json_new(from), &e);
+    all = records_json_open(from, options, &r, &e) == 0 ? read_all(r, &e) : e.text;
     fclose(from);
     return all;
+}
+
+static const char *json(const char *text)
+{
+    return json_with(&(struct records_json_options){0}, text);
+}
+
+/* The type of a column NAME with the VALUES, which blanks separate: "number" or "TEXT". */
+static const char *type_of(const char *name, const char *values)
+{
+    char text[400];
+    int n = snprintf(text, sizeof text, "%s\n", name);
+
+    for (const char *p = values; *p != 0; p++) {
+        text[n++] = (char)(*p == ' ' ? '\n' : *p);
+    }
+    text[n] = 0;
+    return strchr(csv_with(&(struct records_csv_options){.header = 1, .separator = '|'}, text), '\'') != NULL
+               ? "TEXT"
+               : "number";
 }
 
 TEST_CASE(a_separator_and_line_ends_are_found)
@@ -94,8 +120,107 @@ TEST_CASE(numbers_are_numbers_only_if_no_digit_is_lost)
     assert_string_equal(csv("n\n1\n9223372036854775808\n"), "n='1'|n='9223372036854775808'");
     assert_string_equal(csv("n\n1.50\n2.25\n"), "n=1.5r|n=2.25r");
     assert_string_equal(csv("n\n1.1\n1.10\n"), "n='1.1'|n='1.10'");
-    assert_string_equal(csv("n\n0.12345678901234567\n"), "n='0.12345678901234567'");
+    assert_string_equal(csv("n\n3.14159265358979323846\n"), "n='3.14159265358979323846'");
     assert_string_equal(csv("n,m\n=\"7\",1E5\n"), "n='7' m='1E5'");
+}
+
+TEST_CASE(numbers_that_programs_write_are_numbers)
+{
+    static const char *const columns[] = {"20.0 20.15 9.5 100.25",
+                                          "20 20.0 20.50 20.5",
+                                          "0.30000000000000004 1",
+                                          "9.908701741838819 2.6872848822480244",
+                                          "0.12345678901234567",
+                                          "1.000000000000000056e-01",
+                                          "0.1000000000000000055511151231257827",
+                                          "6.022e23",
+                                          "1e5 2",
+                                          "1e-07 1e+20 5e-324",
+                                          "1.23457E+15 1E+05",
+                                          "1.0E10 1E5",
+                                          ".5 12",
+                                          "5. -.5",
+                                          "+5 -3 7",
+                                          "+5 +12",
+                                          "+1500000 -2000000",
+                                          "-0 1",
+                                          "-0.0",
+                                          "\u22129.5",
+                                          "inf -Inf Infinity 1",
+                                          "9.0e+999 1",
+                                          "100000000000000000000 0.5",
+                                          "1.1 1.10 1.05",
+                                          "1.50000000000000000000"};
+
+    for (unsigned i = 0; i < sizeof columns / sizeof columns[0]; i++) {
+        print_message("%s\n", columns[i]);
+        assert_string_equal(type_of("n", columns[i]), "number");
+    }
+    assert_string_equal(csv("n\n.5\n5.\n+5\n-0\n-inf\n9007199254740993\n"),
+                        "n=0.5r|n=5r|n=5r|n=-0r|n=-infr|n=9007199254740993");
+    assert_string_equal(csv("n\n-9223372036854775808\n9223372036854775807\n"),
+                        "n=-9223372036854775808|n=9223372036854775807");
+}
+
+TEST_CASE(codes_stay_text)
+{
+    static const char *const columns[] = {"01067 10115",
+                                          "00.5",
+                                          "12345678901234567890",
+                                          "89490200001234567891 0.5",
+                                          "+4930123456 5",
+                                          "1E5 200",
+                                          "2310009E13",
+                                          "12e3",
+                                          "1.1 1.10",
+                                          "1.20 1.2",
+                                          "3.9 3.10 3.11",
+                                          "1e400 1.5",
+                                          "1e-400 1.5",
+                                          "Infinity",
+                                          "1.2.3",
+                                          "1e",
+                                          "-",
+                                          "0x10",
+                                          "1_000"};
+
+    for (unsigned i = 0; i < sizeof columns / sizeof columns[0]; i++) {
+        print_message("%s\n", columns[i]);
+        assert_string_equal(type_of("n", columns[i]), "TEXT");
+    }
+    assert_string_equal(type_of("dialCode", "+49 +1"), "TEXT");
+    assert_string_equal(type_of("os_version", "22.04 22.10"), "TEXT");
+    assert_string_equal(type_of("conversion", "22.04 22.10"), "number");
+}
+
+TEST_CASE(each_double_comes_back_from_its_digits)
+{
+    uint64_t seed = 1;
+    struct numeral x;
+    char text[64];
+
+    for (int i = 0; i < 20000; i++) {
+        seed = seed * 6364136223846793005U + 1442695040888963407U;
+        double real = ldexp((double)(seed >> 11), i % 4 == 0 ? i % 2000 - 1070 : i % 70 - 80);
+        int n = snprintf(text, sizeof text, "%.*g", 1 + i % 23, real);
+        assert_true(numeral_read(text, (size_t)n, 0, &x));
+        assert_true(x.real == strtod(text, NULL));
+        assert_true(numeral_is_exact(&x));
+    }
+    assert_true(numeral_read("99999999999999.99", 17, 0, &x));
+    assert_false(numeral_is_exact(&x));
+}
+
+TEST_CASE(a_type_that_is_given_holds_for_each_value)
+{
+    static const struct records_type types[] = {
+        {"A", 1, COLUMN_INTEGER}, {"b", 1, COLUMN_ANY}, {NULL, 0, COLUMN_TEXT}};
+    static const struct records_csv_options typed = {.header = -1, .types = types, .type_count = 3};
+
+    assert_string_equal(csv_with(&typed, "a,b,c\n007,1.5,1.50\n20.0,x,2\n,01,\n"),
+                        "a=7 b=1.5r c='1.50'|a=20 b='x' c='2'|a=- b='01' c=-");
+    assert_says(csv_with(&typed, "a,b\n1,1\n2.5,1\n"), "line 3 has \"2.5\" in column a");
+    assert_says(csv_with(&typed, "a,c\n1,1\n"), "column \"b\"");
 }
 
 TEST_CASE(numbers_with_a_comma_are_numbers_on_request)
@@ -120,6 +245,8 @@ TEST_CASE(marks_between_thousands_belong_to_a_number_on_request)
     assert_string_equal(csv_with(&comma, "d\n31.12.2024\n"), "d='31.12.2024'");
     assert_string_equal(csv_with(&comma, "d;s\n1.234,5;x\n1.5;y\n"), "d='1.234,5' s='x'|d='1.5' s='y'");
     assert_string_equal(csv_with(&comma, "d\n0.123\n"), "d='0.123'");
+    assert_string_equal(csv_with(&comma, "n;s\n1 234,5;123 456 789\n,5;1\n"),
+                        "n=1234.5r s='123 456 789'|n=0.5r s='1'");
     assert_string_equal(csv("n\n\"1,234\"\n5\n"), "n='1,234'|n='5'");
 }
 
@@ -145,6 +272,9 @@ TEST_CASE(a_first_row_does_not_become_the_column_names)
 {
     static const struct records_csv_options first = {.header = 1};
     assert_says(csv("1,foo,2.5\n2,bar,3.5\n"), "line 1 has \"1\"");
+    assert_says(csv("1,2,3\n"), "--header 0");
+    assert_says(csv("2024-01-01,x\n2024-01-02,y\n"), "--header 0");
+    assert_says(csv("01067,x\n01069,y\n"), "--header 0");
     assert_string_equal(csv("id,2001\n2,3\n"), "id=2 2001=3");
     assert_string_equal(csv_with(&first, "DE,2001\nFR,3\n"), "DE='FR' 2001=3");
 }
@@ -166,9 +296,10 @@ TEST_CASE(a_name_that_says_tsv_may_be_wrong)
 
 TEST_CASE(an_empty_field_is_null_and_an_empty_text_is_not)
 {
-    static const struct records_csv_options na = {.header = -1, .null_text = "NA"};
+    static const struct records_csv_options na = {.header = -1, .null_texts = {"NA"}};
     assert_string_equal(csv("a,b\nx,1\n\"\",\n,\"\"\n"), "a='x' b=1|a='' b=-|a=- b=-");
     assert_string_equal(csv_with(&na, "a,b\nNA,1\n\"NA\",NA\n"), "a=- b=1|a='NA' b=-");
+    assert_string_equal(csv_with(&na, "a,b\n\"1\",\"NA\"\n\"NA\",\"x\"\n"), "a=1 b='NA'|a=- b='x'");
 }
 
 TEST_CASE(titles_above_the_names_are_left_out)
@@ -178,6 +309,85 @@ TEST_CASE(titles_above_the_names_are_left_out)
                         "id=1 name='x' sum=2|id=3 name='y' sum=4");
     assert_string_equal(csv_with(&none, "1,x\n2,y\n"), "column_1=1 column_2='x'|column_1=2 column_2='y'");
     assert_string_equal(csv_with(&third, "a,b\nc,d\ne,f\n1,2\n"), "e=1 f=2");
+}
+
+TEST_CASE(the_names_are_found_among_empty_fields)
+{
+    static const struct {
+        const char *file, *rows;
+    } files[] = {
+        {"name,age,,,,,\nAda,36,,,,,\n", "name='Ada' age=36"},
+        {"name,town,,,,\nA,B,,,,\nC,D,,,,\nE,F,,,,\nG,H,,,,x\n",
+         "name='A' town='B' column_3=- column_4=- column_5=- column_6=-|"},
+        {"a,,,,\n1,,,,\n", "a=1"},
+        {"a,,\n1,2,3\n4,5,6\n", "a=1 column_2=2 column_3=3|"},
+        {"id,name,\n1,Ada,x\n", "id=1 name='Ada' column_3='x'"},
+        {"name,\nAda,x\nBob,y\n", "name='Ada' column_2='x'|"},
+        {",name\nx,Ada\ny,Bob\n", "column_1='x' name='Ada'|"},
+        {"Staff,,,,,\nname,age,,,,\nAda,36,,,,\n", "name='Ada' age=36"},
+        {"Staff,,\nname,town,job\nA,B,C\n", "name='A' town='B' job='C'"},
+        {"Staff,,\n,,\na,,\n1,2,3\n4,5,6\n", "a=1 column_2=2 column_3=3|"},
+        {"Account;123;\nFrom;May;\n;;\nday;text;sum\n1;x;2\n3;y;4\n", "day=1 text='x' sum=2|"},
+        {",,who,\nid,n,name,town\n1,2,x,y\n", "id=1 n=2 name='x' town='y'"},
+        {"word\na\nword\n", "word='a'|word='word'"},
+    };
+
+    for (unsigned i = 0; i < sizeof files / sizeof files[0]; i++) {
+        print_message("%s\n", files[i].file);
+        const char *rows = csv(files[i].file);
+        assert_says(rows, files[i].rows);
+        assert_true(strncmp(rows, files[i].rows, strlen(files[i].rows)) == 0);
+    }
+    assert_string_equal(csv(files[0].file), files[0].rows);
+}
+
+TEST_CASE(only_fields_with_text_count_against_the_limit)
+{
+    char text[CSV_FIELDS_MAX + 20] = "a\n1";
+
+    memset(text + 3, ',', CSV_FIELDS_MAX + 5);
+    assert_string_equal(csv(text), "a=1");
+    text[strlen(text)] = 'x';
+    assert_says(csv(text), "1999");
+}
+
+TEST_CASE(the_encoding_that_is_proposed_first_fits_the_bytes)
+{
+    static const struct {
+        const char *encoding, *text;
+    } rows[] = {
+        {"windows-1252", "Zoë"},
+        {"windows-1252", "Müller,José\nSøren,5 €"},
+        {"windows-1252", "it’s,São Paulo"},
+        {"windows-1250", "Dvořák,Plzeň"},
+        {"windows-1250", "Łódź,Gdańsk"},
+        {"windows-1250", "Győr,Tűz Gödöllő"},
+        {"macintosh", "Müller,Köln"},
+        {"macintosh", "René,café"},
+        {"cp850", "Müller,Köln"},
+        {"windows-1254", "Işık,Muğla\nGül,Çorum"},
+        {"cp932", "山田太郎,東京"},
+        {"cp932", "さくら"},
+        {"cp949", "김민준,서울"},
+        {"gb18030", "张伟,北京\n王芳,上海"},
+        {"big5", "陳大文,台北"},
+        {"euc-jp", "さくら,ラーメン"},
+        {"windows-1251", "Иван,Москва"},
+        {"koi8-r", "Иван,Москва"},
+        {"windows-1253", "Γιώργος,Αθήνα"},
+    };
+
+    for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        char file[100] = "a,b\n", wanted[40], *in = (char *)(uintptr_t)rows[i].text, *out = file + 4;
+        size_t left = strlen(in), room = sizeof file - 5;
+        iconv_t convert = iconv_open(rows[i].encoding, "UTF-8");
+
+        assert_int_equal(iconv(convert, &in, &left, &out, &room), 0);
+        iconv_close(convert);
+        snprintf(wanted, sizeof wanted, "; --encoding %s ", rows[i].encoding);
+        print_message("%s\n", csv(file));
+        assert_says(csv(file), wanted);
+    }
 }
 
 TEST_CASE(each_column_has_a_name_of_its_own)
@@ -196,6 +406,7 @@ TEST_CASE(a_row_that_does_not_fit_is_named_or_left_out)
     assert_says(csv("a,b\n1,2\n\"3,4\n5,6\n"), "line 3");
     assert_says(csv("a,b\n1,Z\xeb\n"), "line 2 is not UTF-8: byte 0xEB");
     assert_string_equal(csv_with(&skips, text), "a=1 b=2|a=3 b=-|a=11 b=12");
+    assert_string_equal(csv_with(&skips, "a,b\r1,\"x\ny\"z\r3,4\r5,6\r"), "a='y\"z' b=-|a='3' b=4|a='5' b=6");
 }
 
 TEST_CASE(json_is_read_as_lines_and_as_an_array)
@@ -218,6 +429,72 @@ TEST_CASE(json_in_a_field_keeps_its_numbers_and_keys)
         json("{\"x\":[1],\"a\":\"}\",\"b\": {\"p\": 0.1, \"id\": 18446744073709551615},\"c\":7,"
              "\n\"d\":[1E2, -0] }"),
         "x='[1]' a='}' b='{\"p\":0.1,\"id\":18446744073709551615}' c=7 d='[1E2,-0]'");
+}
+
+TEST_CASE(json_of_python_and_strings_with_escapes_are_read)
+{
+    assert_string_equal(
+        json("{\"a\":NaN,\"b\":-Infinity,\"c\":[NaN],\"NaN\":\"\\u00eb\\\"\",\"e\":-0,\"f\":1e400}"),
+        "a=- b=-infr c='[null]' NaN='ë\"' e=-0r f='1e400'");
+    assert_says(json("{\"a\":1,\"b\":2}\n{\"a\":1,\"\\u0061\":2}"), "line 2 has a field twice");
+    assert_says(json("{\"a\":\"\\ud800\"}"), "line 1");
+}
+
+TEST_CASE(values_of_mongodb_are_unwrapped)
+{
+    static const struct {
+        const char *wrapped, *value;
+    } rows[] = {
+        {"{ '$oid' : '65e6f0a1c2d3e4f5a6b7c8d9' }", "'65e6f0a1c2d3e4f5a6b7c8d9'"},
+        {"{'$date':'2024-03-05T10:00:00Z'}", "'2024-03-05T10:00:00Z'"},
+        {"{'$date':{'$numberLong':'1709632800000'}}", "'2024-03-05T10:00:00Z'"},
+        {"{'$date':-1}", "'1969-12-31T23:59:59.999Z'"},
+        {"{'$numberLong':'9007199254740993'}", "9007199254740993"},
+        {"{'$numberInt':'-7'}", "-7"},
+        {"{'$numberDouble':'2'}", "2r"},
+        {"{'$numberDouble':'-Infinity'}", "-infr"},
+        {"{'$numberDouble':'NaN'}", "-"},
+        {"{'$numberDecimal':'19.50'}", "19.5r"},
+        {"{'$numberDecimal':'0.12345678901234567890123'}", "'0.12345678901234567890123'"},
+        {"{'$binary':{'base64':'AP8=','subType':'00'}}", "'x'00ff''"},
+        {"{'$binary':'AP8=','$type':'00'}", "'x'00ff''"},
+        {"{'$binary':{'base64':'AAECAwQFBgcICQoLDA0ODw==','subType':'04'}}",
+         "'00010203-0405-0607-0809-0a0b0c0d0e0f'"},
+        {"[{'n':{'$numberInt':'1'},'r':{'$ref':'c','$id':{'$oid':'a'}}}]",
+         "'[{\"n\":1,\"r\":{\"$ref\":\"c\",\"$id\":\"a\"}}]'"},
+        {"{'$numberInt':'x'}", "'{\"$numberInt\":\"x\"}'"},
+        {"{'$oid':'a','b':1}", "'{\"$oid\":\"a\",\"b\":1}'"},
+    };
+    char text[200];
+
+    for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        snprintf(text, sizeof text, "{'v':%s}", rows[i].wrapped);
+        for (char *quote; (quote = strchr(text, '\'')) != NULL;) {
+            *quote = '"';
+        }
+        assert_string_equal(json(text) + 2, rows[i].value);
+    }
+    assert_string_equal(
+        json_with(&(struct records_json_options){.is_plain = true}, "{\"v\":{\"$oid\":\"a\"}}"),
+        "v='{\"$oid\":\"a\"}'");
+}
+
+TEST_CASE(documents_of_tinydb_are_rows)
+{
+    static const char two[] = "{\"_default\": {}, \"a\": {\"1\": {\"x\": 1}},\n\"b\": {\"2\": {\"x\": "
+                              "\"}\"}, \"5\": {\"doc_id\": 0}}}\n";
+
+    assert_string_equal(json("{\"_default\": {\"1\": {\"x\": 1}, \"3\": {}}, \"old\": {}}"),
+                        "doc_id=1 x=1|doc_id=3");
+    assert_string_equal(json("{\"_default\": {}}"), "");
+    assert_says(json(two), "--rows a");
+    assert_string_equal(json_with(&(struct records_json_options){.table = "a"}, two), "doc_id=1 x=1");
+    assert_string_equal(json_with(&(struct records_json_options){.table = "a", .rows = "b"}, two),
+                        "doc_id=2 x='}'|doc_id=5 doc_id_2=0");
+    assert_says(json_with(&(struct records_json_options){.rows = "c"}, two), "a, b");
+    assert_says(json("{\"_default\": {\"1\": {\"x\": 1}, \"2\": {\"x"), "cut off");
+    assert_string_equal(json("{\"t\":{\"1\":{}}}\n{\"t\":2}"), "t='{\"1\":{}}'|t=2");
+    assert_string_equal(json("{\"t\":{\"1\":{}},\"n\":2}"), "t='{\"1\":{}}' n=2");
 }
 
 TEST_CASE(a_row_as_json_has_its_numbers_as_they_were)
