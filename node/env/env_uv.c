@@ -94,7 +94,7 @@ static void random_bytes(UNUSED struct env *env, void *p, size_t n)
 {
     int rc = uv_random(NULL, NULL, p, n, 0, NULL);
 
-    assert(rc == 0); /* no kernel that has io_uring, or is merely from this century, lacks them */
+    assert(rc == 0); /* env_uv_new() has tried it */
 }
 
 /* ---- timers */
@@ -317,7 +317,9 @@ static void on_ring_readable(uv_poll_t *readable, int status, UNUSED int events)
     struct env_uv *u = CAST(struct env_uv, readable->data, ENV_UV_MAGIC);
     struct io_uring_cqe *cqe;
 
-    assert(status == 0);
+    if (status != 0) { /* libuv has stopped polling; a write that failed says so in its completion */
+        uv_poll_start(readable, UV_READABLE, on_ring_readable);
+    }
     for (unsigned n = io_uring_cq_ready(&u->ring); n > 0 && io_uring_peek_cqe(&u->ring, &cqe) == 0; n--) {
         struct env_write *write = io_uring_cqe_get_data(cqe);
 
@@ -633,6 +635,10 @@ int env_uv_new(const struct env_uv_config *config, struct env_uv **ret, struct e
     if (config->readers < 1 || config->readers > ENV_UV_READERS_MAX) {
         return error_set(e, Q_INVALID, "there must be 1 to %d readers, not %u", ENV_UV_READERS_MAX,
                          config->readers);
+    }
+    rc = uv_random(NULL, NULL, &(uint8_t){0}, 1, 0, NULL);
+    if (rc != 0) {
+        return error_errno(e, -rc, "cannot get random numbers from the kernel (getrandom)");
     }
     u = calloc(1, sizeof *u);
     if (u == NULL) {

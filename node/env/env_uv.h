@@ -54,8 +54,8 @@ struct env_uv_config {
 /* Starts the threads, with all signals blocked. The loop's thread, which calls this, should have SIGPIPE and
  * SIGXFSZ blocked or ignored: a peer that goes and a file that reaches a limit are errors then, not the end
  * of the process. After a failure the loop must run once more before it can be closed, as some handles may be
- * closing on it. Errors: Q_INVALID for a count of readers out of range, Q_NOMEM, Q_IO when a thread cannot be
- * had. */
+ * closing on it. Errors: Q_INVALID for a count of readers out of range, Q_NOMEM, Q_IO when a thread or random
+ * numbers cannot be had. */
 int env_uv_new(const struct env_uv_config *config, struct env_uv **ret, struct error *e);
 /* Valid until env_uv_close() has called CLOSED. */
 struct env *env_uv_env(struct env_uv *u);
