@@ -83,6 +83,9 @@ struct replica_request {
     /* Optional. For answers computed on a reader: called there with the result, so that turning rows into
      * reply bytes is not the loop's work. */
     void (*format)(struct replica_request *, const uint8_t *result, size_t n);
+    /* Optional, with FORMAT: takes the rows of a large read on the reader (result_spill.h). A read whose
+     * result is too large for the log is repeated at READ_LINEARIZABLE, which promises the same. */
+    struct result_spill *spill;
     void (*done)(struct replica_request *, const struct replica_answer *);
     /* Optional: whether nobody waits for the answer any more. What has not begun then is taken back, and ends
      * with Q_CLOSED or Q_TIMEOUT. */
@@ -95,7 +98,8 @@ struct replica_request {
     uint64_t deadline_ms, index_deadline_ms, seek_until_ms;
     bool withdrawn; /* FORWARDED: the leader was asked not to begin any more */
     struct command decoded;
-    bool reads; /* without the log */
+    bool reads;      /* without the log */
+    bool only_reads; /* also if it goes through the log; of SQL of any mix known only with a SPILL */
     struct trials_command writing;
     struct rpc_call call;
     struct consensus_read asking;

@@ -138,6 +138,8 @@ static void read_on_thread(struct env_work *work)
 {
     struct replica_request *q = CONTAINER_OF(work, struct replica_request, work);
     struct error e;
+
+    q->decoded.spill = q->spill;
     int rv = store_read(q->owner->context->store, &q->decoded, time_left_ms(q), work->brief_ms, &q->result,
                         &q->answer.index, &e);
 
@@ -334,12 +336,33 @@ static void route_read(struct replica_request *q)
 
 /* Writing. */
 
+/* Whether a strong read has no result since that is too large, or did not come back from the leader. */
+static bool reads_again(const struct replica_request *q, const struct error *error, struct cursor result)
+{
+    struct error why = *error, ignored;
+    enum result_kind kind;
+
+    if (q->spill == NULL || !q->only_reads || q->level != READ_STRONG) {
+        return false;
+    }
+    if (why.code == Q_OK) {
+        result_decode(&result, &kind, &why, &ignored);
+    }
+    return why.code == Q_TOO_BIG || why.code == Q_UNKNOWN;
+}
+
 /* ERROR Q_OK: RESULT is that of the write. */
 static void end_write(struct replica_request *q, const struct error *error, const uint8_t *result, size_t n,
                       uint64_t index, uint64_t served_by)
 {
     struct cursor first = cursor_of(result, n);
 
+    if (reads_again(q, error, first)) {
+        q->level = READ_LINEARIZABLE;
+        q->reads = true;
+        route(q);
+        return;
+    }
     if (error->code != Q_OK) {
         finish_error(q, error);
         return;
@@ -578,7 +601,8 @@ static void route(struct replica_request *q)
 static void classify_on_thread(struct env_work *work)
 {
     struct replica_request *q = CONTAINER_OF(work, struct replica_request, work);
-    q->reads = store_is_read_only(q->owner->context->store, &q->decoded);
+    q->only_reads = store_is_read_only(q->owner->context->store, &q->decoded);
+    q->reads = q->only_reads && q->level != READ_STRONG;
 }
 
 static void classified(struct env_work *work)
@@ -599,7 +623,7 @@ void requests_submit(struct requests *rs, struct replica_request *q)
             ? env_now_ms(rs->context->env) + q->index_timeout_ms
             : q->deadline_ms;
     q->seek_until_ms = 0;
-    q->withdrawn = false;
+    q->withdrawn = q->only_reads = false;
     buf_init(&q->result, rs->context->config->result_max + 64);
     list_init(&q->link);
     list_push(&rs->under_way, &q->link);
@@ -613,12 +637,13 @@ void requests_submit(struct requests *rs, struct replica_request *q)
         finish_code(q, Q_INVALID, "a change of members is no client command");
     } else if ((q->decoded.flags & COMMAND_DRY) == 0 && vacuum_statement_works(&q->decoded)) {
         send_split(q);
-    } else if (q->decoded.op == COMMAND_SQL_REQUEST && q->level != READ_STRONG) {
+    } else if (q->decoded.op == COMMAND_SQL_REQUEST && (q->level != READ_STRONG || q->spill != NULL)) {
         q->phase = REQUEST_CLASSIFY;
         q->work = (struct env_work){.run = classify_on_thread, .done = classified, .thread = ENV_REQUEST};
         env_run(rs->context->env, &q->work);
     } else {
-        q->reads = command_reads(q->decoded.op) && q->level != READ_STRONG;
+        q->only_reads = command_reads(q->decoded.op);
+        q->reads = q->only_reads && q->level != READ_STRONG;
         route(q);
     }
     rs->submitting = submitting;

@@ -539,6 +539,14 @@ static bool parse_rows(struct quorate_result *r, struct cursor *c)
     return true;
 }
 
+/* Adds the way out to E. */
+static int advise(struct error *e, const char *advice)
+{
+    struct error why = *e;
+
+    return error_set(e, why.code, "%s: %s", why.text, advice);
+}
+
 /* Fills R from its raw bytes. Of several statements the last one that answered counts. */
 static int parse_sql(struct quorate_result *r, struct error *e)
 {
@@ -546,6 +554,9 @@ static int parse_sql(struct quorate_result *r, struct error *e)
     struct result_sql item;
     int rv = result_open(r->raw.bytes, r->raw.len, RESULT_SQL, &c, e);
 
+    if (rv == Q_TOO_BIG) {
+        return advise(e, "read it in parts (WHERE id > ? ORDER BY id LIMIT n), or over HTTP");
+    }
     if (rv != 0) {
         return rv;
     }
@@ -927,6 +938,9 @@ static int parse_list(struct quorate_result *r, size_t limit, struct error *e)
     struct cursor c;
     int rv = result_open(r->raw.bytes, r->raw.len, RESULT_KV_LIST, &c, e);
 
+    if (rv == Q_TOO_BIG) {
+        return advise(e, "use a smaller limit, and go on behind the last key");
+    }
     rv = rv == 0 ? make_table(r, names, sizeof names / sizeof names[0], limit, e) : rv;
     if (rv != 0) {
         return rv;

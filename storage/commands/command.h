@@ -166,6 +166,8 @@ struct command {
     struct cursor sender;   /* COMMAND_SENT; else empty */
     unsigned changes;       /* COMMAND_MEMBER: how many */
     struct member_change change[MEMBER_CHANGES_MAX];
+    /* Not in the bytes. May be set for a reader: takes the rows of a large result (result_spill.h). */
+    struct result_spill *spill;
 };
 
 /* One SQL statement of a command: its text (not terminated) and its parameters. */

@@ -31,13 +31,16 @@
  *   RESULT_REPLAY:        of a command whose idempotency key was used before (idempotency.h)
  *     u8  replay          enum replay
  *     u64 index           of the log entry that did it
- *     REPLAY_ANSWER:      then, to the end of the bytes, the result that it had, with elapsed times of 0 */
+ *     REPLAY_ANSWER:      then, to the end of the bytes, the result that it had, with elapsed times of 0
+ *
+ * Only with a spill (result_spill.h), in place of some rows or keys: u8 RESULT_SPILLED, u64 offset, u64
+ * bytes. */
 #ifndef QUORATE_STORAGE_COMMANDS_RESULT_H
 #define QUORATE_STORAGE_COMMANDS_RESULT_H
 
 #include "storage/commands/command.h"
 
-enum { RESULT_VERSION = 1 };
+enum { RESULT_VERSION = 1, RESULT_SPILLED = 2 };
 
 enum result_kind {
     RESULT_ERROR = 1,
@@ -116,7 +119,8 @@ bool result_open_replay(struct cursor *result, enum replay *ret_replay, uint64_t
  * false, each time followed by COLUMNS calls of value_get(). */
 bool result_next_item(struct cursor *c, struct result_sql *ret_item);
 bool result_next_row(struct cursor *c);
-/* In place of that: moves C behind the rows of ITEM, if it has any. Returns how many there are. */
+/* In place of that: moves C behind the rows of ITEM, if it has any. Returns how many there are, without
+ * those in a spill. */
 unsigned result_skip_rows(struct cursor *c, const struct result_sql *item);
 /* The next key of a RESULT_KV_LIST; false at the end (or bad). */
 bool result_next_key(struct cursor *c, struct result_key *ret_key);

@@ -9,6 +9,7 @@
 
 #include "storage/commands/batch.h"
 #include "storage/commands/result.h"
+#include "storage/commands/result_spill.h"
 #include "storage/commands/vacuum_statement.h"
 #include "storage/functions/functions.h"
 #include "storage/limits/bounded.h"
@@ -36,7 +37,9 @@ struct run {
     struct transaction *t; /* NULL: nothing may be written */
     enum command_op op;
     struct buf *result;
+    struct result_spill *spill;     /* of RESULT; NULL: none */
     uint64_t started_ns;            /* the string that is run */
+    uint64_t timeout_ns;            /* of that string; 0: none */
     unsigned statement;             /* of the string, from 1 */
     bool together;                  /* all statements or none */
     bool qualified;                 /* columns have the name of their table before theirs */
@@ -285,18 +288,24 @@ static int step_once(const struct sql *s, sqlite3_stmt *statement)
 static int step(struct run *run, sqlite3_stmt *statement, bool rows, struct error *e)
 {
     struct buf *b = run->result;
+    struct result_spill *spill = rows ? run->spill : NULL;
     int rc = step_once(run->s, statement);
     size_t at = 0;
 
     if (rows && (rc == SQLITE_ROW || rc == SQLITE_DONE)) {
         at = put_columns(b, statement, run->qualified);
     }
+    result_spill_begin(spill, b);
     while (rc == SQLITE_ROW && b->failed == Q_OK) {
         if (rows && !put_row(b, statement)) {
             return error_set(e, Q_NOMEM, "out of memory for a row");
         }
+        if (result_spill_row(spill, b) && run->timeout_ns > 0) {
+            run->s->deadline_ns = store_now_ns(run->s->config) + run->timeout_ns;
+        }
         rc = step_once(run->s, statement);
     }
+    result_spill_end(spill, b);
     if (rc != SQLITE_ROW && rc != SQLITE_DONE) {
         return failed(run, rc, e);
     }
@@ -1133,7 +1142,8 @@ static int run_string(struct run *run, const struct command_sql *text, uint64_t 
         return error_set(e, Q_NOMEM, "out of memory for a statement of %zu bytes", n);
     }
     run->lists_schema = has_rules_1(s) && own_tables_may_show(sql, n);
-    s->deadline_ns = timeout_ms > 0 ? run->started_ns + timeout_ms * 1000000 : 0;
+    run->timeout_ns = timeout_ms * 1000000;
+    s->deadline_ns = timeout_ms > 0 ? run->started_ns + run->timeout_ns : 0;
     int rc = run_all(run, cursor_of(sql, n), &given, e);
     s->deadline_ns = 0; /* the connection's next statement may be the store's own */
     free(sql);
@@ -1250,6 +1260,7 @@ static int run_command(struct sql *s, const struct command *command, uint64_t ti
         .t = t,
         .op = command->op,
         .result = result,
+        .spill = command->spill,
         .together = (command->flags & COMMAND_TRANSACTION) != 0,
         .qualified = (command->flags & COMMAND_QUALIFY) != 0,
         .rights = rights_of(command),

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "storage/commands/result.h"
+#include "storage/commands/result_spill.h"
 #include "storage/sqlite/statement.h"
 
 /* One text if keys may expire, another while no key ever could. */
@@ -293,7 +294,8 @@ void kv_range_of(const struct kv_command *c, struct kv_range *r)
     }
 }
 
-static int list_keys(struct kv *kv, const struct kv_command *c, struct buf *result, struct error *e)
+static int list_keys(struct kv *kv, const struct kv_command *c, struct result_spill *spill,
+                     struct buf *result, struct error *e)
 {
     sqlite3_stmt *row = kv->statement[LIST];
     struct kv_range range;
@@ -305,9 +307,10 @@ static int list_keys(struct kv *kv, const struct kv_command *c, struct buf *resu
     rc = rc == SQLITE_OK ? sqlite3_step(row) : rc;
     if (is_outdated(kv, row, rc)) {
         statement_end(row);
-        return compile_again(kv, e) || list_keys(kv, c, result, e) ? (int)e->code : 0;
+        return compile_again(kv, e) || list_keys(kv, c, spill, result, e) ? (int)e->code : 0;
     }
     result_put_header(result, RESULT_KV_LIST);
+    result_spill_begin(spill, result);
     while (rc == SQLITE_ROW && listed < c->limit && result->failed == Q_OK) {
         struct result_key key = {.key = statement_bytes(row, 0),
                                  .version = (uint64_t)sqlite3_column_int64(row, 1),
@@ -316,9 +319,11 @@ static int list_keys(struct kv *kv, const struct kv_command *c, struct buf *resu
                                  .until_ms = (uint64_t)sqlite3_column_int64(row, 3)};
 
         result_put_key(result, &key);
+        result_spill_row(spill, result);
         listed++;
         rc = sqlite3_step(row);
     }
+    result_spill_end(spill, result);
     buf_put_u8(result, 0);
     buf_put_u8(result, rc == SQLITE_ROW);
     statement_end(row);
@@ -328,6 +333,6 @@ static int list_keys(struct kv *kv, const struct kv_command *c, struct buf *resu
 int kv_run(struct kv *kv, const struct command *command, struct buf *result, struct error *e)
 {
     return command->op == COMMAND_KV_GET    ? get_key(kv, &command->kv, result, e)
-           : command->op == COMMAND_KV_LIST ? list_keys(kv, &command->kv, result, e)
+           : command->op == COMMAND_KV_LIST ? list_keys(kv, &command->kv, command->spill, result, e)
                                             : write_key(kv, command->op, &command->kv, result, e);
 }

@@ -2,6 +2,8 @@
 #ifndef QUORATE_NODE_HTTP_API_API_H
 #define QUORATE_NODE_HTTP_API_API_H
 
+#include <stdatomic.h>
+
 #include "base/env.h"
 #include "base/metrics.h"
 #include "cluster/replica/replica.h"
@@ -31,7 +33,7 @@ struct api_config {
     uint64_t request_timeout_ms; /* of requests without `timeout`; 0: API_REQUEST_TIMEOUT_MS */
     uint64_t command_max;        /* bytes of one request's body; 0: API_COMMAND_MAX */
     uint64_t body_max;           /* bytes of one body that waits in memory; 0: API_BODY_MAX */
-    uint64_t reply_max;          /* bytes of one answer's body; 0: API_REPLY_MAX */
+    uint64_t reply_max;          /* bytes of one answer's body in memory; 0: API_REPLY_MAX */
     /* A line for the operator's log. NULL: nobody hears. */
     void (*log)(void *ctx, const char *line);
     /* Adds what only the owner knows to "quorate" in /status, as keys with values. NULL: nothing. */
@@ -66,6 +68,10 @@ struct api {
     char why[200];            /* of the last refusal in service_sink() */
     struct waiting *waiting;  /* reads that wait for a change */
     struct login *login;      /* NULL: there are no accounts */
+    /* Of overflow.h: */
+    char dir[REPLICA_DIR_MAX];                  /* the node's */
+    _Atomic uint64_t overflows;                 /* files that were named */
+    uint64_t disk_needed, disk_needed_until_ms; /* as in the replica's status, and when to ask again */
 };
 
 /* Learns anew at which URL clients reach this node: call it when the replica was told another one. */

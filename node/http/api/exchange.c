@@ -29,16 +29,16 @@ int exchange_status(enum error_code code)
 
 static void respond_body(struct exchange *x, UNUSED const struct replica_answer *answer)
 {
-    http_respond(x->http, 200, API_JSON, &x->body);
+    overflow_respond(&x->overflow, x->http, API_JSON, &x->body);
 }
 
 /* One that is equal for equal bytes, on every node. */
-static void etag_of_bytes(const void *p, size_t n, char ret_tag[ETAG_MAX])
+static void tag_body(struct exchange *x)
 {
-    XXH128_hash_t hash = XXH3_128bits(p, n);
+    uint64_t hash[2];
 
-    snprintf(ret_tag, ETAG_MAX, "\"%016" PRIx64 "%016" PRIx64 "\"", (uint64_t)hash.high64,
-             (uint64_t)hash.low64);
+    overflow_hash(&x->overflow, &x->body, hash);
+    snprintf(x->tag, ETAG_MAX, "\"%016" PRIx64 "%016" PRIx64 "\"", hash[0], hash[1]);
 }
 
 void etag_of_version(uint64_t version, char ret_tag[ETAG_MAX])
@@ -83,9 +83,29 @@ static void render(struct exchange *x, const uint8_t *result, size_t n)
         return;
     }
     if (x->tags) {
-        etag_of_bytes(x->body.data, x->body.len, x->tag);
+        tag_body(x);
     }
     x->unchanged = none != NULL && x->tag[0] != '\0' && etag_is_in(none, x->tag);
+}
+
+/* Away from the loop, where files may be written. */
+static void render_any_size(struct exchange *x, const uint8_t *result, size_t n)
+{
+    struct cursor body = cursor_of(result, n);
+    struct error failed = {.code = Q_OK}, ignored;
+    enum result_kind kind;
+
+    overflow_begin(&x->overflow, &x->body);
+    render(x, result, n);
+    overflow_end(&x->overflow, &x->body);
+    if (x->overflow.failed.code == Q_OK) {
+        return;
+    }
+    result_decode(&body, &kind, &failed, &ignored);
+    if (failed.code == Q_TOO_BIG || x->body.failed == Q_TOO_BIG || x->failed.code != Q_OK) {
+        x->failed = x->overflow.failed;
+        error_wrap(&x->failed, "the answer is too large for memory, and this node cannot keep it in spool/");
+    }
 }
 
 static void on_reader(struct replica_request *request, const uint8_t *result, size_t n)
@@ -93,7 +113,7 @@ static void on_reader(struct replica_request *request, const uint8_t *result, si
     struct exchange *x =
         CAST(struct exchange, CONTAINER_OF(request, struct exchange, request), EXCHANGE_MAGIC);
 
-    render(x, result, n);
+    render_any_size(x, result, n);
     if (x->wait_until_us != 0 && (x->unchanged || x->learns)) { /* it is going to wait */
         replica_read_tables(x->api->config.replica, x->command.data, x->command.len, &x->waiting.tables);
     }
@@ -199,6 +219,7 @@ int exchange_read_condition(const struct http_request *r, enum kv_condition *ret
 void exchange_free(struct exchange *x)
 {
     waiting_end(&x->waiting, !x->unchanged);
+    overflow_close(&x->overflow);
     buf_close(&x->command);
     buf_close(&x->same);
     buf_close(&x->body);
@@ -335,7 +356,22 @@ static void refuse_closed(struct exchange *x, const char *why)
 static void on_left(void *ctx)
 {
     struct exchange *x = ctx;
-    waiting_hurry(&x->waiting);
+
+    atomic_store(&x->overflow.unwanted, true);
+    if (x->waiting.woken != NULL) {
+        waiting_hurry(&x->waiting);
+    }
+}
+
+void exchange_allow_any_size(struct exchange *x)
+{
+    bool exports = params_flag(x->http, "export") ||
+                   (http_param(x->http, "timeout") == NULL && x->request.sql_timeout_ms == 0);
+
+    if (overflow_open(&x->overflow, x->api, exports)) {
+        x->request.spill = &x->overflow.spill;
+        http_when_left(x->http, on_left, x);
+    }
 }
 
 /* What was applied here since then is newer than what the client has: that is what its level asks for, too.
@@ -429,6 +465,7 @@ static void begin_waiting(struct exchange *x)
         http_when_left(x->http, on_left, x);
     }
     buf_close(&x->body); /* it may be large */
+    overflow_close(&x->overflow);
     waiting->index = x->index;
     if (waiting_begin(x->api->waiting, waiting, &e) != 0) {
         exchange_refuse(x, &e);
@@ -505,7 +542,7 @@ static void render_on_thread(struct env_work *work)
     struct exchange *x = CONTAINER_OF(work, struct exchange, work);
 
     if (buf_check(&x->result, "the result", &x->failed) == 0) {
-        render(x, x->result.data, x->result.len);
+        render_any_size(x, x->result.data, x->result.len);
     }
     buf_clear(&x->result);
 }

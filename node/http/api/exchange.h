@@ -14,6 +14,7 @@
 #define QUORATE_NODE_HTTP_API_EXCHANGE_H
 
 #include "node/http/api/api.h"
+#include "node/http/api/overflow.h"
 #include "node/http/api/waiting.h"
 
 enum {
@@ -40,7 +41,8 @@ struct exchange {
     struct buf command, body;
     /* A command that is equal for equal requests, for their idempotency key; empty: COMMAND is. */
     struct buf same;
-    struct json json; /* see exchange_begin_json() */
+    struct overflow overflow; /* has the beginning of a large BODY; see exchange_allow_any_size() */
+    struct json json;         /* see exchange_begin_json() */
     uint64_t started_us;
     enum exchange_style style;
     bool pretty, queued; /* queued: a timeout is 408 */
@@ -88,6 +90,9 @@ const char *exchange_no_leader(const struct error *why);
 void *exchange_new(size_t size, struct api *api, struct http_request *r, enum exchange_style style);
 /* Begins an object as the only content of X's body, indented as the client wants it. Any thread. */
 struct json *exchange_begin_json(struct exchange *x);
+/* X's answer may have any size (overflow.h). Its render reads rows with result_spill_next() from X's
+ * REQUEST.SPILL and calls overflow_flush() behind each; its finish answers with overflow_respond(). */
+void exchange_allow_any_size(struct exchange *x);
 /* Ends the object and answers with it. */
 void exchange_respond(struct exchange *x, int status);
 /* Ends an exchange that was not submitted with an error's answer. */

@@ -250,7 +250,7 @@ static int render_list(struct exchange *x, const uint8_t *result, size_t n, stru
     }
     js_put_array(j, "keys");
     x->due_ms = 0;
-    while (result_next_key(&body, &key)) {
+    while (j->out->failed == Q_OK && result_next_key(result_spill_next(x->request.spill, &body), &key)) {
         x->due_ms =
             key.until_ms != 0 && (x->due_ms == 0 || key.until_ms < x->due_ms) ? key.until_ms : x->due_ms;
         js_begin_object(j);
@@ -264,6 +264,10 @@ static int render_list(struct exchange *x, const uint8_t *result, size_t n, stru
             js_put_unsigned(j, "expires", key.until_ms);
         }
         js_end_object(j);
+        overflow_flush(&x->overflow, j->out);
+    }
+    if (j->out->failed != Q_OK) {
+        return buf_check(j->out, "the answer", e);
     }
     js_end_array(j);
     more = cursor_u8(&body) != 0;
@@ -400,6 +404,7 @@ static int put_list(struct exchange *x, const struct kv_path *path, struct error
         return rv;
     }
     x->render = render_list;
+    exchange_allow_any_size(x);
     return params_flag(x->http, "count") ? count_instead(x, e) : 0;
 }
 

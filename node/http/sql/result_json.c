@@ -25,6 +25,7 @@ struct table {
     uint32_t *order;   /* associative: the columns to show, by name */
     uint32_t shown;    /* how many of them */
     struct value *row; /* associative: the row at hand */
+    struct result_spill *spill;
 };
 
 static bool is(const char *type, size_t n, const char *name)
@@ -102,9 +103,17 @@ static void set_type(struct column *column, const char *type)
     column->look = look_of(type, column->type_len);
 }
 
-/* Columns without a declared type get that of their value in the first row, which is at C. A blob counts as
+/* The values of the next row of ROWS; NULL: there is none. */
+static struct cursor *next_row(const struct table *t, struct cursor *rows)
+{
+    struct cursor *c = result_spill_next(t->spill, rows);
+
+    return result_next_row(c) ? c : NULL;
+}
+
+/* Columns without a declared type get that of their value in the first of ROWS. A blob counts as
  * text there, as long as all blobs of its column are UTF-8. */
-static void infer_types(struct table *t, struct cursor c)
+static void infer_types(struct table *t, struct cursor rows)
 {
     static const char *const names[] = {
         [VALUE_NULL] = "",     [VALUE_INTEGER] = "integer", [VALUE_REAL] = "real",
@@ -112,10 +121,10 @@ static void infer_types(struct table *t, struct cursor c)
     };
     bool first = true, blobs = false;
 
-    for (; (first || blobs) && result_next_row(&c); first = false) {
+    for (struct cursor *c; (first || blobs) && (c = next_row(t, &rows)) != NULL; first = false) {
         for (uint32_t i = 0; i < t->count; i++) {
             struct column *column = &t->columns[i];
-            struct value v = value_get(&c);
+            struct value v = value_get(c);
 
             if (first && column->type_len == 0) {
                 set_type(column, names[v.type]);
@@ -128,6 +137,7 @@ static void infer_types(struct table *t, struct cursor c)
             }
         }
     }
+    result_spill_rewind(t->spill);
 }
 
 static int by_name(const void *a, const void *b, void *arg)
@@ -182,26 +192,23 @@ static void put_blob(struct json *j, const struct value *v, bool as_array)
 /* False for what looks the same without `exact`. */
 static bool put_exact(struct json *j, const struct value *v)
 {
-    struct buf text;
-
-    if (v->type != VALUE_BLOB &&
-        (v->type != VALUE_REAL || v->real != trunc(v->real) || fabs(v->real) >= 1e15)) {
+    if (v->type == VALUE_REAL && v->real == trunc(v->real) &&
+        fabs(v->real) < 0x1p63) { /* it has no exponent */
+        js_real(j, v->real);
+        buf_put_text(j->out, ".0");
+        return true;
+    }
+    if (v->type != VALUE_BLOB) {
         return false;
     }
-    buf_init(&text, SIZE_MAX);
-    if (v->type == VALUE_REAL) {
-        buf_printf(&text, "%.1f", v->real);
-    } else {
-        buf_put_text(&text, "\"x'");
-        for (const uint8_t *p = v->bytes.p; p < v->bytes.end; p++) {
-            buf_put_u8(&text, (uint8_t) "0123456789abcdef"[*p >> 4]);
-            buf_put_u8(&text, (uint8_t) "0123456789abcdef"[*p & 15]);
-        }
-        buf_put_text(&text, "'\"");
+    js_raw(j, "\"x'", 3);
+    uint8_t *to = buf_reserve(j->out, 2 * cursor_left(&v->bytes));
+    for (const uint8_t *p = v->bytes.p; to != NULL && p < v->bytes.end; p++) {
+        *to++ = (uint8_t) "0123456789abcdef"[*p >> 4];
+        *to++ = (uint8_t) "0123456789abcdef"[*p & 15];
     }
-    js_raw(j, text.data, text.len);
-    j->out->failed = text.failed != Q_OK ? text.failed : j->out->failed;
-    buf_close(&text);
+    j->out->len += to != NULL ? 2 * cursor_left(&v->bytes) : 0;
+    buf_put_text(j->out, "'\"");
     return true;
 }
 
@@ -264,7 +271,7 @@ static void put_time(struct json *j, uint64_t elapsed_ns, const struct result_js
     }
 }
 
-static void put_associative(struct json *j, struct table *t, struct cursor *c,
+static void put_associative(struct json *j, struct table *t, struct cursor *rows,
                             const struct result_json_options *options)
 {
     js_put_object(j, "types");
@@ -275,7 +282,7 @@ static void put_associative(struct json *j, struct table *t, struct cursor *c,
     }
     js_end_object(j);
     js_put_array(j, "rows");
-    while (result_next_row(c)) {
+    for (struct cursor *c; j->out->failed == Q_OK && (c = next_row(t, rows)) != NULL;) {
         for (uint32_t i = 0; i < t->count; i++) {
             t->row[i] = value_get(c);
         }
@@ -286,11 +293,12 @@ static void put_associative(struct json *j, struct table *t, struct cursor *c,
             put_value(j, &t->row[t->order[i]], column->look, options);
         }
         js_end_object(j);
+        overflow_flush(options->overflow, j->out);
     }
     js_end_array(j);
 }
 
-static void put_positional(struct json *j, struct table *t, struct cursor *c,
+static void put_positional(struct json *j, struct table *t, struct cursor *rows,
                            const struct result_json_options *options)
 {
     bool any = false;
@@ -305,7 +313,7 @@ static void put_positional(struct json *j, struct table *t, struct cursor *c,
         js_text(j, t->columns[i].type, t->columns[i].type_len);
     }
     js_end_array(j);
-    while (result_next_row(c)) {
+    for (struct cursor *c; j->out->failed == Q_OK && (c = next_row(t, rows)) != NULL;) {
         if (!any) {
             js_put_array(j, "values");
             any = true;
@@ -316,6 +324,7 @@ static void put_positional(struct json *j, struct table *t, struct cursor *c,
             put_value(j, &v, t->columns[i].look, options);
         }
         js_end_array(j);
+        overflow_flush(options->overflow, j->out);
     }
     if (any) {
         js_end_array(j);
@@ -328,6 +337,8 @@ static int put_rows(struct json *j, const struct result_sql *item, struct cursor
     struct table t;
     int rc = table_init(&t, item, e);
 
+    t.spill =
+        options->overflow != NULL && options->overflow->spill.get != NULL ? &options->overflow->spill : NULL;
     if (rc == 0 && options->associative) {
         rc = order_columns(&t, e);
     }
@@ -367,7 +378,7 @@ int result_json_write(struct json *j, struct cursor body, const struct result_js
     int rc = 0;
 
     js_begin_array(j);
-    while (rc == 0 && result_next_item(&body, &item)) {
+    while (rc == 0 && j->out->failed == Q_OK && result_next_item(&body, &item)) {
         js_begin_object(j);
         switch (item.item) {
         case RESULT_WRITE: put_write(j, &item, options); break;

@@ -15,11 +15,13 @@
 #ifndef QUORATE_NODE_HTTP_SQL_RESULT_JSON_H
 #define QUORATE_NODE_HTTP_SQL_RESULT_JSON_H
 
+#include "node/http/api/overflow.h"
 #include "storage/commands/json.h"
 #include "storage/commands/result.h"
 
 struct result_json_options {
     bool timings, associative, blob_array, exact;
+    struct overflow *overflow; /* has rows of the result, and takes the beginning of the JSON; NULL: none */
 };
 
 /* A value of a column without a type: a blob is base64, an infinity the string "Infinity" or "-Infinity". */

@@ -48,7 +48,7 @@ static void end_answer(struct sql_exchange *s, uint64_t raft_index)
         js_put_unsigned(&s->x.json, "raft_index", raft_index);
     }
     js_end_object(&s->x.json);
-    http_respond(x->http, 200, s->type, &x->body);
+    overflow_respond(&x->overflow, x->http, s->type, &x->body);
 }
 
 static int render(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
@@ -243,6 +243,8 @@ static void understood(struct exchange *x, int rv, const struct error *e)
     } else if (s->disallowed || s->refused) {
         answer_nothing(s, s->disallowed ? "disallowed pragma" : e->text);
     } else {
+        exchange_allow_any_size(x);
+        s->options.overflow = &x->overflow;
         if (s->op != COMMAND_SQL_EXECUTE) {
             exchange_set_level(x, read_level(x));
         }
