@@ -56,7 +56,7 @@ int command_client(const struct args *a, struct client **ret_client, struct erro
 
     rv = rv == 0 ? client_new(&list, (uint64_t)args_number(a, "timeout"), ret_client, e) : rv;
     if (rv == 0 && !args_given(a, "timeout")) {
-        (*ret_client)->hasty = true;
+        (*ret_client)->hasty = (*ret_client)->patient = true;
     }
     return rv;
 }

@@ -1,11 +1,13 @@
 #include "node/cli/input.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "node/env/text_file.h"
 
@@ -55,13 +57,19 @@ bool input_copy(FILE *from, FILE *to, uint64_t *ret_bytes)
 
 FILE *input_temporary(void)
 {
-    FILE *f = tmpfile();
+    const char *const dirs[] = {getenv("TMPDIR"), "/var/tmp", "/tmp"}; /* /tmp is often in memory */
+    char path[PATH_MAX];
+    int fd = -1;
 
-    if (f == NULL) {
-        int fd = memfd_create("quorate", MFD_CLOEXEC);
-        f = fd >= 0 ? fdopen(fd, "w+b") : NULL;
+    for (size_t i = 0; i < sizeof dirs / sizeof dirs[0] && fd < 0; i++) {
+        if (dirs[i] != NULL && dirs[i][0] != '\0' &&
+            snprintf(path, sizeof path, "%s/quorate-XXXXXX", dirs[i]) < (int)sizeof path &&
+            (fd = mkostemp(path, O_CLOEXEC)) >= 0) {
+            unlink(path);
+        }
     }
-    return f;
+    fd = fd >= 0 ? fd : memfd_create("quorate", MFD_CLOEXEC);
+    return fd >= 0 ? fdopen(fd, "w+b") : NULL;
 }
 
 /* A file that begins with a zero, or is empty, is one that SQLite is through with. */

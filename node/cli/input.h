@@ -17,7 +17,8 @@ bool input_copy(FILE *from, FILE *to, uint64_t *ret_bytes);
  * SQLite keeps a part in files beside it. Q_CONFLICT names the file that has the rest, and says what to do.
  * Errors: Q_INVALID it is empty; Q_NOT_FOUND, Q_IO. */
 int input_check_alone(const char *path, struct error *e);
-/* A file without a name, in /tmp, or in memory where that cannot be written. NULL: errno says why. */
+/* A file without a name, in TMPDIR, /var/tmp or /tmp, or in memory where these cannot be written. NULL: errno
+ * says why. */
 FILE *input_temporary(void);
 
 #endif

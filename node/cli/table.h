@@ -1,7 +1,8 @@
 /* table: cells that become aligned columns of text. It does not know what they say.
  *
  * Control characters are printed as escapes, so that a value can neither break the table nor command the
- * terminal. A column's width is counted in characters, not bytes. */
+ * terminal. A column's width is counted in characters, not bytes. A large table waits in a temporary
+ * file. */
 #ifndef QUORATE_NODE_CLI_TABLE_H
 #define QUORATE_NODE_CLI_TABLE_H
 
@@ -15,8 +16,10 @@ enum { TABLE_COLUMNS_MAX = 2000 };
 
 struct table {
     unsigned columns;
-    struct buf text; /* all cells, each terminated */
+    struct buf text; /* the cells, each terminated */
+    FILE *file;      /* those before them, in a large table; NULL: none */
     bool *right;     /* the columns that are aligned to the right; may be set */
+    size_t *width;   /* of each column; may be set: longer cells are cut, and end in "...". 0: any */
     size_t cells;
     bool headless; /* the first row is no heading */
     bool brief;    /* the last column is left out if only its heading has text */
@@ -31,7 +34,7 @@ void table_close(struct table *t);
 void table_add(struct table *t, const char *text);
 void table_add_bytes(struct table *t, const void *p, size_t n);
 void table_addf(struct table *t, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Prints the whole rows. Errors: Q_NOMEM, Q_TOO_BIG, also of the puts before. */
+/* Prints the whole rows. Errors: Q_NOMEM, Q_TOO_BIG, those of the file, also of the puts before. */
 int table_print(const struct table *t, FILE *to, struct error *e);
 /* Prints to standard output, and closes. Errors: the same. */
 int table_end(struct table *t, struct error *e);

@@ -45,7 +45,10 @@ static void print_result(const uint8_t *bytes, size_t n)
     FUZZ_CHECK(to != NULL, "there is a place for it");
     buf_init(&body, FUZZ_INPUT_MAX);
     buf_put_bytes(&body, bytes, n);
-    int rv = sql_result_print(&body, &format, to, &e);
+    FILE *from = fmemopen((void *)(uintptr_t)(n > 0 ? (const char *)bytes : ""), n, "r");
+    FUZZ_CHECK(from != NULL, "it can be read");
+    int rv = sql_result_print(from, &format, to, &e);
+    fclose(from);
     FUZZ_CHECK(rv == 0 || e.code == Q_SQL || e.code == Q_UNKNOWN || e.code == Q_IO || e.code == Q_CORRUPT,
                "a refusal has one of the codes that are promised");
     FUZZ_CHECK(sql_result_check(&body, &same) == rv || rv == Q_CORRUPT, "it is checked as it is printed");

@@ -7,6 +7,7 @@
 #include "node/cli/clock.h"
 #include "node/cli/command.h"
 #include "node/cli/import/loader.h"
+#include "node/cli/json_outline.h"
 #include "node/cli/table.h"
 
 enum {
@@ -110,9 +111,11 @@ static bool take_cursor(struct listing *l, const json_t *root)
     return json_is_string(from) && l->cursor.failed == Q_OK;
 }
 
-static int take_page(struct listing *l, const json_t *root, struct error *e)
+/* ROOT is the outline of PAGE. */
+static int take_page(struct listing *l, FILE *page, const json_t *root, struct error *e)
 {
-    const json_t *keys = json_object_get(root, "keys");
+    const json_t *keys = json_object_get(root, "keys"), *item;
+    struct json_elements items;
     int rv = 0;
 
     if (l->counts && json_is_integer(json_object_get(root, "count"))) {
@@ -122,10 +125,13 @@ static int take_page(struct listing *l, const json_t *root, struct error *e)
     if (!json_is_array(keys)) {
         return error_set(e, Q_CORRUPT, "the answer is not a list of keys");
     }
-    for (size_t i = 0; rv == 0 && i < json_array_size(keys) && l->count < l->limit; i++) {
-        rv = take_key(l, json_array_get(keys, i), e);
+    json_elements_init(&items, page, keys);
+    while (rv == 0 && l->count < l->limit && (rv = json_elements_next(&items, &item, e)) == 0 &&
+           item != NULL) {
+        rv = take_key(l, item, e);
     }
-    l->more = rv == 0 && answer_flag(root, "more") && json_array_size(keys) > 0;
+    l->more = rv == 0 && answer_flag(root, "more") && items.count > 0;
+    json_elements_close(&items);
     return l->more && !take_cursor(l, root)
                ? error_set(e, Q_CORRUPT, "the answer does not say where the next page begins")
                : rv;
@@ -134,8 +140,8 @@ static int take_page(struct listing *l, const json_t *root, struct error *e)
 static int fetch_page(struct listing *l, struct client *client, struct error *e)
 {
     uint64_t left = l->limit - l->count, page = l->values ? PAGE_WITH_VALUES : PAGE_MAX;
+    struct client_response response;
     struct buf target;
-    json_t *root = NULL;
 
     buf_init(&target, TARGET_MAX);
     percent_add(&target, "/v1/kv/", l->args->words[0]);
@@ -146,10 +152,15 @@ static int fetch_page(struct listing *l, struct client *client, struct error *e)
     percent_add(&target, "&prefix=", args_text(l->args, "prefix"));
     buf_put_bytes(&target, l->cursor.data, l->cursor.len);
     const struct client_request request = {
-        .method = "GET", .path = &target, .named = "the request", .policy = CLIENT_REPEATABLE};
-    int rv = answer_fetch(client, &request, &root, e);
-    rv = rv == 0 ? take_page(l, root, e) : rv;
+        .method = "GET", .path = &target, .named = "the request", .policy = CLIENT_REPEATABLE, .large = true};
+    int rv = client_ask(client, &request, &response, e);
+    if (rv != 0) {
+        return rv;
+    }
+    json_t *root = json_outline(client_response_file(&response), "keys", e);
+    rv = root != NULL ? take_page(l, response.file, root, e) : (int)e->code;
     json_decref(root);
+    client_response_close(&response);
     return rv;
 }
 

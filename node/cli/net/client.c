@@ -1,15 +1,18 @@
 #include "node/cli/net/client.h"
 
 #include <curl/curl.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <sodium.h>
 #include <string.h>
 
 #include "base/object.h"
 #include "node/cli/clock.h"
+#include "node/cli/input.h"
 #include "node/cli/memory.h"
 #include "node/cli/net/credentials.h"
 #include "node/cli/net/trust.h"
+#include "node/cli/progress.h"
 #include "storage/commands/command.h"
 
 enum {
@@ -31,6 +34,10 @@ enum {
     WAIT_PIECE_MS =
         20000, /* of one request that waits: a connection through a proxy may end after a minute */
     TARGET_MAX = 65536,
+    MEMORY_MAX = 4 * 1024 * 1024, /* bytes of a large answer that need no file */
+    PATIENT_MS = 3600 * 1000,
+    SHOW_AFTER_MS = 2000,
+    SHOW_MS = 200,
 };
 
 int client_new(const struct endpoints *endpoints, uint64_t timeout_ms, struct client **ret_client,
@@ -102,15 +109,59 @@ int client_wait(struct client *c, const struct client_request *request, const ch
 void client_response_close(struct client_response *response)
 {
     buf_close(&response->body);
+    if (response->file != NULL) {
+        fclose(response->file);
+    }
+    response->file = NULL;
+}
+
+FILE *client_response_file(struct client_response *response)
+{
+    if (response->file == NULL) {
+        response->file = memory_or_end(fmemopen(response->body.data, response->body.len, "r"));
+    }
+    rewind(response->file);
+    return response->file;
 }
 
 /* ---- one attempt ---- */
 
+/* False: FILE_FAILED says why not. */
+static bool put_to_file(struct client_response *response, const void *p, size_t n)
+{
+    errno = 0;
+    response->file = response->file != NULL ? response->file : input_temporary();
+    if (response->file == NULL || (n > 0 && fwrite(p, 1, n, response->file) != n) ||
+        fflush(response->file) != 0) {
+        response->file_failed = errno != 0 ? errno : EIO;
+    }
+    return response->file_failed == 0;
+}
+
 static size_t on_bytes(char *p, size_t size, size_t n, void *ctx)
 {
-    struct buf *body = ctx;
-    buf_put_bytes(body, p, size * n);
-    return body->failed == Q_OK ? size * n : 0;
+    struct client_response *response = ctx;
+    struct buf *body = &response->body;
+
+    n *= size;
+    if (response->file != NULL) {
+        return put_to_file(response, p, n) ? n : 0;
+    }
+    buf_put_bytes(body, p, n);
+    if (response->large && body->failed == Q_OK && body->len > MEMORY_MAX) {
+        put_to_file(response, body->data, body->len);
+        buf_close(body);
+    }
+    return body->failed == Q_OK && response->file_failed == 0 ? n : 0;
+}
+
+/* Whether the body could not be kept, which no other node would change. */
+static int check_body(const struct client_response *response, struct error *e)
+{
+    return response->file_failed != 0
+               ? error_errno(e, response->file_failed,
+                             "keeping the answer in a temporary file (TMPDIR names another directory)")
+               : buf_check(&response->body, "the answer", e);
 }
 
 static const char *header(CURL *curl, const char *name)
@@ -158,9 +209,12 @@ static struct curl_slist *make_headers(const struct client_request *request, boo
     return list;
 }
 
+/* RESPONSE is emptied, and gets the body. */
 static void prepare(CURL *curl, const struct client_request *request, const char *url,
-                    struct curl_slist *headers, uint64_t timeout_ms, struct buf *body)
+                    struct curl_slist *headers, uint64_t timeout_ms, struct client_response *response)
 {
+    client_response_close(response);
+    response->large = request->large;
     curl_easy_reset(curl);
     curl_easy_setopt(curl, CURLOPT_URL, url);
     curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L); /* a key may be called ".." */
@@ -181,7 +235,7 @@ static void prepare(CURL *curl, const struct client_request *request, const char
     /* curl sends a request again, unasked, when a kept connection turns out to be closed. */
     curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, request->policy == CLIENT_ONCE ? 1L : 0L);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, body);
+    curl_easy_setopt(curl, CURLOPT_WRITEDATA, response);
 }
 
 /* A short question to ENDPOINT, of which nothing else depends. NULL: no answer that is JSON. */
@@ -191,35 +245,60 @@ static json_t *inquire(struct client *c, const char *endpoint, const char *targe
     struct curl_slist *headers = make_headers(&request, true);
     char url[ENDPOINT_MAX + QUESTION_MAX];
     json_t *root = NULL;
-    struct buf body;
+    struct client_response response = {.body = {.max = CLIENT_BODY_MAX}};
 
-    buf_init(&body, CLIENT_BODY_MAX);
     snprintf(url, sizeof url, "%s%s", endpoint, target);
-    prepare(c->curl, &request, url, headers, PROBE_MS, &body);
+    prepare(c->curl, &request, url, headers, PROBE_MS, &response);
     if (curl_easy_perform(c->curl) == CURLE_OK) {
         c->answered = true;
-        root = json_loadb((const char *)body.data, body.len, JSON_DECODE_ANY, NULL);
+        root = json_loadb((const char *)response.body.data, response.body.len, JSON_DECODE_ANY, NULL);
     }
     curl_slist_free_all(headers);
-    buf_close(&body);
+    client_response_close(&response);
     return root;
 }
 
-/* ---- a node that is silent ---- */
+/* ---- while it is under way ---- */
+
+static void show_progress(struct client *c, curl_off_t all, curl_off_t received)
+{
+    if (c->shown_ms == 0 || clock_ms() < c->shown_ms) {
+        return;
+    }
+    c->shown_ms = clock_ms() + SHOW_MS;
+    c->shown = true;
+    if (received > 0) {
+        fprintf(stderr, "\r\033[K%.1f MiB of %.1f received", (double)received / 1048576,
+                (double)all / 1048576);
+    } else {
+        fputs("\r\033[Kwaiting for the answer", stderr);
+    }
+}
 
 /* Other than 0 ends the request. */
-static int on_waiting(void *ctx, curl_off_t all_down UNUSED, curl_off_t down, curl_off_t all_up UNUSED,
+static int on_waiting(void *ctx, curl_off_t all_down, curl_off_t down, curl_off_t all_up UNUSED,
                       curl_off_t up)
 {
     struct client *c = ctx;
 
+    show_progress(c, all_down, down);
     return is_cancelled(c) ||
            (c->silence.patience_ms != 0 && silence_lasts(&c->silence, (uint64_t)up, (uint64_t)down));
+}
+
+static bool only_reads(const struct client_request *request)
+{
+    return request->reads || strcmp(request->method, "GET") == 0;
 }
 
 static bool has_choice(const struct client *c, const struct client_request *request)
 {
     return request->endpoint == NULL && c->endpoints.count > 1;
+}
+
+static bool is_patient(const struct client *c, const struct client_request *request)
+{
+    return c->patient && request->large && request->timeout_ms == 0 && only_reads(request);
 }
 
 /* Sends what is prepared. A request that may be repeated leaves time for another node to be asked; any other
@@ -228,14 +307,23 @@ static CURLcode perform(struct client *c, const struct client_request *request, 
 {
     enum { SHARE = 4 };
     uint64_t brief_ms = timeout_ms / SHARE < SILENCE_BRIEF_MS ? timeout_ms / SHARE : SILENCE_BRIEF_MS;
+    bool patient = is_patient(c, request),
+         moves = request->policy == CLIENT_REPEATABLE && has_choice(c, request);
 
-    c->silence.patience_ms = request->policy == CLIENT_REPEATABLE && has_choice(c, request) ? brief_ms : 0;
-    c->silence.stall_ms = timeout_ms / 2;
+    c->silence.patience_ms = moves ? brief_ms : patient ? timeout_ms : 0;
+    c->silence.stall_ms = patient ? c->timeout_ms : timeout_ms / 2;
+    if (patient) {
+        curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, (long)PATIENT_MS);
+    }
+    c->shown_ms = request->large && progress_is_shown(NULL) ? clock_ms() + SHOW_AFTER_MS : 0;
+    c->shown = false;
     silence_begin(&c->silence, c->curl);
     curl_easy_setopt(c->curl, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(c->curl, CURLOPT_XFERINFOFUNCTION, on_waiting);
     curl_easy_setopt(c->curl, CURLOPT_XFERINFODATA, c);
-    return curl_easy_perform(c->curl);
+    CURLcode code = curl_easy_perform(c->curl);
+    fputs(c->shown ? "\r\033[K" : "", stderr);
+    return code;
 }
 
 /* ENDPOINT and target, and how long the node may take. To be freed by the caller. */
@@ -287,11 +375,6 @@ static bool says_unknown(const struct client_response *response)
     unknown = outcome != NULL && strcmp(outcome, "unknown") == 0;
     json_decref(root);
     return unknown;
-}
-
-static bool only_reads(const struct client_request *request)
-{
-    return request->reads || strcmp(request->method, "GET") == 0;
 }
 
 /* 0: it is an answer. Q_UNKNOWN, or Q_NO_LEADER: nothing was done. */
@@ -364,7 +447,7 @@ static bool is_member(struct client *c, const char *endpoint, const char *url)
 
 /* Follows the redirects of an answer. Only a member gets the credentials. */
 static CURLcode follow(struct client *c, const struct client_request *request, const char *endpoint,
-                       uint64_t timeout_ms, struct buf *body)
+                       uint64_t timeout_ms, struct client_response *response)
 {
     CURLcode code = CURLE_OK;
 
@@ -381,8 +464,7 @@ static CURLcode follow(struct client *c, const struct client_request *request, c
             return CURLE_UNSUPPORTED_PROTOCOL; /* as libcurl says it, see trust_set() */
         }
         struct curl_slist *headers = make_headers(request, is_member(c, endpoint, to));
-        buf_clear(body);
-        prepare(c->curl, request, to, headers, timeout_ms, body);
+        prepare(c->curl, request, to, headers, timeout_ms, response);
         code = perform(c, request, timeout_ms);
         curl_slist_free_all(headers);
         free(to);
@@ -402,18 +484,17 @@ static int attempt(struct client *c, const struct client_request *request, const
 
     *ret_retry_after_ms = 0;
     response->status = 0;
-    buf_clear(&response->body);
     snprintf(response->endpoint, sizeof response->endpoint, "%s", endpoint);
-    prepare(c->curl, request, url, headers, timeout_ms, &response->body);
+    prepare(c->curl, request, url, headers, timeout_ms, response);
     CURLcode code = perform(c, request, timeout_ms);
-    code = code == CURLE_OK ? follow(c, request, endpoint, timeout_ms, &response->body) : code;
+    code = code == CURLE_OK ? follow(c, request, endpoint, timeout_ms, response) : code;
     if (code == CURLE_OK) {
         c->answered = true;
         read_head(c->curl, response, ret_retry_after_ms);
         buf_put_u8(&response->body, 0);
         response->body.len -= response->body.failed == Q_OK;
         rv = judge(request, response, e);
-    } else if (response->body.failed == Q_OK) { /* else no other node would make it shorter */
+    } else if (check_body(response, e) == 0) {
         curl_reason(c->curl, code, reason);
         rv = error_set(e, nothing_sent(c->curl, code) ? Q_NO_LEADER : Q_UNKNOWN, "%s: %s", endpoint, reason);
     }
@@ -641,13 +722,17 @@ static int call(struct client *c, const struct client_request *asked, struct cli
         left = clock_ms() - now > ATTEMPT_LEAST_MS ? time_left(&round, clock_ms()) : left;
         rv = rv == 0 ? attempt(c, request, endpoint, left, &response, &retry_after, &last) : rv;
         response.attempts++;
-        if (rv == 0 && (rv = buf_check(&response.body, "the answer", e)) != 0) {
+        if (rv == 0 && (rv = check_body(&response, e)) != 0) {
             client_response_close(&response);
             return rv;
         }
         if (rv == 0) {
             *ret_response = response;
             return 0;
+        }
+        if (is_patient(c, request) && response.status == 0 && response.attempts < c->endpoints.count) {
+            round.deadline_ms =
+                clock_ms() + timeout_ms; /* the node may have worked for long before it failed */
         }
         round.maybe = round.maybe || rv == Q_UNKNOWN;
         if (response.status != 0) {

@@ -27,6 +27,7 @@
 
 #include <jansson.h>
 #include <signal.h>
+#include <stdio.h>
 
 #include "base/buf.h"
 #include "node/cli/net/endpoints.h"
@@ -40,9 +41,15 @@ struct client {
     /* May be set. A call does not wait for nodes to start: it ends when all endpoints refuse the connection,
      * as long as no node has answered an earlier request. */
     bool hasty;
+    /* May be set. A LARGE read without a timeout of its own is waited for while its node is alive, for an
+     * hour at most; the timeout limits the search for a node, and the time in which the node finds no more
+     * rows. */
+    bool patient;
     /* Private. */
     void *curl;
     struct silence silence;
+    uint64_t shown_ms; /* when to show the progress of the attempt next; 0: never */
+    bool shown;
     unsigned current;
     uint64_t timeout_ms;
     bool answered;   /* a node has answered a request */
@@ -67,6 +74,7 @@ struct client_request {
     const char *key;      /* of a KEYED: it must have this one; NULL: a new one, if the cluster knows them */
     bool repeats;         /* of a KEYED: it is REPEATABLE without a key, too */
     bool reads;           /* changes nothing; so does every GET */
+    bool large;           /* the answer may have any size: read it with client_response_file() */
     bool own_time;        /* timeout= means something else to this path, or is in TARGET already */
     const char *endpoint; /* only this one; NULL: any */
     uint64_t timeout_ms;  /* 0: the client's */
@@ -80,6 +88,10 @@ struct client_response {
     char etag[64];       /* "" if there is none */
     char endpoint[ENDPOINT_MAX];
     unsigned attempts;
+    FILE *file; /* has the body in place of BODY, if that is large; NULL: none */
+    /* Private. */
+    bool large;
+    int file_failed; /* errno */
 };
 
 /* ENDPOINTS is copied. Errors: Q_INVALID no endpoint, Q_NOMEM. */
@@ -88,10 +100,13 @@ int client_new(const struct endpoints *endpoints, uint64_t timeout_ms, struct cl
 void client_free(struct client *c); /* NULL is fine */
 
 /* Errors: Q_NO_LEADER (no node took the request in time: nothing was done), Q_UNKNOWN, Q_TOO_BIG (the
- * answer), Q_NOMEM. On success the response is to be closed by the caller. */
+ * answer), Q_NO_SPACE and Q_IO (its temporary file), Q_NOMEM. On success the response is to be closed by the
+ * caller. */
 int client_call(struct client *c, const struct client_request *request, struct client_response *ret_response,
                 struct error *e);
 void client_response_close(struct client_response *response);
+/* The whole body, of any size, from its beginning. Borrowed from the response. */
+FILE *client_response_file(struct client_response *response);
 /* client_call() and client_refusal(): the response is to be closed only on success. */
 int client_ask(struct client *c, const struct client_request *request, struct client_response *ret_response,
                struct error *e);

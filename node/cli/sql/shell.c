@@ -153,6 +153,9 @@ static const struct {
     {"disallowed pragma", "each node sets its journal mode, its syncs and its checkpoints itself", false},
     {"query timeout", "a longer --timeout gives it more time", false},
     {"ATTACH is not allowed", "to copy the tables of the other file, use quorate import FILE", false},
+    {"near \"show\": syntax", ".tables lists the tables, and .schema TABLE shows the columns", false},
+    {"near \"describe\": syntax", ".schema TABLE shows the columns", false},
+    {"near \"use\": syntax", "a cluster has one database; .tables lists its tables", false},
     {"no such table: ", ".tables lists the tables", true},
     {"no such column: ", ".schema TABLE shows the columns", true},
     {"has no column named ", ".schema TABLE shows the columns", true},
@@ -190,7 +193,7 @@ void sql_session_hint(struct sql_session *s, struct error *e)
     const char *at = NULL;
     unsigned i = 0;
 
-    while (i < sizeof cures / sizeof cures[0] && (at = strstr(e->text, cures[i].says)) == NULL) {
+    while (i < sizeof cures / sizeof cures[0] && (at = strcasestr(e->text, cures[i].says)) == NULL) {
         i++;
     }
     if (at != NULL && cures[i].names) {

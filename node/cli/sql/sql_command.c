@@ -13,7 +13,8 @@ static const struct args_option options[] = {
     {"list", .help = "the same as --mode list"},
     {"line", .help = "the same as --mode line"},
     {"mode", ARGS_TEXT, "MODE", "table", 0, 0,
-     "table, csv, spreadsheet (CSV without formulas), json (an array), list (1|Ada) or line (a value a "
+     "table, csv, spreadsheet (CSV that keeps codes and has no formulas), json (an array), list (1|Ada) or "
+     "line (a value a "
      "line)"},
     {"no-header", .help = "leave out the column names"},
     {"nullvalue", ARGS_TEXT, "TEXT", .help = "text to print for NULL"},

@@ -80,14 +80,20 @@ static int dot_indexes(struct sql_session *s, const struct words *w, struct erro
     return run_schema(s, "name, tbl_name AS \"table\"", "type = 'index'", "tbl_name", w, "tbl_name, name", e);
 }
 
+/* In an order in which it can be run: as the tables were made, each with its indexes and triggers behind it.
+ * A virtual table makes its shadow tables itself. A semicolon must not get into a comment. */
 static int dot_schema(struct sql_session *s, const struct words *w, struct error *e)
 {
     struct sql_format before = s->format;
     int rv;
 
     s->format = (struct sql_format){.mode = SQL_MODE_LIST}; /* as it was written, with its lines */
-    rv = run_schema(s, "rtrim(sql, char(10, 32)) || ';' AS sql", "sql IS NOT NULL", "tbl_name", w,
-                    "tbl_name, type DESC, name", e);
+    rv = run_schema(
+        s,
+        "rtrim(sql, char(10, 32)) || iif(type IN ('view', 'index') AND instr(sql, '--'), char(10), '') || "
+        "';' AS sql",
+        "sql IS NOT NULL AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')",
+        "tbl_name", w, "min(rowid) OVER (PARTITION BY lower(tbl_name)), type = 'trigger', rowid", e);
     s->format = before;
     return rv;
 }
@@ -145,9 +151,22 @@ static int run_tool(struct sql_session *s, const char *const *words, unsigned co
     }
     while (waitpid(pid, &status, 0) < 0 && errno == EINTR) { /* Ctrl-C is for it, too */
     }
-    return WIFEXITED(status) && WEXITSTATUS(status) == 0
-               ? 0
-               : error_set(e, Q_IO, "quorate %s has failed", words[0]);
+    rv = WIFEXITED(status) && WEXITSTATUS(status) == 0
+             ? 0
+             : error_set(e, Q_IO, "quorate %s has failed", words[0]);
+    return sql_session_end_output(s, rv, e);
+}
+
+/* sqlite3 takes the name of the database before the file. */
+static int dot_backup(struct sql_session *s, const struct words *w, struct error *e)
+{
+    const char *words[WORDS_MAX + 1] = {"dump"};
+    unsigned n = 1;
+
+    for (unsigned i = w->count > 1 && strcmp(w->word[0].text, "main") == 0; i < w->count; i++) {
+        words[n++] = w->word[i].text;
+    }
+    return run_tool(s, words, n, e);
 }
 
 static int dot_dump(struct sql_session *s, const struct words *w, struct error *e)
@@ -326,9 +345,50 @@ static int dot_timer(struct sql_session *s, const struct words *w, struct error 
 static int dot_output(struct sql_session *s, const struct words *w, struct error *e)
 {
     const char *path = w->count > 0 ? w->word[0].text : "stdout";
-    FILE *to = strcmp(path, "stdout") == 0 ? stdout : fopen(path, "we");
 
+    if (path[0] == '|' || path[0] == '-') { /* sqlite3 starts a program for these */
+        return error_set(e, Q_INVALID,
+                         "%s is not a file: for a program, use quorate sql \"SELECT ...\" | PROGRAM", path);
+    }
+    FILE *to = strcmp(path, "stdout") == 0 ? stdout : fopen(path, "we");
     return to == NULL ? error_errno(e, errno, ".output %s", path) : sql_session_output(s, to, e);
+}
+
+static int dot_once(struct sql_session *s, const struct words *w, struct error *e)
+{
+    int rv = dot_output(s, w, e);
+
+    s->once = s->once || rv == 0;
+    return rv;
+}
+
+static int dot_print(struct sql_session *s, const struct words *w, struct error *e)
+{
+    for (unsigned i = 0; i < w->count; i++) {
+        fprintf(s->out, "%s%s", i > 0 ? " " : "", w->word[i].text);
+    }
+    fputc('\n', s->out);
+    return sql_session_end_output(s, 0, e);
+}
+
+static int dot_width(struct sql_session *s, const struct words *w, struct error *e)
+{
+    enum { WIDTH_MAX = 10000 };
+    int width[SQL_FORMAT_WIDTHS] = {0};
+
+    for (unsigned i = 0; i < w->count; i++) {
+        const char *word = w->word[i].text;
+        char *end;
+        long n = strtol(word, &end, 10);
+
+        if (end == word || *end != 0 || n < -WIDTH_MAX || n > WIDTH_MAX) {
+            return error_set(e, Q_INVALID, ".width: \"%s\" is not a number from -%d to %d", word, WIDTH_MAX,
+                             WIDTH_MAX);
+        }
+        width[i] = (int)n;
+    }
+    memcpy(s->format.width, width, sizeof width);
+    return 0;
 }
 
 static int dot_quit(struct sql_session *s, const struct words *w, struct error *e)
@@ -342,6 +402,8 @@ static int dot_quit(struct sql_session *s, const struct words *w, struct error *
 static int dot_help(struct sql_session *s, const struct words *w, struct error *e);
 
 static const struct dot dots[] = {
+    {".backup", NULL, "[OPTIONS] FILE", "write the database to an SQLite file, as quorate dump does", 1,
+     WORDS_MAX, dot_backup},
     {".databases", "\\l", "", "show the nodes", 0, 0, dot_databases},
     {".dump", NULL, "[TABLE...]", "print the content as SQL", 0, WORDS_MAX, dot_dump},
     {".exit", NULL, "", "leave", 0, 1, dot_quit},
@@ -353,15 +415,19 @@ static const struct dot dots[] = {
     {".level", NULL, "[LEVEL]", "of reads: none, weak, linearizable, strong", 0, 1, dot_level},
     {".mode", NULL, "[MODE]", "of output: table, csv, spreadsheet, json, line, list", 0, 1, dot_mode},
     {".nullvalue", NULL, "TEXT", "print it for NULL", 1, 1, dot_nullvalue},
+    {".once", NULL, "FILE", "write the next result there", 1, 1, dot_once},
     {".output", "\\o", "[FILE]", "write results there, not to the terminal", 0, 1, dot_output},
     {".param", NULL, "set NAME VALUE", "a value for :NAME in statements; also unset NAME, clear, list", 0, 3,
      dot_param},
+    {".print", "\\echo", "[TEXT...]", "print the text", 0, WORDS_MAX, dot_print},
     {".quit", "\\q", "", "leave (so does Ctrl-D)", 0, 1, dot_quit},
     {".read", "\\i", "FILE", "run the statements and commands of a file", 1, 1, dot_read},
     {".schema", "\\d", "[TABLE]", "show how tables were made", 0, 1, dot_schema},
     {".separator", NULL, "TEXT", "between values, in modes csv and list; \\t is a tab", 1, 1, dot_separator},
     {".tables", "\\dt", "[NAME]", "list the tables and views; % stands for any letters", 0, 1, dot_tables},
     {".timer", "\\timing", "[on|off]", "say how long each statement took", 0, 1, dot_timer},
+    {".width", NULL, "[N...]", "of the columns of tables; -N aligns to the right, 0 fits the values", 0,
+     SQL_FORMAT_WIDTHS, dot_width},
 };
 enum { DOT_COUNT = sizeof dots / sizeof dots[0] };
 
@@ -387,6 +453,9 @@ static const struct dot *find(const char *name)
         }
     }
     for (unsigned i = 0; i < DOT_COUNT && n + bare > 1; i++) {
+        if (n + bare == 2 && (dots[i].run == dot_once || dots[i].run == dot_print)) {
+            continue; /* .o is .output, and .p is .param */
+        }
         if (strncmp(dots[i].name + bare, name, n) == 0) {
             if (found != NULL) {
                 return NULL;
@@ -397,10 +466,30 @@ static const struct dot *find(const char *name)
     return found;
 }
 
+/* Commands of sqlite3, and what does their work here. */
+static const struct {
+    const char *name, *counterpart;
+} others[] = {
+    {".bail", "a file always ends at its first error"},
+    {".changes", "mode table always prints how many rows changed"},
+    {".clone", "use .backup FILE"},
+    {".excel", "use .mode spreadsheet and .once FILE"},
+    {".fullschema", "use .schema"},
+    {".indices", "use .indexes"},
+    {".open", "a cluster has one database; quorate import FILE adds the tables of a file"},
+    {".restore", "use quorate load --replace FILE"},
+    {".save", "use .backup FILE"},
+};
+
 static int unknown(const char *name, struct error *e)
 {
     struct spelling meant = {.word = name, .n = strlen(name)};
 
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        if (strcmp(others[i].name, name) == 0) {
+            return error_set(e, Q_INVALID, "unknown command %s: %s", name, others[i].counterpart);
+        }
+    }
     for (unsigned i = 0; i < DOT_COUNT; i++) {
         spelling_try(&meant, dots[i].name);
     }

@@ -1,14 +1,18 @@
 #include "node/cli/sql/sql_result.h"
 
 #include <jansson.h>
+#include <math.h>
 #include <string.h>
-#include <unistd.h>
+#include <sys/stat.h>
 
+#include "node/cli/json_outline.h"
 #include "node/cli/json_text.h"
 #include "node/cli/memory.h"
+#include "node/cli/progress.h"
 #include "node/cli/records/csv.h"
-#include "node/cli/records/records.h"
+#include "node/cli/sql/spreadsheet.h"
 #include "node/cli/table.h"
+#include "storage/commands/json.h"
 
 /* ---- rows ---- */
 
@@ -32,13 +36,16 @@ int sql_mode_parse(const char *name, enum sql_mode *ret_mode, struct error *e)
                      name);
 }
 
-enum { NUMBER_MAX = 40 };
+enum { NUMBER_MAX = 40, SPREADSHEET_DIGITS = 15, PROGRESS_ROWS = 4096 };
 
 struct rows {
     const struct sql_format *format;
-    const json_t *columns, *rows;
+    const json_t *columns;
     size_t count;  /* of columns */
-    bool terminal; /* control characters are escaped */
+    uint64_t done; /* rows that were printed */
+    bool header;
+    size_t name_width;  /* of lines */
+    struct table table; /* of that mode */
     FILE *to;
 };
 
@@ -46,30 +53,43 @@ struct rows {
 struct cell {
     const char *bytes;
     size_t n;
-    bool is_null, is_text;
+    bool is_text, is_integer;
     char number[NUMBER_MAX];
 };
+
+/* Every real has a point or an exponent. One that could be an INTEGER has no exponent. */
+static void write_real(double v, char to[NUMBER_MAX])
+{
+    json_text_real(v, to);
+    if (strstr(to, "e+") != NULL && fabs(v) < 0x1p63) {
+        struct buf digits = {.max = NUMBER_MAX};
+        struct json j;
+
+        js_init(&j, &digits, false);
+        js_real(&j, v);
+        done_or_end(digits.failed == Q_OK);
+        snprintf(to, NUMBER_MAX, "%.*s", (int)digits.len, (const char *)digits.data);
+        buf_close(&digits);
+    }
+    if (strpbrk(to, ".e") == NULL) {
+        memcpy(to + strlen(to), ".0", sizeof ".0");
+    }
+}
 
 static void read_cell(const struct rows *r, const json_t *v, struct cell *ret_cell)
 {
     const struct sql_format *f = r->format;
     struct cell *c = ret_cell;
 
-    *c = (struct cell){.bytes = c->number};
+    *c = (struct cell){.bytes = c->number, .is_integer = json_is_integer(v)};
     switch (json_typeof(v)) {
     case JSON_NULL:
-        c->is_null = true;
         c->bytes = f->has_null_text ? f->null_text : f->mode == SQL_MODE_TABLE ? "NULL" : "";
         break;
     case JSON_TRUE: c->bytes = "true"; break;
     case JSON_FALSE: c->bytes = "false"; break;
     case JSON_INTEGER: snprintf(c->number, NUMBER_MAX, "%" JSON_INTEGER_FORMAT, json_integer_value(v)); break;
-    case JSON_REAL:
-        json_text_real(json_real_value(v), c->number);
-        if (strpbrk(c->number, ".e") == NULL) {
-            memcpy(c->number + strlen(c->number), ".0", sizeof ".0");
-        }
-        break;
+    case JSON_REAL: write_real(json_real_value(v), c->number); break;
     case JSON_STRING:
         c->bytes = json_string_value(v);
         c->n = json_string_length(v);
@@ -83,7 +103,7 @@ static void read_cell(const struct rows *r, const json_t *v, struct cell *ret_ce
 
 static void put(const struct rows *r, const char *p, size_t n)
 {
-    if (!r->terminal) {
+    if (!r->format->terminal) {
         fwrite(p, 1, n, r->to);
         return;
     }
@@ -103,6 +123,20 @@ static const char *separator_of(const struct sql_format *f)
 }
 
 /* ---- CSV ---- */
+
+/* Spreadsheet programs show ="01067" as the text in the quotes. Their numbers have 15 digits. */
+static bool put_code(const struct rows *r, const struct cell *c)
+{
+    const char *separator = separator_of(r->format);
+
+    if (c->is_text ? csv_is_formula(c->bytes, c->n) || !spreadsheet_converts(c->bytes, c->n)
+                   : !c->is_integer || c->n - (c->bytes[0] == '-') <= SPREADSHEET_DIGITS) {
+        return false;
+    }
+    bool quoted = memmem(c->bytes, c->n, separator, strlen(separator)) != NULL;
+    fprintf(r->to, quoted ? "\"=\"\"%.*s\"\"\"" : "=\"%.*s\"", (int)c->n, c->bytes);
+    return true;
+}
 
 /* Spreadsheet programs compute a field that begins as a formula; a ' before it prevents that. What has such a
  * ' already gets another one, so that import can take one away. */
@@ -141,24 +175,11 @@ static void put_fields(const struct rows *r, const json_t *row)
         fputs(i > 0 ? separator_of(r->format) : "", r->to);
         if (r->format->mode == SQL_MODE_LIST) {
             put(r, c.bytes, c.n);
-        } else {
+        } else if (r->format->mode != SQL_MODE_SPREADSHEET || !put_code(r, &c)) {
             put_csv(r, &c);
         }
     }
     fputs(r->format->mode == SQL_MODE_SPREADSHEET ? "\r\n" : "\n", r->to);
-}
-
-static void print_fields(const struct rows *r, bool header)
-{
-    if (r->format->mode == SQL_MODE_SPREADSHEET) {
-        fputs("\xef\xbb\xbf", r->to); /* else some take UTF-8 for another encoding */
-    }
-    if (header) {
-        put_fields(r, r->columns);
-    }
-    for (size_t i = 0; i < json_array_size(r->rows); i++) {
-        put_fields(r, json_array_get(r->rows, i));
-    }
 }
 
 /* ---- JSON, lines ---- */
@@ -175,76 +196,96 @@ static void put_json(const struct rows *r, const json_t *v)
     }
 }
 
-static void print_json(const struct rows *r)
+static void put_object(const struct rows *r, const json_t *row)
 {
-    fputc('[', r->to);
-    for (size_t i = 0; i < json_array_size(r->rows); i++) {
-        fputs(i > 0 ? ",\n{" : "{", r->to);
-        for (size_t k = 0; k < r->count; k++) {
-            fputs(k > 0 ? "," : "", r->to);
-            put_json(r, json_array_get(r->columns, k));
-            fputc(':', r->to);
-            put_json(r, json_array_get(json_array_get(r->rows, i), k));
-        }
-        fputc('}', r->to);
+    fputs(r->done > 0 ? ",\n{" : "{", r->to);
+    for (size_t k = 0; k < r->count; k++) {
+        fputs(k > 0 ? "," : "", r->to);
+        put_json(r, json_array_get(r->columns, k));
+        fputc(':', r->to);
+        put_json(r, json_array_get(row, k));
     }
-    fputs("]\n", r->to);
+    fputc('}', r->to);
 }
 
-static void print_lines(const struct rows *r)
+static void put_lines(const struct rows *r, const json_t *row)
 {
-    size_t width = 0;
-
-    for (size_t i = 0; i < r->count; i++) {
-        size_t n = json_string_length(json_array_get(r->columns, i));
-        width = n > width ? n : width;
-    }
-    for (size_t i = 0; i < json_array_size(r->rows); i++) {
-        fputs(i > 0 ? "\n" : "", r->to);
-        for (size_t k = 0; k < r->count; k++) {
-            const json_t *name = json_array_get(r->columns, k);
-            struct cell c;
-            fprintf(r->to, "%*s", (int)(width - json_string_length(name)), "");
-            put(r, json_string_value(name), json_string_length(name));
-            fputs(" = ", r->to);
-            read_cell(r, json_array_get(json_array_get(r->rows, i), k), &c);
-            put(r, c.bytes, c.n);
-            fputc('\n', r->to);
-        }
+    fputs(r->done > 0 ? "\n" : "", r->to);
+    for (size_t k = 0; k < r->count; k++) {
+        const json_t *name = json_array_get(r->columns, k);
+        struct cell c;
+        fprintf(r->to, "%*s", (int)(r->name_width - json_string_length(name)), "");
+        put(r, json_string_value(name), json_string_length(name));
+        fputs(" = ", r->to);
+        read_cell(r, json_array_get(row, k), &c);
+        put(r, c.bytes, c.n);
+        fputc('\n', r->to);
     }
 }
 
 /* ---- tables ---- */
 
-static int print_table(const struct rows *r, bool header, struct error *e)
+/* The heading, too. A column with a width of its own is aligned as that says; any other as its first value.
+ */
+static void add_cells(struct rows *r, const json_t *row)
 {
-    struct table t;
-    int rv;
+    for (size_t k = 0; k < r->count; k++) {
+        int width = k < SQL_FORMAT_WIDTHS ? r->format->width[k] : 0;
+        struct cell c;
 
-    table_init(&t, (unsigned)r->count);
-    t.headless = !header;
-    for (size_t i = 0; i < r->count; i++) {
-        const json_t *name = json_array_get(r->columns, i);
-        if (header) {
-            table_add(&t, json_string_value(name));
+        read_cell(r, json_array_get(row, k), &c);
+        if (r->done == 0) {
+            r->table.right[k] = width != 0 ? width < 0 : json_is_number(json_array_get(row, k));
+            r->table.width[k] = (size_t)abs(width);
         }
-        if (json_is_number(json_array_get(json_array_get(r->rows, 0), i))) {
-            t.right[i] = true;
-        }
+        table_add_bytes(&r->table, c.bytes, c.n);
     }
-    for (size_t i = 0; i < json_array_size(r->rows); i++) {
-        for (size_t k = 0; k < r->count; k++) {
-            struct cell c;
-            read_cell(r, json_array_get(json_array_get(r->rows, i), k), &c);
-            table_add_bytes(&t, c.bytes, c.n);
-        }
-    }
-    rv = table_print(&t, r->to, e);
-    table_close(&t);
-    return rv;
 }
 
-static int check(const struct rows *r, struct error *e)
+/* ---- all modes ---- */
+
+static void begin_rows(struct rows *r)
+{
+    enum sql_mode mode = r->format->mode;
+
+    for (size_t i = 0; i < r->count; i++) {
+        size_t n = json_string_length(json_array_get(r->columns, i));
+        r->name_width = n > r->name_width ? n : r->name_width;
+    }
+    table_init(&r->table, (unsigned)r->count);
+    r->table.headless = !r->header;
+    /* Without the byte-order mark some take UTF-8 for another encoding. */
+    fputs(mode == SQL_MODE_SPREADSHEET ? "\xef\xbb\xbf" : mode == SQL_MODE_JSON ? "[" : "", r->to);
+    if (r->header && mode == SQL_MODE_TABLE) {
+        add_cells(r, r->columns);
+    } else if (r->header && mode != SQL_MODE_JSON && mode != SQL_MODE_LINE) {
+        put_fields(r, r->columns);
+    }
+}
+
+static int put_row(struct rows *r, const json_t *row, struct error *e)
+{
+    if (json_array_size(row) != r->count) {
+        return error_set(e, Q_CORRUPT, "a row of the answer has %zu values for %zu columns",
+                         json_array_size(row), r->count);
+    }
+    if (r->format->cancel != NULL && *r->format->cancel != 0) {
+        return error_set(e, Q_CLOSED, "cancelled: the output is incomplete");
+    }
+    switch (r->format->mode) {
+    case SQL_MODE_CSV:
+    case SQL_MODE_SPREADSHEET:
+    case SQL_MODE_LIST: put_fields(r, row); break;
+    case SQL_MODE_JSON: put_object(r, row); break;
+    case SQL_MODE_LINE: put_lines(r, row); break;
+    case SQL_MODE_TABLE:
+    case SQL_MODE_COUNT: add_cells(r, row); break;
+    }
+    r->done++;
+    return 0;
+}
+
+static int check_columns(const struct rows *r, struct error *e)
 {
     if (r->count == 0 || r->count > TABLE_COLUMNS_MAX) {
         return error_set(e, Q_CORRUPT, "the answer has %zu columns", r->count);
@@ -254,63 +295,75 @@ static int check(const struct rows *r, struct error *e)
             return error_set(e, Q_CORRUPT, "column %zu of the answer has no name", i + 1);
         }
     }
-    for (size_t i = 0; i < json_array_size(r->rows); i++) {
-        size_t n = json_array_size(json_array_get(r->rows, i));
-        if (n != r->count) {
-            return error_set(e, Q_CORRUPT, "a row of the answer has %zu values for %zu columns", n, r->count);
-        }
-    }
     return 0;
 }
 
-/* RESULT has "columns" and, unless it is empty, "values". On a terminal control characters are escaped in
- * each mode. Errors: Q_CORRUPT (rows that do not fit the columns), Q_NOMEM, Q_TOO_BIG. */
-static int print_rows(const json_t *result, const struct sql_format *format, FILE *to, struct error *e)
+static int put_rows(struct rows *r, FILE *body, const json_t *values, struct error *e)
+{
+    bool shows = !r->format->terminal && progress_is_shown(NULL);
+    struct json_elements rows;
+    struct progress progress;
+    struct stat st;
+    const json_t *row;
+    int rv;
+
+    shows = shows && fileno(body) >= 0 && fstat(fileno(body), &st) == 0; /* else it is small */
+    progress_begin(&progress, "rows", "written");
+    json_elements_init(&rows, body, values);
+    while ((rv = json_elements_next(&rows, &row, e)) == 0 && row != NULL && !ferror(r->to) &&
+           (rv = put_row(r, row, e)) == 0) {
+        if (shows && r->done % PROGRESS_ROWS == 0) {
+            progress_step(&progress, r->done, (uint64_t)ftello(body), (uint64_t)st.st_size);
+        }
+    }
+    json_elements_close(&rows);
+    progress_end(&progress);
+    return rv;
+}
+
+/* RESULT, of the outline of BODY, has "columns" and, unless it is empty, "values". Errors: Q_CORRUPT (rows
+ * that do not fit the columns), Q_CLOSED, those of table_print(). */
+static int print_rows(FILE *body, const json_t *result, const struct sql_format *format, FILE *to,
+                      struct error *e)
 {
     struct rows r = {.format = format,
                      .columns = json_object_get(result, "columns"),
-                     .rows = json_object_get(result, "values"),
-                     .terminal = fileno(to) >= 0 && isatty(fileno(to)) != 0,
+                     .header = format->header == SQL_HEADER_ON ||
+                               (format->header == SQL_HEADER_AUTO && format->mode != SQL_MODE_LIST),
                      .to = to};
-    bool header = format->header == SQL_HEADER_ON ||
-                  (format->header == SQL_HEADER_AUTO && format->mode != SQL_MODE_LIST);
-    int rv;
 
     r.count = json_array_size(r.columns);
-    rv = check(&r, e);
+    int rv = check_columns(&r, e);
     if (rv != 0) {
         return rv;
     }
-    switch (format->mode) {
-    case SQL_MODE_CSV:
-    case SQL_MODE_SPREADSHEET:
-    case SQL_MODE_LIST: print_fields(&r, header); return 0;
-    case SQL_MODE_JSON: print_json(&r); return 0;
-    case SQL_MODE_LINE: print_lines(&r); return 0;
-    case SQL_MODE_TABLE:
-    case SQL_MODE_COUNT: break;
-    }
-    return print_table(&r, header, e);
+    begin_rows(&r);
+    rv = put_rows(&r, body, json_object_get(result, "values"), e);
+    fputs(rv == 0 && format->mode == SQL_MODE_JSON ? "]\n" : "", to);
+    rv = rv == 0 && format->mode == SQL_MODE_TABLE ? table_print(&r.table, to, e) : rv;
+    table_close(&r.table);
+    return rv;
 }
 
 /* ---- answers ---- */
 
-static void print_write(const json_t *result, FILE *to)
+/* CHANGES: it is a statement that is meant to change rows. */
+static void print_write(const json_t *result, bool changes, FILE *to)
 {
     json_int_t rows = json_integer_value(json_object_get(result, "rows_affected"));
     json_int_t last = json_integer_value(json_object_get(result, "last_insert_id"));
 
-    if (rows != 0) {
+    if (rows != 0 || changes) {
         fprintf(to, "%" JSON_INTEGER_FORMAT " row%s changed", rows, rows == 1 ? "" : "s");
-        if (last != 0) {
+        if (last != 0 && rows != 0) {
             fprintf(to, ", last id %" JSON_INTEGER_FORMAT, last);
         }
         fputc('\n', to);
     }
 }
 
-static int visit(const json_t *result, size_t number, size_t count, const struct sql_format *format, FILE *to,
-                 struct error *e)
+static int visit(FILE *body, const json_t *result, size_t number, size_t count,
+                 const struct sql_format *format, FILE *to, struct error *e)
 {
     const char *failed = json_string_value(json_object_get(result, "error"));
     const json_t *took = json_object_get(result, "time");
@@ -324,29 +377,16 @@ static int visit(const json_t *result, size_t number, size_t count, const struct
         return 0;
     }
     if (json_object_get(result, "columns") != NULL) {
-        rv = print_rows(result, format, to, e);
+        rv = print_rows(body, result, format, to, e);
     } else if (format->mode == SQL_MODE_TABLE) {
-        print_write(result, to);
+        const struct buf *changes = format->changes;
+        print_write(result, changes != NULL && changes->len == count && changes->data[number - 1] != 0, to);
     }
     if (format->times && took != NULL) { /* a program that reads the rows must not meet it */
         fprintf(format->mode == SQL_MODE_TABLE ? to : stderr, "took %.3f ms\n",
                 json_number_value(took) * 1000);
     }
     return rv;
-}
-
-static json_t *parse(const struct buf *body, json_error_t *where)
-{
-    const char *text = body->len > 0 ? (const char *)body->data : "";
-    struct buf marked;
-    json_t *root;
-
-    buf_init(&marked, 2 * (body->len + 1));
-    root = wide_numbers_rewrite(text, body->len, false, &marked) && marked.failed == Q_OK
-               ? json_loadb((const char *)marked.data, marked.len, JSON_ALLOW_NUL, where)
-               : json_loadb(text, body->len, JSON_ALLOW_NUL, where);
-    buf_close(&marked);
-    return root;
 }
 
 /* After an error in a transaction no statement has done anything, whatever its result says. */
@@ -360,24 +400,24 @@ static bool was_undone(const json_t *results, const struct sql_format *format)
     return false;
 }
 
-int sql_result_print(const struct buf *body, const struct sql_format *format, FILE *to, struct error *e)
+int sql_result_print(FILE *body, const struct sql_format *format, FILE *to, struct error *e)
 {
-    json_error_t where;
-    json_t *root = parse(body, &where);
+    json_t *root = json_outline(body, "values", e);
     const json_t *results = json_object_get(root, "results");
     const char *failed = json_string_value(json_object_get(root, "error"));
     bool undone = was_undone(results, format);
     int rv = 0;
 
-    if (!json_is_array(results)) {
-        rv = error_set(e, Q_CORRUPT, "the answer is not that of a quorated node: %s",
-                       root == NULL ? where.text : "it has no results");
+    if (root == NULL) {
+        rv = (int)e->code;
+    } else if (!json_is_array(results)) {
+        rv = error_set(e, Q_CORRUPT, "the answer is not that of a quorated node: it has no results");
     } else if (failed != NULL) {
         rv = error_set(e, json_object_get(root, "outcome") != NULL ? Q_UNKNOWN : Q_IO, "%s", failed);
     }
     for (size_t i = 0; rv != (int)Q_CORRUPT && i < json_array_size(results); i++) {
         struct error one;
-        int failure = visit(json_array_get(results, i), i + 1, json_array_size(results), format,
+        int failure = visit(body, json_array_get(results, i), i + 1, json_array_size(results), format,
                             undone ? NULL : to, &one);
         if (failure != 0 && rv == 0) {
             rv = failure;
@@ -394,5 +434,10 @@ int sql_result_print(const struct buf *body, const struct sql_format *format, FI
 
 int sql_result_check(const struct buf *body, struct error *e)
 {
-    return sql_result_print(body, NULL, NULL, e);
+    static char nothing[1];
+    FILE *file = memory_or_end(fmemopen(body->len > 0 ? (void *)body->data : nothing, body->len, "r"));
+    int rv = sql_result_print(file, NULL, NULL, e);
+
+    fclose(file);
+    return rv;
 }

@@ -5,11 +5,15 @@
 #include <inttypes.h>
 #include <math.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "node/cli/answer.h"
 #include "node/cli/clock.h"
+#include "node/cli/input.h"
+#include "node/cli/json_outline.h"
 #include "node/cli/memory.h"
 #include "node/cli/progress.h"
+#include "node/cli/sql/pager.h"
 #include "node/env/output.h"
 #include "storage/sql/token.h"
 
@@ -222,6 +226,7 @@ struct nature {
     bool whole;   /* a BEGIN comes first: all or nothing */
     bool dropped; /* a ROLLBACK comes last */
     bool vacuums;
+    struct buf changes; /* as in struct sql_format */
 };
 
 static bool pragma_reads(const struct token_statement *s)
@@ -235,9 +240,9 @@ static bool pragma_reads(const struct token_statement *s)
             !token_is_one_of(&s->word[at], "optimize wal_checkpoint incremental_vacuum"));
 }
 
-/* The N bytes at P are one statement, which is not empty. Behind WITH, the first keyword outside of
- * parentheses tells. */
-static bool only_reads(const char *p, size_t n)
+/* The N bytes at P are one statement, which is not empty. Behind WITH, its first word is the first keyword
+ * outside of parentheses. */
+static struct token_statement first_words(const char *p, size_t n)
 {
     const char *at = p, *end = p + n;
     struct token_statement s = {.words = 0};
@@ -245,24 +250,25 @@ static bool only_reads(const char *p, size_t n)
     int depth = 0;
 
     token_next_statement(&at, end, &s);
-    if (token_is(&s.word[0], "pragma")) {
-        return pragma_reads(&s);
-    }
     while (token_is(&s.word[0], "with") && token_next(&p, end, &t)) {
         depth += token_is_byte(&t, '(') - token_is_byte(&t, ')');
         if (depth == 0 && token_is_one_of(&t, "select values insert replace update delete")) {
             s.word[0] = t;
         }
     }
-    return token_is_one_of(&s.word[0], "select values explain");
+    return s;
 }
 
-/* The statements of TEXT as an array for /db/request. */
-static int split(const struct parameters *parameters, const char *text, size_t n, json_t *array,
-                 struct nature *ret_nature, struct error *e)
+static bool only_reads(const struct token_statement *s)
 {
-    struct nature nature = {.reads = true};
+    return token_is(&s->word[0], "pragma") ? pragma_reads(s)
+                                           : token_is_one_of(&s->word[0], "select values explain");
+}
 
+/* The statements of TEXT as an array for /db/request. NATURE is that of none at first. */
+static int split(const struct parameters *parameters, const char *text, size_t n, json_t *array,
+                 struct nature *nature, struct error *e)
+{
     while (n > 0) {
         bool blank;
         size_t length = splitter_next(text, n, &blank);
@@ -275,39 +281,57 @@ static int split(const struct parameters *parameters, const char *text, size_t n
                 return (int)e->code;
             }
             done_or_end(json_array_append_new(array, one) == 0);
-            nature.reads = nature.reads && only_reads(text, length);
-            nature.whole =
-                nature.whole || (json_array_size(array) == 1 && token_first_is(text, text + length, "begin"));
-            nature.dropped = nature.whole && token_first_is(text, text + length, "rollback");
-            nature.vacuums = nature.vacuums || token_first_is(text, text + length, "vacuum");
+            struct token_statement words = first_words(text, length);
+            const struct token *verb = &words.word[0];
+            nature->reads = nature->reads && only_reads(&words);
+            nature->whole = nature->whole || (json_array_size(array) == 1 && token_is(verb, "begin"));
+            nature->dropped = nature->whole && token_is(verb, "rollback");
+            nature->vacuums = nature->vacuums || token_is(verb, "vacuum");
+            buf_put_u8(&nature->changes, token_is_one_of(verb, "insert replace update delete"));
         }
         text += length;
         n -= length;
     }
-    *ret_nature = nature;
     return 0;
 }
 
-static int print_answer(struct sql_session *s, const struct nature *nature,
-                        const struct client_response *response, struct error *e)
+static int print_results(const struct sql_session *s, const struct nature *nature, FILE *body, FILE *to,
+                         struct error *e)
 {
     struct sql_format format = s->format;
+
+    if (s->json) {
+        if (!input_copy(body, to, NULL) && ferror(body)) {
+            return error_errno(e, errno, "reading the answer from a temporary file");
+        }
+        fputc('\n', to);
+        return sql_result_print(body, NULL, NULL, e);
+    }
+    format.all_or_none = format.all_or_none || nature->whole;
+    format.terminal = fileno(s->out) >= 0 && isatty(fileno(s->out)) != 0;
+    format.changes = &nature->changes;
+    format.cancel = s->client->cancel;
+    int rv = sql_result_print(body, &format, to, e);
+    if (rv == 0 && nature->dropped && format.mode == SQL_MODE_TABLE) {
+        fputs("rolled back: nothing was changed\n", to);
+    }
+    return rv;
+}
+
+static int print_answer(const struct sql_session *s, const struct nature *nature,
+                        struct client_response *response, struct error *e)
+{
     int rv = client_refusal(response, e);
 
     if (rv != 0) {
         return rv;
     }
-    if (!s->json) {
-        format.all_or_none = format.all_or_none || nature->whole;
-        rv = sql_result_print(&response->body, &format, s->out, e);
-        if (rv == 0 && nature->dropped && format.mode == SQL_MODE_TABLE) {
-            fputs("rolled back: nothing was changed\n", s->out);
-        }
-        return rv;
+    FILE *pager = s->out == stdout ? pager_open() : NULL;
+    rv = print_results(s, nature, client_response_file(response), pager != NULL ? pager : s->out, e);
+    if (pager != NULL) {
+        fclose(pager);
     }
-    fwrite(response->body.data, 1, response->body.len, s->out);
-    fputc('\n', s->out);
-    return sql_result_check(&response->body, e);
+    return rv;
 }
 
 /* VACUUM succeeds if the files of some nodes were rewritten. The others are named, if the account may know.
@@ -330,16 +354,21 @@ static void name_left_out(struct sql_session *s, const char *url)
     json_decref(state);
 }
 
-static bool has_rows_or_errors(const struct client_response *response)
+static bool has_rows_or_errors(struct client_response *response)
 {
-    json_t *root = answer_read(response), *results = json_object_get(root, "results"), *result;
+    struct error ignored;
+    json_t *root = json_outline(client_response_file(response), "values", &ignored),
+           *results = json_object_get(root, "results"), *result;
     bool has = !json_is_array(results);
     size_t i;
 
     json_array_foreach(results, i, result)
     {
-        has = has || json_object_get(result, "error") != NULL ||
-              json_array_size(json_object_get(result, "values")) > 0;
+        struct json_elements rows;
+
+        json_elements_init(&rows, response->file, json_object_get(result, "values"));
+        has = has || json_object_get(result, "error") != NULL || rows.count > 0;
+        json_elements_close(&rows);
     }
     json_decref(root);
     return has;
@@ -369,11 +398,14 @@ static int wait_for_rows(struct sql_session *s, const struct client_request *req
     return error_set(e, Q_TIMEOUT, "no row after %.1f s", (double)s->wait_ms / 1000);
 }
 
-static void put_target(const struct sql_session *s, bool reads, char to[TARGET_MAX])
+static void put_target(const struct sql_session *s, const struct nature *nature, char to[TARGET_MAX])
 {
-    snprintf(to, TARGET_MAX, "/db/%s?level=%s%s%s%s%s", reads ? "query" : "request", s->level,
+    bool reads = s->wait_ms != 0 || (s->may_only_read && nature->reads);
+    bool exports = nature->reads && s->client->patient && s->timeout_ms == 0 && s->wait_ms == 0;
+
+    snprintf(to, TARGET_MAX, "/db/%s?level=%s%s%s%s%s%s", reads ? "query" : "request", s->level,
              s->transaction ? "&transaction" : "", s->format.times ? "&timings" : "",
-             s->dry ? "&dry_run" : "", s->json ? "" : "&exact");
+             s->dry ? "&dry_run" : "", s->json ? "" : "&exact", exports ? "&export" : "");
 }
 
 int sql_session_run(struct sql_session *s, const char *text, size_t n, struct error *e)
@@ -381,16 +413,17 @@ int sql_session_run(struct sql_session *s, const char *text, size_t n, struct er
     json_t *array = json_array();
     struct client_response response;
     char target[TARGET_MAX], *body = NULL;
-    struct nature nature = {0};
+    struct nature nature = {.reads = true, .changes = {.max = SIZE_MAX}};
     int rv = split(&s->parameters, text, n, array, &nature, e);
 
     if (rv != 0 || json_array_size(array) == 0) {
         json_decref(array);
+        buf_close(&nature.changes);
         return rv;
     }
     body = memory_or_end(json_dumps(array, JSON_COMPACT));
     json_decref(array);
-    put_target(s, s->wait_ms != 0 || (s->may_only_read && nature.reads), target);
+    put_target(s, &nature, target);
     char key[KEY_MAX];
     if (s->key != NULL && !nature.reads) {
         snprintf(key, sizeof key, s->keyed > 0 ? "%s/%u" : "%s", s->key, s->keyed + 1);
@@ -404,13 +437,14 @@ int sql_session_run(struct sql_session *s, const char *text, size_t n, struct er
         .policy = nature.reads ? CLIENT_REPEATABLE : CLIENT_KEYED,
         .key = s->key != NULL && !nature.reads ? key : NULL,
         .reads = nature.reads,
+        .large = true,
         .timeout_ms = s->timeout_ms,
     };
     rv = s->wait_ms != 0 ? wait_for_rows(s, &request, &response, e)
                          : client_call(s->client, &request, &response, e);
     if (rv == 0 && response.status == UNAUTHORIZED && nature.reads && !s->may_only_read) {
         s->may_only_read = true; /* perhaps this account may do that */
-        put_target(s, true, target);
+        put_target(s, &nature, target);
         client_response_close(&response);
         rv = client_call(s->client, &request, &response, e);
     }
@@ -425,7 +459,27 @@ int sql_session_run(struct sql_session *s, const char *text, size_t n, struct er
             sql_session_hint(s, e);
         }
     }
-    output_flush(s->out);
+    buf_close(&nature.changes);
+    return sql_session_end_output(s, rv, e);
+}
+
+int sql_session_end_output(struct sql_session *s, int rv, struct error *e)
+{
+    struct error failed = {.code = Q_OK};
+
+    if (s->out == stdout) {
+        output_flush(stdout); /* main() tells of a failure */
+    } else if (fflush(s->out) != 0 || ferror(s->out)) {
+        error_errno(&failed, errno != 0 ? errno : EIO, "writing the file of .output");
+        clearerr(s->out);
+    }
+    if (s->once) {
+        sql_session_output(s, stdout, &failed);
+    }
+    if (rv == 0 && failed.code != Q_OK) {
+        *e = failed;
+        return (int)failed.code;
+    }
     return rv;
 }
 
@@ -434,5 +488,6 @@ int sql_session_output(struct sql_session *s, FILE *to, struct error *e)
     FILE *before = s->out;
 
     s->out = to;
+    s->once = false;
     return before != stdout && fclose(before) != 0 ? error_errno(e, errno, "writing the file of .output") : 0;
 }

@@ -53,6 +53,7 @@ struct sql_session {
     bool left_out;      /* a VACUUM did not shrink the files of all nodes */
     /* Set by dot commands. */
     char level_text[16];
+    bool once;      /* OUT is for the next statements or command alone */
     bool left;      /* .quit */
     unsigned depth; /* of .read in .read */
 };
@@ -60,6 +61,10 @@ struct sql_session {
 /* Results go to TO from now on; what .output has opened before is closed. Errors: what could not be written
  * there. */
 int sql_session_output(struct sql_session *s, FILE *to, struct error *e);
+
+/* Behind the output of statements or a command, whose outcome is RV: ends that of .once. Returns RV, or else
+ * an error if the file of .output did not take all. */
+int sql_session_end_output(struct sql_session *s, int rv, struct error *e);
 
 /* Sends the statements in TEXT, all in one request, and prints the results. Statements that only read may be
  * repeated; anything else has an idempotency key, so that it is done once. Errors: those of client_call(),

@@ -75,14 +75,11 @@ PAPER_TEST(control_characters_cannot_reach_the_terminal)
 
 static int print_result(enum sql_mode mode, const char *json, struct error *e)
 {
-    struct buf body;
-    FILE *file = new_paper();
+    FILE *body = fmemopen((void *)(uintptr_t)json, strlen(json), "r"), *file = new_paper();
+    int rv = sql_result_print(body, &(struct sql_format){.mode = mode}, file, e);
 
-    buf_init(&body, 10000);
-    buf_printf(&body, "%s", json);
-    int rv = sql_result_print(&body, &(struct sql_format){.mode = mode}, file, e);
     fclose(file);
-    buf_close(&body);
+    fclose(body);
     return rv;
 }
 
