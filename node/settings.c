@@ -66,7 +66,7 @@ static int first_secrets(const struct options *o, struct peers_secrets *ret_secr
         return 0;
     }
     return error_set(e, Q_INVALID,
-                     "no secret is given: use --secret-file or the environment variable QUORATE_SECRET");
+                     "no secret is given: set the option secret-file, or QUORATE_SECRET for quorated");
 }
 
 /* The second file has the newer secret. It is proved first: when it has replaced the first one on some nodes,

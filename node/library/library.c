@@ -2,6 +2,7 @@
 #include "node/quorate.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,6 +15,7 @@
 #include "storage/commands/command.h"
 #include "storage/commands/result.h"
 #include "storage/functions/determinism.h"
+#include "storage/sql/authorizer.h"
 #include "storage/sql/token.h"
 #include "storage/sql/transaction_control.h"
 #include "storage/stores/kv.h"
@@ -630,6 +632,15 @@ static struct quorate_value blob(const struct cursor *c)
     return (struct quorate_value){.type = QUORATE_BLOB, .bytes = c->p, .len = cursor_left(c)};
 }
 
+static bool is_local_pragma(const struct token *name)
+{
+    int quotes = name->kind == TOKEN_QUOTED && name->n >= 2;
+    char text[32];
+
+    snprintf(text, sizeof text, "%.*s", (int)name->n - 2 * quotes, name->p + quotes);
+    return authorizer_pragma_is_local(text);
+}
+
 /* COMMAND_SQL_EXECUTE drops the rows of a statement that reads, so SQL that ends with one is a request. All
  * other SQL stays the command that earlier releases made of it, which its idempotency key is compared with.
  */
@@ -643,6 +654,9 @@ static enum command_op op_of_write(const char *sql)
         if (token_is(&s.word[0], "pragma")) {
             unsigned at = s.words > 3 && token_is_byte(&s.word[2], '.') ? 3 : 1; /* of its name */
 
+            if (s.words == at + 1 && is_local_pragma(&s.word[at])) {
+                return COMMAND_SQL_EXECUTE; /* which ignores it, where a request would fail */
+            }
             reads = s.words == at + 1 || (s.words > at + 1 && token_is_byte(&s.word[at + 1], '('));
         } else if (!token_is_one_of(&s.word[0], "commit end rollback")) {
             reads = token_is_one_of(&s.word[0], "select values with");

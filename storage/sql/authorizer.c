@@ -139,6 +139,17 @@ static const struct pragma *find_pragma(const char *name)
     return NULL;
 }
 
+static bool is_local(const struct pragma *p)
+{
+    return p->audience == READERS && p->setting != FIXED;
+}
+
+bool authorizer_pragma_is_local(const char *name)
+{
+    const struct pragma *p = find_pragma(name);
+    return p != NULL && is_local(p);
+}
+
 static bool is_foreign_keys(const char *pragma)
 {
     return sqlite3_stricmp(pragma, "foreign_keys") == 0;
@@ -181,7 +192,7 @@ static bool take_pragma(struct authorizer_pragma *taken, const struct pragma *p,
                         const char *value)
 {
     if (value == NULL) {
-        taken->local = p->audience == READERS && p->setting != FIXED;
+        taken->local = is_local(p);
         return p->audience != NOBODY;
     }
     if (is_foreign_keys(name)) {

@@ -37,6 +37,9 @@ struct authorizer_pragma {
     int mask;
 };
 
+/* Whether the answer of PRAGMA NAME may differ between nodes. */
+bool authorizer_pragma_is_local(const char *name);
+
 /* Memory of the caller. Zeroed until attached. */
 struct authorizer {
     /* For others to set. */

@@ -164,7 +164,7 @@ SCENE(a_secret_is_asked_for_and_must_be_private)
     process_set_variable(&none, "QUORATE_SECRET", NULL);
     process_start(&none);
     assert_int_equal(process_wait(&none, END_MS), 2);
-    check_one_line(&none, "no secret is given: use --secret-file or the environment variable QUORATE_SECRET");
+    check_one_line(&none, "no secret is given: set the option secret-file");
     process_close(&none);
 
     snprintf(path, sizeof path, "%s/secret", nodes->dir);

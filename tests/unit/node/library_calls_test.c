@@ -99,7 +99,8 @@ STARTED_TEST(execute_returns_the_rows_of_its_last_statement)
         "BEGIN; SELECT 1, 2; WITH c AS (SELECT x FROM t) SELECT x FROM c; COMMIT",
         "PRAGMA journal_mode = WAL; PRAGMA user_version = 7; PRAGMA main.user_version",
     };
-    static const char *const without_rows[] = {"SELECT 7; " INSERT};
+    static const char *const without_rows[] = {"SELECT 7; " INSERT, "PRAGMA cache_size",
+                                               "PRAGMA main.\"page_count\""};
     embedded_execute(n, "CREATE TABLE t (x)");
 
     for (size_t i = 0; i < sizeof sevens / sizeof sevens[0]; i++) {
