@@ -148,3 +148,11 @@ function(quorate_test name)
         set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/tests/tsan.suppressions)
     endif()
 endfunction()
+
+# quorate_nightly_test(NAME COMMAND...)
+#
+# A test that takes too long for scripts/test. Only ctest -C nightly runs it, as scripts/nightly does in an optimized build.
+function(quorate_nightly_test name)
+    add_test(NAME ${name} CONFIGURATIONS nightly COMMAND ${ARGN})
+    set_tests_properties(${name} PROPERTIES LABELS nightly TIMEOUT 1200 SKIP_RETURN_CODE 77)
+endfunction()

@@ -19,18 +19,20 @@ target_compile_definitions(quorate-sim PRIVATE _GNU_SOURCE)
 target_link_libraries(quorate-sim PRIVATE quorate_group quorate_judges quorate_warnings PkgConfig::RAFT
     PkgConfig::SQLITE)
 
-# Some seeds twice with the same end, those that failed once, and some never seen before. The long run is scripts/test's own
-# step, optimized.
+# Some seeds twice with the same end, and some never seen before. The long run is scripts/test's own step, optimized.
 add_test(NAME sim_same_seed_same_trace COMMAND quorate-sim --first 1 --seeds 2 --twice --jobs 1)
-add_test(NAME sim_kept_seeds COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kept_seeds $<TARGET_FILE:quorate-sim>)
 add_test(NAME sim_fresh_seeds COMMAND quorate-sim --seeds 2 --jobs 1)
-set_tests_properties(sim_same_seed_same_trace sim_kept_seeds sim_fresh_seeds PROPERTIES LABELS sim TIMEOUT 600 COST 200)
+set_tests_properties(sim_same_seed_same_trace sim_fresh_seeds PROPERTIES LABELS sim TIMEOUT 600 COST 200)
 
-if(QUORATE_MUTANTS)
-    add_test(NAME sim_finds_a_mutant COMMAND quorate-sim --first 1 --seeds 20 --stop --jobs 1)
-    set_tests_properties(sim_finds_a_mutant PROPERTIES LABELS sim TIMEOUT 600 COST 200
-        ENVIRONMENT QUORATE_MUTANT=doubled_questions_are_served_twice PASS_REGULAR_EXPRESSION "VIOLATION seed [0-9]+ ")
+# The seeds that failed once, and a bug on purpose. These check decisions, not memory: under a sanitizer they would take minutes.
+if(NOT QUORATE_SANITIZE)
+    add_test(NAME sim_kept_seeds COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kept_seeds $<TARGET_FILE:quorate-sim>)
+    set_tests_properties(sim_kept_seeds PROPERTIES LABELS sim TIMEOUT 600)
+    if(QUORATE_MUTANTS)
+        add_test(NAME sim_finds_a_mutant COMMAND quorate-sim --first 1 --seeds 20 --stop --jobs 1)
+        set_tests_properties(sim_finds_a_mutant PROPERTIES LABELS sim TIMEOUT 600
+            ENVIRONMENT QUORATE_MUTANT=doubled_questions_are_served_twice PASS_REGULAR_EXPRESSION "VIOLATION seed [0-9]+ ")
+    endif()
 endif()
 
-# Hours of it, with what was met: a way out of trouble that was never taken is a failure.
 add_custom_target(nightly COMMAND ${CMAKE_SOURCE_DIR}/scripts/nightly USES_TERMINAL)
