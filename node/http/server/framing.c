@@ -27,7 +27,7 @@ static enum framing_state in_request_line(struct framing *f, uint8_t c)
         f->version[sizeof f->version - 1] = (char)c;
         return FRAMING_REQUEST_LINE;
     }
-    bool is_other_word = f->version[0] == 'H' && f->version[4] == '/' && memcmp(f->version, "HTTP", 4) != 0;
+    bool is_other_word = f->version[0] == 'H' && f->version[6] == '.' && memcmp(f->version, "HTTP/", 5) != 0;
     return is_other_word ? FRAMING_BAD : end_line(f, c, FRAMING_FIELD);
 }
 

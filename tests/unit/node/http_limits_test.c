@@ -91,6 +91,7 @@ HTTP_TEST(malformed_requests_are_refused)
         {400, "GET /echo HTTP/1.1\r\nHost: h\nX: y\r\n\r\n"},
         {400, "GET /echo HTTP/1.1\r\nHost: h\r\nX:\rY\r\n\r\n"},
         {400, "GET /echo HTTP/1.1\r\nHost: h\r\nX: y\r\n z\r\n\r\n"},
+        {400, "GET /echo HTTP:1.1\r\nHost: h\r\n\r\n"},
         {400, "GET /echo HXXP/1.1\r\nHost: h\r\n\r\n"},
         {501, "POST /echo HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: gzip\r\n\r\n"},
         {501, "POST /echo HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n"},
