@@ -90,8 +90,9 @@ static bool refuses(const struct batcher *b, const struct batcher_command *comma
            b->config.refuses(b->config.ctx, command, e) != 0;
 }
 
-/* Fails all that waits now with CODE, or, with Q_OK, what is refused now. Callbacks may push new commands. */
-static void fail_queue(struct batcher *b, enum error_code code, const char *text)
+/* Fails all commands that wait now with ALL, or, if that is NULL, those that are refused now. Callbacks may
+ * push new commands. */
+static void sift_queue(struct batcher *b, const struct error *all)
 {
     struct batcher_answer with = {.result = NULL};
     struct list mine, *link;
@@ -100,14 +101,24 @@ static void fail_queue(struct batcher *b, enum error_code code, const char *text
     while ((link = list_pop(&mine)) != NULL) {
         struct batcher_command *command = CONTAINER_OF(link, struct batcher_command, link);
 
-        if (code != Q_OK) {
-            error_set(&with.error, code, "%s", text);
+        if (all != NULL) {
+            with.error = *all;
         } else if (!refuses(b, command, &with.error)) {
             list_push(&b->queue, link);
             continue;
         }
         leave_queue(b, command);
         answer(b, command, &with);
+    }
+}
+
+static void fail_queue(struct batcher *b, enum error_code code, const char *text)
+{
+    struct error why;
+
+    if (!list_empty(&b->queue)) {
+        error_set(&why, code, "%s", text);
+        sift_queue(b, &why);
     }
 }
 
@@ -450,7 +461,7 @@ uint64_t batcher_poll(struct batcher *b)
         fail_queue(b, Q_NOT_LEADER, "this node does not lead any more");
     } else if (!list_empty(&b->queue) && (position.rules != b->rules || refuses(b, NULL, &e))) {
         b->rules = position.rules;
-        fail_queue(b, Q_OK, NULL);
+        sift_queue(b, NULL);
     }
     b->rules = position.rules;
     while (!list_empty(&b->queue) && consensus_leads(consensus) && !gathers(b) &&

@@ -12,6 +12,11 @@
 /* Members that have not applied the entry are asked again after a quarter of the time so far. */
 enum { AGAIN_LEAST_US = 500, AGAIN_MOST_US = 50000 };
 
+enum {
+    REMIND_MS = 200,
+    REMIND_FOR_MS = 60000, /* after versions have become equal */
+};
+
 struct held_entry {
     struct list link;
     uint64_t index, term;
@@ -74,6 +79,7 @@ static void ask_members(struct confirmations *c, uint64_t index)
         uint64_t id = members_at(context->members, i)->id;
 
         if (id != context->id && statement_of(c, id) == NULL) {
+            consensus_tell_commit(context->consensus, id, index);
             divergence_ask(context->divergence, id, index);
         }
     }
@@ -171,6 +177,26 @@ void confirmations_heard(void *ctx, bool asks, uint64_t index, const struct memb
                statement_of(c, said->id) == NULL && c->count < PEERS_MAX) {
         c->statements[c->count++] = *said;
         release(c, false);
+    }
+}
+
+void confirmations_tick(struct confirmations *c)
+{
+    struct context *context = c->context;
+    uint64_t now = env_now_ms(context->env), index = applier_position(context->applier)->index;
+
+    if (consensus_leader(context->consensus) != 0 && sqlite_versions_may_differ(context->sqlite_versions)) {
+        c->remind_until_ms = now + REMIND_FOR_MS;
+    }
+    if (now >= c->remind_until_ms || now < c->reminded_ms + REMIND_MS || index == 0 ||
+        !consensus_leads(context->consensus)) {
+        return;
+    }
+    c->reminded_ms = now;
+    for (unsigned i = 0; i < members_count(context->members); i++) {
+        if (members_at(context->members, i)->id != context->id) {
+            divergence_ask(context->divergence, members_at(context->members, i)->id, index);
+        }
     }
 }
 

@@ -11,7 +11,8 @@
  * Entries are confirmed in order. Otherwise results pass through at once.
  *
  * A member that is asked by its leader applies the entry without delay, and compares before it serves a read
- * of it.
+ * of it. One that was away then would see a difference only in the header of the next entry, so the leader
+ * also states its newest digest several times a second.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_INTEGRITY_CONFIRMATIONS_H
@@ -29,12 +30,15 @@ struct confirmations {
     uint64_t asked_us; /* when the members were first asked about the first entry; 0: not yet */
     struct member_digest statements[PEERS_MAX]; /* about the first entry */
     unsigned count;
-    uint64_t leader_index; /* where the leader has LEADER_DIGEST; 0: compared already */
+    uint64_t reminded_ms, remind_until_ms; /* of the leader's newest digest */
+    uint64_t leader_index;                 /* where the leader has LEADER_DIGEST; 0: compared already */
     uint8_t leader_digest[DIGEST_BYTES];
 };
 
 int confirmations_open(struct confirmations *c, struct error *e);
 void confirmations_close(struct confirmations *c); /* also one that was not opened */
+/* Call about every 50 ms. */
+void confirmations_tick(struct confirmations *c);
 
 /* Callbacks of the applier and of divergence: see there. */
 void confirmations_applied(void *ctx, uint64_t index, uint64_t term, struct cursor results);

@@ -475,6 +475,7 @@ void replica_on_tick(void *owner)
     replica_bootstrap_tick(r);
     repair_poll(&r->repair);
     divergence_tick(&r->divergence);
+    confirmations_tick(&r->confirmations);
     if (env_now_ms(r->config.env) - r->met_saved_ms >= SAVE_MET_MS) {
         save_met(r);
     }

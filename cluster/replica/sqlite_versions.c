@@ -387,26 +387,61 @@ static void log_state(struct sqlite_versions *v)
     v->logged = sum;
 }
 
+static void hand_over(struct sqlite_versions *v)
+{
+    uint64_t next = v->next_leader(v->context);
+    struct error e;
+
+    if (next == 0) {
+        return;
+    }
+    v->transfer_ms = env_now_ms(v->context->env);
+    if (consensus_transfer(v->context->consensus, next, &e) != 0 && e.code != Q_BUSY) {
+        context_log(v->context, "transfer_failed error=\"%s\"", e.text);
+    }
+}
+
+static void on_asked(struct rpc_call *call, UNUSED const struct rpc_reply *reply)
+{
+    CONTAINER_OF(call, struct sqlite_versions, request)->asks = false;
+}
+
+/* A leader of an older release does not hand over by itself, nor does it have its writes confirmed. */
+static void ask_for_leadership(struct sqlite_versions *v, uint64_t leader)
+{
+    struct context *c = v->context;
+    uint8_t body[8];
+
+    if (v->asks || c->stopping || version_of(v, leader).heard || has(v, leader, v->own) ||
+        !consensus_is_voter(c->consensus, c->id) || consensus_meta(c->consensus)->fence != META_NO_FENCE) {
+        return;
+    }
+    put_le64(body, c->id);
+    v->transfer_ms = env_now_ms(c->env);
+    v->request = (struct rpc_call){.done = on_asked, .timeout_ms = c->config->election_ms};
+    v->asks = rpc_send(c->rpc, leader, RPC_TRANSFER, 0, body, sizeof body, &v->request);
+}
+
 void sqlite_versions_tick(struct sqlite_versions *v)
 {
     struct context *c = v->context;
-    uint64_t now = env_now_ms(c->env), next;
-    struct error e;
+    uint64_t leader = consensus_leader(c->consensus);
 
     if (c->config->first_release || c->peers == NULL) {
         return;
     }
-    bool leaderless = consensus_leader(c->consensus) == 0 && consensus_is_voter(c->consensus, c->id);
-    v->leaderless_ms = !leaderless ? 0 : v->leaderless_ms != 0 ? v->leaderless_ms : now;
+    bool leaderless = leader == 0 && consensus_is_voter(c->consensus, c->id);
+    v->leaderless_ms = !leaderless ? 0 : v->leaderless_ms != 0 ? v->leaderless_ms : env_now_ms(c->env);
     enum consensus_claim claim = claim_of(v);
     consensus_set_claim(c->consensus, claim);
     log_state(v);
-    if (claim != CONSENSUS_MAY_LEAD && consensus_role(c->consensus) == CONSENSUS_LEADER &&
-        is_over(v, v->transfer_ms) && (next = v->next_leader(c)) != 0) {
-        v->transfer_ms = now;
-        if (consensus_transfer(c->consensus, next, &e) != 0 && e.code != Q_BUSY) {
-            context_log(c, "transfer_failed error=\"%s\"", e.text);
-        }
+    if (leader == 0 || !is_over(v, v->transfer_ms)) {
+        return;
+    }
+    if (leader == c->id && claim != CONSENSUS_MAY_LEAD) {
+        hand_over(v);
+    } else if (leader != c->id && claim == CONSENSUS_MAY_LEAD) {
+        ask_for_leadership(v, leader);
     }
 }
 

@@ -7,6 +7,7 @@
  *     that are to stay voters, and then the older one. An absent voter counts with its last version.
  *   - If no such node is elected, because another one has entries that they lack, that one campaigns after
  *     all. It takes no writes, and transfers leadership when its log is replicated.
+ *   - A leader of an older release knows none of this. A node with the leading version asks it to hand over.
  *   - A write is answered when a majority has the same content after it (cluster/integrity/confirmations.h).
  *   - A new cluster elects no leader.
  *
@@ -28,6 +29,7 @@
 
 #include "base/metrics.h"
 #include "cluster/replica/context.h"
+#include "cluster/rpc/rpc.h"
 #include "storage/sqlite/build.h"
 
 /* Memory of the owner, who sets the first part; the rest begins as zeros. */
@@ -45,10 +47,12 @@ struct sqlite_versions {
         bool heard; /* from the member itself, which is still connected */
     } rows[PEERS_MAX];
     bool unsaved;
-    uint64_t connected_ms;  /* when the last member was connected */
-    uint64_t leaderless_ms; /* since when this node knows no leader; 0: it knows one */
-    uint64_t transfer_ms;   /* when it last tried to transfer leadership */
-    uint32_t logged;        /* checksum of the last description in the log */
+    uint64_t connected_ms;   /* when the last member was connected */
+    uint64_t leaderless_ms;  /* since when this node knows no leader; 0: it knows one */
+    uint64_t transfer_ms;    /* when it last tried to transfer leadership, or asked for it */
+    struct rpc_call request; /* for leadership */
+    bool asks;               /* REQUEST waits for its reply */
+    uint32_t logged;         /* checksum of the last description in the log */
 };
 
 /* Blocking: reads the file. Call when the members are known, before the database is opened. Errors: Q_NOMEM,

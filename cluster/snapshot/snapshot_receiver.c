@@ -68,7 +68,7 @@ static bool send_question(struct snapshot_receiver *t, uint64_t to, struct snaps
 static void run_work(struct snapshot_receiver *t, enum snapshot_state state)
 {
     if (state != t->state && state != SNAPSHOT_FETCHING) {
-        t->flag = false;
+        t->step_done = false;
     }
     t->state = state;
     t->busy = true;
@@ -288,7 +288,7 @@ static void fill(struct snapshot_receiver *t, struct snapshot_flight *f)
 {
     f->filled = stage_missing(t->stage, t->cursor, &f->chunk);
     if (!f->filled) {
-        t->flag = true;
+        t->all_asked = true;
         return;
     }
     t->cursor = f->chunk + 1;
@@ -367,7 +367,7 @@ static void take_turn(struct snapshot_receiver *t)
         if (f->state == FLIGHT_ANSWERED) {
             f->state = FLIGHT_PUTTING;
             work++;
-        } else if (f->state == FLIGHT_FREE && !t->flag) {
+        } else if (f->state == FLIGHT_FREE && !t->all_asked) {
             f->state = FLIGHT_FILLING;
             work++;
         }
@@ -456,7 +456,7 @@ static void fetch_poll(struct snapshot_receiver *t)
     if (!ask_all(t)) {
         ask_begin(t); /* what is staged stays */
         ask_poll(t);
-    } else if (t->flag && count(t, FLIGHT_FREE) == SNAPSHOT_FLIGHTS) {
+    } else if (t->all_asked && count(t, FLIGHT_FREE) == SNAPSHOT_FLIGHTS) {
         run_work(t, SNAPSHOT_VERIFYING);
     } else {
         take_turn(t);
@@ -522,13 +522,13 @@ static void scan_on_thread(struct snapshot_receiver *t)
         t->reopen = false;
     }
     t->rc = t->stage == NULL ? stage_open(&config, &t->manifest, &t->stage, &t->error) : 0;
-    t->rc = t->rc == 0 ? stage_step(t->stage, STEP_CHUNKS, &t->flag, &t->error) : t->rc;
+    t->rc = t->rc == 0 ? stage_step(t->stage, STEP_CHUNKS, &t->step_done, &t->error) : t->rc;
 }
 
 static void verify_on_thread(struct snapshot_receiver *t)
 {
-    t->rc = stage_verify(t->stage, STEP_CHUNKS, &t->flag, &t->error);
-    if (t->rc == 0 && t->flag && (t->rc = stage_finish(t->stage, &t->error)) == 0) {
+    t->rc = stage_verify(t->stage, STEP_CHUNKS, &t->step_done, &t->error);
+    if (t->rc == 0 && t->step_done && (t->rc = stage_finish(t->stage, &t->error)) == 0) {
         t->seen = t->stage->progress;
         stage_close(t->stage);
         t->stage = NULL;
@@ -539,7 +539,7 @@ static void clear_on_thread(struct snapshot_receiver *t)
 {
     stage_close(t->stage);
     t->stage = NULL;
-    t->rc = t->flag ? stage_clear(t->context->env, t->context->config->dir, &t->error) : 0;
+    t->rc = t->removes_stage ? stage_clear(t->context->env, t->context->config->dir, &t->error) : 0;
 }
 
 static void on_thread(struct env_work *work)
@@ -572,13 +572,13 @@ static void staged(struct snapshot_receiver *t)
 
 static void advance(struct snapshot_receiver *t)
 {
-    if (t->state == SNAPSHOT_VERIFYING && t->flag) {
+    if (t->state == SNAPSHOT_VERIFYING && t->step_done) {
         staged(t);
-    } else if (t->state == SNAPSHOT_SCANNING && t->flag) {
+    } else if (t->state == SNAPSHOT_SCANNING && t->step_done) {
         fetch_end(t);
         snapshot_sources_renew(&t->sources);
         t->cursor = 0;
-        t->flag = false;
+        t->all_asked = false;
         t->state = SNAPSHOT_FETCHING;
         fetch_poll(t);
     } else if (t->state == SNAPSHOT_FETCHING) {
@@ -678,7 +678,7 @@ void snapshot_receiver_end(struct snapshot_receiver *t, bool clear)
     t->state = SNAPSHOT_IDLE;
     if (clear || t->stage != NULL) {
         t->clear = false;
-        t->flag = clear;
+        t->removes_stage = clear;
         run_work(t, SNAPSHOT_IDLE);
     }
 }

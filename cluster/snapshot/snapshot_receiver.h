@@ -118,9 +118,11 @@ struct snapshot_receiver {
     /* On the thread. */
     struct env_work work;
     struct stage *stage;
-    bool reopen;     /* STAGE is of another snapshot; the next one finds what it holds */
-    uint32_t cursor; /* where to look for the next missing chunk */
-    bool flag;       /* scanned, staged; while fetching: nothing more is missing; idle: to be cleared */
+    bool reopen;        /* STAGE is of another snapshot; the next one finds what it holds */
+    uint32_t cursor;    /* where to look for the next missing chunk */
+    bool step_done;     /* the scan, or the verification, has reached the end */
+    bool all_asked;     /* while fetching: no missing chunk is left to ask for */
+    bool removes_stage; /* the work that drops a transfer does */
     struct stage_progress seen;
     int rc;
     struct error error;

@@ -785,7 +785,7 @@ int writer_apply_some(struct writer *w, struct store_entry *entries, unsigned co
 /* So much may stay in the WAL of a disk with room: writing over it costs less than cutting it. */
 enum { LEFT_BYTES = 4 * 1024 * 1024 };
 
-/* One that is being run. */
+/* A command while it is tried. */
 struct watch {
     struct writer *w;
     const struct trial_limits *limits;

@@ -171,12 +171,14 @@ CLUSTER_TEST(a_write_is_acknowledged_when_a_majority_has_applied_it, set_up)
     start(3);
     lead(1);
     upgrade(3, NEW);
+    uint64_t began_us = sim_now_us(cluster.sim);
 
     for (unsigned i = 0; i < 20; i++) {
         expect_done(ask_put(&client.a, node(1), "key", "value"));
         assert_true(status_of(node(2)).applied >= client.a.index ||
                     status_of(node(3)).applied >= client.a.index);
     }
+    assert_true(sim_now_us(cluster.sim) - began_us < 20 * GROUP_HEARTBEAT_MS * 1000 / 3); /* virtual time */
 }
 
 CLUSTER_TEST(a_write_with_another_result_on_the_only_other_node_has_an_unknown_outcome, set_up)
@@ -202,6 +204,19 @@ CLUSTER_TEST(a_node_with_another_result_is_rebuilt_without_a_further_write, set_
     cluster_settled();
     expect_shown(ask_sql(&client.a, node(3), COMMAND_SQL_QUERY, "SELECT count(*) FROM t WHERE x = 'same'"),
                  "rows 2");
+}
+
+CLUSTER_TEST(a_node_that_was_away_and_gets_another_result_is_rebuilt_without_a_further_write, set_up)
+{
+    start(3);
+    lead(1);
+    upgrade_with_other_content(3);
+    group_kill(node(3));
+    expect_done(ask_sql(&client.a, node(1), COMMAND_SQL_EXECUTE, "INSERT INTO t SELECT x FROM t"));
+
+    group_boot(node(3));
+
+    CLUSTER_UNTIL(status_of(node(3)).installs == 1);
 }
 
 CLUSTER_TEST(a_new_cluster_begins_only_when_its_versions_are_equal, set_up)
