@@ -10,10 +10,20 @@
 
 enum { LEFT_OVER_MS = 30000 };
 
+/* The lowest index of a snapshot that helps a fenced node. The log must go on behind it. And the entry after
+ * which the content differed must be in it: another SQLite would apply that with another result again. */
+static uint64_t rebuild_index(const struct context *c)
+{
+    const struct meta_state *meta = consensus_meta(c->consensus);
+    uint64_t first = consensus_first(c->consensus), index = first > 1 ? first - 1 : 1;
+
+    return meta->fence == META_FENCE_MAJORITY && meta->fence_index > index ? meta->fence_index : index;
+}
+
 /* What would help now; 0: nothing is needed. */
 static uint64_t needed(const struct context *c)
 {
-    uint64_t wanted = consensus_snapshot_wanted(c->consensus), first = consensus_first(c->consensus);
+    uint64_t wanted = consensus_snapshot_wanted(c->consensus);
 
     if (members_count(c->members) == 1 || c->stopping || c->fence->installing) {
         return 0;
@@ -21,7 +31,7 @@ static uint64_t needed(const struct context *c)
     if (consensus_recovering(c->consensus)) {
         return c->repair->needs_snapshot ? wanted : 0;
     }
-    return wanted > 0 || !c->fence->raised ? wanted : first > 1 ? first - 1 : 1;
+    return wanted > 0 || !c->fence->raised ? wanted : rebuild_index(c);
 }
 
 /* What is in the WAL cannot be used again, so it goes into the file first. */

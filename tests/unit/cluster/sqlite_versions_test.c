@@ -70,8 +70,9 @@ static void upgrade_with_other_content(unsigned id)
 {
     group_kill(node(id));
     sim_node_boot(node(id)->machine);
-    assert_int_equal(
-        behind_run(sim_node_vfs(node(id)->machine), "/node/db.sqlite", "UPDATE t SET x = 'other'"), 1);
+    assert_int_equal(behind_run(sim_node_vfs(node(id)->machine), "/node/db.sqlite",
+                                "UPDATE t SET x = 'other' WHERE rowid = 1"),
+                     1);
     sim_node_kill(node(id)->machine);
     upgrade(id, NEW);
 }
@@ -217,6 +218,26 @@ CLUSTER_TEST(a_node_that_was_away_and_gets_another_result_is_rebuilt_without_a_f
     group_boot(node(3));
 
     CLUSTER_UNTIL(status_of(node(3)).installs == 1);
+}
+
+/* With a snapshot from before the entry, the node would get the other result again, and so on for ever. */
+CLUSTER_TEST(a_node_is_rebuilt_from_a_snapshot_that_has_the_entry_with_the_other_result, set_up)
+{
+    const char *line;
+    char index[40];
+
+    start(3);
+    lead(1);
+    for (unsigned round = 1; round <= 2; round++) { /* the first one leaves a snapshot behind */
+        upgrade_with_other_content(3);
+        expect_done(
+            ask_sql(&client.a, node(1), COMMAND_SQL_EXECUTE, "INSERT INTO t SELECT x FROM t LIMIT 1"));
+        CLUSTER_UNTIL(status_of(node(3)).installs == 1);
+    }
+
+    cluster_said(node(3), "rebuilt", &line);
+    snprintf(index, sizeof index, "index=%u ", (unsigned)client.a.index);
+    assert_says(line, index);
 }
 
 CLUSTER_TEST(a_new_cluster_begins_only_when_its_versions_are_equal, set_up)
