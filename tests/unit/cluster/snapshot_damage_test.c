@@ -97,6 +97,10 @@ CLUSTER_TEST(a_log_that_nobody_can_repair_begins_anew_behind_a_snapshot, snapsho
     struct error e;
 
     snapshot_start(3);
+    for (unsigned i = 0; i < 4; i++) { /* too little for a compaction */
+        expect_done(ask_put(&client.a, cluster_settled(), "key", "value"));
+    }
+    cluster_settled();
     struct group_node *broken = cluster_follower(0);
     uint64_t last = status_of(broken).log_last;
     group_kill(broken);

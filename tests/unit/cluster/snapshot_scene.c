@@ -192,7 +192,11 @@ void snapshot_checkpointed(struct group_node *node)
     uint64_t applied = status_of(leader_of()).applied; /* NODE may be a moment behind */
 
     snapshot_write_past(applied);
-    CLUSTER_UNTIL(status_of(node).snapshot_index >= applied);
+    for (unsigned i = 0; i < 100 && status_of(node).snapshot_index < applied; i++) {
+        snapshot_write(1, 100, i); /* its checkpoints need not come when the leader's do */
+        cluster_run_ms(200);
+    }
+    assert_true(status_of(node).snapshot_index >= applied);
     /* A reader may have kept the last one from copying all of the WAL. */
     for (unsigned i = 0; i < 50 && store_wal_bytes(node->replica->context.store) > 0; i++) {
         replica_compact(node->replica);
