@@ -1,6 +1,7 @@
 /* Data that an older version has made is whole in this one: data directories, backups and dumps, as
  * tests/formats/README.md describes them. */
 #include <arpa/inet.h>
+#include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -171,6 +172,9 @@ static unsigned add_old(struct processes *nodes, uint64_t id, const char *archiv
     run("tar -C %s -xJf %s/%s.tar.xz %s && mv %s/%s %s", nodes->dir, FORMATS, archive, dir, nodes->dir, dir,
         node->dir);
     process_add_argument(&node->process, "--listen=127.0.0.1:%u", ntohs(node->peer.sin_port));
+    if (sqlite3_libversion_number() / 1000 != 3040) { /* which wrote the files */
+        process_add_argument(&node->process, "--adopt-sqlite");
+    }
     return i;
 }
 

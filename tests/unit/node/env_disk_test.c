@@ -284,3 +284,29 @@ TEST_CASE(a_lock_dies_with_its_process)
     close(finish[0]);
     unlink(path);
 }
+
+TEST_CASE(descriptors_are_counted_where_proc_is_not_mounted)
+{
+    enum { NOT_PERMITTED = 77 };
+    char empty[] = "/tmp/quorate-test-XXXXXX";
+    int status;
+
+    assert_non_null(mkdtemp(empty));
+    pid_t child = fork();
+    if (child == 0) {
+        uint64_t listed, counted, limit;
+
+        descriptors_count(&listed, &limit);
+        if (chroot(empty) != 0) {
+            _exit(NOT_PERMITTED);
+        }
+        descriptors_count(&counted, &limit);
+        _exit(counted != listed);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    rmdir(empty);
+    if (WEXITSTATUS(status) == NOT_PERMITTED) {
+        skip();
+    }
+    assert_int_equal(status, 0);
+}
