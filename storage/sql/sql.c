@@ -1163,13 +1163,14 @@ static int run_item(struct run *run, const struct command_sql *text, uint64_t ti
     }
     int rc = run_string(run, text, timeout_ms, e);
     bool lost = t != NULL && transaction_lost(t);
-    if (rc == 0 && !deferred && !lost) {
+    if (rc == 0 && lost) { /* SQLite does not report each error of a statement that it runs itself */
+        rc = fail(run, e, "SQLite rolled the transaction back");
+    } else if (rc == 0 && !deferred) {
         rc = check_foreign_keys(run, e);
     }
     if (rc > 0) {
         return rc;
     }
-    assert(!lost || rc == FAILED);
     *ret_failed = rc == FAILED;
     if (rc == FAILED) {
         cut_result(run, at);
