@@ -227,6 +227,15 @@ static bool may_be_dry(struct http_request *r)
            (route != NULL && route->query != NULL && strstr(route->query, "dry_run") != NULL);
 }
 
+/* Why the If-Match of a write can never hold; NULL: it can. */
+static const char *explain_weak_match(const struct http_request *r)
+{
+    bool reads = http_method(r) == HTTP_METHOD_GET || http_method(r) == HTTP_METHOD_HEAD;
+
+    return !reads && strncmp(http_path(r), "/v1/", 4) == 0 ? etag_explain_weak(http_header(r, "If-Match"))
+                                                           : NULL;
+}
+
 bool service_gate(void *ctx, struct http_request *r)
 {
     struct http_sink *sink;
@@ -252,6 +261,10 @@ bool service_gate(void *ctx, struct http_request *r)
     }
     if (params_check(r, &e) != 0) {
         exchange_refuse_request(r, &e);
+        return true;
+    }
+    if (explain_weak_match(r) != NULL) {
+        api_respond_error(r, 412, explain_weak_match(r));
         return true;
     }
     sink = takes_large(r) ? http_take_sink(r) : NULL;
@@ -313,6 +326,11 @@ struct http_sink *service_sink(void *ctx, struct http_request *r, int *ret_statu
         return NULL;
     }
     origin_set_headers(&api->origins, r);
+    if (blob_api_wants(r) && explain_weak_match(r) != NULL) { /* before the upload */
+        *ret_status = 412;
+        *ret_why = explain_weak_match(r);
+        return NULL;
+    }
     struct http_sink *sink = choose_sink(api, r, &e);
     if (sink == NULL && e.code != Q_OK) {
         snprintf(api->why, sizeof api->why, "%.*s", (int)sizeof api->why - 1, e.text);

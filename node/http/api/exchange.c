@@ -4,8 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <xxhash.h>
 
+#include "base/spelling.h"
 #include "node/env/net/address.h"
 #include "node/http/access/admission.h"
 #include "node/http/api/params.h"
@@ -41,38 +43,6 @@ static void tag_body(struct exchange *x)
     snprintf(x->tag, ETAG_MAX, "\"%016" PRIx64 "%016" PRIx64 "\"", hash[0], hash[1]);
 }
 
-void etag_of_version(uint64_t version, char ret_tag[ETAG_MAX])
-{
-    snprintf(ret_tag, ETAG_MAX, "\"%" PRIu64 "\"", version);
-}
-
-/* Whether TEXT, the value of an If-None-Match, is * or has TAG in its list. They are compared weakly, as RFC
- * 9110, section 13.1.2, says. */
-static bool etag_is_in(const char *text, const char *tag)
-{
-    size_t n = strlen(tag);
-
-    if (strcmp(text, "*") == 0) {
-        return true;
-    }
-    while (*text != '\0') {
-        const char *end;
-
-        text += strspn(text, " \t,");
-        text += strncmp(text, "W/", 2) == 0 ? 2 : 0;
-        size_t bare = *text != '"'; /* many programs leave out the quotes */
-        if (strncmp(text, tag + bare, n - 2 * bare) == 0 && strchr(" \t,", text[n - 2 * bare]) != NULL) {
-            return true;
-        }
-        end = *text == '"' ? strchr(text + 1, '"') : NULL;
-        if (end == NULL) {
-            return false;
-        }
-        text = end + 1;
-    }
-    return false;
-}
-
 static void render(struct exchange *x, const uint8_t *result, size_t n)
 {
     const char *none = http_header(x->http, "If-None-Match");
@@ -85,7 +55,7 @@ static void render(struct exchange *x, const uint8_t *result, size_t n)
     if (x->tags) {
         tag_body(x);
     }
-    x->unchanged = none != NULL && x->tag[0] != '\0' && etag_is_in(none, x->tag);
+    x->unchanged = none != NULL && x->tag[0] != '\0' && etag_is_in(none, x->tag, ETAG_WEAKLY);
 }
 
 /* Away from the loop, where files may be written. */
@@ -156,25 +126,37 @@ void *exchange_new(size_t size, struct api *api, struct http_request *r, enum ex
     return x;
 }
 
-int exchange_read_level(const struct http_request *r, enum read_level *ret_level, struct error *e)
+int exchange_read_level(const struct exchange *x, enum read_level *ret_level, struct error *e)
 {
     static const char *const names[] = {[READ_NONE] = "none",
                                         [READ_WEAK] = "weak",
                                         [READ_LINEARIZABLE] = "linearizable",
                                         [READ_STRONG] = "strong"};
-    const char *name = http_param(r, "level");
+    const char *name = http_param(x->http, "level");
+    struct spelling meant = {.word = name, .n = name != NULL ? strlen(name) : 0};
+    struct replica_member own;
 
-    if (name == NULL) {
-        *ret_level = READ_LINEARIZABLE;
+    *ret_level = x->style == EXCHANGE_SQL ? READ_WEAK : READ_LINEARIZABLE;
+    if (meant.n == 0) {
+        return 0;
+    }
+    if (strcasecmp(name, "auto") == 0) {
+        bool is_standby = replica_member(x->api->config.replica, x->api->id, &own) && !own.voter;
+        *ret_level = is_standby ? READ_NONE : READ_WEAK;
         return 0;
     }
     for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (strcmp(name, names[i]) == 0) {
+        if (strcasecmp(name, names[i]) == 0) {
             *ret_level = (enum read_level)i;
             return 0;
         }
+        spelling_try(&meant, names[i]);
     }
-    return error_set(e, Q_INVALID, "level must be none, weak, linearizable or strong");
+    /* Clients of rqlite may send any word for its default; a misspelt level must not read weakly in silence.
+     */
+    return x->style == EXCHANGE_SQL && meant.best == NULL
+               ? 0
+               : error_set(e, Q_INVALID, "level must be none, weak, linearizable or strong");
 }
 
 int exchange_read_wait(struct exchange *x, struct error *e)
@@ -195,7 +177,7 @@ int exchange_read_wait(struct exchange *x, struct error *e)
 int exchange_begin_read(struct exchange *x, struct error *e)
 {
     enum read_level level = READ_LINEARIZABLE;
-    int rv = exchange_read_level(x->http, &level, e);
+    int rv = exchange_read_level(x, &level, e);
 
     rv = rv == 0 ? exchange_read_wait(x, e) : rv;
     exchange_set_level(x, level);
@@ -517,6 +499,20 @@ static void tell_done(struct exchange *x, struct replica_answer answer)
     }
 }
 
+bool exchange_fails_match(struct exchange *x, const char *tag)
+{
+    const char *match = http_header(x->http, "If-Match"), *weak = etag_explain_weak(match);
+    bool reads = http_method(x->http) == HTTP_METHOD_GET || http_method(x->http) == HTTP_METHOD_HEAD;
+
+    if (!reads || match == NULL || tag[0] == '\0' || etag_is_in(match, tag, ETAG_STRONGLY)) {
+        return false;
+    }
+    http_set_header(x->http, "ETag", tag);
+    api_respond_error(x->http, 412,
+                      weak != NULL ? weak : "the condition does not hold: the ETag is not that of If-Match");
+    return true;
+}
+
 static void conclude(struct exchange *x, const struct replica_answer *answer)
 {
     if (x->body.failed == Q_TOO_BIG && answer->logged && !x->reads) {
@@ -525,6 +521,10 @@ static void conclude(struct exchange *x, const struct replica_answer *answer)
     }
     if (x->failed.code != Q_OK) {
         exchange_refuse(x, &x->failed);
+        return;
+    }
+    if (exchange_fails_match(x, x->tag)) {
+        exchange_free(x);
         return;
     }
     if (is_unchanged(x, answer) || (x->goes_on != NULL && x->goes_on(x))) {

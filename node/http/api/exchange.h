@@ -14,6 +14,7 @@
 #define QUORATE_NODE_HTTP_API_EXCHANGE_H
 
 #include "node/http/api/api.h"
+#include "node/http/api/etag.h"
 #include "node/http/api/overflow.h"
 #include "node/http/api/waiting.h"
 
@@ -22,10 +23,6 @@ enum {
     EXCHANGE_LINEARIZABLE_TIMEOUT_MS = 10000,
     EXCHANGE_WAIT_MAX_S = 3600,
 };
-
-enum { ETAG_MAX = 72 };
-/* The ETag of an answer that has a version of its own. */
-void etag_of_version(uint64_t version, char ret_tag[ETAG_MAX]);
 
 /* How an error of the replica is told to the client. */
 enum exchange_style {
@@ -107,8 +104,9 @@ void exchange_understand(struct exchange *x, int (*understand)(struct exchange *
 void exchange_submit(struct exchange *x);
 /* The same if RV is 0; else refuses X with E. */
 void exchange_submit_if(struct exchange *x, int rv, const struct error *e);
-/* The parameter `level`, by default linearizable. Q_INVALID names the levels. */
-int exchange_read_level(const struct http_request *r, enum read_level *ret_level, struct error *e);
+/* The parameter `level`, by default linearizable; of EXCHANGE_SQL weak, also for a word that is not near any
+ * level. Q_INVALID names the levels. */
+int exchange_read_level(const struct exchange *x, enum read_level *ret_level, struct error *e);
 /* The parameter `wait` of a read, into WAIT_UNTIL_US, unless it has no value. Q_INVALID. */
 int exchange_read_wait(struct exchange *x, struct error *e);
 /* In GOES_ON: X waits until a table has changed that the last command with LEARNS has read, until DUE_US (0:
@@ -118,6 +116,9 @@ void exchange_wait(struct exchange *x, uint64_t due_us, void (*again)(struct exc
 /* What a write asks of what is there, by If-Match and If-None-Match. KV_IF_VERSION: it has the ETag in
  * If-Match. Q_INVALID. */
 int exchange_read_condition(const struct http_request *r, enum kv_condition *ret_condition, struct error *e);
+/* If X is a GET or HEAD whose If-Match lacks TAG, the ETag of its answer ("": none): answers 412 and returns
+ * true. The exchange does this itself for its own TAG. */
+bool exchange_fails_match(struct exchange *x, const char *tag);
 /* X is a read with the parameters `level` and `wait`. Q_INVALID. */
 int exchange_begin_read(struct exchange *x, struct error *e);
 /* Reads happen at LEVEL, at first READ_LINEARIZABLE; its own timeout is heeded. */

@@ -90,12 +90,13 @@ static const struct http_route routes[] = {
      "`{\"rows\":[],\"changed\":1,\"index\":N}`"},
     {"/v1/rules/{name}", DELETE, RIGHT_PRIVACY, call_api_rules, .help = "delete a rule", "redirect" OF_ALL,
      NULL, "`{\"rows\":[{\"name\":NAME}],\"index\":N}`; no row if there was none"},
-    {"/v1/changes/{table}", GET, RIGHT_QUERY, call_api_changes,
+    {"/v1/changes/{table}", GET, RIGHT_QUERY, call_api_changes, .events = true,
      .help = "read the changes of a table, in the order of the writes, since `changes.enable` was called",
      "from group max wait redirect" OF_READS OF_ALL, NULL,
      "`{\"changes\":[{\"position\":N,\"at\":MS,\"op\":\"put\",\"key\":{...},\"row\":{...}}],"
      "\"next\":N,\"index\":N}`, or with `Accept: text/event-stream` an event for each change; 404 "
-     "the table is not followed; 410 the changes were deleted"},
+     "the table is not followed; 410 the changes were deleted. [Events](../stores.md#in-a-browser) have no "
+     "410 and no 5xx"},
     {"/v1/forget", POST, RIGHT_PRIVACY, forget_api_forget,
      .help = "apply all confirmed rules with a `subject` to the rows of this one now, and to the recorded "
              "changes; may be repeated",
@@ -269,10 +270,8 @@ static const struct route_parameter parameters[] = {
      "position of the first change. Default, or with `0`: behind what `group` has committed, or the first"},
     {"group", "name of a group of consumers, which commits positions with `changes.commit`"},
     {"key", "only this part of the answer, such as `store.leader`"},
-    {"level",
-     "[read level](../glossary.md#read-levels): `none`, `weak`, `linearizable` or `strong`. Default: "
-     "`weak` for SQL, `linearizable` for keys. SQL also takes `auto`: `none` on a standby, else "
-     "`weak`"},
+    {"level", "[read level](../glossary.md#read-levels): `none`, `weak`, `linearizable`, `strong`, or `auto` "
+              "(`none` on a standby, else `weak`). Default: `weak` for SQL, `linearizable` for keys"},
     {"like", "only writes with a text like this, such as `%DROP TABLE%`"},
     {"limit", "at most this many keys (100 without it, up to 10000), or rows"},
     {"linearizable_timeout", "time limit for asking the other members"},

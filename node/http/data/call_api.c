@@ -352,6 +352,9 @@ static void finish(struct exchange *x, const struct replica_answer *answer)
         http_respond(x->http, 200, HTTP_EVENTS, &x->body);
         return;
     }
+    if (exchange_fails_match(x, c->etag)) {
+        return;
+    }
     if (c->etag[0] != '\0') {
         http_set_header(x->http, "ETag", c->etag);
     }
@@ -510,7 +513,7 @@ void call_api_call(void *ctx, struct http_request *r)
         return;
     }
     int rc = read_name(r, "/v1/call/", c->name, &e);
-    rc = rc == 0 ? exchange_read_level(r, &c->level, &e) : rc;
+    rc = rc == 0 ? exchange_read_level(&c->x, &c->level, &e) : rc;
     rc = rc == 0 ? read_wait(c, &e) : rc;
     if (rc != 0) {
         exchange_refuse(&c->x, &e);
@@ -535,7 +538,7 @@ void call_api_changes(void *ctx, struct http_request *r)
     buf_init(&body, API_BODY_MAX);
     js_init(&j, &body, false);
     int rc = read_name(r, "/v1/changes/", table, &e);
-    rc = rc == 0 ? exchange_read_level(r, &c->level, &e) : rc;
+    rc = rc == 0 ? exchange_read_level(&c->x, &c->level, &e) : rc;
     rc = rc == 0 ? params_number(r, "from", 0, INT64_MAX, 0, &from, &e) : rc;
     rc = rc == 0 ? params_number(r, "max", 1, CHANGES_MAX, CHANGES_DEFAULT, &max, &e) : rc;
     if (rc == 0) {

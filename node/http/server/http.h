@@ -71,7 +71,7 @@ bool http_is_local(const struct http_request *r);
 /* The request changed nothing, whatever its method (GET and HEAD never do): if the server has no memory for
  * the answer, it may say so, and the client may ask again. */
 void http_set_repeatable(struct http_request *r);
-/* Whether R asks for server-sent events, of a route whose ANSWER names them. Any status but 200 ends a
+/* Whether R asks for server-sent events, of a route that has them. Any status but 200 ends a
  * browser's EventSource for good. So http_respond() turns a failure that may pass (5xx) into a stream without
  * events, which tells the browser to connect again. */
 bool http_wants_events(const struct http_request *r);
@@ -167,6 +167,7 @@ struct http_route {
     const char *query; /* names of parameters, with blanks between them */
     const char *body, *answer;
     const char *group; /* title of the routes from this one on */
+    bool events;       /* it can answer with server-sent events: see http_wants_events() */
     bool prefix;       /* PATH is the beginning of the request's path */
 };
 

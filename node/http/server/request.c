@@ -354,7 +354,7 @@ static bool wants_events(struct http_request *r)
     const struct http_route *route =
         accept != NULL && strcasestr(accept, HTTP_EVENTS) != NULL ? http_route_of(r) : NULL;
 
-    return route != NULL && route->answer != NULL && strstr(route->answer, HTTP_EVENTS) != NULL;
+    return route != NULL && route->events;
 }
 
 bool http_wants_events(const struct http_request *r)

@@ -136,29 +136,6 @@ static uint32_t put_one(struct exchange *x, enum command_op op, unsigned flags, 
     return 1;
 }
 
-static enum read_level read_level(const struct exchange *x)
-{
-    static const struct {
-        const char *name;
-        enum read_level level;
-    } levels[] = {{"none", READ_NONE},
-                  {"weak", READ_WEAK},
-                  {"linearizable", READ_LINEARIZABLE},
-                  {"strong", READ_STRONG}};
-    const char *name = http_param(x->http, "level");
-
-    for (unsigned i = 0; name != NULL && i < sizeof levels / sizeof levels[0]; i++) {
-        if (strcasecmp(name, levels[i].name) == 0) {
-            return levels[i].level;
-        }
-    }
-    if (name != NULL && strcasecmp(name, "auto") == 0) {
-        struct replica_member own;
-        return replica_member(x->api->config.replica, x->api->id, &own) && !own.voter ? READ_NONE : READ_WEAK;
-    }
-    return READ_WEAK;
-}
-
 static struct sql_exchange *new_exchange(struct api *api, struct http_request *r)
 {
     struct sql_exchange *s = exchange_new(sizeof *s, api, r, EXCHANGE_SQL);
@@ -243,13 +220,17 @@ static void understood(struct exchange *x, int rv, const struct error *e)
     } else if (s->disallowed || s->refused) {
         answer_nothing(s, s->disallowed ? "disallowed pragma" : e->text);
     } else {
+        enum read_level level;
+        struct error why;
+
         exchange_allow_any_size(x);
         s->options.overflow = &x->overflow;
         if (s->op != COMMAND_SQL_EXECUTE) {
-            exchange_set_level(x, read_level(x));
+            rv = exchange_read_level(x, &level, &why);
+            exchange_set_level(x, level);
         }
         x->tags = s->op == COMMAND_SQL_QUERY && !s->options.timings; /* these are never the same */
-        exchange_submit(x);
+        exchange_submit_if(x, rv, &why);
     }
 }
 

@@ -112,8 +112,6 @@ API_TEST(bad_requests_are_told_in_json_and_go_nowhere)
          "If-Match must be * or one version in quotes, such as \\\"7\\\""},
         {"PUT", "/v1/kv/ns/k", "If-Match: \"1\", \"2\"\r\n",
          "If-Match must be * or one version in quotes, such as \\\"7\\\""},
-        {"PUT", "/v1/kv/ns/k", "If-Match: W/\"1\"\r\n",
-         "If-Match must be * or one version in quotes, such as \\\"7\\\""},
         {"PUT", "/v1/kv/ns/k", "If-Match: \"99999999999999999999\"\r\n",
          "If-Match must be * or one version in quotes, such as \\\"7\\\""},
         {"PUT", "/v1/kv/ns/k", "If-None-Match: \"1\"\r\n", "If-None-Match of a write can only be *"},

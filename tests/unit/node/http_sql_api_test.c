@@ -231,6 +231,7 @@ API_TEST(parameters_reach_the_replica)
         get(w, target);
         assert_int_equal(w->replica.seen.level, levels[i].expected);
     }
+    expect_part(get(w, "/db/query?q=SELECT+1&level=linearisable"), 400, "linearizable");
     get(w, "/db/query?q=SELECT+1");
     assert_int_equal(w->replica.seen.level, READ_WEAK);
     assert_int_equal(w->replica.seen.timeout_ms, 30000);
