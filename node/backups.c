@@ -356,6 +356,9 @@ static void after_peek(struct backups *b)
         set_time(b, G_LAST_MS, newest);
     }
     b->peek_ms = env_now_ms(b->config.env) + (newest != 0 ? b->config.every_ms : retry_ms(b));
+    if (b->running) {
+        run(b->dir, LOOK);
+    }
 }
 
 /* The directory is open: is its newest backup old enough? A clock that was put back must not stop backups. */
@@ -466,20 +469,18 @@ static void look_for_hanging(struct backups *b, uint64_t now)
     say(b, "backup_hangs error=\"%s\"", b->error);
 }
 
-/* Nothing is under way. */
-static void start_what_is_due(struct backups *b, uint64_t now, bool may_back_up)
+static void start_peek(struct backups *b, const struct replica_status *status)
 {
-    struct replica_status status;
+    memcpy(b->dir->cluster_id, status->cluster_id, sizeof b->dir->cluster_id);
+    run(b->dir, PEEK);
+}
 
-    replica_status(b->config.replica, &status);
-    memcpy(b->dir->cluster_id, status.cluster_id, sizeof b->dir->cluster_id);
-    if (!may_back_up || !backups_is_turn(&status)) {
-        if (now >= b->peek_ms) {
-            run(b->dir, PEEK);
-        }
-    } else if (now >= b->next_ms) {
-        b->began_ms = now;
-        set_running(b, true);
+static void start_backup(struct backups *b, const struct replica_status *status, uint64_t now)
+{
+    b->began_ms = now;
+    set_running(b, true);
+    if (!b->dir->busy) { /* else after_peek() goes on */
+        memcpy(b->dir->cluster_id, status->cluster_id, sizeof b->dir->cluster_id);
         run(b->dir, LOOK);
     }
 }
@@ -487,13 +488,20 @@ static void start_what_is_due(struct backups *b, uint64_t now, bool may_back_up)
 static void on_tick(void *owner)
 {
     struct backups *b = CAST(struct backups, owner, BACKUPS_MAGIC);
+    struct replica_status status;
     uint64_t now = env_now_ms(b->config.env);
 
     env_timer_start(b->config.env, b->timer, env_now_us(b->config.env) + TICK_MS * UINT64_C(1000));
-    if (b->running || b->dir->busy) {
-        look_for_hanging(b, now);
-    } else {
-        start_what_is_due(b, now, true);
+    look_for_hanging(b, now);
+    if (b->running) {
+        return;
+    }
+    replica_status(b->config.replica, &status);
+    bool turn = backups_is_turn(&status);
+    if (turn && now >= b->next_ms) {
+        start_backup(b, &status, now);
+    } else if (!turn && now >= b->peek_ms && !b->dir->busy) {
+        start_peek(b, &status);
     }
 }
 
@@ -501,6 +509,7 @@ int backups_new(const struct backups_config *config, struct backups **ret_backup
 {
     struct backups *b = calloc(1, sizeof *b);
     struct dir *d = calloc(1, sizeof *d);
+    struct replica_status status;
 
     if (b == NULL || d == NULL || strlen(config->dir) >= sizeof d->path ||
         (b->timer = env_timer_new(config->env, on_tick, b)) == NULL) {
@@ -522,7 +531,8 @@ int backups_new(const struct backups_config *config, struct backups **ret_backup
     b->dir = d;
     memcpy(b->counters, counter_table, sizeof counter_table);
     env_timer_start(config->env, b->timer, env_now_us(config->env) + TICK_MS * UINT64_C(1000));
-    start_what_is_due(b, env_now_ms(config->env), false);
+    replica_status(config->replica, &status);
+    start_peek(b, &status);
     *ret_backups = b;
     return 0;
 }

@@ -522,7 +522,6 @@ SCENE_TEST(a_directory_that_does_not_answer_is_told_and_waited_for)
 {
     uint64_t began_ms = env_wall_ms(s->rig.env);
 
-    run_ms(s, 500); /* the first look is over */
     sim_node_disk_faults(s->rig.node, &(struct sim_disk_faults){.stuck = true});
     run_ms(s, EVERY_MS);
     assert_true(status_of(s).running);
