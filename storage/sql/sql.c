@@ -375,7 +375,7 @@ static int set_flag(struct run *run, const char *name, bool on, bool followed, s
     if (on && (!followed || run->t == NULL)) {
         return fail(run, e,
                     "PRAGMA %s = ON ends with its request: send it in one request with the statements that "
-                    "need it",
+                    "need it, as quorate load FILE does",
                     name);
     }
     run->flagged = run->flagged || on;

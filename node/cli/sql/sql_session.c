@@ -9,6 +9,7 @@
 
 #include "node/cli/answer.h"
 #include "node/cli/clock.h"
+#include "node/cli/data/broken_rules.h"
 #include "node/cli/input.h"
 #include "node/cli/json_outline.h"
 #include "node/cli/memory.h"
@@ -226,6 +227,7 @@ struct nature {
     bool whole;   /* a BEGIN comes first: all or nothing */
     bool dropped; /* a ROLLBACK comes last */
     bool vacuums;
+    bool alters;        /* a table, or drops one */
     struct buf changes; /* as in struct sql_format */
 };
 
@@ -287,6 +289,8 @@ static int split(const struct parameters *parameters, const char *text, size_t n
             nature->whole = nature->whole || (json_array_size(array) == 1 && token_is(verb, "begin"));
             nature->dropped = nature->whole && token_is(verb, "rollback");
             nature->vacuums = nature->vacuums || token_is(verb, "vacuum");
+            nature->alters =
+                nature->alters || (token_is_one_of(verb, "alter drop") && token_is(&words.word[1], "table"));
             buf_put_u8(&nature->changes, token_is_one_of(verb, "insert replace update delete"));
         }
         text += length;
@@ -453,6 +457,9 @@ int sql_session_run(struct sql_session *s, const char *text, size_t n, struct er
         rv = print_answer(s, &nature, &response, e);
         if (rv == 0 && nature.vacuums && !s->dry) {
             name_left_out(s, response.endpoint);
+        }
+        if (rv == 0 && nature.alters && !s->dry) {
+            broken_rules_warn(s->client, response.endpoint);
         }
         client_response_close(&response);
         if (rv != 0 && s->hints) {
