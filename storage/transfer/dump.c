@@ -458,14 +458,14 @@ static int fail(sqlite3 *db, const char *path, struct error *e)
     return error_set(e, Q_INVALID, "%s: %s", path, sqlite3_errmsg(db));
 }
 
-/* Appends the names of all tables with commas between. _imports says which files a cluster has imported: each
- * has its own. */
+/* Appends the names of all tables with commas between. Those of import say which files a cluster has
+ * imported: each has its own. */
 static int list_tables(sqlite3 *db, const char *path, struct buf *names, struct error *e)
 {
     static const char sql[] =
         "SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN ('table', 'virtual') AND "
-        "name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name NOT LIKE 'quorate\\_%' ESCAPE '\\' AND name <> "
-        "'_imports'";
+        "name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name NOT LIKE 'quorate\\_%' ESCAPE '\\' AND name NOT IN "
+        "('_imports', '_import_files', '_import_rows')";
     sqlite3_stmt *s;
     int rc = sqlite3_prepare_v2(db, sql, -1, &s, NULL), rv = 0;
 

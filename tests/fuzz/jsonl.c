@@ -56,7 +56,12 @@ static int run_statement(const json_t *item, json_t *results, struct error *e)
     json_t *rows = json_array();
 
     FUZZ_CHECK(utf8_valid(json_string_value(sql), json_string_length(sql)), "a statement is UTF-8");
-    int rc = sqlite3_prepare_v2(db, json_string_value(sql), -1, &statement, NULL);
+    const char *rest = json_string_value(sql);
+    int rc;
+    while ((rc = sqlite3_prepare_v2(db, rest, -1, &statement, &rest)) == SQLITE_OK && *rest != 0 &&
+           (rc = sqlite3_step(statement)) == SQLITE_DONE) { /* only the last of several answers */
+        sqlite3_finalize(statement);
+    }
     for (size_t i = 1; rc == SQLITE_OK && json_is_array(item) && i < json_array_size(item); i++) {
         bind(statement, (int)i, json_array_get(item, i));
     }
@@ -74,6 +79,9 @@ static int run_statement(const json_t *item, json_t *results, struct error *e)
 int import_ask(struct import *im, const struct buf *body, json_t **ret_results, unsigned *ret_attempts,
                struct error *e)
 {
+    if (insert_is_packed(body)) {
+        return error_set(e, Q_INVALID, "invalid JSON body"); /* as an older node */
+    }
     json_t *root = json_loadb((const char *)body->data, body->len, JSON_ALLOW_NUL, NULL);
     json_t *results = json_array();
     int rc = 0;
@@ -108,17 +116,12 @@ int import_statement(struct import *im, json_t **ret_results, struct error *e, c
 
     buf_init(&body, INSERT_BODY_MAX);
     va_start(args, format);
-    int rc = insert_statement(&body, e, format, args);
+    int rc = insert_statement_of(&body, e, format, args);
     va_end(args);
     FUZZ_CHECK(rc == 0 || rc == Q_TOO_BIG, "a statement is UTF-8");
     rc = rc == 0 ? import_ask(im, &body, ret_results, NULL, e) : rc;
     buf_close(&body);
     return rc;
-}
-
-const json_t *import_result_row(const json_t *results, size_t row)
-{
-    return json_array_get(json_object_get(json_array_get(results, 0), "values"), row);
 }
 
 static int64_t count_rows(void)
@@ -132,12 +135,6 @@ static int64_t count_rows(void)
     }
     sqlite3_finalize(statement);
     return n;
-}
-
-int import_look_at_table(struct import *im, struct error *e)
-{
-    im->table_has_rows = count_rows() != 0;
-    return 0;
 }
 
 int import_row(struct import *im, const struct insert_value *values, size_t input_bytes, struct error *e)
@@ -171,7 +168,16 @@ int import_drain(struct import *im, struct error *e)
 }
 
 /* Bits of the first byte. */
-enum { NO_TABLE = 1, NAMESPACE = 2, KEY = 4, APPEND = 8, CSV = 16, EXISTING = 32, AS_DATABASES = 64 };
+enum {
+    NO_TABLE = 1,
+    NAMESPACE = 2,
+    KEY = 4,
+    APPEND = 8,
+    CSV = 16,
+    EXISTING = 32,
+    AS_DATABASES = 64,
+    REPLACE = 128
+};
 
 static int run_import(struct import *im, FILE *from, const char *key, unsigned choice, struct error *e)
 {
@@ -186,7 +192,7 @@ static int run_import(struct import *im, FILE *from, const char *key, unsigned c
 
     records = csv ? records : records_json_new(from);
     if (rc == 0) {
-        rc = import_records(im, records, key, append, e);
+        rc = import_records(im, records, key, e);
         FUZZ_CHECK(rc != 0 || !csv || records->rows == im->read,
                    "the rows that were found are the ones that came");
         records_free(records);
@@ -199,6 +205,9 @@ static void run(const uint8_t *p, size_t n)
     unsigned choice = n > 0 ? *p : 0;
     struct import im = {.table = (choice & NO_TABLE) != 0 && (choice & NAMESPACE) != 0 ? NULL : "t",
                         .ns = (choice & NAMESPACE) != 0 ? "app" : NULL,
+                        .path = "",
+                        .options = "",
+                        .append = (choice & APPEND) != 0,
                         .limit = UINT64_MAX,
                         .skip_bad = (choice & APPEND) != 0};
     FILE *from = n > 1 ? fmemopen((void *)(uintptr_t)(p + 1), n - 1, "r") : NULL;
@@ -227,8 +236,9 @@ static void run(const uint8_t *p, size_t n)
             int64_t rows = count_rows();
             im.read = 0;
             rewind(from);
-            FUZZ_CHECK(run_import(&im, from, NULL, choice, &e) == 0 && count_rows() == rows,
-                       "the same file again adds nothing, whatever became of its rows");
+            im.replace = (choice & REPLACE) != 0;
+            FUZZ_CHECK(run_import(&im, from, NULL, choice, &e) == 0 && count_rows() == rows + im.replace,
+                       "the same file again adds nothing, whatever became of its rows, or replaces them");
         }
     } else {
         FUZZ_CHECK(e.code == Q_INVALID || e.code == Q_TOO_BIG || e.code == Q_SQL || e.code == Q_CONFLICT,
@@ -259,6 +269,7 @@ static void seeds(struct seeds *s, struct buf *b)
                       "{\"id\": \"three\", \"name\": \"\\u0000\\ud83d\\ude00\", \"_line\": 1}");
     seeds_add_literal(s, "keyed",
                       "\6{\"id\": \"a\"}\n{\"id\": 7, \"b\": 1}\n{\"id\": 1e3}\n{\"id\": \"a\"}\n");
+    seeds_add_literal(s, "replaced", "\220a,b\n1,x\n2,y\n");
     seeds_add_literal(s, "bad", "\0[1]\n");
 }
 

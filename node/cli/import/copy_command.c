@@ -14,6 +14,7 @@
 #include "node/cli/input.h"
 #include "node/cli/net/transfer.h"
 #include "node/cli/records/records.h"
+#include "node/cli/records/text_input.h"
 #include "node/cli/sql/sql_result.h"
 #include "storage/transfer/dump.h"
 
@@ -290,7 +291,7 @@ static const struct {
      "this is a dump of MariaDB, whose SQL is not that of SQLite: export each table with mariadb "
      "--batch -e 'SELECT * FROM TABLE' DATABASE >TABLE.tsv, and import that file with --quote none "
      "--escape '\\' --null NULL"},
-    {"table _imports already exists",
+    {"table _import",
      "it says which files a cluster has imported: name the other tables, quorate dump --sql --tables A,B"},
     {"is reserved: names that begin with quorate_", "this SQL is of the file of a whole cluster: use quorate "
                                                     "import FILE for its tables, or the SQL of quorate "
@@ -349,6 +350,31 @@ static int check_sql(const char *name, const char *head, struct error *e)
                        : 0;
 }
 
+/* *FROM becomes the text of the SQL in it, if that has another encoding than UTF-8, or a byte-order mark. */
+static int decode(const char *name, FILE **from, uint64_t *bytes, struct error *e)
+{
+    unsigned char head[2];
+    char path[sizeof "/proc/self/fd/" + 20];
+    struct text_input input;
+    FILE *kept;
+
+    peek(*from, (char *)head, sizeof head);
+    if (*bytes < sizeof head || (head[0] != 0 && head[1] != 0 && head[0] < 0xef)) {
+        return 0;
+    }
+    snprintf(path, sizeof path, "/proc/self/fd/%d", fileno(*from)); /* it may have no name */
+    int rv = text_input_open(path, NULL, &input, e);
+    if (rv == 0) {
+        rv = keep(input.from, name, &kept, bytes, e);
+        text_input_close(&input);
+    }
+    if (rv == 0) {
+        fclose(*from);
+        *from = kept;
+    }
+    return rv;
+}
+
 static int run_load(const struct args *a, struct error *e)
 {
     char head[sizeof sqlite_head];
@@ -364,9 +390,12 @@ static int run_load(const struct args *a, struct error *e)
     if (rv != 0) {
         return rv;
     }
+    rv = decode(a->words[0], &from, &bytes, e);
     peek(from, head, sizeof head);
-    rv = memcmp(head, sqlite_head, sizeof head) == 0 ? check_content(a, &before, e)
-                                                     : check_sql(a->words[0], head, e);
+    if (rv == 0) {
+        rv = memcmp(head, sqlite_head, sizeof head) == 0 ? check_content(a, &before, e)
+                                                         : check_sql(a->words[0], head, e);
+    }
     rv = rv == 0 ? post(a, from, bytes, args_given(a, "timeout") ? args_number(a, "timeout") : 0, e) : rv;
     fclose(from);
     if (rv == 0) {
@@ -385,8 +414,8 @@ const struct command copy_commands[] = {
     {"load", "FILE", "load an SQLite file in place of all tables, or run a file of SQL",
      "An SQLite file replaces all tables, on all nodes at the same moment; if that fails, the old\n"
      "ones stay. Keys and values stay as they are. Any other file is SQL that runs as one\n"
-     "transaction. FILE - is standard input. SQL must end within --timeout; an SQLite file may take\n"
-     "longer while it makes progress.\n",
+     "transaction. FILE - is standard input. SQL of up to 16 MiB must end within --timeout; other\n"
+     "files may take longer while they make progress.\n",
      COMMAND_OPTIONS(load_options), .words_min = 1, .run = run_load},
     {.name = NULL},
 };

@@ -15,6 +15,7 @@ void fields_close(struct fields *f)
 {
     for (unsigned i = 0; i < f->column_count; i++) {
         free(f->columns[i]);
+        free(f->types[i]);
     }
     for (unsigned i = 0; i < f->count; i++) {
         free(f->names[i]);
@@ -24,14 +25,15 @@ void fields_close(struct fields *f)
 
 int fields_add_column(struct fields *f, const char *name, const char *type, struct error *e)
 {
-    if (f->column_count == INSERT_COLUMNS_MAX) {
-        return error_set(e, Q_TOO_BIG, "more than %d columns", INSERT_COLUMNS_MAX);
+    if (f->column_count == FIELDS_COLUMNS_MAX) {
+        return error_set(e, Q_TOO_BIG, "the table would have more than %d columns", FIELDS_COLUMNS_MAX);
     }
     /* SQLite's rule for the affinity TEXT */
     f->holds_text[f->column_count] = strcasestr(type, "INT") == NULL &&
                                      (strcasestr(type, "CHAR") != NULL || strcasestr(type, "CLOB") != NULL ||
                                       strcasestr(type, "TEXT") != NULL);
     f->holds_blobs[f->column_count] = strcasestr(type, "BLOB") != NULL;
+    f->types[f->column_count] = memory_or_end(strdup(type));
     f->columns[f->column_count++] = memory_or_end(strdup(name));
     return 0;
 }
@@ -137,18 +139,28 @@ static bool keep_column(struct fields *f, const char *name)
     return true;
 }
 
-static int take(struct fields *f, const char *name, char **ret_missing, struct error *e)
+static bool is_among(const char *name, const char *const *names, unsigned count)
+{
+    while (count > 0 && strcasecmp(names[count - 1], name) != 0) {
+        count--;
+    }
+    return count > 0;
+}
+
+/* NAME is one of the COUNT NAMES of an object. */
+static int take(struct fields *f, const char *name, const char *type, const char *const *names,
+                unsigned count, struct error *e)
 {
     size_t max = strlen(name) + SUFFIX_MAX;
 
     if (keep_column(f, name)) {
         return 0;
     }
-    int column = fields_find_column(f, name), other = column, rv;
+    int column = fields_find_column(f, name), other = column, rv = 0;
     char *numbered = memory_or_end(malloc(max));
     /* name_2 is there if the two have met before, perhaps in another file. */
     snprintf(numbered, max, "%s", name);
-    for (unsigned i = 2; other >= 0; i++) {
+    for (unsigned i = 2; other >= 0 || (i > 2 && is_among(numbered, names, count)); i++) {
         snprintf(numbered, max, "%s_%u", name, i);
         other = fields_find_column(f, numbered);
         if (is_free(f, other) && is_exact(f, other, numbered)) {
@@ -156,28 +168,25 @@ static int take(struct fields *f, const char *name, char **ret_missing, struct e
         }
     }
     column = other >= 0 ? other : fields_column(f, name) < 0 ? column : -1; /* once apart, always apart */
-    if (is_free(f, column)) {
-        rv = set_column(f, name, column, e);
-        free(numbered);
-        return rv;
+    if (!is_free(f, column)) {
+        column = (int)f->column_count;
+        rv = fields_add_column(f, numbered, type, e);
     }
-    *ret_missing = numbered;
-    return 0;
+    free(numbered);
+    return rv == 0 ? set_column(f, name, column, e) : rv;
 }
 
-int fields_match(struct fields *f, const char *const *names, unsigned count, char **ret_missing,
-                 unsigned *ret_field, struct error *e)
+int fields_match(struct fields *f, const char *const *names, const char *const *types, unsigned count,
+                 struct error *e)
 {
     int rv = 0;
 
-    *ret_missing = NULL;
     f->object++;
     for (unsigned i = 0; i < count; i++) {
         take_exact(f, names[i]);
     }
-    for (unsigned i = 0; rv == 0 && *ret_missing == NULL && i < count; i++) {
-        rv = take(f, names[i], ret_missing, e);
-        *ret_field = i;
+    for (unsigned i = 0; rv == 0 && i < count; i++) {
+        rv = take(f, names[i], types != NULL ? types[i] : "", names, count, e);
     }
     return rv;
 }

@@ -10,8 +10,11 @@
 
 #include "node/cli/import/insert.h"
 
+enum { FIELDS_COLUMNS_MAX = INSERT_COLUMNS_MAX - 1 }; /* of a table: its rowid is read with them */
+
 struct fields {
     char *columns[INSERT_COLUMNS_MAX];   /* of the table */
+    char *types[INSERT_COLUMNS_MAX];     /* that they are declared with */
     bool holds_text[INSERT_COLUMNS_MAX]; /* the column makes texts of numbers */
     bool holds_blobs[INSERT_COLUMNS_MAX];
     bool has_default[INSERT_COLUMNS_MAX]; /* other than NULL */
@@ -28,7 +31,7 @@ void fields_init(struct fields *f);
 void fields_close(struct fields *f);
 
 /* A column that the table has, with the TYPE that it was declared with. Errors: Q_TOO_BIG more than
- * INSERT_COLUMNS_MAX. */
+ * FIELDS_COLUMNS_MAX. */
 int fields_add_column(struct fields *f, const char *name, const char *type, struct error *e);
 /* What VALUE is in the column: 1.50 stays that where it becomes text, and x'00' is a blob among blobs. */
 struct insert_value fields_value(const struct fields *f, unsigned column, const struct insert_value *value);
@@ -37,11 +40,10 @@ int fields_find_column(const struct fields *f, const char *name);
 /* COLUMN is for the key alone, whose field is NAME; NULL: for no field. Errors: as fields_match(). */
 int fields_reserve(struct fields *f, int column, const char *name, struct error *e);
 
-/* Gives each of the COUNT fields of an object a column. Where field RET_FIELD has none, RET_MISSING is the
- * name of the one to add, to be freed by the caller, who calls again then. Else it is NULL. Errors: Q_TOO_BIG
- * more than INSERT_COLUMNS_MAX fields. */
-int fields_match(struct fields *f, const char *const *names, unsigned count, char **ret_missing,
-                 unsigned *ret_field, struct error *e);
+/* Gives each of the COUNT fields of an object a column, and adds those that are missing, with the TYPES of
+ * their fields (NULL: none). Errors: Q_TOO_BIG too many fields or columns. */
+int fields_match(struct fields *f, const char *const *names, const char *const *types, unsigned count,
+                 struct error *e);
 
 /* The column of a field that has one, else -1. */
 int fields_column(struct fields *f, const char *name);

@@ -7,6 +7,7 @@
 #include "node/cli/clock.h"
 #include "node/cli/net/cluster_view.h"
 #include "node/cli/sql/sql_result.h"
+#include "storage/commands/command.h"
 
 enum {
     BATCH_ROWS = 256,
@@ -187,11 +188,13 @@ int import_drain(struct import *im, struct error *e)
 int import_ask(struct import *im, const struct buf *body, json_t **ret_results, unsigned *ret_attempts,
                struct error *e)
 {
-    const struct client_request request = {.method = "POST",
-                                           .target = "/db/request?transaction&level=linearizable",
-                                           .body = body->data,
-                                           .len = body->len,
-                                           .policy = CLIENT_REPEATABLE};
+    const struct client_request request = {
+        .method = "POST",
+        .target = "/db/request?transaction&level=linearizable",
+        .body = body->data,
+        .len = body->len,
+        .headers = {insert_is_packed(body) ? "Content-Type: " COMMAND_MEDIA_TYPE : NULL},
+        .policy = CLIENT_REPEATABLE};
     struct client_response response;
     int rv = client_call(im->client, &request, &response, e);
 
@@ -219,7 +222,7 @@ int import_statement(struct import *im, json_t **ret_results, struct error *e, c
 
     buf_init(&body, INSERT_BODY_MAX);
     va_start(args, format);
-    int rv = insert_statement(&body, e, format, args);
+    int rv = insert_statement_of(&body, e, format, args);
     va_end(args);
     rv = rv == 0 ? import_ask(im, &body, ret_results, NULL, e) : rv;
     buf_close(&body);
@@ -232,21 +235,4 @@ int import_wrote(struct import *im, unsigned rows, size_t input_bytes, struct er
     loader_count(im->loader, rows, input_bytes);
     int rv = turn(im, 0, e);
     return rv == 0 ? keep_pace(im, e) : rv;
-}
-
-const json_t *import_result_row(const json_t *results, size_t row)
-{
-    return json_array_get(json_object_get(json_array_get(results, 0), "values"), row);
-}
-
-int import_look_at_table(struct import *im, struct error *e)
-{
-    json_t *results;
-    int rv = import_statement(im, &results, e, "SELECT EXISTS (SELECT 1 FROM %w)", im->table);
-
-    if (rv == 0) {
-        im->table_has_rows = json_integer_value(json_array_get(import_result_row(results, 0), 0)) != 0;
-        json_decref(results);
-    }
-    return rv;
 }

@@ -1,9 +1,11 @@
 /* import: files of rows into a table and a namespace. */
 #include <inttypes.h>
 #include <jansson.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "node/cli/answer.h"
@@ -11,8 +13,10 @@
 #include "node/cli/command.h"
 #include "node/cli/import/copy_command.h"
 #include "node/cli/import/import.h"
+#include "node/cli/memory.h"
 #include "node/cli/net/cluster_view.h"
 #include "node/cli/records/records_options.h"
+#include "storage/commands/utf8.h"
 
 enum { DEPTH = 8, JOBS_PER_PLACE = 4, ATTEMPT_MS = 1500, NODE_MS = 10000 };
 
@@ -28,6 +32,7 @@ static const struct args_option options[] = {
     {"namespace", ARGS_TEXT, "NS", .help = "key-value namespace for the entries"},
     {"key", ARGS_TEXT, "FIELD", .help = "field that is the key; not for deb822"},
     {"append", .help = "without --key: add all rows, even if the file was imported already"},
+    {"replace", .help = "delete the rows that an earlier import of this file added, then add all"},
     {"limit", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "read at most N rows, objects or stanzas"},
     {"rate", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "write at most N rows and entries a second"},
     {"connections", ARGS_NUMBER, "N", "16", 1, 1024,
@@ -77,6 +82,9 @@ static int check(const struct args *a, struct request *r, struct error *e)
     if (read_path(a, r, e) != 0 || records_options_read(a, &r->reading, e) != 0) {
         return (int)e->code;
     }
+    if (args_flag(a, "append") && args_flag(a, "replace")) {
+        return error_set(e, Q_INVALID, "give --append or --replace, not both");
+    }
     return args_flag(a, "append") && args_given(a, "key")
                ? error_set(e, Q_INVALID,
                            "--append is for imports without --key: rows of a key replace each other")
@@ -85,7 +93,7 @@ static int check(const struct args *a, struct request *r, struct error *e)
 
 static int check_script(const struct args *a, const struct request *r, struct error *e)
 {
-    static const char *const of_rows[] = {"namespace", "key", "append", "limit", "rate"};
+    static const char *const of_rows[] = {"namespace", "key", "append", "replace", "limit", "rate"};
 
     for (unsigned i = 0; i < sizeof of_rows / sizeof of_rows[0]; i++) {
         if (args_given(a, of_rows[i])) {
@@ -154,6 +162,7 @@ static void print_totals(const struct import *im, bool json, bool failed)
 {
     const struct loader_totals *t = loader_totals(im->loader);
     double seconds = (double)(clock_us() - im->begin_us) / 1e6, gap_ms = (double)t->longest_gap_us / 1000;
+    uint64_t replaced = t->replaced + im->replaced;
     double rate = seconds > 0 ? (double)t->rows / seconds : 0;
 
     if (json) {
@@ -162,7 +171,7 @@ static void print_totals(const struct import *im, bool json, bool failed)
             (json_int_t)im->rows, "kv_entries", (json_int_t)im->entries, "acknowledged", (json_int_t)t->rows,
             "retried", (json_int_t)t->retried, "longest_gap_ms", gap_ms, "seconds", seconds,
             "rows_per_second", rate, "bytes", (json_int_t)t->bytes, "skipped", (json_int_t)im->skipped,
-            "present", (json_int_t)im->present, "replaced", (json_int_t)t->replaced);
+            "present", (json_int_t)im->present, "replaced", (json_int_t)replaced);
         json_dumpf(root, stdout, JSON_COMPACT | JSON_REAL_PRECISION(6));
         putchar('\n');
         json_decref(root);
@@ -177,7 +186,7 @@ static void print_totals(const struct import *im, bool json, bool failed)
     printf("acknowledged  %" PRIu64 "\n", t->rows);
     print_count("present", im->present, "");
     print_count("skipped", im->skipped, "");
-    print_count("replaced", t->replaced, t->replaced_more ? " or more" : "");
+    print_count("replaced", replaced, t->replaced_more ? " or more" : "");
     print_count("retried", t->retried, "");
     printf("longest gap   %.1f ms\n", gap_ms);
     printf("rows/s        %.0f\n", rate);
@@ -235,7 +244,7 @@ static int write_records(struct import *im, const struct args *a, struct records
     im->rate = (uint64_t)args_number(a, "rate");
     im->begin_us = clock_us();
     im->skipped = records->skipped;
-    if (!args_flag(a, "append")) { /* which begins anew each time */
+    if (!im->append) { /* which begins anew each time */
         tell_when_interrupted();
     }
     progress_init(&im->progress, stderr, isatty(STDERR_FILENO), (uint64_t)args_number(a, "progress"),
@@ -244,7 +253,7 @@ static int write_records(struct import *im, const struct args *a, struct records
         rv = look_at_namespace(im, e);
     }
     if (rv == 0) {
-        rv = import_records(im, records, args_text(a, "key"), args_flag(a, "append"), e);
+        rv = import_records(im, records, args_text(a, "key"), e);
     }
     progress_end(&im->progress);
     print_totals(im, args_flag(a, "json"), rv != 0);
@@ -297,10 +306,53 @@ static int run_script(const struct args *a, const struct request *r, FILE *from,
     return 0;
 }
 
+/* Bytes beyond ASCII as %XX: a name need not be UTF-8, and a note in the cluster must be. */
+static void put_noted(struct buf *to, const char *text)
+{
+    bool is_utf8 = utf8_valid(text, strlen(text));
+
+    for (const unsigned char *p = (const unsigned char *)text; *p != 0; p++) {
+        buf_printf(to, is_utf8 || *p < 0x80 ? "%c" : "%%%02X", *p);
+    }
+}
+
+/* Sets im->path and im->options, which point into NOTED. */
+static void describe_file(struct import *im, const struct args *a, const char *path, struct buf *noted)
+{
+    static const struct args_option reading[] = {{.name = "format"}, RECORDS_OPTIONS};
+    char real[PATH_MAX];
+    struct stat st;
+
+    if (strcmp(path, "-") != 0 && realpath(path, real) != NULL && stat(real, &st) == 0 &&
+        S_ISREG(st.st_mode)) {
+        put_noted(noted, real);
+    }
+    buf_put_u8(noted, 0);
+    size_t at = noted->len;
+    for (unsigned i = 0; i < sizeof reading / sizeof reading[0]; i++) {
+        const char *name = reading[i].name, *value;
+
+        if (args_given(a, name) && strcmp(name, "skip-bad") != 0) { /* which changes no value */
+            buf_printf(noted, "%s--%s", noted->len > at ? " " : "", name);
+            for (unsigned k = 0; (value = args_value(a, name, k)) != NULL; k++) {
+                buf_put_u8(noted, ' ');
+                put_noted(noted, value);
+            }
+        }
+    }
+    buf_put_u8(noted, 0);
+    done_or_end(noted->failed == Q_OK);
+    im->path = (const char *)noted->data;
+    im->options = im->path + at;
+}
+
 static int run(const struct args *a, struct error *e)
 {
+    struct buf noted = {.max = SIZE_MAX};
     struct import im = {.table = args_text(a, "table"),
                         .ns = args_text(a, "namespace"),
+                        .append = args_flag(a, "append"),
+                        .replace = args_flag(a, "replace"),
                         .limit = UINT64_MAX,
                         .skip_bad = args_flag(a, "skip-bad")};
     struct request r = {0};
@@ -322,9 +374,11 @@ static int run(const struct args *a, struct error *e)
         rv = run_script(a, &r, input.from, e);
     } else {
         im.bytes_total = input.bytes;
+        describe_file(&im, a, r.path, &noted);
         rv = records_open(&input, named, &r.reading, &records, e);
         rv = rv == 0 ? load(&im, a, records, e) : rv;
     }
+    buf_close(&noted);
     records_free(records);
     text_input_close(&input);
     return rv;
@@ -338,7 +392,7 @@ const struct command import_commands[] = {
      "\n"
      "With --key, a row or entry replaces the one with the same key. Without, rows are added,\n"
      "unless this file was imported already: to complete an interrupted import, repeat the\n"
-     "command.\n"
+     "command. To import it again with other options, or after correcting it, add --replace.\n"
      "\n"
      "SQL runs as one transaction. Of an SQLite file, all tables are added, or those that --table\n"
      "names; they must not exist yet. Views are left out.\n",

@@ -1,93 +1,19 @@
-/* Records without a key as rows of a table, each once.
+/* Records without a key as rows of a table, each once (history.h), in the order of the file.
  *
- * Nothing in a table shows which rows came from which file, and they may be changed or deleted later. So the
- * table _imports has a row for each file: how many of its records were added, and their digest. It changes in
- * the transaction that adds them:
- *
- *     digest in _imports is that of the records before?  ->  set the digest behind the new rows, add them
- *                                                 else:  ->  fail, and change nothing
- *
- * So a request may be repeated, an import that was interrupted goes on behind its last row, also if the rest
- * of the file was corrected or has grown, and a file is not added twice unless --append is given. One request
- * follows the other: rows come in the order of the file.
- *
- * A table that import makes has the column _line, which numbers its rows, and gets a column for each new
- * field. Other tables must have them. */
+ * One batch follows the other, and each is a transaction of some milliseconds. While a thread sends one, the
+ * next is read. A table that import creates has the column _line, which numbers its rows, and gets a column
+ * for each new field. Other tables must have them. */
 #include <inttypes.h>
-#include <sodium.h>
+#include <pthread.h>
 #include <string.h>
 
-#include "node/cli/import/import.h"
+#include "node/cli/import/history.h"
 #include "node/cli/memory.h"
 
-/* ---- the digest of records ---- */
-
-/* It tells whether the first N records of two files are equal, whatever their formats are. It goes over names
- * and values. A number counts as it is written, so the type that a column gets from a later record changes
- * nothing. */
-enum { RECORD_DIGEST_TEXT = 65 };
-
-/* With its length, so that no two lists of texts are the same bytes. */
-static void put(crypto_hash_sha256_state *d, char kind, const void *p, size_t n)
-{
-    uint64_t len = n;
-    char head[1 + sizeof len] = {kind};
-
-    memcpy(head + 1, &len, sizeof len);
-    crypto_hash_sha256_update(d, (const uint8_t *)head, sizeof head);
-    crypto_hash_sha256_update(d, p, n);
-}
-
-static void digest_add(crypto_hash_sha256_state *d, const struct record *record)
-{
-    put(d, 'r', NULL, 0);
-    for (unsigned i = 0; i < record->count; i++) {
-        const struct insert_value *v = &record->values[i];
-        size_t begin = 0, end = v->text != NULL ? v->len : 0;
-
-        while (begin < end && v->text[begin] == ' ') {
-            begin++;
-        }
-        while (begin < end && v->text[end - 1] == ' ') {
-            end--;
-        }
-        put(d, 'n', record->names[i], strlen(record->names[i]));
-        if (v->type == INSERT_NULL || (v->text != NULL && begin == end)) {
-            put(d, '0', NULL, 0);
-        } else if (v->text != NULL) {
-            put(d, 't', v->text + begin, end - begin);
-        } else if (v->type == INSERT_INTEGER) {
-            put(d, 'i', &v->integer, sizeof v->integer);
-        } else {
-            put(d, 'd', &v->real, sizeof v->real);
-        }
-    }
-}
-
-/* The digest of the records so far, as hex digits; more may follow. */
-static void digest_text(crypto_hash_sha256_state d, char ret_text[RECORD_DIGEST_TEXT])
-{
-    uint8_t digest[crypto_hash_sha256_BYTES];
-
-    crypto_hash_sha256_final(&d, digest);
-    sodium_bin2hex(ret_text, RECORD_DIGEST_TEXT, digest, sizeof digest);
-}
-
-/* ---- the import ---- */
-
-enum { BATCH_ROWS = 4000, BATCH_BYTES = 512 * 1024 };
-
-struct entry { /* of _imports */
-    int64_t number;
-    uint64_t records;
-    char digest[RECORD_DIGEST_TEXT];
-};
-
-/* How far the file was read. */
-struct position {
-    struct records_place place; /* of the next record */
-    crypto_hash_sha256_state digest;
-    uint64_t records;
+enum {
+    BATCH_ROWS = 4000,
+    BATCH_BYTES = 512 * 1024,
+    PACKED_LEAST = 1000, /* values of a batch; SQLite compiles a statement with fewer quickly */
 };
 
 /* Columns of the table, with a value for each. */
@@ -96,457 +22,396 @@ struct row {
     struct insert_value values[INSERT_COLUMNS_MAX];
 };
 
+struct batch {
+    struct history_position end;
+    bool is_last;
+    unsigned rows;
+    uint64_t first_line;
+    size_t bytes; /* of input */
+    struct history_rowids ids;
+};
+
+/* A batch on its way. */
+struct sending {
+    struct import *im;
+    struct batch batch;
+    struct buf body;
+    bool packed;
+    unsigned attempts;
+    struct error failed;
+};
+
 struct once {
     struct import *im;
     struct records *from;
-    bool append;
-    bool made;     /* import has made the table */
+    struct destination table;
+    struct history history;
     bool by_order; /* the file has no names, and its fields go to the columns in their order */
-    struct fields fields;
-    struct entry entry;               /* of this file, as it is in the database */
-    bool continues;                   /* the entry is that of an earlier import, and its records stay known */
-    struct position begin, done, now; /* of the file, of what is in the table, and with the batch */
-    /* The batch: */
-    struct row row; /* the last one that was read */
-    unsigned columns[INSERT_COLUMNS_MAX], column_count;
-    const char *names[INSERT_COLUMNS_MAX]; /* of these columns */
-    unsigned most;                         /* rows */
-    uint64_t first_line;
-    size_t bytes;
+    struct history_position begin, done; /* of the file; of what is in the table */
+    uint64_t packs_from;                 /* the first record that may be in a packed batch */
+    unsigned most;                       /* rows of a batch */
+    /* The batch that is read: */
+    struct batch batch;
+    struct insert insert;
+    struct row row;                         /* the last one */
+    unsigned column_of[INSERT_COLUMNS_MAX]; /* each of its fields */
+    unsigned columns[INSERT_COLUMNS_MAX];   /* of the INSERT */
+    const char *names[INSERT_COLUMNS_MAX];  /* of these */
+    struct insert_value values[INSERT_COLUMNS_MAX];
 };
-
-/* ---- which file this is ---- */
-
-/* The entries of the table, each behind the value of "has the table rows?", at least one row. One SELECT: an
- * import at the same time writes rows and entry at once. Who has emptied the table wants its files again. */
-static int list_entries(struct once *x, json_t **ret_results, struct error *e)
-{
-    const char *table = x->im->table;
-    int rv = import_statement(x->im, NULL, e,
-                              "CREATE TABLE IF NOT EXISTS _imports (tbl TEXT COLLATE NOCASE, n INTEGER, "
-                              "records INTEGER, digest TEXT, time TEXT, PRIMARY KEY (tbl, n)) WITHOUT ROWID");
-
-    rv = rv == 0 ? import_statement(x->im, NULL, e,
-                                    "DELETE FROM _imports WHERE tbl = %Q AND NOT EXISTS (SELECT 1 FROM %w)",
-                                    table, table)
-                 : rv;
-    return rv == 0 ? import_statement(x->im, ret_results, e,
-                                      "SELECT EXISTS (SELECT 1 FROM %w), n, records, digest, time FROM "
-                                      "(SELECT 1) LEFT JOIN _imports ON tbl = %Q ORDER BY records, n",
-                                      table, table)
-                   : rv;
-}
-
-static int64_t integer_at(const json_t *row, size_t i)
-{
-    return json_integer_value(json_array_get(row, i));
-}
-
-static const char *text_at(const json_t *row, size_t i)
-{
-    const char *text = json_string_value(json_array_get(row, i));
-    return text != NULL ? text : "";
-}
-
-static void set_place(const struct once *x, struct position *p, uint64_t records)
-{
-    p->place = x->from->place;
-    p->place.at = ftello(x->from->from);
-    p->records = records;
-}
-
-/* Looks for the entry with the most records that are the first ones of this file: it becomes x->entry, and
- * x->done is behind them. ENTRIES are sorted by their records. RET_TIME: when it was written; borrowed. */
-static int find_entry(struct once *x, const json_t *entries, const char **ret_time, struct error *e)
-{
-    const json_t *row = import_result_row(entries, 0);
-    crypto_hash_sha256_state d;
-    char digest[RECORD_DIGEST_TEXT];
-    struct record record;
-    size_t at = 0;
-    bool end = false;
-    int rv = 0;
-
-    crypto_hash_sha256_init(&d);
-    for (uint64_t n = 1; row != NULL; n++) {
-        rv = records_next(x->from, &record, &end, e);
-        if (rv != 0 || end) {
-            break;
-        }
-        digest_add(&d, &record);
-        for (; row != NULL && integer_at(row, 2) <= (int64_t)n; row = import_result_row(entries, ++at)) {
-            digest_text(d, digest);
-            if (strcmp(text_at(row, 3), digest) == 0) {
-                x->entry = (struct entry){.number = integer_at(row, 1), .records = n};
-                memcpy(x->entry.digest, digest, sizeof digest);
-                *ret_time = text_at(row, 4);
-                set_place(x, &x->done, n);
-                x->done.digest = d;
-            }
-        }
-    }
-    return rv == (int)Q_INVALID ? 0 : rv; /* a record that cannot be read is met again */
-}
-
-/* Finds this file's entry among those of the table, or takes the next number. */
-static int choose_entry(struct once *x, struct error *e)
-{
-    const char *time = "", *table = x->im->table;
-    const json_t *row;
-    json_t *results;
-    int64_t last = 0;
-    int rv = list_entries(x, &results, e);
-
-    if (rv != 0) {
-        return rv;
-    }
-    for (size_t i = 0; (row = import_result_row(results, i)) != NULL; i++) {
-        last = integer_at(row, 1) > last ? integer_at(row, 1) : last;
-    }
-    bool has_rows = integer_at(import_result_row(results, 0), 0) != 0;
-    x->entry = (struct entry){.number = last + 1};
-    x->done = x->begin;
-    rv = records_return(x->from, &x->begin.place, e);
-    if (rv == 0 && has_rows && !x->append) {
-        rv = x->made && last == 0
-                 ? error_set(
-                       e, Q_CONFLICT,
-                       "table %s has rows of an import, and _imports does not tell of which file (was it "
-                       "renamed, or filled by release 0.1?): use --append to add all rows of this one",
-                       table)
-                 : find_entry(x, results, &time, e);
-    }
-    x->continues = x->entry.records > 0;
-    if (rv == 0 && x->continues) {
-        x->im->present_bytes = (uint64_t)x->done.place.at;
-        x->im->present = x->entry.records < x->im->limit ? x->entry.records : x->im->limit;
-        progress_note("%" PRIu64 " records of this file were added to table %s before (%s UTC): only others "
-                      "are added now (--append adds all again)",
-                      x->entry.records, table, time);
-    } else if (rv == 0 && last > 0) {
-        progress_note("table %s has rows already: all rows of this file are added", table);
-    }
-    json_decref(results);
-    return rv;
-}
 
 /* ---- columns ---- */
 
-int import_read_columns(struct import *im, struct fields *fields, struct error *e)
-{
-    json_t *results;
-    const json_t *row;
-    int rv = import_statement(im, &results, e, "PRAGMA table_info(%w)", im->table);
-
-    if (rv != 0) {
-        return rv;
-    }
-    for (size_t i = 0; rv == 0 && (row = import_result_row(results, i)) != NULL; i++) {
-        rv = json_is_string(json_array_get(row, 1))
-                 ? fields_add_column(fields, text_at(row, 1), text_at(row, 2), e)
-                 : error_set(e, Q_CORRUPT, "a column without a name");
-        if (rv == 0) {
-            fields->has_default[i] = json_is_string(json_array_get(row, 4));
-        }
-    }
-    json_decref(results);
-    return rv;
-}
-
 /* "id, name, town" */
-static void list_columns(const struct fields *f, char *to, size_t max)
+static void list_columns(const struct destination *t, char *to, size_t max)
 {
     size_t n = 0;
 
     to[0] = 0;
-    for (unsigned i = 0; i < f->column_count && n < max; i++) {
-        n += (size_t)snprintf(to + n, max - n, "%s%s", i > 0 ? ", " : "", f->columns[i]);
+    for (unsigned i = 0; i < t->existing && n < max; i++) {
+        n += (size_t)snprintf(to + n, max - n, "%s%s", i > 0 ? ", " : "", t->fields.columns[i]);
     }
 }
 
-static int no_column(const struct once *x, const struct record *record, const char *name, struct error *e)
+/* Q_INVALID if the table is not import's, and lacks a column. */
+static int check_columns(struct once *x, struct error *e)
 {
+    struct destination *t = &x->table;
+    const struct record *known = &x->from->columns;
+    bool any = known->count == 0;
     char list[300];
-    bool any = false;
 
-    list_columns(&x->fields, list, sizeof list);
-    for (unsigned i = 0; i < record->count; i++) {
-        any = any || fields_find_column(&x->fields, record->names[i]) >= 0;
+    if (t->existing == 0 || t->line >= 0 || t->fields.column_count == t->existing) {
+        return 0;
     }
-    return error_set(
-        e, Q_INVALID, "table %s has no column \"%s\" (it has %s)%s", x->im->table, name, list,
-        any || x->from->columns.count == 0 ? "" : "; if the file has no column names, give --header 0");
+    list_columns(t, list, sizeof list);
+    for (unsigned i = 0; i < known->count; i++) {
+        any = any || fields_column(&t->fields, known->names[i]) < (int)t->existing;
+    }
+    return error_set(e, Q_INVALID, "table %s has no column \"%s\" (it has %s)%s", x->im->table,
+                     t->fields.columns[t->existing], list,
+                     any ? "" : "; if the file has no column names, give --header 0");
 }
 
-/* Finds the columns for the fields of RECORD, and makes those that are missing. */
-static int match_columns(struct once *x, const struct record *record, struct error *e)
+static int match_fields(struct once *x, const struct record *record, struct error *e)
 {
-    char *missing = NULL;
-    unsigned field;
-    int rv;
+    int rv = fields_match(&x->table.fields, record->names, record->types, record->count, e);
 
-    do {
-        rv = fields_match(&x->fields, record->names, record->count, &missing, &field, e);
-        if (missing != NULL) {
-            rv = x->made ? import_add_column(x->im, &x->fields, missing,
-                                             record->types != NULL ? record->types[field] : "", e)
-                         : no_column(x, record, record->names[field], e);
-            free(missing);
-        }
-    } while (rv == 0 && missing != NULL);
+    for (unsigned i = 0; rv == 0 && i < record->count; i++) {
+        x->column_of[i] = (unsigned)fields_column(&x->table.fields, record->names[i]);
+    }
     return rv;
 }
 
-/* Reads the columns of the table, which it makes unless it is there, and looks whether the file fits. */
-static int find_columns(struct once *x, struct error *e)
+/* Finds the columns for a file whose records all have the same fields. */
+static int match_file(struct once *x, struct error *e)
 {
-    const struct record *columns = &x->from->columns;
-    struct fields *f = &x->fields;
-    int rv = import_read_columns(x->im, f, e);
+    const struct record *known = &x->from->columns;
+    const struct destination *t = &x->table;
+    unsigned first = t->line >= 0;
 
-    if (rv == 0 && f->column_count == 0) {
-        rv = import_statement(x->im, NULL, e, "CREATE TABLE IF NOT EXISTS %w (%w INTEGER PRIMARY KEY)",
-                              x->im->table, IMPORT_LINE_COLUMN);
-        rv = rv == 0 ? import_read_columns(x->im, f, e) : rv;
-    }
-    if (rv != 0) {
-        return rv;
-    }
-    int line = fields_find_column(f, IMPORT_LINE_COLUMN);
-    fields_reserve(f, line, NULL, e);
-    x->made = line >= 0;
-    x->by_order = x->from->unnamed && f->column_count > x->made && columns->count > 0 &&
-                  fields_find_column(f, columns->names[0]) < 0;
+    x->by_order = x->from->unnamed && t->existing > first && known->count > 0 &&
+                  fields_find_column(&t->fields, known->names[0]) < 0;
     if (!x->by_order) {
-        return match_columns(x, columns, e);
+        return match_fields(x, known, e);
     }
-    return columns->count + x->made == f->column_count
-               ? 0
-               : error_set(e, Q_INVALID, "the file has %u columns without names, and table %s has %u",
-                           columns->count, x->im->table, f->column_count - x->made);
+    for (unsigned i = 0; i < known->count; i++) {
+        x->column_of[i] = first + i;
+    }
+    return 0;
+}
+
+/* Creates what the table lacks, if it may. */
+static int fit_table(struct once *x, struct error *e)
+{
+    const struct destination *t = &x->table;
+    unsigned fields = x->from->columns.count, columns = t->existing - (t->line >= 0);
+
+    if (x->by_order && fields != columns) {
+        return error_set(e, Q_INVALID, "the file has %u columns without names, and table %s has %u", fields,
+                         x->im->table, columns);
+    }
+    int rv = check_columns(x, e);
+    return rv == 0 ? destination_create(&x->table, x->from, e) : rv;
 }
 
 /* Sets x->row to that of RECORD. It has all columns but those whose default it leaves to the table. */
 static int make_row(struct once *x, const struct record *record, struct error *e)
 {
-    struct insert_value values[INSERT_COLUMNS_MAX];
-    bool given[INSERT_COLUMNS_MAX] = {false};
-    struct fields *f = &x->fields;
+    const struct fields *f = &x->table.fields;
     struct row *row = &x->row;
-    int rv = x->by_order ? 0 : match_columns(x, record, e);
+    bool given[INSERT_COLUMNS_MAX];
+    int rv = x->from->columns.count == 0 ? match_fields(x, record, e) : 0;
 
     if (rv != 0) {
         return rv;
     }
+    memset(given, false, f->column_count);
     for (unsigned i = 0; i < record->count; i++) {
-        unsigned column = x->by_order ? i + x->made : (unsigned)fields_column(f, record->names[i]);
-        values[column] = fields_value(f, column, &record->values[i]);
-        given[column] = true;
+        x->values[x->column_of[i]] = fields_value(f, x->column_of[i], &record->values[i]);
+        given[x->column_of[i]] = true;
     }
     row->count = 0;
     for (unsigned i = 0; i < f->column_count; i++) {
         if (given[i] || !f->has_default[i]) {
-            row->values[row->count] = given[i] ? values[i] : (struct insert_value){.type = INSERT_NULL};
+            row->values[row->count] = given[i] ? x->values[i] : (struct insert_value){.type = INSERT_NULL};
             row->columns[row->count++] = i;
         }
     }
     return 0;
 }
 
-/* ---- batches ---- */
+/* ---- reading ---- */
 
-static int add_statement(struct buf *body, struct error *e, const char *format, ...)
-{
-    va_list args;
-
-    va_start(args, format);
-    int rv = insert_statement(body, e, format, args);
-    va_end(args);
-    return rv;
-}
-
-static int make_body(struct once *x, const char *digest, struct buf *body, struct error *e)
-{
-    const char *table = x->im->table;
-    int64_t number = x->entry.number;
-    int rv = 0;
-
-    if (x->continues) { /* the shorter file may come again, too */
-        rv = add_statement(
-            body, e,
-            "INSERT INTO _imports SELECT tbl, (SELECT max(n) + 1 FROM _imports WHERE tbl = %Q), "
-            "records, digest, time FROM _imports WHERE tbl = %Q AND n = %d",
-            table, table, number);
-    }
-    /* n cannot be NULL. */
-    rv = rv == 0 ? add_statement(
-                       body, e,
-                       "INSERT INTO _imports (tbl, n, records, digest, time) VALUES (%Q, CASE WHEN "
-                       "ifnull((SELECT digest FROM _imports WHERE tbl = %Q AND n = %d), '') = %Q THEN %d "
-                       "END, %d, %Q, datetime()) ON CONFLICT (tbl, n) DO UPDATE SET records = "
-                       "excluded.records, digest = excluded.digest, time = excluded.time",
-                       table, table, number, x->entry.digest, number, (int64_t)x->now.records, digest)
-                 : rv;
-    return rv == 0 ? insert_finish(&x->im->insert, INSERT_ROWS, body, e) : rv;
-}
-
-/* RET_OURS: false if another import has changed the entry. */
-static int send_batch(struct once *x, const char *digest, bool *ret_ours, struct error *e)
-{
-    json_t *results;
-    unsigned attempts = 0;
-    struct buf body;
-    int rv;
-
-    buf_init(&body, INSERT_BODY_MAX);
-    rv = make_body(x, digest, &body, e);
-    rv = rv == 0 ? import_ask(x->im, &body, NULL, &attempts, e) : rv;
-    buf_close(&body);
-    *ret_ours = rv == 0;
-    if (rv == (int)Q_SQL && strstr(e->text, "_imports.n") != NULL) {
-        rv = import_statement(x->im, &results, e, "SELECT digest FROM _imports WHERE tbl = %Q AND n = %d",
-                              x->im->table, x->entry.number);
-        if (rv == 0) {
-            /* An attempt whose answer was lost has done it, or another import of this file, unless both shall
-             * add it. */
-            *ret_ours = strcmp(text_at(import_result_row(results, 0), 0), digest) == 0 &&
-                        (!x->append || attempts > 1);
-            json_decref(results);
-        }
-    }
-    return rv;
-}
-
-/* Begins a batch with the row of RECORD. */
+/* Begins the INSERT with the columns of x->row. */
 static void begin_batch(struct once *x, const struct record *record)
 {
-    x->column_count = x->row.count;
     for (unsigned i = 0; i < x->row.count; i++) {
         x->columns[i] = x->row.columns[i];
-        x->names[i] = x->fields.columns[x->columns[i]];
+        x->names[i] = x->table.fields.columns[x->columns[i]];
     }
-    x->first_line = record->line;
-    insert_begin(&x->im->insert, x->im->table, x->names, x->row.count, 0, INSERT_FAIL);
+    x->batch.first_line = record->line;
+    insert_begin(&x->insert, x->im->table, x->names, x->row.count, 0, INSERT_FAIL);
 }
 
-/* Reads records into the batch. Its end is at x->now. */
-static int fill_batch(struct once *x, bool *ret_end, struct error *e)
+static void add_row(struct once *x, const struct record *record)
 {
-    struct insert *in = &x->im->insert;
-    struct record record;
-    unsigned a_second = x->im->rate < x->most ? (unsigned)x->im->rate : 0;
-    unsigned most = a_second > 0 ? a_second : x->most;
-    int rv = records_return(x->from, &x->done.place, e);
+    struct batch *b = &x->batch;
 
-    x->now = x->done;
-    x->bytes = 0;
-    *ret_end = false;
-    while (rv == 0 && x->now.records < x->im->limit && !insert_is_full(in, most, BATCH_BYTES)) {
-        rv = records_next(x->from, &record, ret_end, e);
-        rv = rv == 0 && !*ret_end ? make_row(x, &record, e) : rv;
-        if (rv != 0 || *ret_end) {
+    for (unsigned i = 0; i < x->row.count && (int)x->row.columns[i] <= x->table.rowid; i++) {
+        if ((int)x->row.columns[i] == x->table.rowid) {
+            history_note_rowid(&b->ids, &x->row.values[i]);
+        }
+    }
+    insert_add(&x->insert, x->row.values);
+    fingerprint_add(&b->end.print, record);
+    b->bytes += record->bytes;
+    b->rows++;
+}
+
+/* Reads the records behind FROM into x->batch and x->insert. */
+static int read_batch(struct once *x, const struct history_position *from, struct error *e)
+{
+    struct batch *b = &x->batch;
+    struct record record;
+    unsigned most = x->im->rate > 0 && x->im->rate < x->most ? (unsigned)x->im->rate : x->most;
+    int rv = records_return(x->from, &from->place, e);
+
+    *b = (struct batch){.end = *from};
+    while (rv == 0 && b->end.print.records < x->im->limit &&
+           (b->rows == 0 || !insert_is_full(&x->insert, most, BATCH_BYTES))) {
+        rv = records_next(x->from, &record, &b->is_last, e);
+        rv = rv == 0 && !b->is_last ? make_row(x, &record, e) : rv;
+        if (rv != 0 || b->is_last) {
             break;
         }
-        if (in->count == 0) {
+        if (b->rows == 0) {
             begin_batch(x, &record);
-        } else if (x->row.count != x->column_count ||
-                   memcmp(x->row.columns, x->columns, x->column_count * sizeof x->columns[0]) != 0) {
+        } else if (x->row.count != x->insert.columns ||
+                   memcmp(x->row.columns, x->columns, x->row.count * sizeof x->columns[0]) != 0) {
             rv = records_return(x->from, &x->from->before, e);
             break;
         }
-        insert_add(in, x->row.values);
-        x->bytes += record.bytes;
-        x->now.records++;
-        digest_add(&x->now.digest, &record);
+        add_row(x, &record);
     }
-    *ret_end = *ret_end || x->now.records >= x->im->limit;
-    set_place(x, &x->now, x->now.records);
+    b->end.place = x->from->place;
+    b->end.place.at = ftello(x->from->from);
     return rv;
 }
 
-/* The table refuses a row of the batch. Smaller batches find it. */
-static int look_for_bad_row(struct once *x, unsigned rows, struct error *e)
-{
-    struct error refused = *e;
-    const char *why = strncmp(refused.text, "statement ", 10) == 0 ? strstr(refused.text, ": ") : NULL;
+/* ---- writing ---- */
 
-    why = why != NULL ? why + 2 : refused.text;
-    if (rows > 1) {
-        x->most = rows / 2;
+static int make_body(struct once *x, struct sending *s, struct error *e)
+{
+    const struct batch *b = &s->batch;
+
+    s->batch = x->batch;
+    s->packed = x->done.print.records >= x->packs_from && b->rows * x->insert.columns >= PACKED_LEAST;
+    buf_clear(&s->body);
+    if (s->packed) {
+        insert_pack(&s->body);
+    }
+    int rv = history_put_before(&x->history, &b->end.print, &s->body, e);
+    rv = rv == 0 ? insert_finish(&x->insert, INSERT_ROWS, &s->body, e) : rv;
+    return rv == 0 ? history_put_behind(&x->history, &b->end.print, b->rows, &b->ids, &s->body, e) : rv;
+}
+
+static void *send_body(void *ctx)
+{
+    struct sending *s = ctx;
+
+    s->attempts = 0;
+    s->failed.code = (enum error_code)import_ask(s->im, &s->body, NULL, &s->attempts, &s->failed);
+    return NULL;
+}
+
+/* The table refuses a row of the batch. Smaller batches find it. */
+static int look_for_bad_row(struct once *x, const struct sending *s, struct error *e)
+{
+    const char *text = s->failed.text,
+               *why = strncmp(text, "statement ", 10) == 0 ? strstr(text, ": ") : NULL;
+
+    why = why != NULL ? why + 2 : text;
+    if (s->batch.rows > 1) {
+        x->most = s->batch.rows / 2;
         return 0;
     }
     if (!x->im->skip_bad) {
-        return error_set(e, refused.code,
+        history_stop(&x->history, e); /* the refusal says more than a failure of this would */
+        return error_set(e, Q_SQL,
                          "line %" PRIu64
                          ": %s; the rows before it are in table %s: correct the line and repeat "
                          "the command, or leave such rows out with --skip-bad",
-                         x->first_line, why, x->im->table);
+                         s->batch.first_line, why, x->im->table);
     }
-    progress_note("left out: line %" PRIu64 ": %s", x->first_line, why);
+    progress_note("left out: line %" PRIu64 ": %s", s->batch.first_line, why);
     x->im->skipped++;
-    x->done = x->now;
+    x->done = s->batch.end;
     return 0;
 }
 
-static int write_batch(struct once *x, struct error *e)
+static int begin_history(struct once *x, bool *ret_by_line, struct error *e)
 {
-    char digest[RECORD_DIGEST_TEXT];
-    unsigned rows = x->im->insert.count;
-    bool ours = false;
+    x->done = x->begin;
+    int rv = history_begin(&x->history, &x->done, ret_by_line, e);
+    x->im->replace = false; /* what the history has of this file from now on is this import's */
+    return rv == 0 ? match_file(x, e) : rv;
+}
 
-    digest_text(x->now.digest, digest);
-    int rv = send_batch(x, digest, &ours, e);
-    if (rv == (int)Q_SQL) {
-        return look_for_bad_row(x, rows, e);
-    }
-    if (rv != 0) {
-        return rv;
-    }
-    if (!ours && (!x->append || x->entry.records == 0)) {
-        return choose_entry(x, e); /* another import has written at the same time, perhaps of this file */
-    }
-    if (!ours) {
+/* Another import has written at the same time, perhaps of this file. */
+static int give_way(struct once *x, struct error *e)
+{
+    bool ignored;
+
+    if (x->im->append && x->done.print.records > 0) {
         return error_set(
             e, Q_CONFLICT,
             "another import adds this file to table %s: wait until it ends, and repeat the command",
             x->im->table);
     }
-    x->continues = false;
-    memcpy(x->entry.digest, digest, sizeof digest);
-    x->entry.records = x->now.records;
-    x->most = x->most * 2 < BATCH_ROWS ? x->most * 2 : BATCH_ROWS;
-    x->done = x->now;
-    return import_wrote(x->im, rows, x->bytes, e);
+    return begin_history(x, &ignored, e);
 }
 
-static int run(struct once *x, struct error *e)
+/* After the answer. RET_WRITTEN: the batch is in the table; else the import goes on at x->done in another
+ * way. */
+static int settle(struct once *x, const struct sending *s, bool *ret_written, struct error *e)
 {
-    bool end = false;
-    int rv = records_keep(x->from, e);
+    const struct batch *b = &s->batch;
+    enum error_code code = s->failed.code;
+    int rv = 0;
 
-    set_place(x, &x->begin, 0);
-    rv = rv == 0 ? find_columns(x, e) : rv;
-    rv = rv == 0 ? choose_entry(x, e) : rv;
-    while (rv == 0 && !end) {
-        rv = fill_batch(x, &end, e);
-        if (rv == 0 && x->im->insert.count > 0) {
-            rv = write_batch(x, e);
-        }
-        end = end && x->done.records == x->now.records; /* else some of the batch are read again */
-        x->im->read = x->done.records;
+    *ret_written = code == Q_OK;
+    if (history_has_moved(&s->failed)) {
+        /* An attempt whose answer was lost has done it, or another import of this file, unless both shall add
+         * it. */
+        rv = history_is_at(&x->history, &b->end.print, ret_written, e);
+        *ret_written = *ret_written && (!x->im->append || s->attempts > 1);
+        rv = rv == 0 && !*ret_written ? give_way(x, e) : rv;
+    } else if (s->packed && (code == Q_INVALID || code == Q_SQL)) {
+        /* Older nodes know no packed rows. And in one statement a row may come before its parent. */
+        bool unknown = code == Q_INVALID || strstr(s->failed.text, "not enough args") != NULL;
+        x->packs_from = unknown ? UINT64_MAX : b->end.print.records;
+    } else if (code == Q_SQL) {
+        rv = look_for_bad_row(x, s, e);
+    } else if (code != Q_OK) {
+        *e = s->failed;
+        rv = (int)code;
+    }
+    if (rv != 0 || !*ret_written) {
+        return rv;
+    }
+    history_advance(&x->history, &b->end.print, b->rows, &b->ids);
+    x->most = x->most * 2 < BATCH_ROWS ? x->most * 2 : BATCH_ROWS;
+    x->done = b->end;
+    return import_wrote(x->im, b->rows, b->bytes, e);
+}
+
+/* Writes x->batch, and reads the one that is to be written then. */
+static int write_batch(struct once *x, struct sending *s, struct error *e)
+{
+    struct error unread;
+    pthread_t thread;
+    bool written;
+
+    if (fit_table(x, e) != 0 || make_body(x, s, e) != 0) {
+        return (int)e->code;
+    }
+    done_or_end(pthread_create(&thread, NULL, send_body, s) == 0);
+    bool is_ready = !s->batch.is_last && read_batch(x, &s->batch.end, &unread) == 0;
+    pthread_join(thread, NULL);
+    int rv = settle(x, s, &written, e);
+    if (rv == 0 && written && s->batch.is_last) {
+        x->batch.rows = 0;
+    } else if (rv == 0 && !(written && is_ready)) {
+        rv = read_batch(x, &x->done, e);
     }
     return rv;
 }
 
-int import_once(struct import *im, struct records *from, bool append, struct error *e)
+static int write_batches(struct once *x, struct error *e)
+{
+    struct sending s = {.im = x->im, .body = {.max = INSERT_BODY_MAX}};
+    int rv = read_batch(x, &x->done, e);
+
+    while (rv == 0 && x->batch.rows > 0) {
+        rv = write_batch(x, &s, e);
+    }
+    x->im->read = x->done.print.records;
+    buf_close(&s.body);
+    return rv;
+}
+
+/* Reads the table and the file, and writes nothing. */
+static int survey(struct once *x, struct error *e)
+{
+    int rv = records_keep(x->from, e);
+
+    x->begin.place = x->from->place;
+    x->begin.place.at = ftello(x->from->from);
+    x->history.records = x->from->rows < x->im->limit ? x->from->rows : x->im->limit;
+    rv = rv == 0 ? destination_read(&x->table, x->from, e) : rv;
+    return rv != 0 ? rv
+           : x->from->columns.count > 0
+               ? match_file(x, e)
+               : destination_survey(&x->table, x->from, NULL, NULL, &x->history.records, e);
+}
+
+static int run(struct once *x, struct error *e)
+{
+    bool by_line = false;
+    int rv = survey(x, e);
+
+    if (rv != 0 || (x->history.records == 0 && x->from->columns.count == 0)) {
+        return rv != 0 ? rv : import_nothing(x->im, e);
+    }
+    /* Only a table of import's own gets columns, and only when rows come: they may have been dropped. */
+    if (x->table.existing == 0 || (x->table.line < 0 && x->from->columns.count > 0)) {
+        rv = fit_table(x, e);
+        rv = rv == 0 ? match_file(x, e) : rv;
+    } else if (x->im->replace) {
+        rv = check_columns(x, e);
+    }
+    rv = rv == 0 ? begin_history(x, &by_line, e) : rv;
+    if (rv == 0 && by_line) {
+        rv = records_return(x->from, &x->begin.place, e);
+        return rv == 0 ? import_by_line(x->im, x->from, e) : rv;
+    }
+    return rv == 0 ? write_batches(x, e) : rv;
+}
+
+int import_once(struct import *im, struct records *from, struct error *e)
 {
     struct once *x = memory_or_end(calloc(1, sizeof *x));
 
-    *x = (struct once){.im = im, .from = from, .append = append, .most = BATCH_ROWS};
-    fields_init(&x->fields);
-    crypto_hash_sha256_init(&x->begin.digest);
+    x->im = x->table.im = im;
+    x->from = from;
+    x->history = (struct history){.table = &x->table, .from = from};
+    x->most = BATCH_ROWS;
+    insert_init(&x->insert);
+    fingerprint_init(&x->begin.print);
     int rv = run(x, e);
-    fields_close(&x->fields);
+    insert_close(&x->insert);
+    destination_close(&x->table);
     free(x);
     return rv;
 }

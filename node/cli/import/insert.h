@@ -6,7 +6,11 @@
  *     rows of the table with these keys | of them those with the same values
  *
  * rqlite's parameters have no form for a text that looks like x'00' (it is taken for a blob) nor for one that
- * is not UTF-8; those go as a list of bytes and are cast back to text. */
+ * is not UTF-8; those go as a list of bytes and are cast back to text.
+ *
+ * A packed body is a command (storage/commands/command.h) in place of JSON. Its INSERT has one row of
+ * parameters, and runs for each row of values: that takes a node a fraction of the time, if it knows
+ * BATCH_RULES_2. */
 #ifndef QUORATE_NODE_CLI_IMPORT_INSERT_H
 #define QUORATE_NODE_CLI_IMPORT_INSERT_H
 
@@ -48,9 +52,8 @@ struct insert {
     const char *table, *const *names; /* of columns; borrowed until the last body is made */
     unsigned columns, key;            /* names[key] is unique in the table */
     enum insert_conflict conflict;
-    struct buf rows; /* "(?,?),(?,?)" */
-    struct buf parameters;
-    unsigned count; /* rows */
+    struct buf values; /* of all rows, as a command has them */
+    unsigned count;    /* rows */
 };
 
 /* Whether a text is x'00ff', which SQL and rqlite's parameters take for a blob. */
@@ -68,8 +71,15 @@ bool insert_is_full(const struct insert *in, unsigned rows, size_t bytes);
  * of the puts before; Q_INVALID a name that is not UTF-8. */
 int insert_finish(struct insert *in, unsigned parts, struct buf *to, struct error *e);
 
-/* Appends a statement without parameters to the body TO. In FORMAT, %w is a name as SQL quotes it, %Q a text
- * in quotes, %s what goes as it is, and %d an int64_t. Errors: as insert_finish(). */
-int insert_statement(struct buf *to, struct error *e, const char *format, va_list args);
+/* Makes BODY, which is empty, a packed one for /db/request. It takes no INSERT_COMPARISON. */
+void insert_pack(struct buf *body);
+bool insert_is_packed(const struct buf *body);
+
+/* Appends SQL. In FORMAT, %w is a name as SQL quotes it, %Q a text in quotes, %s what goes as it is, and %d
+ * an int64_t. */
+void insert_format(struct buf *sql, const char *format, ...);
+/* Appends such SQL without parameters to the body TO. Errors: as insert_finish(). */
+int insert_statement(struct buf *to, struct error *e, const char *format, ...);
+int insert_statement_of(struct buf *to, struct error *e, const char *format, va_list args);
 
 #endif

@@ -1,7 +1,5 @@
 #include "node/cli/import/fields.h"
 
-#include <stdlib.h>
-
 #include "tests/unit/test.h"
 
 /* Takes the fields of an object, up to a NULL, and makes the columns that are missing. Returns the columns,
@@ -9,21 +7,13 @@
 static const char *columns_of(struct fields *f, const char *const *names)
 {
     static char text[200];
-    char *missing;
-    unsigned count = 0, field;
+    unsigned count = 0;
     struct error e;
 
     while (names[count] != NULL) {
         count++;
     }
-    do {
-        assert_int_equal(fields_match(f, names, count, &missing, &field, &e), 0);
-        if (missing != NULL) {
-            assert_int_equal(fields_find_column(f, missing), -1);
-            assert_int_equal(fields_add_column(f, missing, "", &e), 0);
-            free(missing);
-        }
-    } while (missing != NULL);
+    assert_int_equal(fields_match(f, names, NULL, count, &e), 0);
     text[0] = 0;
     for (unsigned i = 0; names[i] != NULL; i++) {
         size_t n = strlen(text);
@@ -62,6 +52,15 @@ TEST_CASE(the_next_file_finds_the_columns_of_the_first_in_any_order)
 
     assert_string_equal(columns_of(&f, OBJECT("name")), "name_2");
     assert_string_equal(columns_of(&f, OBJECT("name", "Name")), "name_2|Name");
+    fields_close(&f);
+}
+
+TEST_CASE(a_numbered_column_does_not_take_the_name_of_a_later_field)
+{
+    static struct fields f;
+    fields_init(&f);
+
+    assert_string_equal(columns_of(&f, OBJECT("Name", "name", "name_2")), "Name|name_3|name_2");
     fields_close(&f);
 }
 

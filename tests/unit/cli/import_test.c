@@ -115,12 +115,8 @@ NODE_TEST(rubbish_is_refused_with_its_line)
 
 NODE_TEST(objects_become_rows_and_their_keys_columns)
 {
-    static const struct fake_step steps[] = {status,
-                                             done,
-                                             {.body = "{\"results\":[{\"columns\":[\"cid\",\"name\"],"
-                                                      "\"types\":[\"\",\"\"],\"values\":[[0,\"id\"]]}]}"},
-                                             done};
-    struct fake_node *node = fake_node_new(steps, 4);
+    const struct fake_step steps[] = {status, {.body = "{\"results\":[{\"values\":[[0,\"id\"]]}]}"}, done};
+    struct fake_node *node = fake_node_new(steps, 3);
     json_t *root;
 
     assert_int_equal(
@@ -128,12 +124,11 @@ NODE_TEST(objects_become_rows_and_their_keys_columns)
                   "--jsonl", "-", "--table", "t", "--key", "id"),
         1); /* "ID" is the column id, but not the field id */
     assert_says(run.err, "line 3 has no field id");
-    assert_non_null(request_with(node, "CREATE TABLE IF NOT EXISTS \\\"t\\\" (\\\"id\\\" PRIMARY KEY)"));
     assert_non_null(request_with(node, "ALTER TABLE \\\"t\\\" ADD COLUMN \\\"n\\\""));
     assert_null(request_with(node, "ADD COLUMN \\\"id\\\""));
 
     fake_node_free(node);
-    node = fake_node_new(steps, 4);
+    node = fake_node_new(steps, 3);
     assert_int_equal(
         TOOL_WITH("{\"id\":\"k\",\"n\":1.5,\"t\":true,\"o\":{\"x\":[1]}}\n{\"id\":\"l\",\"n\":null}\n",
                   "import", "--jsonl", "-", "--table", "t", "--key", "id"),
@@ -228,7 +223,7 @@ NODE_TEST(a_request_that_is_sent_again_adds_its_rows_once)
 {
     struct fake_node *node =
         FAKE_NODE(status, {.body = "{\"results\":[{\"values\":[[0,\"a\",\"\"],[1,\"b\",\"TEXT\"]]}]}"}, done,
-                  done, done, {.body = "{\"results\":[{\"error\":\"no\"}]}"});
+                  done, done, done, {.body = "{\"results\":[{\"error\":\"no\"}]}"});
     const char *request;
     sqlite3_stmt *s;
     sqlite3 *db;
@@ -241,10 +236,12 @@ NODE_TEST(a_request_that_is_sent_again_adds_its_rows_once)
     body = json_loads(strstr(request, "\r\n\r\n") + 4, 0, NULL);
     assert_int_equal(sqlite3_open(":memory:", &db), SQLITE_OK);
     assert_int_equal(
-        sqlite3_exec(db,
-                     "CREATE TABLE \"it's\" (a, b TEXT); CREATE TABLE _imports (tbl, n, records, "
-                     "digest, time, PRIMARY KEY (tbl, n)) WITHOUT ROWID",
-                     NULL, NULL, NULL),
+        sqlite3_exec(
+            db,
+            "CREATE TABLE \"it's\" (a, b TEXT); CREATE TABLE _imports (tbl, n, records, "
+            "digest, time, PRIMARY KEY (tbl, n)) WITHOUT ROWID; CREATE TABLE _import_files (a, b, c, d, "
+            "e, f, g, h, i, j, k, l)",
+            NULL, NULL, NULL),
         SQLITE_OK);
 
     assert_int_equal(run_body(db, body), SQLITE_OK);
