@@ -1,6 +1,7 @@
 #include "storage/sql/sql.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -56,6 +57,9 @@ struct run {
     bool may_only_read;             /* what is called */
     bool skips_vacuum;              /* a dry run: VACUUM would work, and is not done */
     char *why;                      /* of FAILED; ours */
+
+    const struct sql_script *script; /* in place of the command's string; NULL: none */
+    uint64_t lines;                  /* of its pieces before the one that is run */
 };
 
 /* Whether these rules, or later ones, hold: always for what only reads here. */
@@ -450,6 +454,29 @@ static void put_write(const struct run *run)
     result_put_write(run->result, elapsed_ns(run), counters.last_rowid, (uint64_t)counters.changes);
 }
 
+/* Runs STATEMENT, which writes, once for each of the ROWS of values. */
+static int run_for_rows(struct run *run, sqlite3_stmt *statement, struct cursor rows, struct error *e)
+{
+    uint64_t changes = 0;
+
+    while (cursor_left(&rows) > 0) {
+        int rc = sql_bind_row(statement, &rows);
+
+        if (rc == SQLITE_RANGE) {
+            return fail(run, e, "the rows do not have a value for each parameter");
+        }
+        rc = rc == SQLITE_OK ? step_once(run->s, statement) : rc;
+        if (rc != SQLITE_DONE) {
+            return failed(run, rc, e);
+        }
+        changes += (uint64_t)sqlite3_changes64(run->s->db);
+        sqlite3_reset(statement);
+    }
+    result_put_write(run->result, elapsed_ns(run), determinism_counters(run->s->determinism).last_rowid,
+                     changes);
+    return 0;
+}
+
 /* PRAGMA: what the statement asks for if it is one on the writer, else NULL. */
 static int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *given,
                          const struct authorizer_pragma *pragma, bool followed, struct error *e)
@@ -478,6 +505,11 @@ static int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bi
             run, e,
             "VACUUM works outside of transactions only; instead of VACUUM INTO use `quorate dump --vacuum "
             "FILE`");
+    }
+    struct cursor values;
+    if (!reads && has_rules_2(s) && sqlite3_column_count(statement) == 0 &&
+        sql_bind_has_rows(given, &values)) {
+        return run_for_rows(run, statement, values, e);
     }
     int rc = bind(run, given, statement, e);
     rc = rc == 0 && pragma != NULL ? serve_pragma(run, pragma, followed, &done, e) : rc;
@@ -1080,20 +1112,28 @@ static int check_all_foreign_keys(struct run *run, struct error *e)
     return rc;
 }
 
+/* Whether the text has more than one statement, or a comment before its only one. */
+static bool is_script(const char *sql, const char *end)
+{
+    const char *at = sql;
+    struct token_statement first, second;
+
+    return token_next_statement(&at, end, &first) &&
+           (sql + strspn(sql, " \t\r\n\f") < first.from || token_next_statement(&at, end, &second));
+}
+
 /* In a script, a failure says where: AT is behind the statement before the one that failed. */
 static int name_line(struct run *run, const char *sql, const char *at, const char *end, struct error *e)
 {
     const char *next = at;
     struct token first;
-    unsigned line = 1;
 
-    if (!has_rules_1(run->s) || at == sql || !token_next(&next, end, &first)) {
+    if (!has_rules_1(run->s) || !token_next(&next, end, &first) ||
+        (at == sql && run->script == NULL && !(has_rules_2(run->s) && is_script(sql, end)))) {
         return FAILED;
     }
-    for (const char *p = sql; (p = memchr(p, '\n', (size_t)(first.p - p))) != NULL; p++) {
-        line++;
-    }
-    return line == 1 ? FAILED : fail(run, e, "%s (line %u)", run->why, line);
+    uint64_t line = 1 + run->lines + token_line_ends(sql, first.p);
+    return line == 1 ? FAILED : fail(run, e, "%s (line %" PRIu64 ")", run->why, line);
 }
 
 /* All statements of SQL, which has a NUL behind its end. */
@@ -1150,6 +1190,26 @@ static int run_string(struct run *run, const struct command_sql *text, uint64_t 
     return rc;
 }
 
+/* The same for all pieces of the script. Only a failure answers. */
+static int run_script(struct run *run, struct error *e)
+{
+    struct command_sql text = {.parameters = 0};
+    size_t at = run->result->len;
+    int rc;
+
+    run->last = false;
+    do {
+        rc = run->script->next(run->script->ctx, &text.sql, e);
+        if (rc != 0) {
+            return sql_error_is_nodes((enum error_code)rc) ? rc : fail_with(run, e);
+        }
+        cut_result(run, at);
+        rc = cursor_left(&text.sql) > 0 ? run_string(run, &text, 0, e) : 0;
+        run->lines += token_line_ends((const char *)text.sql.p, (const char *)text.sql.end);
+    } while (rc == 0 && cursor_left(&text.sql) > 0 && run->result->failed == Q_OK);
+    return rc;
+}
+
 /* One string as a unit: done or not done. ret_failed: not. */
 static int run_item(struct run *run, const struct command_sql *text, uint64_t timeout_ms, bool savepoint,
                     bool deferred, bool *ret_failed, struct error *e)
@@ -1161,7 +1221,7 @@ static int run_item(struct run *run, const struct command_sql *text, uint64_t ti
     if (savepoint && transaction_save(t, e)) {
         return (int)e->code;
     }
-    int rc = run_string(run, text, timeout_ms, e);
+    int rc = run->script != NULL ? run_script(run, e) : run_string(run, text, timeout_ms, e);
     bool lost = t != NULL && transaction_lost(t);
     if (rc == 0 && lost) { /* SQLite does not report each error of a statement that it runs itself */
         rc = fail(run, e, "SQLite rolled the transaction back");
@@ -1252,8 +1312,8 @@ static const struct rights *rights_of(const struct command *command)
     return (command->flags & COMMAND_RIGHTS) != 0 ? &command->rights : NULL;
 }
 
-static int run_command(struct sql *s, const struct command *command, uint64_t timeout_ms, struct buf *result,
-                       struct error *e)
+static int run_command(struct sql *s, const struct command *command, const struct sql_script *script,
+                       uint64_t timeout_ms, struct buf *result, struct error *e)
 {
     struct transaction *t = command->op != COMMAND_SQL_QUERY ? s->transaction : NULL;
     struct run run = {
@@ -1262,6 +1322,7 @@ static int run_command(struct sql *s, const struct command *command, uint64_t ti
         .op = command->op,
         .result = result,
         .spill = command->spill,
+        .script = script,
         .together = (command->flags & COMMAND_TRANSACTION) != 0,
         .qualified = (command->flags & COMMAND_QUALIFY) != 0,
         .rights = rights_of(command),
@@ -1315,17 +1376,29 @@ static int run_command(struct sql *s, const struct command *command, uint64_t ti
                : transaction_release(t, e);
 }
 
-int sql_run(struct sql *s, const struct command *command, uint64_t timeout_ms, struct buf *result,
-            struct error *e)
+static int run_guarded(struct sql *s, const struct command *command, const struct sql_script *script,
+                       uint64_t timeout_ms, struct buf *result, struct error *e)
 {
     const struct rights *rights = rights_of(command);
     size_t result_max = result->max;
 
     authorizer_guard(s->authorizer, rights != NULL ? &rights->bits : NULL);
-    int rc = run_command(s, command, timeout_ms, result, e);
+    int rc = run_command(s, command, script, timeout_ms, result, e);
     result->max = result_max;
     authorizer_guard(s->authorizer, NULL);
     return rc;
+}
+
+int sql_run(struct sql *s, const struct command *command, uint64_t timeout_ms, struct buf *result,
+            struct error *e)
+{
+    return run_guarded(s, command, NULL, timeout_ms, result, e);
+}
+
+int sql_run_script(struct sql *s, const struct command *command, const struct sql_script *script,
+                   struct buf *result, struct error *e)
+{
+    return run_guarded(s, command, script, 0, result, e);
 }
 
 /* Whether CALL can run on this reader: its procedure is here and only reads. */

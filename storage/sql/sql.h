@@ -33,7 +33,9 @@
  *
  * Parameters: a named one sets all of :name, @name and $name. Those parameters of the statement that got
  * nothing so take the positional ones, in order; a further statement of the same string goes on where the one
- * before it stopped. Too few is an error, also none at all. */
+ * before it stopped. Too few is an error, also none at all. By BATCH_RULES_2 the only parameter
+ * of a statement that writes and returns no rows may be COMMAND_ROWS_PARAMETER, a blob of values (command.h):
+ * the statement is compiled once, and runs with the next values until they are used up. */
 #ifndef QUORATE_STORAGE_SQL_SQL_H
 #define QUORATE_STORAGE_SQL_SQL_H
 
@@ -86,6 +88,18 @@ void sql_allow_timeouts(struct sql *s);
  * the transaction is left (digest_settle()). */
 int sql_run(struct sql *s, const struct command *command, uint64_t timeout_ms, struct buf *result,
             struct error *e);
+
+/* The text of a script, in pieces of whole statements. */
+struct sql_script {
+    /* RET_PIECE is borrowed until the next call, and empty at the end. An error of the client's fails the
+     * script. */
+    int (*next)(void *ctx, struct cursor *ret_piece, struct error *e);
+    void *ctx;
+};
+
+/* As sql_run() on the writer, with SCRIPT in place of the one string of COMMAND. */
+int sql_run_script(struct sql *s, const struct command *command, const struct sql_script *script,
+                   struct buf *result, struct error *e);
 
 /* Whether COMMAND's sender may do all that it does. False also if a statement does not compile (any more). On
  * the writer, between commands. */

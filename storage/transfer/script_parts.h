@@ -1,0 +1,23 @@
+/* script_parts: a script of any size as a command in parts (parts.h), which the writer reads and runs piece
+ * by piece, in one transaction. From BATCH_RULES_2 on. The parts, one after the other, hold:
+ *
+ *     u8   0        no command has this version
+ *     blob command  COMMAND_SQL_EXECUTE with COMMAND_TRANSACTION and the rights of its sender; the pieces
+ * stand for its one string blob piece    any number: whole statements, at most DETERMINISM_LENGTH_MAX bytes
+ *     blob          empty: the end
+ *
+ * The result is that of the command: an item that says why the script failed, or none. */
+#ifndef QUORATE_STORAGE_TRANSFER_SCRIPT_PARTS_H
+#define QUORATE_STORAGE_TRANSFER_SCRIPT_PARTS_H
+
+#include "storage/sql/sql.h"
+
+/* Appends what stands before the pieces. RIGHTS NULL: its sender may do everything. */
+void script_parts_put_head(struct buf *b, const struct rights *rights);
+
+/* Runs the script in the parts that the step RUN is about, as sql_run() does. RET_IS_SCRIPT false: they hold
+ * none, and nothing was done. Errors: as sql_run(); Q_CONFLICT the first part is missing, Q_INVALID. */
+int script_parts_run(struct sql *w, const struct load_command *step, bool *ret_is_script, struct buf *result,
+                     struct error *e);
+
+#endif
