@@ -21,6 +21,9 @@ enum {
     MEMORY_MAX = 512 * 1024 * 1024,    /* of one try, if the settings do not say */
     BOUNDED_MAX = 4096,                /* shapes that are remembered */
     INSTRUCTIONS_PER_BYTE = 64,        /* of a bounded command */
+    MINUTE_MS = 60000,
+    PROPOSED_MINUTES_MIN = 10,      /* of the timeout that a message proposes */
+    PROPOSED_MINUTES_MAX = 24 * 60, /* the most that the command line takes */
 };
 
 enum counter { C_TRIED, C_BOUNDED, C_REFUSED, C_AGAIN, G_WAITING, H_TIME, TRIALS_COUNTERS };
@@ -254,6 +257,30 @@ static uint64_t time_for(const struct trials *t, const struct trials_command *c)
                : left;
 }
 
+/* C needs more time than it had: which limit that was, and how to raise it. */
+static void explain_too_long(const struct trials *t, const struct trials_command *c, struct error *ret_why)
+{
+    uint64_t minutes = 20 * c->allowed_ms / MINUTE_MS; /* ten times its timeout */
+
+    if (c->allowed_ms == t->context->config->write_time_max_ms) {
+        error_set(ret_why, Q_SQL,
+                  "this write takes more than %" PRIu64
+                  " ms, the time limit of the option write-time-max: nothing "
+                  "was done. Write less at once, or raise that option and the timeout of the request",
+                  c->allowed_ms);
+        return;
+    }
+    minutes = minutes < PROPOSED_MINUTES_MIN ? PROPOSED_MINUTES_MIN : minutes;
+    minutes = minutes > PROPOSED_MINUTES_MAX ? PROPOSED_MINUTES_MAX : minutes;
+    error_set(ret_why, Q_SQL,
+              "this write takes more than %" PRIu64
+              " ms, half of its timeout, and applying it takes as long again: "
+              "nothing was done. Write less at once, or give it a longer timeout: --timeout %" PRIu64
+              "m on the command line, ?timeout=%" PRIu64 "m in HTTP, quorate_limit_calls(%" PRIu64
+              ", NULL) in C",
+              c->allowed_ms, minutes, minutes, minutes * MINUTE_MS);
+}
+
 /* What the try has answered is all that was asked for. */
 static void answer_dry(struct trials *t, struct trials_command *c, const struct trial *trial)
 {
@@ -283,7 +310,11 @@ static void settle(struct trials *t, struct trials_command *c, const struct tria
     }
     if (trial->end == TRIAL_REFUSED) {
         metric_add(&t->counters[C_REFUSED], 1);
-        fail(t, c, &trial->why);
+        e = trial->why;
+        if (trial->too_long) {
+            explain_too_long(t, c, &e);
+        }
+        fail(t, c, &e);
         return;
     }
     if (c->dry) {
@@ -347,6 +378,7 @@ static void add(struct trials *t, struct trials_run *run, struct trials_command 
     uint64_t until_ms = env_now_ms(t->context->env) + time_ms + TRIALS_HANG_MS;
     bool full = false;
 
+    c->allowed_ms = time_ms;
     run->until_ms = until_ms > run->until_ms ? until_ms : run->until_ms;
     time_ms = c->is_long || time_ms < TRIALS_SHORT_MS ? time_ms : TRIALS_SHORT_MS;
 
@@ -396,8 +428,20 @@ static void start_run(struct trials *t, struct list *waiting)
     env_run(t->context->env, &run->work);
 }
 
-/* What cannot be stopped is a single instruction of SQLite that takes long. Its asker is told that nothing
- * was done, so that it is not tried elsewhere. */
+/* Whether other writes wait for the apply thread, on which command AT of the run hangs. */
+static bool holds_up_others(const struct trials *t, unsigned at)
+{
+    bool waits =
+        t->count > 0 || applier_position(t->context->applier)->index < consensus_last(t->context->consensus);
+
+    for (unsigned i = 0; i < t->run.count; i++) {
+        waits = waits || (i != at && t->run.of[i].command != NULL);
+    }
+    return waits;
+}
+
+/* A try hangs in a single instruction of SQLite that computes for long, or while it is rolled back. Its asker
+ * is told that nothing was done, so that it is not tried elsewhere. */
 void trials_tick(struct trials *t)
 {
     struct trials_run *run = &t->run;
@@ -412,10 +456,14 @@ void trials_tick(struct trials *t)
     run->until_ms = env_now_ms(t->context->env) + TRIALS_HANG_MS;
     if (c != NULL) {
         run->of[at].command = NULL;
-        error_set(&why, Q_SQL, "this write cannot be stopped, and holds up others: nothing was done");
+        atomic_store(&run->of[at].ends, true);
+        metric_add(&t->counters[C_REFUSED], 1);
+        explain_too_long(t, c, &why);
         fail(t, c, &why);
     }
-    t->hangs(t->context);
+    if (holds_up_others(t, at)) {
+        t->hangs(t->context);
+    }
 }
 
 /* Callbacks may push new commands: only what waits now is failed. */

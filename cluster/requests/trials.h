@@ -1,6 +1,6 @@
 /* trials: the leader tries a write before it goes into the log, because every node must apply what is there,
  * and again after each restart. What passes a limit is refused, and no other node hears of it. It does not
- * know how a write is run (storage/engine/store_types.h), nor who asked for it.
+ * know how a write is run (storage/engine/store_types.h), nor where it came from.
  *
  *     push ── surely takes little ─────────────────> log ──> done
  *       `───> waits ──> is tried ──> passes ─────────^  |
@@ -56,11 +56,12 @@ struct trials_command {
     bool saves;     /* the disk has no room for it but with BATCH_SAVES */
     bool dry;       /* it is only tried */
     uint64_t shape, since_us;
+    uint64_t allowed_ms; /* for its last try, if that is a long one */
     struct batcher_command writing;
 };
 
-/* FATAL: the database is damaged. HANGS: a try did not end at its limit, and keeps this node from applying
- * anything: another one should lead. Once a try. */
+/* FATAL: the database is damaged. HANGS: a try did not end at its limit, and other writes wait for it:
+ * another node should lead. At most once a second. */
 int trials_new(struct context *context, void (*fatal)(void *ctx, const struct error *why),
                void (*hangs)(void *ctx), struct trials **ret_trials, struct error *e);
 /* Pending commands get no callback. Idle, or the world has crashed. NULL is fine. */

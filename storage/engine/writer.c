@@ -821,12 +821,8 @@ static int judge(const struct watch *watch, int rc, bool over, struct trial *tri
 
     if (watch->end == TOO_LONG) {
         trial->too_long = true;
-        error_set(
-            why, Q_SQL,
-            "this write takes more than %" PRIu64
-            " ms, half of the time that its request gives it, and the other half is for applying it: nothing "
-            "was done. Give it a longer timeout, or write less at once",
-            limits->elapsed_ns / 1000000);
+        error_set(why, Q_SQL, "this write takes more than %" PRIu64 " ms: nothing was done",
+                  limits->elapsed_ns / 1000000);
     } else if (watch->end == TOO_MUCH_MEMORY) {
         error_set(why, Q_SQL,
                   "this write needs more than %" PRIu64
@@ -919,7 +915,7 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
     ret_trial->end = TRIAL_PASSED;
     budget_limit(&w->budget, w->instructions_max);
     budget_watch(&w->budget, w->db, ends, &watch);
-    write_quota_begin(limits->bytes);
+    write_quota_begin(limits->bytes, ends, &watch);
     int rc = run_trial(w, limits, &bytes, e);
     bool over = write_quota_end(&ret_trial->bytes);
     ret_trial->rolls_back = transaction_lost(&w->transaction);

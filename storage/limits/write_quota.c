@@ -3,20 +3,27 @@
 static _Thread_local struct {
     bool on, passed;
     uint64_t max, written;
+    bool (*ends)(void *ctx);
+    void *ctx;
 } quota;
 
-void write_quota_begin(uint64_t max)
+void write_quota_begin(uint64_t max, bool (*ends)(void *ctx), void *ctx)
 {
     quota.on = true;
     quota.passed = false;
     quota.max = max;
     quota.written = 0;
+    quota.ends = ends;
+    quota.ctx = ctx;
 }
 
 bool write_quota_take(uint64_t n)
 {
     if (!quota.on) {
         return true;
+    }
+    if (quota.ends(quota.ctx)) {
+        return false;
     }
     if (n > quota.max - quota.written) {
         quota.passed = true;

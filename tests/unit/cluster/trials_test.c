@@ -432,6 +432,22 @@ TEST_CASE_WITH(one_that_cannot_be_stopped_is_answered_and_another_node_leads, se
     assert_int_equal(scene.write[1].said.code, Q_NOT_LEADER);
 }
 
+TEST_CASE_WITH(a_try_that_hangs_costs_the_leadership_only_when_another_write_waits, set_up, tear_down)
+{
+    push(0, "DROP TABLE t");
+    fire();
+
+    scene.now_us += (5000 + TRIALS_HANG_MS) * 1000;
+    trials_tick(scene.trials);
+    assert_non_null(strstr(scene.write[0].said.text, "--timeout 10m"));
+    assert_int_equal(scene.hangs, 0);
+
+    push(1, "UPDATE t SET a = 2");
+    scene.now_us += TRIALS_HANG_MS * 1000;
+    trials_tick(scene.trials);
+    assert_int_equal(scene.hangs, 1);
+}
+
 TEST_CASE_WITH(who_leaves_while_it_is_tried_ends_the_try, set_up, tear_down)
 {
     struct error e;

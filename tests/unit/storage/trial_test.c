@@ -160,6 +160,20 @@ SCENE_TEST(a_write_can_be_stopped_at_any_place)
     }
 }
 
+/* It is one instruction of SQLite, which writes each page that it frees. */
+SCENE_TEST(dropping_a_large_table_stops_at_the_time_limit)
+{
+    const uint64_t ms = 1000000, mib = 1024 * 1024;
+    kit_execute(&s->k, ENDLESS "INSERT INTO log SELECT zeroblob(1000000) FROM c LIMIT 45");
+    s->limits.elapsed_ns = 1000 * ms;
+
+    try(s, "DROP TABLE log");
+
+    assert_true(s->trial.too_long);
+    assert_in_range(s->trial.bytes, 1, 5 * mib);
+    expect_read(&s->k, "SELECT count(*) AS n FROM log", "rows n | 45");
+}
+
 SCENE_TEST(who_asks_can_end_it)
 {
     atomic_bool ends = true;
