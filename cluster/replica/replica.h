@@ -106,6 +106,7 @@ struct replica_status {
     uint64_t snapshot_index;         /* compacted up to here */
     uint64_t last_leader_contact_ms; /* ago; on the leader 0; UINT64_MAX: never */
     bool ready;                      /* an entry committed in the current term is applied here */
+    const char *behind; /* why committed entries have not been applied for long; NULL: they have. Not READY */
     uint64_t term_changes, leader_changes;
     bool fenced;              /* its database is known to be wrong: serves nothing */
     uint64_t fence_index;     /* where that was found */

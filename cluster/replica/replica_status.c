@@ -319,8 +319,9 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->snapshot_index = consensus_compacted_index(r->context.consensus);
     s->last_leader_contact_ms = contact_us == UINT64_MAX ? UINT64_MAX : contact_us / 1000;
     s->snapshot_transfer = snapshot_transfer(r);
-    s->ready = s->leader != 0 && at->term == s->term && !r->fence.raised && !r->divergence.suspect &&
-               !r->context.stopping &&
+    s->behind = requests_why_behind(&r->requests);
+    s->ready = s->leader != 0 && s->behind == NULL && at->term == s->term && !r->fence.raised &&
+               !r->divergence.suspect && !r->context.stopping &&
                strcmp(s->snapshot_transfer.role, "target") != 0 /* the log does not do */;
     s->term_changes = r->role_log.term_changes;
     s->leader_changes = r->role_log.leader_changes;

@@ -2,6 +2,7 @@
 
 #include "base/object.h"
 #include "cluster/replica/rules.h"
+#include "cluster/requests/requests.h"
 #include "cluster/requests/trials.h"
 #include "cluster/rpc/rpc.h"
 #include "raft_glue/member/consensus.h"
@@ -20,6 +21,11 @@ struct forwarded_read {
     struct rpc_request request;
     struct consensus_read reading;
     const struct context *context;
+};
+
+struct forwarded_query {
+    struct rpc_request request;
+    struct replica_request reading;
 };
 
 /* Commands. */
@@ -130,6 +136,30 @@ static void serve_weak(void *ctx, struct rpc_request *request)
     }
 }
 
+static void on_read(struct replica_request *reading, const struct replica_answer *answer)
+{
+    const struct rpc_reply reply = {
+        .error = answer->error, .result = answer->result, .len = answer->len, .index = answer->index};
+
+    rpc_reply(&CONTAINER_OF(reading, struct forwarded_query, reading)->request, &reply);
+}
+
+static void serve_query(void *ctx, struct rpc_request *request)
+{
+    const struct context *c = ctx;
+    struct replica_request *reading = &CONTAINER_OF(request, struct forwarded_query, request)->reading;
+    struct cursor body = cursor_of(request->body, request->len);
+
+    reading->level = cursor_u8(&body) == READ_WEAK ? READ_WEAK : READ_LINEARIZABLE;
+    reading->timeout_ms = cursor_u64(&body);
+    reading->sql_timeout_ms = cursor_u64(&body);
+    reading->command = body.p;
+    reading->len = body.bad ? 0 : cursor_left(&body); /* no command is refused as a malformed one */
+    reading->only_here = true;
+    reading->done = on_read;
+    requests_submit(c->requests, reading);
+}
+
 void forwarded_serve(struct context *c)
 {
     rpc_handle(c->rpc, RPC_COMMAND,
@@ -140,6 +170,8 @@ void forwarded_serve(struct context *c)
     rpc_handle(
         c->rpc, RPC_READ_LINEARIZABLE,
         &(struct rpc_handler){.size = sizeof(struct forwarded_read), .serve = serve_linearizable, .ctx = c});
+    rpc_handle(c->rpc, RPC_QUERY,
+               &(struct rpc_handler){.size = sizeof(struct forwarded_query), .serve = serve_query, .ctx = c});
     rpc_handle(c->rpc, RPC_READ_WEAK,
                &(struct rpc_handler){.size = sizeof(struct rpc_request), .serve = serve_weak, .ctx = c});
 }

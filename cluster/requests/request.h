@@ -45,6 +45,8 @@ struct replica_answer {
  *                        v                                          |
  *                     READING (on a reader) ------------------------+
  *
+ * A read that would wait in CATCHING_UP for long is sent to the leader, in ASKING.
+ *
  * A write that is too large for one entry of the log is IN_PARTS (large.h), each of which is a request.
  *
  * WRITING, ASKING, SEEKING and CATCHING_UP end at the deadline; FORWARDED a moment later, when the leader has
@@ -96,7 +98,8 @@ struct replica_request {
     enum request_phase phase;
     struct requests *owner;
     uint64_t deadline_ms, index_deadline_ms, seek_until_ms;
-    bool withdrawn; /* FORWARDED: the leader was asked not to begin any more */
+    bool withdrawn;      /* FORWARDED: the leader was asked not to begin any more */
+    bool sent_to_leader; /* to be read there; once is enough */
     struct command decoded;
     bool reads;      /* without the log */
     bool only_reads; /* also if it goes through the log; of SQL of any mix known only with a SPILL */

@@ -196,6 +196,106 @@ static void start_reading(struct replica_request *q)
     env_run(rs->context->env, &q->work);
 }
 
+/* A node that is behind. */
+
+/* For how long something that the leader has committed is not applied here. */
+static uint64_t behind_ms(const struct requests *rs)
+{
+    return applied(rs) < rs->goal ? env_now_ms(rs->context->env) - rs->goal_ms : 0;
+}
+
+static void note_goal(struct requests *rs)
+{
+    uint64_t commit = consensus_leader_commit(rs->context->consensus);
+
+    if (applied(rs) >= rs->goal || commit < rs->goal) {
+        rs->goal = commit;
+        rs->goal_ms = env_now_ms(rs->context->env);
+    }
+}
+
+/* A moment without room is normal: the ballast is given up then. */
+static bool waits_for_room(const struct requests *rs)
+{
+    return (applier_lacks_room(rs->context->applier) || consensus_lacks_room(rs->context->consensus)) &&
+           behind_ms(rs) >= REQUESTS_BEHIND_MS;
+}
+
+/* A leader that applies a long write stays ready: no other node is further. */
+const char *requests_why_behind(const struct requests *rs)
+{
+    if (waits_for_room(rs)) {
+        return "its disk has no room for them";
+    }
+    bool follows = consensus_role(rs->context->consensus) != CONSENSUS_LEADER;
+    return follows && behind_ms(rs) >= REQUESTS_FAR_BEHIND_MS ? "it is still receiving or applying them"
+                                                              : NULL;
+}
+
+static void read_at(struct replica_request *q, uint64_t index);
+
+static void leader_has_read(struct rpc_call *call, const struct rpc_reply *reply)
+{
+    struct replica_request *q = CONTAINER_OF(call, struct replica_request, call);
+
+    if (reply->error.code == Q_OK) {
+        q->answer = (struct replica_answer){
+            .result = reply->result, .len = reply->len, .index = reply->index, .served_by = call->to};
+        finish(q);
+    } else if (reply->error.code == Q_SQL) {
+        finish_error(q, &reply->error);
+    } else {
+        read_at(q, q->answer.index); /* such as a result that is too large for a reply */
+    }
+}
+
+/* False: Q stays as it is. */
+static bool send_to_leader(struct replica_request *q)
+{
+    struct requests *rs = q->owner;
+    uint64_t leader = consensus_leader(rs->context->consensus), now = env_now_ms(rs->context->env);
+    struct buf body = {.max = REQUESTS_WHOLE_MAX};
+    struct error why;
+
+    if (q->sent_to_leader || q->only_here || q->only_index || leader == 0 || leader == rs->context->id ||
+        now >= q->deadline_ms || rules_next(rs->context) < BATCH_RULES_2 || !may_answer(rs, &why)) {
+        return false;
+    }
+    buf_put_u8(&body, (uint8_t)q->level);
+    buf_put_u64(&body, q->deadline_ms - now);
+    buf_put_u64(&body, q->sql_timeout_ms);
+    buf_put_bytes(&body, q->command, q->len);
+    q->sent_to_leader = true;
+    q->call.done = leader_has_read;
+    bool sent = body.failed == Q_OK &&
+                rpc_send(rs->context->rpc, leader, RPC_QUERY, 0, body.data, body.len, &q->call);
+    buf_close(&body);
+    if (sent) {
+        q->phase = REQUEST_ASKING_LEADER;
+        q->index_deadline_ms =
+            q->deadline_ms + REQUESTS_WITHDRAW_MS; /* the leader says "query timeout" first */
+        list_remove(&q->link);
+        list_push(&rs->under_way, &q->link);
+    }
+    return sent;
+}
+
+/* Q is CATCHING_UP: it does not go on waiting for a node that is behind, if there is a way. */
+static void help_waiting(struct replica_request *q)
+{
+    const struct requests *rs = q->owner;
+    struct error why;
+
+    if (behind_ms(rs) >= REQUESTS_BEHIND_MS && !send_to_leader(q) && waits_for_room(rs)) {
+        error_set(&why, Q_BUSY,
+                  "node %" PRIu64
+                  " cannot apply the latest writes because its disk is full: free room there, ask "
+                  "another node, or read at level none",
+                  rs->context->id);
+        finish_error(q, &why);
+    }
+}
+
 /* The answer must not be older than INDEX. */
 static void read_at(struct replica_request *q, uint64_t index)
 {
@@ -209,6 +309,7 @@ static void read_at(struct replica_request *q, uint64_t index)
     list_remove(&q->link);
     list_push(&rs->catching_up, &q->link);
     applier_need(rs->context->applier, index);
+    help_waiting(q);
 }
 
 void requests_advanced(struct requests *rs)
@@ -623,6 +724,7 @@ void requests_submit(struct requests *rs, struct replica_request *q)
             ? env_now_ms(rs->context->env) + q->index_timeout_ms
             : q->deadline_ms;
     q->seek_until_ms = 0;
+    q->sent_to_leader = false;
     q->withdrawn = q->only_reads = false;
     buf_init(&q->result, rs->context->config->result_max + 64);
     list_init(&q->link);
@@ -765,6 +867,10 @@ void requests_tick(struct requests *rs)
     rs->submitting = true; /* no answer comes while those that wait are walked through */
     split_tick(&rs->splits);
     seek(rs);
+    note_goal(rs);
+    LIST_EACH_SAFE (&rs->catching_up, item) {
+        help_waiting(CONTAINER_OF(item, struct replica_request, link));
+    }
     rs->submitting = false;
 }
 

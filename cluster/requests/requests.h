@@ -10,6 +10,8 @@
 
 /* How long the leader has to say what became of a write that was given up. */
 enum { REQUESTS_WITHDRAW_MS = 100 };
+/* A follower that is behind for so long lets the leader answer its reads; for so long, it is not ready. */
+enum { REQUESTS_BEHIND_MS = 1000, REQUESTS_FAR_BEHIND_MS = 5000 };
 /* A command that is larger than this, or than an entry of the log, goes in parts. */
 enum { REQUESTS_WHOLE_MAX = 8 * 1024 * 1024, REQUESTS_COUNTERS = 9 };
 
@@ -32,6 +34,8 @@ struct requests {
     struct env_timer *soon;
     bool submitting;
     uint64_t advanced_ms; /* env_wall_ms() when an entry was last applied; 0: not yet */
+    uint64_t goal,
+        goal_ms; /* the next commit index that this node has to apply, and since when it knows it */
     unsigned count;
     struct metric counters[REQUESTS_COUNTERS];
 };
@@ -52,6 +56,8 @@ void requests_tick(struct requests *rs);
 void requests_give_up(struct requests *rs);
 /* Tells those that have ended, instead of the timer that does so soon. Not inside another call. */
 void requests_tell(struct requests *rs);
+/* Why this node cannot answer reads from its own database in time, as a static text; NULL: it can. */
+const char *requests_why_behind(const struct requests *rs);
 /* No request is under way. */
 bool requests_idle(const struct requests *rs);
 /* A read of READ_NONE that did not come here. Any thread. */

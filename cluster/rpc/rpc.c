@@ -20,6 +20,7 @@ static const struct {
     [RPC_COMMAND] = {true, "the outcome is unknown, the write may still be applied"},
     [RPC_READ_LINEARIZABLE] = {.to_leader = true},
     [RPC_READ_WEAK] = {.to_leader = true},
+    [RPC_QUERY] = {.to_leader = true},
     [RPC_TRANSFER] = {true, "leadership may or may not be transferred"},
     [RPC_MEMBER] = {false, "the members may or may not be changed"},
 };

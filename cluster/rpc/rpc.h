@@ -34,6 +34,9 @@ enum rpc_kind {
                                client waits, then a command. The server sees an RPC_COMMAND */
     RPC_COMMAND_RULES_0 = 9, /* only in frames: as RPC_COMMAND_WITHIN, for a command that is right by
                                 BATCH_RULES_0 alone. The server sees an RPC_COMMAND */
+    RPC_QUERY = 10, /* to nodes that know BATCH_RULES_2: u8 level (enum read_level), u64 milliseconds that the
+                       client waits, u64 those of each statement or 0, then a command that only reads. Reply:
+                       its result */
     RPC_KINDS
 };
 

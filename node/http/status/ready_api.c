@@ -11,7 +11,7 @@
 
 #define READY_NODE "[+]node ok"
 #define READY_ALL  READY_NODE "\n[+]leader ok\n[+]store ok\n[+]db ok"
-#define DISK_FULL  "\n[-]disk full: writes are refused"
+#define DISK_FULL  "\n[-]disk full: writes are refused unless the leader and a majority have room"
 #define DISPUTED   "\n[-]content disputed: another member has other content, see /status"
 
 /* A client that waits for this node to catch up: a linearizable read learns the index, then we wait until it
@@ -114,6 +114,10 @@ static bool put_trouble(const struct replica_status *status, char *text, size_t 
         }
     } else if (!leader->reachable) {
         snprintf(text, size, "[+]leader not contactable: not connected");
+    } else if (status->behind != NULL) {
+        snprintf(text, size,
+                 "[+]leader ok\n[-]behind: this node lacks the writes after index %" PRIu64 ": %s",
+                 status->applied, status->behind);
     } else if (!status->ready) {
         snprintf(text, size, "[+]leader ok\n[+]store not ready");
     } else {

@@ -1,4 +1,5 @@
 /* Requests that wait too long: at their deadline each is told what may have been done. */
+#include "cluster/requests/requests.h"
 #include "tests/unit/cluster/cluster.h"
 
 enum { TIMEOUT_MS = 120 }; /* shorter than a leader needs to notice that it is alone */
@@ -197,6 +198,22 @@ CLUSTER_TEST(a_read_on_a_node_that_lags_is_late, set_up)
     assert_int_equal(client.a.done, 0);
     sim_node_disk_faults(follower->machine, &healthy);
     expect_shown(&client.a, "v2 x");
+}
+
+CLUSTER_TEST(a_follower_that_lags_for_long_lets_the_leader_read_and_is_not_ready, set_up)
+{
+    struct group_node *leader = start(), *follower = cluster_follower(0);
+    sim_node_disk_faults(follower->machine, &(struct sim_disk_faults){.stuck = true});
+    expect_shown(ask_put(&client.d, leader, "key", "x"), "put 2");
+
+    client.a.request.timeout_ms = 5000;
+    expect_shown(ask_get(&client.a, follower, "key"), "v2 x");
+    assert_true(status_of(follower).ready);
+    cluster_run_ms(REQUESTS_FAR_BEHIND_MS);
+    assert_false(status_of(follower).ready);
+
+    sim_node_disk_faults(follower->machine, &(struct sim_disk_faults){.stuck = false});
+    CLUSTER_UNTIL(status_of(follower).ready);
 }
 
 CLUSTER_TEST(an_answer_that_comes_after_the_deadline_is_not_told, set_up)

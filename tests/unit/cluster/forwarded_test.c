@@ -2,6 +2,7 @@
 #include "cluster/requests/forwarded.h"
 
 #include "cluster/replica/rules.h"
+#include "cluster/requests/requests.h"
 #include "cluster/requests/trials.h"
 #include "cluster/rpc/rpc.h"
 #include "raft_glue/member/consensus.h"
@@ -50,6 +51,11 @@ void consensus_read(struct consensus *c, struct consensus_read *read)
 
 void consensus_tell_commit(struct consensus *c, uint64_t id, uint64_t index)
 {
+}
+
+void requests_submit(struct requests *rs, struct replica_request *request)
+{
+    fail();
 }
 
 int trials_push(struct trials *b, struct trials_command *command, const struct command *decoded,

@@ -476,6 +476,47 @@ TEST_CASE_WITH(a_follower_without_room_holds_few_entries_that_are_not_durable, s
     expect_all_acknowledged(follower);
 }
 
+TEST_CASE_WITH(the_leader_answers_the_reads_of_a_follower_without_room_which_is_not_ready, set_up, tear_down)
+{
+    scene.ballast = 0;
+    scene.low = 1;
+    start(3);
+    struct group_node *follower = cluster_follower(0);
+    limit(follower, 0);
+    write_some(100);
+    put(cluster_leader(), "last", "one");
+
+    for (enum read_level level = READ_WEAK; level <= READ_LINEARIZABLE; level++) {
+        client.b.request.level = level;
+        expect_shown(ask_get(&client.b, follower, "last"), "v1 one");
+        assert_false(client.b.logged);
+    }
+
+    assert_false(status_of(follower).ready);
+    assert_non_null(strstr(status_of(follower).behind, "no room"));
+    limit(follower, UINT64_MAX);
+    CLUSTER_UNTIL(status_of(follower).ready);
+}
+
+TEST_CASE_WITH(a_leader_without_room_to_apply_a_write_says_so_to_reads_and_is_not_ready, set_up, tear_down)
+{
+    struct group_node *node = &cluster.nodes[0];
+    scene.ballast = 0;
+    scene.low = 1;
+    cluster.on_disk = true;
+    start(1);
+    put(node, "first", "one");
+    limit(node, 0);
+    ask_put(&client.a, node, "second", "the log has room for it, the database has not");
+    CLUSTER_UNTIL(full(node));
+
+    expect_failed(ask_get(&client.b, node, "first"), Q_BUSY, "level none");
+    client.b.request.level = READ_NONE;
+    expect_shown(ask_get(&client.b, node, "first"), "v1 one");
+
+    assert_false(status_of(node).ready);
+}
+
 TEST_CASE_WITH(a_node_that_waits_for_room_stops_when_it_is_asked_to, set_up, tear_down)
 {
     cluster.on_disk = true;

@@ -190,7 +190,8 @@ API_TEST(readyz_says_what_is_missing)
     expect(get(w, "/readyz"), 200, "[+]node ok\n[+]leader ok\n[+]store ok\n[+]db ok\n");
     s->disk_full = true;
     expect(get(w, "/readyz"), 200,
-           "[+]node ok\n[+]leader ok\n[+]store ok\n[+]db ok\n[-]disk full: writes are refused\n");
+           "[+]node ok\n[+]leader ok\n[+]store ok\n[+]db ok\n[-]disk full: writes are refused unless the "
+           "leader and a majority have room\n");
     s->removed = true;
     expect(get(w, "/readyz"), 503,
            "[+]node ok\n[-]removed: this node is no member of the cluster any more\n");
@@ -198,6 +199,10 @@ API_TEST(readyz_says_what_is_missing)
     s->removed = false;
     s->ready = false;
     expect(get(w, "/readyz"), 503, "[+]node ok\n[+]leader ok\n[+]store not ready\n");
+    s->behind = "its disk has no room for them";
+    assert_int_equal(get(w, "/readyz").status, 503);
+    assert_says(get(w, "/readyz").body, "[-]behind: ");
+    s->behind = NULL;
     s->fenced = true;
     s->fence_index = 17;
     s->fence_reason = "a majority has another content";
