@@ -17,6 +17,7 @@ struct reader {
     struct kit *k;
     pthread_t thread;
     atomic_uint looks; /* at the clock, which a running statement does all the time */
+    atomic_bool ended;
     int rc;
     struct error error;
     uint64_t index;
@@ -62,14 +63,16 @@ static void *query(void *arg)
 
     self = arg;
     self->rc = store_read(self->k->s, &command, TIMEOUT_MS, 0, &result, &self->index, &self->error);
+    self->ended = true;
     buf_close(&result);
     buf_close(&bytes);
     return NULL;
 }
 
+/* Or until it has ended. */
 static void wait_until_it_runs(struct reader *r)
 {
-    for (unsigned enough = r->looks + 20; r->looks < enough;) {
+    for (unsigned enough = r->looks + 20; r->looks < enough && !r->ended;) {
         sched_yield();
     }
 }
