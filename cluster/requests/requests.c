@@ -8,7 +8,6 @@
 #include "base/object.h"
 #include "cluster/membership/members.h"
 #include "cluster/replica/rules.h"
-#include "cluster/requests/forwarded.h"
 #include "cluster/requests/large.h"
 #include "cluster/requests/split.h"
 #include "raft_glue/applier.h"
