@@ -11,7 +11,9 @@ enum { NAME_BYTES = 64 };
 /* TO NULL: nowhere. */
 static void keep(struct buf *to, int c)
 {
-    if (to != NULL) {
+    if (to != NULL && to->len < to->cap) {
+        to->data[to->len++] = (uint8_t)c; /* all bytes of all rows come here */
+    } else if (to != NULL) {
         buf_put_u8(to, (uint8_t)c);
     }
 }
@@ -76,7 +78,7 @@ static json_t *parse(const struct buf *text, struct error *e)
     }
     json_t *value = json_loadb(p, text->len, flags, &where);
     /* An older node writes large REALs, and -0, as integers. */
-    if ((value == NULL || memmem(p, text->len, "-0", 2) != NULL) &&
+    if ((value == NULL || memmem(p, text->len, "-0,", 3) != NULL || memmem(p, text->len, "-0]", 3) != NULL) &&
         wide_numbers_rewrite(p, text->len, false, &marked) && marked.failed == Q_OK) {
         json_decref(value);
         value = json_loadb((const char *)marked.data, marked.len, flags, &where);

@@ -58,23 +58,35 @@ static void render(struct exchange *x, const uint8_t *result, size_t n)
     x->unchanged = none != NULL && x->tag[0] != '\0' && etag_is_in(none, x->tag, ETAG_WEAKLY);
 }
 
-/* Away from the loop, where files may be written. */
-static void render_any_size(struct exchange *x, const uint8_t *result, size_t n)
+static bool is_too_large(const uint8_t *result, size_t n)
 {
     struct cursor body = cursor_of(result, n);
     struct error failed = {.code = Q_OK}, ignored;
     enum result_kind kind;
 
+    return result_decode(&body, &kind, &failed, &ignored) == 0 && failed.code == Q_TOO_BIG;
+}
+
+/* Away from the loop, where files may be written. */
+static void render_any_size(struct exchange *x, const uint8_t *result, size_t n)
+{
+    const struct error *file = &x->overflow.failed;
+
     overflow_begin(&x->overflow, &x->body);
     render(x, result, n);
     overflow_end(&x->overflow, &x->body);
-    if (x->overflow.failed.code == Q_OK) {
+    if (x->request.spill == NULL) {
         return;
     }
-    result_decode(&body, &kind, &failed, &ignored);
-    if (failed.code == Q_TOO_BIG || x->body.failed == Q_TOO_BIG || x->failed.code != Q_OK) {
-        x->failed = x->overflow.failed;
-        error_wrap(&x->failed, "the answer is too large for memory, and this node cannot keep it in spool/");
+    if (file->code != Q_OK &&
+        (is_too_large(result, n) || x->body.failed == Q_TOO_BIG || x->failed.code != Q_OK)) {
+        error_set(&x->failed, file->code == Q_NO_SPACE ? Q_NO_SPACE : Q_IO,
+                  "the answer is too large for memory, and this node cannot keep it in spool/: %s",
+                  file->text);
+    } else if (is_too_large(result, n)) {
+        error_set(&x->failed, Q_SQL,
+                  "a row is larger than the limit of %d MiB: select fewer columns at a time",
+                  RESULT_ROW_MAX >> 20);
     }
 }
 
