@@ -89,18 +89,6 @@ static bool has(const struct column_type *c, enum trait trait)
 
 /* ---- cells ---- */
 
-struct column_cell column_cell_trim(struct column_cell x)
-{
-    while (x.len > 0 && x.p[0] == ' ') {
-        x.p++;
-        x.len--;
-    }
-    while (x.len > 0 && x.p[x.len - 1] == ' ') {
-        x.len--;
-    }
-    return x;
-}
-
 static bool is_date(struct column_cell x)
 {
     size_t n = 0;
@@ -130,11 +118,11 @@ static bool is_amount(struct column_cell x)
     const char *blank = memrchr(x.p, ' ', x.len);
 
     if (blank != NULL && x.p + x.len - blank <= UNIT_MAX + 1 && !isdigit((unsigned char)blank[1])) {
-        x.len = (size_t)(blank - x.p);
+        x.len = (uint32_t)(blank - x.p);
     }
     for (unsigned i = 0; i < 2 * sizeof signs / sizeof signs[0]; i++) {
         const char *sign = signs[i % (sizeof signs / sizeof signs[0])];
-        size_t n = strlen(sign);
+        uint32_t n = (uint32_t)strlen(sign);
         if (x.len > n && memcmp(x.p, sign, n) == 0) {
             x.p += n;
             x.len -= n;
@@ -339,17 +327,21 @@ void column_type_decide(struct column_type *c, const char *name)
 
 const char *column_type_declared(const struct column_type *c)
 {
-    /* Numbers get no type unless it was given: a later file may have codes, which must keep their zeros. */
-    return c->kind == COLUMN_TEXT       ? "TEXT"
-           : c->kind == COLUMN_BLOB     ? "BLOB"
-           : c->given == COLUMN_INTEGER ? "INTEGER"
-           : c->given == COLUMN_REAL    ? "REAL"
-                                        : "";
+    /* Numbers get no type: a later file may have codes, which must keep their zeros. */
+    return c->kind == COLUMN_TEXT ? "TEXT" : c->kind == COLUMN_BLOB ? "BLOB" : "";
 }
 
 bool column_type_has_figures(const struct column_type *c)
 {
     return c->numbers + c->dates + c->amounts > c->words / 2 + c->numbers / 2;
+}
+
+int column_type_decimal(const struct column_type *c)
+{
+    if (has(c, NO_COMMA) == has(c, NO_POINT) || (has(c, NO_NULL) && !has(c, NOTATION))) {
+        return 0;
+    }
+    return has(c, NO_COMMA) ? '.' : ',';
 }
 
 /* ---- values ---- */
@@ -416,6 +408,7 @@ struct insert_value column_type_value(const struct column_type *c, struct column
 struct line {
     const struct column_type *c;
     const char *again;
+    int likely_decimal;
     FILE *to;
 };
 
@@ -446,16 +439,30 @@ static void propose_options(const struct line *l, const char *decimal)
     fputs(l->again, l->to);
 }
 
+/* Such as 31.01.2024 and 1/31/2024. */
+static bool is_local_date(const char *text)
+{
+    const char *digits = "0123456789";
+    size_t first = strspn(text, digits);
+
+    if (first == 0 || first > 2 || text[first] == 0 || strchr("./-", text[first]) == NULL) {
+        return false;
+    }
+    const char *second = text + first + 1, *mark = second + strspn(second, digits);
+    return *mark == text[first] && mark - second <= 2 && strspn(mark + 1, digits) == 4;
+}
+
 static void explain_words(const struct line *l)
 {
     const struct column_type *c = l->c;
 
     if (has(c, NOTATION) && (!has(c, NO_COMMA) || !has(c, NO_POINT))) {
+        bool comma = has(c, NO_POINT) || (!has(c, NO_COMMA) && l->likely_decimal == ',');
         begin(l, NOTATION);
-        propose_options(l, has(c, NO_COMMA) ? ": --decimal ." : ": --decimal ,");
+        propose_options(l, comma ? ": --decimal ," : ": --decimal .");
         fputs(" makes such texts numbers", l->to);
-        if (!has(c, NO_COMMA) && !has(c, NO_POINT)) {
-            propose_options(l, "; if a comma marks thousands: --decimal .");
+        if (column_type_decimal(c) == 0 && strpbrk(c->first[NOTATION].text, ".,") != NULL) {
+            fprintf(l->to, " (or --decimal %c if that is the decimal character)", comma ? '.' : ',');
         }
     } else if (c->numbers > 0 && !has(c, NO_NULL)) {
         begin(l, WORD);
@@ -467,6 +474,9 @@ static void explain_words(const struct line *l)
     } else if (has(c, NO_NULL) && c->amounts == c->words) {
         begin(l, WORD);
         fputs(": a number has only digits and a sign before them", l->to);
+    } else if (c->dates == c->words && is_local_date(c->first[WORD].text)) {
+        begin(l, WORD);
+        fputs(": SQL sorts and computes only dates that are written like 2024-01-31", l->to);
     }
 }
 
@@ -488,12 +498,12 @@ static void explain_text(const struct line *l)
     }
 }
 
-static void explain_numbers(const struct line *l, bool comma_is_likely)
+static void explain_numbers(const struct line *l)
 {
     const struct column_type *c = l->c;
     bool may_be_versions = c->decimal == 0 && has(c, ZERO) && has(c, DECIMALS_VARY) && !has(c, NO_VERSION);
 
-    if (comma_is_likely && has(c, THOUSANDS) && !has(c, NO_COMMA)) {
+    if (l->likely_decimal == ',' && has(c, THOUSANDS) && !has(c, NO_COMMA)) {
         begin(l, THOUSANDS);
         fprintf(l->to, ", read with a decimal point; if the point marks thousands: --decimal ,%s", l->again);
     } else if (has(c, ROUNDED)) {
@@ -511,17 +521,20 @@ static void explain_numbers(const struct line *l, bool comma_is_likely)
     }
 }
 
-bool column_type_explain(const struct column_type *c, const char *again, bool comma_is_likely, char *to,
+bool column_type_explain(const struct column_type *c, const char *again, int likely_decimal, char *to,
                          size_t max)
 {
     if (c->given != COLUMN_UNKNOWN) {
         return false;
     }
-    const struct line l = {.c = c, .again = again, .to = memory_or_end(fmemopen(to, max, "w"))};
+    const struct line l = {.c = c,
+                           .again = again,
+                           .likely_decimal = likely_decimal,
+                           .to = memory_or_end(fmemopen(to, max, "w"))};
     if (c->kind == COLUMN_TEXT) {
         explain_text(&l);
     } else if (c->kind == COLUMN_INTEGER || c->kind == COLUMN_REAL) {
-        explain_numbers(&l, comma_is_likely);
+        explain_numbers(&l);
     }
     bool said = ftello(l.to) > 0;
     fclose(l.to);

@@ -27,10 +27,23 @@ enum column_kind {
 /* A field that is not NULL. */
 struct column_cell {
     const char *p;
-    size_t len;
+    uint32_t len;  /* so the struct fits into two registers */
     bool is_text;  /* the file marks it so */
     bool is_blank; /* among numbers it is NULL */
 };
+
+/* Without the blanks around it. */
+static inline struct column_cell column_cell_trim(struct column_cell x)
+{
+    while (x.len > 0 && x.p[0] == ' ') {
+        x.p++;
+        x.len--;
+    }
+    while (x.len > 0 && x.p[x.len - 1] == ' ') {
+        x.len--;
+    }
+    return x;
+}
 
 struct column_type;
 
@@ -49,13 +62,13 @@ const char *column_type_declared(const struct column_type *c);
 struct insert_value column_type_value(const struct column_type *c, struct column_cell x);
 /* Whether most values are numbers, codes or dates, unlike the name of a column. */
 bool column_type_has_figures(const struct column_type *c);
+/* The --decimal that the values prove, ',' or '.'; else 0. */
+int column_type_decimal(const struct column_type *c);
 /* Writes the line that explains the decision. False: it needs none. AGAIN follows an option that is proposed.
- * COMMA_IS_LIKELY: in such files 1.234 may be a whole number. */
-bool column_type_explain(const struct column_type *c, const char *again, bool comma_is_likely, char *to,
+ * LIKELY_DECIMAL, ',' or '.', decides what is said of 1,234 and 1.234. */
+bool column_type_explain(const struct column_type *c, const char *again, int likely_decimal, char *to,
                          size_t max);
 
-/* Without the blanks around it. */
-struct column_cell column_cell_trim(struct column_cell x);
 /* Whether it is a number, or digits with the marks of a date or time. */
 bool column_cell_is_figure(struct column_cell x);
 

@@ -178,7 +178,7 @@ static int read_field(struct csv *c, int *ch, struct error *e)
     size_t blanks = 0;
     int rv = 0;
 
-    *f = (struct csv_field){.at = c->text.len};
+    *f = (struct csv_field){.at = (uint32_t)c->text.len};
     for (*ch = next_char(c); *ch == ' ' && c->separator != ' '; *ch = next_char(c)) {
         blanks++;
     }
@@ -200,7 +200,7 @@ static int read_field(struct csv *c, int *ch, struct error *e)
         }
         f->is_null = f->is_null && c->text.len == f->at + 2;
     }
-    f->len = c->text.len - f->at;
+    f->len = (uint32_t)c->text.len - f->at;
     put(c, 0);
     c->is_empty = c->is_empty && !f->quoted && c->text.failed == Q_OK &&
                   strspn(csv_text(c, c->count - 1), " ") == f->len;

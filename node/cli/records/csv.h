@@ -21,7 +21,7 @@
 enum { CSV_FIELDS_MAX = 1999, CSV_ROW_MAX = 4 * 1024 * 1024 };
 
 struct csv_field {
-    size_t at, len; /* in the row's text; a zero byte is behind it */
+    uint32_t at, len; /* in the row's text; a zero byte is behind it */
     bool quoted, is_null;
 };
 

@@ -16,6 +16,7 @@ struct row {
     unsigned filled; /* fields with text */
     unsigned extent; /* the last of them, from 1 */
     bool follows_empty, has_figure;
+    bool may_be_number;             /* such as 1,5 */
     char text[QUOTING_EXCERPT_MAX]; /* the first one */
 };
 
@@ -44,6 +45,10 @@ static void describe(const struct csv *c, struct row *row)
         row->extent = x.len > 0 ? i + 1 : row->extent;
         row->has_figure = row->has_figure || (column_cell_is_figure(x) && (i == 0 || !is_year(x)));
     }
+    row->may_be_number =
+        c->separator == ',' && c->count == 2 && !c->fields[0].quoted &&
+        column_cell_is_figure((struct column_cell){.p = csv_text(c, 0), .len = c->fields[0].len}) &&
+        c->fields[1].len > 0 && strspn(csv_text(c, 1), "0123456789") == c->fields[1].len;
     /* pandas and R give no name to their first column. */
     row->filled += c->count > 1 && c->fields[0].len == 0 && c->fields[1].len > 0;
 }
@@ -119,6 +124,19 @@ static int read_separator_line(struct csv *c, int *separator, struct error *e)
     return rv;
 }
 
+/* One name above numbers with a decimal comma. */
+static bool is_one_column(const struct sample *s)
+{
+    bool is = s->rows[0].count == 1 && !s->rows[0].has_figure;
+    unsigned numbers = 0;
+
+    for (unsigned i = 1; is && i < s->count; i++) {
+        is = s->rows[i].count == 1 || s->rows[i].may_be_number;
+        numbers += s->rows[i].may_be_number;
+    }
+    return is && numbers > 0;
+}
+
 static int choose_separator(struct csv *c, int likely, int *ret_separator, struct error *e)
 {
     unsigned best = 0, width = 1;
@@ -129,7 +147,9 @@ static int choose_separator(struct csv *c, int likely, int *ret_separator, struc
     for (const char *p = ",;\t|"; rv == 0 && *p != 0; p++) {
         rv = take_sample(c, *p, &s, e);
         unsigned share = *p == likely && s.share >= HALF ? UINT_MAX : s.share;
-        if (s.width > 1 && (share > best || (share == best && s.width > width))) {
+        if (is_one_column(&s)) {
+            *ret_separator = ';';
+        } else if (s.width > 1 && (share > best || (share == best && s.width > width))) {
             best = share;
             width = s.width;
             *ret_separator = (unsigned char)*p;

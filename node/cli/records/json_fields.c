@@ -43,7 +43,6 @@ struct json_fields *json_fields_new(const struct records_json_options *options)
     struct buf *all[] = {&f->finite, &f->compact, &f->plain, &f->labels, &f->labels_before, &f->texts};
 
     f->options = *options;
-    f->options.again = options->again != NULL ? options->again : "";
     for (unsigned i = 0; i < sizeof all / sizeof all[0]; i++) {
         buf_init(all[i], GROWN_MAX);
     }

@@ -25,6 +25,8 @@ struct survey {
     struct buf name;
     struct progress progress;
     uint64_t values;
+    bool is_closed;            /* the object was read to its end */
+    bool has_other;            /* a field that is no object */
     bool is_tinydb;            /* each field so far has only objects, by number */
     unsigned filled;           /* tables with rows */
     struct table first, named; /* first: with rows, else any; named: by the user */
@@ -91,6 +93,7 @@ static bool read_field(struct survey *v)
     snprintf(t.name, sizeof t.name, "%s", name != NULL ? json_string_value(name) : "?");
     json_decref(name);
     int c = json_stream_peek(s);
+    v->has_other = v->has_other || c != '{';
     if (c != '{' && c != '[') {
         v->is_tinydb = false;
         return json_stream_value(s, NULL);
@@ -111,7 +114,8 @@ static bool read_file(struct survey *v)
     while (c == ',') {
         c = json_stream_peek(s) == '}' || read_field(v) ? json_stream_next(s) : EOF;
     }
-    return c == '}' && json_stream_next(s) == EOF;
+    v->is_closed = c == '}';
+    return v->is_closed && json_stream_next(s) == EOF;
 }
 
 static int choose_tinydb(const struct survey *v, const struct table **ret_table, struct error *e)
@@ -132,8 +136,8 @@ static int choose_tinydb(const struct survey *v, const struct table **ret_table,
                       v->list, t->name);
     } else {
         progress_note("the file is a database of TinyDB: each document of its table %s is a row, with its "
-                      "number as doc_id (--plain-json reads the file as one row)",
-                      t->name);
+                      "number as doc_id (--plain-json%s reads the file as one row)",
+                      t->name, v->options->again);
     }
     *ret_table = t;
     return 0;
@@ -148,7 +152,7 @@ static int choose(const struct survey *v, bool whole, const struct table **ret_t
     char word[QUOTING_WORD_MAX];
 
     if (!whole) {
-        return o->rows == NULL && !(is_tinydb && feof(v->stream.from))
+        return o->rows == NULL && (!is_tinydb || v->is_closed)
                    ? 0 /* the reader of objects names the fault */
                    : error_set(
                          e, Q_INVALID,
@@ -180,7 +184,10 @@ static int choose(const struct survey *v, bool whole, const struct table **ret_t
     if (v->filled > 0 && !o->is_plain) {
         progress_note(
             "the file is one object, so it is one row: --rows %s%s makes a row of each object in that field",
-            quoting_for_shell(v->first.name, word), o->again != NULL ? o->again : "");
+            quoting_for_shell(v->first.name, word), o->again);
+    } else if (!v->has_other && v->values > 0 && !o->is_plain) {
+        progress_note("the file is one object, so it is one row: several rows are an array of objects, as "
+                      "pandas writes with orient=\"records\"");
     }
     return 0;
 }

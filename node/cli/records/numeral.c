@@ -2,6 +2,7 @@
 
 #include <float.h>
 #include <math.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -110,7 +111,13 @@ static double magnitude(struct numeral *x)
         double value = (double)mantissa(x);
         return x->scale < 0 ? value / powers[-x->scale] : value * powers[x->scale];
     }
-    snprintf(x->digits + x->count, sizeof x->digits - (size_t)x->count, "e%d", x->scale);
+    char *p = x->digits + x->count; /* snprintf() would take longer than strtod() */
+    *p++ = 'e';
+    *p++ = x->scale < 0 ? '-' : '+';
+    for (int unit = abs(x->scale) < 100 ? 10 : 1000000; unit > 0; unit /= 10) {
+        *p++ = (char)('0' + abs(x->scale) / unit % 10);
+    }
+    *p = 0;
     return x->count > 0 ? strtod(x->digits, NULL) : 0;
 }
 

@@ -112,10 +112,16 @@ static void advise(struct records *r, const char *text, size_t n, size_t word_le
             i == 0 || places[i] > SAMPLE_BYTES ? pread(fileno(r->from), part, sizeof part, places[i]) : 0;
         add_sample(&sample, part, got > 0 ? (size_t)got : 0);
     }
+    bool has_zero = sample.len > 0 && memchr(sample.data, 0, sample.len) != NULL;
     if (places[1] > SAMPLE_BYTES || sample.len <= 2) {
         add_sample(&sample, text, n);
     }
-    encodings_advise((const char *)sample.data, sample.len, text, word_len, to);
+    if (has_zero) {
+        snprintf(to, ENCODINGS_ADVICE_MAX,
+                 "the file has zero bytes: it is no text, or needs --encoding utf-16le");
+    } else {
+        encodings_advise((const char *)sample.data, sample.len, text, word_len, to);
+    }
     buf_close(&sample);
 }
 

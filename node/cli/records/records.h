@@ -60,7 +60,7 @@ struct records_json_options {
     const char *table; /* that will be filled; may be NULL */
     bool is_plain;     /* files of MongoDB and TinyDB are JSON like any other */
     bool wants_text;   /* the text of a record has the values of MongoDB unwrapped, too */
-    const char *again; /* as for CSV */
+    const char *again; /* notes put it behind an option that they propose */
 };
 
 /* The same, but the objects may also be a table within the file's one object. */

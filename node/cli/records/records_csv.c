@@ -48,8 +48,8 @@ struct table {
     char *text; /* of the record as JSON */
     /* For the notes: */
     struct tally headers, short_rows, empty;
-    uint64_t empty_within, gaps; /* empty rows that have rows below them, and runs of them */
-    struct footer below_gap, sum;
+    uint64_t empty_within, gaps;  /* empty rows that have rows below them, and runs of them */
+    struct footer below_gap, sum; /* sum: the last row, if it looks like one or has a single field */
 };
 
 static void drop_columns(struct table *t, unsigned width)
@@ -101,7 +101,7 @@ static bool is_null_text(const struct table *t, struct column_cell x)
 
 /* False: the field is NULL. A spreadsheet writes ="007" for a number that it must not touch, and `quorate sql
  * --mode spreadsheet` writes "'=x" for the text =x. */
-static bool read_cell(const struct table *t, unsigned field, struct column_cell *ret_cell)
+static inline bool read_cell(const struct table *t, unsigned field, struct column_cell *ret_cell)
 {
     const struct csv_field *f = &t->csv.fields[field];
     bool is_copy = csv_is_copy(&t->csv);
@@ -148,7 +148,7 @@ static bool is_header_again(const struct table *t)
 
     for (unsigned i = 0; same && i < t->named; i++) {
         struct column_cell x = raw_cell(t, i);
-        size_t mark = i == 0 && strncmp(x.p, "\ufeff", 3) == 0 ? 3 : 0;
+        uint32_t mark = i == 0 && strncmp(x.p, "\ufeff", 3) == 0 ? 3 : 0;
         same = is_text(column_cell_trim((struct column_cell){.p = x.p + mark, .len = x.len - mark}),
                        t->columns[i].title);
     }
@@ -436,7 +436,7 @@ static void look_for_footer(struct table *t, uint64_t line_before)
     t->gaps += below_gap;
     t->empty_within = t->empty.count;
     t->sum.line = 0;
-    if (line_before > 0 && (below_gap || says_sum(x))) {
+    if (line_before > 0 && (below_gap || says_sum(x) || (t->csv.count == 1 && t->named > 1))) {
         struct footer *f = below_gap ? &t->below_gap : &t->sum;
         *f = (struct footer){.line = t->csv.first_line, .line_before = line_before};
         quoting_excerpt(x.p, x.len, f->text);
@@ -513,7 +513,8 @@ static int check_header(const struct table *t, struct error *e)
 
     for (unsigned i = 0; i < t->named; i++) {
         const struct column *c = &t->columns[i];
-        bool is_figure = column_cell_is_figure((struct column_cell){.p = c->title, .len = strlen(c->title)});
+        bool is_figure =
+            column_cell_is_figure((struct column_cell){.p = c->title, .len = (uint32_t)strlen(c->title)});
         bool has_figures = column_type_has_figures(c->type);
 
         if (has_figures && !is_figure && (c->title[0] != 0 || i == 0)) {
@@ -533,16 +534,27 @@ static int check_header(const struct table *t, struct error *e)
 
 /* ---- notes ---- */
 
+/* The one that a column proves, else the one that goes with the separator. */
+static int likely_decimal(const struct table *t)
+{
+    int decimal = 0;
+
+    for (unsigned i = 0; i < t->width && decimal == 0; i++) {
+        decimal = column_type_decimal(t->columns[i].type);
+    }
+    return decimal != 0 ? decimal : t->csv.separator == ';' ? ',' : '.';
+}
+
 static void tell_of_columns(const struct table *t, const char *again)
 {
     char note[NOTE_MAX_BYTES];
     unsigned told = 0, unnamed = 0;
+    int decimal = likely_decimal(t);
     const struct column *first_unnamed = NULL;
 
     for (unsigned i = 0; i < t->width; i++) {
         const struct column *c = &t->columns[i];
-        if (column_type_explain(c->type, again, t->csv.separator == ';', note, sizeof note) &&
-            told++ < NOTES_MAX) {
+        if (column_type_explain(c->type, again, decimal, note, sizeof note) && told++ < NOTES_MAX) {
             progress_note("%s", note);
         }
         if (t->header_line > 0 && c->title[0] == 0 && c->first_line > 0 && unnamed++ == 0) {
@@ -573,8 +585,8 @@ static void tell_of_footer(const struct table *t, const char *again)
             "line %" PRIu64
             " (\"%s\") %s, and is imported as a row: if the table ends above it, --last-line %" PRIu64
             "%s leaves out the rest",
-            f->line, f->text, f == &t->sum ? "may be a sum" : "stands below an empty line", f->line_before,
-            again);
+            f->line, f->text, f == &t->sum ? "may be a sum or a remark" : "stands below an empty line",
+            f->line_before, again);
     }
 }
 
@@ -588,10 +600,8 @@ static void tell(const struct table *t)
                       "names another line)",
                       t->header_line, t->layout.title);
     }
-    if (t->records.rows + t->records.skipped == 0) {
-        progress_note("the file has no rows%s", t->width == 0
-                                                    ? " and no column names"
-                                                    : ", only column names (--header 0 reads them as a row)");
+    if (t->records.rows + t->records.skipped == 0 && t->header_line > 0) {
+        progress_note("the file has only column names (--header 0 reads them as a row)");
     }
     tell_of_columns(t, again);
     if (t->short_rows.count > 0) {

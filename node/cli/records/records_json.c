@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "node/cli/memory.h"
-#include "node/cli/progress.h"
 #include "node/cli/records/json_fields.h"
 #include "node/cli/records/json_stream.h"
 #include "node/cli/records/json_tables.h"
@@ -125,7 +124,7 @@ static struct objects *objects_new(FILE *from, const struct records_json_options
 
 struct records *records_json_new(FILE *from)
 {
-    return &objects_new(from, &(struct records_json_options){.wants_text = true})->records;
+    return &objects_new(from, &(struct records_json_options){.wants_text = true, .again = ""})->records;
 }
 
 /* Whether another value follows the first object. Gives back what it has read, so that lines from a pipe need
@@ -161,8 +160,6 @@ int records_json_open(FILE *from, const struct records_json_options *options, st
     if (options->rows != NULL || (c == '{' && !has_second_value(j))) {
         rv = records_keep(&j->records, e);
         rv = rv == 0 ? json_tables_choose(&j->records, options, &j->closer, e) : rv;
-    } else if (c == EOF && !ferror(from)) {
-        progress_note("the file has no rows");
     }
     if (rv != 0) {
         records_free(&j->records);

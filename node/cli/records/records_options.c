@@ -62,7 +62,7 @@ int records_options_read(const struct args *a, struct records_options *ret_optio
 {
     struct records_csv_options *csv = &ret_options->csv;
     /* A note comes too late for the rows of this run. */
-    const char *again = args_knows(a, "replace") && args_given(a, "table") ? " --replace" : "";
+    const char *again = args_given(a, "table") ? " --replace" : "";
 
     *csv = (struct records_csv_options){.header = args_given(a, "header") ? args_number(a, "header") : -1,
                                         .last_line = (uint64_t)args_number(a, "last-line"),

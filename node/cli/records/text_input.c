@@ -199,7 +199,7 @@ static ssize_t convert(struct decoder *d)
     char *in = d->in + d->in_at, *out = d->out;
     size_t in_left = d->in_len - d->in_at, out_left = sizeof d->out;
 
-    d->out_at = 0;
+    d->out_at = d->out_len = 0;
     if (iconv(d->iconv, &in, &in_left, &out, &out_left) == (size_t)-1 && errno == EILSEQ && out == d->out) {
         return -1; /* first what stands before the bad character is read */
     }

@@ -72,7 +72,9 @@ static const char *json_with(const struct records_json_options *options, const c
 
     progress_be_quiet();
     assert_non_null(from);
-    all = records_json_open(from, options, &r, &e) == 0 ? read_all(r, &e) : e.text;
+    struct records_json_options told = *options;
+    told.again = "";
+    all = records_json_open(from, &told, &r, &e) == 0 ? read_all(r, &e) : e.text;
     fclose(from);
     return all;
 }
@@ -228,6 +230,7 @@ TEST_CASE(numbers_with_a_comma_are_numbers_on_request)
     static const struct records_csv_options comma = {.header = -1, .decimal = ','};
     static const char text[] = "price;b\n1,50;x\n-2,25;y\n";
     assert_string_equal(csv(text), "price='1,50' b='x'|price='-2,25' b='y'");
+    assert_string_equal(csv_with(&comma, "price\n1,5\n2\n"), "price=1.5r|price=2r");
     assert_string_equal(csv_with(&comma, text), "price=1.5r b='x'|price=-2.25r b='y'");
 }
 
