@@ -650,14 +650,15 @@ static void print_next(const struct setup *s)
     printf("Keep %s/ca.key, secret and admin/ safe: who has them controls the cluster.\n", dir);
 }
 
-/* With the ids that the certificates have, and the options that decide results. */
+/* With the ids that the certificates have, and the options that decide results. The old directory stays in
+ * its place until the restore has succeeded: the backup may lie in it. */
 static void print_restore_command(const struct setup *s, const struct setup_node *node,
                                   const struct options *o)
 {
     const char *data = options_text(o, OPTION_dir);
 
-    printf("mv -T %s %s.old && quorate restore --from %s --dir %s --id %u --members ", data, data,
-           args_text(s->args, "restore"), data, node->id);
+    printf("quorate restore --from %s --dir %s.new --id %u --members ", args_text(s->args, "restore"), data,
+           node->id);
     for (const struct setup_node *m = s->node; m < s->node + s->count; m++) {
         printf("%s%u=%s:%u", m > s->node ? "," : "", m->id, m->host, m->peer_port);
     }
@@ -667,6 +668,7 @@ static void print_restore_command(const struct setup *s, const struct setup_node
     if (o->source[OPTION_sql_instructions] == FROM_FILE) {
         printf(" --sql-instructions %" PRId64, options_number(o, OPTION_sql_instructions));
     }
+    printf(" && mv -T %s %s.old && mv -T %s.new %s", data, data, data, data);
 }
 
 static int print_restore(const struct setup *s, struct error *e)
