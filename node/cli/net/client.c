@@ -687,8 +687,7 @@ static int settle(struct client *c, const struct client_request *request, const 
     return rv != 0 || c->knows_keys || request->key == NULL
                ? rv
                : error_set(e, Q_NO_LEADER,
-                           "%s: not all members of the cluster are known to support idempotency keys",
-                           endpoint);
+                           "%s has had no leader yet, or not all members support idempotency keys", endpoint);
 }
 
 void client_draw_key(char key[CLIENT_KEY_MAX])
