@@ -93,7 +93,7 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "close a client connection after this long without a request",                                         \
       "Keep it above that of a proxy before the node.")                                                      \
     X(request_max, "request-max", OPTION_SIZE, "256M", 1024, INT64_C(1) << 30,                               \
-      "largest body of a request; SQLite files to load have no limit", "")                                   \
+      "largest body of a request; files to load have no limit", "")                                          \
     X(request_timeout, "request-timeout", OPTION_TIME, "10s", 10, 3600000,                                   \
       "time limit of requests that name none", "")                                                           \
     X(foreign_keys, "foreign-keys", OPTION_FLAG, "false", 0, 1,                                              \

@@ -18,6 +18,7 @@
 #include "storage/stores/audit.h"
 #include "storage/stores/kv.h"
 #include "storage/transfer/load.h"
+#include "storage/transfer/script_parts.h"
 
 enum { WRITER_MAGIC = 0x51575254 };
 
@@ -296,14 +297,15 @@ static int run_whole(struct writer *w, const struct buf *bytes, struct error *e)
 static int run_parts(struct writer *w, const struct load_command *step, struct error *e)
 {
     struct buf bytes = {.max = SIZE_MAX};
-    bool ignored;
-    int rc = parts_collect(w->db, step, &bytes, e);
+    bool is_script, ignored;
+    int rc = script_parts_run(&w->sql, step, &is_script, &w->result, e);
 
+    rc = rc == 0 && !is_script ? parts_collect(w->db, step, &bytes, e) : rc;
     if (rc != 0 && !sql_error_is_nodes((enum error_code)rc)) {
         result_put_error(&w->result, e);
         rc = 0;
     } else {
-        rc = rc == 0 ? run_whole(w, &bytes, e) : rc;
+        rc = rc == 0 && !is_script ? run_whole(w, &bytes, e) : rc;
         if (rc == 0 && !transaction_lost(&w->transaction)) {
             rc = run_step(w, step, NULL, &ignored, e);
         }

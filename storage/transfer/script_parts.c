@@ -2,6 +2,7 @@
 
 #include "storage/commands/batch.h"
 #include "storage/commands/parts.h"
+#include "storage/sql/sql.h"
 
 enum { MARK = 0, LENGTH_BYTES = 4 };
 

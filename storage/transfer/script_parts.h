@@ -10,7 +10,9 @@
 #ifndef QUORATE_STORAGE_TRANSFER_SCRIPT_PARTS_H
 #define QUORATE_STORAGE_TRANSFER_SCRIPT_PARTS_H
 
-#include "storage/sql/sql.h"
+#include "storage/commands/command.h"
+
+struct sql; /* storage/sql/sql.h */
 
 /* Appends what stands before the pieces. RIGHTS NULL: its sender may do everything. */
 void script_parts_put_head(struct buf *b, const struct rights *rights);

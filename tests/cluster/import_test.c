@@ -295,11 +295,11 @@ COMMAND_LINE_TEST(a_list_within_one_object_is_one_row_and_that_is_told)
 
     MUST(c, "import", "--table", "t",
          command_line_file(c, "f.json", "{\"n\": 2, \"all\": [{\"a\": 1}, {\"a\": 2}]}"));
-    assert_non_null(strstr(c->text, "'.\"all\"[]'"));
+    assert_non_null(strstr(c->text, "--rows all"));
     expect(c, "SELECT n FROM t", "2");
     MUST(c, "import", "--table", "u",
          command_line_file(c, "g.json", "{\"all\": [{\"a\": 1}]}\n{\"all\": []}"));
-    assert_null(strstr(c->text, "[]'"));
+    assert_null(strstr(c->text, "--rows"));
 }
 
 COMMAND_LINE_TEST(a_dump_of_another_database_is_refused_with_the_way_that_works)

@@ -14,8 +14,11 @@
  * is sent again until there was no progress for so long; every command may come twice. If its client leaves,
  * it is given up, unless its end is under way.
  *
- * Any other body is one SQL script, all of it or nothing, bounded by request-max. BEGIN, COMMIT and PRAGMA
- * foreign_keys, as dumps have them, are left out. */
+ * Any other body is one SQL script, all of it or nothing. BEGIN and COMMIT, as dumps have them, are left out.
+ * A small script is one request. A large one takes the way above, with other commands:
+ *
+ *     a dump       becomes an SQLite file in CHECK (script_file.h), whose tables are added
+ *     any other    is sent in parts, and runs in FINISH (script_parts.h), while other writes wait */
 #ifndef QUORATE_NODE_HTTP_TRANSFER_LOAD_API_H
 #define QUORATE_NODE_HTTP_TRANSFER_LOAD_API_H
 
@@ -23,9 +26,11 @@ enum {
     /* With its command it fits into an entry of the log at the least segment-bytes: the leader's counts, and
      * this node does not know it. */
     LOAD_API_PIECE_BYTES = 56 * 1024,
-    LOAD_API_WINDOW = 4, /* pieces on their way */
+    LOAD_API_WINDOW = 4,                   /* pieces on their way */
+    LOAD_API_WHOLE_MAX = 16 * 1024 * 1024, /* bytes of a small script, unless request-max is less */
     LOAD_API_AGAIN_MS = 100,
     LOAD_API_FINISH_MS = 10 * 60 * 1000, /* of the commands behind all rows: they make indexes, and the end */
+    LOAD_API_SCRIPT_BYTES_PER_MS = 1000, /* a script that runs at the end gets this time in addition */
     LOAD_API_SAY_MS = 5000,
 };
 

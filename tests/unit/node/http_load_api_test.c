@@ -123,16 +123,17 @@ COPY_TEST(what_is_compressed_is_called_so)
     copy_world_expect(s, 400, "this is a gzip file: unpack it first\n");
 }
 
-COPY_TEST(a_script_is_bounded_and_a_file_is_not)
+COPY_TEST(by_older_rules_a_script_is_bounded_and_a_file_is_not)
 {
     size_t n = 600 * 1024; /* the limit of a command here is 512 KiB */
     char *text = malloc(n);
 
     memset(text, ' ', n);
     copy_world_post(s, "/db/load", text, n);
-    copy_world_expect(s, 413,
-                      "a script of 614400 bytes is larger than 524288, the limit of one request (option "
-                      "request-max)\n");
+    copy_world_expect(
+        s, 413,
+        "a script of 614400 bytes is larger than 524288, the limit of one request (option "
+        "request-max, at most 64 MiB of SQL), and cannot go in pieces until all members run this release\n");
     free(text);
     post_file(s, "CREATE TABLE t (a); INSERT INTO t VALUES (zeroblob(3000000))");
     copy_world_expect(s, 200, "{\"results\":[]}");
