@@ -403,7 +403,7 @@ static void seeds(struct seeds *s, struct buf *b)
 {
     char text[80];
 
-    for (uint8_t port = 0; port < PORTS; port++) {
+    for (uint8_t port = 0; port < (uint8_t)PORTS; port++) {
         for (uint8_t i = 1; i < 5; i++) {
             SEED("handshake_in_records", RECORD, i, SEND, 3, RECORD, 40, SEND, 0, REQUEST, SMALL, RECORD, i,
                  SEND, 0);
@@ -418,7 +418,7 @@ static void seeds(struct seeds *s, struct buf *b)
             SEED("alert_in_two_records", OPEN, REQUEST, LATER, FLUSH, OTHER, i, RECORD, 1, SEND, 0, GO_ON, 0,
                  FLUSH);
         }
-        for (uint8_t i = 0; i < REQUESTS; i++) {
+        for (uint8_t i = 0; i < (uint8_t)REQUESTS; i++) {
             SEED("answers_are_due_inside_a_key_update", OPEN, REQUEST, LATER, REQUEST, i, RECORD, 0,
                  KEY_UPDATE, 1, RECORD, 4, SEND, 0, GO_ON, 0, GO_ON, 0, REQUEST, SMALL);
         }

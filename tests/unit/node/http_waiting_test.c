@@ -296,6 +296,20 @@ TABLE_TEST(who_leaves_makes_room_at_once)
     }
 }
 
+TABLE_TEST(a_browser_is_told_to_connect_again_while_too_many_wait)
+{
+    expect_part(post(w, "/v1/call/changes.enable", "{\"table\":\"t\"}"), 200, "position");
+    const char *tag = known(w, "GET", ROWS, NULL);
+    for (unsigned i = 0; i < API_WORLD_WAITING_MAX; i++) {
+        begin(w, "GET", ROWS "&wait=60s", tag, "", i);
+    }
+
+    struct reply reply = ask(w, "GET", "/v1/changes/t?from=2", "Accept: text/event-stream\r\n", NULL);
+
+    expect_header(reply, "Content-Type", "text/event-stream");
+    expect_part(reply, 200, "retry: 1000\n: 503 ");
+}
+
 TABLE_TEST(a_node_that_stops_answers_reads_that_wait)
 {
     const char *tag = known(w, "GET", ROWS, NULL);
