@@ -1,5 +1,5 @@
-/* forwarded: the leader's answers to what other nodes forward to it: commands for the log, and reads that
- * need its index.
+/* forwarded: the leader's answers to what other nodes forward to it: commands for the log, reads that need
+ * its index, and the reads of a follower that is behind.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_REQUESTS_FORWARDED_H

@@ -227,6 +227,7 @@ CLUSTER_TEST(a_node_that_lags_stops_in_time, set_up)
     sim_node_disk_faults(follower->machine, &stuck);
     put(leader, "key");
     client.b.request.timeout_ms = 600000;
+    client.b.request.only_index = true;  /* which the leader cannot answer in its place */
     ask_get(&client.b, follower, "key"); /* catches up for ever */
     cluster_run_ms(500);
     assert_int_equal(client.b.done, 0);
