@@ -28,7 +28,7 @@ enum env_thread {
     ENV_REQUEST, /* a pool, no order: parses requests and formats answers, so that no write waits for a read
                   */
     ENV_WORKER,  /* one thread, first in first out: checkpoints, segments, hashing; may take seconds */
-    ENV_SCAN,    /* one thread, first in first out: whoever reads a whole database; may take minutes */
+    ENV_SCAN,    /* one thread, first in first out: reads of a whole database; may take minutes */
     ENV_BACKUP,  /* one thread, first in first out: a directory that may never answer; see LEFT */
     ENV_THREADS
 };

@@ -17,7 +17,7 @@
 #include "raft_glue/batcher.h"
 #include "storage/engine/store.h"
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct capacity {
     struct context *context;
     struct space *space;

@@ -11,7 +11,7 @@
 #include "raft_glue/member/consensus.h"
 #include "storage/engine/store.h"
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct compactor {
     struct context *context;
     /* Growth of the segments in use since the last time that starts one; UINT64_MAX: never. */

@@ -11,7 +11,7 @@
 #include "snapshots/stage.h"
 
 enum {
-    FILE_WAIT_MS = 10 * 60 * 1000, /* for others who copy the file, and for reads that keep it */
+    FILE_WAIT_MS = 10 * 60 * 1000, /* for other copies of the file, and for reads that keep it */
     SWAP_AGAIN_MS = 1000,
     LOOK_MS = 200,     /* between two looks at how much is written */
     PATIENCE_MS = 100, /* with reads that are under way, while entries and other reads wait */
@@ -439,7 +439,7 @@ static void on_ended(struct file_loan *loan)
     }
 }
 
-/* Others who copy the file come first. */
+/* Other copies of the file come first. */
 static void ask_for_file(struct rewrite *w)
 {
     struct error e;

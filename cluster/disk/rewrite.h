@@ -56,7 +56,7 @@ enum rewrite_step {
 
 enum { REWRITE_METRICS = 5 };
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct rewrite {
     struct context *context;
     const unsigned *dumps; /* how many read the database */

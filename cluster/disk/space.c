@@ -98,7 +98,7 @@ static uint64_t pages_at(const uint8_t *header, unsigned at)
            header[at + 3];
 }
 
-/* What cannot be read counts as nothing: who reads it says so. */
+/* What cannot be read counts as nothing: the read that needs it reports that. */
 static void weigh_database(struct space *s)
 {
     uint8_t header[DATABASE_HEADER_BYTES] = {0};
@@ -255,7 +255,7 @@ static void done(struct env_work *work)
         retry(s->context);
     }
     if (s->rc == Q_NO_SPACE && s->job == JOB_GROW) {
-        s->grow_ms = env_now_ms(s->context->env) + GROW_AGAIN_MS; /* who needs room will say so */
+        s->grow_ms = env_now_ms(s->context->env) + GROW_AGAIN_MS; /* a part that needs room says so */
         s->rc = 0;
     }
     if (s->rc == Q_NO_SPACE || lacking || s->free < s->low_bytes || is_used_up(s)) {

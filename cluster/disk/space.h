@@ -26,7 +26,7 @@
 
 enum { SPACE_PATH_BYTES = 4096, SPACE_GAUGES = 3 };
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct space {
     struct context *context;
     void (*changed)(void *ctx); /* FULL has */

@@ -14,7 +14,7 @@
 
 enum {
     ASK_MS = 500,       /* between two frames about the same */
-    TURN_MS = 5000,     /* how long a leader remembers who has the turn */
+    TURN_MS = 5000,     /* how long a leader remembers which node has the turn */
     LEADER_MS = 5000,   /* for a leader to be found, and for another to take over */
     SILENCE_MS = 10000, /* of a member that is at work */
     MEET_MS = 1000,     /* for a member that is connected to announce what it knows */
@@ -258,7 +258,7 @@ static void choose(struct vacuum *v, uint64_t now)
     struct vacuum_node *last = NULL;
 
     if (leader == 0 && now - v->led_ms < LEADER_MS) {
-        return; /* who it will be decides who is last */
+        return; /* the next leader decides which node is last */
     }
     for (unsigned i = 0; i < v->view.count; i++) {
         struct vacuum_node *node = &v->view.nodes[i];

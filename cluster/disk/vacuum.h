@@ -30,7 +30,7 @@ struct vacuum_view {
     struct vacuum_node nodes[PEERS_MAX];
 };
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct vacuum {
     struct context *context;
     struct rewrite *rewrite; /* of this node's file */
@@ -46,7 +46,7 @@ struct vacuum {
     bool transferring;
     unsigned transfers;
     uint64_t transferred_ms; /* when the last one was asked for */
-    struct {                 /* as a leader: who has the turn */
+    struct {                 /* as a leader: the node that has the turn */
         uint64_t id, run, until_ms;
     } turn;
 };
@@ -56,6 +56,6 @@ int vacuum_ask(void *ctx, struct vacuum_wait *wait, struct error *e);
 /* FRAME_VACUUM from member FROM. Errors: Q_CORRUPT. */
 int vacuum_received(struct vacuum *v, uint64_t from, const uint8_t *body, size_t n, struct error *e);
 void vacuum_tick(struct vacuum *v); /* about every 50 ms */
-void vacuum_stop(struct vacuum *v); /* tells all who wait */
+void vacuum_stop(struct vacuum *v); /* ends all waits */
 
 #endif

@@ -21,7 +21,7 @@ enum {
     WAL_FLUSH_KEPT_BYTES = 64 * 1024 * 1024,
 };
 
-/* Memory of the owner, who sets the context; the rest begins as zeros. No sync is under way when the memory
+/* Memory of the owner, which sets the context; the rest begins as zeros. No sync is under way when the memory
  * is freed: a checkpoint that was started later on the same thread has ended. */
 struct wal_flush {
     struct context *context;

@@ -54,7 +54,7 @@ struct job {
     bool listed;    /* in the table, as it is being read */
 };
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct jobs {
     struct context *context;
 

@@ -15,7 +15,7 @@ enum { REQUESTS_BEHIND_MS = 1000, REQUESTS_FAR_BEHIND_MS = 5000 };
 /* A command that is larger than this, or than an entry of the log, goes in parts. */
 enum { REQUESTS_WHOLE_MAX = 8 * 1024 * 1024, REQUESTS_COUNTERS = 9 };
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct requests {
     struct context *context;
     /* Of fence.h and vacuum.h, which need this module. */

@@ -119,7 +119,7 @@ static void stop(struct split *s, const struct error *why)
 }
 
 /* The statements that come next as a command of their own. Up to a VACUUM none is cut off, since a PRAGMA
- * counts until the end of its request: who gets that command takes it apart if need be. */
+ * counts until the end of its request: the receiver of that command takes it apart if need be. */
 static void send_part(struct split *s)
 {
     const struct command *whole = &s->whole->decoded;

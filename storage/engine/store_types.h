@@ -120,7 +120,7 @@ enum trial_end {
 
 struct trial {
     enum trial_end end;
-    struct error why; /* Q_SQL: the statement is to blame; else this node, or who waited no longer */
+    struct error why; /* Q_SQL: the statement is to blame; else this node, or a client that has left */
     uint64_t instructions, bytes, elapsed_ns;
     size_t result, result_len; /* PASSED: in the results */
     bool too_long;             /* REFUSED: it ran for as long as it might */

@@ -514,7 +514,7 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
 
 static int save_state(struct writer *w, const struct store_position *state, struct error *e)
 {
-    if (digest_follow_rows(w->digest, e)) { /* who changed the schema has called digest_follow() */
+    if (digest_follow_rows(w->digest, e)) { /* a change of the schema has called digest_follow() */
         return (int)e->code;
     }
     buf_clear(&w->sums);
