@@ -1,7 +1,13 @@
 #include "storage/sql/token.h"
 
+#include <sqlite3.h>
 #include <string.h>
-#include <strings.h>
+
+/* As SQLite compares words, whatever locale the thread has: in Turkish, I is not the capital of i. */
+static bool same_letters(const char *a, const char *b, size_t n)
+{
+    return sqlite3_strnicmp(a, b, (int)n) == 0;
+}
 
 static bool in_word(char c)
 {
@@ -81,7 +87,7 @@ bool token_next(const char **sql, const char *end, struct token *ret_token)
 
 bool token_is(const struct token *t, const char *word)
 {
-    return t->kind == TOKEN_WORD && t->n == strlen(word) && strncasecmp(t->p, word, t->n) == 0;
+    return t->kind == TOKEN_WORD && t->n == strlen(word) && same_letters(t->p, word, t->n);
 }
 
 bool token_is_one_of(const struct token *t, const char *words)
@@ -89,7 +95,7 @@ bool token_is_one_of(const struct token *t, const char *words)
     const char *at = t->kind == TOKEN_WORD ? words : "";
 
     for (; *at != '\0'; at += strcspn(at, " "), at += *at == ' ') {
-        if ((t->p[0] | 0x20) == *at && strcspn(at, " ") == t->n && strncasecmp(t->p, at, t->n) == 0) {
+        if ((t->p[0] | 0x20) == *at && strcspn(at, " ") == t->n && same_letters(t->p, at, t->n)) {
             return true;
         }
     }
@@ -100,7 +106,7 @@ bool token_begins(const struct token *t, const char *prefix)
 {
     size_t quote = t->kind == TOKEN_QUOTED ? 1 : 0, n = strlen(prefix);
 
-    return t->kind != TOKEN_OTHER && t->n >= quote + n && strncasecmp(t->p + quote, prefix, n) == 0;
+    return t->kind != TOKEN_OTHER && t->n >= quote + n && same_letters(t->p + quote, prefix, n);
 }
 
 bool token_is_byte(const struct token *t, char byte)
@@ -119,7 +125,7 @@ bool token_holds(const char *sql, size_t n, const char *text)
 {
     size_t len = strlen(text), at = 0;
 
-    while (at + len <= n && ((sql[at] | 0x20) != text[0] || strncasecmp(sql + at, text, len) != 0)) {
+    while (at + len <= n && ((sql[at] | 0x20) != text[0] || !same_letters(sql + at, text, len))) {
         at++;
     }
     return at + len <= n;

@@ -2,6 +2,7 @@
 #include <dirent.h>
 #include <fenv.h>
 #include <ftw.h>
+#include <locale.h>
 #include <pthread.h>
 #include <sched.h>
 #include <sys/resource.h>
@@ -64,6 +65,26 @@ STARTED_TEST(numbers_in_the_parameters_of_a_call_are_rounded_to_the_nearest)
     assert_int_equal(fegetround(), FE_UPWARD);
     fesetenv(FE_DFL_ENV);
     expect_real(n, 0, 0.3);
+}
+
+/* ---- letters ---- */
+
+LIBRARY_TEST(capital_letters_are_understood_in_a_turkish_locale)
+{
+    char command[256];
+
+    snprintf(command, sizeof command, "localedef -i tr_TR -f ISO-8859-9 %s/tr_TR 2>/dev/null",
+             n->scratch.dir);
+    setenv("LOCPATH", n->scratch.dir, 1);
+    if (system(command) != 0 || setlocale(LC_CTYPE, "tr_TR") == NULL) {
+        skip(); /* it needs the package locales */
+    }
+
+    embedded_start(n);
+    embedded_execute(n, "BEGIN; WITH c AS (SELECT 7) SELECT * FROM c; COMMIT");
+
+    setlocale(LC_CTYPE, "C");
+    assert_int_equal(quorate_result_rows(n->result), 1);
 }
 
 /* ---- stacks ---- */
