@@ -4,6 +4,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "node/cli/progress.h"
 #include "node/cli/records/text_input.h"
 #include "storage/commands/utf8.h"
 #include "tests/fuzz/target.h"
@@ -46,6 +47,7 @@ static void run(const uint8_t *p, size_t n)
     char path[40];
     int fd = memfd_create("input", MFD_CLOEXEC);
 
+    progress_be_quiet();
     FUZZ_CHECK(fd >= 0, "there is a file");
     p += n > 0;
     n -= n > 0;

@@ -187,10 +187,10 @@ static int run_import(struct import *im, FILE *from, const char *key, unsigned c
                                           .skip_bad = append,
                                           .escape = (choice & AS_DATABASES) != 0 ? '\\' : 0,
                                           .decimal = (choice & AS_DATABASES) != 0 ? ',' : 0};
+    struct records_json_options json = {.table = im->table, .wants_text = im->ns != NULL, .again = ""};
     struct records *records;
-    int rc = csv ? records_csv_new(from, &options, &records, e) : 0;
+    int rc = csv ? records_csv_new(from, &options, &records, e) : records_json_open(from, &json, &records, e);
 
-    records = csv ? records : records_json_new(from);
     if (rc == 0) {
         rc = import_records(im, records, key, e);
         FUZZ_CHECK(rc != 0 || !csv || records->rows == im->read,
@@ -237,7 +237,8 @@ static void run(const uint8_t *p, size_t n)
             im.read = 0;
             rewind(from);
             im.replace = (choice & REPLACE) != 0;
-            FUZZ_CHECK(run_import(&im, from, NULL, choice, &e) == 0 && count_rows() == rows + im.replace,
+            rows += im.replace; /* the deleted one comes back */
+            FUZZ_CHECK(run_import(&im, from, NULL, choice, &e) == 0 && count_rows() == rows,
                        "the same file again adds nothing, whatever became of its rows, or replaces them");
         }
     } else {
@@ -270,6 +271,15 @@ static void seeds(struct seeds *s, struct buf *b)
     seeds_add_literal(s, "keyed",
                       "\6{\"id\": \"a\"}\n{\"id\": 7, \"b\": 1}\n{\"id\": 1e3}\n{\"id\": \"a\"}\n");
     seeds_add_literal(s, "replaced", "\220a,b\n1,x\n2,y\n");
+    seeds_add_literal(
+        s, "numbers",
+        "\20a;b;c\n1.10;+4930123456;-inf\n1.1;1E5;6.02214076000000012e23\n\nTotal;n/a;Zo\xeb\n");
+    seeds_add_literal(s, "tinydb",
+                      "\0{\"_default\": {}, \"t\": {\"1\": {\"a\": NaN}, \"2\": {\"doc_id\": [Infinity]}}}");
+    seeds_add_literal(
+        s, "mongodb",
+        "\6{\"id\": {\"$oid\": \"65\"}, \"b\": {\"$binary\": {\"base64\": \"AP8=\", \"subType\": \"00\"}},"
+        "\"a\": [{\"$date\": {\"$numberLong\": \"-1\"}}, {\"$numberDecimal\": \"1.5\"}]}\n");
     seeds_add_literal(s, "bad", "\0[1]\n");
 }
 

@@ -52,8 +52,6 @@ struct records {
 
 /* Stanzas of a Debian package list. FROM is kept. */
 struct records *records_deb822_new(FILE *from);
-/* JSON objects: one a line, on several lines, or in an array. FROM is kept. */
-struct records *records_json_new(FILE *from);
 
 struct records_json_options {
     const char *rows;  /* the field of the file's object that has the rows; NULL: found (json_tables.h) */
@@ -63,7 +61,8 @@ struct records_json_options {
     const char *again; /* notes put it behind an option that they propose */
 };
 
-/* The same, but the objects may also be a table within the file's one object. */
+/* JSON objects: one a line, on several lines, in an array, or in a table within the file's one object. FROM
+ * is kept. */
 int records_json_open(FILE *from, const struct records_json_options *options, struct records **ret_records,
                       struct error *e);
 

@@ -122,11 +122,6 @@ static struct objects *objects_new(FILE *from, const struct records_json_options
     return j;
 }
 
-struct records *records_json_new(FILE *from)
-{
-    return &objects_new(from, &(struct records_json_options){.wants_text = true, .again = ""})->records;
-}
-
 /* Whether another value follows the first object. Gives back what it has read, so that lines from a pipe need
  * no temporary file. */
 static bool has_second_value(struct objects *j)

@@ -79,6 +79,15 @@ static const char *json_with(const struct records_json_options *options, const c
     return all;
 }
 
+static struct records *json_records(FILE *from)
+{
+    struct records *r;
+    struct error e;
+
+    assert_int_equal(records_json_open(from, &(struct records_json_options){.again = ""}, &r, &e), 0);
+    return r;
+}
+
 static const char *json(const char *text)
 {
     return json_with(&(struct records_json_options){0}, text);
@@ -524,7 +533,7 @@ TEST_CASE(a_record_can_be_read_again)
     bool end;
     char text[] = "[{\"a\":1},{\"a\":2},{\"a\":3}]";
     FILE *from = fmemopen(text, strlen(text), "r");
-    struct records *r = records_json_new(from);
+    struct records *r = json_records(from);
 
     assert_int_equal(records_next(r, &record, &end, &e), 0);
     assert_int_equal(records_next(r, &record, &end, &e), 0);
@@ -551,7 +560,7 @@ TEST_CASE(a_pipe_that_is_kept_can_be_read_again)
     assert_int_equal(write(fds[1], text, strlen(text)), strlen(text));
     close(fds[1]);
     FILE *from = fdopen(fds[0], "r");
-    struct records *r = records_json_new(from);
+    struct records *r = json_records(from);
 
     assert_int_equal(records_keep(r, &e), 0);
     for (int i = 1; i <= 3; i++) {
