@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "node/cli/records/records.h"
+#include "node/cli/wide_numbers.h"
 
 enum { NAME_BYTES = 64 };
 
@@ -79,7 +79,7 @@ static json_t *parse(const struct buf *text, struct error *e)
     json_t *value = json_loadb(p, text->len, flags, &where);
     /* An older node writes large REALs, and -0, as integers. */
     if ((value == NULL || memmem(p, text->len, "-0,", 3) != NULL || memmem(p, text->len, "-0]", 3) != NULL) &&
-        wide_numbers_rewrite(p, text->len, false, &marked) && marked.failed == Q_OK) {
+        wide_numbers_rewrite(p, text->len, &marked) && marked.failed == Q_OK) {
         json_decref(value);
         value = json_loadb((const char *)marked.data, marked.len, flags, &where);
     }

@@ -106,12 +106,6 @@ int records_keep(struct records *r, struct error *e);
 /* The last record is given again by the next records_next(). PLACE: an earlier value of r->before. */
 int records_return(struct records *r, const struct records_place *place, struct error *e);
 
-/* jansson refuses integers beyond 64 bits, which SQLite's REALs may be written as, and with them the whole
- * JSON. If the N bytes have one, appends all of them to TO with "e0" behind it, which makes it a real of the
- * same value, and returns true. Else TO is not touched. QUOTES: with quotes around it instead, which makes it
- * a text that keeps all digits. */
-bool wide_numbers_rewrite(const char *json, size_t n, bool quotes, struct buf *to);
-
 /* ---- for the formats ---- */
 
 /* Q_INVALID if text that begins in line LINE is not UTF-8: names the byte, and encodings that fit the file.

@@ -1,4 +1,4 @@
-#include "node/cli/records/records.h"
+#include "node/cli/wide_numbers.h"
 
 #include <string.h>
 
@@ -24,7 +24,7 @@ static bool is_wide(const char *digits, size_t n, bool negative)
     return (negative && n == 1 && digits[0] == '0') || n > len || (n == len && memcmp(digits, most, len) > 0);
 }
 
-bool wide_numbers_rewrite(const char *json, size_t n, bool quotes, struct buf *to)
+bool wide_numbers_rewrite(const char *json, size_t n, struct buf *to)
 {
     size_t at = 0, copied = 0;
 
@@ -47,12 +47,8 @@ bool wide_numbers_rewrite(const char *json, size_t n, bool quotes, struct buf *t
                 at++; /* a real already */
             }
         } else if (is_wide(json + begin, at - begin, begin > 0 && json[begin - 1] == '-')) {
-            bool quote = quotes && at - begin > 1; /* -0 is a real */
-            size_t sign = quote && begin > 0 && json[begin - 1] == '-';
-            buf_put_bytes(to, json + copied, begin - sign - copied);
-            buf_put_bytes(to, "\"", quote);
-            buf_put_bytes(to, json + begin - sign, at - begin + sign);
-            buf_put_bytes(to, quote ? "\"" : "e0", quote ? 1 : 2);
+            buf_put_bytes(to, json + copied, at - copied);
+            buf_put_text(to, "e0");
             copied = at;
         }
     }
