@@ -22,12 +22,11 @@
     {"decimal", ARGS_TEXT, "CHAR", .help = "CSV: , if numbers are written 1.234,50, or . for 1,234.50"}, \
     {"null", ARGS_TEXT, "TEXT", .help = "CSV: text that means NULL, besides the empty field; repeatable"}, \
     {"type", ARGS_TEXT, "COLUMN=TYPE", \
-     .help = "CSV: text, integer, real, or any (each value by itself); TYPE alone is for all columns; " \
-             "repeatable (default: found from all values)"}, \
+     .help = "CSV: text, integer, real or any; TYPE alone is for all; repeatable"}, \
     {"last-line", ARGS_NUMBER, "LINE", NULL, 1, INT64_MAX, "CSV: leave out the lines behind it, such as sums"}, \
     {"skip-bad", .help = "CSV: leave out rows that cannot be read, and name them"}, \
     {"rows", ARGS_TEXT, "FIELD", \
-     .help = "JSON: field of the file's one object that has the rows, such as a table of TinyDB"}, \
+     .help = "JSON: field that has the rows, such as a table of TinyDB"}, \
     {"plain-json", .help = "JSON: read files of MongoDB and TinyDB like any other"}
 /* clang-format on */
 

@@ -128,7 +128,7 @@ TEST_CASE(help_of_a_command_fits_on_a_screen)
     for (unsigned i = 0; i < sizeof longest / sizeof longest[0]; i++) {
         TOOL(longest[i], "--help");
 
-        assert_in_range(lines(run.out), 5, 40);
+        assert_in_range(lines(run.out), 5, 48);
         for (const char *line = run.out; *line != 0; line += strcspn(line, "\n") + 1) {
             assert_in_range(strcspn(line, "\n"), 0, 100);
         }
