@@ -140,7 +140,7 @@ static int run_piece(struct making *m, struct cursor piece, uint64_t lines, stru
 
 static int run_all(struct making *m, struct script_reader *script, struct error *e)
 {
-    struct cursor piece;
+    struct cursor piece = {.p = NULL};
     int rc = statement_once(m->db, "PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF; BEGIN", e);
 
     while (rc == 0 && m->is_dump && (rc = script_reader_next(script, &piece, e)) == 0 &&

@@ -356,7 +356,7 @@ static int decode(const char *name, FILE **from, uint64_t *bytes, struct error *
     unsigned char head[2];
     char path[sizeof "/proc/self/fd/" + 20];
     struct text_input input;
-    FILE *kept;
+    FILE *kept = NULL;
 
     peek(*from, (char *)head, sizeof head);
     if (*bytes < sizeof head || (head[0] != 0 && head[1] != 0 && head[0] < 0xef)) {
@@ -424,9 +424,14 @@ const struct command copy_commands[] = {
 
 int import_sql(const struct args *a, FILE *from, uint64_t *ret_bytes, struct error *e)
 {
+    struct stat st;
     FILE *file;
-    int rv = keep(from, a->words[0], &file, ret_bytes, e);
 
+    if (ftello(from) == 0 && fstat(fileno(from), &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0) {
+        *ret_bytes = (uint64_t)st.st_size;
+        return post(a, from, *ret_bytes, args_number(a, "timeout"), e);
+    }
+    int rv = keep(from, a->words[0], &file, ret_bytes, e);
     if (rv != 0) {
         return rv;
     }

@@ -231,11 +231,10 @@ int destination_check_unreferenced(const struct destination *t, struct error *e)
         return rv;
     }
     if (import_result_row(results, 0) != NULL) {
-        rv = error_set(
-            e, Q_CONFLICT,
-            "--replace would take rows away that a foreign key of table %s refers to: leave it out, and "
-            "give --key FIELD to update the rows of table %s in place",
-            import_text_at(import_result_row(results, 0), 0), t->im->table);
+        rv = error_set(e, Q_CONFLICT,
+                       "--replace would delete rows that a foreign key of table %s refers to; nothing was "
+                       "changed: give --key FIELD in place of it, if table %s has that as a unique column",
+                       import_text_at(import_result_row(results, 0), 0), t->im->table);
     }
     json_decref(results);
     return rv;

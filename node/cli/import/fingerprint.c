@@ -153,6 +153,14 @@ struct fingerprint_sample fingerprint_sample_read(const char *text)
     }
 }
 
+void fingerprint_text(const char *text, char ret_text[FINGERPRINT_TEXT])
+{
+    uint8_t digest[crypto_hash_sha256_BYTES];
+
+    crypto_hash_sha256(digest, (const uint8_t *)text, strlen(text));
+    sodium_bin2hex(ret_text, FINGERPRINT_TEXT, digest, sizeof digest);
+}
+
 int fingerprint_content(FILE *from, char ret_text[FINGERPRINT_TEXT], struct error *e)
 {
     static uint8_t part[PART_BYTES];

@@ -38,6 +38,7 @@ void fingerprint_digest(const struct fingerprint *f, char ret_text[FINGERPRINT_T
 void fingerprint_sample_write(const struct fingerprint_sample *s, char ret_text[FINGERPRINT_SAMPLE_TEXT]);
 struct fingerprint_sample fingerprint_sample_read(const char *text);
 
+void fingerprint_text(const char *text, char ret_text[FINGERPRINT_TEXT]);
 /* A digest of all of FROM that no option of reading changes: it goes over the bytes that are ASCII, which
  * most encodings agree on. FROM is at its end afterwards. Errors: Q_IO. */
 int fingerprint_content(FILE *from, char ret_text[FINGERPRINT_TEXT], struct error *e);

@@ -3,13 +3,17 @@
  * Nothing in a table shows that, and its rows may be changed or deleted later. So three tables have it, under
  * the table's name (tbl) and a number for each file (n). They change in the transaction that adds the rows:
  *
- *     _imports       records: how many of the file's first records were added; digest: of these
- * (fingerprint.h); time. Earlier releases read and write this table alone, so it keeps its columns
- *     _import_files  counts only while digest and time are those in _imports. path, content, options, types,
- *                    sample: what the file is known by when it is read in another way, or was corrected.
- * stopped: the table has refused a row. located: _import_rows has all its rows. owner: the n that they stand
- * under, which is another one for a file that a longer one has continued _import_rows   first, last: a range
- * of rowids
+ *     _imports       records  how many of the file's first records were added
+ *                    digest   of these (fingerprint.h)
+ *                    Earlier releases read and write this table alone, so it keeps its columns
+ *     _import_files  counts only while digest and time are those in _imports
+ *                    path, content, options, types, sample: what the file is known by when it is read in
+ *                             another way, or was corrected
+ *                    stopped  the table has refused a row
+ *                    located  _import_rows has all its rows
+ *                    owner    the n that they stand under: another one if a longer file has continued it
+ *                    last_row a hash of that row, where rowids may be given again
+ *     _import_rows   first, last: a range of rowids
  *
  * A batch fails, and changes nothing, unless the digest in _imports is that of the records before it. So a
  * request may be repeated, and an import goes on behind its last row, also if the rest of the file was
@@ -42,18 +46,12 @@ struct history {
     struct records *from;
     uint64_t records; /* of FROM, up to the limit of the import */
     struct destination_facts facts;
-    /* Private: the entry of this file, as it is in the database. */
+    /* The entry of this file, as it is in the database. */
     int64_t number;
     char digest[FINGERPRINT_TEXT], content[FINGERPRINT_TEXT];
     bool continues; /* it is that of an earlier import, whose file stays known */
-    bool located;
+    bool located, stopped, has_written;
 };
-
-/* Finds out which of FROM's records are in the table. *AT is the begin of the file, and moves behind them.
- * With im->replace the rows of this file are deleted instead, and the table is refitted. RET_BY_LINE: the
- * first release has filled the table, and there is no history. Errors also: Q_CONFLICT says why rows would be
- * there twice, or cannot be replaced; those of records.h. */
-int history_begin(struct history *h, struct history_position *at, bool *ret_by_line, struct error *e);
 
 /* The next row of a batch has this value in the column that is the rowid. */
 void history_note_rowid(struct history_rowids *ids, const struct insert_value *value);
@@ -69,7 +67,10 @@ int history_is_at(const struct history *h, const struct fingerprint *to, bool *r
 /* That batch is in the table. */
 void history_advance(struct history *h, const struct fingerprint *to, unsigned rows,
                      const struct history_rowids *ids);
-/* The table refuses the next row. */
-int history_stop(const struct history *h, struct error *e);
+/* Of the row with the highest rowid that the file with this NUMBER brought. */
+int history_hash_last_row(const struct history *h, int64_t number, char ret_text[FINGERPRINT_TEXT],
+                          struct error *e);
+/* No more batches come. STOPPED: the table refuses the next row. */
+int history_end(const struct history *h, bool stopped, struct error *e);
 
 #endif

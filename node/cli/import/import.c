@@ -112,6 +112,21 @@ static int take_job(struct import *im, struct loader_job **ret_job, struct error
     return rv;
 }
 
+/* Sends the packed INSERT of no rows, which older nodes refuse. */
+static void ask_for_packing(struct import *im)
+{
+    struct insert none = im->insert;
+    struct buf body = {.max = INSERT_BODY_MAX};
+    struct error refused;
+
+    none.values = (struct buf){.max = 0};
+    insert_pack(&body);
+    im->asked_packs = true;
+    im->packs = insert_finish(&none, INSERT_ROWS, &body, &refused) == 0 &&
+                import_ask(im, &body, NULL, NULL, &refused) == 0;
+    buf_close(&body);
+}
+
 int import_flush(struct import *im, struct error *e)
 {
     struct loader_job *job;
@@ -122,12 +137,19 @@ int import_flush(struct import *im, struct error *e)
         return rv;
     }
     job->method = "POST";
-    job->type = "application/json";
     job->sql = true;
     job->rows = rows;
     job->bytes = im->insert_bytes;
     job->compares = im->table_has_rows && im->key_is_unique;
-    buf_printf(&job->target, job->compares ? "/db/request?transaction" : "/db/execute?transaction");
+    if (rows == BATCH_ROWS && !job->compares && !im->asked_packs) {
+        ask_for_packing(im);
+    }
+    bool packed = im->packs && !job->compares;
+    if (packed) {
+        insert_pack(&job->body);
+    }
+    job->type = packed ? COMMAND_MEDIA_TYPE : "application/json";
+    buf_printf(&job->target, job->compares || packed ? "/db/request?transaction" : "/db/execute?transaction");
     end_target(im, job, '&');
     rv = insert_finish(&im->insert, INSERT_ROWS | (job->compares ? INSERT_COMPARISON : 0), &job->body, e);
     im->insert_bytes = 0;

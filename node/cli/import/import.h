@@ -43,6 +43,7 @@ struct import {
     uint64_t present;             /* lines that were not sent, since an earlier import has written them */
     bool table_has_rows, ns_has_entries; /* so some may be replaced, and are counted */
     bool key_is_unique;                  /* in the table, so replaced rows can be counted */
+    bool asked_packs, packs;             /* whether the nodes take packed rows (insert.h) */
     unsigned since_turn;
     bool silent;                        /* nothing is acknowledged, and that was said */
     uint64_t failures_seen, look_at_us; /* look_at_us 0: nobody looks for the leader */

@@ -23,9 +23,9 @@ enum { DEPTH = 8, JOBS_PER_PLACE = 4, ATTEMPT_MS = 1500, NODE_MS = 10000 };
 static const struct args_option options[] = {
     COMMAND_QUIET,
     {"format", ARGS_TEXT, "FORMAT",
-     .help = "csv, tsv, json, deb822 (Debian package list), sql or sqlite (default: by name and content)"},
+     .help = "csv, tsv, json, deb822, sql or sqlite (default: by name and content)"},
     {"csv", ARGS_TEXT, "FILE", .help = "the same as FILE --format csv"},
-    {"deb822", ARGS_TEXT, "FILE", .help = "the same as FILE --format deb822"},
+    {"deb822", ARGS_TEXT, "FILE", .help = "the same as FILE --format deb822: a Debian package list"},
     {"jsonl", ARGS_TEXT, "FILE", .help = "the same as FILE --format json"},
     RECORDS_OPTIONS,
     {"table", ARGS_TEXT, "TABLE", .help = "table for the rows"},
@@ -146,6 +146,9 @@ static int find_nodes(struct client *client, struct endpoints *ret_nodes, struct
         rv = view.nodes[i].url[0] != 0 ? endpoints_add(&nodes, view.nodes[i].url, e) : 0;
     }
     cluster_view_close(&view);
+    for (unsigned i = 0; i < nodes.count && client->endpoints.count < ENDPOINTS_MAX; i++) {
+        endpoints_add(&client->endpoints, nodes.url[i], NULL); /* for the time when the named node fails */
+    }
     /* An account may write and not ask for the state: any node forwards. */
     *ret_nodes = rv == Q_DENIED ? client->endpoints : nodes;
     return rv == Q_DENIED ? 0 : rv;
@@ -387,15 +390,11 @@ static int run(const struct args *a, struct error *e)
 const struct command import_commands[] = {
     {"import", "FILE --table TABLE",
      "add the rows of a file to a table: CSV, JSON, SQL, SQLite, package lists",
-     "Each row, object or stanza becomes a row of --table, an entry of --namespace, or both. The\n"
-     "table and its columns are created if they do not exist. FILE - is standard input.\n"
-     "\n"
-     "With --key, a row or entry replaces the one with the same key. Without, rows are added,\n"
-     "unless this file was imported already: to complete an interrupted import, repeat the\n"
-     "command. To import it again with other options, or after correcting it, add --replace.\n"
-     "\n"
-     "SQL runs as one transaction. Of an SQLite file, all tables are added, or those that --table\n"
-     "names; they must not exist yet. Views are left out.\n",
+     "Each row, object or stanza becomes a row of --table, an entry of --namespace, or both. Missing\n"
+     "tables and columns are created. FILE - is standard input. With --key, a row or entry replaces the\n"
+     "one with the same key. Without, a file is added once: repeat the command to complete an\n"
+     "interrupted import. SQL runs as one transaction. Of an SQLite file, all tables are added, or\n"
+     "those that --table names; they must not exist yet. Views are left out.\n",
      COMMAND_OPTIONS(options), .words_max = 1, .run = run},
     {.name = NULL},
 };

@@ -7,7 +7,7 @@
 #include <pthread.h>
 #include <string.h>
 
-#include "node/cli/import/history.h"
+#include "node/cli/import/resume.h"
 #include "node/cli/memory.h"
 
 enum {
@@ -257,7 +257,7 @@ static int look_for_bad_row(struct once *x, const struct sending *s, struct erro
         return 0;
     }
     if (!x->im->skip_bad) {
-        history_stop(&x->history, e); /* the refusal says more than a failure of this would */
+        history_end(&x->history, true, e); /* the refusal says more than a failure of this would */
         return error_set(e, Q_SQL,
                          "line %" PRIu64
                          ": %s; the rows before it are in table %s: correct the line and repeat "
@@ -273,7 +273,7 @@ static int look_for_bad_row(struct once *x, const struct sending *s, struct erro
 static int begin_history(struct once *x, bool *ret_by_line, struct error *e)
 {
     x->done = x->begin;
-    int rv = history_begin(&x->history, &x->done, ret_by_line, e);
+    int rv = resume_find(&x->history, &x->done, ret_by_line, e);
     x->im->replace = false; /* what the history has of this file from now on is this import's */
     return rv == 0 ? match_file(x, e) : rv;
 }
@@ -358,7 +358,7 @@ static int write_batches(struct once *x, struct error *e)
     }
     x->im->read = x->done.print.records;
     buf_close(&s.body);
-    return rv;
+    return rv == 0 ? history_end(&x->history, false, e) : rv;
 }
 
 /* Reads the table and the file, and writes nothing. */

@@ -328,7 +328,7 @@ static int open_file(void *x, struct error *e)
 static int read_source(void *x, struct error *e)
 {
     struct load *r = x;
-    struct cursor piece;
+    struct cursor piece = {.p = NULL};
 
     if (r->kind != KIND_SCRIPT) {
         return load_source_read(r->source, LOAD_API_PIECE_BYTES, &r->stream, &r->read_all, e);

@@ -240,7 +240,7 @@ NODE_TEST(a_request_that_is_sent_again_adds_its_rows_once)
             db,
             "CREATE TABLE \"it's\" (a, b TEXT); CREATE TABLE _imports (tbl, n, records, "
             "digest, time, PRIMARY KEY (tbl, n)) WITHOUT ROWID; CREATE TABLE _import_files (a, b, c, d, "
-            "e, f, g, h, i, j, k, l)",
+            "e, f, g, h, i, j, k, l, m)",
             NULL, NULL, NULL),
         SQLITE_OK);
 
