@@ -2,7 +2,7 @@
 # The functions that each session has.
 set -o pipefail
 
-# cluster NODES [OPTION...] [-- FLAG...]: starts a local cluster in ./c on this session's ports, and makes it the endpoint. The options are
+# cluster NODES [OPTION...] [-- FLAG...]: starts a local cluster in ./c on the ports from $PORT on, and makes it the endpoint. The options are
 # those of quorate local start, the flags those of quorated.
 cluster() {
     local nodes=$1
