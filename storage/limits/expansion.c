@@ -10,8 +10,9 @@
 #include "storage/sql/token.h"
 #include "storage/sqlite/statement.h"
 
+enum { NONE = UINT32_MAX };
+
 enum {
-    NONE = UINT32_MAX,
     DEPTH_MAX = 1000,  /* of parentheses, and of expressions that name each other */
     TABLES_BRIEF = 8,  /* a statement that names fewer is not looked at when it has no WITH */
     DEPTH_BRIEF = 100, /* nor one that is less deep */
