@@ -50,8 +50,8 @@ static int check(struct load_source *s, struct error *e)
     return strcmp(answer, "ok") == 0 ? 0 : error_set(e, Q_INVALID, "invalid SQLite data: %s", answer);
 }
 
-/* In a copy of a store's database, indexes have what its functions give: some decimals differ from SQLite's.
- */
+/* In a copy of a store's database, indexes have what its functions give: some decimals differ from SQLite's,
+ * and this SQLite may lack a function. */
 static int check_as_store(struct load_source *s, struct error *e)
 {
     return determinism_attach_own(&s->authorizer, s->db, e) ? (int)e->code : check(s, e);
@@ -86,7 +86,7 @@ static int open_file(struct load_source *s, const char *path, const char *vfs, a
     sqlite3_db_config(s->db, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 1, NULL);
     sqlite3_db_config(s->db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL);
     int rc = check(s, e);
-    rc = rc == Q_INVALID ? check_as_store(s, e) : rc;
+    rc = rc == Q_INVALID || rc == Q_SQL ? check_as_store(s, e) : rc;
     rc = rc == 0 ? state_check_names(s->db, e) : rc;
     rc = rc == 0 ? schema_list_read(s->db, &s->list, e) : rc;
     return rc == 0 ? check_whole(s, e) : rc;
