@@ -7,9 +7,9 @@
 enum {
     NS_PER_MS = 1000000,
     YIELD_AFTER_NS = NS_PER_MS, /* a shorter read never gives up its processor */
-    SLICE_MIN_NS = 50000,       /* between two yields: about what it takes to wake an idle processor */
+    SLICE_MIN_NS = 25000,       /* between two yields: less than it takes to wake an idle processor */
     SLICE_MAX_NS = 2 * NS_PER_MS,
-    SLICE_SHARE = 4, /* on a busy machine a read runs for a quarter of the time that others took from it */
+    SLICE_SHARE = 8, /* on a busy machine a read runs for an eighth of the time that others took from it */
     SCAN_WAIT_MS = 500,
 };
 

@@ -9,7 +9,7 @@
  *      |       new ones run                                         |
  *      `------------------------------ reads_resume() --------------'
  *
- * A long read also gives up its processor every 50 us once entries are applied beside it. A lower priority
+ * A long read also gives up its processor every 25 us once entries are applied beside it. A lower priority
  * would not do: a thread cannot raise it again without privileges, and the writer would wait for SQLite's
  * mutexes that a preempted reader holds.
  *
