@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/stack.h"
 #include "cluster/disk/vacuum.h"
 #include "node/env/env_thread.h"
 #include "node/env/thread_state.h"
@@ -181,31 +182,13 @@ static void command_enter(struct loop_queue_item *visit)
     replica_submit(node_replica(c->call.node), &c->request);
 }
 
-/* Whether the calling thread has NEEDED bytes of stack: it may be a small one, or not the thread's own. */
-static bool has_room(size_t needed)
-{
-    static _Thread_local uintptr_t low, high;
-    uintptr_t here = (uintptr_t)__builtin_frame_address(0);
-    pthread_attr_t attributes;
-    void *stack = NULL;
-    size_t bytes = 0;
-
-    if (high == 0 && pthread_getattr_np(pthread_self(), &attributes) == 0) {
-        pthread_attr_getstack(&attributes, &stack, &bytes);
-        pthread_attr_destroy(&attributes);
-        low = (uintptr_t)stack;
-        high = low + bytes;
-    }
-    return here < high && here > low && here - low >= needed;
-}
-
 int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct error *e)
 {
     struct thread_state state;
     pthread_t thread;
     int rc, before;
 
-    if (stack_bytes <= CALLER_STACK || has_room(stack_bytes)) {
+    if (stack_bytes <= CALLER_STACK || stack_left() >= stack_bytes) {
         thread_state_enter(&state);
         main(arg);
         thread_state_leave(&state);
@@ -235,7 +218,7 @@ static bool may_read_apart(const struct quorate *node, const struct buf *command
         return false;
     }
     return !call_is_cancelled() && command_decode(command->data, command->len, &decoded, NULL) == 0 &&
-           has_room(command_is_sql(decoded.op) ? EXPANSION_STACK_BYTES : APART_STACK);
+           stack_left() >= (size_t)(command_is_sql(decoded.op) ? EXPANSION_STACK_BYTES : APART_STACK);
 }
 
 /* Runs COMMAND on this thread. False: the loop has to do it. */

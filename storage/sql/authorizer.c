@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "base/stack.h"
 #include "storage/functions/functions.h"
+#include "storage/limits/expansion.h"
 #include "storage/sqlite/sql_error.h"
 
 enum { AUTHORIZER_MAGIC = 0x51415554 };
@@ -325,8 +327,22 @@ static int judge_definition(struct authorizer *a, const char *name, const char *
     return judge_change(a, name, table);
 }
 
-static int judge_rows(struct authorizer *a, const char *table)
+/* SQLite compiles a trigger, or the action of a foreign key, within the statement that fires it, and so on,
+ * without a limit. It runs only 1,000 levels; a node's stack has room for twice as many, and for the deepest
+ * statement below them. A reader may be on a caller's thread, where R-tree compiles its own statements. */
+static bool is_too_deep(const struct authorizer *a, const char *inside)
 {
+    size_t left = stack_left();
+
+    return left > 0 && left < (size_t)EXPANSION_STACK_BYTES / (a->writer || inside != NULL ? 1 : 4);
+}
+
+static int judge_rows(struct authorizer *a, const char *table, const char *inside)
+{
+    if (is_too_deep(a, inside)) {
+        return refuse(a, "triggers and foreign keys", NULL,
+                      " are nested too deeply: the limit is 1000 levels");
+    }
     if (table != NULL && is_refused(&tables, table, false)) {
         return refuse(a, "table ", table, " is not allowed: nodes may answer differently");
     }
@@ -441,9 +457,9 @@ static int judge(void *context, int action, const char *third, const char *fourt
     case SQLITE_FUNCTION: return judge_function(a, fourth);
     case SQLITE_PRAGMA: return judge_pragma(a, third, fourth);
     case SQLITE_INSERT: /* CREATE TRIGGER temp.x shows only here, by what it adds to the schema */
-        return is_temp(database) ? refuse_temp(a) : judge_rows(a, third);
+        return is_temp(database) ? refuse_temp(a) : judge_rows(a, third, inside);
     case SQLITE_UPDATE:
-    case SQLITE_DELETE: return judge_rows(a, third);
+    case SQLITE_DELETE: return judge_rows(a, third, inside);
     case SQLITE_CREATE_TABLE:
     case SQLITE_CREATE_INDEX:
     case SQLITE_CREATE_VIEW:

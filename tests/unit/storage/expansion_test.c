@@ -1,8 +1,8 @@
-#include "storage/limits/expansion.h"
-
 #include <sqlite3.h>
 #include <time.h>
 
+#include "base/stack.h"
+#include "storage/limits/expansion.h"
 #include "tests/unit/storage/kit.h"
 
 /* WITH c0 AS (BASE), c1 AS (SELECT ... FROM c0 a, c0 b ...), ...: LEVELS of them, each names the one before
@@ -82,6 +82,34 @@ KIT_TEST(a_statement_that_is_too_deep_for_the_stack_is_refused, kit_open_memory)
     expect_row(k, nested("SELECT x FROM (", 7, 499), "...nested too deeply...");
     expect_row(k, nested("SELECT (", 7, 499), "...nested too deeply...");
     expect_row(k, nested("SELECT x FROM (", 100000, 0), "...nested too deeply...");
+}
+
+/* With little more stack than the deepest statement needs. A schema that uses up a whole one takes a minute
+ * to make. */
+static void expect_write_low(struct kit *k, const char *sql, const char *expected)
+{
+    volatile char *used = __builtin_alloca(stack_left() - EXPANSION_STACK_BYTES - (size_t)100 * 1024);
+
+    used[0] = 0;
+    expect_write(k, sql, expected);
+}
+
+KIT_TEST(triggers_that_are_too_deep_for_the_stack_are_refused, kit_open_memory)
+{
+    char sql[200];
+
+    if (stack_left() > (size_t)16 * EXPANSION_STACK_BYTES) { /* ulimit -s unlimited */
+        skip();
+    }
+    kit_execute(k, "CREATE TABLE t (x); CREATE TABLE plain (x)");
+    for (unsigned i = 0; i < 200; i++) { /* each may fire all others */
+        snprintf(sql, sizeof sql,
+                 "CREATE TRIGGER g%u AFTER INSERT ON t WHEN new.x BEGIN INSERT INTO t VALUES (0); END", i);
+        kit_execute(k, sql);
+    }
+    expect_write_low(k, "INSERT INTO plain VALUES (0)", "write 1/1");
+    expect_write_low(k, "INSERT INTO t VALUES (0)", "...nested too deeply...");
+    expect_write(k, "INSERT INTO t VALUES (0)", "write 1/1");
 }
 
 KIT_TEST(entries_of_older_rules_have_no_limit_of_depth, kit_open_memory)
