@@ -69,11 +69,12 @@ SCENE_TEST(an_event_has_cause_evidence_and_advice)
     events_add(s->events, NODE, 5000,
                "disk_full free=100 needed=200 why=\"the disk of \"node 2\" is full\" level=error");
 
-    assert_string_equal(events_after(s, 0),
-                        "{\"events\":[{\"id\":5000000,\"time_ms\":5000,\"event\":\"disk_full\",\"level\":"
-                        "\"error\",\"times\":1,\"meaning\":\"less than space-min-bytes is free; writes are "
-                        "refused\",\"evidence\":{\"free\":100,\"needed\":200},\"cause\":\"the disk of "
-                        "\\\"node 2\\\" is full\",\"advice\":\"Free space (docs/disk-full.md)\"}]}");
+    assert_string_equal(
+        events_after(s, 0),
+        "{\"events\":[{\"id\":5000000,\"time_ms\":5000,\"event\":\"disk_full\",\"level\":"
+        "\"error\",\"times\":1,\"meaning\":\"less than space-min-bytes is free; writes need a "
+        "majority with room\",\"evidence\":{\"free\":100,\"needed\":200},\"cause\":\"the disk of "
+        "\\\"node 2\\\" is full\",\"advice\":\"Free space (docs/disk-full.md)\"}]}");
 }
 
 SCENE_TEST(a_link_within_the_reference_becomes_the_name_of_its_page)
