@@ -137,7 +137,7 @@ int history_hash_last_row(const struct history *h, int64_t number, char ret_text
     return rv;
 }
 
-int history_end(const struct history *h, bool stopped, struct error *e)
+int history_finish(const struct history *h, bool stopped, struct error *e)
 {
     struct import *im = h->table->im;
     char last_row[FINGERPRINT_TEXT] = "";

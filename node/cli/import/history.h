@@ -71,6 +71,6 @@ void history_advance(struct history *h, const struct fingerprint *to, unsigned r
 int history_hash_last_row(const struct history *h, int64_t number, char ret_text[FINGERPRINT_TEXT],
                           struct error *e);
 /* No more batches come. STOPPED: the table refuses the next row. */
-int history_end(const struct history *h, bool stopped, struct error *e);
+int history_finish(const struct history *h, bool stopped, struct error *e);
 
 #endif

@@ -257,7 +257,7 @@ static int look_for_bad_row(struct once *x, const struct sending *s, struct erro
         return 0;
     }
     if (!x->im->skip_bad) {
-        history_end(&x->history, true, e); /* the refusal says more than a failure of this would */
+        history_finish(&x->history, true, e); /* the refusal says more than a failure of this would */
         return error_set(e, Q_SQL,
                          "line %" PRIu64
                          ": %s; the rows before it are in table %s: correct the line and repeat "
@@ -358,7 +358,7 @@ static int write_batches(struct once *x, struct error *e)
     }
     x->im->read = x->done.print.records;
     buf_close(&s.body);
-    return rv == 0 ? history_end(&x->history, false, e) : rv;
+    return rv == 0 ? history_finish(&x->history, false, e) : rv;
 }
 
 /* Reads the table and the file, and writes nothing. */
