@@ -162,6 +162,8 @@ int exchange_read_level(const struct exchange *x, enum read_level *ret_level, st
             *ret_level = (enum read_level)i;
             return 0;
         }
+    }
+    for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++) {
         spelling_try(&meant, names[i]);
     }
     /* Clients of rqlite may send any word for its default; a misspelt level must not read weakly in silence.

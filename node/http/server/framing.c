@@ -20,13 +20,8 @@ static enum framing_state end_line(struct framing *f, uint8_t c, enum framing_st
     return c == '\r' ? FRAMING_LINE_FEED : FRAMING_BAD;
 }
 
-static enum framing_state in_request_line(struct framing *f, uint8_t c)
+static enum framing_state end_request_line(struct framing *f, uint8_t c)
 {
-    if (c != '\r' && c != '\n') {
-        memmove(f->version, f->version + 1, sizeof f->version - 1);
-        f->version[sizeof f->version - 1] = (char)c;
-        return FRAMING_REQUEST_LINE;
-    }
     bool is_other_word = f->version[0] == 'H' && f->version[6] == '.' && memcmp(f->version, "HTTP/", 5) != 0;
     return is_other_word ? FRAMING_BAD : end_line(f, c, FRAMING_FIELD);
 }
@@ -50,13 +45,14 @@ static enum framing_state in_size(struct framing *f, uint8_t c)
     return FRAMING_SIZE;
 }
 
+/* C is behind what take_run() has taken. */
 static enum framing_state state_behind(struct framing *f, uint8_t c)
 {
     switch (f->state) {
-    case FRAMING_REQUEST_LINE: return in_request_line(f, c);
+    case FRAMING_REQUEST_LINE: return end_request_line(f, c);
     case FRAMING_FIELD: return framing_is_token(c) ? FRAMING_NAME : end_line(f, c, FRAMING_END);
-    case FRAMING_NAME: return framing_is_token(c) ? FRAMING_NAME : c == ':' ? FRAMING_VALUE : FRAMING_BAD;
-    case FRAMING_VALUE: return is_text(c) ? FRAMING_VALUE : end_line(f, c, FRAMING_FIELD);
+    case FRAMING_NAME: return c == ':' ? FRAMING_VALUE : FRAMING_BAD;
+    case FRAMING_VALUE: return end_line(f, c, FRAMING_FIELD);
     case FRAMING_LINE_FEED: return c == '\n' ? f->next_line : FRAMING_BAD;
     case FRAMING_SIZE: return in_size(f, c);
     case FRAMING_EXTENSION: return framing_is_token(c) ? FRAMING_EXTENSION_NAME : FRAMING_BAD;
@@ -79,16 +75,41 @@ static enum framing_state state_behind(struct framing *f, uint8_t c)
     return FRAMING_BAD;
 }
 
+/* Takes most bytes: returns how many of the N leave the state as it is. */
+static size_t take_run(struct framing *f, const uint8_t *p, size_t n)
+{
+    size_t run = 0;
+
+    if (f->state == FRAMING_VALUE) {
+        while (run < n && is_text(p[run])) {
+            run++;
+        }
+    } else if (f->state == FRAMING_NAME) {
+        while (run < n && framing_is_token(p[run])) {
+            run++;
+        }
+    } else if (f->state == FRAMING_REQUEST_LINE) {
+        while (run < n && p[run] != '\r' && p[run] != '\n') {
+            run++;
+        }
+        size_t last = run < sizeof f->version ? run : sizeof f->version;
+        memmove(f->version, f->version + last, sizeof f->version - last);
+        memcpy(f->version + sizeof f->version - last, p + run - last, last);
+    } else if (f->state == FRAMING_DATA) {
+        run = f->left < n ? (size_t)f->left : n;
+        f->left -= run;
+    }
+    return run;
+}
+
 size_t framing_take(struct framing *f, const uint8_t *p, size_t n)
 {
     size_t at = f->state == FRAMING_BODY ? n : 0;
 
     while (at < n && f->state != FRAMING_END) {
-        if (f->state == FRAMING_DATA && f->left > 0) {
-            size_t data = f->left < n - at ? (size_t)f->left : n - at;
-            f->left -= data;
-            at += data;
-            continue;
+        at += take_run(f, p + at, n - at);
+        if (at == n) {
+            break;
         }
         f->state = state_behind(f, p[at]);
         if (f->state == FRAMING_BAD) {
