@@ -100,7 +100,7 @@ void guard_oldae(struct guards *g, uint64_t commit, uint64_t commit_term, struct
     ae->prev_log_term = known <= ae->n_entries ? ae->entries[known - 1].term : commit_term;
     ae->prev_log_index = commit;
     unsigned n = known < ae->n_entries ? (unsigned)known : ae->n_entries;
-    ae->entries += n;
+    ae->entries = n > 0 ? ae->entries + n : ae->entries; /* NULL in a heartbeat */
     ae->n_entries -= n;
 }
 
