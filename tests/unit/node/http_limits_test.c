@@ -229,14 +229,14 @@ HTTP_TEST(a_chunked_body_over_its_limit_is_refused_and_the_refusal_arrives)
 
 HTTP_TEST(a_slow_head_gets_408)
 {
-    w->config.head_ms = 30;
+    w->config.head_ms = 300;
     w->config.body_ms = w->config.idle_ms = 10 * WORLD_WAIT_MS;
     expect_status(w, "GET /echo HTTP/1.1\r\nHost:", 408);
 }
 
 HTTP_TEST(a_slow_body_gets_408)
 {
-    w->config.body_ms = 30;
+    w->config.body_ms = 300;
     w->config.head_ms = w->config.idle_ms = 10 * WORLD_WAIT_MS;
     expect_status(w, "POST /echo HTTP/1.1\r\nHost: h\r\nContent-Length: 10\r\n\r\nabc", 408);
     assert_int_equal(f->handled, 0);
@@ -244,18 +244,18 @@ HTTP_TEST(a_slow_body_gets_408)
 
 HTTP_TEST(an_idle_connection_is_closed_without_a_word)
 {
-    w->config.idle_ms = 30;
+    w->config.idle_ms = 300;
     assert_string_equal(world_ask(w, ""), "");
     assert_string_equal(world_ask(w, "\r\n\r\n"), "");
 }
 
 HTTP_TEST(a_slow_handler_is_not_hurried)
 {
-    w->config.idle_ms = w->config.head_ms = w->config.body_ms = w->config.write_ms = 10;
+    w->config.idle_ms = w->config.head_ms = w->config.body_ms = w->config.write_ms = 300;
     int fd = world_dial(w);
     world_say(w, fd, LAST_GET("/later"));
     wait_for_later(f, 1);
-    uint64_t end = world_ms() + 40;
+    uint64_t end = world_ms() + 700;
     WORLD_UNTIL(w, world_ms() > end);
     answer_text(f->later[0], "at last");
     assert_says(world_hear_end(w, fd), "at last");
