@@ -88,6 +88,7 @@ COMMAND_LINE_TEST(the_audit_shows_who_wrote_what_on_every_node)
     assert_int_equal(RUN(c, "audit"), 1);
     assert_non_null(strstr(c->text, "--keep"));
     MUST(c, "audit", "--keep", "365d");
+    MUST(c, "audit"); /* a follower names clients once it has applied the beginning */
     MUST(c, "sql", "CREATE TABLE t (x)", "INSERT INTO t VALUES ('secret')");
     MUST(c, "local", "kill", "1", "--dir", c->dir);
     MUST(c, "local", "restart", "1", "--dir", c->dir);
