@@ -16,6 +16,7 @@
 #include "cluster/requests/request.h"
 #include "cluster/rpc/rpc.h"
 #include "cluster/snapshot/takes.h"
+#include "cluster/streams/stream_request.h"
 #include "cluster/transport/peers.h"
 #include "storage/engine/store.h"
 
@@ -48,6 +49,9 @@ void replica_free(struct replica *r);
 /* Runs a command: writes through the log (from a follower by way of the leader), reads by their level.
  * A COMMAND_SQL_REQUEST whose statements all read counts as a read. */
 void replica_submit(struct replica *r, struct replica_request *request);
+
+/* Runs the steps of a stream. Those of an open transaction run at the leader. */
+void replica_submit_stream(struct replica *r, struct stream_request *request);
 
 /* Lets one member of the cluster after the other rewrite its database file without unused pages, or joins the
  * run that is under way here; see vacuum.h. WAIT is kept until DONE or replica_forget_vacuum(), after which

@@ -34,6 +34,15 @@
  *     DROP: nothing
  *   for COMMAND_RECOUNT (BATCH_RULES_1): u32 tables, 0 to RECOUNT_TABLES_MAX, and XXH3-64 of the name of each
  *                         as u64; none: all tables
+ *   then with COMMAND_RECORDED (BATCH_RULES_2): how its statements ran in their open transaction:
+ *     for each statement  u32 number, u64 time_ms, the settings
+ *     text                what the command answers if it is done; it means nothing here
+ *     u32                 its length
+ *     16 bytes seed
+ *     u64 snapshot        the index that the transaction has read
+ *   or with COMMAND_STREAM (BATCH_RULES_2): the settings:
+ *     u8  flags           enum stream_flags; unknown ones mean nothing
+ *     u64 last_rowid, u64 changes, u64 total_changes
  *   then with COMMAND_RIGHTS (BATCH_RULES_1): what its sender may do (rights.h):
  *     text                the names of procedures, at most RIGHTS_CALLS_MAX bytes
  *     u16                 its length
@@ -75,6 +84,20 @@ enum command_flags {
     COMMAND_SENT = 8,        /* writes of clients: it says who sent it. As well */
     COMMAND_DRY = 16,        /* SQL: the leader tries it and answers; it never gets into the log. As well */
     COMMAND_RIGHTS = 32,     /* SQL: it says what its sender may do. Without it everything. As well */
+    /* SQL, only while BATCH_RULES_2 are in force. Each item of the result has a RESULT_STATUS behind it. */
+    COMMAND_STREAM = 64,    /* it runs with the settings of a stream (storage/streams/stream.h) */
+    COMMAND_RECORDED = 128, /* with COMMAND_TRANSACTION: it is the COMMIT of an open transaction (sql.h) */
+};
+
+/* PRAGMAs that a stream has set. Without one of the first two, the cluster's option counts. */
+enum stream_flags {
+    STREAM_FOREIGN_KEYS_ON = 1,
+    STREAM_FOREIGN_KEYS_OFF = 2,
+    STREAM_DEFER_FOREIGN_KEYS = 4,
+    STREAM_LEGACY_ALTER_TABLE = 8,
+    STREAM_RECURSIVE_TRIGGERS = 16,
+    STREAM_QUERY_ONLY = 32,
+    STREAM_DESCRIBES = 64, /* no PRAGMA: this statement is only compiled */
 };
 
 enum {
@@ -152,6 +175,33 @@ struct command_key {
     bool only_rows;
 };
 
+/* What the SQL functions of these names answer. */
+struct command_counters {
+    int64_t last_rowid, changes, total_changes;
+};
+
+/* The settings of a stream. */
+struct command_stream {
+    uint8_t flags; /* enum stream_flags */
+    struct command_counters counters;
+};
+
+/* How one statement ran in an open transaction. NUMBER and the seed give its random values. */
+struct command_record {
+    uint32_t number;
+    uint64_t time_ms;
+    struct command_stream stream;
+};
+
+enum { COMMAND_STREAM_BYTES = 25, COMMAND_RECORD_BYTES = 12 + COMMAND_STREAM_BYTES, COMMAND_SEED_BYTES = 16 };
+
+struct command_recorded {
+    struct cursor records; /* one for each statement; walk with command_get_record() */
+    struct cursor answer;
+    uint8_t seed[COMMAND_SEED_BYTES];
+    uint64_t snapshot;
+};
+
 /* A decoded command. All cursors are borrowed from the bytes that were decoded. */
 struct command {
     enum command_op op;
@@ -161,10 +211,12 @@ struct command {
     struct kv_command kv;     /* KV ops */
     struct load_command load; /* COMMAND_LOAD */
     struct recount_command recount;
-    struct rights rights;   /* COMMAND_RIGHTS */
-    struct command_key key; /* COMMAND_KEYED */
-    struct cursor sender;   /* COMMAND_SENT; else empty */
-    unsigned changes;       /* COMMAND_MEMBER: how many */
+    struct command_stream stream;     /* COMMAND_STREAM */
+    struct command_recorded recorded; /* COMMAND_RECORDED */
+    struct rights rights;             /* COMMAND_RIGHTS */
+    struct command_key key;           /* COMMAND_KEYED */
+    struct cursor sender;             /* COMMAND_SENT; else empty */
+    unsigned changes;                 /* COMMAND_MEMBER: how many */
     struct member_change change[MEMBER_CHANGES_MAX];
     /* Not in the bytes. May be set for a reader: takes the rows of a large result (result_spill.h). */
     struct result_spill *spill;
