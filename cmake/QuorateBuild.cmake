@@ -38,6 +38,7 @@ find_package(Threads REQUIRED)
 include(QuorateSqlite)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash>=0.8)
 pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4>=1.9)
+pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8>=10.42)
 pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft>=0.22.1)
 # For packages: Debian 12 has this version in its backports suite only, which few machines use.
 option(QUORATE_STATIC_RAFT "Link libraft.a into the programs" OFF)

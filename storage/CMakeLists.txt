@@ -6,6 +6,6 @@ quorate_constants(stores stores
 quorate_folder(storage
     GENERATED ${stores}
     LINKS quorate_base PkgConfig::SQLITE
-    PRIVATE PkgConfig::XXHASH PkgConfig::CRYPTO Threads::Threads m)
+    PRIVATE PkgConfig::XXHASH PkgConfig::CRYPTO PkgConfig::PCRE2 Threads::Threads m)
 # Debian's SQLite has the hook; its header shows it only to who asks.
 target_compile_definitions(quorate_storage PUBLIC SQLITE_ENABLE_PREUPDATE_HOOK)

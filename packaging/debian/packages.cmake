@@ -16,7 +16,7 @@ set(CPACK_STRIP_FILES ON)
 set(CPACK_DEBIAN_SERVER_PACKAGE_NAME quorate-server)
 set(CPACK_DEBIAN_SERVER_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "adduser, debconf (>= 0.5) | debconf-2.0")
+set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "adduser, debconf (>= 0.5) | debconf-2.0, tzdata")
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS quorate-client)
 set(CPACK_DEBIAN_SERVER_DESCRIPTION "node of a replicated SQLite database
 Quorate keeps one SQLite database identical on several machines through a Raft
@@ -47,7 +47,7 @@ set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 string(REGEX MATCH "llhttp|http_parser" parser "${QUORATE_PC_PRIVATE}")
 string(REPLACE _ - parser ${parser})
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libquorate0 (= ${CPACK_DEBIAN_PACKAGE_VERSION}), libcrypt-dev, libjansson-dev, lib${parser}-dev, \
-liblz4-dev, libraft-dev (>= 0.22.1), libsodium-dev, libsqlite3-dev, libssl-dev, liburing-dev, libuv1-dev, libxxhash-dev, zlib1g-dev")
+liblz4-dev, libpcre2-dev, libraft-dev (>= 0.22.1), libsodium-dev, libsqlite3-dev, libssl-dev, liburing-dev, libuv1-dev, libxxhash-dev, zlib1g-dev")
 set(CPACK_DEBIAN_DEV_DESCRIPTION "replicated SQLite database inside a program (development files)
 Quorate keeps one SQLite database identical on several machines through a Raft
 log. This package has the header, the static library, and the files by which

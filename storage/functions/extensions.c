@@ -3,7 +3,6 @@
 #include "storage/functions/functions.h"
 
 #include <stdbool.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,11 +16,8 @@
 
 static void refuse_call(sqlite3_context *context, UNUSED int n, UNUSED sqlite3_value **arguments)
 {
-    char text[300];
-
-    snprintf(text, sizeof text, "function %s is not allowed in what is replicated: it is not SQLite's own",
-             (const char *)sqlite3_user_data(context));
-    sqlite3_result_error(context, text, -1);
+    function_fail(context, "function %s is not allowed in what is replicated: it is not SQLite's own",
+                  (const char *)sqlite3_user_data(context));
 }
 
 /* What the schema calls must stay what it is to SQLite: an index takes deterministic functions only. */
@@ -47,7 +43,8 @@ static int hide_functions(sqlite3 *db)
         enum function_kind kind = name != NULL ? function_list_find(name) : FUNCTION_STORES;
 
         /* Those of SQLite are built in, and the store adds the newer ones afterwards. */
-        if (kind == FUNCTION_FOREIGN || kind == FUNCTION_SQLITES || kind == FUNCTION_NEWER) {
+        if (kind == FUNCTION_FOREIGN || kind == FUNCTION_SQLITES || kind == FUNCTION_NEWER ||
+            kind == FUNCTION_CLIENTS) {
             buf_put_u32(&foreign, (uint32_t)sqlite3_column_int(added, 1));
             buf_put_u32(&foreign, (uint32_t)sqlite3_column_int(added, 2));
             buf_put_bytes(&foreign, name, strlen(name) + 1);

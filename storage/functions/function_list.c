@@ -1,5 +1,8 @@
 #include "storage/functions/functions.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+
 #include "base/object.h"
 #include "storage/sqlite/sql_error.h"
 
@@ -28,6 +31,16 @@ static const char *const sqlites[] = {
     "substring", "typeof", "unicode", "unlikely", "zeroblob", NULL};
 static const char *const newer[] = {"concat", "concat_ws", "octet_length", "string_agg",
                                     "unhex",  "unistr",    "unistr_quote", NULL};
+static const char *const clients[] = {
+    /* of time */
+    "django_date_extract", "django_date_trunc", "django_datetime_cast_date", "django_datetime_cast_time",
+    "django_datetime_extract", "django_datetime_trunc", "django_format_dtdelta", "django_time_diff",
+    "django_time_extract", "django_time_trunc", "django_timestamp_diff",
+    /* of text and numbers */
+    "bitxor", "cot", "lpad", "md5", "rand", "regexp", "repeat", "reverse", "rpad", "sha1", "sha224", "sha256",
+    "sha384", "sha512",
+    /* of many rows */
+    "any_value", "stddev_pop", "stddev_samp", "var_pop", "var_samp", NULL};
 static const char *const stores[] = {
     /* of numbers */
     "abs", "acos", "acosh", "asin", "asinh", "atan", "atan2", "atanh", "ceil", "ceiling", "cos", "cosh",
@@ -49,15 +62,53 @@ static const char *const local[] = {
 static const struct {
     const char *const *names;
     enum function_kind kind;
-} lists[] = {{sqlites, FUNCTION_SQLITES},
-             {newer, FUNCTION_NEWER},
-             {stores, FUNCTION_STORES},
-             {modules, FUNCTION_MODULES},
-             {local, FUNCTION_LOCAL}};
+} lists[] = {{sqlites, FUNCTION_SQLITES}, {newer, FUNCTION_NEWER},     {stores, FUNCTION_STORES},
+             {clients, FUNCTION_CLIENTS}, {modules, FUNCTION_MODULES}, {local, FUNCTION_LOCAL}};
 
 void function_refuse(sqlite3_context *context, UNUSED int n, UNUSED sqlite3_value **arguments)
 {
     sqlite3_result_error(context, sqlite3_user_data(context), -1);
+}
+
+struct buf function_result(sqlite3_context *context)
+{
+    return (struct buf){
+        .max = (size_t)sqlite3_limit(sqlite3_context_db_handle(context), SQLITE_LIMIT_LENGTH, -1)};
+}
+
+void function_answer(sqlite3_context *context, const struct buf *b, size_t from, int type)
+{
+    const char *p = b->len > from ? (const char *)b->data + from : "";
+
+    if (b->failed == Q_TOO_BIG) {
+        sqlite3_result_error_toobig(context);
+    } else if (b->failed != Q_OK) {
+        sqlite3_result_error_nomem(context);
+    } else if (type == SQLITE_BLOB) {
+        sqlite3_result_blob64(context, p, b->len - from, SQLITE_TRANSIENT);
+    } else {
+        sqlite3_result_text64(context, p, b->len - from, SQLITE_TRANSIENT, SQLITE_UTF8);
+    }
+}
+
+bool function_fail(sqlite3_context *context, const char *format, ...)
+{
+    char text[300];
+    va_list values;
+
+    va_start(values, format);
+    vsnprintf(text, sizeof text, format, values);
+    va_end(values);
+    sqlite3_result_error(context, text, -1);
+    return false;
+}
+
+bool function_has_null(int n, sqlite3_value **arguments)
+{
+    while (n > 0 && sqlite3_value_type(arguments[n - 1]) != SQLITE_NULL) {
+        n--;
+    }
+    return n > 0;
 }
 
 int function_list_add(sqlite3 *db, const struct sql_function *functions, size_t count, int flags,

@@ -10,7 +10,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/buf.h"
 #include "base/error.h"
+
+struct authorizer;
+struct rng;
 
 /* What is replicated may call the functions whose answer is decided by their arguments, by the content and by
  * the log entry alone. All others are refused there, whatever they do. */
@@ -19,6 +23,7 @@ enum function_kind {
     FUNCTION_LOCAL,   /* SQLite's; it depends on the connection, the file or the build: refused */
     FUNCTION_SQLITES, /* SQLite's own */
     FUNCTION_NEWER,   /* of later releases of SQLite; from BATCH_RULES_2 on the store has them itself */
+    FUNCTION_CLIENTS, /* that client libraries expect; the store has them from BATCH_RULES_2 on */
     FUNCTION_MODULES, /* of FTS5 and R-tree, which register theirs as extensions do */
     FUNCTION_STORES,  /* the store registers its own version over SQLite's */
 };
@@ -42,6 +47,14 @@ void function_refuse(sqlite3_context *context, int n, sqlite3_value **arguments)
 int function_list_add(sqlite3 *db, const struct sql_function *functions, size_t count, int flags,
                       struct error *e);
 
+/* For a result: as large as a value may be. */
+struct buf function_result(sqlite3_context *context);
+/* The bytes of B from FROM on become the result: a blob if TYPE is SQLITE_BLOB, else text. */
+void function_answer(sqlite3_context *context, const struct buf *b, size_t from, int type);
+/* The result is an error with this text. Returns false. */
+bool function_fail(sqlite3_context *context, const char *format, ...) __attribute__((format(printf, 2, 3)));
+bool function_has_null(int n, sqlite3_value **arguments);
+
 /* Transcendental functions (sin, exp, log, pow, ...). */
 int math_functions_attach(sqlite3 *db, struct error *e);
 /* Those that SQLite computes exactly (ceil, sqrt, abs, ...): extensions may replace them. */
@@ -57,6 +70,13 @@ int like_attach(sqlite3 *db, struct error *e);
 int json_patch_attach(sqlite3 *db, bool unescapes, struct error *e);
 /* unistr(), concat() and others that SQLite 3.40 lacks. */
 int newer_functions_attach(sqlite3 *db, struct error *e);
+
+/* What Django and SQLAlchemy register in their own process. A, which is kept, says at each call whether the
+ * result is replicated: then what depends on the machine's tzdata or Unicode tables is an error. */
+int django_dates_attach(sqlite3 *db, const struct authorizer *a, struct error *e);
+int regexp_attach(sqlite3 *db, const struct authorizer *a, struct error *e);
+/* RNG, from which the function rand draws, is kept; NULL: the machine's random numbers. */
+int django_functions_attach(sqlite3 *db, struct rng *rng, struct error *e);
 
 /* bm25(), also for the column rank, and the next two. Without FTS5 it does nothing. */
 int rank_attach(sqlite3 *db, struct error *e);

@@ -12,29 +12,6 @@
 #include "storage/commands/utf8.h"
 #include "storage/sqlite/sql_error.h"
 
-/* For a result: as large as a value may be. */
-static struct buf new_result(sqlite3_context *context)
-{
-    return (struct buf){
-        .max = (size_t)sqlite3_limit(sqlite3_context_db_handle(context), SQLITE_LIMIT_LENGTH, -1)};
-}
-
-/* The bytes of B from FROM on become the result, as SQLITE_TEXT or SQLITE_BLOB. */
-static void answer(sqlite3_context *context, const struct buf *b, size_t from, int type)
-{
-    const char *p = b->len > from ? (const char *)b->data + from : "";
-
-    if (b->failed == Q_TOO_BIG) {
-        sqlite3_result_error_toobig(context);
-    } else if (b->failed != Q_OK) {
-        sqlite3_result_error_nomem(context);
-    } else if (type == SQLITE_BLOB) {
-        sqlite3_result_blob64(context, p, b->len - from, SQLITE_TRANSIENT);
-    } else {
-        sqlite3_result_text64(context, p, b->len - from, SQLITE_TRANSIENT, SQLITE_UTF8);
-    }
-}
-
 /* Appends VALUE as text, and nothing for NULL. Returns the number of bytes. */
 static uint32_t put_value(struct buf *b, sqlite3_value *value)
 {
@@ -74,7 +51,7 @@ static const char *put_escape(struct buf *b, const char *p)
 static void sql_unistr(sqlite3_context *context, UNUSED int n, sqlite3_value **arguments)
 {
     const char *p = (const char *)sqlite3_value_text(arguments[0]);
-    struct buf text = new_result(context);
+    struct buf text = function_result(context);
 
     if (p == NULL) {
         return;
@@ -89,7 +66,7 @@ static void sql_unistr(sqlite3_context *context, UNUSED int n, sqlite3_value **a
     if (p == NULL) {
         sqlite3_result_error(context, "invalid Unicode escape", -1);
     } else {
-        answer(context, &text, 0, SQLITE_TEXT);
+        function_answer(context, &text, 0, SQLITE_TEXT);
     }
     buf_close(&text);
 }
@@ -142,7 +119,7 @@ static void quote_real(struct buf *b, double real)
 
 static void sql_unistr_quote(sqlite3_context *context, UNUSED int n, sqlite3_value **arguments)
 {
-    struct buf quoted = new_result(context);
+    struct buf quoted = function_result(context);
     sqlite3_value *value = arguments[0];
     int type = sqlite3_value_type(value);
     const void *p = type == SQLITE_BLOB ? sqlite3_value_blob(value) : sqlite3_value_text(value);
@@ -156,7 +133,7 @@ static void sql_unistr_quote(sqlite3_context *context, UNUSED int n, sqlite3_val
     } else {
         buf_put_text(&quoted, p != NULL ? p : "NULL");
     }
-    answer(context, &quoted, 0, SQLITE_TEXT);
+    function_answer(context, &quoted, 0, SQLITE_TEXT);
     buf_close(&quoted);
 }
 
@@ -177,7 +154,7 @@ static void sql_unhex(sqlite3_context *context, int n, sqlite3_value **arguments
     enum { IGNORED_MAX = 1000 }; /* each character is looked for among them */
     const char *p = (const char *)sqlite3_value_text(arguments[0]);
     const char *ignored = n > 1 ? (const char *)sqlite3_value_text(arguments[1]) : "";
-    struct buf bytes = new_result(context);
+    struct buf bytes = function_result(context);
     uint32_t byte;
 
     if (ignored == NULL) {
@@ -199,7 +176,7 @@ static void sql_unhex(sqlite3_context *context, int n, sqlite3_value **arguments
         }
     }
     if (p != NULL) {
-        answer(context, &bytes, 0, SQLITE_BLOB);
+        function_answer(context, &bytes, 0, SQLITE_BLOB);
     }
     buf_close(&bytes);
 }
@@ -216,7 +193,7 @@ static void sql_octet_length(sqlite3_context *context, UNUSED int n, sqlite3_val
 /* SEPARATOR may be NULL. */
 static void join(sqlite3_context *context, sqlite3_value *separator, int n, sqlite3_value **values)
 {
-    struct buf text = new_result(context);
+    struct buf text = function_result(context);
     bool first = true;
 
     for (int i = 0; i < n; i++) {
@@ -226,7 +203,7 @@ static void join(sqlite3_context *context, sqlite3_value *separator, int n, sqli
         first = first && is_null(values[i]);
         put_value(&text, values[i]);
     }
-    answer(context, &text, 0, SQLITE_TEXT);
+    function_answer(context, &text, 0, SQLITE_TEXT);
     buf_close(&text);
 }
 
@@ -263,7 +240,7 @@ static void aggregate_row(sqlite3_context *context, UNUSED int n, sqlite3_value 
         return;
     }
     if (a->text.max == 0) {
-        a->text = a->separators = new_result(context);
+        a->text = a->separators = function_result(context);
     }
     buf_put_u32(&a->separators, put_value(&a->text, arguments[1]));
     put_value(&a->text, arguments[0]);
@@ -295,9 +272,9 @@ static void aggregate_value(sqlite3_context *context)
 
     if (has_rows(a)) {
         size_t from = a->from + get_le32(a->separators.data + a->left);
-        answer(context, &a->text, from < a->text.len ? from : a->text.len, SQLITE_TEXT);
+        function_answer(context, &a->text, from < a->text.len ? from : a->text.len, SQLITE_TEXT);
     } else if (a != NULL && a->text.failed != Q_OK) {
-        answer(context, &a->text, 0, SQLITE_TEXT);
+        function_answer(context, &a->text, 0, SQLITE_TEXT);
     }
 }
 

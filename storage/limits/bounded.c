@@ -49,6 +49,10 @@ static const char *const plain[] = {
     "min", "max", "random", "substr", "ltrim", "rtrim", "trim", "unicode",
     /* of JSON */
     "json_extract", "json_type", "json_valid", "->", "->>", "json",
+    /* of Django */
+    "django_date_extract", "django_date_trunc", "django_datetime_cast_date", "django_datetime_cast_time",
+    "django_datetime_extract", "django_datetime_trunc", "django_format_dtdelta", "django_time_diff",
+    "django_time_extract", "django_time_trunc", "django_timestamp_diff", "bitxor", "cot", "rand", "reverse",
     /* of the connection */
     "changes", "last_insert_rowid", "total_changes"};
 

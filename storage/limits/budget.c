@@ -6,6 +6,9 @@
 
 static_assert((BUDGET_STEPS & (BUDGET_STEPS - 1)) == 0, "divides 2^32");
 
+/* Of the step that runs on this thread: SQLite tells an SQL function nothing of its statement. */
+static _Thread_local struct budget *stepping;
+
 /* Of the handler that was called below the step at FRAME. The stack grows downwards. */
 static size_t depth_below(const char *frame)
 {
@@ -40,9 +43,23 @@ static int on_progress(void *context)
 __attribute__((noinline)) int budget_step(struct budget *b, sqlite3_stmt *statement)
 {
     b->frame = __builtin_frame_address(0);
+    stepping = b;
     int rc = sqlite3_step(statement);
+    stepping = NULL;
     b->frame = NULL;
     return rc;
+}
+
+bool budget_spend(uint64_t instructions)
+{
+    struct budget *b = stepping;
+
+    if (b == NULL) {
+        return true;
+    }
+    b->spent += instructions;
+    b->exceeded = b->exceeded || b->spent + b->whole > b->max;
+    return !b->exceeded;
 }
 
 static int measure(struct budget *b, sqlite3 *db, struct error *e)

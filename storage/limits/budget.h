@@ -16,7 +16,7 @@
  * BUDGET_STEPS are added when the statement has ended, so many small statements count like one large one.
  *
  * It bounds instructions, not seconds: one instruction is some 20 ns, but a function call with a value of
- * many megabytes is one instruction too. */
+ * many megabytes is one instruction too, unless it calls budget_spend(). */
 #ifndef QUORATE_STORAGE_LIMITS_BUDGET_H
 #define QUORATE_STORAGE_LIMITS_BUDGET_H
 
@@ -35,7 +35,7 @@ enum {
 /* Memory of the caller; private. */
 struct budget {
     uint64_t max;      /* instructions of one command */
-    uint64_t spent;    /* by its statements that have ended */
+    uint64_t spent;    /* by its statements that have ended, and by functions */
     uint64_t whole;    /* multiples of BUDGET_STEPS of the one that is running */
     const char *frame; /* where the running step stands on the stack; NULL: none is running */
     size_t depth;      /* of the handler below it, for a statement of ours */
@@ -60,6 +60,9 @@ void budget_begin(struct budget *b);
 uint64_t budget_spent(const struct budget *b);
 /* sqlite3_step() of a client's statement. SQLITE_INTERRUPT: more than the budget. */
 int budget_step(struct budget *b, sqlite3_stmt *statement);
+/* For an SQL function: its work counts as INSTRUCTIONS of the budget_step() that has called it, if one has.
+ * False: more than the budget; the function fails with SQLITE_INTERRUPT. */
+bool budget_spend(uint64_t instructions);
 /* The statement has ended, in whatever way; before it is finalized. B NULL is fine. */
 void budget_ended(struct budget *b, sqlite3_stmt *statement);
 /* Whether the command has spent more than it may: none of its statements may run any more. */

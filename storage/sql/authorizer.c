@@ -289,7 +289,8 @@ static int judge_function(struct authorizer *a, const char *name)
     if (is_refused(&functions, name, !a->writer)) {
         return refuse(a, "function ", name, " is not allowed: nodes may answer differently");
     }
-    if (a->permits && function_list_find(name) <= FUNCTION_LOCAL) {
+    enum function_kind kind = a->permits ? function_list_find(name) : FUNCTION_SQLITES;
+    if (kind <= FUNCTION_LOCAL || (kind == FUNCTION_CLIENTS && !a->sets_flags)) {
         return refuse(
             a, "function ", name,
             " is not allowed in what is replicated: it is not SQLite's own, and other nodes may lack it");
@@ -444,7 +445,7 @@ static int judge(void *context, int action, const char *third, const char *fourt
     if (a->trusted) {
         return SQLITE_OK;
     }
-    if (a->ends != NULL && a->ends(a->ctx)) {
+    if (authorizer_ends(a)) {
         return refuse(a, "compiling this statement", NULL, " takes too long");
     }
     if (a->guards && guard(a, action, third, fourth, inside) != SQLITE_OK) {
@@ -519,6 +520,16 @@ void authorizer_watch(struct authorizer *a, bool (*ends)(void *ctx), void *ctx)
 {
     a->ends = ends;
     a->ctx = ctx;
+}
+
+bool authorizer_ends(const struct authorizer *a)
+{
+    return a->ends != NULL && a->ends(a->ctx);
+}
+
+bool authorizer_replicates(const struct authorizer *a)
+{
+    return a->writer || a->trusted;
 }
 
 void authorizer_trust(struct authorizer *a, bool trusted)

@@ -45,7 +45,8 @@ struct authorizer {
     /* For others to set. */
     bool permits; /* by the rules of this release (batch.h) a writer may use only what is known to be the same
                      everywhere; by those of the first one, all that is not known to differ */
-    bool sets_flags; /* BATCH_RULES_2: a request may turn on the PRAGMAs of AUTHORIZER_FLAGS_OFF */
+    bool sets_flags; /* BATCH_RULES_2: a request may turn on the PRAGMAs of AUTHORIZER_FLAGS_OFF, and call the
+                        functions of FUNCTION_CLIENTS */
     bool planner;    /* saw a statement that changes the schema or the statistics of the query planner */
     bool statistics; /* saw one that changes the statistics */
     struct touched_tables *reads; /* gets the tables that the statements read which are compiled; or NULL */
@@ -75,6 +76,11 @@ void authorizer_guard(struct authorizer *a, const uint32_t *held);
 /* SQLite cannot be interrupted while it compiles, but it asks the authorizer time and again: ENDS is asked
  * then, and when it says so the statement is refused. NULL: no longer. */
 void authorizer_watch(struct authorizer *a, bool (*ends)(void *ctx), void *ctx);
+/* Asks ENDS: for an SQL function that takes long, which SQLite cannot interrupt either. */
+bool authorizer_ends(const struct authorizer *a);
+/* Whether what runs now must give the same on every node: on the writer, and in the store's own statements.
+ */
+bool authorizer_replicates(const struct authorizer *a);
 /* While trusted, everything passes: for the store's own statements. They must be compiled again after a
  * change of the schema, and step does that by itself: so step them in trust too. */
 void authorizer_trust(struct authorizer *a, bool trusted);

@@ -92,7 +92,6 @@ EXTENDED_TEST(what_an_extension_adds_is_refused_in_what_is_replicated, add_funct
     } refused[] = {
         {"INSERT INTO t VALUES (answer())", "function answer"},
         {"INSERT INTO t VALUES (answer(1, 2))", "function answer"},
-        {"INSERT INTO t SELECT 'a' REGEXP 'b'", "function regexp"},
         {"DELETE FROM t WHERE answer() = 42", "function answer"},
         {"CREATE INDEX i ON t (answer(a))", "function answer"},
         {"CREATE TABLE u (a CHECK (answer(a)))", "function answer"},
@@ -128,6 +127,18 @@ EXTENDED_TEST(what_an_extension_replaces_is_sqlites_own_to_the_store, add_functi
     expect_read(k, "SELECT b FROM t WHERE a > 'A'", "rows b | 0");
     expect_write(k, "UPDATE t SET b = lower('X') || (a LIKE 'A%')", "write 0/2");
     expect_read(k, "SELECT b, lower(a) AS l FROM t WHERE a LIKE 'A_' OR a LIKE 'b%'", "rows b,l | 'x0','b'");
+}
+
+EXTENDED_TEST(regexp_of_an_extension_is_refused_by_older_rules_and_then_the_stores_own, add_functions)
+{
+    k->rules = BATCH_RULES_1;
+    RUN(k, "CREATE TABLE t (a, b DEFAULT ('a' REGEXP 'a'))");
+    expect_write(k, "DELETE FROM t WHERE a REGEXP 'b'", "error function regexp is not allowed...");
+    expect_write(k, "INSERT INTO t (a) VALUES (1)", "error function regexp is not allowed...");
+
+    k->rules = BATCH_RULES_2;
+    RUN(k, "INSERT INTO t (a) VALUES ('a' REGEXP 'b')");
+    expect_read(k, "SELECT a, b, 'a' REGEXP 'a' AS c FROM t", "rows a,b,c | 0,1,1");
 }
 
 EXTENDED_TEST(a_hook_of_an_extension_does_not_stop_the_store, add_commit_hook)

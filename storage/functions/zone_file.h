@@ -1,0 +1,25 @@
+/* zone_file: a named time zone, from a file of the machine's tzdata (TZif, version 2 or later: RFC 8536). The
+ * C library knows only one zone for the whole process. Times are seconds since 1970, in the years 1 to 9999.
+ */
+#ifndef QUORATE_STORAGE_FUNCTIONS_ZONE_FILE_H
+#define QUORATE_STORAGE_FUNCTIONS_ZONE_FILE_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/error.h"
+
+struct zone_file;
+
+/* NAME is such as "Europe/Berlin". free() the zone. Errors: Q_NOT_FOUND; those of zone_file_decode(). */
+int zone_file_read(const char *name, struct zone_file **ret_zone, struct error *e);
+/* The same for the N bytes of a file, which are copied. Errors: Q_INVALID, Q_NOMEM. */
+int zone_file_decode(const void *p, size_t n, struct zone_file **ret_zone, struct error *e);
+
+/* Seconds that the zone's clocks are ahead of UTC at the time UTC. */
+int zone_file_offset(const struct zone_file *z, int64_t utc);
+/* The same when its clocks show LOCAL. If they skip or repeat that time, it is the offset before the change.
+ */
+int zone_file_local_offset(const struct zone_file *z, int64_t local);
+
+#endif
