@@ -21,6 +21,7 @@
 #include "storage/sql/statistics.h"
 #include "storage/sql/token.h"
 #include "storage/sql/transaction_control.h"
+#include "storage/sql/tuning.h"
 #include "storage/sqlite/statement.h"
 #include "storage/stores/kv.h"
 #include "storage/stores/retention.h"
@@ -558,7 +559,8 @@ static int compile(struct run *run, struct cursor *sql, sqlite3_stmt **ret_state
     struct buf changed = {.max = INT_MAX};
     int rc;
 
-    if (run->lists_schema && own_tables_hide(&at, end, kv_may_expire(run->s->db), &changed)) {
+    if ((has_rules_2(run->s) && tuning_replace(&at, end, &changed)) ||
+        (run->lists_schema && own_tables_hide(&at, end, kv_may_expire(run->s->db), &changed))) {
         rc = changed.failed != Q_OK ? SQLITE_NOMEM
                                     : sqlite3_prepare_v2(run->s->db, (const char *)changed.data,
                                                          (int)changed.len, ret_statement, NULL);

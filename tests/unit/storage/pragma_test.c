@@ -47,9 +47,9 @@ SCENE_TEST(each_is_read_with_the_columns_that_sqlite_gives)
         snprintf(sql, sizeof sql, "PRAGMA %s", s->name[i]);
         assert_int_equal(sqlite3_prepare_v2(s->plain, sql, -1, &plain, NULL), SQLITE_OK);
         sqlite3_step(plain);
-        const char *wanted = is(s->name[i], "wal_checkpoint") || is(s->name[i], "optimize") ? "error"
-                             : sqlite3_column_count(plain) > 0                              ? "rows"
-                                                                                            : "empty";
+        const char *wanted = is(s->name[i], "optimize")        ? "error"
+                             : sqlite3_column_count(plain) > 0 ? "rows"
+                                                               : "empty";
         sqlite3_finalize(plain);
 
         const char *answer = kit_query(&s->kit, sql);
@@ -57,7 +57,7 @@ SCENE_TEST(each_is_read_with_the_columns_that_sqlite_gives)
             fail_msg("%s: %s, but: %s", sql, wanted, answer);
         }
         answer = kit_execute(&s->kit, sql);
-        if (strcmp(answer, "write 0/0") != 0 && !is(s->name[i], "wal_checkpoint")) {
+        if (strcmp(answer, "write 0/0") != 0) {
             fail_msg("%s: %s", sql, answer);
         }
     }
@@ -77,6 +77,40 @@ SCENE_TEST(a_setting_that_cannot_be_changed_is_answered_beside_writes)
         expect_answer(&s->kit, REQUEST("DELETE FROM t WHERE a = 0", sql), wanted);
     }
     expect_answer(&s->kit, REQUEST("DELETE FROM t", "PRAGMA page_count"), "...may differ between nodes...");
+}
+
+KIT_TEST(tuning_is_answered_as_sqlite_does_and_has_no_effect, kit_open_file)
+{
+    static const char *const answers[][2] = {
+        {"PRAGMA journal_mode=WAL;", "rows journal_mode | 'wal'"},
+        {"pragma \"main\".Journal_Mode('delete')", "rows journal_mode | 'wal'"},
+        {"PRAGMA busy_timeout = 5000", "rows timeout | 5000"},
+        {"PRAGMA journal_size_limit = -1", "rows journal_size_limit | -1"},
+        {"PRAGMA mmap_size = '1; DROP TABLE t'", "rows mmap_size | 1"},
+        {"PRAGMA locking_mode = NORMAL", "rows locking_mode | 'normal'"},
+        {"PRAGMA secure_delete = OFF; PRAGMA journal_mode", "rows journal_mode | 'wal'"},
+        {"PRAGMA wal_checkpoint(TRUNCATE)", "rows busy,log,checkpointed | 0,0,0"},
+        {"PRAGMA synchronous = NORMAL", "empty"},
+        {"PRAGMA page_size = 8192", "empty"},
+        {"PRAGMA auto_vacuum = INCREMENTAL", "empty"},
+        {"PRAGMA trusted_schema = OFF", "empty"},
+        {"PRAGMA locking_mode = EXCLUSIVE", "error ...not set..."},
+        {"PRAGMA journal_mode = WAL DELETE", "error ..."},
+        {"PRAGMA busy_timeout(5", "error ..."},
+    };
+    for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++) {
+        expect_read(k, answers[i][0], answers[i][1]);
+        expect_answer(k, REQUEST(answers[i][0]), answers[i][1]);
+    }
+    expect_read(k, "PRAGMA busy_timeout", "rows timeout | 10000");
+    expect_answer(k, REQUEST("PRAGMA secure_delete", "PRAGMA trusted_schema"), "... | 1; ... | 1");
+}
+
+KIT_TEST(older_rules_refuse_another_journal_mode_as_their_release_does, kit_open_file)
+{
+    k->rules = BATCH_RULES_1;
+    expect_write(k, "PRAGMA journal_mode = DELETE", "error ...may be read but not set...");
+    expect_answer(k, REQUEST("PRAGMA busy_timeout = 5"), "empty");
 }
 
 KIT_TEST(legacy_alter_table_lasts_to_the_end_of_its_request, kit_open_file)

@@ -151,7 +151,7 @@ KIT_TEST(what_would_leave_the_transaction_or_the_file_is_refused, open_with_tabl
         "ATTACH ':memory:' AS other",
         "VACUUM",
         "/* c */ -- d\n vacuum INTO '/tmp/copy'",
-        "PRAGMA journal_mode = DELETE",
+        "PRAGMA locking_mode = EXCLUSIVE",
         "CREATE TEMP TABLE x (a)",
         "INSERT INTO quorate_state VALUES ('a', 1)",
         "UPDATE quorate_kv SET version = 1",

@@ -173,8 +173,7 @@ KIT_TEST(a_pragma_that_is_only_read_is_answered_among_writes, open_loose_family)
         expect_write(k, pragmas[i], "write 0/0");
     }
     expect_answer(k, EXECUTE("INSERT INTO u VALUES (5)", "PRAGMA journal_mode"), "write 5/1; write 5/1");
-    expect_write(k, "PRAGMA journal_mode = DELETE", "...may be read but not set...");
-    expect_write(k, "PRAGMA wal_checkpoint", "...is not allowed...");
+    expect_write(k, "PRAGMA locking_mode = EXCLUSIVE", "...may be read but not set...");
     expect_write(k, "INSERT INTO u SELECT page_count FROM pragma_page_count", "...not allowed...");
     expect_write(k, "INSERT INTO u SELECT cache_size FROM pragma_cache_size", "...not allowed...");
     expect_answer(k, REQUEST("INSERT INTO u VALUES (6)", "PRAGMA foreign_keys"),
@@ -194,23 +193,19 @@ KIT_TEST(a_failure_in_a_script_says_in_which_line, open_loose_family)
 KIT_TEST(programs_may_set_what_is_so_and_what_only_tunes, open_loose_family)
 {
     static const char *const accepted[] = {
-        "PRAGMA cache_size = -2000",
-        "PRAGMA busy_timeout = 100",
-        "PRAGMA mmap_size = 134217728",
-        "PRAGMA temp_store = MEMORY",
-        "PRAGMA journal_size_limit = 67108864",
-        "PRAGMA main.cache_size(100)",
-        "PRAGMA journal_mode = WAL",
-        "PRAGMA legacy_alter_table = OFF",
-        "PRAGMA encoding = 'UTF-8'",
-        "PRAGMA recursive_triggers = 0",
-        "PRAGMA locking_mode = NORMAL",
+        "PRAGMA cache_size = -2000",   "PRAGMA temp_store = MEMORY",
+        "PRAGMA main.cache_size(100)", "PRAGMA legacy_alter_table = OFF",
+        "PRAGMA encoding = 'UTF-8'",   "PRAGMA recursive_triggers = 0",
         "PRAGMA shrink_memory",
     };
     static const char *const refused[] = {
-        "PRAGMA journal_mode = DELETE",   "PRAGMA legacy_alter_table = ON", "PRAGMA encoding = 'UTF-16'",
-        "PRAGMA recursive_triggers = ON", "PRAGMA auto_vacuum = FULL",      "PRAGMA nosuch",
-        "PRAGMA writable_schema = ON",    "PRAGMA max_page_count = 5",
+        "PRAGMA case_sensitive_like = ON",
+        "PRAGMA legacy_alter_table = ON",
+        "PRAGMA encoding = 'UTF-16'",
+        "PRAGMA recursive_triggers = ON",
+        "PRAGMA nosuch",
+        "PRAGMA writable_schema = ON",
+        "PRAGMA max_page_count = 5",
     };
     for (size_t i = 0; i < sizeof accepted / sizeof accepted[0]; i++) {
         expect_write(k, accepted[i], "write 0/0");

@@ -1,0 +1,109 @@
+#include "storage/sql/tuning.h"
+
+#include "storage/sql/token.h"
+
+static const struct tuning {
+    const char *name;
+    const char *column;  /* it answers with its value, as a number; or NULL */
+    const char *instead; /* else with this */
+    const char *value;   /* the only one for which this holds; NULL: any */
+    bool needs_no_value;
+} tunings[] = {
+    {"analysis_limit", .column = "analysis_limit"},
+    {"busy_timeout", .column = "timeout"},
+    {"hard_heap_limit", .column = "hard_heap_limit"},
+    {"journal_size_limit", .column = "journal_size_limit"},
+    {"mmap_size", .column = "mmap_size"},
+    {"soft_heap_limit", .column = "soft_heap_limit"},
+    {"threads", .column = "threads"},
+    {"wal_autocheckpoint", .column = "wal_autocheckpoint"},
+    /* SQLite, too, answers with the old mode when it cannot change it. */
+    {"journal_mode", .instead = "SELECT 'wal' AS journal_mode"},
+    {"locking_mode", .instead = "SELECT 'normal' AS locking_mode", .value = "normal"},
+    {"secure_delete", .instead = "SELECT 1 AS secure_delete"},
+    {"wal_checkpoint", .instead = "SELECT 0 AS busy, 0 AS log, 0 AS checkpointed", .needs_no_value = true},
+    /* SQLite, too, ignores these two in a database that has tables. */
+    {"auto_vacuum", .instead = "PRAGMA auto_vacuum = 0"},
+    {"page_size", .instead = "PRAGMA page_size = 4096"},
+    /* The authorizer judges what the schema calls, trusted or not. */
+    {"trusted_schema", .instead = "PRAGMA trusted_schema = 1"},
+};
+
+static struct token without_quotes(struct token t)
+{
+    return t.kind == TOKEN_QUOTED && t.n >= 2 ? (struct token){TOKEN_WORD, t.p + 1, t.n - 2} : t;
+}
+
+/* The next token of a statement; at its end, a semicolon. */
+static struct token next(const char **at, const char *end)
+{
+    struct token t;
+
+    return token_next(at, end, &t) ? t : (struct token){TOKEN_OTHER, ";", 1};
+}
+
+/* Behind PRAGMA: [main.]NAME, then nothing, = VALUE or (VALUE). False: it has another form. ret_value is
+ * empty if there is none. */
+static bool read_pragma(const char **at, const char *end, struct token *ret_name, bool *ret_negative,
+                        struct token *ret_value)
+{
+    *ret_name = without_quotes(next(at, end));
+    struct token t = next(at, end);
+
+    if (token_is(ret_name, "main") && token_is_byte(&t, '.')) {
+        *ret_name = without_quotes(next(at, end));
+        t = next(at, end);
+    }
+    bool encloses = token_is_byte(&t, '(');
+    if (encloses || token_is_byte(&t, '=')) {
+        t = next(at, end);
+        *ret_negative = token_is_byte(&t, '-');
+        *ret_value = without_quotes(*ret_negative ? next(at, end) : t);
+        t = next(at, end);
+        if (ret_value->kind != TOKEN_WORD || (encloses && !token_is_byte(&t, ')'))) {
+            return false;
+        }
+        t = encloses ? next(at, end) : t;
+    }
+    return token_is_byte(&t, ';');
+}
+
+static size_t count_digits(const struct token *t)
+{
+    enum { DIGITS_MAX = 18 };
+    size_t n = 0;
+
+    while (n < t->n && n < DIGITS_MAX && t->p[n] >= '0' && t->p[n] <= '9') {
+        n++;
+    }
+    return n;
+}
+
+bool tuning_replace(const char **sql, const char *end, struct buf *out)
+{
+    const char *at = *sql;
+    struct token first = next(&at, end), name, value = {TOKEN_WORD, "", 0};
+    bool negative = false;
+
+    if (!token_is(&first, "pragma") || !read_pragma(&at, end, &name, &negative, &value)) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof tunings / sizeof tunings[0]; i++) {
+        const struct tuning *t = &tunings[i];
+
+        if (!token_is(&name, t->name) || (value.n == 0 && !t->needs_no_value) ||
+            (t->value != NULL && !token_is(&value, t->value))) {
+            continue;
+        }
+        if (t->column != NULL) {
+            buf_printf(out, "SELECT %s0%.*s AS %s", negative ? "-" : "", (int)count_digits(&value), value.p,
+                       t->column);
+        } else {
+            buf_put_text(out, t->instead);
+        }
+        buf_put_u8(out, 0);
+        *sql = at;
+        return true;
+    }
+    return false;
+}
