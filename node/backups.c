@@ -54,7 +54,7 @@ static const struct metric counter_table[COUNTERS] = {
                          "Unix time when the running backup began; 0: none."},
 };
 
-enum step {
+enum backup_step {
     PEEK,  /* out of turn: reads NEWEST_MS, and changes nothing; always succeeds */
     LOOK,  /* opens and locks it, if its backups are those of CLUSTER_ID: NEWEST_MS */
     BEGIN, /* a backup of the snapshot INDEX-TERM in SOURCE: MANIFEST; EXISTS if it is there already */
@@ -69,7 +69,7 @@ struct dir {
     OBJECT_MAGIC;
     struct env *env;
     struct env_work work;
-    enum step step;
+    enum backup_step step;
     /* The loop's. */
     bool busy;
     uint64_t began_ms;     /* monotonic: when the step began */
@@ -226,7 +226,7 @@ static void on_left(struct env_work *work)
 
 static void on_step_done(struct backups *b);
 
-static void run(struct dir *d, enum step step)
+static void run(struct dir *d, enum backup_step step)
 {
     assert(!d->busy);
     d->began_ms = env_now_ms(d->env);
