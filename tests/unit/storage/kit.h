@@ -32,7 +32,7 @@ struct kit {
     uint32_t count;
     struct buf results; /* of the last entry */
     bool damaged;       /* by the test, so that the digest need not be right in the end */
-    char shown[8192];
+    char shown[16384];
 };
 
 /* KIT_TEST(name, open) { ... } is a test of the store K that open(k) has opened: a function below, or one of
