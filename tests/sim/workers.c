@@ -27,7 +27,7 @@ enum {
     KEY_MS = 4000, /* until the key expires, at most */
 };
 
-enum step {
+enum action {
     SET_UP,
     PUT,
     TAKE,
@@ -127,7 +127,7 @@ struct worker {
     struct buf command;
     bool again;
 
-    enum step step;
+    enum action step;
     int64_t call, argument[2];
     int64_t asked_ms; /* by the wall clock of the node */
     uint64_t began_us;
@@ -549,10 +549,10 @@ static void ended(struct replica_request *request, const struct replica_answer *
 /* What a program does next, that has, or has not, a message and the task. */
 static void choose(struct worker *k)
 {
-    static const enum step steps[] = {PUT,   PUT,  TAKE,   TAKE,   TAKE,  APPEND, APPEND, READ, COMMIT,
-                                      CLAIM, LOAD, RECORD, UPLOAD, FETCH, KEEP,   LOOK,   LOOK};
+    static const enum action steps[] = {PUT,   PUT,  TAKE,   TAKE,   TAKE,  APPEND, APPEND, READ, COMMIT,
+                                        CLAIM, LOAD, RECORD, UPLOAD, FETCH, KEEP,   LOOK,   LOOK};
     struct workers *w = k->all;
-    enum step step = steps[rng_between(&k->rng, 0, sizeof steps / sizeof steps[0] - 1)];
+    enum action step = steps[rng_between(&k->rng, 0, sizeof steps / sizeof steps[0] - 1)];
     int64_t call = ++w->calls;
 
     if (k->message != 0 && rng_between(&k->rng, 0, 2) > 0) {
