@@ -19,11 +19,11 @@
 /* A step takes about as long as an instruction of SQLite. */
 enum {
     STEPS_MAX = 100000000,
-    DEEP_STEPS_MAX = 500000, /* from one place in the text, with a repeated group: each may keep 300 bytes */
     REPORT_STEPS = 65536,
-    BYTES_OF_STEP = 8,         /* that an item scans or compares */
-    GROUPS_OF_STEP = 8,        /* whose places are copied */
-    CLASS_BYTES_OF_STEP = 512, /* that are searched for each of those bytes */
+    BYTES_OF_STEP = 8,       /* that an item scans or compares */
+    CLASS_BYTES_OF_SCAN = 4, /* so many bytes of a class make a scan take as long again */
+    GROUPS_OF_STEP = 8,      /* whose places are copied */
+    DEPTH_MAX = 500000,      /* steps but those of scans, with a repeated group: each may keep 300 bytes */
     STEPS_OF_COMPILED_BYTE = 4,
 };
 
@@ -48,9 +48,8 @@ struct work {
     const struct regexp_traits *traits;
     const struct authorizer *authorizer;
     size_t position; /* in the text, at the last callout */
-    uint64_t steps;
-    uint64_t reported,
-        at_start; /* STEPS at the last report, and when PCRE2 began at this place of the text */
+    uint64_t steps, reported;
+    uint64_t depth; /* since PCRE2 began at this place of the text */
 };
 
 static void regexp_free(void *regexp)
@@ -125,19 +124,19 @@ static uint64_t bytes_seen(const struct work *w, const pcre2_callout_block *b)
         longest = group[1] > group[0] && group[1] - group[0] > longest ? group[1] - group[0] : longest;
     }
     uint64_t hidden = least + longest * (least + 1), left = b->subject_length - b->current_position;
-    return (hidden < left ? hidden : left) +
-           (b->current_position > w->position ? b->current_position - w->position : 0);
+    return (hidden < left ? hidden : left) + (uint64_t)llabs((long long)(b->current_position - w->position));
 }
 
 static int on_item(pcre2_callout_block *b, void *work)
 {
     struct work *w = work;
-    uint64_t weight = 1 + w->traits->class_bytes / CLASS_BYTES_OF_STEP;
+    uint64_t item = 1 + w->traits->groups / GROUPS_OF_STEP;
 
-    w->at_start = (b->callout_flags & PCRE2_CALLOUT_STARTMATCH) != 0 ? w->steps : w->at_start;
-    w->steps += weight * (1 + bytes_seen(w, b) / BYTES_OF_STEP) + w->traits->groups / GROUPS_OF_STEP;
+    w->depth = ((b->callout_flags & PCRE2_CALLOUT_STARTMATCH) != 0 ? 0 : w->depth) + item;
+    w->steps +=
+        item + (1 + bytes_seen(w, b)) * (1 + w->traits->class_bytes / CLASS_BYTES_OF_SCAN) / BYTES_OF_STEP;
     w->position = b->current_position;
-    if (w->steps > STEPS_MAX || (w->traits->repeats_group && w->steps - w->at_start > DEEP_STEPS_MAX)) {
+    if (w->steps > STEPS_MAX || (w->traits->repeats_group && w->depth > DEPTH_MAX)) {
         return TOO_COMPLEX;
     }
     return w->steps - w->reported < REPORT_STEPS || report(w) ? 0 : STOPPED;

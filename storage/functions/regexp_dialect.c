@@ -195,19 +195,21 @@ static void read_class_item(struct translation *t)
     }
 }
 
+static void note_class(struct translation *t, uint64_t bytes)
+{
+    t->traits.class_bytes = bytes > t->traits.class_bytes ? (unsigned)bytes : t->traits.class_bytes;
+}
+
 /* Behind [. */
 static void read_class(struct translation *t)
 {
-    uint64_t before = t->compiled;
-
     put(t, "%s", take(t, "^") ? "[^" : "[");
+    uint64_t before = t->compiled;
     do {
         read_class_item(t);
     } while (t->why == NULL && !take(t, "]"));
+    note_class(t, t->compiled - before);
     put(t, "]");
-    if (t->compiled - before > t->traits.class_bytes) {
-        t->traits.class_bytes = (unsigned)(t->compiled - before);
-    }
 }
 
 /* ---- groups. The functions that read a part of the pattern return its width in characters. ---- */
@@ -420,6 +422,7 @@ static unsigned read_escape(struct translation *t)
 
     if (category != NULL) {
         put(t, "[%s]", category);
+        note_class(t, strlen(category));
     } else if (is_in(*t->at, "123456789") && strspn(t->at, "01234567") < 3) {
         return put_reference(t, take_number(t, 10, 2));
     } else {

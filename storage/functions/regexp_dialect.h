@@ -13,7 +13,7 @@ struct regexp_traits {
     bool repeats_group;   /* PCRE2 needs memory for each repetition */
     unsigned groups;      /* that capture */
     unsigned least_max;   /* the largest N of {N,M} */
-    unsigned class_bytes; /* of the largest [...], when compiled; at most */
+    unsigned class_bytes; /* of the items of the largest class, when compiled; at most */
 };
 
 /* PATTERN is N bytes of valid UTF-8 with a NUL behind them. Appends the translation to OUT. It is for the
