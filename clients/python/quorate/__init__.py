@@ -1,0 +1,29 @@
+"""A DB-API 2.0 driver for Quorate with the interface of the module sqlite3. The manual is docs/use/python.md.
+
+The exception classes and the registries of adapters and converters are those of sqlite3, so code that names them there keeps working.
+"""
+
+from sqlite3 import (PARSE_COLNAMES, PARSE_DECLTYPES, Binary, DatabaseError, DataError, Date, DateFromTicks, Error, IntegrityError, InterfaceError, InternalError,
+                     NotSupportedError, OperationalError, PrepareProtocol, ProgrammingError, Time, TimeFromTicks, Timestamp, TimestampFromTicks, Warning,
+                     complete_statement, register_adapter, register_converter)
+
+from .connection import LEGACY_TRANSACTION_CONTROL, Connection, connect
+from .cursor import Cursor, Row
+from .errors import OutcomeUnknown
+
+__version__ = "0.2.0"
+
+apilevel = "2.0"
+paramstyle = "qmark"
+threadsafety = 2
+
+# The oldest SQLite that a node can have. SELECT sqlite_version() gives that of a cluster.
+sqlite_version = "3.40.0"
+sqlite_version_info = (3, 40, 0)
+
+__all__ = [
+    "LEGACY_TRANSACTION_CONTROL", "PARSE_COLNAMES", "PARSE_DECLTYPES", "Binary", "Connection", "Cursor", "DataError", "DatabaseError", "Date", "DateFromTicks",
+    "Error", "IntegrityError", "InterfaceError", "InternalError", "NotSupportedError", "OperationalError", "OutcomeUnknown", "PrepareProtocol", "ProgrammingError",
+    "Row", "Time", "TimeFromTicks", "Timestamp", "TimestampFromTicks", "Warning", "apilevel", "complete_statement", "connect", "paramstyle", "register_adapter",
+    "register_converter", "sqlite_version", "sqlite_version_info", "threadsafety",
+]

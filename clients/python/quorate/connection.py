@@ -1,0 +1,289 @@
+"""Connection, as in sqlite3: decides where transactions begin and end, and makes Hrana's requests for statements.
+
+A deferred BEGIN does nothing in SQLite until the first statement, so the driver sends both in one request.
+"""
+
+from __future__ import annotations
+
+import sqlite3
+import threading
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, NoReturn, TypeVar, overload
+
+from . import endpoints, values
+from .cursor import AnyCursor, Cursor, RowFactory
+from .endpoints import File
+from .errors import error, from_answer, misuse
+from .statement import Statement, parse
+from .stream import Stream
+from .transport import Transport
+from .values import Json, Parameters
+
+LEGACY_TRANSACTION_CONTROL = -1
+
+AnyConnection = TypeVar("AnyConnection", bound="Connection")
+
+
+def _unsupported(name: str, advice: str) -> Callable[..., NoReturn]:
+    def method(*_arguments: object, **_options: object) -> NoReturn:
+        raise error("SQLITE_MISUSE", f"{name}() is not supported: {advice}", sqlite3.NotSupportedError)
+    return method
+
+
+_IN_NODES = "statements run in the nodes; use their functions and collations (docs/SQL.md), or compute the value in Python"
+
+
+class Connection:
+    """A connection to a cluster. DATABASE has the URLs of its nodes. docs/use/python.md explains the arguments."""
+
+    DatabaseError, DataError, Error, IntegrityError = sqlite3.DatabaseError, sqlite3.DataError, sqlite3.Error, sqlite3.IntegrityError
+    InterfaceError, InternalError, NotSupportedError = sqlite3.InterfaceError, sqlite3.InternalError, sqlite3.NotSupportedError
+    OperationalError, ProgrammingError, Warning = sqlite3.OperationalError, sqlite3.ProgrammingError, sqlite3.Warning
+
+    _closed = True  # until there is a stream
+
+    def __init__(self, database: str | Sequence[str] | None = None, timeout: float = 30.0, detect_types: int = 0, isolation_level: str | None = "",
+                 check_same_thread: bool = True, *, autocommit: int = LEGACY_TRANSACTION_CONTROL, foreign_keys: bool | None = None, user: str | None = None,
+                 password: str | None = None, token: str | None = None, ca_cert: File | None = None, cert: File | None = None, cert_key: File | None = None,
+                 cached_statements: int = 0, uri: bool = False) -> None:
+        if not timeout > 0:
+            raise ValueError(f"invalid timeout {timeout}: must be above 0, because it limits each request")
+        self.row_factory: RowFactory | None = None
+        self.text_factory: values.Converter = str
+        self.total_changes = 0
+        self._detect_types = detect_types
+        self._thread = threading.get_ident() if check_same_thread else None
+        self._lock = threading.RLock()
+        self._autocommit = LEGACY_TRANSACTION_CONTROL
+        self._begin_is_deferred = False  # the program has executed BEGIN, and the cluster has not
+        self._began_with_savepoint = False
+        self._last_rowid = 0
+        nodes = endpoints.resolve(database, user=user, password=password, token=token, ca_cert=ca_cert, cert=cert, cert_key=cert_key)
+        self._stream = Stream(Transport(nodes, timeout))
+        self._closed = False
+        self.isolation_level = isolation_level
+        self.autocommit = autocommit
+        if foreign_keys is not None:
+            self._stream.settings["FOREIGN_KEYS"] = f"PRAGMA foreign_keys = {'ON' if foreign_keys else 'OFF'}"
+        self._stream.send([], commits=False)
+
+    @property
+    def in_transaction(self) -> bool:
+        return self._begin_is_deferred or self._stream.in_transaction
+
+    @property
+    def isolation_level(self) -> str | None:
+        return self._isolation_level
+
+    @isolation_level.setter
+    def isolation_level(self, level: str | None) -> None:
+        if level is not None and str.upper(level) not in ("", "DEFERRED", "IMMEDIATE", "EXCLUSIVE"):
+            raise ValueError(f"invalid isolation_level {level!r}: must be None, '', 'DEFERRED', 'IMMEDIATE' or 'EXCLUSIVE'")
+        if level is None and self.in_transaction:
+            self.commit()
+        self._isolation_level = level and level.upper()
+
+    @property
+    def autocommit(self) -> int:
+        return self._autocommit
+
+    @autocommit.setter
+    def autocommit(self, mode: int) -> None:
+        if not isinstance(mode, bool) and mode != LEGACY_TRANSACTION_CONTROL:
+            raise ValueError(f"invalid autocommit {mode!r}: must be True, False or LEGACY_TRANSACTION_CONTROL")
+        if mode is True and self.in_transaction:
+            self._execute(parse("COMMIT"), [{}])
+        self._autocommit = mode
+        self._keep_transaction_open()
+
+    @overload
+    def cursor(self) -> Cursor:
+        ...
+
+    @overload
+    def cursor(self, factory: Callable[[Connection], AnyCursor]) -> AnyCursor:
+        ...
+
+    def cursor(self, factory: Callable[[Connection], Cursor] = Cursor) -> Cursor:
+        self._check()
+        cursor = factory(self)
+        cursor.row_factory = self.row_factory or cursor.row_factory
+        return cursor
+
+    def execute(self, sql: str, parameters: Parameters = (), /) -> Cursor:
+        return self.cursor().execute(sql, parameters)
+
+    def executemany(self, sql: str, parameters: Iterable[Parameters], /) -> Cursor:
+        return self.cursor().executemany(sql, parameters)
+
+    def executescript(self, script: str, /) -> Cursor:
+        return self.cursor().executescript(script)
+
+    def batch(self, statements: Iterable[str | tuple[str, Parameters]], /) -> list[Cursor]:
+        """Runs STATEMENTS as one transaction in one request, and returns a cursor for each. They may be CALLs. Not in sqlite3."""
+        pairs = [(parse(each), ()) if isinstance(each, str) else (parse(each[0]), each[1]) for each in statements]
+        steps = _chain([{"sql": "BEGIN"}, *({"sql": statement.sql, **values.arguments(statement.sql, row)} for statement, row in pairs), {"sql": "COMMIT"}])
+        steps.append({"stmt": {"sql": "ROLLBACK"}, "condition": {"type": "not", "cond": {"type": "ok", "step": len(steps) - 1}}})
+        with self._lock:
+            self._check()
+            if self._stream.in_transaction:
+                raise misuse("batch() is a transaction of its own: call commit() or rollback() first")
+            response, = self._stream.send([{"type": "batch", "batch": {"steps": steps}}], commits=True)
+            cursors = [self.cursor() for _ in pairs]
+            for cursor, (statement, _), result in zip(cursors, pairs, _results(response)[1:]):
+                self._count(statement, result)
+                cursor._take(result, statement.is_dml)
+                cursor.lastrowid = self._last_rowid
+            return cursors
+
+    def commit(self) -> None:
+        self._end("COMMIT")
+
+    def rollback(self) -> None:
+        self._end("ROLLBACK")
+
+    def close(self) -> None:
+        """Rolls back an open transaction."""
+        with self._lock:
+            if not self._closed:
+                self._check()
+                self._closed = True
+                self._stream.close()
+
+    def __del__(self) -> None:
+        if not self._closed:
+            self._stream.close()
+
+    def __enter__(self: AnyConnection) -> AnyConnection:
+        self._check()
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_rest: object) -> None:
+        if kind:
+            return self.rollback()
+        try:
+            self.commit()
+        except BaseException:
+            self.rollback()
+            raise
+
+    backup = _unsupported("backup", "run quorate dump FILE")
+    blobopen = _unsupported("blobopen", "read a part with substr(), and write the whole value")
+    create_aggregate = _unsupported("create_aggregate", _IN_NODES)
+    create_collation = _unsupported("create_collation", _IN_NODES)
+    create_function = _unsupported("create_function", _IN_NODES)
+    create_window_function = _unsupported("create_window_function", _IN_NODES)
+    deserialize = _unsupported("deserialize", "run quorate load FILE")
+    enable_load_extension = _unsupported("enable_load_extension", _IN_NODES)
+    getlimit = _unsupported("getlimit", "see docs/limits.md")
+    interrupt = _unsupported("interrupt", "limit statements with the timeout of connect()")
+    iterdump = _unsupported("iterdump", "run quorate dump --sql FILE")
+    load_extension = _unsupported("load_extension", _IN_NODES)
+    serialize = _unsupported("serialize", "run quorate dump FILE")
+    set_authorizer = _unsupported("set_authorizer", "give permissions to accounts (docs/accounts.md)")
+    set_progress_handler = _unsupported("set_progress_handler", "limit statements with the timeout of connect()")
+    set_trace_callback = _unsupported("set_trace_callback", "override execute() in a subclass of Cursor")
+    setlimit = _unsupported("setlimit", "see docs/limits.md")
+
+    def _check(self) -> None:
+        if self._closed:
+            raise misuse("Cannot operate on a closed database.")
+        if self._thread is not None and self._thread != threading.get_ident():
+            raise misuse("the connection belongs to another thread: pass check_same_thread=False to connect() to share it")
+
+    def _keep_transaction_open(self) -> None:
+        if self._autocommit is False and not self.in_transaction:
+            self._begin_is_deferred = True
+
+    def _end(self, sql: str) -> None:
+        with self._lock:
+            self._check()
+            try:
+                if self.in_transaction and self._autocommit is not True:
+                    self._execute(parse(sql), [{}])
+            finally:
+                self._keep_transaction_open()
+
+    def _execute(self, statement: Statement, rows: list[Json]) -> list[Json]:
+        """Runs STATEMENT with the arguments of each row. Returns the results, or none if the cluster need not be asked."""
+        with self._lock:
+            if not statement.keyword:
+                return []
+            if statement.is_deferred_begin and not self.in_transaction:
+                self._begin_is_deferred = True
+                return []
+            if statement.ends_transaction and self.in_transaction:
+                self._end_transaction(statement)
+                return []
+            outside = not self.in_transaction
+            begins = self._begin_is_deferred or (outside and statement.is_dml and self._isolation_level is not None and self._is_legacy())
+            if not self._stream.in_transaction:
+                self._began_with_savepoint = outside and statement.keyword == "SAVEPOINT"
+            commits = statement.may_write and not begins if outside else self._began_with_savepoint and statement.keyword == "RELEASE"
+            results = self._send(statement.sql, rows, begins, commits)
+            if statement.setting and outside:
+                self._stream.settings[statement.setting] = statement.sql
+            for result in results:
+                self._count(statement, result)
+            return results
+
+    def _is_legacy(self) -> bool:
+        return self._autocommit == LEGACY_TRANSACTION_CONTROL
+
+    def _send(self, sql: str, rows: list[Json], begins: bool, commits: bool) -> list[Json]:
+        if len(rows) == 1 and not begins:
+            return [self._stream.send([{"type": "execute", "stmt": {"sql": sql, **rows[0]}}], commits)[0]["result"]]
+        source: Json = {"sql": sql} if len(rows) == 1 else {"sql_id": 1}
+        steps = _chain([{"sql": "BEGIN"}] * begins + [{**source, **row} for row in rows])
+        batch = {"type": "batch", "batch": {"steps": steps}}
+        if len(rows) == 1:
+            response, = self._stream.send([batch], commits)
+        else:
+            _, response, _ = self._stream.send([{"type": "store_sql", "sql_id": 1, "sql": sql}, batch, {"type": "close_sql", "sql_id": 1}], commits)
+        if begins and response["result"]["step_results"][0]:
+            self._begin_is_deferred = False
+        return _results(response)[begins:]
+
+    def _end_transaction(self, statement: Statement) -> None:
+        if self._begin_is_deferred:
+            self._begin_is_deferred = False
+            return
+        try:
+            self._stream.send([{"type": "execute", "stmt": {"sql": statement.sql}}], commits=statement.keyword != "ROLLBACK")
+        except sqlite3.Error:
+            if statement.keyword != "ROLLBACK" or not self._stream.lost:  # nobody can commit a lost transaction
+                raise
+        finally:
+            self._stream.forget_lost_transaction()
+
+    def _execute_script(self, script: Statement) -> None:
+        with self._lock:
+            if self._is_legacy():
+                self.commit()
+            if self._begin_is_deferred:
+                self._execute(parse("SELECT 1"), [{}])
+            self._stream.send([{"type": "sequence", "sql": script.sql}], commits=True)
+
+    def _count(self, statement: Statement, result: Json) -> None:
+        if statement.is_dml or statement.keyword == "WITH":
+            self.total_changes += result["affected_row_count"]
+        if statement.keyword in ("INSERT", "REPLACE", "WITH") and result["affected_row_count"] and result["last_insert_rowid"] is not None:
+            self._last_rowid = int(result["last_insert_rowid"])
+
+
+def _chain(statements: list[Json]) -> list[Json]:
+    """The steps of a batch that stops at its first error."""
+    return [{"stmt": statement, "condition": {"type": "ok", "step": number - 1}} if number else {"stmt": statement} for number, statement in enumerate(statements)]
+
+
+def _results(response: Json) -> list[Json]:
+    """The results of a batch. Raises its first error."""
+    for failure in response["result"]["step_errors"]:
+        if failure:
+            raise from_answer(failure)
+    return list(response["result"]["step_results"])
+
+
+def connect(*arguments: Any, factory: Callable[..., Connection] = Connection, **options: Any) -> Connection:
+    """Connects to a cluster. The arguments are those of Connection."""
+    return factory(*arguments, **options)

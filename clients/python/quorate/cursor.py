@@ -1,0 +1,164 @@
+"""Cursor and Row, as in sqlite3. A cursor has all rows of its result in memory."""
+
+from __future__ import annotations
+
+import itertools
+import sqlite3
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from . import values
+from .errors import misuse
+from .statement import parse
+from .values import Json, Parameters
+
+if TYPE_CHECKING:
+    from .connection import Connection
+
+# executemany() sends a request when it has this many rows, or about this many bytes.
+_REQUEST_ROWS = 5000
+_REQUEST_BYTES = 1 << 20
+
+RowFactory = Callable[[Any, Any], Any]
+AnyCursor = TypeVar("AnyCursor", bound="Cursor")
+
+
+class Row(Sequence[Any]):
+    """A row whose values can also be read by the name of their column, in any case."""
+
+    __slots__ = ("_description", "_values")
+
+    def __init__(self, cursor: Cursor, row: tuple[Any, ...]) -> None:
+        self._description, self._values = cursor.description or (), row
+
+    def keys(self) -> list[str]:
+        return [column[0] for column in self._description]
+
+    def __getitem__(self, key: int | slice | str) -> Any:
+        if not isinstance(key, str):
+            return self._values[key]
+        for column, value in zip(self._description, self._values):
+            if column[0].lower() == key.lower():
+                return value
+        raise IndexError(f"no column named {key}")
+
+    def __iter__(self) -> Iterator[Any]:
+        return iter(self._values)
+
+    def __len__(self) -> int:
+        return len(self._values)
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Row) and (self._description, self._values) == (other._description, other._values)
+
+    def __hash__(self) -> int:
+        return hash((self._description, self._values))
+
+    def __repr__(self) -> str:
+        return f"<quorate.Row {dict(zip(self.keys(), self._values))}>"
+
+
+class Cursor:
+    def __init__(self, connection: Connection) -> None:
+        self.connection = connection
+        self.arraysize = 1
+        self.description: tuple[tuple[str, None, None, None, None, None, None], ...] | None = None
+        self.lastrowid: int | None = None
+        self.rowcount = -1
+        self.row_factory: RowFactory | None = None
+        self._rows: Iterator[list[Json]] = iter(())
+        self._converters: list[values.Converter | None] = []  # empty if no value needs a conversion
+        self._closed = False
+
+    def execute(self: AnyCursor, sql: str, parameters: Parameters = (), /) -> AnyCursor:
+        self._reset()
+        statement = parse(sql)
+        for result in self.connection._execute(statement, [values.arguments(sql, parameters)]):
+            self._take(result, statement.is_dml)
+        self.lastrowid = self.connection._last_rowid
+        return self
+
+    def executemany(self: AnyCursor, sql: str, parameters: Iterable[Parameters], /) -> AnyCursor:
+        """Stops at the first row that fails."""
+        self._reset()
+        statement = parse(sql)
+        if not statement.may_write:
+            raise misuse("executemany() can only execute statements that write")
+        count = 0
+        for arguments in _requests(values.arguments(sql, row) for row in parameters):
+            count += sum(result["affected_row_count"] for result in self.connection._execute(statement, arguments))
+        self.rowcount = count if statement.is_dml else -1
+        return self
+
+    def executescript(self: AnyCursor, script: str, /) -> AnyCursor:
+        self._reset()
+        self.connection._execute_script(parse(script))
+        return self
+
+    def fetchone(self) -> Any:
+        return next(self, None)
+
+    def fetchmany(self, size: int | None = None) -> list[Any]:
+        size = self.arraysize if size is None else size
+        return self._fetch(size if size >= 0 else None)
+
+    def fetchall(self) -> list[Any]:
+        return self._fetch(None)
+
+    def __iter__(self: AnyCursor) -> AnyCursor:
+        return self
+
+    def __next__(self) -> Any:
+        self._check()
+        return self._make_row(next(self._rows))
+
+    def close(self) -> None:
+        self._closed, self._rows = True, iter(())
+
+    def setinputsizes(self, sizes: object, /) -> None:
+        """Does nothing, as DB-API allows."""
+
+    def setoutputsize(self, size: object, column: object = None, /) -> None:
+        """Does nothing, as DB-API allows."""
+
+    def _check(self) -> None:
+        if self._closed:
+            raise misuse("Cannot operate on a closed cursor.")
+        self.connection._check()
+
+    def _reset(self) -> None:
+        self._check()
+        self.description, self.rowcount, self._rows = None, -1, iter(())
+
+    def _take(self, result: Json, is_dml: bool) -> None:
+        columns = [values.column(column, self.connection._detect_types) for column in result["cols"]]
+        self.description = tuple([(name, None, None, None, None, None, None) for name, _ in columns]) or None
+        converters = [converter for _, converter in columns]
+        self._converters = converters if any(converters) or self.connection.text_factory is not str else []
+        self._rows = iter(result["rows"])
+        self.rowcount = result["affected_row_count"] if is_dml else -1
+
+    def _fetch(self, count: int | None) -> list[Any]:
+        self._check()
+        return [self._make_row(row) for row in itertools.islice(self._rows, count)]
+
+    def _make_row(self, encoded: list[Json]) -> Any:
+        row = tuple(map(values.decode, encoded))
+        if self._converters:
+            row = tuple(map(values.convert, row, self._converters, itertools.repeat(self.connection.text_factory)))
+        if self.row_factory is None:
+            return row
+        return Row(self, row) if self.row_factory is sqlite3.Row else self.row_factory(self, row)  # sqlite3.Row accepts only its own cursors
+
+
+def _requests(rows: Iterator[Json]) -> Iterator[list[Json]]:
+    request: list[Json] = []
+    size = 0
+    for row in rows:
+        request.append(row)
+        size += values.size(row)
+        if len(request) == _REQUEST_ROWS or size >= _REQUEST_BYTES:
+            yield request
+            request, size = [], 0
+    if request:
+        yield request

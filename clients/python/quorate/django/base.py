@@ -1,0 +1,108 @@
+"""What differs from Django's back end for SQLite: the connection, the features that depend on the server, and dbshell."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import re
+import sqlite3
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+from django.core.exceptions import ImproperlyConfigured
+from django.db.backends.base.client import BaseDatabaseClient
+from django.db.backends.sqlite3 import base, features, operations
+from django.utils.asyncio import async_unsafe
+from django.utils.functional import cached_property
+
+import quorate
+from quorate.values import Parameters
+
+from .creation import DatabaseCreation
+
+_PLACEHOLDER = re.compile(r"%(?:%|s|\((\w+)\)s)")
+
+
+def _convert(sql: str) -> str:
+    """From Django's %s and %(name)s to SQLite's ? and :name."""
+    if sql.count("%") == sql.count("%s") and "%%" not in sql:
+        return sql.replace("%s", "?")
+    return _PLACEHOLDER.sub(lambda found: "%" if found[0] == "%%" else f":{found[1]}" if found[1] else "?", sql)
+
+
+class Cursor(quorate.Cursor):
+    def execute(self, sql: str, parameters: Parameters | None = None, /) -> Cursor:
+        return super().execute(sql) if parameters is None else super().execute(_convert(sql), parameters)
+
+    def executemany(self, sql: str, parameters: Iterable[Parameters], /) -> Cursor:
+        return super().executemany(_convert(sql), parameters)
+
+
+class DatabaseFeatures(features.DatabaseFeatures):
+    can_clone_databases = False
+    max_query_params = 999
+    supports_json_field = True  # Django would open a transaction to find out
+    supports_paramstyle_pyformat = True
+
+    @cached_property
+    def django_test_skips(self) -> dict[str, set[str]]:
+        """Tests of Django's own suite that pass on an SQLite file, and cannot pass here."""
+        return {
+            **super().django_test_skips,
+            "Each node has the JSON functions, so no statement checks for them.": {
+                "backends.sqlite.test_features.FeaturesTests.test_supports_json_field_operational_error",
+            },
+        }
+
+    @cached_property
+    def supports_aggregate_order_by_clause(self) -> bool:
+        return bool(self.connection.get_database_version() >= (3, 44))
+
+
+class DatabaseOperations(operations.DatabaseOperations):
+    def _quote_params_for_last_executed_query(self, params: Sequence[Any]) -> tuple[str, ...]:
+        """With DEBUG, Django asks the database to quote the parameters of each statement. An SQLite in this process saves that request."""
+        with contextlib.closing(sqlite3.connect(":memory:")) as local:
+            return tuple(local.execute("SELECT quote(?)", (value,)).fetchone()[0] for value in params)
+
+
+class DatabaseClient(BaseDatabaseClient):
+    executable_name = "quorate"
+
+    @classmethod
+    def settings_to_cmd_args_env(cls, settings_dict: Mapping[str, Any], parameters: Sequence[str]) -> tuple[list[str], dict[str, str]]:
+        given = {"endpoint": settings_dict["NAME"], "user": settings_dict.get("USER"), "password": settings_dict.get("PASSWORD"), **settings_dict.get("OPTIONS", {})}
+        names = ("endpoint", "user", "password", "token", "ca_cert", "cert", "cert_key")
+        return [cls.executable_name, "sql", *parameters], {f"QUORATE_{name.upper()}": os.fspath(given[name]) for name in names if given.get(name)}
+
+
+class DatabaseWrapper(base.DatabaseWrapper):
+    display_name = "Quorate"
+    Database = quorate
+    client_class = DatabaseClient
+    creation_class = DatabaseCreation
+    features_class = DatabaseFeatures
+    ops_class = DatabaseOperations
+
+    def get_connection_params(self) -> dict[str, Any]:
+        settings = self.settings_dict
+        if not isinstance(settings["NAME"], str) or "://" not in settings["NAME"]:
+            raise ImproperlyConfigured(f'settings.DATABASES["{self.alias}"]["NAME"] must have the URLs of the nodes, such as "http://db1:4001,http://db2:4001"')
+        return {"user": settings["USER"] or None, "password": settings["PASSWORD"] or None, "foreign_keys": True, **super().get_connection_params()}
+
+    @async_unsafe
+    def get_new_connection(self, conn_params: dict[str, Any]) -> quorate.Connection:
+        """Registers no functions: the nodes have Django's."""
+        connection = quorate.connect(**conn_params)
+        for sql in getattr(self, "init_commands", ()):  # Django 5.1 and later
+            connection.execute(sql)
+        return connection
+
+    def create_cursor(self, name: str | None = None) -> Cursor:
+        cursor: Cursor = self.connection.cursor(Cursor)
+        return cursor
+
+    def get_database_version(self) -> tuple[int, ...]:
+        with self.wrap_database_errors:
+            self.ensure_connection()
+            return tuple(map(int, self.connection.execute("SELECT sqlite_version()").fetchone()[0].split(".")))

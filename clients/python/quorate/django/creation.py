@@ -1,0 +1,94 @@
+"""The database for tests. A cluster has one database, so tests need another cluster: the one in TEST["NAME"], or else a temporary node."""
+
+from __future__ import annotations
+
+import atexit
+import contextlib
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+
+from django.core.exceptions import ImproperlyConfigured
+from django.db.backends.sqlite3 import creation
+
+import quorate
+from quorate import endpoints
+
+# A TestCase is one transaction.
+_NODE_FLAGS = ("--transaction-timeout", "1h")
+
+
+class DatabaseCreation(creation.DatabaseCreation):
+    _temporary: str | None = None  # the URL of the temporary node
+
+    @staticmethod
+    def is_in_memory_db(database_name: object) -> bool:
+        return False
+
+    def test_db_signature(self) -> tuple[str, str]:
+        settings = self.connection.settings_dict
+        return (settings["NAME"], settings["TEST"]["NAME"] or self.connection.alias)
+
+    def _get_test_db_name(self) -> str:
+        name: str | None = self.connection.settings_dict["TEST"]["NAME"] or self._temporary
+        if not name:
+            name = self._temporary = _start_temporary_node(self.connection.alias)
+        return name
+
+    def _create_test_db(self, verbosity: int, autoclobber: bool, keepdb: bool = False) -> str:
+        name, real = self._get_test_db_name(), self.connection.settings_dict["NAME"]
+        if real and _addresses(name) & _addresses(real):
+            raise ImproperlyConfigured(f'tests would delete the database "{self.connection.alias}": TEST["NAME"] must name another cluster than NAME')
+        if not keepdb:
+            self._drop_all(name, ask=not autoclobber)
+        return name
+
+    def _destroy_test_db(self, test_database_name: str, verbosity: int) -> None:
+        if test_database_name != self._temporary:
+            self._drop_all(test_database_name, ask=False)
+
+    def _clone_test_db(self, suffix: str, verbosity: int, keepdb: bool = False) -> None:
+        raise NotImplementedError("Quorate cannot clone the test database: run the tests with --parallel 1")
+
+    def _drop_all(self, name: str, ask: bool) -> None:
+        wrapper = type(self.connection)({**self.connection.settings_dict, "NAME": name}, self.connection.alias)
+        with contextlib.closing(quorate.connect(**wrapper.get_connection_params())) as connection:
+            connection.execute("PRAGMA foreign_keys = OFF")
+            objects = connection.execute(r"SELECT type, name FROM pragma_table_list WHERE schema = 'main' AND type != 'shadow' "
+                                         r"AND name NOT LIKE 'sqlite\_%' ESCAPE '\' AND name NOT LIKE 'stored\_%' ESCAPE '\'").fetchall()
+            question = f'The test cluster for "{self.connection.alias}" has {len(objects)} tables and views. Type "yes" to delete them: '
+            if objects and ask and input(question) != "yes":
+                self.log("Tests cancelled.")
+                sys.exit(1)
+            connection.executescript("".join("DROP {} \"{}\";".format("VIEW" if kind == "view" else "TABLE", table.replace('"', '""')) for kind, table in objects))
+
+
+def _addresses(name: str) -> set[tuple[str | None, int | None]]:
+    return {(url.hostname, url.port) for url in endpoints.split(name)}
+
+
+def _start_temporary_node(alias: str) -> str:
+    """Returns its URL. The node ends with this process."""
+    program = shutil.which("quorate")
+    if not program:
+        raise ImproperlyConfigured(f'tests need a cluster of their own: put the program quorate on the PATH, or set DATABASES["{alias}"]["TEST"]["NAME"]')
+    directory = tempfile.mkdtemp(prefix="quorate-django.")
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("QUORATE_")} | {"QUORATE_BALLAST_BYTES": "0"}
+
+    def local(action: str, *options: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run([program or "", "local", action, "--dir", f"{directory}/cluster", *options], env=environment, capture_output=True, text=True)
+
+    def stop(owner: int) -> None:
+        if owner == os.getpid():
+            local("stop")
+            shutil.rmtree(directory)
+
+    atexit.register(stop, os.getpid())
+    started = local("start", "--nodes", "1", "--http-port", "0", "--", *_NODE_FLAGS)
+    url = re.search(r"http://[\d.:]+", started.stdout)
+    if started.returncode != 0 or not url:
+        raise ImproperlyConfigured(f"cannot start a node for the tests: {started.stderr.strip()}")
+    return url[0]

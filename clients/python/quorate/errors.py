@@ -1,0 +1,51 @@
+"""Makes the exception for an error code. Each exception has sqlite_errorcode and sqlite_errorname, also if the driver itself found the error."""
+
+from __future__ import annotations
+
+import sqlite3
+from collections.abc import Mapping
+from typing import Any
+
+
+class OutcomeUnknown(sqlite3.OperationalError):
+    """A COMMIT, or a write outside of a transaction, was sent, and no node told its outcome in time. It was done whole, or not at all."""
+
+
+# SQLite's primary codes, and the classes that sqlite3 has for them. The other codes give an OperationalError.
+_NUMBERS = {f"SQLITE_{name}": number for number, name in enumerate(
+    "ERROR INTERNAL PERM ABORT BUSY LOCKED NOMEM READONLY INTERRUPT IOERR CORRUPT NOTFOUND FULL CANTOPEN PROTOCOL EMPTY SCHEMA TOOBIG CONSTRAINT MISMATCH MISUSE "
+    "NOLFS AUTH FORMAT RANGE NOTADB".split(), 1)}
+_CLASSES: dict[str, type[sqlite3.Error]] = {
+    "SQLITE_CONSTRAINT": sqlite3.IntegrityError,
+    "SQLITE_CORRUPT": sqlite3.DatabaseError,
+    "SQLITE_INTERNAL": sqlite3.InternalError,
+    "SQLITE_MISMATCH": sqlite3.IntegrityError,
+    "SQLITE_MISUSE": sqlite3.ProgrammingError,
+    "SQLITE_NOTFOUND": sqlite3.InternalError,
+    "SQLITE_RANGE": sqlite3.ProgrammingError,
+    "SQLITE_TOOBIG": sqlite3.DataError,
+}
+
+# Hrana's own codes for wrong calls.
+_HRANA_CODES = {"ARGS_INVALID": "SQLITE_RANGE", "SQL_MANY_STATEMENTS": "SQLITE_MISUSE"}
+
+
+def error(code: str, message: str, kind: type[sqlite3.Error] | None = None, extended: str | None = None) -> sqlite3.Error:
+    """CODE is a primary code. KIND replaces the class that belongs to it."""
+    made = (kind or _CLASSES.get(code) or sqlite3.OperationalError)(message)
+    name = extended or code
+    vars(made).update(sqlite_errorname=name, sqlite_errorcode=getattr(sqlite3, name, _NUMBERS[code]))  # sqlite3 has the numbers from Python 3.11 on
+    return made
+
+
+def misuse(message: str) -> sqlite3.Error:
+    return error("SQLITE_MISUSE", message)
+
+
+def from_answer(answer: Mapping[str, Any]) -> sqlite3.Error:
+    """The exception for an error object of Hrana."""
+    code = answer.get("code") or ""
+    primary = "_".join(code.split("_")[:2])
+    if primary in _NUMBERS:
+        return error(primary, answer["message"], extended=answer.get("extended_code") or code)
+    return error(_HRANA_CODES.get(code, "SQLITE_ERROR"), answer["message"])

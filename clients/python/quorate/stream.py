@@ -1,0 +1,74 @@
+"""A stream of Hrana: the baton, whether a transaction is open, and what happens when a request gets no results.
+
+Nodes do a request once however often it comes: they recognize it by its baton, and the first of a stream by its idempotency key.
+After a request without results the baton is worthless. The next request then opens a new stream with the same settings. An open transaction is lost,
+and refuses all statements until the caller ends it: otherwise its second half would be committed alone.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from typing import Any
+
+from .errors import OutcomeUnknown, error, from_answer
+from .transport import RequestFailed, Transport
+from .values import Json
+
+_to_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False).encode
+
+
+class Stream:
+    def __init__(self, transport: Transport) -> None:
+        self.in_transaction = False
+        self.lost: str | None = None  # why the open transaction is lost
+        self.settings: dict[str, str] = {}  # the statement that set each PRAGMA
+        self._transport = transport
+        self._baton: str | None = None
+        self._process = os.getpid()
+
+    def send(self, requests: list[Json], commits: bool) -> list[Any]:
+        """Returns the response to each request, or raises the first error. COMMITS says whether the requests can change the database for good."""
+        self._leave_parents_stream()
+        if self.lost:
+            raise error("SQLITE_ABORT", f"the transaction was rolled back: {self.lost}; call rollback() and repeat it")
+        opening = [] if self._baton else [{"type": "execute", "stmt": {"sql": sql}} for sql in self.settings.values()]
+        body = _to_json({"baton": self._baton, "requests": [*opening, *requests, {"type": "get_autocommit"}]}).encode()
+        try:
+            answer = self._transport.post(body, "" if self._baton else f"Idempotency-Key: {os.urandom(16).hex()}\r\n")
+            responses = [result.get("response") for result in answer["results"]]
+            self._baton = answer["baton"]
+            if responses[-1]:
+                self.in_transaction = not responses[-1]["is_autocommit"]
+        except RequestFailed as failure:
+            self._abandon(str(failure))
+            if commits and failure.may_have_run:
+                raise error("SQLITE_IOERR", f"the outcome of the write is unknown: {failure}", OutcomeUnknown) from None
+            raise error(failure.code, str(failure)) from None
+        except BaseException:  # such as KeyboardInterrupt
+            self._abandon("a request was interrupted")
+            raise
+        if None in responses:
+            raise from_answer(answer["results"][responses.index(None)]["error"])
+        return responses[len(opening):-1]
+
+    def forget_lost_transaction(self) -> None:
+        if self.lost:
+            self.in_transaction, self.lost = False, None
+
+    def close(self) -> None:
+        """Rolls back. If that request gets lost, the leader does so after its time limit."""
+        self._leave_parents_stream()
+        if self._baton:
+            self._transport.post_once(_to_json({"baton": self._baton, "requests": [{"type": "close"}]}).encode())
+        self._abandon("the connection is closed")
+
+    def _leave_parents_stream(self) -> None:
+        if self._process != os.getpid():
+            self._process = os.getpid()
+            self._abandon("it belongs to the parent process")
+
+    def _abandon(self, reason: str) -> None:
+        self._transport.disconnect()
+        self._baton = None
+        self.lost = reason if self.in_transaction else None

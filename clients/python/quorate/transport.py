@@ -1,0 +1,121 @@
+"""Sends a request to one node after the other until one answers. The caller makes sure that a repeated request is done once."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import socket
+import time
+
+from .endpoints import Endpoint
+from .http import HttpConnection
+from .values import Json
+
+_CONNECT_SECONDS = 2.0  # doubles with each round of all endpoints
+_SILENCE_SECONDS = 1.0  # then the driver checks that the node is alive
+_PAUSE_SECONDS = (0.02, 0.05, 0.1, 0.2)  # after each round
+_REPEATED_STATUSES = (408, 429, 502, 503, 504)
+_CODES = {401: "SQLITE_AUTH", 403: "SQLITE_AUTH", 413: "SQLITE_TOOBIG", 507: "SQLITE_FULL"}
+
+# For each list of endpoints, the index of the one to ask first: a new connection does not wait for a dead node again.
+_preferred: dict[tuple[Endpoint, ...], int] = {}
+
+
+class RequestFailed(Exception):
+    """No node gave results. CODE is one of SQLite. MAY_HAVE_RUN is false if certainly no node ran the request."""
+
+    def __init__(self, code: str, message: str, may_have_run: bool) -> None:
+        super().__init__(message)
+        self.code, self.may_have_run = code, may_have_run
+
+
+class Transport:
+    def __init__(self, endpoints: tuple[Endpoint, ...], timeout: float) -> None:
+        self._endpoints = endpoints
+        self._timeout = timeout
+        self._current = _preferred.get(endpoints, 0)
+        self._http: HttpConnection | None = None
+        self._worth_waiting = False  # false while all endpoints may be wrong ones
+        self._deadline = 0.0
+
+    def disconnect(self) -> None:
+        if self._http:
+            self._http.close()
+        self._http = None
+
+    def post(self, body: bytes, headers: str) -> Json:
+        """Returns the answer to a pipeline. Tries until the timeout, except that the first request fails at once if all endpoints refuse it."""
+        self._deadline = time.monotonic() + self._timeout
+        problems: dict[Endpoint, str] = {}
+        may_have_run = False
+        attempts = 0
+        while True:
+            endpoint, reused = self._endpoints[self._current], self._http is not None
+            rounds = attempts // len(self._endpoints)
+            try:
+                self._http = self._http or self._connect(_CONNECT_SECONDS * 2 ** min(rounds, 3))
+                status, answer = self._exchange(self._http, body, headers)
+            except OSError as failure:
+                may_have_run |= self._http is not None
+                self._worth_waiting |= isinstance(failure, socket.timeout)
+                problems[endpoint] = failure.strerror or str(failure)
+                if reused and not isinstance(failure, socket.timeout):  # the node may only have closed an idle connection
+                    self.disconnect()
+                    continue
+            else:
+                if status == 200 and "results" in answer:
+                    self._worth_waiting = True
+                    return answer
+                may_have_run |= status in (200, 500, 502, 504)
+                problems[endpoint] = self._problem(status, answer, may_have_run)
+            self.disconnect()
+            self._current = _preferred[self._endpoints] = (self._current + 1) % len(self._endpoints)
+            attempts += 1
+            round_ended = attempts % len(self._endpoints) == 0
+            if round_ended and self._worth_waiting:
+                time.sleep(_PAUSE_SECONDS[min(rounds, len(_PAUSE_SECONDS) - 1)])
+            if time.monotonic() >= self._deadline or (round_ended and not self._worth_waiting):
+                waited = f" within the timeout of {self._timeout:g} s" if self._worth_waiting else ""
+                causes = "; ".join(f"{endpoint}: {problem}" for endpoint, problem in problems.items())
+                raise RequestFailed("SQLITE_CANTOPEN", f"no node served the request{waited} ({causes})", may_have_run)
+
+    def post_once(self, body: bytes) -> None:
+        """Sends a request that may get lost, on the open connection."""
+        if self._http:
+            with contextlib.suppress(OSError):
+                self._http.request("POST", "/v3/pipeline", "Content-Type: application/json\r\n", body, lambda: False)
+
+    def _connect(self, seconds: float) -> HttpConnection:
+        left = max(self._deadline - time.monotonic(), 0.01)
+        return HttpConnection(self._endpoints[self._current], min(seconds, left), min(_SILENCE_SECONDS, self._timeout))
+
+    def _exchange(self, http: HttpConnection, body: bytes, headers: str) -> tuple[int, Json]:
+        status, content = http.request("POST", "/v3/pipeline", "Content-Type: application/json\r\n" + headers, body, self._keep_waiting)
+        try:
+            answer = json.loads(content)
+        except ValueError:
+            answer = None
+        return status, answer if isinstance(answer, dict) else {"error": content[:200].decode(errors="replace").strip()}
+
+    def _problem(self, status: int, answer: Json, may_have_run: bool) -> str:
+        """Describes an answer without results. Raises if another attempt would end in the same way."""
+        message = answer.get("message") or answer.get("error") or "no results"
+        if status == 404 and "message" not in answer:
+            return "status 404: not a node, or one that needs an upgrade"
+        if status != 200 and status not in _REPEATED_STATUSES:
+            raise RequestFailed(_CODES.get(status, "SQLITE_PROTOCOL"), f"{message} (status {status} from {self._endpoints[self._current]})", may_have_run)
+        self._worth_waiting |= status != 200
+        return f"status {status}: {message}"
+
+    def _keep_waiting(self) -> bool:
+        """A long statement and a node that hangs are both silent. Only the former lets the node answer on a second connection."""
+        if time.monotonic() >= self._deadline:
+            return False
+        if len(self._endpoints) == 1:
+            return True
+        try:
+            with contextlib.closing(self._connect(_SILENCE_SECONDS)) as probe:
+                probe.request("GET", "/v3", "", b"", lambda: False)
+        except OSError:
+            return False
+        return True

@@ -1,0 +1,100 @@
+"""Converts between Python's values and Hrana's, with the adapters and converters of sqlite3."""
+
+from __future__ import annotations
+
+import base64
+import re
+import sqlite3
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Union
+
+from .errors import error
+from .statement import parameter_names
+
+Json = dict[str, Any]
+Parameters = Union[Sequence[Any], Mapping[str, Any]]
+Converter = Callable[[bytes], Any]
+
+_NULL = {"type": "null"}
+
+
+def _cannot_bind(message: str) -> sqlite3.Error:
+    return error("SQLITE_RANGE", message)
+
+
+def _encode(value: Any, name: int | str) -> Json:
+    value = sqlite3.adapt(value, sqlite3.PrepareProtocol, value)
+    if value is None:
+        return _NULL
+    if isinstance(value, str):
+        return {"type": "text", "value": value}
+    if isinstance(value, int):
+        if not -2**63 <= value < 2**63:
+            raise OverflowError("Python int too large to convert to SQLite INTEGER")
+        return {"type": "integer", "value": int.__repr__(value)}  # str() gives the name of a bool or an enum
+    if isinstance(value, float):
+        return {"type": "float", "value": value} if value == value else _NULL  # SQLite stores NaN as NULL
+    try:
+        return {"type": "blob", "base64": base64.b64encode(memoryview(value)).decode()}
+    except TypeError:
+        raise _cannot_bind(f"cannot bind parameter {name}: type '{type(value).__name__}' is not supported; see register_adapter()") from None
+
+
+def arguments(sql: str, parameters: Parameters) -> Json:
+    """The members of a Hrana statement that bind PARAMETERS. A mapping may have more keys than SQL has parameters."""
+    if not isinstance(parameters, (tuple, list)):
+        if isinstance(parameters, Mapping):
+            return {"named_args": [{"name": name, "value": _encode(_look_up(parameters, name), name)} for name in parameter_names(sql)]}
+        if not hasattr(parameters, "__getitem__"):
+            raise _cannot_bind(f"parameters must be a sequence or a mapping, not {type(parameters).__name__}")
+    return {"args": [_encode(value, number) for number, value in enumerate(parameters, 1)]}
+
+
+def _look_up(parameters: Mapping[str, Any], name: str) -> Any:
+    if name == "?":
+        raise _cannot_bind("a parameter ? has no name: pass a sequence, not a mapping")
+    try:
+        return parameters[name[1:]]
+    except LookupError:
+        raise _cannot_bind(f"no value for parameter {name}") from None
+
+
+def size(bound: Json) -> int:
+    """About the bytes that a result of arguments() has in a request."""
+    encoded = bound["args"] if "args" in bound else [named["value"] for named in bound["named_args"]]
+    return sum(32 + len(value["value"] if value["type"] == "text" else value.get("base64", "")) for value in encoded)
+
+
+def decode(value: Json) -> Any:
+    kind = value["type"]
+    if kind == "text":
+        return value["value"]
+    if kind == "integer":
+        return int(value["value"])
+    if kind == "null":
+        return None
+    if kind == "float":
+        return float(value["value"])
+    return base64.b64decode(value["base64"] + "==")  # Hrana leaves out the padding
+
+
+def convert(value: Any, converter: Converter | None, text_factory: Converter) -> Any:
+    """A converter gets the bytes of sqlite3_column_blob(), and no empty value."""
+    if converter is None:
+        return text_factory(value.encode()) if text_factory is not str and isinstance(value, str) else value
+    if isinstance(value, float):
+        value = re.sub(r"^-?\d+(?=e|$)", r"\g<0>.0", f"{value:.15g}").replace("inf", "Inf")
+    if value is None or value in ("", b""):
+        return None
+    return converter(value if isinstance(value, bytes) else str(value).encode())
+
+
+def column(described: Json, detect_types: int) -> tuple[str, Converter | None]:
+    """The name of a result's column, and its converter."""
+    name, converter = described["name"] or "", None
+    if detect_types & sqlite3.PARSE_COLNAMES and "[" in name:
+        name, _, rest = name.partition("[")
+        name, converter = name.removesuffix(" "), sqlite3.converters.get(rest.partition("]")[0].upper())
+    if converter is None and detect_types & sqlite3.PARSE_DECLTYPES and described.get("decltype"):
+        converter = sqlite3.converters.get(described["decltype"].partition("(")[0].partition(" ")[0].upper())
+    return name, converter
