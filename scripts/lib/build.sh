@@ -22,3 +22,14 @@ build() {
         cmake --build --preset "$preset" ${1:+--target "$@"} | grep -vE '^\[[0-9]+/[0-9]+\] (Building|Linking|Generating)' || [ "${PIPESTATUS[0]}" -eq 0 ]
     fi
 }
+
+# build_python DIRECTORY: makes the sdist of clients/python there, and the wheel from it. Builds in a copy, and downloads nothing.
+build_python() {
+    step "building (python)"
+    local copy status=0
+    copy=$(mktemp -d)
+    cp -r clients/python "$copy/source"
+    /usr/bin/python3 -m build --no-isolation --outdir "$1" "$copy/source" >"$copy/log" 2>&1 || { status=$? && cat "$copy/log" >&2; }
+    rm -rf "$copy"
+    return $status
+}
