@@ -104,6 +104,7 @@ struct quorate {
     struct loop_queue loop_queue;
     struct loop_queue_item stop;
     atomic_uint callers; /* between node_enter() and node_leave() */
+    atomic_uint holders; /* between node_hold() and node_release(), and the program until node_stop() */
     uv_prepare_t before_wait;
     struct gate reading;     /* shared by reads on other threads; alone: the end of what they read */
     struct replica *read_by; /* those threads; NULL: nothing to read */
@@ -1155,6 +1156,7 @@ static struct quorate *node_new(void)
         node->process = getpid();
         node->user = geteuid();
         node->stop.enter = on_stop;
+        atomic_init(&node->holders, 1);
         metrics_init(&node->metrics);
         pthread_mutex_init(&node->lock, NULL);
         thread_cond_init(&node->changed);
@@ -1162,7 +1164,8 @@ static struct quorate *node_new(void)
     return node;
 }
 
-static void node_free(struct quorate *node)
+/* Closes all but what node_visit() needs. */
+static void node_close(struct quorate *node)
 {
     if (node->lines != NULL) {
         log_lines_tick(node->lines, node->settings.replica.id, call_now_ms(), true);
@@ -1173,6 +1176,10 @@ static void node_free(struct quorate *node)
     log_lines_close(node->lines);
     events_free(node->events);
     explicit_bzero(&node->settings, sizeof node->settings);
+}
+
+static void node_free(struct quorate *node)
+{
     options_close(&node->options);
     pthread_cond_destroy(&node->changed);
     pthread_mutex_destroy(&node->lock);
@@ -1220,6 +1227,7 @@ int node_start(const struct options *options, const struct node_hooks *hooks, st
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
     rv = start(node, options, hooks, e);
     if (rv != 0) {
+        node_close(node);
         node_free(node);
     } else {
         *ret_node = node;
@@ -1255,9 +1263,22 @@ void node_stop(struct quorate *node)
     while (atomic_load(&node->callers) > 0) { /* they find the door closed, and go */
         sched_yield();
     }
-    loop_queue_destroy(&node->loop_queue);
-    node_free(node);
+    node_close(node);
+    node_release(node);
     pthread_setcancelstate(before, NULL);
+}
+
+void node_hold(struct quorate *node)
+{
+    atomic_fetch_add(&node->holders, 1);
+}
+
+void node_release(struct quorate *node)
+{
+    if (atomic_fetch_sub(&node->holders, 1) == 1) {
+        loop_queue_destroy(&node->loop_queue);
+        node_free(node);
+    }
 }
 
 int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_why, struct error *e)

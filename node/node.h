@@ -25,6 +25,10 @@ int node_start(const struct options *options, const struct node_hooks *hooks, st
                struct error *e);
 /* Also of a node that has ended by itself. In a process that was forked it does nothing. */
 void node_stop(struct quorate *node);
+/* Between these, node_visit() and node_request_timeout_ms() may be called also after node_stop(). Any thread.
+ */
+void node_hold(struct quorate *node);
+void node_release(struct quorate *node);
 /* Waits until the node ends by itself. Returns 0, and in RET_WHY the reason; Q_TIMEOUT; Q_CLOSED if it is
  * stopped, whose node_stop() waits for this to return. */
 int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_why, struct error *e);
