@@ -50,7 +50,8 @@ static char *call(const char *sql, struct cursor values, bool replicated)
     char *value = sqlite3_step(statement) == SQLITE_ROW
                       ? sqlite3_mprintf("%Q", sqlite3_column_text(statement, 0))
                       : NULL;
-    FUZZ_CHECK(strstr(sqlite3_errmsg(db), "expression: PCRE2") == NULL, "PCRE2 accepts the translation");
+    FUZZ_CHECK(sqlite3_strglob("invalid regular expression: PCRE2*", sqlite3_errmsg(db)) != 0,
+               "PCRE2 accepts the translation");
     sqlite3_finalize(statement);
     return value;
 }
