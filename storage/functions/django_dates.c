@@ -177,32 +177,63 @@ static int64_t cut_offset(char *name)
     return offset;
 }
 
-/* Moves *US from the clocks of zone NAME to UTC, or the other way. NAME comes from argument I, with which
- * SQLite keeps the zone while the argument stays the same. False: the result is an error. */
-static bool shift(sqlite3_context *context, int i, const char *name, bool to_utc, int64_t *us)
+/* A zone as an argument gives it: a name, or the bytes of its file. */
+struct zone {
+    int argument; /* SQLite keeps the decoded file with it, while it stays the same */
+    char name[ZONE_NAME_MAX];
+    struct cursor file;
+};
+
+static struct zone zone_of(sqlite3_value **arguments, int i)
 {
-    struct zone_file *zone = sqlite3_get_auxdata(context, i), *read = NULL;
+    struct zone z = {.argument = i};
+
+    if (sqlite3_value_type(arguments[i]) == SQLITE_BLOB) {
+        const void *p = sqlite3_value_blob(arguments[i]);
+        z.file = cursor_of(p, (size_t)sqlite3_value_bytes(arguments[i]));
+    }
+    snprintf(z.name, sizeof z.name, "%s", text_of(arguments[i]));
+    return z;
+}
+
+static bool is_given(const struct zone *z)
+{
+    return *z->name != '\0' || cursor_left(&z->file) > 0;
+}
+
+/* Whether times of STORED need no conversion. */
+static bool is_kept(const struct zone *wanted, const struct zone *stored)
+{
+    return !is_given(wanted) || (*wanted->name != '\0' && strcmp(wanted->name, stored->name) == 0);
+}
+
+/* Moves *US from the clocks of Z to UTC, or the other way. False: the result is an error. */
+static bool shift(sqlite3_context *context, const struct zone *z, bool to_utc, int64_t *us)
+{
+    struct zone_file *file = sqlite3_get_auxdata(context, z->argument), *made = NULL;
     int64_t seconds = calendar_divide(*us, SECOND);
+    bool is_named = *z->name != '\0';
     struct error e;
 
-    if (strcmp(name, "UTC") == 0 || strcmp(name, "Etc/UTC") == 0 || strcmp(name, "GMT") == 0) {
+    if (strcmp(z->name, "UTC") == 0 || strcmp(z->name, "Etc/UTC") == 0 || strcmp(z->name, "GMT") == 0) {
         return true;
     }
-    if (authorizer_replicates(sqlite3_user_data(context))) {
-        return function_fail(
-            context,
-            "time zone \"%s\" is not allowed in writes and schemas, because the tzdata of nodes "
-            "may differ: use UTC or an offset, or select the rows first and write by their keys",
-            name);
+    if (is_named && authorizer_replicates(sqlite3_user_data(context))) {
+        return function_fail(context,
+                             "time zone \"%s\" is not allowed in writes and schemas, because the tzdata of "
+                             "nodes may differ: use UTC, an offset, or the zone's file as a blob",
+                             z->name);
     }
-    if (zone == NULL && zone_file_read(name, &read, &e)) {
-        return function_fail(context, "%s", e.text);
+    if (file == NULL && (is_named ? zone_file_read(z->name, &made, &e)
+                                  : zone_file_decode(z->file.p, cursor_left(&z->file), &made, &e))) {
+        function_error(context, &e);
+        return false;
     }
-    zone = zone != NULL ? zone : read;
+    file = file != NULL ? file : made;
     *us +=
-        SECOND * (to_utc ? -(int64_t)zone_file_local_offset(zone, seconds) : zone_file_offset(zone, seconds));
-    if (read != NULL) {
-        sqlite3_set_auxdata(context, i, read, free);
+        SECOND * (to_utc ? -(int64_t)zone_file_local_offset(file, seconds) : zone_file_offset(file, seconds));
+    if (made != NULL) {
+        sqlite3_set_auxdata(context, z->argument, made, free);
     }
     return true;
 }
@@ -211,25 +242,21 @@ static bool shift(sqlite3_context *context, int i, const char *name, bool to_utc
  * an error. */
 static bool convert(sqlite3_context *context, int n, sqlite3_value **arguments, struct moment *m)
 {
-    const char *wanted = text_of(arguments[n - 2]), *stored = text_of(arguments[n - 1]);
-    char name[ZONE_NAME_MAX];
+    struct zone wanted = zone_of(arguments, n - 2), stored = zone_of(arguments, n - 1);
 
-    if (*stored != '\0' && m->parts == DATE) {
+    if (is_given(&stored) && m->parts == DATE) {
         return function_fail(context, "a date without a time of day has no time zone");
     }
-    if (*wanted == '\0' || strcmp(wanted, stored) == 0) {
+    if (is_kept(&wanted, &stored)) {
         return true;
     }
-    if (*stored == '\0') {
+    if (!is_given(&stored)) {
         return function_fail(context, "the time zone of the value is missing: it is the last argument");
     }
-    snprintf(name, sizeof name, "%s", wanted);
-    m->us += cut_offset(name);
-    if (*name != '\0' && strcmp(name, stored) != 0 &&
-        !(shift(context, n - 1, stored, true, &m->us) && shift(context, n - 2, name, false, &m->us))) {
-        return false;
-    }
-    return check_range(context, m->us);
+    m->us += cut_offset(wanted.name);
+    return (is_kept(&wanted, &stored) ||
+            (shift(context, &stored, true, &m->us) && shift(context, &wanted, false, &m->us))) &&
+           check_range(context, m->us);
 }
 
 /* ---- parts of a moment ---- */

@@ -103,6 +103,15 @@ bool function_fail(sqlite3_context *context, const char *format, ...)
     return false;
 }
 
+void function_error(sqlite3_context *context, const struct error *e)
+{
+    if (e->code == Q_NOMEM) {
+        sqlite3_result_error_nomem(context);
+    } else {
+        sqlite3_result_error(context, e->text, -1);
+    }
+}
+
 bool function_has_null(int n, sqlite3_value **arguments)
 {
     while (n > 0 && sqlite3_value_type(arguments[n - 1]) != SQLITE_NULL) {

@@ -53,6 +53,8 @@ struct buf function_result(sqlite3_context *context);
 void function_answer(sqlite3_context *context, const struct buf *b, size_t from, int type);
 /* The result is an error with this text. Returns false. */
 bool function_fail(sqlite3_context *context, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* The result is E: an error of the statement, or with Q_NOMEM one of this node. */
+void function_error(sqlite3_context *context, const struct error *e);
 bool function_has_null(int n, sqlite3_value **arguments);
 
 /* Transcendental functions (sin, exp, log, pow, ...). */

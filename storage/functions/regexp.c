@@ -96,7 +96,7 @@ static struct regexp *regexp_new(sqlite3_context *context, const char *pattern, 
     }
     if (r == NULL || regexp_dialect_translate(pattern, n, &translated, &r->traits, &e) ||
         compile(r, &translated, &e)) {
-        e.code == Q_NOMEM ? sqlite3_result_error_nomem(context) : sqlite3_result_error(context, e.text, -1);
+        function_error(context, &e);
         regexp_free(r);
         r = NULL;
     }

@@ -340,9 +340,12 @@ static unsigned read_group(struct translation *t)
     }
     if (take(t, "?:") || take(t, "?>") || take(t, "?=") || take(t, "?!") || take(t, "?<=") ||
         take(t, "?<!")) {
+        uint64_t before = t->compiled;
+
         put(t, "(%.*s", (int)(t->at - from), from);
         unsigned width = read_inside(t, UINT32_MAX);
-
+        grow(t,
+             from[1] == '<' ? 3 * (t->compiled - before) : 0); /* PCRE2 takes 2,000 alternatives in these */
         if (from[1] == '<' && width == VARIES) {
             return fail(t, "a lookbehind needs a fixed width of at most 255 characters");
         }

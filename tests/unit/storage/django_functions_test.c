@@ -80,6 +80,12 @@ KIT_TEST(only_reads_convert_between_named_zones, kit_open_memory)
                  "'12:00:00'");
 }
 
+KIT_TEST(a_blob_that_is_no_file_of_a_zone_is_an_error, kit_open_memory)
+{
+    expect_gives(k, "django_datetime_cast_time('2024-01-01 12:00:00', 'UTC', CAST('TZif2' AS BLOB))",
+                 "error ...not valid...");
+}
+
 KIT_TEST(text_is_counted_in_characters, kit_open_memory)
 {
     expect_gives(k, "lpad('é', 4, 'ñx') || rpad('é', 2, 'ñx') || lpad('éab', 1, '') || rpad('éab', -1, 'x')",

@@ -48,6 +48,7 @@ KIT_TEST(what_python_refuses_is_refused_although_pcre2_has_it, kit_open_memory)
     expect_match(k, "'a'", "a(?i)", "error ...at its start...");
     expect_match(k, "'a'", "(a\\1)", "error ...group reference...");
     expect_match(k, "'a'", "((a){100}){100}", "error ...too large...");
+    expect_read(k, "SELECT 'a' REGEXP repeat('(?<=|)', 1100)", "error ...too large...");
     expect_match(k, "CAST(x'ff' AS TEXT)", "a", "error ...UTF-8");
 }
 
