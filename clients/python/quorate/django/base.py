@@ -11,7 +11,7 @@ from typing import Any
 
 from django.core.exceptions import ImproperlyConfigured
 from django.db.backends.base.client import BaseDatabaseClient
-from django.db.backends.sqlite3 import base, features, operations
+from django.db.backends.sqlite3 import base, features
 from django.utils.asyncio import async_unsafe
 from django.utils.functional import cached_property
 
@@ -19,6 +19,7 @@ import quorate
 from quorate.values import Parameters
 
 from .creation import DatabaseCreation
+from .zones import ZoneOperations
 
 _PLACEHOLDER = re.compile(r"%(?:%|s|\((\w+)\)s)")
 
@@ -59,7 +60,7 @@ class DatabaseFeatures(features.DatabaseFeatures):
         return bool(self.connection.get_database_version() >= (3, 44))
 
 
-class DatabaseOperations(operations.DatabaseOperations):
+class DatabaseOperations(ZoneOperations):
     def _quote_params_for_last_executed_query(self, params: Sequence[Any]) -> tuple[str, ...]:
         """With DEBUG, Django asks the database to quote the parameters of each statement. An SQLite in this process saves that request."""
         with contextlib.closing(sqlite3.connect(":memory:")) as local:
