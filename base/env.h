@@ -30,6 +30,7 @@ enum env_thread {
     ENV_WORKER,  /* one thread, first in first out: checkpoints, segments, hashing; may take seconds */
     ENV_SCAN,    /* one thread, first in first out: reads of a whole database; may take minutes */
     ENV_BACKUP,  /* one thread, first in first out: a directory that may never answer; see LEFT */
+    ENV_TRANSACTION, /* one thread, first in first out: the statements of the open transaction that writes */
     ENV_THREADS
 };
 

@@ -107,6 +107,14 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "memory that a write may need when the leader tries it", "Lower it on a machine with little memory.")  \
     X(write_disk_max, "write-disk-max", OPTION_SIZE, "0", 0, INT64_C(1) << 50,                               \
       "bytes that a write may put on the disk when the leader tries it; 0: all that are free", "")           \
+    X(transaction_turn, "transaction-turn", OPTION_TIME, "5s", 10, 3600000,                                  \
+      "time after which an open transaction is rolled back if other writes wait for it",                     \
+      "Keep it below `request-timeout`, or the writes that wait fail.")                                      \
+    X(transaction_timeout, "transaction-timeout", OPTION_TIME, "30s", 10, 86400000,                          \
+      "time after which any open transaction is rolled back",                                                \
+      "Raise it, and `transaction-turn`, for a long migration.")                                             \
+    X(transaction_bytes, "transaction-bytes", OPTION_SIZE, "8M", 1024, 16 << 20,                             \
+      "bytes of the statements that write in one open transaction, with their values", "")                   \
     X(readers, "readers", OPTION_NUMBER, "2", 1, 16, "threads that run reads; one more runs short ones",     \
       "Raise it if reads wait for each other and processors are idle.")                                      \
     X(wal_max, "wal-max", OPTION_SIZE, "1G", 1 << 20, INT64_C(1) << 40,                                      \

@@ -350,6 +350,9 @@ static int make(const struct options *o, struct settings *s, struct error *e)
     s->replica.write_time_max_ms = (uint64_t)options_number(o, OPTION_write_time_max);
     s->replica.write_memory_max = (uint64_t)options_number(o, OPTION_write_memory_max);
     s->replica.write_disk_max = (uint64_t)options_number(o, OPTION_write_disk_max);
+    s->replica.transaction_turn_ms = (uint64_t)options_number(o, OPTION_transaction_turn);
+    s->replica.transaction_timeout_ms = (uint64_t)options_number(o, OPTION_transaction_timeout);
+    s->replica.transaction_bytes = (uint64_t)options_number(o, OPTION_transaction_bytes);
     s->replica.wal_max = (uint64_t)options_number(o, OPTION_wal_max);
     s->replica.readers = (unsigned)options_number(o, OPTION_readers);
     s->replica.bootstrap_ms = (uint64_t)options_number(o, OPTION_bootstrap_wait);

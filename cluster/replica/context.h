@@ -62,6 +62,8 @@ struct context {
     struct installer *installer;
     struct compactor *compactor;
     struct trials *trials;
+    struct turn *turn;
+    struct transactions *transactions;
     struct repair *repair;
     struct membership *membership;
 };

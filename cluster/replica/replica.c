@@ -55,6 +55,7 @@ void replica_on_changed(void *ctx)
     applier_pace(r->context.applier,
                  consensus_role(r->context.consensus) == CONSENSUS_FOLLOWER ? FOLLOWER_PACE_US : 0);
     applier_poll(r->context.applier);
+    turn_poll(&r->turn);
     trials_poll(r->context.trials);
     batcher_poll(r->context.batcher);
 }
@@ -99,6 +100,7 @@ void replica_on_advanced(void *ctx)
     requests_advanced(&r->requests);
     reach_waits(r, false);
     membership_applied(&r->membership);
+    turn_poll(&r->turn);
     trials_poll(r->context.trials);
     batcher_poll(r->context.batcher);
     rewrite_advanced(&r->rewrite);
@@ -365,6 +367,7 @@ static void after_checkpoint(void *ctx)
     }
     replica_say(r, "stopped applied=%" PRIu64, applier_position(r->context.applier)->index);
     requests_tell(&r->requests); /* who has asked since its last event */
+    rpc_tell(r->context.rpc);
     r->stopped(r->stopped_ctx);
 }
 
@@ -395,15 +398,16 @@ static void continue_stop(struct replica *r)
     }
     if (late) {
         store_end_reads(r->context.store);
+        streams_give_up(&r->streams);
         requests_give_up(&r->requests);
         batcher_stop(r->context.batcher);
     }
-    if ((requests_idle(&r->requests) && !leads) || late) {
+    bool answered = requests_idle(&r->requests) && streams_idle(&r->streams);
+    if ((answered && !leads) || late) {
         applier_stop(r->context.applier);
-        if (applier_idle(r->context.applier) && trials_idle(r->context.trials) &&
-            requests_idle(&r->requests) && rpc_idle(r->context.rpc) && !r->space.busy && !r->check.busy &&
-            r->dumps == 0 && r->rewrite.step == REWRITE_IDLE && membership_idle(&r->membership) &&
-            snapshots_are_idle(r)) {
+        if (applier_idle(r->context.applier) && trials_idle(r->context.trials) && answered &&
+            rpc_idle(r->context.rpc) && !r->space.busy && !r->check.busy && r->dumps == 0 &&
+            r->rewrite.step == REWRITE_IDLE && membership_idle(&r->membership) && snapshots_are_idle(r)) {
             r->peers_closing = true;
             env_timer_stop(r->config.env, r->tick);
             if (r->context.peers != NULL) {
@@ -433,6 +437,7 @@ void replica_abandon(struct replica *r)
     refuse_new_work(r);
     store_end_reads(r->context.store);
     applier_stop(r->context.applier);
+    streams_give_up(&r->streams);
     requests_give_up(&r->requests);
     requests_tell(&r->requests);
     rpc_tell(r->context.rpc);
@@ -468,6 +473,8 @@ void replica_on_tick(void *owner)
     rpc_tick(r->context.rpc, consensus_leader(r->context.consensus));
     capacity_tick(&r->capacity);
     requests_tick(&r->requests);
+    streams_tick(&r->streams);
+    turn_poll(&r->turn);
     trials_tick(r->context.trials);
     jobs_tick(&r->jobs);
     membership_tick(&r->membership);
@@ -500,6 +507,11 @@ void replica_on_tick(void *owner)
 void replica_submit(struct replica *r, struct replica_request *request)
 {
     requests_submit(&r->requests, request);
+}
+
+void replica_submit_stream(struct replica *r, struct stream_request *request)
+{
+    streams_submit(&r->streams, request);
 }
 
 int replica_vacuum(struct replica *r, struct vacuum_wait *wait, struct error *e)

@@ -49,6 +49,9 @@ struct replica_config {
     uint64_t instructions_max; /* of one command; the same on all members; 0: the store's default */
     uint64_t write_time_max_ms, write_memory_max, write_disk_max; /* of a write that this node tries as
                                         leader; 0: half of its request's time, 512 MiB, what is free */
+    /* Of an open transaction: how long it keeps the turn if others wait, how long it lasts, and the bytes of
+     * its statements; 0: 5 s, 30 s, 8 MiB. */
+    uint64_t transaction_turn_ms, transaction_timeout_ms, transaction_bytes;
     unsigned readers;
     uint64_t wal_max;      /* bytes of WAL at which a long read is ended; 0: only the disk limits it */
     uint64_t bootstrap_ms; /* how long a majority of new nodes waits for the rest before a cluster begins */

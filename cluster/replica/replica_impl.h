@@ -24,6 +24,7 @@
 #include "cluster/requests/requests.h"
 #include "cluster/snapshot/installer.h"
 #include "cluster/snapshot/snapshot_sender.h"
+#include "cluster/streams/streams.h"
 #include "raft_glue/applier.h"
 
 enum { REPLICA_MAGIC = 0x51c0de06, REPLICA_TICK_MS = 50 };
@@ -40,6 +41,8 @@ struct replica {
 
     struct env_file *lock;
     struct requests requests;
+    struct turn turn;
+    struct streams streams;
     struct jobs jobs;
     struct membership membership;
     struct rules rules;

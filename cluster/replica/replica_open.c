@@ -604,8 +604,11 @@ static int make_parts(struct replica *r, struct error *e)
     rv = rv == 0 ? rpc_new(&r->context, &r->context.rpc, e) : rv;
     rv = rv == 0 ? trials_new(&r->context, fence_apply_failed, replica_on_hanging_try, &r->context.trials, e)
                  : rv;
+    rv = rv == 0 ? turn_open(&r->turn, e) : rv;
     rv = rv == 0 ? requests_open(&r->requests, e) : rv;
     if (rv == 0) {
+        r->streams = (struct streams){.context = &r->context};
+        streams_init(&r->streams);
         r->jobs = (struct jobs){.context = &r->context};
         jobs_init(&r->jobs);
         forwarded_serve(&r->context);
@@ -631,6 +634,8 @@ int replica_open(const struct replica_config *config, struct replica **ret_repli
     r->context.fatal = replica_on_fatal;
     r->context.waits_to_begin = replica_waits_to_begin;
     r->context.requests = &r->requests;
+    r->context.turn = &r->turn;
+    r->turn.context = &r->context;
     r->context.membership = &r->membership;
     r->context.takes = &r->takes;
     r->context.vacuum = &r->vacuum;
@@ -729,7 +734,9 @@ void replica_free(struct replica *r)
     applier_free(r->context.applier);
     trials_free(r->context.trials);
     batcher_free(r->context.batcher);
+    turn_close(&r->turn);
     consensus_free(r->context.consensus);
+    streams_close(&r->streams);
     store_close(r->context.store);
     buf_close(&r->check.command);
     members_free(r->context.members);

@@ -402,6 +402,8 @@ void replica_metrics(struct replica *r, struct metrics *metrics)
     consensus_metrics(r->context.consensus, metrics);
     batcher_metrics(r->context.batcher, metrics);
     trials_metrics(r->context.trials, metrics);
+    metrics_register(metrics, r->turn.counters, TURN_COUNTERS);
+    metrics_register(metrics, r->streams.transactions.counters, TRANSACTIONS_COUNTERS);
     metrics_register(metrics, r->jobs.counters, JOBS_COUNTERS);
     applier_metrics(r->context.applier, metrics);
     metrics_register(metrics, r->divergence.counters, DIVERGENCE_COUNTERS);

@@ -87,7 +87,7 @@ static void submit(struct jobs *j, answered done)
 
 struct outcome {
     char failed[ERROR_TEXT_MAX]; /* "": it did not */
-    bool is_nodes;               /* another node leads, or this one stops: no fault of the job */
+    bool is_nodes;               /* another node leads, this one stops, or is busy: no fault of the job */
     uint64_t ran_us;             /* that the statements took */
     /* Of the first statement: */
     uint64_t changed;
@@ -162,7 +162,8 @@ static struct outcome take_answer(struct jobs *j, const struct replica_answer *a
     struct result_sql item;
 
     j->busy = false;
-    o.is_nodes = failed.code == Q_NOT_LEADER || failed.code == Q_NO_LEADER || failed.code == Q_CLOSED;
+    o.is_nodes = failed.code == Q_NOT_LEADER || failed.code == Q_NO_LEADER || failed.code == Q_CLOSED ||
+                 failed.code == Q_BUSY;
     if (failed.code == Q_OK && result_decode(&body, &kind, &failed, &e) != 0) {
         failed = e;
     }

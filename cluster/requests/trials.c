@@ -88,6 +88,7 @@ static void take_out(struct trials *t, struct trials_command *c)
 static void tell(struct trials *t, struct trials_command *c, const struct batcher_answer *answer)
 {
     take_out(t, c);
+    turn_leave(t->context->turn, &c->ticket);
     c->done(c, answer);
 }
 
@@ -185,19 +186,85 @@ static int write(struct trials *t, struct trials_command *c, struct error *e)
     return 0;
 }
 
+/* C has the turn, or needs none. */
+static int admit(struct trials *t, struct trials_command *c, struct error *e)
+{
+    bool full = false;
+
+    if (c->tried == TRIALS_NEVER) {
+        return write(t, c, e);
+    }
+    if (batcher_may(t->context->batcher, &c->writing, e) != 0) {
+        return (int)e->code;
+    }
+    uint64_t room = capacity_for_write(t->context, &full);
+    if (c->tried == TRIALS_BY_SHAPE && !full && is_known(t, c->shape)) {
+        metric_add(&t->counters[C_BOUNDED], 1);
+        c->writing.budget = budget_for(c->len * INSTRUCTIONS_PER_BYTE);
+        return write(t, c, e);
+    }
+    if (c->tried == TRIALS_BY_RUN && !full && room >= COUNTED_BELOW && c->ran.elapsed_ns / 1000 < LONG_US &&
+        c->ran.bytes < LARGE_BYTES) {
+        c->writing.budget = budget_for(c->ran.instructions * 4);
+        return write(t, c, e);
+    }
+    if (t->count >= t->context->config->queue_commands) {
+        return error_set(e, Q_BUSY, "%" PRIu64 " writes wait to be tried: try again later", t->count);
+    }
+    wait_for_a_try(t, c);
+    env_timer_start(t->context->env, t->timer, 0); /* not at once: those that come together share a run */
+    return 0;
+}
+
+static void on_turn(struct turn_ticket *ticket, bool has)
+{
+    struct trials_command *c = CONTAINER_OF(ticket, struct trials_command, ticket);
+    struct trials *t = CAST(struct trials, c->owner, TRIALS_MAGIC);
+    struct error e = {Q_NOT_LEADER, "this node does not lead any more"};
+
+    if (!has || admit(t, c, &e) != 0) {
+        fail(t, c, &e);
+    }
+}
+
+/* Errors: as trials_push(). */
+static int take_turn(struct trials *t, struct trials_command *c, const struct command *decoded,
+                     struct error *e)
+{
+    struct turn *turn = t->context->turn;
+    bool of_leader = (decoded->flags & COMMAND_SENT) != 0 && cursor_left(&decoded->sender) == 0;
+
+    c->ticket = (struct turn_ticket){.called = on_turn, .patient = of_leader};
+    c->stage = TRIALS_BEFORE_TURN;
+    int rc = turn_take_for(turn, &c->ticket, decoded) ? admit(t, c, e)
+             : turn_waiting(turn) > t->context->config->queue_commands
+                 ? error_set(e, Q_BUSY,
+                             TURN_LOCKED ": too many writes wait for an open transaction: try again later")
+                 : batcher_may(t->context->batcher, &c->writing, e);
+    if (rc != 0) {
+        turn_leave(turn, &c->ticket);
+    }
+    return rc;
+}
+
 int trials_push(struct trials *t, struct trials_command *c, const struct command *decoded, struct error *e)
 {
-    bool sql = decoded->op == COMMAND_SQL_EXECUTE || decoded->op == COMMAND_SQL_REQUEST ||
-               decoded->op == COMMAND_SQL_QUERY;
+    bool sql = command_is_sql(decoded->op);
     bool parts = decoded->op == COMMAND_LOAD && decoded->load.step == LOAD_RUN;
-    bool full = false;
 
     c->owner = t;
     c->again = c->is_long = c->saves = false;
     c->dry = (decoded->flags & COMMAND_DRY) != 0;
     c->since_us = env_now_us(t->context->env);
-    c->writing =
-        (struct batcher_command){.bytes = c->bytes, .len = c->len, .done = on_written, .rules_0 = c->rules_0};
+    c->writing = (struct batcher_command){.bytes = c->bytes,
+                                          .len = c->len,
+                                          .done = on_written,
+                                          .budget = sql || parts ? 0 : BATCH_BUDGET_LEAST,
+                                          .rules_0 = c->rules_0};
+    c->tried = (!sql && !parts) || t->context->config->first_release ? TRIALS_NEVER
+               : (decoded->flags & COMMAND_RECORDED) != 0            ? TRIALS_BY_RUN
+               : sql && !c->dry                                      ? TRIALS_BY_SHAPE
+                                                                     : TRIALS_ALWAYS;
     list_init(&c->link);
     if ((decoded->flags & COMMAND_KEYED) != 0 && !idempotency_can_keep(decoded)) {
         return error_set(e, Q_INVALID,
@@ -207,26 +274,11 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
     if (c->dry && t->context->config->first_release) {
         return error_set(e, Q_BUSY, "this node tries no writes");
     }
-    if ((!sql && !parts) || t->context->config->first_release) {
-        c->writing.budget = sql || parts ? 0 : BATCH_BUDGET_LEAST;
-        return write(t, c, e);
+    if (!consensus_leads(t->context->consensus)) {
+        return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
-    if (batcher_may(t->context->batcher, &c->writing, e) != 0) {
-        return (int)e->code;
-    }
-    capacity_for_write(t->context, &full);
-    c->shape = sql ? bounded_shape(decoded) : 0;
-    if (sql && !full && !c->dry && is_known(t, c->shape)) {
-        metric_add(&t->counters[C_BOUNDED], 1);
-        c->writing.budget = budget_for(c->len * INSTRUCTIONS_PER_BYTE);
-        return write(t, c, e);
-    }
-    if (t->count >= t->context->config->queue_commands) {
-        return error_set(e, Q_BUSY, "%" PRIu64 " writes wait to be tried: try again later", t->count);
-    }
-    wait_for_a_try(t, c);
-    env_timer_start(t->context->env, t->timer, 0); /* not at once: those that come together share a run */
-    return 0;
+    c->shape = c->tried == TRIALS_BY_SHAPE ? bounded_shape(decoded) : 0;
+    return take_turn(t, c, decoded, e);
 }
 
 /* ---- Trying ---- */
@@ -527,8 +579,15 @@ int trials_give_up(struct trials_command *c, struct error *e)
     double waited = (double)(env_now_us(t->context->env) - c->since_us) / 1e6;
 
     take_out(t, c);
+    turn_leave(t->context->turn, &c->ticket);
     switch (c->stage) {
-    case TRIALS_WRITING: return batcher_give_up(t->context->batcher, &c->writing, e);
+    case TRIALS_BEFORE_TURN:
+        return error_set(e, Q_BUSY,
+                         TURN_LOCKED ": the write waited %.1f s for an open transaction: nothing was done",
+                         waited);
+    case TRIALS_WRITING:
+        turn_wait_for_log(t->context->turn);
+        return batcher_give_up(t->context->batcher, &c->writing, e);
     case TRIALS_WAITING: count_waiting(t, -1); break;
     case TRIALS_RUNNING:
         t->run.of[c->place].command = NULL;

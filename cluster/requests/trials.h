@@ -7,6 +7,8 @@
  *               ^          `──> refused ──> done        |
  *               `── it takes more than it did then <────'
  *
+ * Before all that, a write waits for its turn if a transaction is open (turn.h).
+ *
  * Whether a write surely takes little is remembered by the shape of its text, so ordinary writes are not
  * tried at all. Each entry of the log says how much its commands may take, by what their tries took: so
  * nothing that others do in between can make an endless write of a short one.
@@ -26,6 +28,7 @@
 #define QUORATE_CLUSTER_REQUESTS_TRIALS_H
 
 #include "cluster/replica/context.h"
+#include "cluster/requests/turn.h"
 #include "raft_glue/batcher.h"
 #include "storage/engine/store.h"
 
@@ -43,18 +46,23 @@ struct trials_command {
     size_t len;
     uint64_t deadline_ms; /* when its asker stops waiting */
     bool rules_0;         /* as in struct batcher_command */
+    struct {
+        uint64_t instructions, elapsed_ns, bytes;
+    } ran; /* of a COMMAND_RECORDED: what its transaction took. If that is little, it is not tried again */
     /* As that of the batcher. Besides, from a try: Q_SQL the write passed a limit; Q_NO_SPACE, Q_NOMEM and
      * the like. Nothing was done then, and another node need not be asked. */
     void (*done)(struct trials_command *, const struct batcher_answer *);
     /* Private. */
     struct trials *owner;
     struct list link;
-    enum { TRIALS_WAITING, TRIALS_RUNNING, TRIALS_WRITING } stage;
+    struct turn_ticket ticket;
+    enum { TRIALS_BEFORE_TURN, TRIALS_WAITING, TRIALS_RUNNING, TRIALS_WRITING } stage;
     unsigned place; /* RUNNING: in the run */
     bool again;     /* it was in the log, and took more than it might */
     bool is_long;   /* it needs more than a short try */
     bool saves;     /* the disk has no room for it but with BATCH_SAVES */
     bool dry;       /* it is only tried */
+    enum { TRIALS_NEVER, TRIALS_BY_SHAPE, TRIALS_BY_RUN, TRIALS_ALWAYS } tried; /* how that is decided */
     uint64_t shape, since_us;
     uint64_t allowed_ms; /* for its last try, if that is a long one */
     struct batcher_command writing;

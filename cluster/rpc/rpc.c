@@ -21,6 +21,7 @@ static const struct {
     [RPC_READ_LINEARIZABLE] = {.to_leader = true},
     [RPC_READ_WEAK] = {.to_leader = true},
     [RPC_QUERY] = {.to_leader = true},
+    [RPC_STREAM] = {true, "the outcome is unknown, a repeat of the request tells it"},
     [RPC_TRANSFER] = {true, "leadership may or may not be transferred"},
     [RPC_MEMBER] = {false, "the members may or may not be changed"},
 };

@@ -37,6 +37,8 @@ enum rpc_kind {
     RPC_QUERY = 10, /* to nodes that know BATCH_RULES_2: u8 level (enum read_level), u64 milliseconds that the
                        client waits, u64 those of each statement or 0, then a command that only reads. Reply:
                        its result */
+    RPC_STREAM = 11, /* to nodes that know BATCH_RULES_2: a request with an open transaction. Reply: its
+                        answer (both: cluster/streams/stream_order.h) */
     RPC_KINDS
 };
 

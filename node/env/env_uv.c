@@ -504,7 +504,7 @@ static int start_threads(struct env_uv *u, unsigned readers, struct error *e)
     static const char *const names[THREADS] = {
         [ENV_APPLY] = "quorate-apply", [ENV_READER] = "quorate-reader",   [ENV_WORKER] = "quorate-worker",
         [ENV_SCAN] = "quorate-scan",   [ENV_BACKUP] = "quorate-backup",   [NET_TLS_THREAD] = "quorate-tls",
-        [WRITER] = "quorate-writer",   [ENV_REQUEST] = "quorate-request",
+        [WRITER] = "quorate-writer",   [ENV_REQUEST] = "quorate-request", [ENV_TRANSACTION] = "quorate-begin",
     };
     int rv = 0;
 

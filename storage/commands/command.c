@@ -47,7 +47,10 @@ struct value value_get(struct cursor *c)
     return v;
 }
 
-enum { WRITE_FLAGS = COMMAND_KEYED | COMMAND_SENT, SQL_FLAGS = COMMAND_TRANSACTION | COMMAND_RIGHTS };
+enum {
+    WRITE_FLAGS = COMMAND_KEYED | COMMAND_SENT,
+    SQL_FLAGS = COMMAND_TRANSACTION | COMMAND_RIGHTS | COMMAND_STREAM
+};
 
 static const struct kind {
     enum command_op op;
@@ -56,7 +59,7 @@ static const struct kind {
 } kinds[] = {
     {COMMAND_SQL_EXECUTE, SQL_FLAGS | WRITE_FLAGS | COMMAND_DRY, false},
     {COMMAND_SQL_QUERY, SQL_FLAGS | COMMAND_QUALIFY, true},
-    {COMMAND_SQL_REQUEST, SQL_FLAGS | COMMAND_QUALIFY | WRITE_FLAGS | COMMAND_DRY, false},
+    {COMMAND_SQL_REQUEST, SQL_FLAGS | COMMAND_QUALIFY | WRITE_FLAGS | COMMAND_DRY | COMMAND_RECORDED, false},
     {COMMAND_KV_PUT, WRITE_FLAGS, false},
     {COMMAND_KV_GET, 0, true},
     {COMMAND_KV_DELETE, WRITE_FLAGS, false},
@@ -111,22 +114,26 @@ int command_check_text(const struct cursor *sql, struct error *e)
     return !utf8_valid(sql->p, n) ? error_set(e, Q_INVALID, "the SQL text is not UTF-8") : 0;
 }
 
+bool command_check_statement(struct cursor *c)
+{
+    cursor_blob(c); /* the SQL */
+    uint32_t parameters = cursor_u32(c);
+    bool good = !c->bad && parameters <= COMMAND_PARAMETERS_MAX;
+
+    for (uint32_t i = 0; good && i < parameters; i++) {
+        struct cursor name = cursor_blob(c);
+
+        value_get(c);
+        good = !c->bad && memchr(name.p, 0, cursor_left(&name)) == NULL;
+    }
+    return good;
+}
+
 static int check_statements(struct cursor c, uint32_t statements, struct error *e)
 {
     for (uint32_t i = 0; i < statements; i++) {
-        cursor_blob(&c); /* the SQL */
-        uint32_t parameters = cursor_u32(&c);
-
-        if (c.bad || parameters > COMMAND_PARAMETERS_MAX) {
+        if (!command_check_statement(&c)) {
             return corrupt(e);
-        }
-        for (uint32_t j = 0; j < parameters; j++) {
-            struct cursor name = cursor_blob(&c);
-
-            value_get(&c);
-            if (c.bad || memchr(name.p, 0, cursor_left(&name)) != NULL) {
-                return corrupt(e);
-            }
         }
     }
     return cursor_left(&c) > 0 ? corrupt(e) : 0;
@@ -330,6 +337,59 @@ static int get_rights(struct cursor *c, struct rights *ret_rights, struct error 
     return 0;
 }
 
+/* The last N bytes of C, which are taken off; bad if there are fewer. */
+static struct cursor take_end(struct cursor *c, size_t n)
+{
+    if (c->bad || n > cursor_left(c)) {
+        c->bad = true;
+        return *c;
+    }
+    c->end -= n;
+    return cursor_of(c->end, n);
+}
+
+struct command_stream command_get_stream(struct cursor *c)
+{
+    struct command_stream stream = {.flags = cursor_u8(c)};
+
+    stream.counters.last_rowid = (int64_t)cursor_u64(c);
+    stream.counters.changes = (int64_t)cursor_u64(c);
+    stream.counters.total_changes = (int64_t)cursor_u64(c);
+    return stream;
+}
+
+struct command_record command_get_record(struct cursor *c)
+{
+    struct command_record record = {.number = cursor_u32(c)};
+
+    record.time_ms = cursor_u64(c);
+    record.stream = command_get_stream(c);
+    return record;
+}
+
+static int get_stream(struct cursor *c, struct command_stream *ret_stream, struct error *e)
+{
+    struct cursor bytes = take_end(c, COMMAND_STREAM_BYTES);
+
+    *ret_stream = command_get_stream(&bytes);
+    return c->bad ? corrupt(e) : 0;
+}
+
+static int get_recorded(struct cursor *c, struct command *command, struct error *e)
+{
+    struct command_recorded *recorded = &command->recorded;
+    struct cursor head = *c, tail = take_end(c, 4 + COMMAND_SEED_BYTES + 8);
+
+    recorded->answer = take_end(c, cursor_u32(&tail));
+    recorded->records = take_end(c, (size_t)cursor_u32(&head) * COMMAND_RECORD_BYTES);
+    if (c->bad || (command->flags & (COMMAND_TRANSACTION | COMMAND_STREAM)) != COMMAND_TRANSACTION) {
+        return corrupt(e);
+    }
+    memcpy(recorded->seed, cursor_bytes(&tail, COMMAND_SEED_BYTES), COMMAND_SEED_BYTES);
+    recorded->snapshot = cursor_u64(&tail);
+    return 0;
+}
+
 int command_decode(const void *p, size_t n, struct command *ret_command, struct error *e)
 {
     struct error mine;
@@ -359,6 +419,8 @@ int command_decode(const void *p, size_t n, struct command *ret_command, struct 
     if (((command.flags & COMMAND_SENT) != 0 && get_sender(&c, &command.sender, e)) ||
         ((command.flags & COMMAND_KEYED) != 0 && get_key(&c, &command.key, e)) ||
         ((command.flags & COMMAND_RIGHTS) != 0 && get_rights(&c, &command.rights, e)) ||
+        ((command.flags & COMMAND_STREAM) != 0 && get_stream(&c, &command.stream, e)) ||
+        ((command.flags & COMMAND_RECORDED) != 0 && get_recorded(&c, &command, e)) ||
         get_body(&c, &command, e)) {
         return (int)e->code;
     }
@@ -471,6 +533,37 @@ void command_put_kv_list(struct buf *b, struct cursor ns, struct cursor prefix, 
     put_cursor(b, after != NULL ? after : &nothing);
     buf_put_u32(b, limit);
     buf_put_u8(b, with_values);
+}
+
+void command_put_stream(struct buf *b, const struct command_stream *stream)
+{
+    buf_put_u8(b, stream->flags);
+    buf_put_u64(b, (uint64_t)stream->counters.last_rowid);
+    buf_put_u64(b, (uint64_t)stream->counters.changes);
+    buf_put_u64(b, (uint64_t)stream->counters.total_changes);
+}
+
+void command_put_record(struct buf *b, const struct command_record *record)
+{
+    buf_put_u32(b, record->number);
+    buf_put_u64(b, record->time_ms);
+    command_put_stream(b, &record->stream);
+}
+
+void command_add_stream(struct buf *b, const struct command_stream *stream)
+{
+    add_flag(b, COMMAND_STREAM);
+    command_put_stream(b, stream);
+}
+
+void command_add_recorded(struct buf *b, const struct command_recorded *recorded)
+{
+    add_flag(b, COMMAND_RECORDED);
+    buf_put_bytes(b, recorded->records.p, cursor_left(&recorded->records));
+    buf_put_bytes(b, recorded->answer.p, cursor_left(&recorded->answer));
+    buf_put_u32(b, (uint32_t)cursor_left(&recorded->answer));
+    buf_put_bytes(b, recorded->seed, sizeof recorded->seed);
+    buf_put_u64(b, recorded->snapshot);
 }
 
 void command_set_rights(struct buf *b, const struct rights *rights)

@@ -248,6 +248,8 @@ int command_decode(const void *p, size_t n, struct command *ret_command, struct 
  * command. */
 int command_check_text(const struct cursor *sql, struct error *e);
 int command_check_texts(const struct command *command, struct error *e);
+/* Moves C behind one statement. False: it does not follow the format. */
+bool command_check_statement(struct cursor *c);
 /* The next statement / parameter; moves the cursor on. Only on what command_decode() accepted. */
 struct command_sql command_statement(struct cursor *statement);
 struct value command_parameter(struct cursor *parameter, struct cursor *ret_name);
@@ -266,6 +268,10 @@ void command_put_kv_delete(struct buf *b, struct cursor ns, struct cursor key, e
 void command_put_kv_get(struct buf *b, struct cursor ns, struct cursor key);
 void command_put_kv_list(struct buf *b, struct cursor ns, struct cursor prefix, const struct cursor *after,
                          uint32_t limit, bool with_values);
+/* Gives the SQL command that fills B the settings of a stream, or makes it the COMMIT of an open transaction;
+ * before all that follows. */
+void command_add_stream(struct buf *b, const struct command_stream *stream);
+void command_add_recorded(struct buf *b, const struct command_recorded *recorded);
 /* Says what the sender of the command that fills B may do, in place of what it says; before key and sender.
  * Nothing for a command that is not SQL: what it needs is known from its kind. */
 void command_set_rights(struct buf *b, const struct rights *rights);
@@ -282,6 +288,12 @@ void command_put_key(struct buf *b, const struct command_key *key);
 void command_put_load(struct buf *b, const struct load_command *load);
 void command_put_recount(struct buf *b, const struct recount_command *recount);
 void command_put_member(struct buf *b, const struct member_change *changes, unsigned count);
+
+/* Parts of the format above. The getters leave a bad cursor at an early end. */
+void command_put_stream(struct buf *b, const struct command_stream *stream);
+struct command_stream command_get_stream(struct cursor *c);
+void command_put_record(struct buf *b, const struct command_record *record);
+struct command_record command_get_record(struct cursor *c);
 
 /* A value in the format above; the result codec shares it. */
 void value_put(struct buf *b, const struct value *v);

@@ -178,7 +178,7 @@ static void look_at_items(struct buf *answer, struct cursor c, struct outcome *o
     while (result_next_item(&c, &item)) {
         put_le64(answer->data + (at - answer->data) + 1, 0);
         o->failed += item.item == RESULT_STATEMENT_ERROR;
-        o->done += item.item != RESULT_STATEMENT_ERROR;
+        o->done += item.item != RESULT_STATEMENT_ERROR && item.item != RESULT_STATUS;
         o->rows += result_skip_rows(&c, &item);
         at = c.p;
     }

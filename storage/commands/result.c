@@ -73,6 +73,18 @@ void result_put_empty(struct buf *b, uint64_t elapsed_ns)
     put_item(b, RESULT_EMPTY, elapsed_ns);
 }
 
+void result_put_status(struct buf *b, uint64_t elapsed_ns, const struct result_status *status)
+{
+    put_item(b, RESULT_STATUS, elapsed_ns);
+    buf_put_u32(b, status->code);
+    buf_put_u8(b, status->writes);
+    buf_put_u64(b, status->rows_affected);
+    buf_put_u64(b, (uint64_t)status->counters.last_rowid);
+    buf_put_u64(b, (uint64_t)status->counters.changes);
+    buf_put_u64(b, (uint64_t)status->counters.total_changes);
+    buf_put_blob(b, status->answer.p, cursor_left(&status->answer));
+}
+
 size_t result_put_rows(struct buf *b, uint32_t columns)
 {
     size_t at = b->len;
@@ -218,6 +230,17 @@ static void get_columns(struct cursor *c, struct result_sql *item)
     }
 }
 
+static void get_status(struct cursor *c, struct result_status *status)
+{
+    status->code = cursor_u32(c);
+    status->writes = cursor_u8(c) != 0;
+    status->rows_affected = cursor_u64(c);
+    status->counters.last_rowid = (int64_t)cursor_u64(c);
+    status->counters.changes = (int64_t)cursor_u64(c);
+    status->counters.total_changes = (int64_t)cursor_u64(c);
+    status->answer = cursor_blob(c);
+}
+
 bool result_next_item(struct cursor *c, struct result_sql *ret_item)
 {
     struct result_sql item = {0};
@@ -235,6 +258,7 @@ bool result_next_item(struct cursor *c, struct result_sql *ret_item)
     case RESULT_ROWS: get_columns(c, &item); break;
     case RESULT_STATEMENT_ERROR: item.text = cursor_blob(c); break;
     case RESULT_EMPTY: break;
+    case RESULT_STATUS: get_status(c, &item.status); break;
     default: c->bad = true;
     }
     if (c->bad) {

@@ -16,6 +16,9 @@
  *       EMPTY:  nothing               a query of comments only
  *       ROWS:   u32 columns; each: blob name, blob declared type (empty if none)
  *               then rows: u8 1 and COLUMNS values (command.h), until u8 0
+ *       STATUS: only for streams (command.h), behind the items of each statement:
+ *               u32 SQLite's extended code, 0 if it succeeded; u8 1 if it is no read; u64 rows_affected;
+ *               u64 last_rowid, u64 changes, u64 total_changes after it; blob the answer of a COMMIT
  *   RESULT_KV_PUT, RESULT_KV_DELETE:
  *     u8  done            1; 0 if the condition did not hold
  *     u64 version         of the key now: new one after a put; 0 if there is no such key
@@ -62,7 +65,13 @@ enum replay {
     REPLAY_OTHER,     /* another request had this key */
 };
 
-enum result_item { RESULT_WRITE = 1, RESULT_ROWS = 2, RESULT_STATEMENT_ERROR = 3, RESULT_EMPTY = 4 };
+enum result_item {
+    RESULT_WRITE = 1,
+    RESULT_ROWS = 2,
+    RESULT_STATEMENT_ERROR = 3,
+    RESULT_EMPTY = 4,
+    RESULT_STATUS = 5,
+};
 
 /* Starts a RESULT_REPLAY. */
 void result_put_replay(struct buf *b, enum replay replay, uint64_t index);
@@ -78,6 +87,14 @@ int result_finish(struct buf *b, struct error *e);
 void result_put_write(struct buf *b, uint64_t elapsed_ns, int64_t last_insert_id, uint64_t rows_affected);
 void result_put_statement_error(struct buf *b, uint64_t elapsed_ns, const char *text);
 void result_put_empty(struct buf *b, uint64_t elapsed_ns);
+struct result_status {
+    uint32_t code;
+    bool writes;
+    uint64_t rows_affected;
+    struct command_counters counters;
+    struct cursor answer;
+};
+void result_put_status(struct buf *b, uint64_t elapsed_ns, const struct result_status *status);
 /* ROWS has its elapsed time known only at the end: remember where result_put_rows() began, and set it. */
 size_t result_put_rows(struct buf *b, uint32_t columns);
 void result_set_elapsed(struct buf *b, size_t at, uint64_t elapsed_ns);
@@ -105,6 +122,7 @@ struct result_sql {
     struct cursor text; /* the error's */
     uint32_t columns;
     struct cursor column; /* COLUMNS pairs of blobs: name, declared type */
+    struct result_status status;
 };
 
 /* What follows the kind of a RESULT_REPLAY. C is left at the first result. Errors: Q_CORRUPT. */

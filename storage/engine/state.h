@@ -10,6 +10,8 @@
  *         time_ms    Unix time that the last batch ran at
  *         digest     what digest_save() gave after that entry; NULL: scan
  *         sqlite     which SQLite wrote it (build.h)
+ *         base       from BATCH_RULES_2 on: of the last entry that changed a table or the schema of clients.
+ *                    An open transaction that has read an earlier index cannot commit. No row: 0
  *     quorate_kv (ns, key, version, value): the KV store
  *     quorate_kv_floor (ns, version): the highest version that a deleted key of the namespace had
  * and, since it was first used:
@@ -54,6 +56,8 @@ int state_check_content(sqlite3 *db, uint8_t ret_found[DIGEST_BYTES], struct buf
 /* Steps INDEX, a statement of STATE_INDEX_SQL, to its row. Until it is reset, other statements see the
  * database as of that index. Errors: Q_CORRUPT; SQLite's. */
 int state_index(sqlite3_stmt *index, uint64_t *ret_index, struct error *e);
+
+#define STATE_BASE_SQL "SELECT ifnull((SELECT value FROM quorate_state WHERE key = 'base'), 0)"
 
 /* Records that RULES are in force from this entry on, in the open transaction. */
 int state_save_rules(sqlite3 *db, uint8_t rules, struct error *e);

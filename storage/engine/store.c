@@ -24,6 +24,7 @@
 #include "storage/sqlite/temp_vfs.h"
 #include "storage/stores/call_functions.h"
 #include "storage/stores/kv.h"
+#include "storage/streams/open_transaction.h"
 #include "storage/transfer/dump.h"
 #include "storage/transfer/vacuum.h"
 
@@ -88,6 +89,7 @@ struct store {
 
     struct gate writing; /* shared by an entry; alone: the end of a checkpoint, a swap. Before READS */
     struct reads reads;  /* closed for a swap, and for an entry in memory, where there are no snapshots */
+    struct open_transactions transactions;
     _Atomic uint64_t wal_max;
 
     atomic_bool held; /* by store_hold(); worker thread */
@@ -167,6 +169,12 @@ static int make(const struct store_config *config, struct store **ret_store, str
         return error_set(e, Q_NOMEM, "out of memory");
     }
     reads_init(&s->reads, &s->config, &s->shared);
+    s->transactions = (struct open_transactions){.config = &s->config,
+                                                 .place = &s->place,
+                                                 .writing = &s->writing,
+                                                 .reads = &s->reads,
+                                                 .position = &s->position};
+    open_transactions_init(&s->transactions);
     s->wal_max = UINT64_MAX;
     s->path = config->path != NULL ? strdup(config->path) : NULL;
     s->vfs = config->vfs != NULL ? strdup(config->vfs) : NULL;
@@ -226,6 +234,7 @@ static int open_reader(struct store *s, struct reader *r, struct error *e)
                        e) ||
         determinism_attach_reader(&r->authorizer, r->db, e) ||
         (config->hash != NULL && call_functions_add_pseudonym(r->db, config->hash, config->hash_ctx, e)) ||
+        stream_settings_attach_reader(r->db, &r->sql.counters, e) ||
         statement_new(r->db, STATE_INDEX_SQL, &r->index, e) || kv_init(&r->kv, r->db, false, e)) {
         return (int)e->code;
     }
@@ -348,6 +357,7 @@ static void keep_snapshots(struct readers *r, bool keeps)
 
 static void close_connections(struct store *s)
 {
+    open_transactions_disconnect(&s->transactions);
     close_readers(s->readers);
     close_readers(atomic_exchange(&s->apart, NULL));
     checkpoint_free(s->checkpoint);
@@ -364,6 +374,7 @@ static int open_once(struct store *s, struct error *e)
          (checkpoint_new(&s->place, &s->checkpoint, e) == 0 && checkpoint_settle(s->checkpoint, e) == 0)) &&
         open_readers(s, s->config.readers, TIMED_WAIT_NO_LIMIT, &s->readers, e) == 0) {
         set_position(s);
+        s->transactions.has_database = true;
         return 0;
     }
     if (s->writer != NULL) {
@@ -433,6 +444,7 @@ void store_close(struct store *s)
     close_connections(s);
     page_vfs_free(s->pages);
     vfs_layer_free(s->temps);
+    open_transactions_close(&s->transactions);
     gate_close(&s->writing);
     reads_close(&s->reads);
     pthread_mutex_destroy(&s->position_lock);
@@ -507,6 +519,11 @@ int store_try(struct store *s, const struct trial_limits *limits, const void *co
     rc = rc == 0 ? writer_try(s->writer, limits, command, n, ret_trial, e) : rc;
     end_write(s);
     return rc;
+}
+
+struct open_transactions *store_transactions(struct store *s)
+{
+    return &s->transactions;
 }
 
 void store_save_room(struct store *s, bool saves)
@@ -896,6 +913,7 @@ static int copy_most(struct store *s, bool insists, bool *ret_alone, struct erro
     for (unsigned steps = 0;; steps++) {
         bool blocked = insists ? !reads_stop_long(&s->reads, STOP_LONG_MS) : reads_any_long(&s->reads);
 
+        blocked = !open_transactions_make_way(&s->transactions, insists) || blocked;
         gate_alone(&s->writing);
         store_position(s, &position);
         uint64_t left = checkpoint_left(s->checkpoint, position.index, store_wal_bytes(s) / PAGE_BYTES);
@@ -931,6 +949,7 @@ static int copy_back(struct store *s, bool insists, struct checkpoint_end *ret_e
     rc = copy_most(s, insists, &alone, e);
     store_position(s, ret_position);
     if (alone) {
+        open_transactions_make_way(&s->transactions, insists); /* those that have run since */
         rc = checkpoint_finish(s->checkpoint, ret_end, e);
         if (rc == 0 && ret_end->anew) {
             atomic_store(&s->shared.wal_bytes, 0);

@@ -68,6 +68,9 @@ int store_try(struct store *s, const struct trial_limits *limits, const void *co
 /* Another one after each change of the schema: verdicts of TRIAL_BOUNDED from before are void then. */
 uint64_t store_schema_version(const struct store *s);
 
+/* For open_transaction_new(). */
+struct open_transactions *store_transactions(struct store *s);
+
 /* As slow_list_copy(), with times of config.elapsed_ns. */
 unsigned store_slow_statements(struct store *s, struct slow_statement ret_statements[SLOW_LIST_MAX]);
 

@@ -57,6 +57,12 @@ static int run(struct transaction *t, unsigned i, struct error *e)
     return statement_write(t->statement[i], sql[i], e, "");
 }
 
+/* Statement FIRST, of the savepoint that makes the transaction DEPTH deep. The inner ones share a name. */
+static int run_at(struct transaction *t, unsigned first, unsigned depth, struct error *e)
+{
+    return run(t, first + (depth - 2 < TRANSACTION_SAVEPOINTS ? depth - 2 : TRANSACTION_SAVEPOINTS - 1), e);
+}
+
 int transaction_begin(struct transaction *t, struct error *e)
 {
     assert(t->depth == 0);
@@ -73,19 +79,21 @@ int transaction_begin(struct transaction *t, struct error *e)
 
 int transaction_save(struct transaction *t, struct error *e)
 {
-    assert(t->depth >= 1 && t->depth <= TRANSACTION_SAVEPOINTS);
-    if (run(t, SAVE + t->depth - 1, e) || digest_savepoint(t->digest, e)) {
+    assert(t->depth >= 1 && (t->changes == NULL || t->depth <= TRANSACTION_SAVEPOINTS));
+    if (run_at(t, SAVE, t->depth + 1, e) || digest_savepoint(t->digest, e)) {
         return (int)e->code;
     }
     t->depth++;
-    changes_save(t->changes, t->depth);
+    if (t->changes != NULL) {
+        changes_save(t->changes, t->depth);
+    }
     return 0;
 }
 
 int transaction_release(struct transaction *t, struct error *e)
 {
     assert(t->depth >= 2 && !transaction_lost(t));
-    if (run(t, RELEASE + t->depth - 2, e)) {
+    if (run_at(t, RELEASE, t->depth, e)) {
         return (int)e->code;
     }
     digest_release(t->digest);
@@ -101,11 +109,13 @@ int transaction_undo(struct transaction *t, struct error *e)
     if (digest_settle(t->digest, e) && sql_error_is_nodes(e->code)) {
         return (int)e->code;
     }
-    if (run(t, UNDO + t->depth - 2, e)) {
+    if (run_at(t, UNDO, t->depth, e)) {
         return (int)e->code;
     }
     digest_rollback(t->digest);
-    changes_undo(t->changes, t->depth);
+    if (t->changes != NULL) {
+        changes_undo(t->changes, t->depth);
+    }
     return transaction_release(t, e);
 }
 

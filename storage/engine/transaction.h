@@ -10,13 +10,14 @@
 
 #include "storage/stores/changes.h"
 
-enum { TRANSACTION_SAVEPOINTS = 3 }; /* at once: a command's, a statement's, and that of a try in it */
+/* At once: a command's, a statement's, and that of a try in it. Without a change feed there may be more. */
+enum { TRANSACTION_SAVEPOINTS = 3 };
 
 /* Memory of the caller; its fields are private. Zeroed until init. */
 struct transaction {
     sqlite3 *db;
     struct digest *digest;
-    struct changes *changes; /* goes back with what it was told of */
+    struct changes *changes; /* goes back with what it was told of; NULL: none */
     sqlite3_stmt *statement[3 + 3 * TRANSACTION_SAVEPOINTS];
     bool doomed;
     unsigned depth; /* 0 none, 1 begun, 2 and more: savepoints */

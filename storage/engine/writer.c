@@ -14,9 +14,11 @@
 #include "storage/integrity/wal_sums.h"
 #include "storage/limits/bounded.h"
 #include "storage/limits/write_quota.h"
+#include "storage/sql/stream_settings.h"
 #include "storage/sqlite/statement.h"
 #include "storage/stores/audit.h"
 #include "storage/stores/kv.h"
+#include "storage/streams/stream.h"
 #include "storage/transfer/load.h"
 #include "storage/transfer/script_parts.h"
 
@@ -42,7 +44,7 @@ struct writer {
     struct kv kv;
     struct idempotency idempotency;
     struct audit audit;
-    sqlite3_stmt *save;
+    sqlite3_stmt *save, *read_base, *save_base;
     struct store_position state;
     struct buf result;    /* of one command */
     struct buf sums;      /* what digest_save() gives */
@@ -98,7 +100,9 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
         digest_use_rules(w->digest, w->state.rules, NULL, e) ||
         transaction_init(&w->transaction, w->db, w->digest, &w->changes, e) ||
         budget_attach(&w->budget, w->db, w->instructions_max, e) || kv_init(&w->kv, w->db, true, e) ||
-        statement_new(w->db, save_sql, &w->save, e)) {
+        statement_new(w->db, save_sql, &w->save, e) ||
+        statement_new(w->db, STATE_BASE_SQL, &w->read_base, e) ||
+        statement_new(w->db, "REPLACE INTO quorate_state VALUES ('base', ?1)", &w->save_base, e)) {
         return (int)e->code;
     }
     if (w->state.rules > w->rules_max) {
@@ -117,6 +121,7 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
         .changes = &w->changes,
         .config = config,
     };
+    stream_settings_init(&w->sql.settings, w->db, config->foreign_keys);
     procedures_init(&w->procedures, w->db);
     w->idempotency.w = w->audit.w = &w->sql;
     return audit_refresh(&w->audit, e);
@@ -190,6 +195,8 @@ void writer_free(struct writer *w)
     }
     assert(w->magic == WRITER_MAGIC);
     sqlite3_finalize(w->save);
+    sqlite3_finalize(w->read_base);
+    sqlite3_finalize(w->save_base);
     kv_close(&w->kv);
     idempotency_close(&w->idempotency);
     audit_close(&w->audit);
@@ -240,6 +247,7 @@ static int prepare(struct writer *w, uint8_t rules, bool saves, struct error *e)
         w->saving_room = saves;
         rc = statement_once(w->db, saves ? "PRAGMA secure_delete = FAST" : "PRAGMA secure_delete = ON", e);
     }
+    rc = rc == 0 ? stream_settings_use(&w->sql.settings, 0, e) : rc; /* which a failure may have left */
     rc = rc == 0 ? determinism_set_rules(w->determinism, rules, e) : rc;
     rc = rc == 0 ? determinism_refresh(w->determinism, digest_schema_version(w->digest), e) : rc;
     return rc;
@@ -350,12 +358,30 @@ static int recount(struct writer *w, const struct recount_command *command, stru
     return rc;
 }
 
+static int run_sql(struct writer *w, const struct command *command, struct error *e)
+{
+    int64_t base = 0;
+
+    if ((command->flags & (COMMAND_STREAM | COMMAND_RECORDED)) != 0 && w->sql.rules < BATCH_RULES_2) {
+        result_refuse(&w->result, Q_MISMATCH, STREAM_NEEDS_RELEASE);
+        return 0;
+    }
+    if ((command->flags & COMMAND_RECORDED) != 0 && statement_integer(w->read_base, &base, e)) {
+        return (int)e->code;
+    }
+    if ((uint64_t)base > command->recorded.snapshot) {
+        result_refuse(&w->result, Q_CONFLICT, "%s", stream_failure_text(STREAM_CHANGED));
+        return 0;
+    }
+    return sql_run(&w->sql, command, 0, &w->result, e);
+}
+
 static int run_op(struct writer *w, const struct command *command, struct error *e)
 {
     switch (command->op) {
     case COMMAND_SQL_EXECUTE:
     case COMMAND_SQL_QUERY:
-    case COMMAND_SQL_REQUEST: return sql_run(&w->sql, command, 0, &w->result, e);
+    case COMMAND_SQL_REQUEST: return run_sql(w, command, e);
     case COMMAND_KV_PUT:
     case COMMAND_KV_GET:
     case COMMAND_KV_DELETE:
@@ -445,6 +471,7 @@ struct entry {
     struct cursor refused;       /* what is left of w->refused in this attempt */
     struct store_position state; /* after it, but for its digest */
     struct buf *results;
+    bool is_base; /* in this attempt, it has changed what clients own (state.h) */
 };
 
 static bool was_refused(struct entry *entry, uint32_t position, struct cursor *ret_result)
@@ -470,6 +497,33 @@ static int audit(struct writer *w, const struct cursor *bytes, const struct curs
     return on || audit_is_on(&w->audit) ? audit_write(&w->audit, bytes->p, cursor_left(bytes), result, e) : 0;
 }
 
+static uint8_t op_of(struct cursor command)
+{
+    cursor_u8(&command); /* its version */
+    return cursor_u8(&command);
+}
+
+/* Runs a command of ENTRY, which becomes the base if that changes what clients own. A recount changes the
+ * sums on some nodes only, so it always counts. */
+static int run_keeping_base(struct writer *w, struct entry *entry, const struct cursor *bytes,
+                            struct error *e)
+{
+    uint8_t op = op_of(*bytes);
+
+    if (entry->is_base || w->sql.rules < BATCH_RULES_2 || op == COMMAND_KV_PUT || op == COMMAND_KV_DELETE) {
+        return run_command(w, bytes, e);
+    }
+    uint64_t before = digest_clients_version(w->digest);
+    if (run_command(w, bytes, e)) {
+        return (int)e->code;
+    }
+    entry->is_base = !transaction_lost(&w->transaction) &&
+                     (op == COMMAND_RECOUNT || digest_clients_version(w->digest) != before);
+    return entry->is_base
+               ? statement_write(w->save_base, "writing quorate_state", e, "i", (int64_t)entry->state.index)
+               : 0;
+}
+
 static int apply_command(struct writer *w, struct entry *entry, uint32_t position, const struct cursor *bytes,
                          struct error *e)
 {
@@ -482,7 +536,7 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
     buf_clear(&w->result);
     budget_begin(&w->budget);
     determinism_begin(w->determinism, entry->state.time_ms, entry->batch.seed, position);
-    if (run_command(w, bytes, e)) {
+    if (run_keeping_base(w, entry, bytes, e)) {
         return (int)e->code;
     }
     if (budget_exceeded(&w->budget) && w->budget.max < w->instructions_max) {
@@ -546,6 +600,7 @@ static int run_commands(struct writer *w, struct entry *entry, struct error *e)
     uint64_t max = entry->batch.budget > 0 ? UINT64_C(1) << entry->batch.budget % BATCH_SAVES : UINT64_MAX;
 
     entry->refused = cursor_of(w->refused.data, w->refused.len);
+    entry->is_base = false;
     budget_limit(&w->budget, max < w->instructions_max ? max : w->instructions_max);
     w->sql.index = entry->state.index;
     w->sql.time_ms = entry->state.time_ms;
@@ -698,10 +753,8 @@ static bool shares(const struct writer *w, const struct entry *entry, bool *ret_
         return false;
     }
     for (uint32_t i = 0; i < entry->batch.commands; i++) {
-        struct cursor command = cursor_blob(&commands);
+        uint8_t op = op_of(cursor_blob(&commands));
 
-        cursor_u8(&command); /* its version */
-        uint8_t op = cursor_u8(&command);
         if (!command_is_sql(op) && op != COMMAND_KV_PUT && op != COMMAND_KV_DELETE) {
             return false;
         }
@@ -884,6 +937,20 @@ static void shorten_wal(struct writer *w)
     }
 }
 
+/* With the foreign keys and triggers that its stream has turned on. */
+static int find_bounded(struct writer *w, const struct command *command, bool *ret_bounded, struct error *e)
+{
+    if (stream_settings_use(&w->sql.settings, command->stream.flags, e)) {
+        return (int)e->code;
+    }
+    int sequence = bounded_sequence(w->db);
+    authorizer_trust(w->authorizer, false);
+    *ret_bounded = bounded_command(w->db, command, sequence);
+    authorizer_trust(w->authorizer, true);
+    authorizer_reason(w->authorizer); /* forgotten, so that it does not explain another failure */
+    return stream_settings_use(&w->sql.settings, 0, e);
+}
+
 int writer_try(struct writer *w, const struct trial_limits *limits, const void *p, size_t n,
                struct trial *ret_trial, struct error *e)
 {
@@ -904,12 +971,12 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
         return judge(&watch, (int)e->code, false, ret_trial, e);
     }
     authorizer_watch(w->authorizer, ends, &watch);
-    int sequence = bounded_sequence(w->db);
-    authorizer_trust(w->authorizer, false);
-    bool bounded =
-        !limits->always && command.op != COMMAND_LOAD && bounded_command(w->db, &command, sequence);
-    authorizer_trust(w->authorizer, true);
-    authorizer_reason(w->authorizer); /* forgotten, so that it does not explain another failure */
+    bool bounded = false;
+    if (!limits->always && command.op != COMMAND_LOAD && (command.flags & COMMAND_RECORDED) == 0 &&
+        find_bounded(w, &command, &bounded, e)) {
+        authorizer_watch(w->authorizer, NULL, NULL);
+        return judge(&watch, (int)e->code, false, ret_trial, e);
+    }
     if (bounded) {
         authorizer_watch(w->authorizer, NULL, NULL);
         return 0;

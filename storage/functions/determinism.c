@@ -310,13 +310,14 @@ int determinism_count_anew(struct determinism *d, struct error *e)
     return rc == SQLITE_OK ? Q_OK : sql_error(d->db, rc, "resetting the counters", e);
 }
 
-struct determinism_counters determinism_counters(const struct determinism *d)
+struct command_counters determinism_counters(const struct determinism *d)
 {
-    return (struct determinism_counters){sqlite3_last_insert_rowid(d->db), count_changes(d)};
+    return (struct command_counters){sqlite3_last_insert_rowid(d->db), count_changes(d),
+                                     sqlite3_total_changes64(d->db) - d->changes_before};
 }
 
 /* SQLite has no function that sets changes(), but statements can make it 0 or 1. */
-int determinism_restore_counters(struct determinism *d, const struct determinism_counters *counters)
+int determinism_restore_counters(struct determinism *d, const struct command_counters *counters)
 {
     sqlite3_set_last_insert_rowid(d->db, counters->last_rowid);
     if (count_changes(d) == counters->changes) {
@@ -329,6 +330,15 @@ int determinism_restore_counters(struct determinism *d, const struct determinism
     d->changes_before += sqlite3_changes64(d->db);
     d->restored = counters->changes;
     d->restored_at = sqlite3_total_changes64(d->db);
+    return rc;
+}
+
+int determinism_set_counters(struct determinism *d, const struct command_counters *counters)
+{
+    int rc = determinism_restore_counters(d, counters);
+
+    /* A client can send any number: this one cannot overflow. */
+    d->changes_before = sqlite3_total_changes64(d->db) - (counters->total_changes & INT64_MAX / 2);
     return rc;
 }
 

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "storage/commands/command.h"
 #include "storage/sql/authorizer.h"
 
 struct determinism;
@@ -44,14 +45,13 @@ void determinism_begin(struct determinism *d, uint64_t time_ms, const uint8_t se
  * command's. */
 int determinism_count_anew(struct determinism *d, struct error *e);
 
-/* What last_insert_rowid() and changes() answer. */
-struct determinism_counters {
-    int64_t last_rowid, changes;
-};
-struct determinism_counters determinism_counters(const struct determinism *d);
-/* Makes them answer as they did; from BATCH_RULES_2 on, inside the entry's transaction. The authorizer must
- * trust the caller. Returns SQLite's code. */
-int determinism_restore_counters(struct determinism *d, const struct determinism_counters *counters);
+/* What last_insert_rowid(), changes() and total_changes() answer. */
+struct command_counters determinism_counters(const struct determinism *d);
+/* Makes the first two answer as they did; from BATCH_RULES_2 on, inside the entry's transaction. The
+ * authorizer must trust the caller. Returns SQLite's code. */
+int determinism_restore_counters(struct determinism *d, const struct command_counters *counters);
+/* The same for all three. */
+int determinism_set_counters(struct determinism *d, const struct command_counters *counters);
 
 /* Before a client's statement is compiled for the writer: refuses what the authorizer cannot see: REFERENCES
  * or RENAME TO a quorate_* table, for a foreign key would let a client's rows stop the store's own

@@ -7,6 +7,7 @@
 #include "base/object.h"
 #include "storage/integrity/digest_table.h"
 #include "storage/sqlite/statement.h"
+#include "storage/stores/stores.h"
 
 enum {
     DIGEST_MAGIC = 0x51444947,
@@ -31,18 +32,20 @@ struct mark {
     size_t changes; /* that there were when it was opened */
     uint64_t serial;
     digest_sum schema;
+    uint64_t clients_schema;
     int64_t version;
 };
 
 struct digest {
     OBJECT_MAGIC;
-    bool hooked;
+    bool hooked, blind;
     uint8_t rules;
     sqlite3 *db;
     struct digest_table **table; /* sorted by name */
     size_t count, cap;
-    digest_sum schema; /* of the schema's rows */
-    int64_t version;   /* PRAGMA schema_version when it was so */
+    digest_sum schema;       /* of the schema's rows */
+    uint64_t clients_schema; /* the same without those of the stores */
+    int64_t version;         /* PRAGMA schema_version when it was so */
     struct change *change;
     size_t changes, change_cap;
     struct mark *mark;
@@ -159,8 +162,11 @@ int digest_savepoint(struct digest *d, struct error *e)
 
     if (rc == Q_OK) {
         d->serial = ++d->last_serial;
-        d->mark[d->marks++] = (struct mark){
-            .changes = d->changes, .serial = d->serial, .schema = d->schema, .version = d->version};
+        d->mark[d->marks++] = (struct mark){.changes = d->changes,
+                                            .serial = d->serial,
+                                            .schema = d->schema,
+                                            .clients_schema = d->clients_schema,
+                                            .version = d->version};
     }
     return rc;
 }
@@ -210,6 +216,7 @@ void digest_rollback(struct digest *d)
         }
     }
     d->schema = mark->schema;
+    d->clients_schema = mark->clients_schema;
     d->version = mark->version;
 }
 
@@ -242,7 +249,7 @@ static void on_change(void *context, UNUSED sqlite3 *db, int operation, const ch
         d->last = t;
         d->full = operation != SQLITE_DELETE && after == INT64_MAX ? t : d->full;
         rc = touch(d, t, &e);
-        rc = rc == Q_OK ? digest_rows_change(&d->rows, t, operation, before, after, &e) : rc;
+        rc = rc == Q_OK && !d->blind ? digest_rows_change(&d->rows, t, operation, before, after, &e) : rc;
     }
     if (rc != Q_OK && d->failed.code == Q_OK) {
         d->failed = e;
@@ -261,7 +268,7 @@ static int scan(struct digest *d, struct digest_table *t, struct error *e)
 {
     int rc = touch(d, t, e);
 
-    return rc == Q_OK ? digest_table_scan(t, d->db, &d->rows.row, e) : rc;
+    return rc == Q_OK && !d->blind ? digest_table_scan(t, d->db, &d->rows.row, e) : rc;
 }
 
 /* After a client's statement. */
@@ -334,14 +341,16 @@ static int follow_table(struct digest *d, const char *name, digest_sum schema, c
     }
     t->seen = true;
     t->made = ++d->made;
+    t->of_store = stores_has_name(name);
     digest_table_use_rules(t, d->rules);
     int rc = saved->tables != NULL ? find_saved(saved, t, e) : scan_changed(d, t, e);
-    return rc == Q_OK && d->hooked ? check_names(d, t, e) : rc;
+    return rc == Q_OK && d->hooked && !d->blind ? check_names(d, t, e) : rc;
 }
 
 static int read_schema(struct digest *d, sqlite3_stmt *rows, const struct saved *saved, struct error *e)
 {
     digest_sum sum = 0;
+    uint64_t clients = 0;
     int rc = Q_OK;
 
     while (statement_next(rows, "reading the schema", &rc, e)) {
@@ -358,11 +367,15 @@ static int read_schema(struct digest *d, sqlite3_stmt *rows, const struct saved 
         }
         digest_sum hash = digest_schema_hash(type, name, table, sql);
         sum += hash;
+        clients += stores_has_name(table) ? 0 : (uint64_t)hash;
         if (strcmp(type, "table") == 0 && sqlite3_column_int64(rows, 4) > 0) {
             rc = follow_table(d, name, hash, saved, e);
         }
     }
-    d->schema = rc == Q_OK ? sum : d->schema;
+    if (rc == Q_OK) {
+        d->schema = sum;
+        d->clients_schema = clients;
+    }
     return rc;
 }
 
@@ -411,7 +424,8 @@ static int decode_saved(const void *p, size_t n, struct saved *ret_saved, struct
 }
 
 /* Without a hook; all tables known. */
-static int make(sqlite3 *db, const struct saved *saved, struct digest **ret_digest, struct error *e)
+static int make(sqlite3 *db, const struct saved *saved, bool blind, struct digest **ret_digest,
+                struct error *e)
 {
     struct digest *d = calloc(1, sizeof *d);
     int64_t version;
@@ -422,6 +436,7 @@ static int make(sqlite3 *db, const struct saved *saved, struct digest **ret_dige
     d->magic = DIGEST_MAGIC;
     d->db = db;
     d->rows.db = db;
+    d->blind = blind;
     int rc = statement_new(db, "PRAGMA main.schema_version", &d->version_of, e);
     rc = rc == Q_OK ? statement_integer(d->version_of, &version, e) : rc;
     rc = rc == Q_OK ? follow_schema(d, version, saved, e) : rc;
@@ -433,13 +448,20 @@ static int make(sqlite3 *db, const struct saved *saved, struct digest **ret_dige
     return Q_OK;
 }
 
+static struct digest *hook(struct digest *d)
+{
+    sqlite3_preupdate_hook(d->db, on_change, d);
+    d->hooked = true;
+    return d;
+}
+
 int digest_new(sqlite3 *db, const void *saved_bytes, size_t n, struct digest **ret_digest, struct error *e)
 {
     struct saved saved = {.tables = NULL};
     struct digest *d;
     int rc = saved_bytes != NULL ? decode_saved(saved_bytes, n, &saved, e) : Q_OK;
 
-    rc = rc == Q_OK ? make(db, &saved, &d, e) : rc;
+    rc = rc == Q_OK ? make(db, &saved, false, &d, e) : rc;
     if (rc != Q_OK) {
         return rc;
     }
@@ -447,10 +469,19 @@ int digest_new(sqlite3 *db, const void *saved_bytes, size_t n, struct digest **r
         digest_free(d);
         return error_set(e, Q_CORRUPT, "the saved digest is of another schema");
     }
-    sqlite3_preupdate_hook(db, on_change, d);
-    d->hooked = true;
-    *ret_digest = d;
+    *ret_digest = hook(d);
     return Q_OK;
+}
+
+int digest_new_blind(sqlite3 *db, struct digest **ret_digest, struct error *e)
+{
+    struct digest *d;
+    int rc = make(db, &(struct saved){.tables = NULL}, true, &d, e);
+
+    if (rc == Q_OK) {
+        *ret_digest = hook(d);
+    }
+    return rc;
 }
 
 void digest_free(struct digest *d)
@@ -686,7 +717,7 @@ int digest_check(sqlite3 *db, const void *saved_bytes, size_t n, uint8_t ret_fou
     struct digest *fresh;
     int rc = saved_bytes != NULL ? decode_saved(saved_bytes, n, &saved, e) : Q_OK;
 
-    rc = rc == Q_OK ? make(db, &(struct saved){.tables = NULL}, &fresh, e) : rc;
+    rc = rc == Q_OK ? make(db, &(struct saved){.tables = NULL}, false, &fresh, e) : rc;
     if (rc != Q_OK) {
         return rc;
     }
@@ -725,6 +756,16 @@ uint64_t digest_table_version(const struct digest *d, const char *name)
     const struct digest_table *t = find(d, name);
 
     return t != NULL ? (uint64_t)t->sum : 0;
+}
+
+uint64_t digest_clients_version(const struct digest *d)
+{
+    uint64_t version = d->clients_schema;
+
+    for (size_t i = 0; i < d->count; i++) {
+        version += d->table[i]->of_store ? 0 : (uint64_t)d->table[i]->sum;
+    }
+    return version;
 }
 
 uint64_t digest_table_made(const struct digest *d, const char *name)

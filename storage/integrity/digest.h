@@ -51,6 +51,9 @@ struct digest_difference {
  * is now) is given. It compiles statements of its own that only read, which the authorizer of determinism.h
  * lets pass. Errors: Q_CORRUPT if SAVED does not decode or names other tables than DB has; SQLite's. */
 int digest_new(sqlite3 *db, const void *saved, size_t n, struct digest **ret_digest, struct error *e);
+/* The same for a connection that never commits: it follows the schema and refuses the largest rowid, but
+ * reads no rows, and its sums mean nothing. */
+int digest_new_blind(sqlite3 *db, struct digest **ret_digest, struct error *e);
 /* Rows are counted as RULES (batch.h) have it from now on, also if what is open is rolled back; at first as
  * BATCH_RULES_0. Older rules never come back. WRONG: tables that older rules may have counted wrongly are
  * scanned, and it gets the names of those that were, as in digest_check(); NULL: none is. Errors: as
@@ -104,6 +107,9 @@ void digest_forget_failure(struct digest *d);
 int64_t digest_schema_version(const struct digest *d);
 /* A number that changes with the rows of this table; 0: there is none. */
 uint64_t digest_table_version(const struct digest *d, const char *name);
+/* A number that changes with the rows and the schema of clients: of all but the stores (stores_has_name()).
+ */
+uint64_t digest_clients_version(const struct digest *d);
 /* Another number each time that a table of this name is made, or its columns change; 0: there is none. */
 uint64_t digest_table_made(const struct digest *d, const char *name);
 /* SQL's name for the table's rowid; NULL: it has none. */

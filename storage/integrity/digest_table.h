@@ -58,6 +58,7 @@ struct digest_table {
     struct digest_column *column;
     enum digest_source source;
     bool misread;         /* wants DIGEST_BY_GROUP, which BATCH_RULES_0 does not know */
+    bool of_store;        /* stores_has_name(); set by the digest */
     bool sequence;        /* it is sqlite_sequence */
     const char *rowid;    /* SQL's name for the rowid; NULL if there is none or columns hide it. Static */
     char *columns_sql;    /* the stored columns, quoted, each after a comma */

@@ -347,7 +347,7 @@ static uint64_t shape_of(struct cursor string, uint64_t seed)
 uint64_t bounded_shape(const struct command *command)
 {
     struct cursor next = command->statement, before = cursor_of(NULL, 0);
-    uint64_t shape = command->op;
+    uint64_t shape = command->op | (unsigned)command->stream.flags << 8;
 
     for (uint32_t i = 0; i < command->statements; i++) {
         struct cursor text = command_statement(&next).sql;

@@ -537,6 +537,11 @@ void authorizer_trust(struct authorizer *a, bool trusted)
     a->trusted = trusted;
 }
 
+void authorizer_as_reader(struct authorizer *a, bool reads)
+{
+    a->writer = a->permits = !reads;
+}
+
 void authorizer_make_own(struct authorizer *a, bool owns)
 {
     a->owns = owns;

@@ -84,6 +84,8 @@ bool authorizer_replicates(const struct authorizer *a);
 /* While trusted, everything passes: for the store's own statements. They must be compiled again after a
  * change of the schema, and step does that by itself: so step them in trust too. */
 void authorizer_trust(struct authorizer *a, bool trusted);
+/* A writer's, from BATCH_RULES_1 on: while READS, it judges as that of a reader. */
+void authorizer_as_reader(struct authorizer *a, bool reads);
 /* While OWNS, judges what clients wrote as ever, but under names of the store's own; afterwards it trusts. */
 void authorizer_make_own(struct authorizer *a, bool owns);
 /* Why the last refusal, as a sentence, and forgets it; NULL if there was none since the last call. Ask it

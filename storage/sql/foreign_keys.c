@@ -57,3 +57,11 @@ int foreign_keys_check(sqlite3 *db, struct error *e)
     sqlite3_finalize(children);
     return rc;
 }
+
+bool foreign_keys_are_unresolved(sqlite3 *db)
+{
+    int unresolved = 0, highest;
+
+    sqlite3_db_status(db, SQLITE_DBSTATUS_DEFERRED_FKS, &unresolved, &highest, 0);
+    return unresolved != 0;
+}

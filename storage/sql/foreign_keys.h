@@ -3,6 +3,7 @@
 #define QUORATE_STORAGE_SQL_FOREIGN_KEYS_H
 
 #include <sqlite3.h>
+#include <stdbool.h>
 
 #include "base/error.h"
 
@@ -10,5 +11,8 @@
  * foreign key whose parent has no unique index cannot be checked, and is left to the next statement that
  * needs it. The authorizer must trust the caller. */
 int foreign_keys_check(sqlite3 *db, struct error *e);
+/* Whether deferred ones would fail a COMMIT now. */
+bool foreign_keys_are_unresolved(sqlite3 *db);
+#define FOREIGN_KEYS_FAILED "FOREIGN KEY constraint failed"
 
 #endif

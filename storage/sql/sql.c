@@ -59,6 +59,11 @@ struct run {
     bool skips_vacuum;              /* a dry run: VACUUM would work, and is not done */
     char *why;                      /* of FAILED; ours */
 
+    bool streams, describes;     /* COMMAND_STREAM or COMMAND_RECORDED; STREAM_DESCRIBES */
+    int code;                    /* of FAILED: SQLite's */
+    bool writes;                 /* the string is no read */
+    struct result_status status; /* of the last string */
+
     const struct sql_script *script; /* in place of the command's string; NULL: none */
     uint64_t lines;                  /* of its pieces before the one that is run */
 };
@@ -153,15 +158,27 @@ __attribute__((format(printf, 3, 4))) static int fail(struct run *run, struct er
     return FAILED;
 }
 
+/* For fail(), if the failure has another CODE than SQLITE_ERROR. */
+static struct run *coded(struct run *run, int code)
+{
+    run->code = code;
+    return run;
+}
+
+static int refuse_write(struct run *run, struct error *e)
+{
+    return fail(coded(run, SQLITE_READONLY), e, SQL_WRITE_REFUSED);
+}
+
 /* For what E says. */
 static int fail_with(struct run *run, struct error *e)
 {
-    return fail(run, e, "%s", e->text);
+    return fail(coded(run, sql_error_code(e->code)), e, "%s", e->text);
 }
 
 static int over_budget(struct run *run, struct error *e)
 {
-    return fail(run, e,
+    return fail(coded(run, SQLITE_INTERRUPT), e,
                 "this takes more than %llu instructions of SQLite, the limit of one request (option "
                 "sql-instructions)",
                 (unsigned long long)run->s->budget->max);
@@ -193,6 +210,7 @@ static int failed(struct run *run, int rc, struct error *e)
         run->closed = s->ends != NULL && atomic_load(s->ends);
         reason = "query timeout";
     }
+    run->code = code == Q_TIMEOUT ? SQLITE_INTERRUPT : reason != NULL ? SQLITE_AUTH : rc;
     return fail(run, e, "%s", reason != NULL ? reason : sqlite3_errmsg(s->db));
 }
 
@@ -218,11 +236,15 @@ static int bind(struct run *run, struct sql_bind *given, sqlite3_stmt *statement
             snprintf(which, sizeof which, " (statement %u)", run->statement);
         }
         name = has_rules_1(run->s) ? name : NULL;
-        return fail(run, e, "not enough args to execute query: want %d got %d%s%s%.100s", wanted, got, which,
-                    name != NULL ? ": no value for " : "", name != NULL ? name : "");
+        return fail(coded(run, rc), e, "not enough args to execute query: want %d got %d%s%s%.100s", wanted,
+                    got, which, name != NULL ? ": no value for " : "", name != NULL ? name : "");
     }
     if (rc == SQLITE_NOMEM) {
         return error_set(e, Q_NOMEM, "out of memory");
+    }
+    if (rc == SQLITE_OK && run->streams && run->called == NULL && sql_bind_has_more(given)) {
+        return fail(coded(run, SQLITE_RANGE), e, "too many args to execute query: want %d got %" PRIu32,
+                    sqlite3_bind_parameter_count(statement), given->given.parameters);
     }
     return rc == SQLITE_OK ? 0 : failed(run, rc, e);
 }
@@ -409,8 +431,9 @@ static int serve_pragma(struct run *run, const struct authorizer_pragma *pragma,
                         bool *ret_done, struct error *e)
 {
     *ret_done = true;
+    run->writes = run->writes || pragma->changes;
     if (pragma->changes && run->t == NULL) {
-        return fail(run, e, SQL_WRITE_REFUSED);
+        return refuse_write(run, e);
     }
     if (pragma->optimizes) {
         return optimize(run, pragma->mask, e);
@@ -439,7 +462,8 @@ static int restore_settings(struct run *run, struct error *e)
     if (run->unenforced) {
         sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, run->enforces, &now);
     }
-    if (run->flagged && statement_once(run->s->db, AUTHORIZER_FLAGS_OFF, e)) {
+    if ((run->flagged && statement_once(run->s->db, AUTHORIZER_FLAGS_OFF, e)) ||
+        (run->t != NULL && !run->s->stays_open && stream_settings_use(&run->s->settings, 0, e))) {
         return (int)e->code;
     }
     return run->defers ? statement_once(run->s->db, "PRAGMA defer_foreign_keys = OFF", e) : 0;
@@ -447,7 +471,7 @@ static int restore_settings(struct run *run, struct error *e)
 
 static void put_write(const struct run *run)
 {
-    struct determinism_counters counters = {0};
+    struct command_counters counters = {0};
 
     if (run->s->determinism != NULL) {
         counters = determinism_counters(run->s->determinism);
@@ -478,6 +502,21 @@ static int run_for_rows(struct run *run, sqlite3_stmt *statement, struct cursor 
     return 0;
 }
 
+/* Its columns, and its parameters as the columns of another item. */
+static void describe(const struct run *run, sqlite3_stmt *statement)
+{
+    int parameters = sqlite3_bind_parameter_count(statement);
+
+    put_columns(run->result, statement, false);
+    buf_put_u8(run->result, 0);
+    result_put_rows(run->result, (uint32_t)parameters);
+    for (int i = 1; i <= parameters; i++) {
+        put_text(run->result, sqlite3_bind_parameter_name(statement, i));
+        put_text(run->result, NULL);
+    }
+    buf_put_u8(run->result, 0);
+}
+
 /* PRAGMA: what the statement asks for if it is one on the writer, else NULL. */
 static int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *given,
                          const struct authorizer_pragma *pragma, bool followed, struct error *e)
@@ -485,11 +524,16 @@ static int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bi
     struct sql *s = run->s;
     bool reads = only_reads(statement), done = false;
 
+    run->writes = run->writes || !reads;
+    if (run->describes) {
+        describe(run, statement);
+        return 0;
+    }
     if (!reads && run->t == NULL) {
-        return fail(run, e, SQL_WRITE_REFUSED);
+        return refuse_write(run, e);
     }
     if (!reads && run->may_only_read) {
-        return fail(run, e, "permission denied: this procedure writes");
+        return fail(coded(run, SQLITE_AUTH), e, "permission denied: this procedure writes");
     }
     if (s->brief_until_ns > 0 && bounded_not_by_time(statement)) {
         s->is_long = true;
@@ -500,7 +544,7 @@ static int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bi
     }
     if (!reads && begins_with(statement, "vacuum")) {
         if (run->rights != NULL && (run->rights->bits & (RIGHT_ALL | RIGHT_EXECUTE)) == 0) {
-            return fail(run, e, "permission denied: VACUUM needs the permission execute");
+            return fail(coded(run, SQLITE_AUTH), e, "permission denied: VACUUM needs the permission execute");
         }
         return fail(
             run, e,
@@ -534,7 +578,7 @@ static int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bi
 /* Brings the digest up to date after a statement that wrote. */
 static int follow(struct run *run, struct error *e)
 {
-    if (digest_follow(run->s->digest, e) == 0) {
+    if (run->describes || digest_follow(run->s->digest, e) == 0) {
         return 0;
     }
     return e->code == Q_INVALID ? fail_with(run, e) : (int)e->code;
@@ -581,11 +625,12 @@ static int analyze_all(struct run *run, struct error *e)
     struct sql *s = run->s;
 
     if (run->t == NULL) {
-        return fail(run, e, SQL_WRITE_REFUSED);
+        return refuse_write(run, e);
     }
     if (budget_exceeded(s->budget)) {
         return over_budget(run, e);
     }
+    run->writes = true;
     int rc = statistics_run(s->db, s->authorizer, s->budget, false);
     if (rc != SQLITE_OK) {
         return failed(run, rc, e);
@@ -911,7 +956,7 @@ static int check_call(struct run *run, const struct call_statement *call, struct
             return 0;
         }
     }
-    return fail(run, e, "permission denied for procedure %.*s",
+    return fail(coded(run, SQLITE_AUTH), e, "permission denied for procedure %.*s",
                 (int)(call->name_len < PROCEDURES_NAME_MAX ? call->name_len : PROCEDURES_NAME_MAX),
                 call->name);
 }
@@ -988,7 +1033,7 @@ static int call_keeping_counters(struct run *run, const struct call_statement *c
     if (run->t == NULL || !has_rules_2(run->s)) {
         return call_procedure(run, call, given, e);
     }
-    struct determinism_counters before = determinism_counters(run->s->determinism);
+    struct command_counters before = determinism_counters(run->s->determinism);
     int rc = call_procedure(run, call, given, e);
     if (rc > 0 || transaction_lost(run->t)) {
         return rc;
@@ -1008,7 +1053,7 @@ static int run_call(struct run *run, const struct call_statement *call, struct s
     }
     if (rc == 0) {
         rc = call_keeping_counters(run, call, given, e);
-        rc = rc == FAILED && run->t == NULL && writes_own(call) ? fail(run, e, SQL_WRITE_REFUSED) : rc;
+        rc = rc == FAILED && run->t == NULL && writes_own(call) ? refuse_write(run, e) : rc;
     }
     run->may_only_read = before;
     return rc;
@@ -1030,7 +1075,8 @@ static int take_own(struct run *run, struct cursor *sql, struct sql_bind *given,
     }
     bool calls = call_statement_is(&first), analyzes = token_is(&first.word[0], "analyze");
     /* The last statement of a command that is all or nothing. */
-    bool undoes = writer && run->together && transaction_control_undoes(&first) && !is_followed(run, at, end);
+    bool undoes = writer && run->together && transaction_control_of(&first) == CONTROL_ROLLBACK &&
+                  !is_followed(run, at, end);
     *ret_ran = undoes || calls || (writer && analyzes && statistics_of_all(&first));
     if (!*ret_ran) {
         return 0;
@@ -1092,14 +1138,9 @@ static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given,
 /* Immediate constraints fail their statement; deferred ones would fail the COMMIT of the whole entry. */
 static int check_foreign_keys(struct run *run, struct error *e)
 {
-    int unresolved, highest;
-
-    if (run->t == NULL) {
-        return 0;
-    }
-    int rc = sqlite3_db_status(run->s->db, SQLITE_DBSTATUS_DEFERRED_FKS, &unresolved, &highest, 0);
-    assert(rc == SQLITE_OK);
-    return unresolved ? fail(run, e, "FOREIGN KEY constraint failed") : 0;
+    return run->t != NULL && !run->s->stays_open && foreign_keys_are_unresolved(run->s->db)
+               ? fail(coded(run, SQLITE_CONSTRAINT_FOREIGNKEY), e, FOREIGN_KEYS_FAILED)
+               : 0;
 }
 
 /* At the end of a command. What ran without enforcement must leave no row without its parent. */
@@ -1212,14 +1253,71 @@ static int run_script(struct run *run, struct error *e)
     return rc;
 }
 
+/* ---- streams ---- */
+
+static struct command_counters counters_of(const struct sql *s)
+{
+    return s->determinism != NULL ? determinism_counters(s->determinism) : s->counters;
+}
+
+/* Errors: this node's. */
+static int use_stream(struct run *run, const struct command_stream *stream, struct error *e)
+{
+    struct sql *s = run->s;
+
+    if (s->determinism == NULL) {
+        s->counters = stream->counters;
+        sqlite3_set_last_insert_rowid(s->db, stream->counters.last_rowid);
+        return 0;
+    }
+    if (run->t != NULL && stream_settings_use(&s->settings, stream->flags, e)) {
+        return (int)e->code;
+    }
+    int rc = determinism_set_counters(s->determinism, &stream->counters);
+    return rc == SQLITE_OK ? 0 : sql_error(s->db, rc, "setting the counters", e);
+}
+
+static int use_record(struct run *run, const struct command_recorded *recorded, struct cursor *records,
+                      struct error *e)
+{
+    struct command_record record = command_get_record(records);
+
+    determinism_begin(run->s->determinism, record.time_ms, recorded->seed, record.number);
+    return use_stream(run, &record.stream, e);
+}
+
+/* How a string has ended. TOTAL: total_changes() before it. */
+static void put_status(struct run *run, bool has_failed, int64_t total)
+{
+    struct result_status *status = &run->status;
+
+    *status = (struct result_status){
+        .code = has_failed ? (uint32_t)run->code : 0, .writes = run->writes, .counters = counters_of(run->s)};
+    status->rows_affected = status->counters.total_changes != total ? (uint64_t)status->counters.changes : 0;
+    result_put_status(run->result, elapsed_ns(run), status);
+}
+
+static void put_committed(struct run *run, const struct command *command, uint64_t rows_affected)
+{
+    run->status.rows_affected = rows_affected;
+    run->status.answer = command->recorded.answer;
+    result_put_write(run->result, 0, run->status.counters.last_rowid, rows_affected);
+    result_put_status(run->result, 0, &run->status);
+}
+
+/* ---- commands ---- */
+
 /* One string as a unit: done or not done. ret_failed: not. */
 static int run_item(struct run *run, const struct command_sql *text, uint64_t timeout_ms, bool savepoint,
                     bool deferred, bool *ret_failed, struct error *e)
 {
     struct transaction *t = run->t;
     size_t at = run->result->len;
+    int64_t total = counters_of(run->s).total_changes;
 
     run->started_ns = store_now_ns(run->s->config);
+    run->code = SQLITE_ERROR;
+    run->writes = false;
     if (savepoint && transaction_save(t, e)) {
         return (int)e->code;
     }
@@ -1238,6 +1336,9 @@ static int run_item(struct run *run, const struct command_sql *text, uint64_t ti
         cut_result(run, at);
         result_put_statement_error(run->result, elapsed_ns(run), run->why);
     }
+    if (run->streams) {
+        put_status(run, rc == FAILED, total);
+    }
     if (!savepoint || lost) {
         return 0;
     }
@@ -1250,7 +1351,10 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
 {
     struct transaction *t = run->t;
     struct cursor statement = command->statement;
-    bool together = run->together, failed_one = false;
+    struct cursor records = command->recorded.records;
+    size_t at = run->result->len;
+    uint64_t rows_affected = 0;
+    bool together = run->together, failed_one = false, commits = (command->flags & COMMAND_RECORDED) != 0;
     bool savepoints = t != NULL && !together && command->statements > 1;
 
     for (uint32_t i = 0; i < command->statements && run->result->failed == Q_OK && !is_long(run->s); i++) {
@@ -1258,7 +1362,12 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
         bool item_failed = false;
 
         run->last = i + 1 == command->statements;
-
+        if (commits) {
+            cut_result(run, at);
+            if (use_record(run, &command->recorded, &records, e)) {
+                return (int)e->code;
+            }
+        }
         if (cursor_left(&text.sql) == 0) {
             continue;
         }
@@ -1276,6 +1385,7 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
             return 0;
         }
         failed_one = failed_one || item_failed;
+        rows_affected += run->status.rows_affected;
         if (together && failed_one) {
             break;
         }
@@ -1288,8 +1398,16 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
         }
         refused = rc == FAILED;
     }
-    if (refused) {
+    if (commits && !failed_one) {
+        cut_result(run, at);
+    }
+    if (refused && run->streams) { /* as the failure of a further statement, the COMMIT */
+        result_put_statement_error(run->result, 0, run->why);
+        put_status(run, true, 0);
+    } else if (refused) {
         result_refuse(run->result, Q_SQL, "%s", run->why);
+    } else if (commits && !failed_one) {
+        put_committed(run, command, rows_affected);
     }
     *ret_keep = run->result->failed == Q_OK && !run->undone && !refused && (savepoints || !failed_one);
     return 0;
@@ -1329,6 +1447,8 @@ static int run_command(struct sql *s, const struct command *command, const struc
         .qualified = (command->flags & COMMAND_QUALIFY) != 0,
         .rights = rights_of(command),
         .skips_vacuum = (command->flags & COMMAND_DRY) != 0 && vacuum_statement_works(command),
+        .streams = (command->flags & (COMMAND_STREAM | COMMAND_RECORDED)) != 0,
+        .describes = (command->stream.flags & STREAM_DESCRIBES) != 0,
     };
     int enforces = 0;
     bool keep = false;
@@ -1347,7 +1467,10 @@ static int run_command(struct sql *s, const struct command *command, const struc
         return (int)e->code;
     }
     result_put_header(result, RESULT_SQL);
-    int rc = run_items(&run, command, timeout_ms, &keep, e);
+    int rc = s->determinism == NULL || (command->flags & COMMAND_STREAM) != 0
+                 ? use_stream(&run, &command->stream, e)
+                 : 0;
+    rc = rc == 0 ? run_items(&run, command, timeout_ms, &keep, e) : rc;
     free(run.why);
     if (rc == 0 && run.closed) {
         result_refuse(result, Q_CLOSED, "this node is stopping");

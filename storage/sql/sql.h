@@ -28,6 +28,11 @@
  * command; a CALL takes arguments as NAME => VALUE, and leaves last_insert_rowid() and changes() as they
  * were.
  *
+ * A command of a stream (COMMAND_STREAM) runs with its settings, and each string has a RESULT_STATUS behind
+ * its item. More values than parameters are an error there. A COMMAND_RECORDED runs each statement with the
+ * time, the random values and the settings that it had in its open transaction. It answers with one WRITE, or
+ * with the first failure, and a RESULT_STATUS.
+ *
  * Where the command says what its sender may do (rights.h), a statement that needs more fails. The body of a
  * procedure runs with the permissions to read and to write, whoever calls it, that of a store with all.
  *
@@ -46,6 +51,7 @@
 #include "storage/engine/transaction.h"
 #include "storage/functions/determinism.h"
 #include "storage/limits/budget.h"
+#include "storage/sql/stream_settings.h"
 #include "storage/sql/touched.h"
 #include "storage/stores/procedures.h"
 
@@ -67,6 +73,10 @@ struct sql {
     uint64_t index, time_ms;           /* of the entry that the writer applies */
     const atomic_bool *ends; /* of a reader: each statement is stopped when it is set; NULL: none is */
     struct reading *reading; /* of a reader: when it is stopped, the command ends as one that is long */
+    struct stream_settings settings;  /* on a writer */
+    struct command_counters counters; /* on a reader: stream_settings_attach_reader() */
+    /* The commands are parts of one transaction: deferred foreign keys are not checked, and settings stay. */
+    bool stays_open;
 
     uint64_t deadline_ns; /* of the string that is run; 0: none. Private */
     /* On a reader: the whole command must be over then; 0: none. What is later ends at once, with any result,

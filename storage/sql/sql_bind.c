@@ -157,3 +157,11 @@ int sql_bind(struct sql_bind *b, sqlite3_stmt *statement, int *ret_wanted, int *
     free(bound);
     return rc;
 }
+
+bool sql_bind_has_more(const struct sql_bind *b)
+{
+    struct sql_bind rest = *b;
+    struct value ignored;
+
+    return next_positional(&rest, &ignored);
+}

@@ -31,5 +31,7 @@ int sql_bind_row(sqlite3_stmt *statement, struct cursor *rows);
  * them have a value, and ret_name which has none, or NULL, if that has no name. */
 int sql_bind(struct sql_bind *b, sqlite3_stmt *statement, int *ret_wanted, int *ret_got,
              const char **ret_name);
+/* Whether a positional value is left. */
+bool sql_bind_has_more(const struct sql_bind *b);
 
 #endif

@@ -6,8 +6,6 @@
 
 enum { FLAGS_AT = 2 }; /* command.h: behind version and op */
 
-enum control { CONTROL_NONE, CONTROL_BEGIN, CONTROL_COMMIT, CONTROL_ROLLBACK, CONTROL_SAVEPOINT };
-
 /* The statements of a command, whatever string they are in. */
 struct walk {
     uint8_t *data; /* of the command */
@@ -16,8 +14,7 @@ struct walk {
     const char *at, *end;
 };
 
-/* Anything that SQLite would not parse is no control, so that SQLite says so. */
-static enum control control_of(const struct token_statement *s)
+enum control transaction_control_of(const struct token_statement *s)
 {
     const struct token *word = s->word;
     unsigned at = 1;
@@ -40,11 +37,6 @@ static enum control control_of(const struct token_statement *s)
            : begin        ? CONTROL_BEGIN
            : rollback     ? CONTROL_ROLLBACK
                           : CONTROL_COMMIT;
-}
-
-bool transaction_control_undoes(const struct token_statement *s)
-{
-    return control_of(s) == CONTROL_ROLLBACK;
 }
 
 static struct walk walk_all(struct buf *command, const struct command *c)
@@ -109,7 +101,7 @@ static void leave_out_pairs(struct walk w)
     bool open = false;
 
     while (walk_next(&w, &s)) {
-        enum control control = control_of(&s);
+        enum control control = transaction_control_of(&s);
 
         if (control != CONTROL_NONE && control != (open ? CONTROL_COMMIT : CONTROL_BEGIN)) {
             return;
@@ -117,7 +109,7 @@ static void leave_out_pairs(struct walk w)
         open = open != (control != CONTROL_NONE);
     }
     while (!open && walk_next(&again, &s)) {
-        if (control_of(&s) != CONTROL_NONE) {
+        if (transaction_control_of(&s) != CONTROL_NONE) {
             leave_out(&again, &s);
         }
     }
@@ -140,11 +132,11 @@ static int settle(struct buf *command, const struct command *c, struct error *e)
     struct token_statement s, begin = {.words = 0}, end = {.words = 0};
 
     while (walk_next(&w, &s)) {
-        enum control control = control_of(&s);
+        enum control control = transaction_control_of(&s);
 
         if (control == CONTROL_NONE) {
             outside = outside || ((begin.words == 0 || end.words > 0) && !token_is(&s.word[0], "pragma"));
-            if (end.words > 0 && control_of(&end) == CONTROL_ROLLBACK) {
+            if (end.words > 0 && transaction_control_of(&end) == CONTROL_ROLLBACK) {
                 return refuse(&end.word[0], e);
             }
         } else if (control == CONTROL_BEGIN && begin.words == 0 && end.words == 0) {
@@ -165,7 +157,7 @@ static int settle(struct buf *command, const struct command *c, struct error *e)
     if (begin.words > 0) {
         leave_out(&w, &begin);
     }
-    if (control_of(&end) == CONTROL_COMMIT || c->op == COMMAND_SQL_QUERY) {
+    if (transaction_control_of(&end) == CONTROL_COMMIT || c->op == COMMAND_SQL_QUERY) {
         leave_out(&w, &end);
     }
     put_le16(command->data + FLAGS_AT, (uint16_t)(c->flags | COMMAND_TRANSACTION));

@@ -19,8 +19,15 @@
  * must not be sent, and why. */
 int transaction_control_settle(struct buf *command, struct error *e);
 
-/* Whether the statement is ROLLBACK, of the whole transaction. */
-bool transaction_control_undoes(const struct token_statement *s);
+enum control {
+    CONTROL_NONE, /* also a BEGIN, COMMIT or ROLLBACK that SQLite would not parse, so that SQLite says so */
+    CONTROL_BEGIN,
+    CONTROL_COMMIT,
+    CONTROL_ROLLBACK,  /* of the whole transaction */
+    CONTROL_SAVEPOINT, /* also RELEASE and ROLLBACK TO */
+};
+
+enum control transaction_control_of(const struct token_statement *s);
 
 /* For a text of many statements as dumps are: leaves out of the N bytes of SQL what begins or ends a
  * transaction, since the script is one in any case. TURNS_OFF: PRAGMA foreign_keys = OFF stays, for the store

@@ -16,6 +16,10 @@ static const char write_settings[] = "PRAGMA page_size = 4096; PRAGMA encoding =
                                      "PRAGMA recursive_triggers = OFF";
 static const char read_settings[] =
     "PRAGMA cell_size_check = ON; PRAGMA cache_size = -8000; PRAGMA query_only = ON";
+/* Pages that are freed would take memory if they were overwritten. */
+static const char private_settings[] = "PRAGMA cell_size_check = ON; PRAGMA cache_size = -8000;"
+                                       "PRAGMA cache_spill = OFF; PRAGMA secure_delete = OFF;"
+                                       "PRAGMA recursive_triggers = OFF";
 
 /* A checkpoint of its own would stop the writer for as long as it lasts. */
 static int use_wal(sqlite3 *db, struct error *e)
@@ -55,6 +59,7 @@ static int configure(sqlite3 *db, const struct connection_place *place, enum con
         }
         return connection_reserve(db, place->reserved, e) ? (int)e->code : use_wal(db, e);
     case CONNECTION_READ: return statement_once(db, read_settings, e);
+    case CONNECTION_PRIVATE: connection_keep_wal(db); return statement_once(db, private_settings, e);
     case CONNECTION_CHECKPOINT:
         return statement_once(db, "PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0", e);
     }

@@ -21,6 +21,7 @@ enum connection_use {
     CONNECTION_WRITE, /* makes the database if need be; WAL, synchronous=NORMAL, no checkpoints by itself */
     CONNECTION_READ,  /* cannot write */
     CONNECTION_CHECKPOINT,
+    CONNECTION_PRIVATE, /* keeps all that it changes in memory, and never commits */
 };
 
 /* The VFS for databases in memory that all connections of a process share by name. */

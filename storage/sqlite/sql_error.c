@@ -73,3 +73,14 @@ bool sql_error_is_nodes(enum error_code code)
 {
     return code == Q_NOMEM || code == Q_NO_SPACE || code == Q_CORRUPT || code == Q_IO || code == Q_BUSY;
 }
+
+int sql_error_code(enum error_code code)
+{
+    static const int codes[Q_CODES] = {
+        [Q_TOO_BIG] = SQLITE_TOOBIG, [Q_NOMEM] = SQLITE_NOMEM,     [Q_IO] = SQLITE_IOERR,
+        [Q_NO_SPACE] = SQLITE_FULL,  [Q_CORRUPT] = SQLITE_CORRUPT, [Q_DENIED] = SQLITE_AUTH,
+        [Q_CONFLICT] = SQLITE_ABORT, [Q_BUSY] = SQLITE_BUSY,       [Q_TIMEOUT] = SQLITE_INTERRUPT,
+    };
+
+    return codes[code] != 0 ? codes[code] : SQLITE_ERROR;
+}

@@ -22,4 +22,7 @@ int sql_error(sqlite3 *db, int rc, const char *what, struct error *e);
  * statement. The others are the statement's own, the same everywhere. */
 bool sql_error_is_nodes(enum error_code code);
 
+/* The other way: SQLite's code for what the product has refused with CODE. */
+int sql_error_code(enum error_code code);
+
 #endif

@@ -169,3 +169,15 @@ bool stores_has_table(const char *name)
     }
     return false;
 }
+
+bool stores_has_name(const char *name)
+{
+    static const char *const prefixes[] = {"blob_", "log_", "queue_", "stored_", "task_", "usage_"};
+    bool may = false; /* most names need no search */
+
+    for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++) {
+        may = may || strncmp(name, prefixes[i], strlen(prefixes[i])) == 0;
+    }
+    return stores_owns(name) || (may && (stores_has_table(name) || strcmp(name, "stored_procedures") == 0 ||
+                                         strcmp(name, "log_surplus") == 0));
+}

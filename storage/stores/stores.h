@@ -50,5 +50,7 @@ struct stores_text stores_tables(const struct stores_procedure *p);
 /* Whether a store has a table of this name. ANALYZE leaves them out: with statistics of a short queue, SQLite
  * would read all of a long one for each message. */
 bool stores_has_table(const char *name);
+/* Whether NAME is that of a table or view of a store, or one of the database's own. */
+bool stores_has_name(const char *name);
 
 #endif

@@ -34,6 +34,9 @@ void outcome_put(struct buf *b, const struct outcome *outcome);
 /* False at the end, or if C is bad then. */
 bool outcome_next(struct cursor *c, struct outcome *ret_outcome);
 
+/* Whether it has failed with SQLITE_ERROR, as a statement does that names no table of the database. */
+bool outcome_is_plain_error(const struct outcome *outcome);
+
 /* SQLite's name for CODE, such as "SQLITE_CONSTRAINT_UNIQUE"; that of its primary code if it has none, and
  * for CODE & OUTCOME_PRIMARY. Static. */
 const char *outcome_code_name(uint32_t code);

@@ -2,7 +2,7 @@
  * Steps are numbered from 0.
  *
  * Format, little-endian; for each step, until the end of the bytes:
- *     u8  kind            enum step_kind
+ *     u8  kind            enum step_kind (step_words.h)
  *     u8  options         enum step_options
  *     blob condition      empty: always. Else operations in postfix order: u8 enum condition_op, and behind
  *                         CONDITION_DONE and CONDITION_FAILED u32 step
@@ -10,30 +10,11 @@
 #ifndef QUORATE_STORAGE_STREAMS_STEPS_H
 #define QUORATE_STORAGE_STREAMS_STEPS_H
 
-#include "storage/commands/command.h"
+#include "storage/streams/step_words.h"
 
 enum {
     STEPS_MAX = 100000,
     CONDITION_DEPTH_MAX = 64, /* values on the stack of a condition */
-};
-
-/* What a step's SQL is, as far as its words tell. */
-enum step_kind {
-    STEP_READ,  /* it cannot write */
-    STEP_WRITE, /* it cannot be a read */
-    STEP_OTHER, /* SQLite knows */
-    STEP_CALL,
-    STEP_BEGIN,
-    STEP_BEGIN_READONLY,
-    STEP_COMMIT,
-    STEP_ROLLBACK,
-    STEP_SAVEPOINT,
-    STEP_RELEASE,
-    STEP_ROLLBACK_TO,
-    STEP_SETTING, /* a PRAGMA that belongs to the stream */
-    STEP_NOTHING, /* blanks and comments */
-    STEP_SEVERAL, /* more than one statement: it fails */
-    STEP_KINDS
 };
 
 enum step_options {

@@ -8,13 +8,17 @@
  * FAILED refuses every statement. Without it the rest of a transaction would run as single statements.
  *
  * Format, version 1, little-endian:
- *     u8  version, 16 bytes id, u64 request, u8 phase, u8 failure, u64 term, the settings (command.h) */
+ *     u8  version, 16 bytes id, u64 request, u8 phase, u8 failure, u64 term, u64 transaction,
+ *     the settings (command.h) */
 #ifndef QUORATE_STORAGE_STREAMS_STREAM_H
 #define QUORATE_STORAGE_STREAMS_STREAM_H
 
 #include "storage/commands/command.h"
 
 enum { STREAM_ID_BYTES = 16 };
+
+#define STREAM_NEEDS_RELEASE                                                                                 \
+    "streams and open transactions need all members of the cluster to run this release: nothing was done"
 
 enum stream_phase { STREAM_AUTOCOMMIT, STREAM_OPEN, STREAM_FAILED, STREAM_PHASES };
 
@@ -39,6 +43,7 @@ struct stream {
     enum stream_phase phase;
     enum stream_failure failure; /* FAILED */
     uint64_t term;               /* OPEN: in which the leader began the transaction */
+    uint64_t transaction;        /* OPEN: its number at that leader */
     struct command_stream settings;
 };
 
@@ -46,6 +51,7 @@ void stream_put(struct buf *b, const struct stream *stream);
 /* False: the bytes do not follow the format. */
 bool stream_get(struct cursor *c, struct stream *ret_stream);
 
+void stream_fail(struct stream *stream, enum stream_failure failure);
 /* For a client that goes on after a request without an answer, and does not repeat it: the stream gets the
  * next number, and its open transaction is FAILED. */
 void stream_skip_request(struct stream *stream);

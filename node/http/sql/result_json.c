@@ -383,6 +383,7 @@ int result_json_write(struct json *j, struct cursor body, const struct result_js
         switch (item.item) {
         case RESULT_WRITE: put_write(j, &item, options); break;
         case RESULT_STATEMENT_ERROR: js_put_text(j, "error", item.text.p, cursor_left(&item.text)); break;
+        case RESULT_STATUS: /* of streams alone */
         case RESULT_EMPTY:
             if (options->associative) {
                 js_put_array(j, "rows");

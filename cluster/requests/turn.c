@@ -1,0 +1,282 @@
+#include "cluster/requests/turn.h"
+
+#include "raft_glue/applier.h"
+#include "storage/stores/procedures.h"
+#include "storage/stores/stores.h"
+
+enum {
+    TURN_MS = 5000, /* if the settings do not say */
+    LONG_SHARE = 5, /* of a turn: others have waited for long */
+};
+
+enum counter { G_WAITING, H_WAITED };
+
+static const struct metric counter_table[TURN_COUNTERS] = {
+    [G_WAITING] = {METRIC_GAUGE, "quorate_turn_waiting", NULL,
+                   "Transactions and SQL writes that wait for their turn."},
+    [H_WAITED] = {METRIC_HISTOGRAM, "quorate_turn_wait_seconds", NULL, "Time that one of them has waited."},
+};
+
+static uint64_t now_us(const struct turn *t)
+{
+    return env_now_us(t->context->env);
+}
+
+static uint64_t turn_us(const struct turn *t)
+{
+    uint64_t ms = t->context->config->transaction_turn_ms;
+
+    return (ms > 0 ? ms : TURN_MS) * 1000;
+}
+
+static struct turn_ticket *ticket_of(const struct list *link)
+{
+    return CONTAINER_OF(link, struct turn_ticket, link);
+}
+
+/* ---- which commands need it ---- */
+
+static bool leaves_clients_alone(const struct token_statement *statement)
+{
+    struct stores_procedure procedure;
+    struct call_statement call;
+
+    return token_is_one_of(&statement->word[0], "select values explain") ||
+           (call_statement_is(statement) && call_statement_read(statement, &call) &&
+            stores_find(call.name, call.name_len, &procedure));
+}
+
+/* Whether each statement only reads, or calls a procedure of a store. */
+static bool is_for_stores(const struct command *command)
+{
+    struct cursor next = command->statement;
+
+    for (uint32_t i = 0; i < command->statements; i++) {
+        struct cursor sql = command_statement(&next).sql;
+        const char *at = (const char *)sql.p;
+        struct token_statement statement;
+
+        while (token_next_statement(&at, (const char *)sql.end, &statement)) {
+            if (!leaves_clients_alone(&statement)) {
+                return false;
+            }
+        }
+    }
+    return command_is_sql(command->op);
+}
+
+/* As far as its kind tells. A COMMIT comes from the transaction that has the turn. */
+static bool may_need_turn(const struct command *command)
+{
+    enum load_step step = command->load.step;
+
+    switch (command->op) {
+    case COMMAND_SQL_EXECUTE:
+    case COMMAND_SQL_REQUEST: return (command->flags & (COMMAND_DRY | COMMAND_RECORDED)) == 0;
+    case COMMAND_LOAD: return step == LOAD_FINISH || step == LOAD_ADD || step == LOAD_RUN;
+    default: return command->op == COMMAND_RECOUNT;
+    }
+}
+
+/* ---- taking and leaving ---- */
+
+/* The transaction that has waited longest, of those that do not rest; NULL: there is none. */
+static struct turn_ticket *next_transaction(const struct turn *t)
+{
+    LIST_EACH (&t->transactions, link) {
+        if (ticket_of(link)->not_before_us <= now_us(t)) {
+            return ticket_of(link);
+        }
+    }
+    return NULL;
+}
+
+static void count_waiting(struct turn *t, int more)
+{
+    t->waiting += (uint64_t)(int64_t)more;
+    metric_set(&t->counters[G_WAITING], (int64_t)t->waiting);
+}
+
+static void join_queue(struct turn *t, struct turn_ticket *ticket)
+{
+    ticket->state = TICKET_WAITS;
+    ticket->since_us = now_us(t);
+    list_push(ticket->alone ? &t->transactions : &t->writes, &ticket->link);
+    count_waiting(t, 1);
+}
+
+bool turn_take_for(struct turn *t, struct turn_ticket *ticket, const struct command *command)
+{
+    if (!may_need_turn(command)) {
+        return true;
+    }
+    if (t->holder == NULL && list_empty(&t->writes) && next_transaction(t) == NULL) {
+        ticket->state = TICKET_HAS; /* to look at its statements would cost more */
+        t->writing++;
+        return true;
+    }
+    if (is_for_stores(command)) {
+        return true;
+    }
+    join_queue(t, ticket);
+    return false;
+}
+
+void turn_wait(struct turn *t, struct turn_ticket *ticket)
+{
+    for (unsigned i = 0; i < TURN_RESTS_MAX; i++) {
+        if (t->rest[i].party == ticket->party && t->rest[i].until_us > ticket->not_before_us) {
+            ticket->not_before_us = t->rest[i].until_us;
+        }
+    }
+    join_queue(t, ticket);
+    env_timer_start(t->context->env, t->soon, 0);
+}
+
+/* Since when a ticket in QUEUE waits that is not patient, nor of PARTY if that is not 0; UINT64_MAX: none
+ * does. */
+static uint64_t wanted_since_us(const struct list *queue, uint64_t party)
+{
+    LIST_EACH (queue, link) {
+        const struct turn_ticket *ticket = ticket_of(link);
+
+        if (!ticket->patient && (party == 0 || ticket->party != party)) {
+            return ticket->since_us;
+        }
+    }
+    return UINT64_MAX;
+}
+
+static uint64_t others_wait_since_us(const struct turn *t, uint64_t party)
+{
+    uint64_t write = wanted_since_us(&t->writes, party),
+             transaction = wanted_since_us(&t->transactions, party);
+
+    return write < transaction ? write : transaction;
+}
+
+static void let_holder_rest(struct turn *t)
+{
+    uint64_t since = others_wait_since_us(t, t->holder->party), now = now_us(t);
+    unsigned oldest = 0;
+
+    since = since > t->holder->since_us ? since : t->holder->since_us;
+    if (since > now || now - since < turn_us(t) / LONG_SHARE) {
+        return;
+    }
+    for (unsigned i = 1; i < TURN_RESTS_MAX; i++) {
+        oldest = t->rest[i].until_us < t->rest[oldest].until_us ? i : oldest;
+    }
+    t->rest[oldest].party = t->holder->party;
+    t->rest[oldest].until_us = now + (now - since < turn_us(t) ? now - since : turn_us(t));
+}
+
+void turn_leave(struct turn *t, struct turn_ticket *ticket)
+{
+    if (ticket->state == TICKET_OUT) {
+        return;
+    }
+    if (ticket->state == TICKET_WAITS) {
+        list_remove(&ticket->link);
+        count_waiting(t, -1);
+    } else if (ticket->alone) {
+        let_holder_rest(t);
+        t->holder = NULL;
+        t->writes_first = true;
+    } else {
+        t->writing--;
+    }
+    ticket->state = TICKET_OUT;
+    if (t->waiting > 0 && t->holder == NULL) {
+        env_timer_start(t->context->env, t->soon, 0);
+    }
+}
+
+void turn_wait_for_log(struct turn *t)
+{
+    t->index = consensus_last(t->context->consensus);
+}
+
+bool turn_is_over(const struct turn *t)
+{
+    return t->holder != NULL && now_us(t) - t->holder->since_us >= turn_us(t) &&
+           others_wait_since_us(t, 0) != UINT64_MAX;
+}
+
+/* ---- giving it ---- */
+
+static void call(struct turn *t, struct turn_ticket *ticket, bool has)
+{
+    list_remove(&ticket->link);
+    count_waiting(t, -1);
+    histogram_add(&t->waited, now_us(t) - ticket->since_us);
+    ticket->state = has ? TICKET_HAS : TICKET_OUT;
+    ticket->since_us = now_us(t);
+    if (has && ticket->alone) {
+        t->holder = ticket;
+    } else if (has) {
+        t->writing++;
+    }
+    ticket->called(ticket, has);
+}
+
+/* Callbacks may bring new tickets: these wait on. */
+static void call_all(struct turn *t, struct list *queue, bool has)
+{
+    struct list mine;
+
+    list_take(&mine, queue);
+    while (!list_empty(&mine)) {
+        call(t, ticket_of(mine.next), has);
+    }
+}
+
+/* A new leader may have a shorter log than this node had. */
+static bool is_settled(const struct turn *t)
+{
+    uint64_t applied = applier_position(t->context->applier)->index;
+
+    return t->writing == 0 && (applied >= t->index || applied >= consensus_last(t->context->consensus));
+}
+
+void turn_poll(struct turn *t)
+{
+    if (t->waiting == 0) {
+        t->writes_first = false;
+        return;
+    }
+    if (!consensus_leads(t->context->consensus)) {
+        call_all(t, &t->writes, false);
+        call_all(t, &t->transactions, false);
+        return;
+    }
+    if (t->holder == NULL && (t->writes_first || next_transaction(t) == NULL)) {
+        t->writes_first = false;
+        call_all(t, &t->writes, true);
+    }
+    if (t->holder == NULL && is_settled(t) && next_transaction(t) != NULL) {
+        call(t, next_transaction(t), true);
+    }
+}
+
+static void on_soon(void *owner)
+{
+    turn_poll(owner);
+}
+
+int turn_open(struct turn *t, struct error *e)
+{
+    list_init(&t->writes);
+    list_init(&t->transactions);
+    memcpy(t->counters, counter_table, sizeof counter_table);
+    t->counters[H_WAITED].histogram = &t->waited;
+    t->soon = env_timer_new(t->context->env, on_soon, t);
+    return t->soon != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for the turn");
+}
+
+void turn_close(struct turn *t)
+{
+    if (t->soon != NULL) {
+        env_timer_free(t->context->env, t->soon);
+    }
+}

@@ -1,0 +1,154 @@
+#include "cluster/streams/attempt.h"
+
+#include <xxhash.h>
+
+#include "cluster/requests/requests.h"
+
+void attempt_init(struct attempt *a, struct context *context, const struct stream_order *order,
+                  const struct steps_summary *summary, size_t max)
+{
+    a->context = context;
+    a->order = order;
+    a->summary = *summary;
+    a->hash = XXH3_64bits(order->steps.p, cursor_left(&order->steps));
+    a->index = 0;
+    a->may_have_written = false;
+    a->replay = REPLAY_NONE;
+    stream_run_init(&a->run, &order->stream, order->steps, order->has_rights ? &order->rights : NULL,
+                    context->config->foreign_keys, max);
+    buf_init(&a->command, SIZE_MAX);
+}
+
+void attempt_close(struct attempt *a)
+{
+    stream_run_close(&a->run);
+    buf_close(&a->command);
+}
+
+void attempt_saw(struct attempt *a, uint64_t index)
+{
+    a->index = index > a->index ? index : a->index;
+}
+
+static struct command_key key_of(const struct attempt *a, uint32_t step)
+{
+    uint8_t name[STREAM_ID_BYTES + 8 + 8 + 4];
+    struct command_key key = {.only_rows = false};
+
+    memcpy(name, a->order->stream.id, STREAM_ID_BYTES);
+    put_le64(name + STREAM_ID_BYTES, a->order->account);
+    put_le64(name + STREAM_ID_BYTES + 8, a->order->stream.request);
+    put_le32(name + STREAM_ID_BYTES + 16, step);
+    XXH128_hash_t hash = XXH3_128bits(name, sizeof name);
+    put_le64(key.name, hash.low64);
+    put_le64(key.name + 8, hash.high64);
+    put_le64(key.request, a->hash);
+    return key;
+}
+
+int attempt_seal(struct attempt *a, bool writes, uint32_t step, struct error *e)
+{
+    const struct stream_order *order = a->order;
+
+    if (order->has_rights) {
+        command_set_rights(&a->command, &order->rights);
+    }
+    if (writes) {
+        const struct command_key key = key_of(a, step);
+
+        command_put_key(&a->command, &key);
+    }
+    if (writes && cursor_left(&order->sender) > 0 && store_audits(a->context->store)) {
+        command_add_sender(&a->command, order->sender.p, cursor_left(&order->sender));
+    }
+    return buf_check(&a->command, "the command", e);
+}
+
+int attempt_conflict(struct attempt *a, enum replay replay, struct error *e)
+{
+    a->replay = replay == REPLAY_NO_ANSWER ? replay : REPLAY_NONE;
+    return error_set(e, Q_CONFLICT, "%s",
+                     replay == REPLAY_NO_ANSWER ? STREAM_ANSWER_NOT_KEPT : STREAM_NUMBER_USED);
+}
+
+/* RET_RESULT stays empty if there is no row, or no table yet. */
+static int read_kept(struct attempt *a, const struct replica_answer *answer, struct cursor *ret_result,
+                     struct error *e)
+{
+    struct stream_result read;
+    struct result_sql item;
+    struct cursor body;
+
+    if (result_open(answer->result, answer->len, RESULT_SQL, &body, e)) {
+        return (int)e->code;
+    }
+    if (!stream_result_next(&body, &read) ||
+        (read.outcome.end == OUTCOME_FAILED && !outcome_is_plain_error(&read.outcome))) {
+        return error_set(e, Q_TIMEOUT, "the answers of earlier requests could not be read: try again");
+    }
+    struct cursor rows = read.outcome.items;
+    if (read.outcome.end == OUTCOME_FAILED || !result_next_item(&rows, &item) || !result_next_row(&rows)) {
+        return 0;
+    }
+    struct value request = value_get(&rows), result = value_get(&rows);
+    if (cursor_u64(&request.bytes) != a->hash) {
+        return attempt_conflict(a, REPLAY_OTHER, e);
+    }
+    *ret_result = result.bytes;
+    return result.type == VALUE_BLOB ? 0 : attempt_conflict(a, REPLAY_NO_ANSWER, e);
+}
+
+static void on_read(struct replica_request *request, const struct replica_answer *answer)
+{
+    struct attempt *a = CONTAINER_OF(request, struct attempt, request);
+    struct cursor result = cursor_of(NULL, 0);
+    struct error e = answer->error;
+
+    attempt_saw(a, answer->index);
+    if (e.code != Q_OK || (!request->only_index && read_kept(a, answer, &result, &e))) {
+        a->recalled(a, NULL, &e);
+    } else {
+        a->recalled(a, cursor_left(&result) > 0 ? &result : NULL, NULL);
+    }
+}
+
+static void read_answers(struct attempt *a, const struct command_key *key, bool only_index)
+{
+    static const char sql[] = "SELECT request, answer FROM quorate_answers WHERE key = ?";
+    const struct value name = {.type = VALUE_BLOB, .bytes = cursor_of(key->name, sizeof key->name)};
+    struct error e;
+
+    buf_clear(&a->command);
+    command_put_sql(&a->command, COMMAND_SQL_QUERY, 0, 1);
+    command_put_statement(&a->command, sql, sizeof sql - 1, 1);
+    command_put_parameter(&a->command, "", 0, &name);
+    command_add_stream(&a->command, &(struct command_stream){.flags = 0});
+    if (buf_check(&a->command, "the command", &e)) {
+        a->recalled(a, NULL, &e);
+        return;
+    }
+    a->request = (struct replica_request){.command = a->command.data,
+                                          .len = a->command.len,
+                                          .level = READ_LINEARIZABLE,
+                                          .timeout_ms = a->order->timeout_ms,
+                                          .only_index = only_index,
+                                          .done = on_read};
+    requests_submit(a->context->requests, &a->request);
+}
+
+void attempt_recall(struct attempt *a, uint32_t step,
+                    void (*recalled)(struct attempt *a, const struct cursor *result,
+                                     const struct error *failed))
+{
+    const struct command_key key = key_of(a, step);
+
+    a->recalled = recalled;
+    read_answers(a, &key, false);
+}
+
+void attempt_confirm(struct attempt *a, void (*recalled)(struct attempt *a, const struct cursor *result,
+                                                         const struct error *failed))
+{
+    a->recalled = recalled;
+    read_answers(a, &(struct command_key){.only_rows = false}, true);
+}

@@ -1,0 +1,77 @@
+#include "cluster/streams/stream_order.h"
+
+enum { TIMEOUT_MAX_MS = 31 * 24 * 3600 * 1000u };
+
+void stream_order_put(struct buf *b, const struct stream_order *order)
+{
+    stream_put(b, &order->stream);
+    buf_put_u64(b, order->account);
+    buf_put_u8(b, order->has_rights);
+    buf_put_u32(b, order->rights.bits);
+    buf_put_blob(b, order->rights.calls.p, cursor_left(&order->rights.calls));
+    buf_put_blob(b, order->sender.p, cursor_left(&order->sender));
+    buf_put_u8(b, (uint8_t)order->level);
+    buf_put_u64(b, order->timeout_ms);
+    buf_put_bytes(b, order->steps.p, cursor_left(&order->steps));
+}
+
+int stream_order_get(struct cursor bytes, struct stream_order *ret_order, struct error *e)
+{
+    struct stream_order order;
+    bool good = stream_get(&bytes, &order.stream);
+
+    order.account = cursor_u64(&bytes);
+    order.has_rights = cursor_u8(&bytes) != 0;
+    order.rights.bits = cursor_u32(&bytes);
+    order.rights.calls = cursor_blob(&bytes);
+    order.sender = cursor_blob(&bytes);
+    uint8_t level = cursor_u8(&bytes);
+    order.timeout_ms = cursor_u64(&bytes);
+    if (!good || bytes.bad || level > READ_STRONG || cursor_left(&order.rights.calls) > RIGHTS_CALLS_MAX) {
+        return error_set(e, Q_CORRUPT, "the request of a stream does not follow its format");
+    }
+    order.level = (enum read_level)level;
+    order.timeout_ms = order.timeout_ms < TIMEOUT_MAX_MS ? order.timeout_ms : TIMEOUT_MAX_MS;
+    order.steps = bytes;
+    *ret_order = order;
+    return 0;
+}
+
+void stream_answer_put(const struct stream_answer *answer, struct buf *b, struct rpc_reply *ret_reply)
+{
+    *ret_reply = (struct rpc_reply){.error = answer->error, .index = answer->replay == REPLAY_NO_ANSWER};
+    if (answer->error.code != Q_OK) {
+        return;
+    }
+    stream_put(b, &answer->stream);
+    buf_put_bytes(b, answer->outcomes.p, cursor_left(&answer->outcomes));
+    if (buf_check(b, "the answer", &ret_reply->error) == 0) {
+        *ret_reply = (struct rpc_reply){.result = b->data, .len = b->len, .index = answer->index};
+    } else {
+        stream_answer_doubt(&ret_reply->error);
+    }
+}
+
+void stream_answer_get(const struct rpc_reply *reply, struct stream_answer *ret_answer)
+{
+    *ret_answer =
+        (struct stream_answer){.error = reply->error, .outcomes = cursor_of(reply->result, reply->len)};
+    if (reply->error.code != Q_OK) {
+        ret_answer->replay =
+            reply->error.code == Q_CONFLICT && reply->index != 0 ? REPLAY_NO_ANSWER : REPLAY_NONE;
+    } else if (stream_get(&ret_answer->outcomes, &ret_answer->stream)) {
+        ret_answer->index = reply->index;
+    } else {
+        error_set(&ret_answer->error, Q_CORRUPT, "the leader's answer does not follow its format");
+    }
+}
+
+void stream_answer_doubt(struct error *error)
+{
+    enum error_code code = error->code;
+
+    if (code != Q_OK && code != Q_UNKNOWN && code != Q_CONFLICT && code != Q_TOO_BIG) {
+        error->code = Q_UNKNOWN;
+        error_wrap(error, "the outcome is unknown, a repeat of the request tells it");
+    }
+}

@@ -1,0 +1,59 @@
+/* stream_order: what a request of a stream asks for, and its answer; also as bytes, between nodes.
+ *
+ * Format, little-endian. An order:
+ *     the stream (storage/streams/stream.h), u64 account, u8 has_rights, u32 the permissions, blob the
+ * procedures, blob sender, u8 level, u64 timeout_ms, then the steps An answer without an error: the stream,
+ * then the outcomes */
+#ifndef QUORATE_CLUSTER_STREAMS_STREAM_ORDER_H
+#define QUORATE_CLUSTER_STREAMS_STREAM_ORDER_H
+
+#include "cluster/requests/request.h"
+#include "storage/streams/outcome.h"
+#include "storage/streams/steps.h"
+#include "storage/streams/stream.h"
+
+#define STREAM_NUMBER_USED                                                                                   \
+    "another request of this stream had this number (its baton was used before): nothing more was done"
+#define STREAM_ANSWER_NOT_KEPT "this request was done already, and its answer was too long to be kept"
+
+/* Bytes of the steps, and of the outcomes, of a request with an open transaction: they pass between nodes. */
+enum { STREAM_REQUEST_BYTES_MAX = 22 * 1024 * 1024 };
+
+/* What a request asks for. Cursors are borrowed. */
+struct stream_order {
+    struct stream stream;
+    struct cursor steps;
+    uint64_t account;      /* a hash of its name, not 0; 0: none. An account cannot reach another's streams */
+    bool has_rights;       /* else it may do everything */
+    struct rights rights;  /* without RIGHT_EXECUTE it only reads, and never takes the turn */
+    struct cursor sender;  /* for the audit, as in command_add_sender() */
+    enum read_level level; /* of reads outside of a transaction */
+    uint64_t timeout_ms;   /* of each wait: for a leader, for the turn, for a step outside of a transaction */
+};
+
+struct stream_answer {
+    /* Q_OK: each step has an outcome, and errors of SQL are there. Else the request may be repeated at any
+     * node, or stream_skip_request() follows.
+     * Q_UNKNOWN: something may have been written; a repeat tells, and does nothing twice.
+     * Q_NO_LEADER, Q_TIMEOUT, Q_BUSY, Q_CLOSED, Q_NOMEM: this attempt wrote nothing.
+     * A repeat does not help after Q_CONFLICT: another request had this number, or, with REPLAY_NO_ANSWER, it
+     * was done, and its answer was too long to be kept; nor after Q_TOO_BIG and Q_CORRUPT, of its steps. */
+    struct error error;
+    enum replay replay;
+    struct stream stream;   /* for the next request */
+    struct cursor outcomes; /* storage/streams/outcome.h; borrowed until done returns */
+    uint64_t index;         /* the highest log index that it reflects */
+};
+
+void stream_order_put(struct buf *b, const struct stream_order *order);
+/* RET_ORDER is borrowed from BYTES. Its steps are not checked. Errors: Q_CORRUPT. */
+int stream_order_get(struct cursor bytes, struct stream_order *ret_order, struct error *e);
+
+/* RET_REPLY is borrowed from B. Its index tells of REPLAY_NO_ANSWER where there is an error. */
+void stream_answer_put(const struct stream_answer *answer, struct buf *b, struct rpc_reply *ret_reply);
+/* RET_ANSWER is borrowed from REPLY. */
+void stream_answer_get(const struct rpc_reply *reply, struct stream_answer *ret_answer);
+/* Something may have been written: an error that a repeat can cure becomes Q_UNKNOWN. */
+void stream_answer_doubt(struct error *error);
+
+#endif

@@ -1,0 +1,270 @@
+#include "cluster/streams/stream_server.h"
+
+#include <stdlib.h>
+#include <xxhash.h>
+
+#include "cluster/streams/runner.h"
+
+enum {
+    RUNS_MAX = 4096,
+    ANSWERS_MAX = 1024,
+    ANSWER_BYTES_MAX = 64 * 1024 * 1024, /* of all that are kept */
+};
+
+/* One request, while it runs and afterwards. */
+struct served {
+    struct list link;
+    struct stream_server *owner;
+    uint8_t id[STREAM_ID_BYTES];
+    uint64_t account, request, hash;
+
+    struct run *run; /* NULL: it is answered */
+    struct list waiters;
+    struct buf answer;
+    uint64_t index;
+};
+
+struct run {
+    struct runner runner;
+    struct served *served;
+    struct stream_order order;
+    uint8_t bytes[]; /* of ORDER */
+};
+
+struct forwarded_stream {
+    struct rpc_request request;
+    struct stream_waiter waiter;
+};
+
+static struct served *served_of(struct list *link)
+{
+    return CONTAINER_OF(link, struct served, link);
+}
+
+static void end_run(struct served *served)
+{
+    attempt_close(&served->run->runner.part.attempt);
+    free(served->run);
+    served->run = NULL;
+}
+
+static void forget(struct served *served)
+{
+    list_remove(&served->link);
+    buf_close(&served->answer);
+    free(served);
+}
+
+static void forget_answer(struct served *served)
+{
+    served->owner->answers--;
+    served->owner->answer_bytes -= served->answer.cap;
+    forget(served);
+}
+
+static void keep_answer(struct served *served)
+{
+    struct stream_server *s = served->owner;
+
+    list_push(&s->answered, &served->link);
+    s->answers++;
+    s->answer_bytes += served->answer.cap;
+    while (s->answers > ANSWERS_MAX || s->answer_bytes > ANSWER_BYTES_MAX) {
+        forget_answer(served_of(s->answered.next));
+    }
+}
+
+/* A failure is not kept: the next attempt may succeed. */
+static void on_run(struct runner *runner, const struct stream_answer *answer)
+{
+    struct served *served = CONTAINER_OF(runner, struct run, runner)->served;
+    struct rpc_reply reply;
+    struct list *link;
+
+    stream_answer_put(answer, &served->answer, &reply);
+    served->index = reply.index;
+    end_run(served);
+    list_remove(&served->link);
+    served->owner->runs--;
+    while ((link = list_pop(&served->waiters)) != NULL) {
+        struct stream_waiter *waiter = CONTAINER_OF(link, struct stream_waiter, link);
+
+        waiter->served = NULL;
+        waiter->done(waiter, &reply);
+    }
+    if (reply.error.code == Q_OK) {
+        keep_answer(served);
+    } else {
+        forget(served);
+    }
+}
+
+static bool is_abandoned(const struct runner *runner)
+{
+    return list_empty(&CONTAINER_OF(runner, const struct run, runner)->served->waiters);
+}
+
+static void wait_for(struct served *served, struct stream_waiter *waiter)
+{
+    waiter->served = served;
+    list_push(&served->waiters, &waiter->link);
+}
+
+static int start(struct stream_server *s, struct cursor bytes, uint64_t hash, struct stream_waiter *waiter,
+                 struct error *e)
+{
+    uint64_t max = s->context->config->result_max;
+    struct served *served = calloc(1, sizeof *served);
+    struct run *run = calloc(1, sizeof *run + cursor_left(&bytes));
+    struct steps_summary summary;
+    int rc = served != NULL && run != NULL ? 0 : Q_NOMEM;
+
+    if (rc == 0) {
+        memcpy(run->bytes, bytes.p, cursor_left(&bytes));
+        rc = stream_order_get(cursor_of(run->bytes, cursor_left(&bytes)), &run->order, e);
+    } else {
+        error_set(e, Q_NOMEM, "out of memory for a request");
+    }
+    if (rc != 0 || steps_check(run->order.steps, &summary, e) != 0) {
+        free(served);
+        free(run);
+        return (int)e->code;
+    }
+    *served = (struct served){.owner = s,
+                              .account = run->order.account,
+                              .request = run->order.stream.request,
+                              .hash = hash,
+                              .run = run};
+    memcpy(served->id, run->order.stream.id, sizeof served->id);
+    list_init(&served->waiters);
+    buf_init(&served->answer, SIZE_MAX);
+    list_push(&s->running, &served->link);
+    s->runs++;
+    wait_for(served, waiter);
+    run->served = served;
+    run->runner.done = on_run;
+    run->runner.abandoned = is_abandoned;
+    attempt_init(&run->runner.part.attempt, s->context, &run->order, &summary,
+                 max < STREAM_REQUEST_BYTES_MAX ? (size_t)max : STREAM_REQUEST_BYTES_MAX);
+    runner_start(&run->runner);
+    return 0;
+}
+
+/* The newest one of the stream of ORDER; NULL: there is none. */
+static struct served *find(const struct list *all, const struct stream_order *order)
+{
+    for (struct list *link = all->prev; link != all; link = link->prev) {
+        struct served *served = served_of(link);
+
+        if (memcmp(served->id, order->stream.id, sizeof served->id) == 0 &&
+            served->account == order->account) {
+            return served;
+        }
+    }
+    return NULL;
+}
+
+static int ask(struct stream_server *s, struct cursor bytes, struct stream_waiter *waiter, struct error *e)
+{
+    struct stream_order order;
+
+    if (stream_order_get(bytes, &order, e)) {
+        return (int)e->code;
+    }
+    uint64_t hash = XXH3_64bits(order.steps.p, cursor_left(&order.steps));
+    struct served *last = find(&s->running, &order);
+    last = last != NULL ? last : find(&s->answered, &order);
+    if (last != NULL && last->request == order.stream.request && last->hash == hash) {
+        if (last->run != NULL) {
+            wait_for(last, waiter);
+        } else {
+            waiter->done(waiter, &(struct rpc_reply){.result = last->answer.data,
+                                                     .len = last->answer.len,
+                                                     .index = last->index});
+        }
+        return 0;
+    }
+    if (last != NULL && last->request >= order.stream.request) {
+        if (last->request == order.stream.request) { /* its client does not know what that one did */
+            transactions_break(s->context->transactions, &order);
+        }
+        return error_set(e, Q_CONFLICT, STREAM_NUMBER_USED);
+    }
+    if (s->runs == RUNS_MAX) {
+        return error_set(e, Q_BUSY, "%d requests of transactions are under way, the limit: try again later",
+                         RUNS_MAX);
+    }
+    if (last != NULL && last->run == NULL) {
+        forget_answer(last);
+    }
+    return start(s, bytes, hash, waiter, e);
+}
+
+void stream_server_ask(struct stream_server *s, struct cursor order, struct stream_waiter *waiter)
+{
+    struct rpc_reply refused = {.result = NULL};
+
+    waiter->served = NULL;
+    if (ask(s, order, waiter, &refused.error)) {
+        waiter->done(waiter, &refused);
+    }
+}
+
+void stream_server_leave(struct stream_waiter *waiter)
+{
+    struct served *served = waiter->served;
+
+    if (served != NULL) {
+        waiter->served = NULL;
+        list_remove(&waiter->link);
+        if (served->run != NULL && list_empty(&served->waiters)) {
+            transactions_abandon(&served->run->runner.part);
+        }
+    }
+}
+
+/* ---- for other nodes ---- */
+
+static void reply(struct stream_waiter *waiter, const struct rpc_reply *answer)
+{
+    rpc_reply(&CONTAINER_OF(waiter, struct forwarded_stream, waiter)->request, answer);
+}
+
+static void serve(void *ctx, struct rpc_request *request)
+{
+    struct stream_waiter *waiter = &CONTAINER_OF(request, struct forwarded_stream, request)->waiter;
+
+    waiter->done = reply;
+    stream_server_ask(ctx, cursor_of(request->body, request->len), waiter);
+}
+
+static void withdraw(UNUSED void *ctx, struct rpc_request *request)
+{
+    stream_server_leave(&CONTAINER_OF(request, struct forwarded_stream, request)->waiter);
+    rpc_reply(request, &(struct rpc_reply){.error = {Q_UNKNOWN, "nobody waits for this request any more"}});
+}
+
+void stream_server_init(struct stream_server *s)
+{
+    list_init(&s->running);
+    list_init(&s->answered);
+    rpc_handle(s->context->rpc, RPC_STREAM,
+               &(struct rpc_handler){
+                   .size = sizeof(struct forwarded_stream), .serve = serve, .withdraw = withdraw, .ctx = s});
+}
+
+void stream_server_close(struct stream_server *s)
+{
+    for (; s->runs > 0; s->runs--) {
+        end_run(served_of(s->running.next));
+        forget(served_of(s->running.next));
+    }
+    while (s->answers > 0) {
+        forget_answer(served_of(s->answered.next));
+    }
+}
+
+bool stream_server_idle(const struct stream_server *s)
+{
+    return s->runs == 0;
+}

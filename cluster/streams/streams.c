@@ -1,0 +1,349 @@
+#include "cluster/streams/streams.h"
+
+#include <stdlib.h>
+
+#include "cluster/replica/rules.h"
+#include "cluster/requests/requests.h"
+#include "cluster/streams/runner.h"
+#include "storage/commands/result_spill.h"
+
+/* For so many election timeouts a request seeks a leader. Then its client may know a better node. */
+enum { SEEK_ELECTIONS = 10 };
+
+/* One request. */
+struct asking {
+    struct list link;
+    struct streams *owner;
+    struct stream_request *request;
+    struct steps_summary summary;
+    enum { SEEKING, HERE, SERVED, FORWARDED, ANSWERED } state;
+    bool submitting;
+    bool may_have_written;
+    uint64_t seek_until_ms; /* 0: it has not had to yet */
+    uint64_t deadline_ms;   /* SERVED and FORWARDED */
+
+    struct runner runner;
+    struct stream_waiter waiter;
+    struct rpc_call call;
+    struct buf bytes;            /* of the order; ANSWERED: of the outcomes */
+    struct stream_answer answer; /* ANSWERED */
+};
+
+static void route(struct asking *q);
+
+static uint64_t now_ms(const struct asking *q)
+{
+    return env_now_ms(q->owner->context->env);
+}
+
+/* ---- the end ---- */
+
+static void forget(struct asking *q)
+{
+    list_remove(&q->link);
+    attempt_close(&q->runner.part.attempt);
+    buf_close(&q->bytes);
+    free(q);
+}
+
+static void tell(struct asking *q, const struct stream_answer *answer)
+{
+    list_remove(&q->link);
+    q->request->done(q->request, answer);
+    forget(q);
+}
+
+static void tell_later(struct rpc_call *call, UNUSED const struct rpc_reply *reply)
+{
+    struct asking *q = CONTAINER_OF(call, struct asking, call);
+
+    tell(q, &q->answer);
+}
+
+static void finish(struct asking *q, const struct stream_answer *answer)
+{
+    q->state = ANSWERED;
+    q->answer = *answer;
+    if (q->submitting) {
+        buf_clear(&q->bytes);
+        buf_put_bytes(&q->bytes, answer->outcomes.p, cursor_left(&answer->outcomes));
+        q->answer.outcomes = cursor_of(q->bytes.data, q->bytes.len);
+        q->may_have_written =
+            buf_check(&q->bytes, "the answer", &q->answer.error) != 0 || q->may_have_written;
+    }
+    if (q->answer.error.code == Q_NOT_LEADER) {
+        error_set(&q->answer.error, Q_NO_LEADER, "leader not found");
+    }
+    if (q->may_have_written) {
+        stream_answer_doubt(&q->answer.error);
+    }
+    if (q->submitting) {
+        q->call.done = tell_later;
+        rpc_end(q->owner->context->rpc, &q->call, NULL);
+    } else {
+        tell(q, &q->answer);
+    }
+}
+
+static void fail(struct asking *q, const struct error *why)
+{
+    finish(q, &(struct stream_answer){.error = *why});
+}
+
+/* ---- the way ---- */
+
+static void seek(struct asking *q, const struct error *why)
+{
+    const struct context *c = q->owner->context;
+    uint64_t patience = (uint64_t)SEEK_ELECTIONS * c->config->election_ms,
+             timeout = q->request->order.timeout_ms;
+
+    q->seek_until_ms =
+        q->seek_until_ms != 0 ? q->seek_until_ms : now_ms(q) + (patience < timeout ? patience : timeout);
+    if (now_ms(q) >= q->seek_until_ms || context_ends(c)) {
+        fail(q, why);
+    } else {
+        q->state = SEEKING;
+    }
+}
+
+static void on_run(struct runner *runner, const struct stream_answer *answer)
+{
+    finish(CONTAINER_OF(runner, struct asking, runner), answer);
+}
+
+static bool is_abandoned(const struct asking *q)
+{
+    return q->request->abandoned != NULL && q->request->abandoned(q->request);
+}
+
+static bool runner_is_abandoned(const struct runner *runner)
+{
+    return is_abandoned(CONTAINER_OF(runner, const struct asking, runner));
+}
+
+static void run_here(struct asking *q)
+{
+    struct context *c = q->owner->context;
+
+    q->state = HERE;
+    q->runner.spill = q->request->spill;
+    q->runner.done = on_run;
+    q->runner.abandoned = runner_is_abandoned;
+    attempt_init(&q->runner.part.attempt, c, &q->request->order, &q->summary,
+                 c->config->result_max + (q->runner.spill != NULL ? RESULT_ROW_MAX : 0));
+    runner_start(&q->runner);
+}
+
+/* Whether it may write without a further request: within an open transaction only a COMMIT does. */
+static bool may_write(const struct asking *q)
+{
+    return q->summary.commits || q->summary.count > 1 || q->request->order.stream.phase != STREAM_OPEN;
+}
+
+static void on_reply(struct asking *q, const struct rpc_reply *reply)
+{
+    enum error_code code = reply->error.code;
+    struct stream_answer answer;
+
+    stream_answer_get(reply, &answer);
+    /* The leader's own errors say whether it has written; those of the way there and back do not. */
+    if (may_write(q) && code != Q_OK &&
+        (code == Q_UNKNOWN || (q->state == FORWARDED && code != Q_NOT_LEADER))) {
+        q->may_have_written = true;
+    }
+    if (code == Q_UNKNOWN && !may_write(q)) {
+        error_set(&answer.error, Q_NO_LEADER, "leader not found");
+    }
+    if (code == Q_NOT_LEADER || code == Q_NO_LEADER || code == Q_UNKNOWN || code == Q_CLOSED) {
+        seek(q, &answer.error);
+    } else {
+        finish(q, &answer);
+    }
+}
+
+static void on_served(struct stream_waiter *waiter, const struct rpc_reply *reply)
+{
+    on_reply(CONTAINER_OF(waiter, struct asking, waiter), reply);
+}
+
+static void on_forwarded(struct rpc_call *call, const struct rpc_reply *reply)
+{
+    on_reply(CONTAINER_OF(call, struct asking, call), reply);
+}
+
+/* It may wait for the turn, run, and commit. */
+static void send_to_leader(struct asking *q, uint64_t leader)
+{
+    static const struct error not_found = {Q_NO_LEADER, "leader not found"};
+    struct context *c = q->owner->context;
+    struct error e;
+
+    if (q->bytes.len == 0) {
+        stream_order_put(&q->bytes, &q->request->order);
+    }
+    if (buf_check(&q->bytes, "a request with an open transaction", &e)) {
+        fail(q, &e);
+        return;
+    }
+    q->deadline_ms = now_ms(q) + 2 * (q->request->order.timeout_ms + transactions_timeout_ms(c));
+    if (leader == c->id) {
+        q->state = SERVED;
+        q->waiter.done = on_served;
+        stream_server_ask(&q->owner->server, cursor_of(q->bytes.data, q->bytes.len), &q->waiter);
+        return;
+    }
+    q->state = FORWARDED;
+    q->call = (struct rpc_call){.done = on_forwarded};
+    if (leader == 0 || !rpc_send(c->rpc, leader, RPC_STREAM, 0, q->bytes.data, q->bytes.len, &q->call)) {
+        seek(q, &not_found);
+    }
+}
+
+/* The leader may still have a transaction that only its client takes for FAILED. It is told once, if it is
+ * there. */
+static bool frees_turn(const struct asking *q, uint64_t leader)
+{
+    const struct stream *stream = &q->request->order.stream;
+
+    return stream->phase == STREAM_FAILED && stream->failure == STREAM_LOST && leader != 0 &&
+           q->seek_until_ms == 0;
+}
+
+static void route(struct asking *q)
+{
+    const struct context *c = q->owner->context;
+    uint64_t leader = consensus_leader(c->consensus);
+    struct error e;
+
+    if (requests_check(c, &e)) {
+        fail(q, &e);
+    } else if (rules_next(c) < BATCH_RULES_2) { /* they may only be unknown here */
+        error_set(&e, leader != 0 ? Q_BUSY : Q_NO_LEADER, "%s",
+                  leader != 0 ? STREAM_NEEDS_RELEASE : "leader not found");
+        seek(q, &e);
+    } else if (q->summary.opens || q->request->order.stream.phase == STREAM_OPEN || frees_turn(q, leader)) {
+        send_to_leader(q, leader);
+    } else {
+        run_here(q);
+    }
+}
+
+static void refuse_without_memory(struct rpc_call *call, const struct rpc_reply *reply)
+{
+    struct stream_request *request = CONTAINER_OF(call, struct stream_request, refusal);
+
+    request->done(request, &(struct stream_answer){.error = reply->error});
+}
+
+void streams_submit(struct streams *s, struct stream_request *request)
+{
+    static const struct error no_memory = {Q_NOMEM, "out of memory for a request"};
+    struct asking *q = calloc(1, sizeof *q);
+    struct error e;
+
+    if (q == NULL) {
+        request->refusal.done = refuse_without_memory;
+        rpc_end(s->context->rpc, &request->refusal, &no_memory);
+        return;
+    }
+    q->owner = s;
+    q->request = request;
+    q->submitting = true;
+    buf_init(&q->bytes, STREAM_REQUEST_BYTES_MAX + 64 * 1024);
+    list_push(&s->under_way, &q->link);
+    if (steps_check(request->order.steps, &q->summary, &e)) {
+        fail(q, &e);
+    } else {
+        route(q);
+    }
+    q->submitting = false;
+}
+
+/* ---- time ---- */
+
+static void give_up(struct asking *q, const struct error *why)
+{
+    if (q->state == FORWARDED) {
+        rpc_withdraw(q->owner->context->rpc, &q->call);
+        rpc_forget(&q->call);
+    } else if (q->state == SERVED) {
+        stream_server_leave(&q->waiter);
+    }
+    q->may_have_written = q->may_have_written || (q->state != SEEKING && may_write(q));
+    fail(q, why);
+}
+
+/* Calls EACH for those that wait for a leader. Callbacks may end others, and bring new ones. */
+static void walk(struct streams *s, void (*each)(struct asking *q))
+{
+    struct list mine, *link;
+
+    list_take(&mine, &s->under_way);
+    while ((link = list_pop(&mine)) != NULL) {
+        struct asking *q = CONTAINER_OF(link, struct asking, link);
+
+        list_push(&s->under_way, link);
+        if (q->state != HERE && q->state != ANSWERED) {
+            each(q);
+        }
+    }
+}
+
+static void tick(struct asking *q)
+{
+    static const struct error late = {Q_TIMEOUT, "the leader did not answer in time"};
+
+    if (is_abandoned(q) || (q->state != SEEKING && now_ms(q) >= q->deadline_ms)) {
+        give_up(q, &late);
+    } else if (q->state == SEEKING) {
+        route(q);
+    }
+}
+
+void streams_tick(struct streams *s)
+{
+    transactions_poll(&s->transactions);
+    walk(s, tick);
+}
+
+static void close_one(struct asking *q)
+{
+    static const struct error stopping = {Q_CLOSED, "this node is stopping"};
+
+    give_up(q, &stopping);
+}
+
+void streams_give_up(struct streams *s)
+{
+    transactions_poll(&s->transactions);
+    walk(s, close_one);
+}
+
+bool streams_idle(const struct streams *s)
+{
+    return list_empty(&s->under_way) && stream_server_idle(&s->server) && transactions_idle(&s->transactions);
+}
+
+/* ---- life ---- */
+
+void streams_init(struct streams *s)
+{
+    list_init(&s->under_way);
+    s->transactions.context = s->server.context = s->context;
+    s->context->transactions = &s->transactions;
+    transactions_init(&s->transactions);
+    stream_server_init(&s->server);
+}
+
+void streams_close(struct streams *s)
+{
+    if (s->under_way.next == NULL) {
+        return;
+    }
+    while (!list_empty(&s->under_way)) {
+        forget(CONTAINER_OF(s->under_way.next, struct asking, link));
+    }
+    stream_server_close(&s->server);
+    transactions_close(&s->transactions);
+}

@@ -1,0 +1,73 @@
+/* transactions: the open transactions of the leader: their beginning, their time, and their COMMIT.
+ *
+ *     BEGIN ── a majority confirms the leader ── WAITING for the turn ── IDLE <──> RUNNING, on a thread
+ *                                                                         |           `── COMMITTING ── end
+ *                                                                         `── the server ends it: FAILED
+ *
+ * One that only reads needs no turn. A transaction lives in one term of one leader, and its COMMIT goes into
+ * that leader's log or none. So a leader that does not have it, and finds no answer of its COMMIT
+ * (attempt.h), knows that it is rolled back.
+ *
+ * Threads: loop only; statements run on ENV_TRANSACTION, those of a transaction that only reads on
+ * ENV_READER. */
+#ifndef QUORATE_CLUSTER_STREAMS_TRANSACTIONS_H
+#define QUORATE_CLUSTER_STREAMS_TRANSACTIONS_H
+
+#include "base/metrics.h"
+#include "cluster/streams/attempt.h"
+
+enum {
+    TRANSACTIONS_READING_MAX = 32, /* that only read, at once */
+    TRANSACTIONS_FAILURES_KEPT = 256,
+    TRANSACTIONS_COUNTERS = 4,
+};
+
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+struct transactions {
+    struct context *context;
+
+    /* Private. */
+    struct list all;
+    uint64_t numbers; /* that were given out */
+    unsigned reading;
+    struct {
+        uint64_t number;
+        enum stream_failure failure;
+    } failed[TRANSACTIONS_FAILURES_KEPT]; /* by their number */
+    struct metric counters[TRANSACTIONS_COUNTERS];
+};
+
+void transactions_init(struct transactions *ts);
+/* Those that wait get no callback. Idle, or the world has crashed. */
+void transactions_close(struct transactions *ts);
+
+/* The part of an attempt that belongs to one transaction. The caller fills the first part. */
+struct transaction_part {
+    struct attempt attempt;
+    /* FAILED NULL: the steps have ended, or the transaction has; else the attempt has failed as a whole, and
+     * the transaction is gone. It may come inside transactions_run(). */
+    void (*done)(struct transaction_part *, const struct error *failed);
+
+    /* Private. */
+    struct transactions *owner;
+    struct led_transaction *transaction;
+    uint64_t term;      /* in which it came */
+    uint32_t key_step;  /* of its COMMIT's key */
+    size_t outcomes_at; /* where its own begin */
+};
+
+/* Runs the next steps of PART: its stream is OPEN, or the next step is a BEGIN or a SAVEPOINT. */
+void transactions_run(struct transactions *ts, struct transaction_part *part);
+/* Nobody waits for PART any more: if it waits for the turn, it ends now, with Q_TIMEOUT. */
+void transactions_abandon(struct transaction_part *part);
+/* The client of this stream has lost its way: its transaction is FAILED. */
+void transactions_break(struct transactions *ts, const struct stream_order *order);
+
+/* About every 50 ms: ends those whose time or term is over. */
+void transactions_poll(struct transactions *ts);
+/* There is none, and nothing is on a thread. */
+bool transactions_idle(const struct transactions *ts);
+/* How long a transaction may be open. */
+uint64_t transactions_timeout_ms(const struct context *c);
+
+#endif

@@ -1,0 +1,66 @@
+#include "storage/sql/stream_settings.h"
+
+#include <stdio.h>
+
+#include "base/object.h"
+#include "storage/functions/functions.h"
+#include "storage/sqlite/statement.h"
+
+static const struct {
+    enum stream_flags flag;
+    const char *name;
+} pragmas[] = {
+    {STREAM_DEFER_FOREIGN_KEYS, "defer_foreign_keys"},
+    {STREAM_LEGACY_ALTER_TABLE, "legacy_alter_table"},
+    {STREAM_RECURSIVE_TRIGGERS, "recursive_triggers"},
+};
+
+void stream_settings_init(struct stream_settings *s, sqlite3 *db, bool enforces)
+{
+    *s = (struct stream_settings){.db = db, .enforces = enforces};
+}
+
+bool stream_settings_enforce(unsigned flags, bool enforces)
+{
+    return (flags & STREAM_FOREIGN_KEYS_ON) != 0 || (enforces && (flags & STREAM_FOREIGN_KEYS_OFF) == 0);
+}
+
+int stream_settings_use(struct stream_settings *s, unsigned flags, struct error *e)
+{
+    if (flags == s->in_force) {
+        return 0;
+    }
+    for (size_t i = 0; i < sizeof pragmas / sizeof pragmas[0]; i++) {
+        char sql[40];
+
+        if (((flags ^ s->in_force) & pragmas[i].flag) != 0) {
+            snprintf(sql, sizeof sql, "PRAGMA %s = %d", pragmas[i].name, (flags & pragmas[i].flag) != 0);
+            if (statement_once(s->db, sql, e)) {
+                s->in_force |= flags; /* some may be on: a call with 0 turns them off */
+                return (int)e->code;
+            }
+        }
+    }
+    /* The PRAGMA does nothing inside a transaction. */
+    sqlite3_db_config(s->db, SQLITE_DBCONFIG_ENABLE_FKEY, stream_settings_enforce(flags, s->enforces), NULL);
+    s->in_force = flags;
+    return 0;
+}
+
+void stream_settings_rolled_back(struct stream_settings *s)
+{
+    s->in_force &= ~(unsigned)STREAM_DEFER_FOREIGN_KEYS;
+}
+
+static void sql_counter(sqlite3_context *context, UNUSED int n, UNUSED sqlite3_value **arguments)
+{
+    sqlite3_result_int64(context, *(const int64_t *)sqlite3_user_data(context));
+}
+
+int stream_settings_attach_reader(sqlite3 *db, struct command_counters *counters, struct error *e)
+{
+    const struct sql_function replaced[] = {{"changes", 0, sql_counter, &counters->changes, 0},
+                                            {"total_changes", 0, sql_counter, &counters->total_changes, 0}};
+
+    return function_list_add(db, replaced, 2, SQLITE_UTF8 | SQLITE_INNOCUOUS, e);
+}
