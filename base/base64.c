@@ -55,3 +55,22 @@ bool base64_put_decoded(struct buf *b, const char *p, size_t n)
     }
     return true;
 }
+
+void base64_put_unpadded(struct buf *b, const void *p, size_t n)
+{
+    base64_put(b, p, n);
+    b->len -= b->failed == Q_OK ? (3 - n % 3) % 3 : 0;
+}
+
+bool base64_put_decoded_unpadded(struct buf *b, const char *p, size_t n)
+{
+    size_t whole = n - n % 4;
+    char last[4] = {'=', '=', '=', '='};
+
+    if (whole == n) {
+        return base64_put_decoded(b, p, n);
+    }
+    memcpy(last, p + whole, n - whole);
+    return memchr(p, '=', n) == NULL && base64_put_decoded(b, p, whole) &&
+           base64_put_decoded(b, last, sizeof last);
+}

@@ -11,4 +11,8 @@ void base64_put(struct buf *b, const void *p, size_t n);
  * cursors for it. */
 bool base64_put_decoded(struct buf *b, const char *p, size_t n);
 
+/* The same two without the padding; the second accepts it, too. */
+void base64_put_unpadded(struct buf *b, const void *p, size_t n);
+bool base64_put_decoded_unpadded(struct buf *b, const char *p, size_t n);
+
 #endif

@@ -19,6 +19,18 @@
 #define ALLOW_METHODS "Access-Control-Allow-Methods"
 #define ALLOW_HEADERS "Access-Control-Allow-Headers"
 
+static const struct metric counters[API_METRICS] = {
+    [API_HRANA_PIPELINES] = {.name = "quorate_hrana_requests_total",
+                             .labels = "route=\"pipeline\"",
+                             .help = "HTTP requests in the protocol of libSQL."},
+    [API_HRANA_CURSORS] = {.name = "quorate_hrana_requests_total",
+                           .labels = "route=\"cursor\"",
+                           .help = "HTTP requests in the protocol of libSQL."},
+    [API_HRANA_FAILED] = {.name = "quorate_hrana_requests_failed_total",
+                          .help = "Requests in the protocol of libSQL that failed as a whole, which ends the "
+                                  "stream in most clients."},
+};
+
 static uint64_t value_or(uint64_t given, uint64_t otherwise)
 {
     return given != 0 ? given : otherwise;
@@ -59,6 +71,8 @@ int service_new(const struct api_config *config, struct api **ret_api, struct er
         free(api);
         return rv == Q_NOMEM ? error_set(e, Q_NOMEM, "out of memory for the HTTP API") : rv;
     }
+    memcpy(api->metrics, counters, sizeof counters);
+    metrics_register(config->metrics, api->metrics, API_METRICS);
     *ret_api = api;
     return 0;
 }
@@ -102,7 +116,8 @@ struct large_body {
 /* Whether R is for an endpoint that takes bodies that are too large for memory. */
 static bool takes_large(const struct http_request *r)
 {
-    static const char *const paths[] = {"/db/execute", "/db/query", "/db/request", "/v1/kv/", "/v1/call/"};
+    static const char *const paths[] = {"/db/execute", "/db/query", "/db/request", "/v1/kv/",
+                                        "/v1/call/",   "/v2/",      "/v3/"};
 
     for (unsigned i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         if (strncmp(http_path(r), paths[i], strlen(paths[i])) == 0) {

@@ -345,7 +345,9 @@ void admission_deny(void *ctx, struct http_request *r, enum http_admission why)
             return;
         }
         http_set_header(r, "WWW-Authenticate", CHALLENGE);
-        if (script || strncmp(http_path(r), "/v1/", 4) == 0) {
+        if (api_is_hrana(r)) {
+            api_respond_hrana_error(r, 401, &e);
+        } else if (script || strncmp(http_path(r), "/v1/", 4) == 0) {
             api_respond_error(r, 401, e.text);
         } else if (account != NULL) {
             http_respond_text(r, 401, e.text);

@@ -49,6 +49,8 @@ struct api_config {
     unsigned waiting_max;      /* reads that wait for a change; 0: WAITING_MAX (waiting.h) */
 };
 
+enum api_metric { API_HRANA_PIPELINES, API_HRANA_CURSORS, API_HRANA_FAILED, API_METRICS };
+
 /* For the endpoints of this folder; others only pass it on. */
 struct api {
     struct api_config config;
@@ -68,6 +70,7 @@ struct api {
     char why[200];            /* of the last refusal in service_sink() */
     struct waiting *waiting;  /* reads that wait for a change */
     struct login *login;      /* NULL: there are no accounts */
+    struct metric metrics[API_METRICS];
     /* Of overflow.h: */
     char dir[REPLICA_DIR_MAX];                  /* the node's */
     _Atomic uint64_t overflows;                 /* files that were named */
@@ -90,6 +93,12 @@ const struct replica_member *api_member(const struct replica_status *status, uin
 bool api_redirect(struct api *api, struct http_request *r);
 /* Answers with {"error":TEXT}. */
 void api_respond_error(struct http_request *r, int status, const char *text);
+/* Whether R's path is one of Hrana. */
+bool api_is_hrana(const struct http_request *r);
+/* Answers with an error as the clients of Hrana read it. */
+void api_respond_hrana_error(struct http_request *r, int status, const struct error *why);
+/* If R asks for a WebSocket: answers what to use instead, and returns true. */
+bool api_refuse_websocket(struct http_request *r);
 /* Begins an answer in BODY, with J in an open object; R says whether it is indented. */
 void api_begin_json(const struct http_request *r, struct buf *body, struct json *j);
 /* Ends the object and answers with what J has written. */
@@ -99,5 +108,7 @@ void api_respond_json(struct http_request *r, int status, struct json *j);
 bool api_read_name(const struct http_request *r, const char *prefix, size_t max, char *ret_name);
 
 #define API_JSON "application/json; charset=utf-8"
+/* @libsql/client shows the message of an error only with exactly this type. */
+#define API_HRANA_JSON "application/json"
 
 #endif

@@ -618,29 +618,39 @@ static bool is_abandoned(const struct replica_request *request)
     return http_client_left(CONTAINER_OF(request, const struct exchange, request)->http);
 }
 
+int exchange_read_key(const struct http_request *r, const char **ret_key, struct error *e)
+{
+    const char *key = http_header(r, "Idempotency-Key");
+
+    *ret_key = key;
+    return key != NULL && (key[0] == '\0' || strlen(key) > IDEMPOTENCY_KEY_MAX)
+               ? error_set(e, Q_INVALID, "Idempotency-Key has 1 to %d bytes, this one has %zu",
+                           IDEMPOTENCY_KEY_MAX, strlen(key))
+               : 0;
+}
+
 /* The key counts for this method and path. */
 static int add_key(struct exchange *x, struct error *e)
 {
-    const char *key = http_header(x->http, "Idempotency-Key");
+    const char *key;
     enum http_method method = http_method(x->http);
     struct buf *same = x->same.len > 0 ? &x->same : &x->command;
     struct command keyed;
     char *scope = NULL;
 
-    if (key == NULL || x->unkeyed || method == HTTP_METHOD_GET || method == HTTP_METHOD_HEAD) {
+    if (x->unkeyed || method == HTTP_METHOD_GET || method == HTTP_METHOD_HEAD) {
         return 0;
     }
-    size_t n = strlen(key);
-    if (n == 0 || n > IDEMPOTENCY_KEY_MAX) {
-        return error_set(e, Q_INVALID, "Idempotency-Key has 1 to %d bytes, this one has %zu",
-                         IDEMPOTENCY_KEY_MAX, n);
+    int rv = exchange_read_key(x->http, &key, e);
+    if (rv != 0 || key == NULL) {
+        return rv;
     }
     if (asprintf(&scope, "%s %s", http_method_name(x->http), http_path(x->http)) < 0) {
         return error_set(e, Q_NOMEM, "out of memory for an idempotency key");
     }
-    command_add_key(same, scope, key, n, x->only_rows);
+    command_add_key(same, scope, key, strlen(key), x->only_rows);
     free(scope);
-    int rv = buf_check(same, "the command", e);
+    rv = buf_check(same, "the command", e);
     if (rv == 0 && same == &x->same && (rv = command_decode(same->data, same->len, &keyed, e)) == 0) {
         command_put_key(&x->command, &keyed.key);
     }
@@ -666,15 +676,19 @@ static int add_rights(struct exchange *x, const struct command *command, struct 
     return buf_check(&x->command, "the command", e);
 }
 
-/* For the audit. */
-static void add_sender(struct exchange *x)
+size_t exchange_name_sender(struct api *api, const struct http_request *r,
+                            char ret_sender[COMMAND_SENDER_MAX])
 {
-    char client[COMMAND_SENDER_MAX], sender[COMMAND_SENDER_MAX];
+    char client[COMMAND_SENDER_MAX];
+    struct replica_role role;
 
-    admission_name_client(x->http, client, sizeof client);
-    int n =
-        snprintf(sender, sizeof sender, "%s %s %s", client, http_method_name(x->http), http_path(x->http));
-    command_add_sender(&x->command, sender, n < COMMAND_SENDER_MAX ? (size_t)n : COMMAND_SENDER_MAX - 1);
+    replica_role(api->config.replica, &role);
+    if (!role.audits) {
+        return 0;
+    }
+    admission_name_client(r, client, sizeof client);
+    int n = snprintf(ret_sender, COMMAND_SENDER_MAX, "%s %s %s", client, http_method_name(r), http_path(r));
+    return n < COMMAND_SENDER_MAX ? (size_t)n : COMMAND_SENDER_MAX - 1;
 }
 
 void exchange_submit(struct exchange *x)
@@ -704,11 +718,11 @@ void exchange_submit(struct exchange *x)
         return;
     }
     if ((command.flags & COMMAND_SENT) == 0 && command_takes_key(&x->command)) {
-        struct replica_role role;
+        char sender[COMMAND_SENDER_MAX];
+        size_t n = exchange_name_sender(x->api, x->http, sender);
 
-        replica_role(x->api->config.replica, &role);
-        if (role.audits) {
-            add_sender(x);
+        if (n > 0) {
+            command_add_sender(&x->command, sender, n);
         }
     }
     x->request.command = x->command.data;
@@ -755,6 +769,8 @@ void exchange_refuse_request(struct http_request *r, const struct error *why)
         exchange_respond_error(r, why);
     } else if (strncmp(http_path(r), "/v1/", 4) == 0) {
         api_respond_error(r, exchange_status(why->code), why->text);
+    } else if (api_is_hrana(r)) {
+        api_respond_hrana_error(r, exchange_status(why->code), why);
     } else {
         http_respond_text(r, exchange_status(why->code), why->text);
     }

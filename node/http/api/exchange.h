@@ -123,6 +123,11 @@ bool exchange_fails_match(struct exchange *x, const char *tag);
 int exchange_begin_read(struct exchange *x, struct error *e);
 /* Reads happen at LEVEL, at first READ_LINEARIZABLE; its own timeout is heeded. */
 void exchange_set_level(struct exchange *x, enum read_level level);
+/* The header Idempotency-Key, borrowed from R; NULL: there is none. Q_INVALID. */
+int exchange_read_key(const struct http_request *r, const char **ret_key, struct error *e);
+/* The client and the route of R, for the audit. Returns the length; 0: there is no audit. */
+size_t exchange_name_sender(struct api *api, const struct http_request *r,
+                            char ret_sender[COMMAND_SENDER_MAX]);
 /* Answers {"error":...,"code":...} with the status of the code, for routes that change the cluster. */
 void exchange_respond_error(struct http_request *r, const struct error *why);
 /* Answers with the error as the endpoints of R's path do. */

@@ -142,6 +142,11 @@ bool overflow_open(struct overflow *o, struct api *api, bool exports)
     return true;
 }
 
+bool overflow_has_rows(const struct overflow *o)
+{
+    return o->rows.bytes > 0;
+}
+
 /* ---- JSON ---- */
 
 void overflow_begin(struct overflow *o, struct buf *body)

@@ -44,6 +44,9 @@ bool overflow_open(struct overflow *o, struct api *api, bool exports);
 /* Removes the files, on a thread. O may be used again. */
 void overflow_close(struct overflow *o);
 
+/* Whether SPILL has taken rows. Any thread. */
+bool overflow_has_rows(const struct overflow *o);
+
 /* On a reader, around the rendering of a result into BODY: flush() behind each row moves the beginning of
  * BODY to the file. It may be called without begin(), and with O NULL, and does nothing then. */
 void overflow_begin(struct overflow *o, struct buf *body);

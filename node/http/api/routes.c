@@ -2,6 +2,7 @@
 
 #include "base/object.h"
 #include "node/http/access/accounts.h"
+#include "node/http/api/api.h"
 
 enum {
     GET = 1U << HTTP_METHOD_GET,
@@ -24,8 +25,10 @@ enum {
 
 static void on_root(UNUSED void *ctx, struct http_request *r)
 {
-    http_set_header(r, "Location", "/status");
-    http_respond(r, 302, NULL, NULL);
+    if (!api_refuse_websocket(r)) {
+        http_set_header(r, "Location", "/status");
+        http_respond(r, 302, NULL, NULL);
+    }
 }
 
 /* Path, methods, permissions and handler; then, for docs/reference, what it is for, parameters, body and
@@ -49,6 +52,22 @@ static const struct http_route routes[] = {
      .prefix = true},
     {"/db/sql", POST, RIGHT_QUERY, analyze_api_handle, .help = "the same for several statements",
      "timings pretty", STATEMENTS, "the same", .prefix = true},
+
+    {"/v3/pipeline", POST, RIGHT_QUERY, hrana_api_pipeline,
+     .help = "run requests on a stream of [Hrana](../use/hrana.md); writes need `execute`, too", "timeout",
+     "`{\"baton\":TEXT,\"requests\":[...]}`", "`{\"baton\":TEXT,\"base_url\":null,\"results\":[...]}`",
+     .group = "The protocol of libSQL"},
+    {"/v2/pipeline", POST, RIGHT_QUERY, hrana_api_pipeline, .help = "the same, for clients of version 2",
+     "timeout", "the same", "the same"},
+    {"/v3/cursor", POST, RIGHT_QUERY, hrana_api_cursor, .help = "run a batch on a stream", "timeout",
+     "`{\"baton\":TEXT,\"batch\":{\"steps\":[...]}}`",
+     "lines of JSON: the baton, then the beginning, the rows and the end of each step"},
+    {"/v3", GET, NEEDS_NOTHING, hrana_api_version, .help = "say that the node has version 3", NULL, NULL,
+     "text"},
+    {"/v2", GET, NEEDS_NOTHING, hrana_api_version, .help = "say that the node has version 2", NULL, NULL,
+     "text"},
+    {"/v3-protobuf", GET | POST, NEEDS_NOTHING, hrana_api_protobuf, .help = "say that the node has only JSON",
+     NULL, NULL, "404", .prefix = true},
 
     {"/v1/call/{name}", POST, NEEDS_CALL, call_api_call, .help = "run a procedure as one transaction",
      "dry_run wait redirect" OF_READS OF_ALL,
