@@ -190,6 +190,8 @@ static void run(const uint8_t *p, size_t n)
 static const char *const requests[] = {
     "POST /db/execute?transaction&pretty HTTP/1.1\r\nHost: a\r\nContent-Length: 23\r\n\r\n[\"INSERT INTO "
     "t(a)\", 1]x"
+    "POST /v3/pipeline HTTP/1.1\r\nHost: a\r\nContent-Length: "
+    "40\r\n\r\n{\"requests\":[{\"type\":\"get_autocommit\"}]}",
     "GET /db/query?q=SELECT%201&level=none&timings HTTP/1.1\r\nHost: a\r\n\r\n",
     "POST /db/request?associative&blob_array HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
     "c\r\n[[\"SELECT ?\"\r\n4\r\n,1]]\r\n0\r\nTrailer: x\r\n\r\nGET /metrics HTTP/1.1\r\nHost: a\r\n\r\n",

@@ -9,9 +9,10 @@
 
 enum { PENDING_MAX = 64, RESULT_MAX = 4096, GRACE_MS = 1000 };
 
-/* Something that waits for its answer: one of the four. */
+/* Something that waits for its answer: one of the five. */
 struct pending {
     struct replica_request *request;
+    struct stream_request *stream;
     struct replica_wait *wait;
     struct peer_call *call;
     struct replica_change *change;
@@ -92,7 +93,13 @@ static void run_work(struct env *env, struct env_work *work)
     work->done(work);
 }
 
+static void draw(struct env *env, void *p, size_t n)
+{
+    memset(p, 7, n);
+}
+
 static const struct env_ops ops = {.run = run_work,
+                                   .random = draw,
                                    .now_us = now_us,
                                    .wall_ms = wall_ms,
                                    .timer_new = timer_new,
@@ -117,6 +124,11 @@ void replica_submit(struct replica *r, struct replica_request *request)
 
     FUZZ_CHECK(command_decode(request->command, request->len, &command, NULL) == 0, "a command is checked");
     add_pending()->request = request;
+}
+
+void replica_submit_stream(struct replica *r, struct stream_request *request)
+{
+    add_pending()->stream = request;
 }
 
 void replica_read_tables(struct replica *r, const uint8_t *command, size_t n,
@@ -395,6 +407,8 @@ void http_node_answer(unsigned which)
     choose_error(p.number, &error);
     if (p.request != NULL) {
         answer_request(p.request, &error, p.number + 10);
+    } else if (p.stream != NULL) {
+        p.stream->done(p.stream, &(struct stream_answer){.error = error, .stream = p.stream->order.stream});
     } else if (p.wait != NULL) {
         p.wait->reached(p.wait, error.code != Q_OK ? &error : NULL);
     } else if (p.change != NULL) {

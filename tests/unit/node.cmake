@@ -26,7 +26,7 @@ foreach(test server limits)
     set_tests_properties(node_https_${test} PROPERTIES LABELS unit TIMEOUT 120 ENVIRONMENT WORLD_TLS=1)
 endforeach()
 # These stand on a replica of their own, whose lanes are threads.
-foreach(test cluster call idempotency kv status sql)
+foreach(test cluster call hrana idempotency kv status sql)
     quorate_test(node_http_${test}_api_test LABEL unit
         SOURCES node/http_${test}_api_test.c node/api_world.c node/fake_replica.c ${http_world}
         LINKS quorate_node_http)

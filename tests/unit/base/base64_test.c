@@ -45,3 +45,18 @@ TEST_CASE(what_is_not_base64_is_refused)
         buf_close(&b);
     }
 }
+
+TEST_CASE(the_padding_may_be_left_out_only_at_the_end)
+{
+    struct buf b = {.max = 100};
+
+    base64_put_unpadded(&b, "f", 1);
+    assert_true(base64_put_decoded_unpadded(&b, "Zm9vYmE", 7));
+    assert_true(base64_put_decoded_unpadded(&b, "Zg==", 4));
+    assert_int_equal(b.len, 8);
+    assert_memory_equal(b.data, "Zgfoobaf", 8);
+
+    assert_false(base64_put_decoded_unpadded(&b, "Zg==Zg", 6));
+    assert_false(base64_put_decoded_unpadded(&b, "Zm9vY", 5));
+    buf_close(&b);
+}

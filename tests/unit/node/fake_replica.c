@@ -179,6 +179,7 @@ struct job {
     struct list link; /* while it is held */
     struct replica *replica;
     struct replica_request *request;
+    struct stream_request *stream;
     struct replica_wait *wait;
     struct peer_call *call;
     struct replica_take *take;
@@ -320,6 +321,8 @@ static void on_loop(uv_work_t *work, int status)
         job->loan->ready(job->loan, NULL);
     } else if (job->dump != NULL) {
         job->dump->done(job->dump, job->dump->error.code != Q_OK ? &job->dump->error : NULL);
+    } else if (job->stream != NULL) {
+        job->stream->done(job->stream, &(struct stream_answer){.error = job->replica->fail});
     } else if (job->vacuums) {
         end_vacuums(job->replica);
     } else if (job->check != NULL) {
@@ -397,6 +400,16 @@ void replica_submit(struct replica *r, struct replica_request *request)
     job->request = request;
     job->answer.error = r->fail;
     job->answer.served_by = r->served_by != 0 ? r->served_by : r->status.id;
+    start(job);
+}
+
+/* It only fails: streams are tested on real nodes. */
+void replica_submit_stream(struct replica *r, struct stream_request *request)
+{
+    struct job *job = new_job(r);
+
+    assert_int_not_equal(r->fail.code, Q_OK);
+    job->stream = request;
     start(job);
 }
 

@@ -13,13 +13,14 @@
 static const struct {
     const char *needs, *routes;
 } design[] = {
-    {"", "GET /healthz, GET /"},
+    {"", "GET /healthz, GET /, GET /v2, GET /v3, GET /v3-protobuf"},
     {"ready", "GET /readyz"},
     {"status", "GET /status, GET /nodes, GET /metrics, GET /debug/vars, GET /v1/cluster/members, "
                "GET /v1/cluster/overview, GET /v1/events"},
     {"query", "GET /db/query, POST /db/query, GET /db/sql, POST /db/sql, GET /v1/kv/{namespace}/{key}, "
               "GET /v1/kv/{namespace}, GET /v1/kv/, GET /v1/blobs/{name}, GET /v1/blobs, GET /v1/procedures, "
-              "GET /v1/procedures/{name}, GET /v1/changes/{table}"},
+              "GET /v1/procedures/{name}, GET /v1/changes/{table}, POST /v2/pipeline, POST /v3/pipeline, "
+              "POST /v3/cursor"},
     {"execute", "POST /db/execute, PUT /v1/kv/{namespace}/{key}, PATCH /v1/kv/{namespace}/{key}, "
                 "DELETE /v1/kv/{namespace}/{key}, POST /v1/kv/{namespace}, PUT /v1/blobs/{name}, "
                 "DELETE /v1/blobs/{name}"},
