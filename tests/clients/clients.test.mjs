@@ -1,0 +1,155 @@
+// @libsql/client, Drizzle and Kysely against three nodes: QUORATE_ENDPOINT has their URLs, CLUSTER their directory. The last test kills one.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdirSync, writeFileSync } from "node:fs";
+import test from "node:test";
+import { createClient } from "@libsql/client";
+import { openHttp } from "@libsql/hrana-client";
+import { LibsqlDialect } from "@libsql/kysely-libsql";
+import { eq, sql } from "drizzle-orm";
+import { drizzle } from "drizzle-orm/libsql";
+import { migrate } from "drizzle-orm/libsql/migrator";
+import { integer, sqliteTable, text } from "drizzle-orm/sqlite-core";
+import { Kysely, Migrator } from "kysely";
+
+const urls = process.env.QUORATE_ENDPOINT.split(",");
+const clients = urls.map((url) => createClient({ url, intMode: "bigint" }));
+const [client, other] = clients;
+const column = async (from, query) => (await from.execute(query)).rows.map((row) => row[0]);
+
+async function newTable(name) {
+  await client.execute(`CREATE TABLE ${name} (x UNIQUE)`);
+  return (x) => ({ sql: `INSERT INTO ${name} VALUES (?)`, args: [x] });
+}
+
+test("execute returns exact values, counts and codes", async () => {
+  const insert = await newTable("single");
+  const values = [null, -(2n ** 63n), 0.1, "a\0é😀", new Uint8Array([0, 255]).buffer];
+  for (const [i, value] of values.entries()) {
+    const done = await clients[i % 3].execute(insert(value));
+    assert.deepEqual([done.rowsAffected, done.lastInsertRowid], [1, BigInt(i + 1)]);
+  }
+  assert.deepEqual(await column(other, "SELECT x FROM single ORDER BY rowid"), values);
+  assert.deepEqual(await column(other, { sql: "SELECT 1e999 * :sign", args: { sign: -1 } }), [-Infinity]);
+  await assert.rejects(client.execute(insert(0.1)), { code: "SQLITE_CONSTRAINT" });
+});
+
+test("a batch is done whole or not at all", async () => {
+  const insert = await newTable("batched");
+  await assert.rejects(client.batch([insert(1n), insert(2n), insert(1n)], "write"), { code: "SQLITE_CONSTRAINT", statementIndex: 2 });
+  const done = await other.batch([insert(3n), insert(4n), "SELECT count(*) FROM batched"]);
+  assert.equal(done[2].rows[0][0], 2n);
+  await assert.rejects(client.batch([insert(5n)], "read"), { code: "SQLITE_READONLY" });
+  await client.executeMultiple("INSERT INTO batched VALUES (6); DELETE FROM batched WHERE x = 3;");
+  assert.deepEqual(await column(client, "SELECT x FROM batched ORDER BY x"), [4n, 6n]);
+});
+
+test("a transaction sees its writes, and others only after the commit", async () => {
+  const insert = await newTable("open");
+  for (const [i, end] of ["rollback", "close", "commit"].entries()) {
+    const tx = await clients[i].transaction("write");
+    await tx.execute(insert(end));
+    await assert.rejects(tx.execute(insert(end)), { code: "SQLITE_CONSTRAINT" });
+    assert.deepEqual(await column(tx, "SELECT x FROM open"), [end]);
+    assert.deepEqual(await column(other, "SELECT x FROM open"), []);
+    await tx[end]();
+  }
+  assert.deepEqual(await column(other, "SELECT x FROM open"), ["commit"]);
+});
+
+test("a transaction may have more statements than the client stores", async () => {
+  const tx = await client.transaction("read");
+  for (let i = 0n; i < 35n; i++) {
+    assert.deepEqual(await column(tx, `SELECT ${i} /* ${"€".repeat(4950)} */`), [i]);
+  }
+  await tx.commit();
+});
+
+test("transactions at several nodes lose no update", async () => {
+  await client.batch(["CREATE TABLE counter (n)", "INSERT INTO counter VALUES (0)"]);
+  await Promise.all([...clients, ...clients].map(async (one) => {
+    const tx = await one.transaction("deferred");
+    const [n] = await column(tx, "SELECT n FROM counter");
+    await tx.execute({ sql: "UPDATE counter SET n = ?", args: [n + 1n] });
+    await tx.commit();
+  }));
+  assert.deepEqual(await column(client, "SELECT n FROM counter"), [6n]);
+});
+
+test("migrate rebuilds a table without deleting the rows that refer to it", async () => {
+  await client.executeMultiple(`CREATE TABLE parent (id INTEGER PRIMARY KEY); CREATE TABLE child (id REFERENCES parent ON DELETE CASCADE);
+    INSERT INTO parent VALUES (1); INSERT INTO child VALUES (1);`);
+  await client.migrate(["CREATE TABLE next (id INTEGER PRIMARY KEY, name)", "INSERT INTO next (id) SELECT id FROM parent", "DROP TABLE parent",
+    "ALTER TABLE next RENAME TO parent"]);
+  assert.deepEqual(await column(other, "SELECT id FROM child JOIN parent USING (id) WHERE name IS NULL"), [1n]);
+});
+
+test("a client of version 3 finds JSON, and reads a cursor", async () => {
+  const stream = openHttp(urls[0], undefined, undefined, undefined, 3).openStream();
+  assert.equal(await stream.client().getVersion(), 3);
+  const batch = stream.batch(true);
+  const rows = batch.step().query("VALUES (1), (2)");
+  await batch.execute();
+  assert.deepEqual((await rows).rows.map((row) => row[0]), [1, 2]);
+  assert.deepEqual((await stream.describe("SELECT :a, ?")).paramNames, [":a", undefined]);
+  assert.equal(await stream.getAutocommit(), true);
+});
+
+test("Drizzle migrates once, and runs batches and nested transactions", async () => {
+  mkdirSync("drizzle/meta", { recursive: true });
+  writeFileSync("drizzle/meta/_journal.json", JSON.stringify({ entries: [{ idx: 0, when: 1700000000000, tag: "first", breakpoints: true }] }));
+  writeFileSync("drizzle/first.sql", "CREATE TABLE `pet` (`id` integer PRIMARY KEY AUTOINCREMENT NOT NULL, `name` text);\n" +
+    "--> statement-breakpoint\nCREATE UNIQUE INDEX `pet_name` ON `pet` (`name`);");
+  const pet = sqliteTable("pet", { id: integer().primaryKey(), name: text() });
+  const db = drizzle(urls[1]);
+  await migrate(db, { migrationsFolder: "drizzle" });
+  await migrate(db, { migrationsFolder: "drizzle" });
+
+  const [added, all] = await db.batch([db.insert(pet).values({ name: "Rex" }).returning(), db.select().from(pet)]);
+  assert.deepEqual([added, all], [[{ id: 1, name: "Rex" }], [{ id: 1, name: "Rex" }]]);
+  await db.transaction(async (tx) => {
+    await tx.update(pet).set({ name: "Max" }).where(eq(pet.id, 1));
+    await assert.rejects(tx.transaction(async (inner) => {
+      await inner.insert(pet).values({ name: "Tom" });
+      await inner.insert(pet).values({ name: "Max" });
+    }), (error) => error.cause.code === "SQLITE_CONSTRAINT");
+  });
+  await assert.rejects(db.transaction(async (tx) => {
+    await tx.delete(pet);
+    tx.rollback();
+  }));
+  assert.deepEqual(await db.all(sql`SELECT name FROM pet`), [{ name: "Max" }]);
+});
+
+test("Kysely migrates, finds its tables, and runs transactions", async () => {
+  const db = new Kysely({ dialect: new LibsqlDialect({ url: urls[2] }) });
+  const first = { up: (on) => on.schema.createTable("toy").addColumn("id", "integer", (c) => c.primaryKey()).addColumn("name", "text").execute() };
+  const { error } = await new Migrator({ db, provider: { getMigrations: async () => ({ first }) } }).migrateToLatest();
+  assert.ifError(error);
+  const toy = (await db.introspection.getTables()).find((table) => table.name === "toy");
+  assert.deepEqual(toy.columns.map((c) => c.name), ["id", "name"]);
+
+  const { insertId } = await db.transaction().execute((tx) => tx.insertInto("toy").values({ name: "ball" }).executeTakeFirst());
+  await assert.rejects(db.transaction().execute(async (tx) => {
+    await tx.deleteFrom("toy").execute();
+    throw new Error("changed my mind");
+  }), /changed my mind/);
+  assert.deepEqual({ ...await db.selectFrom("toy").selectAll().executeTakeFirst() }, { id: Number(insertId), name: "ball" });
+});
+
+test("when the leader dies, no half of a transaction is kept, and the other nodes go on", async () => {
+  const insert = await newTable("halves");
+  const { leader, members } = await (await fetch(`${urls[0]}/v1/cluster/members`)).json();
+  const dead = urls.indexOf(members.find((member) => member.id === leader).api_address);
+  const alive = clients[(dead + 1) % 3];
+  const tx = await alive.transaction("write");
+  await tx.execute(insert("first half"));
+
+  execFileSync("quorate", ["local", "kill", String(leader), "--dir", process.env.CLUSTER]);
+
+  await assert.rejects(tx.execute(insert("second half")), { code: "SQLITE_ABORT" });
+  await assert.rejects(tx.commit(), { code: "SQLITE_ABORT" });
+  await assert.rejects(clients[dead].execute("SELECT 1"), /fetch failed/);
+  await alive.execute(insert("later"));
+  assert.deepEqual(await column(alive, "SELECT x FROM halves"), ["later"]);
+});
