@@ -22,7 +22,7 @@ struct client {
 struct sql_load {
     struct processes *nodes;
     struct client client[CLIENTS];
-    atomic_bool stop;
+    atomic_bool stop, paused;
     bool joined;
     atomic_uint_fast64_t acknowledged;
     _Atomic(char *) complaint; /* an answer that nobody may get */
@@ -89,6 +89,10 @@ static void *insert_rows(void *arg)
         http_client_init(&node[i], &c->owner->nodes->node[i].http);
     }
     while (!atomic_load(&c->owner->stop)) {
+        if (atomic_load(&c->owner->paused)) {
+            poll(NULL, 0, REST_MS);
+            continue;
+        }
         enum load_outcome outcome = insert(c, &node[at % nodes], c->outcomes.len, &body);
         buf_put_u8(&c->outcomes, (uint8_t)outcome);
         if (outcome == LOAD_ACKNOWLEDGED) {
@@ -137,6 +141,11 @@ void sql_load_wait(struct sql_load *l, uint64_t more)
             fail_msg("too few rows were acknowledged within %d ms", PROCESSES_WAIT_MS);
         }
     }
+}
+
+void sql_load_pause(struct sql_load *l, bool paused)
+{
+    atomic_store(&l->paused, paused);
 }
 
 void sql_load_stop(struct sql_load *l)

@@ -14,6 +14,8 @@ struct sql_load;
 struct sql_load *sql_load_start(struct processes *nodes);
 /* Waits until so many more rows are acknowledged. */
 void sql_load_wait(struct sql_load *l, uint64_t more);
+/* While PAUSED, the clients begin no further row. */
+void sql_load_pause(struct sql_load *l, bool paused);
 /* Ends the clients; what they remember stays. Twice is fine. */
 void sql_load_stop(struct sql_load *l);
 /* On each node by itself: every acknowledged row once, no refused one, a transaction whole or not at all, and

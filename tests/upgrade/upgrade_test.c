@@ -266,14 +266,16 @@ static void old_and_new_nodes_do_the_same_with_every_statement(void **state)
     scene_finish(&u->scene);
 }
 
-/* Node I is away until the others have dropped what it lacks of the log, and comes back with PROGRAM. */
-static void miss_the_log(struct processes *nodes, unsigned i, const char *program)
+/* Node I is away until the others have dropped what it lacks of the log, and comes back with PROGRAM. Then
+ * ROWS pause: they fill so short a log faster than a snapshot is sent. */
+static void miss_the_log(struct processes *nodes, struct sql_load *rows, unsigned i, const char *program)
 {
     struct deadline deadline = deadline_in(PROCESSES_WAIT_MS);
     struct status before, now;
 
     assert_true(processes_status(nodes, i, &before));
     processes_stop(nodes, i);
+    sql_load_pause(rows, false);
     for (unsigned k = 0; k < nodes->count; k++) {
         while (k != i && (!processes_status(nodes, k, &now) || now.log_first <= before.log_last + SOME)) {
             if (!deadline_wait(&deadline)) {
@@ -281,6 +283,7 @@ static void miss_the_log(struct processes *nodes, unsigned i, const char *progra
             }
         }
     }
+    sql_load_pause(rows, true);
     restart_with(nodes, i, program);
     process_wait_said(&nodes->node[i].process, " installed ", PROCESSES_WAIT_MS);
 }
@@ -294,10 +297,10 @@ static void a_node_that_was_away_gets_a_snapshot_from_nodes_of_the_other_release
     struct processes *nodes = start_old(u, options);
     u->rows = sql_load_start(nodes);
 
-    miss_the_log(nodes, 0, QUORATED);
+    miss_the_log(nodes, u->rows, 0, QUORATED);
     processes_stop(nodes, 1);
     restart_with(nodes, 1, QUORATED);
-    miss_the_log(nodes, 2, OLD_QUORATED);
+    miss_the_log(nodes, u->rows, 2, OLD_QUORATED);
 
     sql_load_stop(u->rows);
     check_settled(nodes);
