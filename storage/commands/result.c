@@ -233,7 +233,9 @@ static void get_columns(struct cursor *c, struct result_sql *item)
 static void get_status(struct cursor *c, struct result_status *status)
 {
     status->code = cursor_u32(c);
-    status->writes = cursor_u8(c) != 0;
+    uint8_t writes = cursor_u8(c);
+    status->writes = writes == 1;
+    c->bad = c->bad || writes > 1;
     status->rows_affected = cursor_u64(c);
     status->counters.last_rowid = (int64_t)cursor_u64(c);
     status->counters.changes = (int64_t)cursor_u64(c);

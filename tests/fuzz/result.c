@@ -48,6 +48,7 @@ static bool put_items(struct buf *b, struct cursor body)
             break;
         }
         case RESULT_EMPTY: result_put_empty(b, item.elapsed_ns); break;
+        case RESULT_STATUS: result_put_status(b, item.elapsed_ns, &item.status); break;
         }
     }
     return !body.bad;

@@ -14,7 +14,7 @@ static struct joining joining[GROUP_MAX]; /* by group_number() */
 static const struct joining *joined;
 
 /* A write that may still be under way; key 0: none. */
-static struct attempt {
+static struct write_attempt {
     struct asker asker;
     struct group_node *node;
     unsigned key;
@@ -72,7 +72,7 @@ void newcomers_begin(uint64_t seed, unsigned founders)
         join_ask_set_rules(ask, BATCH_RULES_MAX);
     }
     for (unsigned i = 0; i < ATTEMPTS; i++) {
-        attempts[i] = (struct attempt){.key = 0};
+        attempts[i] = (struct write_attempt){.key = 0};
         asker_init(&attempts[i].asker);
     }
     memset(acknowledged, 0, sizeof acknowledged);
@@ -349,7 +349,7 @@ static bool attempts_ended(void)
     bool ended = true;
 
     for (unsigned i = 0; i < ATTEMPTS; i++) {
-        struct attempt *a = &attempts[i];
+        struct write_attempt *a = &attempts[i];
         if (a->key != 0 && !a->asker.asking) {
             acknowledged[a->key] = a->asker.code == Q_OK;
             a->key = 0;

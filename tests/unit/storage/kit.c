@@ -373,6 +373,7 @@ static void show_sql(struct buf *out, struct cursor *c)
             buf_printf(out, "error %.*s", (int)cursor_left(&item.text), (const char *)item.text.p);
             break;
         case RESULT_EMPTY: buf_printf(out, "empty"); break;
+        case RESULT_STATUS: buf_printf(out, "status %" PRIu32, item.status.code); break;
         }
     }
 }
