@@ -22,9 +22,10 @@ static const struct tuning {
     {"locking_mode", .instead = "SELECT 'normal' AS locking_mode", .value = "normal"},
     {"secure_delete", .instead = "SELECT 1 AS secure_delete"},
     {"wal_checkpoint", .instead = "SELECT 0 AS busy, 0 AS log, 0 AS checkpointed", .needs_no_value = true},
-    /* SQLite, too, ignores these two in a database that has tables. */
+    /* SQLite, too, ignores these in a database that has tables. */
     {"auto_vacuum", .instead = "PRAGMA auto_vacuum = 0"},
     {"page_size", .instead = "PRAGMA page_size = 4096"},
+    {"encoding", .instead = "PRAGMA encoding = 'UTF-8'", .value = "utf8"},
     /* The authorizer judges what the schema calls, trusted or not. */
     {"trusted_schema", .instead = "PRAGMA trusted_schema = 1"},
 };

@@ -93,6 +93,7 @@ KIT_TEST(tuning_is_answered_as_sqlite_does_and_has_no_effect, kit_open_file)
         {"PRAGMA synchronous = NORMAL", "empty"},
         {"PRAGMA page_size = 8192", "empty"},
         {"PRAGMA auto_vacuum = INCREMENTAL", "empty"},
+        {"PRAGMA encoding = 'utf8'", "empty"},
         {"PRAGMA trusted_schema = OFF", "empty"},
         {"PRAGMA locking_mode = EXCLUSIVE", "error ...not set..."},
         {"PRAGMA journal_mode = WAL DELETE", "error ..."},
