@@ -24,21 +24,20 @@ void base64_put(struct buf *b, const void *bytes, size_t n)
     b->len += len;
 }
 
-static int digit(char c)
-{
-    const char *at = c != 0 ? strchr(letters, c) : NULL;
-    return at != NULL ? (int)(at - letters) : -1;
-}
-
 bool base64_put_decoded(struct buf *b, const char *p, size_t n)
 {
+    uint8_t places[256] = {0}; /* in LETTERS, from 1 */
+
+    for (size_t i = 0; i < sizeof letters - 1; i++) {
+        places[(uint8_t)letters[i]] = (uint8_t)(i + 1);
+    }
     for (size_t i = 0; i < n; i += 4) {
         unsigned bits = 0, pads = 0;
         if (n - i < 4) {
             return false;
         }
         for (size_t k = 0; k < 4; k++) {
-            int d = digit(p[i + k]);
+            int d = places[(uint8_t)p[i + k]] - 1;
             bool pad = p[i + k] == '=' && i + 4 == n && k >= 2;
             if ((d < 0 && !pad) || (d >= 0 && pads > 0)) {
                 return false;
@@ -49,9 +48,8 @@ bool base64_put_decoded(struct buf *b, const char *p, size_t n)
         if ((bits & ((1u << 8 * pads) - 1)) != 0) {
             return false; /* another spelling of the same bytes */
         }
-        for (unsigned k = 0; k < 3 - pads; k++) {
-            buf_put_u8(b, (uint8_t)(bits >> (16 - 8 * k)));
-        }
+        buf_put_bytes(b, (const uint8_t[]){(uint8_t)(bits >> 16), (uint8_t)(bits >> 8), (uint8_t)bits},
+                      3 - pads);
     }
     return true;
 }
