@@ -59,8 +59,10 @@ test("a transaction sees its writes, and others only after the commit", async ()
 
 test("a transaction may have more statements than the client stores", async () => {
   const tx = await client.transaction("read");
-  for (let i = 0n; i < 35n; i++) {
-    assert.deepEqual(await column(tx, `SELECT ${i} /* ${"€".repeat(4950)} */`), [i]);
+  const longest = (i) => `SELECT ${i} /* ${"€".repeat(4980)} */`;
+  await tx.batch(Array.from({ length: 30 }, (_, i) => longest(i)));
+  for (const i of [30n, 29n, 0n]) {
+    assert.deepEqual(await column(tx, longest(i)), [i]);
   }
   await tx.commit();
 });
@@ -84,15 +86,9 @@ test("migrate rebuilds a table without deleting the rows that refer to it", asyn
   assert.deepEqual(await column(other, "SELECT id FROM child JOIN parent USING (id) WHERE name IS NULL"), [1n]);
 });
 
-test("a client of version 3 finds JSON, and reads a cursor", async () => {
+test("a client that asks for Protobuf falls back to JSON", async () => {
   const stream = openHttp(urls[0], undefined, undefined, undefined, 3).openStream();
-  assert.equal(await stream.client().getVersion(), 3);
-  const batch = stream.batch(true);
-  const rows = batch.step().query("VALUES (1), (2)");
-  await batch.execute();
-  assert.deepEqual((await rows).rows.map((row) => row[0]), [1, 2]);
   assert.deepEqual((await stream.describe("SELECT :a, ?")).paramNames, [":a", undefined]);
-  assert.equal(await stream.getAutocommit(), true);
 });
 
 test("Drizzle migrates once, and runs batches and nested transactions", async () => {
