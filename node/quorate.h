@@ -11,10 +11,10 @@
  *     quorate_execute(node, "INSERT INTO t VALUES (?)", &value, 1, &result, &e);
  *     quorate_stop(node);
  *
- * Every function may be called from any thread, also at the same time, but for the functions on one result
- * and on one set of options, and quorate_stop(), which must be the last call on a node. Calls block until
- * they are done or their time is over (struct quorate_call_options). They need 64 KiB of the caller's stack,
- * and neither depend on its locale and floating-point mode nor change them.
+ * Every function may be called from any thread, also at the same time, but for the functions on one result,
+ * one transaction and one set of options, and quorate_stop(), which must be the last call on a node. Calls
+ * block until they are done or their time is over (struct quorate_call_options). They need 64 KiB of the
+ * caller's stack, and neither depend on its locale and floating-point mode nor change them.
  *
  * Errors: functions that can fail return 0 or an enum quorate_code, and explain themselves in *ERROR (which
  * may be NULL). Then what they return by pointer is NULL or 0, unless a function says otherwise. Texts name
@@ -53,7 +53,7 @@ enum quorate_code {
     QUORATE_CONFLICT = 10,   /* a condition does not hold, or a directory or port is in use */
     QUORATE_NO_LEADER = 11,  /* no leader can be reached; nothing was done */
     QUORATE_NOT_LEADER = 12, /* this node does not lead; nothing was done */
-    QUORATE_BUSY = 13,       /* a queue is full; nothing was done */
+    QUORATE_BUSY = 13,       /* a queue is full, or the database is locked; nothing was done */
     QUORATE_TIMEOUT = 14,    /* time ran out; nothing was done, unless the function says otherwise */
     QUORATE_UNKNOWN = 15,    /* the outcome is unknown */
     QUORATE_CLOSED = 16,     /* the node is stopping, has ended by itself, or is another process's */
@@ -280,6 +280,65 @@ uint64_t quorate_result_rows_affected(const struct quorate_result *result);
 /* The log index that the result reflects. */
 uint64_t quorate_result_index(const struct quorate_result *result);
 
+/* An open transaction: several calls with your own logic between them, at any node. It sees its own writes
+ * and no later ones of others. The cluster runs one writing transaction at a time, and other SQL writes wait
+ * for it, also those of the same thread; reads, keys and the stores do not wait. The cluster ends a
+ * transaction that passes the option transaction-turn while others wait, or transaction-timeout or
+ * transaction-bytes.
+ *
+ *     quorate_begin(node, 0, &t, &e);
+ *     quorate_transaction_execute(t, "SELECT money FROM accounts WHERE id = ?", &id, 1, &result, &e);
+ *     quorate_transaction_execute(t, "UPDATE accounts SET money = ? WHERE id = ?", values, 2, NULL, &e);
+ *     quorate_commit(t, &e);
+ *     quorate_transaction_free(t);
+ *
+ * A transaction may change its thread between two calls. After quorate_stop() its calls fail with
+ * QUORATE_CLOSED, and it is still to be freed. */
+struct quorate_transaction;
+
+enum quorate_begin_flags {
+    QUORATE_READ_ONLY = 1, /* it reads one state of the database, and neither waits nor makes others wait */
+    QUORATE_FOREIGN_KEYS_ON =
+        2, /* as PRAGMA foreign_keys before BEGIN; else the option foreign-keys counts */
+    QUORATE_FOREIGN_KEYS_OFF = 4
+};
+
+enum quorate_transaction_state {
+    QUORATE_TRANSACTION_OPEN = 0,
+    QUORATE_TRANSACTION_COMMITTED = 1,
+    QUORATE_TRANSACTION_ROLLED_BACK = 2, /* by quorate_rollback(), or by SQL such as INSERT OR ROLLBACK */
+    QUORATE_TRANSACTION_FAILED =
+        3, /* by a limit, a new leader or a call without an answer: nothing is kept */
+    QUORATE_TRANSACTION_UNKNOWN = 4 /* it may be committed: call quorate_commit() again */
+};
+
+/* FLAGS: 0, or of enum quorate_begin_flags. The transaction is returned: quorate_transaction_free().
+ * QUORATE_BUSY: other transactions took all the time of the call, or not all members run this release. */
+int quorate_begin(struct quorate *node, unsigned flags, struct quorate_transaction **ret_transaction,
+                  struct quorate_error *error);
+/* Runs SQL that reads or writes, with the parameters, result and errors of quorate_execute(). As in SQLite, a
+ * statement that fails leaves the transaction open: those before it stay, and those behind it do not run.
+ * SAVEPOINT, RELEASE and ROLLBACK TO work; COMMIT and ROLLBACK are QUORATE_INVALID, as is any SQL after the
+ * end of the transaction. A transaction that has failed refuses each statement with QUORATE_SQL. */
+int quorate_transaction_execute(struct quorate_transaction *transaction, const char *sql,
+                                const struct quorate_value *parameters, size_t count,
+                                struct quorate_result **ret_result, struct quorate_error *error);
+/* 0: all of the transaction is kept. QUORATE_UNKNOWN: call it again until it returns something else; it
+ * commits at most once. QUORATE_SQL: the transaction has failed, or a deferred foreign key is violated, which
+ * leaves it open. After any other error it has failed, too, unless its state is still UNKNOWN, which happens
+ * only with QUORATE_CLOSED. */
+int quorate_commit(struct quorate_transaction *transaction, struct quorate_error *error);
+/* 0: nothing of the transaction is kept, also if no leader answers; it waits for one for about a second. The
+ * state FAILED stays. QUORATE_INVALID: it is committed; QUORATE_UNKNOWN: it may be. */
+int quorate_rollback(struct quorate_transaction *transaction, struct quorate_error *error);
+/* Rolls back a transaction that has not ended. NULL is fine. */
+void quorate_transaction_free(struct quorate_transaction *transaction);
+/* As the last call has found it. */
+enum quorate_transaction_state quorate_transaction_get_state(const struct quorate_transaction *transaction);
+/* SQLite's extended result code (sqlite.org/rescode.html) of the statement or COMMIT that made the last call
+ * fail, such as 2067 for UNIQUE, or 4 (SQLITE_ABORT) in a transaction that has failed. 0: none did. */
+int quorate_transaction_sqlite_code(const struct quorate_transaction *transaction);
+
 /* Keys live in namespaces (1 to 128 of A-Z a-z 0-9 _ . -); a key is 1 to 4096 bytes. To let a key expire, to
  * patch its value, or to change several keys at once, use the procedures kv.put, kv.patch and so on: with
  * quorate_call(), or by "CALL kv.put(?, ?, ?, NULL, '30s')" with quorate_execute(). */
@@ -315,10 +374,11 @@ int quorate_kv_namespaces(struct quorate *node, enum quorate_level level, struct
  *     struct quorate_call_options options = {.size = sizeof options, .idempotency_key = "order 17"};
  */
 struct quorate_call_options {
-    size_t size;                 /* sizeof(struct quorate_call_options) */
-    const char *idempotency_key; /* as of quorate_idempotency_key(); reads ignore it */
-    uint64_t timeout_ms;         /* as of quorate_limit_calls() */
-    const volatile int *cancel;  /* as well; it must live until the call has ended */
+    size_t size; /* sizeof(struct quorate_call_options) */
+    const char
+        *idempotency_key;       /* as of quorate_idempotency_key(); reads ignore it, transactions refuse it */
+    uint64_t timeout_ms;        /* as of quorate_limit_calls() */
+    const volatile int *cancel; /* as well; it must live until the call has ended */
 };
 
 /* The functions above, with OPTIONS (NULL: the defaults) in place of the limits and the key of the calling
@@ -349,6 +409,14 @@ int quorate_kv_list_with(struct quorate *node, const struct quorate_call_options
                          enum quorate_level level, const char *ns, const void *prefix, size_t prefix_len,
                          const void *after, size_t after_len, size_t limit,
                          struct quorate_result **ret_result, struct quorate_error *error);
+int quorate_begin_with(struct quorate *node, const struct quorate_call_options *options, unsigned flags,
+                       struct quorate_transaction **ret_transaction, struct quorate_error *error);
+int quorate_transaction_execute_with(struct quorate_transaction *transaction,
+                                     const struct quorate_call_options *options, const char *sql,
+                                     const struct quorate_value *parameters, size_t count,
+                                     struct quorate_result **ret_result, struct quorate_error *error);
+int quorate_commit_with(struct quorate_transaction *transaction, const struct quorate_call_options *options,
+                        struct quorate_error *error);
 
 #ifdef __cplusplus
 }

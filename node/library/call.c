@@ -151,22 +151,24 @@ static void command_close(struct call *call)
     free(c->result.bytes);
 }
 
+/* False: out of memory. */
+static bool copy_result(struct call_result *to, const uint8_t *bytes, size_t len, uint64_t index)
+{
+    /* The last text in it is terminated in the additional byte. */
+    *to = (struct call_result){.bytes = malloc(len + 1), .len = len, .index = index};
+    if (to->bytes != NULL && len > 0) {
+        memcpy(to->bytes, bytes, len);
+    }
+    return to->bytes != NULL;
+}
+
 static void command_done(struct replica_request *request, const struct replica_answer *answer)
 {
     struct command_call *c = CONTAINER_OF(request, struct command_call, request);
 
     c->call.error = answer->error;
-    c->result.index = answer->index;
-    if (answer->error.code == Q_OK) {
-        c->result.bytes = malloc(answer->len + 1); /* the last text in it is terminated there */
-        if (c->result.bytes == NULL) {
-            error_set(&c->call.error, Q_NOMEM, "out of memory for the result; the command was done");
-        } else {
-            if (answer->len > 0) {
-                memcpy(c->result.bytes, answer->result, answer->len);
-            }
-            c->result.len = answer->len;
-        }
+    if (answer->error.code == Q_OK && !copy_result(&c->result, answer->result, answer->len, answer->index)) {
+        error_set(&c->call.error, Q_NOMEM, "out of memory for the result; the command was done");
     }
     call_end(&c->call);
 }
@@ -309,11 +311,16 @@ static void add_key(struct buf *command)
     }
 }
 
+int call_check(struct error *e)
+{
+    return call_limits()->invalid != NULL ? error_set(e, Q_INVALID, "%s", call_limits()->invalid) : 0;
+}
+
 int call_run(struct quorate *node, struct buf *command, enum read_level level, struct call_result *ret_result,
              struct error *e)
 {
-    if (call_limits()->invalid != NULL) {
-        return error_set(e, Q_INVALID, "%s", call_limits()->invalid);
+    if (call_check(e) != 0) {
+        return Q_INVALID;
     }
     add_key(command);
     int rv = buf_check(command, "the command", e);
@@ -327,6 +334,96 @@ int call_run(struct quorate *node, struct buf *command, enum read_level level, s
     node_enter(node);
     rv = read_or_run(node, command, level, ret_result, e);
     node_leave(node);
+    return rv;
+}
+
+struct stream_call {
+    struct call call;
+    struct steps steps;
+    struct stream_request request;
+    struct stream stream; /* of the answer */
+    struct call_result result;
+};
+
+static void stream_call_close(struct call *call)
+{
+    struct stream_call *c = CONTAINER_OF(call, struct stream_call, call);
+
+    buf_close(&c->steps.bytes);
+    free(c->result.bytes);
+}
+
+static bool stream_call_is_left(const struct stream_request *request)
+{
+    return atomic_load(&CONTAINER_OF(request, struct stream_call, request)->call.left);
+}
+
+static void stream_call_enter(struct loop_queue_item *visit)
+{
+    struct stream_call *c = CONTAINER_OF(visit, struct stream_call, call.visit);
+
+    c->request.order.steps = cursor_of(c->steps.bytes.data, c->steps.bytes.len);
+    replica_submit_stream(node_replica(c->call.node), &c->request);
+}
+
+/* The caller has left before its transaction began, so nobody else can end it. False: out of memory. */
+static bool roll_back(struct stream_call *c)
+{
+    buf_clear(&c->steps.bytes);
+    steps_add_close(&c->steps);
+    if (c->steps.bytes.failed != Q_OK) {
+        return false;
+    }
+    c->request.order.stream = c->stream;
+    c->request.abandoned = NULL;
+    stream_call_enter(&c->call.visit);
+    return true;
+}
+
+static void stream_call_done(struct stream_request *request, const struct stream_answer *answer)
+{
+    struct stream_call *c = CONTAINER_OF(request, struct stream_call, request);
+    bool answered = answer->error.code == Q_OK;
+
+    c->call.error = answer->error;
+    c->stream = answer->stream;
+    if (answered && request->order.stream.phase == STREAM_AUTOCOMMIT && c->stream.phase == STREAM_OPEN &&
+        stream_call_is_left(request) && roll_back(c)) {
+        return;
+    }
+    if (answered &&
+        !copy_result(&c->result, answer->outcomes.p, cursor_left(&answer->outcomes), answer->index)) {
+        error_set(&c->call.error, c->call.changes ? Q_UNKNOWN : Q_NOMEM, "out of memory for the result");
+    }
+    call_end(&c->call);
+}
+
+int call_stream(struct quorate *node, struct stream *stream, struct steps *steps, bool commits,
+                struct call_result *ret_result, struct error *e)
+{
+    struct stream_call *c = buf_check(&steps->bytes, "the request", e) == 0
+                                ? call_new(sizeof *c, node, stream_call_enter, timeout_ms(node), e)
+                                : NULL;
+
+    if (c == NULL) {
+        buf_close(&steps->bytes);
+        return (int)e->code;
+    }
+    c->call.close = stream_call_close;
+    c->call.changes = commits;
+    c->steps = *steps;
+    buf_init(&steps->bytes, 0);
+    c->request = (struct stream_request){
+        .order = {.stream = *stream, .level = READ_LINEARIZABLE, .timeout_ms = timeout_ms(node)},
+        .done = stream_call_done,
+        .abandoned = stream_call_is_left};
+    int rv = call_wait(&c->call, e);
+    if (rv == 0) {
+        *stream = c->stream;
+        *ret_result = c->result;
+        c->result.bytes = NULL;
+    }
+    release(&c->call);
     return rv;
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "cluster/requests/request.h"
+#include "cluster/streams/stream_request.h"
 #include "node/library/call_limits.h"
 #include "node/node.h"
 
@@ -17,10 +18,18 @@ struct call_result {
     uint64_t index;
 };
 
+/* Errors: Q_INVALID, the options of the thread's call are wrong. */
+int call_check(struct error *e);
+
 /* Any thread but the loop. The bytes of COMMAND are taken. Errors: those of replica_answer; Q_CLOSED; and of
  * a call that was left: Q_TIMEOUT, or Q_UNKNOWN if it may change something. */
 int call_run(struct quorate *node, struct buf *command, enum read_level level, struct call_result *ret_result,
              struct error *e);
+/* One request of STREAM, which after success is ready for the next. The bytes of STEPS are taken. The result
+ * has their outcomes (storage/streams/outcome.h). Errors: those of stream_answer; Q_CLOSED; and of a call
+ * that was left: Q_TIMEOUT, or Q_UNKNOWN if it COMMITS. */
+int call_stream(struct quorate *node, struct stream *stream, struct steps *steps, bool commits,
+                struct call_result *ret_result, struct error *e);
 /* Runs MAIN in the state of a node's thread (thread_state.h), and waits for it: on the calling thread if that
  * has STACK_BYTES left, else on a new one. Errors: Q_IO, Q_NOMEM if there is no thread. */
 int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct error *e);

@@ -37,6 +37,18 @@ static struct call_limits use(const struct quorate_call_options *options)
     return before;
 }
 
+/* The same for a call of a transaction. A key would not prevent that the transaction is done twice. */
+static struct call_limits use_without_key(const struct quorate_call_options *options)
+{
+    struct call_limits before = use(options);
+
+    if (call_limits()->key[0] != '\0') {
+        call_limits()->invalid =
+            "an open transaction takes no idempotency key: after QUORATE_UNKNOWN call quorate_commit() again";
+    }
+    return before;
+}
+
 static int restore(const struct call_limits *before, int rv)
 {
     *call_limits() = *before;
@@ -107,4 +119,28 @@ int quorate_kv_list_with(struct quorate *node, const struct quorate_call_options
     struct call_limits before = use(options);
     return restore(&before, quorate_kv_list(node, level, ns, prefix, prefix_len, after, after_len, limit,
                                             ret_result, error));
+}
+
+int quorate_begin_with(struct quorate *node, const struct quorate_call_options *options, unsigned flags,
+                       struct quorate_transaction **ret_transaction, struct quorate_error *error)
+{
+    struct call_limits before = use_without_key(options);
+    return restore(&before, quorate_begin(node, flags, ret_transaction, error));
+}
+
+int quorate_transaction_execute_with(struct quorate_transaction *transaction,
+                                     const struct quorate_call_options *options, const char *sql,
+                                     const struct quorate_value *parameters, size_t count,
+                                     struct quorate_result **ret_result, struct quorate_error *error)
+{
+    struct call_limits before = use_without_key(options);
+    return restore(&before,
+                   quorate_transaction_execute(transaction, sql, parameters, count, ret_result, error));
+}
+
+int quorate_commit_with(struct quorate_transaction *transaction, const struct quorate_call_options *options,
+                        struct quorate_error *error)
+{
+    struct call_limits before = use_without_key(options);
+    return restore(&before, quorate_commit(transaction, error));
 }

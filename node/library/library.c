@@ -1,5 +1,5 @@
 /* The functions of quorate.h: commands out of arguments, and results taken apart. */
-#include "node/quorate.h"
+#include "node/library/library.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -9,7 +9,6 @@
 #include "cluster/disk/vacuum.h"
 #include "node/env/net/address.h"
 #include "node/http/data/call_sql.h"
-#include "node/library/call.h"
 #include "node/node.h"
 #include "node/version.h"
 #include "storage/commands/command.h"
@@ -53,7 +52,7 @@ SAME_CODE(QUORATE_MEMBER_REPLACE, REPLICA_REPLACE);
 _Static_assert(sizeof((struct quorate_error *)0)->text == ERROR_TEXT_MAX,
                "the public text is the internal one");
 
-static int report(struct quorate_error *to, int rv, const struct error *e)
+int library_report(struct quorate_error *to, int rv, const struct error *e)
 {
     if (rv != 0 && to != NULL) {
         to->code = (enum quorate_code)e->code;
@@ -159,19 +158,19 @@ int quorate_options_set(struct quorate_options *options, const char *name, const
     int rv;
 
     if (name == NULL || value == NULL) {
-        return report(error, error_set(&e, Q_INVALID, "an option needs a name and a value"), &e);
+        return library_report(error, error_set(&e, Q_INVALID, "an option needs a name and a value"), &e);
     }
     rv = options_set(&options->options, name, value, FROM_FLAG, &e);
     if (rv == 0 && strcmp(name, "config") == 0 && value[0] != '\0') {
         rv = options_file(&options->options, value, &e); /* as quorated does */
     }
-    return report(error, rv, &e);
+    return library_report(error, rv, &e);
 }
 
 int quorate_options_file(struct quorate_options *options, const char *path, struct quorate_error *error)
 {
     struct error e;
-    return report(error, options_file(&options->options, path, &e), &e);
+    return library_report(error, options_file(&options->options, path, &e), &e);
 }
 
 void quorate_options_on_log(struct quorate_options *options, void (*log)(void *ctx, const char *line),
@@ -195,7 +194,7 @@ int quorate_start(const struct quorate_options *options, struct quorate **ret_no
     struct error e;
 
     *ret_node = NULL;
-    return report(error, node_start(&options->options, &hooks, ret_node, &e), &e);
+    return library_report(error, node_start(&options->options, &hooks, ret_node, &e), &e);
 }
 
 void quorate_stop(struct quorate *node)
@@ -208,7 +207,7 @@ void quorate_stop(struct quorate *node)
 int quorate_wait_ready(struct quorate *node, uint64_t timeout_ms, struct quorate_error *error)
 {
     struct error e;
-    return report(error, call_wait_ready(node, timeout_ms, &e), &e);
+    return library_report(error, call_wait_ready(node, timeout_ms, &e), &e);
 }
 
 int quorate_wait_end(struct quorate *node, uint64_t timeout_ms, struct quorate_error *ret_reason)
@@ -220,7 +219,7 @@ int quorate_wait_end(struct quorate *node, uint64_t timeout_ms, struct quorate_e
         ret_reason->code = (enum quorate_code)why.code;
         memcpy(ret_reason->text, why.text, sizeof ret_reason->text);
     }
-    return report(ret_reason, rv, &e);
+    return library_report(ret_reason, rv, &e);
 }
 
 void quorate_limit_calls(uint64_t timeout_ms, const volatile int *cancel)
@@ -240,7 +239,7 @@ int quorate_idempotency_key(const char *key, struct quorate_error *error)
         call_limits()->key[0] = '\0';
         error_set(&e, Q_INVALID, "an idempotency key has 1 to %d bytes, this one has %zu",
                   IDEMPOTENCY_KEY_MAX, n);
-        return report(error, Q_INVALID, &e);
+        return library_report(error, Q_INVALID, &e);
     }
     memcpy(call_limits()->key, n > 0 ? key : "", n + 1);
     return 0;
@@ -310,7 +309,7 @@ int quorate_get_status(struct quorate *node, struct quorate_status **ret_status,
     } else {
         free(t);
     }
-    return report(error, rv, &e);
+    return library_report(error, rv, &e);
 }
 
 void quorate_status_free(struct quorate_status *status)
@@ -356,13 +355,13 @@ int quorate_member_change(struct quorate *node, const struct quorate_member_chan
     int rv = read_change(change, &asked, &e);
 
     rv = rv == 0 ? call_change(node, &asked, wait_ms, &e) : rv;
-    return report(error, rv, &e);
+    return library_report(error, rv, &e);
 }
 
 int quorate_transfer(struct quorate *node, uint64_t to, struct quorate_error *error)
 {
     struct error e;
-    return report(error, call_transfer(node, to, &e), &e);
+    return library_report(error, call_transfer(node, to, &e), &e);
 }
 
 /* ---- results ---- */
@@ -445,9 +444,11 @@ uint64_t quorate_result_index(const struct quorate_result *result)
     return result->raw.index;
 }
 
-static int check_parameters(const char *sql, const struct quorate_value *parameters, size_t count,
-                            struct error *e)
+int library_check_sql(const char *sql, const struct quorate_value *parameters, size_t count, struct error *e)
 {
+    if (sql == NULL || (parameters == NULL && count > 0)) {
+        return error_set(e, Q_INVALID, "there is no %s", sql == NULL ? "SQL" : "list of parameters");
+    }
     size_t wanted = count > 0 ? token_parameters(sql, strlen(sql)) : 0;
 
     if (count > COMMAND_PARAMETERS_MAX) {
@@ -475,7 +476,7 @@ static int check_parameters(const char *sql, const struct quorate_value *paramet
     return 0;
 }
 
-static void put_parameter(struct buf *b, const struct quorate_value *v)
+void library_put_parameter(struct buf *b, const struct quorate_value *v)
 {
     struct value value = {
         .type = (enum value_type)v->type,
@@ -549,19 +550,11 @@ static int advise(struct error *e, const char *advice)
     return error_set(e, why.code, "%s: %s", why.text, advice);
 }
 
-/* Fills R from its raw bytes. Of several statements the last one that answered counts. */
-static int parse_sql(struct quorate_result *r, struct error *e)
+/* Fills R from the items at C, in its raw bytes. Of several statements the last one that answered counts. */
+static int parse_items(struct quorate_result *r, struct cursor c, struct error *e)
 {
-    struct cursor c;
     struct result_sql item;
-    int rv = result_open(r->raw.bytes, r->raw.len, RESULT_SQL, &c, e);
 
-    if (rv == Q_TOO_BIG) {
-        return advise(e, "read it in parts (WHERE id > ? ORDER BY id LIMIT n), or over HTTP");
-    }
-    if (rv != 0) {
-        return rv;
-    }
     while (result_next_item(&c, &item)) {
         if (item.item == RESULT_STATEMENT_ERROR) {
             bool late = cursor_left(&item.text) == strlen(SQL_TIMEOUT_TEXT) &&
@@ -581,6 +574,37 @@ static int parse_sql(struct quorate_result *r, struct error *e)
         }
     }
     return finish_table(r, &c, e);
+}
+
+static int parse_sql(struct quorate_result *r, struct error *e)
+{
+    struct cursor c;
+    int rv = result_open(r->raw.bytes, r->raw.len, RESULT_SQL, &c, e);
+
+    if (rv == Q_TOO_BIG) {
+        return advise(e, "read it in parts (WHERE id > ? ORDER BY id LIMIT n), or over HTTP");
+    }
+    return rv == 0 ? parse_items(r, c, e) : rv;
+}
+
+int library_result_of(struct call_result *raw, const struct outcome *outcome,
+                      struct quorate_result **ret_result, struct error *e)
+{
+    struct quorate_result *r = malloc(sizeof *r);
+
+    if (r == NULL) {
+        free(raw->bytes);
+        return error_set(e, Q_NOMEM, "out of memory for the result; the statement was done");
+    }
+    *r = (struct quorate_result){
+        .raw = *raw, .last_insert_id = outcome->last_rowid, .rows_affected = outcome->rows_affected};
+    int rv = parse_items(r, outcome->items, e);
+    if (rv != 0) {
+        quorate_result_free(r);
+        return rv;
+    }
+    *ret_result = r;
+    return 0;
 }
 
 /* Begins a call whose result is R, to be given to RET_RESULT, which may be NULL. */
@@ -605,7 +629,7 @@ static int end(struct quorate_result *r, struct quorate_result **ret_result, str
     } else {
         quorate_result_free(r);
     }
-    return report(error, rv, e);
+    return library_report(error, rv, e);
 }
 
 /* A table for as many as ROWS rows, which the caller fills. */
@@ -670,15 +694,14 @@ static int settle(struct buf *command, struct error *e)
 {
     int rv = transaction_control_settle(command, e);
 
-    return rv != Q_SQL
-               ? rv
-               : error_set(e, Q_SQL,
-                           "BEGIN, COMMIT and ROLLBACK are not allowed here, and nothing was done: a "
-                           "transaction cannot stay open between calls. Give all its statements to one call");
+    return rv != Q_SQL ? rv
+                       : error_set(e, Q_SQL,
+                                   "BEGIN, COMMIT and ROLLBACK are not allowed here, and nothing was done: "
+                                   "this call is a whole transaction. quorate_begin() opens one that stays "
+                                   "open between calls");
 }
 
-/* The code of a statement that failed with E: that of its assert(), or of a parameter that is missing. */
-static int explain_sql(const char *sql, size_t count, struct error *e)
+int library_explain_sql(const char *sql, size_t count, struct error *e)
 {
     const struct call_refusal *refusal = call_sql_refusal(e->text);
 
@@ -699,23 +722,20 @@ static int run_sql(struct quorate *node, bool writes, enum quorate_level level, 
     struct buf command;
     int rv = begin(&r, ret_result, &command, &e);
 
-    if (rv == 0 && (sql == NULL || (parameters == NULL && count > 0))) {
-        rv = error_set(&e, Q_INVALID, "there is no %s", sql == NULL ? "SQL" : "list of parameters");
-    }
     rv = rv == 0 ? check_level(level, &e) : rv;
-    rv = rv == 0 ? check_parameters(sql, parameters, count, &e) : rv;
+    rv = rv == 0 ? library_check_sql(sql, parameters, count, &e) : rv;
     if (rv == 0) {
         command_put_sql(&command, writes ? op_of_write(sql) : COMMAND_SQL_QUERY, COMMAND_TRANSACTION, 1);
         command_put_statement(&command, sql, strlen(sql), (uint32_t)count);
         for (size_t i = 0; i < count; i++) {
-            put_parameter(&command, &parameters[i]);
+            library_put_parameter(&command, &parameters[i]);
         }
         rv = settle(&command, &e);
     }
     rv = rv == 0 ? call_run(node, &command, (enum read_level)level, &r->raw, &e) : rv;
     if (rv == 0) {
         rv = parse_sql(r, &e);
-        rv = rv == Q_SQL ? explain_sql(sql, count, &e) : rv;
+        rv = rv == Q_SQL ? library_explain_sql(sql, count, &e) : rv;
     }
     return end(r, ret_result, &command, rv, &e, error);
 }
@@ -862,7 +882,7 @@ static int put(struct quorate *node, const char *ns, const void *key, size_t key
         }
     }
     free(raw.bytes);
-    return end_keyed(report(error, rv, &e));
+    return end_keyed(library_report(error, rv, &e));
 }
 
 int quorate_kv_put(struct quorate *node, const char *ns, const void *key, size_t key_len, const void *value,
@@ -919,7 +939,7 @@ int quorate_kv_get(struct quorate *node, enum quorate_level level, const char *n
         }
     }
     free(raw.bytes);
-    return report(error, rv, &e);
+    return library_report(error, rv, &e);
 }
 
 int quorate_kv_delete(struct quorate *node, const char *ns, const void *key, size_t key_len,
@@ -943,7 +963,7 @@ int quorate_kv_delete(struct quorate *node, const char *ns, const void *key, siz
                       : error_set(&e, Q_CONFLICT, "the key has version %llu", (unsigned long long)now);
     }
     free(raw.bytes);
-    return end_keyed(report(error, rv, &e));
+    return end_keyed(library_report(error, rv, &e));
 }
 
 static int parse_list(struct quorate_result *r, size_t limit, struct error *e)

@@ -57,10 +57,10 @@ quorate_test(node_certificates_test LABEL unit
 
 # The library, with threads of its own and of its callers.
 quorate_test(node_loop_queue_test LABEL unit SOURCES node/loop_queue_test.c LINKS quorate_node)
-foreach(test library library_calls library_end library_host library_inherit library_join library_life library_members library_threads)
+foreach(test library library_calls library_end library_host library_inherit library_join library_life library_members library_threads library_transactions)
     quorate_test(node_${test}_test LABEL unit SOURCES node/${test}_test.c node/embedded.c LINKS quorate_node storage_kit m)
 endforeach()
-foreach(test loop_queue library library_calls library_end library_host library_inherit library_join library_life library_members library_threads)
+foreach(test loop_queue library library_calls library_end library_host library_inherit library_join library_life library_members library_threads library_transactions)
     quorate_threaded(node_${test}_test)
 endforeach()
 # The same with reads on the callers' threads.

@@ -132,7 +132,7 @@ STARTED_TEST(a_statement_that_fails_has_the_code_of_its_cause)
     expect_error(n, execute(n, NULL, "INSERT INTO t VALUES (?)"), QUORATE_INVALID, "not enough");
     expect_error(n, quorate_execute(n->node, "INSERT INTO t VALUES (?)", &huge, 1, NULL, &n->e),
                  QUORATE_TOO_BIG, "parameter 1");
-    expect_error(n, execute(n, NULL, "BEGIN"), QUORATE_SQL, "one call");
+    expect_error(n, execute(n, NULL, "BEGIN"), QUORATE_SQL, "quorate_begin()");
 
     assert_int_equal(embedded_number(n, "SELECT count(*) FROM t"), 0);
 }

@@ -85,6 +85,23 @@ SCENE_TEST(a_node_that_joins_has_what_the_others_have)
     assert_int_equal(embedded_number(&s->second, "SELECT a FROM t"), 8);
 }
 
+SCENE_TEST(a_transaction_works_at_a_node_that_does_not_lead)
+{
+    struct embedded *n = &s->second;
+    struct quorate_transaction *t;
+    embedded_start(&s->first);
+    embedded_start(n);
+
+    expect_ok(n, quorate_begin(n->node, 0, &t, &n->e));
+    expect_ok(n, quorate_transaction_execute(t, "CREATE TABLE t (a); INSERT INTO t VALUES (7) RETURNING a",
+                                             NULL, 0, &n->result, &n->e));
+    expect_ok(n, quorate_commit(t, &n->e));
+
+    assert_int_equal(quorate_result_value(n->result, 0, 0).integer, 7);
+    assert_int_equal(embedded_number(&s->first, "SELECT a FROM t"), 7);
+    quorate_transaction_free(t);
+}
+
 SCENE_TEST(a_node_that_is_not_wanted_hears_why_and_is_not_started)
 {
     embedded_start(&s->first);

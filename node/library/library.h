@@ -1,0 +1,23 @@
+/* library: what the functions of quorate.h have in common: errors, parameters and results. */
+#ifndef QUORATE_NODE_LIBRARY_LIBRARY_H
+#define QUORATE_NODE_LIBRARY_LIBRARY_H
+
+#include "node/library/call.h"
+#include "node/quorate.h"
+
+/* Returns RV. If that is not 0, E is copied to TO, which may be NULL. */
+int library_report(struct quorate_error *to, int rv, const struct error *e);
+
+/* Errors: Q_INVALID, also for more parameters than SQL takes; Q_TOO_BIG. */
+int library_check_sql(const char *sql, const struct quorate_value *parameters, size_t count, struct error *e);
+void library_put_parameter(struct buf *b, const struct quorate_value *v);
+/* E is the Q_SQL of a statement with COUNT parameters. Gives it the code of its assert(), or Q_INVALID if a
+ * parameter is missing, and returns the code. */
+int library_explain_sql(const char *sql, size_t count, struct error *e);
+
+/* The result of a step that is done. OUTCOME points into RAW, whose bytes are taken, also after an error.
+ * Errors: Q_NOMEM, Q_CORRUPT. */
+int library_result_of(struct call_result *raw, const struct outcome *outcome,
+                      struct quorate_result **ret_result, struct error *e);
+
+#endif
