@@ -130,6 +130,10 @@ struct replica_status {
     /* "leader not found: ..." while this node, whose directory is new, waits for the other members, or as it
      * lost its disk (consensus_bootstrap()); else "". */
     char waits[ERROR_TEXT_MAX];
+    struct {
+        bool open;            /* on the leader: a transaction has the turn to write */
+        uint64_t ms, waiting; /* for how long; how many writes and transactions wait for it */
+    } transaction;
     char reconciler[256]; /* on the leader: what a change that is wanted waits for; "" if nothing */
     struct replica_snapshot_transfer snapshot_transfer;
     uint64_t installs; /* snapshots that became the database since the start */

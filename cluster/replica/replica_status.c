@@ -337,6 +337,9 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
                                           .last_copy = r->divergence.keeps,
                                           .index = r->fence.dispute.index};
     s->dispute.count = divergence_against(&r->divergence, s->dispute.others);
+    s->transaction.ms = turn_held_ms(&r->turn);
+    s->transaction.open = s->transaction.ms != UINT64_MAX;
+    s->transaction.waiting = turn_waiting(&r->turn);
     s->voters = r->config.voters;
     s->removed = consensus_removed(r->context.consensus);
     if (replica_waits_to_begin(r, &waits)) {

@@ -197,6 +197,11 @@ void turn_wait_for_log(struct turn *t)
     t->index = consensus_last(t->context->consensus);
 }
 
+uint64_t turn_held_ms(const struct turn *t)
+{
+    return t->holder != NULL ? (now_us(t) - t->holder->since_us) / 1000 : UINT64_MAX;
+}
+
 bool turn_is_over(const struct turn *t)
 {
     return t->holder != NULL && now_us(t) - t->holder->since_us >= turn_us(t) &&

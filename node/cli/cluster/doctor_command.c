@@ -26,10 +26,11 @@
 #include "node/env/text_file.h"
 
 enum {
-    CLOCK_MS = 500,       /* by which two clocks may differ */
-    BEHIND = 1000,        /* entries that a node may lack */
-    SYNC_MS = 20,         /* that a disk may take to sync a block */
-    BACKUP_MS = 86400000, /* age of the newest backup */
+    CLOCK_MS = 500,        /* by which two clocks may differ */
+    BEHIND = 1000,         /* entries that a node may lack */
+    SYNC_MS = 20,          /* that a disk may take to sync a block */
+    TRANSACTION_MS = 1000, /* that a transaction may be open while writes wait */
+    BACKUP_MS = 86400000,  /* age of the newest backup */
     CERTIFICATE_MS = 14 * 86400000,
 };
 #define FREE_BYTES UINT64_C(2000000000)
@@ -85,6 +86,9 @@ static const struct {
     [DOCTOR_FILES] = {"files", "the node loses its data when it stops",
                       "move them back, or replace the node (docs/machines.md); if it is the only one, first "
                       "run quorate dump FILE"},
+    [DOCTOR_TRANSACTION] =
+        {"transaction", "SQL writes wait until it ends, or until transaction-turn is over",
+         "commit sooner in the program or shell that has it; begin those that only read with BEGIN READONLY"},
 };
 
 static const char cure_in_reason[] = "do what the reason says";
@@ -342,6 +346,13 @@ static void look_at_one(const struct doctor_node *node, uint64_t applied, uint64
     look_at_disk(node, d);
     if (answer_flag(own(node), "files_missing")) {
         add(d, DOCTOR_FILES, node->id, NULL, "runs, but files of its directory were deleted or moved");
+    }
+    const json_t *transaction = json_object_get(own(node), "transaction");
+    if (answer_number(transaction, "waiting") > 0 &&
+        answer_number(transaction, "open_ms") >= TRANSACTION_MS) {
+        add(d, DOCTOR_TRANSACTION, node->id, NULL,
+            "has had a transaction open for %.1f s; SQL writes that wait for it: %" PRIu64,
+            (double)answer_number(transaction, "open_ms") / 1000, answer_number(transaction, "waiting"));
     }
     if (node->files_limit > 0 && node->files_open > node->files_limit / 10 * 8) {
         add(d, DOCTOR_OPEN_FILES, node->id, NULL, "has %" PRIu64 " of %" PRIu64 " possible files open",

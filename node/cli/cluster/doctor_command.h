@@ -38,6 +38,7 @@ enum doctor_check {
     DOCTOR_SECRET_FILE,
     DOCTOR_CONFIG,
     DOCTOR_FILES,
+    DOCTOR_TRANSACTION,
     DOCTOR_CHECKS
 };
 

@@ -142,7 +142,8 @@ static void add_row(struct table *t, const struct node_view *n)
 /* What is wrong with a node, or on its way. */
 static void print_notes(const struct node_view *n)
 {
-    const json_t *fence = json_object_get(n->own, "fence"), *dispute = json_object_get(n->own, "dispute");
+    const json_t *fence = json_object_get(n->own, "fence"), *dispute = json_object_get(n->own, "dispute"),
+                 *transaction = json_object_get(n->own, "transaction");
 
     if (answer_flag(n->own, "fenced")) {
         printf("node %" PRIu64 " is fenced at index %" PRIu64
@@ -155,6 +156,12 @@ static void print_notes(const struct node_view *n)
                n->id, answer_number(dispute, "index"),
                answer_flag(dispute, "served_here") ? "its own is served"
                                                    : "it serves the leader's, and keeps its own");
+    }
+    if (transaction != NULL) {
+        printf("node %" PRIu64
+               ": a transaction has been open for %.1f s; SQL writes that wait for it: %" PRIu64 "\n",
+               n->id, (double)answer_number(transaction, "open_ms") / 1000,
+               answer_number(transaction, "waiting"));
     }
     if (!n->answered && n->error[0] != '\0') {
         printf("no status from %s\n", n->error);
@@ -209,7 +216,9 @@ static int print_table(const struct cluster_view *view, struct error *e)
 
 static void print_json(const struct cluster_view *view)
 {
-    json_t *nodes = json_array();
+    const struct node_view *leader = cluster_view_leader(view);
+    json_t *nodes = json_array(),
+           *transaction = json_object_get(leader != NULL ? leader->own : NULL, "transaction");
 
     for (unsigned i = 0; i < view->count; i++) {
         const struct node_view *n = &view->nodes[i];
@@ -230,8 +239,8 @@ static void print_json(const struct cluster_view *view)
                       answer_text(own, "sqlite"), "encryption", n->encryption, "accounts",
                       answer_text(own, "accounts"), "refusal", n->refusal));
     }
-    answer_print(json_pack("{s:I,s:I,s:o}", "leader", (json_int_t)view->leader, "term",
-                           (json_int_t)view->term, "nodes", nodes));
+    answer_print(json_pack("{s:I,s:I,s:o,s:O*}", "leader", (json_int_t)view->leader, "term",
+                           (json_int_t)view->term, "nodes", nodes, "transaction", transaction));
 }
 
 /* So that a check in cron notices. */

@@ -195,6 +195,12 @@ static void put_quorate(struct json *j, const struct api *api, const struct repl
     if (status->dispute.open) {
         put_dispute(j, &status->dispute);
     }
+    if (status->transaction.open) {
+        js_put_object(j, "transaction");
+        js_put_unsigned(j, "open_ms", status->transaction.ms);
+        js_put_unsigned(j, "waiting", status->transaction.waiting);
+        js_end_object(j);
+    }
     js_put_object(j, "log");
     js_put_unsigned(j, "first", status->log_first);
     js_put_unsigned(j, "last", status->log_last);

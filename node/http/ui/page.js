@@ -157,6 +157,7 @@ function findingsOf(overview) {
         if (q.disk.full) say("bad", `The disk of node ${node.id} is full: ${bytes(q.disk.free_bytes)} free, ${bytes(q.disk.needed_bytes)} needed. Writes are refused while it leads.`);
         if (q.files_missing) say("bad", `Files of node ${node.id} were deleted or moved: it loses its data when it stops. Move them back, or replace the node.`);
         if (q.recovery) say("warn", `The log of node ${node.id} is damaged: ${q.recovery.lost} entries are being repaired.`);
+        if (q.transaction?.waiting > 0 && q.transaction.open_ms >= 1000) say("warn", `A transaction has been open for ${duration(q.transaction.open_ms)}. SQL writes that wait for it: ${q.transaction.waiting}. Keep transactions short.`);
         if (q.waits) say("warn", `Node ${node.id}: ${q.waits}`);
         if (q.backup?.error) say("warn", `Backup on node ${node.id}: ${q.backup.error}`);
     }
