@@ -26,10 +26,12 @@ static bool is_wide(const char *digits, size_t n, bool negative)
 
 bool wide_numbers_rewrite(const char *json, size_t n, struct buf *to)
 {
+    static const char infinity[] = "1e999";
     size_t at = 0, copied = 0;
 
     while (at < n) {
         size_t begin = at;
+        bool negative = begin > 0 && json[begin - 1] == '-';
 
         if (json[at] == '"') {
             at = skip_string(json, n, at);
@@ -46,7 +48,12 @@ bool wide_numbers_rewrite(const char *json, size_t n, struct buf *to)
             while (at < n && (is_digit(json[at]) || strchr(".eE+-", json[at]) != NULL)) {
                 at++; /* a real already */
             }
-        } else if (is_wide(json + begin, at - begin, begin > 0 && json[begin - 1] == '-')) {
+            if (at - begin == strlen(infinity) && memcmp(json + begin, infinity, at - begin) == 0) {
+                buf_put_bytes(to, json + copied, begin - negative - copied);
+                buf_put_text(to, negative ? "\"-Infinity\"" : "\"Infinity\"");
+                copied = at;
+            }
+        } else if (is_wide(json + begin, at - begin, negative)) {
             buf_put_bytes(to, json + copied, at - copied);
             buf_put_text(to, "e0");
             copied = at;

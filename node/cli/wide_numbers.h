@@ -6,7 +6,8 @@
 #include "base/buf.h"
 
 /* If the N bytes have such an integer, appends all of them to TO with "e0" behind it, which makes it a real
- * of the same value, and returns true. Else TO is not touched. */
+ * of the same value, and returns true. The same with 1e999, which becomes the string "Infinity". Else TO is
+ * not touched. */
 bool wide_numbers_rewrite(const char *json, size_t n, struct buf *to);
 
 #endif

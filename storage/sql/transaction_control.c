@@ -117,11 +117,13 @@ static void leave_out_pairs(struct walk w)
 
 static int refuse(const struct token *word, struct error *e)
 {
-    return error_set(
-        e, Q_SQL,
-        "%.*s is not allowed here, and nothing was done: a transaction cannot stay open between requests. "
-        "Send all its statements in one request, with ?transaction, or with BEGIN first and COMMIT last",
-        (int)word->n, word->p);
+    return error_set(e, Q_SQL,
+                     "%.*s is not allowed here, and nothing was done: a transaction cannot stay open between "
+                     "these requests. "
+                     "Send all its statements in one request, with ?transaction, or with BEGIN first and "
+                     "COMMIT last; or open it with "
+                     "a client of /v3/pipeline (docs/use/clients.md), or at the prompt of quorate sql",
+                     (int)word->n, word->p);
 }
 
 /* What is left is one BEGIN and one COMMIT or ROLLBACK around all of the request, or is refused. */

@@ -15,7 +15,7 @@
 
 /* ---- completion ---- */
 
-enum { ASK_MS = 1000, MATCHES_MAX = 1000 };
+enum { MATCHES_MAX = 1000 };
 
 /* In the form of the names. */
 static const char keywords[] =
@@ -26,8 +26,7 @@ static const char keywords[] =
     "PRIMARY KEY\nREFERENCES\nREPLACE\nRETURNING\nSELECT\nSET\nTABLE\nTEXT\nTHEN\nTRIGGER\nUNION\n"
     "UNIQUE\nUPDATE\nVALUES\nVIEW\nWHEN\nWHERE\nWITH\nWITHOUT ROWID\n";
 
-/* The names of tables and columns, one a line, to be freed by the caller. Nobody waits long for them: without
- * an answer there are none. */
+/* The names of tables and columns, one a line, to be freed by the caller. */
 static char *list_names(const struct sql_session *s)
 {
     static const char sql[] =
@@ -36,18 +35,8 @@ static char *list_names(const struct sql_session *s)
         "'\\' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' UNION SELECT p.name FROM sqlite_schema AS s JOIN "
         "pragma_table_info(s.name) AS p WHERE s.type IN ('table', 'view') AND s.name NOT LIKE 'quorate\\_%' "
         "ESCAPE '\\' AND s.name NOT LIKE 'sqlite\\_%' ESCAPE '\\'";
-    char *names;
-    size_t n;
-    struct error e;
-    struct sql_session own = {.client = s->client,
-                              .level = s->level,
-                              .timeout_ms = ASK_MS,
-                              .format = {.mode = SQL_MODE_LIST},
-                              .out = memory_or_end(open_memstream(&names, &n))};
 
-    sql_session_run(&own, sql, strlen(sql), &e);
-    fclose(own.out);
-    return names;
+    return sql_session_ask(s, sql);
 }
 
 static bool is_name_byte(char c)
@@ -217,6 +206,7 @@ struct shell {
     History *history;
     char *names;                         /* of list_names(); NULL: to be asked for */
     struct sql_script script;            /* what was typed and not run yet */
+    bool gives_up;                       /* Ctrl-C was typed where it had no statement to drop */
     bool pastes;                         /* the terminal marks what is pasted */
     bool unsaved;                        /* the history has lines that its file has not */
     char history_path[HISTORY_PATH_MAX]; /* "": there is none */
@@ -243,6 +233,15 @@ static bool is_within_statement(const struct shell *shell)
     return shell->script.text.len > shell->script.held;
 }
 
+static void tell_way_out(const struct sql_stream *stream)
+{
+    if (stream->commit != NULL) {
+        fputs("type COMMIT; again to learn whether the transaction is committed\n", stderr);
+    } else if (stream->phase == SQL_FAILED && !cancelled) {
+        fputs("the transaction has failed, and nothing of it is kept: type ROLLBACK; to go on\n", stderr);
+    }
+}
+
 static void take_line(struct shell *shell, const char *line, size_t n)
 {
     struct sql_script *script = &shell->script;
@@ -263,6 +262,7 @@ static void take_line(struct shell *shell, const char *line, size_t n)
             script->held = 0;
         }
         fprintf(stderr, "error: %s\n", e.text);
+        tell_way_out(shell->session->stream);
         if (cancelled) {
             script->text.len = script->held; /* what stands behind the statement is not run */
         }
@@ -290,16 +290,23 @@ static struct shell *shell_of(EditLine *line)
 
 static char *prompt(EditLine *line)
 {
-    static char first[] = "quorate> ", open[] = "quorate*> ", more[] = "    ...> ";
+    static char first[] = "quorate> ", open[] = "quorate*> ", failed[] = "quorate!> ", more[] = "    ...> ";
     const struct shell *shell = shell_of(line);
-    return is_within_statement(shell) ? more : shell->script.held > 0 ? open : first;
+    enum sql_phase phase = shell->session->stream->phase;
+
+    if (is_within_statement(shell)) {
+        return more;
+    }
+    return phase == SQL_FAILED ? failed : phase == SQL_OPEN || shell->script.held > 0 ? open : first;
 }
 
 /* Ctrl-C is a key while a line is typed, and a signal while a statement runs. */
 static unsigned char drop_line(EditLine *line, int key)
 {
-    (void)line;
+    struct shell *shell = shell_of(line);
+
     (void)key;
+    shell->gives_up = el_line(line)->lastchar == el_line(line)->buffer && !is_within_statement(shell);
     cancelled = 1;
     printf("^C\n");
     fflush(stdout);
@@ -421,6 +428,14 @@ static void remember(struct shell *shell, const char *line)
 
 /* ---- the loop ---- */
 
+static void roll_back(struct shell *shell, const char *why)
+{
+    if (sql_stream_roll_back(shell->session->stream) || shell->script.held > 0) {
+        fprintf(stderr, "the transaction was rolled back%s\n", why);
+    }
+    shell->script.text.len = shell->script.held = 0;
+}
+
 static void read_lines(struct shell *shell)
 {
     while (!shell->session->left) {
@@ -428,6 +443,7 @@ static void read_lines(struct shell *shell)
         const char *line;
 
         cancelled = 0;
+        shell->gives_up = false;
         el_set(shell->line, EL_PREP_TERM, 1); /* before the prompt: Ctrl-C is a key from now on */
         fputs(shell->pastes ? "\033[?2004h" : "", stdout);
         line = el_gets(shell->line, &n);
@@ -435,10 +451,13 @@ static void read_lines(struct shell *shell)
         fflush(stdout);
         if (cancelled) {
             shell->script.text.len = shell->script.held;
+            if (shell->gives_up) {
+                roll_back(shell, "");
+            }
             continue;
         }
         if (line == NULL || n <= 0) {
-            putchar('\n');
+            fputs(isatty(STDIN_FILENO) ? "\n" : "", stdout);
             break;
         }
         remember(shell, line);
@@ -446,6 +465,9 @@ static void read_lines(struct shell *shell)
             length = strcspn(line, "\n"); /* more than one line may have been pasted */
             length += line[length] == '\n';
             take_line(shell, line, length);
+        }
+        if (cancelled && shell->session->stream->phase == SQL_FAILED) {
+            roll_back(shell, "");
         }
     }
     remember(shell, "");
@@ -459,7 +481,9 @@ static void prepare(struct shell *shell)
 
     history(shell->history, &event, H_SETSIZE, HISTORY_LINES);
     history(shell->history, &event, H_SETUNIQUE, 1);
-    find_history(shell);
+    if (isatty(STDIN_FILENO)) {
+        find_history(shell);
+    }
     if (shell->history_path[0] != 0) {
         history(shell->history, &event, H_LOAD, shell->history_path);
     }
@@ -474,7 +498,8 @@ static void prepare(struct shell *shell)
     el_set(line, EL_BIND, "\033[200~", "quorate-paste", NULL);
     el_source(line, NULL);
     el_get(line, EL_EDITOR, &editor); /* vi's needs the escape key alone, and has none of the keys above */
-    shell->pastes = strcmp(editor, "emacs") == 0 && terminal != NULL && strcmp(terminal, "dumb") != 0;
+    shell->pastes = isatty(STDIN_FILENO) && strcmp(editor, "emacs") == 0 && terminal != NULL &&
+                    strcmp(terminal, "dumb") != 0;
 
     el_set(line, EL_PREP_TERM, 1); /* the first time it forgets what was set before */
     el_set(line, EL_SETTY, "-d", "intr=", NULL);
@@ -495,11 +520,12 @@ void sql_session_shell(struct sql_session *s)
 
     buf_init(&shell.script.text, SHELL_TEXT_MAX);
     prepare(&shell);
-    printf("Quorate shell. Statements end with ';'. Type .help for help.\n");
-    read_lines(&shell);
-    if (shell.script.held > 0) {
-        fprintf(stderr, "the transaction was dropped: COMMIT is missing\n");
+    s->shell = true;
+    if (isatty(STDIN_FILENO)) {
+        printf("Quorate shell. Statements end with ';'. Type .help for help.\n");
     }
+    read_lines(&shell);
+    roll_back(&shell, ": COMMIT is missing");
     s->client->cancel = NULL;
     signal(SIGINT, SIG_DFL);
     history_end(shell.history);

@@ -23,6 +23,8 @@ static const struct args_option options[] = {
     {"wait", ARGS_TIME, "TIME", NULL, 1000, 86400000,
      "if the statements, which only read, return no row, wait for one this long"},
     {"transaction", .help = "run all statements or none"},
+    {"interactive", .help = "take standard input as typed, also without a terminal: BEGIN opens a "
+                            "transaction at once, and an error ends nothing"},
     {"dry-run", .help = "print what it would answer, and change nothing"},
     {"timer", .help = "print how long each statement took"},
     COMMAND_KEY,
@@ -116,26 +118,40 @@ static int set_parameters(struct sql_session *s, const struct args *a, struct er
 
 static int run_all(struct sql_session *s, const struct args *a, struct error *e)
 {
+    bool given = a->word_count > 0 || args_given(a, "file");
     const char *path;
     int rv = 0;
 
     for (unsigned i = 0; rv == 0 && !s->left && (path = args_value(a, "file", i)) != NULL; i++) {
         rv = sql_dots_run_path(s, path, e);
     }
-    if (rv != 0 || a->word_count > 0 || args_given(a, "file")) {
-        return rv != 0 ? rv : run_words(s, a, e);
+    rv = rv == 0 ? run_words(s, a, e) : rv;
+    if (rv == 0 && (args_flag(a, "interactive") || (!given && isatty(STDIN_FILENO)))) {
+        sql_session_shell(s);
+        return 0;
     }
-    if (!isatty(STDIN_FILENO)) {
-        return sql_dots_run_file(s, stdin, e);
+    return given ? rv : sql_dots_run_file(s, stdin, e);
+}
+
+/* RV is the outcome of statements that left their transaction open. */
+static int say_rolled_back(int rv, struct error *e)
+{
+    const struct error why = *e;
+
+    if (rv == 0) {
+        return error_set(e, Q_SQL, "the transaction was rolled back: COMMIT is missing");
     }
-    sql_session_shell(s);
-    return 0;
+    return strstr(why.text, "rolled back") != NULL
+               ? rv
+               : error_set(e, why.code, "%s (the transaction was rolled back)", why.text);
 }
 
 static int run(const struct args *a, struct client *client, struct error *e)
 {
+    struct sql_stream stream = {.client = client};
     struct sql_session s = {
         .client = client,
+        .stream = &stream,
         .args = a,
         .hints = true,
         .level = args_text(a, "level"),
@@ -149,6 +165,7 @@ static int run(const struct args *a, struct client *client, struct error *e)
     struct error closing;
 
     int rv = set_format(&s, a, e) != 0 || set_parameters(&s, a, e) != 0 ? OUTCOME_USAGE : run_all(&s, a, e);
+    rv = sql_stream_close(&stream) ? say_rolled_back(rv, e) : rv;
     parameters_close(&s.parameters);
     if (sql_session_output(&s, stdout, &closing) != 0 && rv == 0) {
         *e = closing;
@@ -162,6 +179,8 @@ const struct command sql_commands[] = {
      "Runs the statements in one request and prints their results. If one fails, the others still\n"
      "run, unless --transaction is given. Without statements: opens a shell on a terminal, or runs\n"
      "the statements of standard input one by one, up to the first that fails.\n"
+     "\n"
+     "In the shell, BEGIN opens a transaction, and leaving it without COMMIT rolls it back.\n"
      "\n"
      "Commands such as .tables and .schema work everywhere; quorate sql .help lists them. --json\n"
      "prints the node's answer.\n",

@@ -126,6 +126,11 @@ static int run_tool(struct sql_session *s, const char *const *words, unsigned co
     int rv, status = 0;
     pid_t pid;
 
+    if (s->stream->phase != SQL_AUTOCOMMIT) {
+        return error_set(e, Q_INVALID,
+                         "quorate %s cannot run in a transaction: end it with COMMIT or ROLLBACK first",
+                         words[0]);
+    }
     for (unsigned i = 0; i < count; i++) {
         argv[n++] = words[i];
     }
@@ -513,7 +518,8 @@ static int dot_help(struct sql_session *s, const struct words *w, struct error *
     }
     fprintf(s->out,
             "A statement ends with a semicolon and may take several lines. Ctrl-C drops it, or cancels it\n"
-            "while it runs. Tab completes keywords and the names of tables and columns.\n");
+            "while it runs. Tab completes keywords and the names of tables and columns.\n"
+            "BEGIN opens a transaction (quorate*>). If it has failed (quorate!>), end it with ROLLBACK.\n");
     return 0;
 }
 
@@ -614,6 +620,35 @@ static int run_text(struct sql_session *s, const char *p, size_t n, struct error
     return rv;
 }
 
+/* Whether the statement waits for the end of its transaction, to be sent in one request with it. A savepoint
+ * cannot be in one: a script opens the transaction then. */
+static bool holds(struct sql_session *s, const struct sql_script *script, enum sql_kind kind)
+{
+    if (script->held == 0) {
+        return kind == SQL_BEGIN && !sql_session_begins_at_once(s);
+    }
+    return kind != SQL_COMMIT && kind != SQL_ROLLBACK && (script->typed || kind != SQL_SAVEPOINT);
+}
+
+/* Runs the N bytes at P, which begin in the script's line, and goes on to the line behind them. */
+static int run_piece(struct sql_session *s, struct sql_script *script, const char *p, size_t n,
+                     struct error *e)
+{
+    int rv = run_text(s, p, n, e);
+
+    if (rv != 0 && !script->typed) {
+        const char *at = p;
+        struct token first = {.p = at};
+
+        token_next(&at, p + n, &first); /* behind comments */
+        error_wrap(e, "the statement that begins in line %u",
+                   script->line + count_lines(p, (size_t)(first.p - p)));
+    }
+    script->line += count_lines(p, n);
+    script->held = 0;
+    return rv;
+}
+
 /* Runs what is whole and takes it out of there. */
 static int run_whole(struct sql_session *s, struct sql_script *script, struct error *e)
 {
@@ -625,12 +660,9 @@ static int run_whole(struct sql_session *s, struct sql_script *script, struct er
 
     while (rv == 0 &&
            (length = splitter_next(p + used + script->held, text->len - used - script->held, &blank)) > 0) {
-        const char *one = p + used + script->held;
-        bool begins = token_first_is(one, one + length, "begin");
-        bool ends = token_first_is(one, one + length, "commit end rollback");
-        bool drops = script->typed && script->held > 0 && token_first_is(one, one + length, "rollback");
+        enum sql_kind kind = sql_stream_kind(p + used + script->held, length);
 
-        if (script->held > 0 ? !ends : begins) {
+        if (holds(s, script, kind)) {
             if (script->typed && script->held == 0) {
                 printf("The statements run together at COMMIT, and their results appear then. ROLLBACK drops "
                        "them.\n");
@@ -639,25 +671,41 @@ static int run_whole(struct sql_session *s, struct sql_script *script, struct er
             continue;
         }
         length += script->held;
-        script->held = 0;
-        if (drops) {
+        if (script->typed && script->held > 0 && kind == SQL_ROLLBACK) {
             printf("dropped: nothing was done\n");
+            script->held = 0;
         } else {
-            rv = run_text(s, p + used, length, e);
+            rv = run_piece(s, script, p + used, length, e);
         }
-        if (rv != 0 && !script->typed) {
-            const char *at = p + used;
-            struct token first = {.p = at};
-
-            token_next(&at, at + length, &first); /* behind comments */
-            error_wrap(e, "the statement that begins in line %u",
-                       script->line + count_lines(p + used, (size_t)(first.p - (p + used))));
-        }
-        script->line += count_lines(p + used, length);
         used += length;
     }
     memmove(text->data, text->data + used, text->len - used);
     text->len = script->typed && rv == 0 && blank ? script->held : text->len - used;
+    return rv;
+}
+
+static bool is_between_statements(const struct sql_script *script)
+{
+    const struct buf *text = &script->text;
+    bool blank = text->len == script->held;
+
+    if (!blank) {
+        splitter_next((const char *)text->data + script->held, text->len - script->held, &blank);
+    }
+    return blank;
+}
+
+/* The command must see what the statements before it have done, so it opens their transaction. */
+static int run_command_of_file(struct sql_session *s, struct sql_script *script, const char *row, size_t n,
+                               struct error *e)
+{
+    int rv = run_piece(s, script, (const char *)script->text.data, script->text.len, e);
+
+    buf_clear(&script->text);
+    if (rv == 0 && sql_dots_run(s, row, n, e) != 0) {
+        rv = error_wrap(e, "line %u", script->line);
+    }
+    script->line++;
     return rv;
 }
 
@@ -666,20 +714,10 @@ int sql_script_take(struct sql_session *s, struct sql_script *script, const char
                     struct error *e)
 {
     struct buf *text = &script->text;
-    bool blank = text->len == (script->typed ? script->held : 0);
     int rv;
 
-    if (!blank) {
-        splitter_next((const char *)text->data, text->len, &blank);
-    }
-    if (blank && sql_dots_begin(row)) {
-        rv = sql_dots_run(s, row, n, e);
-        if (script->typed) {
-            return rv;
-        }
-        script->line += count_lines((const char *)text->data, text->len) + 1;
-        buf_clear(text);
-        return rv != 0 ? error_wrap(e, "line %u", script->line - 1) : 0;
+    if (sql_dots_begin(row) && is_between_statements(script)) {
+        return script->typed ? sql_dots_run(s, row, n, e) : run_command_of_file(s, script, row, n, e);
     }
     buf_put_bytes(text, row, n);
     rv = buf_check(text, "the input", e);
@@ -703,6 +741,11 @@ int sql_dots_run_file(struct sql_session *s, FILE *from, struct error *e)
     }
     if (rv == 0 && ferror(from)) {
         rv = error_errno(e, errno, "reading the statements");
+    }
+    if (rv == 0 && script.held > 0 &&
+        !token_first_is((const char *)text->data + script.held, (const char *)text->data + text->len,
+                        "commit end rollback")) {
+        rv = error_set(e, Q_SQL, "COMMIT is missing: nothing of the last transaction was done");
     }
     if (rv == 0 && text->len > 0) {
         rv = run_text(s, (const char *)text->data, text->len, e);

@@ -10,9 +10,10 @@ bool sql_dots_begin(const char *text);
 /* Runs the line of N bytes. Errors: Q_INVALID (unknown, wrong words), and those of what it does. */
 int sql_dots_run(struct sql_session *s, const char *line, size_t n, struct error *e);
 
-/* Statements and dot commands that come line by line. A transaction from BEGIN to COMMIT is one request. */
+/* Statements and dot commands that come line by line. A transaction from BEGIN to COMMIT is one request,
+ * unless sql_session_begins_at_once(), or a file has a savepoint or a dot command in it. */
 struct sql_script {
-    bool typed;      /* at a prompt: there BEGIN says what happens, and ROLLBACK drops the statements */
+    bool typed;      /* at a prompt: there a BEGIN that is held says so, and ROLLBACK drops the statements */
     struct buf text; /* that was not run yet */
     size_t held;     /* bytes at its beginning: whole statements of a transaction that has not ended */
     unsigned line;   /* where the text begins */

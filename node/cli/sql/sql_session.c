@@ -16,6 +16,8 @@
 #include "node/cli/progress.h"
 #include "node/cli/sql/pager.h"
 #include "node/env/output.h"
+#include "node/http/sql/result_json.h"
+#include "node/http/sql/sql_json.h"
 #include "storage/sql/token.h"
 
 /* ---- statements ---- */
@@ -219,13 +221,21 @@ json_t *parameters_bind(const struct parameters *p, const char *sql, size_t n, s
 
 /* ---- the session ---- */
 
-enum { TARGET_MAX = 128, KEY_MAX = 300, NOT_MODIFIED = 304, UNAUTHORIZED = 401 };
+enum { ASK_MS = 1000, TARGET_MAX = 128, KEY_MAX = 300, NOT_MODIFIED = 304, UNAUTHORIZED = 401 };
+
+/* One request can be a transaction only from BEGIN to its end, with nothing but PRAGMAs outside
+ * (storage/sql/transaction_control.h). */
+enum shape { SHAPE_EMPTY, SHAPE_LIST, SHAPE_BEGUN, SHAPE_ENDED, SHAPE_OTHER };
 
 /* What the statements of a request do. */
 struct nature {
-    bool reads;   /* all of them can only read */
-    bool whole;   /* a BEGIN comes first: all or nothing */
-    bool dropped; /* a ROLLBACK comes last */
+    enum shape shape;
+    bool sets;       /* one is a PRAGMA that belongs to a connection */
+    bool names_keys; /* one is PRAGMA foreign_keys */
+    bool wants_keys; /* the first of these says ON */
+    bool reads;      /* all of them can only read */
+    bool whole;      /* a BEGIN comes first: all or nothing */
+    bool dropped;    /* a ROLLBACK comes last */
     bool vacuums;
     bool alters;        /* a table, or drops one */
     struct buf changes; /* as in struct sql_format */
@@ -267,6 +277,40 @@ static bool only_reads(const struct token_statement *s)
                                            : token_is_one_of(&s->word[0], "select values explain");
 }
 
+static enum shape next_shape(enum shape shape, enum sql_kind kind)
+{
+    if (kind == SQL_OTHER) {
+        return shape == SHAPE_EMPTY ? SHAPE_LIST : shape == SHAPE_ENDED ? SHAPE_OTHER : shape;
+    }
+    if (kind == SQL_COMMIT || kind == SQL_ROLLBACK) {
+        return shape == SHAPE_BEGUN ? SHAPE_ENDED : SHAPE_OTHER;
+    }
+    return kind == SQL_BEGIN && shape == SHAPE_EMPTY ? SHAPE_BEGUN : SHAPE_OTHER;
+}
+
+/* Adds the statement of N bytes at P. */
+static void learn(struct nature *nature, const char *p, size_t n)
+{
+    struct token_statement words = first_words(p, n);
+    const struct token *verb = &words.word[0];
+    enum sql_kind kind = sql_stream_kind(p, n);
+
+    if (!token_is(verb, "pragma")) {
+        nature->shape = next_shape(nature->shape, kind);
+    } else if (!nature->names_keys && token_is(&words.word[1], "foreign_keys")) {
+        nature->names_keys = true;
+        nature->wants_keys = token_is_one_of(&words.word[3], "on yes true 1");
+    }
+    nature->sets = nature->sets || kind == SQL_SETTING;
+    nature->reads = nature->reads && only_reads(&words);
+    nature->whole = nature->whole || (nature->changes.len == 0 && token_is(verb, "begin"));
+    nature->dropped = nature->whole && token_is(verb, "rollback");
+    nature->vacuums = nature->vacuums || token_is(verb, "vacuum");
+    nature->alters =
+        nature->alters || (token_is_one_of(verb, "alter drop") && token_is(&words.word[1], "table"));
+    buf_put_u8(&nature->changes, token_is_one_of(verb, "insert replace update delete"));
+}
+
 /* The statements of TEXT as an array for /db/request. NATURE is that of none at first. */
 static int split(const struct parameters *parameters, const char *text, size_t n, json_t *array,
                  struct nature *nature, struct error *e)
@@ -283,15 +327,7 @@ static int split(const struct parameters *parameters, const char *text, size_t n
                 return (int)e->code;
             }
             done_or_end(json_array_append_new(array, one) == 0);
-            struct token_statement words = first_words(text, length);
-            const struct token *verb = &words.word[0];
-            nature->reads = nature->reads && only_reads(&words);
-            nature->whole = nature->whole || (json_array_size(array) == 1 && token_is(verb, "begin"));
-            nature->dropped = nature->whole && token_is(verb, "rollback");
-            nature->vacuums = nature->vacuums || token_is(verb, "vacuum");
-            nature->alters =
-                nature->alters || (token_is_one_of(verb, "alter drop") && token_is(&words.word[1], "table"));
-            buf_put_u8(&nature->changes, token_is_one_of(verb, "insert replace update delete"));
+            learn(nature, text, length);
         }
         text += length;
         n -= length;
@@ -322,16 +358,11 @@ static int print_results(const struct sql_session *s, const struct nature *natur
     return rv;
 }
 
-static int print_answer(const struct sql_session *s, const struct nature *nature,
-                        struct client_response *response, struct error *e)
+static int print_answer(const struct sql_session *s, const struct nature *nature, FILE *body, struct error *e)
 {
-    int rv = client_refusal(response, e);
-
-    if (rv != 0) {
-        return rv;
-    }
     FILE *pager = s->out == stdout ? pager_open() : NULL;
-    rv = print_results(s, nature, client_response_file(response), pager != NULL ? pager : s->out, e);
+    int rv = print_results(s, nature, body, pager != NULL ? pager : s->out, e);
+
     if (pager != NULL) {
         fclose(pager);
     }
@@ -412,24 +443,14 @@ static void put_target(const struct sql_session *s, const struct nature *nature,
              s->dry ? "&dry_run" : "", s->json ? "" : "&exact", exports ? "&export" : "");
 }
 
-int sql_session_run(struct sql_session *s, const char *text, size_t n, struct error *e)
+/* BODY is that of /db/request. */
+static int run_request(struct sql_session *s, const struct nature *nature, const char *body, struct error *e)
 {
-    json_t *array = json_array();
     struct client_response response;
-    char target[TARGET_MAX], *body = NULL;
-    struct nature nature = {.reads = true, .changes = {.max = SIZE_MAX}};
-    int rv = split(&s->parameters, text, n, array, &nature, e);
+    char target[TARGET_MAX], key[KEY_MAX];
 
-    if (rv != 0 || json_array_size(array) == 0) {
-        json_decref(array);
-        buf_close(&nature.changes);
-        return rv;
-    }
-    body = memory_or_end(json_dumps(array, JSON_COMPACT));
-    json_decref(array);
-    put_target(s, &nature, target);
-    char key[KEY_MAX];
-    if (s->key != NULL && !nature.reads) {
+    put_target(s, nature, target);
+    if (s->key != NULL && !nature->reads) {
         snprintf(key, sizeof key, s->keyed > 0 ? "%s/%u" : "%s", s->key, s->keyed + 1);
         s->keyed++;
     }
@@ -438,36 +459,172 @@ int sql_session_run(struct sql_session *s, const char *text, size_t n, struct er
         .target = target,
         .body = body,
         .len = strlen(body),
-        .policy = nature.reads ? CLIENT_REPEATABLE : CLIENT_KEYED,
-        .key = s->key != NULL && !nature.reads ? key : NULL,
-        .reads = nature.reads,
+        .policy = nature->reads ? CLIENT_REPEATABLE : CLIENT_KEYED,
+        .key = s->key != NULL && !nature->reads ? key : NULL,
+        .reads = nature->reads,
         .large = true,
         .timeout_ms = s->timeout_ms,
     };
-    rv = s->wait_ms != 0 ? wait_for_rows(s, &request, &response, e)
-                         : client_call(s->client, &request, &response, e);
-    if (rv == 0 && response.status == UNAUTHORIZED && nature.reads && !s->may_only_read) {
+    int rv = s->wait_ms != 0 ? wait_for_rows(s, &request, &response, e)
+                             : client_call(s->client, &request, &response, e);
+    if (rv == 0 && response.status == UNAUTHORIZED && nature->reads && !s->may_only_read) {
         s->may_only_read = true; /* perhaps this account may do that */
-        put_target(s, &nature, target);
+        put_target(s, nature, target);
         client_response_close(&response);
         rv = client_call(s->client, &request, &response, e);
     }
-    free(body);
-    if (rv == 0) {
-        rv = print_answer(s, &nature, &response, e);
-        if (rv == 0 && nature.vacuums && !s->dry) {
-            name_left_out(s, response.endpoint);
-        }
-        if (rv == 0 && nature.alters && !s->dry) {
-            broken_rules_warn(s->client, response.endpoint);
-        }
-        client_response_close(&response);
-        if (rv != 0 && s->hints) {
-            sql_session_hint(s, e);
-        }
+    if (rv != 0) {
+        return rv;
     }
+    rv = client_refusal(&response, e);
+    rv = rv == 0 ? print_answer(s, nature, client_response_file(&response), e) : rv;
+    if (rv == 0 && nature->vacuums && !s->dry) {
+        name_left_out(s, response.endpoint);
+    }
+    if (rv == 0 && nature->alters && !s->dry) {
+        broken_rules_warn(s->client, response.endpoint);
+    }
+    client_response_close(&response);
+    if (rv != 0 && s->hints) {
+        sql_session_hint(s, e);
+    }
+    return rv;
+}
+
+/* ---- through the stream ---- */
+
+/* Prints the ITEMS of a result (storage/commands/result.h) as an answer of /db/request. */
+static int print_items(const struct sql_session *s, const struct nature *nature, const struct buf *items,
+                       struct error *e)
+{
+    const struct result_json_options options = {.timings = s->format.times, .exact = !s->json};
+    struct buf answer = {.max = SIZE_MAX};
+    struct json j;
+
+    js_init(&j, &answer, false);
+    js_begin_object(&j);
+    js_key(&j, "results");
+    done_or_end(items->failed == Q_OK);
+    int rv = result_json_write(&j, cursor_of(items->data, items->len), &options, e);
+    js_end_object(&j);
+    done_or_end(answer.failed == Q_OK);
+    if (rv == 0) {
+        FILE *body = memory_or_end(fmemopen(answer.data, answer.len, "r"));
+
+        rv = print_answer(s, nature, body, e);
+        fclose(body);
+    }
+    buf_close(&answer);
+    return rv;
+}
+
+/* Reads BODY as a node does, so that parameters have the same values as in one request. */
+static int run_in_stream(struct sql_session *s, struct nature *nature, const char *body, struct error *e)
+{
+    struct buf bytes = {.max = SIZE_MAX}, items = {.max = SIZE_MAX};
+    struct command command;
+    uint32_t count = 0, ran = 0;
+    int rv = sql_json_parse(body, strlen(body), COMMAND_SQL_REQUEST, 0, &bytes, &count, e);
+
+    rv = rv == 0 ? command_decode(bytes.data, bytes.len, &command, e) : rv;
+    for (bool done = rv == 0; done && ran < count; ran++) {
+        struct command_sql one = command_statement(&command.statement);
+        struct token_statement words = first_words((const char *)one.sql.p, cursor_left(&one.sql));
+
+        done = sql_stream_run(s->stream, &one, only_reads(&words), &items);
+    }
+    nature->changes.len = ran;
+    nature->whole = nature->dropped = false;
+    rv = rv == 0 ? print_items(s, nature, &items, e) : rv;
+    buf_close(&items);
+    buf_close(&bytes);
+    s->altered = s->altered || nature->alters;
+    if (s->altered && s->stream->phase == SQL_AUTOCOMMIT) {
+        s->altered = false;
+        broken_rules_warn(s->client, s->client->endpoints.url[s->client->current]);
+    }
+    if (rv != 0 && s->hints && s->stream->phase != SQL_FAILED) {
+        sql_session_hint(s, e);
+    }
+    return rv;
+}
+
+/* These options belong to whole requests. */
+static bool may_use_stream(const struct sql_session *s)
+{
+    return !s->transaction && !s->dry && s->key == NULL && s->wait_ms == 0;
+}
+
+static bool is_typed(const struct sql_session *s)
+{
+    return s->shell && s->depth == 0;
+}
+
+static bool cluster_enforces_keys(const struct sql_session *s)
+{
+    char *answer = sql_session_ask(s, "PRAGMA foreign_keys");
+    bool enforces = answer[0] != '0';
+
+    free(answer);
+    return enforces;
+}
+
+/* A script sets PRAGMAs for one request, as dumps expect it, unless the node would refuse that. */
+static bool needs_stream(struct sql_session *s, const struct nature *nature)
+{
+    bool needs = nature->shape == SHAPE_BEGUN || nature->shape == SHAPE_OTHER;
+
+    if (s->stream->phase != SQL_AUTOCOMMIT || !may_use_stream(s)) {
+        return s->stream->phase != SQL_AUTOCOMMIT;
+    }
+    if (s->stream->settings != NULL) {
+        return needs || nature->sets || (!nature->reads && !nature->vacuums);
+    }
+    needs = needs || (is_typed(s) ? nature->sets : nature->wants_keys && !cluster_enforces_keys(s));
+    return needs && sql_stream_is_offered(s->stream);
+}
+
+bool sql_session_begins_at_once(struct sql_session *s)
+{
+    return s->stream->phase != SQL_AUTOCOMMIT || s->stream->settings != NULL ||
+           (is_typed(s) && may_use_stream(s) && sql_stream_is_offered(s->stream));
+}
+
+/* ---- either way ---- */
+
+int sql_session_run(struct sql_session *s, const char *text, size_t n, struct error *e)
+{
+    json_t *array = json_array();
+    struct nature nature = {.reads = true, .changes = {.max = SIZE_MAX}};
+    int rv = split(&s->parameters, text, n, array, &nature, e);
+    char *body =
+        rv == 0 && json_array_size(array) > 0 ? memory_or_end(json_dumps(array, JSON_COMPACT)) : NULL;
+
+    json_decref(array);
+    if (body != NULL) {
+        rv = needs_stream(s, &nature) ? run_in_stream(s, &nature, body, e) : run_request(s, &nature, body, e);
+        rv = sql_session_end_output(s, rv, e);
+    }
+    free(body);
     buf_close(&nature.changes);
-    return sql_session_end_output(s, rv, e);
+    return rv;
+}
+
+char *sql_session_ask(const struct sql_session *s, const char *sql)
+{
+    char *rows;
+    size_t n;
+    struct error e;
+    struct sql_session own = {.client = s->client,
+                              .stream = s->stream,
+                              .level = s->level,
+                              .timeout_ms = ASK_MS,
+                              .format = {.mode = SQL_MODE_LIST},
+                              .out = memory_or_end(open_memstream(&rows, &n))};
+
+    sql_session_run(&own, sql, strlen(sql), &e);
+    fclose(own.out);
+    return rows;
 }
 
 int sql_session_end_output(struct sql_session *s, int rv, struct error *e)

@@ -7,6 +7,7 @@
 
 #include "node/cli/net/client.h"
 #include "node/cli/sql/sql_result.h"
+#include "node/cli/sql/sql_stream.h"
 
 /* Where one SQL statement ends and the next begins in a text that may go on. */
 
@@ -36,6 +37,8 @@ json_t *parameters_bind(const struct parameters *p, const char *sql, size_t n, s
 
 struct sql_session {
     struct client *client;
+    struct sql_stream *stream;
+    bool shell;              /* statements are typed, but for those of .read */
     const struct args *args; /* of the command: how others reach the same nodes */
     const char *level;       /* of reads */
     bool json;               /* print the node's answers as they are */
@@ -51,6 +54,7 @@ struct sql_session {
     bool hints;         /* adds advice to the error of a statement */
     bool may_only_read; /* a node has said that this account may not send both reads and writes */
     bool left_out;      /* a VACUUM did not shrink the files of all nodes */
+    bool altered;       /* the open transaction has changed or dropped a table */
     /* Set by dot commands. */
     char level_text[16];
     bool once;      /* OUT is for the next statements or command alone */
@@ -66,12 +70,20 @@ int sql_session_output(struct sql_session *s, FILE *to, struct error *e);
  * an error if the file of .output did not take all. */
 int sql_session_end_output(struct sql_session *s, int rv, struct error *e);
 
-/* Sends the statements in TEXT, all in one request, and prints the results. Statements that only read may be
+/* Whether BEGIN would open a transaction, and is not to be kept for one request with the statements up to its
+ * COMMIT. One request has no limit of time and takes any size, so scripts use it where they can. */
+bool sql_session_begins_at_once(struct sql_session *s);
+/* The rows of SQL, a line each, to be freed by the caller. Nobody waits long for them: without an answer
+ * there are none. */
+char *sql_session_ask(const struct sql_session *s, const char *sql);
+
+/* Sends the statements in TEXT and prints the results: all in one request, or, where that cannot do what they
+ * say, through the stream, up to the first that fails. Statements that only read may be
  * repeated; anything else has an idempotency key, so that it is done once. Errors: those of client_call(),
  * client_refusal() and sql_result_print(); Q_INVALID for an unfinished statement or a parameter without
  * value. */
 int sql_session_run(struct sql_session *s, const char *text, size_t n, struct error *e);
-/* The interactive shell on the terminal; returns when the user leaves. (shell.c) */
+/* The interactive shell on standard input; returns when the user leaves. (shell.c) */
 void sql_session_shell(struct sql_session *s);
 /* Adds to the text of E, of a statement, what a user can do about it, where that is known, such as the table
  * that was meant. Asks a node for the names of tables and columns, for a second at most. (shell.c) */

@@ -279,9 +279,10 @@ SCENE_TEST(ctrl_c_drops_the_statements_behind_the_one_that_runs)
     assert_int_equal(fake_node_requests(t->node), 1);
 }
 
-SCENE_TEST(a_transaction_at_the_prompt_is_one_request)
+SCENE_TEST(with_an_earlier_release_a_transaction_at_the_prompt_is_one_request)
 {
     t->node = fake_node_new(&changed, 1);
+    fake_node_set_answer(t->node, "/v3", &(struct fake_step){.status = 404});
     begin(t);
 
     type(t, "BEGIN;\r");
@@ -292,17 +293,48 @@ SCENE_TEST(a_transaction_at_the_prompt_is_one_request)
     type(t, "ROLLBACK;\r");
     await(t, "nothing was done");
     await(t, "quorate> ");
-    assert_int_equal(fake_node_requests(t->node), 0);
+    assert_int_equal(fake_node_requests(t->node), 1); /* each BEGIN asks for /v3 */
     type(t, "begin; UPDATE t SET a = 2;\r");
     await(t, "quorate*> ");
     type(t, "COMMIT;\r");
     await(t, "1 row changed");
 
-    assert_int_equal(fake_node_requests(t->node), 1);
-    expect_request(t->node, 0, "begin");
-    expect_request(t->node, 0, "SET a = 2");
-    expect_request(t->node, 0, "COMMIT");
+    assert_int_equal(fake_node_requests(t->node), 3);
+    expect_request(t->node, 2, "begin");
+    expect_request(t->node, 2, "SET a = 2");
+    expect_request(t->node, 2, "COMMIT");
     leave(t);
+}
+
+/* The answer of /v3/pipeline to a statement without rows. */
+#define DONE(baton, autocommit)                                                                              \
+    "{\"baton\":\"" baton                                                                                    \
+    "\",\"results\":[{\"response\":{\"result\":{\"step_results\":[{}],\"step_errors\":[]}}},"                \
+    "{\"response\":{\"is_autocommit\":" autocommit "}}]}"
+
+SCENE_TEST(a_commit_with_an_unknown_outcome_is_the_same_request_when_it_is_typed_again)
+{
+    t->node = FAKE_NODE({.body = ""}, {.body = ""}, {.body = DONE("first", "false")}, {.action = FAKE_SILENT},
+                        {.body = DONE("second", "true")});
+    begin(t);
+    type(t, "BEGIN;\r");
+    await(t, "quorate*> ");
+    type(t, "COMMIT;\r");
+    await_request(t, 4);
+
+    type(t, "\x03");
+    await(t, "type COMMIT; again");
+    await(t, "quorate> ");
+    type(t, "ROLLBACK;\r");
+    await(t, "cannot roll back");
+    await(t, "quorate> ");
+    type(t, "end transaction;\r");
+    leave(t);
+
+    assert_int_equal(fake_node_requests(t->node), 5);
+    expect_request(t->node, 2, "Idempotency-Key");
+    assert_string_equal(strchr(fake_node_request(t->node, 4), '{'),
+                        strchr(fake_node_request(t->node, 3), '{'));
 }
 
 SCENE_TEST(a_dump_to_the_terminal_has_no_progress_in_it)
