@@ -1,14 +1,13 @@
 /* The open transactions of quorate.h. Each is a stream (storage/streams/stream.h) that begins with BEGIN and
  * is not used behind the end of its transaction. */
 #include <sodium.h>
-#include <sqlite3.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "node/library/library.h"
 #include "storage/sql/token.h"
 
-enum { ROLLBACK_MS = 1000 };
+enum { ROLLBACK_MS = 1000, CODE_BUSY = 5 /* SQLITE_BUSY */ };
 
 struct quorate_transaction {
     struct quorate *node; /* held */
@@ -113,7 +112,7 @@ static int begin(struct quorate *node, unsigned flags, struct quorate_transactio
                                                                          : 0;
     struct steps steps = one_step((flags & QUORATE_READ_ONLY) != 0 ? "BEGIN READONLY" : "BEGIN");
     if (run(t, &steps, NULL, e) != 0) {
-        e->code = (t->sqlite_code & OUTCOME_PRIMARY) == SQLITE_BUSY ? Q_BUSY : e->code;
+        e->code = (t->sqlite_code & OUTCOME_PRIMARY) == CODE_BUSY ? Q_BUSY : e->code;
         quorate_transaction_free(t);
         return (int)e->code;
     }
