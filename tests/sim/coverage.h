@@ -54,7 +54,22 @@
     X(VACUUMED, "database file rewritten")                                                                   \
     X(VACUUM_DOWN, "node down while it rewrote its database file")                                           \
     X(REFUSED_STALE, "stale disk refused")                                                                   \
-    X(REFUSED_DAMAGE, "start refused because of damage, with the place")
+    X(REFUSED_DAMAGE, "start refused because of damage, with the place")                                     \
+    X(COMMITTED, "open transaction committed")                                                               \
+    X(COMMITTED_AT_ONCE, "batch or single write of a stream committed")                                      \
+    X(READ_ONLY, "read-only transaction read to its end")                                                    \
+    X(ROLLED_BACK, "transaction rolled back by its client")                                                  \
+    X(ROLLED_BACK_BY_SQL, "transaction rolled back by a failing statement")                                  \
+    X(NO_TURN, "BEGIN or single statement refused")                                                          \
+    X(ENDED_BY_ELECTION, "transaction ended by a change of leader")                                          \
+    X(ENDED_BY_TURN, "transaction ended, as its turn was over")                                              \
+    X(ENDED_BY_TIME, "transaction ended, as its time was over")                                              \
+    X(ENDED_BY_SIZE, "transaction ended, as it was too large")                                               \
+    X(ENDED_BY_WORK, "transaction ended, as it took too many instructions")                                  \
+    X(ENDED_OTHERWISE, "transaction ended for another reason")                                               \
+    X(REPEAT_COMMITTED, "COMMIT repeated, and told that it is done")                                         \
+    X(REPEAT_REFUSED, "COMMIT repeated, and told that it is not done")                                       \
+    X(SKIPPED, "request of a stream left without an answer")
 
 #define PATH_ENUM(NAME, text) PATH_##NAME,
 enum path { PATHS(PATH_ENUM) PATH_COUNT };

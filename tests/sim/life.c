@@ -10,6 +10,7 @@
 #include "tests/sim/invariants.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/peek.h"
+#include "tests/sim/stream_clients.h"
 #include "tests/sim/survey.h"
 #include "tests/sim/vacuums.h"
 #include "tests/sim/vault.h"
@@ -32,7 +33,8 @@ struct life {
     struct ledger ledger;
     struct invariants *invariants;
     struct clients *clients;
-    struct workers *workers; /* NULL: there are none */
+    struct workers *workers;        /* NULL: there are none */
+    struct stream_clients *streams; /* likewise */
     struct nemesis nemesis;
     struct administrator administrator;
     struct vault vault;
@@ -93,6 +95,7 @@ static bool unsettled(void *ctx)
     leader = group_leader(&life->group);
     if (leader == NULL || !clients_idle(life->clients) || !vault_idle(&life->vault) ||
         !vacuums_idle(&life->vacuums) || (life->workers != NULL && !workers_idle(life->workers)) ||
+        (life->streams != NULL && !stream_clients_idle(life->streams)) ||
         !administrator_is_content(&life->administrator, leader, &life->trouble)) {
         return true;
     }
@@ -143,6 +146,9 @@ static void judge(struct life *life, bool whole)
     if (known) {
         invariants_final(life->invariants);
     }
+    if (known && life->streams != NULL) {
+        stream_clients_judge(life->streams, life->invariants, &life->ledger);
+    }
     if (life->group.failure[0] == 0 &&
         !history_check(&life->history, known ? &final : NULL, why, sizeof why)) {
         group_fail(&life->group, "%s", why);
@@ -163,6 +169,9 @@ static void live(struct life *life, const struct life_limits *limits)
         clients_stop(life->clients);
         if (life->workers != NULL) {
             workers_stop(life->workers);
+        }
+        if (life->streams != NULL) {
+            stream_clients_stop(life->streams);
         }
         vault_end(&life->vault);
         vacuums_end(&life->vacuums);
@@ -191,6 +200,9 @@ static void tune(struct group_node *node, struct replica_config *config)
     config->compact_bytes = life->swarm.compact_bytes;
     config->log_keep_bytes = life->swarm.keep_bytes;
     config->snapshot_rate = life->swarm.snapshot_rate;
+    config->transaction_turn_ms = life->swarm.turn_ms;
+    config->transaction_timeout_ms = life->swarm.turn_ms * 3;
+    config->transaction_bytes = life->swarm.transaction_bytes;
     config->first_release = life->swarm.upgrade && node->founder && node->boots < 1 + node->id % 3;
     config->sqlite_later = life->swarm.other_sqlite && life->ledger.commit > 1 && node->boots > node->id % 3;
     config->voters = life->swarm.member_request_us > 0 ? life->swarm.voters : life->swarm.nodes;
@@ -226,6 +238,7 @@ static void apply_limits(struct swarm *s, const struct life_limits *limits)
     s->nodes = limits->nodes ? limits->nodes : s->nodes;
     s->clients = limits->clients ? limits->clients : s->clients;
     s->on_disk = (s->on_disk || limits->on_disk) && !limits->in_memory;
+    s->transactions = (s->transactions || limits->transactions) && !limits->no_transactions;
     if (limits->settled || s->ruthless) {
         s->member_request_us = 0;
     } else if (limits->restless && s->member_request_us == 0) {
@@ -269,6 +282,9 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
     if (life->swarm.stores) {
         life->workers = workers_new(&life->group, seed, life->swarm.faults & (UINT32_C(1) << FAULT_JUMP));
     }
+    if (life->swarm.transactions) {
+        life->streams = stream_clients_new(&life->group, &life->coverage, seed, life->swarm.turn_ms);
+    }
     nemesis_start(&life->nemesis, &(struct nemesis_config){
                                       .group = &life->group,
                                       .keeper = &life->keeper,
@@ -294,6 +310,7 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
     vault_close(&life->vault);
     clients_free(life->clients);
     workers_free(life->workers);
+    stream_clients_free(life->streams);
     invariants_free(life->invariants);
     nemesis_close(&life->nemesis);
     ledger_close(&life->ledger);

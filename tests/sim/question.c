@@ -208,7 +208,7 @@ uint64_t question_value(struct cursor bytes)
     if (command.op == COMMAND_KV_PUT) {
         return cursor_left(&command.kv.value) == 8 ? get_le64(command.kv.value.p) : 0;
     }
-    if (command.op == COMMAND_SQL_EXECUTE) {
+    if (command.op == COMMAND_SQL_EXECUTE && !(command.flags & (COMMAND_STREAM | COMMAND_RECORDED))) {
         struct command_sql sql = command_statement(&command.statement);
         if (sql.parameters >= 2) {
             command_parameter(&sql.parameter, &name);

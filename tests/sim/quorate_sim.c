@@ -11,8 +11,8 @@
  * and what a run may not do, other than its seed says:
  *   --nodes 3|5, --clients N, --until MS (the faults end then), --without KIND (of faults; again and again),
  *   --only-acts N,N,... (of the nemesis; none), --in-memory, --on-disk (SQLite), --settled, --restless
- * (operator) The last line is `seeds N, simulated H h, speed xS, violations V`; exit 1 if there was a
- * violation. */
+ * (operator), --transactions, --no-transactions (clients with streams). The last line is `seeds N, simulated
+ * H h, speed xS, violations V`; exit 1 if there was a violation. */
 #include <getopt.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -140,7 +140,8 @@ static int usage(void)
                     "                   [--jobs N] [--twice] [--stop] [--coverage] [--complete]\n"
                     "                   [--nodes 3|5] [--clients N] [--until MS] [--without KIND]... "
                     "[--only-acts N,N...]\n"
-                    "                   [--in-memory | --on-disk] [--settled | --restless]\n");
+                    "                   [--in-memory | --on-disk] [--settled | --restless]\n"
+                    "                   [--transactions | --no-transactions]\n");
     return 2;
 }
 
@@ -170,6 +171,8 @@ static bool take_option(struct session *s, int option, const char *text)
     case 'R': s->limits.restless = true; return true;
     case 'S': s->limits.settled = true; return true;
     case 'D': s->limits.on_disk = true; return true;
+    case 'T': s->limits.transactions = true; return true;
+    case 'N': s->limits.no_transactions = true; return true;
     case 'k': s->limits.nodes = (unsigned)number; return number >= 1 && number <= GROUP_MAX;
     case 'c': s->limits.clients = (unsigned)number; return number >= 1 && number <= CLIENTS_MAX;
     case 'u': s->limits.until_us = number * 1000; return number > 0;
@@ -192,7 +195,8 @@ static bool take_options(struct session *s, int argc, char **argv)
         {"settled", no_argument, NULL, 'S'},         {"restless", no_argument, NULL, 'R'},
         {"nodes", required_argument, NULL, 'k'},     {"clients", required_argument, NULL, 'c'},
         {"until", required_argument, NULL, 'u'},     {"without", required_argument, NULL, 'w'},
-        {"only-acts", required_argument, NULL, 'o'}, {NULL, 0, NULL, 0},
+        {"only-acts", required_argument, NULL, 'o'}, {"transactions", no_argument, NULL, 'T'},
+        {"no-transactions", no_argument, NULL, 'N'}, {NULL, 0, NULL, 0},
     };
     int c;
     while ((c = getopt_long(argc, argv, "", options, NULL)) != -1) {

@@ -5,7 +5,15 @@
 
 #include "base/rng.h"
 
-enum { NEARLY_ALL_IN = 4, ON_DISK_IN = 8, RUTHLESS_IN = 16, RESTLESS_IN = 4, UPGRADE_IN = 4, STORES_IN = 3 };
+enum {
+    NEARLY_ALL_IN = 4,
+    ON_DISK_IN = 8,
+    RUTHLESS_IN = 16,
+    RESTLESS_IN = 4,
+    UPGRADE_IN = 4,
+    STORES_IN = 3,
+    TRANSACTIONS_IN = 3
+};
 
 static uint64_t pick(struct rng *rng, const uint64_t *of, size_t n)
 {
@@ -62,6 +70,9 @@ void swarm_draw(struct swarm *s, uint64_t seed)
     s->upgrade = rng_between(&rng, 1, UPGRADE_IN) == 1;
     s->stores = rng_between(&rng, 1, STORES_IN) == 1 && !s->upgrade;
     s->other_sqlite = rng_between(&rng, 1, UPGRADE_IN) == 1;
+    s->transactions = rng_between(&rng, 1, TRANSACTIONS_IN) == 1;
+    s->turn_ms = scaled(&rng, 200, 4);
+    s->transaction_bytes = PICK(&rng, 0, 0, 1500);
     if (s->ruthless) {
         s->faults |= UINT32_C(1) << FAULT_FLIP;
     }
@@ -81,6 +92,9 @@ void swarm_print(const struct swarm *s)
         if (s->faults & (UINT32_C(1) << i)) {
             printf(" %s", fault_name(i));
         }
+    }
+    if (s->transactions) {
+        printf("; transactions with a turn of %" PRIu64 " ms", s->turn_ms);
     }
     putchar('\n');
 }

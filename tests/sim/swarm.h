@@ -22,7 +22,9 @@ struct swarm {
     bool other_sqlite;  /* after some starts a node has a later SQLite */
     bool upgrade;       /* the founders begin as nodes of the first release */
     bool stores;        /* there are workers (workers.h) */
-    bool on_disk;       /* SQLite on the simulated disk, instead of in memory */
+    bool transactions;  /* there are clients with streams (stream_clients.h) */
+    uint64_t turn_ms, transaction_bytes;
+    bool on_disk; /* SQLite on the simulated disk, instead of in memory */
     uint64_t keep_bytes,
         snapshot_rate; /* on disk: of log for who was away; bytes a second of snapshots, 0: any */
     uint64_t
