@@ -42,3 +42,13 @@ end_servers() {
         done
     } 2>/dev/null # the shell also reports there whom it ended
 }
+
+# wait_until SECONDS COMMAND...
+wait_until() {
+    local deadline=$((SECONDS + $1))
+    shift
+    until "$@"; do
+        [ $SECONDS -lt $deadline ] || { echo "${0##*/}: not within the time allowed: $*" >&2; return 1; }
+        sleep 0.05
+    done
+}

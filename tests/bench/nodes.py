@@ -87,6 +87,14 @@ class Cluster:
             raise RuntimeError(f"quorate {words[0]} failed")
         return printed
 
+    def leader(self) -> str:
+        """Its URL. Only for HTTP without accounts."""
+        for url in self.urls:
+            with urllib.request.urlopen(url + "/status?key=store.raft.state", timeout=60) as answer:
+                if b"Leader" in answer.read():
+                    return url
+        raise RuntimeError("no node leads")
+
     def pids(self) -> str:
         return ",".join(str(node.pid) for node in self.nodes)
 
