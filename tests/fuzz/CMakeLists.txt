@@ -22,7 +22,7 @@ function(quorate_fuzz name)
     set_property(GLOBAL APPEND PROPERTY QUORATE_FUZZERS ${name})
 endfunction()
 
-foreach(target batch command)
+foreach(target batch command stream)
     quorate_fuzz(${target} LINKS quorate_storage)
 endforeach()
 quorate_fuzz(accounts LINKS quorate_node_http)

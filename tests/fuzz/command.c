@@ -5,13 +5,13 @@
 #include "storage/commands/command.h"
 #include "tests/fuzz/target.h"
 
-enum { BYTES_MAX = 64 * 1024 };
+enum { BYTES_MAX = 64 * 1024, ADDED_FLAGS = COMMAND_RIGHTS | COMMAND_STREAM | COMMAND_RECORDED };
 
 static void put_sql(struct buf *b, const struct command *command)
 {
-    struct cursor statements = command->statement;
+    struct cursor statements = command->statement, records = command->recorded.records;
 
-    command_put_sql(b, command->op, command->flags & ~(unsigned)COMMAND_RIGHTS, command->statements);
+    command_put_sql(b, command->op, command->flags & ~(unsigned)ADDED_FLAGS, command->statements);
     for (uint32_t i = 0; i < command->statements; i++) {
         struct command_sql sql = command_statement(&statements);
         command_put_statement(b, sql.sql.p, cursor_left(&sql.sql), sql.parameters);
@@ -23,6 +23,16 @@ static void put_sql(struct buf *b, const struct command *command)
         FUZZ_CHECK(!sql.parameter.bad, "parameters of what was decoded can be walked");
     }
     FUZZ_CHECK(!statements.bad && cursor_left(&statements) == 0, "statements fill the bytes");
+    if ((command->flags & COMMAND_STREAM) != 0) {
+        command_add_stream(b, &command->stream);
+    }
+    if ((command->flags & COMMAND_RECORDED) != 0) {
+        for (uint32_t i = 0; i < command->statements; i++) {
+            command_get_record(&records);
+        }
+        FUZZ_CHECK(!records.bad && cursor_left(&records) == 0, "each statement has one record");
+        command_add_recorded(b, &command->recorded);
+    }
 }
 
 static void put(struct buf *b, const struct command *command)
@@ -77,6 +87,27 @@ static struct cursor text(const char *s)
     return cursor_of(s, strlen(s));
 }
 
+static void stream_seeds(struct seeds *s, struct buf *b)
+{
+    const struct command_record record = {.number = 2, .stream = {STREAM_FOREIGN_KEYS_ON, {.last_rowid = 5}}};
+    struct buf records = {.max = BYTES_MAX};
+
+    command_put_sql(b, COMMAND_SQL_QUERY, 0, 1);
+    command_put_statement(b, "SELECT 1", 8, 0);
+    command_add_stream(b, &record.stream);
+    seeds_take(s, "stream", b);
+
+    command_put_sql(b, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, 1);
+    command_put_statement(b, "DELETE FROM t", 13, 0);
+    command_put_record(&records, &record);
+    command_add_recorded(b, &(struct command_recorded){.records = cursor_of(records.data, records.len),
+                                                       .answer = text("answer"),
+                                                       .snapshot = 9});
+    command_add_key(b, "stream", "key", 3, false);
+    seeds_take(s, "recorded", b);
+    buf_close(&records);
+}
+
 static void seeds(struct seeds *s, struct buf *b)
 {
     static const struct value values[] = {
@@ -107,6 +138,7 @@ static void seeds(struct seeds *s, struct buf *b)
     seeds_take(s, "get", b);
     command_put_kv_list(b, text("app"), text(""), &after, 10, true);
     seeds_take(s, "list", b);
+    stream_seeds(s, b);
 }
 
 const struct fuzz_target fuzz_target = {.run = run, .seeds = seeds};
