@@ -1,0 +1,263 @@
+/* Open transactions on their private connections, beside the writer and checkpoints. */
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "storage/streams/open_transaction.h"
+#include "tests/unit/storage/kit.h"
+
+enum {
+    ACCOUNTS = 300,
+    SUM = 100 * ACCOUNTS,
+    COMMITS = 40,
+    READERS = 2,
+    KEYS = 8,
+    VALUE_BYTES = 3000,
+    FAILED = -1
+};
+
+/* Ends the process, as cmocka's assertions work on one thread only. */
+#define CHECK(condition)                                                                                     \
+    do {                                                                                                     \
+        if (!(condition)) {                                                                                  \
+            fprintf(stderr, "%s:%d: does not hold: %s\n", __FILE__, __LINE__, #condition);                   \
+            abort();                                                                                         \
+        }                                                                                                    \
+    } while (0)
+
+struct client {
+    struct open_transaction *transaction;
+    struct stream stream;
+    enum open_transaction_end end;
+};
+
+/* Each account fills a page, so that a transaction reads pages from the files all the time. */
+static void open_bank(struct kit *k)
+{
+    kit_open_file(k);
+    RUN(k, "CREATE TABLE account (id INTEGER PRIMARY KEY, filler, balance)", "CREATE TABLE journal (filler)",
+        "WITH RECURSIVE n(i) AS (VALUES (0) UNION ALL SELECT i + 1 FROM n LIMIT 300)"
+        " INSERT INTO account SELECT i, randomblob(3000), 100 FROM n");
+    kit_put(k, "test", "0", "a");
+}
+
+static struct client begin(struct store *s, bool writes)
+{
+    const struct open_transaction_config config = {
+        .writes = writes, .bytes_max = 65536, .memory_max = 1 << 30};
+    struct client c = {.stream.phase = STREAM_OPEN};
+    struct error e;
+
+    CHECK(open_transaction_new(store_transactions(s), &config, &c.transaction, &e) == 0);
+    return c;
+}
+
+/* One request. Returns the first value of the last statement: 0 if it has none, or FAILED. */
+static int64_t ask(struct client *c, const char *sql)
+{
+    struct steps steps = {.bytes.max = SIZE_MAX};
+    struct outcome outcome = {.end = OUTCOME_FAILED};
+    struct stream_run run;
+    struct result_sql item;
+
+    steps_add_script(&steps, 0, kit_cursor(sql));
+    stream_run_init(&run, &c->stream, cursor_of(steps.bytes.data, steps.bytes.len), NULL, false, 65536);
+    c->end = open_transaction_run(c->transaction, &run, 0, UINT64_MAX);
+    c->stream = run.stream;
+    for (struct cursor outcomes = cursor_of(run.outcomes.data, run.outcomes.len);
+         outcome_next(&outcomes, &outcome);) {
+    }
+    int64_t value = outcome.end == OUTCOME_DONE && c->stream.phase != STREAM_FAILED ? 0 : FAILED;
+    if (value == 0 && result_next_item(&outcome.items, &item) && result_next_row(&outcome.items)) {
+        value = value_get(&outcome.items).integer;
+    }
+    stream_run_close(&run);
+    buf_close(&steps.bytes);
+    return value;
+}
+
+static struct buf commit(struct client *c)
+{
+    struct buf command = {.max = SIZE_MAX};
+
+    ask(c, "COMMIT");
+    CHECK(c->end == OPEN_COMMITS);
+    open_transaction_put_commit(c->transaction, kit_cursor(""), &command);
+    open_transaction_free(c->transaction);
+    return command;
+}
+
+KIT_TEST(a_checkpoint_does_not_change_what_a_transaction_reads, open_bank)
+{
+    kit_checkpoint(k);
+    struct client c = begin(k->s, false);
+    assert_int_equal(ask(&c, "SELECT count(*) FROM journal"), 0);
+
+    RUN(k, "UPDATE account SET balance = 7");
+    kit_checkpoint(k);
+    RUN(k, "UPDATE account SET balance = 8");
+
+    assert_int_equal(ask(&c, "SELECT sum(balance) FROM account"), SUM);
+    open_transaction_free(c.transaction);
+}
+
+KIT_TEST(a_transaction_goes_on_after_the_wal_has_begun_anew, open_bank)
+{
+    struct client c = begin(k->s, true);
+    ask(&c, "UPDATE account SET balance = 1; SAVEPOINT s; UPDATE account SET balance = 2");
+
+    kit_put(k, "test", "0", "b");
+    kit_checkpoint(k);
+    assert_int_equal(store_wal_bytes(k->s), 0);
+
+    assert_int_equal(ask(&c, "SELECT sum(balance) FROM account"), 2 * ACCOUNTS);
+    assert_int_equal(ask(&c, "ROLLBACK TO s; SELECT sum(balance) FROM account"), ACCOUNTS);
+    expect_read(k, "SELECT sum(balance) FROM account", "... | 30000");
+    kit_answer(k, commit(&c));
+    expect_read(k, "SELECT sum(balance) FROM account", "... | 300");
+}
+
+KIT_TEST(a_transaction_fails_if_its_snapshot_is_gone_and_a_table_has_changed, open_bank)
+{
+    struct client c = begin(k->s, true);
+    ask(&c, "UPDATE account SET balance = 99 WHERE id = 1");
+
+    RUN(k, "UPDATE account SET balance = 5 WHERE id = 2");
+    kit_checkpoint(k);
+
+    assert_int_equal(ask(&c, "SELECT balance FROM account WHERE id = 2"), FAILED);
+    assert_int_equal(c.stream.failure, STREAM_CHANGED);
+    open_transaction_free(c.transaction);
+}
+
+KIT_TEST(a_commit_does_nothing_after_a_table_has_changed, open_bank)
+{
+    struct client c = begin(k->s, true);
+    ask(&c, "UPDATE account SET balance = 99 WHERE id = 1");
+    struct buf command = commit(&c);
+
+    RUN(k, "UPDATE account SET balance = 5 WHERE id = 1");
+
+    expect_answer(k, command, "failed ...have changed...");
+    expect_read(k, "SELECT balance FROM account WHERE id = 1", "... | 5");
+}
+
+/* ---- all at once ---- */
+
+struct torture {
+    struct store *s;
+    _Atomic(struct buf *) commit; /* waits for the apply thread */
+    atomic_uint checkpoints, whole_reads;
+    atomic_bool over;
+};
+
+static void *checkpoint(void *arg)
+{
+    struct torture *t = arg;
+    struct store_snapshot snapshot;
+    uint64_t index;
+    struct error e;
+
+    while (!t->over) {
+        CHECK(store_checkpoint(t->s, &index, &e) == 0);
+        if (++t->checkpoints % 8 == 0) {
+            int rc = store_hold(t->s, true, &snapshot, &e);
+            CHECK(rc == 0 || rc == Q_BUSY);
+            store_release(t->s);
+        }
+    }
+    return NULL;
+}
+
+/* A hold that insists may take the snapshot away. */
+static bool reads(struct client *c, const char *sql, int64_t expected)
+{
+    int64_t value = ask(c, sql);
+
+    CHECK(value == expected || (value == FAILED && c->stream.failure == STREAM_CHANGED));
+    return value == expected;
+}
+
+static void *read_all(void *arg)
+{
+    struct torture *t = arg;
+
+    while (!t->over) {
+        struct client c = begin(t->s, false);
+        int64_t commits = ask(&c, "SELECT count(*) FROM journal");
+
+        CHECK(commits != FAILED);
+        t->whole_reads +=
+            reads(&c, "SELECT sum(balance) FROM account", SUM) &&
+            reads(&c, "SELECT count(DISTINCT value) FROM quorate_kv", 1) &&
+            reads(&c, "SELECT balance - 100 FROM account WHERE id = 0", commits * (ACCOUNTS - 1));
+        open_transaction_free(c.transaction);
+    }
+    return NULL;
+}
+
+/* Only keys change beside it, so nothing may end it. */
+static void move_money(struct torture *t, int64_t commits)
+{
+    struct client c = begin(t->s, true);
+
+    CHECK(ask(&c, "SELECT count(*) FROM journal") == commits);
+    CHECK(ask(&c, "UPDATE account SET balance = balance - 1") == 0);
+    CHECK(ask(&c, "SAVEPOINT s; DELETE FROM account; INSERT INTO journal VALUES (zeroblob(3000000))") == 0);
+    CHECK(ask(&c, "ROLLBACK TO s; INSERT INTO journal VALUES (randomblob(9000))") == 0);
+    CHECK(ask(&c, "UPDATE account SET balance = balance + 300 WHERE id = 0") == 0);
+    CHECK(ask(&c, "SELECT sum(balance) FROM account") == SUM);
+    CHECK(ask(&c, "SELECT count(DISTINCT value) FROM quorate_kv") == 1);
+    struct buf command = commit(&c);
+    for (t->commit = &command; t->commit != NULL;) {
+        sched_yield();
+    }
+}
+
+static void *write_all(void *arg)
+{
+    struct torture *t = arg;
+
+    for (int64_t i = 0; i < COMMITS || t->checkpoints < COMMITS || t->whole_reads < COMMITS; i++) {
+        move_money(t, i);
+    }
+    t->over = true;
+    return NULL;
+}
+
+/* One entry gives all keys the same value. */
+static void put_keys(struct kit *k, unsigned round)
+{
+    char value[VALUE_BYTES + 1] = "";
+
+    memset(value, 'a' + (int)(round % 26), VALUE_BYTES - round % 1000);
+    for (unsigned i = 0; i < KEYS; i++) {
+        kit_add(k, put_command("test", (char[]){(char)('0' + i), '\0'}, value, KV_ALWAYS, 0));
+    }
+    kit_apply(k);
+}
+
+KIT_TEST(transactions_keep_their_snapshots_beside_a_writer_of_keys_and_checkpoints, open_bank)
+{
+    void *(*const work[2 + READERS])(void *) = {checkpoint, write_all, read_all, read_all};
+    struct torture t = {.s = k->s};
+    pthread_t threads[2 + READERS];
+
+    for (unsigned i = 0; i < 2 + READERS; i++) {
+        assert_int_equal(pthread_create(&threads[i], NULL, work[i], &t), 0);
+    }
+    for (unsigned round = 0; !t.over; round++) {
+        put_keys(k, round);
+        if (t.commit != NULL) {
+            kit_answer(k, *t.commit);
+            t.commit = NULL;
+        }
+    }
+    for (unsigned i = 0; i < 2 + READERS; i++) {
+        pthread_join(threads[i], NULL);
+    }
+
+    expect_read(k,
+                "SELECT sum(balance), max(balance) = 100 + 299 * (SELECT count(*) FROM journal) FROM account",
+                "... | 30000,1");
+    expect_read(k, "PRAGMA integrity_check", "... | 'ok'");
+}
