@@ -181,6 +181,10 @@ int exchange_read_wait(struct exchange *x, struct error *e)
     if (wait == NULL || *wait == '\0') {
         return 0;
     }
+    /* rqlite's flag for queued writes, which its JDBC driver sends with reads, too. */
+    if (x->style == EXCHANGE_SQL && (strcmp(wait, "true") == 0 || strcmp(wait, "false") == 0)) {
+        return 0;
+    }
     if (!params_parse_duration(wait, &ns) || ns <= 0 || ns / 1000000000 > EXCHANGE_WAIT_MAX_S) {
         return error_set(e, Q_INVALID, "wait must be a duration such as 30s, and at most 1h");
     }

@@ -495,3 +495,12 @@ API_TEST(a_write_whose_answer_is_too_large_says_that_it_was_done)
     expect_ok(post(w, "/db/query", "[\"SELECT count(*) AS n FROM t\"]"),
               "{\"results\":[{\"columns\":[\"n\"],\"types\":[\"integer\"],\"values\":[[0]]}]}");
 }
+
+API_TEST(a_read_of_the_jdbc_driver_is_answered_though_it_has_the_flag_wait)
+{
+    const char *const target = "/db/query?timings=true&timeout=5s&wait=true&level=linearizable"
+                               "&linearizable_timeout=5s&freshness=5s&freshness_strict=false";
+
+    expect_part(post(w, target, "[\"SELECT 7\"]"), 200, "\"values\":[[7]]");
+    expect_part(post(w, "/db/query?wait=false", "[\"SELECT 7\"]"), 200, "\"values\":[[7]]");
+}
