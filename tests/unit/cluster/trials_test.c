@@ -47,6 +47,7 @@ static struct scene {
     struct store store;
     struct env_timer timer;
     struct env_work *work;
+    struct turn turn;
     struct trials *trials;
     struct write write[WRITES];
     uint64_t now_us;
@@ -173,7 +174,11 @@ static int set_up(void **state)
                                      .env = &scene.env,
                                      .consensus = &scene.consensus,
                                      .batcher = &scene.batcher,
-                                     .store = &scene.store};
+                                     .store = &scene.store,
+                                     .turn = &scene.turn};
+    scene.turn.context = &scene.context;
+    assert_int_equal(turn_open(&scene.turn, &e),
+                     0); /* nothing waits for it, so the one timer is that of trials */
     scene.consensus.leads = true;
     scene.now_us = 1000000;
     scene.room = UINT64_C(1) << 40;

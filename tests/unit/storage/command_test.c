@@ -153,9 +153,11 @@ SCENE_TEST(every_unknown_version_op_and_flag_is_a_mismatch)
         for (unsigned bit = 0; bit < 16; bit++) {
             put_example(&s->b, which);
             put_le16(s->b.data + 2, (uint16_t)(1u << bit));
-            bool lacks = ((1u << bit) & (COMMAND_KEYED | COMMAND_SENT)) != 0
-                             ? command_takes_key(&s->b)
-                             : 1u << bit == COMMAND_RIGHTS && s->b.data[1] <= COMMAND_SQL_REQUEST;
+            bool lacks = ((1u << bit) & (COMMAND_KEYED | COMMAND_SENT)) != 0 ? command_takes_key(&s->b)
+                         : 1u << bit == COMMAND_RECORDED
+                             ? s->b.data[1] == COMMAND_SQL_REQUEST
+                             : ((1u << bit) & (COMMAND_RIGHTS | COMMAND_STREAM)) != 0 &&
+                                   s->b.data[1] <= COMMAND_SQL_REQUEST;
             if (lacks) { /* what the flag announces */
                 assert_int_not_equal(decode(&s->b, &s->command, &s->e), 0);
             } else {

@@ -298,14 +298,17 @@ KIT_TEST(sqlites_own_functions_are_allowed_in_writes, kit_open_file)
     }
 }
 
-/* Else it is taken for one of an extension, and refused. */
+/* Else it is taken for one of an extension, and refused. The writer replaces changes() after it has looked.
+ */
 KIT_TEST(functions_that_the_store_replaces_are_listed_as_its_own, kit_open_memory)
 {
     char names[8192], *rest = names;
     unsigned count = 0;
 
-    snprintf(names, sizeof names, "%s",
-             kit_query(k, "SELECT DISTINCT name FROM pragma_function_list WHERE NOT builtin"));
+    snprintf(
+        names, sizeof names, "%s",
+        kit_query(k,
+                  "SELECT DISTINCT name FROM pragma_function_list WHERE NOT builtin AND name <> 'changes'"));
     strsep(&rest, "'");
     for (const char *name; (name = strsep(&rest, "'")) != NULL && rest != NULL; strsep(&rest, "'")) {
         if (function_list_find(name) == FUNCTION_SQLITES) {
