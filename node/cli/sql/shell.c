@@ -238,7 +238,7 @@ static void tell_way_out(const struct sql_stream *stream)
     if (stream->commit != NULL) {
         fputs("type COMMIT; again to learn whether the transaction is committed\n", stderr);
     } else if (stream->phase == SQL_FAILED && !cancelled) {
-        fputs("the transaction has failed, and nothing of it is kept: type ROLLBACK; to go on\n", stderr);
+        fputs("the transaction has failed: type ROLLBACK; to go on\n", stderr);
     }
 }
 
@@ -466,7 +466,7 @@ static void read_lines(struct shell *shell)
             length += line[length] == '\n';
             take_line(shell, line, length);
         }
-        if (cancelled && shell->session->stream->phase == SQL_FAILED) {
+        if (cancelled && shell->session->stream->phase != SQL_AUTOCOMMIT) {
             roll_back(shell, "");
         }
     }

@@ -141,7 +141,7 @@ static int say_rolled_back(int rv, struct error *e)
     if (rv == 0) {
         return error_set(e, Q_SQL, "the transaction was rolled back: COMMIT is missing");
     }
-    return strstr(why.text, "rolled back") != NULL
+    return strstr(why.text, "rolled back") != NULL || strstr(why.text, "outcome is unknown") != NULL
                ? rv
                : error_set(e, why.code, "%s (the transaction was rolled back)", why.text);
 }

@@ -437,10 +437,12 @@ static void put_target(const struct sql_session *s, const struct nature *nature,
 {
     bool reads = s->wait_ms != 0 || (s->may_only_read && nature->reads);
     bool exports = nature->reads && s->client->patient && s->timeout_ms == 0 && s->wait_ms == 0;
+    /* The first release refuses BEGIN alone, and would keep the statements behind it. */
+    bool together = s->transaction || nature->shape == SHAPE_ENDED;
 
     snprintf(to, TARGET_MAX, "/db/%s?level=%s%s%s%s%s%s", reads ? "query" : "request", s->level,
-             s->transaction ? "&transaction" : "", s->format.times ? "&timings" : "",
-             s->dry ? "&dry_run" : "", s->json ? "" : "&exact", exports ? "&export" : "");
+             together ? "&transaction" : "", s->format.times ? "&timings" : "", s->dry ? "&dry_run" : "",
+             s->json ? "" : "&exact", exports ? "&export" : "");
 }
 
 /* BODY is that of /db/request. */

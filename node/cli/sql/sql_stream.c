@@ -304,16 +304,22 @@ static int exchange(struct sql_stream *s, char *body, enum sql_kind kind, bool h
         rv = take_answer(s, client_response_file(&response), result, e);
         client_response_close(&response);
     }
-    if (rv == Q_UNKNOWN && kind == SQL_COMMIT && s->baton != NULL) {
+    bool answered = rv == 0 || rv == Q_SQL;
+
+    /* Whatever the error is: a proxy's says nothing of the node, and an earlier attempt may have arrived. */
+    if (!answered && has_outcome && s->phase == SQL_OPEN && rv != Q_UNKNOWN) {
+        e->code = Q_UNKNOWN;
+        rv = error_wrap(e, "the outcome is unknown");
+    }
+    if (!answered && has_outcome && kind == SQL_COMMIT) {
         s->commit = body;
         s->phase = SQL_AUTOCOMMIT;
         return rv;
     }
     free(body);
-    if (rv != 0 && rv != Q_SQL) {
+    if (!answered) {
         drop(s);
-        s->phase =
-            s->phase == SQL_AUTOCOMMIT || kind == SQL_COMMIT || rv == Q_UNKNOWN ? SQL_AUTOCOMMIT : SQL_FAILED;
+        s->phase = s->phase == SQL_AUTOCOMMIT || kind == SQL_COMMIT ? SQL_AUTOCOMMIT : SQL_FAILED;
     }
     return rv;
 }
@@ -361,7 +367,7 @@ static int run(struct sql_stream *s, const struct command_sql *statement, enum s
     }
     if (s->phase == SQL_FAILED && s->baton == NULL && kind != SQL_BEGIN && kind != SQL_BEGIN_READONLY) {
         s->phase = kind == SQL_COMMIT ? SQL_AUTOCOMMIT : s->phase;
-        return error_set(e, Q_SQL, "the transaction has failed earlier");
+        return error_set(e, Q_SQL, "the transaction was rolled back after an earlier error");
     }
     s->phase = s->baton == NULL ? SQL_AUTOCOMMIT : s->phase;
 
@@ -369,8 +375,8 @@ static int run(struct sql_stream *s, const struct command_sql *statement, enum s
     bool releases = token_first_is(sql, (const char *)statement->sql.end, "release");
     bool outside = s->phase == SQL_AUTOCOMMIT;
     bool opens = outside && token_first_is(sql, (const char *)statement->sql.end, "begin savepoint");
-    bool has_outcome =
-        outside ? !reads && kind == SQL_OTHER : kind == SQL_COMMIT || (releases && s->by_savepoint);
+    bool commits = s->phase == SQL_OPEN && (kind == SQL_COMMIT || (releases && s->by_savepoint));
+    bool has_outcome = commits || (outside && !reads && kind == SQL_OTHER);
 
     s->by_savepoint = opens ? kind == SQL_SAVEPOINT : s->by_savepoint;
     int rv = exchange(s, make_request(s, statement), kind, has_outcome, result, e);

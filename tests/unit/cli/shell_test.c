@@ -314,15 +314,14 @@ SCENE_TEST(with_an_earlier_release_a_transaction_at_the_prompt_is_one_request)
 
 SCENE_TEST(a_commit_with_an_unknown_outcome_is_the_same_request_when_it_is_typed_again)
 {
-    t->node = FAKE_NODE({.body = ""}, {.body = ""}, {.body = DONE("first", "false")}, {.action = FAKE_SILENT},
+    t->node = FAKE_NODE({.body = ""}, {.body = ""}, {.body = DONE("first", "false")}, {.status = 504},
                         {.body = DONE("second", "true")});
     begin(t);
     type(t, "BEGIN;\r");
     await(t, "quorate*> ");
-    type(t, "COMMIT;\r");
-    await_request(t, 4);
 
-    type(t, "\x03");
+    type(t, "COMMIT;\r");
+    await(t, "the outcome is unknown");
     await(t, "type COMMIT; again");
     await(t, "quorate> ");
     type(t, "ROLLBACK;\r");
