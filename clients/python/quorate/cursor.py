@@ -85,7 +85,7 @@ class Cursor:
         if not statement.may_write:
             raise misuse("executemany() can only execute statements that write")
         count = 0
-        for arguments in _requests(values.arguments(sql, row) for row in parameters):
+        for arguments in _requests(sql, parameters):
             count += sum(result["affected_row_count"] for result in self.connection._execute(statement, arguments))
         self.rowcount = count if statement.is_dml else -1
         return self
@@ -143,20 +143,21 @@ class Cursor:
         return [self._make_row(row) for row in itertools.islice(self._rows, count)]
 
     def _make_row(self, encoded: list[Json]) -> Any:
-        row = tuple(map(values.decode, encoded))
         if self._converters:
-            row = tuple(map(values.convert, row, self._converters, itertools.repeat(self.connection.text_factory)))
+            row = tuple(map(values.convert, encoded, self._converters, itertools.repeat(self.connection.text_factory)))
+        else:
+            row = tuple(map(values.decode, encoded))
         if self.row_factory is None:
             return row
         return Row(self, row) if self.row_factory is sqlite3.Row else self.row_factory(self, row)  # sqlite3.Row accepts only its own cursors
 
 
-def _requests(rows: Iterator[Json]) -> Iterator[list[Json]]:
+def _requests(sql: str, rows: Iterable[Parameters]) -> Iterator[list[Json]]:
     request: list[Json] = []
     size = 0
     for row in rows:
-        request.append(row)
-        size += values.size(row)
+        request.append(values.arguments(sql, row))
+        size += len(sql) + values.size(request[-1])  # the node copies the text for each row
         if len(request) == _REQUEST_ROWS or size >= _REQUEST_BYTES:
             yield request
             request, size = [], 0

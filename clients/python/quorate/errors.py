@@ -26,9 +26,6 @@ _CLASSES: dict[str, type[sqlite3.Error]] = {
     "SQLITE_TOOBIG": sqlite3.DataError,
 }
 
-# Hrana's own codes for wrong calls.
-_HRANA_CODES = {"ARGS_INVALID": "SQLITE_RANGE", "SQL_MANY_STATEMENTS": "SQLITE_MISUSE"}
-
 
 def error(code: str, message: str, kind: type[sqlite3.Error] | None = None, extended: str | None = None) -> sqlite3.Error:
     """CODE is a primary code. KIND replaces the class that belongs to it."""
@@ -44,8 +41,6 @@ def misuse(message: str) -> sqlite3.Error:
 
 def from_answer(answer: Mapping[str, Any]) -> sqlite3.Error:
     """The exception for an error object of Hrana."""
-    code = answer.get("code") or ""
-    primary = "_".join(code.split("_")[:2])
-    if primary in _NUMBERS:
-        return error(primary, answer["message"], extended=answer.get("extended_code") or code)
-    return error(_HRANA_CODES.get(code, "SQLITE_ERROR"), answer["message"])
+    if answer.get("code") in _NUMBERS:
+        return error(answer["code"], answer["message"], extended=answer.get("extended_code"))
+    return error("SQLITE_ERROR", answer["message"])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import weakref
 from collections.abc import Callable
 from types import ModuleType
 from typing import Any
@@ -21,11 +22,13 @@ _OPTIONS: dict[str, Callable[[str], object]] = {
     "isolation_level": str, "timeout": float, "token": str,
 }
 
+# The connections that asked for READ UNCOMMITTED. As in SQLite without a shared cache, they get SERIALIZABLE.
+_read_uncommitted: weakref.WeakSet[quorate.Connection] = weakref.WeakSet()
+
 
 class QuorateDialect(SQLiteDialect_pysqlite):
     driver = "http"
     supports_statement_cache = True
-    _isolation_lookup = util.immutabledict({"SERIALIZABLE": 0, "AUTOCOMMIT": None})
 
     @classmethod
     def import_dbapi(cls) -> ModuleType:
@@ -58,21 +61,24 @@ class QuorateDialect(SQLiteDialect_pysqlite):
     def _get_server_version_info(self, connection: Any) -> tuple[int, ...]:
         return tuple(map(int, connection.exec_driver_sql("SELECT sqlite_version()").scalar().split(".")))
 
-    def get_isolation_level_values(self, dbapi_connection: Any) -> list[str]:
-        return list(self._isolation_lookup)
-
     def get_isolation_level(self, dbapi_connection: Any) -> str:
-        return "SERIALIZABLE"
+        return "READ UNCOMMITTED" if _unwrap(dbapi_connection) in _read_uncommitted else "SERIALIZABLE"
 
     def set_isolation_level(self, dbapi_connection: Any, level: str) -> None:
+        level, connection = level.replace("_", " "), _unwrap(dbapi_connection)
         if level not in self._isolation_lookup:
             raise exc.ArgumentError(f'invalid isolation level "{level}" (known: {", ".join(self._isolation_lookup)})')
-        connection = getattr(dbapi_connection, "dbapi_connection", dbapi_connection)
         connection.isolation_level = None if level == "AUTOCOMMIT" else ""
+        (_read_uncommitted.add if level == "READ UNCOMMITTED" else _read_uncommitted.discard)(connection)
 
     def is_disconnect(self, error: Exception, connection: Any, cursor: Any) -> bool:
         """Only a closed connection is of no use: any other finds a node again."""
-        return bool(getattr(getattr(connection, "dbapi_connection", connection), "_closed", False))
+        return bool(getattr(_unwrap(connection), "_closed", False))
+
+
+def _unwrap(connection: Any) -> Any:
+    """SQLAlchemy passes either the driver's connection or the pool's wrapper."""
+    return getattr(connection, "dbapi_connection", connection)
 
 
 def _with_port(host: str, port: int) -> str:

@@ -13,6 +13,7 @@ from .values import Json
 
 _CONNECT_SECONDS = 2.0  # doubles with each round of all endpoints
 _SILENCE_SECONDS = 1.0  # then the driver checks that the node is alive
+_NODE_SHARE = 0.9  # of the time that is left: the node gives up before the driver, and says why
 _PAUSE_SECONDS = (0.02, 0.05, 0.1, 0.2)  # after each round
 _REPEATED_STATUSES = (408, 429, 502, 503, 504)
 _CODES = {401: "SQLITE_AUTH", 403: "SQLITE_AUTH", 413: "SQLITE_TOOBIG", 507: "SQLITE_FULL"}
@@ -27,6 +28,11 @@ class RequestFailed(Exception):
     def __init__(self, code: str, message: str, may_have_run: bool) -> None:
         super().__init__(message)
         self.code, self.may_have_run = code, may_have_run
+
+
+def _leaves_doubt(status: int, answer: Json) -> bool:
+    """A node says if the outcome is unknown. A proxy that fails cannot know."""
+    return answer.get("outcome") == "unknown" if "message" in answer else status == 200 or status >= 500
 
 
 class Transport:
@@ -66,7 +72,7 @@ class Transport:
                 if status == 200 and "results" in answer:
                     self._worth_waiting = True
                     return answer
-                may_have_run |= status in (200, 500, 502, 504)
+                may_have_run |= _leaves_doubt(status, answer)
                 problems[endpoint] = self._problem(status, answer, may_have_run)
             self.disconnect()
             self._current = _preferred[self._endpoints] = (self._current + 1) % len(self._endpoints)
@@ -90,7 +96,8 @@ class Transport:
         return HttpConnection(self._endpoints[self._current], min(seconds, left), min(_SILENCE_SECONDS, self._timeout))
 
     def _exchange(self, http: HttpConnection, body: bytes, headers: str) -> tuple[int, Json]:
-        status, content = http.request("POST", "/v3/pipeline", "Content-Type: application/json\r\n" + headers, body, self._keep_waiting)
+        milliseconds = max(int((self._deadline - time.monotonic()) * _NODE_SHARE * 1000), 1)
+        status, content = http.request("POST", f"/v3/pipeline?timeout={milliseconds}ms", "Content-Type: application/json\r\n" + headers, body, self._keep_waiting)
         try:
             answer = json.loads(content)
         except ValueError:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import math
 import re
 import sqlite3
 from collections.abc import Callable, Mapping, Sequence
@@ -33,7 +34,9 @@ def _encode(value: Any, name: int | str) -> Json:
             raise OverflowError("Python int too large to convert to SQLite INTEGER")
         return {"type": "integer", "value": int.__repr__(value)}  # str() gives the name of a bool or an enum
     if isinstance(value, float):
-        return {"type": "float", "value": value} if value == value else _NULL  # SQLite stores NaN as NULL
+        if math.isnan(value):
+            return _NULL
+        return {"type": "float", "value": value if math.isfinite(value) else "Infinity" if value > 0 else "-Infinity"}
     try:
         return {"type": "blob", "base64": base64.b64encode(memoryview(value)).decode()}
     except TypeError:
@@ -68,6 +71,8 @@ def size(bound: Json) -> int:
 def decode(value: Json) -> Any:
     kind = value["type"]
     if kind == "text":
+        if "base64" in value:
+            raise error("SQLITE_ERROR", f"cannot decode the text {value['value'][:40]!r} as UTF-8: set text_factory, or select it as a BLOB")
         return value["value"]
     if kind == "integer":
         return int(value["value"])
@@ -75,18 +80,24 @@ def decode(value: Json) -> Any:
         return None
     if kind == "float":
         return float(value["value"])
-    return base64.b64decode(value["base64"] + "==")  # Hrana leaves out the padding
+    return _bytes(value)
 
 
-def convert(value: Any, converter: Converter | None, text_factory: Converter) -> Any:
-    """A converter gets the bytes of sqlite3_column_blob(), and no empty value."""
-    if converter is None:
-        return text_factory(value.encode()) if text_factory is not str and isinstance(value, str) else value
-    if isinstance(value, float):
-        value = re.sub(r"^-?\d+(?=e|$)", r"\g<0>.0", f"{value:.15g}").replace("inf", "Inf")
-    if value is None or value in ("", b""):
-        return None
-    return converter(value if isinstance(value, bytes) else str(value).encode())
+def _bytes(value: Json) -> bytes:
+    """What sqlite3_column_blob() gives."""
+    if "base64" in value:
+        return base64.b64decode(value["base64"] + "==")  # Hrana leaves out the padding
+    if value["type"] == "float":
+        return re.sub(r"^-?\d+(?=e|$)", r"\g<0>.0", f"{float(value['value']):.15g}").replace("inf", "Inf").encode()
+    return str(value.get("value", "")).encode()
+
+
+def convert(value: Json, converter: Converter | None, text_factory: Converter) -> Any:
+    """As decode(), with what a program has asked for. A converter gets no empty value."""
+    if converter:
+        content = _bytes(value)
+        return converter(content) if content else None
+    return text_factory(_bytes(value)) if value["type"] == "text" and text_factory is not str else decode(value)
 
 
 def column(described: Json, detect_types: int) -> tuple[str, Converter | None]:

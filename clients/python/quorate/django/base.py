@@ -53,6 +53,9 @@ class DatabaseFeatures(features.DatabaseFeatures):
             "Each node has the JSON functions, so no statement checks for them.": {
                 "backends.sqlite.test_features.FeaturesTests.test_supports_json_field_operational_error",
             },
+            "No row can have the largest rowid: SQLite would choose the next one at random.": {
+                "model_fields.test_autofield.BigAutoFieldTests.test_documented_range",
+            },
         }
 
     @cached_property

@@ -63,7 +63,7 @@ class DatabaseCreation(creation.DatabaseCreation):
             if objects and ask and input(question) != "yes":
                 self.log("Tests cancelled.")
                 sys.exit(1)
-            connection.executescript("".join("DROP {} \"{}\";".format("VIEW" if kind == "view" else "TABLE", table.replace('"', '""')) for kind, table in objects))
+            connection.batch('DROP {} "{}"'.format("VIEW" if kind == "view" else "TABLE", table.replace('"', '""')) for kind, table in objects)
 
 
 def _addresses(name: str) -> set[tuple[str | None, int | None]]:
