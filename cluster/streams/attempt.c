@@ -152,3 +152,44 @@ void attempt_confirm(struct attempt *a, void (*recalled)(struct attempt *a, cons
     a->recalled = recalled;
     read_answers(a, &(struct command_key){.only_rows = false}, true);
 }
+
+static void on_cancelled(struct replica_request *request, const struct replica_answer *answer)
+{
+    struct attempt *a = CONTAINER_OF(request, struct attempt, request);
+    const struct cursor result = cursor_of(answer->result, answer->len);
+    struct error e = answer->error;
+
+    attempt_saw(a, answer->index);
+    if (e.code != Q_OK && answer->replay != REPLAY_NONE) {
+        attempt_conflict(a, answer->replay, &e);
+    }
+    a->recalled(a, answer->replay == REPLAY_ANSWER ? &result : NULL, e.code != Q_OK ? &e : NULL);
+}
+
+void attempt_cancel(struct attempt *a, uint32_t step, const struct error *why,
+                    void (*recalled)(struct attempt *a, const struct cursor *result,
+                                     const struct error *failed))
+{
+    static const char sql[] = "SELECT assert(0, 'refused', ?)";
+    const struct value text = {.type = VALUE_TEXT, .bytes = cursor_of(why->text, strlen(why->text))};
+    const struct command_key key = key_of(a, step);
+    struct error e;
+
+    a->recalled = recalled;
+    buf_clear(&a->command);
+    command_put_sql(&a->command, COMMAND_SQL_REQUEST, 0, 1);
+    command_put_statement(&a->command, sql, sizeof sql - 1, 1);
+    command_put_parameter(&a->command, "", 0, &text);
+    command_add_stream(&a->command, &(struct command_stream){.flags = 0});
+    command_put_key(&a->command, &key);
+    if (buf_check(&a->command, "the command", &e)) {
+        recalled(a, NULL, &e);
+        return;
+    }
+    a->request = (struct replica_request){.command = a->command.data,
+                                          .len = a->command.len,
+                                          .level = READ_STRONG,
+                                          .timeout_ms = a->order->timeout_ms,
+                                          .done = on_cancelled};
+    requests_submit(a->context->requests, &a->request);
+}

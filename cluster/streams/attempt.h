@@ -48,6 +48,11 @@ int attempt_seal(struct attempt *a, bool writes, uint32_t step, struct error *e)
 void attempt_recall(struct attempt *a, uint32_t step,
                     void (*recalled)(struct attempt *a, const struct cursor *result,
                                      const struct error *failed));
+/* The same for a write that was refused for WHY. If no attempt has done it, none can afterwards: a statement
+ * that fails takes its key, by way of the log. */
+void attempt_cancel(struct attempt *a, uint32_t step, const struct error *why,
+                    void (*recalled)(struct attempt *a, const struct cursor *result,
+                                     const struct error *failed));
 /* The same without looking: a majority confirms that this node leads, and it has applied what was committed.
  */
 void attempt_confirm(struct attempt *a, void (*recalled)(struct attempt *a, const struct cursor *result,

@@ -139,7 +139,10 @@ static void on_answer(struct replica_request *request, const struct replica_answ
     } else if (r->unknown || !is_of_step(r, e.code)) {
         a->may_have_written = a->may_have_written || r->unknown;
         finish(r, &e);
-    } else if (r->writes && (e.code == Q_BUSY || e.code == Q_NO_SPACE)) {
+    } else if (r->writes && e.code == Q_BUSY) {
+        r->refused = e;
+        attempt_cancel(a, a->run.number, &r->refused, on_recalled);
+    } else if (r->writes && e.code == Q_NO_SPACE) {
         r->refused = e;
         attempt_recall(a, a->run.number, on_recalled);
     } else {

@@ -184,8 +184,8 @@ static void look_at_items(struct buf *answer, struct cursor c, struct outcome *o
     }
 }
 
-/* Whether something was done, which must not be done again. */
-static bool is_done(const struct command *command, struct buf *answer)
+/* Whether something was done, which must not be done again, or a stream was told that it failed. */
+static bool is_final(const struct command *command, struct buf *answer)
 {
     struct cursor c = cursor_of(answer->data, answer->len);
     struct outcome o = {0};
@@ -199,6 +199,9 @@ static bool is_done(const struct command *command, struct buf *answer)
         return cursor_u8(&c) != 0; /* the condition of a key held */
     }
     look_at_items(answer, c, &o);
+    if ((command->flags & COMMAND_STREAM) != 0 && answer->len <= IDEMPOTENCY_ANSWER_MAX) {
+        return true; /* a row without its answer would say that it was done */
+    }
     bool undone = o.failed > 0 && (command->flags & COMMAND_TRANSACTION) != 0;
     return o.done > 0 && !undone && (o.rows > 0 || !command->key.only_rows);
 }
@@ -250,7 +253,7 @@ int idempotency_keep(struct idempotency *i, const struct command *command, const
 
     buf_put_bytes(&answer, result->data, result->len);
     int rc = buf_check(&answer, "the answer", e);
-    if (rc == 0 && is_done(command, &answer)) {
+    if (rc == 0 && is_final(command, &answer)) {
         rc = exists(i, &there, e);
         rc = rc == 0 && !there ? statement_once(i->w->db, make_sql, e) : rc;
         rc = rc == 0 ? prepare(i, e) : rc;

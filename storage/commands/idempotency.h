@@ -9,7 +9,8 @@
  *
  * The row is written in the transaction of the write itself. It is kept for an hour or more, and for less
  * only if there are more than IDEMPOTENCY_ROWS_MAX or IDEMPOTENCY_BYTES_MAX; the oldest go first. What failed
- * is not kept: the same request may succeed later.
+ * is not kept: the same request may succeed later. But the failed statement of a stream is kept: its client
+ * goes on, and an earlier attempt that comes late must not succeed then.
  *
  * The time of entries jumps when the next leader has another clock, and a retry must not be done again for
  * that. So CLOCK, in ms, goes on by no more than IDEMPOTENCY_STEP_MS from one row to the next: a key ends

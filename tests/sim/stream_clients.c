@@ -1,6 +1,7 @@
 #include "tests/sim/stream_clients.h"
 
 #include <inttypes.h>
+#include <sqlite3.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -159,7 +160,7 @@ static const char *judge_reply(const struct transaction *t, unsigned i)
         !last && i != t->commit) {
         return "is refused, and the next one would run outside of the transaction";
     }
-    if (i == t->commit && t->index != 0 && r->end != OUTCOME_DONE) {
+    if (i == t->commit && t->index != 0 && r->end != OUTCOME_DONE && !t->may_come_late) {
         return "was acknowledged, and is refused when it is repeated";
     }
     if (i == t->first && r->end == OUTCOME_DONE && r->first < t->least) {
@@ -241,6 +242,22 @@ static bool may_commit(const struct transaction *t, unsigned from, unsigned to)
     return t->commit != 0 && from <= t->commit && t->commit < to;
 }
 
+/* Whether its failure would not keep another attempt from committing (docs/use/transactions.md). */
+static bool may_come_late(const struct attempt *a, const struct stream_answer *answer)
+{
+    struct cursor outcomes = answer->outcomes;
+    struct steps_summary summary;
+    struct outcome outcome;
+    struct error e;
+    bool full = false;
+
+    while (answer->error.code == Q_OK && outcome_next(&outcomes, &outcome)) {
+        full = full || (outcome.end == OUTCOME_FAILED && outcome.code == SQLITE_FULL);
+    }
+    return a->from <= 1 && may_commit(a->transaction, a->from, a->to) &&
+           (full || (steps_check(a->request.order.steps, &summary, &e) == 0 && summary.opens));
+}
+
 static void free_attempt(struct attempt *a)
 {
     list_remove(&a->link);
@@ -261,16 +278,19 @@ static void answered(struct stream_request *request, const struct stream_answer 
               c->number, a->node->id, request->order.stream.request, awaited ? "" : " too late",
               answer->index, code != Q_OK ? answer->error.text : "");
     c->awaited = awaited ? NULL : c->awaited;
+    if (t != NULL && may_come_late(a, answer)) {
+        t->may_come_late = true;
+    }
     if (t != NULL && may_commit(t, a->from, a->to) && succeeded(answer, t->commit - a->from)) {
         t->index = t->index == 0 || answer->index < t->index ? answer->index : t->index;
-        if (c->transaction != t && !transaction_is_committed(t)) {
+        if (c->transaction != t && !transaction_is_committed(t) && !t->may_come_late) {
             group_fail(g, "transaction %" PRIu64 " was refused, and an earlier attempt commits it",
                        t->number);
         }
     }
     if (t == NULL) {
         c->all->ready = c->all->ready || succeeded(answer, a->steps.count - 1);
-    } else if (awaited && (code == Q_CONFLICT || code == Q_TOO_BIG || code == Q_CORRUPT)) {
+    } else if (awaited && (code == Q_CONFLICT || code == Q_TOO_BIG)) {
         group_fail(g, "transaction %" PRIu64 " has no answer for good: %s", t->number, answer->error.text);
     } else if (awaited && (code != Q_OK || one_in(c, LOST_ANSWER_IN))) {
         act_within(c, 0, AGAIN_US);

@@ -53,6 +53,7 @@ struct transaction {
     int64_t last_rowid; /* of the stream, before it */
     int64_t least;      /* the lowest position that is not stale */
     uint64_t index;     /* of the answer to its COMMIT */
+    bool may_come_late; /* an attempt may commit it after its client was told that it failed */
 };
 
 /* All that clients have begun, by number from 1. */

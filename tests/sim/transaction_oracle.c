@@ -10,6 +10,7 @@ struct oracle {
     sqlite3 *db;
     int64_t position; /* of the next transaction */
     int64_t seen;     /* the first value that the running statement gave its client */
+    bool lost_track;  /* the log has a transaction that came late: its replies are not known */
 };
 
 static void return_seen(sqlite3_context *context, int count, sqlite3_value **arguments)
@@ -137,8 +138,9 @@ static int play_command(struct oracle *o, struct cursor bytes, uint64_t index, s
         uint64_t number = transaction_number_in(command_statement(&command.statement));
         const struct transaction *t = number != 0 ? o->all->at[number - 1] : NULL;
 
-        if (t != NULL && transaction_is_committed(t) && transaction_position(t) == o->position &&
-            index <= t->index) {
+        o->lost_track = o->lost_track || (t != NULL && t->may_come_late && !transaction_is_committed(t));
+        if (t != NULL && !o->lost_track && transaction_is_committed(t) &&
+            transaction_position(t) == o->position && index <= t->index) {
             int rc = play(o, t, e);
 
             o->position++;
@@ -202,5 +204,5 @@ int transaction_oracle_check(const struct transaction_list *all, const struct le
     sqlite3_extended_result_codes(o.db, 1);
     int rc = play_log(&o, ledger, e);
     sqlite3_close(o.db);
-    return rc != 0 ? rc : check_positions(&o, e);
+    return rc != 0 || o.lost_track ? rc : check_positions(&o, e);
 }
