@@ -116,6 +116,23 @@ KIT_TEST(a_transaction_goes_on_after_the_wal_has_begun_anew, open_bank)
     expect_read(k, "SELECT sum(balance) FROM account", "... | 300");
 }
 
+/* The WAL index has a region for each 4,096 pages, and the second transaction gets the connection of the
+ * first. */
+KIT_TEST(a_connection_forgets_the_index_of_a_long_wal_that_has_begun_anew, open_bank)
+{
+    RUN(k, "INSERT INTO journal VALUES (zeroblob(18000000))", "UPDATE account SET balance = 1");
+    struct client c = begin(k->s, false);
+    assert_int_equal(ask(&c, "SELECT sum(balance) FROM account"), ACCOUNTS);
+    open_transaction_free(c.transaction);
+
+    kit_checkpoint(k);
+    RUN(k, "UPDATE account SET balance = 2");
+
+    c = begin(k->s, false);
+    assert_int_equal(ask(&c, "SELECT sum(balance) FROM account"), 2 * ACCOUNTS);
+    open_transaction_free(c.transaction);
+}
+
 KIT_TEST(a_transaction_fails_if_its_snapshot_is_gone_and_a_table_has_changed, open_bank)
 {
     struct client c = begin(k->s, true);
