@@ -658,10 +658,10 @@ static struct quorate_value blob(const struct cursor *c)
 
 static bool is_local_pragma(const struct token *name)
 {
-    int quotes = name->kind == TOKEN_QUOTED && name->n >= 2;
+    const struct token word = token_unquoted(*name);
     char text[32];
 
-    snprintf(text, sizeof text, "%.*s", (int)name->n - 2 * quotes, name->p + quotes);
+    snprintf(text, sizeof text, "%.*s", (int)word.n, word.p);
     return authorizer_pragma_is_local(text);
 }
 

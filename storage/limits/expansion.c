@@ -220,18 +220,9 @@ static bool read_text(struct reader *r, uint32_t part, const char *sql, const ch
 
 /* ---- counting ---- */
 
-static struct token without_quotes(struct token t)
-{
-    if (t.kind == TOKEN_QUOTED && t.n >= 2) {
-        t.p++;
-        t.n -= 2;
-    }
-    return t;
-}
-
 static bool same_name(const struct token *a, const struct token *b)
 {
-    struct token x = without_quotes(*a), y = without_quotes(*b);
+    struct token x = token_unquoted(*a), y = token_unquoted(*b);
 
     return x.n == y.n && strncasecmp(x.p, y.p, x.n) == 0;
 }

@@ -37,13 +37,6 @@ bool own_tables_may_show(const char *sql, size_t n)
     return false;
 }
 
-/* Whether it is NAME, with or without quotes. */
-static bool names(const struct token *t, const char *name)
-{
-    return t->kind == TOKEN_QUOTED ? t->n == strlen(name) + 2 && strncasecmp(t->p + 1, name, t->n - 2) == 0
-                                   : token_is(t, name);
-}
-
 /* What is known of a statement before it is changed. */
 struct listing {
     const char *at; /* where the expressions are to stand */
@@ -107,7 +100,7 @@ static void find_place(const char *from, const char *end, struct listing *l)
 
 static bool is_rowid(const struct token *t)
 {
-    return names(t, "rowid") || names(t, "_rowid_") || names(t, "oid");
+    return token_names(t, "rowid") || token_names(t, "_rowid_") || token_names(t, "oid");
 }
 
 /* Whether the name that ends at AT is called like a function; ret_behind: behind (), or NULL if there are
@@ -134,10 +127,10 @@ static bool is_from_schema(const char *at, const char *end)
     if (!token_next(&at, end, &t) || !token_is(&t, "from") || !token_next(&at, end, &t)) {
         return false;
     }
-    if (names(&t, "main") && token_next(&at, end, &t)) {
+    if (token_names(&t, "main") && token_next(&at, end, &t)) {
         token_next(&at, end, &t);
     }
-    return names(&t, lists[0].name) || names(&t, lists[1].name);
+    return token_names(&t, lists[0].name) || token_names(&t, lists[1].name);
 }
 
 /* Copies the statement from FROM to END. Expressions have neither a schema nor arguments, so main. and () go.
@@ -155,10 +148,11 @@ static void copy(const char *from, const char *end, struct listing *l, struct bu
             buf_put_bytes(out, lists[0].columns, strlen(lists[0].columns));
             copied = at;
         }
-        while (i < l->lists && !names(&t, lists[i].name)) {
+        while (i < l->lists && !token_names(&t, lists[i].name)) {
             i++;
         }
-        bool qualified = token_is_byte(&before[1], '.'), in_main = qualified && names(&before[0], "main");
+        bool qualified = token_is_byte(&before[1], '.'),
+             in_main = qualified && token_names(&before[0], "main");
         if (i == l->lists || (qualified && !in_main) || (is_called(at, end, &behind) && behind == NULL)) {
             continue;
         }
@@ -202,10 +196,10 @@ static void put_expressions(const struct listing *l, struct buf *out)
 /* PRAGMA table_list, also as main.table_list, without the name of a table. */
 static bool hide_in_pragma(const struct token_statement *s, struct buf *out)
 {
-    bool of_main = s->words == 4 && token_is_byte(&s->word[2], '.') && names(&s->word[1], "main");
+    bool of_main = s->words == 4 && token_is_byte(&s->word[2], '.') && token_names(&s->word[1], "main");
 
     if (!token_is(&s->word[0], "pragma") || (s->words != 2 && !of_main) ||
-        !names(&s->word[of_main ? 3 : 1], "table_list")) {
+        !token_names(&s->word[of_main ? 3 : 1], "table_list")) {
         return false;
     }
     buf_printf(out, "SELECT * FROM pragma_table_list WHERE " OTHERS "%s", "name",

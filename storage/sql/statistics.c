@@ -31,11 +31,7 @@ static const char new_state_sql[] = "SELECT (SELECT count(*) FROM pragma_index_l
 
 bool statistics_of_all(const struct token_statement *s)
 {
-    const struct token *name = &s->word[1];
-
-    return s->words == 1 ||
-           (s->words == 2 && (token_is(name, "main") || (name->kind == TOKEN_QUOTED && name->n == 6 &&
-                                                         sqlite3_strnicmp(name->p + 1, "main", 4) == 0)));
+    return s->words == 1 || (s->words == 2 && token_names(&s->word[1], "main"));
 }
 
 /* Steps STATEMENT, which has one row at most, and finalizes it. ret_integer may be NULL. */

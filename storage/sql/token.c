@@ -102,6 +102,18 @@ bool token_is_one_of(const struct token *t, const char *words)
     return false;
 }
 
+struct token token_unquoted(struct token t)
+{
+    return t.kind == TOKEN_QUOTED && t.n >= 2 ? (struct token){TOKEN_WORD, t.p + 1, t.n - 2} : t;
+}
+
+bool token_names(const struct token *t, const char *name)
+{
+    const struct token word = token_unquoted(*t);
+
+    return token_is(&word, name);
+}
+
 bool token_begins(const struct token *t, const char *prefix)
 {
     size_t quote = t->kind == TOKEN_QUOTED ? 1 : 0, n = strlen(prefix);

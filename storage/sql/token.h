@@ -21,10 +21,14 @@ struct token {
 /* The next token of the bytes from *SQL to END, which moves on; white space and comments are left out. False
  * at the end. */
 bool token_next(const char **sql, const char *end, struct token *ret_token);
+/* T without its quotes, as a word. A doubled quote in it stays doubled. */
+struct token token_unquoted(struct token t);
 /* Whether it is this word, without quotes, in any case. */
 bool token_is(const struct token *t, const char *word);
 /* Whether it is one of WORDS, which are in lower case and have blanks between them. */
 bool token_is_one_of(const struct token *t, const char *words);
+/* Whether it is this name, with or without quotes, in any case. */
+bool token_names(const struct token *t, const char *name);
 /* Whether it is a name, with or without quotes, that begins with PREFIX, in any case. */
 bool token_begins(const struct token *t, const char *prefix);
 /* Whether it is this one byte, outside of names and strings. */

@@ -30,11 +30,6 @@ static const struct tuning {
     {"trusted_schema", .instead = "PRAGMA trusted_schema = 1"},
 };
 
-static struct token without_quotes(struct token t)
-{
-    return t.kind == TOKEN_QUOTED && t.n >= 2 ? (struct token){TOKEN_WORD, t.p + 1, t.n - 2} : t;
-}
-
 /* The next token of a statement; at its end, a semicolon. */
 static struct token next(const char **at, const char *end)
 {
@@ -48,18 +43,18 @@ static struct token next(const char **at, const char *end)
 static bool read_pragma(const char **at, const char *end, struct token *ret_name, bool *ret_negative,
                         struct token *ret_value)
 {
-    *ret_name = without_quotes(next(at, end));
+    *ret_name = token_unquoted(next(at, end));
     struct token t = next(at, end);
 
     if (token_is(ret_name, "main") && token_is_byte(&t, '.')) {
-        *ret_name = without_quotes(next(at, end));
+        *ret_name = token_unquoted(next(at, end));
         t = next(at, end);
     }
     bool encloses = token_is_byte(&t, '(');
     if (encloses || token_is_byte(&t, '=')) {
         t = next(at, end);
         *ret_negative = token_is_byte(&t, '-');
-        *ret_value = without_quotes(*ret_negative ? next(at, end) : t);
+        *ret_value = token_unquoted(*ret_negative ? next(at, end) : t);
         t = next(at, end);
         if (ret_value->kind != TOKEN_WORD || (encloses && !token_is_byte(&t, ')'))) {
             return false;

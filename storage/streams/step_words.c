@@ -13,17 +13,12 @@ static bool read_short(struct cursor sql, struct token_statement *ret_statement)
            ret_statement->words <= TOKEN_STATEMENT_WORDS;
 }
 
-static struct token unquoted(struct token t)
-{
-    return t.kind == TOKEN_QUOTED && t.n >= 2 ? (struct token){TOKEN_WORD, t.p + 1, t.n - 2} : t;
-}
-
 /* As SQLite reads the value of a PRAGMA. */
 static bool is_on(struct token value)
 {
     size_t zeros = 0;
 
-    value = unquoted(value);
+    value = token_unquoted(value);
     while (zeros < value.n && value.p[zeros] == '0') {
         zeros++;
     }
@@ -46,7 +41,7 @@ static bool read_setting(const struct token_statement *s, struct step_setting *r
         return false;
     }
     unsigned at = s->words > 3 && token_is_byte(&s->word[2], '.') ? 3 : 1, rest = s->words - at - 1;
-    struct token name = unquoted(s->word[at]);
+    struct token name = token_unquoted(s->word[at]);
     bool sets = (rest == 2 && token_is_byte(&s->word[at + 1], '=')) ||
                 (rest == 3 && token_is_byte(&s->word[at + 1], '('));
     for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
@@ -127,7 +122,7 @@ enum step_kind step_kind_of(struct cursor sql)
 struct step_savepoint step_savepoint_of(struct cursor sql)
 {
     struct token_statement s;
-    struct token name = read_short(sql, &s) ? unquoted(s.word[s.words - 1]) : (struct token){.p = ""};
+    struct token name = read_short(sql, &s) ? token_unquoted(s.word[s.words - 1]) : (struct token){.p = ""};
     struct step_savepoint savepoint = {.name = cursor_of(name.p, name.n)};
 
     for (size_t i = 0; i < name.n; i++) {

@@ -1,8 +1,5 @@
 #include "node/http/sql/pragma.h"
 
-#include <string.h>
-#include <strings.h>
-
 #include "storage/sql/token.h"
 
 static const struct {
@@ -13,15 +10,6 @@ static const struct {
     {"synchronous", false},  {"query_only", false},
 };
 
-/* Whether it is NAME, with or without quotes. */
-static bool names(const struct token *t, const char *name)
-{
-    size_t quote = t->kind == TOKEN_QUOTED ? 1 : 0;
-
-    return t->kind != TOKEN_OTHER && t->n == strlen(name) + 2 * quote &&
-           strncasecmp(t->p + quote, name, strlen(name)) == 0;
-}
-
 /* PRAGMA NAME, or PRAGMA SCHEMA.NAME, and perhaps a value. */
 static bool is_disallowed(const struct token_statement *s)
 {
@@ -29,7 +17,7 @@ static bool is_disallowed(const struct token_statement *s)
     bool sets = token_is_byte(&s->word[at + 1], '=') || token_is_byte(&s->word[at + 1], '(');
 
     for (unsigned i = 0; token_is(&s->word[0], "pragma") && i < sizeof pragmas / sizeof pragmas[0]; i++) {
-        if (names(&s->word[at], pragmas[i].name)) {
+        if (token_names(&s->word[at], pragmas[i].name)) {
             return pragmas[i].also_read || sets;
         }
     }
