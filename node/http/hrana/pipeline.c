@@ -158,14 +158,16 @@ static int read_sql(struct parser *p, struct cursor sql, struct cursor sql_id, s
     int32_t id = 0;
 
     *ret_sql = cursor_of("", 0);
-    if (json_view_exists(sql) ? json_view_exists(sql_id) || !json_view_text(sql, &p->text, ret_sql)
-                              : !json_view_exists(sql_id)) {
-        return invalid(p, "a statement needs either sql, which is a string, or sql_id");
+    if (json_view_exists(sql) == json_view_exists(sql_id)) {
+        return invalid(p, "a statement needs either sql or sql_id");
     }
-    if (json_view_exists(sql_id) && read_sql_id(p, sql_id, &id) != 0) {
+    if (json_view_exists(sql)) {
+        if (!json_view_text(sql, &p->text, ret_sql)) {
+            return invalid(p, "sql must be a string");
+        }
+    } else if (read_sql_id(p, sql_id, &id) != 0) {
         return Q_INVALID;
-    }
-    if (json_view_exists(sql_id) && !baton_find_sql(&p->pipeline->baton, id, ret_sql)) {
+    } else if (!baton_find_sql(&p->pipeline->baton, id, ret_sql)) {
         p->request.refusal = PIPELINE_SQL_NOT_FOUND;
     }
     p->sql_bytes += cursor_left(ret_sql);

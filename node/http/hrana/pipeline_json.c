@@ -1,5 +1,6 @@
 #include "node/http/hrana/pipeline_json.h"
 
+#include <assert.h>
 #include <math.h>
 
 #include "base/base64.h"
@@ -34,6 +35,8 @@ static const struct {
          "a stream stores at most 4096 SQL texts and 512 KiB: free some with close_sql, "
          "or send sql in place of sql_id"},
 };
+
+static_assert(BATON_TEXTS_MAX == 4096 && BATON_SQL_BYTES_MAX == 512 * 1024, "a message above names them");
 
 /* ---- values ---- */
 
