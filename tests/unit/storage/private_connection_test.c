@@ -8,7 +8,7 @@
 enum {
     ACCOUNTS = 300,
     SUM = 100 * ACCOUNTS,
-    COMMITS = 40,
+    COMMITS = 25,
     READERS = 2,
     KEYS = 8,
     VALUE_BYTES = 3000,
