@@ -1,5 +1,6 @@
 #include "cluster/streams/streams.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "cluster/replica/rules.h"
@@ -9,6 +10,8 @@
 
 /* For so many election timeouts a request seeks a leader. Then its client may know a better node. */
 enum { SEEK_ELECTIONS = 10 };
+
+static const struct error not_found = {Q_NO_LEADER, "leader not found"};
 
 /* One request. */
 struct asking {
@@ -72,7 +75,7 @@ static void finish(struct asking *q, const struct stream_answer *answer)
             buf_check(&q->bytes, "the answer", &q->answer.error) != 0 || q->may_have_written;
     }
     if (q->answer.error.code == Q_NOT_LEADER) {
-        error_set(&q->answer.error, Q_NO_LEADER, "leader not found");
+        q->answer.error = not_found;
     }
     if (q->may_have_written) {
         stream_answer_doubt(&q->answer.error);
@@ -153,7 +156,7 @@ static void on_reply(struct asking *q, const struct rpc_reply *reply)
         q->may_have_written = true;
     }
     if (code == Q_UNKNOWN && !may_write(q)) {
-        error_set(&answer.error, Q_NO_LEADER, "leader not found");
+        answer.error = not_found;
     }
     if (code == Q_NOT_LEADER || code == Q_NO_LEADER || code == Q_UNKNOWN || code == Q_CLOSED) {
         seek(q, &answer.error);
@@ -175,7 +178,6 @@ static void on_forwarded(struct rpc_call *call, const struct rpc_reply *reply)
 /* It may wait for the turn, run, and commit. */
 static void send_to_leader(struct asking *q, uint64_t leader)
 {
-    static const struct error not_found = {Q_NO_LEADER, "leader not found"};
     struct context *c = q->owner->context;
     struct error e;
 
@@ -210,6 +212,23 @@ static bool frees_turn(const struct asking *q, uint64_t leader)
            q->seek_until_ms == 0;
 }
 
+/* A member that has not announced its rules may only be unknown here, as after a start. */
+static void wait_for_rules(struct asking *q, uint64_t leader)
+{
+    const struct context *c = q->owner->context;
+    uint64_t member;
+    struct error e;
+
+    rules_common(c, &member);
+    error_set(&e, Q_BUSY, "%s (member %" PRIu64 " is older or away, or has max-rules)", STREAM_NEEDS_RELEASE,
+              member);
+    if (member == c->id || rules_has_announced(c->rules, member)) {
+        fail(q, &e);
+    } else {
+        seek(q, leader != 0 ? &e : &not_found);
+    }
+}
+
 static void route(struct asking *q)
 {
     const struct context *c = q->owner->context;
@@ -218,10 +237,8 @@ static void route(struct asking *q)
 
     if (requests_check(c, &e)) {
         fail(q, &e);
-    } else if (rules_next(c) < BATCH_RULES_2) { /* they may only be unknown here */
-        error_set(&e, leader != 0 ? Q_BUSY : Q_NO_LEADER, "%s",
-                  leader != 0 ? STREAM_NEEDS_RELEASE : "leader not found");
-        seek(q, &e);
+    } else if (rules_next(c) < BATCH_RULES_2) {
+        wait_for_rules(q, leader);
     } else if (q->summary.opens || q->request->order.stream.phase == STREAM_OPEN || frees_turn(q, leader)) {
         send_to_leader(q, leader);
     } else {
