@@ -163,6 +163,15 @@ class Failures(unittest.TestCase):
         db.rollback()
         self.assertEqual(self.committed(), [])
 
+    def test_an_interrupted_transaction_frees_its_turn_and_cannot_commit(self):
+        db = self.connect(self.proxy.url)
+        db.execute("INSERT INTO t VALUES (1)")
+        with unittest.mock.patch("quorate.http.HttpConnection._read_answer", side_effect=[KeyboardInterrupt, (200, b"")]):
+            self.assertRaises(KeyboardInterrupt, db.execute, "INSERT INTO t VALUES (2)")
+        self.other.execute("INSERT INTO t VALUES (3)")
+        self.fails("SQLITE_ABORT", db.commit)
+        self.assertEqual(self.committed(), [3])
+
     def test_a_node_that_hangs_is_left(self):
         with socket.create_server(("127.0.0.1", 0)) as silent:
             self.assertEqual(self.connect([f"127.0.0.1:{silent.getsockname()[1]}", *NODES]).execute("SELECT 1").fetchone(), (1,))

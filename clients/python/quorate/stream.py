@@ -41,12 +41,17 @@ class Stream:
             if responses[-1]:
                 self.in_transaction = not responses[-1]["is_autocommit"]
         except RequestFailed as failure:
+            if self.in_transaction and failure.code != "SQLITE_CANTOPEN":  # a node can be reached
+                self._roll_back()
             self._abandon(str(failure))
             if commits and failure.may_have_run:
                 raise error("SQLITE_IOERR", f"the outcome of the write is unknown: {failure}", OutcomeUnknown) from None
             raise error(failure.code, str(failure)) from None
         except BaseException:  # such as KeyboardInterrupt
-            self._abandon("a request was interrupted")
+            try:
+                self._roll_back()
+            finally:
+                self._abandon("a request was interrupted")
             raise
         if None in responses:
             raise from_answer(answer["results"][responses.index(None)]["error"])
@@ -57,11 +62,16 @@ class Stream:
             self.in_transaction, self.lost = False, None
 
     def close(self) -> None:
-        """Rolls back. If that request gets lost, the leader does so after its time limit."""
+        """A stream without a transaction costs the nodes nothing, so they are not told."""
         self._leave_parents_stream()
+        if self.in_transaction:
+            self._roll_back()
+        self._abandon("the connection is closed")
+
+    def _roll_back(self) -> None:
+        """Frees the turn for others. If this request gets lost, the leader does so after its time limit."""
         if self._baton:
             self._transport.post_once(_to_json({"baton": self._baton, "requests": [{"type": "close"}]}).encode())
-        self._abandon("the connection is closed")
 
     def _leave_parents_stream(self) -> None:
         if self._process != os.getpid():

@@ -86,10 +86,9 @@ class Transport:
                 raise RequestFailed("SQLITE_CANTOPEN", f"no node served the request{waited} ({causes})", may_have_run)
 
     def post_once(self, body: bytes) -> None:
-        """Sends a request that may get lost, on the open connection."""
-        if self._http:
-            with contextlib.suppress(OSError):
-                self._http.request("POST", "/v3/pipeline", "Content-Type: application/json\r\n", body, lambda: False)
+        """Sends a request that may get lost. The new connection is free of the remains of another request."""
+        with contextlib.suppress(OSError), contextlib.closing(HttpConnection(self._endpoints[self._current], _SILENCE_SECONDS, _SILENCE_SECONDS)) as http:
+            http.request("POST", "/v3/pipeline", "Content-Type: application/json\r\n", body, lambda: False)
 
     def _connect(self, seconds: float) -> HttpConnection:
         left = max(self._deadline - time.monotonic(), 0.01)

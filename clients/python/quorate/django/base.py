@@ -81,7 +81,6 @@ class DatabaseClient(BaseDatabaseClient):
 
 
 class DatabaseWrapper(base.DatabaseWrapper):
-    display_name = "Quorate"
     Database = quorate
     client_class = DatabaseClient
     creation_class = DatabaseCreation
