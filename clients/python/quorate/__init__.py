@@ -3,8 +3,9 @@
 The exception classes and the registries of adapters and converters are those of sqlite3, so code that names them there keeps working.
 """
 
+from datetime import datetime as Timestamp
 from sqlite3 import (PARSE_COLNAMES, PARSE_DECLTYPES, Binary, DatabaseError, DataError, Date, DateFromTicks, Error, IntegrityError, InterfaceError, InternalError,
-                     NotSupportedError, OperationalError, PrepareProtocol, ProgrammingError, Time, TimeFromTicks, Timestamp, TimestampFromTicks, Warning,
+                     NotSupportedError, OperationalError, PrepareProtocol, ProgrammingError, Time, TimeFromTicks, TimestampFromTicks, Warning,
                      complete_statement, register_adapter, register_converter)
 
 from .connection import LEGACY_TRANSACTION_CONTROL, Connection, connect
