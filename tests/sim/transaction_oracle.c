@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/object.h"
+
 struct oracle {
     const struct transaction_list *all;
     sqlite3 *db;
@@ -13,7 +15,7 @@ struct oracle {
     bool lost_track;  /* the log has a transaction that came late: its replies are not known */
 };
 
-static void return_seen(sqlite3_context *context, int count, sqlite3_value **arguments)
+static void return_seen(sqlite3_context *context, UNUSED int count, UNUSED sqlite3_value **arguments)
 {
     const struct oracle *o = sqlite3_user_data(context);
 
