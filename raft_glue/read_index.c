@@ -118,3 +118,12 @@ bool read_index_answer(struct read_index *r, uint64_t from, uint64_t term, uint6
     }
     return false;
 }
+
+bool read_index_is_witness(const struct read_index_view *view, uint64_t id, uint64_t term)
+{
+    unsigned yes = 0;
+    for (unsigned i = 0; i < view->count; i++) {
+        yes += view->voters[i] == view->self || view->voters[i] == id;
+    }
+    return view->leads && term == view->term && yes > view->count / 2;
+}

@@ -2,7 +2,8 @@
  * index, asks all voters for their term, and when a majority, itself included, is still in its term, what was
  * committed at the start of the round is all that could have been acknowledged before. No clock is trusted.
  * One round serves all reads that were waiting when it began; a read that comes during a round waits for the
- * next one.
+ * next one. A follower says its term when it asks for an index. If it and the leader are a majority, that is
+ * the round.
  *
  * Messages: u8 kind (ENVELOPE_READ_ASK or _ANSWER), u64 term (the sender's), u64 round;
  * little-endian. */
@@ -49,6 +50,8 @@ void read_index_add(struct read_index *r, struct consensus_read *read);
 uint64_t read_index_poll(struct read_index *r, const struct read_index_view *view, uint64_t now_ms,
                          uint64_t repeat_ms,
                          void (*send)(void *ctx, uint64_t to, const uint8_t *bytes, size_t n), void *ctx);
+/* Whether the leader needs no round for a read of member ID, which was in TERM after that read had come. */
+bool read_index_is_witness(const struct read_index_view *view, uint64_t id, uint64_t term);
 /* An answer to the round that runs; true if it counts: then poll. */
 bool read_index_answer(struct read_index *r, uint64_t from, uint64_t term, uint64_t round);
 void read_index_put(uint8_t bytes[READ_INDEX_BYTES], uint8_t kind, uint64_t term, uint64_t round);

@@ -423,10 +423,15 @@ static void route_read(struct replica_request *q)
                     leader ? "this node does not lead" : "leader not found");
     } else {
         enum rpc_kind kind = q->level == READ_WEAK ? RPC_READ_WEAK : RPC_READ_LINEARIZABLE;
+        bool says_term = kind == RPC_READ_LINEARIZABLE && rules_next(rs->context) >= BATCH_RULES_2;
+        uint8_t term[8];
+
         metric_add(&rs->counters[q->level == READ_WEAK ? C_READS_WEAK : C_READS_LINEARIZABLE], 1);
         q->phase = REQUEST_ASKING_LEADER;
         q->call.done = asked_leader;
-        if (leader == 0 || !rpc_send(rs->context->rpc, leader, kind, 0, NULL, 0, &q->call)) {
+        put_le64(term, consensus_term(consensus));
+        if (leader == 0 ||
+            !rpc_send(rs->context->rpc, leader, kind, 0, term, says_term ? sizeof term : 0, &q->call)) {
             no_leader(q);
             return;
         }

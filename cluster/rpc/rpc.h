@@ -22,7 +22,8 @@
 
 enum rpc_kind {
     RPC_COMMAND = 1,           /* a command: write it into the log. Reply: its result */
-    RPC_READ_LINEARIZABLE = 2, /* nothing. Reply: the index of a leader that a majority confirmed */
+    RPC_READ_LINEARIZABLE = 2, /* nothing, or to nodes that know BATCH_RULES_2: u64 the client's term. Reply:
+                                  the index of a leader that a majority confirmed */
     RPC_READ_WEAK = 3,         /* nothing. Reply: the commit index of a node that believes it leads */
     RPC_PING = 4,     /* to any node. Nothing, or u8 1, u64 after: the reply has the node's report, from
                          that event on; the first release sends none */

@@ -1422,6 +1422,19 @@ int consensus_transfer(struct consensus *c, uint64_t to, struct error *e)
                              : answer(c, rv, &failed, "transfer", NOW, e);
 }
 
+bool consensus_read_with(struct consensus *c, uint64_t id, uint64_t term)
+{
+    struct read_index_view v;
+
+    if (!leads(c)) {
+        return false;
+    }
+    view(c, &v);
+    bool confirmed = read_index_is_witness(&v, id, term);
+    metric_add(&c->counters[C_READS], confirmed);
+    return confirmed;
+}
+
 void consensus_read(struct consensus *c, struct consensus_read *read)
 {
     read_index_add(&c->reads, read);

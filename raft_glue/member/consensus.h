@@ -241,6 +241,9 @@ void consensus_step_down(struct consensus *c);
 /* Leader: joins the next round of peers. READ is kept until DONE or consensus_forget(). Anywhere else DONE
  * says Q_NOT_LEADER. */
 void consensus_read(struct consensus *c, struct consensus_read *read);
+/* Leader: whether the commit index serves a linearizable read of member ID, which was in TERM after that read
+ * had come. */
+bool consensus_read_with(struct consensus *c, uint64_t id, uint64_t term);
 /* Leader: member ID waits for INDEX, which is committed. Sends it a heartbeat now, unless it has been told.
  * Calls no callback but send, and may be called from the DONE of a read. */
 void consensus_tell_commit(struct consensus *c, uint64_t id, uint64_t index);

@@ -49,6 +49,11 @@ void consensus_read(struct consensus *c, struct consensus_read *read)
     c->read = read;
 }
 
+bool consensus_read_with(struct consensus *c, uint64_t id, uint64_t term)
+{
+    return term == 7;
+}
+
 void consensus_tell_commit(struct consensus *c, uint64_t id, uint64_t index)
 {
 }
@@ -207,6 +212,14 @@ TEST_CASE_WITH(an_index_is_answered_when_it_is_confirmed, set_up, tear_down)
     expect_reply(Q_OK);
     assert_int_equal(scene.rpc.reply.index, 40);
     assert_int_equal(scene.rpc.reply.len, 0);
+}
+
+TEST_CASE_WITH(a_follower_confirms_the_leader_with_its_own_term, set_up, tear_down)
+{
+    serve(RPC_READ_LINEARIZABLE, "\7\0\0\0\0\0\0", 8);
+    expect_reply(Q_OK);
+    assert_int_equal(scene.rpc.reply.index, 42);
+    assert_null(scene.consensus.read);
 }
 
 TEST_CASE_WITH(an_index_that_is_not_confirmed_is_refused, set_up, tear_down)

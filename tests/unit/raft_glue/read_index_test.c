@@ -110,6 +110,19 @@ static void expect(const struct scene *s, unsigned reader, unsigned done, enum e
     }
 }
 
+READ_TEST(a_voter_in_the_same_term_saves_the_round_if_two_are_a_majority)
+{
+    assert_true(read_index_is_witness(&s->view, 2, 7));
+    assert_false(read_index_is_witness(&s->view, 2, 8));
+    assert_false(read_index_is_witness(&s->view, 4, 7));
+    assert_false(read_index_is_witness(&s->view, 1, 7));
+    s->view.count = 4;
+    assert_false(read_index_is_witness(&s->view, 2, 7));
+    s->view.count = 3;
+    s->view.leads = false;
+    assert_false(read_index_is_witness(&s->view, 2, 7));
+}
+
 READ_TEST(nothing_is_asked_when_nobody_waits)
 {
     poll(s);
