@@ -233,6 +233,7 @@ static void on_committed(struct trials_command *command, const struct batcher_an
     bool done = end_commit(t, answer, &why);
     part->attempt.may_have_written = part->attempt.may_have_written || done;
     end(t, done ? C_COMMITTED : C_FAILED, false);
+    turn_poll(part->attempt.context->turn); /* the next one runs while this one is answered */
     part->done(part, NULL);
 }
 
