@@ -117,6 +117,12 @@ static bool has_write(struct cursor outcomes)
     return false;
 }
 
+/* Q_CORRUPT comes from a node that is fenced: another one can answer. */
+static int status_of(enum error_code code)
+{
+    return code == Q_CONFLICT ? 409 : code == Q_CORRUPT ? 503 : exchange_status(code);
+}
+
 static void on_done(struct stream_request *request, const struct stream_answer *answer)
 {
     struct hrana_request *h = deferred_of(CONTAINER_OF(request, struct hrana_request, request));
@@ -124,8 +130,7 @@ static void on_done(struct stream_request *request, const struct stream_answer *
     struct error e;
 
     if (answer->error.code != Q_OK) {
-        refuse(h, answer->error.code == Q_CONFLICT ? 409 : exchange_status(answer->error.code),
-               &answer->error);
+        refuse(h, status_of(answer->error.code), &answer->error);
         return;
     }
     if (answer->index != 0) {

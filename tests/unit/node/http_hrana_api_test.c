@@ -20,7 +20,8 @@ API_TEST(the_status_is_503_only_if_a_repeat_can_help)
 {
     assert_int_equal(fail_with(w, Q_TIMEOUT).status, 503);
     expect_header(fail_with(w, Q_BUSY), "Retry-After", "1");
+    assert_int_equal(fail_with(w, Q_CORRUPT).status, 503);
     assert_int_equal(fail_with(w, Q_CONFLICT).status, 409);
     assert_int_equal(fail_with(w, Q_TOO_BIG).status, 413);
-    expect_part(get(w, "/metrics"), 200, "quorate_hrana_requests_failed_total 4\n");
+    expect_part(get(w, "/metrics"), 200, "quorate_hrana_requests_failed_total 5\n");
 }
