@@ -100,6 +100,13 @@ struct replica_request {
     uint64_t deadline_ms, index_deadline_ms, seek_until_ms;
     bool withdrawn;      /* FORWARDED: the leader was asked not to begin any more */
     bool sent_to_leader; /* to be read there; once is enough */
+    struct {             /* the read that runs while the index is asked for */
+        bool begun;
+        enum request_phase asking; /* the phase before and after it */
+        uint64_t index;            /* of its result; 0: there is none */
+        bool answered;             /* while it ran */
+        uint64_t needed;           /* the index of that answer; 0: it had none */
+    } early;
     struct command decoded;
     bool reads;      /* without the log */
     bool only_reads; /* also if it goes through the log; of SQL of any mix known only with a SPILL */

@@ -352,27 +352,111 @@ static void follow_leader(struct replica_request *q, uint64_t asked)
     }
 }
 
+/* Asking for the index. A node that has nothing else to do reads meanwhile, for a moment. That early result
+ * is the answer if it is not older than the index. */
+
+static void give_up(struct replica_request *q);
+
+static void drop_early_result(struct replica_request *q)
+{
+    q->early.index = 0;
+    buf_clear(&q->result);
+}
+
+static void take_index(struct replica_request *q, uint64_t index)
+{
+    struct error why;
+
+    if (q->early.index == 0 || q->early.index < index || !may_answer(q->owner, &why)) {
+        drop_early_result(q);
+        read_at(q, index);
+        return;
+    }
+    q->answer.index = q->early.index;
+    q->answer.result = q->result.data;
+    q->answer.len = q->result.len;
+    finish(q);
+}
+
+static void read_early_on_thread(struct env_work *work)
+{
+    struct replica_request *q = CONTAINER_OF(work, struct replica_request, work);
+    struct error ignored;
+
+    q->decoded.spill = q->spill;
+    if (store_read(q->owner->context->store, &q->decoded, time_left_ms(q), REQUESTS_EARLY_MS, &q->result,
+                   &q->early.index, &ignored) != 0) {
+        q->early.index = 0;
+    }
+}
+
+static void early_read_done(struct env_work *work)
+{
+    struct replica_request *q = CONTAINER_OF(work, struct replica_request, work);
+    struct error why;
+
+    q->phase = q->early.asking;
+    if (q->early.answered && q->early.needed != 0) {
+        take_index(q, q->early.needed);
+    } else if (q->early.answered) {
+        drop_early_result(q);
+        route(q);
+    } else if (requests_check(q->owner->context, &why) != 0) {
+        give_up(q);
+    }
+}
+
+static void read_early(struct replica_request *q)
+{
+    struct requests *rs = q->owner;
+    struct error why;
+
+    if (rs->count == 1 && !q->early.begun && q->format == NULL && !q->only_index && may_answer(rs, &why) &&
+        applied(rs) >= consensus_commit(rs->context->consensus)) {
+        q->early.begun = true;
+        q->early.asking = q->phase;
+        q->phase = REQUEST_READING;
+        q->work =
+            (struct env_work){.run = read_early_on_thread, .done = early_read_done, .thread = ENV_READER};
+        env_run(rs->context->env, &q->work);
+    }
+}
+
+/* The answer of node BY. False: it has no index, and the caller decides how Q goes on. */
+static bool take_answer(struct replica_request *q, uint64_t by, bool has_index, uint64_t index)
+{
+    q->answer.served_by = by;
+    if (q->phase == REQUEST_READING) {
+        q->early.answered = true;
+        q->early.needed = has_index ? index : 0;
+        return true;
+    }
+    if (has_index) {
+        take_index(q, index);
+    } else {
+        drop_early_result(q);
+    }
+    return has_index;
+}
+
 static void asked_here(struct consensus_read *read, uint64_t index, const struct error *failed)
 {
     struct replica_request *q = CONTAINER_OF(read, struct replica_request, asking);
-    if (failed != NULL) {
+    if (!take_answer(q, q->owner->context->id, failed == NULL, index)) {
         route(q);
-        return;
     }
-    q->answer.served_by = q->owner->context->id;
-    read_at(q, index);
 }
 
 static void asked_leader(struct rpc_call *call, const struct rpc_reply *answer)
 {
     struct replica_request *q = CONTAINER_OF(call, struct replica_request, call);
+    if (take_answer(q, call->to, answer->error.code == Q_OK, answer->index)) {
+        return;
+    }
     if (answer->error.code == Q_NOT_LEADER || answer->error.code == Q_NO_LEADER) {
         follow_leader(q, call->to);
-    } else if (answer->error.code != Q_OK) {
-        finish_error(q, &answer->error);
     } else {
-        q->answer.served_by = call->to;
-        read_at(q, answer->index);
+        finish_error(q, &answer->error);
     }
 }
 
@@ -418,6 +502,7 @@ static void route_read(struct replica_request *q)
         q->phase = REQUEST_ASKING_HERE;
         q->asking.done = asked_here;
         consensus_read(consensus, &q->asking);
+        read_early(q);
     } else if (q->only_here) {
         finish_code(q, leader ? Q_NOT_LEADER : Q_NO_LEADER,
                     leader ? "this node does not lead" : "leader not found");
@@ -436,6 +521,7 @@ static void route_read(struct replica_request *q)
             return;
         }
         metric_add(&rs->counters[C_FORWARDED], 1);
+        read_early(q);
     }
 }
 
@@ -729,6 +815,7 @@ void requests_submit(struct requests *rs, struct replica_request *q)
             : q->deadline_ms;
     q->seek_until_ms = 0;
     q->sent_to_leader = false;
+    memset(&q->early, 0, sizeof q->early);
     q->withdrawn = q->only_reads = false;
     buf_init(&q->result, rs->context->config->result_max + 64);
     list_init(&q->link);

@@ -10,6 +10,8 @@
 
 /* How long the leader has to say what became of a write that was given up. */
 enum { REQUESTS_WITHDRAW_MS = 100 };
+/* How long a read may take that runs before its index is known. */
+enum { REQUESTS_EARLY_MS = 2 };
 /* A follower that is behind for so long lets the leader answer its reads; for so long, it is not ready. */
 enum { REQUESTS_BEHIND_MS = 1000, REQUESTS_FAR_BEHIND_MS = 5000 };
 /* A command that is larger than this, or than an entry of the log, goes in parts. */
