@@ -384,8 +384,9 @@ static void read_early_on_thread(struct env_work *work)
     struct error ignored;
 
     q->decoded.spill = q->spill;
-    if (store_read(q->owner->context->store, &q->decoded, time_left_ms(q), REQUESTS_EARLY_MS, &q->result,
-                   &q->early.index, &ignored) != 0) {
+    if (work->brief_ms > 0 || /* that thread must not be held up */
+        store_try_read(q->owner->context->store, &q->decoded, time_left_ms(q), REQUESTS_EARLY_MS, &q->result,
+                       &q->early.index, &ignored) != 0) {
         q->early.index = 0;
     }
 }

@@ -598,7 +598,7 @@ struct query {
     const struct command *command;
     uint64_t timeout_ms;
     unsigned brief_ms;
-    bool apart;
+    bool apart, may_overrun;
     struct reading reading;
     struct buf answer;
     uint64_t index; /* of ANSWER */
@@ -619,6 +619,7 @@ static int run_query(struct store *s, struct query *q, struct error *e)
     struct sql *sql = &reader->sql;
     bool brief = q->brief_ms > 0 && s->config.elapsed_ns != NULL;
     sql->brief_until_ns = brief ? store_now_ns(&s->config) + q->brief_ms * UINT64_C(1000000) : 0;
+    sql->may_overrun = q->may_overrun;
     sql->reading = &q->reading;
     int rc = run(s, reader, q->command, q->timeout_ms, &q->answer, &q->index, e);
     if (sql->is_long) { /* what was interrupted looks like any failure; so does what ran beside it */
@@ -701,6 +702,15 @@ int store_read(struct store *s, const struct command *command, uint64_t timeout_
                struct buf *result, uint64_t *ret_index, struct error *e)
 {
     struct query q = {.command = command, .timeout_ms = timeout_ms, .brief_ms = brief_ms};
+
+    return answer_query(s, &q, result, ret_index, e);
+}
+
+int store_try_read(struct store *s, const struct command *command, uint64_t timeout_ms, unsigned brief_ms,
+                   struct buf *result, uint64_t *ret_index, struct error *e)
+{
+    struct query q = {
+        .command = command, .timeout_ms = timeout_ms, .brief_ms = brief_ms, .may_overrun = true};
 
     return answer_query(s, &q, result, ret_index, e);
 }

@@ -87,8 +87,12 @@ void store_save_room(struct store *s, bool saves);
  * since it made the WAL reach its limit, or was in the way too often. */
 int store_read(struct store *s, const struct command *command, uint64_t timeout_ms, unsigned brief_ms,
                struct buf *result, uint64_t *ret_index, struct error *e);
+/* The same, but a step that cannot be interrupted may pass BRIEF_MS. That saves compiling each statement
+ * twice. */
+int store_try_read(struct store *s, const struct command *command, uint64_t timeout_ms, unsigned brief_ms,
+                   struct buf *result, uint64_t *ret_index, struct error *e);
 
-/* The same on the thread of a program that has the store inside, and on connections of its own: no other read
+/* A read on the thread of a program that has the store inside, and on connections of its own: no other read
  * waits for it. Q_BUSY also if none is free soon, or the store is in memory. */
 int store_read_apart(struct store *s, const struct command *command, unsigned brief_ms, struct buf *result,
                      uint64_t *ret_index, struct error *e);

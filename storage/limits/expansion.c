@@ -355,11 +355,12 @@ static void find_columns(const char *sql, const char *end, struct columns *c)
 {
     struct {
         bool selects;
-        size_t from; /* the word that the column begins behind */
-    } level[DEPTH_MAX] = {{.selects = false}};
+        size_t from;    /* the word that the column begins behind */
+    } level[DEPTH_MAX]; /* each is set when it is reached */
     struct token t, before = {.kind = TOKEN_OTHER}, last = before; /* the two before T */
     unsigned depth = 0;
 
+    level[0].selects = false;
     for (size_t at = 0; token_next(&sql, end, &t); at++, before = last, last = t) {
         bool closes = token_is_byte(&t, ')'), ends = closes || token_is(&t, "from");
 

@@ -535,7 +535,7 @@ static int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bi
     if (!reads && run->may_only_read) {
         return fail(coded(run, SQLITE_AUTH), e, "permission denied: this procedure writes");
     }
-    if (s->brief_until_ns > 0 && bounded_not_by_time(statement)) {
+    if (s->brief_until_ns > 0 && !s->may_overrun && bounded_not_by_time(statement)) {
         s->is_long = true;
         return fail(run, e, "this may not end in time");
     }

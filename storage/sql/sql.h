@@ -80,9 +80,9 @@ struct sql {
 
     uint64_t deadline_ns; /* of the string that is run; 0: none. Private */
     /* On a reader: the whole command must be over then; 0: none. What is later ends at once, with any result,
-     * and sets IS_LONG. So does what cannot be interrupted (bounded.h). */
+     * and sets IS_LONG. So does what cannot be interrupted (bounded.h), unless it MAY_OVERRUN. */
     uint64_t brief_until_ns;
-    bool is_long;
+    bool may_overrun, is_long;
 };
 
 /* Before the first sql_run() that has a timeout: takes the connection's progress handler. */
