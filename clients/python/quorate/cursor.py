@@ -62,12 +62,12 @@ class Cursor:
     def __init__(self, connection: Connection) -> None:
         self.connection = connection
         self.arraysize = 1
-        self.description: tuple[tuple[str, None, None, None, None, None, None], ...] | None = None
+        self.description: values.Description | None = None
         self.lastrowid: int | None = None
         self.rowcount = -1
         self.row_factory: RowFactory | None = None
         self._rows: Iterator[list[Json]] = iter(())
-        self._converters: list[values.Converter | None] = []  # empty if no value needs a conversion
+        self._converters: list[values.Converter | None] = []
         self._closed = False
 
     def execute(self: AnyCursor, sql: str, parameters: Parameters = (), /) -> AnyCursor:
@@ -131,10 +131,8 @@ class Cursor:
         self.description, self.rowcount, self._rows = None, -1, iter(())
 
     def _take(self, result: Json, is_dml: bool) -> None:
-        columns = [values.column(column, self.connection._detect_types) for column in result["cols"]]
-        self.description = tuple([(name, None, None, None, None, None, None) for name, _ in columns]) or None
-        converters = [converter for _, converter in columns]
-        self._converters = converters if any(converters) or self.connection.text_factory is not str else []
+        description, self._converters = values.columns(result["cols"], self.connection._detect_types)
+        self.description = description or None
         self._rows = iter(result["rows"])
         self.rowcount = result["affected_row_count"] if is_dml else -1
 
@@ -143,10 +141,7 @@ class Cursor:
         return [self._make_row(row) for row in itertools.islice(self._rows, count)]
 
     def _make_row(self, encoded: list[Json]) -> Any:
-        if self._converters:
-            row = tuple(map(values.convert, encoded, self._converters, itertools.repeat(self.connection.text_factory)))
-        else:
-            row = tuple(map(values.decode, encoded))
+        row = values.row(encoded, self._converters, self.connection.text_factory)
         if self.row_factory is None:
             return row
         return Row(self, row) if self.row_factory is sqlite3.Row else self.row_factory(self, row)  # sqlite3.Row accepts only its own cursors

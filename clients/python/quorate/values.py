@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import base64
+import functools
 import math
+import operator
 import re
 import sqlite3
 from collections.abc import Callable, Mapping, Sequence
@@ -15,7 +17,9 @@ from .statement import parameter_names
 Json = dict[str, Any]
 Parameters = Union[Sequence[Any], Mapping[str, Any]]
 Converter = Callable[[bytes], Any]
+Description = tuple[tuple[str, None, None, None, None, None, None], ...]
 
+_NAME_AND_TYPE = operator.itemgetter("name", "decltype")
 _NULL = {"type": "null"}
 
 
@@ -92,7 +96,7 @@ def _bytes(value: Json) -> bytes:
     return str(value.get("value", "")).encode()
 
 
-def convert(value: Json, converter: Converter | None, text_factory: Converter) -> Any:
+def _convert(value: Json, converter: Converter | None, text_factory: Converter) -> Any:
     """As decode(), with what a program has asked for. A converter gets no empty value."""
     if converter:
         content = _bytes(value)
@@ -100,12 +104,30 @@ def convert(value: Json, converter: Converter | None, text_factory: Converter) -
     return text_factory(_bytes(value)) if value["type"] == "text" and text_factory is not str else decode(value)
 
 
-def column(described: Json, detect_types: int) -> tuple[str, Converter | None]:
-    """The name of a result's column, and its converter."""
-    name, converter = described["name"] or "", None
-    if detect_types & sqlite3.PARSE_COLNAMES and "[" in name:
-        name, _, rest = name.partition("[")
-        name, converter = name.removesuffix(" "), sqlite3.converters.get(rest.partition("]")[0].upper())
-    if converter is None and detect_types & sqlite3.PARSE_DECLTYPES and described.get("decltype"):
-        converter = sqlite3.converters.get(described["decltype"].partition("(")[0].partition(" ")[0].upper())
-    return name, converter
+def row(encoded: list[Json], converters: list[Converter | None], text_factory: Converter) -> tuple[Any, ...]:
+    """The most common values need no call."""
+    return tuple([_convert(value, converter, text_factory) if converter or text_factory is not str
+                  else int(value["value"]) if value["type"] == "integer"
+                  else value["value"] if value["type"] == "text" and "base64" not in value
+                  else decode(value) for value, converter in zip(encoded, converters)])
+
+
+def columns(described: list[Json], detect_types: int) -> tuple[Description, list[Converter | None]]:
+    """The description of a result, and the converter of each column."""
+    description, types = _columns(tuple(map(_NAME_AND_TYPE, described)), detect_types)
+    find = sqlite3.converters.get
+    return description, [find(by_name) or find(declared) for by_name, declared in types]
+
+
+@functools.lru_cache(maxsize=512)
+def _columns(described: tuple[tuple[str | None, str | None], ...], detect_types: int) -> tuple[Description, list[tuple[Any, Any]]]:
+    """Also returns two names of converters for each column, or None."""
+    description, types = [], []
+    for name, declared in described:
+        name, by_name = name or "", None
+        if detect_types & sqlite3.PARSE_COLNAMES and "[" in name:
+            name, _, rest = name.partition("[")
+            name, by_name = name.removesuffix(" "), rest.partition("]")[0].upper()
+        description.append((name, None, None, None, None, None, None))
+        types.append((by_name, declared.partition("(")[0].partition(" ")[0].upper() if declared and detect_types & sqlite3.PARSE_DECLTYPES else None))
+    return tuple(description), types
