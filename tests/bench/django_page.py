@@ -20,8 +20,8 @@ ROWS = 1000
 
 settings.configure(USE_TZ=True, DEFAULT_AUTO_FIELD="django.db.models.AutoField", DATABASES={
     "default": {},
-    "leader": {"ENGINE": "quorate.django"},
-    "follower": {"ENGINE": "quorate.django"},
+    "all nodes": {"ENGINE": "quorate.django"},
+    "one follower": {"ENGINE": "quorate.django"},
     "postgresql": {"ENGINE": "django.db.backends.postgresql", "HOST": "127.0.0.1", "NAME": "postgres", "USER": "bench"},
 })
 django.setup()
@@ -78,7 +78,7 @@ def page_ms(database: str, whole: bool, pages: int) -> float:
 
 
 def measure(whole: bool, rounds: int, pages: int) -> None:
-    results: dict[str, list[float]] = {"postgresql": [], "leader": [], "follower": []}
+    results: dict[str, list[float]] = {"postgresql": [], "all nodes": [], "one follower": []}
     for number in range(rounds):
         for database in sorted(results, reverse=number % 2 == 1):
             results[database].append(page_ms(database, whole, pages))
@@ -86,7 +86,7 @@ def measure(whole: bool, rounds: int, pages: int) -> None:
     print(f"{'the whole page' if whole else 'the writes'} in atomic(): PostgreSQL {statistics.median(others):.2f} ms")
     for database, times in results.items():
         ratios = [ours / theirs for ours, theirs in zip(times, others)]
-        print(f"  Quorate at the {database} {statistics.median(times):.2f} ms; ratio {statistics.median(ratios):.2f} ({min(ratios):.2f}-{max(ratios):.2f})", flush=True)
+        print(f"  Quorate with the URL of {database} {statistics.median(times):.2f} ms; ratio {statistics.median(ratios):.2f} ({min(ratios):.2f}-{max(ratios):.2f})", flush=True)
 
 
 def main() -> None:
@@ -96,10 +96,11 @@ def main() -> None:
     try:
         cluster.run("sql", "--timeout", "30s", "CREATE TABLE ready(a)")
         leader = cluster.leader()
-        settings.DATABASES["leader"]["NAME"] = leader
-        settings.DATABASES["follower"]["NAME"] = next(url for url in cluster.urls if url != leader)
+        followers = [url for url in cluster.urls if url != leader]
+        settings.DATABASES["all nodes"]["NAME"] = ",".join([*followers, leader])
+        settings.DATABASES["one follower"]["NAME"] = followers[0]
         fill("postgresql")
-        fill("leader")
+        fill("all nodes")
         for whole in False, True:
             measure(whole, int(sys.argv[2]), int(sys.argv[3]))
     finally:

@@ -172,6 +172,31 @@ class Failures(unittest.TestCase):
         self.fails("SQLITE_ABORT", db.commit)
         self.assertEqual(self.committed(), [3])
 
+    def test_the_driver_moves_to_the_leader_if_that_is_one_of_its_endpoints(self):
+        def node_in_use(endpoints):
+            db = self.connect(endpoints)
+            db.execute("SELECT 1")
+            return endpoints[db._stream._transport._current]
+        leading = NODES[self.leader - 1]
+        with unittest.mock.patch.dict("quorate.transport._avoided_until", clear=True), unittest.mock.patch.dict("quorate.transport._preferred", clear=True):
+            self.assertEqual(node_in_use([*self.followers, leading]), leading)
+            self.assertEqual(node_in_use(self.followers), self.followers[0])
+
+    def test_the_driver_does_not_return_to_a_leader_that_it_could_not_reach(self):
+        leading, connect, tries = NODES[self.leader - 1], socket.create_connection, []
+
+        def cut_off(address, *arguments):
+            if leading.endswith(f":{address[1]}"):
+                tries.append(address)
+                raise socket.timeout()
+            return connect(address, *arguments)
+        with unittest.mock.patch("socket.create_connection", cut_off), unittest.mock.patch.dict("quorate.transport._avoided_until", clear=True):
+            db = self.connect([self.followers[1], leading])
+            for _ in range(3):
+                db.execute("INSERT INTO t VALUES (1)")
+            db.commit()
+        self.assertEqual((len(tries), self.committed()), (1, [1, 1, 1]))
+
     def test_a_node_that_hangs_is_left(self):
         with socket.create_server(("127.0.0.1", 0)) as silent:
             self.assertEqual(self.connect([f"127.0.0.1:{silent.getsockname()[1]}", *NODES]).execute("SELECT 1").fetchone(), (1,))

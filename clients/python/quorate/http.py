@@ -12,6 +12,7 @@ from .endpoints import Endpoint
 _STATUS = re.compile(rb"http/1\.[01] (\d{3})")
 _LENGTH = re.compile(rb"\ncontent-length:[ \t]*(\d+)")
 _CHUNKED = re.compile(rb"\ntransfer-encoding:[^\r]*chunked")
+_LEADER = re.compile(rb"\nx-quorate-leader:[ \t]*(\S+)")
 _CHUNK_SIZE = re.compile(rb"[0-9a-fA-F]+")
 _LINE_MAX = 65536
 
@@ -30,6 +31,7 @@ class HttpConnection:
         self._path = endpoint.path
         self._headers = f"Host: {endpoint.authority}\r\n" + (f"Authorization: {endpoint.authorization}\r\n" if endpoint.authorization else "")
         self._received = bytearray()
+        self.leader: str | None = None  # the URL that the last answer names, in lower case
 
     def close(self) -> None:
         self._socket.close()
@@ -50,6 +52,8 @@ class HttpConnection:
         status = _STATUS.match(head)
         if not status:
             raise ConnectionError("the answer is not HTTP")
+        leader = _LEADER.search(head)
+        self.leader = leader[1].decode(errors="replace") if leader else None
         if length := _LENGTH.search(head):
             return int(status[1]), self._read(int(length[1]), keep_waiting)
         if _CHUNKED.search(head):
@@ -74,7 +78,9 @@ class HttpConnection:
                 raise ConnectionError("the answer is not HTTP")
             if not self._receive(keep_waiting):
                 raise ConnectionError("connection closed")
-        return self._read(length + len(end), keep_waiting)[:length]
+        taken = bytes(self._received[:length])
+        del self._received[:length + len(end)]
+        return taken
 
     def _read(self, length: int, keep_waiting: Callable[[], bool]) -> bytes:
         while len(self._received) < length:

@@ -1,4 +1,4 @@
-"""Sends a request to one node after the other until one answers. The caller makes sure that a repeated request is done once."""
+"""Sends a request to one node after the other until one answers, and prefers the leader. The caller makes sure that a repeated request is done once."""
 
 from __future__ import annotations
 
@@ -15,11 +15,14 @@ _CONNECT_SECONDS = 2.0  # doubles with each round of all endpoints
 _SILENCE_SECONDS = 1.0  # then the driver checks that the node is alive
 _NODE_SHARE = 0.9  # of the time that is left: the node gives up before the driver, and says why
 _PAUSE_SECONDS = (0.02, 0.05, 0.1, 0.2)  # after each round
+_AVOID_SECONDS = 60.0  # after a failure: followers may reach a leader that this process cannot
 _REPEATED_STATUSES = (408, 429, 502, 503, 504)
 _CODES = {401: "SQLITE_AUTH", 403: "SQLITE_AUTH", 413: "SQLITE_TOOBIG", 507: "SQLITE_FULL"}
+_from_json = json.JSONDecoder().raw_decode
 
 # For each list of endpoints, the index of the one to ask first: a new connection does not wait for a dead node again.
 _preferred: dict[tuple[Endpoint, ...], int] = {}
+_avoided_until: dict[Endpoint, float] = {}
 
 
 class RequestFailed(Exception):
@@ -71,10 +74,13 @@ class Transport:
             else:
                 if status == 200 and "results" in answer:
                     self._worth_waiting = True
+                    if self._http.leader:
+                        self._move_to(self._http.leader)
                     return answer
                 may_have_run |= _leaves_doubt(status, answer)
                 problems[endpoint] = self._problem(status, answer, may_have_run)
             self.disconnect()
+            _avoided_until[endpoint] = time.monotonic() + _AVOID_SECONDS
             self._current = _preferred[self._endpoints] = (self._current + 1) % len(self._endpoints)
             attempts += 1
             round_ended = attempts % len(self._endpoints) == 0
@@ -90,6 +96,14 @@ class Transport:
         with contextlib.suppress(OSError), contextlib.closing(HttpConnection(self._endpoints[self._current], _SILENCE_SECONDS, _SILENCE_SECONDS)) as http:
             http.request("POST", "/v3/pipeline", "Content-Type: application/json\r\n", body, lambda: False)
 
+    def _move_to(self, url: str) -> None:
+        """Credentials go only to endpoints that the program has named."""
+        for index, endpoint in enumerate(self._endpoints):
+            if index != self._current and repr(endpoint) == url and time.monotonic() >= _avoided_until.get(endpoint, 0):
+                self.disconnect()
+                self._current = _preferred[self._endpoints] = index
+                return
+
     def _connect(self, seconds: float) -> HttpConnection:
         left = max(self._deadline - time.monotonic(), 0.01)
         return HttpConnection(self._endpoints[self._current], min(seconds, left), min(_SILENCE_SECONDS, self._timeout))
@@ -98,7 +112,7 @@ class Transport:
         milliseconds = max(int((self._deadline - time.monotonic()) * _NODE_SHARE * 1000), 1)
         status, content = http.request("POST", f"/v3/pipeline?timeout={milliseconds}ms", "Content-Type: application/json\r\n" + headers, body, self._keep_waiting)
         try:
-            answer = json.loads(content)
+            answer, _ = _from_json(content.decode())
         except ValueError:
             answer = None
         return status, answer if isinstance(answer, dict) else {"error": content[:200].decode(errors="replace").strip()}

@@ -48,6 +48,24 @@ const struct replica_member *api_member(const struct replica_status *status, uin
     return NULL;
 }
 
+/* False: its URL is not known. The leader told the URL itself, so it must not break a header. */
+static bool find_leader(struct api *api, uint64_t id, struct replica_member *ret_leader)
+{
+    return replica_member(api->config.replica, id, ret_leader) && ret_leader->api_address[0] != '\0' &&
+           http_is_plain(ret_leader->api_address, strlen(ret_leader->api_address), false);
+}
+
+void api_name_leader(struct api *api, struct http_request *r)
+{
+    struct replica_member leader;
+    struct replica_role role;
+
+    replica_role(api->config.replica, &role);
+    if (!role.leads && find_leader(api, role.leader, &leader)) {
+        http_set_header(r, "X-Quorate-Leader", leader.api_address);
+    }
+}
+
 bool api_redirect(struct api *api, struct http_request *r)
 {
     struct replica_member leader;
@@ -55,9 +73,7 @@ bool api_redirect(struct api *api, struct http_request *r)
     char *location;
 
     replica_role(api->config.replica, &role);
-    if (!replica_member(api->config.replica, role.leader, &leader) || leader.api_address[0] == '\0' ||
-        /* The leader told us itself: it must not break our header. */
-        !http_is_plain(leader.api_address, strlen(leader.api_address), false) ||
+    if (!find_leader(api, role.leader, &leader) ||
         asprintf(&location, "%s%s%s%s", leader.api_address, http_path(r),
                  http_raw_query(r)[0] != '\0' ? "?" : "", http_raw_query(r)) < 0) {
         return false;

@@ -139,6 +139,9 @@ static void on_done(struct stream_request *request, const struct stream_answer *
     if (answer->replay == REPLAY_ANSWER) {
         http_set_header(h->x.http, "Idempotency-Replayed", "true");
     }
+    if (!h->x.api->closed) {
+        api_name_leader(h->x.api, h->x.http);
+    }
     h->pipeline.baton.stream = answer->stream;
     h->outcomes = answer->outcomes;
     h->may_have_written = request->order.stream.phase != STREAM_AUTOCOMMIT || has_write(answer->outcomes);
