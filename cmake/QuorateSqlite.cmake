@@ -22,7 +22,7 @@ if(version LESS 3040000)
     message(FATAL_ERROR "QUORATE_SQLITE_AMALGAMATION: ${sqlite} is older than SQLite 3.40")
 endif()
 
-# What decides results is as Debian has it (storage/sqlite/build.h), so that members with either can work together if their
+# What decides results is as Debian has it (storage/sql/build.h), so that members with either can work together if their
 # versions are equal.
 set(options
     SQLITE_ENABLE_COLUMN_METADATA SQLITE_ENABLE_DBSTAT_VTAB SQLITE_ENABLE_FTS3 SQLITE_ENABLE_FTS3_PARENTHESIS

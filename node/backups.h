@@ -30,7 +30,7 @@
 
 #include "base/metrics.h"
 #include "cluster/replica/replica.h"
-#include "storage/commands/json.h"
+#include "storage/command/json.h"
 
 struct backups;
 

@@ -41,7 +41,7 @@
 #include "node/settings.h"
 #include "node/version.h"
 #include "storage/engine/gate.h"
-#include "storage/sqlite/build.h"
+#include "storage/sql/build.h"
 #include "storage/sqlite/vfs_layer.h"
 
 enum {

@@ -12,7 +12,7 @@
 #include "cluster/replica/replica.h"
 #include "node/env/descriptors.h"
 #include "node/version.h"
-#include "storage/sqlite/build.h"
+#include "storage/sql/build.h"
 
 enum { PATH_BYTES = 4096 + 64, LABELS_BYTES = 96 };
 

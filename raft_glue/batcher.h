@@ -14,7 +14,7 @@
 #define QUORATE_RAFT_GLUE_BATCHER_H
 
 #include "raft_glue/member/consensus.h"
-#include "storage/commands/batch.h"
+#include "storage/command/batch.h"
 #include "storage/engine/store.h"
 
 /* Why a command of BATCH_RULES_0 fails. */
@@ -36,7 +36,7 @@ struct batcher_command {
     const uint8_t *bytes; /* kept until DONE */
     size_t len;
     void (*done)(struct batcher_command *, const struct batcher_answer *); /* never inside batcher_push() */
-    uint8_t budget; /* what it may take (storage/commands/batch.h), 0: as much as any; its entry allows what
+    uint8_t budget; /* what it may take (storage/command/batch.h), 0: as much as any; its entry allows what
                        one of its commands needs most */
     bool alone;     /* in an entry of its own */
     bool rules_0;   /* only in an entry of BATCH_RULES_0; else it fails with Q_BUSY */

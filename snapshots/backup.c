@@ -8,7 +8,7 @@
 #include "base/object.h"
 #include "snapshots/chunks/rebase.h"
 #include "snapshots/chunks/sweep.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 
 static int open_dir(struct backup *b, const char *dir, bool reads, struct error *e)
 {

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 
 static const char magic[8] = "QRTMANI1";
 

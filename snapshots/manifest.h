@@ -12,7 +12,7 @@
  *    u64 u64  node that took it, when (Unix ms)
  *    u32      page size
  *    u64      length of the snapshot
- *    blob     the SQLite that wrote it: its version, and what was compiled in (storage/sqlite/build.h)
+ *    blob     the SQLite that wrote it: its version, and what was compiled in (storage/sql/build.h)
  *    blob     name of the cluster
  *    blob     what must be the same on all members (as the cluster id is made of)
  *    u32      number of chunks: the length over CHUNK_BYTES, rounded up

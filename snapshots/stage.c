@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/object.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 
 enum { NAME_MAX_BYTES = 64 };
 enum state { MISSING, REUSED, FETCHED };

@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 
 int take_new(const struct take_config *config, struct take **ret_take, struct error *e)
 {

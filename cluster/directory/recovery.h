@@ -18,7 +18,7 @@
 
 #include "cluster/directory/cluster_info.h"
 #include "cluster/transport/peers_config.h"
-#include "storage/commands/batch.h"
+#include "storage/command/batch.h"
 
 #define RECOVERY_NEW  "recovery"
 #define RECOVERY_DONE "recovered"

@@ -6,8 +6,8 @@
 #include "cluster/disk/compactor.h"
 #include "cluster/disk/wal_flush.h"
 #include "raft_glue/applier.h"
-#include "storage/commands/command.h"
-#include "storage/sql/token.h"
+#include "storage/command/command.h"
+#include "storage/command/token.h"
 
 enum {
     SPACE_FRAME_BYTES = 9,   /* u8 full, u64 bytes that deletes may take */

@@ -7,7 +7,7 @@
 
 #include "cluster/disk/compactor.h"
 #include "raft_glue/applier.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 
 enum {
     LOOK_MS = 1000,

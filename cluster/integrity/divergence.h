@@ -37,7 +37,7 @@
 #include "base/metrics.h"
 #include "cluster/membership/members.h"
 #include "cluster/replica/context.h"
-#include "storage/commands/batch.h"
+#include "storage/command/batch.h"
 
 enum {
     DIVERGENCE_PATIENCE_MS = 5000,

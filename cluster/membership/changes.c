@@ -6,8 +6,8 @@
 
 #include "cluster/membership/members.h"
 #include "raft_glue/member/consensus.h"
-#include "storage/commands/command.h"
-#include "storage/commands/result.h"
+#include "storage/command/command.h"
+#include "storage/command/result.h"
 
 enum {
     AGAIN_MS = 100,    /* between two attempts */

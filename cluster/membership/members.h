@@ -20,7 +20,7 @@
 #define QUORATE_CLUSTER_MEMBERSHIP_MEMBERS_H
 
 #include "cluster/transport/peers_config.h"
-#include "storage/commands/member_change.h"
+#include "storage/command/member_change.h"
 
 struct members;
 

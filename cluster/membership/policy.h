@@ -17,7 +17,7 @@
 #ifndef QUORATE_CLUSTER_MEMBERSHIP_POLICY_H
 #define QUORATE_CLUSTER_MEMBERSHIP_POLICY_H
 
-#include "storage/commands/member_change.h"
+#include "storage/command/member_change.h"
 
 enum { POLICY_MEMBERS_MAX = 128 }; /* in a view */
 

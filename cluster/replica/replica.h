@@ -122,7 +122,7 @@ struct replica_status {
      * damage. */
     uint64_t log_lost, log_lost_first, log_lost_last;
     char log_damage[ERROR_TEXT_MAX];
-    uint8_t rules;                       /* by which commands are executed (storage/commands/batch.h) */
+    uint8_t rules;                       /* by which commands are executed (storage/command/batch.h) */
     uint64_t rules_waiting;              /* a member that does not know or use the newest ones; 0: none */
     char sqlite_differs[ERROR_TEXT_MAX]; /* which member has which SQLite; "" if all have the same */
     unsigned voters;                     /* as many as there are to be */
@@ -154,12 +154,12 @@ uint64_t replica_id(const struct replica *r);
 /* The part of the status that changes with every event; costs nothing. */
 struct replica_role {
     bool leads, fenced, removed;
-    bool audits;   /* commands must say who sent them (storage/stores/audit.h) */
+    bool audits;   /* commands must say who sent them (storage/execute/audit.h) */
     uint8_t rules; /* as in struct replica_status */
     uint64_t term, leader, last, commit, applied;
 };
 void replica_role(struct replica *r, struct replica_role *ret_role);
-/* The rules (storage/commands/batch.h) that an entry has which is written now, as far as this node knows. */
+/* The rules (storage/command/batch.h) that an entry has which is written now, as far as this node knows. */
 uint8_t replica_next_rules(const struct replica *r);
 
 /* As store_read_tables(); on a reader thread. */

@@ -30,7 +30,7 @@
 #include "base/metrics.h"
 #include "cluster/replica/context.h"
 #include "cluster/rpc/rpc.h"
-#include "storage/sqlite/build.h"
+#include "storage/sql/build.h"
 
 /* Memory of the owner, who sets the first part; the rest begins as zeros. */
 struct sqlite_versions {

@@ -6,8 +6,8 @@
 #include "cluster/requests/trials.h"
 #include "cluster/rpc/rpc.h"
 #include "raft_glue/member/consensus.h"
-#include "storage/commands/command.h"
-#include "storage/commands/result.h"
+#include "storage/command/command.h"
+#include "storage/command/result.h"
 
 enum { WITHIN_MS = 10000 /* how long a command may wait whose client does not say it */ };
 

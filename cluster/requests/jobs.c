@@ -8,7 +8,7 @@
 #include "cluster/replica/rules.h"
 #include "cluster/requests/requests.h"
 #include "raft_glue/applier.h"
-#include "storage/commands/result.h"
+#include "storage/command/result.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/stores.h"
 

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/object.h"
-#include "storage/commands/result.h"
+#include "storage/command/result.h"
 
 enum { LARGE_MAGIC = 0x51c0de30, HEAD_BYTES = 64 };
 

@@ -1,4 +1,4 @@
-/* large: a write that is too large for one entry of the log, on its way in parts (storage/commands/parts.h):
+/* large: a write that is too large for one entry of the log, on its way in parts (storage/command/parts.h):
  * each part is a request of its own, a few at a time, and the last one runs the whole.
  *
  *     parts 1 to N -> run -> done

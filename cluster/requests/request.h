@@ -6,8 +6,8 @@
 #include "cluster/requests/trials.h"
 #include "cluster/rpc/rpc.h"
 #include "raft_glue/member/consensus.h"
-#include "storage/commands/command.h"
-#include "storage/commands/result.h"
+#include "storage/command/command.h"
+#include "storage/command/result.h"
 
 enum read_level {
     READ_NONE,         /* what this node has, at once */
@@ -21,7 +21,7 @@ struct replica_answer {
                            read was ended; Q_NO_LEADER, Q_BUSY, Q_TIMEOUT, Q_TOO_BIG: nothing was done.
                            Q_UNKNOWN: a write that may or may not be applied later. Q_CONFLICT with a REPLAY:
                            there is no answer for this idempotency key */
-    /* storage/commands/result.h; borrowed until done returns. NULL if FORMAT was called instead. */
+    /* storage/command/result.h; borrowed until done returns. NULL if FORMAT was called instead. */
     const uint8_t *result;
     size_t len;
     uint64_t index;     /* the log index that the answer reflects */
@@ -67,7 +67,7 @@ enum request_phase {
 /* One request. The caller embeds it, fills the first part and leaves it alone until DONE, which comes exactly
  * once on the loop, never inside replica_submit(). */
 struct replica_request {
-    const uint8_t *command; /* storage/commands/command.h, already checked; kept until DONE */
+    const uint8_t *command; /* storage/command/command.h, already checked; kept until DONE */
     size_t len;
     enum read_level level; /* of commands that read */
     uint64_t freshness_us; /* READ_NONE on a follower: Q_CONFLICT "stale read" if the leader was last heard of

@@ -11,7 +11,7 @@
 #include "cluster/requests/large.h"
 #include "cluster/requests/split.h"
 #include "raft_glue/applier.h"
-#include "storage/commands/vacuum_statement.h"
+#include "storage/command/vacuum_statement.h"
 #include "storage/functions/determinism.h"
 
 enum request_counter {
@@ -51,7 +51,7 @@ static uint64_t applied(const struct requests *rs)
     return applier_position(rs->context->applier)->index;
 }
 
-/* All members know how a command comes in parts (storage/commands/parts.h), and idempotency keys. */
+/* All members know how a command comes in parts (storage/command/parts.h), and idempotency keys. */
 static bool takes_parts(const struct requests *rs)
 {
     return rules_next(rs->context) >= BATCH_RULES_1;

@@ -5,9 +5,9 @@
 
 #include "base/object.h"
 #include "raft_glue/applier.h"
-#include "storage/commands/result.h"
-#include "storage/commands/vacuum_statement.h"
-#include "storage/sql/token.h"
+#include "storage/command/result.h"
+#include "storage/command/token.h"
+#include "storage/command/vacuum_statement.h"
 
 enum { SPLIT_MAGIC = 0x51c0de31, RESULT_HEAD_BYTES = 2 };
 

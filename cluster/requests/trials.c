@@ -7,8 +7,8 @@
 #include "base/object.h"
 #include "cluster/disk/capacity.h"
 #include "raft_glue/applier.h"
-#include "storage/commands/idempotency.h"
-#include "storage/limits/bounded.h"
+#include "storage/execute/bounded.h"
+#include "storage/execute/idempotency.h"
 
 enum {
     TRIALS_MAGIC = 0x51c0de21,

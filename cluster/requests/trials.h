@@ -1,6 +1,6 @@
 /* trials: the leader tries a write before it goes into the log, because every node must apply what is there,
  * and again after each restart. What passes a limit is refused, and no other node hears of it. It does not
- * know how a write is run (storage/engine/store_types.h), nor where it came from.
+ * know how a write is run (storage/command/store_types.h), nor where it came from.
  *
  *     push ── surely takes little ─────────────────> log ──> done
  *       `───> waits ──> is tried ──> passes ─────────^  |
@@ -13,7 +13,7 @@
  * tried at all. Each entry of the log says how much its commands may take, by what their tries took: so
  * nothing that others do in between can make an endless write of a short one.
  *
- * What the disk has no room for is tried once more with BATCH_SAVES (storage/commands/batch.h): so that a
+ * What the disk has no room for is tried once more with BATCH_SAVES (storage/command/batch.h): so that a
  * table can always be dropped.
  *
  * A new leader tries nothing before it has applied what was in its log: a write could fail there only because

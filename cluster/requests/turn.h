@@ -14,7 +14,7 @@
 
 #include "base/metrics.h"
 #include "cluster/replica/context.h"
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 
 #define TURN_LOCKED "database is locked"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cluster/membership/members.h"
-#include "storage/sqlite/build.h"
+#include "storage/sql/build.h"
 
 enum { SNAPSHOT_RECEIVER_MAGIC = 0x51c0de13 };
 

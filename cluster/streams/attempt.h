@@ -1,7 +1,7 @@
 /* attempt: one try at a request of a stream, on one node, and what lets a later one find out what this one
  * did.
  *
- * Each write of a request has an idempotency key (storage/commands/idempotency.h) of the account, the stream,
+ * Each write of a request has an idempotency key (storage/execute/idempotency.h) of the account, the stream,
  * the number of the request and a step. So a repeat finds the first answer at any node, also after a change
  * of leader.
  *
@@ -10,7 +10,7 @@
 #define QUORATE_CLUSTER_STREAMS_ATTEMPT_H
 
 #include "cluster/streams/stream_order.h"
-#include "storage/streams/stream_run.h"
+#include "storage/engine/stream_run.h"
 
 /* Memory of the caller. */
 struct attempt {

@@ -1,16 +1,16 @@
 /* stream_order: what a request of a stream asks for, and its answer; also as bytes, between nodes.
  *
  * Format, little-endian. An order:
- *     the stream (storage/streams/stream.h), u64 account, u8 has_rights, u32 the permissions, blob the
+ *     the stream (storage/command/stream.h), u64 account, u8 has_rights, u32 the permissions, blob the
  * procedures, blob sender, u8 level, u64 timeout_ms, then the steps An answer without an error: the stream,
  * then the outcomes */
 #ifndef QUORATE_CLUSTER_STREAMS_STREAM_ORDER_H
 #define QUORATE_CLUSTER_STREAMS_STREAM_ORDER_H
 
 #include "cluster/requests/request.h"
-#include "storage/streams/outcome.h"
-#include "storage/streams/steps.h"
-#include "storage/streams/stream.h"
+#include "storage/command/outcome.h"
+#include "storage/command/steps.h"
+#include "storage/command/stream.h"
 
 #define STREAM_NUMBER_USED                                                                                   \
     "another request of this stream had this number (its baton was used before): nothing more was done"
@@ -41,7 +41,7 @@ struct stream_answer {
     struct error error;
     enum replay replay;
     struct stream stream;   /* for the next request */
-    struct cursor outcomes; /* storage/streams/outcome.h; borrowed until done returns */
+    struct cursor outcomes; /* storage/command/outcome.h; borrowed until done returns */
     uint64_t index;         /* the highest log index that it reflects */
 };
 

@@ -6,7 +6,7 @@
 #include "cluster/replica/rules.h"
 #include "cluster/requests/requests.h"
 #include "cluster/streams/runner.h"
-#include "storage/commands/result_spill.h"
+#include "storage/command/result_spill.h"
 
 /* For so many election timeouts a request seeks a leader. Then its client may know a better node. */
 enum { SEEK_ELECTIONS = 10 };

@@ -6,8 +6,8 @@
 
 #include "cluster/disk/capacity.h"
 #include "cluster/requests/requests.h"
-#include "storage/commands/idempotency.h"
-#include "storage/streams/open_transaction.h"
+#include "storage/engine/open_transaction.h"
+#include "storage/execute/idempotency.h"
 
 enum {
     /* If the settings do not say. */

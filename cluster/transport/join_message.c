@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cluster/transport/hello.h"
-#include "storage/commands/batch.h"
+#include "storage/command/batch.h"
 
 enum { JOIN_VERSION = 1 };
 

@@ -4,7 +4,7 @@
  * {u32 length, bytes}:
  *
  *   JOIN     u8 version (1), u64 id, u64 incarnation, u64 id of the member that it replaces, string address,
- *            string "rules=N", the highest rules that it knows (storage/commands/batch.h), string cluster's
+ *            string "rules=N", the highest rules that it knows (storage/command/batch.h), string cluster's
  *            name,
  *            string semantics
  *   JOINED   u8 version (1), u16 error code, string text of the error, u64 id, 16 bytes cluster id,
@@ -24,7 +24,7 @@
 
 #include "base/buf.h"
 #include "cluster/transport/peers_config.h"
-#include "storage/commands/member_change.h"
+#include "storage/command/member_change.h"
 
 enum {
     JOIN_NAME_MAX = 255,

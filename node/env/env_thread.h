@@ -33,7 +33,7 @@ enum {
     THREAD_GATHERED_MAX = 16,  /* items that a pool may get before its threads are woken */
 };
 
-/* Twice what the deepest statement needs (storage/limits/expansion.h), whatever `ulimit -s` says. */
+/* Twice what the deepest statement needs (storage/sql/expansion.h), whatever `ulimit -s` says. */
 enum { THREAD_STACK_BYTES = 8 * 1024 * 1024 };
 
 struct thread;

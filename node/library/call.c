@@ -12,7 +12,7 @@
 #include "node/env/env_thread.h"
 #include "node/env/thread_state.h"
 #include "node/http/cluster/member_list.h"
-#include "storage/limits/expansion.h"
+#include "storage/sql/expansion.h"
 
 /* The loop ends calls at their deadline, with the better words, so their callers leave a moment later. */
 enum { LEAVE_MS = 500 };

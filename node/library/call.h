@@ -13,7 +13,7 @@
 #include "node/node.h"
 
 struct call_result {
-    uint8_t *bytes; /* storage/commands/result.h; returned: free() */
+    uint8_t *bytes; /* storage/command/result.h; returned: free() */
     size_t len;
     uint64_t index;
 };
@@ -26,7 +26,7 @@ int call_check(struct error *e);
 int call_run(struct quorate *node, struct buf *command, enum read_level level, struct call_result *ret_result,
              struct error *e);
 /* One request of STREAM, which after success is ready for the next. The bytes of STEPS are taken. The result
- * has their outcomes (storage/streams/outcome.h). Errors: those of stream_answer; Q_CLOSED; and of a call
+ * has their outcomes (storage/command/outcome.h). Errors: those of stream_answer; Q_CLOSED; and of a call
  * that was left: Q_TIMEOUT, or Q_UNKNOWN if it COMMITS. */
 int call_stream(struct quorate *node, struct stream *stream, struct steps *steps, bool commits,
                 struct call_result *ret_result, struct error *e);

@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <time.h>
 
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 
 /* What ends the calls of one thread early, and the idempotency key of its next one that writes. */
 struct call_limits {

@@ -11,12 +11,12 @@
 #include "node/http/data/call_sql.h"
 #include "node/node.h"
 #include "node/version.h"
-#include "storage/commands/command.h"
-#include "storage/commands/result.h"
+#include "storage/command/command.h"
+#include "storage/command/result.h"
+#include "storage/command/token.h"
+#include "storage/command/transaction_control.h"
 #include "storage/functions/determinism.h"
 #include "storage/sql/authorizer.h"
-#include "storage/sql/token.h"
-#include "storage/sql/transaction_control.h"
 #include "storage/stores/kv.h"
 
 enum { LIBRARY_COMMAND_MAX = 65 * 1024 * 1024 }; /* a value of 64 MiB, and what stands around it */

@@ -1,11 +1,11 @@
-/* The open transactions of quorate.h. Each is a stream (storage/streams/stream.h) that begins with BEGIN and
+/* The open transactions of quorate.h. Each is a stream (storage/command/stream.h) that begins with BEGIN and
  * is not used behind the end of its transaction. */
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "node/library/library.h"
-#include "storage/sql/token.h"
+#include "storage/command/token.h"
 
 enum { ROLLBACK_MS = 1000, CODE_BUSY = 5 /* SQLITE_BUSY */ };
 

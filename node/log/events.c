@@ -10,7 +10,7 @@
 #include "base/crc32c.h"
 #include "base/whole_file.h"
 #include "node/log/log_events.h"
-#include "storage/commands/json.h"
+#include "storage/command/json.h"
 
 enum { FILE_MAX = EVENTS_MAX * (EVENTS_LINE_MAX + 64), DIGITS_MAX = 15, KEY_MAX = 32, SAME_MAX = 32 };
 

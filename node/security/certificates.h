@@ -13,7 +13,7 @@
 #include "base/object.h"
 #include "node/env/net/tls.h"
 #include "node/security/reload.h"
-#include "storage/commands/json.h"
+#include "storage/command/json.h"
 
 enum { CERTIFICATES_WARN_DAYS = 30 };
 

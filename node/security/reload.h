@@ -9,7 +9,7 @@
 #define QUORATE_NODE_SECURITY_RELOAD_H
 
 #include "base/env.h"
-#include "storage/commands/json.h"
+#include "storage/command/json.h"
 
 struct reload;
 

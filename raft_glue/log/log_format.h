@@ -108,7 +108,7 @@
 
 enum log_entry_type {
     LOG_LOST = 0,          /* never on disk: the entry is damaged (log_hole()) */
-    LOG_COMMANDS = 1,      /* a batch (storage/commands/batch.h) */
+    LOG_COMMANDS = 1,      /* a batch (storage/command/batch.h) */
     LOG_BARRIER = 2,       /* no payload: an entry of a new leader's own term */
     LOG_CONFIGURATION = 3, /* the members, as the consensus core encodes them */
 };

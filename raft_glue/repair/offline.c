@@ -7,7 +7,7 @@
 #include "base/whole_file.h"
 #include "raft_glue/core/configuration.h"
 #include "raft_glue/repair/log_swap.h"
-#include "storage/commands/batch.h"
+#include "storage/command/batch.h"
 
 enum { SEGMENT_BYTES = 1 << 20 }; /* any that log_open() takes */
 

@@ -9,7 +9,7 @@
 #include <openssl/crypto.h>
 #include <openssl/sha.h>
 
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 
 static const char magic[4] = "QCK1";
 

@@ -5,7 +5,7 @@
 
 #include <xxhash.h>
 
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 
 static const char magic[4] = "QDL1";
 

@@ -3,7 +3,7 @@
  *
  * A block is 256 bytes, as rows that change all over a table touch many pages, but little of each. A row that
  * grows moves others within its page: so the sender looks for a page's blocks everywhere in that page. What a
- * page carries as its own checksum (storage/integrity/page_sum.h), its last 8 bytes, changes whenever
+ * page carries as its own checksum (storage/sqlite/page_sum.h), its last 8 bytes, changes whenever
  * anything in it does. It belongs to no block: the receiver makes it.
  *
  * Sums are two bytes each, and so may be equal where blocks are not: then what is made is not the chunk,

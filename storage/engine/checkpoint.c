@@ -2,12 +2,12 @@
 
 #include <stdlib.h>
 
-#include "storage/engine/state.h"
-#include "storage/integrity/page_sum.h"
-#include "storage/integrity/page_vfs.h"
-#include "storage/integrity/wal_sums.h"
+#include "storage/integrity/state.h"
+#include "storage/sqlite/page_sum.h"
+#include "storage/sqlite/page_vfs.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/vfs_layer.h"
+#include "storage/sqlite/wal_sums.h"
 
 enum {
     SETTLE_FRAMES = 15, /* SQLite's own VFS writes at most 128 KiB - 1 at once, and calls more a full disk */

@@ -2,7 +2,7 @@
 
 #include <assert.h>
 
-#include "storage/engine/timed_wait.h"
+#include "storage/execute/timed_wait.h"
 
 int gate_init(struct gate *g)
 {

@@ -14,13 +14,13 @@
 #ifndef QUORATE_STORAGE_ENGINE_STORE_H
 #define QUORATE_STORAGE_ENGINE_STORE_H
 
-#include "storage/commands/batch.h"
-#include "storage/commands/command.h"
-#include "storage/commands/result.h"
-#include "storage/engine/store_types.h"
-#include "storage/engine/timed_wait.h"
-#include "storage/limits/slow.h"
-#include "storage/sqlite/build.h"
+#include "storage/command/batch.h"
+#include "storage/command/command.h"
+#include "storage/command/result.h"
+#include "storage/command/store_types.h"
+#include "storage/execute/slow.h"
+#include "storage/execute/timed_wait.h"
+#include "storage/sql/build.h"
 
 struct store;
 
@@ -157,7 +157,7 @@ uint64_t store_wal_bytes(const struct store *s);
 void store_limit_wal(struct store *s, uint64_t bytes);
 bool store_wal_is_full(const struct store *s);
 
-/* The rows of quorate_members (storage/commands/member_table.h), by id; none if there is no table. Errors:
+/* The rows of quorate_members (storage/execute/member_table.h), by id; none if there is no table. Errors:
  * Q_TOO_BIG there are more than MAX. */
 int store_members(struct store *s, struct member *ret_members, unsigned max, unsigned *ret_count,
                   struct error *e);

@@ -5,8 +5,8 @@
 #ifndef QUORATE_STORAGE_ENGINE_WRITER_H
 #define QUORATE_STORAGE_ENGINE_WRITER_H
 
-#include "storage/engine/state.h"
-#include "storage/engine/store_types.h"
+#include "storage/command/store_types.h"
+#include "storage/integrity/state.h"
 #include "storage/sqlite/connection.h"
 
 struct writer;

@@ -5,12 +5,12 @@
 
 #include "base/object.h"
 #include "base/rng.h"
-#include "storage/commands/batch.h"
+#include "storage/command/batch.h"
+#include "storage/command/token.h"
+#include "storage/functions/call_functions.h"
 #include "storage/functions/functions.h"
-#include "storage/sql/token.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/vfs_layer.h"
-#include "storage/stores/call_functions.h"
 
 enum { DETERMINISM_MAGIC = 0x51444554 };
 

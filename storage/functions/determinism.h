@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "base/error.h"
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 #include "storage/sql/authorizer.h"
 
 struct determinism;

@@ -8,7 +8,7 @@
 
 #include "base/buf.h"
 #include "base/object.h"
-#include "storage/sql/token.h"
+#include "storage/command/token.h"
 #include "storage/sqlite/statement.h"
 
 /* Functions that are not built in: of extensions, and of FTS5 and R-tree. */

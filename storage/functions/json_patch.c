@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "storage/commands/utf8.h"
+#include "storage/command/utf8.h"
 #include "storage/sqlite/sql_error.h"
 
 enum {

@@ -10,11 +10,11 @@
 #include <stdlib.h>
 
 #include "base/object.h"
-#include "storage/commands/utf8.h"
+#include "storage/command/utf8.h"
 #include "storage/functions/regexp_dialect.h"
 #include "storage/functions/text_pattern.h"
-#include "storage/limits/budget.h"
 #include "storage/sql/authorizer.h"
+#include "storage/sqlite/budget.h"
 
 /* A step takes about as long as an instruction of SQLite. */
 enum {

@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "storage/engine/state.h"
 #include "storage/functions/determinism.h"
 #include "storage/integrity/digest.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/integrity/state.h"
+#include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/sql_error.h"
 #include "storage/sqlite/statement.h"
 

@@ -34,8 +34,8 @@
 #include <sqlite3.h>
 
 #include "base/buf.h"
-#include "storage/commands/batch.h"
-#include "storage/commands/command.h"
+#include "storage/command/batch.h"
+#include "storage/command/command.h"
 
 struct digest;
 

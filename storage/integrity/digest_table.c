@@ -5,8 +5,8 @@
 #include <string.h>
 #include <xxhash.h>
 
+#include "storage/sql/schema_list.h"
 #include "storage/sqlite/statement.h"
-#include "storage/transfer/schema_list.h"
 
 enum {
     LONG_VALUE = 4096, /* bytes; longer ones are hashed by themselves instead of copied */

@@ -22,7 +22,7 @@
 #include <sqlite3.h>
 #include <stdbool.h>
 
-#include "storage/commands/batch.h"
+#include "storage/command/batch.h"
 
 typedef unsigned __int128 digest_sum;
 

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "storage/engine/state.h"
 #include "storage/functions/determinism.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/integrity/state.h"
+#include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/statement.h"
 
 enum {

@@ -7,8 +7,8 @@
 
 #include "base/object.h"
 #include "base/stack.h"
-#include "storage/functions/functions.h"
-#include "storage/limits/expansion.h"
+#include "storage/sql/expansion.h"
+#include "storage/sql/function_list.h"
 #include "storage/sqlite/sql_error.h"
 
 enum { AUTHORIZER_MAGIC = 0x51415554 };

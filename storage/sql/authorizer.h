@@ -10,8 +10,8 @@
 #include <stdbool.h>
 
 #include "base/error.h"
-#include "storage/commands/rights.h"
-#include "storage/sql/touched.h"
+#include "storage/command/rights.h"
+#include "storage/command/touched.h"
 
 enum { AUTHORIZER_REASON_MAX = 200 };
 

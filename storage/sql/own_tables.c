@@ -3,8 +3,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "storage/command/token.h"
 #include "storage/sql/authorizer.h"
-#include "storage/sql/token.h"
 
 #define OTHERS "substr(%s, 1, 8) <> '" AUTHORIZER_OWN_PREFIX "'"
 

@@ -4,7 +4,7 @@
 
 #include <sqlite3.h>
 
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 
 /* What one string of SQL was given, and how far its positional parameters are used up. */
 struct sql_bind {

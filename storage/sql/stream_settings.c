@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/object.h"
-#include "storage/functions/functions.h"
+#include "storage/sql/function_list.h"
 #include "storage/sqlite/statement.h"
 
 static const struct {

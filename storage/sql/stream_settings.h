@@ -5,7 +5,7 @@
 
 #include <sqlite3.h>
 
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 
 /* Of one writer; private. */
 struct stream_settings {

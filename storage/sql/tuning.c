@@ -1,6 +1,6 @@
 #include "storage/sql/tuning.h"
 
-#include "storage/sql/token.h"
+#include "storage/command/token.h"
 
 static const struct tuning {
     const char *name;

@@ -2,7 +2,7 @@
 
 #include <stddef.h>
 
-#include "storage/integrity/page_vfs.h"
+#include "storage/sqlite/page_vfs.h"
 #include "storage/sqlite/vfs_layer.h"
 
 static enum error_code code_of(int rc)

@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "storage/limits/write_quota.h"
+#include "storage/sqlite/write_quota.h"
 
 enum { NAMES = 32 /* a name is in use only while its file is being opened, so they can be few */ };
 

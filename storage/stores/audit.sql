@@ -1,4 +1,4 @@
--- Audit. While keep is above 0, the nodes write a row into quorate_audit for each write (storage/stores/audit.h).
+-- Audit. While keep is above 0, the nodes write a row into quorate_audit for each write (storage/execute/audit.h).
 CREATE TABLE quorate_audit_settings(id INTEGER PRIMARY KEY CHECK(id = 1), keep INTEGER NOT NULL) STRICT;
 CREATE TABLE quorate_audit(
   number    INTEGER PRIMARY KEY,

@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <string.h>
 
-#include "storage/commands/result.h"
-#include "storage/commands/result_spill.h"
+#include "storage/command/result.h"
+#include "storage/command/result_spill.h"
 #include "storage/sqlite/statement.h"
 
 /* One text if keys may expire, another while no key ever could. */

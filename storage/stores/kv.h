@@ -12,7 +12,7 @@
 
 #include <sqlite3.h>
 
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 
 /* Memory of the caller; its fields are private. Zeroed until init. */
 struct kv {

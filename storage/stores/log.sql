@@ -4,7 +4,7 @@ CREATE TABLE log_ends(log TEXT PRIMARY KEY, first INTEGER NOT NULL DEFAULT 1, la
 CREATE TABLE log_records(log TEXT NOT NULL, position INTEGER NOT NULL, at INTEGER NOT NULL, bytes INTEGER NOT NULL, key TEXT, body ANY NOT NULL, UNIQUE(log, position)) STRICT;
 CREATE TABLE log_limits(log TEXT PRIMARY KEY, age INTEGER, count INTEGER, bytes INTEGER) STRICT, WITHOUT ROWID;
 CREATE TABLE log_groups(log TEXT, name TEXT, position INTEGER NOT NULL, PRIMARY KEY(log, name)) STRICT, WITHOUT ROWID;
--- Tables whose changes the node appends to the log changes.NAME (storage/stores/changes.h).
+-- Tables whose changes the node appends to the log changes.NAME (storage/execute/changes.h).
 CREATE TABLE log_changes(name TEXT PRIMARY KEY COLLATE NOCASE) STRICT, WITHOUT ROWID;
 -- Logs whose first record is beyond a limit, from when on.
 CREATE VIEW log_surplus AS SELECT l.*, CASE WHEN e.first <= e.last - l.count OR e.bytes - r.bytes >= l.bytes THEN 0 ELSE r.at + l.age END AS since

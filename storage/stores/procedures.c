@@ -7,7 +7,7 @@
 #include <strings.h>
 
 #include "base/spelling.h"
-#include "storage/commands/batch.h"
+#include "storage/command/batch.h"
 #include "storage/sqlite/statement.h"
 #include "storage/stores/stores.h"
 

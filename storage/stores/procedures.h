@@ -17,8 +17,8 @@
 #include <sqlite3.h>
 #include <stdbool.h>
 
-#include "storage/commands/command.h"
-#include "storage/sql/token.h"
+#include "storage/command/command.h"
+#include "storage/command/token.h"
 #include "storage/stores/stores.h"
 
 #define PROCEDURES_TABLE "stored_procedures"

@@ -2,8 +2,8 @@
 
 #include <sqlite3.h>
 
-#include "storage/commands/batch.h"
-#include "storage/commands/command.h"
+#include "storage/command/batch.h"
+#include "storage/command/command.h"
 
 /* A number has a unit if it is then a time between the year 2001 and ten years from now. One time in the
  * rule's unit is enough for the rule. */

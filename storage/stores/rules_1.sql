@@ -1,4 +1,4 @@
--- The procedures that entries of rules 0 and 1 call, where they differ from those of the stores (storage/commands/batch.h). Nodes of the
+-- The procedures that entries of rules 0 and 1 call, where they differ from those of the stores (storage/command/batch.h). Nodes of the
 -- release with rules 1 have these texts, so they never change. A heading without a line behind it: those rules have no such procedure.
 
 -- procedure queue.ack(id number, lease number)

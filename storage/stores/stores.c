@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "storage/commands/batch.h"
+#include "storage/command/batch.h"
 #include "storage/sql/authorizer.h"
 
 extern const char stores_audit_sql[], stores_queue_sql[], stores_log_sql[], stores_task_sql[],

@@ -2,11 +2,11 @@
 
 #include <string.h>
 
-#include "storage/engine/state.h"
 #include "storage/functions/determinism.h"
-#include "storage/integrity/page_sum.h"
-#include "storage/integrity/page_vfs.h"
+#include "storage/integrity/state.h"
 #include "storage/sqlite/connection.h"
+#include "storage/sqlite/page_sum.h"
+#include "storage/sqlite/page_vfs.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/temp_vfs.h"
 

@@ -3,7 +3,7 @@
 #ifndef QUORATE_STORAGE_TRANSFER_ADOPT_H
 #define QUORATE_STORAGE_TRANSFER_ADOPT_H
 
-#include "storage/engine/store.h"
+#include "storage/command/store_types.h"
 #include "storage/integrity/page_check.h"
 
 /* A plain file becomes the content as of this index and term; a store's copy keeps its own. Not 1: no
@@ -30,7 +30,7 @@ int store_adopt(const char *from, const char *to, const char *vfs, bool foreign_
 
 /* Which log index and content the database at PATH has. Changes no file. WAL: there is a file PATH-wal that
  * is not empty. The digest is zeros where none is saved. RET_SQLITE, if not NULL, gets the text of the SQLite
- * that has written it (storage/sqlite/build.h). VFS as above. Errors: Q_NOT_FOUND; Q_MISMATCH a
+ * that has written it (storage/sql/build.h). VFS as above. Errors: Q_NOT_FOUND; Q_MISMATCH a
  * newer format; Q_CORRUPT; SQLite's. */
 int store_peek(const char *path, const char *vfs, bool wal, struct store_position *ret_position,
                struct buf *ret_sqlite, struct error *e);

@@ -3,11 +3,11 @@
 #include <math.h>
 #include <string.h>
 
-#include "storage/commands/utf8.h"
+#include "storage/command/utf8.h"
 #include "storage/sql/authorizer.h"
+#include "storage/sql/schema_list.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement.h"
-#include "storage/transfer/schema_list.h"
 
 enum { PIECE_BYTES = 64 * 1024, NAMES_MAX = 1024 * 1024 };
 

@@ -2,13 +2,13 @@
 
 #include <string.h>
 
+#include "storage/command/token.h"
 #include "storage/functions/functions.h"
 #include "storage/integrity/digest_table.h"
-#include "storage/sql/foreign_keys.h"
+#include "storage/sql/schema_list.h"
 #include "storage/sql/sql_bind.h"
-#include "storage/sql/token.h"
+#include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/statement.h"
-#include "storage/transfer/schema_list.h"
 
 enum { RECORD_HEADER = 5, VALUES_MAX = 32767, STATE_ROW = -1, KEPT_ROW = -2 };
 

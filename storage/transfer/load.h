@@ -40,7 +40,7 @@
 #ifndef QUORATE_STORAGE_TRANSFER_LOAD_H
 #define QUORATE_STORAGE_TRANSFER_LOAD_H
 
-#include "storage/sql/sql.h"
+#include "storage/execute/sql.h"
 
 enum { LOAD_STREAM_VERSION = 1, LOAD_RECORD_MAX = DETERMINISM_LENGTH_MAX + 1024 * 1024 };
 

@@ -3,14 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "storage/engine/state.h"
+#include "storage/command/token.h"
+#include "storage/integrity/state.h"
+#include "storage/sql/schema_list.h"
 #include "storage/sql/sql_bind.h"
-#include "storage/sql/token.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/temp_vfs.h"
 #include "storage/transfer/load.h"
-#include "storage/transfer/schema_list.h"
 
 /* In this order; each walks the list of objects. */
 enum phase { PHASE_HEADER, PHASE_TABLES, PHASE_ROWS, PHASE_OTHERS, PHASE_END };

@@ -2,9 +2,9 @@
 
 #include <inttypes.h>
 
+#include "storage/command/token.h"
+#include "storage/command/transaction_control.h"
 #include "storage/functions/determinism.h"
-#include "storage/sql/token.h"
-#include "storage/sql/transaction_control.h"
 
 enum { PIECE_BYTES = 128 * 1024 };
 

@@ -2,9 +2,9 @@
 
 #include <inttypes.h>
 
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
+#include "storage/command/token.h"
 #include "storage/functions/determinism.h"
-#include "storage/sql/token.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/temp_vfs.h"

@@ -1,8 +1,8 @@
 #include "storage/transfer/script_parts.h"
 
-#include "storage/commands/batch.h"
-#include "storage/commands/parts.h"
-#include "storage/sql/sql.h"
+#include "storage/command/batch.h"
+#include "storage/command/parts.h"
+#include "storage/execute/sql.h"
 
 enum { MARK = 0, LENGTH_BYTES = 4 };
 

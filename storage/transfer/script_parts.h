@@ -10,9 +10,9 @@
 #ifndef QUORATE_STORAGE_TRANSFER_SCRIPT_PARTS_H
 #define QUORATE_STORAGE_TRANSFER_SCRIPT_PARTS_H
 
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 
-struct sql; /* storage/sql/sql.h */
+struct sql; /* storage/execute/sql.h */
 
 /* Appends what stands before the pieces. RIGHTS NULL: its sender may do everything. */
 void script_parts_put_head(struct buf *b, const struct rights *rights);

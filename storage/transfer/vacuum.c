@@ -4,9 +4,9 @@
 #include <sqlite3.h>
 
 #include "base/buf.h"
-#include "storage/engine/state.h"
 #include "storage/functions/determinism.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/integrity/state.h"
+#include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/statement.h"
 
 /* ---- schema order ----

@@ -11,7 +11,7 @@
 #include "snapshots/chunks/sweep.h"
 #include "snapshots/stage.h"
 #include "snapshots/take.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 
 enum { STEP = 4 };
 

@@ -1,8 +1,8 @@
-/* batch: storage/commands/batch.h. What decodes gives the same bytes again; a batch that is built decodes to
+/* batch: storage/command/batch.h. What decodes gives the same bytes again; a batch that is built decodes to
  * what it was built of. */
 #include <string.h>
 
-#include "storage/commands/batch.h"
+#include "storage/command/batch.h"
 #include "tests/fuzz/target.h"
 
 enum { BYTES_MAX = 128 * 1024 };

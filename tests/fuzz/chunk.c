@@ -4,7 +4,7 @@
 
 #include "snapshots/chunks/chunk_over.h"
 #include "snapshots/chunks/delta.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/fuzz/target.h"
 
 enum { PAGE = 4096, CONTENT = PAGE - PAGE_SUM_BYTES };

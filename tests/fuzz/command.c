@@ -1,8 +1,8 @@
-/* command: storage/commands/command.h. What decodes is walked to its end, and encoded again gives the same
+/* command: storage/command/command.h. What decodes is walked to its end, and encoded again gives the same
  * bytes. */
 #include <string.h>
 
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 #include "tests/fuzz/target.h"
 
 enum { BYTES_MAX = 64 * 1024, ADDED_FLAGS = COMMAND_RIGHTS | COMMAND_STREAM | COMMAND_RECORDED };

@@ -6,7 +6,7 @@
 
 #include "node/cli/progress.h"
 #include "node/cli/records/text_input.h"
-#include "storage/commands/utf8.h"
+#include "storage/command/utf8.h"
 #include "tests/fuzz/target.h"
 
 enum { GROWS_MOST = 4 }; /* a byte of any encoding here is at most so many of UTF-8 */

@@ -2,8 +2,8 @@
  * the layer below accepts, each of which belongs to one request. With their arguments as rows, the answer is
  * JSON, and its baton is read back equal. */
 #include "node/http/hrana/pipeline_json.h"
-#include "storage/commands/json.h"
-#include "storage/streams/outcome.h"
+#include "storage/command/json.h"
+#include "storage/command/outcome.h"
 #include "tests/fuzz/target.h"
 
 enum { STEPS_BYTES_MAX = 1024 * 1024, ACCOUNT = 7 };

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "cluster/disk/vacuum.h"
-#include "storage/commands/result.h"
+#include "storage/command/result.h"
 #include "tests/fuzz/fake_uv.h"
 #include "tests/fuzz/target.h"
 

@@ -5,7 +5,7 @@
 
 #include "node/cli/import/insert.h"
 #include "node/http/sql/sql_json.h"
-#include "storage/commands/utf8.h"
+#include "storage/command/utf8.h"
 #include "tests/fuzz/target.h"
 
 enum { COLUMNS_MAX = 5, ROWS_MAX = 4, BODY_MAX = 1024 * 1024 };

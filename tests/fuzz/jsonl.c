@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "node/cli/import/import.h"
-#include "storage/commands/utf8.h"
+#include "storage/command/utf8.h"
 #include "tests/fuzz/target.h"
 
 static sqlite3 *db;

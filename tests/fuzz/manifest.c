@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "snapshots/manifest.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/fuzz/target.h"
 
 static void check(const uint8_t *p, size_t n)

@@ -1,4 +1,4 @@
-/* result: storage/commands/result.h, and its way into JSON (node/http/sql/result_json.h), which must be JSON
+/* result: storage/command/result.h, and its way into JSON (node/http/sql/result_json.h), which must be JSON
  * whatever the values are. What the reader accepts is encoded again to the same bytes. */
 #include <jansson.h>
 #include <string.h>

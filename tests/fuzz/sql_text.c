@@ -1,4 +1,4 @@
-/* sql_text: what reads SQL without knowing its grammar: storage/sql/token.h, node/http/sql/pragma.h, the
+/* sql_text: what reads SQL without knowing its grammar: storage/command/token.h, node/http/sql/pragma.h, the
  * refusals of storage/functions/determinism.h, functions.h and expansion.h, and the command line's
  * node/cli/sql/sql_session.h. Also the patterns of LIKE and GLOB: the first line is one, the rest a text. */
 #include <stdlib.h>
@@ -6,11 +6,11 @@
 
 #include "node/cli/sql/sql_session.h"
 #include "node/http/sql/pragma.h"
+#include "storage/command/token.h"
 #include "storage/functions/determinism.h"
 #include "storage/functions/functions.h"
 #include "storage/functions/text_pattern.h"
-#include "storage/limits/expansion.h"
-#include "storage/sql/token.h"
+#include "storage/sql/expansion.h"
 #include "tests/fuzz/target.h"
 
 static void check_tokens(const char *p, size_t n)

@@ -1,8 +1,8 @@
-/* stream: what passes between nodes for a request of a stream (storage/streams). The bytes are read as a
- * stream and its steps, which then run as far as they need no database, and as outcomes. */
+/* stream: what passes between nodes for a request of a stream (storage/command/stream.h). The bytes are read
+ * as a stream and its steps, which then run as far as they need no database, and as outcomes. */
 #include <string.h>
 
-#include "storage/streams/stream_run.h"
+#include "storage/engine/stream_run.h"
 #include "tests/fuzz/target.h"
 
 enum { OUTCOMES_MAX = 1024 * 1024 };

@@ -9,8 +9,8 @@
 #include "node/http/api/params.h"
 #include "node/http/server/query.h"
 #include "node/http/sql/timestamp.h"
-#include "storage/commands/json.h"
-#include "storage/commands/utf8.h"
+#include "storage/command/json.h"
+#include "storage/command/utf8.h"
 #include "tests/fuzz/target.h"
 
 enum { BYTES_MAX = 8 * FUZZ_INPUT_MAX };

@@ -7,7 +7,7 @@
 
 #include "raft_glue/log/log_format.h"
 #include "raft_glue/member/meta.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 
 #define DATABASE  "/node/db.sqlite"
 #define CHUNKS    "/node/chunks/"

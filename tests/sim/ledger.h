@@ -9,7 +9,7 @@
 #define QUORATE_TESTS_SIM_LEDGER_H
 
 #include "raft_glue/log/log.h"
-#include "storage/commands/batch.h"
+#include "storage/command/batch.h"
 
 struct ledger_entry {
     uint64_t term, before_term;

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "storage/commands/result.h"
+#include "storage/command/result.h"
 #include "storage/stores/procedures.h"
 
 static struct cursor text_of(const char *text)

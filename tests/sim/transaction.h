@@ -8,8 +8,8 @@
 #define QUORATE_TESTS_SIM_TRANSACTION_H
 
 #include "base/rng.h"
-#include "storage/streams/outcome.h"
-#include "storage/streams/steps.h"
+#include "storage/command/outcome.h"
+#include "storage/command/steps.h"
 
 enum { TRANSACTION_STATEMENTS_MAX = 32, TRANSACTION_PARAMETERS = 4, TRANSACTION_SUM = 800 };
 

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "storage/commands/batch.h"
+#include "storage/command/batch.h"
 #include "tests/cluster/scene.h"
 #include "tests/upgrade/sql_load.h"
 

@@ -8,7 +8,7 @@
 #include "node/cli/answer.h"
 #include "node/cli/command.h"
 #include "node/cli/input.h"
-#include "storage/commands/json.h"
+#include "storage/command/json.h"
 
 enum { TARGET_MAX = 64 * 1024, BODY_MAX = 64 * 1024 * 1024 };
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "node/cli/memory.h"
-#include "storage/sql/token.h"
+#include "storage/command/token.h"
 
 /* How import writes each column but the first. ALTER TABLE keeps it so. */
 #define COLUMN_FORMAT         ", %w%s%s"

@@ -6,7 +6,7 @@
 #include "node/cli/json_text.h"
 
 /* The statements of a batch have neither loops nor subqueries: else the leader would run it twice, once to
- * try it (storage/limits/bounded.h). */
+ * try it (storage/execute/bounded.h). */
 
 void history_note_rowid(struct history_rowids *ids, const struct insert_value *value)
 {

@@ -7,7 +7,7 @@
 #include "node/cli/clock.h"
 #include "node/cli/net/cluster_view.h"
 #include "node/cli/sql/sql_result.h"
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 
 enum {
     BATCH_ROWS = 256,

@@ -16,7 +16,7 @@
 #include "node/cli/memory.h"
 #include "node/cli/net/cluster_view.h"
 #include "node/cli/records/records_options.h"
-#include "storage/commands/utf8.h"
+#include "storage/command/utf8.h"
 
 enum { DEPTH = 8, JOBS_PER_PLACE = 4, ATTEMPT_MS = 1500, NODE_MS = 10000 };
 

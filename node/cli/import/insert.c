@@ -8,8 +8,8 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "storage/commands/command.h"
-#include "storage/commands/utf8.h"
+#include "storage/command/command.h"
+#include "storage/command/utf8.h"
 
 enum { STATEMENTS_AT = 4 }; /* command.h: behind version, op and flags */
 

@@ -8,7 +8,7 @@
  * rqlite's parameters have no form for a text that looks like x'00' (it is taken for a blob) nor for one that
  * is not UTF-8; those go as a list of bytes and are cast back to text.
  *
- * A packed body is a command (storage/commands/command.h) in place of JSON. Its INSERT has one row of
+ * A packed body is a command (storage/command/command.h) in place of JSON. Its INSERT has one row of
  * parameters, and runs for each row of values: that takes a node a fraction of the time, if it knows
  * BATCH_RULES_2. */
 #ifndef QUORATE_NODE_CLI_IMPORT_INSERT_H

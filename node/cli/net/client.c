@@ -13,7 +13,7 @@
 #include "node/cli/net/credentials.h"
 #include "node/cli/net/trust.h"
 #include "node/cli/progress.h"
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 
 enum {
     CONNECT_MS = 2000,

@@ -7,7 +7,7 @@
 #include <wchar.h>
 
 #include "node/cli/records/quoting.h"
-#include "storage/commands/utf8.h"
+#include "storage/command/utf8.h"
 
 enum { PROPOSALS_MAX = 3, WORD_MAX = 128, USUAL = 2 /* points for a byte of a usual character */ };
 

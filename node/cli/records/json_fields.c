@@ -11,7 +11,7 @@
 #include "node/cli/records/mongo.h"
 #include "node/cli/records/numeral.h"
 #include "node/cli/records/quoting.h"
-#include "storage/commands/json.h"
+#include "storage/command/json.h"
 
 #define ID_FIELD "doc_id"
 

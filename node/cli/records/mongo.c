@@ -7,7 +7,7 @@
 #include "base/base64.h"
 #include "node/cli/records/json_stream.h"
 #include "node/cli/records/numeral.h"
-#include "storage/commands/json.h"
+#include "storage/command/json.h"
 
 enum { UUID_BYTES = 16, UUID_SUBTYPE = 4, YEAR_MAX = 9999 };
 

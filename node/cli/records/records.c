@@ -8,7 +8,7 @@
 #include "node/cli/input.h"
 #include "node/cli/records/encodings.h"
 #include "node/cli/records/quoting.h"
-#include "storage/commands/utf8.h"
+#include "storage/command/utf8.h"
 
 enum { SAMPLE_BYTES = 32 * 1024, CONTEXT_BYTES = 12, PROGRESS_ROWS = 4096 };
 

@@ -11,7 +11,7 @@
 #include "base/spelling.h"
 #include "node/cli/memory.h"
 #include "node/cli/sql/sql_dots.h"
-#include "storage/sql/token.h"
+#include "storage/command/token.h"
 
 /* ---- completion ---- */
 

@@ -13,7 +13,7 @@
 #include "node/cli/json_text.h"
 #include "node/cli/memory.h"
 #include "node/env/output.h"
-#include "storage/sql/token.h"
+#include "storage/command/token.h"
 #include "storage/transfer/script.h"
 
 enum { WORDS_MAX = 32, TOOL_WORDS_MAX = 128, READ_DEPTH_MAX = 16, SQL_MAX = 64 * 1024 };

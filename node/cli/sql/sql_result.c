@@ -12,7 +12,7 @@
 #include "node/cli/records/csv.h"
 #include "node/cli/sql/spreadsheet.h"
 #include "node/cli/table.h"
-#include "storage/commands/json.h"
+#include "storage/command/json.h"
 
 /* ---- rows ---- */
 

@@ -18,7 +18,7 @@
 #include "node/env/output.h"
 #include "node/http/sql/result_json.h"
 #include "node/http/sql/sql_json.h"
-#include "storage/sql/token.h"
+#include "storage/command/token.h"
 
 /* ---- statements ---- */
 
@@ -224,7 +224,7 @@ json_t *parameters_bind(const struct parameters *p, const char *sql, size_t n, s
 enum { ASK_MS = 1000, TARGET_MAX = 128, KEY_MAX = 300, NOT_MODIFIED = 304, UNAUTHORIZED = 401 };
 
 /* One request can be a transaction only from BEGIN to its end, with nothing but PRAGMAs outside
- * (storage/sql/transaction_control.h). */
+ * (storage/command/transaction_control.h). */
 enum shape { SHAPE_EMPTY, SHAPE_LIST, SHAPE_BEGUN, SHAPE_ENDED, SHAPE_OTHER };
 
 /* What the statements of a request do. */
@@ -495,7 +495,7 @@ static int run_request(struct sql_session *s, const struct nature *nature, const
 
 /* ---- through the stream ---- */
 
-/* Prints the ITEMS of a result (storage/commands/result.h) as an answer of /db/request. */
+/* Prints the ITEMS of a result (storage/command/result.h) as an answer of /db/request. */
 static int print_items(const struct sql_session *s, const struct nature *nature, const struct buf *items,
                        struct error *e)
 {

@@ -7,10 +7,10 @@
 #include "node/cli/answer.h"
 #include "node/cli/json_outline.h"
 #include "node/cli/memory.h"
-#include "storage/commands/json.h"
-#include "storage/commands/result.h"
-#include "storage/sql/token.h"
-#include "storage/streams/step_words.h"
+#include "storage/command/json.h"
+#include "storage/command/result.h"
+#include "storage/command/step_words.h"
+#include "storage/command/token.h"
 
 enum { BRIEF_MS = 2000 /* for a request that nothing depends on */, STATUS_OK = 200 };
 

@@ -37,7 +37,7 @@ enum sql_kind sql_stream_kind(const char *p, size_t n);
 
 /* False: a member runs a release without open transactions. Asks a node until it has said true. */
 bool sql_stream_is_offered(struct sql_stream *s);
-/* Runs the statement, and appends its item to RESULT (storage/commands/result.h). READS: it changes nothing.
+/* Runs the statement, and appends its item to RESULT (storage/command/result.h). READS: it changes nothing.
  * False: the item is an error. */
 struct command_sql;
 bool sql_stream_run(struct sql_stream *s, const struct command_sql *statement, bool reads,

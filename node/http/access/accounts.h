@@ -9,7 +9,7 @@
 #ifndef QUORATE_NODE_HTTP_ACCESS_ACCOUNTS_H
 #define QUORATE_NODE_HTTP_ACCESS_ACCOUNTS_H
 
-#include "storage/commands/rights.h"
+#include "storage/command/rights.h"
 
 enum {
     ACCOUNTS_DIGEST_BYTES = 16,
@@ -22,7 +22,7 @@ enum {
 /* Begins the name of a node in its certificate, which is no account. */
 #define ACCOUNTS_NODE "URI:quorate://"
 
-/* What a route needs, besides those of storage/commands/rights.h. */
+/* What a route needs, besides those of storage/command/rights.h. */
 enum {
     NEEDS_NOTHING = 1 << 29,
     NEEDS_CALL = 1 << 30, /* the permission to call the procedure that the path names, or to read or write */

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "node/http/api/waiting.h"
-#include "storage/commands/utf8.h"
+#include "storage/command/utf8.h"
 
 void api_find_address(struct api *api)
 {

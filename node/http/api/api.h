@@ -8,7 +8,7 @@
 #include "base/metrics.h"
 #include "cluster/replica/replica.h"
 #include "node/http/access/origin.h"
-#include "storage/commands/json.h"
+#include "storage/command/json.h"
 
 struct accounts;
 struct login;

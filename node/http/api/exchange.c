@@ -11,7 +11,7 @@
 #include "node/env/net/address.h"
 #include "node/http/access/admission.h"
 #include "node/http/api/params.h"
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 
 /* Longer bodies, and results of writes, would hold up everybody else on the loop. */
 enum { ON_LOOP_MAX = 256 * 1024 };

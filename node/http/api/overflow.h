@@ -15,7 +15,7 @@
 #include <stdatomic.h>
 
 #include "node/http/api/api.h"
-#include "storage/commands/result_spill.h"
+#include "storage/command/result_spill.h"
 
 struct overflow_file {
     struct env_file *file; /* NULL: there is none */

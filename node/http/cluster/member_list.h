@@ -3,7 +3,7 @@
 #define QUORATE_NODE_HTTP_CLUSTER_MEMBER_LIST_H
 
 #include "cluster/replica/replica.h"
-#include "storage/commands/json.h"
+#include "storage/command/json.h"
 
 extern const char *const member_list_roles[];  /* "voter", "standby", "out", by enum member_role */
 extern const char *const member_list_states[]; /* "auto", "voter", "standby", "leaving", "removed" */

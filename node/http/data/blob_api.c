@@ -13,7 +13,7 @@
 #include "node/http/api/params.h"
 #include "node/http/api/routes.h"
 #include "node/http/data/call_sql.h"
-#include "storage/commands/utf8.h"
+#include "storage/command/utf8.h"
 
 #define PATH "/v1/blobs/"
 

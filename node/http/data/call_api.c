@@ -9,7 +9,7 @@
 #include "node/http/api/routes.h"
 #include "node/http/data/call_sql.h"
 #include "node/http/sql/result_json.h"
-#include "storage/commands/batch.h"
+#include "storage/command/batch.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/stores.h"
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "node/http/sql/sql_json.h"
-#include "storage/commands/json.h"
+#include "storage/command/json.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/stores.h"
 

@@ -6,8 +6,8 @@
 #ifndef QUORATE_NODE_HTTP_DATA_CALL_SQL_H
 #define QUORATE_NODE_HTTP_DATA_CALL_SQL_H
 
-#include "storage/commands/command.h"
-#include "storage/commands/result.h"
+#include "storage/command/command.h"
+#include "storage/command/result.h"
 
 enum { CALL_SQL_CALLS_MAX = 10000 };
 

@@ -12,8 +12,8 @@
 #include "node/http/api/params.h"
 #include "node/http/api/routes.h"
 #include "node/http/data/call_sql.h"
-#include "storage/commands/result.h"
-#include "storage/commands/utf8.h"
+#include "storage/command/result.h"
+#include "storage/command/utf8.h"
 #include "storage/stores/kv.h"
 
 enum { KV_LIST_DEFAULT = 100, KV_ID_MAX = 65 };

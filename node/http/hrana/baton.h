@@ -5,7 +5,7 @@
  * settings, because the account of each request decides what it may do and which transactions it reaches.
  *
  * Format, version 1, little-endian, as base64 without padding:
- *     u8  version, u64 account, the stream (storage/streams/stream.h)
+ *     u8  version, u64 account, the stream (storage/command/stream.h)
  *     for each stored SQL text: u32 id, blob text
  *     u64 XXH3-64 of the bytes before it
  *
@@ -13,7 +13,7 @@
 #ifndef QUORATE_NODE_HTTP_HRANA_BATON_H
 #define QUORATE_NODE_HTTP_HRANA_BATON_H
 
-#include "storage/streams/stream.h"
+#include "storage/command/stream.h"
 
 /* Of the stored SQL. @libsql/client stores up to 30 texts of 5,000 characters. */
 enum { BATON_TEXTS_MAX = 4096, BATON_SQL_BYTES_MAX = 512 * 1024 };

@@ -6,8 +6,8 @@
 
 #include "base/base64.h"
 #include "node/http/hrana/json_view.h"
-#include "storage/commands/json.h"
-#include "storage/sql/token.h"
+#include "storage/command/json.h"
+#include "storage/command/token.h"
 
 static_assert((int)PIPELINE_NESTING_MAX < (int)CONDITION_DEPTH_MAX,
               "each level keeps one value on the stack");

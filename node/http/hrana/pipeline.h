@@ -6,7 +6,7 @@
 #define QUORATE_NODE_HTTP_HRANA_PIPELINE_H
 
 #include "node/http/hrana/baton.h"
-#include "storage/streams/steps.h"
+#include "storage/command/steps.h"
 
 enum {
     PIPELINE_REQUESTS_MAX = 100000,

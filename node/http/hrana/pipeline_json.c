@@ -4,9 +4,9 @@
 #include <math.h>
 
 #include "base/base64.h"
-#include "storage/commands/json.h"
-#include "storage/commands/utf8.h"
-#include "storage/streams/outcome.h"
+#include "storage/command/json.h"
+#include "storage/command/outcome.h"
+#include "storage/command/utf8.h"
 
 /* The fixed parts are written as text, not with js_key(): a value of a row is mostly such a part. */
 #define PUT(w, literal) buf_put_bytes((w)->out, "" literal, sizeof(literal) - 1)

@@ -8,8 +8,8 @@
 #include "node/http/api/params.h"
 #include "node/http/api/routes.h"
 #include "node/http/sql/sql_json.h"
-#include "storage/sql/syntax.h"
-#include "storage/sql/token.h"
+#include "storage/command/syntax.h"
+#include "storage/command/token.h"
 
 /* What time and chance decide: the entry of the log says how. */
 static const struct {

@@ -1,6 +1,6 @@
 #include "node/http/sql/pragma.h"
 
-#include "storage/sql/token.h"
+#include "storage/command/token.h"
 
 static const struct {
     const char *name;

@@ -4,7 +4,7 @@
 #ifndef QUORATE_NODE_HTTP_SQL_PRAGMA_H
 #define QUORATE_NODE_HTTP_SQL_PRAGMA_H
 
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 
 /* Whether a statement of SQL, N bytes of one or more, is such a PRAGMA: in any case, with the schema's name
  * or without, with names in quotes or not, with comments anywhere; not inside a string or a comment. */

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "node/http/sql/timestamp.h"
-#include "storage/commands/utf8.h"
+#include "storage/command/utf8.h"
 
 /* How the values of a column look, by its type. */
 enum look { LOOK_PLAIN, LOOK_TEXT, LOOK_BOOLEAN, LOOK_TIME };

@@ -1,4 +1,4 @@
-/* result_json: the results of SQL statements (storage/commands/result.h) as the JSON that rqlite's clients
+/* result_json: the results of SQL statements (storage/command/result.h) as the JSON that rqlite's clients
  * read.
  *
  * An entry has only the keys that say something: {} for a statement that changed nothing, no "values" where
@@ -16,8 +16,8 @@
 #define QUORATE_NODE_HTTP_SQL_RESULT_JSON_H
 
 #include "node/http/api/overflow.h"
-#include "storage/commands/json.h"
-#include "storage/commands/result.h"
+#include "storage/command/json.h"
+#include "storage/command/result.h"
 
 struct result_json_options {
     bool timings, associative, blob_array, exact;

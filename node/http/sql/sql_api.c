@@ -9,8 +9,8 @@
 #include "node/http/sql/pragma.h"
 #include "node/http/sql/result_json.h"
 #include "node/http/sql/sql_json.h"
-#include "storage/commands/result.h"
-#include "storage/sql/transaction_control.h"
+#include "storage/command/result.h"
+#include "storage/command/transaction_control.h"
 
 struct sql_exchange {
     struct exchange x;

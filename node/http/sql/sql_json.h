@@ -13,7 +13,7 @@
 #ifndef QUORATE_NODE_HTTP_SQL_SQL_JSON_H
 #define QUORATE_NODE_HTTP_SQL_SQL_JSON_H
 
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 
 /* Values in one statement. Each takes some 40 bytes while it is parsed, so this bounds that memory, whatever
  * the body's size. */

@@ -7,7 +7,7 @@
 #include "node/http/api/exchange.h"
 #include "node/http/api/params.h"
 #include "node/http/api/routes.h"
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 
 #define READY_NODE "[+]node ok"
 #define READY_ALL  READY_NODE "\n[+]leader ok\n[+]store ok\n[+]db ok"

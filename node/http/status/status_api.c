@@ -15,7 +15,7 @@
 #include "node/http/api/params.h"
 #include "node/http/api/routes.h"
 #include "node/http/cluster/member_list.h"
-#include "storage/sqlite/build.h"
+#include "storage/sql/build.h"
 
 enum { STATUS_MAX = 1024 * 1024, METRICS_MAX = 4 * 1024 * 1024 };
 

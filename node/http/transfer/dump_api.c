@@ -21,7 +21,7 @@
 #include "node/http/transfer/spool.h"
 #include "snapshots/catalog.h"
 #include "snapshots/chunks/chunk_store.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 
 enum {
     BACKUP_KEEP_MS = 10 * 60 * 1000, /* for a client that takes nothing */

@@ -1,5 +1,5 @@
 #include "node/cli/sql/sql_session.h"
-#include "storage/sql/token.h"
+#include "storage/command/token.h"
 #include "tests/unit/test.h"
 
 /* The first statement of TEXT is FIRST; NULL: it has not ended. */

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "storage/commands/result.h"
+#include "storage/command/result.h"
 
 enum { SAID_MAX = 4 * 1024 * 1024 };
 

@@ -6,7 +6,7 @@
 #include "cluster/requests/trials.h"
 #include "cluster/rpc/rpc.h"
 #include "raft_glue/member/consensus.h"
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 #include "tests/unit/test.h"
 
 struct consensus {

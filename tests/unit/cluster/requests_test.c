@@ -1,6 +1,6 @@
 /* Requests to a cluster of three: which way they go, and what they are told. */
 #include "cluster/replica/replica_impl.h"
-#include "storage/commands/member_change.h"
+#include "storage/command/member_change.h"
 #include "storage/functions/determinism.h"
 #include "tests/unit/cluster/cluster.h"
 

@@ -3,7 +3,7 @@
 
 #include "cluster/membership/members.h"
 #include "raft_glue/member/meta.h"
-#include "storage/commands/member_change.h"
+#include "storage/command/member_change.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/storage/behind.h"
 #include "tests/unit/test.h"

@@ -6,7 +6,7 @@
 
 #include "cluster/membership/members.h"
 #include "snapshots/chunks/delta.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/test.h"
 

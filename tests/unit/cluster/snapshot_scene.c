@@ -4,7 +4,7 @@
 
 #include "base/object.h"
 #include "cluster/replica/replica_impl.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/lib/sim_disk.h"
 
 enum { WRITE_EVERY_US = 5000 };

@@ -5,7 +5,7 @@
 #include "cluster/integrity/fence.h"
 #include "snapshots/catalog.h"
 #include "snapshots/chunks/chunk_store.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/test.h"
 

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "cluster/disk/compactor.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/test.h"
 

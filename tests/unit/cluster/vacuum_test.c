@@ -2,7 +2,7 @@
 #include "cluster/disk/vacuum.h"
 
 #include "cluster/replica/replica_impl.h"
-#include "storage/commands/result.h"
+#include "storage/command/result.h"
 #include "tests/unit/cluster/snapshot_scene.h"
 
 enum { ROWS = 4000, KEPT = 100 };

@@ -1,7 +1,7 @@
 /* What a node remembers of what happened. */
 #include "node/log/events.h"
 
-#include "storage/commands/json.h"
+#include "storage/command/json.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/test.h"
 

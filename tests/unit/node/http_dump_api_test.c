@@ -1,7 +1,7 @@
 /* GET /db/backup. The replica is a fake one; the files are real. */
 #include <zlib.h>
 
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/unit/node/copy_world.h"
 
 static void put_entry(struct store *store, const char *sql, uint64_t index)

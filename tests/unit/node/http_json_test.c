@@ -1,4 +1,4 @@
-#include "storage/commands/json.h"
+#include "storage/command/json.h"
 
 #include <math.h>
 

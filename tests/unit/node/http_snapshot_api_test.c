@@ -1,6 +1,6 @@
 /* Snapshots of the database over HTTP. The replica is a fake one; the files are real. */
 #include "snapshots/chunks/delta.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/unit/node/copy_world.h"
 
 enum { PAGES = 3 * CHUNK_PAGES + 5 };

@@ -2,7 +2,7 @@
 #include "snapshots/chunks/delta.h"
 
 #include "base/rng.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/unit/test.h"
 
 struct scene {

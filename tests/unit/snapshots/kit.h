@@ -5,7 +5,7 @@
 
 #include "snapshots/stage.h"
 #include "snapshots/take.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/errors.h"
 

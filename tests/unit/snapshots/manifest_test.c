@@ -1,6 +1,6 @@
 /* A manifest is read as it was written, or refused for the reason that it has. */
 #include "snapshots/manifest.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/unit/test.h"
 
 /* Where fields are, with the configuration and the texts of make(). */

@@ -1,5 +1,5 @@
 /* The audit: a row for each write. */
-#include "storage/stores/audit.h"
+#include "storage/execute/audit.h"
 
 #include "tests/unit/storage/kit.h"
 

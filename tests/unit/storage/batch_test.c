@@ -1,4 +1,4 @@
-#include "storage/commands/batch.h"
+#include "storage/command/batch.h"
 #include "tests/unit/test.h"
 
 static const struct batch example = {

@@ -1,7 +1,7 @@
 #include "tests/unit/storage/behind.h"
 
 #include "storage/engine/store.h"
-#include "storage/integrity/page_vfs.h"
+#include "storage/sqlite/page_vfs.h"
 #include "tests/unit/errors.h"
 #include "tests/unit/storage/plain.h"
 

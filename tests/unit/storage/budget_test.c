@@ -2,7 +2,7 @@
 
 #include <sqlite3.h>
 
-#include "storage/limits/budget.h"
+#include "storage/sqlite/budget.h"
 
 #define OVER                                                                                                 \
     "this takes more than 100000 instructions of SQLite, the limit of one request (option sql-instructions)"

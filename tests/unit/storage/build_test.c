@@ -1,7 +1,7 @@
 #include <sqlite3.h>
 
-#include "storage/commands/batch.h"
-#include "storage/sqlite/build.h"
+#include "storage/command/batch.h"
+#include "storage/sql/build.h"
 #include "tests/unit/test.h"
 
 TEST_CASE(this_sqlite_equals_itself)

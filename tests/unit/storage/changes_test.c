@@ -1,5 +1,5 @@
-/* The change feed (storage/stores/changes.h). */
-#include "storage/stores/changes.h"
+/* The change feed (storage/execute/changes.h). */
+#include "storage/execute/changes.h"
 
 #include "base/rng.h"
 #include "tests/unit/storage/kit.h"

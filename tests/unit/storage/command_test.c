@@ -1,4 +1,4 @@
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 #include "tests/unit/storage/kit.h"
 
 static int decode(const struct buf *b, struct command *command, struct error *e)

@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "storage/engine/writer.h"
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/storage/kit.h"
 #include "tests/unit/storage/plain.h"

@@ -2,7 +2,7 @@
 #include <time.h>
 
 #include "base/stack.h"
-#include "storage/limits/expansion.h"
+#include "storage/sql/expansion.h"
 #include "tests/unit/storage/kit.h"
 
 /* WITH c0 AS (BASE), c1 AS (SELECT ... FROM c0 a, c0 b ...), ...: LEVELS of them, each names the one before

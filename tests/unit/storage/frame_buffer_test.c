@@ -1,8 +1,8 @@
 /* Which writes to a WAL are held, and until when. */
-#include "storage/integrity/frame_buffer.h"
+#include "storage/sqlite/frame_buffer.h"
 
-#include "storage/integrity/page_sum.h"
-#include "storage/integrity/wal_sums.h"
+#include "storage/sqlite/page_sum.h"
+#include "storage/sqlite/wal_sums.h"
 #include "tests/unit/test.h"
 
 enum { FRAME_BYTES = WAL_FRAME_HEADER_BYTES + PAGE_BYTES };

@@ -1,5 +1,5 @@
 /* Writes that have an idempotency key. */
-#include "storage/commands/idempotency.h"
+#include "storage/execute/idempotency.h"
 
 #include "tests/unit/storage/kit.h"
 

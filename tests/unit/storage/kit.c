@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/unit/storage/faulty_vfs.h"
 
 struct cursor kit_cursor(const char *text)

@@ -3,7 +3,7 @@
 #include <sqlite3.h>
 #include <stdatomic.h>
 
-#include "storage/engine/reads.h"
+#include "storage/execute/reads.h"
 #include "storage/transfer/dump.h"
 #include "tests/unit/storage/kit.h"
 

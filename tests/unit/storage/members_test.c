@@ -1,6 +1,6 @@
 #include <inttypes.h>
 
-#include "storage/commands/member_change.h"
+#include "storage/command/member_change.h"
 #include "tests/unit/storage/kit.h"
 
 static struct member_change change_of(enum member_change_kind kind, uint64_t id, uint64_t incarnation,

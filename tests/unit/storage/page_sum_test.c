@@ -1,5 +1,5 @@
 /* The checksum of a page: damage anywhere, and a page in another's place, are seen. */
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/unit/test.h"
 
 static void fill(uint8_t *page, unsigned seed)

@@ -2,8 +2,8 @@
 #include <sqlite3.h>
 #include <sys/stat.h>
 
-#include "storage/integrity/page_sum.h"
-#include "storage/integrity/page_vfs.h"
+#include "storage/sqlite/page_sum.h"
+#include "storage/sqlite/page_vfs.h"
 #include "tests/unit/storage/kit.h"
 #include "tests/unit/storage/plain.h"
 

@@ -1,5 +1,5 @@
 /* Commands that are too large for one entry of the log. */
-#include "storage/commands/parts.h"
+#include "storage/command/parts.h"
 
 #include "tests/unit/storage/kit.h"
 

@@ -2,7 +2,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "storage/streams/open_transaction.h"
+#include "storage/engine/open_transaction.h"
 #include "tests/unit/storage/kit.h"
 
 enum {

@@ -1,5 +1,5 @@
 /* REGEXP. The constants here hold for each PCRE2 that nodes may have: if one differs, so would the nodes. */
-#include "storage/limits/budget.h"
+#include "storage/sqlite/budget.h"
 #include "storage/sqlite/statement.h"
 #include "tests/unit/storage/kit.h"
 #include "tests/unit/storage/writer.h"

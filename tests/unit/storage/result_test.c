@@ -1,4 +1,4 @@
-#include "storage/commands/result.h"
+#include "storage/command/result.h"
 #include "tests/unit/test.h"
 
 #define BUF_TEST(name) TEST_CASE_OPENED(name, struct buf, b, buf_init(b, SIZE_MAX), buf_close(b))

@@ -1,5 +1,5 @@
 /* What statements may do whose sender may not do everything: on the writer and on a reader. */
-#include "storage/commands/rights.h"
+#include "storage/command/rights.h"
 
 #include "tests/unit/storage/kit.h"
 

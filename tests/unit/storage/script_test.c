@@ -1,5 +1,5 @@
 /* What is changed in a script. */
-#include "storage/sql/transaction_control.h"
+#include "storage/command/transaction_control.h"
 #include "storage/transfer/script.h"
 
 #include "tests/unit/storage/plain.h"

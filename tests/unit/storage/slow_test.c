@@ -1,8 +1,8 @@
 /* What an operator learns of slow statements: which, how often, and none of their values. */
-#include "storage/limits/slow.h"
+#include "storage/execute/slow.h"
 
-#include "storage/commands/batch.h"
-#include "storage/sql/token.h"
+#include "storage/command/batch.h"
+#include "storage/command/token.h"
 #include "tests/unit/test.h"
 
 static void expect_shape(const char *sql, const char *shape)

@@ -2,7 +2,7 @@
 #include <sqlite3.h>
 #include <sys/stat.h>
 
-#include "storage/sqlite/build.h"
+#include "storage/sql/build.h"
 #include "tests/unit/storage/behind.h"
 #include "tests/unit/storage/faulty_vfs.h"
 #include "tests/unit/storage/kit.h"

@@ -1,5 +1,5 @@
 /* What SQL text holds, word by word. */
-#include "storage/sql/token.h"
+#include "storage/command/token.h"
 
 #include "tests/unit/test.h"
 

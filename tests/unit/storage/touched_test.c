@@ -1,5 +1,5 @@
-/* Which reads an entry has something new for (storage/sql/touched.h). */
-#include "storage/sql/touched.h"
+/* Which reads an entry has something new for (storage/command/touched.h). */
+#include "storage/command/touched.h"
 
 #include "tests/unit/storage/kit.h"
 

@@ -1,9 +1,9 @@
 /* BEGIN, COMMIT, ROLLBACK and SAVEPOINT among the statements of a request. */
-#include "storage/sql/transaction_control.h"
+#include "storage/command/transaction_control.h"
 
 #include <stdarg.h>
 
-#include "storage/commands/command.h"
+#include "storage/command/command.h"
 #include "tests/unit/test.h"
 
 enum { ALONE = 0, TOGETHER = COMMAND_TRANSACTION };

@@ -1,7 +1,7 @@
 #include <sqlite3.h>
 #include <sys/stat.h>
 
-#include "storage/limits/bounded.h"
+#include "storage/execute/bounded.h"
 #include "tests/unit/storage/faulty_vfs.h"
 #include "tests/unit/storage/kit.h"
 

@@ -1,7 +1,7 @@
 /* Which bytes of a WAL are known, and from when on. */
-#include "storage/integrity/wal_sums.h"
+#include "storage/sqlite/wal_sums.h"
 
-#include "storage/integrity/page_sum.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/unit/test.h"
 
 enum { FRAME = WAL_FRAME_HEADER_BYTES + PAGE_BYTES, FRAMES = 3000 };

@@ -2,8 +2,8 @@
  * there once it is committed, whatever the transaction did, and a disk that is full is an error. */
 #include <unistd.h>
 
-#include "storage/integrity/page_sum.h"
-#include "storage/integrity/page_vfs.h"
+#include "storage/sqlite/page_sum.h"
+#include "storage/sqlite/page_vfs.h"
 #include "tests/unit/storage/faulty_vfs.h"
 #include "tests/unit/storage/kit.h"
 #include "tests/unit/storage/plain.h"

@@ -1,0 +1,66 @@
+/* batch: the payload of one log entry: a header that makes its execution the same everywhere, and commands.
+ *
+ * Format, version 1, little-endian:
+ *     u8  version         1; a reader refuses any other with Q_MISMATCH
+ *     u8  rules           by which the commands are executed (enum batch_rules); a reader refuses an unknown
+ *                         one with Q_MISMATCH
+ *     u8  budget          0, or from BATCH_RULES_1 on: a command may take 2^budget instructions (budget.h);
+ *                         one that needs more is not done, and its result is a Q_BUSY error. With
+ *                         BATCH_SAVES added, the pages that it frees are not overwritten
+ *     u8  0               reserved: refused with Q_MISMATCH if not zero
+ *     u32 commands        1 to BATCH_COMMANDS_MAX
+ *     u64 term            of the entry; must equal what the log says
+ *     u64 index           of the entry; must equal what the log says
+ *     u64 time_ms         the leader's clock, Unix time, at which the commands run. It may fall from entry to
+ *                         entry. By rules 0 it does not: the writer takes the larger of this and the last one
+ *     16 bytes seed       for random() and randomblob() of all its commands
+ *     u64 durable_index   all members had the log up to here durable: compaction may not pass it
+ *     u64 digest_index    0, or the index at which the leader's database had the digest that follows
+ *     16 bytes digest
+ *     then each command: blob (command.h) */
+#ifndef QUORATE_STORAGE_COMMAND_BATCH_H
+#define QUORATE_STORAGE_COMMAND_BATCH_H
+
+#include "base/buf.h"
+
+enum {
+    BATCH_VERSION = 1,
+    BATCH_COMMANDS_MAX = 1024,
+    BATCH_BYTES_MAX = 64 * 1024, /* a batch of more than one command is no larger */
+    BATCH_HEADER_BYTES = 80,
+    BATCH_SEED_BYTES = 16,
+    BATCH_BUDGET_LEAST = 17, /* some milliseconds */
+    BATCH_BUDGET_MAX = 62,
+    BATCH_SAVES = 128, /* of a budget: no disk needs room for the pages that are freed */
+    DIGEST_BYTES = 16,
+};
+
+/* A release that changes what a command does to the database adds a value here and keeps the code for those
+ * below it: nodes of both releases work side by side during an upgrade, and must stay identical. A leader
+ * uses the highest that all members know (cluster/replica/rules.h); once used, an older one never comes back.
+ * */
+enum batch_rules {
+    BATCH_RULES_0, /* the first release */
+    BATCH_RULES_1, /* the second; docs/formats.md says what each adds */
+    BATCH_RULES_2,
+    BATCH_RULES_MAX = BATCH_RULES_2,
+};
+
+struct batch {
+    uint64_t term, index, time_ms;
+    uint8_t rules, budget;
+    uint8_t seed[BATCH_SEED_BYTES];
+    uint64_t durable_index;
+    uint64_t digest_index;
+    uint8_t digest[DIGEST_BYTES];
+    uint32_t commands;
+    struct cursor command; /* the first of them; borrowed. Walk with cursor_blob() */
+};
+
+/* Appends the header; then one buf_put_blob() a command. */
+void batch_put_header(struct buf *b, const struct batch *batch);
+/* Checks the header and that the commands' lengths fill the bytes exactly. Commands themselves are not
+ * decoded. Errors: Q_MISMATCH, Q_CORRUPT. */
+int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error *e);
+
+#endif

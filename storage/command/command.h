@@ -1,0 +1,302 @@
+/* command: what is asked of the database, as bytes: one SQL request or one KV operation of a client, or a
+ * change of the list of members, which no client may send. It travels in log entries and between nodes.
+ *
+ * Format, version 1, little-endian:
+ *     u8  version         1; a reader refuses any other with Q_MISMATCH
+ *     u8  op              enum command_op; a reader refuses an unknown one with Q_MISMATCH
+ *     u16 flags           enum command_flags; unknown bits are refused with Q_MISMATCH
+ *   then for the SQL ops:
+ *     u32 statements      1 to COMMAND_STATEMENTS_MAX; for each:
+ *       blob sql          (u32 length, bytes) UTF-8 without NUL
+ *       u32 parameters    0 to COMMAND_PARAMETERS_MAX; for each:
+ *         blob name       without its sigil; empty for a positional one
+ *         value           u8 enum value_type, then: null nothing; integer u64; real u64 (IEEE 754 bits);
+ *                         text and blob a blob
+ *   for the KV ops:
+ *     blob namespace      1 to KV_NAMESPACE_MAX bytes of [A-Za-z0-9_.-]
+ *     blob key            1 to KV_KEY_MAX bytes; the prefix (0 to KV_KEY_MAX bytes) for COMMAND_KV_LIST
+ *     put:    u8 enum kv_condition, u64 version (of KV_IF_VERSION, else 0), blob value
+ *     delete: u8 enum kv_condition, u64 version
+ *     get:    nothing
+ *     list:   u8 1 if a cursor follows else 0, blob after (a key: list what sorts behind it), u32 limit (1 to
+ *             KV_LIST_MAX), u8 1 to include values
+ *   for COMMAND_MEMBER: storage/command/member_change.h
+ *   for COMMAND_LOAD: one step of a load (load.h), or of a command that comes in parts (parts.h):
+ *     u8  step            enum load_step; a reader refuses an unknown one with Q_MISMATCH
+ *     u64 load            which one; not 0; drawn at random by who begins it
+ *     BEGIN, ABORT: nothing
+ *     PIECE:  u64 number  from 1
+ *             blob        1 to LOAD_PIECE_MAX bytes of the stream
+ *     FINISH, ADD: u64 pieces  as many as there are
+ *     PART:   u64 number  from 1 to LOAD_PARTS_MAX
+ *             blob        1 to LOAD_PART_BYTES bytes of the command
+ *     RUN:    u64 parts   as many as there are
+ *     DROP: nothing
+ *   for COMMAND_RECOUNT (BATCH_RULES_1): u32 tables, 0 to RECOUNT_TABLES_MAX, and XXH3-64 of the name of each
+ *                         as u64; none: all tables
+ *   then with COMMAND_RECORDED (BATCH_RULES_2): how its statements ran in their open transaction:
+ *     for each statement  u32 number, u64 time_ms, the settings
+ *     text                what the command answers if it is done; it means nothing here
+ *     u32                 its length
+ *     16 bytes seed
+ *     u64 snapshot        the index that the transaction has read
+ *   or with COMMAND_STREAM (BATCH_RULES_2): the settings:
+ *     u8  flags           enum stream_flags; unknown ones mean nothing
+ *     u64 last_rowid, u64 changes, u64 total_changes
+ *   then with COMMAND_RIGHTS (BATCH_RULES_1): what its sender may do (rights.h):
+ *     text                the names of procedures, at most RIGHTS_CALLS_MAX bytes
+ *     u16                 its length
+ *     u32                 the permissions; unknown ones permit nothing
+ *   then with COMMAND_KEYED: the idempotency key (idempotency.h):
+ *     u8  only_rows       1: an answer without a row is not kept, else 0
+ *     16 bytes name       XXH3-128 of what the key belongs to, a NUL, and the key
+ *     16 bytes request    XXH3-128 of the command without the key
+ *   then with COMMAND_SENT (BATCH_RULES_1): who sent it, for the audit (audit.h):
+ *     text                client, method and path with blanks between them, at most COMMAND_SENDER_MAX;
+ *                         client: its address, behind the name of its account and @ if it has one
+ *     u16                 its length
+ * Nothing may follow. */
+#ifndef QUORATE_STORAGE_COMMAND_COMMAND_H
+#define QUORATE_STORAGE_COMMAND_COMMAND_H
+
+#include "storage/command/member_change.h"
+#include "storage/command/rights.h"
+
+enum command_op {
+    COMMAND_SQL_EXECUTE = 1, /* statements that write; a statement that reads runs, its rows are dropped, but
+                                for RETURNING (rqlite's /db/execute) */
+    COMMAND_SQL_QUERY = 2,   /* statements that read; a statement that writes is refused */
+    COMMAND_SQL_REQUEST = 3, /* any mix; each statement answers as what it is */
+    COMMAND_KV_PUT = 10,
+    COMMAND_KV_GET = 11,
+    COMMAND_KV_DELETE = 12,
+    COMMAND_KV_LIST = 13,
+    COMMAND_MEMBER = 20,
+    COMMAND_LOAD = 21,
+    COMMAND_RECOUNT = 22, /* the kept digest becomes that of the rows that are there; no client may send it */
+};
+
+enum command_flags {
+    COMMAND_TRANSACTION = 1, /* SQL: all statements or none; results stop at the first that fails */
+    COMMAND_QUALIFY = 2,     /* but for COMMAND_SQL_EXECUTE: columns are called "table.column". Only while
+                                BATCH_RULES_1 are in force: the first release refuses it */
+    COMMAND_KEYED = 4,       /* writes of clients: it has an idempotency key. As well */
+    COMMAND_SENT = 8,        /* writes of clients: it says who sent it. As well */
+    COMMAND_DRY = 16,        /* SQL: the leader tries it and answers; it never gets into the log. As well */
+    COMMAND_RIGHTS = 32,     /* SQL: it says what its sender may do. Without it everything. As well */
+    /* SQL, only while BATCH_RULES_2 are in force. Each item of the result has a RESULT_STATUS behind it. */
+    COMMAND_STREAM = 64,    /* it runs with the settings of a stream (storage/command/stream.h) */
+    COMMAND_RECORDED = 128, /* with COMMAND_TRANSACTION: it is the COMMIT of an open transaction (sql.h) */
+};
+
+/* PRAGMAs that a stream has set. Without one of the first two, the cluster's option counts. */
+enum stream_flags {
+    STREAM_FOREIGN_KEYS_ON = 1,
+    STREAM_FOREIGN_KEYS_OFF = 2,
+    STREAM_DEFER_FOREIGN_KEYS = 4,
+    STREAM_LEGACY_ALTER_TABLE = 8,
+    STREAM_RECURSIVE_TRIGGERS = 16,
+    STREAM_QUERY_ONLY = 32,
+    STREAM_DESCRIBES = 64, /* no PRAGMA: this statement is only compiled */
+};
+
+enum {
+    COMMAND_VERSION = 1,
+    COMMAND_STATEMENTS_MAX = 800000,       /* their results fit into a frame between nodes */
+    COMMAND_STATEMENTS_ENTRY_MAX = 100000, /* of a command that does not come in parts (parts.h) */
+    COMMAND_PARAMETERS_MAX = 32766,        /* SQLite's own */
+    KV_NAMESPACE_MAX = 128,
+    KV_KEY_MAX = 4096,
+    KV_LIST_MAX = 10000,
+    RECOUNT_TABLES_MAX = 64,
+    COMMAND_HASH_BYTES = 16,
+    COMMAND_SENDER_MAX = 400,
+    IDEMPOTENCY_KEY_MAX = 255, /* bytes of a client's key */
+};
+
+/* The name of a parameter whose blob holds values for many runs of its statement (storage/execute/sql.h). */
+#define COMMAND_ROWS_PARAMETER "[]"
+/* The Content-Type of a request for SQL whose body is the command itself. */
+#define COMMAND_MEDIA_TYPE "application/x-quorate-command"
+
+enum value_type { VALUE_NULL, VALUE_INTEGER, VALUE_REAL, VALUE_TEXT, VALUE_BLOB };
+
+struct value {
+    enum value_type type;
+    int64_t integer;
+    double real;
+    struct cursor bytes; /* text and blob; borrowed from what was decoded */
+};
+
+enum kv_condition {
+    KV_ALWAYS,
+    KV_IF_ABSENT,  /* If-None-Match: * */
+    KV_IF_VERSION, /* If-Match: the version given */
+    KV_IF_PRESENT, /* If-Match: * */
+};
+
+struct kv_command {
+    struct cursor ns, key; /* key: the prefix for a list */
+    enum kv_condition condition;
+    uint64_t version;
+    struct cursor value;
+    bool has_after, with_values;
+    struct cursor after;
+    uint32_t limit;
+};
+
+enum { LOAD_PIECE_MAX = 64 * 1024, LOAD_PART_BYTES = 1024 * 1024, LOAD_PARTS_MAX = (1 << 20) - 1 };
+
+enum load_step {
+    LOAD_BEGIN = 1,
+    LOAD_PIECE = 2,
+    LOAD_FINISH = 3,
+    LOAD_ABORT = 4,
+    LOAD_ADD = 5, /* only while BATCH_RULES_2 are in force */
+    /* Not known to the first release. */
+    LOAD_PART = 16,
+    LOAD_RUN = 17,
+    LOAD_DROP = 18,
+};
+
+struct load_command {
+    enum load_step step;
+    uint64_t load, number; /* NUMBER: of PIECE and PART; of FINISH, ADD and RUN, how many */
+    struct cursor bytes;   /* borrowed */
+};
+
+struct recount_command {
+    unsigned count; /* 0: all tables */
+    uint64_t table[RECOUNT_TABLES_MAX];
+};
+
+struct command_key {
+    uint8_t name[COMMAND_HASH_BYTES], request[COMMAND_HASH_BYTES];
+    bool only_rows;
+};
+
+/* What the SQL functions of these names answer. */
+struct command_counters {
+    int64_t last_rowid, changes, total_changes;
+};
+
+/* The settings of a stream. */
+struct command_stream {
+    uint8_t flags; /* enum stream_flags */
+    struct command_counters counters;
+};
+
+/* How one statement ran in an open transaction. NUMBER and the seed give its random values. */
+struct command_record {
+    uint32_t number;
+    uint64_t time_ms;
+    struct command_stream stream;
+};
+
+enum { COMMAND_STREAM_BYTES = 25, COMMAND_RECORD_BYTES = 12 + COMMAND_STREAM_BYTES, COMMAND_SEED_BYTES = 16 };
+
+struct command_recorded {
+    struct cursor records; /* one for each statement; walk with command_get_record() */
+    struct cursor answer;
+    uint8_t seed[COMMAND_SEED_BYTES];
+    uint64_t snapshot;
+};
+
+/* A decoded command. All cursors are borrowed from the bytes that were decoded. */
+struct command {
+    enum command_op op;
+    unsigned flags;
+    uint32_t statements;      /* SQL: how many; walk them with command_statement() */
+    struct cursor statement;  /* SQL: the first of them */
+    struct kv_command kv;     /* KV ops */
+    struct load_command load; /* COMMAND_LOAD */
+    struct recount_command recount;
+    struct command_stream stream;     /* COMMAND_STREAM */
+    struct command_recorded recorded; /* COMMAND_RECORDED */
+    struct rights rights;             /* COMMAND_RIGHTS */
+    struct command_key key;           /* COMMAND_KEYED */
+    struct cursor sender;             /* COMMAND_SENT; else empty */
+    unsigned changes;                 /* COMMAND_MEMBER: how many */
+    struct member_change change[MEMBER_CHANGES_MAX];
+    /* Not in the bytes. May be set for a reader: takes the rows of a large result (result_spill.h). */
+    struct result_spill *spill;
+};
+
+/* One SQL statement of a command: its text (not terminated) and its parameters. */
+struct command_sql {
+    struct cursor sql;
+    uint32_t parameters;
+    struct cursor parameter; /* the first of them; walk with command_parameter() */
+};
+
+static inline bool command_is_sql(enum command_op op)
+{
+    return op >= COMMAND_SQL_EXECUTE && op <= COMMAND_SQL_REQUEST;
+}
+
+/* Whether the op may run on a reader, without the log. COMMAND_SQL_REQUEST says false: what its statements
+ * are is known only to SQLite (see store_is_read_only()). */
+bool command_reads(enum command_op op);
+
+/* Checks everything that the format says but the text of SQL (command_check_text()), walking all statements
+ * and parameters, so that what follows cannot fail. Errors: Q_MISMATCH unknown version, op or flag; Q_CORRUPT
+ * bytes that end early, follow, or break a bound; Q_INVALID a namespace, key, limit, id or address out of its
+ * bounds (the text names it and the limit). */
+int command_decode(const void *p, size_t n, struct command *ret_command, struct error *e);
+/* Errors: Q_INVALID: the text of a statement is not UTF-8 or holds a NUL. By the rules of this release
+ * (batch.h) that statement fails alone, like any other that SQLite refuses; by the first ones the whole
+ * command. */
+int command_check_text(const struct cursor *sql, struct error *e);
+int command_check_texts(const struct command *command, struct error *e);
+/* Moves C behind one statement. False: it does not follow the format. */
+bool command_check_statement(struct cursor *c);
+/* The next statement / parameter; moves the cursor on. Only on what command_decode() accepted. */
+struct command_sql command_statement(struct cursor *statement);
+struct value command_parameter(struct cursor *parameter, struct cursor *ret_name);
+
+/* Encoders append to B; failures are B's sticky ones (buf_check).
+ * SQL: command_put_sql(), then for each statement command_put_statement() followed by its parameters. */
+void command_put_sql(struct buf *b, enum command_op op, unsigned flags, uint32_t statements);
+/* Says later how many statements the command has that command_put_sql() began at byte AT. */
+void command_set_statements(struct buf *b, size_t at, uint32_t statements);
+void command_put_statement(struct buf *b, const void *sql, size_t n, uint32_t parameters);
+void command_put_parameter(struct buf *b, const void *name, size_t name_len, const struct value *value);
+void command_put_kv_put(struct buf *b, struct cursor ns, struct cursor key, struct cursor value,
+                        enum kv_condition condition, uint64_t version);
+void command_put_kv_delete(struct buf *b, struct cursor ns, struct cursor key, enum kv_condition condition,
+                           uint64_t version);
+void command_put_kv_get(struct buf *b, struct cursor ns, struct cursor key);
+void command_put_kv_list(struct buf *b, struct cursor ns, struct cursor prefix, const struct cursor *after,
+                         uint32_t limit, bool with_values);
+/* Gives the SQL command that fills B the settings of a stream, or makes it the COMMIT of an open transaction;
+ * before all that follows. */
+void command_add_stream(struct buf *b, const struct command_stream *stream);
+void command_add_recorded(struct buf *b, const struct command_recorded *recorded);
+/* Says what the sender of the command that fills B may do, in place of what it says; before key and sender.
+ * Nothing for a command that is not SQL: what it needs is known from its kind. */
+void command_set_rights(struct buf *b, const struct rights *rights);
+/* Makes an SQL command one that is only tried. False: this one cannot be. */
+bool command_make_dry(struct buf *b);
+/* Whether the command that fills B is one that may have an idempotency key. */
+bool command_takes_key(const struct buf *b);
+/* Gives the command that fills B, a client's write without a key, the idempotency KEY of N bytes. Keys of
+ * another SCOPE are others, also if they have the same bytes. */
+void command_add_key(struct buf *b, const char *scope, const char *key, size_t n, bool only_rows);
+/* Says who sent the command that fills B, which has no sender yet; after command_add_key(). It is cut. */
+void command_add_sender(struct buf *b, const void *text, size_t n);
+void command_put_key(struct buf *b, const struct command_key *key);
+void command_put_load(struct buf *b, const struct load_command *load);
+void command_put_recount(struct buf *b, const struct recount_command *recount);
+void command_put_member(struct buf *b, const struct member_change *changes, unsigned count);
+
+/* Parts of the format above. The getters leave a bad cursor at an early end. */
+void command_put_stream(struct buf *b, const struct command_stream *stream);
+struct command_stream command_get_stream(struct cursor *c);
+void command_put_record(struct buf *b, const struct command_record *record);
+struct command_record command_get_record(struct cursor *c);
+
+/* A value in the format above; the result codec shares it. */
+void value_put(struct buf *b, const struct value *v);
+struct value value_get(struct cursor *c); /* bad cursor on an unknown type or an early end */
+
+#endif

@@ -1,0 +1,58 @@
+/* rights: what an account may do. One table names the permissions, for the file of accounts, the routes, and
+ * the commands, which carry them. */
+#ifndef QUORATE_STORAGE_COMMAND_RIGHTS_H
+#define QUORATE_STORAGE_COMMAND_RIGHTS_H
+
+#include "base/buf.h"
+
+/* X(name, "name", help): the first ones are rqlite's. Their bits are in entries of the log: new ones come
+ * last. HELP in Markdown. */
+#define RIGHTS(X)                                                                                            \
+    X(ALL, "all", "everything")                                                                              \
+    X(QUERY, "query", "read with SQL, and read keys, blobs, changes and the list of procedures")             \
+    X(EXECUTE, "execute", "write with SQL, and write keys and blobs; it can also read")                      \
+    X(STATUS, "status", "see the state of nodes and the cluster, and metrics")                               \
+    X(READY, "ready", "ask whether a node is ready")                                                         \
+    X(BACKUP, "backup", "copy the whole database")                                                           \
+    X(LOAD, "load", "replace the whole database")                                                            \
+    X(SNAPSHOT, "snapshot", "compact the log, verify and vacuum the database")                               \
+    X(JOIN, "join", "add members")                                                                           \
+    X(JOIN_READ_ONLY, "join-read-only", "nothing: only rqlite knows it")                                     \
+    X(REMOVE, "remove", "remove members; with `join`: also promote, demote, move and replace them")          \
+    X(LEADER_OPS, "leader-ops", "see the leader, and make another member the leader")                        \
+    X(UI, "ui", "see the status page and the licences")                                                      \
+    X(PROCEDURE, "procedure", "make and delete procedures")                                                  \
+    X(AUDIT, "audit", "read and configure the [audit](../audit.md)")                                         \
+    X(PRIVACY, "privacy", "set [rules for how long rows stay](../retention.md), and forget persons")
+
+#define RIGHTS_INDEX(name, text, help) RIGHT_INDEX_##name,
+enum { RIGHTS(RIGHTS_INDEX) RIGHTS_COUNT };
+#undef RIGHTS_INDEX
+
+#define RIGHTS_BIT(name, text, help) RIGHT_##name = 1 << RIGHT_INDEX_##name,
+enum right { RIGHTS(RIGHTS_BIT) };
+#undef RIGHTS_BIT
+
+#define RIGHTS_CALL "call:" /* begins the permission to call one procedure */
+
+enum { RIGHTS_CALLS_MAX = 4096 }; /* bytes */
+
+struct rights {
+    uint32_t bits; /* of enum right */
+    /* Names of procedures that may be called, each with a NUL behind it. One that ends in * stands for all
+     * that begin so. Borrowed. */
+    struct cursor calls;
+};
+
+struct right_row {
+    const char *name, *help;
+};
+
+/* Row I has the bit 1 << I. */
+const struct right_row *rights_table(void);
+/* Whether R has all of NEEDED. */
+bool rights_have(const struct rights *r, uint32_t needed);
+/* Whether the procedure NAME, N bytes, is among the CALLS. */
+bool rights_name_call(const struct rights *r, const char *name, size_t n);
+
+#endif

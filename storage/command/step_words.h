@@ -1,0 +1,52 @@
+/* step_words: what the words of a step's SQL say (steps.h): its kind, the savepoint that it names, the PRAGMA
+ * that it reads or sets. */
+#ifndef QUORATE_STORAGE_COMMAND_STEP_WORDS_H
+#define QUORATE_STORAGE_COMMAND_STEP_WORDS_H
+
+#include "storage/command/command.h"
+
+/* What a step's SQL is, as far as its words tell. */
+enum step_kind {
+    STEP_READ,  /* it cannot write */
+    STEP_WRITE, /* it cannot be a read */
+    STEP_OTHER, /* SQLite knows */
+    STEP_CALL,
+    STEP_BEGIN,
+    STEP_BEGIN_READONLY,
+    STEP_COMMIT,
+    STEP_ROLLBACK,
+    STEP_SAVEPOINT,
+    STEP_RELEASE,
+    STEP_ROLLBACK_TO,
+    STEP_SETTING, /* a PRAGMA that belongs to the stream */
+    STEP_NOTHING, /* blanks and comments */
+    STEP_SEVERAL, /* more than one statement: it fails */
+    STEP_KINDS
+};
+
+/* Whether SQLite runs it as it is. */
+static inline bool step_is_statement(enum step_kind kind)
+{
+    return kind <= STEP_CALL;
+}
+
+enum step_kind step_kind_of(struct cursor sql);
+
+struct step_savepoint {
+    struct cursor name; /* without quotes; borrowed from the SQL */
+    uint64_t hash;      /* equal for names that SQLite takes for equal */
+};
+
+/* Of a STEP_SAVEPOINT, STEP_RELEASE or STEP_ROLLBACK_TO. */
+struct step_savepoint step_savepoint_of(struct cursor sql);
+
+struct step_setting {
+    const char *name;       /* static */
+    enum stream_flags flag; /* for foreign_keys STREAM_FOREIGN_KEYS_ON */
+    bool sets, on;
+};
+
+/* False: it is no STEP_SETTING. */
+bool step_setting_of(struct cursor sql, struct step_setting *ret_setting);
+
+#endif

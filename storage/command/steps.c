@@ -1,0 +1,155 @@
+#include "storage/command/steps.h"
+
+#include "storage/command/outcome.h"
+#include "storage/command/token.h"
+
+enum { NUMBERED_BYTES = 5 }; /* of an operation that names a step */
+
+void condition_put(struct buf *condition, enum condition_op op, uint32_t step)
+{
+    buf_put_u8(condition, (uint8_t)op);
+    if (op == CONDITION_DONE || op == CONDITION_FAILED) {
+        buf_put_u32(condition, step);
+    }
+}
+
+void steps_add(struct steps *steps, unsigned options, struct cursor condition, struct cursor sql,
+               uint32_t parameters)
+{
+    buf_put_u8(&steps->bytes, (uint8_t)step_kind_of(sql));
+    buf_put_u8(&steps->bytes, (uint8_t)options);
+    buf_put_blob(&steps->bytes, condition.p, cursor_left(&condition));
+    command_put_statement(&steps->bytes, sql.p, cursor_left(&sql), parameters);
+    steps->count++;
+}
+
+void steps_add_script(struct steps *steps, unsigned options, struct cursor sql)
+{
+    const char *at = (const char *)sql.p, *end = (const char *)sql.end;
+    uint8_t after[NUMBERED_BYTES] = {CONDITION_DONE};
+    struct token_statement s;
+
+    for (bool first = true; steps->bytes.failed == Q_OK && token_next_statement(&at, end, &s);
+         first = false) {
+        put_le32(after + 1, steps->count - 1);
+        steps_add(steps, options, cursor_of(after, first ? 0 : sizeof after),
+                  cursor_of(s.from, (size_t)(s.to - s.from)), 0);
+    }
+}
+
+void steps_add_close(struct steps *steps)
+{
+    static const uint8_t in_transaction[] = {CONDITION_AUTOCOMMIT, CONDITION_NOT};
+    static const char sql[] = "ROLLBACK";
+
+    steps_add(steps, 0, cursor_of(in_transaction, sizeof in_transaction), cursor_of(sql, sizeof sql - 1), 0);
+}
+
+bool steps_next(struct cursor *steps, struct step *ret_step)
+{
+    if (cursor_left(steps) == 0) {
+        return false;
+    }
+    ret_step->kind = (enum step_kind)cursor_u8(steps);
+    ret_step->options = cursor_u8(steps);
+    ret_step->condition = cursor_blob(steps);
+    ret_step->bytes = *steps;
+    ret_step->statement = command_statement(steps);
+    ret_step->bytes.end = steps->p;
+    return true;
+}
+
+/* Whether CONDITION says that STEP is done, and then has the N operations of REST. */
+static bool is_after(struct cursor condition, uint32_t step, const uint8_t *rest, size_t n)
+{
+    return cursor_left(&condition) == NUMBERED_BYTES + n && cursor_u8(&condition) == CONDITION_DONE &&
+           cursor_u32(&condition) == step && memcmp(condition.p, rest, n) == 0;
+}
+
+/* Whether it runs if, and only if, step BEFORE of a transaction has succeeded. */
+static bool is_chained(const struct step *step, uint32_t before)
+{
+    static const uint8_t and_in_transaction[] = {CONDITION_AUTOCOMMIT, CONDITION_NOT, CONDITION_AND};
+
+    return (step->options & STEP_DESCRIBES) == 0 &&
+           (is_after(step->condition, before, and_in_transaction, 0) ||
+            is_after(step->condition, before, and_in_transaction, sizeof and_in_transaction));
+}
+
+uint32_t steps_batch(struct cursor behind, uint32_t number)
+{
+    static const uint8_t negated[] = {CONDITION_NOT};
+    struct step step;
+
+    for (uint32_t last = number; steps_next(&behind, &step) && is_chained(&step, last); last++) {
+        if (step.kind == STEP_COMMIT) {
+            bool undoes = steps_next(&behind, &step) && step.kind == STEP_ROLLBACK &&
+                          step.options < STEP_DESCRIBES &&
+                          is_after(step.condition, last + 1, negated, sizeof negated);
+            return undoes ? last - number : 0;
+        }
+        if (step.kind != STEP_READ && step.kind != STEP_WRITE && step.kind != STEP_CALL) {
+            break;
+        }
+    }
+    return 0;
+}
+
+static int count_steps(struct cursor steps, uint32_t *ret_count, struct error *e)
+{
+    for (*ret_count = 0; cursor_left(&steps) > 0; ++*ret_count) {
+        uint8_t kind = cursor_u8(&steps);
+
+        cursor_u8(&steps);
+        cursor_blob(&steps);
+        if (kind >= STEP_KINDS || !command_check_statement(&steps)) {
+            return error_set(e, Q_CORRUPT, "the steps of a request do not follow their format");
+        }
+        if (*ret_count == STEPS_MAX) {
+            return error_set(e, Q_TOO_BIG, "a request has more than %d statements, the limit", STEPS_MAX);
+        }
+    }
+    return 0;
+}
+
+int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct error *e)
+{
+    struct steps_summary summary = {.count = 0};
+    struct step step;
+    int rc = count_steps(steps, &summary.count, e);
+
+    for (uint32_t i = 0; rc == 0 && steps_next(&steps, &step); i++) {
+        bool begins = step.kind == STEP_BEGIN || step.kind == STEP_BEGIN_READONLY;
+
+        summary.opens =
+            summary.opens || step.kind == STEP_SAVEPOINT || (begins && steps_batch(steps, i) == 0);
+        summary.commits = summary.commits || step.kind == STEP_COMMIT || step.kind == STEP_RELEASE;
+    }
+    if (rc == 0) {
+        *ret_summary = summary;
+    }
+    return rc;
+}
+
+/* The stack is the bits of a number, so that no condition can overflow it. */
+bool condition_holds_for(struct cursor condition, const uint8_t *ends, uint32_t count, bool autocommit)
+{
+    uint64_t stack = 1;
+
+    while (cursor_left(&condition) > 0) {
+        uint8_t op = cursor_u8(&condition);
+        uint32_t step = op == CONDITION_DONE || op == CONDITION_FAILED ? cursor_u32(&condition) : count;
+        uint8_t end = step < count ? ends[step] : OUTCOME_SKIPPED;
+
+        switch (op) {
+        case CONDITION_DONE: stack = stack << 1 | (end == OUTCOME_DONE); break;
+        case CONDITION_FAILED: stack = stack << 1 | (end == OUTCOME_FAILED); break;
+        case CONDITION_AUTOCOMMIT: stack = stack << 1 | autocommit; break;
+        case CONDITION_NOT: stack ^= 1; break;
+        case CONDITION_AND: stack = (stack >> 1) & (stack | ~UINT64_C(1)); break;
+        case CONDITION_OR: stack = (stack >> 1) | (stack & 1); break;
+        default: stack = stack << 1 | 1;
+        }
+    }
+    return (stack & 1) != 0;
+}

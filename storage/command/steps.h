@@ -1,0 +1,83 @@
+/* steps: one request of a stream: statements that run one after the other, each if its condition holds.
+ * Steps are numbered from 0.
+ *
+ * Format, little-endian; for each step, until the end of the bytes:
+ *     u8  kind            enum step_kind (step_words.h)
+ *     u8  options         enum step_options
+ *     blob condition      empty: always. Else operations in postfix order: u8 enum condition_op, and behind
+ *                         CONDITION_DONE and CONDITION_FAILED u32 step
+ *     a statement         its SQL and parameters, as in a command (command.h) */
+#ifndef QUORATE_STORAGE_COMMAND_STEPS_H
+#define QUORATE_STORAGE_COMMAND_STEPS_H
+
+#include "storage/command/step_words.h"
+
+enum {
+    STEPS_MAX = 100000,
+    CONDITION_DEPTH_MAX = 64, /* values on the stack of a condition */
+};
+
+enum step_options {
+    STEP_DROPS_ROWS = 1, /* its outcome has the columns, but no rows */
+    STEP_DESCRIBES = 2,  /* it is only compiled: its outcome has its columns and parameters */
+};
+
+enum condition_op {
+    CONDITION_TRUE,
+    CONDITION_DONE,       /* that step ran and succeeded */
+    CONDITION_FAILED,     /* that step ran and failed */
+    CONDITION_AUTOCOMMIT, /* no transaction is open, nor FAILED */
+    CONDITION_NOT,        /* of the last value */
+    CONDITION_AND,        /* of the last two */
+    CONDITION_OR,
+};
+
+/* ---- Making them. Failures are the sticky ones of the buffers. Any thread. ---- */
+
+struct steps {
+    struct buf bytes;
+    uint32_t count;
+};
+
+/* STEP counts only for CONDITION_DONE and CONDITION_FAILED. */
+void condition_put(struct buf *condition, enum condition_op op, uint32_t step);
+
+/* Adds one statement; its PARAMETERS follow, with command_put_parameter() into BYTES. */
+void steps_add(struct steps *steps, unsigned options, struct cursor condition, struct cursor sql,
+               uint32_t parameters);
+/* Adds a step for each statement of SQL, which runs if the one before it succeeded. */
+void steps_add_script(struct steps *steps, unsigned options, struct cursor sql);
+/* Adds a step that rolls a transaction back if there is one. */
+void steps_add_close(struct steps *steps);
+
+/* ---- Reading them ---- */
+
+struct step {
+    enum step_kind kind;
+    unsigned options;
+    struct cursor condition;
+    struct cursor bytes; /* of STATEMENT, as a command has them */
+    struct command_sql statement;
+};
+
+struct steps_summary {
+    uint32_t count;
+    bool opens;   /* a step may begin a transaction that is no batch */
+    bool commits; /* a step may commit one */
+};
+
+/* Errors: Q_CORRUPT; Q_TOO_BIG more than STEPS_MAX. */
+int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct error *e);
+/* The next one of what steps_check() accepted; false at the end. */
+bool steps_next(struct cursor *steps, struct step *ret_step);
+
+/* A batch is a whole transaction that needs no turn, because no client decides anything in it: BEGIN,
+ * statements and COMMIT, each only if the one before it succeeded, and a ROLLBACK if the COMMIT did not.
+ * Returns how many statements the batch has whose BEGIN is step NUMBER, which BEHIND follows; 0: it is none.
+ */
+uint32_t steps_batch(struct cursor behind, uint32_t number);
+
+/* ENDS: the enum outcome_end of the COUNT steps so far. */
+bool condition_holds_for(struct cursor condition, const uint8_t *ends, uint32_t count, bool autocommit);
+
+#endif

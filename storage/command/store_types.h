@@ -1,0 +1,131 @@
+/* store_types: what a store is told, and what it tells of itself, its entries and trials; its writer and its
+ * readers share these. */
+#ifndef QUORATE_STORAGE_COMMAND_STORE_TYPES_H
+#define QUORATE_STORAGE_COMMAND_STORE_TYPES_H
+
+#include <stdatomic.h>
+
+#include "storage/command/batch.h"
+#include "storage/command/command.h"
+#include "storage/command/touched.h"
+
+enum { KEYED_HASH_BYTES = 32 };
+
+/* Of N bytes, with a key that the database does not have. False: no memory. Any thread. */
+typedef bool (*keyed_hash)(void *ctx, const void *p, size_t n, uint8_t ret_hash[KEYED_HASH_BYTES]);
+
+/* 22 s of a 2.x GHz core for a recursion, measured; an UPDATE of ten million rows takes a fifth of it. */
+#define STORE_INSTRUCTIONS_DEFAULT UINT64_C(1000000000)
+#define STORE_INSTRUCTIONS_MIN     UINT64_C(100000)
+
+/* Bytes of the result of a write that calls a procedure: what a call took or drew must reach its client, also
+ * through another node. */
+enum { STORE_CALL_RESULT_MAX = 23 * 1024 * 1024 };
+
+/* What decides results (result_max, foreign_keys, instructions_max) must be the same on every member. Strings
+ * are copied. */
+struct store_config {
+    const char *path;    /* of the database file; NULL: in memory only, for tests */
+    const char *vfs;     /* name of a registered SQLite VFS to build on; NULL for SQLite's default */
+    unsigned readers;    /* reader connections, 1 to STORE_READERS_MAX */
+    uint64_t result_max; /* bytes of one result, from STORE_RESULT_MIN; a larger one becomes a Q_TOO_BIG error
+                            result */
+    bool foreign_keys;   /* enforce them (rqlite's -fk) */
+    uint64_t instructions_max; /* of one command (budget.h), from STORE_INSTRUCTIONS_MIN; 0 for the default */
+    bool doubted; /* the database was found bad before: read all of it, and open it only if it is sound */
+    bool first_release; /* refuse entries of any but BATCH_RULES_0, as the first release does: for tests of
+                           upgrades */
+    bool adopt_sqlite;  /* record this SQLite where another is recorded, instead of Q_MISMATCH: an upgrade */
+    uint64_t (*elapsed_ns)(void *ctx); /* a monotonic clock, any thread, for timings and for the timeouts of
+                                          readers; NULL: all timings are 0 and nothing times out */
+    void *ctx;
+    keyed_hash hash; /* of pseudonym(); any thread; NULL: it fails */
+    void *hash_ctx;
+    void (*say)(void *ctx, const char *line); /* for the operator, `event key=value ...`, while the store is
+                                                 being opened, and from any thread of slow statements
+                                                 (slow.h); NULL: nobody hears */
+    void *say_ctx;
+};
+
+/* By the clock of CONFIG; 0: it has none. */
+static inline uint64_t store_now_ns(const struct store_config *config)
+{
+    return config->elapsed_ns != NULL ? config->elapsed_ns(config->ctx) : 0;
+}
+
+/* What the parts of a store tell each other, from any thread. */
+struct store_shared {
+    atomic_bool gives_up;             /* store_give_up() */
+    atomic_bool ends;                 /* store_end_reads() */
+    atomic_bool saves_room;           /* store_save_room() */
+    atomic_bool audits;               /* whether the audit is on */
+    _Atomic uint64_t wal_bytes;       /* of the WAL, as of the last commit or checkpoint */
+    _Atomic uint64_t members_version; /* grows with each new writer and each change of quorate_members */
+    _Atomic uint64_t schema_version;  /* another one with each new writer and each change of the schema */
+    _Atomic uint64_t changes;         /* another number after each commit, before anybody is told of it */
+    struct touched touched;           /* the tables that each entry changes */
+};
+
+/* Index of the last applied entry, its term, and the digest after it; 0 before the first. A read may return
+ * an index that is not here yet; a checkpoint does not. */
+struct store_position {
+    uint64_t index, term, time_ms;
+    uint8_t rules; /* in force (batch.h) */
+    uint8_t digest[DIGEST_BYTES];
+};
+/* An entry to be applied: the arguments of store_apply() and its outcome. */
+struct store_entry {
+    uint64_t index, term;
+    const void *p;
+    size_t n;
+    size_t results, results_len; /* in the buffer that all share */
+    struct store_position after;
+};
+/* What a scan of the whole content found. */
+enum { STORE_CHECK_NAMES_MAX = 256 };
+struct store_check {
+    uint64_t index; /* of the snapshot that was read */
+    bool ok;
+    uint8_t digest[DIGEST_BYTES];          /* of what was found there */
+    char differing[STORE_CHECK_NAMES_MAX]; /* not OK: the tables, with ", " between them; cut short */
+    struct recount_command recount;        /* not OK: counts them anew */
+};
+/* The last time that an entry replaced kept sums by what a scan of the rows gives: COMMAND_RECOUNT, or the
+ * first entry of newer rules. */
+struct store_recount {
+    uint64_t index;                     /* of that entry; 0: none since the store was opened */
+    bool asked;                         /* by COMMAND_RECOUNT */
+    bool wrong;                         /* the kept digest was not that of the content */
+    char tables[STORE_CHECK_NAMES_MAX]; /* of which; as in struct store_check */
+};
+
+/* What a write may take when the leader tries it, before it is in the log, and what became of that. */
+struct trial_limits {
+    uint64_t time_ms;        /* what the write takes for the time, Unix ms */
+    uint64_t elapsed_ns;     /* how long it may run */
+    uint64_t memory;         /* bytes that SQLite may need besides what it has */
+    uint64_t bytes;          /* to the WAL and to temporary files */
+    bool always;             /* run it also if it is bounded */
+    bool exact;              /* count also what would only be written at the commit */
+    bool saves;              /* run it with BATCH_SAVES, if the rules know that */
+    struct buf *results;     /* gets what the command answers; NULL: nobody asks */
+    const atomic_bool *ends; /* stops it at any time; kept until the return */
+};
+
+enum trial_end {
+    TRIAL_BOUNDED, /* it surely takes little (bounded.h) and was not run */
+    TRIAL_PASSED,  /* it ran, with whatever result, and is taken back */
+    TRIAL_REFUSED, /* it passed a limit, which WHY names: it must not go into the log */
+};
+
+struct trial {
+    enum trial_end end;
+    struct error why; /* Q_SQL: the statement is to blame; else this node, or a client that has left */
+    uint64_t instructions, bytes, elapsed_ns;
+    size_t result, result_len; /* PASSED: in the results */
+    bool too_long;             /* REFUSED: it ran for as long as it might */
+    bool rolls_back; /* it ended the whole transaction, as ON CONFLICT ROLLBACK does: in an entry with others
+                        it would make them run again */
+};
+
+#endif

@@ -1,0 +1,76 @@
+#include "storage/command/stream.h"
+
+enum { STREAM_VERSION = 1 };
+
+void stream_put(struct buf *b, const struct stream *stream)
+{
+    buf_put_u8(b, STREAM_VERSION);
+    buf_put_bytes(b, stream->id, sizeof stream->id);
+    buf_put_u64(b, stream->request);
+    buf_put_u8(b, (uint8_t)stream->phase);
+    buf_put_u8(b, (uint8_t)stream->failure);
+    buf_put_u64(b, stream->term);
+    buf_put_u64(b, stream->transaction);
+    command_put_stream(b, &stream->settings);
+}
+
+bool stream_get(struct cursor *c, struct stream *ret_stream)
+{
+    uint8_t version = cursor_u8(c);
+    const uint8_t *id = cursor_bytes(c, STREAM_ID_BYTES);
+    struct stream stream = {.request = cursor_u64(c)};
+    uint8_t phase = cursor_u8(c), failure = cursor_u8(c);
+
+    stream.term = cursor_u64(c);
+    stream.transaction = cursor_u64(c);
+    stream.settings = command_get_stream(c);
+    if (c->bad || version != STREAM_VERSION || phase >= STREAM_PHASES || failure >= STREAM_FAILURES ||
+        stream.settings.flags >= STREAM_DESCRIBES) {
+        return false;
+    }
+    memcpy(stream.id, id, sizeof stream.id);
+    stream.phase = (enum stream_phase)phase;
+    stream.failure = (enum stream_failure)failure;
+    *ret_stream = stream;
+    return true;
+}
+
+void stream_fail(struct stream *stream, enum stream_failure failure)
+{
+    stream->phase = STREAM_FAILED;
+    stream->failure = failure;
+}
+
+void stream_skip_request(struct stream *stream)
+{
+    stream->request++;
+    if (stream->phase == STREAM_OPEN) {
+        stream_fail(stream, STREAM_LOST);
+    }
+}
+
+const char *stream_failure_text(enum stream_failure failure)
+{
+#define ROLLED_BACK "the transaction was rolled back because "
+    static const char *const texts[STREAM_FAILURES] = {
+        [STREAM_LOST] =
+            ROLLED_BACK "the leader no longer has it, or a request of it had no answer: run it again",
+        [STREAM_OTHER_LEADER] = ROLLED_BACK "the leader has changed: run it again",
+        [STREAM_TURN_OVER] = ROLLED_BACK
+        "other writes waited, and its turn was over (option transaction-turn): keep transactions short",
+        [STREAM_TIME_OVER] = ROLLED_BACK "it was open for too long (option transaction-timeout)",
+        [STREAM_TOO_LARGE] = ROLLED_BACK "its statements have too many bytes (option transaction-bytes), or "
+                                         "are more than 100000: commit more often",
+        [STREAM_TOO_MUCH_MEMORY] =
+            ROLLED_BACK "it needs too much memory (option write-memory-max): commit more often",
+        [STREAM_TOO_MANY_INSTRUCTIONS] = ROLLED_BACK
+        "its writes take too many instructions of SQLite (option sql-instructions): commit more often",
+        [STREAM_NO_ROOM] = ROLLED_BACK "its temporary files need more room than the leader's disk has "
+                                       "(options space-min-bytes and write-disk-max)",
+        [STREAM_CHANGED] =
+            ROLLED_BACK "tables have changed since it read them, and its snapshot is gone: run it again",
+    };
+#undef ROLLED_BACK
+
+    return texts[failure];
+}

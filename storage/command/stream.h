@@ -1,0 +1,62 @@
+/* stream: what SQLite would remember of a client's connection: its settings, its counters, and whether a
+ * transaction is open. The client keeps it and sends it with each request, so a stream works at every node
+ * and never expires. Only an open transaction has a part at the leader.
+ *
+ *     AUTOCOMMIT -- BEGIN, SAVEPOINT --> OPEN -- COMMIT, ROLLBACK, OR ROLLBACK --> AUTOCOMMIT
+ *                                         `-- the server ends it --> FAILED -- ROLLBACK, COMMIT --^
+ *
+ * FAILED refuses every statement. Without it the rest of a transaction would run as single statements.
+ *
+ * Format, version 1, little-endian:
+ *     u8  version, 16 bytes id, u64 request, u8 phase, u8 failure, u64 term, u64 transaction,
+ *     the settings (command.h) */
+#ifndef QUORATE_STORAGE_COMMAND_STREAM_H
+#define QUORATE_STORAGE_COMMAND_STREAM_H
+
+#include "storage/command/command.h"
+
+enum { STREAM_ID_BYTES = 16 };
+
+#define STREAM_NEEDS_RELEASE                                                                                 \
+    "streams and open transactions need all members of the cluster to run this release: nothing was done"
+
+enum stream_phase { STREAM_AUTOCOMMIT, STREAM_OPEN, STREAM_FAILED, STREAM_PHASES };
+
+/* Why the server ended a transaction. */
+enum stream_failure {
+    STREAM_LOST,         /* its state is gone, or a request of it had no answer */
+    STREAM_OTHER_LEADER, /* the node that had it leads no longer */
+    STREAM_TURN_OVER,
+    STREAM_TIME_OVER,
+    STREAM_TOO_LARGE,
+    STREAM_TOO_MUCH_MEMORY,
+    STREAM_TOO_MANY_INSTRUCTIONS,
+    STREAM_NO_ROOM,
+    STREAM_CHANGED, /* tables of clients have changed since its snapshot */
+    STREAM_FAILURES
+};
+
+/* A new stream is zeros but for its ID, which is random. */
+struct stream {
+    uint8_t id[STREAM_ID_BYTES];
+    uint64_t request; /* how many were answered. Equal requests with the same number are done once */
+    enum stream_phase phase;
+    enum stream_failure failure; /* FAILED */
+    uint64_t term;               /* OPEN: in which the leader began the transaction */
+    uint64_t transaction;        /* OPEN: its number at that leader */
+    struct command_stream settings;
+};
+
+void stream_put(struct buf *b, const struct stream *stream);
+/* False: the bytes do not follow the format. */
+bool stream_get(struct cursor *c, struct stream *ret_stream);
+
+void stream_fail(struct stream *stream, enum stream_failure failure);
+/* For a client that goes on after a request without an answer, and does not repeat it: the stream gets the
+ * next number, and its open transaction is FAILED. */
+void stream_skip_request(struct stream *stream);
+
+/* The cause and its cure, for a message. Static. */
+const char *stream_failure_text(enum stream_failure failure);
+
+#endif

@@ -1,0 +1,64 @@
+#include "storage/command/syntax.h"
+
+#include <sqlite3.h>
+#include <stdbool.h>
+#include <string.h>
+
+#include "base/object.h"
+#include "storage/command/command.h"
+#include "storage/command/token.h"
+
+/* Some PRAGMAs act when they are compiled. */
+static int deny_pragmas(UNUSED void *ctx, int action, UNUSED const char *a, UNUSED const char *b,
+                        UNUSED const char *c, UNUSED const char *d)
+{
+    return action == SQLITE_PRAGMA ? SQLITE_DENY : SQLITE_OK;
+}
+
+/* Other errors are about what is in the database, and there is nothing in this one. */
+static bool is_about_grammar(const char *why)
+{
+    static const char *const words[] = {"syntax error", "incomplete input", "unrecognized token"};
+
+    for (unsigned i = 0; i < sizeof words / sizeof words[0]; i++) {
+        if (strstr(why, words[i]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int check_statement(sqlite3 *db, const struct token_statement *s, struct error *e)
+{
+    sqlite3_stmt *statement = NULL;
+    int rc = sqlite3_prepare_v2(db, s->from, (int)(s->to - s->from), &statement, NULL);
+
+    sqlite3_finalize(statement);
+    if (rc == SQLITE_NOMEM) {
+        return error_set(e, Q_NOMEM, "out of memory");
+    }
+    return rc == SQLITE_ERROR && is_about_grammar(sqlite3_errmsg(db))
+               ? error_set(e, Q_SQL, "%s", sqlite3_errmsg(db))
+               : 0;
+}
+
+int syntax_check(const char *sql, size_t n, struct error *e)
+{
+    struct cursor text = cursor_of(sql, n);
+    const char *at = sql, *end = sql + n;
+    struct token_statement statement;
+    sqlite3 *db = NULL;
+    int rv = command_check_text(&text, e);
+
+    if (rv == 0 && sqlite3_open(":memory:", &db) != SQLITE_OK) {
+        rv = error_set(e, Q_NOMEM, "out of memory");
+    }
+    if (rv == 0) {
+        sqlite3_set_authorizer(db, deny_pragmas, NULL);
+    }
+    while (rv == 0 && token_next_statement(&at, end, &statement)) {
+        rv = check_statement(db, &statement, e);
+    }
+    sqlite3_close(db);
+    return rv;
+}

@@ -1,0 +1,55 @@
+#include "storage/command/touched.h"
+
+#include <stdatomic.h>
+#include <string.h>
+#include <xxhash.h>
+
+enum { SCHEMA_SLOT = 0 };
+
+static uint16_t slot_of(const char *name)
+{
+    return (uint16_t)(1 + XXH3_64bits(name, strlen(name)) % (TOUCHED_SLOTS - 1));
+}
+
+void touched_init_tables(struct touched_tables *t)
+{
+    *t = (struct touched_tables){.count = 1, .slot = {SCHEMA_SLOT}};
+}
+
+void touched_add_table(struct touched_tables *t, const char *name)
+{
+    uint16_t slot = slot_of(name);
+
+    for (unsigned i = 0; i < t->count; i++) {
+        if (t->slot[i] == slot) {
+            return;
+        }
+    }
+    if (t->count == TOUCHED_TABLES_MAX) {
+        t->any = true;
+    } else {
+        t->slot[t->count++] = slot;
+    }
+}
+
+void touched_set(struct touched *t, const char *name, uint64_t index)
+{
+    atomic_store(&t->index[name != NULL ? slot_of(name) : SCHEMA_SLOT], index);
+}
+
+void touched_set_all(struct touched *t, uint64_t index)
+{
+    for (unsigned i = 0; i < TOUCHED_SLOTS; i++) {
+        atomic_store(&t->index[i], index);
+    }
+}
+
+bool touched_since(const struct touched *t, const struct touched_tables *tables, uint64_t index)
+{
+    bool touched = tables->any;
+
+    for (unsigned i = 0; i < tables->count && !touched; i++) {
+        touched = atomic_load(&t->index[tables->slot[i]]) > index;
+    }
+    return touched;
+}

@@ -1,0 +1,35 @@
+/* touched: which tables a command reads, and when an entry last changed one of them, so that a read that
+ * waits is run again only then. It errs on one side: a table may seem changed that is not.
+ *
+ * Tables are known by a slot, a part of the hash of their name; several may share one. The schema has a slot,
+ * too, which every command reads. */
+#ifndef QUORATE_STORAGE_COMMAND_TOUCHED_H
+#define QUORATE_STORAGE_COMMAND_TOUCHED_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { TOUCHED_SLOTS = 1024, TOUCHED_TABLES_MAX = 30 };
+
+/* The tables that a command reads. */
+struct touched_tables {
+    bool any; /* or nobody can say: all */
+    uint16_t count, slot[TOUCHED_TABLES_MAX];
+};
+
+/* The index of the last entry that changed a table, for each slot. */
+struct touched {
+    _Atomic uint64_t index[TOUCHED_SLOTS];
+};
+
+void touched_init_tables(struct touched_tables *t);
+void touched_add_table(struct touched_tables *t, const char *name);
+
+/* Entry INDEX has changed this table; NULL: the schema. Before anybody is told that INDEX is applied. */
+void touched_set(struct touched *t, const char *name, uint64_t index);
+/* The content is another one. */
+void touched_set_all(struct touched *t, uint64_t index);
+/* Whether an entry behind INDEX may have changed one of TABLES. Any thread. */
+bool touched_since(const struct touched *t, const struct touched_tables *tables, uint64_t index);
+
+#endif

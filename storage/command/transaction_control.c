@@ -1,0 +1,237 @@
+#include "storage/command/transaction_control.h"
+
+#include <string.h>
+
+#include "storage/command/command.h"
+
+enum { FLAGS_AT = 2 }; /* command.h: behind version and op */
+
+/* The statements of a command, whatever string they are in. */
+struct walk {
+    uint8_t *data; /* of the command */
+    struct cursor next;
+    uint32_t left; /* strings */
+    const char *at, *end;
+};
+
+enum control transaction_control_of(const struct token_statement *s)
+{
+    const struct token *word = s->word;
+    unsigned at = 1;
+
+    if (token_is_one_of(&word[0], "savepoint release")) {
+        return CONTROL_SAVEPOINT;
+    }
+    bool begin = token_is(&word[0], "begin"), rollback = token_is(&word[0], "rollback");
+    if (!begin && !rollback && !token_is_one_of(&word[0], "commit end")) {
+        return CONTROL_NONE;
+    }
+    at += begin && token_is_one_of(&word[at], "deferred immediate exclusive");
+    bool named = token_is(&word[at], "transaction");
+    at += named;
+    if (rollback && token_is(&word[at], "to")) {
+        return CONTROL_SAVEPOINT;
+    }
+    at += named && at < s->words; /* SQLite allows a name, and ignores it */
+    return at != s->words ? CONTROL_NONE
+           : begin        ? CONTROL_BEGIN
+           : rollback     ? CONTROL_ROLLBACK
+                          : CONTROL_COMMIT;
+}
+
+static struct walk walk_all(struct buf *command, const struct command *c)
+{
+    return (struct walk){.data = command->data, .next = c->statement, .left = c->statements};
+}
+
+static struct walk walk_one(struct buf *command, const struct cursor *text)
+{
+    return (struct walk){.data = command->data, .at = (const char *)text->p, .end = (const char *)text->end};
+}
+
+static bool walk_next(struct walk *w, struct token_statement *ret_statement)
+{
+    while (w->at == NULL || !token_next_statement(&w->at, w->end, ret_statement)) {
+        if (w->left == 0) {
+            return false;
+        }
+        struct cursor text = command_statement(&w->next).sql;
+        w->left--;
+        w->at = (const char *)text.p;
+        w->end = (const char *)text.end;
+    }
+    return true;
+}
+
+/* Line ends stay, so that SQLite's words about the rest stay true. */
+static void blank(char *from, const char *to)
+{
+    for (; from < to; from++) {
+        *from = *from == '\n' ? '\n' : ' ';
+    }
+}
+
+static void leave_out(const struct walk *w, const struct token_statement *s)
+{
+    blank((char *)w->data + ((const uint8_t *)s->from - w->data), s->to);
+}
+
+/* Most requests hold no such statement: it is the first one, or a semicolon stands before it. */
+static bool may_hold_control(const struct cursor *text)
+{
+    const char *at = (const char *)text->p, *end = (const char *)text->end;
+    struct token first;
+
+    if (!token_next(&at, end, &first)) {
+        return false;
+    }
+    if (token_is_one_of(&first, "begin commit end rollback savepoint release")) {
+        return true;
+    }
+    const char *semicolon = memchr(text->p, ';', cursor_left(text));
+    return semicolon != NULL && ++semicolon < end && token_next(&semicolon, end, &first);
+}
+
+/* Leaves out BEGIN and COMMIT in what is all or nothing in any case, if they are pairs and nothing else is
+ * there. */
+static void leave_out_pairs(struct walk w)
+{
+    struct walk again = w;
+    struct token_statement s;
+    bool open = false;
+
+    while (walk_next(&w, &s)) {
+        enum control control = transaction_control_of(&s);
+
+        if (control != CONTROL_NONE && control != (open ? CONTROL_COMMIT : CONTROL_BEGIN)) {
+            return;
+        }
+        open = open != (control != CONTROL_NONE);
+    }
+    while (!open && walk_next(&again, &s)) {
+        if (transaction_control_of(&s) != CONTROL_NONE) {
+            leave_out(&again, &s);
+        }
+    }
+}
+
+static int refuse(const struct token *word, struct error *e)
+{
+    return error_set(e, Q_SQL,
+                     "%.*s is not allowed here, and nothing was done: a transaction cannot stay open between "
+                     "these requests. "
+                     "Send all its statements in one request, with ?transaction, or with BEGIN first and "
+                     "COMMIT last; or open it with "
+                     "a client of /v3/pipeline (docs/use/clients.md), or at the prompt of quorate sql",
+                     (int)word->n, word->p);
+}
+
+/* What is left is one BEGIN and one COMMIT or ROLLBACK around all of the request, or is refused. */
+static int settle(struct buf *command, const struct command *c, struct error *e)
+{
+    bool together = (c->flags & COMMAND_TRANSACTION) != 0, outside = false;
+    struct walk w = walk_all(command, c);
+    struct token_statement s, begin = {.words = 0}, end = {.words = 0};
+
+    while (walk_next(&w, &s)) {
+        enum control control = transaction_control_of(&s);
+
+        if (control == CONTROL_NONE) {
+            outside = outside || ((begin.words == 0 || end.words > 0) && !token_is(&s.word[0], "pragma"));
+            if (end.words > 0 && transaction_control_of(&end) == CONTROL_ROLLBACK) {
+                return refuse(&end.word[0], e);
+            }
+        } else if (control == CONTROL_BEGIN && begin.words == 0 && end.words == 0) {
+            begin = s;
+        } else if ((control == CONTROL_ROLLBACK || (control == CONTROL_COMMIT && begin.words > 0)) &&
+                   end.words == 0 && (begin.words > 0 || together)) {
+            end = s;
+        } else {
+            return refuse(&s.word[0], e);
+        }
+    }
+    if (begin.words == 0 && end.words == 0) {
+        return 0;
+    }
+    if (end.words == 0 || (outside && !together)) {
+        return refuse(begin.words > 0 ? &begin.word[0] : &end.word[0], e);
+    }
+    if (begin.words > 0) {
+        leave_out(&w, &begin);
+    }
+    if (transaction_control_of(&end) == CONTROL_COMMIT || c->op == COMMAND_SQL_QUERY) {
+        leave_out(&w, &end);
+    }
+    put_le16(command->data + FLAGS_AT, (uint16_t)(c->flags | COMMAND_TRANSACTION));
+    return 0;
+}
+
+int transaction_control_settle(struct buf *command, struct error *e)
+{
+    struct command c;
+
+    if (command->failed != Q_OK || command_decode(command->data, command->len, &c, NULL) != 0 ||
+        !command_is_sql(c.op)) {
+        return 0;
+    }
+    struct cursor next = c.statement;
+    bool any = false;
+    for (uint32_t i = 0; i < c.statements; i++) {
+        struct cursor text = command_statement(&next).sql;
+
+        if (may_hold_control(&text)) {
+            leave_out_pairs(walk_one(command, &text));
+            any = true;
+        }
+    }
+    if (any && (c.flags & COMMAND_TRANSACTION) != 0) {
+        leave_out_pairs(walk_all(command, &c));
+    }
+    return any ? settle(command, &c, e) : 0;
+}
+
+/* ---- scripts ---- */
+
+static bool is_foreign_keys(const struct token_statement *s)
+{
+    return token_is(&s->word[0], "pragma") && token_is(&s->word[1], "foreign_keys");
+}
+
+/* Any other value is left to the store, which knows better. */
+static bool is_on(const struct token_statement *s)
+{
+    return token_is_one_of(&s->word[3], "on yes true 1");
+}
+
+/* Returns the OFF that nothing follows, if there is one. */
+static struct token_statement clean(char *sql, size_t n, bool turns_off, bool *was_off)
+{
+    const char *at = sql, *end = sql + n;
+    struct token_statement s, off = {.words = 0};
+
+    while (token_next_statement(&at, end, &s)) {
+        if (token_is_one_of(&s.word[0], "begin commit end") ||
+            (is_foreign_keys(&s) && (!turns_off || (is_on(&s) && !*was_off)))) {
+            blank(sql + (s.from - sql), s.to);
+        } else {
+            off = is_foreign_keys(&s) && !is_on(&s) ? s : (struct token_statement){.words = 0};
+            *was_off = *was_off || off.words > 0;
+        }
+    }
+    return off;
+}
+
+void script_clean(char *sql, size_t n, bool turns_off)
+{
+    bool was_off = false;
+    struct token_statement off = clean(sql, n, turns_off, &was_off);
+
+    if (off.words > 0) {
+        blank(sql + (off.from - sql), off.to);
+    }
+}
+
+void script_clean_piece(char *sql, size_t n, bool *was_off)
+{
+    clean(sql, n, true, was_off);
+}

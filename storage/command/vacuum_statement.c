@@ -1,0 +1,58 @@
+#include "storage/command/vacuum_statement.h"
+
+#include "storage/command/rights.h"
+#include "storage/command/token.h"
+
+bool vacuum_statement_is(struct cursor sql)
+{
+    const char *at = (const char *)sql.p, *end = (const char *)sql.end;
+    struct token_statement first, second;
+
+    return token_first_is(at, end, "vacuum") && token_next_statement(&at, end, &first) &&
+           (first.words == 1 || (first.words == 2 && token_begins(&first.word[1], "main"))) &&
+           !token_next_statement(&at, end, &second);
+}
+
+/* Whether VACUUM is one of several statements, which may be done in pieces: they are no transaction, have no
+ * idempotency key, and no PRAGMA, which counts until the end of its request, is cut off from what follows it.
+ */
+static bool stands_among(const struct command *command)
+{
+    struct cursor next = command->statement;
+    bool found = false, sets = false, cut = false;
+
+    /* This runs on the event loop, and there are up to hundreds of thousands. */
+    for (uint32_t i = 0; i < command->statements && !found; i++) {
+        found = vacuum_statement_is(command_statement(&next).sql);
+    }
+    next = command->statement;
+    for (uint32_t i = 0; i < command->statements && found; i++) {
+        struct cursor sql = command_statement(&next).sql;
+        const char *from = (const char *)sql.p, *end = (const char *)sql.end;
+        bool vacuum = vacuum_statement_is(sql);
+
+        if (token_first_is(from, end, "begin commit end rollback savepoint release") || (cut && !vacuum)) {
+            return false;
+        }
+        sets = sets || token_first_is(from, end, "pragma");
+        cut = cut || (sets && vacuum);
+    }
+    return found && (command->flags & (COMMAND_TRANSACTION | COMMAND_KEYED)) == 0;
+}
+
+static bool may_write(const struct command *command)
+{
+    return (command->flags & COMMAND_RIGHTS) == 0 ||
+           (command->rights.bits & (RIGHT_ALL | RIGHT_EXECUTE)) != 0;
+}
+
+bool vacuum_statement_works(const struct command *command)
+{
+    struct cursor only = command->statement;
+
+    if ((command->op != COMMAND_SQL_EXECUTE && command->op != COMMAND_SQL_REQUEST) || !may_write(command)) {
+        return false;
+    }
+    return command->statements == 1 ? vacuum_statement_is(command_statement(&only).sql)
+                                    : stands_among(command);
+}

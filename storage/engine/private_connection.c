@@ -1,0 +1,196 @@
+#include "storage/engine/private_connection.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "storage/command/result.h"
+#include "storage/functions/call_functions.h"
+#include "storage/functions/functions.h"
+#include "storage/integrity/state.h"
+#include "storage/sqlite/foreign_keys.h"
+#include "storage/sqlite/private_vfs.h"
+#include "storage/sqlite/statement.h"
+
+/* The pin needs no schema, which would take long to read while the writer is stopped. */
+static int open_pin(struct private_connection *c, struct error *e)
+{
+    if (private_vfs_new(c->place->vfs, &c->vfs, e) ||
+        connection_open_file(c->place->name, c->place->vfs, SQLITE_OPEN_READONLY, c->place->name, &c->pin,
+                             e)) {
+        return (int)e->code;
+    }
+    connection_keep_wal(c->pin);
+    return statement_new(c->pin, "PRAGMA schema_version", &c->pinned, e);
+}
+
+int private_connection_new(const struct store_config *config, const struct connection_place *place,
+                           struct private_connection **ret_connection, struct error *e)
+{
+    struct private_connection *c = calloc(1, sizeof *c);
+
+    if (c == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for a transaction");
+    }
+    list_init(&c->link);
+    c->config = config;
+    c->place = place;
+    if (!place->in_memory && open_pin(c, e)) {
+        private_connection_free(c);
+        return (int)e->code;
+    }
+    *ret_connection = c;
+    return 0;
+}
+
+void private_connection_free(struct private_connection *c)
+{
+    if (c == NULL) {
+        return;
+    }
+    if (c->transaction.depth > 0) {
+        transaction_abandon(&c->transaction, NULL);
+    }
+    sqlite3_finalize(c->read_index);
+    sqlite3_finalize(c->read_base);
+    procedures_close(&c->procedures);
+    transaction_close(&c->transaction);
+    digest_free(c->digest);
+    determinism_detach(c->determinism);
+    int rc = sqlite3_close(c->db);
+    assert(rc == SQLITE_OK);
+    determinism_free(c->determinism);
+    private_vfs_free(c->vfs);
+    sqlite3_finalize(c->pinned);
+    sqlite3_close(c->pin);
+    free(c);
+}
+
+int private_connection_pin(struct private_connection *c, uint64_t index, struct error *e)
+{
+    int rc = 0;
+
+    c->index = index;
+    if (c->pin != NULL && statement_next(c->pinned, "taking a snapshot", &rc, e)) { /* it stays at its row */
+        rc = private_vfs_copy(c->vfs, c->pin, e);
+    }
+    return rc;
+}
+
+/* The counter of next_id() moves on with the queues, so the COMMIT would draw other numbers than the client
+ * saw.
+ */
+static int replace_functions(const struct private_connection *c, struct error *e)
+{
+    static const struct sql_function next_id = {"next_id", 0, function_refuse,
+                                                "next_id() does not work in an open transaction", 0};
+    const struct store_config *config = c->config;
+
+    return function_list_add(c->db, &next_id, 1, SQLITE_UTF8 | SQLITE_INNOCUOUS, e) ||
+                   (config->hash != NULL &&
+                    call_functions_add_pseudonym(c->db, config->hash, config->hash_ctx, e))
+               ? (int)e->code
+               : 0;
+}
+
+static int open_connection(struct private_connection *c, struct error *e)
+{
+    struct connection_place place = *c->place;
+
+    if (determinism_new(c->vfs != NULL ? private_vfs_name(c->vfs) : place.vfs, &c->determinism, e)) {
+        return (int)e->code;
+    }
+    place.vfs = determinism_vfs(c->determinism);
+    if (connection_open(&place, CONNECTION_PRIVATE, &c->db, e) ||
+        statement_once(
+            c->db, c->config->foreign_keys ? "PRAGMA foreign_keys = ON" : "PRAGMA foreign_keys = OFF", e) ||
+        determinism_attach(c->determinism, c->db, e) ||
+        determinism_set_rules(c->determinism, BATCH_RULES_MAX, e) || replace_functions(c, e) ||
+        digest_new_blind(c->db, &c->digest, e) ||
+        transaction_init(&c->transaction, c->db, c->digest, NULL, e) ||
+        budget_attach(&c->budget, c->db, UINT64_MAX, e) ||
+        statement_new(c->db, STATE_INDEX_SQL, &c->read_index, e) ||
+        statement_new(c->db, STATE_BASE_SQL, &c->read_base, e)) {
+        return (int)e->code;
+    }
+    procedures_init(&c->procedures, c->db);
+    c->reads = (struct sql){
+        .db = c->db,
+        .authorizer = determinism_authorizer(c->determinism),
+        .determinism = c->determinism,
+        .config = c->config,
+        .procedures = &c->procedures,
+    };
+    c->writes = c->reads;
+    c->writes.transaction = &c->transaction;
+    c->writes.digest = c->digest;
+    c->writes.budget = &c->budget;
+    c->writes.rules = BATCH_RULES_MAX;
+    c->writes.stays_open = true;
+    stream_settings_init(&c->writes.settings, c->db, c->config->foreign_keys);
+    return 0;
+}
+
+/* The first read also makes SQLite notice a new schema, which a PRAGMA would not. */
+int private_connection_begin(struct private_connection *c, struct error *e)
+{
+    int64_t index = 0, base = 0;
+
+    if ((c->db == NULL && open_connection(c, e)) || determinism_refresh(c->determinism, 0, e) ||
+        statement_integer(c->read_index, &index, e) || statement_integer(c->read_base, &base, e)) {
+        return (int)e->code;
+    }
+    if ((uint64_t)index != c->index) {
+        return error_set(
+            e, Q_MISMATCH,
+            "open transactions do not work with SQLite %s: its index of the WAL has another format",
+            sqlite3_libversion());
+    }
+    c->base = (uint64_t)base;
+    return digest_follow(c->digest, e) ? (int)e->code : transaction_begin(&c->transaction, e);
+}
+
+int private_connection_end(struct private_connection *c, struct error *e)
+{
+    private_connection_watch(c, NULL, NULL);
+    int rc = transaction_abandon(&c->transaction, e);
+
+    stream_settings_rolled_back(&c->writes.settings);
+    if (c->pinned != NULL) {
+        statement_end(c->pinned);
+    }
+    return rc;
+}
+
+void private_connection_watch(struct private_connection *c, bool (*ends)(void *ctx), void *ctx)
+{
+    authorizer_watch(c->writes.authorizer, ends, ctx);
+    budget_watch(&c->budget, c->db, ends, ctx);
+}
+
+int private_connection_run(struct private_connection *c, const struct command *command,
+                           const struct command_record *record, const uint8_t seed[COMMAND_SEED_BYTES],
+                           struct buf *result, struct error *e)
+{
+    struct authorizer *authorizer = c->writes.authorizer;
+    bool reads = command->op == COMMAND_SQL_QUERY;
+
+    determinism_begin(c->determinism, record->time_ms, seed, record->number);
+    authorizer_as_reader(authorizer, reads);
+    int rc = sql_run(reads ? &c->reads : &c->writes, command, 0, result, e);
+    authorizer_as_reader(authorizer, false);
+    authorizer_trust(authorizer, true);
+    return rc == 0 ? result_finish(result, e) : rc;
+}
+
+uint64_t private_connection_memory(const struct private_connection *c)
+{
+    int bytes = 0, highest;
+
+    sqlite3_db_status(c->db, SQLITE_DBSTATUS_CACHE_USED, &bytes, &highest, 0);
+    return (uint32_t)bytes;
+}
+
+bool private_connection_has_violations(const struct private_connection *c)
+{
+    return foreign_keys_are_unresolved(c->db);
+}

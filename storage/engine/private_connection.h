@@ -1,0 +1,64 @@
+/* private_connection: a connection on which a client's statements run as they would on the writer, and are
+ * always taken back. It sees one snapshot (private_vfs.h), which its pin holds.
+ *
+ *     new ── pin ── begin ── statements, savepoints ── end ── pin ── ...
+ *
+ * A database in memory has no WAL: there it is an ordinary connection, and nothing else may run from pin to
+ * end. After an error, which is always this node's, only free is left.
+ *
+ * Threads: one at a time. */
+#ifndef QUORATE_STORAGE_ENGINE_PRIVATE_CONNECTION_H
+#define QUORATE_STORAGE_ENGINE_PRIVATE_CONNECTION_H
+
+#include "base/list.h"
+#include "storage/execute/sql.h"
+#include "storage/sqlite/connection.h"
+
+struct private_connection {
+    /* For others to use. */
+    struct list link;
+    struct transaction transaction;
+    struct budget budget;
+    uint64_t index, base; /* of the snapshot (state.h) */
+
+    /* Private. */
+    const struct store_config *config;
+    const struct connection_place *place;
+    struct private_vfs *vfs; /* NULL in memory, as are the next two */
+    sqlite3 *pin;
+    sqlite3_stmt *pinned;
+    struct determinism *determinism;
+    sqlite3 *db;
+    sqlite3_stmt *read_index, *read_base;
+    struct digest *digest;
+    struct procedures procedures;
+    struct sql writes, reads;
+};
+
+/* CONFIG and PLACE are kept. */
+int private_connection_new(const struct store_config *config, const struct connection_place *place,
+                           struct private_connection **ret_connection, struct error *e);
+/* At any point. NULL is fine. */
+void private_connection_free(struct private_connection *c);
+
+/* Takes a snapshot, of the applied INDEX. The writer is stopped during the call, which takes microseconds. */
+int private_connection_pin(struct private_connection *c, uint64_t index, struct error *e);
+/* Errors: also Q_MISMATCH: with this SQLite it does not see what its pin sees. */
+int private_connection_begin(struct private_connection *c, struct error *e);
+/* Takes everything back, and gives up the snapshot. */
+int private_connection_end(struct private_connection *c, struct error *e);
+
+/* ENDS stops the statements when it says so. NULL: no longer. */
+void private_connection_watch(struct private_connection *c, bool (*ends)(void *ctx), void *ctx);
+/* As sql_run(), with the time and the random values of RECORD and SEED. A COMMAND_SQL_QUERY may use all that
+ * a reader may. */
+int private_connection_run(struct private_connection *c, const struct command *command,
+                           const struct command_record *record, const uint8_t seed[COMMAND_SEED_BYTES],
+                           struct buf *result, struct error *e);
+
+/* Bytes of the pages that it has read or changed. */
+uint64_t private_connection_memory(const struct private_connection *c);
+/* Whether deferred foreign keys would fail a COMMIT. */
+bool private_connection_has_violations(const struct private_connection *c);
+
+#endif

@@ -1,0 +1,311 @@
+#include "storage/engine/stream_run.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "storage/command/token.h"
+#include "storage/sql/stream_settings.h"
+#include "storage/sqlite/sql_error.h"
+
+enum { SPARE_SHARE = 16 }; /* of the outcomes' bytes stay free of rows, so that errors have room */
+
+void stream_run_init(struct stream_run *run, const struct stream *stream, struct cursor steps,
+                     const struct rights *rights, bool enforces, size_t max)
+{
+    *run = (struct stream_run){.stream = *stream, .rights = rights, .enforces = enforces, .left = steps};
+    buf_init(&run->ends, STEPS_MAX);
+    buf_init(&run->outcomes, max);
+}
+
+void stream_run_close(struct stream_run *run)
+{
+    buf_close(&run->ends);
+    buf_close(&run->outcomes);
+}
+
+int stream_run_check(const struct stream_run *run, struct error *e)
+{
+    int rc = buf_check(&run->ends, "the answer", e);
+
+    return rc == 0 ? buf_check(&run->outcomes, "the answer", e) : rc;
+}
+
+bool stream_run_may_write(const struct stream_run *run)
+{
+    return (run->stream.settings.flags & STREAM_QUERY_ONLY) == 0 &&
+           (run->rights == NULL || rights_have(run->rights, RIGHT_EXECUTE));
+}
+
+struct command_stream stream_run_settings(const struct stream_run *run, const struct step *step)
+{
+    struct command_stream settings = run->stream.settings;
+
+    settings.flags |= (step->options & STEP_DESCRIBES) != 0 ? STREAM_DESCRIBES : 0;
+    return settings;
+}
+
+size_t stream_run_room(const struct stream_run *run)
+{
+    size_t max = run->outcomes.max - run->outcomes.max / SPARE_SHARE;
+
+    return run->outcomes.len < max ? max - run->outcomes.len : 0;
+}
+
+/* ---- ending a step ---- */
+
+void stream_run_put(struct stream_run *run, const struct outcome *outcome)
+{
+    struct step step;
+
+    if (steps_next(&run->left, &step)) {
+        run->number++;
+        buf_put_u8(&run->ends, (uint8_t)outcome->end);
+        outcome_put(&run->outcomes, outcome);
+    }
+}
+
+static void end_step(struct stream_run *run, struct outcome outcome)
+{
+    outcome.autocommit = run->stream.phase == STREAM_AUTOCOMMIT;
+    outcome.last_rowid = run->stream.settings.counters.last_rowid;
+    stream_run_put(run, &outcome);
+}
+
+void stream_run_succeed(struct stream_run *run)
+{
+    end_step(run, (struct outcome){.end = OUTCOME_DONE});
+}
+
+void stream_run_fail(struct stream_run *run, int code, const char *format, ...)
+{
+    char text[ERROR_TEXT_MAX];
+    va_list values;
+
+    va_start(values, format);
+    vsnprintf(text, sizeof text, format, values);
+    va_end(values);
+    end_step(run, (struct outcome){
+                      .end = OUTCOME_FAILED, .code = (uint32_t)code, .text = cursor_of(text, strlen(text))});
+}
+
+void stream_run_refuse(struct stream_run *run, const struct error *why)
+{
+    stream_run_fail(run, sql_error_code(why->code), "%s", why->text);
+}
+
+/* ITEMS is given. */
+static void succeed_with(struct stream_run *run, struct buf *items)
+{
+    run->outcomes.failed = items->failed != Q_OK ? items->failed : run->outcomes.failed;
+    end_step(run, (struct outcome){.end = OUTCOME_DONE, .items = cursor_of(items->data, items->len)});
+    buf_close(items);
+}
+
+bool stream_result_next(struct cursor *body, struct stream_result *ret_result)
+{
+    struct outcome outcome = {.end = OUTCOME_DONE, .items = cursor_of(body->p, 0)};
+    struct result_sql item;
+
+    while (result_next_item(body, &item)) {
+        result_skip_rows(body, &item);
+        if (item.item == RESULT_ROWS) {
+            outcome.items.end = body->p;
+        } else if (item.item == RESULT_STATEMENT_ERROR) {
+            outcome.end = OUTCOME_FAILED;
+            outcome.text = item.text;
+        } else if (item.item == RESULT_STATUS) {
+            outcome.code = item.status.code;
+            outcome.writes = item.status.writes;
+            outcome.elapsed_ns = item.elapsed_ns;
+            outcome.rows_affected = item.status.rows_affected;
+            *ret_result = (struct stream_result){outcome, item.status};
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The ROWS item that ITEMS hold, without its rows. */
+static void keep_columns(struct cursor items, struct buf *columns)
+{
+    const uint8_t *from = items.p;
+    struct result_sql item;
+
+    if (result_next_item(&items, &item)) {
+        buf_put_bytes(columns, from, (size_t)(items.p - from));
+        buf_put_u8(columns, 0);
+    }
+}
+
+void stream_run_take(struct stream_run *run, const struct stream_result *result)
+{
+    struct outcome outcome = result->outcome;
+    struct buf columns = {.max = SIZE_MAX};
+    struct cursor left = run->left;
+    struct step step = {.options = 0};
+
+    steps_next(&left, &step);
+    if (step.options == STEP_DROPS_ROWS) {
+        keep_columns(outcome.items, &columns);
+        outcome.items = cursor_of(columns.data, columns.failed == Q_OK ? columns.len : 0);
+    }
+    if (outcome.end == OUTCOME_DONE) {
+        run->stream.settings.counters = result->status.counters;
+    }
+    if (run->stream.phase == STREAM_AUTOCOMMIT) {
+        stream_run_end_transaction(run);
+    }
+    if (!outcome.writes && cursor_left(&outcome.items) > stream_run_room(run)) {
+        stream_run_fail(run, SQLITE_TOOBIG, "the answer is larger than %zu bytes: read less in one request",
+                        run->outcomes.max);
+    } else {
+        end_step(run, outcome);
+    }
+    buf_close(&columns);
+}
+
+void stream_run_end_transaction(struct stream_run *run)
+{
+    run->stream.phase = STREAM_AUTOCOMMIT;
+    run->stream.failure = STREAM_LOST;
+    run->stream.term = run->stream.transaction = 0;
+    run->stream.settings.flags &= (uint8_t)~STREAM_DEFER_FOREIGN_KEYS;
+}
+
+/* ---- steps that need no database ---- */
+
+static void put_column(struct buf *items, const char *name)
+{
+    buf_put_blob(items, name, strlen(name));
+    buf_put_blob(items, "", 0);
+}
+
+/* It has no columns that are known before it runs. */
+static void describe(struct stream_run *run, const struct step *step)
+{
+    const struct cursor *sql = &step->statement.sql;
+    size_t parameters =
+        step->kind == STEP_CALL ? token_parameters((const char *)sql->p, cursor_left(sql)) : 0;
+    struct buf items = {.max = SIZE_MAX};
+
+    parameters = parameters < COMMAND_PARAMETERS_MAX ? parameters : COMMAND_PARAMETERS_MAX;
+    result_put_rows(&items, 0);
+    buf_put_u8(&items, 0);
+    result_put_rows(&items, (uint32_t)parameters);
+    for (size_t i = 0; i < parameters; i++) {
+        put_column(&items, "");
+    }
+    buf_put_u8(&items, 0);
+    succeed_with(run, &items);
+}
+
+static void read_setting(struct stream_run *run, const struct step_setting *setting)
+{
+    unsigned flags = run->stream.settings.flags;
+    bool on = setting->flag == STREAM_FOREIGN_KEYS_ON ? stream_settings_enforce(flags, run->enforces)
+                                                      : (flags & setting->flag) != 0;
+    struct buf items = {.max = SIZE_MAX};
+
+    result_put_rows(&items, 1);
+    put_column(&items, setting->name);
+    buf_put_u8(&items, 1);
+    value_put(&items, &(struct value){.type = VALUE_INTEGER, .integer = on});
+    buf_put_u8(&items, 0);
+    succeed_with(run, &items);
+}
+
+/* As in SQLite, foreign_keys does not change inside a transaction. */
+static void change_setting(struct stream_run *run, const struct step_setting *setting)
+{
+    uint8_t *flags = &run->stream.settings.flags;
+
+    if (setting->flag != STREAM_FOREIGN_KEYS_ON) {
+        *flags = (uint8_t)(setting->on ? *flags | setting->flag : *flags & ~setting->flag);
+    } else if (run->stream.phase == STREAM_AUTOCOMMIT) {
+        *flags &= (uint8_t) ~(STREAM_FOREIGN_KEYS_ON | STREAM_FOREIGN_KEYS_OFF);
+        *flags |= setting->on ? STREAM_FOREIGN_KEYS_ON : STREAM_FOREIGN_KEYS_OFF;
+    }
+    stream_run_succeed(run);
+}
+
+/* ROLLBACK ends it, and so does COMMIT, which fails. */
+static void run_failed(struct stream_run *run, const struct step *step)
+{
+    const char *why = stream_failure_text(run->stream.failure);
+    bool describes = (step->options & STEP_DESCRIBES) != 0;
+
+    if (!describes && (step->kind == STEP_ROLLBACK || step->kind == STEP_COMMIT)) {
+        stream_run_end_transaction(run);
+    }
+    if (!describes && step->kind == STEP_ROLLBACK) {
+        stream_run_succeed(run);
+    } else {
+        stream_run_fail(run, SQLITE_ABORT, "%s", why);
+    }
+}
+
+/* With SQLite's words. False: there is nothing wrong with it. */
+static bool refuse_control(struct stream_run *run, const struct step *step)
+{
+    bool open = run->stream.phase == STREAM_OPEN;
+
+    if (open && (step->kind == STEP_BEGIN || step->kind == STEP_BEGIN_READONLY)) {
+        stream_run_fail(run, SQLITE_ERROR, "cannot start a transaction within a transaction");
+    } else if (open && step->kind == STEP_CALL) {
+        stream_run_fail(
+            run, SQLITE_ERROR,
+            "CALL does not work in an open transaction: call the procedure after COMMIT, or send it "
+            "with the other statements in one batch");
+    } else if (!open && (step->kind == STEP_COMMIT || step->kind == STEP_ROLLBACK)) {
+        stream_run_fail(run, SQLITE_ERROR, "cannot %s - no transaction is active",
+                        step->kind == STEP_COMMIT ? "commit" : "rollback");
+    } else if (!open && (step->kind == STEP_RELEASE || step->kind == STEP_ROLLBACK_TO)) {
+        stream_run_lack_savepoint(run, step);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+void stream_run_lack_savepoint(struct stream_run *run, const struct step *step)
+{
+    struct cursor name = step_savepoint_of(step->statement.sql).name;
+
+    stream_run_fail(run, SQLITE_ERROR, "no such savepoint: %.*s", (int)cursor_left(&name),
+                    (const char *)name.p);
+}
+
+/* False: it needs the database. */
+static bool run_here(struct stream_run *run, const struct step *step)
+{
+    bool autocommit = run->stream.phase == STREAM_AUTOCOMMIT;
+    struct step_setting setting;
+
+    if (!condition_holds_for(step->condition, run->ends.data, run->number, autocommit)) {
+        end_step(run, (struct outcome){.end = OUTCOME_SKIPPED});
+    } else if (run->stream.phase == STREAM_FAILED) {
+        run_failed(run, step);
+    } else if (step->kind == STEP_SEVERAL) {
+        stream_run_fail(run, SQLITE_MISUSE,
+                        "the SQL has more than one statement: send one at a time, or all as a script");
+    } else if ((step->options & STEP_DESCRIBES) != 0 && step->kind >= STEP_CALL) {
+        describe(run, step);
+    } else if (step->kind == STEP_SETTING && step_setting_of(step->statement.sql, &setting)) {
+        (setting.sets ? change_setting : read_setting)(run, &setting);
+    } else if (step->kind == STEP_SETTING || step->kind == STEP_NOTHING) {
+        stream_run_succeed(run);
+    } else {
+        return refuse_control(run, step);
+    }
+    return true;
+}
+
+bool stream_run_next(struct stream_run *run, struct step *ret_step)
+{
+    for (struct cursor left = run->left; stream_run_check(run, NULL) == 0 && steps_next(&left, ret_step);) {
+        if (!run_here(run, ret_step)) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,361 @@
+#include "storage/execute/bounded.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+#include "storage/command/token.h"
+#include "storage/sql/expansion.h"
+#include "storage/sqlite/statement.h"
+#include "storage/stores/procedures.h"
+#include "storage/stores/stores.h"
+
+enum {
+    CURSORS_MAX = 64,
+    LOOPS_MAX = 4, /* of one program, one behind the other; each can have twice the rows of the one before */
+    GROWING_MAX = 8,  /* functions and || of one statement whose value is longer than what they are given */
+    SHAPED_MAX = 4096 /* bytes of a text whose values are left out: reading it takes time on the loop */
+};
+
+/* Without a loop, each runs once, and none takes longer than it takes to copy its values. */
+static const char *const once[] = {
+    /* the program */
+    "Init", "Transaction", "Halt", "HaltIfNull", "Goto", "Return", "BeginSubrtn", "InitCoroutine",
+    "EndCoroutine", "Yield", "Once", "Param", "Program", "Noop", "Explain", "Trace", "ReadCookie",
+    /* values */
+    "Integer", "Int64", "Real", "String8", "String", "Null", "SoftNull", "Blob", "Variable", "Move", "Copy",
+    "SCopy", "IntCopy", "Affinity", "Cast", "MustBeInt", "RealAffinity", "TypeCheck", "IsType", "CollSeq",
+    "Function", "PureFunc", "Concat", "MemMax", "AddImm", "Add", "Subtract", "Multiply", "Divide",
+    "Remainder", "BitAnd", "BitOr", "ShiftLeft", "ShiftRight", "BitNot", "Not", "IsTrue", "And", "Or",
+    /* comparisons */
+    "Eq", "Ne", "Lt", "Le", "Gt", "Ge", "ElseEq", "Compare", "Permutation", "Jump", "If", "IfNot", "IsNull",
+    "NotNull", "ZeroOrNull", "IfNullRow",
+    /* tables and indexes */
+    "OpenRead", "OpenWrite", "ReopenIdx", "OpenEphemeral", "OpenPseudo", "Close", "Column", "MakeRecord",
+    "ResultRow", "NewRowid", "Rowid", "IdxRowid", "NotExists", "SeekRowid", "SeekGE", "SeekGT", "SeekLE",
+    "SeekLT", "IdxGT", "IdxGE", "IdxLT", "IdxLE", "Found", "NotFound", "NoConflict", "IfNoHope", "SeekHit",
+    "DeferredSeek", "FinishSeek", "NullRow", "Rewind", "Next", "Insert", "Delete", "IdxInsert", "IdxDelete",
+    "ResetCount", "FkCheck", "FkCounter", "FkIfZero"};
+
+/* What they give is no longer than what they are given, and as quickly. */
+static const char *const plain[] = {
+    /* of time */
+    "date", "time", "datetime", "julianday", "strftime", "unixepoch", "current_timestamp", "current_date",
+    "current_time",
+    /* of values */
+    "abs", "round", "sign", "lower", "upper", "length", "typeof", "coalesce", "ifnull", "nullif", "iif",
+    "min", "max", "random", "substr", "ltrim", "rtrim", "trim", "unicode",
+    /* of JSON */
+    "json_extract", "json_type", "json_valid", "->", "->>", "json",
+    /* of Django */
+    "django_date_extract", "django_date_trunc", "django_datetime_cast_date", "django_datetime_cast_time",
+    "django_datetime_extract", "django_datetime_trunc", "django_format_dtdelta", "django_time_diff",
+    "django_time_extract", "django_time_trunc", "django_timestamp_diff", "bitxor", "cot", "rand", "reverse",
+    /* of the connection */
+    "changes", "last_insert_rowid", "total_changes"};
+
+/* Longer, but not by much. */
+static const char *const growing[] = {
+    "json_set",   "json_insert", "json_replace", "json_remove", "json_patch",
+    "json_array", "json_object", "hex",          "quote",
+};
+
+#define IN(name, n, list) (is_one_of(name, n, list, sizeof(list) / sizeof(list)[0]))
+
+static bool is_one_of(const char *name, size_t n, const char *const *list, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (strncasecmp(name, list[i], n) == 0 && list[i][n] == '\0') {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* One program that is read: the statement's, or that of a trigger. */
+struct reading {
+    int sequence; /* AUTOINCREMENT looks for its table there */
+    sqlite3_stmt *explain;
+    int behind;            /* where the setup begins, to which Init jumps */
+    int root[CURSORS_MAX]; /* of the table that a cursor is on; 0: rows of the statement's own */
+    int loops, loop_end;   /* the last loop's */
+    int growing;           /* of the whole statement */
+    int *yields;           /* addresses, up to N_YIELDS */
+    int n_yields;
+    size_t yields_cap;
+};
+
+static int number(const struct reading *r, int column)
+{
+    return sqlite3_column_int(r->explain, column);
+}
+
+static bool is_yield(const struct reading *r, int at)
+{
+    int from = 0, to = r->n_yields;
+
+    while (from < to) {
+        int middle = (from + to) / 2;
+        if (r->yields[middle] < at) {
+            from = middle + 1;
+        } else {
+            to = middle;
+        }
+    }
+    return from < r->n_yields && r->yields[from] == at;
+}
+
+static void note_cursor(struct reading *r, int root)
+{
+    int cursor = number(r, 2);
+
+    if (cursor >= 0 && cursor < CURSORS_MAX) {
+        r->root[cursor] = root;
+    }
+}
+
+int bounded_sequence(sqlite3 *db)
+{
+    int64_t root = 0;
+
+    statement_ask(db, "SELECT rootpage FROM sqlite_schema WHERE name = 'sqlite_sequence'", NULL, &root, NULL);
+    return (int)root;
+}
+
+/* A loop from TO to AT. One inside of another would multiply them. */
+static bool take_loop(struct reading *r, int to, int at)
+{
+    if (to <= r->loop_end || ++r->loops > LOOPS_MAX) {
+        return false;
+    }
+    r->loop_end = at;
+    return true;
+}
+
+static bool judge_jump(struct reading *r, int at, const char *name)
+{
+    int cursor = number(r, 2), to = number(r, 3);
+
+    if (strcmp(name, "Next") == 0) {
+        return cursor >= 0 && cursor < CURSORS_MAX &&
+               (r->root[cursor] == 0 || r->root[cursor] == r->sequence) && take_loop(r, to, at);
+    }
+    /* Backwards only from the setup to the beginning, or for the next row of VALUES. */
+    return to > at || (to == 1 && at >= r->behind) || (is_yield(r, to) && take_loop(r, to, at));
+}
+
+static bool judge_function(struct reading *r)
+{
+    const char *text = (const char *)sqlite3_column_text(r->explain, 5);
+    size_t n = text != NULL ? strcspn(text, "(") : 0;
+
+    return IN(text, n, plain) || (IN(text, n, growing) && ++r->growing <= GROWING_MAX);
+}
+
+static void begin_program(struct reading *r)
+{
+    memset(r->root, 0, sizeof r->root);
+    r->behind = number(r, 3) > 1 ? number(r, 3) : INT_MAX;
+    r->loops = r->n_yields = 0;
+    r->loop_end = -1;
+}
+
+static bool judge(struct reading *r)
+{
+    int at = number(r, 0);
+    const char *name = (const char *)sqlite3_column_text(r->explain, 1);
+
+    if (name == NULL || !IN(name, strlen(name), once)) {
+        return false;
+    }
+    if (strcmp(name, "Init") == 0) {
+        begin_program(r);
+    } else if (strcmp(name, "OpenEphemeral") == 0 || strcmp(name, "OpenPseudo") == 0) {
+        note_cursor(r, 0);
+    } else if (strcmp(name, "OpenRead") == 0 || strcmp(name, "OpenWrite") == 0) {
+        note_cursor(r, number(r, 3));
+    } else if (strcmp(name, "Yield") == 0) {
+        if (!array_grow(&r->yields, (size_t)r->n_yields, &r->yields_cap, sizeof *r->yields)) {
+            return false;
+        }
+        r->yields[r->n_yields++] = at;
+    } else if (strcmp(name, "Next") == 0 || strcmp(name, "Goto") == 0) {
+        return judge_jump(r, at, name);
+    } else if (strcmp(name, "Concat") == 0) {
+        return ++r->growing <= GROWING_MAX;
+    } else if (strcmp(name, "Function") == 0 || strcmp(name, "PureFunc") == 0) {
+        return judge_function(r);
+    } else if (strcmp(name, "Halt") == 0 || strcmp(name, "HaltIfNull") == 0) {
+        return number(r, 2) == 0 || number(r, 3) != SQLITE_ROLLBACK;
+    }
+    return true;
+}
+
+/* TEXT begins with "EXPLAIN ". */
+static bool judge_text(sqlite3 *db, int sequence, const char *text)
+{
+    struct reading r = {.sequence = sequence};
+    bool bounded = expansion_check(db, text, text + strlen(text), true, NULL) == 0 &&
+                   sqlite3_prepare_v2(db, text, -1, &r.explain, NULL) == SQLITE_OK && r.explain != NULL;
+    int rc = SQLITE_ROW;
+
+    while (bounded && (rc = sqlite3_step(r.explain)) == SQLITE_ROW) {
+        bounded = judge(&r);
+    }
+    sqlite3_finalize(r.explain);
+    free(r.yields);
+    return bounded && rc == SQLITE_DONE;
+}
+
+static bool judge_string(sqlite3 *db, int sequence, struct cursor string);
+
+/* The SQL of a procedure that clients have made; the shape of a call is judged anew when one is changed. */
+static bool judge_body(sqlite3 *db, int sequence, const struct call_statement *call)
+{
+    sqlite3_stmt *body = NULL;
+    bool bounded = sqlite3_prepare_v2(db, "SELECT body FROM main." PROCEDURES_TABLE " WHERE name = ?", -1,
+                                      &body, NULL) == SQLITE_OK &&
+                   sqlite3_bind_text(body, 1, call->name, (int)call->name_len, SQLITE_STATIC) == SQLITE_OK &&
+                   sqlite3_step(body) == SQLITE_ROW && sqlite3_column_text(body, 0) != NULL;
+
+    if (bounded) {
+        const char *text = (const char *)sqlite3_column_text(body, 0);
+        bounded = judge_string(db, sequence, cursor_of(text, (size_t)sqlite3_column_bytes(body, 0)));
+    }
+    sqlite3_finalize(body);
+    return bounded;
+}
+
+static bool judge_call(sqlite3 *db, int sequence, const struct token_statement *s)
+{
+    struct stores_procedure one;
+    struct call_statement call;
+    char *text = NULL;
+
+    if (!call_statement_read(s, &call)) {
+        return false;
+    }
+    bool bounded = stores_find(call.name, call.name_len, &one)
+                       ? !stores_reads(&one) && !stores_adds_rule(call.name, call.name_len)
+                       : judge_body(db, sequence, &call);
+    if (bounded && call.arguments_len > 0) {
+        struct cursor names[PROCEDURES_PARAMETERS_MAX];
+        char *select = call_statement_select(&call, names);
+
+        bounded =
+            select != NULL && asprintf(&text, "EXPLAIN %s", select) > 0 && judge_text(db, sequence, text);
+        free(select);
+        free(text);
+    }
+    return bounded;
+}
+
+static bool judge_string(sqlite3 *db, int sequence, struct cursor string)
+{
+    const char *at = (const char *)string.p, *end = at + cursor_left(&string);
+    struct token_statement s;
+    bool bounded = true;
+
+    while (bounded && token_next_statement(&at, end, &s)) {
+        char *text = NULL;
+
+        if (call_statement_is(&s)) {
+            bounded = judge_call(db, sequence, &s);
+            continue;
+        }
+        bounded = s.to - s.from < INT_MAX / 2 &&
+                  asprintf(&text, "EXPLAIN %.*s", (int)(s.to - s.from), s.from) > 0 &&
+                  judge_text(db, sequence, text);
+        free(text);
+    }
+    return bounded;
+}
+
+static bool same(const struct cursor *a, const struct cursor *b)
+{
+    return cursor_left(a) == cursor_left(b) && memcmp(a->p, b->p, cursor_left(a)) == 0;
+}
+
+bool bounded_command(sqlite3 *db, const struct command *command, int sequence)
+{
+    struct cursor next = command->statement, before = cursor_of(NULL, 0);
+
+    for (uint32_t i = 0; i < command->statements; i++) {
+        struct cursor text = command_statement(&next).sql;
+
+        if ((i == 0 || !same(&text, &before)) && !judge_string(db, sequence, text)) {
+            return false;
+        }
+        before = text;
+    }
+    return true;
+}
+
+bool bounded_not_by_time(sqlite3_stmt *statement)
+{
+    char *text = NULL;
+    sqlite3_stmt *explain = NULL;
+    int rc = sqlite3_stmt_isexplain(statement) ? SQLITE_DONE : SQLITE_NOMEM;
+
+    if (rc != SQLITE_DONE && asprintf(&text, "EXPLAIN %s", sqlite3_sql(statement)) > 0) {
+        rc = sqlite3_prepare_v2(sqlite3_db_handle(statement), text, -1, &explain, NULL);
+        free(text);
+    }
+    while (explain != NULL && (rc = sqlite3_step(explain)) == SQLITE_ROW) {
+        const char *name = (const char *)sqlite3_column_text(explain, 1);
+
+        if (name == NULL || strcmp(name, "VFilter") == 0) {
+            break;
+        }
+    }
+    sqlite3_finalize(explain);
+    return rc != SQLITE_DONE;
+}
+
+/* WHERE 0 is compiled to nothing at all, and must not speak for WHERE 1. */
+static bool is_value(const struct token *t)
+{
+    return t->kind == TOKEN_QUOTED
+               ? *t->p == '\''
+               : t->kind == TOKEN_WORD && *t->p >= '0' && *t->p <= '9' && strspn(t->p, "0xXeE_") < t->n;
+}
+
+static uint64_t shape_of(struct cursor string, uint64_t seed)
+{
+    const char *at = (const char *)string.p, *end = at + cursor_left(&string);
+    char shape[2 * SHAPED_MAX];
+    size_t n = 0;
+    struct token t;
+
+    if (cursor_left(&string) > SHAPED_MAX) {
+        return XXH3_64bits_withSeed(string.p, cursor_left(&string), seed);
+    }
+    while (token_next(&at, end, &t)) {
+        if (is_value(&t)) {
+            shape[n++] = '?';
+        } else {
+            memcpy(shape + n, t.p, t.n);
+            n += t.n;
+        }
+        shape[n++] = ' ';
+    }
+    return XXH3_64bits_withSeed(shape, n, seed);
+}
+
+uint64_t bounded_shape(const struct command *command)
+{
+    struct cursor next = command->statement, before = cursor_of(NULL, 0);
+    uint64_t shape = command->op | (unsigned)command->stream.flags << 8;
+
+    for (uint32_t i = 0; i < command->statements; i++) {
+        struct cursor text = command_statement(&next).sql;
+
+        if (i == 0 || !same(&text, &before)) {
+            shape = shape_of(text, shape);
+        }
+        before = text;
+    }
+    return shape | 1;
+}

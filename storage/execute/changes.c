@@ -1,0 +1,532 @@
+#include "storage/execute/changes.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "storage/command/json.h"
+#include "storage/sql/sql_bind.h"
+#include "storage/sqlite/statement.h"
+#include "storage/stores/stores.h"
+
+#define FOLLOWED "log_changes"
+
+enum { KEYS_MAX = 64 * 1024 * 1024 }; /* bytes of the keys of one command */
+
+struct changes_table {
+    char *log;     /* changes.NAME */
+    char *name;    /* in it */
+    bool followed; /* false: no longer, or not any more once the command is over */
+    bool reset;    /* the command's record is a reset */
+    uint64_t made; /* digest_table_made() when the command began */
+    size_t notes;
+    /* Reads one row; for SCHEMA, the version of the schema that it was compiled for. */
+    sqlite3_stmt *row;
+    int64_t schema;
+    bool *is_key; /* of its columns, but for the first, which is the rowid */
+    bool has_key;
+    char *limits;               /* SQL that sets those of its log again; NULL: it has none */
+    int64_t last, bytes, added; /* what log_ends has of its log, and records of this command; -1: not read */
+};
+
+/* A row of TABLE[table] has changed. */
+struct changes_note {
+    unsigned table;
+    int64_t rowid;
+    size_t key, key_len; /* in KEYS: the key that it had; no bytes: there was no row */
+};
+
+static int out_of_memory(struct error *e)
+{
+    return error_set(e, Q_NOMEM, "out of memory for changes of rows");
+}
+
+/* ---- which tables are followed ---- */
+
+static void close_row(struct changes_table *t)
+{
+    sqlite3_finalize(t->row);
+    free(t->is_key);
+    t->row = NULL;
+    t->is_key = NULL;
+}
+
+static struct changes_table *find(const struct changes *c, const char *name)
+{
+    for (unsigned i = 0; i < c->tables; i++) {
+        if (strcmp(c->table[i].name, name) == 0) {
+            return &c->table[i];
+        }
+    }
+    return NULL;
+}
+
+static int add(struct changes *c, const char *name, struct changes_table **ret_table, struct error *e)
+{
+    struct changes_table *more = reallocarray(c->table, c->tables + 1, sizeof *more);
+    struct changes_table t = {.schema = -1};
+
+    c->table = more != NULL ? more : c->table;
+    if (more == NULL || asprintf(&t.log, "changes.%s", name) < 0) {
+        return out_of_memory(e);
+    }
+    t.name = t.log + strlen("changes.");
+    c->table[c->tables] = t;
+    *ret_table = &c->table[c->tables++];
+    return 0;
+}
+
+/* Tables that are no longer followed stay: notes may name them. NEW_ONES begin with a reset. */
+static int read_tables(struct changes *c, bool new_ones, struct error *e)
+{
+    uint64_t version = digest_table_version(c->digest, FOLLOWED);
+    sqlite3_stmt *rows;
+    int rc = 0;
+
+    for (unsigned i = 0; i < c->tables; i++) {
+        c->table[i].followed = false;
+    }
+    c->version = version;
+    if (version == 0) {
+        return 0;
+    }
+    if (statement_new(c->db, "SELECT name FROM main." FOLLOWED " ORDER BY name", &rows, e)) {
+        return (int)e->code;
+    }
+    while (statement_next(rows, "reading " FOLLOWED, &rc, e)) {
+        const char *name = (const char *)sqlite3_column_text(rows, 0);
+        struct changes_table *t = name != NULL ? find(c, name) : NULL;
+
+        if (t == NULL) {
+            rc = name != NULL ? add(c, name, &t, e) : out_of_memory(e);
+            if (rc != 0) {
+                break;
+            }
+            t->reset = new_ones;
+            t->made = digest_table_made(c->digest, name);
+        }
+        t->followed = true;
+    }
+    sqlite3_finalize(rows);
+    return rc;
+}
+
+static void drop_tables(struct changes *c)
+{
+    for (unsigned i = 0; i < c->tables; i++) {
+        close_row(&c->table[i]);
+        free(c->table[i].log);
+        free(c->table[i].limits);
+    }
+    free(c->table);
+    c->table = NULL;
+    c->tables = 0;
+    c->version = 0;
+    c->old = false;
+}
+
+/* ---- rows as JSON ---- */
+
+static int compile_row(struct changes *c, struct changes_table *t, struct error *e)
+{
+    int64_t schema = digest_schema_version(c->digest);
+    const char *rowid = digest_table_rowid(c->digest, t->name);
+
+    if (t->row != NULL && t->schema == schema) {
+        return 0;
+    }
+    close_row(t);
+    char *sql = rowid != NULL
+                    ? sqlite3_mprintf("SELECT %s, * FROM main.\"%w\" WHERE %s = ?", rowid, t->name, rowid)
+                    : NULL;
+    if (sql == NULL) {
+        return rowid == NULL
+                   ? error_set(e, Q_SQL, "the table %s has no rowids: it cannot be followed", t->name)
+                   : out_of_memory(e);
+    }
+    int rc = statement_new(c->db, sql, &t->row, e);
+    sqlite3_free(sql);
+    if (rc != 0) {
+        return rc;
+    }
+    int columns = sqlite3_column_count(t->row);
+    t->is_key = calloc((size_t)columns, sizeof *t->is_key);
+    if (t->is_key == NULL) {
+        return out_of_memory(e);
+    }
+    t->has_key = false;
+    for (int i = 1; i < columns; i++) {
+        int is_key = 0;
+
+        sqlite3_table_column_metadata(c->db, "main", t->name, sqlite3_column_name(t->row, i), NULL, NULL,
+                                      NULL, &is_key, NULL);
+        t->is_key[i] = is_key != 0;
+        t->has_key = t->has_key || is_key != 0;
+    }
+    t->schema = schema;
+    return 0;
+}
+
+/* False when SQLite had no memory for it. */
+static bool put_column(struct json *j, sqlite3_stmt *row, int i)
+{
+    struct value v;
+    bool fine = sql_bind_column(row, i, &v);
+
+    js_key(j, sqlite3_column_name(row, i));
+    switch (v.type) {
+    case VALUE_NULL: js_null(j); break;
+    case VALUE_INTEGER: js_integer(j, v.integer); break;
+    case VALUE_REAL: js_real(j, v.real); break;
+    case VALUE_TEXT: js_text(j, v.bytes.p, cursor_left(&v.bytes)); break;
+    case VALUE_BLOB: js_base64(j, v.bytes.p, cursor_left(&v.bytes)); break;
+    }
+    return fine;
+}
+
+/* The row that is read, or only its KEY. */
+static bool put_object(const struct changes_table *t, bool key, struct buf *out)
+{
+    struct json j;
+    bool fine = true;
+
+    js_init(&j, out, false);
+    js_begin_object(&j);
+    if (key && !t->has_key) {
+        js_key(&j, "rowid");
+        js_integer(&j, sqlite3_column_int64(t->row, 0));
+    }
+    for (int i = 1; fine && i < sqlite3_column_count(t->row); i++) {
+        fine = (key && !t->is_key[i]) || put_column(&j, t->row, i);
+    }
+    js_end_object(&j);
+    return fine;
+}
+
+/* The key of row ROWID, and, if ROW is not NULL, all of it. ret_found false: there is no such row. */
+static int read_row(struct changes *c, struct changes_table *t, int64_t rowid, struct buf *key,
+                    struct buf *row, bool *ret_found, struct error *e)
+{
+    if (compile_row(c, t, e)) {
+        return (int)e->code;
+    }
+    int rc = 0;
+    sqlite3_bind_int64(t->row, 1, rowid);
+    *ret_found = statement_next(t->row, "reading a row that changed", &rc, e);
+    if (*ret_found) {
+        rc = put_object(t, true, key) && (row == NULL || put_object(t, false, row)) ? 0 : out_of_memory(e);
+    }
+    statement_end(t->row);
+    return rc;
+}
+
+/* ---- what changes ---- */
+
+static int note(struct changes *c, struct changes_table *t, int64_t rowid, bool was_there, struct error *e)
+{
+    size_t at = c->keys.len;
+    bool found;
+
+    if (!array_grow(&c->note, c->count, &c->cap, sizeof *c->note)) {
+        return out_of_memory(e);
+    }
+    int rc = was_there ? read_row(c, t, rowid, &c->keys, NULL, &found, e) : 0;
+    rc = rc == 0 ? buf_check(&c->keys, "the keys of rows that change", e) : rc;
+    if (rc == Q_SQL || rc == Q_TOO_BIG) { /* the columns are changing under the statement; too many to keep */
+        c->keys.len = at;
+        c->keys.failed = Q_OK;
+        t->reset = true;
+        return 0;
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    c->note[c->count++] = (struct changes_note){
+        .table = (unsigned)(t - c->table), .rowid = rowid, .key = at, .key_len = c->keys.len - at};
+    return 0;
+}
+
+/* Before the change. */
+static void on_change(void *ctx, const char *name, int operation, int64_t before, int64_t after)
+{
+    struct changes *c = ctx;
+    struct changes_table *t = find(c, name);
+    bool inserts = operation == SQLITE_INSERT;
+    struct error e;
+
+    if (t == NULL || t->reset || c->failed.code != Q_OK) {
+        return;
+    }
+    if (++t->notes > CHANGES_ROWS_MAX) {
+        t->reset = true;
+        return;
+    }
+    if ((!inserts && note(c, t, before, true, &e)) ||
+        ((inserts || (operation == SQLITE_UPDATE && after != before)) && note(c, t, after, false, &e))) {
+        c->failed = e;
+    }
+}
+
+void changes_save(struct changes *c, unsigned depth)
+{
+    c->mark[depth] = c->count;
+}
+
+void changes_undo(struct changes *c, unsigned depth)
+{
+    c->count = c->count > c->mark[depth] ? c->mark[depth] : c->count;
+}
+
+/* ---- the log ---- */
+
+static int read_ends(struct changes *c, struct changes_table *t, struct error *e)
+{
+    int rc = 0;
+
+    t->last = t->bytes = t->added = 0;
+    if (c->end == NULL &&
+        statement_new(c->db, "SELECT last, bytes FROM main.log_ends WHERE log = ?", &c->end, e)) {
+        return (int)e->code;
+    }
+    sqlite3_bind_text(c->end, 1, t->log, -1, SQLITE_STATIC);
+    if (statement_next(c->end, "reading log_ends", &rc, e)) {
+        t->last = sqlite3_column_int64(c->end, 0);
+        t->bytes = sqlite3_column_int64(c->end, 1);
+    }
+    statement_end(c->end);
+    return rc;
+}
+
+static int append(struct changes *c, struct changes_table *t, const struct buf *record, struct error *e)
+{
+    static const char sql[] = "INSERT INTO main.log_records(log, position, at, bytes, key, body)"
+                              " VALUES(?, ?, now_ms(), ?, NULL, ?)";
+
+    if (buf_check(record, "a record of the change feed", e) ||
+        (c->append == NULL && statement_new(c->db, sql, &c->append, e))) {
+        return (int)e->code;
+    }
+    const struct cursor body = cursor_of(record->data, record->len);
+    t->bytes += (int64_t)record->len;
+    t->added++;
+    return statement_write(c->append, "writing the change feed", e, "siit", t->log, (int64_t)++t->last,
+                           (int64_t)record->len, &body);
+}
+
+static int save_ends(struct changes *c, const struct changes_table *t, struct error *e)
+{
+    static const char sql[] = "INSERT INTO main.log_ends(log, last, bytes) VALUES(?, ?, ?)"
+                              " ON CONFLICT DO UPDATE SET last = excluded.last, bytes = excluded.bytes";
+
+    return c->save == NULL && statement_new(c->db, sql, &c->save, e)
+               ? (int)e->code
+               : statement_write(c->save, "writing the change feed", e, "sii", t->log, t->last, t->bytes);
+}
+
+/* ---- records ---- */
+
+static int put_delete(struct changes *c, struct changes_table *t, const struct changes_note *n,
+                      struct buf *record, struct error *e)
+{
+    buf_clear(record);
+    buf_printf(record, "{\"op\":\"delete\",\"key\":%.*s}", (int)n->key_len,
+               (const char *)c->keys.data + n->key);
+    return append(c, t, record, e);
+}
+
+static int put_note(struct changes *c, const struct changes_note *n, struct buf *record, struct error *e)
+{
+    struct changes_table *t = &c->table[n->table];
+    const void *old = c->keys.data + n->key;
+    struct buf key = {.max = CHANGES_RECORD_MAX}, row = {.max = CHANGES_RECORD_MAX};
+    bool found = false;
+    int rc = read_row(c, t, n->rowid, &key, &row, &found, e);
+    rc = rc == 0 && key.failed != Q_OK ? buf_check(&key, "the key of a row in a table that is followed", e)
+                                       : rc;
+    bool same = found && key.len == n->key_len && memcmp(key.data, old, key.len) == 0;
+    if (rc == 0 && n->key_len > 0 && !same) {
+        rc = put_delete(c, t, n, record, e);
+    }
+    if (rc == 0 && found) {
+        buf_clear(record);
+        buf_printf(record, "{\"op\":\"put\",\"key\":%.*s,", (int)key.len, (const char *)key.data);
+        if (row.failed == Q_TOO_BIG) {
+            buf_printf(record, "\"large\":true}");
+        } else {
+            buf_printf(record, "\"row\":%.*s}", (int)row.len, (const char *)row.data);
+            rc = buf_check(&row, "a row that changed", e);
+        }
+        rc = rc == 0 ? append(c, t, record, e) : rc;
+    }
+    buf_close(&key);
+    buf_close(&row);
+    return rc;
+}
+
+static int write_records(struct changes *c, struct error *e)
+{
+    struct buf record = {.max = 3 * (size_t)CHANGES_RECORD_MAX};
+    int rc = 0;
+
+    for (unsigned i = 0; rc == 0 && i < c->tables; i++) {
+        struct changes_table *t = &c->table[i];
+
+        t->reset = t->reset || t->made != digest_table_made(c->digest, t->name);
+        t->added = -1; /* not read yet */
+        if (t->followed && t->reset) {
+            buf_clear(&record);
+            buf_printf(&record, "{\"op\":\"reset\"}");
+            rc = read_ends(c, t, e);
+            rc = rc == 0 ? append(c, t, &record, e) : rc;
+        }
+    }
+    for (size_t i = 0; rc == 0 && i < c->count; i++) {
+        struct changes_table *t = &c->table[c->note[i].table];
+
+        if (t->followed && !t->reset) {
+            rc = t->added < 0 ? read_ends(c, t, e) : 0;
+            rc = rc == 0 ? put_note(c, &c->note[i], &record, e) : rc;
+        }
+    }
+    for (unsigned i = 0; rc == 0 && i < c->tables; i++) {
+        rc = c->table[i].added > 0 ? save_ends(c, &c->table[i], e) : 0;
+    }
+    buf_close(&record);
+    return rc;
+}
+
+/* ---- commands ---- */
+
+void changes_init(struct changes *c, sqlite3 *db, struct digest *digest)
+{
+    *c = (struct changes){.db = db, .digest = digest};
+    buf_init(&c->keys, SIZE_MAX);
+}
+
+void changes_close(struct changes *c)
+{
+    drop_tables(c);
+    free(c->note);
+    buf_close(&c->keys);
+    sqlite3_finalize(c->append);
+    sqlite3_finalize(c->end);
+    sqlite3_finalize(c->save);
+    memset(c, 0, sizeof *c);
+}
+
+int changes_begin(struct changes *c, struct error *e)
+{
+    uint64_t version = digest_table_version(c->digest, FOLLOWED);
+
+    c->count = 0;
+    buf_clear(&c->keys);
+    c->failed.code = Q_OK;
+    if (version != c->version || c->old) {
+        drop_tables(c);
+        if (read_tables(c, false, e)) {
+            drop_tables(c);
+            return (int)e->code;
+        }
+    }
+    for (unsigned i = 0; i < c->tables; i++) {
+        c->table[i].made = digest_table_made(c->digest, c->table[i].name);
+        c->table[i].reset = false;
+        c->table[i].notes = 0;
+    }
+    digest_watch(c->digest, c->tables > 0 ? on_change : NULL, c);
+    return 0;
+}
+
+void changes_forget(struct changes *c)
+{
+    digest_watch(c->digest, NULL, NULL);
+}
+
+int changes_end(struct changes *c, struct error *e)
+{
+    changes_forget(c);
+    if (c->failed.code != Q_OK) {
+        return error_set(e, c->failed.code, "%s", c->failed.text);
+    }
+    if (digest_table_version(c->digest, FOLLOWED) != c->version) {
+        c->old = true;
+        if (read_tables(c, true, e)) {
+            return (int)e->code;
+        }
+    }
+    return c->tables > 0 ? write_records(c, e) : 0;
+}
+
+/* ---- another database ---- */
+
+static int read_limits(struct changes *c, struct changes_table *t, struct error *e)
+{
+    static const char sql[] =
+        "SELECT 'REPLACE INTO main.log_limits VALUES(' || quote(log) || ',' || quote(age) || ','"
+        " || quote(count) || ',' || quote(bytes) || ')' FROM main.log_limits WHERE log = ?";
+    sqlite3_stmt *row = NULL;
+    int rc = statement_with(c->db, sql, &row, e, "s", t->log);
+
+    free(t->limits);
+    t->limits = NULL;
+    if (statement_next(row, "reading log_limits", &rc, e)) {
+        t->limits = strdup((const char *)sqlite3_column_text(row, 0));
+        rc = t->limits != NULL ? 0 : out_of_memory(e);
+    }
+    sqlite3_finalize(row);
+    return rc;
+}
+
+int changes_keep(struct changes *c, struct error *e)
+{
+    int rc = changes_begin(c, e);
+
+    changes_forget(c);
+    for (unsigned i = 0; rc == 0 && i < c->tables; i++) {
+        rc = read_ends(c, &c->table[i], e);
+        rc = rc == 0 ? read_limits(c, &c->table[i], e) : rc;
+    }
+    return rc;
+}
+
+/* The log goes on behind all positions that it had here or there, without its records. */
+static int carry_over(struct changes *c, const struct changes_table *t, struct error *e)
+{
+    char *sql = sqlite3_mprintf(
+        "INSERT OR IGNORE INTO main." FOLLOWED " VALUES(%Q); DELETE FROM main.log_records WHERE log = %Q;"
+        "INSERT INTO main.log_ends(log, first, last, bytes) VALUES(%Q, %lld, %lld, 0)"
+        " ON CONFLICT DO UPDATE SET last = max(last, excluded.last), first = max(last, excluded.last) + 1,"
+        " bytes = 0; %s",
+        t->name, t->log, t->log, t->last + 1, t->last, t->limits != NULL ? t->limits : "");
+    int rc = sql != NULL ? statement_once(c->db, sql, e) : out_of_memory(e);
+
+    sqlite3_free(sql);
+    return rc;
+}
+
+int changes_carry_over(struct changes *c, struct error *e)
+{
+    struct stores_procedure enable;
+    int rc = 0;
+
+    if (c->tables == 0) {
+        return 0;
+    }
+    if (digest_table_made(c->digest, FOLLOWED) == 0 && stores_find("changes.enable", 14, &enable)) {
+        struct stores_text tables = stores_tables(&enable);
+        char *sql = strndup(tables.p, tables.n);
+
+        rc = sql != NULL ? statement_once(c->db, sql, e) : out_of_memory(e);
+        free(sql);
+    }
+    for (unsigned i = 0; rc == 0 && i < c->tables; i++) {
+        rc = carry_over(c, &c->table[i], e);
+    }
+    rc = rc == 0 ? digest_follow(c->digest, e) : rc;
+    rc = rc == 0 ? read_tables(c, true, e) : rc;
+    for (unsigned i = 0; i < c->tables; i++) {
+        c->table[i].reset = true;
+    }
+    c->old = true;
+    return rc == 0 ? write_records(c, e) : rc;
+}

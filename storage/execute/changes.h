@@ -1,0 +1,65 @@
+/* changes: the change feed: each row that a command changed in a followed table becomes a record of the log
+ * "changes.TABLE" (stores/log.sql), in the same transaction.
+ *
+ * The tables that are followed are rows of log_changes. The records are JSON:
+ *     {"op":"put","key":{...},"row":{...}}    the row is now so
+ *     {"op":"delete","key":{...}}             there is no row with this key
+ *     {"op":"reset"}                          read the whole table: following has begun, the table was made
+ *                                             anew or has other columns, the database was replaced, or one
+ *                                             command changed more than CHANGES_ROWS_MAX rows
+ * KEY has the columns of the primary key; "rowid" if there is none. Blobs are base64.
+ *
+ * The digest's hook says which rows change; they are read when the command is over. So a row that changed
+ * several times has its last values in each of its records, and whoever applies all records of a command has
+ * the rows of the table. Tables WITHOUT ROWID cannot be followed. */
+#ifndef QUORATE_STORAGE_EXECUTE_CHANGES_H
+#define QUORATE_STORAGE_EXECUTE_CHANGES_H
+
+#include "storage/integrity/digest.h"
+
+enum {
+    CHANGES_ROWS_MAX = 100000,
+    CHANGES_RECORD_MAX = 1024 * 1024, /* a larger one has no ROW: {"op":"put","key":{...},"large":true} */
+    CHANGES_DEPTH = 5,                /* savepoints at once */
+};
+
+struct changes_table;
+
+/* Those of the writer; memory of the caller, its fields are private. */
+struct changes {
+    sqlite3 *db;
+    struct digest *digest;
+    struct changes_table *table; /* that are followed */
+    unsigned tables;
+    uint64_t version; /* of log_changes, when TABLE was read; 0: none is followed */
+    bool old;         /* TABLE is to be read again */
+    struct changes_note *note;
+    size_t count, cap;
+    struct buf keys;            /* of the notes */
+    size_t mark[CHANGES_DEPTH]; /* how many notes there were at each savepoint */
+    struct error failed;        /* of the hook, which cannot return one */
+    sqlite3_stmt *append, *end, *save;
+};
+
+/* DB and DIGEST are kept until close. */
+void changes_init(struct changes *c, sqlite3 *db, struct digest *digest);
+/* A zeroed struct may be closed. */
+void changes_close(struct changes *c);
+
+/* A command begins that may change rows. Errors: this node's. */
+int changes_begin(struct changes *c, struct error *e);
+/* Savepoint DEPTH was set; all since then was taken back. */
+void changes_save(struct changes *c, unsigned depth);
+void changes_undo(struct changes *c, unsigned depth);
+/* The command is over and is kept: writes the records. Errors: this node's; others: the command must be taken
+ * back, as they cannot be written (somebody has changed the log's tables). */
+int changes_end(struct changes *c, struct error *e);
+/* In place of changes_end(): the command is taken back. */
+void changes_forget(struct changes *c);
+
+/* Before the content is replaced, and after it: the same tables are followed, and their logs go on with a
+ * reset. Errors: as changes_end(). */
+int changes_keep(struct changes *c, struct error *e);
+int changes_carry_over(struct changes *c, struct error *e);
+
+#endif

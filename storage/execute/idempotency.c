@@ -1,0 +1,265 @@
+#include "storage/execute/idempotency.h"
+
+#include <string.h>
+
+#include "storage/command/result.h"
+#include "storage/command/token.h"
+#include "storage/sqlite/statement.h"
+
+enum { ROW_BYTES = 96 /* without the answer */, DROPPED_AT_ONCE = 256 };
+
+static const char make_sql[] =
+    "CREATE TABLE quorate_answers (number INTEGER PRIMARY KEY, key BLOB NOT NULL UNIQUE,"
+    " request BLOB NOT NULL, made INTEGER NOT NULL, clock INTEGER NOT NULL, log_index INTEGER NOT NULL,"
+    " total INTEGER NOT NULL, answer BLOB)";
+
+enum { FIND, FIRST, LAST, DROP, KEEP, STATEMENTS };
+static const char *const sql[STATEMENTS] = {
+    [FIND] = "SELECT request, made, clock, log_index, answer FROM quorate_answers WHERE key = ?1",
+    [FIRST] = "SELECT number, total, made, clock FROM quorate_answers ORDER BY number LIMIT 1",
+    [LAST] = "SELECT number, total, made, clock FROM quorate_answers ORDER BY number DESC LIMIT 1",
+    [DROP] = "DELETE FROM quorate_answers WHERE number = ?1",
+    [KEEP] = ("REPLACE INTO quorate_answers (number, key, request, made, log_index, total, clock, answer)"
+              " VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)"),
+};
+
+bool idempotency_can_keep(const struct command *command)
+{
+    struct cursor next = command->statement;
+
+    for (uint32_t i = 0; i < command->statements; i++) {
+        struct cursor text = command_statement(&next).sql;
+        const char *at = (const char *)text.p, *end = (const char *)text.end;
+        struct token_statement one;
+
+        while (token_holds(at, (size_t)(end - at), "explain") && token_next_statement(&at, end, &one)) {
+            if (token_is(&one.word[0], "explain") && !token_is(&one.word[1], "call")) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+void idempotency_close(struct idempotency *i)
+{
+    for (unsigned k = 0; k < STATEMENTS; k++) {
+        sqlite3_finalize(i->statement[k]);
+    }
+    memset(i, 0, sizeof *i);
+}
+
+static int failed(struct idempotency *i, int rc, struct error *e)
+{
+    return sql_error(i->w->db, rc, "idempotency keys", e);
+}
+
+/* The table is made for the first key, and a try of that is rolled back. */
+static int exists(struct idempotency *i, bool *ret_exists, struct error *e)
+{
+    int rc = sqlite3_table_column_metadata(i->w->db, "main", "quorate_answers", NULL, NULL, NULL, NULL, NULL,
+                                           NULL);
+
+    *ret_exists = rc == SQLITE_OK;
+    return rc == SQLITE_OK || rc == SQLITE_ERROR ? 0 : failed(i, rc, e);
+}
+
+static int prepare(struct idempotency *i, struct error *e)
+{
+    int rc = 0;
+
+    for (unsigned k = 0; rc == 0 && k < STATEMENTS; k++) {
+        rc = i->statement[k] == NULL ? statement_new(i->w->db, sql[k], &i->statement[k], e) : 0;
+    }
+    return rc;
+}
+
+/* The first or the last row. */
+struct end {
+    sqlite3_int64 number, total, made, clock;
+    bool found;
+};
+
+static int read_end(sqlite3_stmt *statement, struct end *ret_end, struct error *e)
+{
+    int rc = 0;
+
+    *ret_end = (struct end){.found = statement_next(statement, "idempotency keys", &rc, e)};
+    if (ret_end->found) {
+        ret_end->number = sqlite3_column_int64(statement, 0);
+        ret_end->total = sqlite3_column_int64(statement, 1);
+        ret_end->made = sqlite3_column_int64(statement, 2);
+        ret_end->clock = sqlite3_column_int64(statement, 3);
+    }
+    statement_end(statement);
+    return rc;
+}
+
+/* Behind the row LAST. */
+static sqlite3_int64 clock_of(const struct idempotency *i, const struct end *last)
+{
+    sqlite3_int64 step = (sqlite3_int64)i->w->time_ms - last->made;
+
+    if (step > IDEMPOTENCY_STEP_MS) {
+        step = IDEMPOTENCY_STEP_MS;
+    }
+    return last->clock + (step > 0 ? step : 0);
+}
+
+static bool is_over(const struct idempotency *i, const struct end *last, sqlite3_int64 made,
+                    sqlite3_int64 clock)
+{
+    sqlite3_int64 age = (sqlite3_int64)i->w->time_ms - made;
+
+    return clock_of(i, last) - clock > IDEMPOTENCY_MS || age > IDEMPOTENCY_LONGEST_MS ||
+           age < -IDEMPOTENCY_LONGEST_MS;
+}
+
+static void put_found(const struct idempotency *i, const struct command_key *key, const struct end *last,
+                      struct buf *result, bool *ret_found, bool *ret_changed)
+{
+    sqlite3_stmt *row = i->statement[FIND];
+    struct cursor request = statement_bytes(row, 0), answer = statement_bytes(row, 4);
+    uint64_t index = (uint64_t)sqlite3_column_int64(row, 3);
+    bool same = cursor_left(&request) == COMMAND_HASH_BYTES &&
+                memcmp(request.p, key->request, COMMAND_HASH_BYTES / 2) == 0;
+
+    if (is_over(i, last, sqlite3_column_int64(row, 1), sqlite3_column_int64(row, 2))) {
+        return;
+    }
+    *ret_found = true;
+    *ret_changed = same && memcmp(request.p, key->request, COMMAND_HASH_BYTES) != 0;
+    if (!same) {
+        result_put_replay(result, REPLAY_OTHER, index);
+    } else if (cursor_left(&answer) == 0) {
+        result_put_replay(result, REPLAY_NO_ANSWER, index);
+    } else {
+        result_put_replay(result, REPLAY_ANSWER, index);
+        buf_put_bytes(result, answer.p, cursor_left(&answer));
+    }
+}
+
+int idempotency_find(struct idempotency *i, const struct command_key *key, struct buf *result,
+                     bool *ret_found, bool *ret_changed, struct error *e)
+{
+    const struct cursor name = cursor_of(key->name, COMMAND_HASH_BYTES);
+    struct end last;
+    bool there;
+
+    *ret_found = *ret_changed = false;
+    if (exists(i, &there, e) || (there && prepare(i, e))) {
+        return (int)e->code;
+    }
+    if (!there) {
+        return 0;
+    }
+    sqlite3_stmt *find = i->statement[FIND];
+    int bound = statement_bind_blob(find, 1, &name), rc = bound == SQLITE_OK ? 0 : failed(i, bound, e);
+    if (statement_next(find, "idempotency keys", &rc, e) &&
+        (rc = read_end(i->statement[LAST], &last, e)) == 0) {
+        put_found(i, key, &last, result, ret_found, ret_changed);
+    }
+    statement_end(find);
+    return rc;
+}
+
+/* ---- what is kept ---- */
+
+/* A result that is looked through: its elapsed times, which differ from node to node, become 0. */
+struct outcome {
+    unsigned done, failed, rows;
+};
+
+static void look_at_items(struct buf *answer, struct cursor c, struct outcome *o)
+{
+    const uint8_t *at = c.p;
+    struct result_sql item;
+
+    while (result_next_item(&c, &item)) {
+        put_le64(answer->data + (at - answer->data) + 1, 0);
+        o->failed += item.item == RESULT_STATEMENT_ERROR;
+        o->done += item.item != RESULT_STATEMENT_ERROR && item.item != RESULT_STATUS;
+        o->rows += result_skip_rows(&c, &item);
+        at = c.p;
+    }
+}
+
+/* Whether something was done, which must not be done again, or a stream was told that it failed. */
+static bool is_final(const struct command *command, struct buf *answer)
+{
+    struct cursor c = cursor_of(answer->data, answer->len);
+    struct outcome o = {0};
+    enum result_kind kind;
+    struct error why, ignored;
+
+    if (result_decode(&c, &kind, &why, &ignored) != 0 || kind == RESULT_ERROR) {
+        return false;
+    }
+    if (kind != RESULT_SQL) {
+        return cursor_u8(&c) != 0; /* the condition of a key held */
+    }
+    look_at_items(answer, c, &o);
+    if ((command->flags & COMMAND_STREAM) != 0 && answer->len <= IDEMPOTENCY_ANSWER_MAX) {
+        return true; /* a row without its answer would say that it was done */
+    }
+    bool undone = o.failed > 0 && (command->flags & COMMAND_TRANSACTION) != 0;
+    return o.done > 0 && !undone && (o.rows > 0 || !command->key.only_rows);
+}
+
+/* Deletes rows at the beginning that are too old or too many, some at once. */
+static int sweep(struct idempotency *i, const struct end *last, struct error *e)
+{
+    for (unsigned k = 0; k < DROPPED_AT_ONCE; k++) {
+        struct end first;
+
+        if (read_end(i->statement[FIRST], &first, e)) {
+            return (int)e->code;
+        }
+        bool fits = last->number - first.number < IDEMPOTENCY_ROWS_MAX &&
+                    last->total - first.total < IDEMPOTENCY_BYTES_MAX;
+        if (!first.found || (fits && !is_over(i, last, first.made, first.clock))) {
+            return 0;
+        }
+        if (statement_write(i->statement[DROP], "idempotency keys", e, "i", (int64_t)first.number)) {
+            return (int)e->code;
+        }
+    }
+    return 0;
+}
+
+static int write_row(struct idempotency *i, const struct command_key *key, const struct buf *answer,
+                     struct error *e)
+{
+    const struct cursor name = cursor_of(key->name, COMMAND_HASH_BYTES),
+                        request = cursor_of(key->request, COMMAND_HASH_BYTES),
+                        bytes = cursor_of(answer->data, answer->len);
+    bool kept = answer->len <= IDEMPOTENCY_ANSWER_MAX;
+    struct end last;
+
+    if (read_end(i->statement[LAST], &last, e) || sweep(i, &last, e)) {
+        return (int)e->code;
+    }
+    int64_t total = (int64_t)last.total + ROW_BYTES + (kept ? (int64_t)answer->len : 0);
+    return statement_write(i->statement[KEEP], "idempotency keys", e, kept ? "ibbiiiib" : "ibbiiii",
+                           (int64_t)last.number + 1, &name, &request, (int64_t)i->w->time_ms,
+                           (int64_t)i->w->index, total, (int64_t)clock_of(i, &last), &bytes);
+}
+
+int idempotency_keep(struct idempotency *i, const struct command *command, const struct buf *result,
+                     struct error *e)
+{
+    struct buf answer = {.max = SIZE_MAX};
+    bool there = false;
+
+    buf_put_bytes(&answer, result->data, result->len);
+    int rc = buf_check(&answer, "the answer", e);
+    if (rc == 0 && is_final(command, &answer)) {
+        rc = exists(i, &there, e);
+        rc = rc == 0 && !there ? statement_once(i->w->db, make_sql, e) : rc;
+        rc = rc == 0 ? prepare(i, e) : rc;
+        rc = rc == 0 ? write_row(i, &command->key, &answer, e) : rc;
+        rc = rc == 0 && !there ? digest_follow(i->w->digest, e) : rc;
+    }
+    buf_close(&answer);
+    return rc;
+}

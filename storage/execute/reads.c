@@ -1,0 +1,225 @@
+#include "storage/execute/reads.h"
+
+#include <sched.h>
+
+#include "base/object.h"
+
+enum {
+    NS_PER_MS = 1000000,
+    YIELD_AFTER_NS = NS_PER_MS, /* a shorter read never gives up its processor */
+    SLICE_MIN_NS = 25000,       /* between two yields: less than it takes to wake an idle processor */
+    SLICE_MAX_NS = 2 * NS_PER_MS,
+    SLICE_SHARE = 8, /* on a busy machine a read runs for an eighth of the time that others took from it */
+    SCAN_WAIT_MS = 500,
+};
+
+void reads_init(struct reads *rs, const struct store_config *config, const struct store_shared *shared)
+{
+    *rs = (struct reads){.config = config, .shared = shared};
+    pthread_mutex_init(&rs->lock, NULL);
+    timed_wait_cond_init(&rs->left);
+    timed_wait_cond_init(&rs->resumed);
+    list_init(&rs->running);
+}
+
+void reads_close(struct reads *rs)
+{
+    pthread_cond_destroy(&rs->resumed);
+    pthread_cond_destroy(&rs->left);
+    pthread_mutex_destroy(&rs->lock);
+}
+
+/* ---- one read ---- */
+
+void reading_init(struct reading *r, struct reads *rs, enum reading_kind kind)
+{
+    uint64_t now_ns = store_now_ns(rs->config);
+
+    *r = (struct reading){.began_ns = now_ns,
+                          .owner = rs,
+                          .kind = kind,
+                          .changes = atomic_load(&rs->shared->changes),
+                          .yield_ns = now_ns + YIELD_AFTER_NS};
+}
+
+bool reading_is_long(const struct reading *r, uint64_t now_ns)
+{
+    return r->kind == READING_SCAN ||
+           (r->kind == READING_QUERY && now_ns >= r->began_ns + (uint64_t)READS_LONG_MS * NS_PER_MS);
+}
+
+static bool may_run(const struct reading *r)
+{
+    enum reads_state waits_from = r->stopped                  ? READS_CLEARING
+                                  : r->kind == READING_LOOKUP ? READS_CLOSED
+                                                              : READS_PAUSED;
+
+    return r->owner->state < waits_from;
+}
+
+/* With the lock. Scans that follow each other without a gap would keep the WAL for ever. */
+static void leave_a_gap(struct reads *rs)
+{
+    const struct timed_wait until = timed_wait_begin(SCAN_WAIT_MS);
+
+    while (rs->scan_in_the_way && timed_wait_on(&until, &rs->resumed, &rs->lock)) {
+    }
+    rs->scan_in_the_way = false;
+}
+
+void reading_enter(struct reading *r)
+{
+    struct reads *rs = r->owner;
+
+    pthread_mutex_lock(&rs->lock);
+    if (r->kind == READING_SCAN) {
+        leave_a_gap(rs);
+    }
+    while (!may_run(r)) {
+        pthread_cond_wait(&rs->resumed, &rs->lock);
+    }
+    r->stopped = false;
+    atomic_store_explicit(&r->must_stop, false, memory_order_relaxed);
+    list_push(&rs->running, &r->link);
+    pthread_mutex_unlock(&rs->lock);
+}
+
+void reading_leave(struct reading *r)
+{
+    struct reads *rs = r->owner;
+
+    pthread_mutex_lock(&rs->lock);
+    list_remove(&r->link);
+    if (rs->state != READS_OPEN) {
+        pthread_cond_signal(&rs->left);
+    }
+    pthread_mutex_unlock(&rs->lock);
+}
+
+/* A thread that a write wakes would otherwise wait for the end of this one's time slice: milliseconds. */
+static void yield_if_due(struct reading *r)
+{
+    uint64_t before_ns = store_now_ns(r->owner->config);
+
+    if (before_ns >= r->yield_ns) {
+        sched_yield();
+        uint64_t after_ns = store_now_ns(r->owner->config), slice_ns = (after_ns - before_ns) / SLICE_SHARE;
+        slice_ns = slice_ns < SLICE_MIN_NS ? SLICE_MIN_NS : slice_ns;
+        r->yield_ns = after_ns + (slice_ns > SLICE_MAX_NS ? SLICE_MAX_NS : slice_ns);
+    }
+}
+
+bool reading_stops(struct reading *r)
+{
+    r->stopped = r->stopped || atomic_load(&r->must_stop);
+    if (!r->stopped && atomic_load(&r->owner->shared->changes) != r->changes) {
+        yield_if_due(r);
+    }
+    return r->stopped;
+}
+
+/* ---- all of them; the functions before the first public one need the lock ---- */
+
+static struct reading *reading_of(struct list *link)
+{
+    return CONTAINER_OF(link, struct reading, link);
+}
+
+static bool is_in_the_way(const struct reading *r)
+{
+    return r->owner->state == READS_CLEARING ? atomic_load(&r->must_stop)
+                                             : r->owner->state == READS_CLOSED || r->kind != READING_LOOKUP;
+}
+
+static bool any_in_the_way(struct reads *rs)
+{
+    LIST_EACH (&rs->running, link) {
+        if (is_in_the_way(reading_of(link))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool wait_until_clear(struct reads *rs, unsigned patience_ms)
+{
+    const struct timed_wait until = timed_wait_begin(patience_ms);
+
+    while (any_in_the_way(rs) && timed_wait_on(&until, &rs->left, &rs->lock)) {
+    }
+    return !any_in_the_way(rs);
+}
+
+bool reads_any_long(struct reads *rs)
+{
+    uint64_t now_ns = store_now_ns(rs->config);
+    bool found = false;
+
+    pthread_mutex_lock(&rs->lock);
+    LIST_EACH (&rs->running, link) {
+        found = found || reading_is_long(reading_of(link), now_ns);
+    }
+    pthread_mutex_unlock(&rs->lock);
+    return found;
+}
+
+bool reads_stop_long(struct reads *rs, unsigned patience_ms)
+{
+    uint64_t now_ns = store_now_ns(rs->config);
+    bool scans = false;
+
+    pthread_mutex_lock(&rs->lock);
+    rs->state = READS_CLEARING;
+    LIST_EACH (&rs->running, link) {
+        scans = scans || reading_of(link)->kind == READING_SCAN;
+    }
+    rs->scan_in_the_way = scans;
+    /* Beside a scan, or a query that ignored the last call, the others would be stopped in vain. */
+    bool helps = !scans && !any_in_the_way(rs);
+    LIST_EACH (&rs->running, link) {
+        if (helps && reading_is_long(reading_of(link), now_ns)) {
+            atomic_store(&reading_of(link)->must_stop, true);
+        }
+    }
+    bool clear = helps && wait_until_clear(rs, patience_ms);
+    pthread_mutex_unlock(&rs->lock);
+    return clear;
+}
+
+static void set_must_stop(struct reads *rs, bool scans, bool must_stop)
+{
+    LIST_EACH (&rs->running, link) {
+        struct reading *r = reading_of(link);
+
+        if (r->kind == READING_QUERY || (r->kind == READING_SCAN && scans)) {
+            atomic_store(&r->must_stop, must_stop);
+        }
+    }
+}
+
+bool reads_pause(struct reads *rs, enum reads_state state, unsigned patience_ms)
+{
+    pthread_mutex_lock(&rs->lock);
+    rs->state = state;
+    set_must_stop(rs, patience_ms == TIMED_WAIT_NO_LIMIT, true);
+    bool clear = wait_until_clear(rs, patience_ms);
+    set_must_stop(rs, false, false); /* a query that has not noticed yet may go on */
+    pthread_mutex_unlock(&rs->lock);
+    return clear;
+}
+
+void reads_drain(struct reads *rs)
+{
+    pthread_mutex_lock(&rs->lock);
+    rs->state = READS_CLOSED;
+    wait_until_clear(rs, TIMED_WAIT_NO_LIMIT);
+    pthread_mutex_unlock(&rs->lock);
+}
+
+void reads_resume(struct reads *rs)
+{
+    pthread_mutex_lock(&rs->lock);
+    rs->state = READS_OPEN;
+    pthread_cond_broadcast(&rs->resumed);
+    pthread_mutex_unlock(&rs->lock);
+}

@@ -1,0 +1,132 @@
+#include "storage/execute/statistics.h"
+
+#include <string.h>
+
+#include "base/buf.h"
+#include "storage/sqlite/statement.h"
+#include "storage/stores/stores.h"
+
+struct work {
+    sqlite3 *db;
+    struct authorizer *authorizer;
+    struct budget *budget;
+};
+
+/* Views and virtual tables hold no rows of their own. */
+static const char tables_sql[] = "SELECT name FROM main.sqlite_schema WHERE type = 'table' AND rootpage > 0"
+                                 " AND substr(name, 1, 7) <> 'sqlite_' AND substr(name, 1, 8) <> 'quorate_'"
+                                 " ORDER BY name";
+static const char analyzed_sql[] = "SELECT count(*) FROM main.sqlite_schema WHERE name = 'sqlite_stat1'";
+/* The indexes of a table; how many of them lack statistics; the rows that it had when it was analyzed, NULL
+ * if it never was. A partial index without rows never has any. The key of a table WITHOUT ROWID has the
+ * table's name. */
+static const char state_sql[] =
+    "SELECT (SELECT count(*) FROM pragma_index_list(?1)),"
+    " (SELECT count(*) FROM pragma_index_list(?1) AS i WHERE i.partial = 0 AND NOT EXISTS (SELECT 1"
+    " FROM main.sqlite_stat1 AS s WHERE s.tbl = ?1 AND (s.idx = i.name OR (i.origin = 'pk' AND s.idx = "
+    "?1)))),"
+    " (SELECT max(CAST(stat AS INTEGER)) FROM main.sqlite_stat1 WHERE tbl = ?1)";
+/* Where there is no sqlite_stat1. */
+static const char new_state_sql[] = "SELECT (SELECT count(*) FROM pragma_index_list(?1)), 1, NULL";
+
+bool statistics_of_all(const struct token_statement *s)
+{
+    return s->words == 1 || (s->words == 2 && token_names(&s->word[1], "main"));
+}
+
+/* Steps STATEMENT, which has one row at most, and finalizes it. ret_integer may be NULL. */
+static int run(const struct work *w, sqlite3_stmt *statement, int64_t *ret_integer)
+{
+    int rc = budget_step(w->budget, statement);
+
+    if (rc == SQLITE_ROW) {
+        *ret_integer = sqlite3_column_int64(statement, 0);
+        rc = SQLITE_DONE;
+    }
+    budget_ended(w->budget, statement);
+    sqlite3_finalize(statement);
+    return rc == SQLITE_DONE && budget_exceeded(w->budget) ? SQLITE_INTERRUPT
+           : rc == SQLITE_DONE                             ? SQLITE_OK
+                                                           : rc;
+}
+
+/* FORMAT has %w for the name of a table, and may have %lld behind it. */
+static int run_for(const struct work *w, const char *format, const char *table, int64_t limit,
+                   int64_t *ret_integer)
+{
+    sqlite3_stmt *statement = NULL;
+    char *sql = sqlite3_mprintf(format, table, limit);
+    int rc = sql != NULL ? sqlite3_prepare_v2(w->db, sql, -1, &statement, NULL) : SQLITE_NOMEM;
+
+    sqlite3_free(sql);
+    return rc == SQLITE_OK ? run(w, statement, ret_integer) : rc;
+}
+
+/* As a client's statement: the authorizer notes that there are new statistics. */
+static int analyze(const struct work *w, const char *table)
+{
+    int64_t ignored;
+
+    authorizer_trust(w->authorizer, false);
+    int rc = run_for(w, "ANALYZE main.\"%w\"", table, 0, &ignored);
+    authorizer_trust(w->authorizer, true);
+    return rc;
+}
+
+/* The rows of TABLE, up to LIMIT. */
+static int count(const struct work *w, const char *table, int64_t limit, int64_t *ret_rows)
+{
+    return run_for(w, "SELECT count(*) FROM (SELECT 1 FROM main.\"%w\" LIMIT %lld)", table, limit, ret_rows);
+}
+
+/* Analyzes TABLE if it needs it. LEFT: how many rows may still be read. */
+static int optimize(const struct work *w, sqlite3_stmt *state, const char *table, int64_t *left)
+{
+    int64_t rows = 0;
+    int rc = sqlite3_bind_text(state, 1, table, -1, SQLITE_STATIC);
+
+    rc = rc == SQLITE_OK ? sqlite3_step(state) : rc;
+    int64_t each = sqlite3_column_int64(state, 0) + 1, had = sqlite3_column_int64(state, 2);
+    bool lacks = sqlite3_column_int64(state, 1) > 0 || sqlite3_column_type(state, 2) == SQLITE_NULL;
+    statement_end(state);
+    if (rc != SQLITE_ROW) {
+        return rc;
+    }
+    if (!lacks && had > STATISTICS_ROWS_SMALL) {
+        return SQLITE_OK;
+    }
+    int64_t most = STATISTICS_ROWS_MAX / each;
+    rc = count(w, table, lacks ? most + 1 : 10 * had, &rows);
+    bool needs = lacks ? rows > 0 && rows <= most : rows >= 10 * had || 10 * rows <= had;
+    if (rc != SQLITE_OK || !needs) {
+        return rc;
+    }
+    *left -= rows * each;
+    return *left >= 0 ? analyze(w, table) : SQLITE_OK;
+}
+
+int statistics_run(sqlite3 *db, struct authorizer *authorizer, struct budget *budget, bool optimizes)
+{
+    const struct work all = {.db = db, .authorizer = authorizer, .budget = budget}, *w = &all;
+    int64_t left = STATISTICS_ROWS_MAX, analyzed = 0;
+    sqlite3_stmt *state = NULL;
+    struct buf names = {.max = SIZE_MAX};
+
+    authorizer_trust(w->authorizer, true);
+    int rc = statement_names(w->db, tables_sql, &names);
+    rc = rc == SQLITE_OK ? run_for(w, analyzed_sql, NULL, 0, &analyzed) : rc;
+    rc = rc == SQLITE_OK
+             ? sqlite3_prepare_v2(w->db, analyzed > 0 ? state_sql : new_state_sql, -1, &state, NULL)
+             : rc;
+    for (size_t at = 0; rc == SQLITE_OK && at < names.len && left >= 0;) {
+        const char *name = (const char *)names.data + at;
+
+        if (!stores_has_table(name)) {
+            rc = optimizes ? optimize(w, state, name, &left) : analyze(w, name);
+        }
+        at += strlen(name) + 1;
+    }
+    sqlite3_finalize(state);
+    buf_close(&names);
+    return rc;
+}

@@ -1,0 +1,200 @@
+#include "storage/integrity/state.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "storage/sql/build.h"
+#include "storage/sqlite/statement.h"
+
+static const char schema[] = "CREATE TABLE quorate_state (key TEXT PRIMARY KEY, value) WITHOUT ROWID;"
+                             "CREATE TABLE quorate_kv (ns TEXT, key BLOB, version INTEGER NOT NULL,"
+                             " value BLOB NOT NULL, PRIMARY KEY (ns, key)) WITHOUT ROWID;"
+                             "CREATE TABLE quorate_kv_floor (ns TEXT PRIMARY KEY, version INTEGER NOT NULL)"
+                             " WITHOUT ROWID;"
+                             "INSERT INTO quorate_state VALUES"
+                             " ('format', 1), ('index', 0), ('term', 0), ('time_ms', 0), ('digest', NULL),"
+                             " ('sqlite', NULL)";
+
+static int all_or_nothing(sqlite3 *db, const char *const *sql, struct error *e)
+{
+    int rc = statement_once(db, "BEGIN IMMEDIATE", e);
+
+    for (; rc == 0 && *sql != NULL; sql++) {
+        rc = statement_once(db, *sql, e);
+    }
+    rc = rc == 0 ? statement_once(db, "COMMIT", e) : rc;
+    if (rc != 0 && sqlite3_get_autocommit(db) == 0) {
+        statement_once(db, "ROLLBACK", NULL);
+    }
+    return rc;
+}
+
+static int create(sqlite3 *db, struct error *e)
+{
+    int64_t tables;
+
+    if (statement_ask(db, "SELECT count(*) FROM sqlite_schema", NULL, &tables, e)) {
+        return (int)e->code;
+    }
+    if (tables > 0) {
+        return error_set(e, Q_MISMATCH, "it has tables, but not those of a store");
+    }
+    return all_or_nothing(db, (const char *const[]){schema, NULL}, e);
+}
+
+/* Facts that are numbers, and are always there. */
+enum number { FORMAT, INDEX, TERM, TIME_MS, NUMBERS };
+static const char *const numbers[NUMBERS] = {"format", "index", "term", "time_ms"};
+
+int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_digest, struct buf *ret_sqlite,
+               struct error *e)
+{
+    int64_t number[NUMBERS] = {0};
+    unsigned seen = 0; /* one bit for each */
+    sqlite3_stmt *rows = NULL;
+    int rc = statement_new(db, "SELECT key, value FROM quorate_state", &rows, e);
+
+    while (statement_next(rows, "reading quorate_state", &rc, e)) {
+        const char *key = (const char *)sqlite3_column_text(rows, 0);
+        struct buf *bytes = key == NULL                  ? NULL
+                            : strcmp(key, "digest") == 0 ? ret_digest
+                            : strcmp(key, "sqlite") == 0 ? ret_sqlite
+                                                         : NULL;
+
+        for (unsigned i = 0; key != NULL && i < NUMBERS; i++) {
+            if (strcmp(key, numbers[i]) == 0) {
+                number[i] = sqlite3_column_int64(rows, 1);
+                seen |= 1u << i;
+            }
+        }
+        if (bytes != NULL) {
+            buf_put_bytes(bytes, sqlite3_column_blob(rows, 1), (size_t)sqlite3_column_bytes(rows, 1));
+            rc = buf_check(bytes, bytes == ret_digest ? "the saved digest" : "the recorded SQLite", e);
+        }
+    }
+    sqlite3_finalize(rows);
+    if (rc != 0) {
+        return rc;
+    }
+    if (number[FORMAT] > STATE_FORMAT) {
+        return error_set(e, Q_MISMATCH, "its format is %lld, this version knows up to %d",
+                         (long long)number[FORMAT], STATE_FORMAT);
+    }
+    if (seen != (1u << NUMBERS) - 1 || number[FORMAT] < 1) {
+        return error_set(e, Q_CORRUPT, "quorate_state is not complete");
+    }
+    *ret_state = (struct store_position){.index = (uint64_t)number[INDEX],
+                                         .term = (uint64_t)number[TERM],
+                                         .time_ms = (uint64_t)number[TIME_MS],
+                                         .rules = (uint8_t)(number[FORMAT] - 1)};
+    return 0;
+}
+
+static int check_build(sqlite3 *db, bool adopt, const char *recorded, uint8_t rules, struct error *e)
+{
+    char mine[BUILD_TEXT_MAX];
+    bool known = false;
+    int rc = build_text(mine, rules, e);
+
+    if (rc == 0 && recorded[0] != '\0' && !adopt) {
+        rc = build_compare(recorded, mine, e);
+        known = strstr(recorded, build_architecture) != NULL || strstr(mine, build_architecture) == NULL;
+    }
+    return rc != 0 || known
+               ? rc
+               : statement_run_with(db, "UPDATE quorate_state SET value = ?1 WHERE key = 'sqlite'",
+                                    "writing quorate_state", e, "s", mine);
+}
+
+int state_open(sqlite3 *db, bool adopt, struct store_position *ret_state, struct buf *ret_digest,
+               struct error *e)
+{
+    struct buf recorded = {.max = BUILD_TEXT_MAX};
+    int64_t mine;
+    int rc = statement_ask(db, STATE_EXISTS_SQL, NULL, &mine, e);
+
+    rc = rc == 0 && mine == 0 ? create(db, e) : rc;
+    rc = rc == 0 ? state_read(db, ret_state, ret_digest, &recorded, e) : rc;
+    buf_put_u8(&recorded, 0);
+    rc = rc == 0 ? buf_check(&recorded, "the recorded SQLite", e) : rc;
+    adopt = adopt || (rc == 0 && ret_state->index == 0); /* no SQL has run */
+    rc = rc == 0 ? check_build(db, adopt, (const char *)recorded.data, ret_state->rules, e) : rc;
+    buf_close(&recorded);
+    return rc;
+}
+
+int state_index(sqlite3_stmt *index, uint64_t *ret_index, struct error *e)
+{
+    int rc = 0;
+
+    if (!statement_next(index, "reading the applied index", &rc, e)) {
+        return rc != 0 ? rc : error_set(e, Q_CORRUPT, "quorate_state has no index");
+    }
+    *ret_index = (uint64_t)sqlite3_column_int64(index, 0);
+    return 0;
+}
+
+int state_check_content(sqlite3 *db, uint8_t ret_found[DIGEST_BYTES], struct buf *names,
+                        struct digest_difference *ret_difference, struct error *e)
+{
+    sqlite3_stmt *saved = NULL;
+    int rc = statement_new(db, "SELECT value FROM quorate_state WHERE key = 'digest'", &saved, e);
+
+    if (rc == 0 && statement_next(saved, "reading the digest", &rc, e)) {
+        const void *sums = sqlite3_column_blob(saved, 0);
+        rc = digest_check(db, sums, (size_t)sqlite3_column_bytes(saved, 0), ret_found, names, ret_difference,
+                          e);
+    } else if (rc == 0) {
+        rc = error_set(e, Q_CORRUPT, "quorate_state has no digest");
+    }
+    sqlite3_finalize(saved);
+    return rc;
+}
+
+int state_check_names(sqlite3 *db, struct error *e)
+{
+    static const char sql[] = "SELECT name FROM sqlite_schema WHERE name LIKE 'quorate\\_%' ESCAPE '\\' AND"
+                              " NOT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'quorate_state')";
+    sqlite3_stmt *names = NULL;
+    int rc = statement_new(db, sql, &names, e);
+
+    if (statement_next(names, "reading the schema", &rc, e)) {
+        rc = error_set(e, Q_MISMATCH,
+                       "it has something named %s, but is not a store's database: give that another name",
+                       sqlite3_column_text(names, 0));
+    }
+    sqlite3_finalize(names);
+    return rc;
+}
+
+int state_adopt(sqlite3 *db, uint64_t index, uint64_t term, struct error *e)
+{
+    struct store_position state;
+    int64_t mine;
+    char raise[400];
+
+    if (statement_ask(db, STATE_EXISTS_SQL, NULL, &mine, e) ||
+        (mine > 0 && state_read(db, &state, NULL, NULL, e))) {
+        return (int)e->code;
+    }
+    snprintf(raise, sizeof raise,
+             "DROP TABLE IF EXISTS quorate_members;"
+             "UPDATE quorate_state SET value = max(value, CASE key WHEN 'index' THEN %llu ELSE %llu END)"
+             " WHERE key IN ('index', 'term');"
+             "UPDATE quorate_state SET value = NULL WHERE key IN ('digest', 'sqlite')",
+             (unsigned long long)index, (unsigned long long)term);
+    return all_or_nothing(
+        db, (const char *const[]){mine == 0 ? schema : raise, mine == 0 ? raise : NULL, NULL}, e);
+}
+
+int state_save_rules(sqlite3 *db, uint8_t rules, struct error *e)
+{
+    char sql[200];
+
+    snprintf(
+        sql, sizeof sql,
+        "UPDATE quorate_state SET value = %d WHERE key = 'format';"
+        "UPDATE quorate_state SET value = value || ' %s' WHERE key = 'sqlite' AND NOT instr(value, '%s')",
+        1 + rules, build_architecture, build_architecture);
+    return statement_once(db, sql, e);
+}

@@ -1,0 +1,266 @@
+#include "storage/sql/build.h"
+
+#include <dlfcn.h>
+#include <link.h>
+#include <sqlite3.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+#include "storage/command/batch.h"
+
+enum { OLDEST = 3040000 }; /* SQLite's version number */
+
+static const char *const matters[] = {
+    "CASE_SENSITIVE_LIKE",
+    "DEFAULT_FOREIGN_KEYS",
+    "DEFAULT_RECURSIVE_TRIGGERS",
+    "DQS",
+    "ENABLE_",
+    "LIKE_",
+    "MAX_",
+    "OMIT_",
+    "SOUNDEX",
+};
+
+#define ARCHITECTURE "ARCHITECTURE="
+
+#if defined __x86_64__
+const char build_architecture[] = ARCHITECTURE "x86_64";
+#elif defined __aarch64__
+const char build_architecture[] = ARCHITECTURE "aarch64";
+#elif defined __i386__
+const char build_architecture[] = ARCHITECTURE "i386";
+#elif defined __arm__
+const char build_architecture[] = ARCHITECTURE "arm";
+#elif defined __riscv
+const char build_architecture[] = ARCHITECTURE "riscv";
+#elif defined __powerpc64__
+const char build_architecture[] = ARCHITECTURE "ppc64";
+#elif defined __s390x__
+const char build_architecture[] = ARCHITECTURE "s390x";
+#elif defined __loongarch__
+const char build_architecture[] = ARCHITECTURE "loongarch";
+#else
+#error "name the processor's architecture here: members of a cluster must have the same one"
+#endif
+
+int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t rules, struct error *e)
+{
+    int version = sqlite3_libversion_number();
+    struct buf text = {.max = BUILD_TEXT_MAX};
+
+    buf_printf(&text, "%d.%d", version / 1000000, version / 1000 % 1000);
+    for (int i = 0; sqlite3_compileoption_get(i) != NULL; i++) {
+        const char *option = sqlite3_compileoption_get(i);
+        bool is_told = false;
+
+        for (size_t j = 0; j < sizeof matters / sizeof matters[0]; j++) {
+            is_told = is_told || strncmp(option, matters[j], strlen(matters[j])) == 0;
+        }
+        if (is_told) {
+            buf_printf(&text, " %s", option);
+        }
+    }
+    if (rules >= BATCH_RULES_1) {
+        buf_printf(&text, " %s", build_architecture);
+    }
+    buf_put_u8(&text, 0);
+    int rc = buf_check(&text, "the text about SQLite", e);
+    if (rc == 0) {
+        memcpy(ret_text, text.data, text.len);
+    }
+    buf_close(&text);
+    return rc;
+}
+
+const char *build_sqlite(void)
+{
+    return sqlite3_libversion();
+}
+
+static bool has(const char *text, const char *word, size_t n)
+{
+    while (*text != '\0' && (strncmp(text, word, n) != 0 || (text[n] != ' ' && text[n] != '\0'))) {
+        text += strcspn(text, " ");
+        text += *text == ' ';
+    }
+    return *text != '\0';
+}
+
+/* The first word of TEXT that OTHER lacks, among those that are, or are not, an ARCHITECTURE. Returns its
+ * length; 0: there is none. */
+static int missing(const char *text, const char *other, bool architecture, const char **ret_word)
+{
+    size_t n = strcspn(text, " ");
+
+    while (n > 0 && ((strncmp(text, ARCHITECTURE, sizeof ARCHITECTURE - 1) == 0) != architecture ||
+                     has(other, text, n))) {
+        text += n + (text[n] == ' ');
+        n = strcspn(text, " ");
+    }
+    *ret_word = text;
+    return (int)n;
+}
+
+int build_compare(const char *recorded, const char *mine, struct error *e)
+{
+    const int skip = sizeof ARCHITECTURE - 1;
+    const char *there, *here, *lacks, *adds;
+    int there_n = missing(recorded, mine, true, &there), here_n = missing(mine, recorded, true, &here);
+    int lacks_n = missing(recorded, mine, false, &lacks), adds_n = missing(mine, recorded, false, &adds);
+
+    if (there_n > 0 && here_n > 0) {
+        return error_set(
+            e, Q_MISMATCH,
+            "the database was written on %.*s, and this program is for %.*s: some decimals come out "
+            "differently there, so all members need processors of one architecture; --adopt-sqlite takes it "
+            "over, when the whole cluster moves",
+            there_n - skip, there + skip, here_n - skip, here + skip);
+    }
+    if (lacks_n == 0 && adds_n == 0) {
+        return 0;
+    }
+#define CURE                                                                                                 \
+    ". All members need the same SQLite. If you upgrade all of them now, start each with --adopt-sqlite: "   \
+    "docs/upgrade.md"
+    if (build_id_of(recorded).number != build_id_of(mine).number) {
+        return error_set(e, Q_MISMATCH, "the database was written by SQLite %.*s, and this node has %s" CURE,
+                         (int)strcspn(recorded, " "), recorded, sqlite3_libversion());
+    }
+    return error_set(
+        e, Q_MISMATCH,
+        "the database was written by an SQLite %s the option %.*s, and that of this node (%s) %s "
+        "it" CURE,
+        lacks_n > 0 ? "with" : "without", lacks_n > 0 ? lacks_n : adds_n, lacks_n > 0 ? lacks : adds,
+        sqlite3_libversion(), lacks_n > 0 ? "lacks" : "has");
+#undef CURE
+}
+
+struct build_id build_id_of(const char *text)
+{
+    char *end;
+    unsigned long major = strtoul(text, &end, 10), minor = *end == '.' ? strtoul(end + 1, &end, 10) : 0;
+    struct build_id id = {.number = (uint32_t)(major * 1000 + minor)};
+
+    for (const char *word = end; *(word += strspn(word, " ")) != '\0'; word += strcspn(word, " ")) {
+        id.options += XXH3_64bits(word, strcspn(word, " "));
+    }
+    if (strstr(text, ARCHITECTURE) == NULL) {
+        id.options += XXH3_64bits(build_architecture, strlen(build_architecture));
+    }
+    return id;
+}
+
+int build_id_compare(struct build_id a, struct build_id b)
+{
+    return a.number != b.number ? (a.number > b.number) - (a.number < b.number)
+                                : (a.options > b.options) - (a.options < b.options);
+}
+
+int build_check(const char *text, struct error *e)
+{
+    char mine[BUILD_TEXT_MAX];
+
+    if (text[0] == '\0') {
+        return 0;
+    }
+    return build_text(mine, BATCH_RULES_MAX, e) ? (int)e->code : build_compare(text, mine, e);
+}
+
+/* The program or library that FUNCTION is in; NULL: not known. A program that takes the address of a function
+ * of a library has a symbol of its own for it, which defines nothing. */
+static const void *object_of(void (*function)(void))
+{
+    ElfW(Sym) *symbol = NULL;
+    Dl_info info;
+
+    return dladdr1((void *)function, &info, (void **)&symbol, RTLD_DL_SYMENT) != 0 &&
+                   (symbol == NULL || symbol->st_shndx != SHN_UNDEF)
+               ? info.dli_fbase
+               : NULL;
+}
+
+/* Some that every copy has, and all that one may lack. */
+static bool is_one_copy(void)
+{
+#define ADDRESS(function) ((void (*)(void))(function))
+    void (*const functions[])(void) = {
+        ADDRESS(sqlite3_open_v2),           ADDRESS(sqlite3_libversion_number),
+        ADDRESS(sqlite3_compileoption_get), ADDRESS(sqlite3_compileoption_used),
+        ADDRESS(sqlite3_column_decltype),   ADDRESS(sqlite3_preupdate_hook),
+        ADDRESS(sqlite3_preupdate_old),     ADDRESS(sqlite3_progress_handler),
+        ADDRESS(sqlite3_set_authorizer),    ADDRESS(sqlite3_trace_v2),
+        ADDRESS(sqlite3_wal_hook),
+    };
+#undef ADDRESS
+    const void *first = NULL;
+
+    for (size_t i = 0; i < sizeof functions / sizeof functions[0]; i++) {
+        const void *object = object_of(functions[i]);
+
+        if (first != NULL && object != NULL && object != first) {
+            return false;
+        }
+        first = first != NULL ? first : object;
+    }
+    return true;
+}
+
+int build_check_threads(struct error *e)
+{
+    sqlite3_mutex *a = sqlite3_mutex_alloc(SQLITE_MUTEX_FAST), *b = sqlite3_mutex_alloc(SQLITE_MUTEX_FAST);
+    bool real = a != b; /* without threads, all are the same one */
+
+    sqlite3_mutex_free(a);
+    sqlite3_mutex_free(b);
+    return real || sqlite3_threadsafe() == 0
+               ? 0
+               : error_set(e, Q_MISMATCH,
+                           "this program has configured SQLite with SQLITE_CONFIG_SINGLETHREAD, but a node "
+                           "uses it on several threads");
+}
+
+int build_check_linked(struct error *e)
+{
+#define CURE "; build quorate with -DQUORATE_SQLITE_AMALGAMATION=DIR to give it a copy of its own"
+    char why[100] = "";
+
+    if (sqlite3_compileoption_used("ENABLE_PREUPDATE_HOOK") == 0) {
+        snprintf(why, sizeof why, "was compiled without SQLITE_ENABLE_PREUPDATE_HOOK");
+    } else if (sqlite3_threadsafe() == 0) {
+        snprintf(why, sizeof why, "was compiled with SQLITE_THREADSAFE=0");
+    } else if (sqlite3_libversion_number() < OLDEST) {
+        snprintf(why, sizeof why, "is %s, and 3.40 is needed", sqlite3_libversion());
+    }
+    if (why[0] != '\0') {
+        return error_set(e, Q_MISMATCH, "the SQLite in this program %s" CURE, why);
+    }
+    return is_one_copy() ? 0
+                         : error_set(e, Q_MISMATCH,
+                                     "this program has two copies of SQLite, and each would be called "
+                                     "with the other's objects" CURE);
+#undef CURE
+}
+
+/* Repaired in 3.51.3, and in 3.44.6 and 3.50.7 for those who stay on these. */
+bool build_has_wal_reset_bug(int version)
+{
+    enum { FIXED = 3051003, FIXED_3_50 = 3050007, FIXED_3_44 = 3044006 };
+    int minor = version / 1000;
+
+    if (minor == FIXED_3_50 / 1000) {
+        return version < FIXED_3_50;
+    }
+    return minor == FIXED_3_44 / 1000 ? version < FIXED_3_44 : version < FIXED;
+}
+
+bool build_notice(char ret_line[BUILD_NOTICE_MAX])
+{
+    snprintf(ret_line, BUILD_NOTICE_MAX,
+             "sqlite_bug_avoided version=%s fixed_in=3.51.3 detail=\"a checkpoint of this version of SQLite "
+             "can lose commits; this node runs checkpoints only when that cannot happen\"",
+             sqlite3_libversion());
+    return build_has_wal_reset_bug(sqlite3_libversion_number());
+}

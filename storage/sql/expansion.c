@@ -1,0 +1,539 @@
+#include "storage/sql/expansion.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/buf.h"
+#include "storage/command/token.h"
+#include "storage/sqlite/statement.h"
+
+enum { NONE = UINT32_MAX };
+
+enum {
+    DEPTH_MAX = 1000,  /* of parentheses, and of expressions that name each other */
+    TABLES_BRIEF = 8,  /* a statement that names fewer is not looked at when it has no WITH */
+    DEPTH_BRIEF = 100, /* nor one that is less deep */
+    SATURATED = 1 << 30,
+};
+
+/* The statement itself, a common table expression or a view. */
+struct part {
+    struct token name;
+    uint32_t with;                     /* the WITH that it is in; NONE: a view, or the statement */
+    uint32_t first;                    /* of the tables that it names, which are linked */
+    uint64_t words, copies, all_words; /* the last two: with all that it names; copies 0: not counted yet */
+    uint64_t depth, all_depth;         /* as EXPANSION_DEPTH_MAX counts it; the same with all that it names */
+    bool counting;
+};
+
+struct named {
+    struct token name;
+    uint32_t with; /* the innermost that it can see */
+    uint32_t next;
+};
+
+struct list {
+    void *items;
+    uint32_t count;
+    size_t room;
+};
+
+struct graph {
+    struct list parts, tables, withs; /* struct part, struct named, uint32_t: the WITH around each */
+    bool failed;                      /* no memory */
+    bool limits_depth;
+};
+
+/* A new item of SIZE bytes at the end; NULL: no memory. */
+static void *add(struct graph *g, struct list *l, size_t size)
+{
+    if (!array_grow(&l->items, l->count, &l->room, size)) {
+        g->failed = true;
+        return NULL;
+    }
+    return (char *)l->items + l->count++ * size;
+}
+
+static struct part *part_at(const struct graph *g, uint32_t i)
+{
+    return (struct part *)g->parts.items + i;
+}
+
+static uint32_t add_part(struct graph *g, const struct token *name, uint32_t with)
+{
+    struct part *p = add(g, &g->parts, sizeof *p);
+
+    if (p == NULL) {
+        return 0;
+    }
+    *p = (struct part){.name = *name, .with = with, .first = NONE};
+    return g->parts.count - 1;
+}
+
+/* ---- reading ---- */
+
+/* Where in `WITH name (columns) AS (...), name AS (...)` the reader is. */
+enum place { OUTSIDE, NAME, BEHIND_NAME, BODY, BEHIND_BODY };
+
+/* What stands in one pair of parentheses. */
+struct level {
+    uint32_t with, part;
+    uint32_t expression;     /* whose body comes next */
+    uint32_t selects, inner; /* its own; the depth of the deepest parentheses in it */
+    enum place place;
+    bool tables; /* commas separate tables */
+    bool table;  /* the next name is one */
+};
+
+struct reader {
+    struct graph *g;
+    unsigned depth;
+    struct level level[DEPTH_MAX];
+};
+
+static void add_table(struct reader *r, struct level *l, const struct token *name)
+{
+    struct named *n = add(r->g, &r->g->tables, sizeof *n);
+
+    if (n != NULL) {
+        struct part *p = part_at(r->g, l->part);
+
+        *n = (struct named){.name = *name, .with = l->with, .next = p->first};
+        p->first = r->g->tables.count - 1;
+    }
+}
+
+static void open_with(struct reader *r, struct level *l)
+{
+    uint32_t *around = add(r->g, &r->g->withs, sizeof *around);
+
+    if (around != NULL) {
+        *around = l->with;
+        l->with = r->g->withs.count - 1;
+        l->place = NAME;
+    }
+}
+
+/* True: T belongs to the head of a WITH. */
+static bool read_with(struct reader *r, struct level *l, const struct token *t)
+{
+    switch (l->place) {
+    case OUTSIDE: return false;
+    case NAME:
+        if (!token_is(t, "recursive")) {
+            l->expression = add_part(r->g, t, l->with);
+            l->place = BEHIND_NAME;
+        }
+        return true;
+    case BEHIND_NAME: l->place = token_is(t, "as") ? BODY : BEHIND_NAME; return true;
+    case BODY: return true; /* NOT MATERIALIZED */
+    case BEHIND_BODY: l->place = token_is_byte(t, ',') ? NAME : OUTSIDE; return l->place == NAME;
+    }
+    return false;
+}
+
+static void read_word(struct reader *r, struct level *l, const struct token *t)
+{
+    static const char behind_tables[] =
+        "where group order having limit window union except intersect select set values returning";
+
+    if (l->table && t->kind != TOKEN_OTHER && !token_is_one_of(t, behind_tables)) {
+        add_table(r, l, t);
+        l->table = false;
+    } else if (token_is(t, "with")) {
+        open_with(r, l);
+    } else if (token_is_one_of(t, "from join")) {
+        l->tables = l->table = true;
+    } else if (token_is_one_of(t, "in into update")) {
+        l->table = true;
+    } else if (token_is_one_of(t, behind_tables)) {
+        l->tables = l->table = false;
+    } else if (token_is_byte(t, ',')) {
+        l->table = l->tables;
+    } else if (token_is_byte(t, '.')) {
+        l->table = l->tables && !l->table; /* main.t: the name comes now */
+    }
+}
+
+static bool is_select(const struct token *t)
+{
+    return token_is(t, "select") || token_is(t, "values");
+}
+
+static uint32_t depth_of(const struct level *l)
+{
+    return l->selects + l->inner;
+}
+
+static void close_level(struct reader *r)
+{
+    if (r->depth == 0) {
+        return;
+    }
+    const struct level *closed = &r->level[r->depth--];
+    struct level *around = &r->level[r->depth];
+
+    if (closed->part != around->part) {
+        part_at(r->g, closed->part)->depth = depth_of(closed);
+    } else if (depth_of(closed) >= around->inner) {
+        around->inner = depth_of(closed) + 1;
+    }
+}
+
+/* From SQL to END, into PART. False: it has DEPTH_MAX parentheses within each other. */
+static bool read_text(struct reader *r, uint32_t part, const char *sql, const char *end)
+{
+    struct token t;
+
+    r->depth = 0;
+    r->level[0] = (struct level){.with = NONE, .part = part};
+    while (!r->g->failed && token_next(&sql, end, &t)) {
+        struct level *l = &r->level[r->depth];
+
+        part_at(r->g, l->part)->words++;
+        l->selects += is_select(&t);
+        if (token_is_byte(&t, '(')) {
+            if (r->depth + 1 == DEPTH_MAX) {
+                return false;
+            }
+            l[1] = (struct level){
+                .with = l->with,
+                .part = l->place == BODY ? l->expression : l->part,
+                .tables = l->table && l->tables,
+                .table = l->table && l->tables,
+            };
+            l->place = l->place == BODY ? BEHIND_BODY : l->place;
+            l->table = false;
+            r->depth++;
+        } else if (token_is_byte(&t, ')')) {
+            close_level(r);
+        } else if (!read_with(r, l, &t)) {
+            read_word(r, l, &t);
+        }
+    }
+    part_at(r->g, part)->depth = depth_of(&r->level[0]);
+    return true;
+}
+
+/* ---- counting ---- */
+
+static bool same_name(const struct token *a, const struct token *b)
+{
+    struct token x = token_unquoted(*a), y = token_unquoted(*b);
+
+    return x.n == y.n && strncasecmp(x.p, y.p, x.n) == 0;
+}
+
+/* What N names: an expression of the nearest WITH that has one of that name, or a view; NULL: a table. */
+static struct part *find(const struct graph *g, const struct named *n)
+{
+    uint32_t with = n->with;
+
+    for (;;) {
+        for (uint32_t i = 1; i < g->parts.count; i++) {
+            struct part *p = part_at(g, i);
+
+            if (p->with == with && same_name(&p->name, &n->name)) {
+                return p;
+            }
+        }
+        if (with == NONE) {
+            return NULL;
+        }
+        with = ((const uint32_t *)g->withs.items)[with];
+    }
+}
+
+static uint64_t sum(uint64_t a, uint64_t b)
+{
+    return a + b < SATURATED ? a + b : SATURATED;
+}
+
+static void count(const struct graph *g, struct part *p, unsigned depth)
+{
+    uint64_t copies = 1, words = p->words, below = 0;
+
+    p->counting = true;
+    for (uint32_t i = p->first; i != NONE;) {
+        const struct named *n = (const struct named *)g->tables.items + i;
+        struct part *named = find(g, n);
+
+        if (named != NULL &&
+            !named->counting) { /* a recursive one names itself, and is not copied for that */
+            if (named->copies == 0 && depth < DEPTH_MAX) {
+                count(g, named, depth + 1);
+            }
+            copies = sum(copies, named->copies > 0 ? named->copies : SATURATED);
+            words = sum(words, named->all_words);
+            below = named->all_depth > below ? named->all_depth : below;
+        }
+        i = n->next;
+    }
+    p->counting = false;
+    p->copies = copies;
+    p->all_words = words;
+    p->all_depth = sum(p->depth, below);
+}
+
+static int refuse_depth(struct error *e)
+{
+    return error_set(
+        e, Q_SQL,
+        "this statement is nested too deeply: the limits are %d parentheses, and %d parentheses and "
+        "SELECTs together with its common table expressions and views; put a part of it into a table",
+        DEPTH_MAX - 1, EXPANSION_DEPTH_MAX);
+}
+
+static int check(const struct graph *g, struct part *p, uint64_t words_there, struct error *e)
+{
+    if (p->copies == 0) {
+        count(g, p, 0);
+    }
+    if (p->copies <= EXPANSION_COPIES_MAX && p->all_words <= words_there + EXPANSION_WORDS_MAX) {
+        return g->limits_depth && p->all_depth > EXPANSION_DEPTH_MAX ? refuse_depth(e) : 0;
+    }
+    return error_set(
+        e, Q_SQL,
+        "too many references to common table expressions and views: SQLite would compile %llu copies of "
+        "them, with %llu words; the limits are %d and %d; put what is used often into a table",
+        (unsigned long long)p->copies, (unsigned long long)p->all_words, EXPANSION_COPIES_MAX,
+        EXPANSION_WORDS_MAX);
+}
+
+/* ---- names of long expressions ---- */
+
+enum {
+    LONG_WORDS = 100, /* what is shorter is not counted */
+    NAMED_MAX = 64,   /* the longest ones of a statement are */
+};
+
+/* SELECT <expression> AS name: SQLite writes the expression out wherever the statement says the name. */
+struct column {
+    struct token name;
+    size_t words;
+};
+
+struct columns {
+    struct column column[NAMED_MAX];
+    unsigned count;
+};
+
+/* Whether NAME, behind BEFORE, gives the expression before it a name, with or without AS, and is no part of
+ * it. */
+static bool is_name(const struct token *before, const struct token *name)
+{
+    static const char operators[] =
+        "and or not is like glob match regexp in then else when case from between escape collate";
+
+    if (name->kind == TOKEN_OTHER || (*name->p >= '0' && *name->p <= '9') ||
+        token_is_one_of(name, "end null isnull notnull")) {
+        return false;
+    }
+    return before->kind == TOKEN_OTHER ? token_is_byte(before, ')') : !token_is_one_of(before, operators);
+}
+
+static void note_column(struct columns *c, const struct token *name, size_t words)
+{
+    struct column *shortest = &c->column[0];
+
+    if (c->count < NAMED_MAX) {
+        c->column[c->count++] = (struct column){*name, words};
+        return;
+    }
+    for (unsigned i = 1; i < NAMED_MAX; i++) {
+        shortest = c->column[i].words < shortest->words ? &c->column[i] : shortest;
+    }
+    if (words > shortest->words) {
+        *shortest = (struct column){*name, words};
+    }
+}
+
+static void find_columns(const char *sql, const char *end, struct columns *c)
+{
+    struct {
+        bool selects;
+        size_t from;    /* the word that the column begins behind */
+    } level[DEPTH_MAX]; /* each is set when it is reached */
+    struct token t, before = {.kind = TOKEN_OTHER}, last = before; /* the two before T */
+    unsigned depth = 0;
+
+    level[0].selects = false;
+    for (size_t at = 0; token_next(&sql, end, &t); at++, before = last, last = t) {
+        bool closes = token_is_byte(&t, ')'), ends = closes || token_is(&t, "from");
+
+        if (level[depth].selects && (ends || token_is_byte(&t, ','))) {
+            size_t words = at - level[depth].from;
+            if (words >= LONG_WORDS && is_name(&before, &last)) {
+                note_column(c, &last, words);
+            }
+            level[depth].selects = !ends;
+            level[depth].from = at;
+        }
+        if (token_is(&t, "select")) {
+            level[depth].selects = true;
+            level[depth].from = at;
+        } else if (token_is_byte(&t, '(')) {
+            depth += depth + 1 < DEPTH_MAX;
+            level[depth].selects = false;
+        } else if (closes) {
+            depth -= depth > 0;
+        }
+    }
+}
+
+/* In how many words the statement says what it has said before. */
+static uint64_t count_repeated(const char *sql, const char *end, const struct columns *c)
+{
+    uint64_t words = 0;
+    struct token t;
+
+    while (c->count > 0 && token_next(&sql, end, &t)) {
+        for (unsigned i = 0; i < c->count && t.kind != TOKEN_OTHER; i++) {
+            words += same_name(&t, &c->column[i].name) ? c->column[i].words : 0;
+        }
+    }
+    return words;
+}
+
+static int check_columns(const char *sql, const char *end, struct error *e)
+{
+    struct columns c = {.count = 0};
+
+    find_columns(sql, end, &c);
+    uint64_t words = count_repeated(sql, end, &c);
+    return words <= EXPANSION_WORDS_MAX
+               ? 0
+               : error_set(e, Q_SQL,
+                           "too many references to long expressions by the names of their columns: SQLite "
+                           "would compile %llu words, the limit is %d",
+                           (unsigned long long)words, EXPANSION_WORDS_MAX);
+}
+
+/* ---- the statement, and the views ---- */
+
+/* Whether SQL makes a view, whose name it is; *sql is moved behind that. */
+static bool read_view(const char **sql, const char *end, struct token *ret_name)
+{
+    const char *at = *sql;
+    struct token t;
+
+    if (!token_next(&at, end, &t) || !token_is(&t, "create") || !token_next(&at, end, &t) ||
+        (token_is_one_of(&t, "temp temporary") && !token_next(&at, end, &t)) || !token_is(&t, "view") ||
+        !token_next(&at, end, &t)) {
+        return false;
+    }
+    for (unsigned i = 0; i < 3 && token_is_one_of(&t, "if not exists"); i++) {
+        token_next(&at, end, &t);
+    }
+    const char *behind = at;
+    if (token_next(&behind, end, ret_name) && token_is_byte(ret_name, '.') && token_next(&behind, end, &t)) {
+        at = behind;
+    }
+    *ret_name = t;
+    *sql = at;
+    return true;
+}
+
+/* Most statements are not. */
+static bool may_grow(const char *sql, const char *end, bool limits_depth)
+{
+    unsigned tables = 0;
+    int depth = 0;
+    struct token t;
+
+    while (tables < TABLES_BRIEF && token_next(&sql, end, &t)) {
+        depth += (token_is_byte(&t, '(') || is_select(&t)) - token_is_byte(&t, ')');
+        if (token_is(&t, "with") || (limits_depth && depth >= DEPTH_BRIEF)) {
+            return true;
+        }
+        tables += token_is(&t, "from") || token_is(&t, "join");
+    }
+    return tables == TABLES_BRIEF;
+}
+
+static bool add_view(struct reader *r, const char *sql, const char *end)
+{
+    struct token name;
+
+    if (!read_view(&sql, end, &name)) {
+        return true;
+    }
+    uint32_t part = add_part(r->g, &name, NONE);
+    return r->g->failed || read_text(r, part, sql, end);
+}
+
+/* TEXTS gets what the names of the parts point to. */
+static int add_views(sqlite3 *db, struct reader *r, struct buf *texts, struct error *e)
+{
+    static const char sql[] =
+        "SELECT group_concat(sql, char(10) || ';') FROM sqlite_schema WHERE type = 'view'";
+    struct token_statement s;
+
+    if (statement_ask_long(db, sql, "reading the views", texts, e)) {
+        return (int)e->code;
+    }
+    const char *at = (const char *)texts->data, *end = at + texts->len - 1;
+    while (token_next_statement(&at, end, &s)) {
+        add_view(r, s.from, s.to);
+    }
+    return 0;
+}
+
+static int check_statement(sqlite3 *db, const struct token_statement *s, bool makes_view, struct reader *r,
+                           struct error *e)
+{
+    struct graph *g = r->g;
+    struct buf texts = {.max = SIZE_MAX};
+    uint64_t words_there = 0;
+    int rc = 0;
+
+    add_part(g, &(struct token){.kind = TOKEN_OTHER, .p = ""}, NONE);
+    if (!g->failed && !(makes_view ? add_view(r, s->from, s->to) : read_text(r, 0, s->from, s->to))) {
+        return g->limits_depth ? refuse_depth(e) : 0;
+    }
+    for (uint32_t i = 0; i < g->parts.count; i++) {
+        words_there += part_at(g, i)->words;
+    }
+    rc = g->tables.count > 0 ? add_views(db, r, &texts, e) : 0;
+    rc = rc == 0 && g->failed ? error_set(e, Q_NOMEM, "out of memory") : rc;
+    for (uint32_t i = makes_view ? 1 : 0; rc == 0 && i < (makes_view ? g->parts.count : 1); i++) {
+        rc = check(g, part_at(g, i), words_there, e);
+    }
+    buf_close(&texts);
+    return rc;
+}
+
+int expansion_check(sqlite3 *db, const char *sql, const char *end, bool limits_depth, struct error *e)
+{
+    struct graph g = {.limits_depth = limits_depth};
+    struct token_statement s;
+    struct token name;
+    struct error mine;
+
+    e = e != NULL ? e : &mine;
+    if (!token_next_statement(&sql, end, &s)) {
+        return 0;
+    }
+    if (s.to - s.from > LONG_WORDS && check_columns(s.from, s.to, e)) {
+        return (int)e->code;
+    }
+    const char *from = s.from;
+    bool makes_view = read_view(&from, s.to, &name);
+    if (!makes_view && !may_grow(s.from, s.to, limits_depth)) {
+        return 0;
+    }
+    struct reader *r = malloc(sizeof *r);
+    if (r == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory");
+    }
+    r->g = &g;
+    int rc = check_statement(db, &s, makes_view, r, e);
+    free(r);
+    free(g.parts.items);
+    free(g.tables.items);
+    free(g.withs.items);
+    return rc;
+}
