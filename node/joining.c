@@ -10,7 +10,7 @@
 #include "base/whole_file.h"
 #include "cluster/directory/cluster_info.h"
 #include "node/log/log_lines.h"
-#include "raft_glue/member/meta.h"
+#include "raft_glue/log/meta.h"
 
 enum {
     JOINING_MAGIC = 0x4a4f494e,

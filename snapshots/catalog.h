@@ -7,7 +7,7 @@
 #define QUORATE_SNAPSHOTS_CATALOG_H
 
 #include "base/whole_file.h"
-#include "snapshots/manifest.h"
+#include "snapshots/chunks/manifest.h"
 
 enum { CATALOG_FILE_MAX = 64 }; /* a file's name, with its end */
 

@@ -31,7 +31,7 @@
 #include "base/whole_file.h"
 #include "snapshots/chunks/chunk_store.h"
 #include "snapshots/chunks/delta.h"
-#include "snapshots/manifest.h"
+#include "snapshots/chunks/manifest.h"
 
 enum { STAGE_SYNC_CHUNKS = 64 }; /* written chunks before a sync, so that none takes long */
 

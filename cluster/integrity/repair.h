@@ -30,7 +30,7 @@
 #include "cluster/rpc/rpc.h"
 #include "raft_glue/applier.h"
 #include "raft_glue/member/consensus.h"
-#include "snapshots/manifest.h"
+#include "snapshots/chunks/manifest.h"
 
 enum {
     REPAIR_AGAIN_MS = 1000,

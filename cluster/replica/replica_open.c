@@ -9,7 +9,7 @@
 #include "cluster/directory/cluster_info.h"
 #include "cluster/replica/replica_impl.h"
 #include "cluster/requests/forwarded.h"
-#include "raft_glue/member/meta.h"
+#include "raft_glue/log/meta.h"
 
 enum {
     BACKLOG_MAX = 64,             /* entries committed but not yet applied, beyond which commands wait */

@@ -2,7 +2,7 @@
 #ifndef QUORATE_CLUSTER_TRANSPORT_PEERS_CONFIG_H
 #define QUORATE_CLUSTER_TRANSPORT_PEERS_CONFIG_H
 
-#include "raft_glue/member/meta.h"
+#include "raft_glue/log/meta.h"
 
 struct join_ask;
 struct join_answer;

@@ -9,7 +9,7 @@
 #include "raft_glue/core/configuration.h"
 #include "raft_glue/core/install.h"
 #include "raft_glue/core/progress.h"
-#include "raft_glue/member/meta.h"
+#include "raft_glue/log/meta.h"
 
 enum {
     DRIVER_MAGIC = 0x64726976,

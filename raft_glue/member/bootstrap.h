@@ -17,7 +17,7 @@
 #ifndef QUORATE_RAFT_GLUE_MEMBER_BOOTSTRAP_H
 #define QUORATE_RAFT_GLUE_MEMBER_BOOTSTRAP_H
 
-#include "raft_glue/member/meta.h"
+#include "raft_glue/log/meta.h"
 
 struct raft_configuration;
 

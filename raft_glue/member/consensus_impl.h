@@ -5,9 +5,9 @@
 #include "base/object.h"
 #include "raft_glue/core/driver.h"
 #include "raft_glue/core/message.h"
+#include "raft_glue/log/meta.h"
 #include "raft_glue/member/consensus_types.h"
-#include "raft_glue/member/meta.h"
-#include "raft_glue/read_index.h"
+#include "raft_glue/member/read_index.h"
 
 enum {
     CONSENSUS_MAGIC = 0x51c0de01,

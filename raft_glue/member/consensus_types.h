@@ -3,7 +3,7 @@
 #define QUORATE_RAFT_GLUE_MEMBER_CONSENSUS_TYPES_H
 
 #include "base/list.h"
-#include "raft_glue/member/meta.h"
+#include "raft_glue/log/meta.h"
 
 /* How far a member takes part in leading. */
 enum consensus_claim {

@@ -5,7 +5,7 @@
 #define QUORATE_RAFT_GLUE_REPAIR_OFFLINE_H
 
 #include "raft_glue/log/log.h"
-#include "raft_glue/member/meta.h"
+#include "raft_glue/log/meta.h"
 
 enum { OFFLINE_ADDRESS_MAX = 255, OFFLINE_VOTERS_MAX = META_PEERS_MAX };
 

@@ -11,7 +11,7 @@
 #define QUORATE_SNAPSHOTS_CHUNKS_REBASE_H
 
 #include "snapshots/chunks/chunk_store.h"
-#include "snapshots/manifest.h"
+#include "snapshots/chunks/manifest.h"
 
 struct rebase_link;
 

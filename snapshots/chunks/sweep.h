@@ -9,8 +9,8 @@
 #define QUORATE_SNAPSHOTS_CHUNKS_SWEEP_H
 
 #include "snapshots/chunks/chunk_store.h"
+#include "snapshots/chunks/manifest.h"
 #include "snapshots/chunks/name_set.h"
-#include "snapshots/manifest.h"
 
 /* Memory of the caller, who sets the first part; the rest begins as zeros, and is freed by sweep_end(). */
 struct sweep {

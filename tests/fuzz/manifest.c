@@ -2,7 +2,7 @@
  * limits and gives the same bytes again. */
 #include <string.h>
 
-#include "snapshots/manifest.h"
+#include "snapshots/chunks/manifest.h"
 #include "storage/sqlite/page_sum.h"
 #include "tests/fuzz/target.h"
 

@@ -1,9 +1,9 @@
-/* meta: raft_glue/member/meta.h from a file of any content: one that was saved is read back; one that was
+/* meta: raft_glue/log/meta.h from a file of any content: one that was saved is read back; one that was
  * damaged, with checksums put right or not, gives a state within its limits or a refusal. */
 #include <string.h>
 
 #include "base/crc32c.h"
-#include "raft_glue/member/meta.h"
+#include "raft_glue/log/meta.h"
 #include "tests/fuzz/machine.h"
 
 enum { SLOTS = 2, SUM_AT = META_SLOT_BYTES - 4 };

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "raft_glue/log/log_format.h"
-#include "raft_glue/member/meta.h"
+#include "raft_glue/log/meta.h"
 #include "storage/sqlite/page_sum.h"
 
 #define DATABASE  "/node/db.sqlite"

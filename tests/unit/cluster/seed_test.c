@@ -2,7 +2,7 @@
 #include "cluster/directory/seed.h"
 
 #include "cluster/membership/members.h"
-#include "raft_glue/member/meta.h"
+#include "raft_glue/log/meta.h"
 #include "storage/command/member_change.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/storage/behind.h"

@@ -1,6 +1,6 @@
 /* A member from its directory to its running core: what it accepts there, and what it refuses. */
 #include "raft_glue/core/message.h"
-#include "raft_glue/read_index.h"
+#include "raft_glue/member/read_index.h"
 #include "tests/unit/raft_glue/members.h"
 
 static void expect_refused(struct member *member, enum error_code code, const char *text)

@@ -1,5 +1,5 @@
 /* Members that talk to each other: entries and reads. */
-#include "raft_glue/read_index.h"
+#include "raft_glue/member/read_index.h"
 #include "tests/unit/raft_glue/members.h"
 
 /* Entries. */

@@ -1,6 +1,6 @@
 #include "tests/unit/raft_glue/members.h"
 
-#include "raft_glue/read_index.h"
+#include "raft_glue/member/read_index.h"
 
 enum { DELAY_US = 300 };
 

@@ -1,5 +1,5 @@
 /* Linearizable reads: which index they get, when, and from whose word. */
-#include "raft_glue/read_index.h"
+#include "raft_glue/member/read_index.h"
 
 #include "base/buf.h"
 #include "tests/unit/test.h"

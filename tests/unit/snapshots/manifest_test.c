@@ -1,5 +1,5 @@
 /* A manifest is read as it was written, or refused for the reason that it has. */
-#include "snapshots/manifest.h"
+#include "snapshots/chunks/manifest.h"
 #include "storage/sqlite/page_sum.h"
 #include "tests/unit/test.h"
 

@@ -37,8 +37,8 @@
  * QRTMETA1, and does not lose a fence that it cannot see.
  *
  * Threads: loop only; meta_save() blocks for two small durable writes (terms change rarely). */
-#ifndef QUORATE_RAFT_GLUE_MEMBER_META_H
-#define QUORATE_RAFT_GLUE_MEMBER_META_H
+#ifndef QUORATE_RAFT_GLUE_LOG_META_H
+#define QUORATE_RAFT_GLUE_LOG_META_H
 
 #include "base/env.h"
 

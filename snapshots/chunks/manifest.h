@@ -21,8 +21,8 @@
  * A blob is a u32 length and that many bytes; texts have no zero byte in them.
  *
  * Threads: any thread; one at a time per object. */
-#ifndef QUORATE_SNAPSHOTS_MANIFEST_H
-#define QUORATE_SNAPSHOTS_MANIFEST_H
+#ifndef QUORATE_SNAPSHOTS_CHUNKS_MANIFEST_H
+#define QUORATE_SNAPSHOTS_CHUNKS_MANIFEST_H
 
 #include "snapshots/chunks/chunk.h"
 

@@ -1,4 +1,4 @@
-#include "raft_glue/read_index.h"
+#include "raft_glue/member/read_index.h"
 
 #include <assert.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "snapshots/manifest.h"
+#include "snapshots/chunks/manifest.h"
 
 #include <assert.h>
 #include <stdlib.h>

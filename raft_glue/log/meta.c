@@ -1,4 +1,4 @@
-#include "raft_glue/member/meta.h"
+#include "raft_glue/log/meta.h"
 
 #include <assert.h>
 #include <inttypes.h>

@@ -7,8 +7,8 @@
  *
  * Messages: u8 kind (ENVELOPE_READ_ASK or _ANSWER), u64 term (the sender's), u64 round;
  * little-endian. */
-#ifndef QUORATE_RAFT_GLUE_READ_INDEX_H
-#define QUORATE_RAFT_GLUE_READ_INDEX_H
+#ifndef QUORATE_RAFT_GLUE_MEMBER_READ_INDEX_H
+#define QUORATE_RAFT_GLUE_MEMBER_READ_INDEX_H
 
 #include "base/metrics.h"
 #include "raft_glue/member/consensus_types.h"
