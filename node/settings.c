@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cluster/directory/members.h"
 #include "cluster/directory/restoring.h"
-#include "cluster/membership/members.h"
 #include "node/env/net/address.h"
 
 enum {

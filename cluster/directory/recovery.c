@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/whole_file.h"
+#include "cluster/directory/members.h"
 #include "cluster/directory/seed.h"
-#include "cluster/membership/members.h"
 #include "raft_glue/repair/offline.h"
 #include "storage/transfer/adopt.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cluster/directory/cluster_info.h"
-#include "cluster/membership/members.h"
+#include "cluster/directory/members.h"
 #include "raft_glue/member/consensus_seed.h"
 
 enum { PATH_BYTES = 4096 };

@@ -11,9 +11,9 @@
 #ifndef QUORATE_CLUSTER_DISK_CAPACITY_H
 #define QUORATE_CLUSTER_DISK_CAPACITY_H
 
+#include "cluster/context/context.h"
+#include "cluster/directory/members.h"
 #include "cluster/disk/space.h"
-#include "cluster/membership/members.h"
-#include "cluster/replica/context.h"
 #include "raft_glue/batcher.h"
 #include "storage/engine/store.h"
 

@@ -7,7 +7,7 @@
 #ifndef QUORATE_CLUSTER_DISK_COMPACTOR_H
 #define QUORATE_CLUSTER_DISK_COMPACTOR_H
 
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
 #include "raft_glue/member/consensus.h"
 #include "storage/engine/store.h"
 

@@ -22,7 +22,7 @@
 #define QUORATE_CLUSTER_DISK_SPACE_H
 
 #include "base/metrics.h"
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
 
 enum { SPACE_PATH_BYTES = 4096, SPACE_GAUGES = 3 };
 

@@ -11,7 +11,7 @@
 #ifndef QUORATE_CLUSTER_DISK_WAL_FLUSH_H
 #define QUORATE_CLUSTER_DISK_WAL_FLUSH_H
 
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
 #include "storage/engine/store.h"
 
 enum {

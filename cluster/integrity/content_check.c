@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cluster/replica/rules.h"
+#include "cluster/context/rules.h"
 #include "cluster/requests/requests.h"
 
 enum {

@@ -16,8 +16,8 @@
 #ifndef QUORATE_CLUSTER_INTEGRITY_CONTENT_CHECK_H
 #define QUORATE_CLUSTER_INTEGRITY_CONTENT_CHECK_H
 
+#include "cluster/context/context.h"
 #include "cluster/integrity/divergence.h"
-#include "cluster/replica/context.h"
 #include "cluster/requests/request.h"
 #include "raft_glue/applier.h"
 #include "storage/engine/store.h"

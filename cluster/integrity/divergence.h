@@ -35,8 +35,8 @@
 #define QUORATE_CLUSTER_INTEGRITY_DIVERGENCE_H
 
 #include "base/metrics.h"
-#include "cluster/membership/members.h"
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
+#include "cluster/directory/members.h"
 #include "storage/command/batch.h"
 
 enum {

@@ -13,9 +13,9 @@
 #ifndef QUORATE_CLUSTER_INTEGRITY_FENCE_H
 #define QUORATE_CLUSTER_INTEGRITY_FENCE_H
 
+#include "cluster/directory/members.h"
+#include "cluster/disk/snapshots.h"
 #include "cluster/integrity/content_check.h"
-#include "cluster/membership/members.h"
-#include "cluster/snapshot/snapshots.h"
 
 /* Memory of the owner, who sets the first part; the rest begins as zeros. */
 struct fence {

@@ -25,9 +25,9 @@
 #ifndef QUORATE_CLUSTER_INTEGRITY_REPAIR_H
 #define QUORATE_CLUSTER_INTEGRITY_REPAIR_H
 
-#include "cluster/membership/members.h"
-#include "cluster/replica/context.h"
-#include "cluster/rpc/rpc.h"
+#include "cluster/context/context.h"
+#include "cluster/context/rpc.h"
+#include "cluster/directory/members.h"
 #include "raft_glue/applier.h"
 #include "raft_glue/member/consensus.h"
 #include "snapshots/chunks/manifest.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/membership/members.h"
+#include "cluster/directory/members.h"
 #include "raft_glue/member/consensus.h"
 #include "storage/command/command.h"
 #include "storage/command/result.h"

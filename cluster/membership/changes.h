@@ -15,8 +15,8 @@
 #ifndef QUORATE_CLUSTER_MEMBERSHIP_CHANGES_H
 #define QUORATE_CLUSTER_MEMBERSHIP_CHANGES_H
 
+#include "cluster/context/rpc.h"
 #include "cluster/membership/policy.h"
-#include "cluster/rpc/rpc.h"
 #include "cluster/transport/peers_config.h"
 #include "raft_glue/batcher.h"
 

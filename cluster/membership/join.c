@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "cluster/context/context.h"
+#include "cluster/context/rules.h"
+#include "cluster/directory/members.h"
 #include "cluster/membership/changes.h"
-#include "cluster/membership/members.h"
-#include "cluster/replica/context.h"
-#include "cluster/replica/rules.h"
 #include "cluster/transport/peers.h"
 #include "cluster/transport/session.h"
 #include "cluster/transport/transport.h"

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/context/sqlite_versions.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/integrity/fence.h"
-#include "cluster/replica/sqlite_versions.h"
 
 enum {
     CLOSE_ENTRIES = 1000, /* that a log may be behind and still count as close */

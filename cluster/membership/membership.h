@@ -9,12 +9,12 @@
 #ifndef QUORATE_CLUSTER_MEMBERSHIP_MEMBERSHIP_H
 #define QUORATE_CLUSTER_MEMBERSHIP_MEMBERSHIP_H
 
+#include "cluster/context/context.h"
+#include "cluster/directory/members.h"
 #include "cluster/membership/changes.h"
 #include "cluster/membership/join.h"
-#include "cluster/membership/members.h"
 #include "cluster/membership/policy.h"
 #include "cluster/membership/reconciler.h"
-#include "cluster/replica/context.h"
 #include "raft_glue/applier.h"
 
 /* Memory of the owner, who sets the first part; the rest begins as zeros. All pointers are borrowed for as

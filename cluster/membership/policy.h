@@ -38,7 +38,7 @@ struct policy_member {
     bool close;       /* its log lacks at most the leader's last entries */
     bool caught_up;   /* consensus_catch_up() has finished */
     uint64_t match;
-    bool other_sqlite; /* than the one that may lead (cluster/replica/sqlite_versions.h) */
+    bool other_sqlite; /* than the one that may lead (cluster/context/sqlite_versions.h) */
     bool agrees;       /* its content is not known to be wrong */
     bool has_room;     /* for writes, on its disk */
 };

@@ -6,9 +6,9 @@
 #ifndef QUORATE_CLUSTER_MEMBERSHIP_RECONCILER_H
 #define QUORATE_CLUSTER_MEMBERSHIP_RECONCILER_H
 
+#include "cluster/context/context.h"
+#include "cluster/directory/members.h"
 #include "cluster/membership/changes.h"
-#include "cluster/membership/members.h"
-#include "cluster/replica/context.h"
 #include "raft_glue/member/consensus.h"
 
 /* Memory of the owner, who sets the first part; the rest begins as zeros. */

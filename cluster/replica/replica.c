@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cluster/replica/api_address.h"
+#include "cluster/context/api_address.h"
 #include "cluster/replica/replica_impl.h"
 #include "storage/transfer/dump.h"
 

@@ -8,16 +8,16 @@
 
 #include "base/env.h"
 #include "base/metrics.h"
-#include "cluster/disk/vacuum.h"
+#include "cluster/context/replica_config.h"
+#include "cluster/context/rpc.h"
+#include "cluster/directory/members.h"
 #include "cluster/integrity/content_check.h"
 #include "cluster/membership/changes.h"
-#include "cluster/membership/members.h"
-#include "cluster/replica/replica_config.h"
 #include "cluster/requests/request.h"
-#include "cluster/rpc/rpc.h"
 #include "cluster/snapshot/takes.h"
 #include "cluster/streams/stream_request.h"
 #include "cluster/transport/peers.h"
+#include "cluster/vacuum/vacuum.h"
 #include "storage/engine/store.h"
 
 struct replica;

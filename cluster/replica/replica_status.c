@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/replica/api_address.h"
+#include "cluster/context/api_address.h"
 #include "cluster/replica/replica_impl.h"
 
 /* ---- what a node with a new directory says while it waits to learn if its cluster is new as well ---- */

@@ -5,7 +5,7 @@
 #ifndef QUORATE_CLUSTER_REQUESTS_FORWARDED_H
 #define QUORATE_CLUSTER_REQUESTS_FORWARDED_H
 
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
 
 /* Answers RPC_COMMAND, RPC_READ_LINEARIZABLE and RPC_READ_WEAK from now on. C stays until its rpc is freed.
  */

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "cluster/replica/rules.h"
+#include "cluster/context/rules.h"
 #include "cluster/requests/requests.h"
 #include "raft_glue/applier.h"
 #include "storage/command/result.h"

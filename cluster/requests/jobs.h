@@ -29,7 +29,7 @@
 #define QUORATE_CLUSTER_REQUESTS_JOBS_H
 
 #include "base/metrics.h"
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
 #include "cluster/requests/request.h"
 #include "storage/stores/procedures.h"
 

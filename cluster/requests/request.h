@@ -2,9 +2,9 @@
 #ifndef QUORATE_CLUSTER_REQUESTS_REQUEST_H
 #define QUORATE_CLUSTER_REQUESTS_REQUEST_H
 
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
+#include "cluster/context/rpc.h"
 #include "cluster/requests/trials.h"
-#include "cluster/rpc/rpc.h"
 #include "raft_glue/member/consensus.h"
 #include "storage/command/command.h"
 #include "storage/command/result.h"
@@ -118,7 +118,7 @@ struct replica_request {
     struct replica_answer answer;
 };
 
-/* A wait for the end of a vacuum (cluster/disk/vacuum.h). */
+/* A wait for the end of a vacuum (cluster/vacuum/vacuum.h). */
 struct vacuum_wait {
     /* FAILED NULL: the view of the replica says how it ended for each node. Comes once, not inside
      * replica_vacuum(). Q_NO_LEADER: nobody gives the turn; Q_BUSY another node has it; Q_CLOSED. */

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/object.h"
-#include "cluster/membership/members.h"
-#include "cluster/replica/rules.h"
+#include "cluster/context/rules.h"
+#include "cluster/directory/members.h"
 #include "cluster/requests/large.h"
 #include "cluster/requests/split.h"
 #include "raft_glue/applier.h"

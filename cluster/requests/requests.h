@@ -4,7 +4,7 @@
 #define QUORATE_CLUSTER_REQUESTS_REQUESTS_H
 
 #include "base/metrics.h"
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
 #include "cluster/requests/request.h"
 #include "storage/engine/store.h"
 

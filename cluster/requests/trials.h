@@ -27,7 +27,7 @@
 #ifndef QUORATE_CLUSTER_REQUESTS_TRIALS_H
 #define QUORATE_CLUSTER_REQUESTS_TRIALS_H
 
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
 #include "cluster/requests/turn.h"
 #include "raft_glue/batcher.h"
 #include "storage/engine/store.h"

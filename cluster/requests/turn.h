@@ -13,7 +13,7 @@
 #define QUORATE_CLUSTER_REQUESTS_TURN_H
 
 #include "base/metrics.h"
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
 #include "storage/command/command.h"
 
 #define TURN_LOCKED "database is locked"

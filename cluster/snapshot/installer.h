@@ -5,7 +5,7 @@
 #ifndef QUORATE_CLUSTER_SNAPSHOT_INSTALLER_H
 #define QUORATE_CLUSTER_SNAPSHOT_INSTALLER_H
 
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
 #include "cluster/snapshot/snapshot_receiver.h"
 #include "raft_glue/member/consensus.h"
 

@@ -23,7 +23,7 @@
 #ifndef QUORATE_CLUSTER_SNAPSHOT_SNAPSHOT_MESSAGES_H
 #define QUORATE_CLUSTER_SNAPSHOT_SNAPSHOT_MESSAGES_H
 
-#include "cluster/rpc/rpc.h"
+#include "cluster/context/rpc.h"
 #include "snapshots/chunks/delta.h"
 
 enum snapshot_kind { SNAPSHOT_MANIFEST = 1, SNAPSHOT_CHUNK = 2, SNAPSHOT_DELTA = 3 };

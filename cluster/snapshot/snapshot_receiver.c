@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/membership/members.h"
+#include "cluster/directory/members.h"
 #include "storage/sql/build.h"
 
 enum { SNAPSHOT_RECEIVER_MAGIC = 0x51c0de13 };

@@ -26,10 +26,10 @@
 
 #include "base/metrics.h"
 #include "base/object.h"
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
+#include "cluster/disk/snapshots.h"
 #include "cluster/snapshot/snapshot_messages.h"
 #include "cluster/snapshot/snapshot_sources.h"
-#include "cluster/snapshot/snapshots.h"
 #include "cluster/snapshot/takes.h"
 #include "snapshots/stage.h"
 

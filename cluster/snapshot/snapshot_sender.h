@@ -15,9 +15,9 @@
 
 #include "base/object.h"
 #include "base/pace.h"
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
+#include "cluster/disk/snapshots.h"
 #include "cluster/snapshot/snapshot_messages.h"
-#include "cluster/snapshot/snapshots.h"
 #include "cluster/snapshot/takes.h"
 
 enum {

@@ -1,8 +1,8 @@
 #include "cluster/snapshot/takes.h"
 
 #include "cluster/disk/capacity.h"
+#include "cluster/disk/snapshots.h"
 #include "cluster/integrity/fence.h"
-#include "cluster/snapshot/snapshots.h"
 #include "raft_glue/applier.h"
 
 enum {

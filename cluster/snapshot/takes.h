@@ -5,7 +5,7 @@
 #ifndef QUORATE_CLUSTER_SNAPSHOT_TAKES_H
 #define QUORATE_CLUSTER_SNAPSHOT_TAKES_H
 
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
 
 /* Takes a snapshot of this node's database as it is now or later, or finds one that was taken since the last
  * change. It can be had in DIR/manifests and DIR/chunks (snapshots/catalog.h, chunk_store.h) for KEEP_MS from

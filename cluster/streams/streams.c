@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "cluster/replica/rules.h"
+#include "cluster/context/rules.h"
 #include "cluster/requests/requests.h"
 #include "cluster/streams/runner.h"
 #include "storage/command/result_spill.h"

@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "base/stack.h"
-#include "cluster/disk/vacuum.h"
+#include "cluster/vacuum/vacuum.h"
 #include "node/env/env_thread.h"
 #include "node/env/thread_state.h"
 #include "node/http/cluster/member_list.h"

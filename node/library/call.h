@@ -38,8 +38,8 @@ int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct
 int call_change(struct quorate *node, const struct replica_change *change, uint64_t wait_ms, struct error *e);
 /* Asks the leader to transfer leadership; see replica_transfer(). */
 int call_transfer(struct quorate *node, uint64_t to, struct error *e);
-/* Lets the members rewrite their database files (cluster/disk/vacuum.h). RET_VIEW is a copy. Errors: those of
- * replica_vacuum(); Q_TIMEOUT after WAIT_MS, while it goes on. */
+/* Lets the members rewrite their database files (cluster/vacuum/vacuum.h). RET_VIEW is a copy. Errors: those
+ * of replica_vacuum(); Q_TIMEOUT after WAIT_MS, while it goes on. */
 struct vacuum_view;
 int call_vacuum(struct quorate *node, uint64_t wait_ms, struct vacuum_view *ret_view, struct error *e);
 /* Waits until the node is ready. Q_TIMEOUT, Q_CLOSED. */

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/disk/vacuum.h"
+#include "cluster/vacuum/vacuum.h"
 #include "node/env/net/address.h"
 #include "node/http/data/call_sql.h"
 #include "node/node.h"

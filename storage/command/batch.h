@@ -37,7 +37,7 @@ enum {
 
 /* A release that changes what a command does to the database adds a value here and keeps the code for those
  * below it: nodes of both releases work side by side during an upgrade, and must stay identical. A leader
- * uses the highest that all members know (cluster/replica/rules.h); once used, an older one never comes back.
+ * uses the highest that all members know (cluster/context/rules.h); once used, an older one never comes back.
  * */
 enum batch_rules {
     BATCH_RULES_0, /* the first release */

@@ -1,5 +1,6 @@
 /* vacuum_statement: finds the statement VACUUM in a command. It changes no content and works outside of
- * transactions, so it is not for the log: a node that gets it vacuums the cluster (cluster/disk/vacuum.h). */
+ * transactions, so it is not for the log: a node that gets it vacuums the cluster (cluster/vacuum/vacuum.h).
+ */
 #ifndef QUORATE_STORAGE_COMMAND_VACUUM_STATEMENT_H
 #define QUORATE_STORAGE_COMMAND_VACUUM_STATEMENT_H
 

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "cluster/disk/vacuum.h"
+#include "cluster/vacuum/vacuum.h"
 #include "storage/command/result.h"
 #include "tests/fuzz/fake_uv.h"
 #include "tests/fuzz/target.h"

@@ -1,9 +1,9 @@
-/* members: cluster/membership/members.h from a file of any content: one that was saved is read back, also
+/* members: cluster/directory/members.h from a file of any content: one that was saved is read back, also
  * when it was damaged in one of its halves; anything else gives a list within its limits, or a refusal. */
 #include <string.h>
 
 #include "base/crc32c.h"
-#include "cluster/membership/members.h"
+#include "cluster/directory/members.h"
 #include "tests/fuzz/machine.h"
 
 enum { ROWS_MAX = 20, EDITS_MAX = 4, BLOCK = 4096 };

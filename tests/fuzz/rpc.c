@@ -1,8 +1,8 @@
-/* rpc: cluster/rpc/rpc.h: a request and its reply arrive as they were sent; other bytes are refused and end
- * no call. */
+/* rpc: cluster/context/rpc.h: a request and its reply arrive as they were sent; other bytes are refused and
+ * end no call. */
 #include <string.h>
 
-#include "cluster/rpc/rpc.h"
+#include "cluster/context/rpc.h"
 #include "tests/fuzz/machine.h"
 
 enum { FRAME_MAX = 8192 };

@@ -3,7 +3,7 @@
 #ifndef QUORATE_TESTS_SIM_VACUUMS_H
 #define QUORATE_TESTS_SIM_VACUUMS_H
 
-#include "cluster/disk/vacuum.h"
+#include "cluster/vacuum/vacuum.h"
 #include "tests/sim/group.h"
 
 struct vacuums {

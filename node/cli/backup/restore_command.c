@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cluster/membership/members.h"
+#include "cluster/directory/members.h"
 #include "node/cli/answer.h"
 #include "node/cli/backup/restore.h"
 #include "node/cli/clock.h"

@@ -1,7 +1,7 @@
 /* vacuum_api: lets one node after the other rewrite its database file without unused pages. While a node is
  * running, bytes_after is what the new file has so far. */
 
-#include "cluster/disk/vacuum.h"
+#include "cluster/vacuum/vacuum.h"
 #include "node/http/api/deferred.h"
 #include "node/http/api/exchange.h"
 #include "node/http/api/params.h"

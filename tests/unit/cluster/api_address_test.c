@@ -1,5 +1,5 @@
 /* What clients are told when a node listens on every address of its machine. */
-#include "cluster/replica/api_address.h"
+#include "cluster/context/api_address.h"
 
 #include "tests/unit/test.h"
 

@@ -1,10 +1,10 @@
 /* What other nodes forward, answered. The test plays trials, consensus and rpc. */
 #include "cluster/requests/forwarded.h"
 
-#include "cluster/replica/rules.h"
+#include "cluster/context/rpc.h"
+#include "cluster/context/rules.h"
 #include "cluster/requests/requests.h"
 #include "cluster/requests/trials.h"
-#include "cluster/rpc/rpc.h"
 #include "raft_glue/member/consensus.h"
 #include "storage/command/command.h"
 #include "tests/unit/test.h"

@@ -1,4 +1,4 @@
-#include "cluster/membership/members.h"
+#include "cluster/directory/members.h"
 
 #include "tests/lib/sim.h"
 #include "tests/unit/test.h"

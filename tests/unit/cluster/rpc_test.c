@@ -1,5 +1,5 @@
 /* Requests of node 2 to node 1, their replies, and calls that end without one. */
-#include "cluster/rpc/rpc.h"
+#include "cluster/context/rpc.h"
 
 #include "cluster/transport/peers.h"
 #include "tests/lib/sim.h"

@@ -1,5 +1,5 @@
 /* An upgrade, node by node: by which rules the cluster executes commands. */
-#include "cluster/replica/rules.h"
+#include "cluster/context/rules.h"
 
 #include "tests/unit/cluster/cluster.h"
 

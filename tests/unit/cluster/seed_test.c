@@ -1,7 +1,7 @@
 /* Directories of nodes that are made around a database. */
 #include "cluster/directory/seed.h"
 
-#include "cluster/membership/members.h"
+#include "cluster/directory/members.h"
 #include "raft_glue/log/meta.h"
 #include "storage/command/member_change.h"
 #include "tests/lib/sim.h"

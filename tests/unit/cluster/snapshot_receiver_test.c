@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#include "cluster/membership/members.h"
+#include "cluster/directory/members.h"
 #include "snapshots/chunks/delta.h"
 #include "storage/sqlite/page_sum.h"
 #include "tests/lib/sim.h"

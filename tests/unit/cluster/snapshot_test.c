@@ -1,8 +1,8 @@
 /* A member whose log cannot bring it forward any more gets a snapshot of the database from the others, and
  * only what differs travels. */
 #include "base/object.h"
+#include "cluster/disk/snapshots.h"
 #include "cluster/replica/replica_impl.h"
-#include "cluster/snapshot/snapshots.h"
 #include "tests/unit/cluster/snapshot_scene.h"
 
 CLUSTER_TEST(who_was_away_past_the_log_comes_back_by_a_snapshot, snapshot_set_up)

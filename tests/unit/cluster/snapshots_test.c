@@ -1,5 +1,5 @@
 /* How snapshots are taken, kept and swept. The test plays store and log; files are on a simulated disk. */
-#include "cluster/snapshot/snapshots.h"
+#include "cluster/disk/snapshots.h"
 
 #include <inttypes.h>
 

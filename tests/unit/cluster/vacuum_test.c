@@ -1,5 +1,5 @@
 /* A database file shrinks while its node works, one node after the other. */
-#include "cluster/disk/vacuum.h"
+#include "cluster/vacuum/vacuum.h"
 
 #include "cluster/replica/replica_impl.h"
 #include "storage/command/result.h"

@@ -1,4 +1,4 @@
-#include "cluster/membership/members.h"
+#include "cluster/directory/members.h"
 
 #include <assert.h>
 #include <ctype.h>

@@ -1,4 +1,4 @@
-#include "cluster/replica/backup_roles.h"
+#include "cluster/context/backup_roles.h"
 
 static unsigned place_of(const struct backup_roles *r, uint64_t id)
 {

@@ -5,10 +5,10 @@
  * without backups, which can cause one backup too many, but never one too few.
  *
  * Threads: loop only. */
-#ifndef QUORATE_CLUSTER_REPLICA_BACKUP_ROLES_H
-#define QUORATE_CLUSTER_REPLICA_BACKUP_ROLES_H
+#ifndef QUORATE_CLUSTER_CONTEXT_BACKUP_ROLES_H
+#define QUORATE_CLUSTER_CONTEXT_BACKUP_ROLES_H
 
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
 
 /* Begins as zeros. */
 struct backup_roles {

@@ -1,12 +1,12 @@
-#include "cluster/disk/rewrite.h"
+#include "cluster/vacuum/rewrite.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "cluster/disk/capacity.h"
+#include "cluster/disk/snapshots.h"
 #include "cluster/integrity/fence.h"
-#include "cluster/snapshot/snapshots.h"
 #include "raft_glue/applier.h"
 #include "snapshots/stage.h"
 

@@ -1,11 +1,11 @@
 /* context: what all parts of a replica share. The replica sets the fields; its parts only read them. It is
  * also the CTX of the callbacks that the parts have from the replica. */
-#ifndef QUORATE_CLUSTER_REPLICA_CONTEXT_H
-#define QUORATE_CLUSTER_REPLICA_CONTEXT_H
+#ifndef QUORATE_CLUSTER_CONTEXT_CONTEXT_H
+#define QUORATE_CLUSTER_CONTEXT_CONTEXT_H
 
 #include "base/object.h"
+#include "cluster/context/replica_config.h"
 #include "cluster/directory/cluster_info.h"
-#include "cluster/replica/replica_config.h"
 #include "cluster/transport/peers.h"
 #include "raft_glue/member/consensus.h"
 

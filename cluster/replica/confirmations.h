@@ -1,5 +1,5 @@
 /* confirmations: holds back the results of an entry until a majority has the same content after it, while
- * members may run different versions of SQLite (cluster/replica/sqlite_versions.h).
+ * members may run different versions of SQLite (cluster/context/sqlite_versions.h).
  *
  * A majority with other content would have this node rebuilt, and a write that it had acknowledged would be
  * gone. So the node that has a write's client asks the members for their digests at the entry's index, with
@@ -15,8 +15,8 @@
  * also states its newest digest several times a second.
  *
  * Threads: loop only. */
-#ifndef QUORATE_CLUSTER_INTEGRITY_CONFIRMATIONS_H
-#define QUORATE_CLUSTER_INTEGRITY_CONFIRMATIONS_H
+#ifndef QUORATE_CLUSTER_REPLICA_CONFIRMATIONS_H
+#define QUORATE_CLUSTER_REPLICA_CONFIRMATIONS_H
 
 #include "cluster/integrity/divergence.h"
 

@@ -1,4 +1,4 @@
-#include "cluster/snapshot/snapshots.h"
+#include "cluster/disk/snapshots.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -20,12 +20,12 @@
  * because somebody took it for himself. What a start finds is kept for a while, as a shipment may go on.
  *
  * Threads: loop only; the work is done on the worker thread, a few chunks at a time. */
-#ifndef QUORATE_CLUSTER_SNAPSHOT_SNAPSHOTS_H
-#define QUORATE_CLUSTER_SNAPSHOT_SNAPSHOTS_H
+#ifndef QUORATE_CLUSTER_DISK_SNAPSHOTS_H
+#define QUORATE_CLUSTER_DISK_SNAPSHOTS_H
 
 #include "base/metrics.h"
 #include "base/object.h"
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
 #include "raft_glue/member/consensus.h"
 #include "snapshots/catalog.h"
 #include "snapshots/take.h"

@@ -1,4 +1,4 @@
-#include "cluster/rpc/rpc.h"
+#include "cluster/context/rpc.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -16,8 +16,8 @@
  * that is whole, then the first list; without either it reports the file as damaged.
  *
  * Threads: loop only. */
-#ifndef QUORATE_CLUSTER_MEMBERSHIP_MEMBERS_H
-#define QUORATE_CLUSTER_MEMBERSHIP_MEMBERS_H
+#ifndef QUORATE_CLUSTER_DIRECTORY_MEMBERS_H
+#define QUORATE_CLUSTER_DIRECTORY_MEMBERS_H
 
 #include "cluster/transport/peers_config.h"
 #include "storage/command/member_change.h"

@@ -15,11 +15,11 @@
  * Members of the first release know none of it: they are left out.
  *
  * Threads: loop only. */
-#ifndef QUORATE_CLUSTER_DISK_VACUUM_H
-#define QUORATE_CLUSTER_DISK_VACUUM_H
+#ifndef QUORATE_CLUSTER_VACUUM_VACUUM_H
+#define QUORATE_CLUSTER_VACUUM_VACUUM_H
 
-#include "cluster/disk/rewrite.h"
 #include "cluster/requests/request.h"
+#include "cluster/vacuum/rewrite.h"
 
 /* The run of this node that is under way, or its last one. */
 struct vacuum_view {

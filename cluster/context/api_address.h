@@ -1,6 +1,6 @@
 /* api_address: the URL at which clients reach the HTTP port of a node. */
-#ifndef QUORATE_CLUSTER_REPLICA_API_ADDRESS_H
-#define QUORATE_CLUSTER_REPLICA_API_ADDRESS_H
+#ifndef QUORATE_CLUSTER_CONTEXT_API_ADDRESS_H
+#define QUORATE_CLUSTER_CONTEXT_API_ADDRESS_H
 
 #include "cluster/transport/peers_config.h"
 

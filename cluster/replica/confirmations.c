@@ -1,11 +1,11 @@
-#include "cluster/integrity/confirmations.h"
+#include "cluster/replica/confirmations.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/context/sqlite_versions.h"
 #include "cluster/integrity/fence.h"
 #include "cluster/membership/membership.h"
-#include "cluster/replica/sqlite_versions.h"
 #include "raft_glue/applier.h"
 #include "raft_glue/batcher.h"
 

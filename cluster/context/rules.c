@@ -1,6 +1,6 @@
-#include "cluster/replica/rules.h"
+#include "cluster/context/rules.h"
 
-#include "cluster/membership/members.h"
+#include "cluster/directory/members.h"
 #include "raft_glue/applier.h"
 
 static unsigned place_of(const struct rules *r, uint64_t id)

@@ -15,12 +15,12 @@
  * the new one is. So a crash at any moment costs nothing but the work.
  *
  * Threads: loop only. */
-#ifndef QUORATE_CLUSTER_DISK_REWRITE_H
-#define QUORATE_CLUSTER_DISK_REWRITE_H
+#ifndef QUORATE_CLUSTER_VACUUM_REWRITE_H
+#define QUORATE_CLUSTER_VACUUM_REWRITE_H
 
 #include "base/metrics.h"
-#include "cluster/replica/context.h"
-#include "cluster/snapshot/snapshots.h"
+#include "cluster/context/context.h"
+#include "cluster/disk/snapshots.h"
 #include "storage/engine/store.h"
 
 enum vacuum_state {

@@ -13,12 +13,12 @@
  * the same head (struct rpc_head).
  *
  * Threads: loop only. */
-#ifndef QUORATE_CLUSTER_RPC_RPC_H
-#define QUORATE_CLUSTER_RPC_RPC_H
+#ifndef QUORATE_CLUSTER_CONTEXT_RPC_H
+#define QUORATE_CLUSTER_CONTEXT_RPC_H
 
 #include "base/buf.h"
 #include "base/metrics.h"
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
 
 enum rpc_kind {
     RPC_COMMAND = 1,           /* a command: write it into the log. Reply: its result */

@@ -1,4 +1,4 @@
-#include "cluster/replica/sqlite_versions.h"
+#include "cluster/context/sqlite_versions.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -6,7 +6,7 @@
 
 #include "base/crc32c.h"
 #include "base/whole_file.h"
-#include "cluster/membership/members.h"
+#include "cluster/directory/members.h"
 #include "storage/transfer/adopt.h"
 
 enum {

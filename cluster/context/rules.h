@@ -7,10 +7,10 @@
  * knows, so that the operator can still go back.
  *
  * Threads: loop only. */
-#ifndef QUORATE_CLUSTER_REPLICA_RULES_H
-#define QUORATE_CLUSTER_REPLICA_RULES_H
+#ifndef QUORATE_CLUSTER_CONTEXT_RULES_H
+#define QUORATE_CLUSTER_CONTEXT_RULES_H
 
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
 #include "storage/command/batch.h"
 
 struct rules {

@@ -8,7 +8,7 @@
  *   - If no such node is elected, because another one has entries that they lack, that one campaigns after
  *     all. It takes no writes, and transfers leadership when its log is replicated.
  *   - A leader of an older release knows none of this. A node with the leading version asks it to hand over.
- *   - A write is answered when a majority has the same content after it (cluster/integrity/confirmations.h).
+ *   - A write is answered when a majority has the same content after it (cluster/replica/confirmations.h).
  *   - A new cluster elects no leader.
  *
  * Each node sends its whole table on each new connection, and when a version in it changes: two nodes that
@@ -24,12 +24,12 @@
  * DIR/sqlite-versions has it, and a u32 CRC32C of it; a damaged file counts as none.
  *
  * Threads: loop only. A change of a version blocks for a small write. */
-#ifndef QUORATE_CLUSTER_REPLICA_SQLITE_VERSIONS_H
-#define QUORATE_CLUSTER_REPLICA_SQLITE_VERSIONS_H
+#ifndef QUORATE_CLUSTER_CONTEXT_SQLITE_VERSIONS_H
+#define QUORATE_CLUSTER_CONTEXT_SQLITE_VERSIONS_H
 
 #include "base/metrics.h"
-#include "cluster/replica/context.h"
-#include "cluster/rpc/rpc.h"
+#include "cluster/context/context.h"
+#include "cluster/context/rpc.h"
 #include "storage/sql/build.h"
 
 /* Memory of the owner, who sets the first part; the rest begins as zeros. */

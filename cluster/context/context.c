@@ -1,4 +1,4 @@
-#include "cluster/replica/context.h"
+#include "cluster/context/context.h"
 
 #include <stdarg.h>
 #include <stdio.h>

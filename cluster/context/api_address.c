@@ -1,4 +1,4 @@
-#include "cluster/replica/api_address.h"
+#include "cluster/context/api_address.h"
 
 #include <arpa/inet.h>
 #include <stdbool.h>

@@ -3,14 +3,14 @@
  * Followers come first, in the order of their ids. The leader grants the turn as a lease, which it keeps in
  * memory only. After a change of leader, the new one grants it to the first run that asks. That is nearly
  * always the run that had it; if not, that run ends after the member that it is working on. */
-#include "cluster/disk/vacuum.h"
+#include "cluster/vacuum/vacuum.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/context/rules.h"
 #include "cluster/membership/membership.h"
-#include "cluster/replica/rules.h"
 
 enum {
     ASK_MS = 500,       /* between two frames about the same */

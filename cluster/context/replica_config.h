@@ -1,6 +1,6 @@
 /* replica_config: what a replica is started with. */
-#ifndef QUORATE_CLUSTER_REPLICA_REPLICA_CONFIG_H
-#define QUORATE_CLUSTER_REPLICA_REPLICA_CONFIG_H
+#ifndef QUORATE_CLUSTER_CONTEXT_REPLICA_CONFIG_H
+#define QUORATE_CLUSTER_CONTEXT_REPLICA_CONFIG_H
 
 #include "base/buf.h"
 #include "base/env.h"
