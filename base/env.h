@@ -1,6 +1,6 @@
 /* env: the outside world as one table of functions: clock, random, disk, network and "run this elsewhere".
  * Everything below node/ touches the world only through it, so that a whole cluster can run in one thread in
- * virtual time. The daemon's table is in node/env/env_uv.c, the simulator's in tests/lib/sim_env.c.
+ * virtual time. The daemon's table is in env/env_uv.c, the simulator's in tests/lib/sim_env.c.
  *
  * Threads: unless a line says "any thread", a function is called on the loop thread only, and every callback
  * comes on the loop thread, exactly once, and never inside the call that started it. Paths and addresses are

@@ -65,24 +65,17 @@ endif()
 
 # quorate_folder(NAME [EXCEPT SOURCES...] [GENERATED SOURCES...] LINKS ... [PRIVATE ...])
 #
-# A static library quorate_NAME of all sources in this folder and below it, but for EXCEPT and for folders that have a
-# CMakeLists.txt of their own. Headers are included as "NAME/header.h", and only from folders that are linked: the include path
+# A static library quorate_NAME of all sources in this folder and below it, but for EXCEPT.
+# Headers are included as "NAME/header.h", and only from folders that are linked: the include path
 # of a target holds one link to its own folder and nothing else, so an upward include does not compile. LINKS are folders and
 # libraries that the folder's own headers need; PRIVATE only its sources.
-# A NAME with a slash is a folder in a folder: node/http becomes quorate_node_http, and does not see node.
-function(quorate_folder path)
+function(quorate_folder name)
     cmake_parse_arguments(arg "" "" "EXCEPT;GENERATED;LINKS;PRIVATE" ${ARGN})
-    string(REPLACE "/" "_" name ${path})
     set(headers ${PROJECT_BINARY_DIR}/headers/${name})
-    cmake_path(GET path PARENT_PATH parent)
-    file(MAKE_DIRECTORY ${headers}/${parent})
-    file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR} ${headers}/${path} SYMBOLIC)
+    file(MAKE_DIRECTORY ${headers})
+    file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR} ${headers}/${name} SYMBOLIC)
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.c)
-    file(GLOB_RECURSE others RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)
-    list(TRANSFORM others REPLACE "CMakeLists.txt$" "")
-    foreach(other ${others} ${arg_EXCEPT})
-        list(FILTER sources EXCLUDE REGEX "^${other}")
-    endforeach()
+    list(REMOVE_ITEM sources ${arg_EXCEPT})
     add_library(quorate_${name} STATIC ${sources} ${arg_GENERATED})
     target_include_directories(quorate_${name} PUBLIC ${headers})
     target_compile_definitions(quorate_${name} PRIVATE _GNU_SOURCE)

@@ -1,13 +1,7 @@
-add_subdirectory(env)
-add_subdirectory(http)
-if(QUORATE_PROGRAMS)
-    add_subdirectory(cli)
-endif()
-
 quorate_folder(node
     EXCEPT daemon/main.c
-    LINKS quorate_base quorate_storage quorate_cluster quorate_node_env PkgConfig::UV Threads::Threads
-    PRIVATE quorate_snapshots quorate_node_http PkgConfig::SODIUM)
+    LINKS quorate_base quorate_storage quorate_cluster quorate_env PkgConfig::UV Threads::Threads
+    PRIVATE quorate_snapshots quorate_http PkgConfig::SODIUM)
 
 if(QUORATE_PROGRAMS)
     add_executable(quorated daemon/main.c)
@@ -25,13 +19,13 @@ set_target_properties(libquorate PROPERTIES OUTPUT_NAME quorate VERSION ${PROJEC
     LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)
 target_compile_definitions(libquorate PRIVATE _GNU_SOURCE)
 target_include_directories(libquorate INTERFACE $<BUILD_INTERFACE:${public}>)
-target_link_libraries(libquorate PRIVATE quorate_node quorate_warnings)
+target_link_libraries(libquorate PRIVATE quorate_node quorate_http quorate_warnings)
 # A thread that waits for a name server may be left behind: its code must stay when the program unloads the library.
 target_link_options(libquorate PRIVATE -Wl,-z,nodelete -Wl,--version-script=${PROJECT_SOURCE_DIR}/packaging/libquorate.map)
 set_target_properties(libquorate PROPERTIES LINK_DEPENDS ${PROJECT_SOURCE_DIR}/packaging/libquorate.map)
 
 # The same as an archive: one object whose other names are local, so that a program may use them, too.
-set(parts quorate_node quorate_node_http quorate_node_env quorate_cluster quorate_raft_glue quorate_snapshots
+set(parts quorate_node quorate_http quorate_env quorate_cluster quorate_raft_glue quorate_snapshots
     quorate_storage quorate_base)
 if(TARGET quorate_sqlite)
     list(APPEND parts quorate_sqlite)
@@ -39,7 +33,7 @@ endif()
 set(archive ${PROJECT_BINARY_DIR}/lib/libquorate.a)
 add_library(quorate_public OBJECT ${public_sources})
 target_compile_definitions(quorate_public PRIVATE _GNU_SOURCE)
-target_link_libraries(quorate_public PRIVATE quorate_node quorate_warnings)
+target_link_libraries(quorate_public PRIVATE quorate_node quorate_http quorate_warnings)
 list(TRANSFORM parts REPLACE "(.+)" "$<TARGET_FILE:\\1>" OUTPUT_VARIABLE part_files)
 add_custom_command(OUTPUT ${archive}
     COMMAND ${CMAKE_COMMAND} -E make_directory ${PROJECT_BINARY_DIR}/lib

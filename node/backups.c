@@ -7,7 +7,7 @@
 
 #include "base/object.h"
 #include "base/whole_file.h"
-#include "node/log/log_lines.h"
+#include "node/log_lines.h"
 #include "node/path_advice.h"
 #include "snapshots/backup.h"
 

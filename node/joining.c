@@ -9,7 +9,7 @@
 #include "base/object.h"
 #include "base/whole_file.h"
 #include "cluster/directory/cluster_info.h"
-#include "node/log/log_lines.h"
+#include "node/log_lines.h"
 #include "raft_glue/log/meta.h"
 
 enum {

@@ -4,8 +4,8 @@
 #define QUORATE_NODE_NODE_H
 
 #include "cluster/replica/replica.h"
-#include "node/env/loop_queue.h"
-#include "node/log/log_lines.h"
+#include "env/loop_queue.h"
+#include "node/log_lines.h"
 #include "node/options.h"
 
 struct quorate;

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "cluster/replica/replica.h"
-#include "node/env/descriptors.h"
+#include "env/descriptors.h"
 #include "node/version.h"
 #include "storage/sql/build.h"
 

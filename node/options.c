@@ -8,10 +8,10 @@
 #include <sys/stat.h>
 
 #include "base/spelling.h"
-#include "node/env/ini.h"
-#include "node/env/net/address.h"
-#include "node/env/text_file.h"
-#include "node/security/secret.h"
+#include "env/address.h"
+#include "env/ini.h"
+#include "env/text_file.h"
+#include "node/secret.h"
 
 enum { NAME_MAX_BYTES = 40 }; /* of an option */
 

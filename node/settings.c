@@ -8,7 +8,7 @@
 
 #include "cluster/directory/members.h"
 #include "cluster/directory/restoring.h"
-#include "node/env/net/address.h"
+#include "env/address.h"
 
 enum {
     HEARTBEATS_PER_ELECTION_MIN = 2,

@@ -5,7 +5,7 @@
 
 #include "cluster/replica/replica.h"
 #include "node/options.h"
-#include "node/security/secret.h"
+#include "node/secret.h"
 
 /* Bytes of one result. It decides results, so it is the same on every node and not to be set. */
 enum { SETTINGS_RESULT_MAX = 64 * 1024 * 1024, SETTINGS_BODY_MAX = 8 * 1024 * 1024, SETTINGS_JOIN_MAX = 16 };

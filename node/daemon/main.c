@@ -11,8 +11,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "node/env/descriptors.h"
-#include "node/env/output.h"
+#include "env/descriptors.h"
+#include "env/output.h"
 #include "node/library/call.h"
 #include "node/node.h"
 #include "node/options.h"

@@ -9,9 +9,9 @@
 
 #include "base/stack.h"
 #include "cluster/vacuum/vacuum.h"
-#include "node/env/env_thread.h"
-#include "node/env/thread_state.h"
-#include "node/http/cluster/member_list.h"
+#include "env/env_thread.h"
+#include "env/thread_state.h"
+#include "http/cluster/member_list.h"
 #include "storage/sql/expansion.h"
 
 /* The loop ends calls at their deadline, with the better words, so their callers leave a moment later. */

@@ -9,7 +9,7 @@
 #include "base/buf.h"
 #include "cluster/requests/request.h"
 #include "cluster/streams/stream_request.h"
-#include "node/library/call_limits.h"
+#include "node/call_limits.h"
 #include "node/node.h"
 
 struct call_result {

@@ -2,7 +2,7 @@
  * thread. */
 #include <string.h>
 
-#include "node/library/call_limits.h"
+#include "node/call_limits.h"
 #include "node/quorate.h"
 
 /* A program that was compiled with a later header has more members. */

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "cluster/vacuum/vacuum.h"
-#include "node/env/net/address.h"
-#include "node/http/data/call_sql.h"
+#include "env/address.h"
+#include "http/data/call_sql.h"
 #include "node/node.h"
 #include "node/version.h"
 #include "storage/command/command.h"

@@ -2,7 +2,7 @@
 add_executable(quorate-generate main.c manual.c completion.c)
 target_include_directories(quorate-generate PRIVATE ${PROJECT_SOURCE_DIR})
 target_compile_definitions(quorate-generate PRIVATE _GNU_SOURCE)
-target_link_libraries(quorate-generate PRIVATE quorate_node quorate_node_cli quorate_warnings)
+target_link_libraries(quorate-generate PRIVATE quorate_node quorate_cli quorate_warnings)
 
 set(pages quorated.8 quorate.1)
 set(completions quorate.bash _quorate quorate.fish)

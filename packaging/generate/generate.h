@@ -6,8 +6,8 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "node/cli/args.h"
-#include "node/cli/command.h"
+#include "cli/common/args.h"
+#include "cli/common/command.h"
 
 /* quorated(8), quorated.ini(5) included, and quorate(1). DATE is shown as it is. */
 void manual_quorated(FILE *to, const char *date);

@@ -2,14 +2,14 @@
 add_executable(snapshot_bench snapshot_bench.c)
 target_include_directories(snapshot_bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(snapshot_bench PRIVATE _GNU_SOURCE)
-target_link_libraries(snapshot_bench PRIVATE quorate_snapshots quorate_node_env PkgConfig::SQLITE quorate_warnings)
+target_link_libraries(snapshot_bench PRIVATE quorate_snapshots quorate_env PkgConfig::SQLITE quorate_warnings)
 
 add_executable(etcd_bench etcd_bench.c)
 target_include_directories(etcd_bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(etcd_bench PRIVATE _GNU_SOURCE)
-target_link_libraries(etcd_bench PRIVATE quorate_node_cli quorate_warnings)
+target_link_libraries(etcd_bench PRIVATE quorate_cli quorate_warnings)
 
 add_executable(embedded_bench embedded_bench.c)
 target_include_directories(embedded_bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(embedded_bench PRIVATE _GNU_SOURCE)
-target_link_libraries(embedded_bench PRIVATE quorate_node_cli quorate_node quorate_warnings)
+target_link_libraries(embedded_bench PRIVATE quorate_cli quorate_node quorate_warnings)

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "node/cli/bench/bench_command.h"
+#include "cli/bench/bench_command.h"
 #include "node/quorate.h"
 
 enum { ROUNDS = 5, KEYS = 1000, VALUE_BYTES = 100, THREADS_MAX = 64, READY_MS = 20000 };

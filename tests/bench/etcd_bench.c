@@ -21,11 +21,11 @@
 
 #include "base/buf.h"
 #include "base/rng.h"
-#include "node/cli/args.h"
-#include "node/cli/bench/latencies.h"
-#include "node/cli/clock.h"
-#include "node/cli/local/process.h"
-#include "node/cli/net/endpoints.h"
+#include "cli/bench/latencies.h"
+#include "cli/common/args.h"
+#include "cli/common/clock.h"
+#include "cli/local/process.h"
+#include "cli/net/endpoints.h"
 
 enum {
     PIDS_MAX = 16,

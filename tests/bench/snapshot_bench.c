@@ -6,7 +6,7 @@
 #include <string.h>
 #include <uv.h>
 
-#include "node/env/env_uv.h"
+#include "env/env_uv.h"
 #include "snapshots/chunks/delta.h"
 #include "snapshots/chunks/sweep.h"
 #include "snapshots/stage.h"

@@ -5,8 +5,8 @@
 #include <sodium.h>
 #include <sys/stat.h>
 
-#include "node/http/access/accounts.h"
-#include "node/http/api/routes.h"
+#include "http/access/accounts.h"
+#include "http/api/routes.h"
 #include "tests/cluster/damage.h"
 #include "tests/cluster/scene.h"
 

@@ -1,8 +1,8 @@
-/* accounts: the file of accounts (node/http/access/accounts.h). Any bytes are refused with their line, are
+/* accounts: the file of accounts (http/access/accounts.h). Any bytes are refused with their line, are
  * UTF-16, or make accounts that can be found. */
 #include <string.h>
 
-#include "node/http/access/accounts.h"
+#include "http/access/accounts.h"
 #include "tests/fuzz/target.h"
 
 static void check_account(struct accounts *a, const char *name)

@@ -1,9 +1,9 @@
 /* answer: what a node (or whatever else listens there) answers to the command line: HTTP
- * (node/cli/net/reply.h) and the JSON of /db/request (node/cli/sql/sql_result.h). */
+ * (cli/net/reply.h) and the JSON of /db/request (cli/sql/sql_result.h). */
 #include <string.h>
 
-#include "node/cli/net/reply.h"
-#include "node/cli/sql/sql_result.h"
+#include "cli/net/reply.h"
+#include "cli/sql/sql_result.h"
 #include "tests/fuzz/target.h"
 
 /* The answers of a stream, one after the other. */

@@ -1,8 +1,8 @@
-/* deb822: stanzas of a package list, records_deb822_new() of node/cli/records/records.h. The text of a stanza
+/* deb822: stanzas of a package list, records_deb822_new() of cli/records/records.h. The text of a stanza
  * is read as the same record. */
 #include <string.h>
 
-#include "node/cli/records/records.h"
+#include "cli/records/records.h"
 #include "tests/fuzz/target.h"
 
 enum { STANZAS_MAX = 2000, KEY = 0 };

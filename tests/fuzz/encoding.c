@@ -1,11 +1,11 @@
 /* encoding: a file of any encoding on its way to the formats that are imported,
- * node/cli/records/text_input.h. */
+ * cli/records/text_input.h. */
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "node/cli/progress.h"
-#include "node/cli/records/text_input.h"
+#include "cli/common/progress.h"
+#include "cli/records/text_input.h"
 #include "storage/command/utf8.h"
 #include "tests/fuzz/target.h"
 

@@ -1,4 +1,4 @@
-/* fake_uv: as much of libuv as node/http uses, without a kernel: one listener, one client whose bytes come
+/* fake_uv: as much of libuv as http uses, without a kernel: one listener, one client whose bytes come
  * and go as the target says, and a clock that it moves. Linked in place of libuv's functions. It does not
  * know HTTP. */
 #ifndef QUORATE_TESTS_FUZZ_FAKE_UV_H

@@ -4,7 +4,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "node/cli/net/reply.h"
+#include "cli/net/reply.h"
 #include "tests/fuzz/fake_uv.h"
 #include "tests/fuzz/http_node.h"
 #include "tests/fuzz/target.h"

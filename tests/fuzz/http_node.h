@@ -4,8 +4,8 @@
 #define QUORATE_TESTS_FUZZ_HTTP_NODE_H
 
 #include "base/buf.h"
-#include "node/http/server/server.h"
-#include "node/http/service.h"
+#include "http/server/server.h"
+#include "http/service.h"
 
 struct http_node {
     struct api *api;

@@ -1,10 +1,10 @@
-/* insert: rows on their way from the command line into a command: node/cli/import/insert.h writes a body, and
- * node/http/sql/sql_json.h reads it. Every value arrives as it was. */
+/* insert: rows on their way from the command line into a command: cli/records/insert.h writes a body, and
+ * http/sql/sql_json.h reads it. Every value arrives as it was. */
 #include <math.h>
 #include <string.h>
 
-#include "node/cli/import/insert.h"
-#include "node/http/sql/sql_json.h"
+#include "cli/records/insert.h"
+#include "http/sql/sql_json.h"
 #include "storage/command/utf8.h"
 #include "tests/fuzz/target.h"
 

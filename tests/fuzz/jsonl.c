@@ -1,10 +1,10 @@
-/* jsonl: files of JSON and CSV on their way into the cluster, import_records() of node/cli/import/import.h,
+/* jsonl: files of JSON and CSV on their way into the cluster, import_records() of cli/import/import.h,
  * with the rest of import.h replaced by this file: an SQLite database in memory takes the cluster's place. */
 #include <jansson.h>
 #include <sqlite3.h>
 #include <string.h>
 
-#include "node/cli/import/import.h"
+#include "cli/import/import.h"
 #include "storage/command/utf8.h"
 #include "tests/fuzz/target.h"
 

@@ -1,9 +1,9 @@
-/* result: storage/command/result.h, and its way into JSON (node/http/sql/result_json.h), which must be JSON
+/* result: storage/command/result.h, and its way into JSON (http/sql/result_json.h), which must be JSON
  * whatever the values are. What the reader accepts is encoded again to the same bytes. */
 #include <jansson.h>
 #include <string.h>
 
-#include "node/http/sql/result_json.h"
+#include "http/sql/result_json.h"
 #include "tests/fuzz/target.h"
 
 enum { BYTES_MAX = 64 * 1024, JSON_BYTES_MAX = 16 * 1024 * 1024 };

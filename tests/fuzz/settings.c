@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "node/env/ini.h"
-#include "node/env/net/address.h"
+#include "env/address.h"
+#include "env/ini.h"
 #include "node/settings.h"
 #include "tests/fuzz/target.h"
 

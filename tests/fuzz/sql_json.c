@@ -1,9 +1,9 @@
-/* sql_json: the JSON bodies of /db/..., node/http/sql/sql_json.h. What is taken is a command that decodes,
+/* sql_json: the JSON bodies of /db/..., http/sql/sql_json.h. What is taken is a command that decodes,
  * with as many statements as was said, and no other JSON library's idea of a number gets in. */
 #include <string.h>
 
-#include "node/http/sql/pragma.h"
-#include "node/http/sql/sql_json.h"
+#include "http/sql/pragma.h"
+#include "http/sql/sql_json.h"
 #include "tests/fuzz/target.h"
 
 enum { COMMAND_MAX = 1024 * 1024 };

@@ -1,11 +1,11 @@
-/* sql_text: what reads SQL without knowing its grammar: storage/command/token.h, node/http/sql/pragma.h, the
+/* sql_text: what reads SQL without knowing its grammar: storage/command/token.h, http/sql/pragma.h, the
  * refusals of storage/functions/determinism.h, functions.h and expansion.h, and the command line's
- * node/cli/sql/sql_session.h. Also the patterns of LIKE and GLOB: the first line is one, the rest a text. */
+ * cli/sql/sql_session.h. Also the patterns of LIKE and GLOB: the first line is one, the rest a text. */
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/cli/sql/sql_session.h"
-#include "node/http/sql/pragma.h"
+#include "cli/sql/sql_session.h"
+#include "http/sql/pragma.h"
 #include "storage/command/token.h"
 #include "storage/functions/determinism.h"
 #include "storage/functions/functions.h"

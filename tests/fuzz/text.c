@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "base/base64.h"
-#include "node/cli/net/endpoints.h"
-#include "node/env/net/address.h"
-#include "node/http/api/params.h"
-#include "node/http/server/query.h"
-#include "node/http/sql/timestamp.h"
+#include "cli/net/endpoints.h"
+#include "env/address.h"
+#include "http/api/params.h"
+#include "http/server/query.h"
+#include "http/sql/timestamp.h"
 #include "storage/command/json.h"
 #include "storage/command/utf8.h"
 #include "tests/fuzz/target.h"

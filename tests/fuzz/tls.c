@@ -8,11 +8,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/env/env_uv.h"
-#include "node/env/net/env_listener.h"
-#include "node/env/net/tls_certificate.h"
-#include "node/http/server/connection.h"
-#include "node/http/server/server.h"
+#include "env/env_listener.h"
+#include "env/env_uv.h"
+#include "env/tls_certificate.h"
+#include "http/server/connection.h"
+#include "http/server/server.h"
 #include "tests/fuzz/target.h"
 #include "tests/fuzz/tls_client.h"
 

@@ -1,4 +1,4 @@
-#include "node/http/api/exchange.h"
+#include "http/api/exchange.h"
 #include "node/quorate.h"
 #include "tests/reference/tables.h"
 

@@ -10,12 +10,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/cli/command.h"
-#include "node/cli/net/trust.h"
-#include "node/env/net/tls_certificate.h"
-#include "node/http/access/accounts.h"
-#include "node/http/api/routes.h"
-#include "node/log/log_events.h"
+#include "cli/common/command.h"
+#include "cli/net/client.h"
+#include "cli/net/trust.h"
+#include "env/tls_certificate.h"
+#include "http/access/accounts.h"
+#include "http/api/routes.h"
+#include "node/log_events.h"
 #include "node/options.h"
 #include "node/quorate.h"
 #include "tests/reference/tables.h"

@@ -1,24 +1,24 @@
 set(http_world node/http_world.c node/tls_relay.c node/tls_kit.c)
-quorate_test(node_address_test LABEL unit SOURCES node/address_test.c LINKS quorate_node_env)
-quorate_test(node_tls_test LABEL unit SOURCES node/tls_test.c node/tls_kit.c LINKS quorate_node_env)
+quorate_test(node_address_test LABEL unit SOURCES node/address_test.c LINKS quorate_env)
+quorate_test(node_tls_test LABEL unit SOURCES node/tls_test.c node/tls_kit.c LINKS quorate_env)
 foreach(test connect cut database disk threads net timers tls writes writes_error)
-    quorate_test(node_env_${test}_test LABEL unit SOURCES node/env_${test}_test.c LINKS quorate_node_env)
+    quorate_test(node_env_${test}_test LABEL unit SOURCES node/env_${test}_test.c LINKS quorate_env)
     # These also run under ThreadSanitizer.
     quorate_threaded(node_env_${test}_test)
 endforeach()
 target_link_options(node_env_threads_test PRIVATE -Wl,--wrap=pthread_create)
 quorate_test(node_env_certificate_test LABEL unit
-    SOURCES node/env_certificate_test.c node/tls_kit.c LINKS quorate_node_env)
+    SOURCES node/env_certificate_test.c node/tls_kit.c LINKS quorate_env)
 quorate_threaded(node_env_certificate_test)
 
 foreach(test accounts json pragma result_json sql_json)
-    quorate_test(node_http_${test}_test LABEL unit SOURCES node/http_${test}_test.c LINKS quorate_node_http PkgConfig::SODIUM m)
+    quorate_test(node_http_${test}_test LABEL unit SOURCES node/http_${test}_test.c LINKS quorate_http PkgConfig::SODIUM m)
 endforeach()
 foreach(test server limits memory)
     quorate_test(node_http_${test}_test LABEL unit
-        SOURCES node/http_${test}_test.c node/http_fixture.c ${http_world} LINKS quorate_node_http)
+        SOURCES node/http_${test}_test.c node/http_fixture.c ${http_world} LINKS quorate_http)
 endforeach()
-quorate_test(node_https_test LABEL unit SOURCES node/https_test.c node/http_fixture.c ${http_world} LINKS quorate_node_http)
+quorate_test(node_https_test LABEL unit SOURCES node/https_test.c node/http_fixture.c ${http_world} LINKS quorate_http)
 quorate_threaded(node_https_test)
 # The same over HTTPS.
 foreach(test server limits)
@@ -29,21 +29,21 @@ endforeach()
 foreach(test cluster call hrana idempotency kv status sql)
     quorate_test(node_http_${test}_api_test LABEL unit
         SOURCES node/http_${test}_api_test.c node/api_world.c node/fake_replica.c ${http_world}
-        LINKS quorate_node_http)
+        LINKS quorate_http)
     quorate_threaded(node_http_${test}_api_test)
 endforeach()
 foreach(test admission origin routes waiting)
     quorate_test(node_http_${test}_test LABEL unit
-        SOURCES node/http_${test}_test.c node/api_world.c node/fake_replica.c ${http_world} LINKS quorate_node_http PkgConfig::SODIUM)
+        SOURCES node/http_${test}_test.c node/api_world.c node/fake_replica.c ${http_world} LINKS quorate_http PkgConfig::SODIUM)
 endforeach()
 quorate_test(node_http_snapshot_api_test LABEL unit
     SOURCES node/http_snapshot_api_test.c node/api_world.c node/fake_replica.c ${http_world}
-    LINKS quorate_node_http quorate_node_env quorate_snapshots)
+    LINKS quorate_http quorate_env quorate_snapshots)
 quorate_threaded(node_http_snapshot_api_test)
 foreach(test analyze blob dump load)
     quorate_test(node_http_${test}_api_test LABEL unit
         SOURCES node/http_${test}_api_test.c node/api_world.c node/fake_replica.c ${http_world}
-        LINKS quorate_node_http quorate_node_env quorate_snapshots PkgConfig::ZLIB)
+        LINKS quorate_http quorate_env quorate_snapshots PkgConfig::ZLIB)
 endforeach()
 quorate_threaded(node_http_blob_api_test)
 foreach(test joining log_lines options settings)
@@ -53,7 +53,7 @@ foreach(test incarnation events reload)
     quorate_test(node_${test}_test LABEL unit SOURCES node/${test}_test.c LINKS quorate_node quorate_testlib)
 endforeach()
 quorate_test(node_certificates_test LABEL unit
-    SOURCES node/certificates_test.c LINKS quorate_node quorate_node_http quorate_testlib)
+    SOURCES node/certificates_test.c LINKS quorate_node quorate_http quorate_testlib)
 
 # The library, with threads of its own and of its callers.
 quorate_test(node_loop_queue_test LABEL unit SOURCES node/loop_queue_test.c LINKS quorate_node)

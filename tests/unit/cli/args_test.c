@@ -1,4 +1,4 @@
-#include "node/cli/args.h"
+#include "cli/common/args.h"
 #include "tests/unit/test.h"
 
 static const struct args_option options[] = {

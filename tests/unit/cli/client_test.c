@@ -1,5 +1,5 @@
-#include "node/cli/net/client.h"
-#include "node/cli/net/credentials.h"
+#include "cli/net/client.h"
+#include "cli/net/credentials.h"
 #include "tests/unit/cli/fake_node.h"
 
 enum { TIMEOUT_MS = 3000, SHORT_MS = 300 };

@@ -1,9 +1,9 @@
 /* What is found wrong with a cluster, and with the machine of a node. */
-#include "node/cli/cluster/doctor_command.h"
+#include "cli/cluster/doctor_command.h"
 
 #include <limits.h>
 
-#include "node/cli/cluster/peer_probe.h"
+#include "cli/cluster/peer_probe.h"
 #include "tests/unit/node/scratch.h"
 
 enum { NODES = 3, NOW_MS = 2000000000, DAY_MS = 86400000 };

@@ -1,4 +1,4 @@
-#include "node/cli/import/fields.h"
+#include "cli/import/fields.h"
 
 #include "tests/unit/test.h"
 

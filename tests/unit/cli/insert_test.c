@@ -1,4 +1,4 @@
-#include "node/cli/import/insert.h"
+#include "cli/records/insert.h"
 
 #include <jansson.h>
 

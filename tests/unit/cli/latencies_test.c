@@ -1,4 +1,4 @@
-#include "node/cli/bench/latencies.h"
+#include "cli/bench/latencies.h"
 #include "tests/unit/test.h"
 
 TEST_CASE(quantiles_are_within_two_percent)

@@ -1,6 +1,6 @@
-#include "node/cli/import/loader.h"
+#include "cli/import/loader.h"
 
-#include "node/cli/clock.h"
+#include "cli/common/clock.h"
 #include "tests/unit/cli/fake_node.h"
 
 enum { TIMEOUT_MS = 3000, ATTEMPT_MS = 200, DEADLINE_MS = 4000 };

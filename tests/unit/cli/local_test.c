@@ -1,4 +1,4 @@
-#include "node/cli/local/local_cluster.h"
+#include "cli/local/local_cluster.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "node/cli/sql/sql_session.h"
+#include "cli/sql/sql_session.h"
 
 #include <stdlib.h>
 #include <string.h>

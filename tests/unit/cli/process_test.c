@@ -1,9 +1,9 @@
-#include "node/cli/local/process.h"
+#include "cli/local/process.h"
 
 #include <limits.h>
 #include <signal.h>
 
-#include "node/cli/clock.h"
+#include "cli/common/clock.h"
 #include "tests/unit/node/scratch.h"
 
 enum { DEADLINE_MS = 4000 };

@@ -1,14 +1,14 @@
-/* Files of rows as people have them, node/cli/records/records.h and text_input.h. */
-#include "node/cli/records/records.h"
+/* Files of rows as people have them, cli/records/records.h and text_input.h. */
+#include "cli/records/records.h"
 
 #include <iconv.h>
 #include <math.h>
 #include <stdlib.h>
 
-#include "node/cli/progress.h"
-#include "node/cli/records/csv.h"
-#include "node/cli/records/numeral.h"
-#include "node/cli/records/text_input.h"
+#include "cli/common/progress.h"
+#include "cli/records/csv.h"
+#include "cli/records/numeral.h"
+#include "cli/records/text_input.h"
 #include "tests/unit/node/scratch.h"
 
 static const struct records_csv_options plain = {.header = -1};

@@ -1,4 +1,4 @@
-#include "node/cli/net/reply.h"
+#include "cli/net/reply.h"
 #include "tests/unit/test.h"
 
 /* What the last parse() found. */

@@ -1,5 +1,5 @@
-#include "node/cli/sql/sql_result.h"
-#include "node/cli/table.h"
+#include "cli/common/table.h"
+#include "cli/sql/sql_result.h"
 #include "tests/unit/test.h"
 
 static struct table t;

@@ -1,6 +1,6 @@
-#include "node/cli/net/cluster_view.h"
+#include "cli/net/cluster_view.h"
 
-#include "node/cli/answer.h"
+#include "cli/net/answer.h"
 #include "tests/unit/cli/fake_node.h"
 
 enum { PROBE_MS = 2000, STATUS_MAX = 4096 };

@@ -3,7 +3,7 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 
-#include "node/env/net/address.h"
+#include "env/address.h"
 
 TEST_CASE(an_address_is_split_into_host_and_port)
 {

@@ -2,7 +2,7 @@
 
 #include <unistd.h>
 
-#include "node/http/access/admission.h"
+#include "http/api/admission.h"
 #include "tests/unit/test.h"
 
 struct accounts *api_world_accounts;

@@ -2,7 +2,7 @@
 #ifndef QUORATE_TESTS_UNIT_NODE_API_WORLD_H
 #define QUORATE_TESTS_UNIT_NODE_API_WORLD_H
 
-#include "node/http/service.h"
+#include "http/service.h"
 #include "tests/unit/node/fake_replica.h"
 #include "tests/unit/node/http_world.h"
 #include "tests/unit/test.h"

@@ -1,7 +1,7 @@
 /* The certificates of the HTTP port. The clock is a simulated one, the files are real. */
-#include "node/security/certificates.h"
+#include "node/certificates.h"
 
-#include "node/env/net/tls_certificate.h"
+#include "env/tls_certificate.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/node/scratch.h"
 

@@ -6,8 +6,8 @@
 #include <sqlite3.h>
 #include <sys/socket.h>
 
-#include "node/env/env_uv.h"
-#include "node/http/transfer/spool.h"
+#include "env/env_uv.h"
+#include "http/transfer/spool.h"
 #include "snapshots/catalog.h"
 #include "snapshots/chunks/chunk_store.h"
 #include "snapshots/take.h"

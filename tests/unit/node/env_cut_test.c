@@ -2,7 +2,7 @@
 #include <sqlite3.h>
 #include <sys/stat.h>
 
-#include "node/env/env_disk.h"
+#include "env/env_disk.h"
 #include "storage/sqlite/vfs_layer.h"
 #include "tests/unit/node/world.h"
 

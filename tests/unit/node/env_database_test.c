@@ -4,7 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "node/env/env_disk.h"
+#include "env/env_disk.h"
 #include "tests/unit/node/scratch.h"
 
 struct scene {

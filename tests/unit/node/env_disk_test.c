@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
-#include "node/env/env_disk.h"
+#include "env/env_disk.h"
 
 static struct env_file *make(struct world *w, const char *name, unsigned flags)
 {

@@ -6,7 +6,7 @@
 #include <time.h>
 
 #include "base/object.h"
-#include "node/env/env_thread.h"
+#include "env/env_thread.h"
 
 struct job {
     struct env_work work;

@@ -1,5 +1,5 @@
 /* What a node remembers of what happened. */
-#include "node/log/events.h"
+#include "node/events.h"
 
 #include "storage/command/json.h"
 #include "tests/lib/sim.h"

@@ -1,5 +1,5 @@
 /* The file of accounts: what it may say, and what is said of what it may not. */
-#include "node/http/access/accounts.h"
+#include "http/access/accounts.h"
 
 #include <sodium.h>
 

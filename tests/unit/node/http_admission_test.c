@@ -1,10 +1,10 @@
 /* Who may send what: each route with each permission, and what happens before and during a login. */
-#include "node/http/access/admission.h"
+#include "http/api/admission.h"
 
 #include <sodium.h>
 
 #include "base/base64.h"
-#include "node/http/access/login.h"
+#include "http/access/login.h"
 #include "tests/unit/node/api_world.h"
 #include "tests/unit/node/tls_kit.h"
 #include "tests/unit/node/tls_relay.h"

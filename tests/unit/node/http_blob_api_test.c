@@ -1,5 +1,5 @@
 /* /v1/blobs. The replica is a fake one; the store is real. */
-#include "node/http/data/blob_api.h"
+#include "http/data/blob_api.h"
 #include "tests/unit/node/copy_world.h"
 
 enum { PIECE = BLOB_PIECE_BYTES, LARGE = 2 * PIECE + 1000, TOO_MUCH = 30000000 };

@@ -2,7 +2,7 @@
 
 #include <math.h>
 
-#include "node/http/sql/timestamp.h"
+#include "http/sql/timestamp.h"
 #include "tests/unit/test.h"
 
 static struct buf out = {.max = 1024 * 1024};

@@ -1,4 +1,4 @@
-#include "node/http/server/server.h"
+#include "http/server/server.h"
 
 #include <errno.h>
 #include <netinet/in.h>

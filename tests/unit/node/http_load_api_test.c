@@ -1,5 +1,5 @@
 /* POST /db/load. The replica is a fake one; the files are real. */
-#include "node/http/transfer/load_api.h"
+#include "http/transfer/load_api.h"
 #include "tests/unit/node/copy_world.h"
 
 static void post_text(struct copy_world *s, const char *text)

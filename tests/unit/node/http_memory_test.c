@@ -2,7 +2,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "node/http/server/request.h"
+#include "http/server/request.h"
 #include "tests/unit/node/http_fixture.h"
 
 enum { KIB = 1024, ROOM = sizeof(struct http_request) + HTTP_REQUEST_ANSWER_MIN };

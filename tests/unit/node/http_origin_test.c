@@ -1,5 +1,5 @@
 /* Requests that web pages make, as browsers send them. */
-#include "node/http/access/origin.h"
+#include "http/access/origin.h"
 #include "tests/unit/node/api_world.h"
 
 #define WRITE "[\"CREATE TABLE IF NOT EXISTS t (a)\"]"

@@ -1,4 +1,4 @@
-#include "node/http/sql/pragma.h"
+#include "http/sql/pragma.h"
 
 #include "tests/unit/test.h"
 

@@ -1,4 +1,4 @@
-#include "node/http/sql/result_json.h"
+#include "http/sql/result_json.h"
 
 #include <math.h>
 

@@ -1,4 +1,4 @@
-#include "node/http/server/server.h"
+#include "http/server/server.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -6,7 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "node/http/server/connection.h"
+#include "http/server/connection.h"
 #include "tests/unit/node/http_fixture.h"
 
 HTTP_TEST(a_request_gets_its_answer)

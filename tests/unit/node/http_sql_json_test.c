@@ -1,4 +1,4 @@
-#include "node/http/sql/sql_json.h"
+#include "http/sql/sql_json.h"
 
 #include "tests/unit/test.h"
 

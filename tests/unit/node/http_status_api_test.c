@@ -1,7 +1,7 @@
 #include <jansson.h>
 #include <unistd.h>
 
-#include "node/http/status/status_api.h"
+#include "http/status/status_api.h"
 #include "tests/unit/node/api_world.h"
 
 API_TEST(status_has_what_clients_read)

@@ -1,4 +1,4 @@
-#include "node/http/api/waiting.h"
+#include "http/api/waiting.h"
 
 #include <unistd.h>
 

@@ -4,7 +4,7 @@
 #ifndef QUORATE_TESTS_UNIT_NODE_HTTP_WORLD_H
 #define QUORATE_TESTS_UNIT_NODE_HTTP_WORLD_H
 
-#include "node/http/server/server.h"
+#include "http/server/server.h"
 #include "tests/unit/test.h"
 
 enum { WORLD_WAIT_MS = 10000 };

@@ -3,7 +3,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "node/env/net/tls.h"
+#include "env/tls.h"
 #include "tests/unit/node/http_fixture.h"
 #include "tests/unit/node/tls_kit.h"
 

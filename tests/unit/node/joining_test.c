@@ -4,7 +4,7 @@
 
 #include <unistd.h>
 
-#include "node/env/env_uv.h"
+#include "env/env_uv.h"
 #include "tests/unit/node/scratch.h"
 
 #define SECRET "correct horse battery staple"

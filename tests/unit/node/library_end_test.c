@@ -4,7 +4,7 @@
 #include <sys/resource.h>
 #include <sys/wait.h>
 
-#include "node/env/net/tls_certificate.h"
+#include "env/tls_certificate.h"
 #include "tests/unit/node/embedded.h"
 
 enum { WAIT_MS = 30000, ROW_BYTES = 200 * 1000 };

@@ -1,8 +1,8 @@
 /* What is written of lines that come again and again. */
-#include "node/log/log_lines.h"
+#include "node/log_lines.h"
 
-#include "node/log/events.h"
-#include "node/log/log_events.h"
+#include "node/events.h"
+#include "node/log_events.h"
 #include "tests/unit/test.h"
 
 enum { MINUTE = LOG_LINES_EVERY_MS };

@@ -1,5 +1,5 @@
 /* The way into the loop from other threads. */
-#include "node/env/loop_queue.h"
+#include "env/loop_queue.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

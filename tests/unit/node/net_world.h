@@ -9,7 +9,7 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-#include "node/env/net/env_listener.h"
+#include "env/env_listener.h"
 
 /* One end of a connection, and what happened to it. */
 struct end {

@@ -2,7 +2,7 @@
 
 #include <time.h>
 
-#include "node/env/net/tls_certificate.h"
+#include "env/tls_certificate.h"
 #include "tests/unit/test.h"
 
 static const int64_t DAY_S = 24 * 3600L;

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/list.h"
-#include "node/env/net/tls.h"
+#include "env/tls.h"
 #include "tests/unit/node/tls_kit.h"
 #include "tests/unit/test.h"
 

@@ -1,6 +1,6 @@
-#include "node/env/net/tls.h"
+#include "env/tls.h"
 
-#include "node/env/net/tls_certificate.h"
+#include "env/tls_certificate.h"
 #include "tests/unit/node/tls_kit.h"
 #include "tests/unit/test.h"
 

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <uv.h>
 
-#include "node/env/env_uv.h"
+#include "env/env_uv.h"
 
 enum { WORLD_DEADLINE_MS = 120000, WORLD_TICK_MS = 10 };
 

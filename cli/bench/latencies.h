@@ -1,0 +1,18 @@
+/* latencies: how long many requests took, with quantiles that are right within 2 %. For one thread. */
+#ifndef QUORATE_CLI_BENCH_LATENCIES_H
+#define QUORATE_CLI_BENCH_LATENCIES_H
+
+#include <stdint.h>
+
+/* Log-linear buckets: 64 to each power of two of microseconds, up to 2^40. */
+enum { LATENCIES_STEPS = 64, LATENCIES_BUCKETS = 35 * LATENCIES_STEPS };
+
+struct latencies {
+    uint64_t count, buckets[LATENCIES_BUCKETS];
+};
+
+void latencies_add(struct latencies *l, uint64_t us);
+/* The upper bound, in microseconds, of the bucket that holds quantile Q (0 to 1); 0 if nothing was added. */
+uint64_t latencies_quantile(const struct latencies *l, double q);
+
+#endif

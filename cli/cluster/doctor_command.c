@@ -1,0 +1,967 @@
+#include "cli/cluster/doctor_command.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <sodium.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/env.h"
+#include "cli/cluster/config_check.h"
+#include "cli/cluster/peer_probe.h"
+#include "cli/common/clock.h"
+#include "cli/common/command.h"
+#include "cli/common/memory.h"
+#include "cli/net/answer.h"
+#include "cli/net/cluster_view.h"
+#include "env/address.h"
+#include "env/ini.h"
+#include "env/text_file.h"
+
+enum {
+    CLOCK_MS = 500,        /* by which two clocks may differ */
+    BEHIND = 1000,         /* entries that a node may lack */
+    SYNC_MS = 20,          /* that a disk may take to sync a block */
+    TRANSACTION_MS = 1000, /* that a transaction may be open while writes wait */
+    BACKUP_MS = 86400000,  /* age of the newest backup */
+    CERTIFICATE_MS = 14 * 86400000,
+};
+#define FREE_BYTES UINT64_C(2000000000)
+
+/* A name for scripts, why it matters, and what to do if the finding does not say it better. */
+static const struct {
+    const char *name, *why, *fix;
+} rows[DOCTOR_CHECKS] = {
+    [DOCTOR_UNREACHABLE] = {"unreachable", "a cluster without a majority of its voters stops",
+                            "start the node on its machine: systemctl start quorated"},
+    [DOCTOR_ADDRESS] = {"address", "clients and commands that follow this address reach the wrong node",
+                        "correct http-advertise, or http, on that node and restart it"},
+    [DOCTOR_PEERS] = {"peers", "the node gets no new data, and does not count for a majority",
+                      "open the peer port between the two machines"},
+    [DOCTOR_LEADER] =
+        {"leader", "writes and linearizable reads fail",
+         "start the missing voters; if their disks are lost: quorate recover DIR on a machine that is left"},
+    [DOCTOR_READY] = {"ready", "the node answers no requests", "read the reasons: curl URL/readyz"},
+    [DOCTOR_CLOCK] = {"clock",
+                      "SQL takes its time from the leader: when another node leads, locks, leases and ttl "
+                      "end too early or too late",
+                      "set the clock on that machine: timedatectl set-ntp true"},
+    [DOCTOR_DISK_SPACE] = {"disk-space", "a node with a full disk refuses writes",
+                           "delete other files, or shrink the database: quorate vacuum"},
+    [DOCTOR_DISK_SYNC] = {"disk-sync", "each write waits until a majority of disks has synced it",
+                          "move dir to a local SSD"},
+    [DOCTOR_OPEN_FILES] = {"open-files", "connections are refused when no file descriptor is left",
+                           "systemctl edit quorated: LimitNOFILE=65536"},
+    [DOCTOR_VERSION] = {"version", "new functions wait until all nodes have the newer version",
+                        "upgrade the nodes with the older version"},
+    [DOCTOR_SQLITE] = {"sqlite", "another version of SQLite can give other rows, and such a node is rebuilt",
+                       "install the same version of SQLite on all machines"},
+    [DOCTOR_BEHIND_OTHERS] = {"behind", "the node answers old data at level none, and cannot take over",
+                              "look at its disk and network: quorate events"},
+    [DOCTOR_BACKUP] =
+        {"backup", "deleted rows, and the loss of a majority of disks, need a backup",
+         "set backup-dir and backup-every on all nodes; if quorate backup create or another program makes "
+         "the backups, leave out this check: --ignore backup"},
+    [DOCTOR_CERTIFICATE] = {"certificate",
+                            "clients and other nodes refuse one that is expired or of an unknown CA",
+                            "replace the files of http-cert and http-key"},
+    [DOCTOR_ACCOUNTS] = {"accounts", "each node decides with its own accounts what a client may do",
+                         "copy the file of the option auth to all nodes"},
+    [DOCTOR_SECRETS] = {"secrets", "nodes without a common secret refuse each other",
+                        "copy the secret files of one node to all; while the secret is changed: "
+                        "docs/secret.md"},
+    [DOCTOR_OPEN_PORT] = {"open-port", "everybody who reaches the port can read and change all data",
+                          "set auth and http-cert, or http = 127.0.0.1:4001"},
+    [DOCTOR_SECRET_FILE] = {"secret-file", "who knows the secret can join the cluster and read all data",
+                            "chmod 400 the file"},
+    [DOCTOR_CONFIG] = {"config", "a node that is restarted with this file fails or does something else",
+                       "correct what the reason names"},
+    [DOCTOR_FILES] = {"files", "the node loses its data when it stops",
+                      "move them back, or replace the node (docs/machines.md); if it is the only one, first "
+                      "run quorate dump FILE"},
+    [DOCTOR_TRANSACTION] =
+        {"transaction", "SQL writes wait until it ends, or until transaction-turn is over",
+         "commit sooner in the program or shell that has it; begin those that only read with BEGIN READONLY"},
+};
+
+static const char cure_in_reason[] = "do what the reason says";
+
+static const char *cure_refusal(const char *refusal)
+{
+    return strstr(refusal, "--replace") != NULL ? cure_in_reason
+                                                : "correct what the reason names; before you delete or "
+                                                  "replace a directory, see which one has the data: "
+                                                  "docs/recovery.md";
+}
+
+/* FIX: NULL for that of the table. */
+__attribute__((format(printf, 5, 6))) static void add(struct doctor *d, enum doctor_check check,
+                                                      uint64_t node, const char *fix, const char *what, ...)
+{
+    struct doctor_finding *to = &d->finding[d->found];
+    va_list args;
+
+    if (d->found == DOCTOR_FINDINGS_MAX || d->ignored[check]) {
+        return;
+    }
+    to->check = check;
+    to->node = node;
+    snprintf(to->fix, sizeof to->fix, "%s", fix != NULL ? fix : rows[check].fix);
+    va_start(args, what);
+    vsnprintf(to->what, sizeof to->what, what, args);
+    va_end(args);
+    d->found++;
+}
+
+/* ---- what a status says ---- */
+
+/* What NODE says of itself; NULL if it does not answer, or another one does at its URL. */
+static const json_t *own(const struct doctor_node *node)
+{
+    const json_t *said = json_object_get(node->status, "quorate");
+
+    return node->id != 0 && answer_number(said, "id") == node->id ? said : NULL;
+}
+
+/* It has a new directory, and says itself what it needs. That it lacks entries, or is refused, follows. */
+static bool is_waiting(const struct doctor_node *node)
+{
+    return answer_text(own(node), "waits")[0] != '\0';
+}
+
+/* ---- addresses ---- */
+
+/* What to do about a node that gives no status, by the REASON; NULL: start it. */
+static const char *cure_silence(const char *reason)
+{
+    static const struct {
+        const char *part, *fix;
+    } cures[] = {
+        {"certificate", "correct the certificate, or give the option that the reason names"},
+        {"TLS", "use the scheme of the node in its URL: https:// if it has http-cert, else http://"},
+        {"--user", "give the option that the reason names; sudo removes variables such as QUORATE_USER"},
+        {"password", "log in with an account that may read the status: --user NAME"},
+        {"unknown host", "correct the URL: --endpoint, QUORATE_ENDPOINT, or http-advertise on that node"},
+        {"in time", "start the machine, or open its HTTP port to this one"},
+    };
+
+    for (size_t i = 0; i < sizeof cures / sizeof cures[0]; i++) {
+        if (strstr(reason, cures[i].part) != NULL) {
+            return cures[i].fix;
+        }
+    }
+    return NULL;
+}
+
+/* What the node that gave STATUS says of member ID; NULL: nothing. */
+static const json_t *member_in(const json_t *status, uint64_t id)
+{
+    const json_t *members = json_object_get(json_object_get(status, "quorate"), "members");
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        if (answer_number(json_array_get(members, i), "id") == id) {
+            return json_array_get(members, i);
+        }
+    }
+    return NULL;
+}
+
+static bool is_connected(const json_t *status, uint64_t id)
+{
+    return answer_flag(member_in(status, id), "reachable");
+}
+
+/* Why another node has no connection to member ID, if one of them refuses the other; "": none does. */
+static const char *refusal_of(const struct doctor *d, uint64_t id)
+{
+    const char *refusal = "";
+
+    for (unsigned i = 0; id != 0 && refusal[0] == '\0' && i < d->count; i++) {
+        if (!is_connected(d->nodes[i].status, id)) {
+            refusal = answer_text(member_in(d->nodes[i].status, id), "refusal");
+        }
+    }
+    return refusal;
+}
+
+static void look_at_address(const struct doctor_node *node, const char *cluster, struct doctor *d)
+{
+    const json_t *said = json_object_get(node->status, "quorate");
+
+    if (node->denied) {
+        add(d, DOCTOR_ACCOUNTS, node->id, NULL, "has other accounts than those that accept this login: %s",
+            node->error);
+    } else if (node->status == NULL) {
+        const char *fix = cure_silence(node->error), *refusal = refusal_of(d, node->id);
+        /* A node that ends at its start has no time to tell the others why. */
+        bool refused = refusal[0] != '\0' && strstr(refusal, "connection ended before") == NULL;
+        char start[DOCTOR_FIX_MAX];
+        bool runs = false, all_answer = true; /* of the members */
+
+        for (unsigned i = 0; i < d->count; i++) {
+            runs = runs || (node->id != 0 && is_connected(d->nodes[i].status, node->id));
+            all_answer = all_answer && (d->nodes[i].id == 0 || d->nodes[i].status != NULL);
+        }
+        if (node->id == 0 && all_answer) {
+            fix = "it belongs to no member: remove it from --endpoint or QUORATE_ENDPOINT";
+        } else if (fix == NULL && runs) {
+            fix = "it runs, as another node is connected to it: correct http-advertise, or http, there";
+        } else if (fix == NULL && node->id != 0) {
+            snprintf(start, sizeof start,
+                     "%s; if it ends again, journalctl -u quorated says why; if its files are lost or an old "
+                     "copy: quorate setup DIR --replace %" PRIu64
+                     ", or quorated --join HOST:PORT --replace %" PRIu64,
+                     rows[DOCTOR_UNREACHABLE].fix, node->id, node->id);
+            fix = start;
+        }
+        add(d, DOCTOR_UNREACHABLE, node->id, refused ? cure_refusal(refusal) : fix, "gives no status: %s%s%s",
+            node->error, refusal[0] != '\0' ? "; its connections are refused: " : "", refusal);
+    } else if (strcmp(answer_text(said, "cluster_id"), cluster) != 0) {
+        add(d, DOCTOR_ADDRESS, node->id, NULL, "a node of another cluster (\"%s\") answers at %s",
+            answer_text(said, "cluster_name"), node->url);
+    } else if (node->id != 0 && own(node) == NULL) {
+        add(d, DOCTOR_ADDRESS, node->id, NULL, "node %" PRIu64 " answers at %s, its URL",
+            answer_number(said, "id"), node->url);
+    } else if (node->told[0] != '\0') {
+        add(d, DOCTOR_ADDRESS, node->id, NULL, "cannot be reached where it sends clients: %s", node->told);
+    }
+}
+
+/* The leader alone knows that of all; another node that of those it hears. */
+static void look_at_peers(const struct doctor_node *node, struct doctor *d)
+{
+    const json_t *members = json_object_get(own(node), "members");
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        const char *address = answer_text(member, "address"), *refusal = answer_text(member, "refusal");
+        uint64_t id = answer_number(member, "id");
+        char fix[DOCTOR_FIX_MAX];
+
+        snprintf(fix, sizeof fix,
+                 "open the peer port between the two machines; if node %" PRIu64
+                 " has another address: quorate member move %" PRIu64 " HOST:PORT",
+                 id, id);
+        for (unsigned k = 0; k < d->count; k++) {
+            bool explained = refusal[0] != '\0' && (is_waiting(node) || is_waiting(&d->nodes[k]));
+
+            if (d->nodes[k].id == id && own(&d->nodes[k]) != NULL && !explained &&
+                json_is_false(json_object_get(member, "reachable"))) {
+                add(d, DOCTOR_PEERS, node->id, refusal[0] != '\0' ? cure_refusal(refusal) : fix,
+                    "has no connection to node %" PRIu64 " at %s%s%s", id, address,
+                    refusal[0] != '\0' ? ": " : "", refusal);
+            }
+        }
+    }
+}
+
+/* ---- clocks ---- */
+
+/* How far a node's clock is ahead of this machine's, between LEAST and MOST. */
+static bool clock_of(const struct doctor_node *node, int64_t *ret_least, int64_t *ret_most)
+{
+    int64_t its = (int64_t)answer_number(own(node), "time_ms");
+
+    if (its == 0) {
+        return false; /* it is older than the field */
+    }
+    *ret_least = its - node->answered_ms;
+    *ret_most = its + 1 - node->asked_ms;
+    return true;
+}
+
+/* Against the clock in the middle: of three, the one that is wrong is named. */
+static void look_at_clocks(struct doctor *d)
+{
+    for (unsigned i = 0; i < d->count; i++) {
+        int64_t least, most, other_least, other_most;
+        unsigned ahead = 0, behind = 0, others = 0;
+        int64_t by = 0;
+
+        if (!clock_of(&d->nodes[i], &least, &most)) {
+            continue;
+        }
+        for (unsigned k = 0; k < d->count; k++) {
+            if (k == i || !clock_of(&d->nodes[k], &other_least, &other_most)) {
+                continue;
+            }
+            others++;
+            if (least - other_most > CLOCK_MS) {
+                ahead++;
+                by = least - other_most;
+            } else if (other_least - most > CLOCK_MS) {
+                behind++;
+                by = other_least - most;
+            }
+        }
+        if (others > 0 && (ahead == others || behind == others)) {
+            add(d, DOCTOR_CLOCK, d->nodes[i].id, NULL,
+                "has a clock that is %" PRId64 " ms %s those of the others", by,
+                ahead > 0 ? "ahead of" : "behind");
+        }
+    }
+}
+
+/* ---- one node ---- */
+
+static void look_at_disk(const struct doctor_node *node, struct doctor *d)
+{
+    const json_t *disk = json_object_get(own(node), "disk");
+    uint64_t free = answer_number(disk, "free_bytes");
+
+    if (answer_flag(disk, "full")) {
+        add(d, DOCTOR_DISK_SPACE, node->id, NULL, "has a full disk: writes are refused while it leads");
+    } else if (json_is_integer(json_object_get(disk, "free_bytes")) && free < FREE_BYTES) {
+        add(d, DOCTOR_DISK_SPACE, node->id, NULL, "has %" PRIu64 " MB free on its disk", free / 1000000);
+    }
+}
+
+static void look_at_one(const struct doctor_node *node, uint64_t applied, uint64_t now_ms, struct doctor *d)
+{
+    static const struct {
+        const char *key, *fix, *what;
+    } certificates[] = {
+        {"certificate", NULL, "certificate"},
+        {"node_certificate", "replace the files of node-cert, node-key and node-ca-cert",
+         "certificate for the other nodes"},
+    };
+    uint64_t has = answer_number(own(node), "applied");
+
+    const char *waits = answer_text(own(node), "waits");
+
+    if (!answer_flag(own(node), "ready")) {
+        char fix[DOCTOR_FIX_MAX];
+
+        snprintf(fix, sizeof fix, "read the reasons: curl %s/readyz", node->url);
+        add(d, DOCTOR_READY, node->id, waits[0] != '\0' ? cure_in_reason : fix, "is not ready%s%s",
+            waits[0] != '\0' ? ": " : "", waits);
+    }
+    look_at_disk(node, d);
+    if (answer_flag(own(node), "files_missing")) {
+        add(d, DOCTOR_FILES, node->id, NULL, "runs, but files of its directory were deleted or moved");
+    }
+    const json_t *transaction = json_object_get(own(node), "transaction");
+    if (answer_number(transaction, "waiting") > 0 &&
+        answer_number(transaction, "open_ms") >= TRANSACTION_MS) {
+        add(d, DOCTOR_TRANSACTION, node->id, NULL,
+            "has had a transaction open for %.1f s; SQL writes that wait for it: %" PRIu64,
+            (double)answer_number(transaction, "open_ms") / 1000, answer_number(transaction, "waiting"));
+    }
+    if (node->files_limit > 0 && node->files_open > node->files_limit / 10 * 8) {
+        add(d, DOCTOR_OPEN_FILES, node->id, NULL, "has %" PRIu64 " of %" PRIu64 " possible files open",
+            node->files_open, node->files_limit);
+    }
+    if (has + BEHIND < applied && !is_waiting(node)) {
+        add(d, DOCTOR_BEHIND_OTHERS, node->id, NULL, "lacks %" PRIu64 " log entries", applied - has);
+    }
+    const char *files;
+    json_t *refused;
+    json_object_foreach(json_object_get(own(node), "files_refused"), files, refused)
+    {
+        add(d, DOCTOR_CONFIG, node->id, NULL, "cannot use the present file of its %s: %s", files,
+            json_string_value(refused));
+    }
+    for (unsigned i = 0; i < 2; i++) {
+        const json_t *certificate = json_object_get(own(node), certificates[i].key);
+        uint64_t expires = answer_number(certificate, "expires_ms");
+
+        if (answer_text(certificate, "error")[0] != '\0') {
+            add(d, DOCTOR_CERTIFICATE, node->id, certificates[i].fix, "cannot use the files of its %s: %s",
+                certificates[i].what, answer_text(certificate, "error"));
+        }
+
+        if (expires != 0 && expires < now_ms + CERTIFICATE_MS) {
+            add(d, DOCTOR_CERTIFICATE, node->id, certificates[i].fix, "has a %s that %s",
+                certificates[i].what, expires < now_ms ? "has expired" : "expires within 14 days");
+        }
+    }
+}
+
+/* ---- all together ---- */
+
+/* "": unknown. The first release does not name its version. */
+static const char *version_of(const struct doctor_node *node, const char *key)
+{
+    const char *version = answer_text(own(node), key);
+
+    return version[0] == '\0' && own(node) != NULL && strcmp(key, "version") == 0 ? "0.1" : version;
+}
+
+static void look_at_versions(const char *key, enum doctor_check check, struct doctor *d)
+{
+    const struct doctor_node *first = NULL;
+
+    for (unsigned i = 0; i < d->count; i++) {
+        const char *version = version_of(&d->nodes[i], key);
+
+        first = first == NULL && version[0] != '\0' ? &d->nodes[i] : first;
+        if (version[0] != '\0' && strcmp(version, version_of(first, key)) != 0) {
+            add(d, check, d->nodes[i].id, NULL, "runs %s, and node %" PRIu64 " runs %s", version, first->id,
+                version_of(first, key));
+        }
+    }
+}
+
+static void look_at_accounts(struct doctor *d)
+{
+    struct account_list lists[DOCTOR_NODES_MAX];
+    char why[100];
+
+    for (unsigned i = 0; i < d->count; i++) {
+        lists[i] = (struct account_list){d->nodes[i].id, answer_text(own(&d->nodes[i]), "accounts")};
+    }
+    for (unsigned i = 0; i < d->count; i++) {
+        if (account_list_differs(lists, d->count, i, why, sizeof why)) {
+            add(d, DOCTOR_ACCOUNTS, d->nodes[i].id, NULL, "%s", why);
+        }
+    }
+}
+
+static bool has_text(const json_t *texts, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(texts); i++) {
+        if (strcmp(json_string_value(json_array_get(texts, i)), text) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Their order may differ: all are accepted. A node with a certificate of its own may have none. */
+static void look_at_secrets(struct doctor *d)
+{
+    const struct doctor_node *first = NULL;
+
+    for (unsigned i = 0; i < d->count; i++) {
+        const json_t *ids = json_object_get(own(&d->nodes[i]), "secrets");
+        const json_t *others = first != NULL ? json_object_get(own(first), "secrets") : ids;
+        bool differ = json_array_size(ids) != json_array_size(others);
+
+        if (json_array_size(ids) == 0) {
+            continue;
+        }
+        first = first == NULL ? &d->nodes[i] : first;
+        for (size_t k = 0; k < json_array_size(ids); k++) {
+            differ = differ || !has_text(others, json_string_value(json_array_get(ids, k)));
+        }
+        if (differ) {
+            add(d, DOCTOR_SECRETS, d->nodes[i].id, NULL, "has other secrets than node %" PRIu64, first->id);
+        }
+    }
+}
+
+static const json_t *backup_of(const struct doctor_node *node)
+{
+    return json_object_get(own(node), "backup");
+}
+
+/* Older releases do not name all settings. */
+static void compare_backups(const struct doctor_node *node, const struct doctor_node *first, struct doctor *d)
+{
+    static const char fix[] =
+        "set the same backup-dir, backup-every and backup-keep on all nodes, and restart them";
+    static const struct {
+        const char *key, *option;
+    } settings[] = {{"every_ms", "backup-every"}, {"keep", "backup-keep"}};
+
+    if (backup_of(node) == NULL) {
+        add(d, DOCTOR_BACKUP, node->id, fix, "makes no backups, and node %" PRIu64 " does", first->id);
+    }
+    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
+        uint64_t its = answer_number(backup_of(node), settings[i].key);
+        uint64_t other = answer_number(backup_of(first), settings[i].key);
+
+        if (its != 0 && other != 0 && its != other) {
+            add(d, DOCTOR_BACKUP, node->id, fix, "has %s = %" PRIu64 ", and node %" PRIu64 " has %" PRIu64,
+                settings[i].option, its, first->id, other);
+        }
+    }
+}
+
+static void look_at_backups(uint64_t now_ms, struct doctor *d)
+{
+    const struct doctor_node *first = NULL, *failing = NULL, *end = d->nodes + d->count;
+    uint64_t newest = 0;
+    bool any = false;
+
+    for (const struct doctor_node *node = d->nodes; node < end; node++) {
+        const json_t *backup = backup_of(node);
+        uint64_t last = answer_number(backup, "last_success_ms");
+
+        any = any || own(node) != NULL;
+        first = first == NULL && backup != NULL ? node : first;
+        newest = last > newest ? last : newest;
+        failing = answer_flag(backup, "turn") && answer_text(backup, "error")[0] != '\0' ? node : failing;
+    }
+    if (any && first == NULL) {
+        add(d, DOCTOR_BACKUP, 0, NULL, "the nodes make no backups, and know of no others");
+    } else if (failing != NULL) {
+        add(d, DOCTOR_BACKUP, failing->id, cure_in_reason, "cannot make backups: %s",
+            answer_text(backup_of(failing), "error"));
+    } else if (any && newest + BACKUP_MS < now_ms) {
+        add(d, DOCTOR_BACKUP, 0, "read the reason: quorate events", "%s",
+            newest == 0 ? "no backup has been made yet" : "the newest backup is older than a day");
+    }
+    for (const struct doctor_node *node = d->nodes; first != NULL && node < end; node++) {
+        if (own(node) != NULL) {
+            compare_backups(node, first, d);
+        }
+    }
+}
+
+void doctor_look(struct doctor *d, uint64_t now_ms)
+{
+    const char *cluster = "";
+    uint64_t applied = 0, leader = 0;
+    bool any = false;
+
+    for (unsigned i = 0; i < d->count; i++) {
+        const json_t *said = own(&d->nodes[i]);
+        uint64_t has = answer_number(said, "applied");
+
+        cluster = any ? cluster : answer_text(said, "cluster_id");
+        any = any || said != NULL;
+        leader = leader != 0 ? leader : answer_number(said, "leader");
+        applied = has > applied ? has : applied;
+    }
+    for (unsigned i = 0; i < d->count; i++) {
+        look_at_address(&d->nodes[i], cluster, d);
+    }
+    if (any && leader == 0) {
+        bool refused = false;
+        for (unsigned i = 0; i < d->count; i++) {
+            refused = refused || refusal_of(d, d->nodes[i].id)[0] != '\0';
+        }
+        add(d, DOCTOR_LEADER, 0, refused ? "first correct why nodes refuse each other" : NULL,
+            "the cluster has no leader");
+    }
+    for (unsigned i = 0; i < d->count; i++) {
+        if (own(&d->nodes[i]) != NULL) {
+            look_at_peers(&d->nodes[i], d);
+            look_at_one(&d->nodes[i], applied, now_ms, d);
+        }
+    }
+    look_at_clocks(d);
+    look_at_versions("version", DOCTOR_VERSION, d);
+    look_at_versions("sqlite", DOCTOR_SQLITE, d);
+    look_at_accounts(d);
+    look_at_secrets(d);
+    look_at_backups(now_ms, d);
+}
+
+/* ---- the machine ---- */
+
+enum { SYNCS = 11, US_PER_MS = 1000 };
+
+static int on_pair(void *ctx, const struct ini_pair *pair, struct error *e)
+{
+    static const char *const paths[] = {"dir", "secret-file", "secret-file-2", "auth", "http-cert"};
+    size_t max = strcmp(pair->name, "http") == 0 ? ENDPOINT_MAX : SIZE_MAX;
+
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        max = strcmp(pair->name, paths[i]) == 0 ? PATH_MAX : max;
+    }
+    if (strlen(pair->value) >= max) {
+        return error_set(e, Q_TOO_BIG, "the value of %s is too long", pair->name);
+    }
+    done_or_end(json_object_set_new_nocheck(ctx, pair->name, json_string_nocheck(pair->value)) == 0);
+    return 0;
+}
+
+void doctor_machine_url(const json_t *machine, char ret_url[ENDPOINT_MAX])
+{
+    const char *scheme = answer_text(machine, "http-cert")[0] != '\0' ? "https" : "http";
+    const char *http = answer_text(machine, "http");
+    struct address address;
+
+    ret_url[0] = '\0';
+    if (http[0] == '\0' || address_parse(http, &address, NULL) != 0) {
+        return;
+    }
+    if (address_is_wildcard(&address)) {
+        snprintf(ret_url, ENDPOINT_MAX, "%s://127.0.0.1:%u", scheme, address.port);
+    } else {
+        snprintf(ret_url, ENDPOINT_MAX, "%s://%.250s", scheme, http);
+    }
+}
+
+static void look_at_port(const json_t *machine, struct doctor *d)
+{
+    const char *http = answer_text(machine, "http");
+    struct address address;
+
+    if (http[0] == '\0' || address_parse(http, &address, NULL) != 0 || address_is_loopback(&address)) {
+        return;
+    }
+    if (answer_text(machine, "auth")[0] == '\0') {
+        add(d, DOCTOR_OPEN_PORT, 0, NULL, "http = %s accepts requests of other machines, without accounts",
+            http);
+    } else if (answer_text(machine, "http-cert")[0] == '\0') {
+        add(d, DOCTOR_OPEN_PORT, 0, "set http-cert and http-key",
+            "http = %s accepts passwords of other machines, without encryption", http);
+    }
+}
+
+/* As quorated itself demands it at its start. OPTIONAL: it need not be there. */
+static void look_at_secret(const char *file, bool optional, struct doctor *d)
+{
+    char fix[DOCTOR_FIX_MAX];
+    struct stat st;
+
+    if (file[0] == '\0') {
+        return;
+    }
+    if (stat(file, &st) != 0) {
+        if (optional && errno == ENOENT) {
+            return;
+        }
+        add(d, DOCTOR_SECRET_FILE, 0, "see docs/install.md", "%.300s: %s", file, strerror(errno));
+    } else if (!text_file_is_private(&st)) {
+        snprintf(fix, sizeof fix, "chmod 400 %.250s", file);
+        add(d, DOCTOR_SECRET_FILE, 0, fix, "%.300s can be read by others (mode %03o)", file,
+            (unsigned)(st.st_mode & 0777));
+    }
+}
+
+static int by_time(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+    return (x > y) - (x < y);
+}
+
+/* The median; 0: it cannot be measured. */
+static uint64_t sync_us(const char *dir)
+{
+    static const uint8_t block[ENV_BLOCK];
+    uint64_t took[SYNCS];
+    int fd = open(dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    bool ok = fd >= 0;
+
+    for (unsigned i = 0; ok && i < SYNCS; i++) {
+        uint64_t from = clock_us();
+
+        ok = pwrite(fd, block, sizeof block, (off_t)i * ENV_BLOCK) == (ssize_t)sizeof block &&
+             fdatasync(fd) == 0;
+        took[i] = clock_us() - from;
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
+    if (!ok) {
+        return 0;
+    }
+    qsort(took, SYNCS, sizeof took[0], by_time);
+    return took[SYNCS / 2];
+}
+
+static void look_at_own_disk(const char *dir, struct doctor *d)
+{
+    struct statvfs fs;
+    uint64_t us;
+
+    if (dir[0] == '\0' || statvfs(dir, &fs) != 0) {
+        add(d, DOCTOR_DISK_SPACE, 0, "correct dir in the configuration", "dir = %.300s: %s", dir,
+            dir[0] == '\0' ? "it is not set" : strerror(errno));
+        return;
+    }
+    if (fs.f_bavail * fs.f_frsize < FREE_BYTES) {
+        add(d, DOCTOR_DISK_SPACE, 0, NULL, "the disk of %.300s has %" PRIu64 " MB free", dir,
+            (uint64_t)(fs.f_bavail * fs.f_frsize / 1000000));
+    }
+    us = sync_us(dir);
+    if (us > SYNC_MS * (uint64_t)US_PER_MS) {
+        add(d, DOCTOR_DISK_SYNC, 0, NULL, "the disk of %.300s takes %" PRIu64 " ms to sync a block", dir,
+            us / US_PER_MS);
+    }
+}
+
+void doctor_machine_look(const json_t *machine, struct doctor *d)
+{
+    look_at_port(machine, d);
+    look_at_secret(answer_text(machine, "secret-file"), false, d);
+    look_at_secret(answer_text(machine, "secret-file-2"), true, d);
+    look_at_own_disk(answer_text(machine, "dir"), d);
+}
+
+void doctor_config_look(const char *path, struct doctor *d)
+{
+    struct error reasons[CONFIG_CHECK_MAX];
+    unsigned count = config_check(path, reasons);
+
+    for (unsigned i = 0; i < count; i++) {
+        add(d, DOCTOR_CONFIG, 0, NULL, "%s", reasons[i].text);
+    }
+}
+
+/* ---- the command ---- */
+
+static const struct args_option options[] = {
+    {"config", ARGS_TEXT, "FILE",
+     .help = "check this machine, too, by the configuration file of its node: /etc/quorate/quorated.ini"},
+    {"ignore", ARGS_TEXT, "CHECK", .help = "leave out this check, such as backup; may be repeated"},
+};
+
+static int64_t wall_ms(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+/* The value of a metric; 0: it is not there. NAME with the line break before it, and the blank behind it. */
+static uint64_t metric(const struct client_response *response, const char *name)
+{
+    const char *at = strstr((const char *)response->body.data, name);
+
+    return at != NULL ? (uint64_t)strtod(at + strlen(name), NULL) : 0;
+}
+
+static int ask_status(struct doctor *d, const char *url, json_t **ret_status, struct error *e)
+{
+    return answer_probe(d->client, url, "GET", "/status", CLUSTER_VIEW_PROBE_MS, ret_status, e);
+}
+
+/* Clients are sent to another URL than the one that was given here. */
+static void ask_told(struct doctor *d, const struct node_view *view, struct doctor_node *node)
+{
+    json_t *root = NULL;
+    struct error e;
+    int rv = ask_status(d, view->told, &root, &e);
+
+    if (rv != 0 && rv != Q_CORRUPT) {
+        cluster_view_reason(&e, node->told, sizeof node->told);
+    } else if (answer_number(json_object_get(root, "quorate"), "id") != view->id) {
+        snprintf(node->told, sizeof node->told, "%.300s is not its URL", view->told);
+    }
+    json_decref(root);
+}
+
+static void ask_metrics(struct doctor *d, struct doctor_node *node)
+{
+    const struct client_request request = {.method = "GET",
+                                           .target = "/metrics",
+                                           .policy = CLIENT_PROBE,
+                                           .endpoint = node->url,
+                                           .timeout_ms = CLUSTER_VIEW_PROBE_MS};
+    struct client_response response;
+    struct error e;
+
+    if (client_ask(d->client, &request, &response, &e) == 0) {
+        node->files_open = metric(&response, "\nprocess_open_fds ");
+        node->files_limit = metric(&response, "\nprocess_max_fds ");
+        client_response_close(&response);
+    }
+}
+
+static void ask(struct doctor *d, const struct node_view *view)
+{
+    struct doctor_node *node = &d->nodes[d->count++];
+    struct error e;
+
+    node->id = view->id;
+    snprintf(node->url, sizeof node->url, "%s", view->url);
+    snprintf(node->peers, sizeof node->peers, "%s", view->address);
+    node->asked_ms = wall_ms();
+    int rv = view->url[0] != '\0' ? ask_status(d, view->url, &node->status, &e)
+                                  : error_set(&e, Q_NOT_FOUND, "no URL of it is known");
+    node->answered_ms = wall_ms();
+    node->denied = rv == Q_DENIED;
+    if (rv == 0) {
+        ask_metrics(d, node);
+        if (view->told[0] != '\0' && strcmp(view->told, view->url) != 0) {
+            ask_told(d, view, node);
+        }
+    } else if (rv == Q_CORRUPT) {
+        snprintf(node->error, sizeof node->error, "%s", "its answer is not that of a node");
+    } else {
+        cluster_view_reason(&e, node->error, sizeof node->error);
+    }
+}
+
+/* Without an answer the machine can still be looked at, if it is to be. */
+static int ask_all(struct doctor *d, struct error *e)
+{
+    struct cluster_view view;
+    int rv = cluster_view_fetch(d->client, CLUSTER_VIEW_PROBE_MS, &view, e);
+
+    if (rv != 0) {
+        add(d, DOCTOR_UNREACHABLE, 0, cure_silence(e->text), "no node answers: %s", e->text);
+        cluster_view_close(&view);
+        return rv == Q_DENIED && !args_given(d->args, "config") ? rv : 0;
+    }
+    for (unsigned i = 0; i < view.count && d->count < DOCTOR_NODES_MAX; i++) {
+        if (!view.nodes[i].removed) {
+            ask(d, &view.nodes[i]);
+        }
+    }
+    cluster_view_close(&view);
+    doctor_look(d, (uint64_t)wall_ms());
+    return 0;
+}
+
+/* A member that is CONNECTED can have made the connections itself, while its address is wrong. Others are
+ * asked who they are, which nodes log as a refused connection. */
+static void check_peer(struct doctor *d, struct peer_probe probe, const struct doctor_node *node,
+                       bool connected)
+{
+    struct peer_found found;
+    char fix[DOCTOR_FIX_MAX];
+
+    probe.self = connected ? 0 : probe.self;
+    peer_probe(&probe, node->id, node->peers, &found);
+    if (connected && found.answer != PEER_RUNS) {
+        snprintf(fix, sizeof fix,
+                 "correct listen and advertise in the configuration of that node and restart it, or stop it "
+                 "and run: quorate member move %" PRIu64 " HOST:PORT",
+                 node->id);
+        add(d, DOCTOR_ADDRESS, node->id, fix, "runs, but its peer address %s %s", node->peers, found.why);
+    } else if (!connected && found.answer == PEER_FOREIGN) {
+        add(d, DOCTOR_ADDRESS, node->id, "correct the address: quorate member move ID HOST:PORT",
+            "is not what answers at its peer address %s: that %s", node->peers, found.why);
+    }
+}
+
+/* From the machine of a node, what answers where its members should be. */
+static void ask_peers(struct doctor *d, const json_t *machine)
+{
+    struct peer_probe probe = {.timeout_ms = CLUSTER_VIEW_PROBE_MS};
+    char url[ENDPOINT_MAX];
+    struct error e;
+    json_t *root;
+
+    doctor_machine_url(machine, url);
+    if (url[0] == '\0' || ask_status(d, url, &root, &e) != 0) {
+        return; /* that it does not answer is known */
+    }
+    probe.self = answer_number(json_object_get(root, "quorate"), "id");
+    const char *hex = answer_text(json_object_get(root, "quorate"), "cluster_id");
+    bool known = sodium_hex2bin(probe.cluster_id, CLUSTER_ID_BYTES, hex, strlen(hex), NULL, NULL, NULL) == 0;
+    for (unsigned i = 0; i < d->count && known; i++) {
+        const struct doctor_node *node = &d->nodes[i];
+
+        if (node->id != 0 && node->peers[0] != '\0') {
+            check_peer(d, probe, node, node->id == probe.self || is_connected(root, node->id));
+        }
+    }
+    json_decref(root);
+}
+
+static void print_findings(const struct doctor *d)
+{
+    for (unsigned i = 0; i < d->found; i++) {
+        const struct doctor_finding *finding = &d->finding[i];
+
+        printf("%s: ", rows[finding->check].name);
+        if (finding->node != 0) {
+            printf("node %" PRIu64 " ", finding->node);
+        }
+        printf("%s\n    why: %s\n    fix: %s\n", finding->what, rows[finding->check].why, finding->fix);
+    }
+    if (d->found == 0) {
+        printf("nothing found on %u node%s\n", d->count, d->count == 1 ? "" : "s");
+    }
+}
+
+static void print_json(const struct doctor *d)
+{
+    json_t *findings = json_array();
+
+    for (unsigned i = 0; i < d->found; i++) {
+        const struct doctor_finding *finding = &d->finding[i];
+
+        json_array_append_new(findings, json_pack("{s:s,s:I,s:s,s:s,s:s}", "check", rows[finding->check].name,
+                                                  "node", (json_int_t)finding->node, "what", finding->what,
+                                                  "why", rows[finding->check].why, "fix", finding->fix));
+    }
+    answer_print(json_pack("{s:i,s:o}", "nodes", (int)d->count, "findings", findings));
+}
+
+static int read_ignored(struct doctor *d, struct error *e)
+{
+    const char *name;
+
+    for (unsigned i = 0; (name = args_value(d->args, "ignore", i)) != NULL; i++) {
+        bool known = false;
+
+        for (enum doctor_check check = 0; check < DOCTOR_CHECKS; check++) {
+            if (strcmp(rows[check].name, name) == 0) {
+                known = d->ignored[check] = true;
+            }
+        }
+        if (!known) {
+            return error_set(e, Q_INVALID, "unknown check \"%s\": docs/monitoring.md lists them", name);
+        }
+    }
+    return 0;
+}
+
+/* --endpoint, or else the node of the configuration file. */
+static int open_client(struct doctor *d, const json_t *machine, struct error *e)
+{
+    struct args a = *d->args;
+    char url[ENDPOINT_MAX] = "";
+
+    if (a.endpoint_count == 0) {
+        doctor_machine_url(machine, url);
+    }
+    if (url[0] != '\0') {
+        a.endpoints[a.endpoint_count++] = url;
+    }
+    return command_client(&a, &d->client, e);
+}
+
+static int examine(struct doctor *d, struct error *e)
+{
+    const char *config = args_text(d->args, "config");
+    json_t *machine = config != NULL ? json_pack("{s:s}", "http", "127.0.0.1:4001") : NULL; /* the default */
+    int rv = read_ignored(d, e);
+
+    rv = rv == 0 && config != NULL ? ini_read(config, on_pair, machine, e) : rv;
+    rv = rv == 0 ? open_client(d, machine, e) : rv;
+    rv = rv == 0 ? ask_all(d, e) : rv;
+    if (rv == 0 && machine != NULL) {
+        ask_peers(d, machine);
+        doctor_machine_look(machine, d);
+        doctor_config_look(config, d);
+    }
+    json_decref(machine);
+    return rv == 0 || rv == Q_DENIED ? rv : OUTCOME_USAGE;
+}
+
+static int run(const struct args *a, struct error *e)
+{
+    struct doctor *d = memory_or_end(calloc(1, sizeof *d));
+
+    d->args = a;
+    int rv = examine(d, e);
+    if (rv == 0) {
+        if (args_flag(a, "json")) {
+            print_json(d);
+        } else {
+            print_findings(d);
+        }
+        rv = d->found == 0 ? 0 : OUTCOME_SILENT;
+    }
+    for (unsigned i = 0; i < d->count; i++) {
+        json_decref(d->nodes[i].status);
+    }
+    client_free(d->client);
+    free(d);
+    return rv;
+}
+
+const struct command doctor_commands[] = {
+    {"doctor", "", "find ordinary mistakes: clocks, disks, addresses, versions, backups, open ports",
+     "Asks the endpoints and the nodes that they name. Each finding says why it matters, and what to do.\n"
+     "Exits with 1 if there is one.\n",
+     COMMAND_OPTIONS(options), .run = run},
+    {.name = NULL},
+};

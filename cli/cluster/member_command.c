@@ -1,0 +1,381 @@
+/* member: who is in the cluster, and changes of that: each is asked for, and then watched until it is done.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/common/clock.h"
+#include "cli/common/command.h"
+#include "cli/common/progress.h"
+#include "cli/common/table.h"
+#include "cli/net/answer.h"
+#include "cli/net/cluster_view.h"
+
+enum { ADDRESS_MAX = 256, TARGET_MAX = 128, LOOK_EVERY_MS = 200, SAY_EVERY_MS = 1000, PROGRESS_MAX = 480 };
+
+static const struct args_option list_options[] = {
+    {"all", .help = "show removed members, too"},
+};
+static const struct args_option change_options[] = {
+    COMMAND_QUIET,
+    {"no-wait", .help = "return when the change is decided, before it is done"},
+    {"wait", ARGS_TIME, "TIME", "10m", 1, INT64_C(7) * 86400000,
+     "give up if the change is not done after this long"},
+};
+static const struct args_option transfer_options[] = {
+    COMMAND_QUIET,
+    {"no-wait", .help = "return when the change is decided, before it is done"},
+};
+
+static int read_id(const char *word, uint64_t *ret_id, struct error *e)
+{
+    char *end;
+
+    errno = 0;
+    *ret_id = strtoull(word, &end, 10);
+    return *word >= '0' && *word <= '9' && *end == 0 && errno == 0 && *ret_id > 0
+               ? 0
+               : error_set(e, Q_INVALID, "invalid member id \"%s\": must be a number from 1", word);
+}
+
+static bool is_removed(const json_t *member)
+{
+    return strcmp(answer_text(member, "state"), "removed") == 0;
+}
+
+static int print_roster(const json_t *roster, struct error *e)
+{
+    struct table t;
+    json_t *m;
+    size_t i;
+
+    table_begin(&t, ">id|role|wanted|leader|>behind|reachable|peers|http");
+    json_array_foreach(json_object_get(roster, "members"), i, m)
+    {
+        bool removed = is_removed(m), counted = json_is_integer(json_object_get(m, "lag"));
+
+        table_addf(&t, "%" PRIu64, answer_number(m, "id"));
+        table_add(&t, removed ? "-" : answer_text(m, "role"));
+        table_addf(&t, "%s%s", answer_text(m, "state"), answer_flag(m, "settled") ? "" : " (under way)");
+        table_add(&t, answer_flag(m, "leader") ? "yes" : "");
+        table_addf(&t, counted ? "%" PRIu64 : "-", answer_number(m, "lag"));
+        table_add(&t, removed ? "-" : answer_flag(m, "reachable") ? "yes" : "no");
+        table_add(&t, answer_text(m, "address"));
+        table_add(&t, answer_text(m, "api_address"));
+    }
+    int rv = table_end(&t, e);
+    if (rv == 0 && answer_text(roster, "waiting")[0] != 0) {
+        printf("waiting: %s\n", answer_text(roster, "waiting"));
+    }
+    if (rv == 0 && answer_flag(roster, "removed")) {
+        printf("this is what a node knew that was removed from the cluster: ask another one\n");
+    }
+    return rv;
+}
+
+static int list(const struct args *a, struct client *client, struct error *e)
+{
+    json_t *roster;
+    int rv = roster_fetch(client, args_flag(a, "all"), (uint64_t)args_number(a, "timeout"), &roster, e);
+
+    if (rv != 0 || args_flag(a, "json")) {
+        return rv != 0 ? rv : answer_print(roster);
+    }
+    rv = print_roster(roster, e);
+    json_decref(roster);
+    return rv;
+}
+
+/* ---- changes ---- */
+
+/* The member with this id that is in, or NULL. */
+static const json_t *find(const json_t *roster, uint64_t id)
+{
+    json_t *member;
+    size_t i;
+
+    json_array_foreach(json_object_get(roster, "members"), i, member)
+    {
+        if (answer_number(member, "id") == id && !is_removed(member)) {
+            return member;
+        }
+    }
+    return NULL;
+}
+
+/* What is asked for, and how one sees that it is done. */
+struct member_request {
+    const char *method;
+    char target[TARGET_MAX];
+    json_t *body;     /* taken by change(); NULL: none */
+    uint64_t gone;    /* this member is not in any more; 0: not asked for */
+    uint64_t settled; /* this one is in, and what is wanted of it; 0: not asked for */
+    const char *done; /* what to say then */
+};
+
+enum outlook {
+    UNDER_WAY,
+    IS_DONE,
+    LACKS_A_THIRD, /* a promotion that another one has to follow: of one voter there are never two */
+    OUT_OF_SIGHT,  /* the old member is out, and it alone was asked: it hears nothing of the new one */
+};
+
+static bool is_done(const struct member_request *w, const json_t *r, uint64_t index)
+{
+    const json_t *m = w->settled != 0 ? find(r, w->settled) : NULL;
+
+    return answer_number(r, "applied") >= index && (w->gone == 0 || find(r, w->gone) == NULL) &&
+           (w->settled == 0 ||
+            (answer_flag(m, "settled") && (w->gone != 0 || answer_number(m, "changed") >= index)));
+}
+
+static bool lacks_a_third(const struct member_request *w, const json_t *r, uint64_t index)
+{
+    const json_t *own = w->settled != 0 && w->gone == 0 ? find(r, w->settled) : NULL;
+    unsigned voters = 0, coming = 0;
+    json_t *m;
+    size_t i;
+
+    json_array_foreach(json_object_get(r, "members"), i, m)
+    {
+        voters += strcmp(answer_text(m, "role"), "voter") == 0;
+        coming += !answer_flag(m, "settled") && strcmp(answer_text(m, "state"), "leaving") != 0;
+    }
+    return own != NULL && answer_number(own, "changed") >= index && !answer_flag(own, "settled") &&
+           strcmp(answer_text(own, "state"), "voter") == 0 && voters == 1 && coming == 1;
+}
+
+static enum outlook look(const struct member_request *w, const json_t *r, uint64_t index)
+{
+    if (answer_flag(r, "removed") && w->gone != 0 && answer_number(r, "node") == w->gone) {
+        return w->settled == 0 ? IS_DONE : OUT_OF_SIGHT;
+    }
+    return is_done(w, r, index) ? IS_DONE : lacks_a_third(w, r, index) ? LACKS_A_THIRD : UNDER_WAY;
+}
+
+/* How far member ID is, in one line. */
+static void describe(const json_t *r, uint64_t id, char *to, size_t max)
+{
+    const json_t *m = find(r, id);
+    const char *role = answer_text(m, "role"), *waiting = answer_text(r, "waiting"),
+               *away = answer_flag(m, "reachable") ? "" : ", not reachable";
+    int n;
+
+    if (m == NULL) {
+        n = snprintf(to, max, "member %" PRIu64 " is not in the cluster", id);
+    } else if (answer_number(m, "lag") > 0) {
+        n = snprintf(to, max, "member %" PRIu64 " is a %s, %" PRIu64 " entries behind%s", id, role,
+                     answer_number(m, "lag"), away);
+    } else {
+        n = snprintf(to, max, "member %" PRIu64 " is a %s%s%s", id, role,
+                     answer_flag(m, "leader") ? " and leads" : "", away);
+    }
+    if (waiting[0] != 0 && (size_t)n < max) {
+        snprintf(to + n, max - (size_t)n, "; %s", waiting);
+    }
+}
+
+/* Watches until nothing more is to be seen; says how far it is, where people look. */
+static int wait_done(const struct args *a, struct client *client, const struct member_request *w,
+                     uint64_t index, enum outlook *ret_outlook, struct error *e)
+{
+    uint64_t begin = clock_ms(), limit = (uint64_t)args_number(a, "wait"), said_ms = begin;
+    char said[PROGRESS_MAX] = "", now[PROGRESS_MAX];
+
+    for (;;) {
+        struct error why;
+        json_t *r;
+
+        if (roster_fetch(client, false, (uint64_t)args_number(a, "timeout"), &r, &why) == 0) {
+            *ret_outlook = look(w, r, index);
+            describe(r, w->gone != 0 && find(r, w->gone) != NULL ? w->gone : w->settled, now, sizeof now);
+            json_decref(r);
+        } else {
+            snprintf(now, sizeof now, "%.*s", PROGRESS_MAX - 1, why.text);
+        }
+        if (*ret_outlook != UNDER_WAY) {
+            return 0;
+        }
+        if (clock_ms() - begin >= limit) {
+            return error_set(e, Q_TIMEOUT,
+                             "the change is accepted (index %" PRIu64
+                             ") but not done after %.1f s: %.300s; it continues, and quorate member list "
+                             "shows its progress",
+                             index, (double)limit / 1000, now);
+        }
+        if (clock_ms() - said_ms >= SAY_EVERY_MS && strcmp(now, said) != 0) {
+            progress_note("%s ...", now);
+            snprintf(said, sizeof said, "%s", now);
+            said_ms = clock_ms();
+        }
+        clock_pause(LOOK_EVERY_MS);
+    }
+}
+
+static int change(const struct args *a, struct client *client, const struct member_request *w,
+                  struct error *e)
+{
+    const struct client_request request = {
+        .method = w->method,
+        .target = w->target,
+        .body = strcmp(w->method, "POST") == 0 ? "" : NULL,
+        .json = w->body,
+        .policy = CLIENT_REPEATABLE, /* asked for again it is so already */
+    };
+    enum outlook outlook = UNDER_WAY;
+    json_t *root;
+    int rv = answer_fetch(client, &request, &root, e);
+
+    if (rv != 0) {
+        return rv;
+    }
+    uint64_t index = answer_number(root, "index");
+    json_decref(root);
+    if (!args_flag(a, "no-wait") && (w->gone != 0 || w->settled != 0)) {
+        rv = wait_done(a, client, w, index, &outlook, e);
+    }
+    if (rv != 0) {
+        return rv;
+    }
+    if (args_flag(a, "json")) {
+        printf("{\"index\":%" PRIu64 ",\"done\":%s}\n", index, outlook == IS_DONE ? "true" : "false");
+    } else if (outlook == LACKS_A_THIRD) {
+        printf("decided at index %" PRIu64 ": member %" PRIu64
+               " votes when there is a third, since a cluster of two voters stops when either fails: promote "
+               "another standby, too\n",
+               index, w->settled);
+    } else if (outlook == OUT_OF_SIGHT) {
+        printf("the old one is removed, and does not hear when the new one is in its place: quorate member "
+               "list at another node shows it\n");
+    } else if (outlook == IS_DONE) {
+        printf("%s\n", w->done);
+    } else {
+        printf("decided at index %" PRIu64 "\n", index);
+    }
+    return 0;
+}
+
+/* {"id":ID,"address":ADDRESS}; ID 0 is left out. Q_INVALID: ADDRESS has what no address has. */
+static int put_body(struct member_request *w, uint64_t id, const char *address, struct error *e)
+{
+    if (strlen(address) < ADDRESS_MAX && strpbrk(address, "\"\\ \t\r\n") == NULL) {
+        w->body = json_pack(id != 0 ? "{s:s,s:I}" : "{s:s}", "address", address, "id", (json_int_t)id);
+    }
+    return w->body != NULL ? 0 : error_set(e, Q_INVALID, "\"%.100s\" is not host:port", address);
+}
+
+static int add(const struct args *a, struct client *client, struct error *e)
+{
+    struct member_request w = {.method = "POST", .target = "/v1/cluster/members"};
+    uint64_t id;
+
+    if (read_id(a->words[0], &id, e) != 0 || put_body(&w, id, a->words[1], e) != 0) {
+        return OUTCOME_USAGE;
+    }
+    int rv = change(a, client, &w, e); /* there is nothing to wait for before the machine is started */
+    if (rv == 0 && !args_flag(a, "json")) {
+        printf("now start it there: quorated --join MEMBER --id %" PRIu64 " --listen %s --dir DIR ...\n", id,
+               a->words[1]);
+    }
+    return rv;
+}
+
+/* What is done to the member that the first word names. */
+static const struct {
+    const char *how, *done;
+    bool leaves; /* it is not in any more then */
+} changes[] = {
+    {"promote", "it is a voter now", false},
+    {"demote", "it is a standby now, and does not vote", false},
+    {"move", "the other members connect to its new address from now on", false},
+    {"remove", "it is removed: its directory can be deleted", true},
+    {"replace", "the old member is removed, and the new one has its place", true},
+};
+
+static int change_member(const struct args *a, struct client *client, struct error *e)
+{
+    bool removes = strcmp(a->how, "remove") == 0, replaces = strcmp(a->how, "replace") == 0;
+    const char *second = a->word_count > 1 ? a->words[1] : NULL;
+    struct member_request w = {.method = removes ? "DELETE" : "POST"};
+    unsigned i = 0;
+    uint64_t id;
+
+    while (strcmp(changes[i].how, a->how) != 0) {
+        i++;
+    }
+    w.done = changes[i].done;
+    if (read_id(a->words[0], &id, e) != 0 ||
+        (second != NULL && (replaces ? read_id(second, &w.settled, e) : put_body(&w, 0, second, e)) != 0)) {
+        return OUTCOME_USAGE;
+    }
+    *(changes[i].leaves ? &w.gone : &w.settled) = id;
+    snprintf(w.target, sizeof w.target, "/v1/cluster/members/%" PRIu64 "%s%s", id, removes ? "" : "/",
+             removes ? "" : a->how);
+    if (replaces && second != NULL) {
+        w.body = json_pack("{s:I}", "with", (json_int_t)w.settled);
+    } else if (replaces) {
+        w.done = "the old member is removed; the next machine that joins takes its place (quorated --join "
+                 "MEMBER ...)";
+    }
+    return change(a, client, &w, e);
+}
+
+/* ---- leadership ---- */
+
+static int transfer(const struct args *a, struct client *client, struct error *e)
+{
+    bool wait = !args_flag(a, "no-wait");
+    char target[TARGET_MAX];
+    struct client_request request = {
+        .method = "POST", .target = target, .body = "", .policy = CLIENT_ONCE, .own_time = true};
+    uint64_t to = 0, timeout_ms = (uint64_t)args_number(a, "timeout");
+    json_t *root;
+
+    if (a->word_count > 0 && read_id(a->words[0], &to, e) != 0) {
+        return OUTCOME_USAGE;
+    }
+    snprintf(target, sizeof target, "/v1/cluster/transfer?timeout=%" PRIu64 "ms%s",
+             timeout_ms > 1 ? timeout_ms / 2 : 1, wait ? "&wait" : "");
+    request.json = to != 0 ? json_pack("{s:I}", "to", (json_int_t)to) : NULL;
+    int rv = answer_fetch(client, &request, &root, e);
+    if (rv != 0) {
+        return rv;
+    }
+    return wait ? answer_tell(a, root, "member %" PRIu64 " leads", answer_number(root, "leader"))
+                : answer_tell(a, root, "leadership is being handed over");
+}
+
+const struct command member_commands[] = {
+    {"member list", "", "list the members and their roles",
+     "wanted is the role that the member is to have (auto: voter if there are too few, else standby),\n"
+     "behind the number of log entries that it lacks. (under way) means that the change is not done "
+     "yet.\n",
+     COMMAND_OPTIONS(list_options), .ask = list},
+    {"member add", "ID ADDRESS", "let a new machine join with this id",
+     "Only needed to choose id and address beforehand: quorated --join MEMBER adds a machine by itself.\n",
+     COMMAND_OPTIONS(change_options), .words_min = 2, .ask = add},
+    {"member remove", "ID", "remove a member for good",
+     "Its id is not used again, and its directory cannot come back. A leader first transfers\n"
+     "leadership. If the others could not go on without the member, the command is refused and says\n"
+     "what to do.\n",
+     COMMAND_OPTIONS(change_options), .words_min = 1, .how = "remove", .ask = change_member},
+    {"member promote", "ID", "make a standby a voter",
+     "There may be more voters than --voters says. A cluster with one voter needs two more: promote both.\n",
+     COMMAND_OPTIONS(change_options), .words_min = 1, .how = "promote", .ask = change_member},
+    {"member demote", "ID", "make a voter a standby",
+     "It keeps its copy of the database and does not vote any more.\n", COMMAND_OPTIONS(change_options),
+     .words_min = 1, .how = "demote", .ask = change_member},
+    {"member transfer", "[ID]", "make another member the leader",
+     "Without ID, the member with the most recent log.\n", COMMAND_OPTIONS(transfer_options), .words_max = 1,
+     .ask = transfer},
+    {"member replace", "OLD [NEW]", "remove a member and make another one a voter in its place",
+     "NEW is a standby. Without NEW, the next machine that joins replaces OLD, which must be dead.\n"
+     "quorated --join MEMBER --replace OLD on the new machine does all of this.\n",
+     COMMAND_OPTIONS(change_options), .words_min = 1, .words_max = 2, .how = "replace", .ask = change_member},
+    {"member move", "ID ADDRESS", "tell the other members the new address of a stopped member",
+     "Rarely needed: a node that is started with a new --listen or --advertise tells them itself.\n",
+     COMMAND_OPTIONS(change_options), .words_min = 2, .how = "move", .ask = change_member},
+    {.name = NULL},
+};

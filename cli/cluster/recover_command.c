@@ -1,0 +1,482 @@
+/* recover: a new cluster out of the most advanced of the nodes that are left. */
+#include <inttypes.h>
+#include <limits.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/cluster/peer_probe.h"
+#include "cli/common/clock.h"
+#include "cli/common/command.h"
+#include "cli/common/memory.h"
+#include "cli/common/progress.h"
+#include "cli/common/table.h"
+#include "cli/net/answer.h"
+#include "cluster/directory/recovery.h"
+
+enum {
+    DIRS_MAX = 8,
+    PROBE_MS = 2000,
+    RESULT_MAX = 64 * 1024 * 1024, /* as quorated has it */
+    DIGEST_SHOWN = 6,              /* bytes, as in quorate status */
+    ANSWER_MAX = 16,
+};
+
+static const struct args_option options[] = {
+    {"dry-run", .help = "show what is there and what would be done, and change nothing"},
+    {"yes", .help = "do not ask for confirmation"},
+    {"cluster-name", ARGS_TEXT, "NAME", "quorate", 0, 0,
+     "as the nodes were started; only for a directory that version 0.1 has used last"},
+    {"foreign-keys", .help = "as --cluster-name"},
+    {"sql-instructions", ARGS_NUMBER, "N", NULL, 100000, INT64_C(1) << 50, "as --cluster-name"},
+};
+
+/* A voter of the old cluster. */
+struct voter {
+    const struct peers_member *member;
+    const struct recovery *here; /* its directory; NULL: it was not given, and FOUND says what answers */
+    bool votes;                  /* it could take part in an election */
+    struct peer_found found;
+};
+
+struct run {
+    const struct args *args;
+    struct recovery at[DIRS_MAX];
+    unsigned count;
+    struct recovery *best; /* NULL: none can be recovered */
+    struct voter voters[PEERS_MAX];
+    unsigned voter_count, votes; /* of them */
+    struct progress progress;
+};
+
+/* ---- who is there ---- */
+
+static int check_same_cluster(const struct run *r, struct error *e)
+{
+    for (unsigned i = 0; i < r->count; i++) {
+        const struct recovery *one = &r->at[i];
+
+        for (unsigned k = 0; k < i; k++) {
+            const struct recovery *other = &r->at[k];
+
+            if (one->log == NULL || other->log == NULL) {
+                continue;
+            }
+            if (memcmp(one->cluster_id, other->cluster_id, sizeof one->cluster_id) != 0) {
+                return error_set(e, Q_MISMATCH, "%.200s and %.200s belong to different clusters", other->dir,
+                                 one->dir);
+            }
+            if (one->id == other->id) {
+                return error_set(e, Q_CONFLICT,
+                                 "%.200s and %.200s are both of node %" PRIu64 ": give the newer one",
+                                 other->dir, one->dir, one->id);
+            }
+            if (one->problem[0] == '\0' && other->problem[0] == '\0' &&
+                (recovery_is_new(one, other->id, other->incarnation) ||
+                 recovery_is_new(other, one->id, one->incarnation))) {
+                return error_set(e, Q_MISMATCH,
+                                 "%.150s and %.150s never worked together: one of them began with an empty "
+                                 "directory after its disk was lost. Look at each alone with --dry-run, and "
+                                 "recover the one with the data that you miss",
+                                 other->dir, one->dir);
+            }
+        }
+    }
+    return 0;
+}
+
+/* The most advanced one. */
+static void choose(struct run *r)
+{
+    for (unsigned i = 0; i < r->count; i++) {
+        struct recovery *one = &r->at[i];
+
+        if (one->problem[0] == '\0' && (r->best == NULL || recovery_is_ahead(one, r->best))) {
+            r->best = one;
+        }
+    }
+}
+
+static const struct recovery *directory_of(const struct run *r, uint64_t id)
+{
+    for (unsigned i = 0; i < r->count; i++) {
+        if (r->at[i].log != NULL && r->at[i].id == id) {
+            return &r->at[i];
+        }
+    }
+    return NULL;
+}
+
+/* The members that the cluster itself names, and no other address. */
+static void ask_voters(struct run *r)
+{
+    struct peer_probe probe = {.self = r->best->id, .timeout_ms = PROBE_MS};
+
+    memcpy(probe.cluster_id, r->best->cluster_id, sizeof probe.cluster_id);
+    r->voter_count = r->best->voter_count;
+    for (unsigned i = 0; i < r->voter_count; i++) {
+        const struct peers_member *member = &r->best->voters[i];
+        const struct recovery *here = directory_of(r, member->id);
+        struct voter *voter = &r->voters[i];
+
+        *voter = (struct voter){.member = member, .here = here};
+        if (here == NULL) {
+            peer_probe(&probe, member->id, member->address, &voter->found);
+        }
+        if (voter->found.answer == PEER_RUNS &&
+            recovery_is_new(r->best, member->id, voter->found.incarnation)) {
+            voter->found.answer = PEER_FOREIGN;
+            snprintf(
+                voter->found.why, sizeof voter->found.why,
+                "runs in a new directory, without the data of this one: stop it, and let no client write "
+                "to it");
+        }
+        voter->votes = here != NULL ? here->votes && !recovery_is_new(r->best, here->id, here->incarnation)
+                                    : voter->found.answer == PEER_RUNS;
+        r->votes += voter->votes;
+    }
+}
+
+/* ---- what is told ---- */
+
+static int print_directories(const struct run *r, struct error *e)
+{
+    char digest[2 * DIGEST_BYTES + 1], date[CLOCK_DATE_MAX];
+    struct table t;
+
+    table_begin(&t, "node|term|last entry|applied|database|digest|last write|directory");
+    for (unsigned i = 0; i < r->count; i++) {
+        const struct recovery *one = &r->at[i];
+
+        sodium_bin2hex(digest, sizeof digest, one->digest, DIGEST_BYTES);
+        clock_date(one->time_ms, date);
+        table_addf(&t, "%" PRIu64, one->id);
+        table_addf(&t, "%" PRIu64, one->term);
+        table_addf(&t, "%" PRIu64, one->index);
+        table_addf(&t, "%" PRIu64, one->applied);
+        table_addf(&t, "%.2f MB", (double)one->bytes / 1e6);
+        table_addf(&t, "%.*s", 2 * DIGEST_SHOWN, digest);
+        table_add(&t, date);
+        table_add(&t, one->dir);
+    }
+    return table_end(&t, e);
+}
+
+static void print_notes(const struct run *r)
+{
+    for (unsigned i = 0; i < r->count; i++) {
+        const struct recovery *one = &r->at[i];
+
+        if (one->problem[0] != '\0') {
+            printf("%s cannot be recovered: %s\n", one->dir, one->problem);
+        } else if (one->lost > 0) {
+            printf("node %" PRIu64 ": %" PRIu64 " entries behind %" PRIu64
+                   " are damaged or follow a damaged one\n",
+                   one->id, one->lost, one->index);
+        }
+        for (unsigned k = 0; k < i; k++) {
+            const struct recovery *other = &r->at[k];
+
+            if (one->applied != 0 && one->applied == other->applied &&
+                memcmp(one->digest, other->digest, DIGEST_BYTES) != 0) {
+                printf("nodes %" PRIu64 " and %" PRIu64 " have different data at index %" PRIu64
+                       ": compare them, and leave out the wrong one\n",
+                       other->id, one->id, one->applied);
+            }
+        }
+    }
+    for (unsigned i = 0; i < r->voter_count; i++) {
+        const struct voter *voter = &r->voters[i];
+
+        if (voter->here == NULL) {
+            printf("node %" PRIu64 " at %s %s\n", voter->member->id, voter->member->address,
+                   voter->found.answer == PEER_RUNS ? "runs" : voter->found.why);
+        }
+    }
+}
+
+static void print_age(const struct recovery *one)
+{
+    char date[CLOCK_DATE_MAX];
+    uint64_t now = env_wall_ms(one->env);
+    uint64_t minutes = now > one->time_ms ? (now - one->time_ms) / 60000 : 0;
+
+    clock_date(one->time_ms, date);
+    if (one->time_ms != 0) {
+        printf("Its last write is of %s, %" PRIu64 " minutes ago. ", date, minutes);
+    }
+    printf("Later writes that the lost members acknowledged are missing.\n");
+}
+
+static void print_plan(const struct run *r)
+{
+    const struct recovery *best = r->best;
+
+    printf("\nNode %" PRIu64 " becomes the only member of a new cluster, with all entries up to %" PRIu64
+           " of term %" PRIu64 ". ",
+           best->id, best->index, best->term);
+    print_age(best);
+    printf(
+        "If other members are left on other machines, run this command there with --dry-run first, and "
+        "recover the node with the highest term and, in it, the last entry. But if machines with new disks "
+        "have begun an empty cluster since, their term and last write can be newer: then recover the node "
+        "whose last write is from before the disks were replaced. It has applied more entries, and its "
+        "database is larger.\n"
+        "The old state stays in %s/" RECOVERY_OLD ".\n",
+        best->dir);
+}
+
+static json_t *directory_json(const struct recovery *one)
+{
+    char digest[2 * DIGEST_BYTES + 1];
+
+    sodium_bin2hex(digest, sizeof digest, one->digest, DIGEST_BYTES);
+    return json_pack("{s:s,s:I,s:I,s:I,s:I,s:I,s:s,s:I,s:I,s:s}", "dir", one->dir, "id", (json_int_t)one->id,
+                     "term", (json_int_t)one->term, "last", (json_int_t)one->index, "applied",
+                     (json_int_t)one->applied, "database_bytes", (json_int_t)one->bytes, "digest", digest,
+                     "last_write_ms", (json_int_t)one->time_ms, "lost_entries", (json_int_t)one->lost,
+                     "problem", one->problem);
+}
+
+static json_t *voter_json(const struct voter *voter)
+{
+    static const char *const states[] = {
+        [PEER_SILENT] = "unreachable", [PEER_FOREIGN] = "foreign", [PEER_RUNS] = "runs"};
+
+    return json_pack("{s:I,s:s,s:s}", "id", (json_int_t)voter->member->id, "address", voter->member->address,
+                     "state", voter->here != NULL ? "directory" : states[voter->found.answer]);
+}
+
+static void print_json(const struct run *r, bool recovered)
+{
+    json_t *directories = json_array(), *voters = json_array();
+
+    for (unsigned i = 0; i < r->count; i++) {
+        json_array_append_new(directories, directory_json(&r->at[i]));
+    }
+    for (unsigned i = 0; i < r->voter_count; i++) {
+        json_array_append_new(voters, voter_json(&r->voters[i]));
+    }
+    answer_print(json_pack("{s:b,s:I,s:s,s:o,s:o}", "recovered", recovered, "node",
+                           (json_int_t)(r->best != NULL ? r->best->id : 0), "dir",
+                           r->best != NULL ? r->best->dir : "", "directories", directories, "voters",
+                           voters));
+}
+
+/* ---- what is refused ---- */
+
+static int check_majority(const struct run *r, struct error *e)
+{
+    char ids[200] = "";
+    size_t n = 0;
+
+    if (r->votes < r->voter_count / 2 + 1) {
+        return 0;
+    }
+    for (unsigned i = 0; i < r->voter_count && n < sizeof ids - 24; i++) {
+        if (r->voters[i].votes) {
+            n += (size_t)snprintf(ids + n, sizeof ids - n, "%s%" PRIu64, n > 0 ? ", " : "",
+                                  r->voters[i].member->id);
+        }
+    }
+    return error_set(
+        e, Q_CONFLICT,
+        "%u of %u voters are there (node %s), which is a majority: nothing is lost, start them. If "
+        "one of them has lost its disk, stop it, and repeat this command",
+        r->votes, r->voter_count, ids);
+}
+
+static int check_others(const struct run *r, struct error *e)
+{
+    for (unsigned i = 0; i < r->voter_count; i++) {
+        const struct voter *voter = &r->voters[i];
+        struct recovery theirs = {.term = voter->found.term, .index = voter->found.index};
+
+        if (voter->here == NULL && voter->found.answer == PEER_RUNS && recovery_is_ahead(&theirs, r->best)) {
+            return error_set(e, Q_CONFLICT,
+                             "node %" PRIu64 " at %s has more recent entries (%" PRIu64 " of term %" PRIu64
+                             "): stop it, and recover it on its machine",
+                             voter->member->id, voter->member->address, theirs.index, theirs.term);
+        }
+    }
+    return 0;
+}
+
+static int check_room(const struct run *r, struct error *e)
+{
+    const struct recovery *best = r->best;
+
+    return best->free >= best->needed
+               ? 0
+               : error_set(e, Q_NO_SPACE,
+                           "%.200s has %" PRIu64 " MB free, and the recovery makes a second copy of the "
+                           "database, which takes %" PRIu64
+                           " MB: free space, or copy the directory to a larger disk and recover it there",
+                           best->dir, best->free / 1000000, best->needed / 1000000 + 1);
+}
+
+static int confirm(const struct args *a, struct error *e)
+{
+    char answer[ANSWER_MAX] = "";
+
+    if (args_flag(a, "yes")) {
+        return 0;
+    }
+    if (isatty(STDIN_FILENO) != 1) {
+        return error_set(e, Q_INVALID, "nothing was changed: confirm with --yes");
+    }
+    printf("\nType yes to recover node from this directory: ");
+    fflush(stdout);
+    if (fgets(answer, sizeof answer, stdin) == NULL || strcmp(answer, "yes\n") != 0) {
+        return error_set(e, Q_INVALID, "not confirmed: nothing was changed");
+    }
+    return 0;
+}
+
+/* ---- what is done ---- */
+
+static void on_copied(void *ctx, uint64_t bytes, uint64_t all)
+{
+    struct run *r = ctx;
+
+    progress_step(&r->progress, bytes / 1000000, bytes, all);
+}
+
+static void print_next(const struct recovery *which)
+{
+    printf(
+        "%s holds a new cluster now. Start it with the options of before, but a new backup-dir:\n"
+        "    quorated --dir %s ...\n"
+        "Add each other machine as a new one: stop its node, move its directory away, and run quorate setup "
+        "DIR --replace NAME, or start it with "
+        "--join "
+        "%s in place of --id, --members and --replace, and with --advertise HOST:PORT, its own address, if "
+        "--listen is 0.0.0.0. The old members are refused.\n",
+        which->dir, which->dir, which->self.address[0] != '\0' ? which->self.address : "HOST:PORT");
+}
+
+/* Makes WHICH the new cluster, and tells what comes next. */
+static int recover(struct run *r, struct recovery *which, struct error *e)
+{
+    struct recovery_options how = {
+        .cluster_name = args_text(r->args, "cluster-name"),
+        .foreign_keys = args_flag(r->args, "foreign-keys"),
+        .instructions_max = (uint64_t)args_number(r->args, "sql-instructions"), /* 0: not given */
+        .result_max = RESULT_MAX,
+        .copied = on_copied,
+        .ctx = r,
+    };
+    char done[PATH_MAX];
+
+    progress_begin(&r->progress, "MB", "copied");
+    int rv = recovery_run(which, &how, e);
+    progress_end(&r->progress);
+    if (rv != 0) {
+        return rv;
+    }
+    r->best = which;
+    snprintf(done, sizeof done, "%s/" RECOVERY_DONE, which->dir);
+    rmdir(done); /* empty, and of no use: that it stays would do no harm */
+    if (args_flag(r->args, "json")) {
+        print_json(r, true);
+    } else {
+        print_next(which);
+    }
+    return 0;
+}
+
+static int look(struct run *r, struct error *e)
+{
+    int rv = check_same_cluster(r, e);
+
+    if (rv != 0) {
+        return rv;
+    }
+    choose(r);
+    if (r->best != NULL) {
+        ask_voters(r);
+    }
+    if (!args_flag(r->args, "json")) {
+        rv = print_directories(r, e);
+        print_notes(r);
+    }
+    if (rv == 0 && r->best == NULL) {
+        return r->count == 1 ? error_set(e, Q_CONFLICT, "%.200s: %.250s", r->at[0].dir, r->at[0].problem)
+                             : error_set(e, Q_CONFLICT, "none of these directories can be recovered");
+    }
+    if (rv != 0) {
+        return rv;
+    }
+    rv = check_majority(r, e);
+    rv = rv == 0 ? check_others(r, e) : rv;
+    return rv == 0 ? check_room(r, e) : rv;
+}
+
+static int work(struct run *r, struct error *e)
+{
+    bool json = args_flag(r->args, "json"), dry = args_flag(r->args, "dry-run");
+    int rv;
+
+    for (unsigned i = 0; i < r->count; i++) {
+        struct recovery *one = &r->at[i];
+
+        if (one->under_way && !dry) { /* it was confirmed before it was interrupted */
+            return recover(r, one, e);
+        }
+        if (one->under_way) {
+            printf("A recovery of %s was interrupted. Without --dry-run, this command completes it.\n",
+                   one->dir);
+            return 0;
+        }
+    }
+    rv = look(r, e);
+    if (rv == 0 && !json) {
+        print_plan(r);
+    }
+    if (rv != 0 || dry) {
+        if (json) {
+            print_json(r, false);
+        }
+        return rv;
+    }
+    rv = confirm(r->args, e);
+    return rv == 0 ? recover(r, r->best, e) : rv;
+}
+
+static int open_directories(struct run *r, struct env *env, struct error *e)
+{
+    int rv = 0;
+
+    for (unsigned i = 0; rv == 0 && i < r->args->word_count; i++) {
+        rv = recovery_open(env, r->args->words[i], NULL, &r->at[i], e);
+        r->count += rv == 0;
+    }
+    return rv;
+}
+
+static int run(const struct args *a, struct env *env, struct error *e)
+{
+    struct run *r = memory_or_end(calloc(1, sizeof *r));
+
+    r->args = a;
+    int rv = open_directories(r, env, e);
+    rv = rv == 0 ? work(r, e) : rv;
+    for (unsigned i = 0; i < r->count; i++) {
+        recovery_close(&r->at[i]);
+    }
+    free(r);
+    return rv;
+}
+
+const struct command recover_commands[] = {
+    {"recover", "DIR...", "make a new cluster of a node that is left, after a majority was lost for good",
+     "DIR is the directory of a stopped node. Of several, the most advanced one is taken. The command\n"
+     "shows what each has, and asks before it changes anything. It refuses if a majority of the\n"
+     "members is among the directories or runs: then nothing is lost.\n"
+     "\n"
+     "If it is interrupted, run it again.\n",
+     COMMAND_OPTIONS(options), .words_min = 1, .words_max = DIRS_MAX, .files = run},
+    {.name = NULL},
+};

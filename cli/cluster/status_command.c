@@ -1,0 +1,303 @@
+/* status: one line a node. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/common/clock.h"
+#include "cli/common/command.h"
+#include "cli/common/table.h"
+#include "cli/net/answer.h"
+#include "cli/net/cluster_view.h"
+#include "env/output.h"
+
+static const struct args_option options[] = {
+    {"watch", .help = "repeat until interrupted"},
+    {"interval", ARGS_TIME, "TIME", "1s", 50, 3600000, "with --watch: time between two requests"},
+};
+
+enum { DIGEST_SHOWN = 12 };
+
+/* What a snapshot on its way to the node has come to. */
+static void print_snapshot_transfer(const struct node_view *n)
+{
+    const json_t *s = json_object_get(n->own, "shipment");
+    uint64_t chunks = answer_number(s, "chunks"), reused = answer_number(s, "chunks_reused");
+
+    if (strcmp(answer_text(s, "role"), "target") != 0) {
+        return;
+    }
+    printf("node %" PRIu64 " gets an image of the database: %s", n->id, answer_text(s, "state"));
+    if (answer_text(s, "waits")[0] != '\0') {
+        printf(", and waits: %s", answer_text(s, "waits"));
+    }
+    if (chunks > 0) {
+        printf(", from node %" PRIu64 ", %" PRIu64 " of %" PRIu64 " chunks (%" PRIu64
+               " were here), %.1f MB on the wire, %.1f MB/s",
+               answer_number(s, "peer"), reused + answer_number(s, "chunks_fetched"), chunks, reused,
+               (double)answer_number(s, "bytes_on_the_wire") / 1e6,
+               (double)answer_number(s, "bytes_per_second") / 1e6);
+    }
+    if (json_is_integer(json_object_get(s, "eta_ms"))) {
+        printf(", %.1f s to go", (double)answer_number(s, "eta_ms") / 1e3);
+    }
+    puts("");
+}
+
+/* While the secret is changed: how far each node is. */
+static void print_secrets(const struct cluster_view *view)
+{
+    const json_t *first = NULL;
+    bool differ = false;
+
+    for (unsigned i = 0; i < view->count; i++) {
+        const json_t *ids = json_object_get(view->nodes[i].own, "secrets");
+
+        if (json_array_size(ids) > 0) { /* a node with a certificate of its own has none */
+            first = first == NULL ? ids : first;
+            differ = differ || json_array_size(ids) > 1 || !json_equal(ids, first);
+        }
+    }
+    for (unsigned i = 0; differ && i < view->count; i++) {
+        json_t *ids = json_object_get(view->nodes[i].own, "secrets"), *id;
+        size_t k;
+
+        if (json_array_size(ids) > 0) {
+            printf("node %" PRIu64 " accepts the secrets: ", view->nodes[i].id);
+        }
+        json_array_foreach(ids, k, id)
+        {
+            printf("%s%s", json_string_value(id), k + 1 < json_array_size(ids) ? ", " : "\n");
+        }
+    }
+}
+
+static void print_accounts(const struct cluster_view *view)
+{
+    struct account_list lists[CLUSTER_VIEW_MAX];
+    char why[100];
+
+    for (unsigned i = 0; i < view->count; i++) {
+        lists[i] = (struct account_list){view->nodes[i].id, answer_text(view->nodes[i].own, "accounts")};
+    }
+    for (unsigned i = 0; i < view->count; i++) {
+        if (account_list_differs(lists, view->count, i, why, sizeof why)) {
+            printf("node %" PRIu64 " %s: copy the file of the option auth to all nodes\n", lists[i].id, why);
+        }
+    }
+}
+
+/* As the first node that knows of it says. */
+static void print_sqlite_versions(const struct cluster_view *view)
+{
+    for (unsigned i = 0; i < view->count; i++) {
+        const char *text = answer_text(view->nodes[i].own, "sqlite_differs");
+
+        if (text[0] != '\0') {
+            printf("SQLite differs: %s. Finish the upgrade: docs/upgrade.md\n", text);
+            return;
+        }
+    }
+}
+
+static void add_or_dash(struct table *t, const char *text)
+{
+    table_add(t, text[0] != 0 ? text : "-");
+}
+
+static void add_row(struct table *t, const struct node_view *n)
+{
+    static const char *const numbers[] = {"term", "commit", "applied"};
+    uint64_t lost = answer_number(json_object_get(n->own, "recovery"), "lost");
+
+    table_addf(t, n->id != 0 ? "%" PRIu64 : "?", n->id);
+    if (n->answered && lost > 0) {
+        table_addf(t, "%s (%" PRIu64 " lost)", answer_text(n->own, "state"), lost);
+    } else if (n->answered) {
+        table_addf(t, "%s%s%s%s", answer_text(n->own, "state"),
+                   strcmp(n->role, "standby") == 0 ? " (standby)" : "",
+                   answer_flag(n->own, "fenced")     ? " (fenced)"
+                   : answer_flag(n->own, "disputed") ? " (disputed)"
+                                                     : "",
+                   answer_flag(json_object_get(n->own, "disk"), "full") ? " (disk full)" : "");
+    }
+    for (unsigned i = 0; i < 3 && n->answered; i++) {
+        table_addf(t, "%" PRIu64, answer_number(n->own, numbers[i]));
+    }
+    if (n->answered) {
+        table_addf(t, "%.*s", DIGEST_SHOWN, answer_text(n->own, "digest"));
+        table_add(t, answer_flag(n->own, "ready") ? "yes" : "no");
+    }
+    for (unsigned i = 0; i < 6 && !n->answered; i++) {
+        table_add(t, "-");
+    }
+    table_add(t, n->answered ? "yes" : "no");
+    table_add(t, n->url);
+    table_add(t, n->address);
+    add_or_dash(t, answer_text(n->own, "version"));
+    add_or_dash(t, answer_text(n->own, "sqlite"));
+    add_or_dash(t, n->encryption);
+}
+
+/* What is wrong with a node, or on its way. */
+static void print_notes(const struct node_view *n)
+{
+    const json_t *fence = json_object_get(n->own, "fence"), *dispute = json_object_get(n->own, "dispute"),
+                 *transaction = json_object_get(n->own, "transaction");
+
+    if (answer_flag(n->own, "fenced")) {
+        printf("node %" PRIu64 " is fenced at index %" PRIu64
+               ": %s. It answers nothing until its database is rebuilt from the others'.\n",
+               n->id, answer_number(fence, "index"), answer_text(fence, "reason"));
+    }
+    if (answer_flag(n->own, "disputed")) {
+        printf("node %" PRIu64 " has other content than another member since index %" PRIu64
+               ", and nobody can show which is right: %s.\n",
+               n->id, answer_number(dispute, "index"),
+               answer_flag(dispute, "served_here") ? "its own is served"
+                                                   : "it serves the leader's, and keeps its own");
+    }
+    if (transaction != NULL) {
+        printf("node %" PRIu64
+               ": a transaction has been open for %.1f s; SQL writes that wait for it: %" PRIu64 "\n",
+               n->id, (double)answer_number(transaction, "open_ms") / 1000,
+               answer_number(transaction, "waiting"));
+    }
+    if (!n->answered && n->error[0] != '\0') {
+        printf("no status from %s\n", n->error);
+    }
+    if (answer_text(n->own, "waits")[0] != '\0') {
+        printf("node %" PRIu64 ": %s\n", n->id, answer_text(n->own, "waits"));
+    }
+    if (n->refusal[0] != '\0') {
+        printf("node %" PRIu64 ": %s\n", n->id, n->refusal);
+    }
+    print_snapshot_transfer(n);
+}
+
+static int print_table(const struct cluster_view *view, struct error *e)
+{
+    bool disputed = false, last_copy = false, refused = false;
+    struct table t;
+
+    table_begin(
+        &t, ">id|role|>term|>commit|>applied|digest|ready|reachable|http|peers|version|sqlite|encryption");
+    for (unsigned i = 0; i < view->count; i++) {
+        add_row(&t, &view->nodes[i]);
+    }
+    int rv = table_end(&t, e);
+    if (rv != 0) {
+        return rv;
+    }
+    for (unsigned i = 0; i < view->count; i++) {
+        print_notes(&view->nodes[i]);
+        disputed |= answer_flag(view->nodes[i].own, "disputed");
+        last_copy |= answer_flag(json_object_get(view->nodes[i].own, "dispute"), "last_copy");
+        refused |= view->nodes[i].refused;
+    }
+    if (refused) {
+        printf("A node that is refused can have the last copy of older data. Before you delete or replace a "
+               "directory, stop its node, and see what it has: quorate recover --dry-run DIR "
+               "(docs/recovery.md)\n");
+    }
+    print_sqlite_versions(view);
+    print_secrets(view);
+    print_accounts(view);
+    if (last_copy) {
+        printf(
+            "A node has applied writes that the others have lost. It keeps them until you run quorate verify "
+            "--discard ID: see what they are first (docs/verify.md).\n");
+    } else if (disputed) {
+        printf("Start the members that are away: a majority decides. Or say whose content is wrong: quorate "
+               "verify --discard ID\n");
+    }
+    return 0;
+}
+
+static void print_json(const struct cluster_view *view)
+{
+    const struct node_view *leader = cluster_view_leader(view);
+    json_t *nodes = json_array(),
+           *transaction = json_object_get(leader != NULL ? leader->own : NULL, "transaction");
+
+    for (unsigned i = 0; i < view->count; i++) {
+        const struct node_view *n = &view->nodes[i];
+        const json_t *own = n->own;
+
+        json_array_append_new(
+            nodes,
+            json_pack("{s:I,s:s,s:s,s:b,s:b,s:b,s:b,s:b,s:b,s:I,s:I,s:I,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s}",
+                      "id", (json_int_t)n->id, "role",
+                      n->answered ? answer_text(own, "state") : "unreachable", "membership", n->role,
+                      "removed", n->removed, "reachable", n->answered, "ready", answer_flag(own, "ready"),
+                      "fenced", answer_flag(own, "fenced"), "disputed", answer_flag(own, "disputed"),
+                      "disk_full", answer_flag(json_object_get(own, "disk"), "full"), "term",
+                      (json_int_t)answer_number(own, "term"), "commit",
+                      (json_int_t)answer_number(own, "commit"), "applied",
+                      (json_int_t)answer_number(own, "applied"), "digest", answer_text(own, "digest"), "http",
+                      n->url, "peers", n->address, "version", answer_text(own, "version"), "sqlite",
+                      answer_text(own, "sqlite"), "encryption", n->encryption, "accounts",
+                      answer_text(own, "accounts"), "refusal", n->refusal));
+    }
+    answer_print(json_pack("{s:I,s:I,s:o,s:O*}", "leader", (json_int_t)view->leader, "term",
+                           (json_int_t)view->term, "nodes", nodes, "transaction", transaction));
+}
+
+/* So that a check in cron notices. */
+static int check_leader(const struct cluster_view *view, struct error *e)
+{
+    unsigned voters = 0, answering = 0;
+
+    for (unsigned i = 0; i < view->count; i++) {
+        bool voter = strcmp(view->nodes[i].role, "voter") == 0;
+        voters += voter;
+        answering += voter && view->nodes[i].answered;
+    }
+    return view->leader != 0 ? 0 : client_explain_majority(answering, voters, e);
+}
+
+static int look(const struct args *a, struct client *client, bool clear, struct error *e)
+{
+    int64_t timeout = args_number(a, "timeout");
+    struct cluster_view view;
+    int rv = cluster_view_fetch(
+        client, timeout < CLUSTER_VIEW_PROBE_MS ? (uint64_t)timeout : CLUSTER_VIEW_PROBE_MS, &view, e);
+
+    if (clear) {
+        fputs("\033[H\033[J", stdout); /* only now: asking takes time */
+    }
+    if (rv == 0 && args_flag(a, "json")) {
+        print_json(&view);
+    } else if (rv == 0) {
+        rv = print_table(&view, e);
+    }
+    output_flush(stdout);
+    rv = rv == 0 ? check_leader(&view, e) : rv;
+    cluster_view_close(&view);
+    return rv;
+}
+
+static int run(const struct args *a, struct client *client, struct error *e)
+{
+    bool clear = isatty(STDOUT_FILENO) && !args_flag(a, "json");
+
+    if (!args_flag(a, "watch")) {
+        return look(a, client, false, e);
+    }
+    /* Looks again whatever happened: a watch is most wanted while things break. */
+    while (!ferror(stdout)) {
+        if (look(a, client, clear, e) != 0) {
+            printf("quorate: %s\n", e->text);
+            output_flush(stdout);
+        }
+        clock_pause((uint64_t)args_number(a, "interval"));
+    }
+    return 0; /* standard output is closed: main() says why */
+}
+
+const struct command status_commands[] = {
+    {"status", "", "show each node: its role, how far it is, and whether it is ready",
+     "Asks the endpoints and every node that they know. Exits with 1 if there is no leader.\n",
+     COMMAND_OPTIONS(options), .ask = run},
+    {.name = NULL},
+};

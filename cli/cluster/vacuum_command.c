@@ -1,0 +1,175 @@
+/* vacuum: one node after the other rewrites its database file without unused pages. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/common/clock.h"
+#include "cli/common/command.h"
+#include "cli/common/progress.h"
+#include "cli/common/table.h"
+#include "cli/net/answer.h"
+#include "cli/net/cluster_view.h"
+
+enum { LOOK_MS = 200, NODES_MAX = 64 };
+
+static const struct args_option options[] = {COMMAND_QUIET};
+
+static int ask(struct client *client, const char *url, const char *method, json_t **ret_state,
+               struct error *e)
+{
+    return answer_probe(client, url, method, "/v1/vacuum", 0, ret_state, e);
+}
+
+/* The node that runs one already, or else any that answers and knows how; returned in RET_URL. */
+static int begin(struct client *client, const struct cluster_view *view, const char **ret_url,
+                 json_t **ret_state, struct error *e)
+{
+    int rv = error_set(e, Q_NO_LEADER, "no node answers");
+
+    for (unsigned i = 0; i < 2 * view->count; i++) {
+        const struct node_view *node = &view->nodes[i % view->count];
+        bool looks = i < view->count;
+
+        if (!node->answered) {
+            continue;
+        }
+        *ret_url = node->url;
+        rv = ask(client, node->url, looks ? "GET" : "POST", ret_state, e);
+        if (looks ? rv == 0 && answer_flag(*ret_state, "running") : rv != Q_NOT_FOUND) {
+            return rv;
+        }
+        json_decref(*ret_state);
+        *ret_state = NULL;
+        error_set(e, Q_MISMATCH, "the nodes that answer run an older release, which cannot do this");
+    }
+    return rv;
+}
+
+/* What changes on the way, for people. */
+struct shown {
+    bool bar;
+    char state[NODES_MAX][16];
+};
+
+static void show_node(struct shown *s, size_t i, const json_t *node)
+{
+    const char *state = answer_text(node, "state");
+    uint64_t id = answer_number(node, "node"), before = answer_number(node, "bytes_before");
+    bool runs = strcmp(state, "running") == 0;
+
+    if (s->bar && runs && before > 0) {
+        fprintf(stderr, "\rnode %" PRIu64 " rewrites its file: %.1f MB of at most %.1f MB\033[K", id,
+                (double)answer_number(node, "bytes_after") / 1e6, (double)before / 1e6);
+        fflush(stderr);
+    }
+    if (i >= NODES_MAX || strcmp(s->state[i], state) == 0) {
+        return;
+    }
+    snprintf(s->state[i], sizeof s->state[i], "%s", state);
+    if (!s->bar && strcmp(state, "pending") != 0) {
+        progress_note("node %" PRIu64 "%s%s", id, runs ? "" : ": ", runs ? " rewrites its file" : state);
+    }
+}
+
+static int wait_for_end(struct client *client, const char *url, bool quiet, json_t **state, struct error *e)
+{
+    struct shown shown = {.bar = !quiet && isatty(STDERR_FILENO) == 1};
+    json_t *node;
+    size_t i;
+    int rv = 0;
+
+    for (;;) {
+        json_array_foreach(json_object_get(*state, "nodes"), i, node)
+        {
+            show_node(&shown, i, node);
+        }
+        if (rv != 0 || !answer_flag(*state, "running")) {
+            break;
+        }
+        clock_pause(LOOK_MS);
+        json_decref(*state);
+        *state = NULL;
+        rv = ask(client, url, "GET", state, e);
+        if (rv != 0) {
+            error_wrap(e,
+                       "the node that runs the vacuum does not answer any more, so no further node begins: "
+                       "repeat the command");
+        }
+    }
+    if (shown.bar) {
+        fprintf(stderr, "\r\033[K");
+        fflush(stderr);
+    }
+    return rv;
+}
+
+static int print_table(const json_t *state, struct error *e)
+{
+    struct table t;
+    json_t *node;
+    size_t i;
+
+    table_begin(&t, ">NODE|>BYTES BEFORE|>BYTES AFTER|RESULT");
+    json_array_foreach(json_object_get(state, "nodes"), i, node)
+    {
+        table_addf(&t, "%" PRIu64, answer_number(node, "node"));
+        if (strcmp(answer_text(node, "state"), "done") == 0) {
+            table_addf(&t, "%" PRIu64, answer_number(node, "bytes_before"));
+            table_addf(&t, "%" PRIu64, answer_number(node, "bytes_after"));
+            table_add(&t, "ok");
+        } else {
+            table_add(&t, "-");
+            table_add(&t, "-");
+            table_addf(&t, "%s: %s", answer_text(node, "state"), answer_text(node, "reason"));
+        }
+    }
+    return table_end(&t, e);
+}
+
+static bool all_done(const json_t *state)
+{
+    json_t *node;
+    size_t i;
+
+    json_array_foreach(json_object_get(state, "nodes"), i, node)
+    {
+        if (strcmp(answer_text(node, "state"), "done") != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static int run(const struct args *a, struct client *client, struct error *e)
+{
+    struct cluster_view view;
+    json_t *state = NULL;
+    const char *url = NULL;
+    int rv = cluster_view_fetch(client, CLUSTER_VIEW_PROBE_MS, &view, e);
+
+    rv = rv == 0 ? begin(client, &view, &url, &state, e) : rv;
+    rv = rv == 0 ? wait_for_end(client, url, args_flag(a, "quiet"), &state, e) : rv;
+    if (rv == 0 && answer_text(state, "error")[0] != '\0') {
+        rv = error_set(e, Q_BUSY, "%s", answer_text(state, "error"));
+    } else if (rv == 0 && args_flag(a, "json")) {
+        answer_print(json_incref(state));
+    } else if (rv == 0) {
+        rv = print_table(state, e);
+    }
+    rv = rv == 0 && !all_done(state) ? OUTCOME_SILENT : rv;
+    json_decref(state);
+    cluster_view_close(&view);
+    return rv;
+}
+
+const struct command vacuum_commands[] = {
+    {"vacuum", "", "shrink the database file of each node, one node after the other",
+     "Each node writes its content to a new file, without the unused pages that deletes have left.\n"
+     "Reads and writes go on. The disk needs room for both files.\n"
+     "\n"
+     "If this command is interrupted, the work goes on; run it again to see the progress. Exits\n"
+     "with 1 if a node failed or was skipped.\n",
+     COMMAND_OPTIONS(options), .ask = run},
+    {.name = NULL},
+};

@@ -1,0 +1,220 @@
+/* verify: each node compares its whole database with its digest, and the digests are compared. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/common/command.h"
+#include "cli/common/table.h"
+#include "cli/net/answer.h"
+#include "cli/net/cluster_view.h"
+
+enum { DIGEST_SHOWN = 12, HOUR_MS = 3600000, JUDGE_MS = 10000, WHY_MAX = ERROR_TEXT_MAX + 160 };
+
+/* What a node said: BODY, or else why there is none in FAILED. */
+struct verdict {
+    const struct node_view *node;
+    json_t *body;
+    struct error failed;
+    char wrong[WHY_MAX]; /* what is wrong with its content; "": it has what it should have */
+};
+
+/* Digests can be compared at the same index alone. */
+static bool comparable(const struct verdict *a, const struct verdict *b)
+{
+    return a->body != NULL && b->body != NULL &&
+           answer_number(a->body, "index") == answer_number(b->body, "index");
+}
+
+static bool agree(const struct verdict *a, const struct verdict *b)
+{
+    return strcmp(answer_text(a->body, "digest"), answer_text(b->body, "digest")) == 0;
+}
+
+static unsigned count_like(const struct verdict *all, unsigned count, const struct verdict *v)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < count; i++) {
+        n += comparable(v, &all[i]) && agree(v, &all[i]);
+    }
+    return n;
+}
+
+/* A node that has another content than V, and no fewer that agree with it; NULL if there is none. */
+static const struct verdict *find_other(const struct verdict *all, unsigned count, const struct verdict *v)
+{
+    for (unsigned i = 0; i < count; i++) {
+        if (comparable(v, &all[i]) && !agree(v, &all[i]) &&
+            count_like(all, count, &all[i]) >= count_like(all, count, v)) {
+            return &all[i];
+        }
+    }
+    return NULL;
+}
+
+/* The digest was wrong, and the content right. */
+static bool was_corrected(const struct verdict *v)
+{
+    return strcmp(answer_text(v->body, "verdict"), "corrected") == 0;
+}
+
+/* Once all have answered: only then it is known who differs. */
+static void judge(const struct verdict *all, unsigned count, struct verdict *v)
+{
+    const struct verdict *other = find_other(all, count, v);
+    const char *differing = answer_text(v->body, "differing");
+
+    if (v->body == NULL) {
+        snprintf(v->wrong, WHY_MAX, "failed: %s", v->failed.text);
+    } else if (strcmp(answer_text(v->body, "verdict"), "undecided") == 0) {
+        snprintf(v->wrong, WHY_MAX,
+                 "undecided: %s differs from its digest, and no majority has compared it yet; the node goes "
+                 "on, and its log says more",
+                 differing);
+    } else if (!answer_flag(v->body, "ok") && !was_corrected(v)) {
+        snprintf(v->wrong, WHY_MAX, "wrong: %s", differing);
+    } else if (other != NULL) {
+        snprintf(v->wrong, WHY_MAX, "differs from node %" PRIu64, answer_number(other->body, "node"));
+    }
+}
+
+static void add_row(struct table *t, const struct verdict *v)
+{
+    if (v->body != NULL) {
+        table_addf(t, "%" PRIu64, answer_number(v->body, "node"));
+        table_addf(t, "%" PRIu64, answer_number(v->body, "index"));
+        table_addf(t, "%.*s", DIGEST_SHOWN, answer_text(v->body, "digest"));
+    } else {
+        table_addf(t, v->node->id != 0 ? "%" PRIu64 : "?", v->node->id);
+        table_add(t, "-");
+        table_add(t, "-");
+    }
+    if (v->wrong[0] == '\0' && was_corrected(v)) {
+        table_addf(t, "ok; the digest of %s was wrong, and has been corrected on all nodes",
+                   answer_text(v->body, "differing"));
+    } else {
+        table_add(t, v->wrong[0] != '\0' ? v->wrong : "ok");
+    }
+    table_add(t, v->node->url);
+}
+
+static int print_table(const struct verdict *all, unsigned count, struct error *e)
+{
+    struct table t;
+
+    table_begin(&t, ">NODE|>INDEX|DIGEST|RESULT|HTTP");
+    for (unsigned i = 0; i < count; i++) {
+        add_row(&t, &all[i]);
+    }
+    return table_end(&t, e);
+}
+
+/* Of a node that did not answer, index is 0 and digest "". */
+static int print_json(const struct verdict *all, unsigned count, struct error *e)
+{
+    json_t *nodes = json_array();
+    int rv = 0;
+
+    for (unsigned i = 0; i < count; i++) {
+        const struct verdict *v = &all[i];
+        uint64_t id = v->body != NULL ? answer_number(v->body, "node") : v->node->id;
+
+        rv |= json_array_append_new(nodes, json_pack("{s:I,s:I,s:s,s:b,s:s,s:s,s:b}", "node", (json_int_t)id,
+                                                     "index", (json_int_t)answer_number(v->body, "index"),
+                                                     "digest", answer_text(v->body, "digest"), "ok",
+                                                     v->wrong[0] == '\0', "reason", v->wrong, "http",
+                                                     v->node->url, "digest_corrected", was_corrected(v)));
+    }
+    answer_print(json_pack("{s:o}", "nodes", nodes));
+    return rv == 0 ? 0 : error_set(e, Q_IO, "the answers could not be printed as JSON");
+}
+
+static void ask(struct client *client, struct verdict *v)
+{
+    if (v->node->answered) {
+        answer_probe(client, v->node->url, "POST", "/v1/verify", HOUR_MS, &v->body, &v->failed);
+    } else {
+        error_set(&v->failed, Q_NO_LEADER, "%s",
+                  v->node->error[0] != '\0' ? v->node->error : "it cannot be reached");
+    }
+}
+
+static int verify_all(struct client *client, const struct cluster_view *view, bool json, struct error *e)
+{
+    struct verdict all[CLUSTER_VIEW_MAX];
+    unsigned wrong = 0;
+
+    for (unsigned i = 0; i < view->count; i++) {
+        all[i] = (struct verdict){.node = &view->nodes[i]};
+        ask(client, &all[i]);
+    }
+    for (unsigned i = 0; i < view->count; i++) {
+        judge(all, view->count, &all[i]);
+        wrong += all[i].wrong[0] != '\0';
+    }
+    int rv = json ? print_json(all, view->count, e) : print_table(all, view->count, e);
+    for (unsigned i = 0; i < view->count; i++) {
+        json_decref(all[i].body);
+    }
+    return rv == 0 && wrong > 0 ? OUTCOME_SILENT : rv;
+}
+
+/* The operator decides what the members cannot. */
+static int decide(struct client *client, const struct cluster_view *view, const char *content, uint64_t id,
+                  struct error *e)
+{
+    const char *url = NULL;
+    char target[64];
+
+    for (unsigned i = 0; i < view->count; i++) {
+        url = view->nodes[i].id == id && view->nodes[i].answered ? view->nodes[i].url : url;
+    }
+    if (url == NULL) {
+        return error_set(e, Q_NOT_FOUND, "node %" PRIu64 " is no member that answers", id);
+    }
+    snprintf(target, sizeof target, "/v1/verify?content=%s", content);
+    int rv = answer_probe(client, url, "POST", target, JUDGE_MS, NULL, e);
+    if (rv == 0) {
+        printf("node %" PRIu64 " %s\n", id,
+               strcmp(content, "keep") == 0 ? "answers out of its own content again"
+                                            : "gets the content of the others");
+    }
+    return rv;
+}
+
+static int run(const struct args *a, struct client *client, struct error *e)
+{
+    const char *content = args_given(a, "discard") ? "discard" : args_given(a, "keep") ? "keep" : NULL;
+    struct cluster_view view;
+
+    if (args_given(a, "discard") && args_given(a, "keep")) {
+        error_set(e, Q_INVALID, "either --discard or --keep: one node at a time");
+        return OUTCOME_USAGE;
+    }
+    int rv = cluster_view_fetch(client, CLUSTER_VIEW_PROBE_MS, &view, e);
+    if (rv == 0) {
+        rv = content != NULL ? decide(client, &view, content, (uint64_t)args_number(a, content), e)
+                             : verify_all(client, &view, args_flag(a, "json"), e);
+    }
+    cluster_view_close(&view);
+    return rv;
+}
+
+static const struct args_option options[] = {
+    {"discard", ARGS_NUMBER, "ID", NULL, 1, INT64_MAX,
+     "the content of node ID is wrong: replace it with that of the others"},
+    {"keep", ARGS_NUMBER, "ID", NULL, 1, INT64_MAX,
+     "the content of node ID is right: the node may lead and answer"},
+};
+
+const struct command verify_commands[] = {
+    {"verify", "", "check the content of each node against its digest",
+     "Each node reads its whole database, one node after the other, and compares it with its\n"
+     "digest. A node with wrong data stops serving and fetches the data of the others. Exits with\n"
+     "1 if data is wrong or disputed, or if a node did not answer.\n"
+     "\n"
+     "If no majority can decide which of two contents is right, both are kept and the leader's is\n"
+     "served, until --discard or --keep decides.\n",
+     COMMAND_OPTIONS(options), .ask = run},
+    {.name = NULL},
+};

@@ -1,0 +1,123 @@
+#include <inttypes.h>
+#include <string.h>
+
+#include "cli/common/command.h"
+#include "cli/local/local_cluster.h"
+#include "cli/net/answer.h"
+
+static const struct command *const tables[] = {
+    sql_commands,           kv_commands,      kv_list_commands,   blob_commands,
+    call_commands,          follow_commands,  procedure_commands, rule_commands,
+    audit_commands,         account_commands, status_commands,    events_commands,
+    doctor_commands,        verify_commands,  vacuum_commands,    member_commands,
+    backup_create_commands, backup_commands,  restore_commands,   recover_commands,
+    copy_commands,          import_commands,  bench_commands,     setup_commands,
+    local_commands,         log_commands};
+
+const struct command *command_at(unsigned i)
+{
+    for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++) {
+        for (const struct command *c = tables[t]; c->name != NULL; c++) {
+            if (i-- == 0) {
+                return c;
+            }
+        }
+    }
+    return NULL;
+}
+
+static const char default_endpoint[] = "http://127.0.0.1:4001";
+
+int command_endpoints(const struct args *a, struct endpoints *ret_endpoints, struct error *e)
+{
+    const char *set = args_variable("QUORATE_ENDPOINT");
+    struct endpoints list = {0};
+    int rv = 0;
+
+    for (unsigned i = 0; rv == 0 && i < a->endpoint_count; i++) {
+        rv = endpoints_add(&list, a->endpoints[i], e);
+    }
+    if (rv == 0 && list.count == 0 && set == NULL) {
+        local_access_find(a, &list);
+    }
+    if (rv == 0 && list.count == 0) {
+        rv = endpoints_add(&list, set != NULL ? set : default_endpoint, e);
+    }
+    if (rv == 0) {
+        *ret_endpoints = list;
+    }
+    return rv;
+}
+
+int command_client(const struct args *a, struct client **ret_client, struct error *e)
+{
+    struct endpoints list;
+    int rv = command_endpoints(a, &list, e);
+
+    rv = rv == 0 ? client_new(&list, (uint64_t)args_number(a, "timeout"), ret_client, e) : rv;
+    if (rv == 0 && !args_given(a, "timeout")) {
+        (*ret_client)->hasty = (*ret_client)->patient = true;
+    }
+    return rv;
+}
+
+int command_check_level(const char *level, struct error *e)
+{
+    static const char *const levels[] = {"none", "weak", "linearizable", "strong"};
+
+    for (unsigned i = 0; i < sizeof levels / sizeof levels[0]; i++) {
+        if (strcmp(levels[i], level) == 0) {
+            return 0;
+        }
+    }
+    return error_set(e, Q_INVALID, "unknown level \"%s\" (known: none, weak, linearizable, strong)", level);
+}
+
+enum { KEY_MAX = 200 };
+
+static int check_key(const char *key, struct error *e)
+{
+    size_t n = strlen(key);
+
+    if (n == 0 || n > KEY_MAX) {
+        return error_set(e, Q_INVALID, "--idempotency-key takes 1 to %d bytes, this one has %zu", KEY_MAX, n);
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (key[i] <= ' ' || key[i] > '~') {
+            return error_set(e, Q_INVALID, "--idempotency-key takes letters, digits and signs, no blanks");
+        }
+    }
+    return 0;
+}
+
+int command_check_options(const struct args *a, struct error *e)
+{
+    const char *key = args_knows(a, "idempotency-key") ? args_text(a, "idempotency-key") : NULL;
+    int rv = args_knows(a, "level") ? command_check_level(args_text(a, "level"), e) : 0;
+
+    return rv == 0 && key != NULL ? check_key(key, e) : rv;
+}
+
+int command_condition(const struct args *a, const char *option, char line[COMMAND_CONDITION_MAX],
+                      struct error *e)
+{
+    bool absent = args_knows(a, "if-absent") && args_flag(a, "if-absent"), exists = args_flag(a, "if-exists");
+
+    line[0] = '\0';
+    if (args_given(a, option) + absent + exists > 1) {
+        return error_set(e, Q_INVALID, "only one of --%s, --if-absent and --if-exists can be given", option);
+    }
+    if (args_number(a, option) != 0) {
+        snprintf(line, COMMAND_CONDITION_MAX, "If-Match: \"%" PRId64 "\"", args_number(a, option));
+    } else if (args_given(a, option)) {
+        snprintf(line, COMMAND_CONDITION_MAX, "If-Match: \"%s\"", args_text(a, option));
+    } else if (absent || exists) {
+        snprintf(line, COMMAND_CONDITION_MAX, absent ? "If-None-Match: *" : "If-Match: *");
+    }
+    return 0;
+}
+
+void command_print_bytes(const struct args *a, const char *path, uint64_t bytes)
+{
+    answer_tell(a, json_pack("{s:I}", "bytes", (json_int_t)bytes), "%s  %" PRIu64 " bytes", path, bytes);
+}

@@ -1,0 +1,110 @@
+#include "cli/common/input.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "env/text_file.h"
+
+enum { PART = 64 * 1024 };
+
+int input_read_file(const char *path, struct buf *to, struct error *e)
+{
+    bool is_stdin = strcmp(path, "-") == 0;
+    FILE *file = is_stdin ? stdin : fopen(path, "rbe");
+
+    if (file == NULL) {
+        return error_errno(e, errno, "%s", path);
+    }
+    int failed = text_file_rest(file, to);
+    if (!is_stdin) {
+        fclose(file);
+    }
+    return failed != 0 ? error_errno(e, failed, "reading %s", is_stdin ? "standard input" : path) : 0;
+}
+
+bool input_line(const char *path, char *to, size_t max)
+{
+    FILE *file = fopen(path, "re");
+    bool read = file != NULL && fgets(to, (int)max, file) != NULL;
+
+    if (file != NULL) {
+        fclose(file);
+    }
+    to[read ? strcspn(to, "\n") : 0] = 0;
+    return read;
+}
+
+bool input_copy(FILE *from, FILE *to, uint64_t *ret_bytes)
+{
+    static char part[PART];
+    uint64_t bytes = 0;
+    size_t n;
+
+    while ((n = fread(part, 1, sizeof part, from)) > 0 && fwrite(part, 1, n, to) == n) {
+        bytes += n;
+    }
+    if (ret_bytes != NULL) {
+        *ret_bytes = bytes;
+    }
+    return !ferror(from) && !ferror(to);
+}
+
+FILE *input_temporary(void)
+{
+    const char *const dirs[] = {getenv("TMPDIR"), "/var/tmp", "/tmp"}; /* /tmp is often in memory */
+    char path[PATH_MAX];
+    int fd = -1;
+
+    for (size_t i = 0; i < sizeof dirs / sizeof dirs[0] && fd < 0; i++) {
+        if (dirs[i] != NULL && dirs[i][0] != '\0' &&
+            snprintf(path, sizeof path, "%s/quorate-XXXXXX", dirs[i]) < (int)sizeof path &&
+            (fd = mkostemp(path, O_CLOEXEC)) >= 0) {
+            unlink(path);
+        }
+    }
+    fd = fd >= 0 ? fd : memfd_create("quorate", MFD_CLOEXEC);
+    return fd >= 0 ? fdopen(fd, "w+b") : NULL;
+}
+
+/* A file that begins with a zero, or is empty, is one that SQLite is through with. */
+static bool counts(const char *path)
+{
+    FILE *f = fopen(path, "rbe");
+    bool yes = f != NULL ? fgetc(f) > 0 : errno != ENOENT;
+
+    if (f != NULL) {
+        fclose(f);
+    }
+    return yes;
+}
+
+int input_check_alone(const char *path, struct error *e)
+{
+    static const char *const endings[] = {"-wal", "-journal"};
+    char real[PATH_MAX], beside[PATH_MAX + 16];
+    struct stat st;
+
+    if (realpath(path, real) == NULL) { /* they lie beside the file itself, not beside a link to it */
+        return error_errno(e, errno, "cannot read %s", path);
+    }
+    for (unsigned i = 0; i < sizeof endings / sizeof endings[0]; i++) {
+        snprintf(beside, sizeof beside, "%s%s", real, endings[i]);
+        if (counts(beside)) {
+            return error_set(
+                e, Q_CONFLICT,
+                "%s holds a part of the database: close the program that uses it, or copy it (sqlite3 FILE "
+                "\".backup copy.db\"); for a node's file, start the node and stop it",
+                beside);
+        }
+    }
+    if (stat(real, &st) != 0) {
+        return error_errno(e, errno, "cannot read %s", path);
+    }
+    return st.st_size > 0 ? 0 : error_set(e, Q_INVALID, "%s is empty", path);
+}

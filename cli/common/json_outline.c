@@ -1,0 +1,148 @@
+#include "cli/common/json_outline.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <inttypes.h>
+
+#include "cli/common/wide_numbers.h"
+
+enum { NAME_BYTES = 64 };
+
+/* TO NULL: nowhere. */
+static void keep(struct buf *to, int c)
+{
+    if (to != NULL && to->len < to->cap) {
+        to->data[to->len++] = (uint8_t)c; /* all bytes of all rows come here */
+    } else if (to != NULL) {
+        buf_put_u8(to, (uint8_t)c);
+    }
+}
+
+/* Behind the opening quote. */
+static void read_string(FILE *from, struct buf *to)
+{
+    bool escaped = false;
+
+    for (int c; (c = getc_unlocked(from)) != EOF;) {
+        keep(to, c);
+        if (c == '"' && !escaped) {
+            return;
+        }
+        escaped = c == '\\' && !escaped;
+    }
+}
+
+/* Returns what ends the element: ',', ']' or EOF. */
+static int read_element(FILE *from, struct buf *to)
+{
+    int64_t depth = 0;
+    int c;
+
+    while ((c = getc_unlocked(from)) != EOF && (depth > 0 || (c != ',' && c != ']'))) {
+        keep(to, c);
+        depth += (c == '[' || c == '{') - (c == ']' || c == '}');
+        if (c == '"') {
+            read_string(from, to);
+        }
+    }
+    return c;
+}
+
+/* Behind the opening bracket. In the outline the array is [OFFSET,COUNT]. */
+static void skip_array(FILE *from, struct buf *outline)
+{
+    int64_t at = ftello(from);
+    uint64_t count = 0;
+    int c;
+
+    while (isspace(c = getc_unlocked(from))) {
+    }
+    if (c != ']') {
+        ungetc(c, from);
+        do {
+            count++;
+        } while ((c = read_element(from, NULL)) == ',');
+    }
+    buf_printf(outline, "%" PRId64 ",%" PRIu64 "%s", at, count, c == ']' ? "]" : "");
+}
+
+static json_t *parse(const struct buf *text, struct error *e)
+{
+    const size_t flags = JSON_ALLOW_NUL | JSON_DECODE_ANY;
+    const char *p = text->len > 0 ? (const char *)text->data : "";
+    struct buf marked = {.max = SIZE_MAX};
+    json_error_t where;
+
+    if (buf_check(text, "the answer", e) != 0) {
+        return NULL;
+    }
+    json_t *value = json_loadb(p, text->len, flags, &where);
+    /* An older node writes large REALs, and -0, as integers. */
+    if ((value == NULL || memmem(p, text->len, "-0,", 3) != NULL || memmem(p, text->len, "-0]", 3) != NULL) &&
+        wide_numbers_rewrite(p, text->len, &marked) && marked.failed == Q_OK) {
+        json_decref(value);
+        value = json_loadb((const char *)marked.data, marked.len, flags, &where);
+    }
+    buf_close(&marked);
+    if (value == NULL) {
+        error_set(e, Q_CORRUPT, "the answer is not that of a quorated node: %s", where.text);
+    }
+    return value;
+}
+
+json_t *json_outline(FILE *from, const char *name, struct error *e)
+{
+    struct buf outline = {.max = SIZE_MAX};
+    char opening[NAME_BYTES];
+    size_t n = (size_t)snprintf(opening, sizeof opening, "\"%s\":[", name);
+    json_t *root = NULL;
+
+    rewind(from);
+    for (int c, last = 0; (c = getc_unlocked(from)) != EOF;) {
+        if (isspace(c) && (last == '"' || last == ':')) {
+            continue;
+        }
+        buf_put_u8(&outline, (uint8_t)c);
+        last = c;
+        if (c == '"') {
+            read_string(from, &outline);
+        } else if (c == '[' && outline.len >= n && memcmp(outline.data + outline.len - n, opening, n) == 0) {
+            skip_array(from, &outline);
+        }
+    }
+    if (ferror(from)) {
+        error_errno(e, errno, "reading the answer from a temporary file");
+    } else {
+        root = parse(&outline, e);
+    }
+    buf_close(&outline);
+    return root;
+}
+
+void json_elements_init(struct json_elements *a, FILE *from, const json_t *array)
+{
+    *a = (struct json_elements){.count = (uint64_t)json_integer_value(json_array_get(array, 1)),
+                                .from = from,
+                                .text = {.max = SIZE_MAX}};
+    fseeko(from, (off_t)json_integer_value(json_array_get(array, 0)), SEEK_SET);
+}
+
+int json_elements_next(struct json_elements *a, const json_t **ret_element, struct error *e)
+{
+    json_decref(a->element);
+    *ret_element = a->element = NULL;
+    if (a->done == a->count) {
+        return 0;
+    }
+    buf_clear(&a->text);
+    read_element(a->from, &a->text);
+    a->done++;
+    *ret_element = a->element = parse(&a->text, e);
+    return a->element != NULL ? 0 : (int)e->code;
+}
+
+void json_elements_close(struct json_elements *a)
+{
+    json_decref(a->element);
+    buf_close(&a->text);
+}

@@ -1,0 +1,14 @@
+/* json_text: JSON whose numbers have the fewest digits that read back as the same; jansson writes 0.1 as
+ * 0.10000000000000001. */
+#ifndef QUORATE_CLI_COMMON_JSON_TEXT_H
+#define QUORATE_CLI_COMMON_JSON_TEXT_H
+
+#include <jansson.h>
+
+enum { JSON_TEXT_REAL_MAX = 32 };
+
+void json_text_real(double v, char to[JSON_TEXT_REAL_MAX]);
+/* Any value in one line, to be freed by the caller; "" for NULL. */
+char *json_text(const json_t *v);
+
+#endif

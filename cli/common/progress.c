@@ -1,0 +1,132 @@
+#include "cli/common/progress.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/common/clock.h"
+
+enum { BAR_EVERY_US = 100 * 1000, LINE_EVERY_MS = 3000, PART_MAX = 48 };
+
+static bool quiet;
+
+void progress_be_quiet(void)
+{
+    quiet = true;
+}
+
+bool progress_is_shown(FILE *beside)
+{
+    return !quiet && isatty(STDERR_FILENO) && (beside == NULL || !isatty(fileno(beside)));
+}
+
+void progress_note(const char *format, ...)
+{
+    va_list args;
+
+    if (!quiet) {
+        va_start(args, format);
+        fprintf(stderr, "quorate: ");
+        vfprintf(stderr, format, args);
+        fputc('\n', stderr);
+        va_end(args);
+    }
+}
+
+static double share(const struct progress_facts *f)
+{
+    double done = f->bytes_total > 0 ? (double)(f->bytes_before + f->bytes) / (double)f->bytes_total : 0;
+    return done < 1 ? done : 1;
+}
+
+/* "ETA 4 s" or "ETA 2:05 min"; empty if nothing can be said. */
+static void format_eta(const struct progress_facts *f, const char *separator, char text[PART_MAX])
+{
+    double left_s;
+
+    text[0] = 0;
+    if (f->bytes == 0 || f->bytes_total == 0) {
+        return;
+    }
+    left_s = (double)f->elapsed_us / 1e6 * (1 - share(f)) * (double)f->bytes_total / (double)f->bytes;
+    if (left_s < 100) {
+        snprintf(text, PART_MAX, "%sETA %.0f s", separator, left_s);
+    } else if (left_s < 1e6) {
+        snprintf(text, PART_MAX, "%sETA %u:%02u min", separator, (unsigned)left_s / 60,
+                 (unsigned)left_s % 60);
+    }
+}
+
+void progress_format(const struct progress_facts *f, bool bar, char line[PROGRESS_LINE_MAX])
+{
+    const char *between = bar ? "  " : ", ", *unit = f->unit != NULL ? f->unit : "rows";
+    const char *done = bar ? "" : f->done != NULL ? f->done : "acknowledged";
+    uint64_t rate = f->elapsed_us > 0 ? (uint64_t)((double)f->rows * 1e6 / (double)f->elapsed_us) : 0;
+    char percent[PART_MAX] = "", eta[PART_MAX], retried[PART_MAX] = "",
+         picture[] = "[..............................] ";
+
+    static_assert(sizeof picture == PROGRESS_BAR_WIDTH + sizeof "[] ", "the bar has its width");
+    memset(picture + 1, '#', (size_t)(share(f) * PROGRESS_BAR_WIDTH));
+    if (f->bytes_total > 0) {
+        snprintf(percent, sizeof percent, "%s%u %%%s", bar ? picture : "", (unsigned)(share(f) * 100),
+                 between);
+    }
+    format_eta(f, between, eta);
+    if (f->retried > 0) {
+        snprintf(retried, sizeof retried, "%s%" PRIu64 " retried", between, f->retried);
+    }
+    snprintf(line, PROGRESS_LINE_MAX, "%s%" PRIu64 " %s%s%s%s%" PRIu64 " %s/s%s%.1f MB%s%s", percent, f->rows,
+             unit, bar ? "" : " ", done, between, rate, unit, between, (double)f->bytes / 1e6, eta, retried);
+}
+
+void progress_init(struct progress *p, FILE *to, bool bar, uint64_t every_ms, uint64_t now_us)
+{
+    *p = (struct progress){
+        .to = to,
+        .bar = bar,
+        .every_us = bar ? BAR_EVERY_US : every_ms * 1000,
+        .begun_us = now_us,
+        .last_us = now_us,
+    };
+}
+
+void progress_begin(struct progress *p, const char *unit, const char *done)
+{
+    progress_init(p, stderr, isatty(STDERR_FILENO) == 1, LINE_EVERY_MS, clock_us());
+    p->facts.unit = unit;
+    p->facts.done = done;
+}
+
+void progress_step(struct progress *p, uint64_t units, uint64_t bytes, uint64_t bytes_total)
+{
+    p->facts.rows = units;
+    p->facts.bytes = bytes;
+    p->facts.bytes_total = bytes_total;
+    progress_show(p, clock_us());
+}
+
+void progress_show(struct progress *p, uint64_t now_us)
+{
+    char line[PROGRESS_LINE_MAX];
+
+    if (quiet || now_us - p->last_us < p->every_us) {
+        return;
+    }
+    p->last_us = now_us;
+    p->facts.elapsed_us = now_us - p->begun_us;
+    progress_format(&p->facts, p->bar, line);
+    fprintf(p->to, p->bar ? "\r%s\033[K" : "%s\n", line);
+    p->shown = p->bar;
+    fflush(p->to);
+}
+
+void progress_end(struct progress *p)
+{
+    if (p->shown) {
+        fprintf(p->to, "\r\033[K");
+        fflush(p->to);
+        p->shown = false;
+    }
+}

@@ -1,0 +1,235 @@
+/* kv get, put, patch, add, delete: one key at a time. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/common/command.h"
+#include "cli/common/input.h"
+#include "cli/net/answer.h"
+
+enum { VALUE_MAX = 1 << 30, TARGET_MAX = 64 * 1024, CONDITION_FAILED = 412, NOT_MODIFIED = 304 };
+
+static const struct args_option get_options[] = {
+    {"level", ARGS_TEXT, "LEVEL", "linearizable", 0, 0, "read level: none, weak, linearizable or strong"},
+    {"wait", ARGS_TIME, "TIME", NULL, 1000, 86400000, "if there is no such key, wait for it this long"},
+    {"newer-than", ARGS_NUMBER, "VERSION", NULL, 1, INT64_MAX,
+     "with --wait: wait as long as the key has this version"},
+};
+
+/* Waits, if --wait is given. */
+static int read_key(const struct args *a, struct client *client, const char *target,
+                    struct client_response *ret_response, struct error *e)
+{
+    struct client_request request = {.method = "GET", .target = target, .policy = CLIENT_REPEATABLE};
+    int64_t known = args_number(a, "newer-than");
+    char tag[32];
+
+    if (!args_given(a, "wait")) {
+        return client_call(client, &request, ret_response, e);
+    }
+    snprintf(tag, sizeof tag, "\"%" PRId64 "\"", known);
+    int rv = client_wait(client, &request, tag, (uint64_t)args_number(a, "wait"), ret_response, e);
+    if (rv == 0 && ret_response->status == NOT_MODIFIED && known != 0) {
+        client_response_close(ret_response);
+        return error_set(e, Q_TIMEOUT, "the key %s still has version %" PRId64, a->words[1], known);
+    }
+    return rv;
+}
+
+/* The value's bytes and nothing else; a line end is added on a terminal only. */
+static int print_value(const struct args *a, const struct client_response *response, struct error *e)
+{
+    const struct buf *body = &response->body;
+
+    if (!args_flag(a, "json")) {
+        fwrite(body->data, 1, body->len, stdout);
+        if (isatty(STDOUT_FILENO) && (body->len == 0 || body->data[body->len - 1] != '\n')) {
+            putchar('\n');
+        }
+        return 0;
+    }
+    json_t *text = json_stringn(body->len > 0 ? (const char *)body->data : "", body->len);
+    json_t *root =
+        json_pack("{s:s,s:I,s:o*}", "key", a->words[1], "version",
+                  (json_int_t)strtoull(response->etag + (response->etag[0] == '"'), NULL, 10), "value", text);
+    if (root == NULL || text == NULL) {
+        json_decref(root);
+        return error_set(e, Q_INVALID, "the value is not UTF-8 text: read it without --json");
+    }
+    if (response->expires_ms != 0) {
+        json_object_set_new(root, "expires", json_integer((json_int_t)response->expires_ms));
+    }
+    answer_print(root);
+    return 0;
+}
+
+static int get(const struct args *a, struct client *client, struct error *e)
+{
+    struct client_response response;
+    struct buf target;
+
+    if (args_given(a, "newer-than") && !args_given(a, "wait")) {
+        error_set(e, Q_INVALID, "--newer-than needs --wait");
+        return OUTCOME_USAGE;
+    }
+    buf_init(&target, TARGET_MAX);
+    percent_add(&target, "/v1/kv/", a->words[0]);
+    percent_add(&target, "/", a->words[1]);
+    buf_printf(&target, "?level=%s%c", args_text(a, "level"), 0);
+    int rv = buf_check(&target, "the key", e);
+    rv = rv == 0 ? read_key(a, client, (const char *)target.data, &response, e) : rv;
+    if (rv == 0) {
+        rv = response.status == NOT_MODIFIED ? Q_NOT_FOUND : client_refusal(&response, e);
+        if (rv == Q_NOT_FOUND) {
+            error_set(e, Q_NOT_FOUND, "no such key: %s in namespace %s", a->words[1], a->words[0]);
+        }
+        rv = rv == 0 ? print_value(a, &response, e) : rv;
+        client_response_close(&response);
+    }
+    buf_close(&target);
+    return rv;
+}
+
+/* ---- put, patch, add, delete ---- */
+
+#define CONDITIONS                                                                                           \
+    {"if-version", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "only if the key has this version"},                \
+        {"if-absent", .help = "only if the key does not exist"},                                             \
+    {                                                                                                        \
+        "if-exists", .help = "only if the key exists"                                                        \
+    }
+
+#define VALUE_OPTIONS                                                                                        \
+    COMMAND_QUIET, {"file", ARGS_TEXT, "FILE", .help = "read the value from this file"},                     \
+        {"ttl", ARGS_TEXT, "DURATION", .help = "the key expires after this time, such as 7d"}, COMMAND_KEY
+
+static const struct args_option put_options[] = {VALUE_OPTIONS, CONDITIONS};
+static const struct args_option add_options[] = {VALUE_OPTIONS};
+static const struct args_option delete_options[] = {COMMAND_QUIET, COMMAND_KEY, CONDITIONS};
+
+/* The value is word AT of the command, or in a file. */
+static int read_value(const struct args *a, unsigned at, struct buf *to, struct error *e)
+{
+    const char *path = args_text(a, "file"), *word = a->word_count > at ? a->words[at] : NULL;
+
+    if ((path != NULL) == (word != NULL)) {
+        return error_set(e, Q_INVALID,
+                         path != NULL
+                             ? "both VALUE and --file are given: leave one out"
+                             : "VALUE is missing: give it as a word, as - for standard input, or with "
+                               "--file");
+    }
+    int rv = 0;
+    if (word != NULL && strcmp(word, "-") != 0) {
+        buf_put_text(to, word);
+    } else {
+        rv = input_read_file(word != NULL ? word : path, to, e);
+    }
+    return rv == 0 ? buf_check(to, "the value", e) : rv;
+}
+
+static int print_version(const struct args *a, const struct client_response *response, struct error *e)
+{
+    json_t *root = answer_read(response);
+    const json_t *version = json_object_get(root, "version"), *key = json_object_get(root, "key");
+    int rv = 0;
+
+    if (!json_is_integer(version)) {
+        rv = error_set(e, Q_CORRUPT, "%s: the answer is not that of a quorated node: check --endpoint",
+                       response->endpoint);
+    } else if (args_flag(a, "json")) {
+        printf("%s\n", (const char *)response->body.data);
+    } else if (json_is_string(key)) {
+        puts(json_string_value(key));
+    } else if (json_integer_value(version) == 0) {
+        puts("deleted");
+    } else {
+        printf("version %" JSON_INTEGER_FORMAT "\n", json_integer_value(version));
+    }
+    json_decref(root);
+    return rv;
+}
+
+/* A write has an idempotency key: a second put under a condition would fail after the first succeeded. Where
+ * the cluster knows none, one without a condition may be repeated all the same. So may a delete, which has
+ * the condition that the key exists only to be told whether it did: that there is no such key is true after
+ * two of them, too. */
+static int write_key(const struct args *a, struct client *client, const struct buf *value, struct error *e)
+{
+    bool deletes = value == NULL, adds = strcmp(a->how, "POST") == 0;
+    struct client_response response;
+    struct buf target;
+    char condition[COMMAND_CONDITION_MAX] = "";
+
+    if (!adds && command_condition(a, "if-version", condition, e) != 0) {
+        return OUTCOME_USAGE;
+    }
+    bool plain = condition[0] == 0;
+    if (plain && deletes && !args_flag(a, "json")) {
+        snprintf(condition, sizeof condition, "If-Match: *");
+    }
+    buf_init(&target, TARGET_MAX);
+    percent_add(&target, "/v1/kv/", a->words[0]);
+    percent_add(&target, "/", adds ? NULL : a->words[1]);
+    percent_add(&target, "?ttl=", deletes ? NULL : args_text(a, "ttl"));
+    const struct client_request request = {
+        .method = a->how,
+        .path = &target,
+        .named = "the key",
+        .body = deletes          ? NULL
+                : value->len > 0 ? (const char *)value->data
+                                 : "",
+        .len = deletes ? 0 : value->len,
+        .headers = {strcmp(a->how, "PATCH") == 0 ? "Content-Type: application/merge-patch+json"
+                                                 : "Content-Type: application/octet-stream",
+                    condition[0] != 0 ? condition : NULL},
+        .policy = CLIENT_KEYED,
+        .key = args_text(a, "idempotency-key"),
+        .repeats = plain,
+    };
+    int rv = client_call(client, &request, &response, e);
+    if (rv == 0) {
+        if (plain && response.status == CONDITION_FAILED) {
+            printf("there is no key %s in namespace %s\n", a->words[1], a->words[0]);
+        } else {
+            rv = client_refusal(&response, e);
+            rv = rv == 0 ? print_version(a, &response, e) : rv;
+        }
+        client_response_close(&response);
+    }
+    return rv;
+}
+
+static int write_value(const struct args *a, struct client *client, struct error *e)
+{
+    bool deletes = strcmp(a->how, "DELETE") == 0;
+    struct buf value;
+
+    buf_init(&value, VALUE_MAX);
+    int rv = deletes ? 0 : read_value(a, strcmp(a->how, "POST") == 0 ? 1 : 2, &value, e);
+    rv = rv == Q_INVALID ? OUTCOME_USAGE : rv == 0 ? write_key(a, client, deletes ? NULL : &value, e) : rv;
+    buf_close(&value);
+    return rv;
+}
+
+const struct command kv_commands[] = {
+    {"kv get", "NAMESPACE KEY", "print the value of a key",
+     "quorate kv get app greeting --wait 30s --newer-than 5\n", COMMAND_OPTIONS(get_options), .words_min = 2,
+     .ask = get},
+    {"kv put", "NAMESPACE KEY VALUE|-", "write the value of a key",
+     "VALUE - is standard input. Prints the new version of the key.\n", COMMAND_OPTIONS(put_options),
+     .words_min = 2, .words_max = 3, .how = "PUT", .ask = write_value},
+    {"kv patch", "NAMESPACE KEY PATCH|-", "change members of a JSON value",
+     "PATCH is a JSON merge patch, such as '{\"name\":\"Ada\",\"old\":null}': null removes a member.\n"
+     "PATCH - is standard input. A key that does not exist is made. Prints the new version.\n",
+     COMMAND_OPTIONS(put_options), .words_min = 2, .words_max = 3, .how = "PATCH", .ask = write_value},
+    {"kv add", "NAMESPACE VALUE|-", "store a value under its SHA-256",
+     "VALUE - is standard input. Prints the key. The same value again changes nothing.\n",
+     COMMAND_OPTIONS(add_options), .words_min = 1, .words_max = 2, .how = "POST", .ask = write_value},
+    {"kv delete", "NAMESPACE KEY", "delete a key", COMMAND_OPTIONS(delete_options), .words_min = 2,
+     .how = "DELETE", .ask = write_value},
+    {.name = NULL},
+};

@@ -1,0 +1,358 @@
+/* kv list, namespaces, clear: many keys at a time, page by page. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/base64.h"
+#include "cli/common/clock.h"
+#include "cli/common/command.h"
+#include "cli/common/json_outline.h"
+#include "cli/common/table.h"
+#include "cli/import/loader.h"
+#include "cli/net/answer.h"
+
+enum {
+    VALUE_MAX = 1 << 30,
+    TARGET_MAX = 64 * 1024,
+    PAGE_MAX = 10000,
+    PAGE_WITH_VALUES = 500,
+    CLEAR_PAGE = 1000,
+    CONNECTIONS = 8,
+    DEPTH = 8,
+    ATTEMPT_MS = 2000,
+    WAIT_MS = 100
+};
+
+static bool decode(const json_t *base64, struct buf *to)
+{
+    return json_is_string(base64) &&
+           base64_put_decoded(to, json_string_value(base64), json_string_length(base64));
+}
+
+/* The bytes of ITEM's key, which may be in base64; false if it has none. */
+static bool key_of(const json_t *item, struct buf *to)
+{
+    const json_t *text = json_object_get(item, "key");
+
+    buf_put_bytes(to, json_string_value(text), json_string_length(text));
+    return json_is_string(text) || decode(json_object_get(item, "key_base64"), to);
+}
+
+static const struct args_option list_options[] = {
+    {"prefix", ARGS_TEXT, "TEXT", "", 0, 0, "only keys that begin with this"},
+    {"after", ARGS_TEXT, "KEY", .help = "only keys that sort after this one"},
+    {"limit", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "at most N keys (default: all)"},
+    {"values", .help = "also print the values"},
+    {"count", .help = "print only the number of keys"},
+    {"level", ARGS_TEXT, "LEVEL", "linearizable", 0, 0, "read level: none, weak, linearizable or strong"},
+};
+
+struct listing {
+    const struct args *args;
+    bool json, values, counts;
+    struct table table;
+    struct buf cursor; /* the query part that leads to the next page: "&after=..." */
+    uint64_t count, limit;
+    bool more;
+    bool counted; /* by the node, all at once */
+};
+
+static const char json_begin[] = "{\"keys\":[";
+
+static int take_key(struct listing *l, const json_t *item, struct error *e)
+{
+    const json_t *version = json_object_get(item, "version");
+    char expires[CLOCK_DATE_MAX];
+    struct buf key, value;
+
+    l->count++;
+    if (l->counts) {
+        return 0;
+    }
+    if (l->json) {
+        fputs(l->count > 1 ? "," : json_begin, stdout); /* each page is printed as it comes */
+        json_dumpf(item, stdout, JSON_COMPACT);
+        return 0;
+    }
+    buf_init(&key, TARGET_MAX);
+    buf_init(&value, VALUE_MAX);
+    bool good = key_of(item, &key) && json_is_integer(version);
+    table_add_bytes(&l->table, key.data, key.len);
+    table_addf(&l->table, "%" JSON_INTEGER_FORMAT, json_integer_value(version));
+    if (l->values) {
+        good = decode(json_object_get(item, "value"), &value) && good;
+        table_add_bytes(&l->table, value.data, value.len);
+    }
+    clock_date(answer_number(item, "expires"), expires);
+    table_add(&l->table, expires);
+    buf_close(&key);
+    buf_close(&value);
+    return good ? 0 : error_set(e, Q_CORRUPT, "the answer lists a key without name, version or value");
+}
+
+/* A node of an older release does not count, and answers with the first page. */
+static void take_count(struct listing *l, const json_t *root)
+{
+    uint64_t count = answer_number(root, "count");
+
+    l->counted = true;
+    l->more = count > l->limit;
+    l->count = l->more ? l->limit : count;
+}
+
+/* Where the next page begins. */
+static bool take_cursor(struct listing *l, const json_t *root)
+{
+    const json_t *base64 = json_object_get(root, "next_base64"), *next = json_object_get(root, "next");
+    const json_t *from = base64 != NULL ? base64 : next;
+
+    buf_clear(&l->cursor);
+    buf_put_text(&l->cursor, base64 != NULL ? "&after_base64=" : "&after=");
+    percent_put(&l->cursor, json_string_value(from), json_string_length(from));
+    return json_is_string(from) && l->cursor.failed == Q_OK;
+}
+
+/* ROOT is the outline of PAGE. */
+static int take_page(struct listing *l, FILE *page, const json_t *root, struct error *e)
+{
+    const json_t *keys = json_object_get(root, "keys"), *item;
+    struct json_elements items;
+    int rv = 0;
+
+    if (l->counts && json_is_integer(json_object_get(root, "count"))) {
+        take_count(l, root);
+        return 0;
+    }
+    if (!json_is_array(keys)) {
+        return error_set(e, Q_CORRUPT, "the answer is not a list of keys");
+    }
+    json_elements_init(&items, page, keys);
+    while (rv == 0 && l->count < l->limit && (rv = json_elements_next(&items, &item, e)) == 0 &&
+           item != NULL) {
+        rv = take_key(l, item, e);
+    }
+    l->more = rv == 0 && answer_flag(root, "more") && items.count > 0;
+    json_elements_close(&items);
+    return l->more && !take_cursor(l, root)
+               ? error_set(e, Q_CORRUPT, "the answer does not say where the next page begins")
+               : rv;
+}
+
+static int fetch_page(struct listing *l, struct client *client, struct error *e)
+{
+    uint64_t left = l->limit - l->count, page = l->values ? PAGE_WITH_VALUES : PAGE_MAX;
+    struct client_response response;
+    struct buf target;
+
+    buf_init(&target, TARGET_MAX);
+    percent_add(&target, "/v1/kv/", l->args->words[0]);
+    /* Counting goes over all keys, whatever the limit. */
+    buf_printf(&target, "?limit=%" PRIu64 "&level=%s%s%s", left < page ? left : page,
+               args_text(l->args, "level"), l->values ? "&values" : "",
+               l->counts && left > page ? "&count" : "");
+    percent_add(&target, "&prefix=", args_text(l->args, "prefix"));
+    buf_put_bytes(&target, l->cursor.data, l->cursor.len);
+    const struct client_request request = {
+        .method = "GET", .path = &target, .named = "the request", .policy = CLIENT_REPEATABLE, .large = true};
+    int rv = client_ask(client, &request, &response, e);
+    if (rv != 0) {
+        return rv;
+    }
+    json_t *root = json_outline(client_response_file(&response), "keys", e);
+    rv = root != NULL ? take_page(l, response.file, root, e) : (int)e->code;
+    json_decref(root);
+    client_response_close(&response);
+    return rv;
+}
+
+static int list(const struct args *a, struct client *client, struct error *e)
+{
+    struct listing l = {
+        .args = a,
+        .json = args_flag(a, "json"),
+        .values = args_flag(a, "values"),
+        .counts = args_flag(a, "count"),
+        .limit = args_given(a, "limit") ? (uint64_t)args_number(a, "limit") : UINT64_MAX,
+        .more = true,
+    };
+    int rv = 0;
+
+    buf_init(&l.cursor, TARGET_MAX);
+    table_begin(&l.table, l.values ? "key|>version|value|expires" : "key|>version|expires");
+    l.table.brief = true;
+    percent_add(&l.cursor, "&after=", args_text(a, "after"));
+    while (rv == 0 && !l.counted && l.more && l.count < l.limit && !ferror(stdout)) {
+        rv = fetch_page(&l, client, e);
+    }
+    if (rv == 0 && l.json) {
+        printf("%s],\"count\":%" PRIu64 ",\"more\":%s}\n", l.counts || l.count == 0 ? json_begin : "",
+               l.count, l.more ? "true" : "false");
+    } else if (rv == 0 && l.counts) {
+        printf("%" PRIu64 "\n", l.count);
+    } else if (rv == 0) {
+        rv = table_print(&l.table, stdout, e);
+    }
+    table_close(&l.table);
+    buf_close(&l.cursor);
+    return rv;
+}
+
+static const struct args_option namespaces_options[] = {
+    {"count", .help = "also print the number of keys of each, which takes longer"},
+    {"level", ARGS_TEXT, "LEVEL", "linearizable", 0, 0, "read level: none, weak, linearizable or strong"},
+};
+
+/* The member LIST of the answer is an array. RET_ROOT is set also after that error. */
+static int fetch_list(struct client *client, const char *target, const char *list, json_t **ret_root,
+                      struct error *e)
+{
+    const struct client_request request = {.method = "GET", .target = target, .policy = CLIENT_REPEATABLE};
+    struct client_response response;
+    int rv = client_ask(client, &request, &response, e);
+
+    if (rv == 0) {
+        *ret_root = answer_read(&response);
+        if (!json_is_array(json_object_get(*ret_root, list))) {
+            rv = error_set(e, Q_CORRUPT, "%s: the answer has no list of %s", response.endpoint, list);
+        }
+        client_response_close(&response);
+    }
+    return rv;
+}
+
+static int print_namespaces(const json_t *list, bool count, struct error *e)
+{
+    struct table t;
+    json_t *item;
+    size_t i;
+
+    table_begin(&t, count ? "namespace|>keys" : "namespace");
+    json_array_foreach(list, i, item)
+    {
+        const char *name = json_string_value(json_object_get(item, "namespace"));
+        table_add(&t, name != NULL ? name : "?");
+        if (count) {
+            table_addf(&t, "%" PRIu64, answer_number(item, "keys"));
+        }
+    }
+    return table_end(&t, e);
+}
+
+static int namespaces(const struct args *a, struct client *client, struct error *e)
+{
+    json_t *root = NULL;
+    char target[64];
+
+    snprintf(target, sizeof target, "/v1/kv/?level=%s%s", args_text(a, "level"),
+             args_flag(a, "count") ? "&count" : "");
+    int rv = fetch_list(client, target, "namespaces", &root, e);
+    if (rv == 0 && args_flag(a, "json")) {
+        answer_print(json_incref(root));
+    } else if (rv == 0) {
+        rv = print_namespaces(json_object_get(root, "namespaces"), args_flag(a, "count"), e);
+    }
+    json_decref(root);
+    return rv;
+}
+
+static const struct args_option clear_options[] = {
+    COMMAND_QUIET,
+    {"prefix", ARGS_TEXT, "TEXT", "", 0, 0, "only keys that begin with this"},
+};
+
+static int submit_delete(struct loader *loader, const char *ns, const json_t *item, struct error *e)
+{
+    struct loader_job *job;
+    struct buf key;
+    int rv = 0;
+
+    while (rv == 0 && (job = loader_take(loader)) == NULL) {
+        rv = loader_run(loader, WAIT_MS, e);
+    }
+    if (rv != 0) {
+        return rv;
+    }
+    buf_init(&key, TARGET_MAX);
+    if (!key_of(item, &key)) {
+        rv = error_set(e, Q_CORRUPT, "the answer lists a key without a name");
+    }
+    job->method = "DELETE";
+    job->type = "application/octet-stream";
+    job->rows = 1;
+    percent_add(&job->target, "/v1/kv/", ns);
+    buf_put_u8(&job->target, '/');
+    percent_put(&job->target, key.data, key.len);
+    buf_put_u8(&job->target, 0);
+    buf_close(&key);
+    rv = rv == 0 ? buf_check(&job->target, "a key", e) : rv;
+    if (rv == 0) {
+        loader_submit(loader, job);
+    }
+    return rv;
+}
+
+/* Page by page; each is gone before the next is asked for. */
+static int clear_all(struct client *client, struct loader *loader, const char *ns, const char *prefix,
+                     struct error *e)
+{
+    struct buf target;
+    bool more = true;
+
+    buf_init(&target, TARGET_MAX);
+    percent_add(&target, "/v1/kv/", ns);
+    buf_printf(&target, "?limit=%d", CLEAR_PAGE);
+    percent_add(&target, "&prefix=", prefix);
+    buf_put_u8(&target, 0);
+    int rv = buf_check(&target, "the prefix", e);
+    while (rv == 0 && more) {
+        json_t *root = NULL, *item;
+        size_t i;
+
+        rv = fetch_list(client, (const char *)target.data, "keys", &root, e);
+        more = answer_flag(root, "more");
+        json_array_foreach(json_object_get(root, "keys"), i, item)
+        {
+            rv = rv == 0 ? submit_delete(loader, ns, item, e) : rv;
+        }
+        while (rv == 0 && !loader_is_done(loader)) {
+            rv = loader_run(loader, WAIT_MS, e);
+        }
+        json_decref(root);
+    }
+    buf_close(&target);
+    return rv;
+}
+
+static int clear(const struct args *a, struct client *client, struct error *e)
+{
+    struct loader *loader = NULL;
+    struct loader_config config = {.endpoints = &client->endpoints,
+                                   .connections = CONNECTIONS,
+                                   .depth = DEPTH,
+                                   .jobs = CONNECTIONS * DEPTH,
+                                   .timeout_ms = (uint64_t)args_number(a, "timeout"),
+                                   .attempt_ms = ATTEMPT_MS};
+    int rv = loader_new(&config, &loader, e);
+
+    if (rv == 0) {
+        rv = clear_all(client, loader, a->words[0], args_text(a, "prefix"), e);
+        uint64_t deleted = loader_totals(loader)->rows;
+        answer_tell(a, json_pack("{s:I}", "deleted", (json_int_t)deleted), "%" PRIu64 " key%s deleted",
+                    deleted, deleted == 1 ? "" : "s");
+    }
+    loader_free(loader);
+    return rv;
+}
+
+const struct command kv_list_commands[] = {
+    {"kv list", "NAMESPACE", "list the keys of a namespace",
+     "Keys are sorted by their bytes. If a key expires, a column says when. With --json, values "
+     "are base64, and a key that is not UTF-8\n"
+     "is shown as key_base64.\n",
+     COMMAND_OPTIONS(list_options), .words_min = 1, .ask = list},
+    {"kv namespaces", "", "list the namespaces that have keys", COMMAND_OPTIONS(namespaces_options),
+     .ask = namespaces},
+    {"kv clear", "NAMESPACE", "delete all keys of a namespace, or those with a prefix",
+     "Keys that other clients write meanwhile may stay.\n", COMMAND_OPTIONS(clear_options), .words_min = 1,
+     .ask = clear},
+    {.name = NULL},
+};

@@ -1,0 +1,247 @@
+/* rule add, list, show, confirm, delete and forget: how long rows stay, and whose go now. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/common/command.h"
+#include "cli/net/answer.h"
+
+static const struct args_option add_options[] = {
+    COMMAND_QUIET,
+    {"time", ARGS_TEXT, "COLUMN:UNIT",
+     .help = "when a row was made, in s or ms since 1970, or iso (2026-01-31 12:00:00)"},
+    {"after", ARGS_TEXT, "DURATION", .help = "age at which the rule applies to a row, such as 30d"},
+    {"delete", .help = "delete the row"},
+    {"hash", ARGS_TEXT, "COLUMN", .help = "replace the value by a pseudonym, the same for equal values"},
+    {"remove", ARGS_TEXT, "COLUMN", .help = "set the value to NULL"},
+    {"round", ARGS_TEXT, "COLUMN:DIGITS", .help = "round the number to so many decimals"},
+    {"replace", ARGS_TEXT, "COLUMN:TEXT", .help = "replace the value by this text"},
+    {"subject", ARGS_TEXT, "COLUMN", .help = "column that says whose row it is, for quorate forget"},
+    {"name", ARGS_TEXT, "NAME", .help = "name of the rule (default: the table)"},
+};
+
+/* COLUMN, or COLUMN:ARGUMENT: the last colon counts before DIGITS, the first one before a TEXT. */
+static int add_change(json_t *changes, const char *action, const char *text, struct error *e)
+{
+    bool rounds = strcmp(action, "round") == 0, has_argument = rounds || strcmp(action, "replace") == 0;
+    const char *colon = rounds ? strrchr(text, ':') : strchr(text, ':');
+
+    if (has_argument && (colon == NULL || colon == text)) {
+        return error_set(e, Q_INVALID, "--%s %s: write COLUMN:%s", action, text, rounds ? "DIGITS" : "TEXT");
+    }
+    json_t *change = !has_argument ? json_pack("[s,s]", action, text)
+                                   : json_pack("[s,s#,o]", action, text, (int)(colon - text),
+                                               rounds ? json_integer(strtol(colon + 1, NULL, 10))
+                                                      : json_string(colon + 1));
+    return json_array_append_new(changes, change) == 0 ? 0 : error_set(e, Q_NOMEM, "out of memory");
+}
+
+static int read_rule(const struct args *a, json_t **ret_rule, struct error *e)
+{
+    static const char *const actions[] = {"hash", "remove", "round", "replace"};
+    const char *time = args_text(a, "time"), *unit = time != NULL ? strrchr(time, ':') : NULL, *text;
+    bool deletes = args_flag(a, "delete");
+    int rv = 0;
+
+    if (unit == NULL || args_text(a, "after") == NULL) {
+        return error_set(e, Q_INVALID,
+                         "a rule needs --time COLUMN:UNIT, such as created_at:iso, and --after 30d");
+    }
+    json_t *changes = json_array();
+    for (size_t i = 0; i < sizeof actions / sizeof actions[0]; i++) {
+        for (unsigned k = 0; rv == 0 && (text = args_value(a, actions[i], k)) != NULL; k++) {
+            rv = add_change(changes, actions[i], text, e);
+        }
+    }
+    if (rv == 0 && deletes == (json_array_size(changes) > 0)) {
+        rv = error_set(e, Q_INVALID,
+                       "say what happens to the rows: --delete, or --hash, --remove, --round, --replace");
+    }
+    *ret_rule = json_pack("{s:s,s:s%,s:s,s:s,s:s*,s:O*}", "source", a->words[0], "time", time,
+                          (size_t)(unit - time), "unit", unit + 1, "after", args_text(a, "after"), "subject",
+                          args_text(a, "subject"), "changes", deletes ? NULL : changes);
+    json_decref(changes);
+    return rv == 0 && *ret_rule == NULL ? error_set(e, Q_INVALID, "the rule is not UTF-8") : rv;
+}
+
+/* What the rule would do now, with examples. */
+static int show_rule(const struct args *a, struct client *client, const char *name, struct error *e)
+{
+    json_t *root, *rows, *row;
+    size_t i;
+    int rv = answer_manage(client, "GET", "/v1/rules/", name, NULL, &root, e);
+
+    if (rv != 0 || args_flag(a, "json")) {
+        return rv != 0 ? rv : answer_print_member(a, root, "rows", NULL, "", e);
+    }
+    rows = json_object_get(root, "rows");
+    row = json_array_get(rows, 0);
+    if (row == NULL) {
+        puts("applies to no row now");
+    } else {
+        printf("applies to %" PRIu64 " of %" PRIu64 " rows now, such as\n", answer_number(row, "rows"),
+               answer_number(row, "of"));
+    }
+    json_array_foreach(rows, i, row)
+    {
+        json_object_del(row, "rows");
+        json_object_del(row, "of");
+    }
+    rv = answer_print_rows(rows, NULL, "NULL", e);
+    json_decref(root);
+    return rv;
+}
+
+static int add(const struct args *a, struct client *client, struct error *e)
+{
+    const char *name = args_text(a, "name") != NULL ? args_text(a, "name") : a->words[0];
+    json_t *rule = NULL;
+
+    if (read_rule(a, &rule, e) != 0) {
+        json_decref(rule);
+        return OUTCOME_USAGE;
+    }
+    int rv = answer_manage(client, "PUT", "/v1/rules/", name, rule, NULL, e);
+    rv = rv == 0 ? show_rule(a, client, name, e) : rv;
+    if (rv == 0 && !args_flag(a, "json") && !args_flag(a, "quiet")) {
+        printf("If that is right: quorate rule confirm %s\n", name);
+    }
+    return rv;
+}
+
+/* ---- rule list, show, confirm, delete ---- */
+
+static int list(const struct args *a, struct client *client, struct error *e)
+{
+    json_t *root;
+    int rv = answer_manage(client, "GET", "/v1/rules", NULL, NULL, &root, e);
+
+    return rv == 0 ? answer_print_member(a, root, "rows", "ran_at", "", e) : rv;
+}
+
+static int show(const struct args *a, struct client *client, struct error *e)
+{
+    return show_rule(a, client, a->words[0], e);
+}
+
+static int confirm(const struct args *a, struct client *client, struct error *e)
+{
+    return answer_manage(client, "POST", "/v1/rules/", a->words[0], NULL, NULL, e);
+}
+
+static int delete_rule(const struct args *a, struct client *client, struct error *e)
+{
+    json_t *root = NULL;
+    int rv = answer_manage(client, "DELETE", "/v1/rules/", a->words[0], NULL, &root, e);
+
+    if (rv == 0 && json_array_size(json_object_get(root, "rows")) == 0) {
+        rv = error_set(e, Q_NOT_FOUND, "there is no rule \"%s\" (quorate rule list shows them)", a->words[0]);
+    }
+    json_decref(root);
+    return rv;
+}
+
+static const struct args_option forget_options[] = {
+    COMMAND_QUIET,
+    {"dry-run", .help = "only say how many rows each rule would change"},
+    {"missing-ok", .help = "succeed also if no row has this subject"},
+    {"timeout", ARGS_TIME, "TIME", "5m", 1, INT64_C(86400000),
+     "give up after this long; the command may be repeated"},
+};
+
+/* How many rows the answer ROOT tells of. Nodes of older releases do not say "found". */
+static uint64_t count_rows(const json_t *root)
+{
+    uint64_t rows = answer_number(root, "changes");
+    const json_t *rule;
+    size_t i;
+
+    json_array_foreach(json_object_get(root, "rules"), i, rule)
+    {
+        rows += answer_number(rule, "rows");
+    }
+    return rows;
+}
+
+static void print_forgotten(const json_t *root, bool dry)
+{
+    const char *would = dry ? " would change" : "";
+    const json_t *rule;
+    size_t i;
+
+    json_array_foreach(json_object_get(root, "rules"), i, rule)
+    {
+        const char *failed = answer_text(rule, "error");
+
+        printf("%s: %" PRIu64 " rows%s%s%s\n", answer_text(rule, "name"), answer_number(rule, "rows"), would,
+               *failed != '\0' ? ", then it failed: " : "", failed);
+    }
+    if (!dry || answer_number(root, "changes") > 0) {
+        printf("recorded changes: %" PRIu64 " rows%s\n", answer_number(root, "changes"), would);
+    }
+    if (!dry && count_rows(root) > 0) {
+        puts("Logs, backups and answers kept for retries have copies for a while: see docs/PRIVACY.md");
+    }
+}
+
+/* A refusal has the rules, too, if some of them were applied. */
+static int forget(const struct args *a, struct client *client, struct error *e)
+{
+    bool dry = args_flag(a, "dry-run");
+    const struct client_request request = {.method = "POST",
+                                           .target = "/v1/forget",
+                                           .json =
+                                               json_pack("{s:s,s:b}", "subject", a->words[0], "dry_run", dry),
+                                           .policy = CLIENT_REPEATABLE};
+    struct client_response response;
+
+    if (request.json == NULL) {
+        error_set(e, Q_INVALID, "the subject is not UTF-8");
+        return OUTCOME_USAGE;
+    }
+    if (client_call(client, &request, &response, e) != 0) {
+        return (int)e->code;
+    }
+    json_t *root = answer_read(&response);
+    bool has_rules = json_array_size(json_object_get(root, "rules")) > 0;
+    if (has_rules && args_flag(a, "json")) {
+        answer_print(json_incref(root));
+    } else if (has_rules) {
+        print_forgotten(root, dry);
+    }
+    int rv = client_refusal(&response, e);
+    if (rv == 0 && root == NULL) {
+        rv = error_set(e, Q_CORRUPT, "%s: the answer is not JSON", response.endpoint);
+    } else if (rv == 0 && !has_rules) {
+        rv = error_set(e, Q_NOT_FOUND,
+                       "no confirmed rule says whose rows they are (quorate rule add ... --subject COLUMN)");
+    } else if (rv == 0 && count_rows(root) == 0 && !dry && !args_flag(a, "missing-ok")) {
+        rv = error_set(e, Q_NOT_FOUND,
+                       "no row of \"%.100s\" was found: the subject is misspelt, or was forgotten before "
+                       "(--missing-ok accepts that)",
+                       a->words[0]);
+    }
+    client_response_close(&response);
+    json_decref(root);
+    return rv;
+}
+
+const struct command rule_commands[] = {
+    {"rule add", "TABLE --time COLUMN:UNIT --after DURATION ...",
+     "delete or hide rows after a time; shows the effect first",
+     "quorate rule add events --time created_at:iso --after 30d --delete\n"
+     "quorate rule add visits --time at:ms --after 90d --hash person_id --remove device_id\n"
+     "--hash, --remove, --round and --replace may be repeated. The rule waits for `quorate rule "
+     "confirm`.\n",
+     COMMAND_OPTIONS(add_options), .words_min = 1, .ask = add},
+    {"rule list", "", "list the rules for how long rows stay", .ask = list},
+    {"rule show", "NAME", "show what a rule would do now", .words_min = 1, .ask = show},
+    {"rule confirm", "NAME", "apply a rule from now on, every hour", .words_min = 1, .ask = confirm},
+    {"rule delete", "NAME", "delete a rule", .words_min = 1, .ask = delete_rule},
+    {"forget", "SUBJECT", "apply all rules with a subject to the rows of SUBJECT now, however new they are",
+     "Only confirmed rules count. It fails if no row has this subject, or after all other rules if one is\n"
+     "broken. Where copies stay for a while: docs/PRIVACY.md.\n",
+     COMMAND_OPTIONS(forget_options), .words_min = 1, .ask = forget},
+    {.name = NULL},
+};

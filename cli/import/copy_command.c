@@ -1,0 +1,466 @@
+/* dump and load: the whole database as a file, and a file as the whole database. */
+#include "cli/import/copy_command.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/common/command.h"
+#include "cli/common/input.h"
+#include "cli/net/answer.h"
+#include "cli/net/transfer.h"
+#include "cli/records/records.h"
+#include "cli/records/text_input.h"
+#include "cli/sql/sql_result.h"
+#include "storage/transfer/dump.h"
+
+enum { PATH_LONGEST = 4096, TARGET_LONGEST = 1000, ANSWER_LONGEST = 64 * 1024 };
+
+static const struct args_option dump_options[] = {
+    COMMAND_QUIET,
+    {"sql", .help = "write SQL text instead of an SQLite file"},
+    {"tables", ARGS_TEXT, "A,B", .help = "with --sql: only these tables"},
+    {"vacuum", .help = "leave out unused pages"},
+    {"local", .help = "copy what the node has, even if there is no leader"},
+    {"replace", .help = "replace FILE even if it is not an earlier dump"},
+};
+static const struct args_option load_options[] = {
+    COMMAND_QUIET,
+    {"replace", .help = "replace the database even if it has tables"},
+};
+
+/* What every SQLite file begins with. */
+static const char sqlite_head[16] = "SQLite format 3";
+
+static int config_of(const struct args *a, const char *target, struct endpoints *endpoints,
+                     struct transfer_config *ret_config, struct error *e)
+{
+    *ret_config = (struct transfer_config){
+        .endpoints = endpoints,
+        .target = target,
+        .file = strcmp(a->words[0], "-") == 0 ? "standard output" : a->words[0],
+        .connect_ms = (uint64_t)args_number(a, "timeout"),
+    };
+    return command_endpoints(a, endpoints, e);
+}
+
+static int put_target(const struct args *a, char target[TARGET_LONGEST], struct error *e)
+{
+    struct buf b;
+    int rv;
+
+    buf_init(&b, TARGET_LONGEST - 1);
+    buf_printf(&b, "/db/backup%s%s%s", args_flag(a, "sql") ? "&fmt=sql" : "",
+               args_flag(a, "vacuum") ? "&vacuum" : "", args_flag(a, "local") ? "&noleader" : "");
+    percent_add(&b, "&tables=", args_text(a, "tables"));
+    buf_put_u8(&b, 0);
+    rv = buf_check(&b, "the names of tables", e);
+    if (rv == 0) {
+        char *first = memchr(b.data, '&', b.len);
+        if (first != NULL) {
+            *first = '?';
+        }
+        memcpy(target, b.data, b.len);
+    }
+    buf_close(&b);
+    return rv;
+}
+
+/* The first bytes of FROM, which is then at its begin again; the rest of HEAD is zero. */
+static void peek(FILE *from, char *head, size_t n)
+{
+    memset(head, 0, n);
+    rewind(from);
+    fread(head, 1, n, from);
+    rewind(from);
+}
+
+/* Q_CONFLICT: PATH holds something else than a dump of ours, which has eight bytes for a checksum in each
+ * page, or begins as all SQL dumps do. */
+static int check_replaceable(const char *path, struct error *e)
+{
+    static const char sql_head[] = "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;";
+    enum { RESERVED_AT = 20, RESERVED = 8 };
+    char head[sizeof sql_head - 1];
+    FILE *file = fopen(path, "rbe");
+    bool ours;
+
+    if (file == NULL) {
+        return errno == ENOENT ? 0 : error_errno(e, errno, "%s", path);
+    }
+    peek(file, head, sizeof head);
+    ours = fgetc(file) == EOF || memcmp(head, sql_head, sizeof head) == 0 ||
+           (memcmp(head, sqlite_head, sizeof sqlite_head) == 0 && head[RESERVED_AT] == RESERVED);
+    fclose(file);
+    return ours ? 0
+                : error_set(e, Q_CONFLICT,
+                            "%s exists and is not an earlier dump: choose another name, or use --replace to "
+                            "overwrite it",
+                            path);
+}
+
+static int dump_to_file(const struct args *a, const struct transfer_config *config, struct error *e)
+{
+    const char *path = a->words[0];
+    struct stat st;
+    uint64_t bytes;
+
+    bool is_file = stat(path, &st) != 0 || S_ISREG(st.st_mode);
+    if (is_file && !args_flag(a, "replace") && check_replaceable(path, e) != 0) {
+        return (int)e->code;
+    }
+    int rv = transfer_get_file(config, path, &bytes, e);
+    if (rv == 0 && is_file) {
+        size_t n = strlen(path);
+
+        command_print_bytes(a, path, bytes);
+        if (n > 4 && strcmp(path + n - 4, ".sql") == 0 && !args_flag(a, "sql") && !args_flag(a, "quiet")) {
+            fprintf(stderr, "%s is an SQLite file; for SQL text use --sql\n", path);
+        }
+    }
+    return rv;
+}
+
+static int run_dump(const struct args *a, struct error *e)
+{
+    char target[TARGET_LONGEST];
+    struct transfer_config config;
+    struct endpoints endpoints;
+    uint64_t bytes;
+
+    if (args_given(a, "tables") && !args_flag(a, "sql")) {
+        error_set(e, Q_INVALID, "--tables belongs to --sql");
+        return OUTCOME_USAGE;
+    }
+    if (args_flag(a, "vacuum") && args_flag(a, "sql")) {
+        error_set(e, Q_INVALID, "--vacuum is for an SQLite file: SQL has no unused room");
+        return OUTCOME_USAGE;
+    }
+    if (put_target(a, target, e) != 0 || config_of(a, target, &endpoints, &config, e) != 0) {
+        return OUTCOME_USAGE;
+    }
+    return strcmp(a->words[0], "-") != 0 ? dump_to_file(a, &config, e)
+                                         : transfer_get(&config, stdout, &bytes, e);
+}
+
+/* What can be read once only becomes a file that can be sent again. */
+static int keep(FILE *from, const char *path, FILE **ret_kept, uint64_t *ret_bytes, struct error *e)
+{
+    FILE *kept = input_temporary();
+    int rv = 0;
+
+    if (kept == NULL || !input_copy(from, kept, ret_bytes) || fflush(kept) != 0) {
+        rv = ferror(from) ? records_read_error(0, e) : error_errno(e, errno, "writing a temporary file");
+    } else if (*ret_bytes == 0) {
+        rv = error_set(e, Q_INVALID, "%s is empty", path);
+    }
+    if (rv != 0 && kept != NULL) {
+        fclose(kept);
+    }
+    *ret_kept = kept;
+    return rv;
+}
+
+/* A directory may be that of backups. */
+static int refuse_directory(const char *path, struct error *e)
+{
+    char manifests[PATH_MAX];
+    bool fits = (size_t)snprintf(manifests, sizeof manifests, "%s/manifests", path) < sizeof manifests;
+
+    return fits && access(manifests, F_OK) == 0
+               ? error_set(e, Q_INVALID,
+                           "%.100s is a directory of backups: run quorate restore --from %.100s --dir SPARE "
+                           "--id 1 --members 1=localhost:7001, then quorate load --replace SPARE/db.sqlite",
+                           path, path)
+               : error_set(e, Q_INVALID, "%.200s is a directory: give an SQLite file or a file of SQL", path);
+}
+
+static int open_source(const char *path, FILE **ret_from, uint64_t *ret_bytes, struct error *e)
+{
+    bool is_input = strcmp(path, "-") == 0;
+    FILE *from = is_input ? stdin : fopen(path, "rbe");
+    struct stat st;
+
+    if (from == NULL || fstat(fileno(from), &st) != 0) {
+        return error_errno(e, errno, "%s", path);
+    }
+    if (S_ISDIR(st.st_mode)) {
+        if (!is_input) {
+            fclose(from);
+        }
+        return refuse_directory(path, e);
+    }
+    if (is_input || !S_ISREG(st.st_mode)) {
+        int rv = keep(from, is_input ? "standard input" : path, ret_from, ret_bytes, e);
+        fclose(from);
+        return rv;
+    }
+    if (input_check_alone(path, e) != 0) {
+        fclose(from);
+        return (int)e->code;
+    }
+    *ret_from = from;
+    *ret_bytes = (uint64_t)st.st_size;
+    return 0;
+}
+
+/* Tables and views, without those that the cluster keeps for itself. */
+static int count_tables(const struct args *a, int64_t *ret_count, struct error *e)
+{
+    static const char body[] = "[\"SELECT count(*) FROM sqlite_schema WHERE type IN ('table', 'view') AND "
+                               "name NOT LIKE 'sqlite\\\\_%' ESCAPE '\\\\' AND name NOT LIKE 'quorate\\\\_%' "
+                               "ESCAPE '\\\\'\"]";
+    struct client_request request = {.method = "POST",
+                                     .target = "/db/query?level=linearizable",
+                                     .body = body,
+                                     .len = strlen(body),
+                                     .policy = CLIENT_REPEATABLE,
+                                     .reads = true};
+    struct client *client = NULL;
+    json_t *root = NULL;
+    int rv = command_client(a, &client, e);
+
+    rv = rv == 0 ? answer_fetch(client, &request, &root, e) : rv;
+    client_free(client);
+    if (rv == 0) {
+        const json_t *first = json_array_get(json_object_get(root, "results"), 0);
+        const json_t *count = json_array_get(json_array_get(json_object_get(first, "values"), 0), 0);
+        *ret_count = json_integer_value(count);
+        rv = json_is_integer(count)
+                 ? 0
+                 : error_set(e, Q_CORRUPT, "the answer does not say how many tables there are");
+    }
+    json_decref(root);
+    return rv;
+}
+
+/* What a file of the whole content would take the place of. */
+static int check_content(const struct args *a, int64_t *ret_tables, struct error *e)
+{
+    int rv = count_tables(a, ret_tables, e);
+
+    if (rv == 0 && *ret_tables > 0 && !args_flag(a, "replace")) {
+        rv = error_set(
+            e, Q_CONFLICT,
+            "the database has %" PRId64
+            " table%s, and an SQLite file replaces all: use --replace to delete what is there, or quorate "
+            "import FILE to add its tables",
+            *ret_tables, *ret_tables == 1 ? "" : "s");
+    }
+    return rv;
+}
+
+static void print_load(const struct args *a, uint64_t bytes, int64_t before)
+{
+    struct error ignored;
+    int64_t after;
+
+    if (before == 0 || count_tables(a, &after, &ignored) != 0) {
+        command_print_bytes(a, a->words[0], bytes);
+    } else if (args_flag(a, "json")) {
+        printf("{\"bytes\":%" PRIu64 ",\"tables_before\":%" PRId64 ",\"tables\":%" PRId64 "}\n", bytes,
+               before, after);
+    } else {
+        command_print_bytes(a, a->words[0], bytes);
+        printf("replaced %" PRId64 " tables with %" PRId64 "\n", before, after);
+    }
+}
+
+/* What a dump says of itself in its first bytes, or its error, and how the tables get here. */
+static const char of_postgres[] =
+    "this is a dump of PostgreSQL, whose SQL is not that of SQLite: export each "
+    "table with psql -c \"\\copy TABLE TO 'TABLE.csv' CSV HEADER\", and import "
+    "that file";
+static const struct {
+    const char *sign, *advice;
+} foreign[] = {
+    {"PostgreSQL database", of_postgres},
+    {"PGDMP", of_postgres},
+    {"phpMyAdmin",
+     "this is a dump of MySQL, whose SQL is not that of SQLite: export each table as CSV, with the column "
+     "names in the first row, and import that file with --null NULL"},
+    {"MySQL dump",
+     "this is a dump of MySQL, whose SQL is not that of SQLite: export each table with mysql --batch "
+     "-e 'SELECT * FROM TABLE' DATABASE >TABLE.tsv, and import that file with --quote none --escape "
+     "'\\' --null NULL"},
+    {"MariaDB dump",
+     "this is a dump of MariaDB, whose SQL is not that of SQLite: export each table with mariadb "
+     "--batch -e 'SELECT * FROM TABLE' DATABASE >TABLE.tsv, and import that file with --quote none "
+     "--escape '\\' --null NULL"},
+    {"table _import",
+     "it says which files a cluster has imported: name the other tables, quorate dump --sql --tables A,B"},
+    {"is reserved: names that begin with quorate_", "this SQL is of the file of a whole cluster: use quorate "
+                                                    "import FILE for its tables, or the SQL of quorate "
+                                                    "dump --sql"},
+};
+
+static void add_advice(FILE *from, struct error *e)
+{
+    char head[1024];
+
+    peek(from, head, sizeof head);
+    for (unsigned i = 0; i < sizeof foreign / sizeof foreign[0]; i++) {
+        const char *sign = foreign[i].sign;
+        if (memmem(head, sizeof head, sign, strlen(sign)) != NULL || strstr(e->text, sign) != NULL) {
+            struct error why = *e;
+            error_set(e, why.code, "%s; %s", why.text, foreign[i].advice);
+            return;
+        }
+    }
+}
+
+/* Sends FROM and reads what SQLite says. TIMEOUT_MS 0: the node's own. */
+static int post(const struct args *a, FILE *from, uint64_t bytes, int64_t timeout_ms, struct error *e)
+{
+    char target[TARGET_LONGEST] = "/db/load";
+    struct transfer_config config;
+    struct endpoints endpoints;
+    struct buf answer;
+
+    if (timeout_ms != 0) {
+        snprintf(target, sizeof target, "/db/load?timeout=%" PRId64 "ms", timeout_ms);
+    }
+    buf_init(&answer, ANSWER_LONGEST);
+    int rv = config_of(a, target, &endpoints, &config, e);
+    rv = rv == 0 ? transfer_send(&config, from, bytes, &answer, e) : rv;
+    if (rv == 0 && (rv = sql_result_check(&answer, e)) == Q_IO) { /* the node refuses all of it */
+        e->code = Q_SQL;
+        rv = Q_SQL;
+    }
+    if (rv == (int)Q_SQL) {
+        add_advice(from, e);
+    }
+    buf_close(&answer);
+    return rv;
+}
+
+/* Whether the file can be SQL, by its name and its HEAD. */
+static int check_sql(const char *name, const char *head, struct error *e)
+{
+    bool json = head[0] == '{' || head[0] == '[';
+    const char *end = strrchr(name, '.');
+    bool csv = end != NULL && (strcasecmp(end, ".csv") == 0 || strcasecmp(end, ".tsv") == 0);
+
+    return json || csv ? error_set(e, Q_INVALID, "%s is %s, not SQL: use quorate import %s --table TABLE",
+                                   name, json ? "JSON" : "CSV", name)
+                       : 0;
+}
+
+/* *FROM becomes the text of the SQL in it, if that has another encoding than UTF-8, or a byte-order mark. */
+static int decode(const char *name, FILE **from, uint64_t *bytes, struct error *e)
+{
+    unsigned char head[2];
+    char path[sizeof "/proc/self/fd/" + 20];
+    struct text_input input;
+    FILE *kept = NULL;
+
+    peek(*from, (char *)head, sizeof head);
+    if (*bytes < sizeof head || (head[0] != 0 && head[1] != 0 && head[0] < 0xef)) {
+        return 0;
+    }
+    snprintf(path, sizeof path, "/proc/self/fd/%d", fileno(*from)); /* it may have no name */
+    int rv = text_input_open(path, NULL, &input, e);
+    if (rv == 0) {
+        rv = keep(input.from, name, &kept, bytes, e);
+        text_input_close(&input);
+    }
+    if (rv == 0) {
+        fclose(*from);
+        *from = kept;
+    }
+    return rv;
+}
+
+static int run_load(const struct args *a, struct error *e)
+{
+    char head[sizeof sqlite_head];
+    struct endpoints checked;
+    uint64_t bytes = 0;
+    int64_t before = 0;
+    FILE *from;
+
+    if (command_endpoints(a, &checked, e) != 0) {
+        return OUTCOME_USAGE;
+    }
+    int rv = open_source(a->words[0], &from, &bytes, e);
+    if (rv != 0) {
+        return rv;
+    }
+    rv = decode(a->words[0], &from, &bytes, e);
+    peek(from, head, sizeof head);
+    if (rv == 0) {
+        rv = memcmp(head, sqlite_head, sizeof head) == 0 ? check_content(a, &before, e)
+                                                         : check_sql(a->words[0], head, e);
+    }
+    rv = rv == 0 ? post(a, from, bytes, args_given(a, "timeout") ? args_number(a, "timeout") : 0, e) : rv;
+    fclose(from);
+    if (rv == 0) {
+        print_load(a, bytes, before);
+    }
+    return rv;
+}
+
+const struct command copy_commands[] = {
+    {"dump", "FILE", "write the whole database to a file",
+     "The file is an SQLite database, or with --sql the SQL text that creates it. It has every\n"
+     "write that was acknowledged before the command started. FILE - is standard output. An\n"
+     "earlier dump is replaced when the new one is complete. For regular backups, use quorate\n"
+     "backup.\n",
+     COMMAND_OPTIONS(dump_options), .words_min = 1, .run = run_dump},
+    {"load", "FILE", "load an SQLite file in place of all tables, or run a file of SQL",
+     "An SQLite file replaces all tables, on all nodes at the same moment; if that fails, the old\n"
+     "ones stay. Keys and values stay as they are. Any other file is SQL that runs as one\n"
+     "transaction. FILE - is standard input. SQL of up to 16 MiB must end within --timeout; other\n"
+     "files may take longer while they make progress.\n",
+     COMMAND_OPTIONS(load_options), .words_min = 1, .run = run_load},
+    {.name = NULL},
+};
+
+/* ---- scripts ---- */
+
+int import_sql(const struct args *a, FILE *from, uint64_t *ret_bytes, struct error *e)
+{
+    struct stat st;
+    FILE *file;
+
+    if (ftello(from) == 0 && fstat(fileno(from), &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0) {
+        *ret_bytes = (uint64_t)st.st_size;
+        return post(a, from, *ret_bytes, args_number(a, "timeout"), e);
+    }
+    int rv = keep(from, a->words[0], &file, ret_bytes, e);
+    if (rv != 0) {
+        return rv;
+    }
+    rv = post(a, file, *ret_bytes, args_number(a, "timeout"), e);
+    fclose(file);
+    return rv;
+}
+
+static int put(void *ctx, const void *p, size_t n, struct error *e)
+{
+    return fwrite(p, 1, n, ctx) == n ? 0 : error_errno(e, errno, "writing a temporary file");
+}
+
+int import_sqlite(const struct args *a, const char *path, const char *tables,
+                  struct dump_file_facts *ret_facts, uint64_t *ret_bytes, struct error *e)
+{
+    if (input_check_alone(path, e) != 0) {
+        return (int)e->code;
+    }
+    struct dump_out out = {.put = put, .ctx = input_temporary()};
+    if (out.ctx == NULL) {
+        return error_errno(e, errno, "creating a temporary file");
+    }
+    int rv = dump_file(path, tables, &out, ret_facts, e);
+    if (rv == 0 && fflush(out.ctx) != 0) {
+        rv = error_errno(e, errno, "writing a temporary file");
+    }
+    *ret_bytes = (uint64_t)ftello(out.ctx);
+    rv = rv == 0 ? post(a, out.ctx, *ret_bytes, args_number(a, "timeout"), e) : rv;
+    fclose(out.ctx);
+    return rv;
+}

@@ -1,0 +1,378 @@
+#include "cli/import/destination.h"
+
+#include <string.h>
+
+#include "cli/common/memory.h"
+#include "storage/command/token.h"
+
+/* How import writes each column but the first. ALTER TABLE keeps it so. */
+#define COLUMN_FORMAT         ", %w%s%s"
+#define COLUMN_OF(name, type) name, (type)[0] != 0 ? " " : "", type
+
+enum { SURVEY_SHOWN = 4096 }; /* records between two looks at the clock */
+
+void destination_close(struct destination *t)
+{
+    fields_close(&t->fields);
+}
+
+/* ---- columns ---- */
+
+/* ROWS: of PRAGMA table_info. */
+static int take_columns(struct destination *t, const json_t *rows, struct error *e)
+{
+    unsigned keys = 0;
+    const json_t *row;
+    int rv = 0;
+
+    for (size_t i = 0; rv == 0 && (row = import_result_row(rows, i)) != NULL; i++) {
+        rv = json_is_string(json_array_get(row, 1))
+                 ? fields_add_column(&t->fields, import_text_at(row, 1), import_text_at(row, 2), e)
+                 : error_set(e, Q_CORRUPT, "a column without a name");
+        if (rv == 0) {
+            t->fields.has_default[i] = json_is_string(json_array_get(row, 4));
+        }
+        if (import_integer_at(row, 5) > 0) {
+            t->rowid = ++keys == 1 && strcasecmp(import_text_at(row, 2), "INTEGER") == 0 ? (int)i : -1;
+        }
+    }
+    return rv;
+}
+
+int destination_read(struct destination *t, const struct records *from, struct error *e)
+{
+    struct fields *f = &t->fields;
+    json_t *results;
+    int rv = import_statement(t->im, &results, e, "PRAGMA table_info(%w)", t->im->table);
+
+    if (rv != 0) {
+        return rv;
+    }
+    fields_close(f);
+    fields_init(f);
+    t->rowid = -1;
+    rv = take_columns(t, results, e);
+    json_decref(results);
+    t->existing = f->column_count;
+    if (rv == 0 && t->existing == 0 && (t->key != NULL || from->columns.count < FIELDS_COLUMNS_MAX)) {
+        rv = fields_add_column(f, t->key != NULL ? t->key : IMPORT_LINE_COLUMN, "", e);
+    }
+    t->line = fields_find_column(f, IMPORT_LINE_COLUMN);
+    int reserved = t->key != NULL ? fields_find_column(f, t->key) : t->line;
+    if (rv == 0 && t->key != NULL && reserved < 0) {
+        rv = error_set(e, Q_CONFLICT, "the table %s is there already and has no column %s", t->im->table,
+                       t->key);
+    }
+    return rv == 0 ? fields_reserve(f, reserved, t->key, e) : rv;
+}
+
+int destination_survey(struct destination *t, struct records *from,
+                       int (*check)(void *ctx, const struct record *record, struct error *e), void *ctx,
+                       uint64_t *ret_records, struct error *e)
+{
+    struct records_place begin = from->place;
+    struct progress progress;
+    struct record record;
+    uint64_t count = 0;
+    bool end = false;
+    int rv = 0;
+
+    begin.at = ftello(from->from);
+    progress_begin(&progress, "records", "checked");
+    while (rv == 0 && count < t->im->limit && (rv = records_next(from, &record, &end, e)) == 0 && !end) {
+        rv = check != NULL ? check(ctx, &record, e) : 0;
+        rv = rv == 0 ? fields_match(&t->fields, record.names, record.types, record.count, e) : rv;
+        if (++count % SURVEY_SHOWN == 0) {
+            progress_step(&progress, count, (uint64_t)from->before.at, t->im->bytes_total);
+        }
+    }
+    progress_end(&progress);
+    *ret_records = count;
+    return rv == 0 ? records_return(from, &begin, e) : rv;
+}
+
+/* Without a type a key keeps what it is. */
+static int create(struct destination *t, const struct records *from, struct error *e)
+{
+    const struct fields *f = &t->fields;
+    struct buf sql = {.max = SIZE_MAX};
+
+    insert_format(&sql, "CREATE TABLE IF NOT EXISTS %w (%w %s", t->im->table, f->columns[0],
+                  t->key != NULL ? "PRIMARY KEY"
+                  : t->line == 0 ? "INTEGER PRIMARY KEY AUTOINCREMENT"
+                                 : f->types[0]);
+    for (unsigned i = 1; i < f->column_count; i++) {
+        insert_format(&sql, COLUMN_FORMAT, COLUMN_OF(f->columns[i], f->types[i]));
+    }
+    buf_put_u8(&sql, 0);
+    done_or_end(sql.failed == Q_OK);
+    int rv = import_statement(t->im, NULL, e, "%s)", (const char *)sql.data);
+    buf_close(&sql);
+    rv = rv == 0 ? destination_read(t, from, e) : rv;
+    return rv == 0 && t->existing == 0
+               ? error_set(e, Q_CONFLICT, "table %s was dropped meanwhile", t->im->table)
+               : rv;
+}
+
+static int add_columns(struct destination *t, unsigned from, unsigned to, struct error *e)
+{
+    const struct fields *f = &t->fields;
+    struct buf body = {.max = INSERT_BODY_MAX};
+    int rv = 0;
+
+    for (unsigned i = from; rv == 0 && i < to; i++) {
+        rv = insert_statement(&body, e, "ALTER TABLE %w ADD COLUMN %w %s", t->im->table, f->columns[i],
+                              f->types[i]);
+    }
+    rv = rv == 0 ? import_ask(t->im, &body, NULL, NULL, e) : rv;
+    buf_close(&body);
+    /* It was sent twice because the first answer was lost, or another import has made some of them. */
+    if (rv == Q_SQL && strstr(e->text, "duplicate column name") != NULL) {
+        rv = 0;
+        for (unsigned i = from; rv == 0 && to - from > 1 && i < to; i++) {
+            rv = add_columns(t, i, i + 1, e);
+        }
+    }
+    return rv;
+}
+
+int destination_create(struct destination *t, const struct records *from, struct error *e)
+{
+    if (t->existing == 0) {
+        return create(t, from, e);
+    }
+    int rv =
+        t->existing < t->fields.column_count ? add_columns(t, t->existing, t->fields.column_count, e) : 0;
+    t->existing = rv == 0 ? t->fields.column_count : t->existing;
+    return rv;
+}
+
+/* ---- the schema ---- */
+
+/* Rows of type, whether it belongs to the table, and SQL: first the table, then all that may use it. */
+static int read_schema(const struct destination *t, json_t **ret_rows, struct error *e)
+{
+    const char *table = t->im->table;
+
+    return import_statement(
+        t->im, ret_rows, e,
+        "SELECT type, tbl_name = %Q COLLATE NOCASE, sql FROM sqlite_schema WHERE sql NOT NULL AND "
+        "(tbl_name = %Q COLLATE NOCASE OR type IN ('view', 'trigger') AND instr(lower(sql), "
+        "lower(%Q))) ORDER BY name = %Q COLLATE NOCASE DESC",
+        table, table, table, table);
+}
+
+static bool has_word(const char *sql, const char *word)
+{
+    const char *end = sql + strlen(sql);
+    struct token t;
+
+    while (token_next(&sql, end, &t)) {
+        if (token_is(&t, word)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const char *name_of_rowid(const struct destination *t, const json_t *schema)
+{
+    static const char *const names[] = {"rowid", "_rowid_", "oid"};
+    const json_t *row = import_result_row(schema, 0);
+    bool tells = strcmp(import_text_at(row, 0), "table") == 0 && !has_word(import_text_at(row, 2), "without");
+
+    /* A row that is ignored has no rowid of its own. */
+    for (size_t i = 0; (row = import_result_row(schema, i)) != NULL; i++) {
+        tells = tells && !(import_integer_at(row, 1) != 0 && has_word(import_text_at(row, 2), "ignore") &&
+                           (i == 0 || has_word(import_text_at(row, 2), "raise")));
+    }
+    for (unsigned i = 0; tells && i < sizeof names / sizeof names[0]; i++) {
+        if (fields_find_column(&t->fields, names[i]) < 0) {
+            return names[i];
+        }
+    }
+    return NULL;
+}
+
+int destination_look(const struct destination *t, struct destination_facts *ret_facts, struct error *e)
+{
+    struct destination_facts facts;
+    json_t *results;
+    int rv = read_schema(t, &results, e);
+
+    if (rv != 0) {
+        return rv;
+    }
+    facts.rowid = name_of_rowid(t, results);
+    facts.never_reuses = has_word(import_text_at(import_result_row(results, 0), 2), "autoincrement");
+    json_decref(results);
+    rv = import_statement(t->im, &results, e, "SELECT EXISTS (SELECT 1 FROM %w), (SELECT max(%s) FROM %w%s)",
+                          t->im->table, facts.rowid != NULL ? facts.rowid : "0", t->im->table,
+                          facts.rowid != NULL ? "" : " WHERE 0");
+    if (rv == 0) {
+        facts.has_rows = import_integer_at(import_result_row(results, 0), 0) != 0;
+        facts.last = import_integer_at(import_result_row(results, 0), 1);
+        *ret_facts = facts;
+        json_decref(results);
+    }
+    return rv;
+}
+
+int destination_check_unreferenced(const struct destination *t, struct error *e)
+{
+    json_t *results;
+    int rv =
+        import_statement(t->im, &results, e,
+                         "SELECT s.name FROM sqlite_schema AS s, pragma_foreign_key_list(s.name) AS k WHERE "
+                         "s.type = 'table' AND k.\"table\" = %Q COLLATE NOCASE",
+                         t->im->table);
+
+    if (rv != 0) {
+        return rv;
+    }
+    if (import_result_row(results, 0) != NULL) {
+        rv = error_set(e, Q_CONFLICT,
+                       "--replace would delete rows that a foreign key of table %s refers to; nothing was "
+                       "changed: give --key FIELD in place of it, if table %s has that as a unique column",
+                       import_text_at(import_result_row(results, 0), 0), t->im->table);
+    }
+    json_decref(results);
+    return rv;
+}
+
+/* ---- other types ---- */
+
+/* NULL: FROM has no field for it. */
+static const char *type_in_file(struct destination *t, const struct records *from, unsigned column)
+{
+    for (unsigned i = 0; from->columns.types != NULL && i < from->columns.count; i++) {
+        if (fields_column(&t->fields, from->columns.names[i]) == (int)column) {
+            return from->columns.types[i];
+        }
+    }
+    return NULL;
+}
+
+const char *destination_text_for_numbers(struct destination *t, const struct records *from)
+{
+    for (unsigned i = 0; from->columns.types != NULL && i < from->columns.count; i++) {
+        int column = fields_column(&t->fields, from->columns.names[i]);
+
+        if (column >= 0 && t->fields.holds_text[column] && from->columns.types[i][0] == 0) {
+            return t->fields.columns[column];
+        }
+    }
+    return NULL;
+}
+
+static bool is_used(const json_t *schema, const char *column)
+{
+    const json_t *row;
+
+    for (size_t i = 1; (row = import_result_row(schema, i)) != NULL; i++) {
+        if (strcasestr(import_text_at(row, 2), column) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Where the text that FORMAT gives stands in SQL, as all of a column's definition; NULL: nowhere. */
+static const char *find_definition(const char *sql, size_t *ret_len, const char *format, const char *name,
+                                   const char *blank, const char *type)
+{
+    struct buf text = {.max = SIZE_MAX};
+
+    insert_format(&text, format, name, blank, type);
+    buf_put_u8(&text, 0);
+    done_or_end(text.failed == Q_OK);
+    *ret_len = text.len - 1;
+    while ((sql = strstr(sql, (const char *)text.data)) != NULL && sql[*ret_len] != ',' &&
+           sql[*ret_len] != ')') {
+        sql++;
+    }
+    buf_close(&text);
+    return sql;
+}
+
+/* Appends the table's statement with the columns that fit FROM, and to KEPT the names of those that stay;
+ * each with a NUL. False: that changes nothing. */
+static bool put_refitted(struct buf *to, struct buf *kept, struct destination *t, const struct records *from,
+                         const json_t *schema, bool has_rows)
+{
+    const struct fields *f = &t->fields;
+    const char *sql = import_text_at(import_result_row(schema, 0), 2), *begin = sql;
+    size_t len;
+
+    if (t->line < 0 &&
+        (t->key == NULL || find_definition(sql, &len, "(%w%s%s", t->key, " ", "PRIMARY KEY") == NULL)) {
+        return false;
+    }
+    insert_format(kept, "%w", f->columns[0]);
+    for (unsigned i = 1; i < t->existing; i++) {
+        const char *type = type_in_file(t, from, i);
+        bool changes = type == NULL ? !has_rows && !is_used(schema, f->columns[i])
+                       : has_rows   ? f->holds_text[i] && type[0] == 0
+                                    : strcmp(type, f->types[i]) != 0;
+        const char *at =
+            changes ? find_definition(sql, &len, COLUMN_FORMAT, COLUMN_OF(f->columns[i], f->types[i])) : NULL;
+
+        if (at != NULL) {
+            buf_put_bytes(to, sql, (size_t)(at - sql));
+            sql = at + len;
+        }
+        if (at != NULL && type != NULL) {
+            insert_format(to, COLUMN_FORMAT, COLUMN_OF(f->columns[i], type));
+        }
+        if (at == NULL || type != NULL) {
+            insert_format(kept, ",%w", f->columns[i]);
+        }
+    }
+    buf_put_bytes(to, sql, strlen(sql) + 1);
+    buf_put_u8(kept, 0);
+    done_or_end(to->failed == Q_OK && kept->failed == Q_OK);
+    return sql != begin;
+}
+
+/* In one transaction, and without RENAME, which would rewrite the views. */
+static int rebuild(const struct destination *t, const char *create_sql, const char *kept,
+                   const json_t *schema, struct error *e)
+{
+    const char *table = t->im->table;
+    struct buf body = {.max = INSERT_BODY_MAX};
+    const json_t *row;
+    int rv = insert_statement(
+        &body, e,
+        "CREATE TABLE _import_copy AS SELECT %s FROM %w; DROP TABLE %w; %s; INSERT INTO %w (%s) "
+        "SELECT * FROM _import_copy; DROP TABLE _import_copy",
+        kept, table, table, create_sql, table, kept);
+
+    for (size_t i = 1; rv == 0 && (row = import_result_row(schema, i)) != NULL; i++) {
+        rv = import_integer_at(row, 1) != 0 ? insert_statement(&body, e, "%s", import_text_at(row, 2)) : 0;
+    }
+    rv = rv == 0 ? import_ask(t->im, &body, NULL, NULL, e) : rv;
+    buf_close(&body);
+    return rv == 0 ? 0 : error_wrap(e, "changing the columns of table %s", table);
+}
+
+int destination_refit(struct destination *t, const struct records *from, struct error *e)
+{
+    struct buf sql = {.max = SIZE_MAX}, kept = {.max = SIZE_MAX};
+    struct destination_facts facts;
+    json_t *schema = NULL;
+
+    if (from->columns.types == NULL) {
+        return 0;
+    }
+    int rv = destination_look(t, &facts, e);
+    rv = rv == 0 ? read_schema(t, &schema, e) : rv;
+    if (rv == 0 && put_refitted(&sql, &kept, t, from, schema, facts.has_rows)) {
+        rv = destination_check_unreferenced(t, e);
+        rv = rv == 0 ? rebuild(t, (const char *)sql.data, (const char *)kept.data, schema, e) : rv;
+        rv = rv == 0 ? destination_read(t, from, e) : rv;
+    }
+    json_decref(schema);
+    buf_close(&sql);
+    buf_close(&kept);
+    return rv;
+}

@@ -1,0 +1,192 @@
+#include "cli/import/fields.h"
+
+#include <string.h>
+
+#include "cli/common/memory.h"
+
+enum { SUFFIX_MAX = 16 };
+
+void fields_init(struct fields *f)
+{
+    *f = (struct fields){.reserved = -1};
+}
+
+void fields_close(struct fields *f)
+{
+    for (unsigned i = 0; i < f->column_count; i++) {
+        free(f->columns[i]);
+        free(f->types[i]);
+    }
+    for (unsigned i = 0; i < f->count; i++) {
+        free(f->names[i]);
+    }
+    *f = (struct fields){0};
+}
+
+int fields_add_column(struct fields *f, const char *name, const char *type, struct error *e)
+{
+    if (f->column_count == FIELDS_COLUMNS_MAX) {
+        return error_set(e, Q_TOO_BIG, "the table would have more than %d columns", FIELDS_COLUMNS_MAX);
+    }
+    /* SQLite's rule for the affinity TEXT */
+    f->holds_text[f->column_count] = strcasestr(type, "INT") == NULL &&
+                                     (strcasestr(type, "CHAR") != NULL || strcasestr(type, "CLOB") != NULL ||
+                                      strcasestr(type, "TEXT") != NULL);
+    f->holds_blobs[f->column_count] = strcasestr(type, "BLOB") != NULL;
+    f->types[f->column_count] = memory_or_end(strdup(type));
+    f->columns[f->column_count++] = memory_or_end(strdup(name));
+    return 0;
+}
+
+struct insert_value fields_value(const struct fields *f, unsigned column, const struct insert_value *value)
+{
+    struct insert_value v = *value;
+
+    if (v.type != INSERT_TEXT && v.text != NULL && f->holds_text[column]) {
+        v.type = INSERT_TEXT;
+    } else if (v.type == INSERT_TEXT && f->holds_blobs[column] && insert_is_blob(v.text, v.len)) {
+        v.type = INSERT_BLOB;
+    }
+    return v;
+}
+
+int fields_find_column(const struct fields *f, const char *name)
+{
+    for (unsigned i = 0; i < f->column_count; i++) {
+        if (strcasecmp(f->columns[i], name) == 0) { /* ASCII: the program sets no locale */
+            return (int)i;
+        }
+    }
+    return -1;
+}
+
+/* Objects mostly have the same fields in the same order, so the next one is looked at first. */
+static int find_field(struct fields *f, const char *name)
+{
+    for (unsigned i = 0; i < f->count; i++) {
+        unsigned at = (f->last + 1 + i) % f->count;
+        if (strcmp(f->names[at], name) == 0) {
+            f->last = at;
+            return (int)at;
+        }
+    }
+    return -1;
+}
+
+int fields_column(struct fields *f, const char *name)
+{
+    int field = find_field(f, name);
+    return field >= 0 ? (int)f->column_of[field] : -1;
+}
+
+static int set_column(struct fields *f, const char *name, int column, struct error *e)
+{
+    int field = find_field(f, name);
+
+    if (field < 0 && f->count == INSERT_COLUMNS_MAX) {
+        return error_set(e, Q_TOO_BIG, "more than %d fields", INSERT_COLUMNS_MAX);
+    }
+    if (field < 0) {
+        field = (int)f->count++;
+        f->names[field] = memory_or_end(strdup(name));
+    }
+    f->column_of[field] = (unsigned)column;
+    f->used_by[column] = f->object;
+    return 0;
+}
+
+int fields_reserve(struct fields *f, int column, const char *name, struct error *e)
+{
+    f->reserved = column;
+    return name != NULL ? set_column(f, name, column, e) : 0;
+}
+
+static bool is_free(const struct fields *f, int column)
+{
+    return column >= 0 && column != f->reserved && f->used_by[column] != f->object;
+}
+
+static bool is_exact(const struct fields *f, int column, const char *name)
+{
+    return column >= 0 && strcmp(f->columns[column], name) == 0;
+}
+
+/* A column with exactly the field's name is the field's. */
+static void take_exact(struct fields *f, const char *name)
+{
+    int column = fields_column(f, name);
+    struct error ignored; /* take() meets it again */
+
+    if (column < 0) {
+        column = fields_find_column(f, name);
+        if (is_free(f, column) && is_exact(f, column, name)) {
+            set_column(f, name, column, &ignored);
+        }
+    } else if (is_exact(f, column, name)) {
+        f->used_by[column] = f->object;
+    }
+}
+
+/* A field that has its column already, if no other field of the object has it. */
+static bool keep_column(struct fields *f, const char *name)
+{
+    int column = fields_column(f, name);
+
+    if (column < 0 || (!is_free(f, column) && column != f->reserved && !is_exact(f, column, name))) {
+        return false;
+    }
+    f->used_by[column] = f->object;
+    return true;
+}
+
+static bool is_among(const char *name, const char *const *names, unsigned count)
+{
+    while (count > 0 && strcasecmp(names[count - 1], name) != 0) {
+        count--;
+    }
+    return count > 0;
+}
+
+/* NAME is one of the COUNT NAMES of an object. */
+static int take(struct fields *f, const char *name, const char *type, const char *const *names,
+                unsigned count, struct error *e)
+{
+    size_t max = strlen(name) + SUFFIX_MAX;
+
+    if (keep_column(f, name)) {
+        return 0;
+    }
+    int column = fields_find_column(f, name), other = column, rv = 0;
+    char *numbered = memory_or_end(malloc(max));
+    /* name_2 is there if the two have met before, perhaps in another file. */
+    snprintf(numbered, max, "%s", name);
+    for (unsigned i = 2; other >= 0 || (i > 2 && is_among(numbered, names, count)); i++) {
+        snprintf(numbered, max, "%s_%u", name, i);
+        other = fields_find_column(f, numbered);
+        if (is_free(f, other) && is_exact(f, other, numbered)) {
+            break;
+        }
+    }
+    column = other >= 0 ? other : fields_column(f, name) < 0 ? column : -1; /* once apart, always apart */
+    if (!is_free(f, column)) {
+        column = (int)f->column_count;
+        rv = fields_add_column(f, numbered, type, e);
+    }
+    free(numbered);
+    return rv == 0 ? set_column(f, name, column, e) : rv;
+}
+
+int fields_match(struct fields *f, const char *const *names, const char *const *types, unsigned count,
+                 struct error *e)
+{
+    int rv = 0;
+
+    f->object++;
+    for (unsigned i = 0; i < count; i++) {
+        take_exact(f, names[i]);
+    }
+    for (unsigned i = 0; rv == 0 && i < count; i++) {
+        rv = take(f, names[i], types != NULL ? types[i] : "", names, count, e);
+    }
+    return rv;
+}

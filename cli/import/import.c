@@ -1,0 +1,260 @@
+#include "cli/import/import.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "cli/common/clock.h"
+#include "cli/net/answer.h"
+#include "cli/net/cluster_view.h"
+#include "cli/sql/sql_result.h"
+#include "storage/command/command.h"
+
+enum {
+    BATCH_ROWS = 256,
+    BATCH_BYTES = 256 * 1024,
+    TURN_EVERY = 64, /* rows read between two looks at the wire */
+    WAIT_MS = 50,
+    PACE_MS = 2,
+    LOOK_AFTER_US = 300 * 1000, /* from the last failure to the question who leads now */
+    LOOK_MS = 300,
+    SILENCE_US = 3000 * 1000,
+};
+
+/* After a failure the connections went to whichever node came next; it forwards what it gets. When the load
+ * goes on again, one question finds the new leader and saves that work. */
+static void look_for_leader(struct import *im, uint64_t now)
+{
+    const struct loader_totals *t = loader_totals(im->loader);
+    const char *answering = loader_answering(im->loader);
+    struct cluster_view view;
+
+    if (t->failures != im->failures_seen) {
+        im->failures_seen = t->failures;
+        im->look_at_us = now + LOOK_AFTER_US;
+    }
+    if (im->look_at_us == 0 || now < im->look_at_us || answering == NULL ||
+        now - t->last_us > LOOK_AFTER_US) {
+        return;
+    }
+    im->look_at_us = 0;
+    if (cluster_view_ask(im->client, answering, LOOK_MS, &view, NULL) == 0) {
+        loader_prefer(im->loader, cluster_view_leader_url(&view));
+    }
+    cluster_view_close(&view);
+}
+
+/* Says once in each silence why nothing goes on. */
+static void explain_silence(struct import *im, uint64_t now)
+{
+    const struct loader_totals *t = loader_totals(im->loader);
+    uint64_t since = t->last_us != 0 ? t->last_us : im->begin_us;
+
+    if (t->failures == 0 || loader_is_done(im->loader) || now - since < SILENCE_US) {
+        im->silent = im->silent && now - since >= SILENCE_US;
+    } else if (!im->silent) {
+        im->silent = true;
+        progress_end(&im->progress);
+        progress_note("waiting for a node to acknowledge rows (last: %s)", t->reason);
+    }
+}
+
+static int turn(struct import *im, uint64_t timeout_ms, struct error *e)
+{
+    int rv = loader_run(im->loader, timeout_ms, e);
+    const struct loader_totals *t = loader_totals(im->loader);
+    uint64_t now = clock_us();
+
+    im->progress.facts = (struct progress_facts){.rows = t->rows,
+                                                 .bytes = t->bytes,
+                                                 .bytes_total = im->bytes_total,
+                                                 .bytes_before = im->present_bytes,
+                                                 .retried = t->retried};
+    im->since_turn = 0;
+    look_for_leader(im, now);
+    explain_silence(im, now);
+    progress_show(&im->progress, now);
+    return rv;
+}
+
+/* Holds back what would come too early for the rate. Rows do not wait for company then. */
+static int keep_pace(struct import *im, struct error *e)
+{
+    int rv = 0;
+
+    while (rv == 0 && im->rate != 0 &&
+           (double)(im->rows + im->entries) > (double)im->rate * (double)(clock_us() - im->begin_us) / 1e6) {
+        rv = import_flush(im, e);
+        rv = rv == 0 ? turn(im, PACE_MS, e) : rv;
+    }
+    return rv;
+}
+
+/* Ends the target of a write. A node must not go on for longer than the import does. */
+static void end_target(const struct import *im, struct loader_job *job, char separator)
+{
+    if (im->node_ms != 0) {
+        buf_printf(&job->target, "%ctimeout=%" PRIu64 "ms", separator, im->node_ms);
+    }
+    buf_put_u8(&job->target, 0);
+}
+
+static int take_job(struct import *im, struct loader_job **ret_job, struct error *e)
+{
+    struct loader_job *job;
+    int rv = ++im->since_turn >= TURN_EVERY ? turn(im, 0, e) : 0;
+
+    while (rv == 0 && (job = loader_take(im->loader)) == NULL) {
+        rv = turn(im, WAIT_MS, e);
+    }
+    if (rv == 0) {
+        *ret_job = job;
+    }
+    return rv;
+}
+
+/* Sends the packed INSERT of no rows, which older nodes refuse. */
+static void ask_for_packing(struct import *im)
+{
+    struct insert none = im->insert;
+    struct buf body = {.max = INSERT_BODY_MAX};
+    struct error refused;
+
+    none.values = (struct buf){.max = 0};
+    insert_pack(&body);
+    im->asked_packs = true;
+    im->packs = insert_finish(&none, INSERT_ROWS, &body, &refused) == 0 &&
+                import_ask(im, &body, NULL, NULL, &refused) == 0;
+    buf_close(&body);
+}
+
+int import_flush(struct import *im, struct error *e)
+{
+    struct loader_job *job;
+    unsigned rows = im->insert.count;
+    int rv = rows > 0 ? take_job(im, &job, e) : 0;
+
+    if (rv != 0 || rows == 0) {
+        return rv;
+    }
+    job->method = "POST";
+    job->sql = true;
+    job->rows = rows;
+    job->bytes = im->insert_bytes;
+    job->compares = im->table_has_rows && im->key_is_unique;
+    if (rows == BATCH_ROWS && !job->compares && !im->asked_packs) {
+        ask_for_packing(im);
+    }
+    bool packed = im->packs && !job->compares;
+    if (packed) {
+        insert_pack(&job->body);
+    }
+    job->type = packed ? COMMAND_MEDIA_TYPE : "application/json";
+    buf_printf(&job->target, job->compares || packed ? "/db/request?transaction" : "/db/execute?transaction");
+    end_target(im, job, '&');
+    rv = insert_finish(&im->insert, INSERT_ROWS | (job->compares ? INSERT_COMPARISON : 0), &job->body, e);
+    im->insert_bytes = 0;
+    if (rv == 0) {
+        loader_submit(im->loader, job);
+    }
+    return rv;
+}
+
+int import_row(struct import *im, const struct insert_value *values, size_t input_bytes, struct error *e)
+{
+    insert_add(&im->insert, values);
+    im->insert_bytes += input_bytes;
+    im->rows++;
+    return insert_is_full(&im->insert, BATCH_ROWS, BATCH_BYTES) ? import_flush(im, e) : keep_pace(im, e);
+}
+
+int import_entry(struct import *im, const void *key, size_t key_len, const void *value, size_t len,
+                 size_t input_bytes, struct error *e)
+{
+    struct loader_job *job;
+    int rv = take_job(im, &job, e);
+
+    if (rv != 0) {
+        return rv;
+    }
+    job->method = "PUT";
+    job->type = "application/octet-stream";
+    job->sql = false;
+    job->if_absent = im->ns_has_entries;
+    job->rows = 1;
+    job->bytes = input_bytes;
+    percent_add(&job->target, "/v1/kv/", im->ns);
+    buf_put_u8(&job->target, '/');
+    percent_put(&job->target, key, key_len);
+    end_target(im, job, '?');
+    buf_put_bytes(&job->body, value, len);
+    rv = buf_check(&job->target, "a key", e);
+    rv = rv == 0 ? buf_check(&job->body, "a value", e) : rv;
+    if (rv == 0) {
+        loader_submit(im->loader, job);
+        im->entries++;
+        rv = keep_pace(im, e);
+    }
+    return rv;
+}
+
+int import_drain(struct import *im, struct error *e)
+{
+    int rv = import_flush(im, e);
+
+    while (rv == 0 && !loader_is_done(im->loader)) {
+        rv = turn(im, WAIT_MS, e);
+    }
+    return rv;
+}
+
+int import_ask(struct import *im, const struct buf *body, json_t **ret_results, unsigned *ret_attempts,
+               struct error *e)
+{
+    const struct client_request request = {
+        .method = "POST",
+        .target = "/db/request?transaction&level=linearizable",
+        .body = body->data,
+        .len = body->len,
+        .headers = {insert_is_packed(body) ? "Content-Type: " COMMAND_MEDIA_TYPE : NULL},
+        .policy = CLIENT_REPEATABLE};
+    struct client_response response;
+    int rv = client_call(im->client, &request, &response, e);
+
+    if (rv != 0) {
+        return rv;
+    }
+    if (ret_attempts != NULL) {
+        *ret_attempts = response.attempts;
+    }
+    rv = client_refusal(&response, e);
+    rv = rv == 0 ? sql_result_check(&response.body, e) : rv;
+    if (rv == 0 && ret_results != NULL) {
+        json_t *root = answer_read(&response);
+        *ret_results = json_incref(json_object_get(root, "results"));
+        json_decref(root);
+    }
+    client_response_close(&response);
+    return rv;
+}
+
+int import_statement(struct import *im, json_t **ret_results, struct error *e, const char *format, ...)
+{
+    struct buf body;
+    va_list args;
+
+    buf_init(&body, INSERT_BODY_MAX);
+    va_start(args, format);
+    int rv = insert_statement_of(&body, e, format, args);
+    va_end(args);
+    rv = rv == 0 ? import_ask(im, &body, ret_results, NULL, e) : rv;
+    buf_close(&body);
+    return rv;
+}
+
+int import_wrote(struct import *im, unsigned rows, size_t input_bytes, struct error *e)
+{
+    im->rows += rows;
+    loader_count(im->loader, rows, input_bytes);
+    int rv = turn(im, 0, e);
+    return rv == 0 ? keep_pace(im, e) : rv;
+}

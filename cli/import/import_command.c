@@ -1,0 +1,400 @@
+/* import: files of rows into a table and a namespace. */
+#include <inttypes.h>
+#include <jansson.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/common/clock.h"
+#include "cli/common/command.h"
+#include "cli/common/memory.h"
+#include "cli/import/copy_command.h"
+#include "cli/import/import.h"
+#include "cli/net/answer.h"
+#include "cli/net/cluster_view.h"
+#include "cli/records/records_options.h"
+#include "storage/command/utf8.h"
+
+enum { DEPTH = 8, JOBS_PER_PLACE = 4, ATTEMPT_MS = 1500, NODE_MS = 10000 };
+
+static const struct args_option options[] = {
+    COMMAND_QUIET,
+    {"format", ARGS_TEXT, "FORMAT",
+     .help = "csv, tsv, json, deb822, sql or sqlite (default: by name and content)"},
+    {"csv", ARGS_TEXT, "FILE", .help = "the same as FILE --format csv"},
+    {"deb822", ARGS_TEXT, "FILE", .help = "the same as FILE --format deb822: a Debian package list"},
+    {"jsonl", ARGS_TEXT, "FILE", .help = "the same as FILE --format json"},
+    RECORDS_OPTIONS,
+    {"table", ARGS_TEXT, "TABLE", .help = "table for the rows"},
+    {"namespace", ARGS_TEXT, "NS", .help = "key-value namespace for the entries"},
+    {"key", ARGS_TEXT, "FIELD", .help = "field that is the key; not for deb822"},
+    {"append", .help = "without --key: add all rows, even if the file was imported already"},
+    {"replace", .help = "delete the rows that an earlier import of this file added, then add all"},
+    {"limit", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "read at most N rows, objects or stanzas"},
+    {"rate", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "write at most N rows and entries a second"},
+    {"connections", ARGS_NUMBER, "N", "16", 1, 1024,
+     "number of connections, with up to 8 requests at a time on each"},
+    {"progress", ARGS_TIME, "TIME", "3s", 10, 3600000,
+     "time between lines of progress, if the output is no terminal"},
+    {"timeout", ARGS_TIME, "TIME", "60s", 1, 86400000,
+     "give up if a write is not acknowledged for this long"},
+};
+
+struct request {
+    const char *path;
+    enum import_format format; /* FORMAT_UNKNOWN: not known before the file is opened */
+    struct records_options reading;
+};
+
+static int read_path(const struct args *a, struct request *r, struct error *e)
+{
+    static const char *const names[] = {"csv", "deb822", "jsonl"};
+    unsigned given = a->word_count;
+
+    r->path = given > 0 ? a->words[0] : NULL;
+    for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (args_given(a, names[i])) {
+            given++;
+            r->path = args_text(a, names[i]);
+            r->format = import_format_of(names[i]);
+        }
+    }
+    if (given != 1) {
+        return error_set(e, Q_INVALID,
+                         "give one input: quorate import FILE --table TABLE (- is standard input)");
+    }
+    if (args_given(a, "format")) {
+        r->format = import_format_of(args_text(a, "format"));
+        if (r->format == FORMAT_UNKNOWN) {
+            return error_set(e, Q_INVALID,
+                             "unknown --format \"%s\" (known: csv, tsv, json, deb822, sql, sqlite)",
+                             args_text(a, "format"));
+        }
+    }
+    return 0;
+}
+
+static int check(const struct args *a, struct request *r, struct error *e)
+{
+    if (read_path(a, r, e) != 0 || records_options_read(a, &r->reading, e) != 0) {
+        return (int)e->code;
+    }
+    if (args_flag(a, "append") && args_flag(a, "replace")) {
+        return error_set(e, Q_INVALID, "give --append or --replace, not both");
+    }
+    return args_flag(a, "append") && args_given(a, "key")
+               ? error_set(e, Q_INVALID,
+                           "--append is for imports without --key: rows of a key replace each other")
+               : 0;
+}
+
+static int check_script(const struct args *a, const struct request *r, struct error *e)
+{
+    static const char *const of_rows[] = {"namespace", "key", "append", "replace", "limit", "rate"};
+
+    for (unsigned i = 0; i < sizeof of_rows / sizeof of_rows[0]; i++) {
+        if (args_given(a, of_rows[i])) {
+            return error_set(e, Q_INVALID, "--%s is not for %s", of_rows[i],
+                             r->format == FORMAT_SQL ? "SQL, which runs as it is" : "SQLite files");
+        }
+    }
+    if (r->format == FORMAT_SQL && args_given(a, "table")) {
+        return error_set(e, Q_INVALID, "--table is not for SQL, which names its tables itself");
+    }
+    if (a->word_count != 1 || (r->format == FORMAT_SQLITE && strcmp(r->path, "-") == 0)) {
+        return error_set(e, Q_INVALID, "give the SQLite file by its name");
+    }
+    return 0;
+}
+
+static int check_format(const struct args *a, const struct request *r, struct error *e)
+{
+    if (records_options_check(a, r->format, r->path, e) != 0) {
+        return (int)e->code;
+    }
+    if (r->format == FORMAT_SQL || r->format == FORMAT_SQLITE) {
+        return check_script(a, r, e);
+    }
+    if (!args_given(a, "table") && !args_given(a, "namespace")) {
+        return error_set(e, Q_INVALID, "give --table, --namespace or both");
+    }
+    if (r->format == FORMAT_DEB822 && (args_given(a, "key") || args_flag(a, "append"))) {
+        return error_set(e, Q_INVALID,
+                         "--%s is not for package lists, whose key is name/version/architecture",
+                         args_given(a, "key") ? "key" : "append");
+    }
+    if (r->format != FORMAT_DEB822 && args_given(a, "namespace") && !args_given(a, "key")) {
+        return error_set(e, Q_INVALID, "--namespace needs --key: the field that is the key of an entry");
+    }
+    return 0;
+}
+
+/* The leader first, then everybody else who answers: that is the way that the connections go. */
+static int find_nodes(struct client *client, struct endpoints *ret_nodes, struct error *e)
+{
+    struct endpoints nodes = {0};
+    struct cluster_view view;
+    int rv = cluster_view_fetch(client, CLUSTER_VIEW_PROBE_MS, &view, e);
+
+    if (rv == 0 && cluster_view_leader_url(&view)[0] != 0) {
+        rv = endpoints_add(&nodes, cluster_view_leader_url(&view), e);
+    }
+    for (unsigned i = 0; rv == 0 && i < view.count; i++) {
+        rv = view.nodes[i].url[0] != 0 ? endpoints_add(&nodes, view.nodes[i].url, e) : 0;
+    }
+    cluster_view_close(&view);
+    for (unsigned i = 0; i < nodes.count && client->endpoints.count < ENDPOINTS_MAX; i++) {
+        endpoints_add(&client->endpoints, nodes.url[i], NULL); /* for the time when the named node fails */
+    }
+    /* An account may write and not ask for the state: any node forwards. */
+    *ret_nodes = rv == Q_DENIED ? client->endpoints : nodes;
+    return rv == Q_DENIED ? 0 : rv;
+}
+
+static void print_count(const char *name, uint64_t count, const char *behind)
+{
+    if (count > 0) {
+        printf("%-13s %" PRIu64 "%s\n", name, count, behind);
+    }
+}
+
+static void print_totals(const struct import *im, bool json, bool failed)
+{
+    const struct loader_totals *t = loader_totals(im->loader);
+    double seconds = (double)(clock_us() - im->begin_us) / 1e6, gap_ms = (double)t->longest_gap_us / 1000;
+    uint64_t replaced = t->replaced + im->replaced;
+    double rate = seconds > 0 ? (double)t->rows / seconds : 0;
+
+    if (json) {
+        json_t *root = json_pack(
+            "{s:I,s:I,s:I,s:I,s:I,s:f,s:f,s:f,s:I,s:I,s:I,s:I}", "read", (json_int_t)im->read, "sql_rows",
+            (json_int_t)im->rows, "kv_entries", (json_int_t)im->entries, "acknowledged", (json_int_t)t->rows,
+            "retried", (json_int_t)t->retried, "longest_gap_ms", gap_ms, "seconds", seconds,
+            "rows_per_second", rate, "bytes", (json_int_t)t->bytes, "skipped", (json_int_t)im->skipped,
+            "present", (json_int_t)im->present, "replaced", (json_int_t)replaced);
+        json_dumpf(root, stdout, JSON_COMPACT | JSON_REAL_PRECISION(6));
+        putchar('\n');
+        json_decref(root);
+        return;
+    }
+    if (failed && t->rows == 0) {
+        return; /* the error says all */
+    }
+    printf("read          %" PRIu64 "\n", im->read);
+    print_count("rows", im->rows, "");
+    print_count("entries", im->entries, "");
+    printf("acknowledged  %" PRIu64 "\n", t->rows);
+    print_count("present", im->present, "");
+    print_count("skipped", im->skipped, "");
+    print_count("replaced", replaced, t->replaced_more ? " or more" : "");
+    print_count("retried", t->retried, "");
+    printf("longest gap   %.1f ms\n", gap_ms);
+    printf("rows/s        %.0f\n", rate);
+}
+
+static void say_how_to_continue(int signal_number)
+{
+    static const char text[] = "\nquorate: interrupted: repeat the command to continue\n";
+
+    if (write(STDERR_FILENO, text, sizeof text - 1) >= 0) {
+        raise(signal_number); /* ends the process: the handler is in force once */
+    }
+    _exit(EXIT_FAILURE);
+}
+
+static void tell_when_interrupted(void)
+{
+    const struct sigaction once = {.sa_handler = say_how_to_continue,
+                                   .sa_flags = (int)SA_RESETHAND | SA_NODEFER};
+    struct sigaction now;
+
+    if (sigaction(SIGINT, NULL, &now) == 0 && now.sa_handler != SIG_IGN) {
+        sigaction(SIGINT, &once, NULL);
+    }
+}
+
+/* Whether the namespace has entries. */
+static int look_at_namespace(struct import *im, struct error *e)
+{
+    struct buf target;
+    json_t *root;
+
+    buf_init(&target, LOADER_TARGET_MAX);
+    percent_add(&target, "/v1/kv/", im->ns);
+    buf_put_text(&target, "?limit=1");
+    const struct client_request request = {
+        .method = "GET", .path = &target, .named = "the name of the namespace", .policy = CLIENT_REPEATABLE};
+    int rv = answer_fetch(im->client, &request, &root, e);
+    if (rv == 0) {
+        im->ns_has_entries = json_array_size(json_object_get(root, "keys")) > 0;
+        json_decref(root);
+    }
+    return rv;
+}
+
+static int write_records(struct import *im, const struct args *a, struct records *records, struct error *e)
+{
+    int rv = 0;
+
+    if (args_given(a, "limit")) {
+        im->limit = (uint64_t)args_number(a, "limit");
+        im->bytes_total = 0; /* how much of the file that is, nobody knows yet */
+    }
+    im->node_ms = args_number(a, "timeout") < NODE_MS ? (uint64_t)args_number(a, "timeout") : 0;
+    im->rate = (uint64_t)args_number(a, "rate");
+    im->begin_us = clock_us();
+    im->skipped = records->skipped;
+    if (!im->append) { /* which begins anew each time */
+        tell_when_interrupted();
+    }
+    progress_init(&im->progress, stderr, isatty(STDERR_FILENO), (uint64_t)args_number(a, "progress"),
+                  im->begin_us);
+    if (im->ns != NULL) {
+        rv = look_at_namespace(im, e);
+    }
+    if (rv == 0) {
+        rv = import_records(im, records, args_text(a, "key"), e);
+    }
+    progress_end(&im->progress);
+    print_totals(im, args_flag(a, "json"), rv != 0);
+    return rv;
+}
+
+static int load(struct import *im, const struct args *a, struct records *records, struct error *e)
+{
+    unsigned connections = (unsigned)args_number(a, "connections");
+    struct endpoints nodes;
+    const struct loader_config config = {.endpoints = &nodes,
+                                         .connections = connections,
+                                         .depth = DEPTH,
+                                         .jobs = connections * DEPTH * JOBS_PER_PLACE,
+                                         .timeout_ms = (uint64_t)args_number(a, "timeout"),
+                                         .attempt_ms = ATTEMPT_MS};
+    int rv = command_client(a, &im->client, e);
+
+    insert_init(&im->insert);
+    rv = rv == 0 ? find_nodes(im->client, &nodes, e) : rv;
+    rv = rv == 0 ? loader_new(&config, &im->loader, e) : rv;
+    rv = rv == 0 ? write_records(im, a, records, e) : rv;
+    loader_free(im->loader);
+    client_free(im->client);
+    insert_close(&im->insert);
+    return rv;
+}
+
+static int run_script(const struct args *a, const struct request *r, FILE *from, struct error *e)
+{
+    struct dump_file_facts facts = {0};
+    uint64_t bytes = 0;
+    int rv = r->format == FORMAT_SQL ? import_sql(a, from, &bytes, e)
+                                     : import_sqlite(a, r->path, args_text(a, "table"), &facts, &bytes, e);
+
+    if (rv == Q_SQL) {
+        return error_wrap(e, "nothing was changed");
+    }
+    if (rv != 0) {
+        return rv;
+    }
+    if (args_flag(a, "json")) {
+        printf("{\"bytes\":%" PRIu64 ",\"tables\":%" PRIu64 ",\"rows\":%" PRIu64 "}\n", bytes, facts.tables,
+               facts.rows);
+    } else if (r->format == FORMAT_SQL) {
+        printf("%" PRIu64 " bytes of SQL were run as one transaction\n", bytes);
+    } else {
+        printf("tables  %" PRIu64 "\nrows    %" PRIu64 "\n", facts.tables, facts.rows);
+    }
+    return 0;
+}
+
+/* Bytes beyond ASCII as %XX: a name need not be UTF-8, and a note in the cluster must be. */
+static void put_noted(struct buf *to, const char *text)
+{
+    bool is_utf8 = utf8_valid(text, strlen(text));
+
+    for (const unsigned char *p = (const unsigned char *)text; *p != 0; p++) {
+        buf_printf(to, is_utf8 || *p < 0x80 ? "%c" : "%%%02X", *p);
+    }
+}
+
+/* Sets im->path and im->options, which point into NOTED. */
+static void describe_file(struct import *im, const struct args *a, const char *path, struct buf *noted)
+{
+    static const struct args_option reading[] = {{.name = "format"}, RECORDS_OPTIONS};
+    char real[PATH_MAX];
+    struct stat st;
+
+    if (strcmp(path, "-") != 0 && realpath(path, real) != NULL && stat(real, &st) == 0 &&
+        S_ISREG(st.st_mode)) {
+        put_noted(noted, real);
+    }
+    buf_put_u8(noted, 0);
+    size_t at = noted->len;
+    for (unsigned i = 0; i < sizeof reading / sizeof reading[0]; i++) {
+        const char *name = reading[i].name, *value;
+
+        if (args_given(a, name) && strcmp(name, "skip-bad") != 0) { /* which changes no value */
+            buf_printf(noted, "%s--%s", noted->len > at ? " " : "", name);
+            for (unsigned k = 0; (value = args_value(a, name, k)) != NULL; k++) {
+                buf_put_u8(noted, ' ');
+                put_noted(noted, value);
+            }
+        }
+    }
+    buf_put_u8(noted, 0);
+    done_or_end(noted->failed == Q_OK);
+    im->path = (const char *)noted->data;
+    im->options = im->path + at;
+}
+
+static int run(const struct args *a, struct error *e)
+{
+    struct buf noted = {.max = SIZE_MAX};
+    struct import im = {.table = args_text(a, "table"),
+                        .ns = args_text(a, "namespace"),
+                        .append = args_flag(a, "append"),
+                        .replace = args_flag(a, "replace"),
+                        .limit = UINT64_MAX,
+                        .skip_bad = args_flag(a, "skip-bad")};
+    struct request r = {0};
+    struct text_input input = {0};
+    struct records *records = NULL;
+
+    if (check(a, &r, e) != 0 || (r.format != FORMAT_UNKNOWN && check_format(a, &r, e) != 0)) {
+        return OUTCOME_USAGE;
+    }
+    int rv = text_input_open(r.path, args_text(a, "encoding"), &input, e);
+    if (rv != 0) {
+        return rv;
+    }
+    enum import_format named = r.format;
+    r.format = named != FORMAT_UNKNOWN ? named : input.suggested;
+    if (check_format(a, &r, e) != 0) {
+        rv = OUTCOME_USAGE;
+    } else if (r.format == FORMAT_SQL || r.format == FORMAT_SQLITE) {
+        rv = run_script(a, &r, input.from, e);
+    } else {
+        im.bytes_total = input.bytes;
+        describe_file(&im, a, r.path, &noted);
+        rv = records_open(&input, named, &r.reading, &records, e);
+        rv = rv == 0 ? load(&im, a, records, e) : rv;
+    }
+    buf_close(&noted);
+    records_free(records);
+    text_input_close(&input);
+    return rv;
+}
+
+const struct command import_commands[] = {
+    {"import", "FILE --table TABLE",
+     "add the rows of a file to a table: CSV, JSON, SQL, SQLite, package lists",
+     "Each row, object or stanza becomes a row of --table, an entry of --namespace, or both. Missing\n"
+     "tables and columns are created. FILE - is standard input. With --key, a row or entry replaces the\n"
+     "one with the same key. Without, a file is added once: repeat the command to complete an\n"
+     "interrupted import. SQL runs as one transaction. Of an SQLite file, all tables are added, or\n"
+     "those that --table names; they must not exist yet. Views are left out.\n",
+     COMMAND_OPTIONS(options), .words_max = 1, .run = run},
+    {.name = NULL},
+};

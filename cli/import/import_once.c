@@ -1,0 +1,417 @@
+/* Records without a key as rows of a table, each once (history.h), in the order of the file.
+ *
+ * One batch follows the other, and each is a transaction of some milliseconds. While a thread sends one, the
+ * next is read. A table that import creates has the column _line, which numbers its rows, and gets a column
+ * for each new field. Other tables must have them. */
+#include <inttypes.h>
+#include <pthread.h>
+#include <string.h>
+
+#include "cli/common/memory.h"
+#include "cli/import/resume.h"
+
+enum {
+    BATCH_ROWS = 4000,
+    BATCH_BYTES = 512 * 1024,
+    PACKED_LEAST = 1000, /* values of a batch; SQLite compiles a statement with fewer quickly */
+};
+
+/* Columns of the table, with a value for each. */
+struct row {
+    unsigned columns[INSERT_COLUMNS_MAX], count;
+    struct insert_value values[INSERT_COLUMNS_MAX];
+};
+
+struct batch {
+    struct history_position end;
+    bool is_last;
+    unsigned rows;
+    uint64_t first_line;
+    size_t bytes; /* of input */
+    struct history_rowids ids;
+};
+
+/* A batch on its way. */
+struct sending {
+    struct import *im;
+    struct batch batch;
+    struct buf body;
+    bool packed;
+    unsigned attempts;
+    struct error failed;
+};
+
+struct once {
+    struct import *im;
+    struct records *from;
+    struct destination table;
+    struct history history;
+    bool by_order; /* the file has no names, and its fields go to the columns in their order */
+    struct history_position begin, done; /* of the file; of what is in the table */
+    uint64_t packs_from;                 /* the first record that may be in a packed batch */
+    unsigned most;                       /* rows of a batch */
+    /* The batch that is read: */
+    struct batch batch;
+    struct insert insert;
+    struct row row;                         /* the last one */
+    unsigned column_of[INSERT_COLUMNS_MAX]; /* each of its fields */
+    unsigned columns[INSERT_COLUMNS_MAX];   /* of the INSERT */
+    const char *names[INSERT_COLUMNS_MAX];  /* of these */
+    struct insert_value values[INSERT_COLUMNS_MAX];
+};
+
+/* ---- columns ---- */
+
+/* "id, name, town" */
+static void list_columns(const struct destination *t, char *to, size_t max)
+{
+    size_t n = 0;
+
+    to[0] = 0;
+    for (unsigned i = 0; i < t->existing && n < max; i++) {
+        n += (size_t)snprintf(to + n, max - n, "%s%s", i > 0 ? ", " : "", t->fields.columns[i]);
+    }
+}
+
+/* Q_INVALID if the table is not import's, and lacks a column. */
+static int check_columns(struct once *x, struct error *e)
+{
+    struct destination *t = &x->table;
+    const struct record *known = &x->from->columns;
+    bool any = known->count == 0;
+    char list[300];
+
+    if (t->existing == 0 || t->line >= 0 || t->fields.column_count == t->existing) {
+        return 0;
+    }
+    list_columns(t, list, sizeof list);
+    for (unsigned i = 0; i < known->count; i++) {
+        any = any || fields_column(&t->fields, known->names[i]) < (int)t->existing;
+    }
+    return error_set(e, Q_INVALID, "table %s has no column \"%s\" (it has %s)%s", x->im->table,
+                     t->fields.columns[t->existing], list,
+                     any ? "" : "; if the file has no column names, give --header 0");
+}
+
+static int match_fields(struct once *x, const struct record *record, struct error *e)
+{
+    int rv = fields_match(&x->table.fields, record->names, record->types, record->count, e);
+
+    for (unsigned i = 0; rv == 0 && i < record->count; i++) {
+        x->column_of[i] = (unsigned)fields_column(&x->table.fields, record->names[i]);
+    }
+    return rv;
+}
+
+/* Finds the columns for a file whose records all have the same fields. */
+static int match_file(struct once *x, struct error *e)
+{
+    const struct record *known = &x->from->columns;
+    const struct destination *t = &x->table;
+    unsigned first = t->line >= 0;
+
+    x->by_order = x->from->unnamed && t->existing > first && known->count > 0 &&
+                  fields_find_column(&t->fields, known->names[0]) < 0;
+    if (!x->by_order) {
+        return match_fields(x, known, e);
+    }
+    for (unsigned i = 0; i < known->count; i++) {
+        x->column_of[i] = first + i;
+    }
+    return 0;
+}
+
+/* Creates what the table lacks, if it may. */
+static int fit_table(struct once *x, struct error *e)
+{
+    const struct destination *t = &x->table;
+    unsigned fields = x->from->columns.count, columns = t->existing - (t->line >= 0);
+
+    if (x->by_order && fields != columns) {
+        return error_set(e, Q_INVALID, "the file has %u columns without names, and table %s has %u", fields,
+                         x->im->table, columns);
+    }
+    int rv = check_columns(x, e);
+    return rv == 0 ? destination_create(&x->table, x->from, e) : rv;
+}
+
+/* Sets x->row to that of RECORD. It has all columns but those whose default it leaves to the table. */
+static int make_row(struct once *x, const struct record *record, struct error *e)
+{
+    const struct fields *f = &x->table.fields;
+    struct row *row = &x->row;
+    bool given[INSERT_COLUMNS_MAX];
+    int rv = x->from->columns.count == 0 ? match_fields(x, record, e) : 0;
+
+    if (rv != 0) {
+        return rv;
+    }
+    memset(given, false, f->column_count);
+    for (unsigned i = 0; i < record->count; i++) {
+        x->values[x->column_of[i]] = fields_value(f, x->column_of[i], &record->values[i]);
+        given[x->column_of[i]] = true;
+    }
+    row->count = 0;
+    for (unsigned i = 0; i < f->column_count; i++) {
+        if (given[i] || !f->has_default[i]) {
+            row->values[row->count] = given[i] ? x->values[i] : (struct insert_value){.type = INSERT_NULL};
+            row->columns[row->count++] = i;
+        }
+    }
+    return 0;
+}
+
+/* ---- reading ---- */
+
+/* Begins the INSERT with the columns of x->row. */
+static void begin_batch(struct once *x, const struct record *record)
+{
+    for (unsigned i = 0; i < x->row.count; i++) {
+        x->columns[i] = x->row.columns[i];
+        x->names[i] = x->table.fields.columns[x->columns[i]];
+    }
+    x->batch.first_line = record->line;
+    insert_begin(&x->insert, x->im->table, x->names, x->row.count, 0, INSERT_FAIL);
+}
+
+static void add_row(struct once *x, const struct record *record)
+{
+    struct batch *b = &x->batch;
+
+    for (unsigned i = 0; i < x->row.count && (int)x->row.columns[i] <= x->table.rowid; i++) {
+        if ((int)x->row.columns[i] == x->table.rowid) {
+            history_note_rowid(&b->ids, &x->row.values[i]);
+        }
+    }
+    insert_add(&x->insert, x->row.values);
+    fingerprint_add(&b->end.print, record);
+    b->bytes += record->bytes;
+    b->rows++;
+}
+
+/* Reads the records behind FROM into x->batch and x->insert. */
+static int read_batch(struct once *x, const struct history_position *from, struct error *e)
+{
+    struct batch *b = &x->batch;
+    struct record record;
+    unsigned most = x->im->rate > 0 && x->im->rate < x->most ? (unsigned)x->im->rate : x->most;
+    int rv = records_return(x->from, &from->place, e);
+
+    *b = (struct batch){.end = *from};
+    while (rv == 0 && b->end.print.records < x->im->limit &&
+           (b->rows == 0 || !insert_is_full(&x->insert, most, BATCH_BYTES))) {
+        rv = records_next(x->from, &record, &b->is_last, e);
+        rv = rv == 0 && !b->is_last ? make_row(x, &record, e) : rv;
+        if (rv != 0 || b->is_last) {
+            break;
+        }
+        if (b->rows == 0) {
+            begin_batch(x, &record);
+        } else if (x->row.count != x->insert.columns ||
+                   memcmp(x->row.columns, x->columns, x->row.count * sizeof x->columns[0]) != 0) {
+            rv = records_return(x->from, &x->from->before, e);
+            break;
+        }
+        add_row(x, &record);
+    }
+    b->end.place = x->from->place;
+    b->end.place.at = ftello(x->from->from);
+    return rv;
+}
+
+/* ---- writing ---- */
+
+static int make_body(struct once *x, struct sending *s, struct error *e)
+{
+    const struct batch *b = &s->batch;
+
+    s->batch = x->batch;
+    s->packed = x->done.print.records >= x->packs_from && b->rows * x->insert.columns >= PACKED_LEAST;
+    buf_clear(&s->body);
+    if (s->packed) {
+        insert_pack(&s->body);
+    }
+    int rv = history_put_before(&x->history, &b->end.print, &s->body, e);
+    rv = rv == 0 ? insert_finish(&x->insert, INSERT_ROWS, &s->body, e) : rv;
+    return rv == 0 ? history_put_behind(&x->history, &b->end.print, b->rows, &b->ids, &s->body, e) : rv;
+}
+
+static void *send_body(void *ctx)
+{
+    struct sending *s = ctx;
+
+    s->attempts = 0;
+    s->failed.code = (enum error_code)import_ask(s->im, &s->body, NULL, &s->attempts, &s->failed);
+    return NULL;
+}
+
+/* The table refuses a row of the batch. Smaller batches find it. */
+static int look_for_bad_row(struct once *x, const struct sending *s, struct error *e)
+{
+    const char *text = s->failed.text,
+               *why = strncmp(text, "statement ", 10) == 0 ? strstr(text, ": ") : NULL;
+
+    why = why != NULL ? why + 2 : text;
+    if (s->batch.rows > 1) {
+        x->most = s->batch.rows / 2;
+        return 0;
+    }
+    if (!x->im->skip_bad) {
+        history_finish(&x->history, true, e); /* the refusal says more than a failure of this would */
+        return error_set(e, Q_SQL,
+                         "line %" PRIu64
+                         ": %s; the rows before it are in table %s: correct the line and repeat "
+                         "the command, or leave such rows out with --skip-bad",
+                         s->batch.first_line, why, x->im->table);
+    }
+    progress_note("left out: line %" PRIu64 ": %s", s->batch.first_line, why);
+    x->im->skipped++;
+    x->done = s->batch.end;
+    return 0;
+}
+
+static int begin_history(struct once *x, bool *ret_by_line, struct error *e)
+{
+    x->done = x->begin;
+    int rv = resume_find(&x->history, &x->done, ret_by_line, e);
+    x->im->replace = false; /* what the history has of this file from now on is this import's */
+    return rv == 0 ? match_file(x, e) : rv;
+}
+
+/* Another import has written at the same time, perhaps of this file. */
+static int give_way(struct once *x, struct error *e)
+{
+    bool ignored;
+
+    if (x->im->append && x->done.print.records > 0) {
+        return error_set(
+            e, Q_CONFLICT,
+            "another import adds this file to table %s: wait until it ends, and repeat the command",
+            x->im->table);
+    }
+    return begin_history(x, &ignored, e);
+}
+
+/* After the answer. RET_WRITTEN: the batch is in the table; else the import goes on at x->done in another
+ * way. */
+static int settle(struct once *x, const struct sending *s, bool *ret_written, struct error *e)
+{
+    const struct batch *b = &s->batch;
+    enum error_code code = s->failed.code;
+    int rv = 0;
+
+    *ret_written = code == Q_OK;
+    if (history_has_moved(&s->failed)) {
+        /* An attempt whose answer was lost has done it, or another import of this file, unless both shall add
+         * it. */
+        rv = history_is_at(&x->history, &b->end.print, ret_written, e);
+        *ret_written = *ret_written && (!x->im->append || s->attempts > 1);
+        rv = rv == 0 && !*ret_written ? give_way(x, e) : rv;
+    } else if (s->packed && (code == Q_INVALID || code == Q_SQL)) {
+        /* Older nodes know no packed rows. And in one statement a row may come before its parent. */
+        bool unknown = code == Q_INVALID || strstr(s->failed.text, "not enough args") != NULL;
+        x->packs_from = unknown ? UINT64_MAX : b->end.print.records;
+    } else if (code == Q_SQL) {
+        rv = look_for_bad_row(x, s, e);
+    } else if (code != Q_OK) {
+        *e = s->failed;
+        rv = (int)code;
+    }
+    if (rv != 0 || !*ret_written) {
+        return rv;
+    }
+    history_advance(&x->history, &b->end.print, b->rows, &b->ids);
+    x->most = x->most * 2 < BATCH_ROWS ? x->most * 2 : BATCH_ROWS;
+    x->done = b->end;
+    return import_wrote(x->im, b->rows, b->bytes, e);
+}
+
+/* Writes x->batch, and reads the one that is to be written then. */
+static int write_batch(struct once *x, struct sending *s, struct error *e)
+{
+    struct error unread;
+    pthread_t thread;
+    bool written;
+
+    if (fit_table(x, e) != 0 || make_body(x, s, e) != 0) {
+        return (int)e->code;
+    }
+    done_or_end(pthread_create(&thread, NULL, send_body, s) == 0);
+    bool is_ready = !s->batch.is_last && read_batch(x, &s->batch.end, &unread) == 0;
+    pthread_join(thread, NULL);
+    int rv = settle(x, s, &written, e);
+    if (rv == 0 && written && s->batch.is_last) {
+        x->batch.rows = 0;
+    } else if (rv == 0 && !(written && is_ready)) {
+        rv = read_batch(x, &x->done, e);
+    }
+    return rv;
+}
+
+static int write_batches(struct once *x, struct error *e)
+{
+    struct sending s = {.im = x->im, .body = {.max = INSERT_BODY_MAX}};
+    int rv = read_batch(x, &x->done, e);
+
+    while (rv == 0 && x->batch.rows > 0) {
+        rv = write_batch(x, &s, e);
+    }
+    x->im->read = x->done.print.records;
+    buf_close(&s.body);
+    return rv == 0 ? history_finish(&x->history, false, e) : rv;
+}
+
+/* Reads the table and the file, and writes nothing. */
+static int survey(struct once *x, struct error *e)
+{
+    int rv = records_keep(x->from, e);
+
+    x->begin.place = x->from->place;
+    x->begin.place.at = ftello(x->from->from);
+    x->history.records = x->from->rows < x->im->limit ? x->from->rows : x->im->limit;
+    rv = rv == 0 ? destination_read(&x->table, x->from, e) : rv;
+    return rv != 0 ? rv
+           : x->from->columns.count > 0
+               ? match_file(x, e)
+               : destination_survey(&x->table, x->from, NULL, NULL, &x->history.records, e);
+}
+
+static int run(struct once *x, struct error *e)
+{
+    bool by_line = false;
+    int rv = survey(x, e);
+
+    if (rv != 0 || (x->history.records == 0 && x->from->columns.count == 0)) {
+        return rv != 0 ? rv : import_nothing(x->im, e);
+    }
+    /* Only a table of import's own gets columns, and only when rows come: they may have been dropped. */
+    if (x->table.existing == 0 || (x->table.line < 0 && x->from->columns.count > 0)) {
+        rv = fit_table(x, e);
+        rv = rv == 0 ? match_file(x, e) : rv;
+    } else if (x->im->replace) {
+        rv = check_columns(x, e);
+    }
+    rv = rv == 0 ? begin_history(x, &by_line, e) : rv;
+    if (rv == 0 && by_line) {
+        rv = records_return(x->from, &x->begin.place, e);
+        return rv == 0 ? import_by_line(x->im, x->from, e) : rv;
+    }
+    return rv == 0 ? write_batches(x, e) : rv;
+}
+
+int import_once(struct import *im, struct records *from, struct error *e)
+{
+    struct once *x = memory_or_end(calloc(1, sizeof *x));
+
+    x->im = x->table.im = im;
+    x->from = from;
+    x->history = (struct history){.table = &x->table, .from = from};
+    x->most = BATCH_ROWS;
+    insert_init(&x->insert);
+    fingerprint_init(&x->begin.print);
+    int rv = run(x, e);
+    insert_close(&x->insert);
+    destination_close(&x->table);
+    free(x);
+    return rv;
+}

@@ -1,0 +1,257 @@
+#include "cli/import/replace.h"
+
+#include <string.h>
+
+enum { DELETED_AT_ONCE = 4000 }; /* rows */
+
+static struct earlier *entry_numbered(const struct earlier_list *all, int64_t number)
+{
+    for (struct earlier *one = all->entry; one < all->entry + all->count; one++) {
+        if (one->number == number) {
+            return one;
+        }
+    }
+    return NULL;
+}
+
+/* Marks the entries whose rows this file brought: by their records, else the latest of its name. */
+static bool mark_going(const struct history *h, const struct earlier_list *all, struct earlier *longest)
+{
+    struct earlier *conflict = earlier_find_conflict(h, all, longest), *named = NULL;
+    bool any = false;
+
+    for (struct earlier *one = all->entry; one < all->entry + all->count; one++) {
+        one->goes =
+            one->begins || one == conflict ||
+            (one->described && earlier_was_read_otherwise(h, one) && strcmp(one->content, h->content) == 0) ||
+            (one->digest[0] == 0 && earlier_was_corrected(h, one));
+        any = any || one->goes;
+        if (earlier_has_path(h, one) && one->owner == one->number &&
+            (named == NULL || one->number > named->number)) {
+            named = one;
+        }
+    }
+    if (!any && named != NULL) {
+        named->goes = true;
+    }
+    return any || named != NULL;
+}
+
+/* An earlier release has noted no rowids. In a table that import has created they follow from the numbers of
+ * records, if nothing else has added rows. RET_FIRST: of the rows of ONE; 0: it has none of its own. */
+static bool locate_by_counts(const struct history *h, const struct earlier_list *all,
+                             const struct earlier *one, int64_t *ret_first)
+{
+    const struct earlier *longest = &all->entry[all->count - 1];
+    uint64_t sum = 0, before = 0;
+    bool all_go = true, known = h->table->line >= 0 && h->facts.rowid != NULL;
+
+    for (const struct earlier *other = all->entry; other <= longest; other++) {
+        sum += other->records;
+        before += other->number < one->number ? other->records : 0;
+        all_go = all_go && other->goes;
+    }
+    if (all_go && longest->records == (uint64_t)h->facts.last) { /* one file, and its shorter states */
+        *ret_first = one == longest;
+        return known;
+    }
+    *ret_first = (int64_t)before + 1;
+    return known && sum == (uint64_t)h->facts.last;
+}
+
+static int unlocated(const struct history *h, struct error *e)
+{
+    return error_set(
+        e, Q_CONFLICT,
+        "it is not known which rows of table %s this file brought; nothing was changed: delete the rows and "
+        "give --append, or give --key FIELD in place of --replace if the table has it as a unique column",
+        h->table->im->table);
+}
+
+/* Appends what makes ONE the entry of rows that are being deleted: no file begins with it, and this one is
+ * told of it. */
+static int put_going(const struct history *h, const struct earlier_list *all, const struct earlier *one,
+                     struct buf *body, struct error *e)
+{
+    const struct import *im = h->table->im;
+    int64_t first = 0, n = one->number;
+    int rv = 0;
+
+    if (!one->located && !locate_by_counts(h, all, one, &first)) {
+        return unlocated(h, e);
+    }
+    for (int64_t left = first > 0 ? (int64_t)one->records : 0; rv == 0 && left > 0; left -= DELETED_AT_ONCE) {
+        rv = insert_statement(body, e, "REPLACE INTO _import_rows VALUES (%Q, %d, %d, %d)", im->table, n,
+                              first, first + (left < DELETED_AT_ONCE ? left : DELETED_AT_ONCE) - 1);
+        first += DELETED_AT_ONCE;
+    }
+    return rv == 0 ? insert_statement(
+                         body, e,
+                         "DELETE FROM _imports WHERE tbl = %Q AND n <> %d AND n IN (SELECT n FROM "
+                         "_import_files WHERE tbl = %Q AND owner = %d); UPDATE _imports SET digest = '' "
+                         "WHERE tbl = %Q AND n = %d; REPLACE INTO _import_files VALUES (%Q, %d, '', %Q, "
+                         "%d, %Q, %Q, %Q, 0, '', 1, 1, NULL)",
+                         im->table, n, im->table, n, im->table, n, im->table, n, one->time, n, im->path,
+                         h->content, one->options)
+                   : rv;
+}
+
+/* The rows of a file that a longer one has continued are that one's. */
+static int mark_owners(const struct history *h, const struct earlier_list *all, struct error *e)
+{
+    for (struct earlier *one = all->entry; one < all->entry + all->count; one++) {
+        struct earlier *owner =
+            one->goes && one->owner != one->number ? entry_numbered(all, one->owner) : one;
+
+        if (owner != one && (owner == NULL || !(owner->goes || earlier_has_path(h, owner)))) {
+            return owner == NULL
+                       ? unlocated(h, e)
+                       : error_set(e, Q_CONFLICT,
+                                   "the rows of this file are the first of %.200s, which was imported into "
+                                   "table %s later; nothing was changed: give --replace for that file",
+                                   owner->path[0] != 0 ? owner->path : "a longer file", h->table->im->table);
+        }
+        owner->goes = owner->goes || one->goes;
+        one->goes = one->goes && owner == one;
+    }
+    return 0;
+}
+
+/* Refuses rowids that were free in between: the last row has changed, or a later file has them, too. */
+static int check_apart(const struct history *h, const struct earlier_list *all, const struct earlier *one,
+                       struct error *e)
+{
+    const char *table = h->table->im->table;
+    const json_t *row;
+    json_t *results;
+    bool keeps;
+    int rv = earlier_keeps_rowids(h, one, &keeps, e);
+
+    if (rv != 0 || !keeps) {
+        return rv != 0 ? rv : unlocated(h, e);
+    }
+    rv = import_statement(
+        h->table->im, &results, e,
+        "SELECT DISTINCT b.n FROM _import_rows AS a, _import_rows AS b WHERE a.tbl = %Q AND a.n = "
+        "%d AND b.tbl = %Q AND b.n > a.n AND a.first <= b.last AND b.first <= a.last",
+        table, one->number, table);
+    if (rv != 0) {
+        return rv;
+    }
+    for (size_t i = 0; rv == 0 && (row = import_result_row(results, i)) != NULL; i++) {
+        const struct earlier *other = entry_numbered(all, import_integer_at(row, 0));
+        rv = other != NULL && !other->goes ? unlocated(h, e) : 0;
+    }
+    json_decref(results);
+    return rv;
+}
+
+/* Deletes the rows of the next RANGES from *AT on, as many as a batch had, together with these. */
+static int delete_some(const struct history *h, int64_t number, const json_t *ranges, size_t *at,
+                       struct error *e)
+{
+    struct import *im = h->table->im;
+    struct buf body = {.max = INSERT_BODY_MAX};
+    json_t *results = NULL;
+    const json_t *row;
+    uint64_t rows = 0;
+    int rv = 0;
+
+    for (; rv == 0 && rows < DELETED_AT_ONCE && (row = import_result_row(ranges, *at)) != NULL; ++*at) {
+        int64_t first = import_integer_at(row, 0), last = import_integer_at(row, 1);
+
+        rows += (uint64_t)last - (uint64_t)first + 1;
+        rv = insert_statement(
+            &body, e,
+            "DELETE FROM _import_rows WHERE tbl = %Q AND n = %d AND first = %d; DELETE FROM %w WHERE %s "
+            "BETWEEN %d AND %d",
+            im->table, number, first, im->table, h->facts.rowid, first, last);
+    }
+    rv = rv == 0 ? import_ask(im, &body, &results, NULL, e) : rv;
+    for (size_t i = 0; i < json_array_size(results); i++) {
+        im->replaced +=
+            (uint64_t)json_integer_value(json_object_get(json_array_get(results, i), "rows_affected"));
+    }
+    json_decref(results);
+    buf_close(&body);
+    return rv;
+}
+
+static int delete_rows(const struct history *h, const struct earlier *one, struct error *e)
+{
+    struct import *im = h->table->im;
+    struct progress progress;
+    json_t *ranges = NULL;
+    int rv =
+        import_statement(im, &ranges, e, "SELECT first, last FROM _import_rows WHERE tbl = %Q AND n = %d",
+                         im->table, one->number);
+
+    progress_note("the rows that %s brought at %s UTC are replaced",
+                  one->path[0] != 0 ? one->path : "this file", one->time);
+    progress_begin(&progress, "rows", "deleted");
+    for (size_t at = 0; rv == 0 && import_result_row(ranges, at) != NULL;) {
+        rv = delete_some(h, one->number, ranges, &at, e);
+        progress_step(&progress, im->replaced, 0, 0);
+    }
+    progress_end(&progress);
+    json_decref(ranges);
+    return rv;
+}
+
+/* Nothing is changed before all is known to be possible. The entries stay to the end, so that the command can
+ * be repeated. */
+static int delete_going(struct history *h, const struct earlier_list *all, bool *ret_other_options,
+                        struct error *e)
+{
+    struct buf body = {.max = INSERT_BODY_MAX};
+    const struct earlier *end = all->entry + all->count;
+    int rv = h->facts.rowid == NULL ? unlocated(h, e) : destination_check_unreferenced(h->table, e);
+
+    rv = rv == 0 ? mark_owners(h, all, e) : rv;
+    for (const struct earlier *one = all->entry; rv == 0 && one < end; one++) {
+        if (one->goes) {
+            *ret_other_options = *ret_other_options || earlier_has_other_options(h, one) || !one->described;
+            rv = check_apart(h, all, one, e);
+            rv = rv == 0 ? put_going(h, all, one, &body, e) : rv;
+        }
+    }
+    rv = rv == 0 ? import_ask(h->table->im, &body, NULL, NULL, e) : rv;
+    for (const struct earlier *one = all->entry; rv == 0 && one < end; one++) {
+        rv = one->goes ? delete_rows(h, one, e) : 0;
+    }
+    buf_close(&body);
+    return rv;
+}
+
+static bool has_undescribed(const struct earlier_list *all)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        if (!all->entry[i].described) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int replace_rows(struct history *h, const struct earlier_list *all, struct earlier *longest, struct error *e)
+{
+    struct import *im = h->table->im;
+    bool other_options = false;
+    int rv = 0;
+
+    if (mark_going(h, all, longest)) {
+        rv = delete_going(h, all, &other_options, e);
+        rv = rv == 0 ? destination_look(h->table, &h->facts, e) : rv;
+    } else if (has_undescribed(all)) {
+        rv = unlocated(h, e);
+    } else if (h->facts.has_rows) {
+        progress_note("table %s has no rows of this file to replace: all its rows are added", im->table);
+    }
+    rv = rv == 0 && (other_options || !h->facts.has_rows) ? destination_refit(h->table, h->from, e) : rv;
+    for (const struct earlier *one = all->entry; rv == 0 && one < all->entry + all->count; one++) {
+        rv = one->goes ? import_statement(im, NULL, e, "DELETE FROM _imports WHERE tbl = %Q AND n = %d",
+                                          im->table, one->number)
+                       : 0;
+    }
+    return rv == 0 ? earlier_prepare(h, e) : rv;
+}

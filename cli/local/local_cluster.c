@@ -1,0 +1,749 @@
+#include "cli/local/local_cluster.h"
+
+#include <arpa/inet.h>
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <sodium.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/common/command.h"
+#include "cli/common/input.h"
+#include "cli/local/process.h"
+#include "cli/net/answer.h"
+#include "cli/net/credentials.h"
+#include "cli/net/trust.h"
+#include "cli/setup/setup_files.h"
+
+enum {
+    LOCAL_FILE_MAX = PATH_MAX + 16,
+    SECRET_BYTES = 32,
+    PEER_PORT_OFFSET = 1000,
+    CERTIFICATE_DAYS = 800,
+    LOCAL_PORTS_FIRST = 10000,
+    QUIET_TRIES = 32,
+    READY_PROBE_MS = 1000,
+    LOG_TAIL = 1000,
+    ARGUMENTS_MAX = 128,
+    ARGUMENT_BYTES_MAX = 4 * 1024 * 1024,
+};
+
+/* ---- ports ---- */
+
+/* A socket bound to the port of 127.0.0.1, or -1 with errno. */
+static int bind_port(unsigned port, unsigned *ret_port)
+{
+    struct sockaddr_in address = {
+        .sin_family = AF_INET, .sin_port = htons((uint16_t)port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t n = sizeof address;
+    int one = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    /* So that connections of an earlier process that linger do not count. */
+    if (fd >= 0 && (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) != 0 ||
+                    bind(fd, (struct sockaddr *)&address, n) != 0 || listen(fd, 1) != 0 ||
+                    getsockname(fd, (struct sockaddr *)&address, &n) != 0)) {
+        int failed = errno;
+        close(fd);
+        errno = failed;
+        return -1;
+    }
+    *ret_port = ntohs(address.sin_port);
+    return fd;
+}
+
+/* The ports between LOCAL_PORTS_FIRST and those that the kernel gives to outgoing connections. A node that
+ * takes one of the latter may find it gone when it is started, and started again. */
+static unsigned count_quiet_ports(void)
+{
+    char line[64];
+    unsigned long first =
+        input_line("/proc/sys/net/ipv4/ip_local_port_range", line, sizeof line) ? strtoul(line, NULL, 10) : 0;
+
+    return first > LOCAL_PORTS_FIRST && first <= UINT16_MAX ? (unsigned)first - LOCAL_PORTS_FIRST : 0;
+}
+
+/* Any free port, a quiet one if there is one. Returns its socket, or -1 with errno. */
+static int bind_any_port(unsigned *ret_port)
+{
+    unsigned count = count_quiet_ports();
+
+    for (int i = 0; count > 0 && i < QUIET_TRIES; i++) {
+        int fd = bind_port(LOCAL_PORTS_FIRST + randombytes_uniform(count), ret_port);
+        if (fd >= 0) {
+            return fd;
+        }
+    }
+    return bind_port(0, ret_port);
+}
+
+int local_ports_free(unsigned count, unsigned *ret_ports, struct error *e)
+{
+    int fds[LOCAL_PORTS_MAX], rv = 0;
+    unsigned n = 0;
+
+    assert(count <= LOCAL_PORTS_MAX);
+    /* All are held until all are known: else the same one could come twice. */
+    for (; rv == 0 && n < count; n++) {
+        fds[n] = bind_any_port(&ret_ports[n]);
+        if (fds[n] < 0) {
+            rv = error_errno(e, errno, "no free port");
+            break;
+        }
+    }
+    while (n > 0) {
+        close(fds[--n]);
+    }
+    return rv;
+}
+
+/* Q_CONFLICT if somebody listens on the port. */
+static int check_port(unsigned port, struct error *e)
+{
+    unsigned bound;
+    int fd = bind_port(port, &bound);
+
+    if (fd < 0) {
+        return errno == EADDRINUSE ? error_set(e, Q_CONFLICT,
+                                               "port %u is in use by another process: choose other ports "
+                                               "with --http-port and --peer-port",
+                                               port)
+                                   : error_errno(e, errno, "port %u", port);
+    }
+    close(fd);
+    return 0;
+}
+
+/* ---- the directory ---- */
+
+static int set_paths(struct local_cluster *c, struct error *e)
+{
+    char dir[sizeof c->dir]; /* gcc takes C's parts for one buffer */
+    memcpy(dir, c->dir, sizeof dir);
+    bool fits = snprintf(c->secret, PATH_MAX, "%s/secret", dir) < PATH_MAX;
+
+    for (unsigned i = 0; i < c->count; i++) {
+        struct local_node *n = &c->nodes[i];
+
+        fits = fits && snprintf(n->dir, PATH_MAX, "%s/node%u", dir, n->id) < PATH_MAX &&
+               snprintf(n->log, PATH_MAX, "%s/node%u.log", dir, n->id) < PATH_MAX &&
+               snprintf(n->pid_file, PATH_MAX, "%s/node%u.pid", dir, n->id) < PATH_MAX &&
+               snprintf(n->program_file, PATH_MAX, "%s/node%u.program", dir, n->id) < PATH_MAX;
+    }
+    return fits ? 0 : error_set(e, Q_INVALID, "the path %.100s... is too long", c->dir);
+}
+
+/* All nodes are on this machine: one certificate is enough. */
+static int make_certificates(const struct local_cluster *c, struct error *e)
+{
+    static const char *const names[] = {"DNS:localhost", "IP:127.0.0.1", "IP:::1"};
+    struct tls_subject subject = {
+        .common_name = "localhost", .names = names, .name_count = sizeof names / sizeof names[0]};
+    struct setup_files files = {.dir = c->dir};
+
+    return setup_put_ca(&files, e) != 0 ||
+                   setup_put_certificate(&files, "http.pem", "http.key", SETUP_OWNER, &subject,
+                                         CERTIFICATE_DAYS, e) != 0 ||
+                   setup_put_accounts(&files, e) != 0
+               ? (int)e->code
+               : 0;
+}
+
+static void put_path(const struct local_cluster *c, const char *name, char path[LOCAL_FILE_MAX])
+{
+    snprintf(path, LOCAL_FILE_MAX, "%s/%s", c->dir, name);
+}
+
+/* NULL, which json_pack() leaves out, if it is false. */
+static json_t *flag(bool is_set)
+{
+    return is_set ? json_true() : NULL;
+}
+
+static int save(const struct local_cluster *c, struct error *e)
+{
+    json_t *nodes = json_array(), *root;
+    char path[LOCAL_FILE_MAX], *text;
+    int rv;
+
+    for (unsigned i = 0; i < c->count; i++) {
+        const struct local_node *n = &c->nodes[i];
+        json_array_append_new(nodes, json_pack("{s:i,s:i,s:i,s:o*,s:o*}", "id", n->id, "http", n->http_port,
+                                               "peers", n->peer_port, "joined", flag(n->joined), "removed",
+                                               flag(n->removed)));
+    }
+    root = json_pack("{s:s,s:o,s:O,s:o*,s:o*}", "quorated", c->quorated, "nodes", nodes, "flags", c->flags,
+                     "tls", flag(c->tls), "chosen", flag(c->chosen));
+    text = root != NULL ? json_dumps(root, JSON_INDENT(2)) : NULL;
+    json_decref(root);
+    if (text == NULL) {
+        return error_set(e, Q_INVALID, "a path or flag is not UTF-8");
+    }
+    put_path(c, "cluster.json", path);
+    rv = local_write_file(path, e, "%s", text);
+    free(text);
+    return rv;
+}
+
+static int plan_nodes(struct local_cluster *c, const struct local_plan *plan, struct error *e)
+{
+    unsigned first_peer = plan->peer_port != 0 ? plan->peer_port : plan->http_port + PEER_PORT_OFFSET;
+    unsigned ports[2 * LOCAL_FIRST_MAX];
+    int rv;
+
+    if (plan->nodes < 1 || plan->nodes > LOCAL_FIRST_MAX) {
+        return error_set(e, Q_INVALID, "a cluster has 1 to %d nodes", LOCAL_FIRST_MAX);
+    }
+    rv = local_ports_free(2 * plan->nodes, ports, e);
+    c->count = plan->nodes;
+    for (size_t i = 0; rv == 0 && i < c->count; i++) {
+        struct local_node *n = &c->nodes[i];
+        n->id = (unsigned)i + 1;
+        n->http_port = plan->http_port != 0 ? plan->http_port + (unsigned)i : ports[2 * i];
+        n->peer_port =
+            plan->http_port != 0 || plan->peer_port != 0 ? first_peer + (unsigned)i : ports[2 * i + 1];
+        if (n->http_port > 65535 || n->peer_port > 65535) {
+            rv = error_set(e, Q_INVALID, "node %u would need a port beyond 65535", n->id);
+        }
+    }
+    return rv;
+}
+
+/* Q_CONFLICT: something is where the cluster's own files are to be. */
+static int check_unused(const struct local_cluster *c, struct error *e)
+{
+    const char *taken = access(c->secret, F_OK) == 0 ? c->secret : NULL;
+
+    for (unsigned i = 0; i < c->count && taken == NULL; i++) {
+        taken = access(c->nodes[i].dir, F_OK) == 0 ? c->nodes[i].dir : NULL;
+    }
+    return taken == NULL
+               ? 0
+               : error_set(e, Q_CONFLICT,
+                           "%s exists, but no cluster.json beside it: choose another directory", taken);
+}
+
+int local_cluster_create(const char *dir, const struct local_plan *plan, struct local_cluster *ret_cluster,
+                         struct error *e)
+{
+    struct local_cluster *c = ret_cluster;
+    struct setup_files files = {.dir = c->dir};
+
+    *c = (struct local_cluster){0};
+    if ((mkdir(dir, 0700) != 0 && errno != EEXIST) || realpath(dir, c->dir) == NULL) {
+        return error_errno(e, errno, "%s", dir);
+    }
+    if (setup_files_has(&files, "cluster.json")) {
+        return error_set(e, Q_CONFLICT, "%s already holds a cluster", c->dir);
+    }
+    if (realpath(plan->quorated, c->quorated) == NULL || access(c->quorated, X_OK) != 0) {
+        return error_errno(e, errno, "the program quorated (%s)", plan->quorated);
+    }
+    snprintf(c->program, sizeof c->program, "%s", c->quorated);
+    c->chosen = plan->chosen;
+    c->tls = plan->tls;
+    c->flags = json_incref(plan->flags);
+    /* The certificates before the secret: they may be there from an attempt that failed. */
+    return plan_nodes(c, plan, e) != 0 || set_paths(c, e) != 0 || check_unused(c, e) != 0 ||
+                   (c->tls && make_certificates(c, e) != 0) ||
+                   setup_put_random(&files, "secret", SECRET_BYTES, e) != 0 || save(c, e) != 0
+               ? (int)e->code
+               : 0;
+}
+
+void local_cluster_undo_create(const struct local_cluster *c)
+{
+    static const char *const names[] = {"cluster.json", "secret",   "ca.pem",        "ca.key",
+                                        "http.pem",     "http.key", "accounts.json", "admin/password",
+                                        "admin",        "env"};
+    const struct setup_files files = {.dir = c->dir};
+
+    for (unsigned i = 0; i < c->count; i++) {
+        if (access(c->nodes[i].dir, F_OK) == 0) {
+            return;
+        }
+    }
+    for (unsigned i = 0; i < c->count; i++) {
+        unlink(c->nodes[i].pid_file);
+        unlink(c->nodes[i].program_file);
+    }
+    for (size_t i = 0; i < (c->tls ? sizeof names / sizeof names[0] : 2); i++) {
+        setup_files_delete(&files, names[i], NULL);
+    }
+}
+
+/* ---- cluster.json ---- */
+
+static int read_settings(struct local_cluster *c, const json_t *root, struct error *e)
+{
+    json_t *nodes = json_object_get(root, "nodes"), *flags = json_object_get(root, "flags");
+    const char *quorated = json_string_value(json_object_get(root, "quorated"));
+    size_t count = json_array_size(nodes), flag_count = json_array_size(flags);
+
+    if (quorated == NULL || strlen(quorated) >= sizeof c->quorated || count < 1 || count > LOCAL_NODES_MAX ||
+        flag_count > LOCAL_FLAGS_MAX) {
+        return error_set(e, Q_CORRUPT, "%s/cluster.json does not describe a cluster", c->dir);
+    }
+    snprintf(c->quorated, sizeof c->quorated, "%s", quorated);
+    snprintf(c->program, sizeof c->program, "%s", quorated);
+    c->tls = answer_flag(root, "tls");
+    c->chosen = answer_flag(root, "chosen");
+    c->count = (unsigned)count;
+    for (unsigned i = 0; i < c->count; i++) {
+        const json_t *n = json_array_get(nodes, i);
+        uint64_t id = answer_number(n, "id"), http = answer_number(n, "http"),
+                 peers = answer_number(n, "peers");
+        uint64_t before = i > 0 ? c->nodes[i - 1].id : 0;
+        bool joined = answer_flag(n, "joined");
+        if (id <= before || id > LOCAL_ID_MAX || (!joined && id != before + 1) || http < 1 || http > 65535 ||
+            peers < 1 || peers > 65535) {
+            return error_set(e, Q_CORRUPT, "%s/cluster.json: node %u of the list is malformed", c->dir,
+                             i + 1);
+        }
+        c->nodes[i] = (struct local_node){.id = (unsigned)id,
+                                          .http_port = (unsigned)http,
+                                          .peer_port = (unsigned)peers,
+                                          .joined = joined,
+                                          .removed = answer_flag(n, "removed")};
+    }
+    for (size_t i = 0; i < flag_count; i++) {
+        if (!json_is_string(json_array_get(flags, i))) {
+            return error_set(e, Q_CORRUPT, "%s/cluster.json: a flag is not text", c->dir);
+        }
+    }
+    c->flags = flags != NULL ? json_incref(flags) : json_array();
+    return 0;
+}
+
+int local_cluster_load(const char *dir, struct local_cluster *ret_cluster, struct error *e)
+{
+    struct local_cluster *c = ret_cluster;
+    char path[LOCAL_FILE_MAX];
+    json_error_t where;
+    json_t *root;
+    int rv;
+
+    *c = (struct local_cluster){0};
+    if (realpath(dir, c->dir) == NULL) {
+        return error_errno(e, errno, "%s", dir);
+    }
+    put_path(c, "cluster.json", path);
+    if (access(path, R_OK) != 0) {
+        return errno == ENOENT ? error_set(e, Q_NOT_FOUND, "%s holds no cluster (no cluster.json)", c->dir)
+                               : error_errno(e, errno, "%s", path);
+    }
+    root = json_load_file(path, 0, &where);
+    rv = root != NULL ? read_settings(c, root, e)
+                      : error_set(e, Q_CORRUPT, "%s, line %d: %s", path, where.line, where.text);
+    json_decref(root);
+    return rv == 0 ? set_paths(c, e) : rv;
+}
+
+void local_cluster_close(struct local_cluster *c)
+{
+    json_decref(c->flags);
+    c->flags = NULL;
+}
+
+/* ---- members that come and go ---- */
+
+/* Ports behind those of the nodes before, if they are free; else any. */
+static int choose_ports(const struct local_cluster *c, struct local_node *n, struct error *e)
+{
+    const struct local_node *last = &c->nodes[c->count - 1];
+    unsigned any[2];
+    int rv = local_ports_free(2, any, e);
+
+    if (rv == 0) {
+        bool http = last->http_port < 65535 && check_port(last->http_port + 1, NULL) == 0;
+        bool peer = last->peer_port < 65535 && check_port(last->peer_port + 1, NULL) == 0;
+        n->http_port = http ? last->http_port + 1 : any[0];
+        n->peer_port = peer ? last->peer_port + 1 : any[1];
+    }
+    return rv;
+}
+
+int local_cluster_add(struct local_cluster *c, unsigned id, struct local_node **ret_node, struct error *e)
+{
+    struct local_node *n = &c->nodes[c->count];
+    int rv;
+
+    if (c->count == LOCAL_NODES_MAX) {
+        return error_set(e, Q_TOO_BIG, "a cluster on one machine has at most %d nodes in its life",
+                         LOCAL_NODES_MAX);
+    }
+    *n = (struct local_node){.id = id, .joined = true};
+    rv = choose_ports(c, n, e);
+    if (rv != 0) {
+        return rv;
+    }
+    c->count++;
+    rv = set_paths(c, e);
+    rv = rv == 0 ? save(c, e) : rv;
+    if (rv != 0) {
+        c->count--;
+        return rv;
+    }
+    *ret_node = n;
+    return 0;
+}
+
+int local_cluster_undo_add(struct local_cluster *c, struct error *e)
+{
+    c->count--;
+    return save(c, e);
+}
+
+int local_cluster_mark_removed(struct local_cluster *c, unsigned id, struct error *e)
+{
+    for (unsigned i = 0; i < c->count; i++) {
+        c->nodes[i].removed = c->nodes[i].removed || c->nodes[i].id == id;
+    }
+    return save(c, e);
+}
+
+int local_cluster_node(const struct local_cluster *c, int64_t id, const struct local_node **ret_node,
+                       struct error *e)
+{
+    const struct local_node *n = NULL;
+
+    for (unsigned i = 0; i < c->count; i++) {
+        n = (int64_t)c->nodes[i].id == id ? &c->nodes[i] : n;
+    }
+    if (n == NULL) {
+        return error_set(e, Q_NOT_FOUND,
+                         "there is no node %lld in %s: quorate local status shows which there are",
+                         (long long)id, c->dir);
+    }
+    if (n->removed) {
+        return error_set(e, Q_NOT_FOUND, "node %lld was removed from the cluster", (long long)id);
+    }
+    *ret_node = n;
+    return 0;
+}
+
+const char *local_node_url(const struct local_cluster *c, const struct local_node *node,
+                           char url[ENDPOINT_MAX])
+{
+    snprintf(url, ENDPOINT_MAX, "%s://127.0.0.1:%u", c->tls ? "https" : "http", node->http_port);
+    return url;
+}
+
+void local_cluster_endpoints(const struct local_cluster *c, const struct local_node *last,
+                             struct endpoints *ret_endpoints)
+{
+    *ret_endpoints = (struct endpoints){0};
+    for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
+        if (!n->removed && n != last) {
+            local_node_url(c, n, ret_endpoints->url[ret_endpoints->count++]);
+        }
+    }
+    if (last != NULL) {
+        local_node_url(c, last, ret_endpoints->url[ret_endpoints->count++]);
+    }
+}
+
+int local_write_file(const char *path, struct error *e, const char *format, ...)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    va_list args;
+
+    if (fd < 0) {
+        return error_errno(e, errno, "%s", path);
+    }
+    va_start(args, format);
+    bool written = vdprintf(fd, format, args) >= 0;
+    va_end(args);
+    return close(fd) == 0 && written ? 0 : error_errno(e, errno, "writing %s", path);
+}
+
+/* ---- processes ---- */
+
+/* What the process of NODE was started with. */
+static const char *read_program(const struct local_cluster *c, const struct local_node *node,
+                                char text[PATH_MAX])
+{
+    return input_line(node->program_file, text, PATH_MAX) ? text : c->quorated;
+}
+
+static int write_program(const struct local_cluster *c, const struct local_node *node, struct error *e)
+{
+    if (strcmp(c->program, c->quorated) == 0) {
+        unlink(node->program_file);
+        return 0;
+    }
+    return local_write_file(node->program_file, e, "%s\n", c->program);
+}
+
+int local_node_find(const struct local_cluster *c, const struct local_node *node, pid_t *ret_pid, int *ret_fd,
+                    struct error *e)
+{
+    char program[PATH_MAX];
+    long pid = input_line(node->pid_file, program, sizeof program) ? strtol(program, NULL, 10) : 0;
+    int fd, rv;
+
+    if (pid == 0) {
+        return error_set(e, Q_NOT_FOUND, "node %u is not running", node->id);
+    }
+    rv = process_open((pid_t)pid, read_program(c, node, program), node->dir, &fd, e);
+    if (rv != 0) {
+        return rv == Q_NOT_FOUND ? error_set(e, Q_NOT_FOUND, "node %u is not running", node->id) : rv;
+    }
+    *ret_pid = (pid_t)pid;
+    if (ret_fd != NULL) {
+        *ret_fd = fd;
+    } else {
+        close(fd);
+    }
+    return 0;
+}
+
+/* Adds NODE's option for the other members. A first member lists all first members, removed ones included; a
+ * node that joined later lists the members that it can ask to join. */
+static void put_members(const struct local_cluster *c, const struct local_node *node, struct buf *line)
+{
+    const char *between = "";
+
+    buf_printf(line, node->joined ? "--join%c" : "--members%c", 0);
+    for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
+        if (node->joined ? !n->removed && n != node : !n->joined) {
+            buf_put_text(line, between);
+            if (!node->joined) {
+                buf_printf(line, "%u=", n->id);
+            }
+            buf_printf(line, "127.0.0.1:%u", n->peer_port);
+            between = ",";
+        }
+    }
+    buf_put_u8(line, 0);
+}
+
+static int spawn(const struct local_cluster *c, const struct local_node *node, pid_t *ret_pid,
+                 struct error *e)
+{
+    char *argv[ARGUMENTS_MAX];
+    struct buf line; /* the arguments, each with a zero byte behind it */
+    unsigned n = 0;
+
+    buf_init(&line, ARGUMENT_BYTES_MAX);
+    buf_printf(&line, "%s%c--id%c%u%c--dir%c%s%c", c->program, 0, 0, node->id, 0, 0, node->dir, 0);
+    put_members(c, node, &line);
+    buf_printf(&line, "--http%c127.0.0.1:%u%c--secret-file%c%s%c", 0, node->http_port, 0, 0, c->secret, 0);
+    if (node->joined) {
+        buf_printf(&line, "--listen%c127.0.0.1:%u%c", 0, node->peer_port, 0);
+    }
+    if (node->replaces != 0) {
+        buf_printf(&line, "--replace%c%u%c", 0, node->replaces, 0);
+    }
+    if (c->tls) {
+        buf_printf(&line, "--http-cert=%s/http.pem%c--http-key=%s/http.key%c--auth=%s/accounts.json%c",
+                   c->dir, 0, c->dir, 0, c->dir, 0);
+    }
+    for (size_t i = 0; i < json_array_size(c->flags); i++) {
+        buf_printf(&line, "%s%c", json_string_value(json_array_get(c->flags, i)), 0);
+    }
+    int rv = buf_check(&line, "the command line of a node", e);
+    for (char *at = (char *)line.data; rv == 0 && at < (char *)line.data + line.len; at += strlen(at) + 1) {
+        argv[n++] = at;
+    }
+    argv[n] = NULL;
+    rv = rv == 0 ? process_spawn(argv, node->log, ret_pid, e) : rv;
+    buf_close(&line);
+    return rv;
+}
+
+int local_node_check_ports(const struct local_node *node, struct error *e)
+{
+    return check_port(node->http_port, e) != 0 || check_port(node->peer_port, e) != 0
+               ? error_wrap(e, "node %u", node->id)
+               : 0;
+}
+
+int local_node_start(const struct local_cluster *c, struct local_node *node, struct error *e)
+{
+    pid_t pid = 0;
+    int rv;
+
+    if (local_node_find(c, node, &pid, NULL, NULL) == 0) {
+        return error_set(e, Q_CONFLICT, "node %u is already running (process %d)", node->id, (int)pid);
+    }
+    if (local_node_check_ports(node, e) != 0) {
+        return (int)e->code;
+    }
+    rv = write_program(c, node, e);
+    rv = rv == 0 ? spawn(c, node, &pid, e) : rv;
+    node->started = rv == 0;
+    rv = rv == 0 ? local_write_file(node->pid_file, e, "%d\n", (int)pid) : rv;
+    return rv != 0 ? error_wrap(e, "node %u", node->id) : 0;
+}
+
+/* The last line of the node's log. */
+static void last_words(const struct local_node *node, char *to, size_t max)
+{
+    FILE *log = fopen(node->log, "re");
+    char tail[LOG_TAIL + 1], *line;
+    size_t n = 0;
+
+    if (log != NULL) {
+        if (fseek(log, -LOG_TAIL, SEEK_END) != 0) {
+            rewind(log);
+        }
+        n = fread(tail, 1, LOG_TAIL, log);
+        fclose(log);
+    }
+    while (n > 0 && (tail[n - 1] == '\n' || tail[n - 1] == '\r')) {
+        n--;
+    }
+    tail[n] = 0;
+    line = strrchr(tail, '\n');
+    snprintf(to, max, "%.*s", (int)max - 1, line != NULL ? line + 1 : tail);
+}
+
+/* Of a node that is not let in yet: it has no HTTP door, but says in its log why it waits. */
+static void why_not_joined(const struct local_node *node, char why[LOCAL_WHY_MAX])
+{
+    char line[LOG_TAIL];
+    const char *text;
+    size_t n;
+
+    last_words(node, line, sizeof line);
+    text = strstr(line, " join_waiting ") != NULL ? strstr(line, "why=\"") : NULL;
+    if (text != NULL) {
+        text += strlen("why=\"");
+        n = strlen(text);
+        snprintf(why, LOCAL_WHY_MAX, "%.*s", (int)(n > 0 && text[n - 1] == '"' ? n - 1 : n), text);
+    }
+}
+
+/* What /readyz refused with says it in its last line, behind [+] or [-]. */
+static void why_not_ready(const struct local_node *node, const struct error *refused, char why[LOCAL_WHY_MAX])
+{
+    const char *line = strrchr(refused->text, '\n');
+
+    if (line != NULL && line[1] == '[' && strlen(line) > 4) {
+        snprintf(why, LOCAL_WHY_MAX, "%.*s", LOCAL_WHY_MAX - 1, line + 4);
+    } else {
+        why_not_joined(node, why);
+    }
+}
+
+int local_node_ready(const struct local_cluster *c, const struct local_node *node, bool *ret_ready,
+                     char ret_why[LOCAL_WHY_MAX], struct error *e)
+{
+    struct endpoints one = {.count = 1};
+    struct client_request request = {
+        .method = "GET", .target = "/readyz", .policy = CLIENT_PROBE, .timeout_ms = READY_PROBE_MS};
+    struct client_response response;
+    struct client *client;
+    struct error refused;
+    char words[ERROR_TEXT_MAX];
+    pid_t pid;
+    int rv;
+
+    if (local_node_find(c, node, &pid, NULL, NULL) != 0) {
+        last_words(node, words, sizeof words);
+        return error_set(e, Q_CLOSED, "node %u has ended; the last line of its log: %s", node->id, words);
+    }
+    local_node_url(c, node, one.url[0]);
+    rv = client_new(&one, READY_PROBE_MS, &client, e);
+    if (rv != 0) {
+        return rv;
+    }
+    *ret_ready = false;
+    ret_why[0] = 0;
+    if (client_call(client, &request, &response, &refused) == 0) {
+        *ret_ready = response.status == 200;
+        rv = response.status == 401 ? client_refusal(&response, e) : 0; /* nor will it be allowed later */
+        client_response_close(&response);
+    } else {
+        why_not_ready(node, &refused, ret_why);
+    }
+    client_free(client);
+    return strncmp(ret_why, "removed:", 8) != 0
+               ? rv
+               : error_set(e, Q_CONFLICT, "node %u was removed from the cluster, and %s can be deleted",
+                           node->id, node->dir);
+}
+
+/* ---- how commands reach it ---- */
+
+int local_access_take(const struct local_cluster *c, struct error *e)
+{
+    const struct setup_files files = {.dir = c->dir};
+    char ca[PATH_MAX + 16];
+    struct buf password;
+
+    if (!c->tls) {
+        return 0;
+    }
+    snprintf(ca, sizeof ca, "%s/ca.pem", c->dir);
+    /* First, so that nobody gets the password if the CA cannot be read. */
+    int rv = trust_use(ca, e);
+    if (rv != 0 || credentials_header() != NULL) { /* of another account */
+        return rv;
+    }
+    rv = setup_files_get(&files, "admin/password", &password, e);
+    if (rv == 0) {
+        password.data[strcspn((char *)password.data, "\r\n")] = '\0';
+        rv = credentials_use("admin", (char *)password.data, e);
+    }
+    buf_wipe(&password);
+    return rv;
+}
+
+static bool home_file(char path[PATH_MAX])
+{
+    const char *home = getenv("HOME");
+
+    return home != NULL && home[0] == '/' && snprintf(path, PATH_MAX, "%s/.quorate_local", home) < PATH_MAX;
+}
+
+static bool read_last(char dir[PATH_MAX])
+{
+    char path[PATH_MAX];
+    return home_file(path) && input_line(path, dir, PATH_MAX);
+}
+
+void local_access_find(const struct args *a, struct endpoints *ret_endpoints)
+{
+    struct local_cluster c;
+    char dir[PATH_MAX];
+    struct error ignored; /* the default endpoint is asked then */
+
+    if ((args_knows(a, "dir") && args_text(a, "dir") != NULL) || !read_last(dir)) {
+        return;
+    }
+    if (local_cluster_load(dir, &c, &ignored) == 0 && c.tls && local_access_take(&c, &ignored) == 0) {
+        local_cluster_endpoints(&c, NULL, ret_endpoints);
+    }
+    local_cluster_close(&c);
+}
+
+void local_access_remember(const struct local_cluster *c)
+{
+    char path[PATH_MAX];
+
+    if (!home_file(path)) {
+        return;
+    }
+    if (c->tls) {
+        local_write_file(path, NULL, "%s\n", c->dir); /* without it, commands need options */
+    } else if (c->nodes[0].http_port == COMMAND_DEFAULT_PORT) {
+        unlink(path);
+    }
+}
+
+void local_access_forget(const struct local_cluster *c)
+{
+    char path[PATH_MAX], dir[PATH_MAX];
+
+    if (read_last(dir) && strcmp(dir, c->dir) == 0 && home_file(path)) {
+        unlink(path);
+    }
+}

@@ -1,0 +1,627 @@
+/* local: the commands that start, stop and torment a cluster on this machine. */
+#include <errno.h>
+#include <inttypes.h>
+#include <libgen.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/object.h"
+#include "cli/common/clock.h"
+#include "cli/common/command.h"
+#include "cli/common/table.h"
+#include "cli/local/local_cluster.h"
+#include "cli/local/process.h"
+#include "cli/net/answer.h"
+#include "cli/net/cluster_view.h"
+#include "cli/setup/setup_files.h"
+
+#define RESTART_OPTIONS                                                                                      \
+    {"dir", ARGS_TEXT, "DIR", .help = "directory of the cluster"},                                           \
+    {                                                                                                        \
+        "timeout", ARGS_TIME, "TIME", "30s", 1, 86400000,                                                    \
+            "give up if the nodes are not ready after this long"                                             \
+    }
+
+static const struct args_option dir_options[] = {
+    {"dir", ARGS_TEXT, "DIR", .help = "directory of the cluster"},
+};
+static const struct args_option restart_options[] = {RESTART_OPTIONS};
+static const struct args_option start_options[] = {
+    RESTART_OPTIONS,
+    {"nodes", ARGS_NUMBER, "N", "3", 1, LOCAL_FIRST_MAX, "number of nodes"},
+    {"http-port", ARGS_NUMBER, "PORT", "4001", 0, 65535,
+     "HTTP port of node 1; the others have the next ones; 0: any free ports"},
+    {"peer-port", ARGS_NUMBER, "PORT", "0", 0, 65535,
+     "peer port of node 1; 0: the HTTP port + 1000, or any free port"},
+    {"tls", .help = "with HTTPS, and an account for an administrator"},
+    {"quorated", ARGS_TEXT, "PATH", .help = "path of quorated (default: beside this program)"},
+};
+
+/* ---- what the commands share ---- */
+
+enum { SAY_AFTER_MS = 2000, STOP_MS = 10000, KILL_MS = 5000, LOOK_EVERY_MS = 5 };
+
+/* The path of the quorated beside this program. */
+static int find_program(char path[PATH_MAX], struct error *e)
+{
+    char own[PATH_MAX];
+    ssize_t n = readlink("/proc/self/exe", own, sizeof own - 1);
+
+    if (n < 0) {
+        return error_errno(e, errno, "/proc/self/exe");
+    }
+    own[n] = 0;
+    return snprintf(path, PATH_MAX, "%s/quorated", dirname(own)) < PATH_MAX
+               ? 0
+               : error_set(e, Q_INVALID, "the path is too long");
+}
+
+/* The cluster in --dir, to be closed also after an error. Its nodes start with that program, unless
+ * --quorated chose one. */
+static int load(const struct args *a, struct local_cluster *ret_cluster, struct error *e)
+{
+    const char *dir = args_text(a, "dir");
+    char program[PATH_MAX], real[PATH_MAX];
+    int rv = dir != NULL ? local_cluster_load(dir, ret_cluster, e)
+                         : error_set(e, Q_INVALID, "--dir is missing: the directory of the cluster");
+
+    /* After an upgrade the daemon beside this program is the new one. */
+    if (rv == 0 && !ret_cluster->chosen && find_program(program, NULL) == 0 &&
+        realpath(program, real) != NULL && access(real, X_OK) == 0) {
+        snprintf(ret_cluster->program, sizeof ret_cluster->program, "%s", real);
+    }
+    return rv == 0 ? local_access_take(ret_cluster, e) : rv;
+}
+
+int local_run(const struct command *command, const struct args *a, struct error *e)
+{
+    const struct local_node *node = NULL;
+    struct local_cluster c = {0};
+    long long id = 0;
+    char *end = NULL;
+    int rv = 0;
+
+    if (a->word_count > 0) { /* the number of a node */
+        id = strtoll(a->words[0], &end, 10);
+        rv =
+            end != a->words[0] && *end == 0
+                ? 0
+                : error_set(e, Q_INVALID, "invalid node number \"%s\": must be a number from 1", a->words[0]);
+    }
+    rv = rv == 0 ? load(a, &c, e) : rv;
+    rv = rv == 0 && end != NULL ? local_cluster_node(&c, id, &node, e) : rv;
+    rv = rv == 0 ? command->local(a, &c, node, e) : rv;
+    local_cluster_close(&c);
+    return rv == Q_INVALID ? OUTCOME_USAGE : rv;
+}
+
+/* SIGKILL to NODE, whose process is FD, and waits. */
+static int kill_node(const struct local_node *node, int fd, struct error *e)
+{
+    int rv = process_signal(fd, SIGKILL, e);
+
+    return rv == 0 && !process_wait_end(fd, KILL_MS)
+               ? error_set(e, Q_TIMEOUT, "node %u did not stop in time", node->id)
+               : rv;
+}
+
+/* SIGTERM, and SIGKILL for what has not ended after a while. STOPPED, if not NULL, counts it if it ran. */
+static int stop_node(const struct local_cluster *c, const struct local_node *node, unsigned *stopped,
+                     struct error *e)
+{
+    pid_t pid;
+    int fd, rv = local_node_find(c, node, &pid, &fd, e);
+
+    if (rv != 0) {
+        return rv == Q_NOT_FOUND ? 0 : rv;
+    }
+    if (stopped != NULL) {
+        ++*stopped;
+    }
+    rv = process_signal(fd, SIGTERM, e);
+    process_signal(fd, SIGCONT, NULL); /* it may be paused */
+    if (rv == 0 && !process_wait_end(fd, STOP_MS)) {
+        fprintf(stderr, "node %u did not stop within %d s: killed\n", node->id, STOP_MS / 1000);
+        rv = kill_node(node, fd, e);
+    }
+    close(fd);
+    return rv;
+}
+
+/* Waits until the nodes that this command has started are ready. Says so if it takes long, and why.
+ * Q_TIMEOUT, with the reason; Q_CLOSED: one has ended, with its last words; Q_CONFLICT: one was removed from
+ * the cluster: it is stopped, and C knows it now. */
+static int wait_ready(struct local_cluster *c, uint64_t limit_ms, struct error *e)
+{
+    char why[LOCAL_WHY_MAX], said[LOCAL_WHY_MAX] = "-";
+    uint64_t begin = clock_ms();
+
+    for (unsigned i = 0; i < c->count;) {
+        const struct local_node *n = &c->nodes[i];
+        bool ready = !n->started || n->removed;
+        int rv = ready ? 0 : local_node_ready(c, n, &ready, why, e);
+
+        if (rv == Q_CONFLICT) {
+            stop_node(c, n, NULL, NULL);
+            local_cluster_mark_removed(c, n->id, NULL);
+        }
+        if (rv != 0) {
+            return rv;
+        }
+        if (ready) {
+            i++;
+            continue;
+        }
+        if (clock_ms() - begin > limit_ms) {
+            return error_set(e, Q_TIMEOUT, "node %u is not ready after %.1f s%s%s (see %s)", n->id,
+                             (double)limit_ms / 1000, why[0] != 0 ? ": " : "", why, n->log);
+        }
+        if (clock_ms() - begin > SAY_AFTER_MS && strcmp(said, why) != 0) {
+            fprintf(stderr, "waiting for node %u to be ready%s%s ...\n", n->id, why[0] != 0 ? ": " : "", why);
+            snprintf(said, sizeof said, "%s", why);
+        }
+        clock_pause(LOOK_EVERY_MS);
+    }
+    return 0;
+}
+
+/* Starts NODE alone, and waits in the same way. */
+static int start_node(struct local_cluster *c, const struct local_node *node, uint64_t limit_ms,
+                      struct error *e)
+{
+    return local_node_start(c, &c->nodes[node - c->nodes], e) == 0 ? wait_ready(c, limit_ms, e)
+                                                                   : (int)e->code;
+}
+
+/* ---- start ---- */
+
+static int create(const struct args *a, struct local_cluster *ret_cluster, struct error *e)
+{
+    char quorated[PATH_MAX];
+    int rv = 0;
+    struct local_plan plan = {
+        .nodes = (unsigned)args_number(a, "nodes"),
+        .http_port = (unsigned)args_number(a, "http-port"),
+        .peer_port = (unsigned)args_number(a, "peer-port"),
+        .tls = args_flag(a, "tls"),
+        .quorated = args_text(a, "quorated"),
+        .chosen = args_given(a, "quorated"),
+        .flags = json_array(),
+    };
+
+    if (plan.quorated == NULL && (rv = find_program(quorated, e)) == 0) {
+        plan.quorated = quorated;
+    }
+    for (unsigned i = a->tail; i < a->word_count; i++) { /* one that is not UTF-8 is refused by create() */
+        json_array_append_new(plan.flags, json_string_nocheck(a->words[i]));
+    }
+    rv = rv == 0 ? local_cluster_create(args_text(a, "dir"), &plan, ret_cluster, e) : rv;
+    json_decref(plan.flags);
+    return rv;
+}
+
+/* What is there decides; options that say otherwise are a mistake. */
+static int check_existing(const struct args *a, const struct local_cluster *c, struct error *e)
+{
+    static const char *const fixed[] = {"nodes", "http-port", "peer-port", "quorated"};
+    const char *dir = args_text(a, "dir");
+
+    for (unsigned i = 0; i < sizeof fixed / sizeof fixed[0]; i++) {
+        if (args_given(a, fixed[i])) {
+            return error_set(e, Q_INVALID,
+                             "the cluster in %s exists, and --%s cannot be changed: leave it out, or choose "
+                             "another --dir",
+                             dir, fixed[i]);
+        }
+    }
+    if (args_flag(a, "tls") && !c->tls) {
+        return error_set(e, Q_INVALID, "the cluster in %s exists without --tls: choose another --dir", dir);
+    }
+    return a->tail < a->word_count
+               ? error_set(e, Q_INVALID,
+                           "the cluster in %s exists, and its options for quorated cannot be changed: leave "
+                           "them out, or choose another --dir",
+                           dir)
+               : 0;
+}
+
+/* It can be used from now on. */
+static int announce(const struct args *a, const struct local_cluster *c, struct error *e)
+{
+    struct setup_files files = {.dir = c->dir};
+    char urls[LOCAL_NODES_MAX * 40] = "", url[ENDPOINT_MAX];
+    json_t *all = json_array();
+    struct endpoints list;
+    size_t n = 0;
+
+    local_access_remember(c);
+    local_cluster_endpoints(c, NULL, &list);
+    for (unsigned i = 0; i < list.count; i++) {
+        n += (size_t)snprintf(urls + n, sizeof urls - n, "%s%s", i > 0 ? "," : "", list.url[i]);
+        json_array_append_new(all, json_string(list.url[i]));
+    }
+    json_t *root = json_pack("{s:s,s:o}", "dir", c->dir, "endpoints", all);
+    int rv = c->tls ? setup_put_env(&files, "env", urls, "ca.pem", e) : 0;
+    if (rv == 0 && args_flag(a, "json")) {
+        return answer_print(root);
+    }
+    json_decref(root);
+    if (rv != 0) {
+        return rv;
+    }
+    printf("%u node%s running in %s\n", list.count, list.count == 1 ? "" : "s", c->dir);
+    for (const struct local_node *node = c->nodes; node < c->nodes + c->count; node++) {
+        if (!node->removed) {
+            printf("  node %u  %s\n", node->id, local_node_url(c, node, url));
+        }
+    }
+    if (c->tls) {
+        printf("quorate logs in there by itself. Variables for other programs: . %s/env\n", c->dir);
+    } else {
+        printf("export QUORATE_ENDPOINT=%s\n", urls);
+    }
+    return 0;
+}
+
+static int start_all(struct local_cluster *c, uint64_t limit_ms, struct error *e)
+{
+    bool off[LOCAL_NODES_MAX] = {false}, any = false;
+    int rv = 0;
+
+    for (unsigned i = 0; rv == 0 && i < c->count; i++) { /* the ports of all, before the first one begins */
+        pid_t pid;
+        off[i] = !c->nodes[i].removed && local_node_find(c, &c->nodes[i], &pid, NULL, NULL) != 0;
+        any |= off[i];
+        rv = off[i] ? local_node_check_ports(&c->nodes[i], e) : 0;
+    }
+    if (rv == 0 && !any) {
+        return error_set(e, Q_CONFLICT, "the cluster in %s is already running", c->dir);
+    }
+    for (unsigned i = 0; rv == 0 && i < c->count; i++) {
+        rv = off[i] ? local_node_start(c, &c->nodes[i], e) : 0;
+    }
+    if (rv == 0) {
+        /* Without those that were removed the others are a cluster all the same. */
+        while ((rv = wait_ready(c, limit_ms, e)) == Q_CONFLICT) {
+            fprintf(stderr, "%s\n", e->text);
+        }
+    }
+    for (unsigned i = 0; rv != 0 && i < c->count; i++) {
+        if (c->nodes[i].started) { /* half a cluster helps nobody */
+            stop_node(c, &c->nodes[i], NULL, NULL);
+        }
+    }
+    return rv;
+}
+
+static int start(const struct args *a, struct error *e)
+{
+    const char *dir = args_text(a, "dir");
+    char settings[PATH_MAX + 16];
+    struct local_cluster c = {0};
+
+    if (dir == NULL || a->tail > 0) {
+        error_set(e, Q_INVALID,
+                  dir == NULL ? "--dir is missing: the directory of the cluster"
+                              : "flags for quorated stand behind --");
+        return OUTCOME_USAGE;
+    }
+    snprintf(settings, sizeof settings, "%s/cluster.json", dir);
+    bool exists = access(settings, F_OK) == 0;
+    int rv = exists ? load(a, &c, e) : create(a, &c, e);
+    bool created = !exists && rv == 0;
+    rv = rv == 0 && exists ? check_existing(a, &c, e) : rv;
+    rv = created ? local_access_take(&c, e) : rv;
+    rv = rv == 0 ? start_all(&c, (uint64_t)args_number(a, "timeout"), e) : rv;
+    rv = rv == 0 ? announce(a, &c, e) : rv;
+    if (rv != 0 && created) {
+        local_cluster_undo_create(&c);
+    }
+    local_cluster_close(&c);
+    return rv == Q_INVALID ? OUTCOME_USAGE : rv;
+}
+
+/* ---- the others ---- */
+
+static int stop(const struct args *a, struct local_cluster *c, const struct local_node *node UNUSED,
+                struct error *e)
+{
+    unsigned stopped = 0;
+
+    for (unsigned i = 0; i < c->count; i++) {
+        if (stop_node(c, &c->nodes[i], &stopped, e) != 0) {
+            return (int)e->code;
+        }
+    }
+    local_access_forget(c);
+    json_t *root = json_pack("{s:i}", "stopped", (int)stopped);
+    return stopped == 0 ? answer_tell(a, root, "nothing was running")
+                        : answer_tell(a, root, "%u node%s stopped", stopped, stopped == 1 ? "" : "s");
+}
+
+static int status(const struct args *a, struct local_cluster *c, const struct local_node *node UNUSED,
+                  struct error *e)
+{
+    json_t *list = json_array();
+    char url[ENDPOINT_MAX];
+    struct table t;
+
+    table_begin(&t, ">node|>pid|state|http|peers|log");
+    for (unsigned i = 0; i < c->count; i++) {
+        const struct local_node *n = &c->nodes[i];
+        pid_t pid = 0;
+        const char *state = n->removed                                     ? "removed"
+                            : local_node_find(c, n, &pid, NULL, NULL) != 0 ? "stopped"
+                            : process_is_stopped(pid)                      ? "paused"
+                                                                           : "running";
+        table_addf(&t, "%u", n->id);
+        table_addf(&t, pid != 0 ? "%d" : "-", (int)pid);
+        table_add(&t, state);
+        table_add(&t, local_node_url(c, n, url));
+        table_addf(&t, "127.0.0.1:%u", n->peer_port);
+        table_add(&t, n->log);
+        json_array_append_new(list, json_pack("{s:i,s:i,s:s,s:i,s:i}", "node", n->id, "pid", (int)pid,
+                                              "state", state, "http", n->http_port, "peers", n->peer_port));
+    }
+    if (args_flag(a, "json")) {
+        table_close(&t);
+        return answer_print(list);
+    }
+    json_decref(list);
+    return table_end(&t, e);
+}
+
+static int signal_node(const struct args *a, struct local_cluster *c, const struct local_node *node,
+                       struct error *e)
+{
+    int signal_number = strcmp(a->how, "killed") == 0   ? SIGKILL
+                        : strcmp(a->how, "paused") == 0 ? SIGSTOP
+                                                        : SIGCONT;
+    pid_t pid;
+    int fd, rv = local_node_find(c, node, &pid, &fd, e);
+
+    if (rv != 0) {
+        return rv;
+    }
+    rv = signal_number == SIGKILL ? kill_node(node, fd, e) : process_signal(fd, signal_number, e);
+    close(fd);
+    return rv == 0
+               ? answer_tell(a, json_pack("{s:i,s:i,s:s}", "node", node->id, "pid", (int)pid, "done", a->how),
+                             "node %u (process %d) %s", node->id, (int)pid, a->how)
+               : rv;
+}
+
+static int restart(const struct args *a, struct local_cluster *c, const struct local_node *node,
+                   struct error *e)
+{
+    if (stop_node(c, node, NULL, e) != 0) {
+        return (int)e->code;
+    }
+    uint64_t begin = clock_us();
+    if (start_node(c, node, (uint64_t)args_number(a, "timeout"), e) != 0) {
+        return (int)e->code;
+    }
+    printf(args_flag(a, "json") ? "{\"node\":%u,\"ready_ms\":%.1f}\n"
+                                : "node %u is ready, %.1f ms after it was started\n",
+           node->id, (double)(clock_us() - begin) / 1000);
+    return 0;
+}
+
+enum { TARGET_MAX = 96, ASK_MS = 10000 };
+
+#define MEMBER_OPTIONS                                                                                       \
+    {"dir", ARGS_TEXT, "DIR", .help = "directory of the cluster"},                                           \
+    {                                                                                                        \
+        "wait", ARGS_TIME, "TIME", "5m", 1, INT64_C(7) * 86400000,                                           \
+            "give up if the change is not done after this long"                                              \
+    }
+
+static const struct args_option add_options[] = {
+    MEMBER_OPTIONS,
+    {"replace", ARGS_NUMBER, "N", NULL, 1, LOCAL_ID_MAX, "first remove node N, which is lost for good"},
+};
+static const struct args_option remove_options[] = {MEMBER_OPTIONS};
+
+/* The id that the next member gets: others may have joined from elsewhere. */
+static int next_id(const struct local_cluster *c, unsigned *ret_id, struct error *e)
+{
+    uint64_t highest = c->nodes[c->count - 1].id;
+    struct endpoints all;
+    struct client *client = NULL;
+    json_t *roster, *member;
+    size_t i;
+    int rv;
+
+    local_cluster_endpoints(c, NULL, &all);
+    rv = client_new(&all, ASK_MS, &client, e);
+    rv = rv == 0 ? roster_fetch(client, true, ASK_MS, &roster, e) : rv;
+    client_free(client);
+    if (rv != 0) {
+        return error_wrap(e, "no node of the cluster gives its list of members");
+    }
+    json_array_foreach(json_object_get(roster, "members"), i, member)
+    {
+        uint64_t id =
+            answer_number(member, "id"); /* somebody may have chosen a huge one: it is passed over */
+        highest = id > highest && id < LOCAL_ID_MAX ? id : highest;
+    }
+    json_decref(roster);
+    *ret_id = (unsigned)highest + 1;
+    return 0;
+}
+
+/* Its directory is a member's. */
+static bool has_joined(const struct local_node *node)
+{
+    char meta[PATH_MAX + 8];
+
+    snprintf(meta, sizeof meta, "%s/meta", node->dir);
+    return access(meta, F_OK) == 0;
+}
+
+/* Who is a member stays one and is left to go on; of any other nothing is left. */
+static void clean_up(struct local_cluster *c, const struct local_node *node, struct error *e)
+{
+    struct error why = *e;
+
+    if (!has_joined(node)) {
+        stop_node(c, node, NULL, NULL);
+    }
+    if (!has_joined(node)) { /* nor at the last moment */
+        local_cluster_undo_add(c, NULL);
+        if (why.code == Q_TIMEOUT) {
+            error_set(e, why.code, "%.460s; it was stopped and is no member", why.text);
+        }
+    } else if (why.code == Q_TIMEOUT) {
+        error_set(e, why.code, "%.400s; it has joined and goes on: quorate status shows how far it is",
+                  why.text);
+    }
+}
+
+/* Whether ROSTER shows that member OLD is out, and that member NEXT has the role that it will keep. */
+static bool shows_replacement(const json_t *roster, unsigned old, unsigned next)
+{
+    bool settled = false;
+    json_t *member;
+    size_t i;
+
+    json_array_foreach(json_object_get(roster, "members"), i, member)
+    {
+        if (answer_number(member, "id") == old) {
+            return false;
+        }
+        settled = settled || (answer_number(member, "id") == next && answer_flag(member, "settled"));
+    }
+    return settled;
+}
+
+/* NODE is ready as a standby already. The cluster survives a failure only when NODE itself knows of its vote.
+ */
+static int wait_replaced(const struct local_cluster *c, const struct local_node *node, uint64_t limit_ms,
+                         struct error *e)
+{
+    uint64_t begin = clock_ms();
+    char url[ENDPOINT_MAX];
+    struct client *client = NULL;
+    struct endpoints all;
+    bool done = false, said = false;
+
+    local_cluster_endpoints(c, NULL, &all);
+    int rv = client_new(&all, ASK_MS, &client, e);
+    while (rv == 0 && !done) {
+        json_t *roster = NULL;
+        struct error ignored;
+
+        done = answer_probe(client, local_node_url(c, node, url), "GET", "/v1/cluster/members", ASK_MS,
+                            &roster, &ignored) == 0 &&
+               shows_replacement(roster, node->replaces, node->id);
+        json_decref(roster);
+        if (!done && clock_ms() - begin > limit_ms) {
+            rv = error_set(
+                e, Q_TIMEOUT,
+                "node %u has joined, but has not replaced node %u after %.1f s: quorate member list says why",
+                node->id, node->replaces, (double)limit_ms / 1000);
+        } else if (!done && !said && clock_ms() - begin > SAY_AFTER_MS) {
+            fprintf(stderr, "waiting for node %u to replace node %u ...\n", node->id, node->replaces);
+            said = true;
+        }
+        clock_pause(done ? 0 : LOOK_EVERY_MS);
+    }
+    client_free(client);
+    return rv;
+}
+
+static int add(const struct args *a, struct local_cluster *c, const struct local_node *none UNUSED,
+               struct error *e)
+{
+    const struct local_node *old = NULL;
+    struct local_node *node;
+    char url[ENDPOINT_MAX];
+    unsigned id = 0;
+
+    if ((args_given(a, "replace") && local_cluster_node(c, args_number(a, "replace"), &old, e) != 0) ||
+        next_id(c, &id, e) != 0 || local_cluster_add(c, id, &node, e) != 0) {
+        return (int)e->code;
+    }
+    node->replaces = old != NULL ? old->id : 0;
+    if (start_node(c, node, (uint64_t)args_number(a, "wait"), e) != 0) {
+        clean_up(c, node, e);
+        return (int)e->code;
+    }
+    if (old != NULL && (wait_replaced(c, node, (uint64_t)args_number(a, "wait"), e) != 0 ||
+                        stop_node(c, old, NULL, e) != 0 || local_cluster_mark_removed(c, old->id, e) != 0)) {
+        return (int)e->code;
+    }
+    return answer_tell(
+        a, json_pack("{s:i,s:i,s:i}", "node", node->id, "http", node->http_port, "peers", node->peer_port),
+        "node %u has joined and is ready: %s", node->id, local_node_url(c, node, url));
+}
+
+/* Asks the other nodes to take NODE out, and waits until they have. Where there are none any more, NODE
+ * itself says why it stays. */
+static int ask_to_remove(const struct args *a, const struct local_cluster *c, const struct local_node *node,
+                         struct error *e)
+{
+    uint64_t wait_ms = (uint64_t)args_number(a, "wait");
+    char target[TARGET_MAX];
+    struct client_request request = {.method = "DELETE",
+                                     .target = target,
+                                     .policy = CLIENT_REPEATABLE,
+                                     .own_time = true,
+                                     .timeout_ms = 2 * wait_ms};
+    struct client_response response;
+    struct endpoints all;
+    struct client *client = NULL;
+    int rv;
+
+    local_cluster_endpoints(c, node, &all);
+    snprintf(target, sizeof target, "/v1/cluster/members/%u?wait&timeout=%" PRIu64 "ms", node->id, wait_ms);
+    rv = client_new(&all, request.timeout_ms, &client, e);
+    rv = rv == 0 ? client_ask(client, &request, &response, e) : rv;
+    client_free(client);
+    if (rv != 0) {
+        return rv == Q_NOT_FOUND ? 0 : rv; /* it was no member any more */
+    }
+    if (response.status != 200) {
+        rv = error_set(e, Q_TIMEOUT, "node %u is to leave but has not after %.1f s", node->id,
+                       (double)wait_ms / 1000);
+    }
+    client_response_close(&response);
+    return rv;
+}
+
+static int remove_node(const struct args *a, struct local_cluster *c, const struct local_node *node,
+                       struct error *e)
+{
+    return ask_to_remove(a, c, node, e) != 0 || stop_node(c, node, NULL, e) != 0 ||
+                   local_cluster_mark_removed(c, node->id, e) != 0
+               ? (int)e->code
+               : answer_tell(a, json_pack("{s:i,s:b}", "node", node->id, "removed", true),
+                             "node %u is removed; %s can be deleted", node->id, node->dir);
+}
+
+const struct command local_commands[] = {
+    {"local start", "--dir DIR [-- FLAGS]", "start a cluster on this machine",
+     "Creates the directory the first time; later it starts the nodes that do not run. FLAGS are\n"
+     "options for each quorated. Returns when the nodes are ready.\n",
+     COMMAND_OPTIONS(start_options), .words_max = LOCAL_FLAGS_MAX, .run = start},
+    {"local stop", "--dir DIR", "stop all nodes of the cluster", COMMAND_OPTIONS(dir_options), .local = stop},
+    {"local status", "--dir DIR", "show the processes of the cluster", COMMAND_OPTIONS(dir_options),
+     .local = status},
+    {"local kill", "N --dir DIR", "kill node N at once (SIGKILL)", COMMAND_OPTIONS(dir_options),
+     .words_min = 1, .how = "killed", .local = signal_node},
+    {"local restart", "N --dir DIR", "start node N; if it runs, stop it first",
+     COMMAND_OPTIONS(restart_options), .words_min = 1, .local = restart},
+    {"local pause", "N --dir DIR", "pause node N (SIGSTOP)", COMMAND_OPTIONS(dir_options), .words_min = 1,
+     .how = "paused", .local = signal_node},
+    {"local resume", "N --dir DIR", "resume node N (SIGCONT)", COMMAND_OPTIONS(dir_options), .words_min = 1,
+     .how = "resumed", .local = signal_node},
+    {"local add", "--dir DIR", "add a node to the cluster",
+     "The new node is a standby, and becomes a voter if there are too few.\n", COMMAND_OPTIONS(add_options),
+     .local = add},
+    {"local remove", "N --dir DIR", "remove node N from the cluster and stop it",
+     COMMAND_OPTIONS(remove_options), .words_min = 1, .local = remove_node},
+    {.name = NULL},
+};

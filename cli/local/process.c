@@ -1,0 +1,166 @@
+#include "cli/local/process.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <string.h>
+#include <sys/pidfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cli/common/clock.h"
+#include "cli/common/memory.h"
+
+enum { STAT_MAX = 1024, CMDLINE_MAX = 64 * 1024 };
+
+/* Whole files of /proc; terminated. */
+static ssize_t read_proc(pid_t pid, const char *name, char *to, size_t max)
+{
+    char path[64];
+    ssize_t n;
+    int fd;
+
+    snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, name);
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return -1;
+    }
+    n = read(fd, to, max - 1);
+    close(fd);
+    if (n >= 0) {
+        to[n] = 0;
+    }
+    return n;
+}
+
+int process_spawn(char *const argv[], const char *log, pid_t *ret_pid, struct error *e)
+{
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t how;
+    sigset_t none, changed;
+    char argument[2];
+    pid_t pid;
+
+    posix_spawn_file_actions_init(&files);
+    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, log, O_WRONLY | O_CREAT | O_APPEND, 0600);
+    posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO);
+    posix_spawnattr_init(&how);
+    sigemptyset(&none);
+    sigemptyset(&changed);
+    sigaddset(&changed, SIGPIPE);
+    posix_spawnattr_setsigmask(&how, &none);
+    posix_spawnattr_setsigdefault(&how, &changed);
+    posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+    int failed = posix_spawn(&pid, argv[0], &files, &how, argv, environ);
+    posix_spawnattr_destroy(&how);
+    posix_spawn_file_actions_destroy(&files);
+    if (failed != 0) {
+        return error_errno(e, failed, "starting %s", argv[0]);
+    }
+    /* process_open() finds it by its arguments, which Linux shows a moment after it runs. */
+    while (read_proc(pid, "cmdline", argument, sizeof argument) == 0 && waitpid(pid, NULL, WNOHANG) == 0) {
+        clock_pause(1);
+    }
+    *ret_pid = pid;
+    return 0;
+}
+
+/* FIRST: only the name that it was started with counts. */
+static bool has_argument(pid_t pid, const char *argument, bool first)
+{
+    char *line = memory_or_end(malloc(CMDLINE_MAX));
+    ssize_t n = read_proc(pid, "cmdline", line, CMDLINE_MAX);
+    bool found = false;
+
+    for (ssize_t i = 0; i < n && !found && (!first || i == 0); i += (ssize_t)strlen(line + i) + 1) {
+        found = strcmp(line + i, argument) == 0;
+    }
+    free(line);
+    return found;
+}
+
+/* A program that was replaced since has another name in /proc: the old one, or what the installer or linker
+ * gave it before it was deleted. */
+static bool runs(pid_t pid, const char *exe)
+{
+    static const char deleted[] = " (deleted)";
+    char path[64], target[PATH_MAX + sizeof deleted];
+    ssize_t n;
+
+    snprintf(path, sizeof path, "/proc/%d/exe", (int)pid);
+    n = readlink(path, target, sizeof target - 1);
+    if (n < 0) {
+        return false;
+    }
+    target[n] = 0;
+    if ((size_t)n > strlen(deleted) && strcmp(target + n - strlen(deleted), deleted) == 0) {
+        return has_argument(pid, exe, true);
+    }
+    return strcmp(target, exe) == 0;
+}
+
+bool process_wait_end(int fd, uint64_t timeout_ms)
+{
+    struct pollfd p = {.fd = fd, .events = POLLIN};
+    int n;
+
+    while ((n = poll(&p, 1, (int)timeout_ms)) < 0 && errno == EINTR) {
+    }
+    return n > 0;
+}
+
+int process_open(pid_t pid, const char *exe, const char *mark, int *ret_fd, struct error *e)
+{
+    int fd = pid > 1 ? pidfd_open(pid, 0) : -1;
+
+    if (fd < 0) {
+        return pid <= 1 || errno == ESRCH ? error_set(e, Q_NOT_FOUND, "there is no process %d", (int)pid)
+                                          : error_errno(e, errno, "process %d", (int)pid);
+    }
+    /* Still alive after the check: what was checked is what the fd names. */
+    if (!runs(pid, exe) || !has_argument(pid, mark, false) || process_wait_end(fd, 0)) {
+        close(fd);
+        return error_set(e, Q_NOT_FOUND, "process %d is not ours", (int)pid);
+    }
+    *ret_fd = fd;
+    return 0;
+}
+
+int process_signal(int fd, int signal_number, struct error *e)
+{
+    return pidfd_send_signal(fd, signal_number, NULL, 0) == 0 || errno == ESRCH
+               ? 0
+               : error_errno(e, errno, "signal %d", signal_number);
+}
+
+/* The fields of /proc/PID/stat behind the name, which may hold anything: "S 1 ..." */
+static const char *read_stat(pid_t pid, char text[STAT_MAX])
+{
+    const char *end = read_proc(pid, "stat", text, STAT_MAX) > 0 ? strrchr(text, ')') : NULL;
+    return end != NULL && end[1] == ' ' ? end + 2 : NULL;
+}
+
+bool process_is_stopped(pid_t pid)
+{
+    char text[STAT_MAX];
+    const char *fields = read_stat(pid, text);
+    return fields != NULL && fields[0] == 'T';
+}
+
+uint64_t process_cpu_us(pid_t pid)
+{
+    char text[STAT_MAX];
+    const char *fields = read_stat(pid, text);
+    unsigned long long user, system;
+
+    /* utime and stime are fields 14 and 15 of proc(5); the state, where FIELDS begins, is field 3. */
+    if (fields == NULL ||
+        sscanf(fields, "%*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %llu %llu", &user, &system) != 2) {
+        return 0;
+    }
+    return (user + system) * 1000000 / (uint64_t)sysconf(_SC_CLK_TCK);
+}

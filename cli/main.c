@@ -1,0 +1,345 @@
+/* quorate: the command line. */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/spelling.h"
+#include "cli/backup/local_files.h"
+#include "cli/common/command.h"
+#include "cli/common/input.h"
+#include "cli/common/progress.h"
+#include "cli/net/client.h"
+#include "cli/net/credentials.h"
+#include "cli/net/trust.h"
+#include "env/descriptors.h"
+#include "env/output.h"
+
+enum { EXIT_MISUSED = 2, HELP_COLUMN = 36 /* characters before what a command does */ };
+
+static char help_option[] = "--help";
+
+static void help_row(const struct command *c, FILE *to)
+{
+    char left[80];
+    snprintf(left, sizeof left, "%s %s", c->name, c->usage);
+    fprintf(to, "  %-*s ", HELP_COLUMN, left);
+    if (strlen(left) > HELP_COLUMN) {
+        fprintf(to, "\n%*s", HELP_COLUMN + 3, "");
+    }
+    fprintf(to, "%s\n", c->summary);
+}
+
+static void help_all(FILE *to)
+{
+    unsigned count;
+    const struct args_option *common = args_common_options(&count);
+
+    fprintf(to, "usage: quorate [OPTIONS] COMMAND [WORDS] [OPTIONS]\n\n"
+                "Uses a Quorate cluster over HTTP, or runs one on this machine.\n\n");
+    for (unsigned i = 0; command_at(i) != NULL; i++) {
+        help_row(command_at(i), to);
+    }
+    fprintf(to, "\nOptions of every command:\n");
+    args_help(common, count, to);
+    fprintf(to, "  %-22s %s\n", "-V, --version", "print the version");
+    fprintf(to,
+            "\nPages that messages name, such as docs/backup.md, are in /usr/share/doc/quorate-client.\n");
+    fprintf(to, "\nExit status: 0 done, 1 failed, 2 wrong usage. The reason is on standard error.\n"
+                "quorate COMMAND --help shows the options of a command.\n");
+}
+
+static void help_command(const struct command *c, FILE *to)
+{
+    fprintf(to, "usage: quorate %s %s%s[OPTIONS]\n\n%c%s.\n", c->name, c->usage, c->usage[0] != 0 ? " " : "",
+            c->summary[0] - 'a' + 'A', c->summary + 1);
+    if (c->details != NULL) {
+        fprintf(to, "\n%s", c->details);
+    }
+    fprintf(to, "\nOptions:\n");
+    args_help(c->options, c->option_count, to);
+}
+
+/* Whether there are commands of a FAMILY such as "kv"; prints a line for each, unless TO is NULL. */
+static bool is_family(const char *family, FILE *to)
+{
+    const struct command *c;
+    size_t n = strlen(family);
+    bool found = false;
+
+    for (unsigned i = 0; (c = command_at(i)) != NULL; i++) {
+        if (strncmp(c->name, family, n) == 0 && c->name[n] == ' ') {
+            found = true;
+            if (to != NULL) {
+                help_row(c, to);
+            }
+        }
+    }
+    return found;
+}
+
+/* The command that the first one or two words name, and how many they were. */
+static const struct command *find(int argc, char **argv, int *ret_words)
+{
+    const struct command *c;
+    char both[64];
+
+    snprintf(both, sizeof both, "%s %s", argv[0], argc > 1 ? argv[1] : "");
+    for (unsigned i = 0; (c = command_at(i)) != NULL; i++) {
+        if (strcmp(c->name, argv[0]) == 0 || strcmp(c->name, both) == 0) {
+            *ret_words = strchr(c->name, ' ') != NULL ? 2 : 1;
+            break;
+        }
+    }
+    return c;
+}
+
+static int complain(const char *text)
+{
+    fprintf(stderr, "quorate: %s\n", text);
+    return EXIT_MISUSED;
+}
+
+static bool is_help(const char *word)
+{
+    return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0 || strcmp(word, "help") == 0;
+}
+
+static void explain_command(const char *first, const char *second, struct error *e)
+{
+    char word[64];
+    struct spelling meant = {.word = word};
+
+    second = second != NULL && second[0] != '-' ? second : NULL;
+    snprintf(word, sizeof word, "%s%s%s", first, second != NULL ? " " : "", second != NULL ? second : "");
+    meant.n = strlen(word);
+    for (unsigned i = 0; command_at(i) != NULL; i++) {
+        spelling_try(&meant, command_at(i)->name);
+    }
+    meant.n = strlen(first); /* behind the name of a command there may be other words */
+    for (unsigned i = 0; command_at(i) != NULL && meant.best == NULL; i++) {
+        spelling_try(&meant, command_at(i)->name);
+    }
+    if (meant.best != NULL) {
+        error_set(e, Q_INVALID, "unknown command %s: did you mean quorate %s?", word, meant.best);
+    } else if (second != NULL && is_family(first, NULL)) {
+        error_set(e, Q_INVALID, "unknown command %s (quorate %s --help lists its commands)", word, first);
+    } else {
+        error_set(e, Q_INVALID, "unknown command %s (quorate --help lists the commands)", first);
+    }
+}
+
+/* No command has this name: it is the name of a family, or a mistake. */
+static int run_other(int argc, char **argv)
+{
+    const char *first = argv[0], *second = argc > 1 ? argv[1] : NULL;
+    bool family = is_family(first, NULL);
+    struct error e;
+
+    if (first[0] == '-') {
+        error_set(&e, Q_INVALID,
+                  "unknown option %s (before the command only those of every command: quorate --help)",
+                  first);
+    } else if (family && second != NULL && is_help(second)) {
+        printf("usage: quorate %s COMMAND [WORDS] [OPTIONS]\n\n", first);
+        is_family(first, stdout);
+        return EXIT_SUCCESS;
+    } else if (family && (second == NULL || second[0] == '-')) {
+        error_set(&e, Q_INVALID, "%s needs a command (quorate %s --help lists them)", first, first);
+    } else {
+        explain_command(first, second, &e);
+    }
+    return complain(e.text);
+}
+
+/* A dump to standard output is no report. */
+static bool is_quiet(const struct command *c, const struct args *a)
+{
+    return args_knows(a, "quiet") && args_flag(a, "quiet") &&
+           !(strcmp(c->name, "dump") == 0 && strcmp(a->words[0], "-") == 0);
+}
+
+static int run_command(const struct command *c, const struct args *a, struct error *e)
+{
+    struct client *client = NULL;
+    struct env *env;
+    int rv;
+
+    if (c->ask != NULL) {
+        rv = command_client(a, &client, e) == 0 ? c->ask(a, client, e) : OUTCOME_USAGE;
+        client_free(client);
+    } else if (c->files != NULL) {
+        if ((env = local_files_open(e)) == NULL) {
+            return (int)e->code;
+        }
+        rv = c->files(a, env, e);
+        local_files_close();
+    } else {
+        rv = c->local != NULL ? local_run(c, a, e) : c->run(a, e);
+    }
+    return rv;
+}
+
+/* What the command prints is kept until it is known whether somebody wants to see it. */
+static int run_quietly(const struct command *c, const struct args *a, struct error *e)
+{
+    int real = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
+    FILE *kept = real >= 0 ? fdopen(memfd_create("output", MFD_CLOEXEC), "w+") : NULL;
+
+    if (kept == NULL) {
+        return error_errno(e, errno, "keeping the output");
+    }
+    progress_be_quiet();
+    dup2(fileno(kept), STDOUT_FILENO);
+    int outcome = run_command(c, a, e);
+    fflush(stdout);
+    dup2(real, STDOUT_FILENO);
+    if (outcome != 0) {
+        rewind(kept);
+        input_copy(kept, stdout, NULL);
+    }
+    fclose(kept);
+    close(real);
+    return outcome;
+}
+
+/* Names the word that is missing behind COUNT others, as the usage calls it, or the first that is too many.
+ */
+static int check_words(const struct command *c, const struct args *a, struct error *e)
+{
+    unsigned most = c->words_max > 0 ? c->words_max : c->words_min;
+    const char *word = c->usage;
+    int n = (int)strcspn(word, " ");
+
+    if (a->word_count > most) {
+        return error_set(e, Q_INVALID, "unexpected word \"%s\" (usage: quorate %s%s%s)", a->words[most],
+                         c->name, c->usage[0] != '\0' ? " " : "", c->usage);
+    }
+    if (a->word_count >= c->words_min) {
+        return 0;
+    }
+    for (unsigned i = 0; i < a->word_count && word[n] != 0; i++) {
+        word += n + 1;
+        n = (int)strcspn(word, " ");
+    }
+    return error_set(e, Q_INVALID, "%.*s is missing (usage: quorate %s %s)", n, word, c->name, c->usage);
+}
+
+/* The environment may name the files of a cluster that is gone. A local cluster has its own CA. */
+static int take_access(const struct command *c, const struct args *a, struct error *e)
+{
+    if (c->offline || c->files != NULL) {
+        return 0;
+    }
+    int rv = trust_take(a, e);
+    return rv == 0 || strncmp(c->name, "local ", strlen("local ")) == 0 ? credentials_take(a, e) : rv;
+}
+
+static int parse_and_run(const struct command *c, struct args *a, int argc, char **argv, struct error *e)
+{
+    struct error wrong;
+
+    if (args_parse(a, c->options, c->option_count, argc, argv, &wrong) != 0) {
+        error_set(e, Q_INVALID, "%s (see quorate %s --help)", wrong.text, c->name);
+        return OUTCOME_USAGE;
+    }
+    a->how = c->how;
+    if (args_flag(a, "help")) {
+        help_command(c, stdout);
+        return 0;
+    }
+    if (check_words(c, a, e) != 0 || take_access(c, a, e) != 0 || command_check_options(a, e) != 0) {
+        return OUTCOME_USAGE;
+    }
+    return is_quiet(c, a) ? run_quietly(c, a, e) : run_command(c, a, e);
+}
+
+static int run(const struct command *c, int argc, char **argv)
+{
+    struct args a;
+    struct error e = {.code = Q_OK};
+    int outcome = parse_and_run(c, &a, argc, argv, &e);
+
+    args_close(&a);
+    if (outcome == 0 ||
+        (outcome > 0 && strstr(e.text, strerror(EPIPE)) != NULL && output_is_unwanted())) { /* | head */
+        return EXIT_SUCCESS;
+    }
+    if (outcome != OUTCOME_SILENT) {
+        complain(e.text);
+    }
+    return outcome == OUTCOME_USAGE ? EXIT_MISUSED : EXIT_FAILURE;
+}
+
+/* Moves the options that stand before the command, or between its two words, behind it. Returns how many
+ * words of the command come first now. */
+static int command_first(int argc, char **argv)
+{
+    int words = 0, at = 0, n;
+
+    while (at < argc && words < 2) {
+        n = args_common(argc - at, argv + at);
+        if (n > 0) {
+            at += n;
+            continue;
+        }
+        if (argv[at][0] == '-') {
+            break;
+        }
+        char *word = argv[at];
+        memmove(argv + words + 1, argv + words, (size_t)(at - words) * sizeof *argv);
+        argv[words++] = word;
+        at++;
+        if (!is_family(word, NULL)) {
+            break;
+        }
+    }
+    return words;
+}
+
+static int run_words(int argc, char **argv)
+{
+    const struct command *c;
+    int words = 0;
+
+    if (argc < 1) {
+        help_all(stderr);
+        return EXIT_MISUSED;
+    }
+    if (strcmp(argv[0], "--version") == 0 || strcmp(argv[0], "-V") == 0 || strcmp(argv[0], "version") == 0) {
+        printf("quorate %s\n", QUORATE_VERSION);
+        return EXIT_SUCCESS;
+    }
+    if (strcmp(argv[0], "help") == 0) {
+        argv[0] = help_option;
+    }
+    if (command_first(argc, argv) == 0) {
+        if (args_common(argc, argv) == 0) {
+            return run_other(argc, argv);
+        }
+        for (int i = 0; i < argc; i++) {
+            if (is_help(argv[i])) {
+                help_all(stdout);
+                return EXIT_SUCCESS;
+            }
+        }
+        return complain("the command is missing (quorate --help lists the commands)");
+    }
+    c = find(argc, argv, &words);
+    return c != NULL ? run(c, argc - words, argv + words) : run_other(argc, argv);
+}
+
+int main(int argc, char **argv)
+{
+    int status;
+
+    signal(SIGPIPE, SIG_IGN);
+    signal(SIGXFSZ, SIG_IGN); /* a file that reaches a limit is an error that names it */
+    descriptors_fill();
+    status = run_words(argc - 1, argv + 1);
+    return status != EXIT_SUCCESS || output_finish("quorate") ? status : EXIT_FAILURE;
+}

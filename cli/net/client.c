@@ -1,0 +1,841 @@
+#include "cli/net/client.h"
+
+#include <curl/curl.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <sodium.h>
+#include <string.h>
+
+#include "base/object.h"
+#include "cli/common/clock.h"
+#include "cli/common/input.h"
+#include "cli/common/memory.h"
+#include "cli/common/progress.h"
+#include "cli/net/credentials.h"
+#include "cli/net/trust.h"
+#include "storage/command/command.h"
+
+enum {
+    CONNECT_MS = 2000,
+    PAUSE_FIRST_MS = 20,
+    PAUSE_MAX_MS = 500,
+    RETRY_AFTER_MAX_MS = 1000,
+    ATTEMPT_LEAST_MS = 50,
+    LATE_MS = 500,              /* how long the node's own last word is waited for */
+    NODE_DEFAULT_MS = 10000,    /* linearizable_timeout, if it is not given */
+    MAJORITY_LOOK_MS = 500,     /* without a leader, until it is asked whether there can be one */
+    MAJORITY_MISSING_MS = 2000, /* how long nodes have to come back */
+    PROBE_MS = 500,
+    QUESTION_MAX = 64,
+    OUTCOME_BODY_MAX = 4096, /* an answer that says "unknown" is short */
+    RULES_WITH_KEYS = 1,
+    NOT_MODIFIED = 304,
+    REDIRECTS_MAX = 4,
+    WAIT_PIECE_MS =
+        20000, /* of one request that waits: a connection through a proxy may end after a minute */
+    TARGET_MAX = 65536,
+    MEMORY_MAX = 4 * 1024 * 1024, /* bytes of a large answer that need no file */
+    PATIENT_MS = 3600 * 1000,
+    SHOW_AFTER_MS = 2000,
+    SHOW_MS = 200,
+};
+
+int client_new(const struct endpoints *endpoints, uint64_t timeout_ms, struct client **ret_client,
+               struct error *e)
+{
+    if (endpoints->count == 0) {
+        return error_set(e, Q_INVALID, "no endpoint is given");
+    }
+    struct client *c = memory_or_end(calloc(1, sizeof *c));
+    done_or_end(curl_global_init(CURL_GLOBAL_NOTHING) == CURLE_OK);
+    c->curl = memory_or_end(curl_easy_init());
+    c->endpoints = *endpoints;
+    c->current = silence_first_endpoint(endpoints);
+    c->timeout_ms = timeout_ms;
+    *ret_client = c;
+    return 0;
+}
+
+void client_free(struct client *c)
+{
+    if (c != NULL) {
+        silence_close(&c->silence);
+        curl_easy_cleanup(c->curl);
+        curl_global_cleanup();
+        free(c);
+    }
+}
+
+static bool is_cancelled(const struct client *c)
+{
+    return c->cancel != NULL && *c->cancel != 0;
+}
+
+int client_wait(struct client *c, const struct client_request *request, const char *tag, uint64_t wait_ms,
+                struct client_response *ret_response, struct error *e)
+{
+    uint64_t until_ms = clock_ms() + wait_ms, left_ms = wait_ms;
+    char header[sizeof ret_response->etag + 20], target[TARGET_MAX];
+    int rv;
+
+    snprintf(header, sizeof header, "If-None-Match: %s", tag);
+    while (true) {
+        struct client_request one = *request;
+        uint64_t piece_ms = left_ms < WAIT_PIECE_MS ? left_ms : WAIT_PIECE_MS;
+
+        if (tag[0] != '\0') {
+            unsigned n = 0;
+
+            while (one.headers[n] != NULL) {
+                n++;
+            }
+            one.headers[n] = header;
+        }
+        if (snprintf(target, sizeof target, "%s&wait=%" PRIu64 "ms", request->target, piece_ms) >=
+            (int)sizeof target) {
+            return error_set(e, Q_TOO_BIG, "the request is longer than %d bytes", TARGET_MAX);
+        }
+        one.target = target;
+        one.timeout_ms = (request->timeout_ms != 0 ? request->timeout_ms : c->timeout_ms) + piece_ms;
+        rv = client_call(c, &one, ret_response, e);
+        left_ms = until_ms > clock_ms() ? until_ms - clock_ms() : 0;
+        if (rv != 0 || ret_response->status != NOT_MODIFIED || left_ms == 0) {
+            return rv;
+        }
+        client_response_close(ret_response);
+    }
+}
+
+void client_response_close(struct client_response *response)
+{
+    buf_close(&response->body);
+    if (response->file != NULL) {
+        fclose(response->file);
+    }
+    response->file = NULL;
+}
+
+FILE *client_response_file(struct client_response *response)
+{
+    if (response->file == NULL) {
+        response->file = memory_or_end(fmemopen(response->body.data, response->body.len, "r"));
+    }
+    rewind(response->file);
+    return response->file;
+}
+
+/* ---- one attempt ---- */
+
+/* False: FILE_FAILED says why not. */
+static bool put_to_file(struct client_response *response, const void *p, size_t n)
+{
+    errno = 0;
+    response->file = response->file != NULL ? response->file : input_temporary();
+    if (response->file == NULL || (n > 0 && fwrite(p, 1, n, response->file) != n) ||
+        fflush(response->file) != 0) {
+        response->file_failed = errno != 0 ? errno : EIO;
+    }
+    return response->file_failed == 0;
+}
+
+static size_t on_bytes(char *p, size_t size, size_t n, void *ctx)
+{
+    struct client_response *response = ctx;
+    struct buf *body = &response->body;
+
+    n *= size;
+    if (response->file != NULL) {
+        return put_to_file(response, p, n) ? n : 0;
+    }
+    buf_put_bytes(body, p, n);
+    if (response->large && body->failed == Q_OK && body->len > MEMORY_MAX) {
+        put_to_file(response, body->data, body->len);
+        buf_close(body);
+    }
+    return body->failed == Q_OK && response->file_failed == 0 ? n : 0;
+}
+
+/* Whether the body could not be kept, which no other node would change. */
+static int check_body(const struct client_response *response, struct error *e)
+{
+    return response->file_failed != 0
+               ? error_errno(e, response->file_failed,
+                             "keeping the answer in a temporary file (TMPDIR names another directory)")
+               : buf_check(&response->body, "the answer", e);
+}
+
+static const char *header(CURL *curl, const char *name)
+{
+    struct curl_header *h;
+    return curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &h) == CURLHE_OK ? h->value : NULL;
+}
+
+/* For X-Requested-With a node says which permission is missing, with 403 in place of 401. */
+static long status_of(CURL *curl)
+{
+    long status = 0;
+
+    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+    return status == 403 ? 401 : status;
+}
+
+/* SECRET: with the credentials. */
+static struct curl_slist *make_headers(const struct client_request *request, bool secret)
+{
+    char key[IDEMPOTENCY_KEY_MAX + 32];
+    /* Without "Expect:" curl asks for permission to send a large body, and waits for it. */
+    const char *lines[CLIENT_HEADERS_MAX + 5] = {"Expect:", "X-Requested-With: quorate"};
+    unsigned n = 2;
+    bool typed = false;
+    struct curl_slist *list = NULL;
+
+    for (unsigned i = 0; i < CLIENT_HEADERS_MAX && request->headers[i] != NULL; i++) {
+        typed = typed || strncasecmp(request->headers[i], "Content-Type:", 13) == 0;
+        lines[n++] = request->headers[i];
+    }
+    if (request->key != NULL) {
+        snprintf(key, sizeof key, "Idempotency-Key: %s", request->key);
+        lines[n++] = key;
+    }
+    if (!typed) {
+        lines[n++] = "Content-Type: application/json";
+    }
+    if (secret && credentials_header() != NULL) {
+        lines[n++] = credentials_header();
+    }
+    for (unsigned i = 0; i < n; i++) {
+        list = memory_or_end(curl_slist_append(list, lines[i]));
+    }
+    return list;
+}
+
+/* RESPONSE is emptied, and gets the body. */
+static void prepare(CURL *curl, const struct client_request *request, const char *url,
+                    struct curl_slist *headers, uint64_t timeout_ms, struct client_response *response)
+{
+    client_response_close(response);
+    response->large = request->large;
+    curl_easy_reset(curl);
+    curl_easy_setopt(curl, CURLOPT_URL, url);
+    curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L); /* a key may be called ".." */
+    curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
+    if (request->body != NULL) {
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)request->len);
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request->body);
+    }
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
+    trust_set(curl, url);
+    curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, credentials_header() == NULL ? 1L : 0L); /* see follow() */
+    curl_easy_setopt(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
+    curl_easy_setopt(curl, CURLOPT_POSTREDIR, (long)CURL_REDIR_POST_ALL); /* with the body */
+    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS,
+                     (long)(timeout_ms < CONNECT_MS ? timeout_ms : CONNECT_MS));
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS,
+                     (long)(timeout_ms + (request->policy != CLIENT_PROBE ? LATE_MS : 0)));
+    /* curl sends a request again, unasked, when a kept connection turns out to be closed. */
+    curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, request->policy == CLIENT_ONCE ? 1L : 0L);
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes);
+    curl_easy_setopt(curl, CURLOPT_WRITEDATA, response);
+}
+
+/* A short question to ENDPOINT, of which nothing else depends. NULL: no answer that is JSON. */
+static json_t *inquire(struct client *c, const char *endpoint, const char *target)
+{
+    const struct client_request request = {.method = "GET", .policy = CLIENT_PROBE};
+    struct curl_slist *headers = make_headers(&request, true);
+    char url[ENDPOINT_MAX + QUESTION_MAX];
+    json_t *root = NULL;
+    struct client_response response = {.body = {.max = CLIENT_BODY_MAX}};
+
+    snprintf(url, sizeof url, "%s%s", endpoint, target);
+    prepare(c->curl, &request, url, headers, PROBE_MS, &response);
+    if (curl_easy_perform(c->curl) == CURLE_OK) {
+        c->answered = true;
+        root = json_loadb((const char *)response.body.data, response.body.len, JSON_DECODE_ANY, NULL);
+    }
+    curl_slist_free_all(headers);
+    client_response_close(&response);
+    return root;
+}
+
+/* ---- while it is under way ---- */
+
+static void show_progress(struct client *c, curl_off_t all, curl_off_t received)
+{
+    if (c->shown_ms == 0 || clock_ms() < c->shown_ms) {
+        return;
+    }
+    c->shown_ms = clock_ms() + SHOW_MS;
+    c->shown = true;
+    if (received > 0) {
+        fprintf(stderr, "\r\033[K%.1f MiB of %.1f received", (double)received / 1048576,
+                (double)all / 1048576);
+    } else {
+        fputs("\r\033[Kwaiting for the answer", stderr);
+    }
+}
+
+/* Other than 0 ends the request. */
+static int on_waiting(void *ctx, curl_off_t all_down, curl_off_t down, curl_off_t all_up UNUSED,
+                      curl_off_t up)
+{
+    struct client *c = ctx;
+
+    show_progress(c, all_down, down);
+    return is_cancelled(c) ||
+           (c->silence.patience_ms != 0 && silence_lasts(&c->silence, (uint64_t)up, (uint64_t)down));
+}
+
+static bool only_reads(const struct client_request *request)
+{
+    return request->reads || strcmp(request->method, "GET") == 0;
+}
+
+static bool has_choice(const struct client *c, const struct client_request *request)
+{
+    return request->endpoint == NULL && c->endpoints.count > 1;
+}
+
+static bool is_patient(const struct client *c, const struct client_request *request)
+{
+    return c->patient && request->large && request->timeout_ms == 0 && only_reads(request);
+}
+
+/* Sends what is prepared. A request that may be repeated leaves time for another node to be asked; any other
+ * has all of its time. */
+static CURLcode perform(struct client *c, const struct client_request *request, uint64_t timeout_ms)
+{
+    enum { SHARE = 4 };
+    uint64_t brief_ms = timeout_ms / SHARE < SILENCE_BRIEF_MS ? timeout_ms / SHARE : SILENCE_BRIEF_MS;
+    bool patient = is_patient(c, request),
+         moves = request->policy == CLIENT_REPEATABLE && has_choice(c, request);
+
+    c->silence.patience_ms = moves ? brief_ms : patient ? timeout_ms : 0;
+    c->silence.stall_ms = patient ? c->timeout_ms : timeout_ms / 2;
+    if (patient) {
+        curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, (long)PATIENT_MS);
+    }
+    c->shown_ms = request->large && progress_is_shown(NULL) ? clock_ms() + SHOW_AFTER_MS : 0;
+    c->shown = false;
+    silence_begin(&c->silence, c->curl);
+    curl_easy_setopt(c->curl, CURLOPT_NOPROGRESS, 0L);
+    curl_easy_setopt(c->curl, CURLOPT_XFERINFOFUNCTION, on_waiting);
+    curl_easy_setopt(c->curl, CURLOPT_XFERINFODATA, c);
+    CURLcode code = curl_easy_perform(c->curl);
+    fputs(c->shown ? "\r\033[K" : "", stderr);
+    return code;
+}
+
+/* ENDPOINT and target, and how long the node may take. To be freed by the caller. */
+static char *make_url(const struct client_request *request, const char *endpoint, uint64_t timeout_ms)
+{
+    enum { PARAMETERS_MAX = 100, SHARE = 20 };
+    size_t max = strlen(endpoint) + strlen(request->target) + PARAMETERS_MAX;
+    uint64_t node_ms = timeout_ms - timeout_ms / SHARE;
+    char *url = memory_or_end(malloc(max));
+    int n = snprintf(url, max, "%s%s", endpoint, request->target);
+
+    if (request->policy != CLIENT_PROBE && !request->own_time) {
+        n += snprintf(url + n, max - (size_t)n, "%ctimeout=%" PRIu64 "ms",
+                      strchr(request->target, '?') != NULL ? '&' : '?', node_ms);
+        if (node_ms > NODE_DEFAULT_MS) {
+            snprintf(url + n, max - (size_t)n, "&linearizable_timeout=%" PRIu64 "ms", node_ms);
+        }
+    }
+    return url;
+}
+
+void client_words(const struct buf *body, char *to, size_t max)
+{
+    json_t *root = json_loadb((const char *)body->data, body->len, 0, NULL);
+    const char *text = json_string_value(json_object_get(root, "error"));
+    size_t n = text != NULL || body->len > max ? max : body->len;
+
+    text = text != NULL ? text : (const char *)body->data;
+    snprintf(to, max, "%.*s", (int)n, text != NULL ? text : "");
+    for (n = strlen(to); n > 0 && (to[n - 1] == '\n' || to[n - 1] == '\r'); n--) {
+        to[n - 1] = '\0';
+    }
+    json_decref(root);
+}
+
+static bool says_unknown(const struct client_response *response)
+{
+    const struct buf *body = &response->body;
+    const char *outcome;
+    json_t *root;
+    bool unknown;
+
+    if (body->len > OUTCOME_BODY_MAX || body->len == 0 ||
+        memmem(body->data, body->len, "\"outcome\"", 9) == NULL) {
+        return false;
+    }
+    root = json_loadb((const char *)body->data, body->len, 0, NULL);
+    outcome = json_string_value(json_object_get(root, "outcome"));
+    unknown = outcome != NULL && strcmp(outcome, "unknown") == 0;
+    json_decref(root);
+    return unknown;
+}
+
+/* 0: it is an answer. Q_UNKNOWN, or Q_NO_LEADER: nothing was done. */
+static int judge(const struct client_request *request, const struct client_response *response,
+                 struct error *e)
+{
+    bool unknown = says_unknown(response);
+    char words[ERROR_TEXT_MAX / 2];
+
+    if (unknown && only_reads(request)) {
+        return error_set(e, Q_NO_LEADER, "%s: the leader changed or was too slow", response->endpoint);
+    }
+    if (!unknown && response->status != 503 && response->status != 429) {
+        return 0;
+    }
+    client_words(&response->body, words, sizeof words);
+    return error_set(e, unknown ? Q_UNKNOWN : Q_NO_LEADER, "%s: %s", response->endpoint,
+                     words[0] != 0 ? words : "not available");
+}
+
+static void read_head(CURL *curl, struct client_response *response, uint64_t *ret_retry_after_ms)
+{
+    const char *etag = header(curl, "ETag"), *at = header(curl, "X-Quorate-Index"),
+               *after = header(curl, "Retry-After"), *expires = header(curl, "X-Quorate-Expires");
+
+    response->status = (int)status_of(curl);
+    response->index = at != NULL ? strtoull(at, NULL, 10) : 0;
+    response->expires_ms = expires != NULL ? strtoull(expires, NULL, 10) : 0;
+    snprintf(response->etag, sizeof response->etag, "%s", etag != NULL ? etag : "");
+    *ret_retry_after_ms = after != NULL ? strtoull(after, NULL, 10) * 1000 : 0;
+}
+
+/* Nothing has left this machine for the node: the request cannot have been done. */
+static bool nothing_sent(CURL *curl, CURLcode code)
+{
+    curl_off_t sent_at = 0;
+    curl_easy_getinfo(curl, CURLINFO_PRETRANSFER_TIME_T, &sent_at);
+    return code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST || curl_never_trusted(code) ||
+           (code == CURLE_OPERATION_TIMEDOUT && sent_at == 0);
+}
+
+static bool begins_at(const char *url, const char *endpoint)
+{
+    size_t n = endpoint != NULL ? strlen(endpoint) : 0;
+
+    return n > 0 && strncmp(url, endpoint, n) == 0 && (url[n] == '/' || url[n] == '?' || url[n] == '\0');
+}
+
+/* Whether URL is at a node of the cluster that ENDPOINT belongs to. */
+static bool is_member(struct client *c, const char *endpoint, const char *url)
+{
+    bool found = false;
+    json_t *root, *one;
+    size_t i;
+
+    for (unsigned k = 0; k < c->endpoints.count && !found; k++) {
+        found = begins_at(url, c->endpoints.url[k]);
+    }
+    if (found) {
+        return true;
+    }
+    root = inquire(c, endpoint, "/v1/cluster/members");
+    json_array_foreach(json_object_get(root, "members"), i, one)
+    {
+        found = found || begins_at(url, json_string_value(json_object_get(one, "api_address")));
+    }
+    json_decref(root);
+    return found;
+}
+
+/* Follows the redirects of an answer. Only a member gets the credentials. */
+static CURLcode follow(struct client *c, const struct client_request *request, const char *endpoint,
+                       uint64_t timeout_ms, struct client_response *response)
+{
+    CURLcode code = CURLE_OK;
+
+    for (unsigned i = 0; i < REDIRECTS_MAX && code == CURLE_OK && credentials_header() != NULL; i++) {
+        char *to = NULL;
+
+        curl_easy_getinfo(c->curl, CURLINFO_REDIRECT_URL, &to);
+        if (to == NULL) {
+            break;
+        }
+        to = memory_or_end(strdup(to));
+        if (endpoint_is_https(endpoint) && !endpoint_is_https(to)) {
+            free(to);
+            return CURLE_UNSUPPORTED_PROTOCOL; /* as libcurl says it, see trust_set() */
+        }
+        struct curl_slist *headers = make_headers(request, is_member(c, endpoint, to));
+        prepare(c->curl, request, to, headers, timeout_ms, response);
+        code = perform(c, request, timeout_ms);
+        curl_slist_free_all(headers);
+        free(to);
+    }
+    return code;
+}
+
+/* Errors: as judge(). */
+static int attempt(struct client *c, const struct client_request *request, const char *endpoint,
+                   uint64_t timeout_ms, struct client_response *response, uint64_t *ret_retry_after_ms,
+                   struct error *e)
+{
+    struct curl_slist *headers = make_headers(request, true);
+    char *url = make_url(request, endpoint, timeout_ms);
+    char reason[CURL_REASON_MAX];
+    int rv = 0;
+
+    *ret_retry_after_ms = 0;
+    response->status = 0;
+    snprintf(response->endpoint, sizeof response->endpoint, "%s", endpoint);
+    prepare(c->curl, request, url, headers, timeout_ms, response);
+    CURLcode code = perform(c, request, timeout_ms);
+    code = code == CURLE_OK ? follow(c, request, endpoint, timeout_ms, response) : code;
+    if (code == CURLE_OK) {
+        c->answered = true;
+        read_head(c->curl, response, ret_retry_after_ms);
+        buf_put_u8(&response->body, 0);
+        response->body.len -= response->body.failed == Q_OK;
+        rv = judge(request, response, e);
+    } else if (check_body(response, e) == 0) {
+        curl_reason(c->curl, code, reason);
+        rv = error_set(e, nothing_sent(c->curl, code) ? Q_NO_LEADER : Q_UNKNOWN, "%s: %s", endpoint, reason);
+    }
+    c->code = code;
+    curl_slist_free_all(headers);
+    free(url);
+    return rv;
+}
+
+/* ---- all attempts ---- */
+
+struct round {
+    uint64_t deadline_ms, pause_ms;
+    unsigned tried;         /* endpoints since the last pause */
+    bool maybe;             /* an attempt had an unknown outcome */
+    struct error reason;    /* the last one that a node gave; code Q_OK: none did */
+    uint64_t leaderless_ms; /* since when nodes have said that there is no leader; 0: they have not */
+    uint64_t majority_ms;   /* when to ask next whether there can be one */
+    struct error missing;   /* there cannot, as it was found last; code Q_OK: there can */
+    unsigned vacant;        /* signs, one after the other, that no node listens at the endpoints */
+};
+
+static uint64_t time_left(const struct round *round, uint64_t now_ms)
+{
+    return now_ms < round->deadline_ms ? round->deadline_ms - now_ms : 1;
+}
+
+/* A node's own reason says more than that another one could not be reached. */
+static int give_up(const struct client *c, const struct client_request *request, const struct round *round,
+                   uint64_t timeout_ms, struct error *e)
+{
+    static const char unknown[] = "; the outcome is unknown: it may or may not have been done";
+    bool maybe = round->maybe && !only_reads(request), said = round->reason.code != Q_OK;
+    struct error last = round->missing.code != Q_OK ? round->missing : said ? round->reason : *e;
+
+    if (is_cancelled(c)) {
+        return error_set(e, maybe ? Q_UNKNOWN : Q_CLOSED, "cancelled%s", maybe ? unknown : "");
+    }
+    if (request->policy != CLIENT_REPEATABLE && maybe) {
+        return error_set(e, Q_UNKNOWN, "%s%s", last.text, unknown);
+    }
+    last.code = maybe ? Q_UNKNOWN : last.code == Q_UNKNOWN ? Q_TIMEOUT : last.code;
+    if (clock_ms() + LATE_MS >= round->deadline_ms) {
+        return error_set(e, last.code,
+                         said ? "not done within %.1f s: %s%s"
+                              : "no node answered within %.1f s (last: %s)%s",
+                         (double)timeout_ms / 1000, last.text, maybe ? unknown : "");
+    }
+    /* There was no point in waiting longer. */
+    return round->vacant > 0 && has_choice(c, request)
+               ? error_set(e, last.code, "none of %u endpoints answers (last: %s)%s", c->endpoints.count,
+                           last.text, maybe ? unknown : "")
+               : error_set(e, last.code, "%s%s", last.text, maybe ? unknown : "");
+}
+
+/* Chooses the next endpoint and waits if all have been tried. False: no time is left. */
+static bool go_on(struct client *c, const struct client_request *request, struct round *round,
+                  uint64_t retry_after_ms)
+{
+    unsigned count = request->endpoint != NULL ? 1 : c->endpoints.count;
+    uint64_t pause = round->pause_ms;
+
+    c->current = request->endpoint != NULL ? c->current : (c->current + 1) % count;
+    if (++round->tried % count == 0) {
+        retry_after_ms = retry_after_ms < RETRY_AFTER_MAX_MS ? retry_after_ms : RETRY_AFTER_MAX_MS;
+        pause = pause > retry_after_ms ? pause : retry_after_ms;
+        if (clock_ms() + pause >= round->deadline_ms) {
+            return false;
+        }
+        clock_pause(pause);
+        round->pause_ms = round->pause_ms * 2 < PAUSE_MAX_MS ? round->pause_ms * 2 : PAUSE_MAX_MS;
+    }
+    /* With less than a few moments left an attempt would only end in another timeout. */
+    return clock_ms() + ATTEMPT_LEAST_MS < round->deadline_ms;
+}
+
+/* Whether ROOT, of /status, has no leader and fewer voters that answer than are needed to elect one; then
+ * RET_WHY counts them. */
+static bool lacks_majority(const json_t *root, struct error *ret_why)
+{
+    const json_t *q = json_object_get(root, "quorate"), *leader = json_object_get(q, "leader");
+    unsigned voters = 0, answering = 0;
+    json_t *m;
+    size_t i;
+
+    json_array_foreach(json_object_get(q, "members"), i, m)
+    {
+        bool voter = json_is_true(json_object_get(m, "voter"));
+        voters += voter;
+        answering += voter && json_is_true(json_object_get(m, "reachable"));
+    }
+    if (!json_is_integer(leader) || json_integer_value(leader) != 0 || answering > voters / 2 ||
+        voters == 0) {
+        return false;
+    }
+    client_explain_majority(answering, voters, ret_why);
+    return true;
+}
+
+/* Asks ENDPOINT, which at ASKED_MS knew no leader, whether there can be one. False: there cannot, for long
+ * enough now that nobody should wait. */
+static bool may_find_leader(struct client *c, struct round *round, const char *endpoint, uint64_t asked_ms)
+{
+    uint64_t now = clock_ms();
+
+    if (round->leaderless_ms == 0) {
+        round->leaderless_ms = asked_ms;
+        round->majority_ms = asked_ms + MAJORITY_LOOK_MS;
+    }
+    if (now < round->majority_ms) {
+        return true;
+    }
+    json_t *root = inquire(c, endpoint, "/status");
+    if (!lacks_majority(root, &round->missing)) {
+        round->leaderless_ms = now;
+        round->missing.code = Q_OK;
+    }
+    json_decref(root);
+    round->majority_ms = now + MAJORITY_LOOK_MS;
+    return now - round->leaderless_ms < MAJORITY_MISSING_MS;
+}
+
+static bool says_no_leader(const struct client_response *response)
+{
+    static const char words[] = "leader not found";
+    return response->status == 503 && response->body.len > 0 &&
+           memmem(response->body.data, response->body.len, words, strlen(words)) != NULL;
+}
+
+/* Whether to give up since no endpoint is a node's. A refused connection shows it at once. A closed one may
+ * be a node that has just ended: it has to happen twice. */
+static bool nobody_there(struct client *c, const struct client_request *request, struct round *round)
+{
+    enum { SIGNS = 2 };
+    unsigned count = request->endpoint != NULL ? 1 : c->endpoints.count;
+    bool refused = c->code == CURLE_COULDNT_CONNECT || c->code == CURLE_COULDNT_RESOLVE_HOST;
+
+    if (curl_never_trusted(c->code)) {
+        round->vacant += SIGNS; /* waiting changes no certificate */
+        return round->vacant >= SIGNS * count;
+    }
+    if (!c->hasty || c->answered || (refused && round->maybe)) {
+        return false;
+    }
+    round->vacant = refused ? round->vacant + SIGNS : c->code == CURLE_GOT_NOTHING ? round->vacant + 1 : 0;
+    return round->vacant >= SIGNS * count;
+}
+
+/* Learns whether the cluster has begun to use the rules that have idempotency keys. They never go back, so
+ * what is sent from now on is done once by whichever node. Errors: Q_NO_LEADER ENDPOINT does not answer. */
+static int ask_for_keys(struct client *c, const struct client_request *request, const char *endpoint,
+                        uint64_t timeout_ms, struct error *e)
+{
+    const struct client_request question = {.method = "GET",
+                                            .target = "/status?key=quorate.rules",
+                                            .policy = CLIENT_REPEATABLE,
+                                            .own_time = true,
+                                            .endpoint = request->endpoint};
+    struct client_response response = {0};
+    uint64_t retry_after_ms;
+
+    buf_init(&response.body, OUTCOME_BODY_MAX);
+    int rv = attempt(c, &question, endpoint, timeout_ms, &response, &retry_after_ms, e);
+    /* A node with accounts knows them, and refuses a key that others do not. */
+    c->knows_keys =
+        response.status == 401 || (response.status == 200 && response.body.failed == Q_OK &&
+                                   strtol((const char *)response.body.data, NULL, 10) >= RULES_WITH_KEYS);
+    client_response_close(&response);
+    if (rv != 0) {
+        e->code = Q_NO_LEADER; /* REQUEST has not left */
+    }
+    return rv != 0 ? Q_NO_LEADER : 0;
+}
+
+/* REQUEST as it is sent to ENDPOINT. KEY is a new one. What cannot be repeated goes only to a node that has
+ * just answered. Errors: Q_NO_LEADER the node is silent, or REQUEST needs a key and cannot have one yet. */
+static int settle(struct client *c, const struct client_request *request, const char *endpoint,
+                  uint64_t timeout_ms, char *key, struct client_request *ret_request, struct error *e)
+{
+    bool keyed = request->policy == CLIENT_KEYED;
+    bool asks = keyed ? !c->knows_keys : request->policy == CLIENT_ONCE && has_choice(c, request);
+    int rv = asks ? ask_for_keys(c, request, endpoint, timeout_ms, e) : 0;
+
+    *ret_request = *request;
+    if (!keyed) {
+        return rv;
+    }
+    ret_request->policy = c->knows_keys || request->repeats ? CLIENT_REPEATABLE : CLIENT_ONCE;
+    ret_request->key = request->key != NULL ? request->key : c->knows_keys ? key : NULL;
+    return rv != 0 || c->knows_keys || request->key == NULL
+               ? rv
+               : error_set(e, Q_NO_LEADER,
+                           "%s has had no leader yet, or not all members support idempotency keys", endpoint);
+}
+
+void client_draw_key(char key[CLIENT_KEY_MAX])
+{
+    uint8_t bytes[CLIENT_KEY_MAX / 2];
+
+    randombytes_buf(bytes, sizeof bytes);
+    sodium_bin2hex(key, CLIENT_KEY_MAX, bytes, sizeof bytes);
+}
+
+static int call(struct client *c, const struct client_request *asked, struct client_response *ret_response,
+                struct error *e)
+{
+    char key[CLIENT_KEY_MAX];
+    struct client_request sent = *asked, *request = &sent;
+    uint64_t timeout_ms = request->timeout_ms != 0 ? request->timeout_ms : c->timeout_ms, now = clock_ms();
+    struct client_response response = {0};
+    struct round round = {.deadline_ms = now + timeout_ms, .pause_ms = PAUSE_FIRST_MS};
+    struct error last = {.code = Q_OK};
+    bool again = true;
+
+    client_draw_key(key);
+    buf_init(&response.body, CLIENT_BODY_MAX);
+    while (again) {
+        const char *endpoint = request->endpoint != NULL ? request->endpoint : c->endpoints.url[c->current];
+        uint64_t left = time_left(&round, now), retry_after = 0;
+        int rv;
+
+        response.status = 0;
+        rv = settle(c, asked, endpoint, left, key, request, &last);
+        left = clock_ms() - now > ATTEMPT_LEAST_MS ? time_left(&round, clock_ms()) : left;
+        rv = rv == 0 ? attempt(c, request, endpoint, left, &response, &retry_after, &last) : rv;
+        response.attempts++;
+        if (rv == 0 && (rv = check_body(&response, e)) != 0) {
+            client_response_close(&response);
+            return rv;
+        }
+        if (rv == 0) {
+            *ret_response = response;
+            return 0;
+        }
+        if (is_patient(c, request) && response.status == 0 && response.attempts < c->endpoints.count) {
+            round.deadline_ms =
+                clock_ms() + timeout_ms; /* the node may have worked for long before it failed */
+        }
+        round.maybe = round.maybe || rv == Q_UNKNOWN;
+        if (response.status != 0) {
+            round.reason = last;
+        }
+        again = !is_cancelled(c) && request->policy != CLIENT_PROBE &&
+                (rv == Q_NO_LEADER || request->policy == CLIENT_REPEATABLE) &&
+                (!says_no_leader(&response) || may_find_leader(c, &round, endpoint, now)) &&
+                !nobody_there(c, request, &round) && go_on(c, request, &round, retry_after);
+        now = clock_ms();
+    }
+    client_response_close(&response);
+    if (request->policy != CLIENT_PROBE) {
+        give_up(c, request, &round, timeout_ms, &last);
+    }
+    return error_set(e, last.code, "%s", last.text);
+}
+
+int client_call(struct client *c, const struct client_request *request, struct client_response *ret_response,
+                struct error *e)
+{
+    struct client_request whole = *request;
+    struct buf *path = request->path;
+    char *text = NULL;
+    int rv = 0;
+
+    if (path != NULL) {
+        buf_put_u8(path, 0);
+        rv = buf_check(path, request->named, e);
+        whole.target = (const char *)path->data;
+    }
+    if (request->json != NULL) {
+        text = memory_or_end(json_dumps(request->json, JSON_COMPACT));
+        whole.body = text;
+        whole.len = strlen(text);
+    }
+    rv = rv == 0 ? call(c, &whole, ret_response, e) : rv;
+    free(text);
+    json_decref(request->json);
+    if (path != NULL) {
+        buf_close(path);
+    }
+    return rv;
+}
+
+int client_explain_majority(unsigned answering, unsigned voters, struct error *why)
+{
+    if (answering > voters / 2) {
+        return error_set(why, Q_NO_LEADER, "the cluster has no leader: an election is under way");
+    }
+    if (voters == 0) {
+        return error_set(
+            why, Q_NO_LEADER,
+            "the cluster has no leader, and no node that answers knows a voter: name others with --endpoint");
+    }
+    return error_set(why, Q_NO_LEADER,
+                     "the cluster has no leader: %u of %u voters answer%s, %u %s needed (quorate status)",
+                     answering, voters, answering == 1 ? "s" : "", voters / 2 + 1,
+                     voters == 1 ? "is" : "are");
+}
+
+int client_bare_refusal(const char *endpoint, long status, enum error_code code, struct error *e)
+{
+    return status == 404
+               ? error_set(e, code, "%s runs an older release, which cannot do this (status 404)", endpoint)
+               : error_set(e, code, "%s answered with status %ld", endpoint, status);
+}
+
+int client_refusal(const struct client_response *response, struct error *e)
+{
+    static const struct {
+        int status;
+        enum error_code code;
+    } codes[] = {{400, Q_INVALID},  {401, Q_DENIED},  {404, Q_NOT_FOUND}, {409, Q_CONFLICT},
+                 {412, Q_CONFLICT}, {413, Q_TOO_BIG}, {507, Q_NO_SPACE},  {408, Q_TIMEOUT}};
+    enum error_code code = Q_IO;
+    char words[ERROR_TEXT_MAX];
+
+    if (response->status < 400) {
+        return 0;
+    }
+    for (unsigned i = 0; i < sizeof codes / sizeof codes[0]; i++) {
+        code = codes[i].status == response->status ? codes[i].code : code;
+    }
+    client_words(&response->body, words, sizeof words);
+    if (response->status == 401 && credentials_header() == NULL && !trust_shows_certificate()) {
+        return error_set(e, code, "%s wants to know who asks: use --user NAME or --token-file FILE",
+                         response->endpoint);
+    }
+    if (response->status == 401) {
+        return error_set(e, code, "%s: %s", response->endpoint,
+                         words[0] != 0 ? words : "wrong name or password, or this account may not do this");
+    }
+    return words[0] != 0 ? error_set(e, code, "%s", words)
+                         : client_bare_refusal(response->endpoint, response->status, code, e);
+}
+
+int client_ask(struct client *c, const struct client_request *request, struct client_response *ret_response,
+               struct error *e)
+{
+    int rv = client_call(c, request, ret_response, e);
+
+    if (rv == 0 && (rv = client_refusal(ret_response, e)) != 0) {
+        client_response_close(ret_response);
+    }
+    return rv;
+}

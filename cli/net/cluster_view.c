@@ -1,0 +1,319 @@
+#include "cli/net/cluster_view.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/net/answer.h"
+
+/* ID 0: an unknown one, which is none of those that are there. NULL: there is no room. */
+static struct node_view *find_or_add(struct cluster_view *view, uint64_t id)
+{
+    for (unsigned i = 0; id != 0 && i < view->count; i++) {
+        if (view->nodes[i].id == id) {
+            return &view->nodes[i];
+        }
+    }
+    if (view->count == CLUSTER_VIEW_MAX) {
+        return NULL;
+    }
+    view->nodes[view->count].id = id;
+    return &view->nodes[view->count++];
+}
+
+/* M is what another member says of its connection to NODE. The weakest protection of all counts. */
+static void take_protection(struct node_view *node, const json_t *m)
+{
+    static const char *const kinds[] = {"none", "tls", "certificate"};
+    const char *kind = answer_text(m, "encryption");
+
+    kind = strcmp(kind, "tls") == 0 && strcmp(answer_text(m, "proof"), "certificate") == 0 ? kinds[2] : kind;
+    for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        if (strcmp(kinds[i], kind) == 0 || strcmp(kinds[i], node->encryption) == 0) {
+            snprintf(node->encryption, sizeof node->encryption, "%s", kinds[i]);
+            return;
+        }
+    }
+}
+
+/* The other members, as one node knows them. What a node said about itself is not touched. */
+static void take_members(struct cluster_view *view, const json_t *members)
+{
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+        struct node_view *node = find_or_add(view, answer_number(m, "id"));
+
+        if (node == NULL) {
+            continue;
+        }
+        if (json_object_get(m, "role") != NULL) {
+            answer_copy(m, "role", node->role, sizeof node->role);
+        }
+        take_protection(node, m);
+        if (answer_text(m, "refusal")[0] != '\0' && node->refusal[0] == '\0') {
+            snprintf(node->refusal, sizeof node->refusal, "%s: %s",
+                     answer_flag(m, "reachable") ? "its certificate is not accepted"
+                                                 : "its connections are refused",
+                     answer_text(m, "refusal"));
+            node->refused = !answer_flag(m, "reachable");
+        }
+        if (answer_text(m, "api_address")[0] != '\0') {
+            answer_copy(m, "api_address", node->told, sizeof node->told);
+        }
+        if (!node->answered) {
+            answer_copy(m, "address", node->address, sizeof node->address);
+            if (node->url[0] == 0) {
+                answer_copy(m, "api_address", node->url, sizeof node->url);
+            }
+        }
+    }
+}
+
+/* What a node that was removed knows of the cluster is old: it counts only if OLD_TOO. */
+static int take_answer(struct cluster_view *view, const char *url, const json_t *root, bool old_too,
+                       struct error *e)
+{
+    const json_t *q = json_object_get(root, "quorate");
+    uint64_t term = answer_number(q, "term");
+    struct node_view *node = answer_number(q, "id") != 0 ? find_or_add(view, answer_number(q, "id")) : NULL;
+
+    if (node == NULL) {
+        return error_set(e, Q_CORRUPT, "the answer is not that of a quorated node: check --endpoint");
+    }
+    node->answered = true;
+    node->own = q;
+    node->removed = answer_flag(q, "removed");
+    snprintf(node->url, sizeof node->url, "%s", url);
+    answer_copy(json_object_get(root, "store"), "addr", node->address, sizeof node->address);
+    if (node->removed && !old_too) {
+        return 0;
+    }
+    if (term > view->term || (term == view->term && view->leader == 0)) {
+        view->term = term;
+        view->leader = answer_number(q, "leader");
+    }
+    take_members(view, json_object_get(q, "members"));
+    return 0;
+}
+
+static int probe(struct client *c, struct cluster_view *view, const char *url, uint64_t probe_ms,
+                 bool old_too, struct error *e)
+{
+    json_t *root = NULL;
+    int rv = answer_probe(c, url, "GET", "/status", probe_ms, &root, e);
+
+    if (rv == 0 || rv == Q_CORRUPT) { /* no JSON */
+        rv = take_answer(view, url, root, old_too, e);
+        json_array_append_new(view->answers, root);
+    }
+    return rv;
+}
+
+static int by_id(const void *a, const void *b)
+{
+    uint64_t x = ((const struct node_view *)a)->id, y = ((const struct node_view *)b)->id;
+    return (x > y) - (x < y);
+}
+
+void cluster_view_reason(const struct error *e, char *ret_why, size_t max)
+{
+    const char *advice = strstr(e->text, ": is a node running");
+
+    snprintf(ret_why, max, "%.*s", advice != NULL ? (int)(advice - e->text) : ERROR_TEXT_MAX, e->text);
+}
+
+/* An endpoint that did not answer is a node of its own only if no other node has named it. */
+static void add_silent(struct cluster_view *view, const char *url, const struct error *why)
+{
+    struct node_view *node = NULL;
+
+    for (unsigned i = 0; i < view->count; i++) {
+        if (strcmp(view->nodes[i].url, url) == 0) {
+            node = &view->nodes[i];
+        }
+    }
+    node = node != NULL ? node : find_or_add(view, 0);
+    if (node != NULL && !node->answered) {
+        snprintf(node->url, sizeof node->url, "%s", url);
+        cluster_view_reason(why, node->error, sizeof node->error);
+    }
+}
+
+int cluster_view_fetch(struct client *c, uint64_t probe_ms, struct cluster_view *ret_view, struct error *e)
+{
+    const struct endpoints *given = &c->endpoints;
+    struct cluster_view *view = ret_view;
+    struct error why[ENDPOINTS_MAX], last;
+    bool any = false, member = false;
+
+    *view = (struct cluster_view){.answers = json_array()};
+    for (unsigned i = 0; i < given->count; i++) {
+        if (probe(c, view, given->url[i], probe_ms, false, &why[i]) == 0) {
+            why[i].code = Q_OK;
+            any = true;
+        }
+    }
+    if (!any) {
+        *e = why[given->count - 1];
+        e->code = e->code == Q_DENIED ? Q_DENIED : Q_NO_LEADER;
+        return (int)e->code;
+    }
+    for (unsigned i = 0; i < view->count; i++) {
+        member = member || (view->nodes[i].answered && !view->nodes[i].removed);
+    }
+    for (unsigned i = 0; i < given->count && !member; i++) {
+        probe(c, view, given->url[i], probe_ms, true, &last); /* better than nothing */
+    }
+    for (unsigned i = 0; i < given->count; i++) {
+        if (why[i].code != Q_OK) {
+            add_silent(view, given->url[i], &why[i]);
+        }
+    }
+    for (unsigned i = 0; i < view->count; i++) {
+        struct node_view *node = &view->nodes[i];
+        if (!node->answered && node->url[0] != 0 && node->error[0] == 0) {
+            char url[ENDPOINT_MAX];
+            snprintf(url, sizeof url, "%s", node->url);
+            if (probe(c, view, url, probe_ms, false, &last) != 0) {
+                cluster_view_reason(&last, node->error, sizeof node->error);
+            }
+        }
+    }
+    qsort(view->nodes, view->count, sizeof view->nodes[0], by_id);
+    return 0;
+}
+
+int cluster_view_ask(struct client *c, const char *url, uint64_t probe_ms, struct cluster_view *ret_view,
+                     struct error *e)
+{
+    *ret_view = (struct cluster_view){.answers = json_array()};
+    return probe(c, ret_view, url, probe_ms, true, e);
+}
+
+void cluster_view_close(struct cluster_view *view)
+{
+    json_decref(view->answers);
+    view->answers = NULL;
+}
+
+const struct node_view *cluster_view_leader(const struct cluster_view *view)
+{
+    for (unsigned i = 0; i < view->count; i++) {
+        if (view->nodes[i].id == view->leader && view->leader != 0) {
+            return &view->nodes[i];
+        }
+    }
+    return NULL;
+}
+
+const char *cluster_view_leader_url(const struct cluster_view *view)
+{
+    const struct node_view *leader = cluster_view_leader(view);
+
+    return leader != NULL ? leader->url : "";
+}
+
+/* ---- accounts ---- */
+
+/* The first of those that most nodes have; NULL: no node says anything. */
+static const struct account_list *usual(const struct account_list *lists, unsigned count)
+{
+    const struct account_list *found = NULL;
+    unsigned most = 0;
+
+    for (unsigned i = 0; i < count; i++) {
+        unsigned equal = 0;
+
+        for (unsigned k = 0; k < count && lists[i].digest[0] != '\0'; k++) {
+            equal += strcmp(lists[k].digest, lists[i].digest) == 0;
+        }
+        if (equal > most) {
+            most = equal;
+            found = &lists[i];
+        }
+    }
+    return found;
+}
+
+bool account_list_differs(const struct account_list *lists, unsigned count, unsigned i, char *ret_why,
+                          size_t max)
+{
+    const struct account_list *other = usual(lists, count);
+    const char *digest = lists[i].digest;
+
+    if (digest[0] == '\0' || strcmp(digest, other->digest) == 0) {
+        return false;
+    }
+    snprintf(ret_why, max,
+             strcmp(digest, "none") == 0          ? "has no accounts, and node %" PRIu64 " has some"
+             : strcmp(other->digest, "none") == 0 ? "has accounts, and node %" PRIu64 " has none"
+                                                  : "has other accounts than node %" PRIu64,
+             other->id);
+    return true;
+}
+
+/* ---- the roster ---- */
+
+/* ENDPOINT NULL: of any, again and again; else of that one, once. */
+static int fetch(struct client *c, const char *target, const char *endpoint, uint64_t timeout_ms,
+                 json_t **ret_roster, struct error *e)
+{
+    const struct client_request request = {.method = "GET",
+                                           .target = target,
+                                           .policy = endpoint != NULL ? CLIENT_PROBE : CLIENT_REPEATABLE,
+                                           .endpoint = endpoint,
+                                           .own_time = true, /* for members that do not answer */
+                                           .timeout_ms = timeout_ms};
+    struct client_response response;
+    int rv = client_ask(c, &request, &response, e);
+
+    if (rv != 0) {
+        return rv;
+    }
+    json_t *root = answer_read(&response);
+    if (json_is_array(json_object_get(root, "members"))) {
+        *ret_roster = root;
+    } else {
+        json_decref(root);
+        rv = error_set(e, Q_CORRUPT, "%s does not list members: is it a quorated of this version?",
+                       response.endpoint);
+    }
+    client_response_close(&response);
+    return rv;
+}
+
+/* Who was removed answers, too, but the others know more. */
+static int fetch_newest(struct client *c, const char *target, uint64_t timeout_ms, json_t **ret_roster,
+                        struct error *e)
+{
+    const struct endpoints *all = &c->endpoints;
+    int rv = fetch(c, target, NULL, timeout_ms, ret_roster, e);
+
+    for (unsigned i = 0; i < all->count && rv == 0 && answer_flag(*ret_roster, "removed"); i++) {
+        struct error ignored;
+        json_t *other;
+
+        if (fetch(c, target, all->url[i], timeout_ms, &other, &ignored) == 0) {
+            json_decref(*ret_roster);
+            *ret_roster = other;
+        }
+    }
+    return rv;
+}
+
+int roster_fetch(struct client *c, bool removed_too, uint64_t timeout_ms, json_t **ret_roster,
+                 struct error *e)
+{
+    uint64_t part = timeout_ms > 1 ? timeout_ms / 2 : 1; /* for the leader; as much is left for the others */
+
+    if (fetch_newest(c, removed_too ? "/v1/cluster/members?redirect&all" : "/v1/cluster/members?redirect",
+                     part, ret_roster, e) == 0) {
+        if (!answer_flag(*ret_roster, "removed")) {
+            return 0;
+        }
+        json_decref(*ret_roster);
+    }
+    return fetch_newest(c, removed_too ? "/v1/cluster/members?all" : "/v1/cluster/members", part, ret_roster,
+                        e);
+}

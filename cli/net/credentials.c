@@ -1,0 +1,260 @@
+#include "cli/net/credentials.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "base/base64.h"
+#include "env/text_file.h"
+
+enum { INTERRUPT = 3 /* Ctrl-C, where the terminal makes no signal of it */ };
+
+static char *header; /* of the process */
+
+const char *credentials_header(void)
+{
+    return header;
+}
+
+/* ---- the header ---- */
+
+/* SCHEME and N bytes, in base64 if ENCODED. */
+static int set_header(const char *scheme, const char *p, size_t n, bool encoded, struct error *e)
+{
+    struct buf text;
+
+    buf_init(&text, SIZE_MAX);
+    buf_printf(&text, "Authorization: %s ", scheme);
+    if (encoded) {
+        base64_put(&text, p, n);
+    } else {
+        buf_put_bytes(&text, p, n);
+    }
+    buf_put_u8(&text, 0);
+    if (buf_check(&text, "the credentials", e) != 0) {
+        buf_close(&text);
+        return (int)e->code;
+    }
+    free(header);
+    header = (char *)buf_detach(&text, &n);
+    return 0;
+}
+
+int credentials_use(const char *name, const char *password, struct error *e)
+{
+    char both[2 * CREDENTIALS_TEXT_MAX];
+
+    if (name[0] == '\0' || strchr(name, ':') != NULL || strlen(name) >= CREDENTIALS_TEXT_MAX) {
+        return error_set(e, Q_INVALID, "a user name has 1 to %d bytes, and no colon",
+                         CREDENTIALS_TEXT_MAX - 1);
+    }
+    snprintf(both, sizeof both, "%s:%s", name, password);
+    int rv = set_header("Basic", both, strlen(both), true, e);
+    explicit_bzero(both, sizeof both);
+    return rv;
+}
+
+static int set_token(const char *token, const char *where, struct error *e)
+{
+    size_t n = strlen(token);
+
+    for (size_t i = 0; i < n; i++) {
+        if (token[i] <= ' ' || token[i] > '~') {
+            return error_set(e, Q_INVALID, "the token in %s has a blank or another sign that no token has",
+                             where);
+        }
+    }
+    return n > 0 ? set_header("Bearer", token, n, false, e)
+                 : error_set(e, Q_INVALID, "there is no token in %s", where);
+}
+
+/* ---- files and the terminal ---- */
+
+/* The first line of what FD gives. */
+static int read_line(int fd, const char *where, char to[CREDENTIALS_TEXT_MAX], struct error *e)
+{
+    size_t used = 0;
+    ssize_t n = 0;
+
+    while (used < CREDENTIALS_TEXT_MAX && (used == 0 || to[used - 1] != '\n') &&
+           (n = read(fd, to + used, 1)) > 0) {
+        used += (size_t)n;
+    }
+    if (n < 0) {
+        return error_errno(e, errno, "reading %s", where);
+    }
+    if (used == CREDENTIALS_TEXT_MAX) {
+        return error_set(e, Q_INVALID, "the first line of %s has more than %d bytes", where,
+                         CREDENTIALS_TEXT_MAX - 2);
+    }
+    to[used] = '\0';
+    to[strcspn(to, "\r\n")] = '\0';
+    return 0;
+}
+
+static int read_file(const char *path, char to[CREDENTIALS_TEXT_MAX], struct error *e)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    struct stat st;
+    size_t skip;
+
+    if (fd < 0 || fstat(fd, &st) != 0) {
+        int rv = error_errno(e, errno, "%s", path);
+        if (fd >= 0) {
+            close(fd);
+        }
+        return rv;
+    }
+    bool open_to_all = S_ISREG(st.st_mode) && (st.st_mode & S_IRWXO) != 0;
+    int rv = open_to_all ? error_set(e, Q_DENIED,
+                                     "%s can be read by every user of this machine: chmod 600 %s", path, path)
+                         : read_line(fd, path, to, e);
+    close(fd);
+    if (rv == 0 && (rv = text_file_mark(to, strlen(to), path, &skip, e)) == 0) {
+        memmove(to, to + skip, strlen(to + skip) + 1);
+    }
+    return rv;
+}
+
+/* One line that is not shown. */
+static int ask_terminal(int fd, const char *prompt, char to[CREDENTIALS_TEXT_MAX], struct error *e)
+{
+    struct termios shown, hidden;
+
+    if (tcgetattr(fd, &shown) != 0) {
+        return error_errno(e, errno, "the terminal");
+    }
+    hidden = shown;
+    hidden.c_lflag &= ~(tcflag_t)(ECHO | ISIG);
+    dprintf(fd, "%s: ", prompt);
+    tcsetattr(fd, TCSAFLUSH, &hidden);
+    int rv = read_line(fd, "the terminal", to, e);
+    tcsetattr(fd, TCSAFLUSH, &shown);
+    dprintf(fd, "\n");
+    return rv == 0 && strchr(to, INTERRUPT) != NULL ? error_set(e, Q_CLOSED, "cancelled") : rv;
+}
+
+int credentials_ask(const char *prompt, bool twice, char ret_text[CREDENTIALS_TEXT_MAX], struct error *e)
+{
+    char again[CREDENTIALS_TEXT_MAX], second[100];
+    int fd;
+
+    if (!isatty(STDIN_FILENO) && twice) {
+        return read_line(STDIN_FILENO, "standard input", ret_text, e);
+    }
+    fd = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
+    if (fd < 0) {
+        return error_set(e, Q_INVALID, "there is no terminal to ask for the password");
+    }
+    int rv = ask_terminal(fd, prompt, ret_text, e);
+    if (rv == 0 && twice) {
+        snprintf(second, sizeof second, "%s again", prompt);
+        rv = ask_terminal(fd, second, again, e);
+        rv = rv == 0 && strcmp(again, ret_text) != 0 ? error_set(e, Q_INVALID, "the passwords differ") : rv;
+        explicit_bzero(again, sizeof again);
+    }
+    close(fd);
+    return rv;
+}
+
+/* ---- where they come from ---- */
+
+static int take_user(const struct args *a, const char *name, struct error *e)
+{
+    const char *file = args_text(a, "password-file"), *set = args_variable("QUORATE_PASSWORD");
+    const char *owner = args_variable("QUORATE_USER");
+    bool is_other = set != NULL && owner != NULL && strcmp(owner, name) != 0;
+    char password[CREDENTIALS_TEXT_MAX], prompt[CREDENTIALS_TEXT_MAX + 20];
+    int rv = 0;
+
+    if (file != NULL) {
+        rv = read_file(file, password, e);
+        if (rv == 0 && password[0] == '\0') {
+            rv = error_set(e, Q_INVALID, "there is no password in the first line of %s", file);
+        }
+    } else if (set != NULL && !is_other) {
+        return credentials_use(name, set, e);
+    } else {
+        snprintf(prompt, sizeof prompt, "Password of %.100s", name);
+        rv = credentials_ask(prompt, false, password, e);
+        if (rv == Q_INVALID) {
+            rv = error_set(e, Q_INVALID, "there is no password for the user %.100s: use --password-file%s",
+                           name,
+                           is_other ? " (QUORATE_PASSWORD is that of QUORATE_USER)" : " or QUORATE_PASSWORD");
+        }
+    }
+    rv = rv == 0 ? credentials_use(name, password, e) : rv;
+    explicit_bzero(password, sizeof password);
+    return rv;
+}
+
+int credentials_take(const struct args *a, struct error *e)
+{
+    const char *token_file = args_text(a, "token-file"), *user = args_text(a, "user");
+    char token[CREDENTIALS_TEXT_MAX] = "";
+
+    if (token_file != NULL) {
+        return read_file(token_file, token, e) == 0 ? set_token(token, token_file, e) : (int)e->code;
+    }
+    if (user != NULL) {
+        return take_user(a, user, e);
+    }
+    if (args_text(a, "password-file") != NULL && args_variable("QUORATE_USER") == NULL) {
+        return error_set(e, Q_INVALID, "--password-file needs --user NAME");
+    }
+    for (unsigned i = 0; i < a->endpoint_count; i++) {
+        if (strchr(a->endpoints[i], '@') != NULL) {
+            return 0; /* they come with the endpoint */
+        }
+    }
+    if (args_variable("QUORATE_TOKEN") != NULL) {
+        return set_token(args_variable("QUORATE_TOKEN"), "QUORATE_TOKEN", e);
+    }
+    return args_variable("QUORATE_USER") != NULL ? take_user(a, args_variable("QUORATE_USER"), e) : 0;
+}
+
+/* Percent-encoded. */
+static bool decode(const char *p, size_t n, char to[CREDENTIALS_TEXT_MAX])
+{
+    size_t used = 0;
+
+    for (size_t i = 0; i < n && used < CREDENTIALS_TEXT_MAX - 1; i++) {
+        unsigned byte = (unsigned char)p[i];
+        char digits[3] = "", *end;
+
+        if (p[i] == '%') {
+            snprintf(digits, sizeof digits, "%.*s", n - i > 2 ? 2 : 0, p + i + 1);
+            byte = (unsigned)strtoul(digits, &end, 16);
+            if (end != digits + 2 || byte == 0) {
+                return false;
+            }
+            i += 2;
+        }
+        to[used++] = (char)byte;
+    }
+    to[used] = '\0';
+    return true;
+}
+
+int credentials_take_url(const char *text, size_t n, struct error *e)
+{
+    char name[CREDENTIALS_TEXT_MAX], password[CREDENTIALS_TEXT_MAX];
+    const char *colon = memchr(text, ':', n);
+    size_t first = colon != NULL ? (size_t)(colon - text) : n;
+
+    if (header != NULL) {
+        return 0;
+    }
+    if (colon == NULL || !decode(text, first, name) || !decode(colon + 1, n - first - 1, password)) {
+        return error_set(
+            e, Q_INVALID,
+            "write NAME:PASSWORD@ before the host of an endpoint, with %%40 for @, or use --user NAME");
+    }
+    int rv = credentials_use(name, password, e);
+    explicit_bzero(password, sizeof password);
+    return rv;
+}

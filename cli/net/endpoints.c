@@ -1,0 +1,132 @@
+#include "cli/net/endpoints.h"
+
+#include <curl/curl.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/common/memory.h"
+#include "cli/net/credentials.h"
+
+#define SCHEME "http://"
+#define HTTPS  "https://"
+
+enum { PORT_DIGITS_MAX = 5 };
+
+static bool is_port(const char *p)
+{
+    char *end;
+    long port = strtol(p, &end, 10);
+    return p[0] >= '0' && p[0] <= '9' && *end == 0 && port > 0 && port < 65536 && end - p <= PORT_DIGITS_MAX;
+}
+
+/* Where the port begins in what stands behind the scheme; NULL if it has none. */
+static const char *port_of(const char *address)
+{
+    const char *bracket = strrchr(address, ']'), *colon = strrchr(address, ':');
+    return colon != NULL && (bracket == NULL || colon > bracket) ? colon + 1 : NULL;
+}
+
+bool endpoint_is_https(const char *url)
+{
+    return strncasecmp(url, HTTPS, strlen(HTTPS)) == 0;
+}
+
+const char *endpoint_address(const char *url)
+{
+    return strstr(url, "://") + 3;
+}
+
+bool endpoints_has(const struct endpoints *list, const char *url)
+{
+    for (unsigned i = 0; i < list->count; i++) {
+        if (strcmp(list->url[i], url) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int add_one(struct endpoints *list, const char *url, size_t n, struct error *e)
+{
+    const char *at = memrchr(url, '@', n), *scheme = memmem(url, n, "://", 3);
+    char one[ENDPOINT_MAX];
+
+    if (at != NULL) { /* NAME:PASSWORD@ before its host */
+        const char *user = scheme != NULL ? scheme + 3 : url;
+        int len =
+            snprintf(one, sizeof one, "%.*s%.*s", (int)(user - url), url, (int)(url + n - at - 1), at + 1);
+
+        if (len >= (int)sizeof one || memchr(one, '@', (size_t)len) != NULL) {
+            return error_set(e, Q_INVALID, "an endpoint with a name and a password is wrong or too long");
+        }
+        return credentials_take_url(user, (size_t)(at - user), e) == 0 ? add_one(list, one, (size_t)len, e)
+                                                                       : (int)e->code;
+    }
+    while (n > 0 && url[n - 1] == '/') {
+        n--;
+    }
+    if (n + sizeof HTTPS > sizeof one) {
+        return error_set(e, Q_INVALID, "endpoint \"%.40s...\" is longer than %d bytes", url, ENDPOINT_MAX);
+    }
+    snprintf(one, sizeof one, "%s%.*s", scheme != NULL ? "" : SCHEME, (int)n, url);
+    if (strncasecmp(one, SCHEME, strlen(SCHEME)) != 0 && !endpoint_is_https(one)) {
+        return error_set(e, Q_INVALID, "endpoint \"%s\": nodes answer http:// and https:// only", one);
+    }
+    const char *address = endpoint_address(one), *port = port_of(address);
+    if (address[0] == 0 || address[0] == ':' || strncmp(address, "[]", 2) == 0 ||
+        strpbrk(address, "/?#@ \t") != NULL || (port != NULL && !is_port(port))) {
+        return error_set(e, Q_INVALID, "endpoint \"%s\" is not http://HOST:PORT with a port from 1 to 65535",
+                         one);
+    }
+    if (endpoints_has(list, one)) {
+        return 0;
+    }
+    if (list->count == ENDPOINTS_MAX) {
+        return error_set(e, Q_TOO_BIG, "more than %d endpoints", ENDPOINTS_MAX);
+    }
+    memcpy(list->url[list->count++], one, sizeof one);
+    return 0;
+}
+
+int endpoints_add(struct endpoints *list, const char *urls, struct error *e)
+{
+    static const char between[] = ", \t\n";
+    const char *p = urls + strspn(urls, between);
+    int rv = *p != 0 ? 0 : add_one(list, p, 0, e);
+
+    while (rv == 0 && *p != 0) {
+        size_t n = strcspn(p, between);
+        rv = add_one(list, p, n, e);
+        p += n + strspn(p + n, between);
+    }
+    return rv;
+}
+
+void endpoint_split(const char *url, char ret_host[ENDPOINT_MAX], char ret_port[8])
+{
+    const char *address = endpoint_address(url), *port = port_of(address);
+    size_t n = port != NULL ? (size_t)(port - 1 - address) : strlen(address);
+
+    if (n >= 2 && address[0] == '[' && address[n - 1] == ']') {
+        address++;
+        n -= 2;
+    }
+    snprintf(ret_host, ENDPOINT_MAX, "%.*s", (int)n, address);
+    snprintf(ret_port, 8, "%s", port != NULL ? port : endpoint_is_https(url) ? "443" : "80");
+}
+
+void percent_put(struct buf *b, const void *p, size_t n)
+{
+    char *text = n > 0 ? memory_or_end(curl_easy_escape(NULL, p, (int)n)) : NULL;
+
+    buf_put_text(b, text != NULL ? text : "");
+    curl_free(text);
+}
+
+void percent_add(struct buf *b, const char *before, const char *text)
+{
+    if (text != NULL) {
+        buf_put_text(b, before);
+        percent_put(b, text, strlen(text));
+    }
+}

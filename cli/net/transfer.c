@@ -1,0 +1,386 @@
+#include "cli/net/transfer.h"
+
+#include <curl/curl.h>
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <xxhash.h>
+
+#include "base/object.h"
+#include "cli/common/clock.h"
+#include "cli/common/input.h"
+#include "cli/common/memory.h"
+#include "cli/common/progress.h"
+#include "cli/net/client.h"
+#include "cli/net/credentials.h"
+#include "cli/net/silence.h"
+#include "cli/net/trust.h"
+
+enum { SHOW_US = 200000, STATUS_OK = 200, ANSWER_MAX = 65536, TARGET_MAX = 8192 };
+
+struct transfer {
+    const struct transfer_config *config;
+    CURL *curl;
+    FILE *to, *from; /* TO NULL: the body goes to ANSWER */
+    bool truncates;  /* TO is a file of our own, which each node writes anew */
+    uint64_t size;   /* of FROM; UINT64_MAX: not known yet */
+    FILE *kept;      /* what was read from FROM, if that is a pipe and there is another node to send it to */
+    uint64_t kept_bytes;
+    uint64_t received, sent;                /* in this attempt */
+    uint64_t written;                       /* to TO, in all attempts */
+    XXH3_state_t *of_written, *of_received; /* hashes; the second ends where the first began this attempt */
+    bool differs;                           /* they are not equal */
+    struct silence silence;
+    int disk_failed;   /* errno; 0: it did not */
+    struct buf answer; /* of a refusal, or of a post */
+    bool shows;        /* its progress */
+    uint64_t shown_us;
+};
+
+static void show(struct transfer *t, uint64_t all, bool last)
+{
+    uint64_t now = clock_us(), done = t->from != NULL ? t->sent : t->received;
+
+    if (t->shows && (last || now - t->shown_us >= SHOW_US)) {
+        t->shown_us = now;
+        fprintf(stderr, "\r%.1f MiB", (double)done / 1048576);
+        if (all > 0) {
+            fprintf(stderr, " of %.1f", (double)all / 1048576);
+        }
+        fprintf(stderr, t->from != NULL && done == all ? ", waiting until it is done " : " ");
+        fprintf(stderr, last ? "\n" : "");
+    }
+}
+
+/* A node does nothing with a request that it has not got whole. */
+static bool may_repeat(const struct transfer *t)
+{
+    return t->from == NULL || t->config->repeats || t->sent < t->size;
+}
+
+static int on_progress(void *ctx, curl_off_t all_down, curl_off_t down UNUSED, curl_off_t all_up,
+                       curl_off_t up)
+{
+    struct transfer *t = ctx;
+    uint64_t timeout_ms = t->config->connect_ms;
+    bool brief = may_repeat(t) && t->config->endpoints->count > 1 && timeout_ms > SILENCE_BRIEF_MS;
+
+    show(t, (uint64_t)(t->from != NULL ? all_up : all_down), false);
+    t->silence.patience_ms = brief ? SILENCE_BRIEF_MS : timeout_ms;
+    t->silence.stall_ms = timeout_ms;
+    return silence_lasts(&t->silence, (uint64_t)up, t->received);
+}
+
+/* 0 while there is no answer: "100 Continue" is none. */
+static long status_of(struct transfer *t)
+{
+    long status = 0;
+
+    curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &status);
+    return status >= STATUS_OK ? status : 0;
+}
+
+/* Keeps the cause of a failed read or write. Returns false. */
+static bool disk_fails(struct transfer *t)
+{
+    t->disk_failed = errno != 0 ? errno : EIO;
+    return false;
+}
+
+/* TO gets what it has not got from an earlier node. */
+static bool write_new(struct transfer *t, const char *p, size_t n)
+{
+    size_t known = t->written - t->received < n ? (size_t)(t->written - t->received) : n;
+
+    t->received += n;
+    XXH3_64bits_update(t->of_received, p, known);
+    if (known > 0 && t->received >= t->written &&
+        XXH3_64bits_digest(t->of_received) != XXH3_64bits_digest(t->of_written)) {
+        t->differs = true;
+        return false;
+    }
+    XXH3_64bits_update(t->of_written, p + known, n - known);
+    t->written += n - known;
+    errno = 0;
+    return fwrite(p + known, 1, n - known, t->to) == n - known || disk_fails(t);
+}
+
+static size_t on_body(char *p, size_t size, size_t n, void *ctx)
+{
+    struct transfer *t = ctx;
+
+    n *= size;
+    if (t->to != NULL && status_of(t) == STATUS_OK) {
+        return write_new(t, p, n) ? n : 0;
+    }
+    buf_put_bytes(&t->answer, p, n);
+    return n;
+}
+
+/* The next bytes to send; -1 after an error. */
+static ssize_t read_next(struct transfer *t, char *p, size_t most)
+{
+    if (t->sent < t->kept_bytes) {
+        return pread(fileno(t->kept), p, most, (off_t)t->sent);
+    }
+    size_t n = fread(p, 1, most, t->from);
+    if (t->kept != NULL) {
+        t->kept_bytes += n;
+        return !ferror(t->from) && fwrite(p, 1, n, t->kept) == n && fflush(t->kept) == 0 ? (ssize_t)n : -1;
+    }
+    return !ferror(t->from) ? (ssize_t)n : -1;
+}
+
+static size_t on_read(char *p, size_t size, size_t most, void *ctx)
+{
+    struct transfer *t = ctx;
+    ssize_t n = read_next(t, p, size * most);
+
+    if (n < 0) {
+        disk_fails(t);
+        return CURL_READFUNC_ABORT;
+    }
+    t->sent += (uint64_t)n;
+    t->size = n == 0 ? t->sent : t->size;
+    return (size_t)n;
+}
+
+static bool has_no_leader(const struct transfer *t)
+{
+    static const char words[] = "leader not found";
+    return t->answer.len >= strlen(words) && memcmp(t->answer.data, words, strlen(words)) == 0;
+}
+
+static int refused(struct transfer *t, const char *endpoint, struct error *e)
+{
+    char words[ERROR_TEXT_MAX];
+
+    client_words(&t->answer, words, sizeof words);
+    return words[0] == '\0' ? client_bare_refusal(endpoint, status_of(t), Q_IO, e)
+                            : error_set(e, Q_IO, "%s: %s%s", endpoint, words,
+                                        has_no_leader(t) ? " (quorate status shows which nodes answer)" : "");
+}
+
+static int broken(struct transfer *t, const char *endpoint, CURLcode rc, struct error *e)
+{
+    char reason[CURL_REASON_MAX];
+
+    if (t->disk_failed != 0) {
+        return error_errno(e, t->disk_failed, "%s", t->config->file);
+    }
+    if (t->differs) {
+        return error_set(e, Q_CORRUPT,
+                         "%s is incomplete: a node broke off, and %s has other content by now; try again",
+                         t->config->file, endpoint);
+    }
+    curl_reason(t->curl, rc, reason);
+    if (t->from != NULL && status_of(t) == 0 && t->sent >= t->size) {
+        return error_set(e, Q_UNKNOWN, "%s: %s; the outcome is unknown: it may or may not have been %s",
+                         endpoint, reason, t->config->method != NULL ? "stored" : "loaded");
+    }
+    return error_set(e, t->received > 0 ? Q_CORRUPT : Q_IO, "%s: %s", endpoint, reason);
+}
+
+/* For the next attempt. False: errno says why not. */
+static bool start_over(struct transfer *t)
+{
+    buf_clear(&t->answer);
+    t->sent = t->received = 0;
+    XXH3_64bits_reset(t->of_received);
+    silence_begin(&t->silence, t->curl);
+    if (t->truncates && t->written > 0) {
+        t->written = 0;
+        return fseeko(t->to, 0, SEEK_SET) == 0 && ftruncate(fileno(t->to), 0) == 0;
+    }
+    return t->from == NULL || fseeko(t->from, 0, SEEK_SET) == 0 || errno == ESPIPE;
+}
+
+/* RET_AGAIN: another endpoint may be asked. */
+static int ask(struct transfer *t, const char *endpoint, bool *ret_again, struct error *e)
+{
+    char url[ENDPOINT_MAX + TARGET_MAX], reason[CURL_REASON_MAX];
+    CURLcode rc;
+
+    *ret_again = false;
+    if (t->from != NULL && !t->config->repeats && t->config->endpoints->count > 1 &&
+        silence_node_hangs(&t->silence, endpoint)) {
+        *ret_again = true;
+        return error_set(e, Q_NO_LEADER, "%s: the node does not respond", endpoint);
+    }
+    if (!start_over(t)) {
+        return error_errno(e, errno, "%s", t->config->file);
+    }
+    snprintf(url, sizeof url, "%s%s", endpoint, t->config->target);
+    curl_easy_setopt(t->curl, CURLOPT_URL, url);
+    trust_set(t->curl, url);
+    rc = curl_easy_perform(t->curl);
+    if (rc == CURLE_COULDNT_CONNECT || rc == CURLE_COULDNT_RESOLVE_HOST || curl_never_trusted((int)rc)) {
+        *ret_again = true;
+        curl_reason(t->curl, rc, reason);
+        return error_set(e, Q_NO_LEADER, "%s: %s", endpoint, reason);
+    }
+    bool is_refused = status_of(t) != 0 && status_of(t) != STATUS_OK;
+    t->differs = t->differs || (rc == CURLE_OK && !is_refused && t->received < t->written);
+    if (rc == CURLE_OK && !is_refused && !t->differs) {
+        return 0;
+    }
+    *ret_again = is_refused ? status_of(t) == 503 && (may_repeat(t) || has_no_leader(t))
+                            : may_repeat(t) && t->disk_failed == 0 && !t->differs;
+    return is_refused ? refused(t, endpoint, e) : broken(t, endpoint, rc, e);
+}
+
+/* What a node said counts more than that another one cannot be reached. */
+static int ask_in_turn(struct transfer *t, struct error *e)
+{
+    const struct endpoints *all = t->config->endpoints;
+    unsigned first = silence_first_endpoint(all), attempts = all->count;
+    bool again = true, heard = false;
+    struct error why;
+
+    for (unsigned i = 0; i < attempts && again; i++) {
+        if (ask(t, all->url[(first + i) % all->count], &again, &why) == 0) {
+            return 0;
+        }
+        bool answered = why.code != Q_NO_LEADER && status_of(t) != 0;
+        if (!heard || !again || answered || (why.code == Q_UNKNOWN && e->code != Q_UNKNOWN)) {
+            *e = why;
+        }
+        heard = heard || answered || why.code == Q_UNKNOWN;
+        if (all->count > 1 && attempts == all->count && why.code != Q_NO_LEADER) {
+            attempts *= 2; /* the others may have been electing a leader in place of this node */
+        }
+    }
+    return (int)e->code;
+}
+
+/* The whole transfer; of FROM, BYTES. T->ANSWER is to be closed by the caller. */
+static int run(struct transfer *t, uint64_t bytes, struct error *e)
+{
+    const struct transfer_config *config = t->config;
+    struct curl_slist *headers = NULL;
+
+    t->shows = progress_is_shown(t->to);
+    buf_init(&t->answer, ANSWER_MAX);
+    done_or_end(curl_global_init(CURL_GLOBAL_NOTHING) == CURLE_OK);
+    t->curl = memory_or_end(curl_easy_init());
+    t->of_written = memory_or_end(XXH3_createState());
+    t->of_received = memory_or_end(XXH3_createState());
+    XXH3_64bits_reset(t->of_written);
+    t->size = bytes;
+    if (t->from != NULL) {
+        headers = config->method == NULL
+                      ? curl_slist_append(headers, "Content-Type: application/octet-stream")
+                      : headers;
+        for (unsigned i = 0; i < TRANSFER_HEADERS_MAX && config->headers[i] != NULL; i++) {
+            headers = curl_slist_append(headers, config->headers[i]);
+        }
+        if (bytes != UINT64_MAX) {
+            curl_easy_setopt(t->curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)bytes);
+        } else {
+            headers = curl_slist_append(headers, "Transfer-Encoding: chunked");
+        }
+        curl_easy_setopt(t->curl, CURLOPT_POST, 1L);
+        curl_easy_setopt(t->curl, CURLOPT_CUSTOMREQUEST, config->method);
+        curl_easy_setopt(t->curl, CURLOPT_READFUNCTION, on_read);
+        curl_easy_setopt(t->curl, CURLOPT_READDATA, t);
+    }
+    if (credentials_header() != NULL) {
+        headers = curl_slist_append(headers, credentials_header());
+    }
+    curl_easy_setopt(t->curl, CURLOPT_HTTPHEADER, headers);
+    curl_easy_setopt(t->curl, CURLOPT_PATH_AS_IS, 1L); /* a blob may be called ".." */
+    curl_easy_setopt(t->curl, CURLOPT_TCP_KEEPALIVE, 1L);
+    curl_easy_setopt(t->curl, CURLOPT_CONNECTTIMEOUT_MS, (long)config->connect_ms);
+    curl_easy_setopt(t->curl, CURLOPT_WRITEFUNCTION, on_body);
+    curl_easy_setopt(t->curl, CURLOPT_WRITEDATA, t);
+    curl_easy_setopt(t->curl, CURLOPT_NOPROGRESS, 0L);
+    curl_easy_setopt(t->curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+    curl_easy_setopt(t->curl, CURLOPT_XFERINFODATA, t);
+    int rv = ask_in_turn(t, e);
+    show(t, t->from != NULL ? t->sent : t->received, true);
+    curl_slist_free_all(headers);
+    XXH3_freeState(t->of_written);
+    XXH3_freeState(t->of_received);
+    silence_close(&t->silence);
+    curl_easy_cleanup(t->curl);
+    curl_global_cleanup();
+    return rv;
+}
+
+static int get(const struct transfer_config *config, FILE *to, bool truncates, uint64_t *ret_bytes,
+               struct error *e)
+{
+    struct transfer t = {.config = config, .to = to, .truncates = truncates};
+    int rv = run(&t, 0, e);
+
+    buf_close(&t.answer);
+    if (rv == 0 && fflush(to) != 0) {
+        rv = error_errno(e, errno, "%s", config->file);
+    }
+    if (rv == 0) {
+        *ret_bytes = t.received;
+    }
+    return rv;
+}
+
+int transfer_get(const struct transfer_config *config, FILE *to, uint64_t *ret_bytes, struct error *e)
+{
+    return get(config, to, false, ret_bytes, e);
+}
+
+int transfer_get_file(const struct transfer_config *config, const char *path, uint64_t *ret_bytes,
+                      struct error *e)
+{
+    char part[PATH_MAX + 8], real[PATH_MAX];
+    struct stat st;
+
+    path = realpath(path, real) != NULL ? real : path;          /* a link stays one */
+    bool is_file = stat(path, &st) != 0 || S_ISREG(st.st_mode); /* a device or a pipe stays what it is, too */
+    if (snprintf(part, sizeof part, is_file ? "%s.part" : "%s", path) >= (int)sizeof part) {
+        return error_set(e, Q_INVALID, "the name of the file is too long");
+    }
+    if (is_file) {
+        unlink(part); /* of a command that was killed */
+    }
+    mode_t before = umask(S_IRWXG | S_IRWXO); /* only its user may read it, as the database itself */
+    FILE *to = fopen(part, is_file ? "wbex" : "we");
+    umask(before);
+    if (to == NULL) {
+        return error_errno(e, errno, "%s", part);
+    }
+    int rv = get(config, to, is_file, ret_bytes, e);
+    if (!is_file) {
+        fclose(to);
+        return rv;
+    }
+    if (rv == 0 && (fsync(fileno(to)) != 0 || rename(part, path) != 0)) {
+        rv = error_errno(e, errno, "%s", path);
+    }
+    fclose(to);
+    if (rv != 0) {
+        unlink(part);
+    }
+    return rv;
+}
+
+int transfer_send(const struct transfer_config *config, FILE *from, uint64_t bytes, struct buf *ret_answer,
+                  struct error *e)
+{
+    struct transfer t = {.config = config, .from = from};
+
+    if (config->endpoints->count > 1 && ftello(from) < 0 && (t.kept = input_temporary()) == NULL) {
+        return error_errno(e, errno, "creating a temporary file");
+    }
+    int rv = run(&t, bytes, e);
+    if (t.kept != NULL) {
+        fclose(t.kept);
+    }
+    if (rv == 0) {
+        buf_put_bytes(ret_answer, t.answer.data, t.answer.len);
+        rv = buf_check(ret_answer, "the answer", e);
+    }
+    buf_close(&t.answer);
+    return rv;
+}

@@ -1,0 +1,530 @@
+#include "cli/net/wire.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <netdb.h>
+#include <netinet/tcp.h>
+#include <stdarg.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "cli/common/clock.h"
+#include "cli/common/memory.h"
+#include "cli/net/credentials.h"
+#include "cli/net/trust.h"
+#include "env/tls.h"
+
+enum {
+    READ_AT_ONCE = 64 * 1024,
+    EVENTS_MAX = 256,
+    OUT_MAX = 1 << 30,
+    IN_MAX = REPLY_HEAD_MAX + REPLY_BODY_MAX
+};
+enum { TIMEOUT_CHECK_US = 20 * 1000, TIMEOUT_GROWS_MAX = 8 };
+
+struct place {
+    struct sockaddr_storage address;
+    socklen_t len;
+};
+
+struct waiting {
+    void *tag;
+    uint64_t since_us;
+};
+
+struct connection {
+    int fd; /* -1: closed */
+    bool connecting, writing, dirty, leaving;
+    unsigned endpoint, index;
+    struct buf out, in;
+    struct buf ready; /* for the network as it is, from READY_AT on: OUT of before, encrypted with TLS */
+    size_t ready_at;
+    struct tls_session *tls; /* NULL: plain */
+    bool shaking;            /* its handshake is not done */
+    struct waiting waiting[WIRE_DEPTH_MAX];
+    unsigned first, count; /* a ring */
+    unsigned queued;       /* the last ones of the ring: in OUT */
+};
+
+struct wire {
+    struct wire_config config;
+    struct endpoints endpoints;
+    struct place places[ENDPOINTS_MAX];
+    int epoll;
+    int preferred; /* an endpoint, or -1 */
+    uint64_t checked_us, timeout_us;
+    unsigned dirty_count;
+    unsigned *dirty;   /* connections with something new to write */
+    uint8_t *received; /* READ_AT_ONCE bytes of ciphertext */
+    struct connection *connections;
+};
+
+/* ---- a connection ---- */
+
+static void hang_up(struct connection *c)
+{
+    if (c->fd >= 0) {
+        close(c->fd);
+    }
+    c->fd = -1;
+    c->connecting = c->writing = false;
+    buf_clear(&c->in);
+    tls_session_free(c->tls);
+    c->tls = NULL;
+    c->shaking = false;
+    c->ready_at = 0;
+    buf_clear(&c->ready);
+}
+
+/* Closes C and tells its requests WHY. False, so that it ends what it is said in. */
+static bool fail_with(struct wire *w, struct connection *c, const struct error *why)
+{
+    struct waiting waiting[WIRE_DEPTH_MAX];
+    unsigned count = c->count;
+
+    for (unsigned i = 0; i < count; i++) {
+        waiting[i] = c->waiting[(c->first + i) % WIRE_DEPTH_MAX];
+    }
+    hang_up(c);
+    c->leaving = false;
+    c->count = c->first = c->queued = 0;
+    buf_clear(&c->out);
+    if (count > 0) { /* else the node has only closed what was idle */
+        w->preferred = w->preferred == (int)c->endpoint ? -1 : w->preferred;
+        c->endpoint = (c->endpoint + 1) % w->endpoints.count;
+    }
+    for (unsigned i = 0; i < count; i++) {
+        w->config.done(w->config.ctx, c->index, waiting[i].tag, NULL, why);
+    }
+    return false;
+}
+
+/* The same; FORMAT says it, behind the URL. */
+__attribute__((format(printf, 3, 4))) static bool fail(struct wire *w, struct connection *c,
+                                                       const char *format, ...)
+{
+    char text[ERROR_TEXT_MAX];
+    struct error why;
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    error_set(&why, c->connecting || c->shaking || c->fd < 0 ? Q_NO_LEADER : Q_UNKNOWN, "%s%s",
+              w->endpoints.url[c->endpoint], text);
+    return fail_with(w, c, &why);
+}
+
+static int watch(struct wire *w, struct connection *c, int op)
+{
+    struct epoll_event event = {.events = EPOLLIN | (c->writing ? EPOLLOUT : 0u), .data.u32 = c->index};
+    return epoll_ctl(w->epoll, op, c->fd, &event);
+}
+
+static void open_connection(struct wire *w, struct connection *c)
+{
+    const struct place *place = &w->places[c->endpoint];
+    int one = 1;
+
+    c->fd = socket(place->address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (c->fd < 0) {
+        fail(w, c, ": socket: %s", strerror(errno));
+        return;
+    }
+    setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
+    c->connecting = c->writing = true;
+    if ((connect(c->fd, (const struct sockaddr *)&place->address, place->len) != 0 && errno != EINPROGRESS) ||
+        watch(w, c, EPOLL_CTL_ADD) != 0) {
+        fail(w, c, ": connecting: %s", strerror(errno));
+    }
+}
+
+static void want_writing(struct wire *w, struct connection *c, bool writing)
+{
+    if (c->writing != writing) {
+        c->writing = writing;
+        if (watch(w, c, EPOLL_CTL_MOD) != 0) {
+            fail(w, c, ": epoll_ctl: %s", strerror(errno));
+        }
+    }
+}
+
+/* Sends what is queued, as much as the network takes. */
+static void flush(struct wire *w, struct connection *c)
+{
+    struct error e;
+
+    for (;;) {
+        if (c->ready_at == c->ready.len) {
+            c->ready_at = 0;
+            buf_clear(&c->ready);
+            if (c->shaking || c->out.len == 0) {
+                want_writing(w, c, false);
+                return;
+            }
+            if (c->tls == NULL) {
+                struct buf empty = c->ready;
+                c->ready = c->out;
+                c->out = empty;
+            } else if (tls_write(c->tls, c->out.data, c->out.len, &c->ready, &e) != 0) {
+                fail(w, c, ": %s", e.text);
+                return;
+            }
+            buf_clear(&c->out);
+            c->queued = 0;
+        }
+        ssize_t n = send(c->fd, c->ready.data + c->ready_at, c->ready.len - c->ready_at, MSG_NOSIGNAL);
+        if (n < 0 && errno == EAGAIN) {
+            want_writing(w, c, true);
+            return;
+        }
+        if (n < 0 && errno != EINTR) {
+            fail(w, c, ": sending: %s", strerror(errno));
+            return;
+        }
+        c->ready_at += n > 0 ? (size_t)n : 0;
+    }
+}
+
+/* Takes the whole answers out of what came. False: the connection is gone. */
+static bool take_replies(struct wire *w, struct connection *c)
+{
+    size_t used = 0;
+    bool whole = true, ended = false;
+    struct error e;
+    int fd = c->fd;
+
+    while (whole && !ended && used < c->in.len) {
+        struct reply reply;
+        if (reply_parse((const char *)c->in.data + used, c->in.len - used, &whole, &reply, &e) != 0) {
+            e.code = Q_UNKNOWN;
+            return fail_with(w, c, &e);
+        }
+        if (whole && c->count == 0) {
+            return fail(w, c, ": an answer without a request");
+        }
+        if (whole) {
+            struct waiting one = c->waiting[c->first];
+            c->first = (c->first + 1) % WIRE_DEPTH_MAX;
+            c->count--;
+            used += reply.total;
+            ended = reply.close;
+            w->config.done(w->config.ctx, c->index, one.tag, &reply, NULL);
+        }
+    }
+    assert(c->fd == fd); /* the callback can only queue */
+    memmove(c->in.data, c->in.data + used, c->in.len - used);
+    c->in.len -= used;
+    return !ended || fail(w, c, " closed the connection");
+}
+
+/* Ciphertext from the network. False: the connection is gone. */
+static bool take_encrypted(struct wire *w, struct connection *c, size_t len)
+{
+    struct cursor in = cursor_of(w->received, len);
+    enum tls_result result = TLS_OK;
+    struct error e;
+
+    if (c->shaking) {
+        result = tls_handshake(c->tls, &in, &c->ready, &e);
+        c->shaking = result != TLS_OK;
+    }
+    while (result == TLS_OK) {
+        uint8_t *to = buf_reserve(&c->in, TLS_RECORD_MAX);
+        size_t n;
+
+        if (to == NULL) {
+            return fail(w, c, ": receiving: %s", strerror(ENOMEM));
+        }
+        result = tls_read(c->tls, &in, &c->ready, to, TLS_RECORD_MAX, &n, &e);
+        c->in.len += result == TLS_OK ? n : 0;
+        if (cursor_left(&in) == 0 && !tls_pending(c->tls)) {
+            break;
+        }
+    }
+    /* After TLS_ENDED comes the end of the connection. */
+    return result != TLS_FAILED || fail(w, c, ": %s", e.text);
+}
+
+static void receive(struct wire *w, struct connection *c)
+{
+    bool tls = c->tls != NULL;
+
+    for (;;) {
+        uint8_t *p = tls ? w->received : buf_reserve(&c->in, READ_AT_ONCE);
+        ssize_t n = p != NULL ? recv(c->fd, p, READ_AT_ONCE, 0) : -1;
+
+        if (n < 0 && p != NULL && errno == EINTR) {
+            continue;
+        }
+        if (n < 0 && p != NULL && errno == EAGAIN) {
+            return; /* epoll tells again */
+        }
+        if (n <= 0) {
+            n < 0 ? fail(w, c, ": receiving: %s", strerror(p != NULL ? errno : ENOMEM))
+                  : fail(w, c, "%s closed the connection", tls ? ":" : "");
+            return;
+        }
+        if (tls) {
+            if (take_encrypted(w, c, (size_t)n) && take_replies(w, c) &&
+                (c->out.len > 0 || c->ready.len > 0)) {
+                flush(w, c);
+            }
+            return;
+        }
+        c->in.len += (size_t)n;
+        if (!take_replies(w, c) || n < READ_AT_ONCE) {
+            return;
+        }
+    }
+}
+
+/* False: the connection is gone. */
+static bool begin_tls(struct wire *w, struct connection *c)
+{
+    char host[ENDPOINT_MAX], port[8];
+    struct cursor nothing = cursor_of(NULL, 0);
+    struct tls_context *context;
+    struct error e;
+
+    endpoint_split(w->endpoints.url[c->endpoint], host, port);
+    c->shaking = true;
+    return (trust_context(&context, &e) == 0 &&
+            tls_session_new(context, TLS_CLIENT, host, &c->tls, &e) == 0 &&
+            tls_handshake(c->tls, &nothing, &c->ready, &e) != TLS_FAILED) ||
+           fail(w, c, ": %s", e.text);
+}
+
+static void finish_connecting(struct wire *w, struct connection *c)
+{
+    int failed = 0;
+    socklen_t len = sizeof failed;
+
+    if (getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &failed, &len) != 0 || failed != 0) {
+        fail(w, c, ": connecting: %s", strerror(failed != 0 ? failed : errno));
+        return;
+    }
+    c->connecting = false;
+    if (!endpoint_is_https(w->endpoints.url[c->endpoint]) || begin_tls(w, c)) {
+        flush(w, c);
+    }
+}
+
+/* ---- all of them ---- */
+
+static int resolve(struct wire *w, unsigned i, struct error *e)
+{
+    char host[ENDPOINT_MAX], port[8];
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found;
+    int rc;
+
+    endpoint_split(w->endpoints.url[i], host, port);
+    rc = getaddrinfo(host, port, &hints, &found);
+    if (rc != 0) {
+        return error_set(e, Q_INVALID, "endpoint %s: %s", w->endpoints.url[i], gai_strerror(rc));
+    }
+    memcpy(&w->places[i].address, found->ai_addr, found->ai_addrlen);
+    w->places[i].len = found->ai_addrlen;
+    freeaddrinfo(found);
+    return 0;
+}
+
+int wire_new(const struct wire_config *config, struct wire **ret_wire, struct error *e)
+{
+    struct wire *w = memory_or_end(calloc(1, sizeof *w));
+    int rv = 0;
+
+    assert(config->connections >= 1 && config->connections <= WIRE_CONNECTIONS_MAX);
+    assert(config->depth >= 1 && config->depth <= WIRE_DEPTH_MAX && config->endpoints->count >= 1);
+    w->config = *config;
+    w->endpoints = *config->endpoints;
+    w->preferred = -1;
+    w->timeout_us = config->timeout_ms * 1000;
+    /* Old and new ones in one turn. */
+    w->dirty = memory_or_end(calloc(2 * (size_t)config->connections, sizeof *w->dirty));
+    w->connections = memory_or_end(calloc(config->connections, sizeof *w->connections));
+    w->received = memory_or_end(malloc(READ_AT_ONCE));
+    w->epoll = epoll_create1(EPOLL_CLOEXEC);
+    rv = w->epoll < 0 ? error_errno(e, errno, "epoll_create1") : 0;
+    for (unsigned i = 0; rv == 0 && i < w->endpoints.count; i++) {
+        rv = resolve(w, i, e);
+    }
+    for (unsigned i = 0; i < config->connections; i++) {
+        struct connection *c = &w->connections[i];
+        *c = (struct connection){
+            .fd = -1, .index = i, .endpoint = config->spread ? i % w->endpoints.count : 0};
+        buf_init(&c->out, OUT_MAX);
+        buf_init(&c->ready, OUT_MAX + OUT_MAX / 8); /* encrypted, it is longer */
+        buf_init(&c->in, IN_MAX);
+    }
+    if (rv != 0) {
+        wire_free(w);
+        return rv;
+    }
+    *ret_wire = w;
+    return 0;
+}
+
+void wire_free(struct wire *w)
+{
+    if (w == NULL) {
+        return;
+    }
+    for (unsigned i = 0; i < w->config.connections; i++) {
+        struct connection *c = &w->connections[i];
+        hang_up(c);
+        buf_close(&c->ready);
+        buf_close(&c->out);
+        buf_close(&c->in);
+    }
+    if (w->epoll >= 0) {
+        close(w->epoll);
+    }
+    free(w->connections);
+    free(w->dirty);
+    free(w->received);
+    free(w);
+}
+
+/* It should use another endpoint, and does not yet. */
+static bool misplaced(const struct wire *w, const struct connection *c)
+{
+    return c->leaving || (w->preferred >= 0 && c->endpoint != (unsigned)w->preferred);
+}
+
+bool wire_has_room(const struct wire *w, unsigned connection)
+{
+    const struct connection *c = &w->connections[connection];
+    return c->count < w->config.depth && (!misplaced(w, c) || c->count == c->queued);
+}
+
+const char *wire_endpoint(const struct wire *w, unsigned connection)
+{
+    return w->endpoints.url[w->connections[connection].endpoint];
+}
+
+void wire_prefer(struct wire *w, const char *url)
+{
+    for (unsigned i = 0; i < w->endpoints.count; i++) {
+        if (strcmp(w->endpoints.url[i], url) == 0) {
+            w->preferred = (int)i;
+        }
+    }
+}
+
+/* Goes to the preferred endpoint, or to the next one, if nothing is under way. */
+static void move(struct wire *w, struct connection *c)
+{
+    if (misplaced(w, c) && c->count == c->queued) {
+        hang_up(c);
+        c->endpoint = w->preferred >= 0 ? (unsigned)w->preferred : (c->endpoint + 1) % w->endpoints.count;
+        c->leaving = false;
+    }
+}
+
+void wire_leave(struct wire *w, unsigned connection)
+{
+    struct connection *c = &w->connections[connection];
+
+    c->leaving = true;
+    w->preferred = w->preferred == (int)c->endpoint ? -1 : w->preferred;
+}
+
+int wire_send(struct wire *w, unsigned connection, const char *method, const char *target, const char *header,
+              const char *type, const void *body, size_t len, void *tag, struct error *e)
+{
+    struct connection *c = &w->connections[connection];
+    size_t before = c->out.len;
+    int rv;
+
+    assert(c->count < w->config.depth);
+    /* Requests of different connections have no order either, so the node may run these at the same time. */
+    buf_printf(&c->out, "%s %s HTTP/1.1\r\nHost: %s\r\nX-Quorate-Order: any\r\n", method, target,
+               endpoint_address(w->endpoints.url[c->endpoint]));
+    if (header != NULL) {
+        buf_printf(&c->out, "%s\r\n", header);
+    }
+    if (credentials_header() != NULL) {
+        buf_printf(&c->out, "%s\r\n", credentials_header());
+    }
+    if (type != NULL) {
+        buf_printf(&c->out, "Content-Type: %s\r\nContent-Length: %zu\r\n", type, len);
+    }
+    buf_put_bytes(&c->out, "\r\n", 2);
+    buf_put_bytes(&c->out, body, len);
+    rv = buf_check(&c->out, "the requests of a connection", e);
+    if (rv != 0) {
+        c->out.len = before;
+        c->out.failed = Q_OK;
+        return rv;
+    }
+    if (!c->dirty) {
+        c->dirty = true;
+        w->dirty[w->dirty_count++] = connection;
+    }
+    c->queued++;
+    c->waiting[(c->first + c->count++) % WIRE_DEPTH_MAX] = (struct waiting){tag, clock_us()};
+    return 0;
+}
+
+static void check_timeouts(struct wire *w)
+{
+    uint64_t now = clock_us(), timeout_us = w->timeout_us;
+    bool any = false;
+
+    if (now - w->checked_us < TIMEOUT_CHECK_US) {
+        return;
+    }
+    w->checked_us = now;
+    for (unsigned i = 0; i < w->config.connections; i++) {
+        struct connection *c = &w->connections[i];
+        if (c->count > 0 && now - c->waiting[c->first].since_us > timeout_us) {
+            fail(w, c, ": no answer within %" PRIu64 " ms", timeout_us / 1000);
+            any = true;
+        }
+    }
+    if (any && w->timeout_us < w->config.timeout_ms * 1000 * TIMEOUT_GROWS_MAX) {
+        w->timeout_us *= 2;
+    }
+}
+
+int wire_poll(struct wire *w, uint64_t timeout_ms, struct error *e)
+{
+    struct epoll_event events[EVENTS_MAX];
+    unsigned dirty = w->dirty_count;
+    int n;
+
+    /* Failures call back, and callbacks queue: those are for the next turn, behind the ones that are here. */
+    for (unsigned i = 0; i < dirty; i++) {
+        struct connection *c = &w->connections[w->dirty[i]];
+        c->dirty = false;
+        move(w, c);
+        if (c->out.len > 0 && c->fd < 0) {
+            open_connection(w, c);
+        } else if (c->out.len > 0 && !c->connecting) {
+            flush(w, c);
+        }
+    }
+    memmove(w->dirty, w->dirty + dirty, (w->dirty_count - dirty) * sizeof *w->dirty);
+    w->dirty_count -= dirty;
+    n = epoll_wait(w->epoll, events, EVENTS_MAX, w->dirty_count > 0 ? 0 : (int)timeout_ms);
+    if (n < 0 && errno != EINTR) {
+        return error_errno(e, errno, "epoll_wait");
+    }
+    for (int i = 0; i < n; i++) {
+        struct connection *c = &w->connections[events[i].data.u32];
+        if (c->fd >= 0 && c->connecting) {
+            finish_connecting(w, c);
+        } else if (c->fd >= 0 && (events[i].events & (EPOLLIN | EPOLLHUP | EPOLLERR)) != 0) {
+            receive(w, c);
+        } else if (c->fd >= 0) {
+            flush(w, c);
+        }
+    }
+    check_timeouts(w);
+    return 0;
+}

@@ -1,0 +1,542 @@
+#include "cli/records/column_type.h"
+
+#include <ctype.h>
+#include <float.h>
+#include <inttypes.h>
+#include <math.h>
+#include <string.h>
+
+#include "cli/common/memory.h"
+#include "cli/records/numeral.h"
+#include "cli/records/quoting.h"
+
+enum {
+    PHONE_DIGITS = 7,
+    SURELY_TEXT = 100, /* words more than numbers, before the rest is not looked at */
+    NULL_WORDS_MAX = 4,
+    MAJORS = 256,
+    UNIT_MAX = 3,
+};
+
+/* What a value shows. The first value that shows it is remembered for those before EXAMPLES. */
+enum trait {
+    WORD,      /* no number */
+    NOTATION,  /* a number with another --decimal */
+    PADDED,    /* 007 */
+    TOO_LONG,  /* a double would lose digits, and no program wrote it from one */
+    DOUBTFUL,  /* 1E5 */
+    PHONE,     /* +4930123456 */
+    PLUS,      /* +5 */
+    FRACTION,  /* has a point or an ordinary exponent */
+    ROUNDED,   /* its last digit changes */
+    ZERO,      /* 1.50 */
+    VERSION,   /* 1.10 beside 1.1 */
+    THOUSANDS, /* 1.234 */
+    EXAMPLES,
+    MARKED = EXAMPLES,
+    REAL,
+    FINITE,
+    NEGATIVE,
+    DECIMALS_VARY,
+    NO_PLUS,
+    NO_VERSION,
+    NO_BLOB,
+    NO_COMMA, /* no number with --decimal , */
+    NO_POINT, /* nor with --decimal . */
+    NO_NULL,  /* a word that neither --null nor --decimal helps with */
+    NO_REASON,
+};
+
+#define BIT(trait) (1U << (trait))
+
+struct example {
+    uint64_t line;
+    char text[QUOTING_EXCERPT_MAX];
+};
+
+struct column_type {
+    const char *name;
+    enum column_kind given, kind;
+    enum trait reason; /* why it is text */
+    int decimal;
+    unsigned traits;
+    struct example first[EXAMPLES];
+    uint64_t numbers, words;
+    uint64_t amounts, dates; /* among the words; amounts: such as $5, and words for NULL */
+    int decimals;            /* of the last number with a point */
+    uint16_t minors[MAJORS]; /* by the digits before the point: bits of learn_version() */
+    char null_words[NULL_WORDS_MAX][QUOTING_EXCERPT_MAX];
+};
+
+struct column_type *column_type_new(enum column_kind given, int decimal)
+{
+    struct column_type *c = memory_or_end(calloc(1, sizeof *c));
+
+    c->given = given;
+    c->decimal = decimal;
+    return c;
+}
+
+void column_type_free(struct column_type *c)
+{
+    free(c);
+}
+
+static bool has(const struct column_type *c, enum trait trait)
+{
+    return (c->traits & BIT(trait)) != 0;
+}
+
+/* ---- cells ---- */
+
+static bool is_date(struct column_cell x)
+{
+    size_t n = 0;
+
+    while (n < x.len && (isdigit((unsigned char)x.p[n]) || (n > 0 && strchr("-+/.,: TZ", x.p[n]) != NULL))) {
+        n++;
+    }
+    return n == x.len && n > 0;
+}
+
+static bool is_any_number(struct column_cell x)
+{
+    struct numeral n;
+    return (numeral_read(x.p, x.len, '.', &n) || numeral_read(x.p, x.len, ',', &n)) && !n.is_word;
+}
+
+bool column_cell_is_figure(struct column_cell x)
+{
+    x = column_cell_trim(x);
+    return is_date(x) || is_any_number(x);
+}
+
+/* Such as $5, 5 %, 5 kg, (5) and 5-. */
+static bool is_amount(struct column_cell x)
+{
+    static const char *const signs[] = {"-", "(", "$", "€", "£", "¥", " ", "\u00a0", "%", ")"};
+    const char *blank = memrchr(x.p, ' ', x.len);
+
+    if (blank != NULL && x.p + x.len - blank <= UNIT_MAX + 1 && !isdigit((unsigned char)blank[1])) {
+        x.len = (uint32_t)(blank - x.p);
+    }
+    for (unsigned i = 0; i < 2 * sizeof signs / sizeof signs[0]; i++) {
+        const char *sign = signs[i % (sizeof signs / sizeof signs[0])];
+        uint32_t n = (uint32_t)strlen(sign);
+        if (x.len > n && memcmp(x.p, sign, n) == 0) {
+            x.p += n;
+            x.len -= n;
+        }
+        x.len -= x.len > n && memcmp(x.p + x.len - n, sign, n) == 0 ? n : 0;
+    }
+    return is_any_number(x);
+}
+
+static bool means_null(struct column_cell x)
+{
+    static const char *const words[] = {"NA",     "N/A", "N.A.", "#N/A", "#NA", "<NA>", "NULL",
+                                        "(null)", "\\N", "None", "nil",  "NaN", "-NaN", "-",
+                                        "--",     "–",   "—",    "?",    ".",   ".."};
+
+    for (unsigned i = 0; i < sizeof words / sizeof words[0]; i++) {
+        if (strlen(words[i]) == x.len && strncasecmp(words[i], x.p, x.len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- learning ---- */
+
+static bool is_doubtful(const struct numeral *n)
+{
+    if (n->has_point || n->is_word) {
+        return false;
+    }
+    if (n->exponent != 0) {
+        return !n->has_exponent_sign && n->sign == 0 && (n->exponent == 'E' || n->whole > 1);
+    }
+    return n->is_spaced || !n->is_integer;
+}
+
+/* Of a number with a point. */
+static unsigned learn_version(struct column_type *c, struct column_cell x, const struct numeral *n)
+{
+    /* Bits 1 to 9: MAJOR.1 to MAJOR.9; 11 to 13: MAJOR.10, .20 and .30. Prices have 2.50 beside 2.5. */
+    enum { TENS = 10, TENS_MAX = 3, WHOLE_MAX = 4, DECIMALS_MAX = 3 };
+    const char *minor = x.p + x.len - n->decimals;
+
+    if (n->sign != 0 || n->exponent != 0 || n->whole == 0 || n->whole > WHOLE_MAX || n->decimals == 0 ||
+        n->decimals > DECIMALS_MAX || (n->decimals > 1 && minor[0] == '0')) {
+        return BIT(NO_VERSION);
+    }
+    uint16_t *seen = &c->minors[(unsigned)n->real % MAJORS];
+    unsigned digit = (unsigned)(minor[0] - '0');
+    if (n->decimals == 1) {
+        *seen |= (uint16_t)BIT(digit);
+    } else if (n->decimals == 2 && minor[1] == '0' && digit <= TENS_MAX) {
+        *seen |= (uint16_t)BIT(TENS + digit);
+    }
+    bool twins = (*seen & *seen >> TENS) != 0,
+         neighbours = (*seen & BIT(9)) != 0 && (*seen & BIT(TENS + 1)) != 0;
+    return (twins || neighbours ? BIT(VERSION) : 0) |
+           (n->decimals > 1 && x.p[x.len - 1] == '0' ? BIT(ZERO) : 0);
+}
+
+static unsigned learn_number(struct column_type *c, struct column_cell x, const struct numeral *n)
+{
+    unsigned traits = n->is_word ? 0 : BIT(FINITE);
+
+    c->numbers++;
+    traits |= n->is_padded ? BIT(PADDED) : 0;
+    traits |= n->sign == '-' ? BIT(NEGATIVE) : 0;
+    traits |= n->sign != '+' ? BIT(NO_PLUS) : n->whole >= PHONE_DIGITS ? BIT(PLUS) | BIT(PHONE) : BIT(PLUS);
+    traits |= is_doubtful(n) ? BIT(DOUBTFUL) : n->is_integer ? 0 : BIT(FRACTION);
+    if (n->is_integer) {
+        return traits;
+    }
+    if (!numeral_is_exact(n)) {
+        bool near = n->count <= DBL_DECIMAL_DIG && isnormal(n->real) && !is_doubtful(n);
+        traits |= near ? BIT(ROUNDED) : BIT(TOO_LONG);
+    }
+    if (n->has_point) {
+        bool thousands =
+            c->decimal == 0 && n->decimals == 3 && n->whole <= 3 && fabs(n->real) >= 1 && n->exponent == 0;
+        traits |= thousands ? BIT(THOUSANDS) : c->decimal == ',' ? BIT(NO_POINT) : BIT(NO_COMMA);
+        traits |= c->decimals != 0 && c->decimals != n->decimals ? BIT(DECIMALS_VARY) : 0;
+        traits |= learn_version(c, x, n);
+        c->decimals = n->decimals;
+    }
+    return traits | BIT(REAL);
+}
+
+/* False: there are too many different ones. */
+static bool remember_null(struct column_type *c, struct column_cell x)
+{
+    for (unsigned i = 0; i < NULL_WORDS_MAX; i++) {
+        char *word = c->null_words[i];
+        if (word[0] == 0) {
+            memcpy(word, x.p, x.len);
+        }
+        if (strlen(word) == x.len && memcmp(word, x.p, x.len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* FAILS is returned if X is no number with this DECIMAL. */
+static unsigned try_notation(struct column_cell x, int decimal, enum trait fails)
+{
+    struct numeral n;
+
+    if (!numeral_read(x.p, x.len, decimal, &n) || n.is_padded ||
+        (!n.is_integer && !numeral_is_exact(&n) && n.count > DBL_DECIMAL_DIG)) {
+        return BIT(fails);
+    }
+    return is_doubtful(&n) ? 0 : BIT(NOTATION);
+}
+
+static unsigned learn_word(struct column_type *c, struct column_cell x)
+{
+    c->words++;
+    if (means_null(x) && remember_null(c, x)) {
+        c->amounts++;
+        return BIT(WORD);
+    }
+    c->amounts += is_amount(x);
+    c->dates += is_date(x);
+    return BIT(WORD) | BIT(NO_NULL) | try_notation(x, ',', NO_COMMA) | try_notation(x, '.', NO_POINT);
+}
+
+void column_type_learn(struct column_type *c, struct column_cell x, uint64_t line)
+{
+    unsigned traits = has(c, NO_BLOB) || insert_is_blob(x.p, x.len) ? 0 : BIT(NO_BLOB);
+    struct numeral n;
+
+    x = column_cell_trim(x);
+    if (x.is_text) {
+        traits |= BIT(MARKED);
+    } else if (!x.is_blank && c->words - c->amounts <= c->numbers + SURELY_TEXT) {
+        traits |= numeral_read(x.p, x.len, c->decimal, &n) ? learn_number(c, x, &n) : learn_word(c, x);
+    }
+    unsigned fresh = traits & ~c->traits;
+    c->traits |= traits;
+    for (unsigned i = 0; fresh != 0 && i < EXAMPLES; i++) {
+        if ((fresh & BIT(i)) != 0) {
+            c->first[i].line = line;
+            quoting_excerpt(x.p, x.len, c->first[i].text);
+        }
+    }
+}
+
+/* ---- deciding ---- */
+
+/* Whether the last word of the column's name is one of WORDS, which end with NULL. */
+static bool is_called(const struct column_type *c, const char *const *words)
+{
+    size_t len = strlen(c->name);
+
+    for (; *words != NULL; words++) {
+        size_t n = strlen(*words);
+        const unsigned char *last = (const unsigned char *)c->name + (len > n ? len - n : 0);
+        if (strcasecmp((const char *)last, *words) == 0 &&
+            (len == n || !isalpha(last[-1]) || (islower(last[-1]) && isupper(last[0])))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum trait reason_for_text(const struct column_type *c)
+{
+    static const char *const codes[] = {"code", "prefix", "phone", "tel", "dial", NULL};
+    static const char *const versions[] = {"version", "release", "ver", NULL};
+    static const enum trait certain[] = {MARKED, WORD, PADDED, TOO_LONG};
+
+    for (unsigned i = 0; i < sizeof certain / sizeof certain[0]; i++) {
+        if (has(c, certain[i])) {
+            return certain[i];
+        }
+    }
+    if (c->numbers > 0 && !has(c, FINITE)) {
+        return MARKED; /* Infinity alone is a word */
+    }
+    if (has(c, FRACTION)) {
+        return c->decimal != 0                          ? NO_REASON
+               : has(c, VERSION) && !has(c, NO_VERSION) ? VERSION
+               : is_called(c, versions)                 ? FRACTION
+                                                        : NO_REASON;
+    }
+    return has(c, DOUBTFUL)                      ? DOUBTFUL
+           : has(c, NEGATIVE)                    ? NO_REASON
+           : has(c, PHONE)                       ? PHONE
+           : has(c, PLUS) && is_called(c, codes) ? PLUS
+                                                 : NO_REASON;
+}
+
+void column_type_decide(struct column_type *c, const char *name)
+{
+    c->name = name;
+    c->reason = reason_for_text(c);
+    c->kind = c->given != COLUMN_UNKNOWN ? c->given
+              : c->reason != NO_REASON   ? (has(c, NO_BLOB) ? COLUMN_TEXT : COLUMN_BLOB)
+              : c->numbers > 0           ? (has(c, REAL) ? COLUMN_REAL : COLUMN_INTEGER)
+                                         : COLUMN_UNKNOWN;
+}
+
+const char *column_type_declared(const struct column_type *c)
+{
+    /* Numbers get no type: a later file may have codes, which must keep their zeros. */
+    return c->kind == COLUMN_TEXT ? "TEXT" : c->kind == COLUMN_BLOB ? "BLOB" : "";
+}
+
+bool column_type_has_figures(const struct column_type *c)
+{
+    return c->numbers + c->dates + c->amounts > c->words / 2 + c->numbers / 2;
+}
+
+int column_type_decimal(const struct column_type *c)
+{
+    if (has(c, NO_COMMA) == has(c, NO_POINT) || (has(c, NO_NULL) && !has(c, NOTATION))) {
+        return 0;
+    }
+    return has(c, NO_COMMA) ? '.' : ',';
+}
+
+/* ---- values ---- */
+
+/* Whether a double has every integer up to this one. */
+static bool is_small(double real)
+{
+    return fabs(real) < 0x1p53;
+}
+
+/* False: it is no number of the KIND. */
+static bool read_number(const struct column_type *c, enum column_kind kind, struct column_cell x,
+                        struct insert_value *ret_value)
+{
+    struct numeral n;
+
+    x = column_cell_trim(x);
+    if (!numeral_read(x.p, x.len, c->decimal, &n)) {
+        return false;
+    }
+    *ret_value = (struct insert_value){
+        .type = INSERT_REAL, .integer = n.integer, .real = n.real, .text = x.p, .len = x.len};
+    if (kind == COLUMN_REAL) {
+        ret_value->type =
+            n.is_integer && !is_small(n.real) && c->given != COLUMN_REAL ? INSERT_INTEGER : INSERT_REAL;
+        return true;
+    }
+    if (kind == COLUMN_ANY) {
+        ret_value->type = n.is_integer ? INSERT_INTEGER : INSERT_REAL;
+        return !x.is_text && !n.is_padded && !is_doubtful(&n) && (n.is_integer || numeral_is_exact(&n));
+    }
+    ret_value->type = INSERT_INTEGER;
+    if (!n.is_integer && (n.scale >= 0 || n.count == 0) && is_small(n.real)) { /* 20.0 */
+        ret_value->integer = (int64_t)n.real;
+        return true;
+    }
+    return n.is_integer;
+}
+
+bool column_type_allows(const struct column_type *c, struct column_cell x)
+{
+    struct insert_value ignored;
+
+    return (c->given != COLUMN_INTEGER && c->given != COLUMN_REAL) || x.is_blank ||
+           read_number(c, c->given, x, &ignored);
+}
+
+struct insert_value column_type_value(const struct column_type *c, struct column_cell x)
+{
+    bool has_numbers = c->kind == COLUMN_INTEGER || c->kind == COLUMN_REAL || c->kind == COLUMN_ANY;
+    struct insert_value value;
+
+    if (has_numbers && x.is_blank) {
+        return (struct insert_value){.type = INSERT_NULL};
+    }
+    if (has_numbers && read_number(c, c->kind, x, &value)) {
+        return value;
+    }
+    return (struct insert_value){.type = INSERT_TEXT, .text = x.p, .len = x.len};
+}
+
+/* ---- explaining ---- */
+
+struct line {
+    const struct column_type *c;
+    const char *again;
+    int likely_decimal;
+    FILE *to;
+};
+
+static void begin(const struct line *l, enum trait trait)
+{
+    const struct example *x = &l->c->first[trait];
+
+    fprintf(l->to, "column %s %s line %" PRIu64 " has \"%s\"", l->c->name,
+            l->c->kind == COLUMN_TEXT ? "is text, since" : "has numbers, and", x->line, x->text);
+}
+
+static void propose_type(const struct line *l, const char *type, const char *effect)
+{
+    char *option, word[QUOTING_WORD_MAX];
+
+    done_or_end(asprintf(&option, "%s=%s", l->c->name, type) >= 0);
+    fprintf(l->to, ": --type %s%s %s", quoting_for_shell(option, word), l->again, effect);
+    free(option);
+}
+
+/* The options that make numbers and NULL of all words. */
+static void propose_options(const struct line *l, const char *decimal)
+{
+    fputs(decimal, l->to);
+    for (unsigned i = 0; i < NULL_WORDS_MAX && l->c->null_words[i][0] != 0; i++) {
+        fprintf(l->to, " --null \"%s\"", l->c->null_words[i]);
+    }
+    fputs(l->again, l->to);
+}
+
+/* Such as 31.01.2024 and 1/31/2024. */
+static bool is_local_date(const char *text)
+{
+    const char *digits = "0123456789";
+    size_t first = strspn(text, digits);
+
+    if (first == 0 || first > 2 || text[first] == 0 || strchr("./-", text[first]) == NULL) {
+        return false;
+    }
+    const char *second = text + first + 1, *mark = second + strspn(second, digits);
+    return *mark == text[first] && mark - second <= 2 && strspn(mark + 1, digits) == 4;
+}
+
+static void explain_words(const struct line *l)
+{
+    const struct column_type *c = l->c;
+
+    if (has(c, NOTATION) && (!has(c, NO_COMMA) || !has(c, NO_POINT))) {
+        bool comma = has(c, NO_POINT) || (!has(c, NO_COMMA) && l->likely_decimal == ',');
+        begin(l, NOTATION);
+        propose_options(l, comma ? ": --decimal ," : ": --decimal .");
+        fputs(" makes such texts numbers", l->to);
+        if (column_type_decimal(c) == 0 && strpbrk(c->first[NOTATION].text, ".,") != NULL) {
+            fprintf(l->to, " (or --decimal %c if that is the decimal character)", comma ? '.' : ',');
+        }
+    } else if (c->numbers > 0 && !has(c, NO_NULL)) {
+        begin(l, WORD);
+        propose_options(l, ":");
+        fputs(" makes that NULL", l->to);
+    } else if (c->numbers > 0 && c->numbers + c->amounts >= c->words - c->amounts) {
+        begin(l, WORD);
+        propose_type(l, "any", "stores the numbers among its values as numbers");
+    } else if (has(c, NO_NULL) && c->amounts == c->words) {
+        begin(l, WORD);
+        fputs(": a number has only digits and a sign before them", l->to);
+    } else if (c->dates == c->words && is_local_date(c->first[WORD].text)) {
+        begin(l, WORD);
+        fputs(": SQL sorts and computes only dates that are written like 2024-01-31", l->to);
+    }
+}
+
+static void explain_text(const struct line *l)
+{
+    static const char *const why[EXAMPLES] = {
+        [PADDED] = "with a leading zero",        [TOO_LONG] = "which no number holds exactly",
+        [DOUBTFUL] = "which may be a code",      [PHONE] = "which may be a phone number",
+        [PLUS] = "which may be a dialling code", [VERSION] = "which may be a version",
+        [FRACTION] = "which may be a version"};
+    const struct column_type *c = l->c;
+
+    if (c->reason == WORD) {
+        explain_words(l);
+    } else if (c->reason != MARKED) {
+        begin(l, c->reason == VERSION ? ZERO : c->reason);
+        fprintf(l->to, ", %s", why[c->reason]);
+        propose_type(l, has(c, REAL) ? "real" : "integer", "makes numbers of its values");
+    }
+}
+
+static void explain_numbers(const struct line *l)
+{
+    const struct column_type *c = l->c;
+    bool may_be_versions = c->decimal == 0 && has(c, ZERO) && has(c, DECIMALS_VARY) && !has(c, NO_VERSION);
+
+    if (l->likely_decimal == ',' && has(c, THOUSANDS) && !has(c, NO_COMMA)) {
+        begin(l, THOUSANDS);
+        fprintf(l->to, ", read with a decimal point; if the point marks thousands: --decimal ,%s", l->again);
+    } else if (has(c, ROUNDED)) {
+        begin(l, ROUNDED);
+        fputs(", whose last digit is rounded", l->to);
+        propose_type(l, "text", "keeps all digits");
+    } else if (may_be_versions) {
+        begin(l, ZERO);
+        fputs(", which loses its last zero", l->to);
+        propose_type(l, "text", "keeps it");
+    } else if (!has(c, NO_PLUS) && !has(c, REAL)) {
+        begin(l, PLUS);
+        fputs(", which loses its sign", l->to);
+        propose_type(l, "text", "keeps it");
+    }
+}
+
+bool column_type_explain(const struct column_type *c, const char *again, int likely_decimal, char *to,
+                         size_t max)
+{
+    if (c->given != COLUMN_UNKNOWN) {
+        return false;
+    }
+    const struct line l = {.c = c,
+                           .again = again,
+                           .likely_decimal = likely_decimal,
+                           .to = memory_or_end(fmemopen(to, max, "w"))};
+    if (c->kind == COLUMN_TEXT) {
+        explain_text(&l);
+    } else if (c->kind == COLUMN_INTEGER || c->kind == COLUMN_REAL) {
+        explain_numbers(&l);
+    }
+    bool said = ftello(l.to) > 0;
+    fclose(l.to);
+    return said;
+}

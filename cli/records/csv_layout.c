@@ -1,0 +1,239 @@
+#include "cli/records/csv_layout.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/records/column_type.h"
+
+enum { SAMPLE_ROWS = 60, HALF = 50 /* percent */, SEP_LINE = 8, YEAR_MIN = 1900, YEAR_MAX = 2100 };
+
+/* One that is not empty. */
+struct row {
+    struct csv_place place;
+    unsigned count;  /* of fields; 0: it cannot be read */
+    unsigned filled; /* fields with text */
+    unsigned extent; /* the last of them, from 1 */
+    bool follows_empty, has_figure;
+    bool may_be_number;             /* such as 1,5 */
+    char text[QUOTING_EXCERPT_MAX]; /* the first one */
+};
+
+struct sample {
+    struct row rows[SAMPLE_ROWS];
+    unsigned count;
+    unsigned width, share; /* the most common number of fields, and its rows in percent */
+};
+
+/* Columns are often called by years. */
+static bool is_year(struct column_cell x)
+{
+    long year = x.len == 4 ? strtol(x.p, NULL, 10) : 0;
+    return year >= YEAR_MIN && year <= YEAR_MAX;
+}
+
+static void describe(const struct csv *c, struct row *row)
+{
+    row->count = c->count;
+    for (unsigned i = 0; i < c->count; i++) {
+        struct column_cell x =
+            column_cell_trim((struct column_cell){.p = csv_text(c, i), .len = c->fields[i].len});
+        if (x.len > 0 && row->filled++ == 0) {
+            quoting_excerpt(x.p, x.len, row->text);
+        }
+        row->extent = x.len > 0 ? i + 1 : row->extent;
+        row->has_figure = row->has_figure || (column_cell_is_figure(x) && (i == 0 || !is_year(x)));
+    }
+    row->may_be_number =
+        c->separator == ',' && c->count == 2 && !c->fields[0].quoted &&
+        column_cell_is_figure((struct column_cell){.p = csv_text(c, 0), .len = c->fields[0].len}) &&
+        c->fields[1].len > 0 && strspn(csv_text(c, 1), "0123456789") == c->fields[1].len;
+    /* pandas and R give no name to their first column. */
+    row->filled += c->count > 1 && c->fields[0].len == 0 && c->fields[1].len > 0;
+}
+
+/* Counts the fields behind a separator, and those that begin with a blank, as in "1, Ann". */
+static void look_for_blanks(const struct csv *c, unsigned *fields, unsigned *blanks)
+{
+    for (unsigned i = 1; i < c->count; i++) {
+        if (!c->fields[i].quoted && c->fields[i].len > 0) {
+            ++*fields;
+            *blanks += csv_text(c, i)[0] == ' ';
+        }
+    }
+}
+
+static void find_width(struct sample *s)
+{
+    unsigned most = 0;
+
+    for (unsigned i = 0; i < s->count; i++) {
+        unsigned same = 0;
+        for (unsigned k = 0; k < s->count; k++) {
+            same += s->rows[k].count == s->rows[i].count;
+        }
+        if (same > most || (same == most && s->rows[i].count > s->width)) {
+            most = same;
+            s->width = s->rows[i].count;
+            s->share = most * 100 / s->count;
+        }
+    }
+}
+
+/* Reads rows with this SEPARATOR, and returns to where C was. */
+static int take_sample(struct csv *c, int separator, struct sample *s, struct error *e)
+{
+    struct csv_place begin = csv_place(c);
+    unsigned fields = 0, blanks = 0;
+    bool end = false, follows_empty = false;
+
+    memset(s, 0, sizeof *s);
+    c->separator = separator;
+    c->drops_blanks = false;
+    while (s->count < SAMPLE_ROWS && !end) {
+        struct row row = {.place = csv_place(c), .follows_empty = follows_empty};
+        int rv = csv_next(c, &end, NULL);
+
+        follows_empty = rv == 0 && c->is_empty;
+        if (rv == 0) {
+            describe(c, &row);
+            look_for_blanks(c, &fields, &blanks);
+        }
+        if (!follows_empty) {
+            s->rows[s->count++] = row;
+        }
+    }
+    c->drops_blanks = fields > 0 && blanks == fields && !csv_is_copy(c);
+    find_width(s);
+    return csv_return(c, begin, e);
+}
+
+/* Some spreadsheets write "sep=;" into the first line. Sets SEPARATOR if it is 0. */
+static int read_separator_line(struct csv *c, int *separator, struct error *e)
+{
+    struct csv_place begin = csv_place(c);
+    char line[SEP_LINE] = "";
+    size_t quote = fread(line, 1, sizeof line - 1, c->from) > 0 && line[0] == '"';
+    int rv = csv_return(c, begin, e);
+
+    if (rv == 0 && strncasecmp(line + quote, "sep=", 4) == 0 && strchr("\r\n\"", line[4 + quote]) == NULL) {
+        *separator = *separator != 0 ? *separator : (unsigned char)line[4 + quote];
+        csv_skip_line(c);
+    }
+    return rv;
+}
+
+/* One name above numbers with a decimal comma. */
+static bool is_one_column(const struct sample *s)
+{
+    bool is = s->rows[0].count == 1 && !s->rows[0].has_figure;
+    unsigned numbers = 0;
+
+    for (unsigned i = 1; is && i < s->count; i++) {
+        is = s->rows[i].count == 1 || s->rows[i].may_be_number;
+        numbers += s->rows[i].may_be_number;
+    }
+    return is && numbers > 0;
+}
+
+static int choose_separator(struct csv *c, int likely, int *ret_separator, struct error *e)
+{
+    unsigned best = 0, width = 1;
+    struct sample s;
+    int rv = 0;
+
+    *ret_separator = ',';
+    for (const char *p = ",;\t|"; rv == 0 && *p != 0; p++) {
+        rv = take_sample(c, *p, &s, e);
+        unsigned share = *p == likely && s.share >= HALF ? UINT_MAX : s.share;
+        if (is_one_column(&s)) {
+            *ret_separator = ';';
+        } else if (s.width > 1 && (share > best || (share == best && s.width > width))) {
+            best = share;
+            width = s.width;
+            *ret_separator = (unsigned char)*p;
+        }
+    }
+    return rv;
+}
+
+/* How many columns have values: what more than a quarter of the rows reach. Separators at the end of lines
+ * and a remark beside the table do not count. */
+static unsigned used_width(const struct sample *s)
+{
+    unsigned width = 0;
+
+    for (unsigned i = 0; i < s->count; i++) {
+        unsigned reach = 0;
+        for (unsigned k = 0; k < s->count; k++) {
+            reach += s->rows[k].extent >= s->rows[i].extent;
+        }
+        width = reach * 4 > s->count && s->rows[i].extent > width ? s->rows[i].extent : width;
+    }
+    return width < s->width ? width : s->width;
+}
+
+/* Whether row AT has names, although the sparse row directly above it has a field for each column, too. */
+static bool has_names(const struct sample *s, unsigned at, unsigned width)
+{
+    const struct row *row = &s->rows[at];
+    bool above_figures = at + 1 < s->count && row[1].has_figure;
+
+    return !row->has_figure && (above_figures || (row[-1].extent == 1 && width > 2));
+}
+
+static unsigned find_names(const struct sample *s)
+{
+    unsigned width = used_width(s), widest = 0, at = 0;
+
+    for (unsigned i = 0; i < s->count && s->rows[i].count > 0 && widest < width; i++) {
+        const struct row *row = &s->rows[i];
+        if (row->follows_empty && row->filled >= width && !row->has_figure) {
+            return i;
+        }
+        widest = row->extent > widest ? row->extent : widest;
+    }
+    while (at < s->count && s->rows[at].count > 0 && s->rows[at].filled * 2 <= width) {
+        at++;
+    }
+    if (at == s->count) {
+        return 0;
+    }
+    if (at > 0 && !has_names(s, at, width)) {
+        while (at > 0 && !s->rows[at].follows_empty && s->rows[at - 1].count >= width) {
+            at--;
+        }
+    }
+    return at;
+}
+
+int csv_layout_find(struct csv *c, const struct records_csv_options *options, struct csv_layout *ret_layout,
+                    struct error *e)
+{
+    int separator = options->separator, rv = read_separator_line(c, &separator, e);
+    struct sample s;
+
+    while (rv == 0 && (int64_t)c->line < options->header && csv_skip_line(c)) {
+    }
+    if (rv == 0 && separator == 0) {
+        rv = choose_separator(c, options->likely_separator, &separator, e);
+    }
+    rv = rv == 0 ? take_sample(c, separator, &s, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    if (options->header > 0 && (s.count == 0 || s.rows[0].follows_empty)) {
+        return error_set(e, Q_INVALID, "line %" PRId64 " has no column names: it is %s", options->header,
+                         s.count == 0 ? "behind the end of the text" : "empty");
+    }
+    *ret_layout = (struct csv_layout){.width = s.count > 0 && s.width == 0 ? 1 : s.width};
+    if (options->header >= 0 || s.count == 0) {
+        return 0;
+    }
+    unsigned names = find_names(&s);
+    if (names > 0) {
+        memcpy(ret_layout->title, s.rows[0].text, sizeof ret_layout->title);
+    }
+    return csv_return(c, s.rows[names].place, e);
+}

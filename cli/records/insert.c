@@ -1,0 +1,374 @@
+#include "cli/records/insert.h"
+
+#include <assert.h>
+#include <ctype.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <math.h>
+#include <sodium.h>
+#include <string.h>
+
+#include "storage/command/command.h"
+#include "storage/command/utf8.h"
+
+enum { STATEMENTS_AT = 4 }; /* command.h: behind version, op and flags */
+
+void insert_init(struct insert *in)
+{
+    *in = (struct insert){.values = {.max = INSERT_BODY_MAX}};
+}
+
+void insert_close(struct insert *in)
+{
+    buf_close(&in->values);
+}
+
+static void drop_rows(struct insert *in)
+{
+    buf_clear(&in->values);
+    in->count = 0;
+}
+
+void insert_begin(struct insert *in, const char *table, const char *const *names, unsigned count,
+                  unsigned key, enum insert_conflict conflict)
+{
+    drop_rows(in);
+    in->table = table;
+    in->names = names;
+    in->columns = count;
+    in->key = key;
+    in->conflict = conflict;
+}
+
+bool insert_is_blob(const char *text, size_t n)
+{
+    return n >= 3 && n % 2 == 1 && text[0] == 'x' && text[1] == '\'' && text[n - 1] == '\'' &&
+           strspn(text + 2, "0123456789abcdefABCDEF") == n - 3;
+}
+
+/* The bytes that the text x'00ff' stands for. */
+static void put_blob(struct buf *b, const char *text, size_t n)
+{
+    size_t bytes = (n - strlen("x''")) / 2;
+
+    buf_put_u8(b, VALUE_BLOB);
+    buf_put_u32(b, (uint32_t)bytes);
+    uint8_t *to = buf_reserve(b, bytes);
+    if (to != NULL && sodium_hex2bin(to, bytes, text + 2, bytes * 2, NULL, NULL, NULL) == 0) {
+        b->len += bytes;
+    }
+}
+
+void insert_add(struct insert *in, const struct insert_value *values)
+{
+    static const enum value_type types[] = {[INSERT_NULL] = VALUE_NULL,
+                                            [INSERT_INTEGER] = VALUE_INTEGER,
+                                            [INSERT_REAL] = VALUE_REAL,
+                                            [INSERT_TEXT] = VALUE_TEXT};
+
+    for (const struct insert_value *v = values; v < values + in->columns; v++) {
+        if (v->type == INSERT_BLOB) {
+            put_blob(&in->values, v->text, v->len);
+        } else {
+            value_put(&in->values,
+                      &(struct value){.type = types[v->type],
+                                      .integer = v->integer,
+                                      .real = v->real,
+                                      .bytes = cursor_of(v->text, v->type == INSERT_TEXT ? v->len : 0)});
+        }
+    }
+    in->count++;
+}
+
+bool insert_is_full(const struct insert *in, unsigned rows, size_t bytes)
+{
+    return in->count > 0 &&
+           (in->count >= rows || in->values.len >= bytes ||
+            (size_t)(in->count + 1) * in->columns > INSERT_PARAMETERS_MAX || in->values.failed != Q_OK);
+}
+
+/* ---- values as JSON ---- */
+
+/* x'..' or X'..' around an even number of hex digits, white space around it aside: a blob to rqlite. */
+static bool looks_like_blob(const char *p, size_t n)
+{
+    while (n > 0 && isspace((unsigned char)p[0])) {
+        p++;
+        n--;
+    }
+    while (n > 0 && isspace((unsigned char)p[n - 1])) {
+        n--;
+    }
+    return n >= 3 && (p[0] == 'x' || p[0] == 'X') && p[1] == '\'' && p[n - 1] == '\'';
+}
+
+static void put_bytes(struct buf *b, const char *p, size_t n)
+{
+    buf_put_u8(b, '[');
+    for (size_t i = 0; i < n; i++) {
+        buf_printf(b, "%s%u", i == 0 ? "" : ",", (unsigned char)p[i]);
+    }
+    buf_put_u8(b, ']');
+}
+
+/* False if the text is not UTF-8. */
+static bool put_string(struct buf *b, const char *p, size_t n)
+{
+    json_t *text = json_stringn(p, n);
+    size_t most = n * 6 + 2, written;
+    uint8_t *to;
+
+    if (text == NULL) {
+        return false;
+    }
+    to = buf_reserve(b, most);
+    if (to != NULL) {
+        written = json_dumpb(text, (char *)to, most, JSON_ENCODE_ANY | JSON_COMPACT);
+        b->len += written;
+        b->failed = written == 0 || written > most ? Q_NOMEM : b->failed;
+    }
+    json_decref(text);
+    return true;
+}
+
+static void put_real(struct buf *b, double v)
+{
+    char text[40];
+
+    snprintf(text, sizeof text, "%.17g", v);
+    /* A whole number must not become an integer on its way. */
+    buf_printf(b, "%s%s", text, strpbrk(text, ".e") == NULL ? ".0" : "");
+}
+
+static void put_hex(struct buf *b, struct cursor bytes)
+{
+    size_t digits = cursor_left(&bytes) * 2;
+
+    buf_put_text(b, "\"x'");
+    char *to = (char *)buf_reserve(b, digits + 1);
+    if (to != NULL) {
+        sodium_bin2hex(to, digits + 1, bytes.p, cursor_left(&bytes));
+        b->len += digits;
+    }
+    buf_put_text(b, "'\"");
+}
+
+/* Appends V as a parameter, and returns its place in SQL. */
+static const char *put_parameter(struct buf *b, const struct value *v)
+{
+    const char *text = (const char *)v->bytes.p;
+    size_t n = cursor_left(&v->bytes);
+
+    buf_put_u8(b, ',');
+    switch (v->type) {
+    case VALUE_NULL: buf_put_text(b, "null"); break;
+    case VALUE_INTEGER: buf_printf(b, "%" PRId64, v->integer); break;
+    case VALUE_REAL:
+        put_real(b, isinf(v->real) ? copysign(1, v->real) : v->real);
+        return isinf(v->real) ? "? * 9e999" : "?"; /* JSON has no infinity */
+    case VALUE_BLOB: put_hex(b, v->bytes); break;
+    case VALUE_TEXT:
+        if (looks_like_blob(text, n) || !put_string(b, text, n)) {
+            put_bytes(b, text, n);
+            return "CAST(? AS TEXT)";
+        }
+    }
+    return "?";
+}
+
+/* Appends "(?,?),(?,?)" to PLACES, and the values to PARAMETERS. NULL: one row of places alone. */
+static void put_rows(struct buf *places, struct buf *parameters, const struct insert *in)
+{
+    struct cursor values = cursor_of(in->values.data, in->values.len);
+
+    for (unsigned row = 0; row < (parameters != NULL ? in->count : 1); row++) {
+        buf_put_text(places, row == 0 ? "(" : ",(");
+        for (unsigned i = 0; i < in->columns; i++) {
+            struct value v = value_get(&values);
+
+            buf_put_bytes(places, ",", i > 0);
+            buf_put_text(places, parameters != NULL ? put_parameter(parameters, &v) : "?");
+        }
+        buf_put_u8(places, ')');
+    }
+}
+
+/* ---- statements ---- */
+
+/* A QUOTE in TEXT is doubled. */
+static void put_quoted(struct buf *sql, char quote, const char *text)
+{
+    buf_put_u8(sql, (uint8_t)quote);
+    for (const char *p = text; *p != 0; p++) {
+        buf_put_bytes(sql, &quote, *p == quote);
+        buf_put_u8(sql, (uint8_t)*p);
+    }
+    buf_put_u8(sql, (uint8_t)quote);
+}
+
+static void put_sql(struct buf *sql, const char *format, va_list args)
+{
+    for (const char *p = format; *p != 0; p++) {
+        if (*p != '%') {
+            buf_put_u8(sql, (uint8_t)*p);
+            continue;
+        }
+        switch (*++p) {
+        case 'w': put_quoted(sql, '"', va_arg(args, const char *)); break;
+        case 'Q': put_quoted(sql, '\'', va_arg(args, const char *)); break;
+        case 's': buf_put_text(sql, va_arg(args, const char *)); break;
+        case 'd': buf_printf(sql, "%" PRId64, va_arg(args, int64_t)); break;
+        default: assert(false);
+        }
+    }
+}
+
+void insert_format(struct buf *sql, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    put_sql(sql, format, args);
+    va_end(args);
+}
+
+/* Each name but that of column BUT, in FORMAT, which may have it twice; with commas between. */
+static void put_names(struct buf *sql, const struct insert *in, unsigned but, const char *format)
+{
+    const char *comma = "";
+
+    for (unsigned i = 0; i < in->columns; i++) {
+        if (i != but) {
+            buf_put_text(sql, comma);
+            insert_format(sql, format, in->names[i], in->names[i]);
+            comma = ",";
+        }
+    }
+}
+
+static void put_insert(struct buf *sql, const struct insert *in, const struct buf *places)
+{
+    insert_format(sql, "INSERT %sINTO %w(", in->conflict == INSERT_REPLACE ? "OR REPLACE " : "", in->table);
+    put_names(sql, in, in->columns, "%w");
+    buf_put_text(sql, ") VALUES ");
+    buf_put_bytes(sql, places->data, places->len);
+    if (in->conflict == INSERT_UPDATE) {
+        bool updates = in->columns > 1;
+
+        insert_format(sql, " ON CONFLICT(%w) DO %s", in->names[in->key], updates ? "UPDATE SET " : "NOTHING");
+        if (updates) {
+            put_names(sql, in, in->key, "%w=\"excluded\".%w");
+        }
+    }
+}
+
+/* _import_given must not be the name of a table. Comparing whole rows keeps the expression flat, however many
+ * columns there are. */
+static void put_comparison(struct buf *sql, const struct insert *in, const struct buf *places)
+{
+    const char *key = in->names[in->key];
+
+    buf_put_text(sql, "WITH _import_given(");
+    put_names(sql, in, in->columns, "%w");
+    buf_put_text(sql, ") AS (VALUES ");
+    buf_put_bytes(sql, places->data, places->len);
+    buf_put_text(sql, ") SELECT count(*),sum(same) FROM (SELECT (");
+    put_names(sql, in, in->columns, "old.%w");
+    buf_put_text(sql, ") IS (");
+    put_names(sql, in, in->columns, "_import_given.%w");
+    insert_format(sql, ") AS same FROM _import_given CROSS JOIN %w AS old ON old.%w=_import_given.%w)",
+                  in->table, key, key);
+}
+
+void insert_pack(struct buf *body)
+{
+    command_put_sql(body, COMMAND_SQL_REQUEST, 0, 0);
+}
+
+bool insert_is_packed(const struct buf *body)
+{
+    return body->len > 0 && body->data[0] == COMMAND_VERSION;
+}
+
+static void add_packed(struct buf *to, const struct buf *sql, const struct buf *values)
+{
+    command_set_statements(to, 0, get_le32(to->data + STATEMENTS_AT) + 1);
+    command_put_statement(to, sql->data, sql->len, values != NULL);
+    if (values != NULL) {
+        const struct value rows = {.type = VALUE_BLOB, .bytes = cursor_of(values->data, values->len)};
+        command_put_parameter(to, COMMAND_ROWS_PARAMETER, strlen(COMMAND_ROWS_PARAMETER), &rows);
+    }
+}
+
+static void add_json(struct buf *to, const struct buf *sql, const struct buf *parameters)
+{
+    to->len -= to->len > 0; /* the list goes on */
+    buf_put_text(to, to->len > 0 ? "," : "[");
+    buf_put_text(to, parameters != NULL ? "[" : "");
+    if (!put_string(to, (const char *)sql->data, sql->len)) {
+        to->failed = Q_NOMEM;
+    }
+    if (parameters != NULL) {
+        buf_put_bytes(to, parameters->data, parameters->len);
+        buf_put_u8(to, ']');
+    }
+    buf_put_u8(to, ']');
+}
+
+/* Appends SQL, which is closed, with its PARAMETERS (NULL: none) to the statements in TO. */
+static int add_statement(struct buf *to, struct buf *sql, const struct buf *parameters, struct error *e)
+{
+    int rv = buf_check(sql, "a statement", e);
+
+    if (rv == 0 && !utf8_valid(sql->data, sql->len)) {
+        rv = error_set(e, Q_INVALID, "a name is not UTF-8");
+    } else if (rv == 0) {
+        (insert_is_packed(to) ? add_packed : add_json)(to, sql, parameters);
+    }
+    buf_close(sql);
+    return rv == 0 ? buf_check(to, "a request", e) : rv;
+}
+
+int insert_finish(struct insert *in, unsigned parts, struct buf *to, struct error *e)
+{
+    struct buf places = {.max = INSERT_BODY_MAX}, json = {.max = INSERT_BODY_MAX};
+    bool packed = insert_is_packed(to);
+    int rv = buf_check(&in->values, "the values of a request", e);
+
+    if (rv == 0) {
+        put_rows(&places, packed ? NULL : &json, in);
+        rv = buf_check(&places, "the statement", e) || buf_check(&json, "the values of a request", e)
+                 ? (int)e->code
+                 : 0;
+    }
+    for (unsigned part = INSERT_COMPARISON; rv == 0 && part <= INSERT_ROWS; part *= 2) {
+        struct buf sql = {.max = INSERT_BODY_MAX};
+
+        if ((parts & part) != 0) {
+            (part == INSERT_COMPARISON ? put_comparison : put_insert)(&sql, in, &places);
+            rv = add_statement(to, &sql, packed ? &in->values : &json, e);
+        }
+    }
+    buf_close(&places);
+    buf_close(&json);
+    drop_rows(in);
+    return rv;
+}
+
+int insert_statement_of(struct buf *to, struct error *e, const char *format, va_list args)
+{
+    struct buf sql = {.max = INSERT_BODY_MAX};
+
+    put_sql(&sql, format, args);
+    return add_statement(to, &sql, NULL, e);
+}
+
+int insert_statement(struct buf *to, struct error *e, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    int rv = insert_statement_of(to, e, format, args);
+    va_end(args);
+    return rv;
+}

@@ -1,0 +1,354 @@
+#include "cli/records/json_fields.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <math.h>
+#include <string.h>
+
+#include "cli/common/memory.h"
+#include "cli/common/progress.h"
+#include "cli/records/json_stream.h"
+#include "cli/records/mongo.h"
+#include "cli/records/numeral.h"
+#include "cli/records/quoting.h"
+#include "storage/command/json.h"
+
+#define ID_FIELD "doc_id"
+
+enum { GROWN_MAX = 4 * RECORD_MAX_BYTES };
+
+/* Each is told once. */
+enum note { NOTE_MONGO = 1, NOTE_NAN = 2, NOTE_TOO_LONG = 4, NOTE_ROUNDED = 8, NOTE_OWN_ID = 16 };
+
+struct json_fields {
+    struct records_json_options options;
+    unsigned told; /* enum note */
+    uint64_t line;
+    bool unwrapped;                   /* the object had values of MongoDB */
+    struct buf finite;                /* the object without NaN and Infinity, if it has them */
+    struct buf compact;               /* the object without white space */
+    struct buf plain;                 /* a value, or the object, without the wrappers of MongoDB */
+    struct buf labels, labels_before; /* the names, each terminated; those of the last object that differed */
+    struct buf texts;                 /* of the values, one behind the other */
+    unsigned count;
+    size_t label_at[INSERT_COLUMNS_MAX];
+    const char *names[INSERT_COLUMNS_MAX];
+    struct insert_value values[INSERT_COLUMNS_MAX];
+    bool no_key[INSERT_COLUMNS_MAX];
+};
+
+struct json_fields *json_fields_new(const struct records_json_options *options)
+{
+    struct json_fields *f = memory_or_end(calloc(1, sizeof *f));
+    struct buf *all[] = {&f->finite, &f->compact, &f->plain, &f->labels, &f->labels_before, &f->texts};
+
+    f->options = *options;
+    for (unsigned i = 0; i < sizeof all / sizeof all[0]; i++) {
+        buf_init(all[i], GROWN_MAX);
+    }
+    return f;
+}
+
+void json_fields_free(struct json_fields *f)
+{
+    struct buf *all[] = {&f->finite, &f->compact, &f->plain, &f->labels, &f->labels_before, &f->texts};
+
+    for (unsigned i = 0; i < sizeof all / sizeof all[0]; i++) {
+        buf_close(all[i]);
+    }
+    free(f);
+}
+
+static bool is_first(struct json_fields *f, enum note note)
+{
+    bool first = (f->told & note) == 0;
+
+    f->told |= note;
+    return first;
+}
+
+static const char *text_of(const struct buf *b)
+{
+    return (const char *)b->data;
+}
+
+/* ---- the object ---- */
+
+/* Copies TEXT with words of JSON for those that Python adds. */
+static void replace_words(struct json_fields *f, const char *text, size_t n)
+{
+    for (const char *p = text, *end = text + n, *next; p < end; p = next) {
+        size_t left = (size_t)(end - p);
+        if (left >= 3 && memcmp(p, "NaN", 3) == 0) {
+            buf_put_text(&f->finite, "null");
+            next = p + 3;
+            if (is_first(f, NOTE_NAN)) {
+                progress_note("line %" PRIu64 " has NaN, which is no value of SQL: each becomes NULL",
+                              f->line);
+            }
+        } else if (left >= 8 && memcmp(p, "Infinity", 8) == 0) {
+            buf_put_text(&f->finite, "9e999");
+            next = p + 8;
+        } else {
+            next = *p == '"' ? json_stream_end_of(p, end) : p + 1;
+            buf_put_bytes(&f->finite, p, (size_t)(next - p));
+        }
+    }
+}
+
+/* jansson says what is wrong with the N bytes, which begin in the object's line. */
+static int refuse(const struct json_fields *f, const char *text, size_t n, struct error *e)
+{
+    json_error_t where;
+    json_t *root = json_loadb(text, n, JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL | JSON_DECODE_ANY, &where);
+
+    if (root != NULL) {
+        json_decref(root);
+        return error_set(e, Q_TOO_BIG, "line %" PRIu64 " has values that are nested too deeply", f->line);
+    }
+    return error_set(e, Q_INVALID, "line %" PRIu64 " is not a JSON object: %s%s",
+                     f->line + (uint64_t)(where.line > 0 ? where.line - 1 : 0), where.text,
+                     memmem(text, n, "ObjectId(", 9) != NULL
+                         ? "; MongoDB's shell prints no JSON: export with mongoexport"
+                         : "");
+}
+
+/* Sets f->compact, and the text of RECORD. */
+static int read_object(struct json_fields *f, struct record *record, struct error *e)
+{
+    char shown[QUOTING_EXCERPT_MAX];
+
+    if (record->text[0] != '{') {
+        return error_set(e, Q_INVALID, "line %" PRIu64 " is not a JSON object, but begins with: %s", f->line,
+                         quoting_excerpt(record->text, record->text_len, shown));
+    }
+    buf_clear(&f->compact);
+    if (js_copy(&f->compact, record->text, record->text_len) != record->text_len) {
+        buf_clear(&f->compact);
+        buf_clear(&f->finite);
+        replace_words(f, record->text, record->text_len);
+        record->text = text_of(&f->finite);
+        record->text_len = f->finite.len;
+        if (js_copy(&f->compact, record->text, record->text_len) == 0) {
+            return refuse(f, record->text, record->text_len, e);
+        }
+    }
+    return buf_check(&f->compact, "an object", e);
+}
+
+/* ---- values ---- */
+
+/* Appends the content of the JSON string of N bytes at P. */
+static int put_string(const struct json_fields *f, struct buf *to, const char *p, size_t n, struct error *e)
+{
+    if (memchr(p, '\\', n) == NULL) {
+        buf_put_bytes(to, p + 1, n - 2);
+        return 0;
+    }
+    json_t *string = json_loadb(p, n, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+    if (string == NULL) {
+        return refuse(f, p, n, e); /* half a surrogate pair */
+    }
+    buf_put_bytes(to, json_string_value(string), json_string_length(string));
+    json_decref(string);
+    return 0;
+}
+
+/* False: it stays text. */
+static bool read_number(struct json_fields *f, const char *p, size_t n, struct insert_value *v)
+{
+    char shown[QUOTING_EXCERPT_MAX];
+    struct numeral x;
+    bool known = numeral_read(p, n, 0, &x);
+
+    if (known && x.is_integer && (x.integer != 0 || x.sign == 0)) {
+        *v = (struct insert_value){.type = INSERT_INTEGER, .integer = x.integer};
+        return true;
+    }
+    bool is_real = known && (x.has_point || x.exponent != 0 || x.count == 0),
+         exact = is_real && numeral_is_exact(&x);
+    if (!exact && (!is_real || !isnormal(x.real))) {
+        if (is_first(f, NOTE_TOO_LONG)) {
+            progress_note("line %" PRIu64 " has %s, which no number holds exactly: such values are text",
+                          f->line, quoting_excerpt(p, n, shown));
+        }
+        return false;
+    }
+    if (!exact && is_first(f, NOTE_ROUNDED)) {
+        progress_note("line %" PRIu64 " has %s: such numbers are rounded to the 15 to 17 digits of a REAL",
+                      f->line, quoting_excerpt(p, n, shown));
+    }
+    *v = (struct insert_value){.type = INSERT_REAL, .real = x.real};
+    return true;
+}
+
+/* Its text is appended to f->texts. */
+static int read_value(struct json_fields *f, const char *p, size_t n, struct error *e)
+{
+    struct insert_value *v = &f->values[f->count];
+    size_t begin = f->texts.len;
+    int rv = 0;
+
+    *v = (struct insert_value){.type = INSERT_TEXT};
+    if (!f->options.is_plain && (*p == '{' || *p == '[') && memmem(p, n, "{\"$", 3) != NULL) {
+        buf_clear(&f->plain);
+        if (mongo_put_blob(&f->texts, p, n)) {
+            f->unwrapped = f->no_key[f->count] = true;
+            *v = (struct insert_value){.type = INSERT_BLOB, .len = f->texts.len - begin};
+            return 0;
+        }
+        f->unwrapped = mongo_put_plain(&f->plain, p, n) || f->unwrapped;
+        if (buf_check(&f->plain, "a value", e) != 0) {
+            return (int)e->code;
+        }
+        p = text_of(&f->plain);
+        n = f->plain.len;
+    }
+    f->no_key[f->count] = *p == '{' || *p == '[' || *p == 't' || *p == 'f';
+    if (*p == '"') {
+        rv = put_string(f, &f->texts, p, n, e);
+    } else if (*p == 'n' || *p == 't' || *p == 'f') {
+        *v = (struct insert_value){.type = *p == 'n' ? INSERT_NULL : INSERT_INTEGER, .integer = *p == 't'};
+    } else if (*p == '{' || *p == '[' || !read_number(f, p, n, v)) {
+        buf_put_bytes(&f->texts, p, n);
+    }
+    v->len = f->texts.len - begin;
+    return rv;
+}
+
+/* ---- fields ---- */
+
+/* NAME and VALUE are JSON. */
+static int add_field(struct json_fields *f, const char *name, size_t name_len, const char *value, size_t len,
+                     struct error *e)
+{
+    size_t at = f->labels.len;
+
+    if (f->count == INSERT_COLUMNS_MAX) {
+        return error_set(e, Q_TOO_BIG, "line %" PRIu64 " has more than %d fields", f->line,
+                         INSERT_COLUMNS_MAX);
+    }
+    int rv = put_string(f, &f->labels, name, name_len, e);
+    if (rv == 0 && f->labels.len > at && memchr(f->labels.data + at, 0, f->labels.len - at) != NULL) {
+        return error_set(e, Q_INVALID, "line %" PRIu64 " has a field with \\u0000 in its name", f->line);
+    }
+    buf_put_u8(&f->labels, 0);
+    f->label_at[f->count] = at;
+    rv = rv == 0 ? read_value(f, value, len, e) : rv;
+    f->count++;
+    return rv;
+}
+
+static int add_id(struct json_fields *f, const struct buf *id, struct error *e)
+{
+    struct numeral x;
+    size_t quote =
+        numeral_read(text_of(id) + 1, id->len - 2, 0, &x) && x.is_integer && !x.is_padded && x.sign == 0;
+
+    return add_field(f, "\"" ID_FIELD "\"", sizeof ID_FIELD + 1, text_of(id) + quote, id->len - 2 * quote, e);
+}
+
+static int add_fields(struct json_fields *f, bool has_id, struct error *e)
+{
+    static const char own_id[] = "\"" ID_FIELD "\"", renamed[] = "\"" ID_FIELD "_2\"";
+    const char *p = text_of(&f->compact) + 1, *end = text_of(&f->compact) + f->compact.len - 1;
+    int rv = 0;
+
+    while (rv == 0 && p < end) {
+        const char *name = p, *value = json_stream_end_of(name, end) + 1;
+        size_t name_len = (size_t)(value - 1 - name);
+
+        if (has_id && name_len == strlen(own_id) && memcmp(name, own_id, name_len) == 0) {
+            name = renamed;
+            name_len = strlen(renamed);
+            if (is_first(f, NOTE_OWN_ID)) {
+                progress_note("line %" PRIu64 " has a field " ID_FIELD " of its own: its column is %s",
+                              f->line, renamed);
+            }
+        }
+        p = json_stream_end_of(value, end) + 1;
+        rv = add_field(f, name, name_len, value, (size_t)(p - 1 - value), e);
+    }
+    return rv;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static int check_names(struct json_fields *f, struct error *e)
+{
+    const char *sorted[INSERT_COLUMNS_MAX];
+
+    if (f->count < 2 || (f->labels.len == f->labels_before.len &&
+                         memcmp(f->labels.data, f->labels_before.data, f->labels.len) == 0)) {
+        return 0;
+    }
+    memcpy(sorted, f->names, f->count * sizeof sorted[0]);
+    qsort(sorted, f->count, sizeof sorted[0], compare_names);
+    for (unsigned i = 1; i < f->count; i++) {
+        if (strcmp(sorted[i - 1], sorted[i]) == 0) {
+            return error_set(e, Q_INVALID, "line %" PRIu64 " has a field twice: \"%s\"", f->line, sorted[i]);
+        }
+    }
+    buf_clear(&f->labels_before);
+    buf_put_bytes(&f->labels_before, f->labels.data, f->labels.len);
+    return 0;
+}
+
+/* Now that the buffers move no more. */
+static void set_pointers(struct json_fields *f)
+{
+    const char *text = text_of(&f->texts);
+
+    for (unsigned i = 0; i < f->count; i++) {
+        struct insert_value *v = &f->values[i];
+        f->names[i] = text_of(&f->labels) + f->label_at[i];
+        v->text = v->type == INSERT_TEXT || v->type == INSERT_BLOB ? text : NULL;
+        text += v->len;
+    }
+}
+
+int json_fields_read(struct json_fields *f, const char *text, size_t n, const struct buf *id, uint64_t line,
+                     struct record *ret_record, struct error *e)
+{
+    struct record record = {.line = line,
+                            .text = text,
+                            .text_len = n,
+                            .names = f->names,
+                            .values = f->values,
+                            .no_key = f->no_key};
+
+    f->line = line;
+    f->count = 0;
+    f->unwrapped = false;
+    buf_clear(&f->labels);
+    buf_clear(&f->texts);
+    int rv = read_object(f, &record, e);
+    rv = rv == 0 && id != NULL ? add_id(f, id, e) : rv;
+    rv = rv == 0 ? add_fields(f, id != NULL, e) : rv;
+    buf_put_u8(&f->texts, 0);
+    rv = rv == 0 ? buf_check(&f->texts, "an object", e) : rv;
+    rv = rv == 0 ? buf_check(&f->labels, "an object", e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    set_pointers(f);
+    if (f->unwrapped && is_first(f, NOTE_MONGO)) {
+        progress_note("the file is an export of MongoDB: $oid and $date become text, $numberLong and the "
+                      "like numbers, $binary a BLOB "
+                      "(--plain-json%s keeps them as JSON)",
+                      f->options.again);
+    }
+    if (f->unwrapped && f->options.wants_text) {
+        buf_clear(&f->plain);
+        mongo_put_plain(&f->plain, text_of(&f->compact), f->compact.len);
+        record.text = text_of(&f->plain);
+        record.text_len = f->plain.len;
+        rv = buf_check(&f->plain, "an object", e);
+    }
+    record.count = f->count;
+    *ret_record = record;
+    return rv == 0 ? check_names(f, e) : rv;
+}

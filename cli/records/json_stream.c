@@ -1,0 +1,123 @@
+#include "cli/records/json_stream.h"
+
+static int take(struct json_stream *s)
+{
+    int c = getc_unlocked(s->from);
+
+    s->line += c == '\n';
+    s->bytes += c != EOF;
+    return c;
+}
+
+static bool is_space(int c)
+{
+    return c == ' ' || c == '\t' || c == '\r' || c == '\n';
+}
+
+static void put_back(struct json_stream *s, int c)
+{
+    s->line -= c == '\n';
+    s->bytes -= c != EOF;
+    ungetc(c, s->from);
+}
+
+int json_stream_next(struct json_stream *s)
+{
+    int c;
+
+    do {
+        c = take(s);
+    } while (is_space(c));
+    return c;
+}
+
+int json_stream_peek(struct json_stream *s)
+{
+    int c = json_stream_next(s);
+
+    put_back(s, c);
+    return c;
+}
+
+/* False: TO is full, and C is left to be read. */
+static bool put(struct json_stream *s, struct buf *to, int c)
+{
+    if (to != NULL && to->len < to->cap) {
+        to->data[to->len++] = (uint8_t)c;
+    } else if (to != NULL) {
+        buf_put_u8(to, (uint8_t)c);
+        if (to->failed != Q_OK) {
+            put_back(s, c);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Behind its first quote. */
+static bool read_string(struct json_stream *s, struct buf *to)
+{
+    for (bool escaped = false;;) {
+        int c = take(s);
+        if (c == EOF || !put(s, to, c) || c == '\n') {
+            return false;
+        }
+        if (c == '"' && !escaped) {
+            return true;
+        }
+        escaped = c == '\\' && !escaped;
+    }
+}
+
+bool json_stream_value(struct json_stream *s, struct buf *to)
+{
+    size_t depth = 0;
+
+    if (to != NULL) {
+        buf_clear(to);
+    }
+    json_stream_peek(s);
+    for (;;) {
+        int c = take(s);
+        if (depth == 0 && (c == ',' || c == '}' || c == ']')) { /* behind a number or a word */
+            put_back(s, c);
+            return true;
+        }
+        if (c == EOF || !put(s, to, c) || (c == '"' && !read_string(s, to))) {
+            return false;
+        }
+        depth += c == '{' || c == '[';
+        depth -= c == '}' || c == ']';
+        if (depth == 0 && (c == '"' || c == '}' || c == ']')) {
+            return true;
+        }
+    }
+}
+
+bool json_stream_name(struct json_stream *s, struct buf *to)
+{
+    return json_stream_peek(s) == '"' && json_stream_value(s, to) && json_stream_next(s) == ':';
+}
+
+const char *json_stream_end_of(const char *p, const char *end)
+{
+    for (unsigned depth = 0; p < end; p++) {
+        if (*p == '"') {
+            for (p++; p < end - 1 && *p != '"'; p++) {
+                p += *p == '\\';
+            }
+        } else if (*p == '{' || *p == '[') {
+            depth++;
+        } else if (*p != '}' && *p != ']' && *p != ',') {
+            continue;
+        } else if (depth == 0) {
+            return p;
+        } else {
+            depth -= *p != ',';
+        }
+        if (depth == 0 && p < end) {
+            return p + 1;
+        }
+    }
+    return end;
+}

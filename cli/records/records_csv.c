@@ -1,0 +1,664 @@
+/* The rows of a CSV file as records. The file is read twice: first for its bad rows and the types of its
+ * columns (column_type.h), so a value in the last line counts like one in the first.
+ *
+ * An empty field is NULL, "" is the empty text. In a file of a database (csv_is_copy()) \N is NULL, and the
+ * empty field the empty text. */
+#include <inttypes.h>
+#include <jansson.h>
+#include <math.h>
+#include <string.h>
+
+#include "cli/common/json_text.h"
+#include "cli/common/memory.h"
+#include "cli/common/progress.h"
+#include "cli/records/column_type.h"
+#include "cli/records/csv_layout.h"
+#include "cli/records/records.h"
+
+enum { NAME_MAX_BYTES = 1000, NOTES_MAX = 20, NOTE_MAX_BYTES = 2 * QUOTING_WORD_MAX };
+
+struct column {
+    char *name, *title; /* title: as the header has it */
+    struct column_type *type;
+    uint64_t first_line; /* with text in this column; 0: none */
+};
+
+/* Rows of one sort. */
+struct tally {
+    uint64_t count, first_line;
+};
+
+/* Rows at the end that may be no part of the table. */
+struct footer {
+    uint64_t line, line_before; /* line 0: there is none; line_before: the end of the row above */
+    char text[QUOTING_EXCERPT_MAX];
+};
+
+struct table {
+    struct records records; /* first */
+    struct csv csv;
+    struct records_csv_options options;
+    struct csv_layout layout;
+    struct column columns[CSV_FIELDS_MAX];
+    unsigned width;       /* columns */
+    unsigned named;       /* columns up to the last one with a name */
+    uint64_t header_line; /* 0: none */
+    const char *names[CSV_FIELDS_MAX], *types[CSV_FIELDS_MAX];
+    struct insert_value values[CSV_FIELDS_MAX];
+    char *text; /* of the record as JSON */
+    /* For the notes: */
+    struct tally headers, short_rows, empty;
+    uint64_t empty_within, gaps;  /* empty rows that have rows below them, and runs of them */
+    struct footer below_gap, sum; /* sum: the last row, if it looks like one or has a single field */
+};
+
+static void drop_columns(struct table *t, unsigned width)
+{
+    for (; t->width > width; t->width--) {
+        struct column *c = &t->columns[t->width - 1];
+        free(c->name);
+        free(c->title);
+        column_type_free(c->type);
+    }
+}
+
+static void table_free(struct records *r)
+{
+    struct table *t = (struct table *)r;
+
+    drop_columns(t, 0);
+    csv_close(&t->csv);
+    free(t->text);
+    free(t);
+}
+
+static void count_row(const struct table *t, struct tally *tally)
+{
+    tally->first_line = tally->count++ == 0 ? t->csv.first_line : tally->first_line;
+}
+
+/* ---- fields ---- */
+
+static struct column_cell raw_cell(const struct table *t, unsigned field)
+{
+    return (struct column_cell){.p = csv_text(&t->csv, field), .len = t->csv.fields[field].len};
+}
+
+static bool is_text(struct column_cell x, const char *text)
+{
+    return strlen(text) == x.len && memcmp(text, x.p, x.len) == 0;
+}
+
+static bool is_null_text(const struct table *t, struct column_cell x)
+{
+    for (unsigned i = 0; i < RECORDS_NULLS_MAX && t->options.null_texts[i] != NULL; i++) {
+        if (is_text(x, t->options.null_texts[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* False: the field is NULL. A spreadsheet writes ="007" for a number that it must not touch, and `quorate sql
+ * --mode spreadsheet` writes "'=x" for the text =x. */
+static inline bool read_cell(const struct table *t, unsigned field, struct column_cell *ret_cell)
+{
+    const struct csv_field *f = &t->csv.fields[field];
+    bool is_copy = csv_is_copy(&t->csv);
+
+    if (field >= t->csv.count) {
+        return false;
+    }
+    struct column_cell x = raw_cell(t, field);
+    if (f->is_null || (!f->quoted && ((x.len == 0 && !is_copy) || is_null_text(t, x)))) {
+        return false;
+    }
+    if (t->options.for_spreadsheets && f->quoted && x.len > 1 && x.p[0] == '\'' &&
+        csv_is_formula(x.p, x.len)) {
+        x = (struct column_cell){.p = x.p + 1, .len = x.len - 1, .is_text = true};
+    } else if (x.len >= 3 && !is_copy && x.p[0] == '=' && x.p[1] == '"' &&
+               memchr(x.p + 2, '"', x.len - 2) == x.p + x.len - 1) {
+        x = (struct column_cell){.p = x.p + 2, .len = x.len - 3, .is_text = true};
+    } else {
+        struct column_cell trimmed = column_cell_trim(x);
+        x.is_text = is_copy && trimmed.len == 0;
+        x.is_blank = trimmed.len == 0 || is_null_text(t, trimmed);
+    }
+    *ret_cell = x;
+    return true;
+}
+
+/* ---- rows ---- */
+
+/* The last field that has text, counted from 1. */
+static unsigned last_filled(const struct table *t)
+{
+    unsigned last = t->csv.count;
+
+    while (last > 0 && column_cell_trim(raw_cell(t, last - 1)).len == 0) {
+        last--;
+    }
+    return last;
+}
+
+/* As where files were joined. In a list of words, one may be the same as the title. */
+static bool is_header_again(const struct table *t)
+{
+    bool same = t->header_line > 0 && t->named > 1 && t->csv.count >= t->named;
+
+    for (unsigned i = 0; same && i < t->named; i++) {
+        struct column_cell x = raw_cell(t, i);
+        uint32_t mark = i == 0 && strncmp(x.p, "\ufeff", 3) == 0 ? 3 : 0;
+        same = is_text(column_cell_trim((struct column_cell){.p = x.p + mark, .len = x.len - mark}),
+                       t->columns[i].title);
+    }
+    return same && last_filled(t) == t->named;
+}
+
+static int check_text(struct table *t, struct error *e)
+{
+    const struct csv *c = &t->csv;
+    return records_check_text(&t->records, (const char *)c->text.data, c->text.len, c->first_line, e);
+}
+
+static int check_types(const struct table *t, struct error *e)
+{
+    char shown[QUOTING_EXCERPT_MAX];
+    struct column_cell x;
+
+    for (unsigned i = 0; i < t->width; i++) {
+        if (read_cell(t, i, &x) && !column_type_allows(t->columns[i].type, x)) {
+            return error_set(e, Q_INVALID,
+                             "line %" PRIu64 " has \"%s\" in column %s, which its --type does not allow",
+                             t->csv.first_line, quoting_excerpt(x.p, x.len, shown), t->columns[i].name);
+        }
+    }
+    return 0;
+}
+
+static int check_row(struct table *t, struct error *e)
+{
+    const struct csv *c = &t->csv;
+    unsigned filled = c->count > t->width ? last_filled(t) : 0;
+    char shown[QUOTING_EXCERPT_MAX];
+    int rv = check_text(t, e);
+
+    if (rv == 0 && filled > t->width && t->header_line > 0) {
+        return error_set(e, Q_INVALID,
+                         "line %" PRIu64 " has %u fields and the header in line %" PRIu64
+                         " has %u: \"%s\" has no column%s",
+                         c->first_line, filled, t->header_line, t->width,
+                         quoting_excerpt(csv_text(c, filled - 1), c->fields[filled - 1].len, shown),
+                         t->records.rows == 0 ? " (--header N names the line with the column names)" : "");
+    }
+    if (rv == 0 && filled > t->width) {
+        return error_set(e, Q_INVALID, "line %" PRIu64 " has %u fields and most lines have %u", c->first_line,
+                         filled, t->width);
+    }
+    return rv == 0 && t->options.type_count > 0 ? check_types(t, e) : rv;
+}
+
+/* A row whose quotes or fields are wrong ends with its line. What seemed to be a row of several lines may
+ * have been good lines behind a quote too many. */
+static int pass_bad_row(struct csv *c, struct error *e)
+{
+    struct csv_place begin = {.at = ftello(c->from) - (off_t)c->bytes, .line = c->first_line};
+    int rv = csv_return(c, begin, e);
+
+    csv_skip_line(c);
+    return rv;
+}
+
+/* The next row that is a record. RET_BAD: there is one that cannot be read, and E says why. */
+static int next_row(struct table *t, bool *ret_end, bool *ret_bad, struct error *e)
+{
+    struct csv *c = &t->csv;
+
+    *ret_bad = false;
+    for (;;) {
+        *ret_end = t->options.last_line > 0 && c->line > t->options.last_line;
+        int rv = *ret_end ? 0 : csv_next(c, ret_end, e);
+        if (rv == 0 && *ret_end) {
+            return 0;
+        }
+        if (rv == 0 && c->is_empty && !(csv_is_copy(c) && c->count == t->width)) {
+            count_row(t, &t->empty);
+            continue;
+        }
+        if (rv == 0 && is_header_again(t)) {
+            count_row(t, &t->headers);
+            continue;
+        }
+        bool is_whole = rv == 0 && c->count <= t->width;
+        rv = rv == 0 ? check_row(t, e) : rv;
+        if (rv != Q_INVALID && rv != Q_TOO_BIG) {
+            return rv;
+        }
+        *ret_bad = true;
+        return !is_whole && c->line > c->first_line + 1 ? pass_bad_row(c, e) : 0;
+    }
+}
+
+static char *row_as_json(const struct table *t)
+{
+    json_t *object = json_object();
+
+    for (unsigned i = 0; i < t->width; i++) {
+        const struct insert_value *v = &t->values[i];
+        json_object_set_new(object, t->names[i],
+                            v->type == INSERT_NULL                        ? json_null()
+                            : v->type == INSERT_INTEGER                   ? json_integer(v->integer)
+                            : v->type == INSERT_REAL && isfinite(v->real) ? json_real(v->real)
+                                                                          : json_stringn(v->text, v->len));
+    }
+    char *text = json_text(object);
+    json_decref(object);
+    return text;
+}
+
+static int table_next(struct records *r, struct record *ret_record, bool *ret_end, struct error *e)
+{
+    struct table *t = (struct table *)r;
+    struct column_cell x;
+    bool bad;
+    int rv;
+
+    t->csv.line = r->place.line;
+    do {
+        rv = next_row(t, ret_end, &bad, e);
+    } while (rv == 0 && bad && t->options.skip_bad);
+    r->place.line = t->csv.line;
+    if (rv != 0 || *ret_end || bad) {
+        return bad ? error_wrap(e, "the file has changed since it was checked") : rv;
+    }
+    for (unsigned i = 0; i < t->width; i++) {
+        t->values[i] = read_cell(t, i, &x) ? column_type_value(t->columns[i].type, x)
+                                           : (struct insert_value){.type = INSERT_NULL};
+    }
+    *ret_record = (struct record){.line = t->csv.first_line,
+                                  .bytes = t->csv.bytes,
+                                  .count = t->width,
+                                  .names = t->names,
+                                  .types = t->types,
+                                  .values = t->values};
+    if (t->options.wants_text) {
+        free(t->text);
+        t->text = row_as_json(t);
+        ret_record->text = t->text;
+        ret_record->text_len = strlen(t->text);
+    }
+    return 0;
+}
+
+/* ---- columns ---- */
+
+static bool has_name(const struct table *t, const char *name)
+{
+    for (unsigned i = 0; i < t->width; i++) {
+        if (strcmp(t->columns[i].name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A name of its own for the next column. */
+static int add_column(struct table *t, struct column_cell x, struct error *e)
+{
+    char name[NAME_MAX_BYTES + 20], plain[NAME_MAX_BYTES + 1];
+    struct column *c = &t->columns[t->width];
+
+    if (x.len > NAME_MAX_BYTES) {
+        return error_set(e, Q_TOO_BIG, "line %" PRIu64 ": the name of column %u is longer than %d bytes",
+                         t->header_line, t->width + 1, NAME_MAX_BYTES);
+    }
+    for (size_t i = 0; i < x.len; i++) {
+        plain[i] = (char)((unsigned char)x.p[i] < ' ' ? ' ' : x.p[i]); /* line ends within a cell */
+    }
+    plain[x.len] = 0;
+    if (x.len == 0) {
+        snprintf(plain, sizeof plain, "column_%u", t->width + 1);
+    }
+    snprintf(name, sizeof name, "%s", plain);
+    for (unsigned i = 2; has_name(t, name); i++) {
+        snprintf(name, sizeof name, "%s_%u", plain, i);
+    }
+    if (strcmp(name, plain) != 0) {
+        progress_note("line %" PRIu64 " has the column %s again: this one is called %s", t->header_line,
+                      plain, name);
+    }
+    c->name = memory_or_end(strdup(name));
+    c->title = memory_or_end(strndup(x.p, x.len));
+    t->width++;
+    return 0;
+}
+
+static int read_names(struct table *t, struct error *e)
+{
+    struct column_cell x;
+    bool end;
+    int rv = 0;
+
+    if (t->options.header == 0 || t->layout.width == 0) {
+        while (rv == 0 && t->width < t->layout.width) {
+            rv = add_column(t, (struct column_cell){.p = ""}, e);
+        }
+        t->named = t->width;
+        return rv;
+    }
+    rv = csv_next(&t->csv, &end, e);
+    rv = rv == 0 ? check_text(t, e) : rv;
+    t->header_line = t->csv.first_line;
+    t->named = rv == 0 ? last_filled(t) : 0;
+    for (unsigned i = 0; rv == 0 && i < t->csv.count; i++) {
+        x = raw_cell(t, i);
+        rv = add_column(t, column_cell_trim(x), e);
+    }
+    return rv;
+}
+
+/* The column that a --type names; -1: none. SQL does not distinguish Name from name. */
+static int find_column(const struct table *t, const struct records_type *type)
+{
+    int found = -1;
+
+    for (unsigned i = 0; i < t->width; i++) {
+        const char *name = t->columns[i].name;
+        if (strlen(name) == type->len && strncasecmp(name, type->column, type->len) == 0 &&
+            (found < 0 || strncmp(name, type->column, type->len) == 0)) {
+            found = (int)i;
+        }
+    }
+    return found;
+}
+
+static int begin_types(struct table *t, struct error *e)
+{
+    enum column_kind given[CSV_FIELDS_MAX] = {COLUMN_UNKNOWN}, of_all = COLUMN_UNKNOWN;
+
+    for (unsigned i = 0; i < t->options.type_count && t->width > 0; i++) {
+        const struct records_type *type = &t->options.types[i];
+        int column = type->column != NULL ? find_column(t, type) : 0;
+        if (column < 0) {
+            return error_set(
+                e, Q_INVALID,
+                "--type names the column \"%.*s\", which the file does not have (its first is \"%s\")",
+                (int)type->len, type->column, t->columns[0].name);
+        }
+        *(type->column != NULL ? &given[column] : &of_all) = type->kind;
+    }
+    for (unsigned i = 0; i < t->width; i++) {
+        t->columns[i].type =
+            column_type_new(given[i] != COLUMN_UNKNOWN ? given[i] : of_all, t->options.decimal);
+    }
+    return 0;
+}
+
+/* Separators at the end of the lines make no columns. */
+static void end_types(struct table *t)
+{
+    while (t->width > t->named && t->columns[t->width - 1].first_line == 0) {
+        drop_columns(t, t->width - 1);
+    }
+    for (unsigned i = 0; i < t->width; i++) {
+        column_type_decide(t->columns[i].type, t->columns[i].name);
+        t->names[i] = t->columns[i].name;
+        t->types[i] = column_type_declared(t->columns[i].type);
+    }
+    t->records.columns = (struct record){.count = t->width, .names = t->names, .types = t->types};
+}
+
+/* ---- the first reading ---- */
+
+static bool says_sum(struct column_cell x)
+{
+    static const char *const words[] = {"total", "totals", "grand total", "sum",
+                                        "summe", "gesamt", "totaal",      "totale"};
+
+    x.len -= x.len > 0 && x.p[x.len - 1] == ':';
+    for (unsigned i = 0; i < sizeof words / sizeof words[0]; i++) {
+        if (strlen(words[i]) == x.len && strncasecmp(words[i], x.p, x.len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* LINE_BEFORE: where the row above ends; 0: this is the first. */
+static void look_for_footer(struct table *t, uint64_t line_before)
+{
+    struct column_cell x = {.p = ""};
+    bool below_gap = t->empty.count > t->empty_within;
+
+    for (unsigned i = 0; i < t->csv.count && x.len == 0; i++) {
+        x = column_cell_trim(raw_cell(t, i));
+    }
+    t->gaps += below_gap;
+    t->empty_within = t->empty.count;
+    t->sum.line = 0;
+    if (line_before > 0 && (below_gap || says_sum(x) || (t->csv.count == 1 && t->named > 1))) {
+        struct footer *f = below_gap ? &t->below_gap : &t->sum;
+        *f = (struct footer){.line = t->csv.first_line, .line_before = line_before};
+        quoting_excerpt(x.p, x.len, f->text);
+    }
+}
+
+static void learn_row(struct table *t)
+{
+    struct column_cell x;
+
+    t->records.rows++;
+    if (t->csv.count < t->named) {
+        count_row(t, &t->short_rows);
+    }
+    for (unsigned i = 0; i < t->width && i < t->csv.count; i++) {
+        struct column *c = &t->columns[i];
+        if (read_cell(t, i, &x)) {
+            column_type_learn(c->type, x, t->csv.first_line);
+            c->first_line = c->first_line == 0 && !x.is_blank ? t->csv.first_line : c->first_line;
+        }
+    }
+}
+
+static int refuse(const struct table *t, const struct error *first, struct error *e)
+{
+    uint64_t others = t->records.skipped - 1;
+
+    if (others == 0) {
+        return error_set(e, first->code, "%s; nothing was imported (--skip-bad leaves such rows out)",
+                         first->text);
+    }
+    return error_set(e, first->code,
+                     "%s; %" PRIu64 " other row%s cannot be read either; nothing was imported "
+                     "(--skip-bad names them all and leaves them out)",
+                     first->text, others, others == 1 ? "" : "s");
+}
+
+/* Reads all rows for the types of the columns, and to find those that cannot be read. */
+static int scan(struct table *t, struct error *e)
+{
+    struct error first = {0}, now;
+    struct progress progress;
+    uint64_t line_before = 0;
+    bool end, bad;
+    int rv;
+
+    progress_begin(&progress, NULL, "checked");
+    while ((rv = next_row(t, &end, &bad, &now)) == 0 && !end) {
+        if (!bad) {
+            learn_row(t);
+            look_for_footer(t, line_before);
+            line_before = t->csv.line - 1;
+        } else if (t->records.skipped++ == 0) {
+            first = now;
+        }
+        if (bad && t->options.skip_bad) {
+            progress_end(&progress);
+            progress_note("left out: %s", now.text);
+        }
+        records_show_progress(&t->records, &progress, t->records.rows + t->records.skipped);
+    }
+    progress_end(&progress);
+    if (rv != 0) {
+        return error_set(e, now.code, "%s", now.text);
+    }
+    return t->records.skipped > 0 && !t->options.skip_bad ? refuse(t, &first, e) : 0;
+}
+
+/* Whether the line of the names is a row: it has a figure where the others have figures, and nowhere a word
+ * above them. 0 or an error that asks for --header. */
+static int check_header(const struct table *t, struct error *e)
+{
+    const struct column *figure = NULL;
+
+    for (unsigned i = 0; i < t->named; i++) {
+        const struct column *c = &t->columns[i];
+        bool is_figure =
+            column_cell_is_figure((struct column_cell){.p = c->title, .len = (uint32_t)strlen(c->title)});
+        bool has_figures = column_type_has_figures(c->type);
+
+        if (has_figures && !is_figure && (c->title[0] != 0 || i == 0)) {
+            return 0;
+        }
+        figure = figure == NULL && is_figure && (has_figures || t->records.rows == 0) ? c : figure;
+    }
+    if (figure == NULL || t->options.header >= 0) {
+        return 0;
+    }
+    return error_set(e, Q_INVALID,
+                     "line %" PRIu64
+                     " has \"%s\" where a column name is expected: give --header 0 if the file "
+                     "has no column names, or --header %" PRIu64 " if that is one",
+                     t->header_line, figure->title, t->header_line);
+}
+
+/* ---- notes ---- */
+
+/* The one that a column proves, else the one that goes with the separator. */
+static int likely_decimal(const struct table *t)
+{
+    int decimal = 0;
+
+    for (unsigned i = 0; i < t->width && decimal == 0; i++) {
+        decimal = column_type_decimal(t->columns[i].type);
+    }
+    return decimal != 0 ? decimal : t->csv.separator == ';' ? ',' : '.';
+}
+
+static void tell_of_columns(const struct table *t, const char *again)
+{
+    char note[NOTE_MAX_BYTES];
+    unsigned told = 0, unnamed = 0;
+    int decimal = likely_decimal(t);
+    const struct column *first_unnamed = NULL;
+
+    for (unsigned i = 0; i < t->width; i++) {
+        const struct column *c = &t->columns[i];
+        if (column_type_explain(c->type, again, decimal, note, sizeof note) && told++ < NOTES_MAX) {
+            progress_note("%s", note);
+        }
+        if (t->header_line > 0 && c->title[0] == 0 && c->first_line > 0 && unnamed++ == 0) {
+            first_unnamed = c;
+        }
+    }
+    if (told > NOTES_MAX) {
+        progress_note(
+            "%u more columns have such values: --type COLUMN=TYPE sets the type of one, --type TYPE of all",
+            told - NOTES_MAX);
+    }
+    if (first_unnamed != NULL) {
+        progress_note("line %" PRIu64 " has no name for %u %s with values: line %" PRIu64
+                      " has one in %s (--header N names another line)",
+                      t->header_line, unnamed, unnamed == 1 ? "column" : "columns", first_unnamed->first_line,
+                      first_unnamed->name);
+    }
+}
+
+static void tell_of_footer(const struct table *t, const char *again)
+{
+    /* Some files have an empty line behind each row. */
+    bool below_gap = t->below_gap.line > 0 && (t->gaps == 1 || t->gaps * 2 <= t->records.rows);
+    const struct footer *f = t->sum.line > 0 ? &t->sum : &t->below_gap;
+
+    if (t->sum.line > 0 || below_gap) {
+        progress_note(
+            "line %" PRIu64
+            " (\"%s\") %s, and is imported as a row: if the table ends above it, --last-line %" PRIu64
+            "%s leaves out the rest",
+            f->line, f->text, f == &t->sum ? "may be a sum or a remark" : "stands below an empty line",
+            f->line_before, again);
+    }
+}
+
+static void tell(const struct table *t)
+{
+    const char *again = t->options.again != NULL ? t->options.again : "";
+
+    if (t->layout.title[0] != 0) {
+        progress_note("the column names are in line %" PRIu64
+                      "; what stands above (\"%s\") is left out (--header N "
+                      "names another line)",
+                      t->header_line, t->layout.title);
+    }
+    if (t->records.rows + t->records.skipped == 0 && t->header_line > 0) {
+        progress_note("the file has only column names (--header 0 reads them as a row)");
+    }
+    tell_of_columns(t, again);
+    if (t->short_rows.count > 0) {
+        progress_note("%" PRIu64 " %s fewer fields than there are columns, the first in line %" PRIu64
+                      ": the missing ones are NULL",
+                      t->short_rows.count, t->short_rows.count == 1 ? "row has" : "rows have",
+                      t->short_rows.first_line);
+    }
+    if (t->empty_within > 0) {
+        progress_note("%" PRIu64 " empty %s left out, the first in line %" PRIu64, t->empty_within,
+                      t->empty_within == 1 ? "row is" : "rows are", t->empty.first_line);
+    }
+    if (t->headers.count > 0) {
+        progress_note("%" PRIu64 " more %s the column names and %s left out, the first in line %" PRIu64
+                      " (--header 0 reads all lines as rows)",
+                      t->headers.count, t->headers.count == 1 ? "line has" : "lines have",
+                      t->headers.count == 1 ? "is" : "are", t->headers.first_line);
+    }
+    tell_of_footer(t, again);
+}
+
+static int open_table(struct table *t, struct error *e)
+{
+    int rv = records_keep(&t->records, e);
+
+    t->csv.from = t->records.from;
+    rv = rv == 0 ? csv_layout_find(&t->csv, &t->options, &t->layout, e) : rv;
+    rv = rv == 0 ? read_names(t, e) : rv;
+    rv = rv == 0 ? begin_types(t, e) : rv;
+    struct csv_place begin = csv_place(&t->csv);
+    rv = rv == 0 ? scan(t, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    end_types(t);
+    rv = check_header(t, e);
+    if (rv == 0) {
+        tell(t);
+        rv = records_return(&t->records, &(struct records_place){.at = begin.at, .line = begin.line}, e);
+    }
+    return rv;
+}
+
+int records_csv_new(FILE *from, const struct records_csv_options *options, struct records **ret_records,
+                    struct error *e)
+{
+    struct table *t = memory_or_end(calloc(1, sizeof *t));
+
+    t->records = (struct records){.from = from, .place = {.line = 1}, .next = table_next, .free = table_free};
+    t->records.unnamed = options->header == 0;
+    t->options = *options;
+    csv_init(&t->csv, from, ',', options->quote == 0 ? '"' : options->quote);
+    t->csv.escape = options->escape;
+    if (open_table(t, e) != 0) {
+        records_free(&t->records);
+        return (int)e->code;
+    }
+    *ret_records = &t->records;
+    return 0;
+}

@@ -1,0 +1,165 @@
+/* JSON objects as records, one at a time: those of lines, of an array, or of a table within the file's one
+ * object (json_tables.h). */
+#include <inttypes.h>
+#include <string.h>
+
+#include "cli/common/memory.h"
+#include "cli/records/json_fields.h"
+#include "cli/records/json_stream.h"
+#include "cli/records/json_tables.h"
+#include "cli/records/quoting.h"
+#include "cli/records/records.h"
+
+struct objects {
+    struct records records; /* first */
+    struct json_fields *fields;
+    int closer;      /* the bracket behind the table; 0: the rows are all of the file */
+    struct buf id;   /* of the object in its table */
+    struct buf text; /* of the object, as it stands */
+};
+
+static void objects_free(struct records *r)
+{
+    struct objects *j = (struct objects *)r;
+
+    json_fields_free(j->fields);
+    buf_close(&j->id);
+    buf_close(&j->text);
+    free(j);
+}
+
+/* Reads over the marks before a value, and returns its first character. EOF: the rows end. */
+static int find_value(struct objects *j, struct json_stream *s)
+{
+    struct records_place *place = &j->records.place;
+    bool may_begin = place->records == 0 && !place->in_array;
+
+    for (;; json_stream_next(s)) {
+        int c = json_stream_peek(s);
+        if (j->closer != 0 && c == j->closer) {
+            return EOF;
+        }
+        if (c == '[' && may_begin) {
+            place->in_array = true;
+            may_begin = false;
+        } else if (c == ']' && place->in_array) {
+            place->in_array = false;
+        } else if (c != ',' || (!place->in_array && place->records == 0)) {
+            return c;
+        }
+    }
+}
+
+/* Cuts the next object, or the beginning of a line that is none. */
+static int read_text(struct objects *j, struct json_stream *s, uint64_t line, struct error *e)
+{
+    if (json_stream_peek(s) == '{') {
+        json_stream_value(s, &j->text);
+    } else {
+        buf_clear(&j->text);
+        for (int c; j->text.len < QUOTING_WORD_MAX && (c = getc_unlocked(s->from)) != EOF && c != '\n';) {
+            buf_put_u8(&j->text, (uint8_t)c);
+        }
+    }
+    if (ferror(s->from)) {
+        return records_read_error(line, e);
+    }
+    if (j->text.failed != Q_OK) {
+        return error_set(e, j->text.failed,
+                         "the object that begins in line %" PRIu64 " is longer than %d bytes", line,
+                         RECORD_MAX_BYTES);
+    }
+    if (j->text.len == 0) {
+        return error_set(e, Q_INVALID, "line %" PRIu64 " has a name without an object", line);
+    }
+    return j->text.data[0] == '{'
+               ? records_check_text(&j->records, (const char *)j->text.data, j->text.len, line, e)
+               : 0;
+}
+
+static int objects_next(struct records *r, struct record *ret_record, bool *ret_end, struct error *e)
+{
+    struct objects *j = (struct objects *)r;
+    struct json_stream s = {.from = r->from, .line = r->place.line};
+    bool has_id = j->closer == '}';
+    int c = find_value(j, &s), rv = 0;
+    uint64_t line = r->place.line = s.line;
+
+    *ret_end = c == EOF && !ferror(r->from) && (!r->place.in_array || !feof(r->from));
+    if (c == EOF) {
+        return *ret_end ? 0
+               : ferror(r->from)
+                   ? records_read_error(line, e)
+                   : error_set(e, Q_INVALID, "the array has no end: the file may be cut off in line %" PRIu64,
+                               line);
+    }
+    if (has_id) {
+        rv = json_stream_name(&s, &j->id)
+                 ? records_check_text(r, (const char *)j->id.data, j->id.len, line, e)
+                 : error_set(e, Q_INVALID, "line %" PRIu64 " has an object without a name", line);
+    }
+    rv = rv == 0 ? read_text(j, &s, line, e) : rv;
+    r->place.line = s.line;
+    rv = rv == 0 ? json_fields_read(j->fields, (const char *)j->text.data, j->text.len,
+                                    has_id ? &j->id : NULL, line, ret_record, e)
+                 : rv;
+    if (rv == 0) {
+        r->place.records++;
+        ret_record->bytes = (size_t)s.bytes;
+    }
+    return rv;
+}
+
+static struct objects *objects_new(FILE *from, const struct records_json_options *options)
+{
+    struct objects *j = memory_or_end(calloc(1, sizeof *j));
+
+    j->records =
+        (struct records){.from = from, .place = {.line = 1}, .next = objects_next, .free = objects_free};
+    j->fields = json_fields_new(options);
+    buf_init(&j->id, RECORD_MAX_BYTES);
+    buf_init(&j->text, RECORD_MAX_BYTES);
+    return j;
+}
+
+/* Whether another value follows the first object. Gives back what it has read, so that lines from a pipe need
+ * no temporary file. */
+static bool has_second_value(struct objects *j)
+{
+    struct json_stream s = {.from = j->records.from};
+    off_t at = ftello(s.from);
+    bool whole = json_stream_value(&s, &j->text);
+    uint64_t lines = s.line;
+    bool follows = whole && json_stream_peek(&s) != EOF;
+
+    if (at >= 0 && fseeko(s.from, at, SEEK_SET) == 0) {
+        return follows;
+    }
+    for (; s.line > lines; s.line--) {
+        done_or_end(ungetc('\n', s.from) != EOF);
+    }
+    for (size_t i = j->text.len; i > 0; i--) {
+        done_or_end(ungetc(j->text.data[i - 1], s.from) != EOF);
+    }
+    return follows;
+}
+
+int records_json_open(FILE *from, const struct records_json_options *options, struct records **ret_records,
+                      struct error *e)
+{
+    struct objects *j = objects_new(from, options);
+    struct json_stream s = {.from = from, .line = 1};
+    int c = json_stream_peek(&s), rv = 0;
+
+    j->records.place.line = s.line;
+    if (options->rows != NULL || (c == '{' && !has_second_value(j))) {
+        rv = records_keep(&j->records, e);
+        rv = rv == 0 ? json_tables_choose(&j->records, options, &j->closer, e) : rv;
+    }
+    if (rv != 0) {
+        records_free(&j->records);
+        return rv;
+    }
+    *ret_records = &j->records;
+    return 0;
+}

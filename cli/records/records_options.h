@@ -1,0 +1,48 @@
+/* records_options: the options of import that say how a file is read, and the reader that they lead to. */
+#ifndef QUORATE_CLI_RECORDS_RECORDS_OPTIONS_H
+#define QUORATE_CLI_RECORDS_RECORDS_OPTIONS_H
+
+#include "cli/common/args.h"
+#include "cli/records/records.h"
+#include "cli/records/text_input.h"
+
+/* Rows of the command's table of options. A help that begins with "CSV:" or "JSON:" limits its option to that
+ * format. */
+/* clang-format off */
+#define RECORDS_OPTIONS \
+    {"encoding", ARGS_TEXT, "NAME", \
+     .help = "such as windows-1252 (default: UTF-8, or UTF-16 if the file shows it)"}, \
+    {"separator", ARGS_TEXT, "CHAR", \
+     .help = "CSV: character between fields, or tab (default: found in the file)"}, \
+    {"quote", ARGS_TEXT, "CHAR", .help = "CSV: character around fields, or none (default: \")"}, \
+    {"header", ARGS_NUMBER, "LINE", NULL, 0, INT64_MAX, \
+     "CSV: line with the column names; 0: none (default: found in the file)"}, \
+    {"escape", ARGS_TEXT, "CHAR", \
+     .help = "CSV: \\ if the file writes \\\" for a quote in a field, or \\N for NULL"}, \
+    {"decimal", ARGS_TEXT, "CHAR", .help = "CSV: , if numbers are written 1.234,50, or . for 1,234.50"}, \
+    {"null", ARGS_TEXT, "TEXT", .help = "CSV: text that means NULL, besides the empty field; repeatable"}, \
+    {"type", ARGS_TEXT, "COLUMN=TYPE", \
+     .help = "CSV: text, integer, real or any; TYPE alone is for all; repeatable"}, \
+    {"last-line", ARGS_NUMBER, "LINE", NULL, 1, INT64_MAX, "CSV: leave out the lines behind it, such as sums"}, \
+    {"skip-bad", .help = "CSV: leave out rows that cannot be read, and name them"}, \
+    {"rows", ARGS_TEXT, "FIELD", \
+     .help = "JSON: field that has the rows, such as a table of TinyDB"}, \
+    {"plain-json", .help = "JSON: read files of MongoDB and TinyDB like any other"}
+/* clang-format on */
+
+struct records_options {
+    struct records_csv_options csv; /* without its types */
+    struct records_type types[INSERT_COLUMNS_MAX];
+    struct records_json_options json;
+};
+
+/* A also has --table and --namespace, and is kept. Errors: Q_INVALID names the option. */
+int records_options_read(const struct args *a, struct records_options *ret_options, struct error *e);
+/* Q_INVALID if an option is given that is not for the FORMAT of the file PATH. */
+int records_options_check(const struct args *a, enum import_format format, const char *path, struct error *e);
+/* The records of INPUT, which is kept. FORMAT: one that has records; FORMAT_UNKNOWN: the one that INPUT
+ * suggests. OPTIONS are kept. Errors: those of records.h; Q_INVALID also for HTML and XML. */
+int records_open(const struct text_input *input, enum import_format format,
+                 const struct records_options *options, struct records **ret_records, struct error *e);
+
+#endif

@@ -1,0 +1,20 @@
+/* seen: a set of keys that only grows, kept as 64-bit hashes. Two keys of one hash are taken for the same:
+ * callers must only lose time or beauty by that. */
+#ifndef QUORATE_CLI_RECORDS_SEEN_H
+#define QUORATE_CLI_RECORDS_SEEN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct seen {
+    uint64_t *slots; /* 0: empty */
+    size_t cap, count;
+};
+
+/* A zeroed struct is an empty set. */
+void seen_close(struct seen *s);
+/* Adds a key, and returns whether it was not there yet. */
+bool seen_add(struct seen *s, const void *key, size_t n);
+
+#endif

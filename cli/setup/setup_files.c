@@ -1,0 +1,325 @@
+#include "cli/setup/setup_files.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/base64.h"
+#include "env/text_file.h"
+#include "http/access/accounts.h"
+
+static void put_path(const struct setup_files *f, const char *name, char ret_path[PATH_MAX])
+{
+    snprintf(ret_path, PATH_MAX, "%s/%s", f->dir, name);
+}
+
+/* The directory of the file PATH, and the one above it. */
+static int make_folders(const struct setup_files *f, char *path, struct error *e)
+{
+    char *last = strrchr(path, '/');
+    int rc =
+        mkdir(f->dir, 0700) == 0 || errno == EEXIST ? 0 : error_errno(e, errno, "cannot make %s", f->dir);
+
+    if (rc == 0 && last > path + strlen(f->dir)) {
+        *last = '\0';
+        rc = mkdir(path, 0700) == 0 || errno == EEXIST ? 0 : error_errno(e, errno, "cannot make %s", path);
+        *last = '/';
+    }
+    return rc;
+}
+
+static bool is_same(const struct setup_files *f, const char *name, const struct buf *text)
+{
+    struct error ignored;
+    struct buf old;
+    bool same = setup_files_get(f, name, &old, &ignored) == 0 && old.len == text->len &&
+                memcmp(old.data, text->data, text->len) == 0;
+
+    buf_wipe(&old);
+    return same;
+}
+
+int setup_files_put(struct setup_files *f, const char *name, mode_t mode, bool replaces,
+                    const struct buf *text, struct error *e)
+{
+    char path[PATH_MAX], next[PATH_MAX + 8];
+    bool done;
+    int fd, n = (int)text->len;
+
+    if (buf_check(text, name, e) != 0) {
+        return (int)e->code;
+    }
+    if (setup_files_has(f, name) && (!replaces || is_same(f, name, text))) {
+        f->kept++;
+        return 0;
+    }
+    put_path(f, name, path);
+    if (make_folders(f, path, e) != 0) {
+        return (int)e->code;
+    }
+    snprintf(next, sizeof next, "%s.new", path);
+    unlink(next); /* of a run that was interrupted */
+    fd = open(next, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return error_errno(e, errno, "cannot write %s", next);
+    }
+    done = dprintf(fd, "%.*s", n, (const char *)text->data) == n && fchmod(fd, mode) == 0 && fsync(fd) == 0 &&
+           rename(next, path) == 0;
+    if (!done) {
+        error_errno(e, errno, "cannot write %s", path);
+        unlink(next);
+    }
+    close(fd);
+    f->written += done;
+    return done ? 0 : (int)e->code;
+}
+
+int setup_files_get(const struct setup_files *f, const char *name, struct buf *ret_text, struct error *e)
+{
+    char path[PATH_MAX];
+
+    put_path(f, name, path);
+    buf_init(ret_text, SETUP_TEXT_MAX);
+    FILE *file = fopen(path, "re");
+    if (file == NULL && errno == ENOENT) {
+        return error_set(e, Q_NOT_FOUND, "%s does not exist", path);
+    }
+    int failed = file != NULL ? text_file_rest(file, ret_text) : errno;
+    if (file != NULL) {
+        fclose(file);
+    }
+    buf_put_u8(ret_text, 0);
+    if (failed != 0 || buf_check(ret_text, path, e) != 0) {
+        return failed != 0 ? error_errno(e, failed, "cannot read %s", path) : (int)e->code;
+    }
+    ret_text->len--;
+    return 0;
+}
+
+bool setup_files_has(const struct setup_files *f, const char *name)
+{
+    char path[PATH_MAX];
+
+    put_path(f, name, path);
+    return access(path, F_OK) == 0;
+}
+
+int setup_files_delete(const struct setup_files *f, const char *name, struct error *e)
+{
+    char path[PATH_MAX];
+
+    put_path(f, name, path);
+    return remove(path) == 0 || errno == ENOENT || errno == ENOTEMPTY
+               ? 0
+               : error_errno(e, errno, "cannot delete %s", path);
+}
+
+/* ---- what they hold ---- */
+
+enum { RANDOM_MAX = 32, PASSWORD_BYTES = 15, CA_DAYS = 3650, DAY_S = 86400 };
+
+int setup_put_random(struct setup_files *f, const char *name, size_t n, struct error *e)
+{
+    uint8_t bytes[RANDOM_MAX];
+    struct buf text;
+
+    randombytes_buf(bytes, n);
+    buf_init(&text, 2 * sizeof bytes);
+    base64_put(&text, bytes, n);
+    buf_put_u8(&text, '\n');
+    int rv = setup_files_put(f, name, SETUP_OWNER, false, &text, e);
+    buf_close(&text);
+    return rv;
+}
+
+static int put_pair(struct setup_files *f, const char *name, const char *key_name, mode_t key_mode,
+                    bool replaces, struct tls_subject *subject, unsigned days, struct error *e)
+{
+    struct buf certificate, key;
+    struct timespec now;
+    int rv;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    subject->begins = now.tv_sec - DAY_S; /* clocks differ */
+    subject->expires = now.tv_sec + (int64_t)days * DAY_S;
+    buf_init(&certificate, SETUP_TEXT_MAX);
+    buf_init(&key, SETUP_TEXT_MAX);
+    rv = tls_make_certificate(subject, &certificate, &key, e);
+    /* The key first: a certificate without a key is of no use, and would be kept. */
+    rv = rv == 0 ? setup_files_put(f, key_name, key_mode, true, &key, e) : rv;
+    rv = rv == 0 ? setup_files_put(f, name, SETUP_GROUP, replaces, &certificate, e) : rv;
+    buf_wipe(&key);
+    buf_close(&certificate);
+    return rv;
+}
+
+int setup_put_ca(struct setup_files *f, struct error *e)
+{
+    struct tls_subject subject = {.common_name = "Quorate CA", .is_ca = true};
+
+    if (setup_files_has(f, "ca.pem")) {
+        f->kept += 2;
+        return 0;
+    }
+    return put_pair(f, "ca.pem", "ca.key", SETUP_OWNER, false, &subject, CA_DAYS, e);
+}
+
+int setup_put_certificate(struct setup_files *f, const char *name, const char *key_name, mode_t key_mode,
+                          struct tls_subject *subject, unsigned days, struct error *e)
+{
+    struct buf ca, ca_key;
+    int rv = setup_files_get(f, "ca.pem", &ca, e), rv_key = setup_files_get(f, "ca.key", &ca_key, e);
+
+    rv = rv == 0 ? rv_key : rv;
+    if (rv == 0) {
+        subject->ca = (const char *)ca.data;
+        subject->ca_key = (const char *)ca_key.data;
+        rv = put_pair(f, name, key_name, key_mode, true, subject, days, e);
+        subject->ca = subject->ca_key = NULL;
+    }
+    buf_close(&ca);
+    buf_wipe(&ca_key);
+    return rv;
+}
+
+static int hash_password_file(struct setup_files *f, const char *name, char ret_hash[ACCOUNT_HASH_MAX],
+                              struct error *e)
+{
+    struct buf password;
+    int rv = setup_files_get(f, name, &password, e);
+
+    if (rv == 0) {
+        password.data[strcspn((char *)password.data, "\r\n")] = '\0';
+        rv = account_hash((char *)password.data, ret_hash, e);
+    }
+    buf_wipe(&password);
+    return rv;
+}
+
+int setup_put_accounts(struct setup_files *f, struct error *e)
+{
+    struct buf text;
+    char hash[ACCOUNT_HASH_MAX];
+    int rv = setup_put_random(f, "admin/password", PASSWORD_BYTES, e);
+
+    if (rv != 0 || setup_files_has(f, "accounts.json")) {
+        f->kept += rv == 0;
+        return rv;
+    }
+    buf_init(&text, SETUP_TEXT_MAX);
+    rv = hash_password_file(f, "admin/password", hash, e);
+    if (rv == 0) {
+        buf_printf(&text,
+                   "[\n"
+                   "  {\"username\": \"admin\", \"password\": \"%s\", \"perms\": [\"all\"]},\n"
+                   "  {\"username\": \"*\", \"perms\": [\"ready\"]}\n"
+                   "]\n",
+                   hash);
+        rv = setup_files_put(f, "accounts.json", SETUP_GROUP, false, &text, e);
+    }
+    buf_close(&text);
+    return rv;
+}
+
+/* TEXT becomes the accounts OLD with one more in the first line; the others stay as they are written. */
+static void put_with_account(struct buf *text, const char *old, const char *name, const char *hash,
+                             const char *perms)
+{
+    const char *rest = old + strcspn(old, "[") + 1;
+
+    buf_clear(text);
+    buf_printf(text, "[\n  {\"username\": \"%s\", \"password\": \"%s\", \"perms\": [", name, hash);
+    for (const char *between = ""; *(perms += strspn(perms, ", ")) != '\0'; between = ", ") {
+        int n = (int)strcspn(perms, ", ");
+        buf_printf(text, "%s\"%.*s\"", between, n, perms);
+        perms += n;
+    }
+    buf_printf(text, "]}%s%s", strchr(rest, '{') != NULL ? "," : "", rest);
+}
+
+/* As a node reads them. ABSENT, if not NULL, is a name that none of them may have. */
+static int check_accounts(const struct buf *text, const char *absent, struct error *e)
+{
+    struct accounts *accounts = NULL;
+    int rv = buf_check(text, "accounts.json", e);
+
+    rv = rv == 0 ? accounts_parse((const char *)text->data, text->len, "accounts.json", &accounts, e) : rv;
+    if (rv == 0 && absent != NULL && accounts_find(accounts, absent, strlen(absent)) != NULL) {
+        rv = error_set(e, Q_CONFLICT, "accounts.json has the account \"%s\" already", absent);
+    }
+    accounts_release(accounts);
+    return rv;
+}
+
+int setup_add_account(struct setup_files *f, const char *name, const char *perms, struct error *e)
+{
+    char file[NAME_MAX], hash[ACCOUNT_HASH_MAX];
+    struct buf old, text;
+
+    if (name[0] == '\0' || strpbrk(name, "\"\\:/* ") != NULL || strpbrk(perms, "\"\\") != NULL ||
+        snprintf(file, sizeof file, "admin/%s.password", name) >= (int)sizeof file) {
+        return error_set(
+            e, Q_INVALID,
+            "invalid account \"%.100s\" or permissions: use letters, digits, \".\", \"-\", \"_\"", name);
+    }
+    buf_init(&text, SETUP_TEXT_MAX);
+    int rv = setup_files_get(f, "accounts.json", &old, e);
+    rv = rv == 0 ? check_accounts(&old, name, e) : rv;
+    if (rv == 0) { /* before a password is written */
+        put_with_account(&text, (const char *)old.data, name, "none yet", perms);
+        rv = check_accounts(&text, NULL, e);
+    }
+    rv = rv == 0 ? setup_put_random(f, file, PASSWORD_BYTES, e) : rv;
+    rv = rv == 0 ? hash_password_file(f, file, hash, e) : rv;
+    if (rv == 0) {
+        put_with_account(&text, (const char *)old.data, name, hash, perms);
+        rv = setup_files_put(f, "accounts.json", SETUP_GROUP, true, &text, e);
+    }
+    buf_close(&old);
+    buf_close(&text);
+    return rv;
+}
+
+int setup_put_env(struct setup_files *f, const char *name, const char *endpoints, const char *ca,
+                  struct error *e)
+{
+    char path[PATH_MAX];
+    struct buf text;
+
+    if (realpath(f->dir, path) == NULL) {
+        return error_set(e, Q_IO, "cannot find %s", f->dir);
+    }
+    buf_init(&text, SETUP_TEXT_MAX);
+    buf_printf(&text,
+               "# For a shell: . env\nexport QUORATE_ENDPOINT=%s\n"
+               "export QUORATE_CA_CERT='%s/%s'\nexport QUORATE_USER=admin\n"
+               "QUORATE_PASSWORD=$(cat '%s/admin/password')\nexport QUORATE_PASSWORD\n",
+               endpoints, path, ca, path);
+    /* It has nothing that people change, and must name new nodes. */
+    int rv = setup_files_put(f, name, SETUP_OWNER, true, &text, e);
+    buf_close(&text);
+    return rv;
+}
+
+enum {
+    HASH_BYTES_OF_MEMORY = 19 * 1024 * 1024, /* as OWASP recommends it; */
+    HASH_PASSES = 2,                         /* about 50 ms */
+};
+
+static_assert(ACCOUNT_HASH_MAX >= crypto_pwhash_STRBYTES, "a hash has room");
+
+int account_hash(const char *password, char ret_hash[ACCOUNT_HASH_MAX], struct error *e)
+{
+    return sodium_init() >= 0 && crypto_pwhash_str(ret_hash, password, strlen(password), HASH_PASSES,
+                                                   HASH_BYTES_OF_MEMORY) == 0
+               ? 0
+               : error_set(e, Q_NOMEM, "out of memory for a hash");
+}

@@ -1,0 +1,118 @@
+#include "cli/sql/pager.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <spawn.h>
+#include <sys/ioctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "cli/common/memory.h"
+
+struct pager {
+    const char *command;
+    struct winsize screen;
+    struct buf held;        /* while it fits the screen */
+    unsigned lines, column; /* that it takes there */
+    FILE *to;               /* NULL: it still fits; stdout: the pager did not start */
+    pid_t pid;
+    void (*on_pipe)(int), (*on_interrupt)(int); /* from before it started */
+};
+
+static void start(struct pager *p)
+{
+    const char *const argv[] = {"sh", "-c", p->command, NULL};
+    posix_spawn_file_actions_t actions;
+    int ends[2];
+
+    p->to = stdout;
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        return;
+    }
+    posix_spawn_file_actions_init(&actions);
+    posix_spawn_file_actions_adddup2(&actions, ends[0], STDIN_FILENO);
+    if (posix_spawn(&p->pid, "/bin/sh", &actions, NULL, (char *const *)(uintptr_t)argv, environ) == 0) {
+        p->to = memory_or_end(fdopen(ends[1], "w"));
+        p->on_pipe = signal(SIGPIPE, SIG_IGN);
+        p->on_interrupt = signal(SIGINT, SIG_IGN); /* Ctrl-C is for the pager */
+    } else {
+        close(ends[1]);
+    }
+    posix_spawn_file_actions_destroy(&actions);
+    close(ends[0]);
+}
+
+/* Whether the screen has room for N more bytes, and for the prompt. */
+static bool fits(struct pager *p, const char *bytes, size_t n)
+{
+    for (size_t i = 0; i < n && p->lines < p->screen.ws_row; i++) {
+        p->column += (bytes[i] & 0xc0) != 0x80; /* UTF-8 */
+        if (bytes[i] == '\n' || p->column > p->screen.ws_col) {
+            p->lines++;
+            p->column = bytes[i] != '\n';
+        }
+    }
+    return p->lines < p->screen.ws_row;
+}
+
+static void release(struct pager *p, FILE *to)
+{
+    if (p->held.len > 0) {
+        fwrite(p->held.data, 1, p->held.len, to);
+    }
+    buf_close(&p->held);
+}
+
+static ssize_t on_write(void *ctx, const char *bytes, size_t n)
+{
+    struct pager *p = ctx;
+
+    if (p->to == NULL && fits(p, bytes, n)) {
+        buf_put_bytes(&p->held, bytes, n);
+        done_or_end(p->held.failed == Q_OK);
+        return (ssize_t)n;
+    }
+    if (p->to == NULL) {
+        start(p);
+        release(p, p->to);
+    }
+    return (ssize_t)fwrite(bytes, 1, n, p->to);
+}
+
+static int on_close(void *ctx)
+{
+    struct pager *p = ctx;
+
+    release(p, stdout);
+    if (p->to != NULL && p->to != stdout) {
+        fclose(p->to);
+        while (waitpid(p->pid, NULL, 0) < 0 && errno == EINTR) {
+        }
+        signal(SIGPIPE, p->on_pipe);
+        signal(SIGINT, p->on_interrupt);
+    }
+    free(p);
+    return 0;
+}
+
+FILE *pager_open(void)
+{
+    static const char usual[] =
+        "command -v less >/dev/null && exec less -X; command -v more >/dev/null && exec more; exec cat";
+    const char *own = getenv("QUORATE_PAGER"), *command = own != NULL ? own : getenv("PAGER"),
+               *kind = getenv("TERM");
+    struct winsize screen;
+
+    if (!isatty(STDIN_FILENO) || ioctl(STDOUT_FILENO, TIOCGWINSZ, &screen) != 0 || screen.ws_row == 0 ||
+        screen.ws_col == 0 ||
+        (command != NULL ? command[0] == '\0' : kind == NULL || strcmp(kind, "dumb") == 0)) {
+        return NULL;
+    }
+    struct pager *p = memory_or_end(malloc(sizeof *p));
+    *p = (struct pager){
+        .command = command != NULL ? command : usual, .screen = screen, .held = {.max = SIZE_MAX}};
+    fflush(stdout);
+    return memory_or_end(fopencookie(p, "w", (cookie_io_functions_t){.write = on_write, .close = on_close}));
+}

@@ -1,0 +1,535 @@
+/* What helps a person who types SQL: a shell with history, completion and Ctrl-C, and advice after errors. */
+#include <ctype.h>
+#include <histedit.h>
+#include <locale.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/spelling.h"
+#include "cli/common/memory.h"
+#include "cli/sql/sql_dots.h"
+#include "storage/command/token.h"
+
+/* ---- completion ---- */
+
+enum { MATCHES_MAX = 1000 };
+
+/* In the form of the names. */
+static const char keywords[] =
+    "ALTER TABLE\nAND\nAS\nBETWEEN\nCASE\nCAST\nCHECK\nCOLLATE\nCOLUMN\nCONFLICT\nCREATE\nCROSS\n"
+    "CURRENT_TIMESTAMP\nDEFAULT\nDELETE FROM\nDESC\nDISTINCT\nDROP\nELSE\nEND\nEXCEPT\nEXISTS\n"
+    "EXPLAIN\nFOREIGN KEY\nFROM\nGLOB\nGROUP BY\nHAVING\nINDEX\nINNER JOIN\nINSERT INTO\nINTEGER\n"
+    "INTERSECT\nIS NULL\nJOIN\nLEFT JOIN\nLIKE\nLIMIT\nNOT\nNULL\nOFFSET\nON\nOR\nORDER BY\nPRAGMA\n"
+    "PRIMARY KEY\nREFERENCES\nREPLACE\nRETURNING\nSELECT\nSET\nTABLE\nTEXT\nTHEN\nTRIGGER\nUNION\n"
+    "UNIQUE\nUPDATE\nVALUES\nVIEW\nWHEN\nWHERE\nWITH\nWITHOUT ROWID\n";
+
+/* The names of tables and columns, one a line, to be freed by the caller. */
+static char *list_names(const struct sql_session *s)
+{
+    static const char sql[] =
+        "SELECT name FROM sqlite_schema WHERE type IN ('table', 'view') AND name NOT LIKE 'quorate\\_%' "
+        "ESCAPE "
+        "'\\' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' UNION SELECT p.name FROM sqlite_schema AS s JOIN "
+        "pragma_table_info(s.name) AS p WHERE s.type IN ('table', 'view') AND s.name NOT LIKE 'quorate\\_%' "
+        "ESCAPE '\\' AND s.name NOT LIKE 'sqlite\\_%' ESCAPE '\\'";
+
+    return sql_session_ask(s, sql);
+}
+
+static bool is_name_byte(char c)
+{
+    return isalnum((unsigned char)c) || c == '_' || (c & 0x80) != 0;
+}
+
+static bool continues_letter(char c)
+{
+    return (c & 0xc0) == 0x80; /* in UTF-8 */
+}
+
+/* How many bytes at the end of LINE are the word that is completed. */
+static size_t word_at_end(const char *line, size_t n)
+{
+    size_t at = n;
+
+    while (at > 0 && is_name_byte(line[at - 1])) {
+        at--;
+    }
+    return n - at + (at == 1 && line[0] == '.'); /* a dot command */
+}
+
+struct matches {
+    const char *word;
+    size_t n, count;
+    char *name[MATCHES_MAX]; /* owned; sorted, and each once */
+};
+
+/* A keyword is written as the word begins: select, SELECT. */
+static void offer(struct matches *m, const char *name, size_t n, bool keyword)
+{
+    bool lower = keyword && m->n > 0 && islower((unsigned char)m->word[m->n - 1]);
+    int order = 1;
+    size_t at = m->count;
+    char *copy;
+
+    if (n < m->n || strncasecmp(name, m->word, m->n) != 0 || n == 0 || m->count == MATCHES_MAX) {
+        return;
+    }
+    copy = memory_or_end(strndup(name, n));
+    for (char *p = copy; lower && *p != 0; p++) {
+        *p = (char)tolower((unsigned char)*p);
+    }
+    while (at > 0 && (order = strcasecmp(copy, m->name[at - 1])) < 0) {
+        at--;
+    }
+    if (order == 0) {
+        free(copy);
+        return;
+    }
+    memmove(m->name + at + 1, m->name + at, (m->count++ - at) * sizeof m->name[0]);
+    m->name[at] = copy;
+}
+
+/* One a line. */
+static void offer_all(struct matches *m, const char *names, bool are_keywords)
+{
+    for (const char *p = names; p != NULL && *p != 0;) {
+        size_t n = strcspn(p, "\n");
+        offer(m, p, n, are_keywords);
+        p += n + (p[n] == '\n');
+    }
+}
+
+/* Finds what the word at the end of the N bytes of LINE may become, whatever its case: names in KNOWN, as
+ * list_names() has them, and keywords. */
+static void find_matches(struct matches *m, const char *known, const char *line, size_t n)
+{
+    *m = (struct matches){.n = word_at_end(line, n)};
+    m->word = line + n - m->n;
+    if (m->n > 0 && m->word[0] == '.') {
+        for (unsigned i = 0; sql_dots_name(i) != NULL; i++) {
+            offer(m, sql_dots_name(i), strlen(sql_dots_name(i)), false);
+        }
+        return;
+    }
+    offer_all(m, known, false);
+    offer_all(m, line[0] != '.' && m->n > 0 ? keywords : NULL, true);
+}
+
+/* How many bytes all matches have in common, whatever their case: the first and the last one differ most. */
+static size_t shared(const struct matches *m)
+{
+    const char *a = m->name[0], *b = m->name[m->count - 1];
+    size_t i = 0;
+
+    while (a[i] != 0 && tolower((unsigned char)a[i]) == tolower((unsigned char)b[i])) {
+        i++;
+    }
+    while (i > 0 && continues_letter(a[i])) {
+        i--;
+    }
+    return i;
+}
+
+/* ---- advice ---- */
+
+static const struct {
+    const char *says, *cure;
+    bool names; /* what follows does not exist: the cure, or a name that is nearly the same */
+} cures[] = {
+    {"disallowed pragma", "each node sets its journal mode, its syncs and its checkpoints itself", false},
+    {"query timeout", "a longer --timeout gives it more time", false},
+    {"ATTACH is not allowed", "to copy the tables of the other file, use quorate import FILE", false},
+    {"near \"show\": syntax", ".tables lists the tables, and .schema TABLE shows the columns", false},
+    {"near \"describe\": syntax", ".schema TABLE shows the columns", false},
+    {"near \"use\": syntax", "a cluster has one database; .tables lists its tables", false},
+    {"no such table: ", ".tables lists the tables", true},
+    {"no such column: ", ".schema TABLE shows the columns", true},
+    {"has no column named ", ".schema TABLE shows the columns", true},
+};
+
+static void add(struct error *e, const char *cure)
+{
+    struct error before = *e;
+    error_set(e, before.code, "%s: %s", before.text, cure);
+}
+
+/* WORD may be the column or table behind a dot, and followed by more text. */
+static void add_name(struct sql_session *s, const char *word, const char *list, struct error *e)
+{
+    const char *end = word + strcspn(word, " ("), *dot = memrchr(word, '.', (size_t)(end - word));
+    char cure[200], *known = list_names(s);
+
+    word = dot != NULL ? dot + 1 : word;
+    struct spelling meant = {.word = word, .n = (size_t)(end - word)};
+    for (char *p = known, *next; (next = strchr(p, '\n')) != NULL; p = next + 1) {
+        *next = 0;
+        if (spelling_distance(word, meant.n, p) > 0) { /* a column of another table may have the name */
+            spelling_try(&meant, p);
+        }
+    }
+    if (meant.best != NULL) {
+        snprintf(cure, sizeof cure, "did you mean %.150s?", meant.best);
+    }
+    add(e, meant.best != NULL ? cure : list);
+    free(known);
+}
+
+void sql_session_hint(struct sql_session *s, struct error *e)
+{
+    const char *at = NULL;
+    unsigned i = 0;
+
+    while (i < sizeof cures / sizeof cures[0] && (at = strcasestr(e->text, cures[i].says)) == NULL) {
+        i++;
+    }
+    if (at != NULL && cures[i].names) {
+        add_name(s, at + strlen(cures[i].says), cures[i].cure, e);
+    } else if (at != NULL) {
+        add(e, cures[i].cure);
+    }
+}
+
+/* ---- the shell ---- */
+
+enum {
+    HISTORY_LINES = 1000,
+    SHELL_TEXT_MAX = 16 * 1024 * 1024,
+    HISTORY_PATH_MAX = 4096,
+};
+
+struct shell {
+    struct sql_session *session;
+    EditLine *line;
+    History *history;
+    char *names;                         /* of list_names(); NULL: to be asked for */
+    struct sql_script script;            /* what was typed and not run yet */
+    bool gives_up;                       /* Ctrl-C was typed where it had no statement to drop */
+    bool pastes;                         /* the terminal marks what is pasted */
+    bool unsaved;                        /* the history has lines that its file has not */
+    char history_path[HISTORY_PATH_MAX]; /* "": there is none */
+};
+
+/* Ctrl-C, in the line that is typed or while it runs. */
+static volatile sig_atomic_t cancelled;
+
+static void on_interrupt(int signal_number)
+{
+    (void)signal_number;
+    cancelled = 1;
+}
+
+/* WORD alone, as other shells know it. */
+static bool says(const char *line, const char *word)
+{
+    size_t n = strcspn(line, " ;\r\n");
+    return line[n + strspn(line + n, " ;\r")] == '\n' && n == strlen(word) && strncasecmp(line, word, n) == 0;
+}
+
+static bool is_within_statement(const struct shell *shell)
+{
+    return shell->script.text.len > shell->script.held;
+}
+
+static void tell_way_out(const struct sql_stream *stream)
+{
+    if (stream->commit != NULL) {
+        fputs("type COMMIT; again to learn whether the transaction is committed\n", stderr);
+    } else if (stream->phase == SQL_FAILED && !cancelled) {
+        fputs("the transaction has failed: type ROLLBACK; to go on\n", stderr);
+    }
+}
+
+static void take_line(struct shell *shell, const char *line, size_t n)
+{
+    struct sql_script *script = &shell->script;
+    struct error e;
+
+    if (!is_within_statement(shell) && (says(line, "quit") || says(line, "exit") || says(line, "help"))) {
+        line = says(line, "help") ? ".help" : ".quit";
+        n = strlen(line);
+    }
+    while (sql_script_take(shell->session, script, line, n, &e) != 0) {
+        if (script->text.failed != Q_OK) {
+            snprintf(e.text, sizeof e.text,
+                     script->held > 0
+                         ? "the transaction is longer than %d bytes and was dropped"
+                         : "the statement is longer than %d bytes (a file may hold more: .read FILE)",
+                     SHELL_TEXT_MAX);
+            buf_clear(&script->text);
+            script->held = 0;
+        }
+        fprintf(stderr, "error: %s\n", e.text);
+        tell_way_out(shell->session->stream);
+        if (cancelled) {
+            script->text.len = script->held; /* what stands behind the statement is not run */
+        }
+        if (!is_within_statement(shell)) {
+            break;
+        }
+        line = ""; /* the rest */
+        n = 0;
+    }
+    if (!is_within_statement(shell)) {
+        free(shell->names); /* they may have changed */
+        shell->names = NULL;
+    }
+    fflush(shell->session->out);
+}
+
+/* ---- keys ---- */
+
+static struct shell *shell_of(EditLine *line)
+{
+    void *shell = NULL;
+    el_get(line, EL_CLIENTDATA, &shell);
+    return shell;
+}
+
+static char *prompt(EditLine *line)
+{
+    static char first[] = "quorate> ", open[] = "quorate*> ", failed[] = "quorate!> ", more[] = "    ...> ";
+    const struct shell *shell = shell_of(line);
+    enum sql_phase phase = shell->session->stream->phase;
+
+    if (is_within_statement(shell)) {
+        return more;
+    }
+    return phase == SQL_FAILED ? failed : phase == SQL_OPEN || shell->script.held > 0 ? open : first;
+}
+
+/* Ctrl-C is a key while a line is typed, and a signal while a statement runs. */
+static unsigned char drop_line(EditLine *line, int key)
+{
+    struct shell *shell = shell_of(line);
+
+    (void)key;
+    shell->gives_up = el_line(line)->lastchar == el_line(line)->buffer && !is_within_statement(shell);
+    cancelled = 1;
+    printf("^C\n");
+    fflush(stdout);
+    return CC_NEWLINE;
+}
+
+/* Whether more input has come: the last key is part of a text that was pasted. */
+static bool input_waits(void)
+{
+    enum { GAP_MS = 10 }; /* between two parts of it */
+    return poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, GAP_MS) > 0;
+}
+
+/* Whether the statement ends within a string behind the N bytes of LINE. */
+static bool is_in_string(struct shell *shell, const char *line, size_t n)
+{
+    struct buf *text = &shell->script.text;
+    size_t before = text->len;
+    struct token last = {0};
+
+    buf_put_bytes(text, line, n);
+    buf_put_u8(text, ';'); /* a token of its own, unless quotes are open */
+    const char *at = (const char *)text->data + shell->script.held,
+               *end = (const char *)text->data + text->len;
+    while (token_next(&at, end, &last)) {
+    }
+    text->len = before;
+    return last.kind == TOKEN_QUOTED && last.p[0] == '\'';
+}
+
+static unsigned char complete(EditLine *line, int key)
+{
+    struct shell *shell = shell_of(line);
+    const LineInfo *info = el_line(line);
+    size_t n = (size_t)(info->cursor - info->buffer), typed = word_at_end(info->buffer, n);
+    unsigned char result = CC_REFRESH;
+    struct matches m;
+
+    (void)key;
+    if (input_waits() || is_in_string(shell, info->buffer, n)) {
+        el_insertstr(line, "\t");
+        return result;
+    }
+    if (shell->names == NULL && (typed == 0 || info->buffer[n - typed] != '.')) {
+        shell->names = list_names(shell->session);
+    }
+    find_matches(&m, shell->names, info->buffer, n);
+    if (m.count == 0) {
+        result = CC_ERROR; /* a beep */
+    } else if (m.count == 1 || shared(&m) > typed) {
+        for (size_t i = n - typed; i < n; i++) {
+            el_deletestr(line, continues_letter(info->buffer[i]) ? 0 : 1); /* the name has its own case */
+        }
+        m.name[0][shared(&m)] = 0;
+        el_insertstr(line, m.name[0]);
+        el_insertstr(line, m.count == 1 ? " " : "");
+    } else {
+        printf("\r\n");
+        for (size_t i = 0; i < m.count; i++) {
+            puts(m.name[i]);
+        }
+        fflush(stdout);
+        result = CC_REDISPLAY;
+    }
+    while (m.count > 0) {
+        free(m.name[--m.count]);
+    }
+    return result;
+}
+
+/* A pasted text is no keys: tabs complete nothing, and its lines run when Enter is typed. The terminal sends
+ * ESC[200~ before it and ESC[201~ behind it. */
+static unsigned char insert_pasted(EditLine *line, int key)
+{
+    static const wchar_t end[] = L"\033[201~";
+    wchar_t letter[2] = L"";
+    int matched = 0;
+
+    (void)key;
+    while (end[matched] != 0 && el_wgetc(line, letter) == 1) {
+        letter[0] = letter[0] == L'\r' ? L'\n' : letter[0];
+        el_winsertstr(line, letter);
+        matched = letter[0] == end[matched] ? matched + 1 : letter[0] == end[0];
+    }
+    el_deletestr(line, matched);
+    return CC_REFRESH;
+}
+
+/* ---- history ---- */
+
+static void find_history(struct shell *shell)
+{
+    const char *set = getenv("QUORATE_HISTORY"), *home = getenv("HOME");
+
+    if (set != NULL) {
+        snprintf(shell->history_path, HISTORY_PATH_MAX, "%s", set);
+    } else if (home != NULL) {
+        snprintf(shell->history_path, HISTORY_PATH_MAX, "%s/.quorate_history", home);
+    }
+}
+
+/* Saves it at once, so that no end of the process loses it, but not for each of many lines that come
+ * together: the whole file is written. */
+static void remember(struct shell *shell, const char *line)
+{
+    HistEvent event;
+
+    if (line[strspn(line, " \t\r\n")] != 0) {
+        history(shell->history, &event, H_ENTER, line);
+        shell->unsaved = true;
+    }
+    if (shell->unsaved && shell->history_path[0] != 0 && !input_waits()) {
+        mode_t before = umask(S_IRWXG | S_IRWXO); /* what was typed may be private */
+        history(shell->history, &event, H_SAVE, shell->history_path);
+        umask(before);
+        shell->unsaved = false;
+    }
+}
+
+/* ---- the loop ---- */
+
+static void roll_back(struct shell *shell, const char *why)
+{
+    if (sql_stream_roll_back(shell->session->stream) || shell->script.held > 0) {
+        fprintf(stderr, "the transaction was rolled back%s\n", why);
+    }
+    shell->script.text.len = shell->script.held = 0;
+}
+
+static void read_lines(struct shell *shell)
+{
+    while (!shell->session->left) {
+        int n = 0;
+        const char *line;
+
+        cancelled = 0;
+        shell->gives_up = false;
+        el_set(shell->line, EL_PREP_TERM, 1); /* before the prompt: Ctrl-C is a key from now on */
+        fputs(shell->pastes ? "\033[?2004h" : "", stdout);
+        line = el_gets(shell->line, &n);
+        fputs(shell->pastes ? "\033[?2004l" : "", stdout);
+        fflush(stdout);
+        if (cancelled) {
+            shell->script.text.len = shell->script.held;
+            if (shell->gives_up) {
+                roll_back(shell, "");
+            }
+            continue;
+        }
+        if (line == NULL || n <= 0) {
+            fputs(isatty(STDIN_FILENO) ? "\n" : "", stdout);
+            break;
+        }
+        remember(shell, line);
+        for (size_t length; *line != 0 && !cancelled && !shell->session->left; line += length) {
+            length = strcspn(line, "\n"); /* more than one line may have been pasted */
+            length += line[length] == '\n';
+            take_line(shell, line, length);
+        }
+        if (cancelled && shell->session->stream->phase != SQL_AUTOCOMMIT) {
+            roll_back(shell, "");
+        }
+    }
+    remember(shell, "");
+}
+
+static void prepare(struct shell *shell)
+{
+    const char *terminal = getenv("TERM"), *editor = "";
+    EditLine *line = shell->line;
+    HistEvent event;
+
+    history(shell->history, &event, H_SETSIZE, HISTORY_LINES);
+    history(shell->history, &event, H_SETUNIQUE, 1);
+    if (isatty(STDIN_FILENO)) {
+        find_history(shell);
+    }
+    if (shell->history_path[0] != 0) {
+        history(shell->history, &event, H_LOAD, shell->history_path);
+    }
+    el_set(line, EL_CLIENTDATA, shell);
+    el_set(line, EL_PROMPT, prompt);
+    el_set(line, EL_EDITOR, "emacs");
+    el_set(line, EL_HIST, history, shell->history);
+    el_set(line, EL_SIGNAL, 1);
+    el_wset(line, EL_ADDFN, L"quorate-complete", L"complete a word", complete); /* el_set() leaks */
+    el_set(line, EL_BIND, "^I", "quorate-complete", NULL);
+    el_wset(line, EL_ADDFN, L"quorate-paste", L"insert a text", insert_pasted);
+    el_set(line, EL_BIND, "\033[200~", "quorate-paste", NULL);
+    el_source(line, NULL);
+    el_get(line, EL_EDITOR, &editor); /* vi's needs the escape key alone, and has none of the keys above */
+    shell->pastes = isatty(STDIN_FILENO) && strcmp(editor, "emacs") == 0 && terminal != NULL &&
+                    strcmp(terminal, "dumb") != 0;
+
+    el_set(line, EL_PREP_TERM, 1); /* the first time it forgets what was set before */
+    el_set(line, EL_SETTY, "-d", "intr=", NULL);
+    el_set(line, EL_PREP_TERM, 0);
+    el_wset(line, EL_ADDFN, L"quorate-drop", L"drop the statement", drop_line);
+    el_set(line, EL_BIND, "^C", "quorate-drop", NULL);
+    signal(SIGINT, on_interrupt);
+    shell->session->client->cancel = &cancelled;
+}
+
+void sql_session_shell(struct sql_session *s)
+{
+    setlocale(LC_CTYPE, "C.UTF-8"); /* for letters that are typed; SQL is UTF-8 whatever the user's locale */
+    struct shell shell = {.session = s,
+                          .line = memory_or_end(el_init("quorate", stdin, stdout, stderr)),
+                          .history = memory_or_end(history_init()),
+                          .script = {.typed = true}};
+
+    buf_init(&shell.script.text, SHELL_TEXT_MAX);
+    prepare(&shell);
+    s->shell = true;
+    if (isatty(STDIN_FILENO)) {
+        printf("Quorate shell. Statements end with ';'. Type .help for help.\n");
+    }
+    read_lines(&shell);
+    roll_back(&shell, ": COMMIT is missing");
+    s->client->cancel = NULL;
+    signal(SIGINT, SIG_DFL);
+    history_end(shell.history);
+    el_end(shell.line);
+    free(shell.names);
+    buf_close(&shell.script.text);
+}

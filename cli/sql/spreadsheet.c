@@ -1,0 +1,56 @@
+#include "cli/sql/spreadsheet.h"
+
+#include <ctype.h>
+#include <string.h>
+
+enum { FORMULA_TEXT_MAX = 255, MONTH_LETTERS_MIN = 3 };
+
+/* Whether the N bytes at P are one of WORDS, each of which ends in a blank, or LEAST or more of its first
+ * letters. */
+static bool is_one_of(const char *p, size_t n, const char *words, size_t least)
+{
+    for (size_t length; *words != '\0'; words += length + 1) {
+        length = strcspn(words, " ");
+        if ((n == length || (n >= least && n < length)) && strncasecmp(p, words, n) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The N letters at P may stand beside the digits of a number or a date. */
+static bool goes_with_digits(const char *p, size_t n)
+{
+    return is_one_of(
+        p, n,
+        "e t z a p am pm eur usd gbp chf january february march april may june july august september "
+        "october november december mrz mai okt dez ",
+        MONTH_LETTERS_MIN);
+}
+
+bool spreadsheet_converts(const char *text, size_t n)
+{
+    bool has_digit = false;
+
+    if (n > FORMULA_TEXT_MAX) {
+        return false;
+    }
+    if (is_one_of(text, n, "true false wahr falsch #n/a #name? #null! #num! #ref! #value! #div/0! ", n + 1)) {
+        return true;
+    }
+    for (size_t i = 0, letters; i<n; i += letters> 0 ? letters : 1) {
+        unsigned char c = (unsigned char)text[i];
+
+        for (letters = 0;
+             i + letters < n && (unsigned char)text[i + letters] < 0x80 && isalpha(text[i + letters]);) {
+            letters++;
+        }
+        /* Signs of currencies are beyond ASCII. */
+        if (letters > 0 ? !goes_with_digits(text + i, letters)
+                        : c < 0x80 && (c == 0 || strchr("0123456789 .,:/+-%$()'", c) == NULL)) {
+            return false;
+        }
+        has_digit = has_digit || (c >= '0' && c <= '9');
+    }
+    return has_digit;
+}

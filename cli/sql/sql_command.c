@@ -1,0 +1,189 @@
+/* sql: statements from the command line, from files and standard input, or typed into a shell. */
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/common/command.h"
+#include "cli/sql/sql_dots.h"
+
+static const struct args_option options[] = {
+    {"file", ARGS_TEXT, "FILE", .help = "run the statements of this file first; repeatable"},
+    {"param", ARGS_TEXT, "NAME=TEXT",
+     .help = "value of :NAME, or of the first ? if NAME is 1; NAME:=5 for numbers and null; repeatable"},
+    {"csv", .help = "the same as --mode csv"},
+    {"list", .help = "the same as --mode list"},
+    {"line", .help = "the same as --mode line"},
+    {"mode", ARGS_TEXT, "MODE", "table", 0, 0,
+     "table, csv, spreadsheet (CSV that keeps codes and has no formulas), json (an array), list (1|Ada) or "
+     "line (a value a "
+     "line)"},
+    {"no-header", .help = "leave out the column names"},
+    {"nullvalue", ARGS_TEXT, "TEXT", .help = "text to print for NULL"},
+    {"separator", ARGS_TEXT, "TEXT", .help = "text between the values of csv and list"},
+    {"level", ARGS_TEXT, "LEVEL", "linearizable", 0, 0, "read level: none, weak, linearizable or strong"},
+    {"wait", ARGS_TIME, "TIME", NULL, 1000, 86400000,
+     "if the statements, which only read, return no row, wait for one this long"},
+    {"transaction", .help = "run all statements or none"},
+    {"interactive", .help = "take standard input as typed, also without a terminal: BEGIN opens a "
+                            "transaction at once, and an error ends nothing"},
+    {"dry-run", .help = "print what it would answer, and change nothing"},
+    {"timer", .help = "print how long each statement took"},
+    COMMAND_KEY,
+};
+
+/* Whether somebody forgot the quotes: several words, and none has a blank. */
+static bool are_one_statement(const struct args *a, unsigned first, unsigned end)
+{
+    for (unsigned i = first; i < end; i++) {
+        if (strpbrk(a->words[i], " \t\n") != NULL) {
+            return false;
+        }
+    }
+    return end - first > 1;
+}
+
+/* One request for the words from FIRST on that are SQL; each is a statement, whether or not it ends in a
+ * semicolon. Returns through ret_next the first that is not. */
+static int run_statements(struct sql_session *s, const struct args *a, unsigned first, unsigned *ret_next,
+                          struct error *e)
+{
+    struct buf text;
+    unsigned i = first;
+    int rv;
+
+    buf_init(&text, CLIENT_BODY_MAX);
+    for (; i < a->word_count && !sql_dots_begin(a->words[i]); i++) {
+        buf_printf(&text, "%s\n;", a->words[i]);
+    }
+    rv = buf_check(&text, "the statements", e);
+    rv = rv == 0 ? sql_session_run(s, (const char *)text.data, text.len, e) : rv;
+    buf_close(&text);
+    if (rv == (int)Q_SQL && are_one_statement(a, first, i)) {
+        struct error why = *e;
+        error_set(e, Q_SQL, "%s (put the whole statement into quotes: quorate sql \"SELECT ...\")", why.text);
+    }
+    *ret_next = i;
+    return rv;
+}
+
+static int run_words(struct sql_session *s, const struct args *a, struct error *e)
+{
+    int rv = 0;
+
+    for (unsigned i = 0; rv == 0 && i < a->word_count && !s->left;) {
+        if (sql_dots_begin(a->words[i])) {
+            rv = sql_dots_run(s, a->words[i], strlen(a->words[i]), e);
+            i++;
+        } else {
+            rv = run_statements(s, a, i, &i, e);
+        }
+    }
+    return rv;
+}
+
+static int set_format(struct sql_session *s, const struct args *a, struct error *e)
+{
+    static const char *const names[] = {"csv", "list", "line"};
+    const char *mode = args_text(a, "mode"), *null_text = args_text(a, "nullvalue"),
+               *separator = args_text(a, "separator");
+    unsigned given = args_given(a, "mode") + args_flag(a, "json");
+
+    for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++) {
+        given += args_flag(a, names[i]);
+        mode = args_flag(a, names[i]) ? names[i] : mode;
+    }
+    if (given > 1) {
+        return error_set(e, Q_INVALID, "only one of --json, --csv, --list, --line and --mode can be given");
+    }
+    s->format.header = args_flag(a, "no-header") ? SQL_HEADER_OFF : SQL_HEADER_AUTO;
+    s->format.times = args_flag(a, "timer");
+    s->format.all_or_none = s->transaction;
+    s->format.has_null_text = null_text != NULL;
+    if ((null_text != NULL && sql_dots_set_text(s->format.null_text, "--nullvalue", null_text, e) != 0) ||
+        (separator != NULL && sql_dots_set_text(s->format.separator, "--separator", separator, e) != 0)) {
+        return (int)e->code;
+    }
+    return sql_mode_parse(mode, &s->format.mode, e);
+}
+
+static int set_parameters(struct sql_session *s, const struct args *a, struct error *e)
+{
+    const char *option;
+    int rv = 0;
+
+    for (unsigned i = 0; rv == 0 && (option = args_value(a, "param", i)) != NULL; i++) {
+        rv = parameters_set_option(&s->parameters, option, e);
+    }
+    return rv;
+}
+
+static int run_all(struct sql_session *s, const struct args *a, struct error *e)
+{
+    bool given = a->word_count > 0 || args_given(a, "file");
+    const char *path;
+    int rv = 0;
+
+    for (unsigned i = 0; rv == 0 && !s->left && (path = args_value(a, "file", i)) != NULL; i++) {
+        rv = sql_dots_run_path(s, path, e);
+    }
+    rv = rv == 0 ? run_words(s, a, e) : rv;
+    if (rv == 0 && (args_flag(a, "interactive") || (!given && isatty(STDIN_FILENO)))) {
+        sql_session_shell(s);
+        return 0;
+    }
+    return given ? rv : sql_dots_run_file(s, stdin, e);
+}
+
+/* RV is the outcome of statements that left their transaction open. */
+static int say_rolled_back(int rv, struct error *e)
+{
+    const struct error why = *e;
+
+    if (rv == 0) {
+        return error_set(e, Q_SQL, "the transaction was rolled back: COMMIT is missing");
+    }
+    return strstr(why.text, "rolled back") != NULL || strstr(why.text, "outcome is unknown") != NULL
+               ? rv
+               : error_set(e, why.code, "%s (the transaction was rolled back)", why.text);
+}
+
+static int run(const struct args *a, struct client *client, struct error *e)
+{
+    struct sql_stream stream = {.client = client};
+    struct sql_session s = {
+        .client = client,
+        .stream = &stream,
+        .args = a,
+        .hints = true,
+        .level = args_text(a, "level"),
+        .key = args_text(a, "idempotency-key"),
+        .json = args_flag(a, "json"),
+        .transaction = args_flag(a, "transaction"),
+        .dry = args_flag(a, "dry-run"),
+        .wait_ms = (uint64_t)args_number(a, "wait"),
+        .out = stdout,
+    };
+    struct error closing;
+
+    int rv = set_format(&s, a, e) != 0 || set_parameters(&s, a, e) != 0 ? OUTCOME_USAGE : run_all(&s, a, e);
+    rv = sql_stream_close(&stream) ? say_rolled_back(rv, e) : rv;
+    parameters_close(&s.parameters);
+    if (sql_session_output(&s, stdout, &closing) != 0 && rv == 0) {
+        *e = closing;
+        rv = (int)closing.code;
+    }
+    return rv == 0 && s.left_out ? OUTCOME_SILENT : rv;
+}
+
+const struct command sql_commands[] = {
+    {"sql", "[STATEMENT...]", "run SQL statements, or open an SQL shell",
+     "Runs the statements in one request and prints their results. If one fails, the others still\n"
+     "run, unless --transaction is given. Without statements: opens a shell on a terminal, or runs\n"
+     "the statements of standard input one by one, up to the first that fails.\n"
+     "\n"
+     "In the shell, BEGIN opens a transaction, and leaving it without COMMIT rolls it back.\n"
+     "\n"
+     "Commands such as .tables and .schema work everywhere; quorate sql .help lists them. --json\n"
+     "prints the node's answer.\n",
+     COMMAND_OPTIONS(options), .words_max = 1000, .ask = run},
+    {.name = NULL},
+};

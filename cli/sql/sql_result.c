@@ -1,0 +1,443 @@
+#include "cli/sql/sql_result.h"
+
+#include <jansson.h>
+#include <math.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "cli/common/json_outline.h"
+#include "cli/common/json_text.h"
+#include "cli/common/memory.h"
+#include "cli/common/progress.h"
+#include "cli/common/table.h"
+#include "cli/records/csv.h"
+#include "cli/sql/spreadsheet.h"
+#include "storage/command/json.h"
+
+/* ---- rows ---- */
+
+const char *const sql_mode_names[SQL_MODE_COUNT] = {
+    [SQL_MODE_TABLE] = "table", [SQL_MODE_CSV] = "csv",   [SQL_MODE_SPREADSHEET] = "spreadsheet",
+    [SQL_MODE_JSON] = "json",   [SQL_MODE_LINE] = "line", [SQL_MODE_LIST] = "list",
+};
+
+int sql_mode_parse(const char *name, enum sql_mode *ret_mode, struct error *e)
+{
+    if (strcmp(name, "column") == 0 || strcmp(name, "box") == 0) { /* of sqlite3 */
+        name = sql_mode_names[SQL_MODE_TABLE];
+    }
+    for (unsigned i = 0; i < SQL_MODE_COUNT; i++) {
+        if (strcmp(sql_mode_names[i], name) == 0) {
+            *ret_mode = (enum sql_mode)i;
+            return 0;
+        }
+    }
+    return error_set(e, Q_INVALID, "unknown mode \"%s\" (known: table, csv, spreadsheet, json, line, list)",
+                     name);
+}
+
+enum { NUMBER_MAX = 40, SPREADSHEET_DIGITS = 15, PROGRESS_ROWS = 4096 };
+
+struct rows {
+    const struct sql_format *format;
+    const json_t *columns;
+    size_t count;  /* of columns */
+    uint64_t done; /* rows that were printed */
+    bool header;
+    size_t name_width;  /* of lines */
+    struct table table; /* of that mode */
+    FILE *to;
+};
+
+/* One value as text. BYTES may point into NUMBER. */
+struct cell {
+    const char *bytes;
+    size_t n;
+    bool is_text, is_integer;
+    char number[NUMBER_MAX];
+};
+
+/* Every real has a point or an exponent. One that could be an INTEGER has no exponent. */
+static void write_real(double v, char to[NUMBER_MAX])
+{
+    json_text_real(v, to);
+    if (strstr(to, "e+") != NULL && fabs(v) < 0x1p63) {
+        struct buf digits = {.max = NUMBER_MAX};
+        struct json j;
+
+        js_init(&j, &digits, false);
+        js_real(&j, v);
+        done_or_end(digits.failed == Q_OK);
+        snprintf(to, NUMBER_MAX, "%.*s", (int)digits.len, (const char *)digits.data);
+        buf_close(&digits);
+    }
+    if (strpbrk(to, ".e") == NULL) {
+        memcpy(to + strlen(to), ".0", sizeof ".0");
+    }
+}
+
+static void read_cell(const struct rows *r, const json_t *v, struct cell *ret_cell)
+{
+    const struct sql_format *f = r->format;
+    struct cell *c = ret_cell;
+
+    *c = (struct cell){.bytes = c->number, .is_integer = json_is_integer(v)};
+    switch (json_typeof(v)) {
+    case JSON_NULL:
+        c->bytes = f->has_null_text ? f->null_text : f->mode == SQL_MODE_TABLE ? "NULL" : "";
+        break;
+    case JSON_TRUE: c->bytes = "true"; break;
+    case JSON_FALSE: c->bytes = "false"; break;
+    case JSON_INTEGER: snprintf(c->number, NUMBER_MAX, "%" JSON_INTEGER_FORMAT, json_integer_value(v)); break;
+    case JSON_REAL: write_real(json_real_value(v), c->number); break;
+    case JSON_STRING:
+        c->bytes = json_string_value(v);
+        c->n = json_string_length(v);
+        c->is_text = true;
+        return;
+    case JSON_ARRAY:
+    case JSON_OBJECT: c->bytes = "?"; break; /* not asked for, so not sent */
+    }
+    c->n = strlen(c->bytes);
+}
+
+static void put(const struct rows *r, const char *p, size_t n)
+{
+    if (!r->format->terminal) {
+        fwrite(p, 1, n, r->to);
+        return;
+    }
+    for (size_t i = 0; i < n; i++) {
+        unsigned char c = (unsigned char)p[i];
+        if ((c < 0x20 && c != '\n' && c != '\t') || c == 0x7f) {
+            fprintf(r->to, "\\x%02x", c);
+        } else {
+            fputc(c, r->to);
+        }
+    }
+}
+
+static const char *separator_of(const struct sql_format *f)
+{
+    return f->separator[0] != 0 ? f->separator : f->mode == SQL_MODE_LIST ? "|" : ",";
+}
+
+/* ---- CSV ---- */
+
+/* Spreadsheet programs show ="01067" as the text in the quotes. Their numbers have 15 digits. */
+static bool put_code(const struct rows *r, const struct cell *c)
+{
+    const char *separator = separator_of(r->format);
+
+    if (c->is_text ? csv_is_formula(c->bytes, c->n) || !spreadsheet_converts(c->bytes, c->n)
+                   : !c->is_integer || c->n - (c->bytes[0] == '-') <= SPREADSHEET_DIGITS) {
+        return false;
+    }
+    bool quoted = memmem(c->bytes, c->n, separator, strlen(separator)) != NULL;
+    fprintf(r->to, quoted ? "\"=\"\"%.*s\"\"\"" : "=\"%.*s\"", (int)c->n, c->bytes);
+    return true;
+}
+
+/* Spreadsheet programs compute a field that begins as a formula; a ' before it prevents that. What has such a
+ * ' already gets another one, so that import can take one away. */
+static void put_csv(const struct rows *r, const struct cell *c)
+{
+    const char *separator = separator_of(r->format);
+    bool formula = r->format->mode == SQL_MODE_SPREADSHEET && c->is_text && csv_is_formula(c->bytes, c->n);
+    bool quoted = formula || (c->is_text && c->n == 0) ||
+                  (c->n > 0 &&
+                   (memchr(c->bytes, '"', c->n) != NULL || memchr(c->bytes, '\n', c->n) != NULL ||
+                    memchr(c->bytes, '\r', c->n) != NULL || c->bytes[0] == ' ' || c->bytes[c->n - 1] == ' ' ||
+                    memmem(c->bytes, c->n, separator, strlen(separator)) != NULL));
+
+    if (!quoted) {
+        put(r, c->bytes, c->n);
+        return;
+    }
+    fputs(formula ? "\"'" : "\"", r->to);
+    for (size_t at = 0; at < c->n;) {
+        const char *quote = memchr(c->bytes + at, '"', c->n - at);
+        size_t n = quote != NULL ? (size_t)(quote - c->bytes) + 1 - at : c->n - at;
+        put(r, c->bytes + at, n);
+        if (quote != NULL) {
+            fputc('"', r->to);
+        }
+        at += n;
+    }
+    fputc('"', r->to);
+}
+
+static void put_fields(const struct rows *r, const json_t *row)
+{
+    for (size_t i = 0; i < r->count; i++) {
+        struct cell c;
+        read_cell(r, json_array_get(row, i), &c);
+        fputs(i > 0 ? separator_of(r->format) : "", r->to);
+        if (r->format->mode == SQL_MODE_LIST) {
+            put(r, c.bytes, c.n);
+        } else if (r->format->mode != SQL_MODE_SPREADSHEET || !put_code(r, &c)) {
+            put_csv(r, &c);
+        }
+    }
+    fputs(r->format->mode == SQL_MODE_SPREADSHEET ? "\r\n" : "\n", r->to);
+}
+
+/* ---- JSON, lines ---- */
+
+static void put_json(const struct rows *r, const json_t *v)
+{
+    struct cell c;
+
+    if (json_is_number(v)) {
+        read_cell(r, v, &c);
+        put(r, c.bytes, c.n);
+    } else {
+        done_or_end(json_dumpf(v, r->to, JSON_ENCODE_ANY) == 0 || ferror(r->to));
+    }
+}
+
+static void put_object(const struct rows *r, const json_t *row)
+{
+    fputs(r->done > 0 ? ",\n{" : "{", r->to);
+    for (size_t k = 0; k < r->count; k++) {
+        fputs(k > 0 ? "," : "", r->to);
+        put_json(r, json_array_get(r->columns, k));
+        fputc(':', r->to);
+        put_json(r, json_array_get(row, k));
+    }
+    fputc('}', r->to);
+}
+
+static void put_lines(const struct rows *r, const json_t *row)
+{
+    fputs(r->done > 0 ? "\n" : "", r->to);
+    for (size_t k = 0; k < r->count; k++) {
+        const json_t *name = json_array_get(r->columns, k);
+        struct cell c;
+        fprintf(r->to, "%*s", (int)(r->name_width - json_string_length(name)), "");
+        put(r, json_string_value(name), json_string_length(name));
+        fputs(" = ", r->to);
+        read_cell(r, json_array_get(row, k), &c);
+        put(r, c.bytes, c.n);
+        fputc('\n', r->to);
+    }
+}
+
+/* ---- tables ---- */
+
+/* The heading, too. A column with a width of its own is aligned as that says; any other as its first value.
+ */
+static void add_cells(struct rows *r, const json_t *row)
+{
+    for (size_t k = 0; k < r->count; k++) {
+        int width = k < SQL_FORMAT_WIDTHS ? r->format->width[k] : 0;
+        struct cell c;
+
+        read_cell(r, json_array_get(row, k), &c);
+        if (r->done == 0) {
+            r->table.right[k] = width != 0 ? width < 0 : json_is_number(json_array_get(row, k));
+            r->table.width[k] = (size_t)abs(width);
+        }
+        table_add_bytes(&r->table, c.bytes, c.n);
+    }
+}
+
+/* ---- all modes ---- */
+
+static void begin_rows(struct rows *r)
+{
+    enum sql_mode mode = r->format->mode;
+
+    for (size_t i = 0; i < r->count; i++) {
+        size_t n = json_string_length(json_array_get(r->columns, i));
+        r->name_width = n > r->name_width ? n : r->name_width;
+    }
+    table_init(&r->table, (unsigned)r->count);
+    r->table.headless = !r->header;
+    /* Without the byte-order mark some take UTF-8 for another encoding. */
+    fputs(mode == SQL_MODE_SPREADSHEET ? "\xef\xbb\xbf" : mode == SQL_MODE_JSON ? "[" : "", r->to);
+    if (r->header && mode == SQL_MODE_TABLE) {
+        add_cells(r, r->columns);
+    } else if (r->header && mode != SQL_MODE_JSON && mode != SQL_MODE_LINE) {
+        put_fields(r, r->columns);
+    }
+}
+
+static int put_row(struct rows *r, const json_t *row, struct error *e)
+{
+    if (json_array_size(row) != r->count) {
+        return error_set(e, Q_CORRUPT, "a row of the answer has %zu values for %zu columns",
+                         json_array_size(row), r->count);
+    }
+    if (r->format->cancel != NULL && *r->format->cancel != 0) {
+        return error_set(e, Q_CLOSED, "cancelled: the output is incomplete");
+    }
+    switch (r->format->mode) {
+    case SQL_MODE_CSV:
+    case SQL_MODE_SPREADSHEET:
+    case SQL_MODE_LIST: put_fields(r, row); break;
+    case SQL_MODE_JSON: put_object(r, row); break;
+    case SQL_MODE_LINE: put_lines(r, row); break;
+    case SQL_MODE_TABLE:
+    case SQL_MODE_COUNT: add_cells(r, row); break;
+    }
+    r->done++;
+    return 0;
+}
+
+static int check_columns(const struct rows *r, struct error *e)
+{
+    if (r->count == 0 || r->count > TABLE_COLUMNS_MAX) {
+        return error_set(e, Q_CORRUPT, "the answer has %zu columns", r->count);
+    }
+    for (size_t i = 0; i < r->count; i++) {
+        if (!json_is_string(json_array_get(r->columns, i))) {
+            return error_set(e, Q_CORRUPT, "column %zu of the answer has no name", i + 1);
+        }
+    }
+    return 0;
+}
+
+static int put_rows(struct rows *r, FILE *body, const json_t *values, struct error *e)
+{
+    bool shows = !r->format->terminal && progress_is_shown(NULL);
+    struct json_elements rows;
+    struct progress progress;
+    struct stat st;
+    const json_t *row;
+    int rv;
+
+    shows = shows && fileno(body) >= 0 && fstat(fileno(body), &st) == 0; /* else it is small */
+    progress_begin(&progress, "rows", "written");
+    json_elements_init(&rows, body, values);
+    while ((rv = json_elements_next(&rows, &row, e)) == 0 && row != NULL && !ferror(r->to) &&
+           (rv = put_row(r, row, e)) == 0) {
+        if (shows && r->done % PROGRESS_ROWS == 0) {
+            progress_step(&progress, r->done, (uint64_t)ftello(body), (uint64_t)st.st_size);
+        }
+    }
+    json_elements_close(&rows);
+    progress_end(&progress);
+    return rv;
+}
+
+/* RESULT, of the outline of BODY, has "columns" and, unless it is empty, "values". Errors: Q_CORRUPT (rows
+ * that do not fit the columns), Q_CLOSED, those of table_print(). */
+static int print_rows(FILE *body, const json_t *result, const struct sql_format *format, FILE *to,
+                      struct error *e)
+{
+    struct rows r = {.format = format,
+                     .columns = json_object_get(result, "columns"),
+                     .header = format->header == SQL_HEADER_ON ||
+                               (format->header == SQL_HEADER_AUTO && format->mode != SQL_MODE_LIST),
+                     .to = to};
+
+    r.count = json_array_size(r.columns);
+    int rv = check_columns(&r, e);
+    if (rv != 0) {
+        return rv;
+    }
+    begin_rows(&r);
+    rv = put_rows(&r, body, json_object_get(result, "values"), e);
+    fputs(rv == 0 && format->mode == SQL_MODE_JSON ? "]\n" : "", to);
+    rv = rv == 0 && format->mode == SQL_MODE_TABLE ? table_print(&r.table, to, e) : rv;
+    table_close(&r.table);
+    return rv;
+}
+
+/* ---- answers ---- */
+
+/* CHANGES: it is a statement that is meant to change rows. */
+static void print_write(const json_t *result, bool changes, FILE *to)
+{
+    json_int_t rows = json_integer_value(json_object_get(result, "rows_affected"));
+    json_int_t last = json_integer_value(json_object_get(result, "last_insert_id"));
+
+    if (rows != 0 || changes) {
+        fprintf(to, "%" JSON_INTEGER_FORMAT " row%s changed", rows, rows == 1 ? "" : "s");
+        if (last != 0 && rows != 0) {
+            fprintf(to, ", last id %" JSON_INTEGER_FORMAT, last);
+        }
+        fputc('\n', to);
+    }
+}
+
+static int visit(FILE *body, const json_t *result, size_t number, size_t count,
+                 const struct sql_format *format, FILE *to, struct error *e)
+{
+    const char *failed = json_string_value(json_object_get(result, "error"));
+    const json_t *took = json_object_get(result, "time");
+    int rv = 0;
+
+    if (failed != NULL) {
+        return count > 1 ? error_set(e, Q_SQL, "statement %zu: %s", number, failed)
+                         : error_set(e, Q_SQL, "%s", failed);
+    }
+    if (to == NULL) {
+        return 0;
+    }
+    if (json_object_get(result, "columns") != NULL) {
+        rv = print_rows(body, result, format, to, e);
+    } else if (format->mode == SQL_MODE_TABLE) {
+        const struct buf *changes = format->changes;
+        print_write(result, changes != NULL && changes->len == count && changes->data[number - 1] != 0, to);
+    }
+    if (format->times && took != NULL) { /* a program that reads the rows must not meet it */
+        fprintf(format->mode == SQL_MODE_TABLE ? to : stderr, "took %.3f ms\n",
+                json_number_value(took) * 1000);
+    }
+    return rv;
+}
+
+/* After an error in a transaction no statement has done anything, whatever its result says. */
+static bool was_undone(const json_t *results, const struct sql_format *format)
+{
+    for (size_t i = 0; format != NULL && format->all_or_none && i < json_array_size(results); i++) {
+        if (json_object_get(json_array_get(results, i), "error") != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int sql_result_print(FILE *body, const struct sql_format *format, FILE *to, struct error *e)
+{
+    json_t *root = json_outline(body, "values", e);
+    const json_t *results = json_object_get(root, "results");
+    const char *failed = json_string_value(json_object_get(root, "error"));
+    bool undone = was_undone(results, format);
+    int rv = 0;
+
+    if (root == NULL) {
+        rv = (int)e->code;
+    } else if (!json_is_array(results)) {
+        rv = error_set(e, Q_CORRUPT, "the answer is not that of a quorated node: it has no results");
+    } else if (failed != NULL) {
+        rv = error_set(e, json_object_get(root, "outcome") != NULL ? Q_UNKNOWN : Q_IO, "%s", failed);
+    }
+    for (size_t i = 0; rv != (int)Q_CORRUPT && i < json_array_size(results); i++) {
+        struct error one;
+        int failure = visit(body, json_array_get(results, i), i + 1, json_array_size(results), format,
+                            undone ? NULL : to, &one);
+        if (failure != 0 && rv == 0) {
+            rv = failure;
+            *e = one;
+        }
+    }
+    json_decref(root);
+    if (undone && rv == (int)Q_SQL && strstr(e->text, "nothing was done") == NULL) {
+        struct error first = *e;
+        rv = error_set(e, Q_SQL, "%s (nothing was changed: the transaction was undone)", first.text);
+    }
+    return rv;
+}
+
+int sql_result_check(const struct buf *body, struct error *e)
+{
+    static char nothing[1];
+    FILE *file = memory_or_end(fmemopen(body->len > 0 ? (void *)body->data : nothing, body->len, "r"));
+    int rv = sql_result_print(file, NULL, NULL, e);
+
+    fclose(file);
+    return rv;
+}

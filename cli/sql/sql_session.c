@@ -1,0 +1,659 @@
+#include "cli/sql/sql_session.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <math.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/common/clock.h"
+#include "cli/common/input.h"
+#include "cli/common/json_outline.h"
+#include "cli/common/memory.h"
+#include "cli/common/progress.h"
+#include "cli/net/answer.h"
+#include "cli/sql/broken_rules.h"
+#include "cli/sql/pager.h"
+#include "env/output.h"
+#include "http/sql/result_json.h"
+#include "http/sql/sql_json.h"
+#include "storage/command/token.h"
+
+/* ---- statements ---- */
+
+/* Whether the N bytes at P, which are white space and comments, end within a comment. */
+static bool ends_in_comment(const char *p, size_t n)
+{
+    char *text;
+    int length = asprintf(&text, "%.*s\n;", (int)n, p);
+    const char *at = text;
+    struct token t;
+
+    done_or_end(length >= 0);
+    bool hidden = !token_next(&at, text + length, &t);
+    free(text);
+    return hidden;
+}
+
+size_t splitter_next(const char *p, size_t n, bool *ret_blank)
+{
+    const char *at = p;
+    struct token_statement statement;
+    struct token first;
+
+    if (!token_next(&at, p + n, &first)) {
+        *ret_blank = !ends_in_comment(p, n);
+        return 0;
+    }
+    *ret_blank = token_is_byte(&first, ';');
+    if (!*ret_blank) {
+        at = p;
+        token_next_statement(&at, p + n, &statement);
+    }
+    return *ret_blank || statement.ended ? (size_t)(at - p) : 0;
+}
+
+/* ---- parameters ---- */
+
+enum { PARAMETER_NAME_MAX = 128, PARAMETER_NUMBER_MAX = 32766 };
+
+void parameters_close(struct parameters *p)
+{
+    json_decref(p->values);
+    p->values = NULL;
+}
+
+static const char *without_mark(const char *name)
+{
+    return name[0] != 0 && strchr(":@$?", name[0]) != NULL ? name + 1 : name;
+}
+
+int parameters_set(struct parameters *p, const char *name, json_t *value, struct error *e)
+{
+    const char *bare = without_mark(name);
+
+    if (value == NULL) {
+        return error_set(e, Q_INVALID, "the value of parameter \"%s\" is not UTF-8 text", name);
+    }
+    if (bare[0] == 0 || strlen(bare) >= PARAMETER_NAME_MAX) {
+        json_decref(value);
+        return error_set(e, Q_INVALID,
+                         "\"%s\" is not the name of a parameter (write name, or 1 for the first ?)", name);
+    }
+    if (p->values == NULL) {
+        p->values = json_object();
+    }
+    return json_object_set_new(p->values, bare, value) == 0
+               ? 0
+               : error_set(e, Q_INVALID, "the name of parameter \"%s\" is not UTF-8 text", name);
+}
+
+void parameters_unset(struct parameters *p, const char *name)
+{
+    json_object_del(p->values, without_mark(name));
+}
+
+int parameters_set_option(struct parameters *p, const char *option, struct error *e)
+{
+    const char *equals = strchr(option, '=');
+    char name[PARAMETER_NAME_MAX];
+    size_t n = equals != NULL ? (size_t)(equals - option) : 0;
+    bool typed = n > 1 && option[n - 1] == ':';
+    json_t *value;
+
+    if (n == 0 || n >= sizeof name) {
+        return error_set(e, Q_INVALID, "--param: \"%s\" is not NAME=TEXT or NAME:=NUMBER", option);
+    }
+    snprintf(name, sizeof name, "%.*s", (int)(n - typed), option);
+    value = typed ? json_loads(equals + 1, JSON_DECODE_ANY, NULL) : json_string(equals + 1);
+    if (typed && (value == NULL || json_is_array(value) || json_is_object(value))) {
+        json_decref(value);
+        return error_set(e, Q_INVALID,
+                         "--param: \"%s\": after := write a number, \"text\", true, false or null", option);
+    }
+    return parameters_set(p, name, value, e);
+}
+
+json_t *parameters_literal(const char *text)
+{
+    size_t n = strlen(text);
+    char *end;
+    long long integer;
+    double real;
+
+    errno = 0;
+    integer = strtoll(text, &end, 10);
+    if (n > 0 && !isspace((unsigned char)text[0]) && *end == 0 && errno == 0) {
+        return json_integer(integer);
+    }
+    real = strtod(text, &end);
+    if (n > 0 && *end == 0 && isfinite(real) && strspn(text, "+-.0123456789eE") == n) {
+        return json_real(real);
+    }
+    if (strcasecmp(text, "NULL") == 0) {
+        return json_null();
+    }
+    return json_string(text);
+}
+
+/* ---- binding ---- */
+
+/* The names of one statement's parameters, in the order of SQLite's numbers. */
+struct binding {
+    const struct parameters *parameters;
+    json_t *names, *statement; /* names: as they stand in the SQL -> their number */
+    size_t count;
+};
+
+/* Number NUMBER of the statement's parameters has the value of NAME. */
+static int bind_one(struct binding *b, const char *mark, size_t number, const char *name, struct error *e)
+{
+    json_t *value = json_object_get(b->parameters->values, name);
+
+    if (value == NULL) {
+        return error_set(
+            e, Q_INVALID,
+            "parameter %s of the statement has no value: give it with --param %s=VALUE, or .param "
+            "set %s VALUE in the shell",
+            mark, name, name);
+    }
+    while (b->count < number) { /* ?3 makes three, whether or not the others are used */
+        json_array_append_new(b->statement, json_null());
+        b->count++;
+    }
+    done_or_end(json_array_set(b->statement, number, value) == 0);
+    return 0;
+}
+
+/* The parameter of N bytes at P, its mark included. */
+static int take_parameter(struct binding *b, const char *p, size_t n, struct error *e)
+{
+    char mark[PARAMETER_NAME_MAX + 1], number[24];
+    size_t at = b->count + 1;
+
+    if (n >= sizeof mark) {
+        return error_set(e, Q_INVALID, "the parameter %.20s... has a name of more than %d bytes", p,
+                         PARAMETER_NAME_MAX);
+    }
+    snprintf(mark, sizeof mark, "%.*s", (int)n, p);
+    if (mark[0] == '?') {
+        at = n > 1 ? strtoul(mark + 1, NULL, 10) : at;
+        if (at == 0 || at > PARAMETER_NUMBER_MAX) {
+            return error_set(e, Q_INVALID, "parameter %s is not between ?1 and ?%d", mark,
+                             PARAMETER_NUMBER_MAX);
+        }
+        snprintf(number, sizeof number, "%zu", at);
+        return bind_one(b, mark, at, number, e);
+    }
+    if (json_object_get(b->names, mark) != NULL) {
+        return 0;
+    }
+    json_object_set_new(b->names, mark, json_true());
+    return bind_one(b, mark, at, mark + 1, e);
+}
+
+json_t *parameters_bind(const struct parameters *p, const char *sql, size_t n, struct error *e)
+{
+    struct binding b = {.parameters = p, .names = json_object(), .statement = json_array()};
+    json_t *text = json_stringn(sql, n), *result = NULL;
+    int rv = text != NULL ? 0 : error_set(e, Q_INVALID, "the statement is not UTF-8 text");
+    const char *end = sql + n;
+    struct token t;
+
+    json_array_append(b.statement, text);
+    while (rv == 0 && token_next(&sql, end, &t)) {
+        while (token_is_byte(&t, '?') && sql < end && isdigit((unsigned char)*sql)) {
+            sql++;
+        }
+        if (token_is_byte(&t, '?') || (t.kind == TOKEN_OTHER && t.n > 1 && *t.p != '#')) {
+            rv = take_parameter(&b, t.p, (size_t)(sql - t.p), e);
+        }
+    }
+    if (rv == 0) {
+        result = json_incref(b.count > 0 ? b.statement : text);
+    }
+    json_decref(text);
+    json_decref(b.names);
+    json_decref(b.statement);
+    return result;
+}
+
+/* ---- the session ---- */
+
+enum { ASK_MS = 1000, TARGET_MAX = 128, KEY_MAX = 300, NOT_MODIFIED = 304, UNAUTHORIZED = 401 };
+
+/* One request can be a transaction only from BEGIN to its end, with nothing but PRAGMAs outside
+ * (storage/command/transaction_control.h). */
+enum shape { SHAPE_EMPTY, SHAPE_LIST, SHAPE_BEGUN, SHAPE_ENDED, SHAPE_OTHER };
+
+/* What the statements of a request do. */
+struct nature {
+    enum shape shape;
+    bool sets;       /* one is a PRAGMA that belongs to a connection */
+    bool names_keys; /* one is PRAGMA foreign_keys */
+    bool wants_keys; /* the first of these says ON */
+    bool reads;      /* all of them can only read */
+    bool whole;      /* a BEGIN comes first: all or nothing */
+    bool dropped;    /* a ROLLBACK comes last */
+    bool vacuums;
+    bool alters;        /* a table, or drops one */
+    struct buf changes; /* as in struct sql_format */
+};
+
+static bool pragma_reads(const struct token_statement *s)
+{
+    unsigned at = token_is_byte(&s->word[2], '.') ? 3 : 1;
+
+    return token_is_one_of(&s->word[at],
+                           "table_info table_xinfo table_list index_list index_info index_xinfo "
+                           "foreign_key_list foreign_key_check integrity_check quick_check") ||
+           (s->words == at + 1 &&
+            !token_is_one_of(&s->word[at], "optimize wal_checkpoint incremental_vacuum"));
+}
+
+/* The N bytes at P are one statement, which is not empty. Behind WITH, its first word is the first keyword
+ * outside of parentheses. */
+static struct token_statement first_words(const char *p, size_t n)
+{
+    const char *at = p, *end = p + n;
+    struct token_statement s = {.words = 0};
+    struct token t;
+    int depth = 0;
+
+    token_next_statement(&at, end, &s);
+    while (token_is(&s.word[0], "with") && token_next(&p, end, &t)) {
+        depth += token_is_byte(&t, '(') - token_is_byte(&t, ')');
+        if (depth == 0 && token_is_one_of(&t, "select values insert replace update delete")) {
+            s.word[0] = t;
+        }
+    }
+    return s;
+}
+
+static bool only_reads(const struct token_statement *s)
+{
+    return token_is(&s->word[0], "pragma") ? pragma_reads(s)
+                                           : token_is_one_of(&s->word[0], "select values explain");
+}
+
+static enum shape next_shape(enum shape shape, enum sql_kind kind)
+{
+    if (kind == SQL_OTHER) {
+        return shape == SHAPE_EMPTY ? SHAPE_LIST : shape == SHAPE_ENDED ? SHAPE_OTHER : shape;
+    }
+    if (kind == SQL_COMMIT || kind == SQL_ROLLBACK) {
+        return shape == SHAPE_BEGUN ? SHAPE_ENDED : SHAPE_OTHER;
+    }
+    return kind == SQL_BEGIN && shape == SHAPE_EMPTY ? SHAPE_BEGUN : SHAPE_OTHER;
+}
+
+/* Adds the statement of N bytes at P. */
+static void learn(struct nature *nature, const char *p, size_t n)
+{
+    struct token_statement words = first_words(p, n);
+    const struct token *verb = &words.word[0];
+    enum sql_kind kind = sql_stream_kind(p, n);
+
+    if (!token_is(verb, "pragma")) {
+        nature->shape = next_shape(nature->shape, kind);
+    } else if (!nature->names_keys && token_is(&words.word[1], "foreign_keys")) {
+        nature->names_keys = true;
+        nature->wants_keys = token_is_one_of(&words.word[3], "on yes true 1");
+    }
+    nature->sets = nature->sets || kind == SQL_SETTING;
+    nature->reads = nature->reads && only_reads(&words);
+    nature->whole = nature->whole || (nature->changes.len == 0 && token_is(verb, "begin"));
+    nature->dropped = nature->whole && token_is(verb, "rollback");
+    nature->vacuums = nature->vacuums || token_is(verb, "vacuum");
+    nature->alters =
+        nature->alters || (token_is_one_of(verb, "alter drop") && token_is(&words.word[1], "table"));
+    buf_put_u8(&nature->changes, token_is_one_of(verb, "insert replace update delete"));
+}
+
+/* The statements of TEXT as an array for /db/request. NATURE is that of none at first. */
+static int split(const struct parameters *parameters, const char *text, size_t n, json_t *array,
+                 struct nature *nature, struct error *e)
+{
+    while (n > 0) {
+        bool blank;
+        size_t length = splitter_next(text, n, &blank);
+        if (length == 0) {
+            length = n; /* the last one needs no semicolon */
+        }
+        if (!blank) {
+            json_t *one = parameters_bind(parameters, text, length, e);
+            if (one == NULL) {
+                return (int)e->code;
+            }
+            done_or_end(json_array_append_new(array, one) == 0);
+            learn(nature, text, length);
+        }
+        text += length;
+        n -= length;
+    }
+    return 0;
+}
+
+static int print_results(const struct sql_session *s, const struct nature *nature, FILE *body, FILE *to,
+                         struct error *e)
+{
+    struct sql_format format = s->format;
+
+    if (s->json) {
+        if (!input_copy(body, to, NULL) && ferror(body)) {
+            return error_errno(e, errno, "reading the answer from a temporary file");
+        }
+        fputc('\n', to);
+        return sql_result_print(body, NULL, NULL, e);
+    }
+    format.all_or_none = format.all_or_none || nature->whole;
+    format.terminal = fileno(s->out) >= 0 && isatty(fileno(s->out)) != 0;
+    format.changes = &nature->changes;
+    format.cancel = s->client->cancel;
+    int rv = sql_result_print(body, &format, to, e);
+    if (rv == 0 && nature->dropped && format.mode == SQL_MODE_TABLE) {
+        fputs("rolled back: nothing was changed\n", to);
+    }
+    return rv;
+}
+
+static int print_answer(const struct sql_session *s, const struct nature *nature, FILE *body, struct error *e)
+{
+    FILE *pager = s->out == stdout ? pager_open() : NULL;
+    int rv = print_results(s, nature, body, pager != NULL ? pager : s->out, e);
+
+    if (pager != NULL) {
+        fclose(pager);
+    }
+    return rv;
+}
+
+/* VACUUM succeeds if the files of some nodes were rewritten. The others are named, if the account may know.
+ */
+static void name_left_out(struct sql_session *s, const char *url)
+{
+    struct error ignored;
+    json_t *state = NULL, *node;
+    size_t i;
+
+    answer_probe(s->client, url, "GET", "/v1/vacuum", 0, &state, &ignored);
+    json_array_foreach(json_object_get(state, "nodes"), i, node)
+    {
+        if (strcmp(answer_text(node, "state"), "done") != 0) {
+            progress_note("VACUUM: node %" PRIu64 " %s: %s", answer_number(node, "node"),
+                          answer_text(node, "state"), answer_text(node, "reason"));
+            s->left_out = true;
+        }
+    }
+    json_decref(state);
+}
+
+static bool has_rows_or_errors(struct client_response *response)
+{
+    struct error ignored;
+    json_t *root = json_outline(client_response_file(response), "values", &ignored),
+           *results = json_object_get(root, "results"), *result;
+    bool has = !json_is_array(results);
+    size_t i;
+
+    json_array_foreach(results, i, result)
+    {
+        struct json_elements rows;
+
+        json_elements_init(&rows, response->file, json_object_get(result, "values"));
+        has = has || json_object_get(result, "error") != NULL || rows.count > 0;
+        json_elements_close(&rows);
+    }
+    json_decref(root);
+    return has;
+}
+
+/* The answer with the first row, or an error when the time is over. */
+static int wait_for_rows(struct sql_session *s, const struct client_request *request,
+                         struct client_response *ret_response, struct error *e)
+{
+    uint64_t until_ms = clock_ms() + s->wait_ms, now_ms;
+    char tag[sizeof ret_response->etag] = "";
+
+    if (!request->reads) {
+        return error_set(e, Q_INVALID, "--wait is for statements that only read");
+    }
+    while ((now_ms = clock_ms()) < until_ms) {
+        int rv = client_wait(s->client, request, tag, until_ms - now_ms, ret_response, e);
+
+        if (rv != 0 || (ret_response->status != NOT_MODIFIED && has_rows_or_errors(ret_response))) {
+            return rv;
+        }
+        if (ret_response->status != NOT_MODIFIED) {
+            memcpy(tag, ret_response->etag, sizeof tag);
+        }
+        client_response_close(ret_response);
+    }
+    return error_set(e, Q_TIMEOUT, "no row after %.1f s", (double)s->wait_ms / 1000);
+}
+
+static void put_target(const struct sql_session *s, const struct nature *nature, char to[TARGET_MAX])
+{
+    bool reads = s->wait_ms != 0 || (s->may_only_read && nature->reads);
+    bool exports = nature->reads && s->client->patient && s->timeout_ms == 0 && s->wait_ms == 0;
+    /* The first release refuses BEGIN alone, and would keep the statements behind it. */
+    bool together = s->transaction || nature->shape == SHAPE_ENDED;
+
+    snprintf(to, TARGET_MAX, "/db/%s?level=%s%s%s%s%s%s", reads ? "query" : "request", s->level,
+             together ? "&transaction" : "", s->format.times ? "&timings" : "", s->dry ? "&dry_run" : "",
+             s->json ? "" : "&exact", exports ? "&export" : "");
+}
+
+/* BODY is that of /db/request. */
+static int run_request(struct sql_session *s, const struct nature *nature, const char *body, struct error *e)
+{
+    struct client_response response;
+    char target[TARGET_MAX], key[KEY_MAX];
+
+    put_target(s, nature, target);
+    if (s->key != NULL && !nature->reads) {
+        snprintf(key, sizeof key, s->keyed > 0 ? "%s/%u" : "%s", s->key, s->keyed + 1);
+        s->keyed++;
+    }
+    struct client_request request = {
+        .method = "POST",
+        .target = target,
+        .body = body,
+        .len = strlen(body),
+        .policy = nature->reads ? CLIENT_REPEATABLE : CLIENT_KEYED,
+        .key = s->key != NULL && !nature->reads ? key : NULL,
+        .reads = nature->reads,
+        .large = true,
+        .timeout_ms = s->timeout_ms,
+    };
+    int rv = s->wait_ms != 0 ? wait_for_rows(s, &request, &response, e)
+                             : client_call(s->client, &request, &response, e);
+    if (rv == 0 && response.status == UNAUTHORIZED && nature->reads && !s->may_only_read) {
+        s->may_only_read = true; /* perhaps this account may do that */
+        put_target(s, nature, target);
+        client_response_close(&response);
+        rv = client_call(s->client, &request, &response, e);
+    }
+    if (rv != 0) {
+        return rv;
+    }
+    rv = client_refusal(&response, e);
+    rv = rv == 0 ? print_answer(s, nature, client_response_file(&response), e) : rv;
+    if (rv == 0 && nature->vacuums && !s->dry) {
+        name_left_out(s, response.endpoint);
+    }
+    if (rv == 0 && nature->alters && !s->dry) {
+        broken_rules_warn(s->client, response.endpoint);
+    }
+    client_response_close(&response);
+    if (rv != 0 && s->hints) {
+        sql_session_hint(s, e);
+    }
+    return rv;
+}
+
+/* ---- through the stream ---- */
+
+/* Prints the ITEMS of a result (storage/command/result.h) as an answer of /db/request. */
+static int print_items(const struct sql_session *s, const struct nature *nature, const struct buf *items,
+                       struct error *e)
+{
+    const struct result_json_options options = {.timings = s->format.times, .exact = !s->json};
+    struct buf answer = {.max = SIZE_MAX};
+    struct json j;
+
+    js_init(&j, &answer, false);
+    js_begin_object(&j);
+    js_key(&j, "results");
+    done_or_end(items->failed == Q_OK);
+    int rv = result_json_write(&j, cursor_of(items->data, items->len), &options, e);
+    js_end_object(&j);
+    done_or_end(answer.failed == Q_OK);
+    if (rv == 0) {
+        FILE *body = memory_or_end(fmemopen(answer.data, answer.len, "r"));
+
+        rv = print_answer(s, nature, body, e);
+        fclose(body);
+    }
+    buf_close(&answer);
+    return rv;
+}
+
+/* Reads BODY as a node does, so that parameters have the same values as in one request. */
+static int run_in_stream(struct sql_session *s, struct nature *nature, const char *body, struct error *e)
+{
+    struct buf bytes = {.max = SIZE_MAX}, items = {.max = SIZE_MAX};
+    struct command command;
+    uint32_t count = 0, ran = 0;
+    int rv = sql_json_parse(body, strlen(body), COMMAND_SQL_REQUEST, 0, &bytes, &count, e);
+
+    rv = rv == 0 ? command_decode(bytes.data, bytes.len, &command, e) : rv;
+    for (bool done = rv == 0; done && ran < count; ran++) {
+        struct command_sql one = command_statement(&command.statement);
+        struct token_statement words = first_words((const char *)one.sql.p, cursor_left(&one.sql));
+
+        done = sql_stream_run(s->stream, &one, only_reads(&words), &items);
+    }
+    nature->changes.len = ran;
+    nature->whole = nature->dropped = false;
+    rv = rv == 0 ? print_items(s, nature, &items, e) : rv;
+    buf_close(&items);
+    buf_close(&bytes);
+    s->altered = s->altered || nature->alters;
+    if (s->altered && s->stream->phase == SQL_AUTOCOMMIT) {
+        s->altered = false;
+        broken_rules_warn(s->client, s->client->endpoints.url[s->client->current]);
+    }
+    if (rv != 0 && s->hints && s->stream->phase != SQL_FAILED) {
+        sql_session_hint(s, e);
+    }
+    return rv;
+}
+
+/* These options belong to whole requests. */
+static bool may_use_stream(const struct sql_session *s)
+{
+    return !s->transaction && !s->dry && s->key == NULL && s->wait_ms == 0;
+}
+
+static bool is_typed(const struct sql_session *s)
+{
+    return s->shell && s->depth == 0;
+}
+
+static bool cluster_enforces_keys(const struct sql_session *s)
+{
+    char *answer = sql_session_ask(s, "PRAGMA foreign_keys");
+    bool enforces = answer[0] != '0';
+
+    free(answer);
+    return enforces;
+}
+
+/* A script sets PRAGMAs for one request, as dumps expect it, unless the node would refuse that. */
+static bool needs_stream(struct sql_session *s, const struct nature *nature)
+{
+    bool needs = nature->shape == SHAPE_BEGUN || nature->shape == SHAPE_OTHER;
+
+    if (s->stream->phase != SQL_AUTOCOMMIT || !may_use_stream(s)) {
+        return s->stream->phase != SQL_AUTOCOMMIT;
+    }
+    if (s->stream->settings != NULL) {
+        return needs || nature->sets || (!nature->reads && !nature->vacuums);
+    }
+    needs = needs || (is_typed(s) ? nature->sets : nature->wants_keys && !cluster_enforces_keys(s));
+    return needs && sql_stream_is_offered(s->stream);
+}
+
+bool sql_session_begins_at_once(struct sql_session *s)
+{
+    return s->stream->phase != SQL_AUTOCOMMIT || s->stream->settings != NULL ||
+           (is_typed(s) && may_use_stream(s) && sql_stream_is_offered(s->stream));
+}
+
+/* ---- either way ---- */
+
+int sql_session_run(struct sql_session *s, const char *text, size_t n, struct error *e)
+{
+    json_t *array = json_array();
+    struct nature nature = {.reads = true, .changes = {.max = SIZE_MAX}};
+    int rv = split(&s->parameters, text, n, array, &nature, e);
+    char *body =
+        rv == 0 && json_array_size(array) > 0 ? memory_or_end(json_dumps(array, JSON_COMPACT)) : NULL;
+
+    json_decref(array);
+    if (body != NULL) {
+        rv = needs_stream(s, &nature) ? run_in_stream(s, &nature, body, e) : run_request(s, &nature, body, e);
+        rv = sql_session_end_output(s, rv, e);
+    }
+    free(body);
+    buf_close(&nature.changes);
+    return rv;
+}
+
+char *sql_session_ask(const struct sql_session *s, const char *sql)
+{
+    char *rows;
+    size_t n;
+    struct error e;
+    struct sql_session own = {.client = s->client,
+                              .stream = s->stream,
+                              .level = s->level,
+                              .timeout_ms = ASK_MS,
+                              .format = {.mode = SQL_MODE_LIST},
+                              .out = memory_or_end(open_memstream(&rows, &n))};
+
+    sql_session_run(&own, sql, strlen(sql), &e);
+    fclose(own.out);
+    return rows;
+}
+
+int sql_session_end_output(struct sql_session *s, int rv, struct error *e)
+{
+    struct error failed = {.code = Q_OK};
+
+    if (s->out == stdout) {
+        output_flush(stdout); /* main() tells of a failure */
+    } else if (fflush(s->out) != 0 || ferror(s->out)) {
+        error_errno(&failed, errno != 0 ? errno : EIO, "writing the file of .output");
+        clearerr(s->out);
+    }
+    if (s->once) {
+        sql_session_output(s, stdout, &failed);
+    }
+    if (rv == 0 && failed.code != Q_OK) {
+        *e = failed;
+        return (int)failed.code;
+    }
+    return rv;
+}
+
+int sql_session_output(struct sql_session *s, FILE *to, struct error *e)
+{
+    FILE *before = s->out;
+
+    s->out = to;
+    s->once = false;
+    return before != stdout && fclose(before) != 0 ? error_errno(e, errno, "writing the file of .output") : 0;
+}

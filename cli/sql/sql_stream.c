@@ -1,0 +1,431 @@
+#include "cli/sql/sql_stream.h"
+
+#include <inttypes.h>
+#include <sodium.h>
+#include <string.h>
+
+#include "cli/common/json_outline.h"
+#include "cli/common/memory.h"
+#include "cli/net/answer.h"
+#include "storage/command/json.h"
+#include "storage/command/result.h"
+#include "storage/command/step_words.h"
+#include "storage/command/token.h"
+
+enum { BRIEF_MS = 2000 /* for a request that nothing depends on */, STATUS_OK = 200 };
+
+enum sql_kind sql_stream_kind(const char *p, size_t n)
+{
+    static const enum sql_kind kinds[STEP_KINDS] = {
+        [STEP_BEGIN] = SQL_BEGIN,           [STEP_BEGIN_READONLY] = SQL_BEGIN_READONLY,
+        [STEP_COMMIT] = SQL_COMMIT,         [STEP_ROLLBACK] = SQL_ROLLBACK,
+        [STEP_SAVEPOINT] = SQL_SAVEPOINT,   [STEP_RELEASE] = SQL_SAVEPOINT,
+        [STEP_ROLLBACK_TO] = SQL_SAVEPOINT, [STEP_SETTING] = SQL_SETTING,
+    };
+    enum sql_kind kind = kinds[step_kind_of(cursor_of(p, n))];
+
+    /* What follows a BEGIN with a typing error was meant for a transaction, too. */
+    return kind == SQL_OTHER && token_first_is(p, p + n, "begin") ? SQL_BEGIN : kind;
+}
+
+/* Returns the status of the answer, 0 if there is none; RET_NUMBER, which may be NULL, gets its body. */
+static int ask(const struct sql_stream *s, const char *target, long *ret_number)
+{
+    const struct client_request request = {
+        .method = "GET", .target = target, .policy = CLIENT_REPEATABLE, .own_time = true};
+    struct client_response response;
+    struct error ignored;
+
+    if (client_call(s->client, &request, &response, &ignored) != 0) {
+        return 0;
+    }
+    if (ret_number != NULL && response.status == STATUS_OK) {
+        *ret_number = strtol((const char *)response.body.data, NULL, 10);
+    }
+    client_response_close(&response);
+    return response.status;
+}
+
+bool sql_stream_is_offered(struct sql_stream *s)
+{
+    long old_member = 0; /* stays 0 for an account that may not see the status */
+    int status = s->offered ? 0 : ask(s, "/v3", NULL);
+
+    if (status == STATUS_OK) {
+        ask(s, "/status?key=quorate.rules_wait_for_member", &old_member);
+        s->offered = old_member == 0;
+    }
+    return s->offered || status == 0; /* without a node, the statement fails and says why */
+}
+
+/* ---- requests ---- */
+
+static void put_argument(struct json *j, const struct value *v)
+{
+    static const char *const types[] = {"null", "integer", "float", "text", "blob"};
+    char digits[sizeof "-9223372036854775808"];
+
+    js_begin_object(j);
+    js_put_string(j, "type", types[v->type]);
+    switch (v->type) {
+    case VALUE_NULL: break;
+    case VALUE_INTEGER:
+        snprintf(digits, sizeof digits, "%" PRId64, v->integer);
+        js_put_string(j, "value", digits);
+        break;
+    case VALUE_REAL:
+        js_key(j, "value");
+        js_real(j, v->real);
+        break;
+    case VALUE_TEXT: js_put_text(j, "value", v->bytes.p, cursor_left(&v->bytes)); break;
+    case VALUE_BLOB:
+        js_key(j, "base64");
+        js_base64(j, v->bytes.p, cursor_left(&v->bytes));
+        break;
+    }
+    js_end_object(j);
+}
+
+/* If the statement fails, a second step finds out whether its transaction has failed with it. */
+static void put_batch(struct json *j, const struct command_sql *statement)
+{
+    static const char probe[] =
+        "{\"condition\":{\"type\":\"error\",\"step\":0},\"stmt\":{\"sql\":\"SELECT 1\"}}";
+    struct cursor next = statement->parameter, name;
+
+    js_begin_object(j);
+    js_put_string(j, "type", "batch");
+    js_put_object(j, "batch");
+    js_put_array(j, "steps");
+    js_begin_object(j);
+    js_put_object(j, "stmt");
+    js_put_text(j, "sql", statement->sql.p, cursor_left(&statement->sql));
+    js_put_array(j, "args");
+    for (uint32_t i = 0; i < statement->parameters; i++) {
+        struct value v = command_parameter(&next, &name);
+        put_argument(j, &v);
+    }
+    js_end_array(j);
+    js_end_object(j);
+    js_end_object(j);
+    js_raw(j, probe, strlen(probe));
+    js_end_array(j);
+    js_end_object(j);
+    js_end_object(j);
+}
+
+/* The request for STATEMENT, whose last two results are its batch and the autocommit; NULL: for the end of
+ * the stream. To be freed by the caller. */
+static char *make_request(const struct sql_stream *s, const struct command_sql *statement)
+{
+    struct buf body = {.max = SIZE_MAX};
+    struct json j;
+
+    js_init(&j, &body, false);
+    js_begin_object(&j);
+    js_key(&j, "baton");
+    if (s->baton != NULL) {
+        js_string(&j, s->baton);
+    } else {
+        js_null(&j);
+    }
+    js_put_array(&j, "requests");
+    if (s->baton == NULL && s->settings != NULL) { /* they were set on an earlier stream */
+        js_begin_object(&j);
+        js_put_string(&j, "type", "sequence");
+        js_put_string(&j, "sql", s->settings);
+        js_end_object(&j);
+    }
+    if (statement != NULL) {
+        put_batch(&j, statement);
+    }
+    js_begin_object(&j);
+    js_put_string(&j, "type", statement != NULL ? "get_autocommit" : "close");
+    js_end_object(&j);
+    js_end_array(&j);
+    js_end_object(&j);
+    buf_put_u8(&body, 0);
+    done_or_end(body.failed == Q_OK);
+    return (char *)body.data;
+}
+
+/* HAS_OUTCOME: it may change the database. */
+static int send_request(const struct sql_stream *s, const char *body, bool has_outcome, uint64_t timeout_ms,
+                        struct client_response *ret_response, struct error *e)
+{
+    char key[CLIENT_KEY_MAX];
+    const struct client_request request = {.method = "POST",
+                                           .target = "/v3/pipeline",
+                                           .body = body,
+                                           .len = strlen(body),
+                                           .policy = CLIENT_REPEATABLE,
+                                           .key = s->baton == NULL ? key : NULL,
+                                           .reads = !has_outcome,
+                                           .large = true,
+                                           .timeout_ms = timeout_ms};
+
+    client_draw_key(key);
+    return client_ask(s->client, &request, ret_response, e);
+}
+
+static void replace(char **text, const char *with)
+{
+    free(*text);
+    *text = with != NULL ? memory_or_end(strdup(with)) : NULL;
+}
+
+/* Gives the stream up. The leader is told, so that the next writer need not wait; also after Ctrl-C. */
+static void drop(struct sql_stream *s)
+{
+    const volatile sig_atomic_t *cancel = s->client->cancel;
+    struct client_response response;
+    struct error ignored;
+
+    if (s->baton != NULL) {
+        char *body = make_request(s, NULL);
+
+        s->client->cancel = NULL;
+        if (send_request(s, body, false, BRIEF_MS, &response, &ignored) == 0) {
+            client_response_close(&response);
+        }
+        s->client->cancel = cancel;
+        free(body);
+    }
+    replace(&s->baton, NULL);
+    replace(&s->commit, NULL);
+}
+
+/* ---- answers ---- */
+
+static void put_value(struct buf *result, const json_t *from)
+{
+    const char *type = answer_text(from, "type"), *base64 = answer_text(from, "base64");
+    const json_t *value = json_object_get(from, "value");
+    struct value v = {.type = VALUE_NULL};
+    uint8_t *bytes = NULL;
+
+    if (strcmp(type, "integer") == 0) {
+        v = (struct value){VALUE_INTEGER, .integer = strtoll(answer_text(from, "value"), NULL, 10)};
+    } else if (strcmp(type, "float") == 0) {
+        v = (struct value){VALUE_REAL, .real = json_is_string(value) ? strtod(json_string_value(value), NULL)
+                                                                     : json_number_value(value)};
+    } else if (strcmp(type, "text") == 0) {
+        v = (struct value){VALUE_TEXT,
+                           .bytes = cursor_of(json_string_value(value), json_string_length(value))};
+    } else if (strcmp(type, "blob") == 0) {
+        size_t length = strcspn(base64, "="), n = 0;
+
+        bytes = memory_or_end(malloc(length + 1));
+        int rc = sodium_base642bin(bytes, length + 1, base64, length, NULL, &n, NULL,
+                                   sodium_base64_VARIANT_ORIGINAL_NO_PADDING);
+        v = (struct value){VALUE_BLOB, .bytes = cursor_of(bytes, rc == 0 ? n : 0)};
+    }
+    value_put(result, &v);
+    free(bytes);
+}
+
+/* DONE is the result of a statement in the outline of BODY. */
+static int put_item(struct buf *result, FILE *body, const json_t *done, struct error *e)
+{
+    const json_t *columns = json_object_get(done, "cols"), *row, *column;
+    double took_ms = json_number_value(json_object_get(done, "query_duration_ms"));
+    uint64_t elapsed_ns = took_ms > 0 && took_ms < 1e12 ? (uint64_t)(took_ms * 1e6) : 0;
+    struct json_elements rows;
+    size_t i;
+    int rv;
+
+    if (json_array_size(columns) == 0) {
+        result_put_write(result, elapsed_ns, strtoll(answer_text(done, "last_insert_rowid"), NULL, 10),
+                         answer_number(done, "affected_row_count"));
+        return 0;
+    }
+    size_t at = result_put_rows(result, (uint32_t)json_array_size(columns));
+    result_set_elapsed(result, at, elapsed_ns);
+    json_array_foreach(columns, i, column)
+    {
+        buf_put_blob(result, answer_text(column, "name"), strlen(answer_text(column, "name")));
+        buf_put_blob(result, answer_text(column, "decltype"), strlen(answer_text(column, "decltype")));
+    }
+    json_elements_init(&rows, body, json_object_get(done, "rows"));
+    while ((rv = json_elements_next(&rows, &row, e)) == 0 && row != NULL) {
+        buf_put_u8(result, 1);
+        for (i = 0; i < json_array_size(columns); i++) {
+            put_value(result, json_array_get(row, i));
+        }
+    }
+    json_elements_close(&rows);
+    buf_put_u8(result, 0);
+    result->len = rv == 0 ? result->len : at;
+    return rv;
+}
+
+/* Takes the state of the stream from the answer to make_request(). Errors: Q_SQL the statement has failed;
+ * Q_CORRUPT, Q_IO. */
+static int take_answer(struct sql_stream *s, FILE *body, struct buf *result, struct error *e)
+{
+    json_t *root = json_outline(body, "rows", e);
+    const json_t *results = json_object_get(root, "results");
+    size_t count = json_array_size(results);
+    const json_t *batch = json_object_get(json_object_get(json_array_get(results, count - 2), "response"),
+                                          "result"),
+                 *autocommit = json_object_get(
+                     json_object_get(json_array_get(results, count - 1), "response"), "is_autocommit"),
+                 *errors = json_object_get(batch, "step_errors");
+    int rv;
+
+    if (root == NULL) {
+        return (int)e->code;
+    }
+    if (!json_is_array(errors) || !json_is_boolean(autocommit)) {
+        json_decref(root);
+        return error_set(e, Q_CORRUPT, "the answer is not that of a quorated node: it has no results");
+    }
+    replace(&s->baton, json_string_value(json_object_get(root, "baton")));
+    s->phase = json_is_true(autocommit)                    ? SQL_AUTOCOMMIT
+               : json_is_object(json_array_get(errors, 1)) ? SQL_FAILED
+                                                           : SQL_OPEN;
+    rv = json_is_object(json_array_get(errors, 0))
+             ? error_set(e, Q_SQL, "%s", answer_text(json_array_get(errors, 0), "message"))
+             : put_item(result, body, json_array_get(json_object_get(batch, "step_results"), 0), e);
+    json_decref(root);
+    return rv;
+}
+
+/* ---- statements ---- */
+
+/* Sends BODY, which is taken. */
+static int exchange(struct sql_stream *s, char *body, enum sql_kind kind, bool has_outcome,
+                    struct buf *result, struct error *e)
+{
+    struct client_response response;
+    int rv = send_request(s, body, has_outcome, 0, &response, e);
+
+    if (rv == 0) {
+        rv = take_answer(s, client_response_file(&response), result, e);
+        client_response_close(&response);
+    }
+    bool answered = rv == 0 || rv == Q_SQL;
+
+    /* Whatever the error is: a proxy's says nothing of the node, and an earlier attempt may have arrived. */
+    if (!answered && has_outcome && s->phase == SQL_OPEN && rv != Q_UNKNOWN) {
+        e->code = Q_UNKNOWN;
+        rv = error_wrap(e, "the outcome is unknown");
+    }
+    if (!answered && has_outcome && kind == SQL_COMMIT) {
+        s->commit = body;
+        s->phase = SQL_AUTOCOMMIT;
+        return rv;
+    }
+    free(body);
+    if (!answered) {
+        drop(s);
+        s->phase = s->phase == SQL_AUTOCOMMIT || kind == SQL_COMMIT ? SQL_AUTOCOMMIT : SQL_FAILED;
+    }
+    return rv;
+}
+
+/* The last COMMIT again: the same request has the same outcome. */
+static int repeat_commit(struct sql_stream *s, struct buf *result, struct error *e)
+{
+    struct client_response response;
+
+    if (send_request(s, s->commit, true, 0, &response, e) != 0) {
+        e->code = Q_UNKNOWN;
+        return Q_UNKNOWN;
+    }
+    replace(&s->commit, NULL);
+    int rv = take_answer(s, client_response_file(&response), result, e);
+    client_response_close(&response);
+    return rv;
+}
+
+static void keep_setting(struct sql_stream *s, const struct cursor *sql)
+{
+    char *all;
+
+    done_or_end(asprintf(&all, "%s%.*s\n;", s->settings != NULL ? s->settings : "", (int)cursor_left(sql),
+                         (const char *)sql->p) >= 0);
+    free(s->settings);
+    s->settings = all;
+}
+
+static int run(struct sql_stream *s, const struct command_sql *statement, enum sql_kind kind, bool reads,
+               struct buf *result, struct error *e)
+{
+    if (s->commit != NULL && kind == SQL_COMMIT) {
+        return repeat_commit(s, result, e);
+    }
+    if (s->commit != NULL && kind == SQL_ROLLBACK) {
+        return error_set(e, Q_UNKNOWN, "cannot roll back: the outcome of the last COMMIT is unknown");
+    }
+    if (s->commit != NULL) {
+        drop(s);
+    }
+    if (kind == SQL_ROLLBACK && sql_stream_roll_back(s)) {
+        result_put_write(result, 0, 0, 0);
+        return 0;
+    }
+    if (s->phase == SQL_FAILED && s->baton == NULL && kind != SQL_BEGIN && kind != SQL_BEGIN_READONLY) {
+        s->phase = kind == SQL_COMMIT ? SQL_AUTOCOMMIT : s->phase;
+        return error_set(e, Q_SQL, "the transaction was rolled back after an earlier error");
+    }
+    s->phase = s->baton == NULL ? SQL_AUTOCOMMIT : s->phase;
+
+    const char *sql = (const char *)statement->sql.p;
+    bool releases = token_first_is(sql, (const char *)statement->sql.end, "release");
+    bool outside = s->phase == SQL_AUTOCOMMIT;
+    bool opens = outside && token_first_is(sql, (const char *)statement->sql.end, "begin savepoint");
+    bool commits = s->phase == SQL_OPEN && (kind == SQL_COMMIT || (releases && s->by_savepoint));
+    bool has_outcome = commits || (outside && !reads && kind == SQL_OTHER);
+
+    s->by_savepoint = opens ? kind == SQL_SAVEPOINT : s->by_savepoint;
+    int rv = exchange(s, make_request(s, statement), kind, has_outcome, result, e);
+    if (rv != 0 && opens) {
+        drop(s);
+        s->phase = SQL_FAILED;
+    }
+    if (rv == 0 && outside && kind == SQL_SETTING && !reads) {
+        keep_setting(s, &statement->sql);
+    }
+    return rv;
+}
+
+bool sql_stream_run(struct sql_stream *s, const struct command_sql *statement, bool reads, struct buf *result)
+{
+    enum sql_kind kind = sql_stream_kind((const char *)statement->sql.p, cursor_left(&statement->sql));
+    bool was_open = s->phase != SQL_AUTOCOMMIT;
+    char text[2 * ERROR_TEXT_MAX];
+    struct error e;
+
+    if (run(s, statement, kind, reads, result, &e) == 0) {
+        return true;
+    }
+    bool ended = was_open && s->phase == SQL_AUTOCOMMIT && e.code != Q_UNKNOWN;
+    snprintf(text, sizeof text, "%s%s", e.text,
+             ended && strstr(e.text, "rolled back") == NULL ? " (the transaction was rolled back)" : "");
+    result_put_statement_error(result, 0, text);
+    return false;
+}
+
+bool sql_stream_roll_back(struct sql_stream *s)
+{
+    bool open = s->phase != SQL_AUTOCOMMIT;
+
+    if (open) {
+        drop(s);
+    }
+    s->phase = SQL_AUTOCOMMIT;
+    return open;
+}
+
+bool sql_stream_close(struct sql_stream *s)
+{
+    bool open = sql_stream_roll_back(s);
+
+    if (s->commit != NULL) {
+        drop(s);
+    }
+    free(s->baton);
+    free(s->settings);
+    return open;
+}

@@ -1,0 +1,539 @@
+#include "env/env_disk.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "storage/sqlite/database_file.h"
+#include "storage/sqlite/vfs_layer.h"
+
+enum { FILE_MAGIC = 0xf11e0001 };
+enum { FILE_MODE = 0600, DIR_MODE = 0700, LOCKS_MAX = 256 };
+
+/* The descriptors of locks, plus one, so that 0 is a free place. A child that is forked has them, too, and
+ * would keep the directories locked for as long as it lives: it closes its own. */
+static atomic_int locks[LOCKS_MAX];
+
+static void close_locks_in_child(void)
+{
+    for (unsigned i = 0; i < LOCKS_MAX; i++) {
+        int fd = atomic_exchange(&locks[i], 0) - 1;
+        if (fd >= 0) {
+            close(fd);
+        }
+    }
+}
+
+static void watch_forks(void)
+{
+    pthread_atfork(NULL, NULL, close_locks_in_child);
+}
+
+static void remember_lock(int fd)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    int none = 0;
+
+    pthread_once(&once, watch_forks);
+    for (unsigned i = 0; i < LOCKS_MAX && !atomic_compare_exchange_strong(&locks[i], &none, fd + 1); i++) {
+        none = 0;
+    }
+}
+
+static void forget_lock(int fd)
+{
+    for (unsigned i = 0; i < LOCKS_MAX; i++) {
+        int own = fd + 1;
+        atomic_compare_exchange_strong(&locks[i], &own, 0);
+    }
+}
+
+void env_disk_init(struct env_disk *d, unsigned kept)
+{
+    atomic_init(&d->cut, false);
+    d->loop = pthread_self();
+    descriptors_init(&d->descriptors, kept);
+}
+
+void env_disk_cut(struct env_disk *d)
+{
+    atomic_store(&d->cut, true);
+    descriptors_end(&d->descriptors);
+}
+
+bool env_disk_is_cut(const struct env_disk *d)
+{
+    return d != NULL && atomic_load(&d->cut);
+}
+
+bool env_disk_wait(struct env_disk *d, int errno_value)
+{
+    return d != NULL &&
+           descriptors_wait(&d->descriptors, errno_value, !pthread_equal(pthread_self(), d->loop));
+}
+
+static struct env_disk *disk_of(struct env *env)
+{
+    return (struct env_disk *)env; /* its first member */
+}
+
+/* Whether the disk may still be changed. */
+static int check(const struct env_disk *d, const char *verb, const char *path, struct error *e)
+{
+    return env_disk_is_cut(d) ? error_set(e, Q_CLOSED, "cannot %s %s: this node has stopped", verb, path) : 0;
+}
+
+static int open_retry(struct env_disk *d, const char *path, int flags)
+{
+    int fd;
+
+    do {
+        fd = descriptor_above(open(path, flags | O_CLOEXEC, FILE_MODE));
+    } while (fd < 0 && (errno == EINTR || env_disk_wait(d, errno)));
+    if (fd >= 0 && (flags & O_CREAT) != 0) {
+        (void)fchmod(fd, FILE_MODE); /* whatever the umask of the program is */
+    }
+    return fd;
+}
+
+static bool same_file(int a, int b)
+{
+    struct stat x, y;
+
+    return fstat(a, &x) == 0 && fstat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
+/* A second descriptor of the same file, past the page cache; -1 where that cannot be had. */
+static int open_direct(struct env_disk *d, const char *path, int flags, int plain)
+{
+    int fd = open_retry(d, path, (flags & ~(O_CREAT | O_EXCL)) | O_DIRECT);
+
+    if (fd >= 0 && !same_file(fd, plain)) {
+        close(fd);
+        fd = -1;
+    }
+    return fd;
+}
+
+static struct env_file *file_new(const char *path)
+{
+    size_t n = strlen(path) + 1;
+    struct env_file *f = calloc(1, sizeof *f + n);
+
+    if (f != NULL) {
+        f->magic = FILE_MAGIC;
+        f->fd = f->direct_fd = -1;
+        memcpy(f->path, path, n);
+    }
+    return f;
+}
+
+static int open_database(struct env_file *f, unsigned flags, struct env_file **ret_file, struct error *e)
+{
+    int rc;
+
+    assert(flags == ENV_DATABASE);
+    do {
+        errno = 0;
+        rc = database_file_open(f->path, &f->database, e);
+    } while (rc != 0 && env_disk_wait(f->disk, errno));
+    if (rc != 0) {
+        env_disk_close(f);
+        return rc;
+    }
+    *ret_file = f;
+    return 0;
+}
+
+int env_disk_open(struct env *env, const char *path, unsigned flags, struct env_file **ret_file,
+                  struct error *e)
+{
+    struct env_file *f = file_new(path);
+    int how = flags & ENV_WRITE ? O_RDWR : O_RDONLY;
+    int rc;
+
+    if (f == NULL) {
+        return error_set(e, Q_NOMEM, "cannot open %s: out of memory", path);
+    }
+    f->disk = disk_of(env);
+    if (flags & (ENV_CREATE | ENV_WRITE) && check(f->disk, "open", path, e) != 0) {
+        env_disk_close(f);
+        return Q_CLOSED;
+    }
+    if (flags & ENV_DATABASE) {
+        return open_database(f, flags, ret_file, e);
+    }
+    how |= flags & ENV_CREATE ? O_CREAT | O_EXCL : 0;
+    how |= flags & ENV_DURABLE ? O_DSYNC : 0;
+    f->durable = (flags & ENV_DURABLE) != 0;
+    f->fd = open_retry(f->disk, path, how);
+    if (f->fd < 0) {
+        rc = errno == EEXIST ? error_set(e, Q_CONFLICT, "cannot make %s: it exists", path)
+                             : error_errno(e, errno, "cannot open %s", path);
+        env_disk_close(f);
+        return rc;
+    }
+    if (flags & ENV_DIRECT) {
+        f->direct_fd = open_direct(f->disk, path, how, f->fd);
+    }
+    *ret_file = f;
+    return 0;
+}
+
+void env_disk_close(struct env_file *f)
+{
+    if (f == NULL) {
+        return;
+    }
+    assert(f->magic == FILE_MAGIC && f->writes_in_flight == 0);
+    /* What must survive was synced before, so a late error of close() says nothing that matters. */
+    if (f->fd >= 0) {
+        if (f->is_lock) {
+            forget_lock(f->fd);
+        }
+        close(f->fd);
+    }
+    if (f->direct_fd >= 0) {
+        close(f->direct_fd);
+    }
+    database_file_close(f->database);
+    f->magic = 0;
+    free(f);
+}
+
+int env_disk_size(struct env_file *f, uint64_t *ret_size, struct error *e)
+{
+    struct stat st;
+
+    if (f->database != NULL) {
+        return database_file_size(f->database, ret_size, e);
+    }
+    if (fstat(f->fd, &st) != 0) {
+        return error_errno(e, errno, "cannot get the size of %s", f->path);
+    }
+    *ret_size = (uint64_t)st.st_size;
+    return 0;
+}
+
+int env_disk_read(struct env_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e)
+{
+    size_t got = 0;
+
+    if (f->database != NULL) {
+        return database_file_read(f->database, offset, p, n, ret_n, e);
+    }
+    while (got < n) {
+        ssize_t r = pread(f->fd, (char *)p + got, n - got, (off_t)(offset + got));
+
+        if (r < 0 && errno == EINTR) {
+            continue;
+        }
+        if (r < 0) {
+            return error_errno(e, errno, "read of %zu bytes at offset %" PRIu64 " of %s", n - got,
+                               offset + got, f->path);
+        }
+        if (r == 0) {
+            break;
+        }
+        got += (size_t)r;
+    }
+    *ret_n = got;
+    return 0;
+}
+
+int env_disk_write_error(const struct env_file *f, uint64_t offset, size_t n, int errno_value,
+                         struct error *e)
+{
+    return error_errno(e, errno_value, "write of %zu bytes at offset %" PRIu64 " of %s", n, offset, f->path);
+}
+
+int env_disk_write(struct env_file *f, uint64_t offset, const void *p, size_t n, struct error *e)
+{
+    size_t put = 0;
+    int rv = check(f->disk, "write to", f->path, e);
+
+    while (rv == 0 && put < n) {
+        ssize_t r = pwrite(f->fd, (const char *)p + put, n - put, (off_t)(offset + put));
+
+        if (r < 0 && errno == EINTR) {
+            continue;
+        }
+        if (r <= 0) {
+            return env_disk_write_error(f, offset + put, n - put, r < 0 ? errno : EIO, e);
+        }
+        put += (size_t)r;
+    }
+    return rv;
+}
+
+int env_disk_write_fd(const struct env_file *f, const void *data, size_t len, uint64_t offset)
+{
+    bool aligned = (uintptr_t)data % ENV_BLOCK == 0 && len % ENV_BLOCK == 0 && offset % ENV_BLOCK == 0;
+
+    assert(f->magic == FILE_MAGIC);
+    return aligned && f->direct_fd >= 0 ? f->direct_fd : f->fd;
+}
+
+int env_disk_sync(struct env_file *f, struct error *e)
+{
+    int rv = check(f->disk, "sync", f->path, e);
+
+    /* Also writes the metadata that is needed to read the data back, such as a new size. */
+    return rv != 0 || fdatasync(f->fd) == 0 ? rv : error_errno(e, errno, "cannot sync %s", f->path);
+}
+
+int env_disk_rename(struct env *env, const char *from, const char *to, struct error *e)
+{
+    int rv = check(disk_of(env), "rename", from, e);
+
+    return rv != 0 || rename(from, to) == 0 ? rv : error_errno(e, errno, "cannot rename %s to %s", from, to);
+}
+
+int env_disk_unlink(struct env *env, const char *path, struct error *e)
+{
+    int rv = check(disk_of(env), "unlink", path, e);
+
+    return rv != 0 || unlink(path) == 0 ? rv : error_errno(e, errno, "cannot unlink %s", path);
+}
+
+int env_disk_make_dir(struct env *env, const char *path, struct error *e)
+{
+    struct stat st;
+    int rv = check(disk_of(env), "make directory", path, e);
+
+    if (rv != 0) {
+        return rv;
+    }
+    if (mkdir(path, DIR_MODE) == 0) {
+        if (stat(path, &st) == 0 && (st.st_mode & DIR_MODE) != DIR_MODE) {
+            (void)chmod(path, st.st_mode | DIR_MODE); /* the umask of the program took rights away */
+        }
+        return 0;
+    }
+    if (errno != EEXIST || stat(path, &st) != 0) {
+        return error_errno(e, errno, "cannot make directory %s", path);
+    }
+    if (!S_ISDIR(st.st_mode)) {
+        return error_set(e, Q_CONFLICT, "cannot make directory %s: a file of that name exists", path);
+    }
+    return 0;
+}
+
+int env_disk_sync_dir(struct env *env, const char *path, struct error *e)
+{
+    int fd, rc = check(disk_of(env), "sync directory", path, e);
+
+    if (rc != 0) {
+        return rc;
+    }
+    fd = open_retry(disk_of(env), path, O_RDONLY | O_DIRECTORY);
+    if (fd < 0) {
+        return error_errno(e, errno, "cannot open directory %s", path);
+    }
+    if (fsync(fd) != 0) {
+        rc = error_errno(e, errno, "cannot sync directory %s", path);
+    }
+    close(fd);
+    return rc;
+}
+
+int env_disk_list_dir(struct env *env, const char *path, void (*each)(void *ctx, const char *name), void *ctx,
+                      struct error *e)
+{
+    int fd = open_retry(disk_of(env), path, O_RDONLY | O_DIRECTORY);
+    DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+    struct dirent *entry;
+    int rc = 0;
+
+    if (dir == NULL) {
+        rc = error_errno(e, errno, "cannot open directory %s", path);
+        if (fd >= 0) {
+            close(fd);
+        }
+        return rc;
+    }
+    while (errno = 0, (entry = readdir(dir)) != NULL) {
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0) {
+            each(ctx, entry->d_name);
+        }
+    }
+    if (errno != 0) {
+        rc = error_errno(e, errno, "cannot list directory %s", path);
+    }
+    closedir(dir);
+    return rc;
+}
+
+int env_disk_lock(struct env *env, const char *path, struct env_file **ret_file, struct error *e)
+{
+    struct env_file *f = file_new(path);
+    int rc;
+
+    if (f == NULL) {
+        return error_set(e, Q_NOMEM, "cannot lock %s: out of memory", path);
+    }
+    f->disk = disk_of(env);
+    f->fd = open_retry(f->disk, path, O_RDWR | O_CREAT);
+    if (f->fd < 0) {
+        rc = errno == EACCES
+                 ? error_errno(e, errno, "cannot open %s as user %u, to whom the directory must belong", path,
+                               (unsigned)getuid())
+                 : error_errno(e, errno, "cannot open %s", path);
+        goto fail;
+    }
+    /* Of the open file and not of the process: a second lock in this process conflicts too, and closing some
+     * other descriptor of the file does not drop it. */
+    if (flock(f->fd, LOCK_EX | LOCK_NB) != 0) {
+        rc = errno == EWOULDBLOCK
+                 ? error_set(
+                       e, Q_CONFLICT,
+                       "%s is in use by another process, or by another node of this one: stop that first",
+                       path)
+                 : error_errno(e, errno, "cannot lock %s", path);
+        goto fail;
+    }
+    f->is_lock = true;
+    remember_lock(f->fd);
+    *ret_file = f;
+    return 0;
+
+fail:
+    env_disk_close(f);
+    return rc;
+}
+
+int env_disk_space(UNUSED struct env *env, const char *path, uint64_t *ret_free, struct error *e)
+{
+    struct statvfs st;
+
+    if (statvfs(path, &st) != 0) {
+        return error_errno(e, errno, "cannot get the free space of the file system of %s", path);
+    }
+    /* Not f_bfree: what is kept for root is not ours, whoever we are. */
+    *ret_free = (uint64_t)st.f_bavail * st.f_frsize;
+    return 0;
+}
+
+/* ---- SQLite's files: a VFS that stands on its default one ---- */
+
+struct disk_vfs {
+    struct vfs_layer layer;
+    struct env_disk *disk;
+};
+
+static sqlite3_file *below(sqlite3_file *f)
+{
+    return ((struct vfs_layer_file *)(void *)f)->below;
+}
+
+/* Then SQLite is told of an error, whose text comes from ERRNO. */
+static bool file_is_cut(sqlite3_file *f)
+{
+    bool cut =
+        env_disk_is_cut(((struct disk_vfs *)(void *)((struct vfs_layer_file *)(void *)f)->layer)->disk);
+
+    errno = cut ? ECANCELED : errno;
+    return cut;
+}
+
+static int file_write(sqlite3_file *f, const void *p, int n, sqlite3_int64 offset)
+{
+    sqlite3_file *b = below(f);
+    return file_is_cut(f) ? SQLITE_IOERR_WRITE : b->pMethods->xWrite(b, p, n, offset);
+}
+
+static int file_truncate(sqlite3_file *f, sqlite3_int64 size)
+{
+    sqlite3_file *b = below(f);
+    return file_is_cut(f) ? SQLITE_IOERR_TRUNCATE : b->pMethods->xTruncate(b, size);
+}
+
+static int file_sync(sqlite3_file *f, int flags)
+{
+    sqlite3_file *b = below(f);
+    return file_is_cut(f) ? SQLITE_IOERR_FSYNC : b->pMethods->xSync(b, flags);
+}
+
+static int file_control(sqlite3_file *f, int op, void *p)
+{
+    sqlite3_file *b = below(f);
+    bool grows = op == SQLITE_FCNTL_SIZE_HINT || op == SQLITE_FCNTL_CHUNK_SIZE;
+    return grows && file_is_cut(f) ? SQLITE_OK : b->pMethods->xFileControl(b, op, p);
+}
+
+static int file_shm_map(sqlite3_file *f, int page, int page_bytes, int extend, void volatile **ret_p)
+{
+    sqlite3_file *b = below(f);
+    return extend && file_is_cut(f) ? SQLITE_IOERR_SHMSIZE
+                                    : b->pMethods->xShmMap(b, page, page_bytes, extend, ret_p);
+}
+
+static int file_shm_unmap(sqlite3_file *f, int delete_flag)
+{
+    sqlite3_file *b = below(f);
+    return b->pMethods->xShmUnmap(b, file_is_cut(f) ? 0 : delete_flag);
+}
+
+static const sqlite3_io_methods methods = {
+    .xWrite = file_write,
+    .xTruncate = file_truncate,
+    .xSync = file_sync,
+    .xFileControl = file_control,
+    .xShmMap = file_shm_map,
+    .xShmUnmap = file_shm_unmap,
+};
+
+static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags, int *ret_flags)
+{
+    struct disk_vfs *v = (struct disk_vfs *)(void *)vfs;
+    struct vfs_layer_file *f = (struct vfs_layer_file *)(void *)file;
+    int rc;
+
+    if ((flags & SQLITE_OPEN_CREATE) != 0 && env_disk_is_cut(v->disk)) {
+        f->base.pMethods = NULL;
+        errno = ECANCELED;
+        return SQLITE_CANTOPEN;
+    }
+    do {
+        errno = 0;
+        rc = vfs_layer_open(&v->layer, name, f, flags, ret_flags);
+    } while (rc != SQLITE_OK && f->base.pMethods == NULL && env_disk_wait(v->disk, errno));
+    return rc;
+}
+
+static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync_dir)
+{
+    struct disk_vfs *v = (struct disk_vfs *)(void *)vfs;
+
+    if (env_disk_is_cut(v->disk)) {
+        errno = ECANCELED;
+        return SQLITE_IOERR_DELETE;
+    }
+    return v->layer.under->xDelete(v->layer.under, name, sync_dir);
+}
+
+int env_disk_open_vfs(struct env_disk *d, struct error *e)
+{
+    int rc = vfs_layer_new(sizeof(struct disk_vfs), NULL, "node", vfs_open, sizeof(struct vfs_layer_file),
+                           &methods, &d->vfs, e);
+
+    if (rc == 0) {
+        d->vfs->vfs.xDelete = vfs_delete;
+        ((struct disk_vfs *)(void *)d->vfs)->disk = d;
+    }
+    return rc;
+}
+
+void env_disk_end(struct env_disk *d)
+{
+    vfs_layer_free(d->vfs);
+    descriptors_close(&d->descriptors);
+}

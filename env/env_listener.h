@@ -1,0 +1,44 @@
+/* env_listener: a listening TCP socket that turns accepted sockets into connections of env_net. It does not
+ * know what they are for.
+ *
+ * When a connection cannot be taken for want of something (descriptors, memory) it stops for
+ * LISTENER_PAUSE_MS: the socket stays readable, so that trying again at once would spin. Connections wait in
+ * the kernel's backlog meanwhile. */
+#ifndef QUORATE_ENV_ENV_LISTENER_H
+#define QUORATE_ENV_ENV_LISTENER_H
+
+#include "env/env_net.h"
+
+enum {
+    LISTENER_BACKLOG = 1024,
+    LISTENER_PAUSE_MS = 100,
+    LISTENER_BURST = 32, /* connections taken before the loop sees to others */
+    LISTENER_CHECK_MAX = 4,
+};
+
+struct env_listener {
+    OBJECT_MAGIC;
+    struct env_net *net;
+    struct list link; /* the owner's */
+    int fd;           /* -1: stopped */
+    uv_poll_t readable;
+    uv_timer_t pause;
+    unsigned handles; /* of the two, those that are not closed */
+    void (*accepted)(void *owner, struct env_conn *);
+    void *owner;
+};
+
+/* As env_ops.listen; blocks for the resolver if ADDRESS is a name. Errors: those of address_parse(),
+ * Q_NOT_FOUND for a name without address, Q_CONFLICT when the address is in use, Q_IO, Q_NOMEM. */
+int env_listener_new(struct env_net *net, const char *address,
+                     void (*accepted)(void *owner, struct env_conn *), void *owner,
+                     struct env_listener **ret_listener, struct error *e);
+/* Whether a listener could be had on each of the COUNT addresses, all at the same time; none is left. Empty
+ * ones are not looked at. Errors as above. */
+int env_listener_check(const char *const *addresses, unsigned count, struct error *e);
+/* Closes the socket at once, so that nothing is accepted any more. Twice is fine. */
+void env_listener_stop(struct env_listener *l);
+/* Stops it, takes it out of its owner's list, and frees it. NULL is fine. */
+void env_listener_free(struct env_listener *l);
+
+#endif

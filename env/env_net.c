@@ -1,0 +1,790 @@
+#include "env/env_net.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "env/address.h"
+
+enum { CONN_MAGIC = 0xc0440001 };
+
+enum conn_state { CONN_NEW, CONN_CONNECTING, CONN_OPEN, CONN_CLOSING, CONN_CLOSED };
+
+/* How the bytes of a connection go. */
+enum conn_cover {
+    COVER_PLAIN,
+    COVER_UNKNOWN, /* the first byte will tell */
+    COVER_SHAKING, /* the handshake of TLS */
+    COVER_TLS
+};
+
+/* What one env_send() gave. */
+struct chunk {
+    struct list link;
+    uint8_t *bytes;
+    size_t n;
+    size_t sealed; /* TLS: bytes of it that are encrypted */
+};
+
+struct env_conn {
+    OBJECT_MAGIC;
+    struct env_net *net;
+    struct list link; /* in net->conns */
+    enum conn_state state;
+    struct env_conn_callbacks callbacks;
+    void *owner;
+    uv_tcp_t tcp;
+    uv_timer_t timeout; /* of connecting */
+    unsigned handles;   /* of the two, those that are not closed */
+
+    struct names_wait name;
+    bool resolving;
+    struct address to;
+    struct sockaddr_storage addresses[NAMES_ADDRESSES_MAX];
+    unsigned address_count, address_next;
+    uv_connect_t connect;
+
+    struct list chunks; /* not sent, in order; the first WRITING of them are in uv_write() */
+    size_t queued;      /* bytes of those behind them */
+    size_t writing;
+    uv_write_t write;
+
+    enum conn_cover cover;
+    struct net_tls_conn *tls; /* NULL: plain, or not known yet */
+    struct buf sealed;        /* what WRITE sends, encrypted */
+    bool heard;               /* a byte came during the handshake of TLS */
+    bool without_tls;         /* the next attempt */
+
+    bool failed;
+    struct error why;
+    char peer[ADDRESS_TEXT_MAX];
+};
+
+static void connect_next(struct env_conn *c);
+static void begin_read(struct env_conn *c);
+
+/* ---- the end */
+
+static void release(struct env_conn *c)
+{
+    struct env_net *net = c->net;
+
+    list_remove(&c->link);
+    net_tls_end(c->tls);
+    buf_close(&c->sealed);
+    c->magic = 0;
+    free(c);
+    if (list_empty(&net->conns)) {
+        net->settled(net->owner);
+    }
+}
+
+/* The first COUNT chunks. */
+static void drop_first(struct env_conn *c, size_t count)
+{
+    LIST_EACH_SAFE (&c->chunks, item) {
+        struct chunk *chunk = CONTAINER_OF(item, struct chunk, link);
+
+        if (count-- == 0) {
+            break;
+        }
+        list_remove(item);
+        free(chunk->bytes);
+        free(chunk);
+    }
+}
+
+static void on_handle_closed(uv_handle_t *handle)
+{
+    struct env_conn *c = CAST(struct env_conn, handle->data, CONN_MAGIC);
+
+    if (--c->handles > 0) {
+        return;
+    }
+    /* libuv has given the write back by now. */
+    drop_first(c, SIZE_MAX);
+    c->state = CONN_CLOSED;
+    if (c->callbacks.closed != NULL) {
+        c->callbacks.closed(c->owner, c->failed ? &c->why : NULL);
+    }
+    release(c);
+}
+
+static void on_attempt_closed(uv_handle_t *handle)
+{
+    struct env_conn *c = CAST(struct env_conn, handle->data, CONN_MAGIC);
+
+    if (c->state != CONN_CONNECTING) {
+        on_handle_closed(handle);
+        return;
+    }
+    uv_tcp_init(c->net->loop, &c->tcp);
+    connect_next(c);
+}
+
+static void begin_close(struct env_conn *c)
+{
+    c->state = CONN_CLOSING;
+    if (c->resolving) {
+        list_remove(&c->name.link);
+    }
+    /* Between two addresses the socket is closing already. */
+    if (!uv_is_closing((uv_handle_t *)&c->tcp)) {
+        int fd;
+        if (uv_fileno((uv_handle_t *)&c->tcp, &fd) == 0) {
+            (void)shutdown(fd, SHUT_RDWR); /* a child of this process may have a copy, which keeps it open */
+        }
+        uv_close((uv_handle_t *)&c->tcp, on_handle_closed);
+    }
+    uv_close((uv_handle_t *)&c->timeout, on_handle_closed);
+}
+
+/* The first failure is the one that closed() tells. */
+static void fail(struct env_conn *c, const struct error *why)
+{
+    if (c->state < CONN_CLOSING) {
+        c->failed = true;
+        c->why = *why;
+        begin_close(c);
+    }
+}
+
+static void fail_uv(struct env_conn *c, int status, const char *what)
+{
+    struct error e;
+
+    if (status == UV_EOF) {
+        error_set(&e, Q_CLOSED, "%s closed the connection", c->peer);
+    } else {
+        error_errno(&e, -status, "%s %s", what, c->peer);
+    }
+    fail(c, &e);
+}
+
+void env_net_conn_close(struct env_conn *c)
+{
+    assert(c->magic == CONN_MAGIC);
+    c->failed = false;
+    if (c->state < CONN_CLOSING) {
+        begin_close(c);
+    }
+}
+
+/* ---- sending */
+
+static void on_written(uv_write_t *write, int status);
+
+static int seal(struct env_conn *c, struct error *e)
+{
+    size_t room = NET_SEALED_MAX;
+    size_t count = 0, done = 0;
+    int rv = 0;
+
+    buf_clear(&c->sealed);
+    LIST_EACH (&c->chunks, item) {
+        struct chunk *chunk = CONTAINER_OF(item, struct chunk, link);
+        size_t left = chunk->n - chunk->sealed, n = left < room ? left : room;
+
+        if (rv != 0 || room == 0 || count++ == NET_WRITE_CHUNKS) {
+            break;
+        }
+        rv = tls_write(c->tls->session, chunk->bytes + chunk->sealed, n, &c->sealed, e);
+        chunk->sealed += n;
+        c->queued -= n;
+        room -= n;
+        done += n == left;
+    }
+    drop_first(c, done);
+    return rv;
+}
+
+/* Whether what env_net_send() got can go now. */
+static bool flows(const struct env_conn *c)
+{
+    return c->state == CONN_OPEN &&
+           (c->cover == COVER_PLAIN || (c->cover == COVER_TLS && tls_writable(c->tls->session)));
+}
+
+/* Hands the first chunks to libuv, which tries the socket at once and waits for it if need be. */
+static void write_more(struct env_conn *c)
+{
+    uv_buf_t bufs[NET_WRITE_CHUNKS];
+    unsigned count = 0;
+    struct error e;
+    int rc;
+
+    if (c->cover == COVER_TLS && seal(c, &e) != 0) {
+        fail(c, &e);
+        return;
+    }
+    if (c->cover == COVER_TLS) {
+        bufs[count++] = uv_buf_init((char *)c->sealed.data, (unsigned)c->sealed.len);
+    } else {
+        LIST_EACH (&c->chunks, item) {
+            struct chunk *chunk = CONTAINER_OF(item, struct chunk, link);
+
+            if (count == NET_WRITE_CHUNKS) {
+                break;
+            }
+            bufs[count++] = (uv_buf_t){.base = (char *)chunk->bytes, .len = chunk->n};
+            c->queued -= chunk->n;
+        }
+    }
+    c->writing = count;
+    rc = uv_write(&c->write, (uv_stream_t *)&c->tcp, bufs, count, on_written);
+    if (rc < 0) {
+        fail_uv(c, rc, "cannot send to");
+    }
+}
+
+static void flush(struct env_conn *c)
+{
+    if (flows(c) && !list_empty(&c->chunks) && c->writing == 0) {
+        write_more(c);
+    }
+}
+
+static void on_written(uv_write_t *write, int status)
+{
+    struct env_conn *c = CAST(struct env_conn, write->data, CONN_MAGIC);
+
+    if (c->cover != COVER_TLS) {
+        drop_first(c, c->writing);
+    }
+    c->writing = 0;
+    if (c->state != CONN_OPEN) {
+        return;
+    }
+    if (status < 0) {
+        fail_uv(c, status, "cannot send to");
+    } else if (!list_empty(&c->chunks)) {
+        flush(c);
+    } else {
+        c->callbacks.drained(c->owner);
+    }
+}
+
+void env_net_send(struct env_conn *c, uint8_t *bytes, size_t n)
+{
+    struct chunk *chunk;
+
+    assert(c->magic == CONN_MAGIC && c->state != CONN_NEW);
+    if (c->state >= CONN_CLOSING || n == 0) {
+        free(bytes);
+        return;
+    }
+    chunk = malloc(sizeof *chunk);
+    if (chunk == NULL) {
+        free(bytes);
+        fail_uv(c, UV_ENOMEM, "cannot send to");
+        return;
+    }
+    *chunk = (struct chunk){.bytes = bytes, .n = n};
+    list_push(&c->chunks, &chunk->link);
+    c->queued += n;
+    flush(c);
+}
+
+size_t env_net_unsent(struct env_conn *c)
+{
+    assert(c->magic == CONN_MAGIC);
+    if (c->state >= CONN_CLOSING) {
+        return 0;
+    }
+    return c->queued + uv_stream_get_write_queue_size((uv_stream_t *)&c->tcp);
+}
+
+/* ---- TLS */
+
+static void on_tls_written(uv_write_t *write, int status)
+{
+    (void)status; /* a failure shows when the next bytes are read or written */
+    free(write->data);
+    free(write);
+}
+
+/* Sends what TLS itself has to say, if anything. */
+static void write_tls(struct env_conn *c, struct buf *out)
+{
+    uv_write_t *write = out->len > 0 ? malloc(sizeof *write) : NULL;
+    uv_buf_t buf;
+    size_t n;
+
+    if (write == NULL) {
+        return; /* without memory for it the other side waits until its time is over */
+    }
+    write->data = buf_detach(out, &n);
+    buf = uv_buf_init(write->data, (unsigned)n);
+    if (uv_write(write, (uv_stream_t *)&c->tcp, &buf, 1, on_tls_written) != 0) {
+        on_tls_written(write, 0);
+    }
+}
+
+static void receive_sealed(struct env_conn *c, const void *p, size_t n)
+{
+    struct cursor in = cursor_of(p, n);
+    uint8_t *to = (uint8_t *)c->net->plain_buffer;
+    size_t got, n_read;
+    bool more;
+    struct buf out;
+    struct error e;
+    int rv;
+
+    buf_init(&out, NET_READ_MAX);
+    do {
+        got = 0;
+        do {
+            rv = net_tls_decrypt(c->tls, &in, to + got, NET_READ_MAX - got, &n_read, &more, &out, &e);
+            got += n_read;
+        } while (rv == 0 && more && got < NET_READ_MAX);
+        write_tls(c, &out); /* before the owner sends: records leave in the order in which they were made */
+        if (got > 0) {
+            c->callbacks.received(c->owner, to, got);
+        }
+    } while (c->state == CONN_OPEN && rv == 0 && more);
+    buf_close(&out);
+    if (rv != 0) {
+        error_wrap(&e, "connection to %s", c->peer);
+        fail(c, &e);
+    }
+    flush(c); /* the session may be writable again */
+}
+
+static void on_connected(struct env_conn *c)
+{
+    c->state = CONN_OPEN;
+    uv_timer_stop(&c->timeout);
+    flush(c);
+    if (c->state == CONN_OPEN) {
+        c->callbacks.opened(c->owner);
+    }
+}
+
+static void on_encrypted(struct env_conn *c)
+{
+    const struct buf *in = &c->tls->in;
+    size_t taken = c->tls->taken;
+
+    c->cover = COVER_TLS;
+    if (c->state == CONN_CONNECTING) {
+        on_connected(c);
+    } else {
+        flush(c);
+    }
+    if (c->state == CONN_OPEN && taken < in->len) {
+        receive_sealed(c, in->data + taken, in->len - taken);
+    }
+    if (c->state == CONN_OPEN) {
+        begin_read(c);
+    }
+}
+
+static void on_stepped(void *owner, enum tls_result result, struct buf *out, const struct error *why)
+{
+    struct env_conn *c = CAST(struct env_conn, owner, CONN_MAGIC);
+    struct error e;
+
+    if (c->state >= CONN_CLOSING) {
+        return;
+    }
+    write_tls(c, out);
+    if (result == TLS_OK) {
+        on_encrypted(c);
+    } else if (result == TLS_WANTS_INPUT) {
+        begin_read(c);
+    } else {
+        e = *why;
+        error_wrap(&e, "cannot encrypt the connection to %s", c->peer);
+        fail(c, &e);
+    }
+}
+
+/* With the N bytes that came already. Nothing is read until the step is done. */
+static void begin_tls(struct env_conn *c, enum tls_role role, const void *p, size_t n)
+{
+    c->cover = COVER_SHAKING;
+    c->heard = false;
+    c->tls = net_tls_begin(&c->net->tls, role, on_stepped, c);
+    if (c->tls == NULL) {
+        fail_uv(c, UV_ENOMEM, "cannot encrypt the connection to");
+        return;
+    }
+    uv_read_stop((uv_stream_t *)&c->tcp);
+    net_tls_shake(c->tls, p, n);
+}
+
+/* The first bytes of an adopted connection. */
+static void find_cover(struct env_conn *c, const uint8_t *p, size_t n)
+{
+    struct error e;
+
+    if (p[0] == TLS_FIRST_BYTE) {
+        begin_tls(c, TLS_SERVER, p, n);
+    } else if (c->net->must_encrypt) {
+        error_set(&e, Q_DENIED, "the connection from %s is not encrypted", c->peer);
+        fail(c, &e);
+    } else {
+        c->cover = COVER_PLAIN;
+        flush(c);
+        if (c->state == CONN_OPEN) {
+            c->callbacks.received(c->owner, p, n);
+        }
+    }
+}
+
+/* ---- receiving */
+
+static void on_buffer(uv_handle_t *handle, UNUSED size_t suggested, uv_buf_t *buf)
+{
+    struct env_conn *c = CAST(struct env_conn, handle->data, CONN_MAGIC);
+
+    /* libuv reads into it and calls on_read() before it asks again, so one buffer serves all. */
+    buf->base = c->net->read_buffer;
+    buf->len = NET_READ_MAX;
+}
+
+/* Gives the address up, with its socket: the next one may be of another family. */
+static void try_next(struct env_conn *c)
+{
+    uv_timer_stop(&c->timeout);
+    net_tls_end(c->tls);
+    c->tls = NULL;
+    c->cover = COVER_PLAIN;
+    uv_close((uv_handle_t *)&c->tcp, on_attempt_closed);
+}
+
+/* A node without TLS: it takes the first message for a damaged frame. */
+static bool closes_on_tls(const struct env_conn *c, int status)
+{
+    return c->state == CONN_CONNECTING && !c->heard && !c->net->must_encrypt &&
+           (status == UV_EOF || status == UV_ECONNRESET || status == UV_EPIPE);
+}
+
+static void receive(struct env_conn *c, const uint8_t *p, size_t n)
+{
+    switch (c->cover) {
+    case COVER_PLAIN: c->callbacks.received(c->owner, p, n); break;
+    case COVER_UNKNOWN: find_cover(c, p, n); break;
+    case COVER_SHAKING:
+        c->heard = true;
+        uv_read_stop((uv_stream_t *)&c->tcp);
+        net_tls_shake(c->tls, p, n);
+        break;
+    case COVER_TLS: receive_sealed(c, p, n); break;
+    }
+}
+
+static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
+{
+    struct env_conn *c = CAST(struct env_conn, stream->data, CONN_MAGIC);
+
+    if (n < 0 && closes_on_tls(c, (int)n)) {
+        c->without_tls = true;
+        c->address_next--;
+        try_next(c);
+    } else if (n < 0) {
+        fail_uv(c, (int)n, "connection to");
+    } else if (n > 0) {
+        receive(c, (const uint8_t *)buf->base, (size_t)n);
+    }
+}
+
+static void tune(struct env_conn *c)
+{
+    static const int values[][3] = {
+        {SOL_SOCKET, SO_KEEPALIVE, 1},
+        {IPPROTO_TCP, TCP_NODELAY, 1},
+        {IPPROTO_TCP, TCP_KEEPIDLE, NET_KEEPALIVE_IDLE_S},
+        {IPPROTO_TCP, TCP_KEEPINTVL, NET_KEEPALIVE_INTERVAL_S},
+        {IPPROTO_TCP, TCP_KEEPCNT, NET_KEEPALIVE_PROBES},
+    };
+    int fd = -1;
+
+    /* A refusal means that the connection is dying, which the next read tells better. */
+    uv_fileno((uv_handle_t *)&c->tcp, &fd);
+    for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
+        (void)setsockopt(fd, values[i][0], values[i][1], &values[i][2], sizeof values[i][2]);
+    }
+}
+
+static void begin_read(struct env_conn *c)
+{
+    int rc = uv_read_start((uv_stream_t *)&c->tcp, on_buffer, on_read);
+
+    if (rc < 0) {
+        fail_uv(c, rc, "cannot read from");
+    }
+}
+
+/* ---- connecting */
+
+static void attempt_failed(struct env_conn *c, int status)
+{
+    if (c->address_next < c->address_count) {
+        try_next(c);
+    } else {
+        fail_uv(c, status, "cannot connect to");
+    }
+}
+
+static void use_addresses(struct env_conn *c, const struct names_found *found)
+{
+    in_port_t port = htons(c->to.port);
+
+    c->resolving = false;
+    for (; c->address_count < found->count; c->address_count++) {
+        struct sockaddr_storage *a = &c->addresses[c->address_count];
+        *a = found->address[c->address_count];
+        if (a->ss_family == AF_INET6) {
+            ((struct sockaddr_in6 *)(void *)a)->sin6_port = port;
+        } else {
+            ((struct sockaddr_in *)(void *)a)->sin_port = port;
+        }
+    }
+    connect_next(c);
+}
+
+static void on_timeout(uv_timer_t *timeout)
+{
+    struct env_conn *c = CAST(struct env_conn, timeout->data, CONN_MAGIC);
+    struct names_found last;
+    struct error e;
+
+    if (c->resolving && env_names_last(c->net->names, c->to.host, &last)) {
+        list_remove(&c->name.link); /* the lookup goes on, for the next connection */
+        use_addresses(c, &last);
+        return;
+    }
+    if (c->address_next < c->address_count) {
+        try_next(c);
+        return;
+    }
+    error_set(&e, Q_TIMEOUT, "cannot connect to %s: no answer within %u ms", c->peer,
+              c->net->connect_timeout_ms);
+    fail(c, &e);
+}
+
+static void on_connect(uv_connect_t *connect, int status)
+{
+    struct env_conn *c = CAST(struct env_conn, connect->data, CONN_MAGIC);
+
+    /* Cancelled: whoever closed the socket goes on. */
+    if (c->state != CONN_CONNECTING || status == UV_ECANCELED) {
+        return;
+    }
+    if (status < 0) {
+        attempt_failed(c, status);
+        return;
+    }
+    tune(c);
+    if (c->net->encrypts && !c->without_tls) {
+        begin_tls(c, TLS_CLIENT, NULL, 0);
+        return;
+    }
+    c->without_tls = false;
+    begin_read(c);
+    if (c->state == CONN_CONNECTING) {
+        on_connected(c);
+    }
+}
+
+/* Made here and not by libuv, which takes any number. */
+static int open_socket(struct env_conn *c, int family)
+{
+    int fd, rc;
+
+    do {
+        fd = descriptor_above(socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    } while (fd < 0 && env_disk_wait(c->net->disk, errno));
+    rc = fd < 0 ? -errno : uv_tcp_open(&c->tcp, fd);
+    if (fd >= 0 && rc < 0) {
+        close(fd);
+    }
+    return rc;
+}
+
+static void connect_next(struct env_conn *c)
+{
+    const struct sockaddr_storage *to = &c->addresses[c->address_next++];
+    int rc = open_socket(c, to->ss_family);
+
+    rc = rc == 0 ? uv_tcp_connect(&c->connect, &c->tcp, (const struct sockaddr *)to, on_connect) : rc;
+
+    /* An address that never answers leaves time for the others. */
+    uv_timer_start(&c->timeout, on_timeout, c->net->connect_timeout_ms / c->address_count, 0);
+    if (rc < 0) {
+        attempt_failed(c, rc);
+    }
+}
+
+static void on_found(struct names_wait *wait, const struct names_found *found)
+{
+    struct env_conn *c = CONTAINER_OF(wait, struct env_conn, name);
+    struct error e;
+
+    if (found->count > 0) {
+        use_addresses(c, found);
+        return;
+    }
+    c->resolving = false;
+    error_set(&e, Q_NOT_FOUND, "cannot find the address of %s: %s", c->peer, gai_strerror(found->why));
+    fail(c, &e);
+}
+
+static int begin_resolve(struct env_conn *c, struct error *e)
+{
+    struct names_found last;
+    int rv;
+
+    c->name.found = on_found;
+    rv = env_names_find(c->net->names, c->to.host, &c->name, e);
+    c->resolving = rv == 0;
+    if (rv == 0 && env_names_last(c->net->names, c->to.host, &last)) {
+        uv_timer_start(&c->timeout, on_timeout, NET_NAME_MS, 0);
+    }
+    return rv;
+}
+
+static int begin_connect(struct env_conn *c, const char *text, struct error *e)
+{
+    int rc;
+
+    if (c->net->shut) {
+        return error_set(e, Q_CLOSED, "cannot connect to %s: stopping", c->peer);
+    }
+    rc = address_parse(text, &c->to, e);
+    if (rc == 0 && c->to.port == 0) {
+        rc = error_set(e, Q_INVALID, "cannot connect to port 0 of %s", c->to.host);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    if (!address_numeric(&c->to, &c->addresses[0])) {
+        return begin_resolve(c, e);
+    }
+    c->address_count = 1;
+    connect_next(c);
+    return 0;
+}
+
+/* ---- the object */
+
+static struct env_conn *conn_new(struct env_net *net, enum conn_state state)
+{
+    struct env_conn *c = calloc(1, sizeof *c);
+
+    if (c == NULL) {
+        return NULL;
+    }
+    c->magic = CONN_MAGIC;
+    c->net = net;
+    c->state = state;
+    list_init(&c->chunks);
+    buf_init(&c->sealed, (size_t)2 * NET_SEALED_MAX);
+    /* Without a socket neither of these can fail. */
+    uv_tcp_init(net->loop, &c->tcp);
+    uv_timer_init(net->loop, &c->timeout);
+    c->handles = 2;
+    c->tcp.data = c->timeout.data = c->connect.data = c->write.data = c;
+    list_push(&net->conns, &c->link);
+    return c;
+}
+
+struct env_conn *env_net_connect(struct env_net *net, const char *address,
+                                 const struct env_conn_callbacks *callbacks, void *owner)
+{
+    struct env_conn *c = conn_new(net, CONN_CONNECTING);
+    struct error e;
+
+    if (c == NULL) {
+        return NULL;
+    }
+    c->callbacks = *callbacks;
+    c->owner = owner;
+    snprintf(c->peer, sizeof c->peer, "%s", address);
+    uv_timer_start(&c->timeout, on_timeout, net->connect_timeout_ms, 0);
+    if (begin_connect(c, address, &e) != 0) {
+        fail(c, &e);
+    }
+    return c;
+}
+
+int env_net_adopt(struct env_net *net, int fd, struct env_conn **ret_conn, struct error *e)
+{
+    struct env_conn *c = conn_new(net, CONN_NEW);
+    struct sockaddr_storage peer = {0};
+    int n = sizeof peer, rc;
+
+    if (c == NULL) {
+        close(fd);
+        return error_set(e, Q_NOMEM, "cannot take a connection: out of memory");
+    }
+    rc = uv_tcp_open(&c->tcp, fd);
+    if (rc < 0) {
+        close(fd);
+        begin_close(c);
+        return error_errno(e, -rc, "cannot take a connection");
+    }
+    uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&peer, &n);
+    address_print((struct sockaddr *)&peer, c->peer, sizeof c->peer);
+    *ret_conn = c;
+    return 0;
+}
+
+bool env_net_is_new(const struct env_conn *c)
+{
+    return c->state == CONN_NEW;
+}
+
+void env_net_accept(struct env_conn *c, const struct env_conn_callbacks *callbacks, void *owner)
+{
+    assert(c->magic == CONN_MAGIC && c->state == CONN_NEW);
+    c->callbacks = *callbacks;
+    c->owner = owner;
+    c->state = CONN_OPEN;
+    c->cover = c->net->encrypts ? COVER_UNKNOWN : COVER_PLAIN;
+    tune(c);
+    begin_read(c);
+}
+
+void env_net_peer(struct env_conn *c, char *p, size_t n)
+{
+    assert(c->magic == CONN_MAGIC);
+    snprintf(p, n, "%s", c->peer);
+}
+
+void env_net_protection(struct env_conn *c, struct env_protection *ret_protection)
+{
+    assert(c->magic == CONN_MAGIC);
+    if (c->cover == COVER_TLS) {
+        *ret_protection = c->tls->protection;
+    } else {
+        *ret_protection = (struct env_protection){.possible = c->net->encrypts};
+    }
+}
+
+int env_net_open(struct env_net *net, struct error *e)
+{
+    int rv = env_names_new(net->loop, &net->names, e);
+
+    return rv == 0 && net->encrypts ? net_tls_open(&net->tls, &net->disk->env, e) : rv;
+}
+
+void env_net_close(struct env_net *net)
+{
+    tls_context_release(net->tls.context);
+    env_names_free(net->names);
+}
+
+void env_net_shut(struct env_net *net)
+{
+    net->shut = true;
+    LIST_EACH (&net->conns, item) {
+        env_net_conn_close(CONTAINER_OF(item, struct env_conn, link));
+    }
+}

@@ -1,0 +1,334 @@
+#include "env/env_thread.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+
+#include "env/thread_state.h"
+
+enum { THREAD_MAGIC = 0x1a7e0001 };
+
+/* On the brief thread: until the others leave work waiting, as all of them are at something long. As long as
+ * they go on taking items, one more thread would only take processor time from them. With the lock. */
+static void wait_until_stuck(struct thread *l)
+{
+    struct timespec until;
+
+    while (!l->stop && (list_empty(&l->queue) || l->takes != l->stuck)) {
+        if (list_empty(&l->queue)) {
+            l->brief_idle = true;
+            pthread_cond_wait(&l->brief_work, &l->lock);
+            l->brief_idle = false;
+        } else {
+            l->stuck = l->takes;
+            clock_gettime(CLOCK_MONOTONIC, &until);
+            until.tv_nsec += THREAD_STUCK_MS * 1000000L;
+            until.tv_sec += until.tv_nsec / 1000000000L;
+            until.tv_nsec %= 1000000000L;
+            pthread_cond_timedwait(&l->brief_work, &l->lock, &until);
+        }
+    }
+}
+
+/* With the lock. */
+static void wait_for_work(struct thread *l, bool brief)
+{
+    if (brief) {
+        wait_until_stuck(l);
+        return;
+    }
+    while (list_empty(&l->queue) && list_empty(&l->lengthy) && !l->stop) {
+        l->idle++;
+        pthread_cond_wait(&l->work, &l->lock);
+        l->idle--;
+    }
+    l->takes++;
+}
+
+/* With the lock. */
+static void wake_brief(struct thread *l)
+{
+    if (l->brief_idle && !list_empty(&l->queue)) {
+        pthread_cond_signal(&l->brief_work);
+    }
+}
+
+/* Waits for work. False when there is none and there will be none. */
+static bool take(struct thread *l, bool brief, struct list *taken, unsigned *ret_brief_ms)
+{
+    list_init(taken);
+    pthread_mutex_lock(&l->lock);
+    wait_for_work(l, brief);
+    unsigned share = (unsigned)(THREAD_BRIEF_MS / (l->waiting > 0 ? l->waiting : 1));
+    *ret_brief_ms = !brief ? 0 : share > THREAD_BRIEF_LEAST_MS ? share : THREAD_BRIEF_LEAST_MS;
+    if (l->config.pool == 0) {
+        list_take(taken, &l->queue);
+        l->waiting = 0;
+    } else if (!brief && !list_empty(&l->lengthy)) {
+        list_push(taken, list_pop(&l->lengthy));
+    } else if (!list_empty(&l->queue)) {
+        list_push(taken, list_pop(&l->queue));
+        l->waiting--;
+    }
+    if (l->idle == 0) {
+        wake_brief(l);
+    }
+    pthread_mutex_unlock(&l->lock);
+    return !list_empty(taken);
+}
+
+static void destroy(struct thread *l)
+{
+    pthread_cond_destroy(&l->work);
+    pthread_cond_destroy(&l->brief_work);
+    pthread_mutex_destroy(&l->lock);
+    l->magic = 0;
+}
+
+/* On the thread that was left: nobody else knows the items any more. */
+static void go(struct thread *l)
+{
+    struct list *item;
+
+    while ((item = list_pop(&l->finished)) != NULL) {
+        l->config.left(l, item);
+    }
+    destroy(l);
+    l->config.gone(l->config.owner);
+}
+
+static void serve_all(struct thread *l, bool brief)
+{
+    struct list taken;
+    unsigned brief_ms;
+
+    while (take(l, brief, &taken, &brief_ms)) {
+        l->config.serve(l, &taken, brief_ms);
+        assert(list_empty(&taken));
+    }
+}
+
+static void *brief_main(void *arg)
+{
+    serve_all(CAST(struct thread, arg, THREAD_MAGIC), true);
+    return NULL;
+}
+
+static void *thread_main(void *arg)
+{
+    struct thread *l = CAST(struct thread, arg, THREAD_MAGIC);
+
+    serve_all(l, false);
+    if (l->is_left) {
+        go(l);
+    }
+    return NULL;
+}
+
+static void on_wake(uv_async_t *wake)
+{
+    struct thread *l = CAST(struct thread, wake->data, THREAD_MAGIC);
+    struct list finished, *item;
+
+    pthread_mutex_lock(&l->lock);
+    list_take(&finished, &l->finished);
+    pthread_mutex_unlock(&l->lock);
+
+    while ((item = list_pop(&finished)) != NULL) {
+        l->in_flight--;
+        l->config.done(l, item);
+    }
+    if (l->in_flight == 0) {
+        l->config.settled(l->config.owner);
+    }
+}
+
+void thread_wake_pool(struct thread *l)
+{
+    size_t wanted;
+
+    if (l->gathered == 0) {
+        return;
+    }
+    l->gathered = 0;
+    pthread_mutex_lock(&l->lock);
+    wanted = l->waiting < l->idle ? l->waiting : l->idle;
+    if (l->idle == 0) {
+        wake_brief(l);
+    }
+    pthread_mutex_unlock(&l->lock);
+    while (wanted-- > 0) {
+        pthread_cond_signal(&l->work);
+    }
+}
+
+static void join(struct thread *l)
+{
+    pthread_mutex_lock(&l->lock);
+    l->stop = true;
+    pthread_cond_broadcast(&l->work);
+    pthread_cond_broadcast(&l->brief_work);
+    pthread_mutex_unlock(&l->lock);
+    while (l->started > 0) {
+        pthread_join(l->threads[--l->started], NULL);
+    }
+}
+
+struct start {
+    void *(*main)(void *arg);
+    void *arg;
+};
+
+static void *begin(void *arg)
+{
+    struct start start = *(struct start *)arg;
+
+    free(arg);
+    thread_state_reset();
+    return start.main(start.arg);
+}
+
+int thread_start(pthread_t *ret_thread, const char *name, void *(*main)(void *arg), void *arg)
+{
+    struct start *start = malloc(sizeof *start);
+    pthread_attr_t attributes;
+    sigset_t all, before;
+    int rc;
+
+    if (start == NULL) {
+        return ENOMEM;
+    }
+    *start = (struct start){main, arg};
+    pthread_attr_init(&attributes);
+    pthread_attr_setstacksize(&attributes, THREAD_STACK_BYTES);
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before); /* threads inherit it */
+    rc = pthread_create(ret_thread, &attributes, begin, start);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    pthread_attr_destroy(&attributes);
+    if (rc == 0) {
+        pthread_setname_np(*ret_thread, name);
+    } else {
+        free(start);
+    }
+    return rc;
+}
+
+void thread_cond_init(pthread_cond_t *cond)
+{
+    pthread_condattr_t clock;
+
+    pthread_condattr_init(&clock);
+    pthread_condattr_setclock(&clock, CLOCK_MONOTONIC);
+    pthread_cond_init(cond, &clock);
+    pthread_condattr_destroy(&clock);
+}
+
+/* The last one of a pool is for brief items. */
+static int start_threads(struct thread *l)
+{
+    unsigned pool = l->config.pool;
+    int rc = 0;
+
+    while (rc == 0 && l->started < pool + 1) {
+        rc = thread_start(&l->threads[l->started], l->config.name,
+                          pool > 0 && l->started == pool ? brief_main : thread_main, l);
+        l->started += rc == 0;
+    }
+    return rc;
+}
+
+int thread_init(struct thread *l, const struct thread_config *config, struct error *e)
+{
+    int rc;
+
+    assert(config->pool <= THREAD_POOL_MAX);
+    *l = (struct thread){.magic = THREAD_MAGIC, .config = *config, .stuck = UINT64_MAX};
+    list_init(&l->queue);
+    list_init(&l->finished);
+    list_init(&l->lengthy);
+    pthread_mutex_init(&l->lock, NULL);
+    pthread_cond_init(&l->work, NULL);
+    thread_cond_init(&l->brief_work);
+
+    rc = start_threads(l);
+    if (rc != 0) {
+        rc = error_errno(e, rc, "cannot start a thread for %s", config->name);
+    } else if ((rc = uv_async_init(config->loop, &l->wake, on_wake)) != 0) {
+        rc = error_errno(e, -rc, "cannot make a wake-up for %s", config->name);
+    }
+    if (rc != 0) {
+        join(l);
+        destroy(l);
+    }
+    l->wake.data = l;
+    return rc;
+}
+
+void thread_submit(struct thread *l, struct list *item)
+{
+    bool sleeper;
+
+    l->in_flight++;
+    pthread_mutex_lock(&l->lock);
+    list_push(&l->queue, item);
+    l->waiting++;
+    sleeper = l->idle > 0;
+    pthread_mutex_unlock(&l->lock);
+    if (l->config.pool > 0) {
+        if (++l->gathered >= THREAD_GATHERED_MAX) {
+            thread_wake_pool(l);
+        }
+    } else if (sleeper) {
+        pthread_cond_signal(&l->work);
+    }
+}
+
+void thread_again(struct thread *l, struct list *item)
+{
+    pthread_mutex_lock(&l->lock);
+    list_push(&l->lengthy, item);
+    pthread_cond_signal(&l->work);
+    pthread_mutex_unlock(&l->lock);
+}
+
+void thread_finish(struct thread *l, struct list *item)
+{
+    bool first;
+
+    pthread_mutex_lock(&l->lock);
+    first = list_empty(&l->finished) && !l->is_left;
+    list_push(&l->finished, item);
+    if (first && l->config.left != NULL) {
+        /* While the lock holds back thread_close(), which does not wait for this thread. */
+        uv_async_send(&l->wake);
+        first = false;
+    }
+    pthread_mutex_unlock(&l->lock);
+    if (first) {
+        uv_async_send(&l->wake);
+    }
+}
+
+static void leave(struct thread *l)
+{
+    pthread_detach(l->threads[0]);
+    pthread_mutex_lock(&l->lock);
+    l->stop = l->is_left = true;
+    pthread_cond_broadcast(&l->work);
+    pthread_mutex_unlock(&l->lock);
+}
+
+void thread_close(struct thread *l, uv_close_cb closed)
+{
+    assert(l->magic == THREAD_MAGIC);
+    if (l->in_flight == 0 || l->config.left == NULL) {
+        /* Before the wake-up goes: a thread may be between its last thread_finish() and uv_async_send(). */
+        join(l);
+        destroy(l);
+    } else {
+        leave(l);
+    }
+    l->wake.data = l->config.owner;
+    uv_close((uv_handle_t *)&l->wake, closed);
+}

@@ -1,0 +1,139 @@
+#include "env/ini.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "env/text_file.h"
+
+static char *trim(char *text)
+{
+    size_t n;
+    while (isspace((unsigned char)*text)) {
+        text++;
+    }
+    n = strlen(text);
+    while (n > 0 && isspace((unsigned char)text[n - 1])) {
+        n--;
+    }
+    text[n] = 0;
+    return text;
+}
+
+/* Ends VALUE before a blank with one of MARKS behind it. Returns the comment, from its mark on; "": none. */
+static const char *cut_comment(char *value, const char *marks)
+{
+    char *p = value;
+
+    for (; *p != 0; p++) {
+        if (strchr(marks, *p) != NULL && p > value && isspace((unsigned char)p[-1])) {
+            p[-1] = 0;
+            break;
+        }
+    }
+    return p;
+}
+
+/* Whether REST, behind a quoted value, is nothing or a comment. */
+static bool is_end(const char *rest)
+{
+    const char *text = rest + strspn(rest, " \t\r");
+    return *text == 0 || (text > rest && (*text == ';' || *text == '#'));
+}
+
+char *ini_value(char *value, const char **ret_comment)
+{
+    char *text = trim(value);
+    char *end = *text == '"' || *text == '\'' ? strchr(text + 1, *text) : NULL;
+
+    if (end != NULL && is_end(end + 1)) {
+        *end = 0;
+        *ret_comment = end + 1 + strspn(end + 1, " \t\r");
+        return text + 1;
+    }
+    *ret_comment = cut_comment(value, ";#"); /* it may begin where a value would */
+    return trim(value);
+}
+
+struct reading {
+    int (*pair)(void *ctx, const struct ini_pair *pair, struct error *e);
+    void *ctx;
+};
+
+static int read_line(char *line, unsigned number, const struct reading *r, struct error *e)
+{
+    struct ini_pair pair = {.line = number};
+    char *separator, *plain;
+    int rv;
+
+    line = trim(line);
+    if (*line == 0 || *line == ';' || *line == '#' || (*line == '[' && strchr(line, ']') != NULL)) {
+        return 0;
+    }
+    separator = line + strcspn(line, "=:");
+    if (separator == line || *separator == 0) {
+        return error_set(e, Q_INVALID, "neither a section, a comment nor name = value");
+    }
+    *separator = 0;
+    size_t bytes = strlen(separator + 1);
+    plain = strdup(separator + 1);
+    if (plain == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory");
+    }
+    cut_comment(plain, ";");
+    pair.name = trim(line);
+    pair.value = ini_value(separator + 1, &pair.comment);
+    pair.plain = trim(plain);
+    rv = r->pair(r->ctx, &pair, e);
+    explicit_bzero(plain, bytes);
+    free(plain);
+    return rv;
+}
+
+static int read_lines(char *text, size_t n, const struct reading *r, const char *path, struct error *e)
+{
+    unsigned number = 1;
+    int rv = 0;
+
+    for (char *line = text, *end = text + n; rv == 0 && line < end; number++) {
+        size_t len = strcspn(line, "\n");
+        char *next = line + len + 1;
+        bool cut = line + len < end && line[len] == 0; /* by a zero, which ends no line */
+        line[len] = 0;
+        rv = cut ? error_set(e, Q_INVALID, "a byte that is 0") : read_line(line, number, r, e);
+        if (rv != 0) {
+            error_wrap(e, "%s, line %u", path, number);
+        }
+        line = next;
+    }
+    return rv;
+}
+
+int ini_read(const char *path, int (*pair)(void *ctx, const struct ini_pair *pair, struct error *e),
+             void *ctx, struct error *e)
+{
+    const struct reading reading = {pair, ctx};
+    FILE *file = fopen(path, "re");
+    struct buf b;
+    size_t skip = 0;
+    int rv, failed;
+
+    if (file == NULL) {
+        return error_errno(e, errno, "configuration file %s", path);
+    }
+    buf_init(&b, INI_BYTES_MAX + 1);
+    failed = text_file_rest(file, &b);
+    fclose(file);
+    buf_put_u8(&b, 0);
+    rv = failed != 0 ? error_errno(e, failed, "configuration file %s", path) : buf_check(&b, path, e);
+    rv = rv == 0 ? text_file_mark(b.data, b.len - 1, path, &skip, e) : rv;
+    if (rv == 0) {
+        rv = read_lines((char *)b.data + skip, b.len - 1 - skip, &reading, path, e);
+    }
+    buf_wipe(&b); /* there may be a secret in it */
+    return rv;
+}

@@ -1,0 +1,67 @@
+#include "env/thread_state.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <sched.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+static locale_t plain; /* for as long as the process lives: threads may be left */
+static int first_policy;
+static struct sched_param first_priority;
+
+static void make_locale(void)
+{
+    plain = newlocale(LC_ALL_MASK, "C", (locale_t)0);
+}
+
+void thread_state_enter(struct thread_state *ret_before)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    pthread_once(&once, make_locale);
+    ret_before->locale = uselocale(plain); /* without memory for it nothing changes */
+    fegetenv(&ret_before->floating_point);
+    fesetenv(FE_DFL_ENV);
+}
+
+void thread_state_leave(const struct thread_state *before)
+{
+    fesetenv(&before->floating_point);
+    uselocale(before->locale);
+}
+
+/* Runs when the program or the library is loaded. */
+__attribute__((constructor)) static void remember_policy(void)
+{
+    first_policy = sched_getscheduler(getpid());
+    sched_getparam(getpid(), &first_priority);
+}
+
+/* Linux keeps these for each thread; the id of the process is that of its main thread. Only what differs is
+ * set, because a sandbox may forbid these calls. */
+static void reset_scheduling(void)
+{
+    cpu_set_t own, wanted;
+
+    if (sched_getscheduler(0) != first_policy) {
+        sched_setscheduler(0, first_policy, &first_priority);
+    }
+    if (sched_getaffinity(0, sizeof own, &own) == 0 &&
+        sched_getaffinity(getpid(), sizeof wanted, &wanted) == 0 && !CPU_EQUAL(&own, &wanted)) {
+        sched_setaffinity(0, sizeof wanted, &wanted);
+    }
+    errno = 0;
+    int nice = getpriority(PRIO_PROCESS, (id_t)getpid());
+    if (getpriority(PRIO_PROCESS, 0) != nice && errno == 0) {
+        setpriority(PRIO_PROCESS, 0, nice);
+    }
+}
+
+void thread_state_reset(void)
+{
+    struct thread_state inherited;
+
+    thread_state_enter(&inherited);
+    reset_scheduling();
+}

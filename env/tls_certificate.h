@@ -1,0 +1,27 @@
+/* tls_certificate: makes certificates and their keys in memory: self-signed, or signed by a CA. */
+#ifndef QUORATE_ENV_TLS_CERTIFICATE_H
+#define QUORATE_ENV_TLS_CERTIFICATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/error.h"
+
+struct tls_subject {
+    const char *common_name; /* for people; at most 64 bytes */
+    /* Whom it is for: "DNS:db1.example", "IP:10.0.0.1", "email:a@example.com", "URI:quorate://a/1". */
+    const char *const *names;
+    unsigned name_count;
+    int64_t begins, expires; /* seconds since 1970 */
+    bool is_ca;              /* may sign others */
+    const char *ca, *ca_key; /* PEM, who signs; NULL: itself */
+};
+
+/* Makes a P-256 key and a certificate for it, as PEM without a terminator. The buffers are emptied first;
+ * overwrite the key's memory when you do not need it any more. Errors: Q_INVALID for a name or a CA that
+ * cannot be used, Q_NOMEM. */
+int tls_make_certificate(const struct tls_subject *subject, struct buf *ret_certificate, struct buf *ret_key,
+                         struct error *e);
+
+#endif

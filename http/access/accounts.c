@@ -1,0 +1,584 @@
+#include "http/access/accounts.h"
+
+#include <crypt.h>
+#include <fnmatch.h>
+#include <jansson.h>
+#include <sodium.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <time.h>
+
+#include "base/spelling.h"
+#include "env/text_file.h"
+#include "env/tls.h"
+
+enum {
+    ACCOUNTS_MAX = 10000,
+    HASH_KIB_MAX = 1024 * 1024, /* of memory that a hash may need, */
+    HASH_PASSES_MAX = 100,
+    BCRYPT_BYTES = 60,
+    BCRYPT_COST_MIN = 4, /* the logarithm of its passes */
+    BCRYPT_COST_MAX = 16,
+};
+
+struct reader {
+    const char *where, *text, *at, *end;
+    struct error *e;
+};
+
+static int refuse_at(struct reader *r, const char *at, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+static int refuse_at(struct reader *r, const char *at, const char *format, ...)
+{
+    char why[300];
+    unsigned line = 1;
+    va_list ap;
+
+    for (const char *p = r->text; p < at; p++) {
+        line += *p == '\n';
+    }
+    va_start(ap, format);
+    vsnprintf(why, sizeof why, format, ap);
+    va_end(ap);
+    return error_set(r->e, Q_INVALID, "%s, line %u: %s", r->where, line, why);
+}
+
+static int no_memory(struct error *e)
+{
+    return error_set(e, Q_NOMEM, "out of memory for accounts");
+}
+
+/* ---- one account ---- */
+
+/* A date, or a date and time in UTC. */
+static bool read_time(const char *text, uint64_t *ret_ms)
+{
+    static const char *const formats[] = {"%Y-%m-%d", "%Y-%m-%dT%H:%M:%SZ"};
+
+    for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++) {
+        struct tm tm = {0};
+        const char *end = strptime(text, formats[i], &tm);
+        int day = tm.tm_mday;
+        time_t seconds = end != NULL && *end == '\0' ? timegm(&tm) : 0;
+
+        if (seconds > 0 && tm.tm_mday == day) { /* else it is February 31 */
+            *ret_ms = (uint64_t)seconds * 1000;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The number behind NAME in the hash, which has no other use for these letters there; UINT32_MAX: none. */
+static unsigned long number_in(const char *hash, const char *name)
+{
+    const char *at = strstr(hash, name);
+    return at != NULL ? strtoul(at + strlen(name), NULL, 10) : UINT32_MAX;
+}
+
+/* As rqlite 8.0 to 8.11 took them in place of passwords. */
+static bool is_bcrypt(const char *password)
+{
+    return fnmatch("$2[aby]$[0-9][0-9]$*", password, 0) == 0;
+}
+
+/* A hash must not need more memory and time than a login may take. */
+static bool is_sound_hash(const char *hash)
+{
+    if (is_bcrypt(hash)) {
+        unsigned long cost = strtoul(hash + strlen("$2b$"), NULL, 10);
+        return strlen(hash) == BCRYPT_BYTES && cost >= BCRYPT_COST_MIN && cost <= BCRYPT_COST_MAX;
+    }
+    return number_in(hash, "$m=") <= HASH_KIB_MAX && number_in(hash, ",t=") <= HASH_PASSES_MAX &&
+           strlen(hash) < crypto_pwhash_STRBYTES &&
+           crypto_pwhash_str_needs_rehash(hash, crypto_pwhash_OPSLIMIT_MIN, crypto_pwhash_MEMLIMIT_MIN) >= 0;
+}
+
+/* Permissions of rqlite for what no client of this node does. */
+static bool is_of_rqlite(const char *name)
+{
+    static const char *const names[] = {"join-read-replica", "join_as", "cdc-hwm-update"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (strcmp(names[i], name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int take_permission(struct reader *r, const char *at, struct account *a, struct buf *calls,
+                           const char *name)
+{
+    struct spelling meant = {.word = name, .n = strlen(name)};
+    const struct right_row *rows = rights_table();
+
+    if (strncmp(name, RIGHTS_CALL, strlen(RIGHTS_CALL)) == 0 && name[strlen(RIGHTS_CALL)] != '\0') {
+        buf_put_bytes(calls, name + strlen(RIGHTS_CALL), strlen(name + strlen(RIGHTS_CALL)) + 1);
+        return 0;
+    }
+    for (unsigned i = 0; i < RIGHTS_COUNT; i++) {
+        if (strcmp(rows[i].name, name) == 0) {
+            a->rights.bits |= 1U << i;
+            return 0;
+        }
+        spelling_try(&meant, rows[i].name);
+    }
+    if (is_of_rqlite(name)) {
+        return 0;
+    }
+    return refuse_at(r, at, "unknown permission \"%.40s\"%s%s%s", name,
+                     meant.best != NULL ? "; did you mean \"" : "", meant.best != NULL ? meant.best : "",
+                     meant.best != NULL ? "\"?" : "");
+}
+
+static int take_permissions(struct reader *r, const char *at, struct account *a, const json_t *perms)
+{
+    struct buf calls;
+    int rc = json_is_array(perms) ? 0 : refuse_at(r, at, "\"perms\" is not an array of permissions");
+
+    buf_init(&calls, RIGHTS_CALLS_MAX / 2); /* as many can come from everybody */
+    for (size_t i = 0; rc == 0 && i < json_array_size(perms); i++) {
+        const char *name = json_string_value(json_array_get(perms, i));
+
+        rc = name != NULL ? take_permission(r, at, a, &calls, name)
+                          : refuse_at(r, at, "\"perms\" has a value that is not a text");
+    }
+    if (rc == 0 && calls.failed != Q_OK) {
+        rc = refuse_at(r, at, "the names of procedures have more than %d bytes", RIGHTS_CALLS_MAX / 2);
+    }
+    if (rc == 0) {
+        size_t n;
+
+        a->calls = buf_detach(&calls, &n);
+        a->rights.calls = cursor_of(a->calls, n);
+    }
+    buf_close(&calls);
+    return rc;
+}
+
+/* An address is shared by all programs of a machine: it is no name for one. */
+static bool is_certificate_name(const char *text, size_t n)
+{
+    static const char *const kinds[] = {"email:", "DNS:", "URI:"};
+
+    if (strncmp(text, ACCOUNTS_NODE, strlen(ACCOUNTS_NODE)) == 0 || n >= TLS_NAME_MAX) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        if (strncmp(text, kinds[i], strlen(kinds[i])) == 0 && text[strlen(kinds[i])] != '\0') {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int take_member(struct reader *r, const char *at, struct account *a, const char *key,
+                       const json_t *value)
+{
+    const char *text = json_string_value(value);
+    size_t n = json_string_length(value);
+
+    if (strcmp(key, "perms") == 0) {
+        return take_permissions(r, at, a, value);
+    }
+    if (text == NULL) {
+        return refuse_at(r, at, "\"%.40s\" is not a text", key);
+    }
+    if (strcmp(key, "username") == 0) {
+        if (n == 0 || n > ACCOUNTS_NAME_MAX || strchr(text, ':') != NULL) {
+            return refuse_at(r, at, "a username has 1 to %d bytes, and no colon", ACCOUNTS_NAME_MAX);
+        }
+        a->name = strdup(text);
+        return a->name != NULL ? 0 : no_memory(r->e);
+    }
+    if (strcmp(key, "password") == 0) {
+        a->hashed =
+            is_bcrypt(text) || strncmp(text, crypto_pwhash_STRPREFIX, strlen(crypto_pwhash_STRPREFIX)) == 0;
+        if (a->hashed && !is_sound_hash(text)) {
+            return refuse_at(r, at, "the password hash is damaged: make it with quorate account hash");
+        }
+        a->password = n > 0 ? strdup(text) : NULL;
+        a->owner->hash = a->hashed ? a->password : a->owner->hash;
+        return n == 0 || a->password != NULL ? 0 : no_memory(r->e);
+    }
+    if (strcmp(key, "token_sha256") == 0) {
+        size_t bytes = 0;
+
+        a->has_token = sodium_hex2bin(a->token, sizeof a->token, text, n, NULL, &bytes, NULL) == 0 &&
+                       bytes == sizeof a->token;
+        return a->has_token
+                   ? 0
+                   : refuse_at(r, at, "\"token_sha256\" has %d hexadecimal digits", 2 * ACCOUNTS_TOKEN_BYTES);
+    }
+    if (strcmp(key, "certificate") == 0) {
+        if (!is_certificate_name(text, n)) {
+            return refuse_at(r, at,
+                             "\"certificate\" is a subject alternative name such as email:app@example.com, "
+                             "DNS:app.example.com or URI:spiffe://example.com/app, and no node's");
+        }
+        a->certificate = strdup(text);
+        a->owner->has_certificates = true;
+        return a->certificate != NULL ? 0 : no_memory(r->e);
+    }
+    if (strcmp(key, "expires") == 0) {
+        return read_time(text, &a->expires_ms)
+                   ? 0
+                   : refuse_at(r, at, "\"expires\" is a date such as 2027-01-31 or 2027-01-31T12:00:00Z");
+    }
+    return refuse_at(
+        r, at,
+        "unknown member \"%.40s\" (known: username, password, token_sha256, certificate, expires, perms)",
+        key);
+}
+
+static void close_account(struct account *a)
+{
+    if (a->password != NULL) {
+        sodium_memzero(a->password, strlen(a->password));
+    }
+    free(a->password);
+    free(a->name);
+    free(a->certificate);
+    free(a->calls);
+}
+
+/* The next account, of which no other one before it has the name. */
+static int read_account(struct reader *r, struct accounts *all)
+{
+    struct account *a = &all->account[all->count];
+    json_error_t why;
+    const char *at = r->at, *key;
+    json_t *value, *object = json_loadb(at, (size_t)(r->end - at),
+                                        JSON_DISABLE_EOF_CHECK | JSON_REJECT_DUPLICATES, &why);
+
+    if (object == NULL) {
+        const char *bad = why.position >= 0 && why.position < r->end - at ? at + why.position : r->end;
+        return refuse_at(r, bad, "%s", why.text);
+    }
+    r->at += why.position;
+    *a = (struct account){.owner = all, .expires_ms = UINT64_MAX};
+    all->count++;
+    int rc = json_is_object(object) ? 0 : refuse_at(r, at, "an account is an object in {}");
+    json_object_foreach(object, key, value)
+    {
+        rc = rc == 0 ? take_member(r, at, a, key, value) : rc;
+    }
+    json_decref(object);
+    if (rc != 0 || a->name == NULL) {
+        return rc != 0 ? rc : refuse_at(r, at, "the account has no \"username\"");
+    }
+    if (a->certificate != NULL && accounts_find_certificate(all, a->certificate) != a) {
+        return refuse_at(r, at, "there is another account with the certificate \"%.200s\"", a->certificate);
+    }
+    return accounts_find(all, a->name, strlen(a->name)) == a
+               ? 0
+               : refuse_at(r, at, "there is another account \"%s\"", a->name);
+}
+
+/* ---- the file ---- */
+
+static void skip_blanks(struct reader *r)
+{
+    while (r->at < r->end && strchr(" \t\r\n", *r->at) != NULL) {
+        r->at++;
+    }
+}
+
+/* Whether C comes next: then it is skipped. */
+static bool take(struct reader *r, char c)
+{
+    skip_blanks(r);
+    if (r->at < r->end && *r->at == c) {
+        r->at++;
+        skip_blanks(r);
+        return true;
+    }
+    return false;
+}
+
+static int read_array(struct reader *r, struct accounts *all)
+{
+    int rc = take(r, '[') ? 0 : refuse_at(r, r->at, "the file is not a JSON array of accounts");
+    bool more = rc == 0 && !take(r, ']');
+
+    while (rc == 0 && more) {
+        if (all->count == ACCOUNTS_MAX) {
+            return refuse_at(r, r->at, "there are more than %d accounts", ACCOUNTS_MAX);
+        }
+        rc = read_account(r, all);
+        more = rc == 0 && take(r, ',');
+        if (rc == 0 && !more && !take(r, ']')) {
+            return refuse_at(r, r->at, "',' or ']' is missing behind an account");
+        }
+    }
+    return rc == 0 && r->at != r->end ? refuse_at(r, r->at, "something follows the array of accounts") : rc;
+}
+
+/* What everybody may do, A may. */
+static int add_rights_of_everybody(struct account *a, const struct account *everybody, struct error *e)
+{
+    size_t own = cursor_left(&a->rights.calls), more = cursor_left(&everybody->rights.calls);
+
+    if (a == everybody) {
+        return 0;
+    }
+    a->rights.bits |= everybody->rights.bits;
+    if (more > 0) {
+        uint8_t *calls = realloc(a->calls, own + more);
+        if (calls == NULL) {
+            return no_memory(e);
+        }
+        memcpy(calls + own, everybody->rights.calls.p, more);
+        a->calls = calls;
+        a->rights.calls = cursor_of(calls, own + more);
+    }
+    return 0;
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp((*(const struct account *const *)a)->name, (*(const struct account *const *)b)->name);
+}
+
+/* What an account does not have adds nothing, so a new kind of member changes no digest of today. */
+static void digest_part(crypto_generichash_state *state, const char *kind, const void *p, size_t n)
+{
+    uint8_t len[8];
+
+    put_le64(len, n);
+    crypto_generichash_update(state, (const unsigned char *)kind, strlen(kind) + 1);
+    crypto_generichash_update(state, len, sizeof len);
+    crypto_generichash_update(state, p, n);
+}
+
+static void digest_account(crypto_generichash_state *state, const struct account *a)
+{
+    uint8_t number[8];
+
+    digest_part(state, "name", a->name, strlen(a->name));
+    if (a->password != NULL) {
+        bool told = a->hashed;
+        digest_part(state, "password", a->password, told ? strlen(a->password) : 0);
+    }
+    if (a->has_token) {
+        digest_part(state, "token", "", 0);
+    }
+    if (a->certificate != NULL) {
+        digest_part(state, "certificate", a->certificate, strlen(a->certificate));
+    }
+    if (a->expires_ms != UINT64_MAX) {
+        put_le64(number, a->expires_ms);
+        digest_part(state, "expires", number, sizeof number);
+    }
+    put_le64(number, a->rights.bits);
+    digest_part(state, "perms", number, sizeof number);
+    digest_part(state, "calls", a->rights.calls.p, cursor_left(&a->rights.calls));
+}
+
+static int make_digest(struct accounts *all, struct error *e)
+{
+    const struct account **sorted = malloc((all->count + 1) * sizeof(void *));
+    crypto_generichash_state state;
+
+    if (sorted == NULL) {
+        return no_memory(e);
+    }
+    for (unsigned i = 0; i < all->count; i++) {
+        sorted[i] = &all->account[i];
+    }
+    qsort(sorted, all->count, sizeof(void *), by_name);
+    crypto_generichash_init(&state, NULL, 0, sizeof all->digest);
+    for (unsigned i = 0; i < all->count; i++) {
+        digest_account(&state, sorted[i]);
+    }
+    crypto_generichash_final(&state, all->digest, sizeof all->digest);
+    free(sorted);
+    return 0;
+}
+
+int accounts_parse(const char *text, size_t n, const char *where, struct accounts **ret_accounts,
+                   struct error *e)
+{
+    struct reader r = {.where = where, .text = text, .at = text, .end = text + n, .e = e};
+    struct accounts *all = calloc(1, sizeof *all);
+    size_t most = 1, skip = 0;
+
+    for (const char *p = text; p < r.end && most < ACCOUNTS_MAX; p++) {
+        most += *p == '{';
+    }
+    if (all == NULL || sodium_init() < 0 || (all->account = calloc(most, sizeof *all->account)) == NULL) {
+        free(all);
+        return no_memory(e);
+    }
+    all->holders = 1;
+    int rc = text_file_mark(text, n, where, &skip, e);
+    r.at += skip;
+    rc = rc == 0 ? read_array(&r, all) : rc;
+    struct account *everybody = rc == 0 ? accounts_find(all, ACCOUNTS_EVERYBODY, 1) : NULL;
+    all->nobody = (struct account){.owner = all, .expires_ms = UINT64_MAX};
+    all->everybody = everybody != NULL ? everybody : &all->nobody;
+    for (unsigned i = 0; rc == 0 && i < all->count; i++) {
+        rc = add_rights_of_everybody(&all->account[i], all->everybody, e);
+    }
+    rc = rc == 0 ? make_digest(all, e) : rc;
+    if (rc != 0) {
+        accounts_release(all);
+        return rc;
+    }
+    *ret_accounts = all;
+    return 0;
+}
+
+int accounts_read(const char *path, struct accounts **ret_accounts, struct error *e)
+{
+    struct buf text;
+
+    buf_init(&text, ACCOUNTS_FILE_MAX + 1);
+    int rc = text_file_read(path, "accounts file ", TEXT_FILE_TRUSTED, &text, e);
+    if (rc == 0 && text.len > ACCOUNTS_FILE_MAX) {
+        rc = error_set(e, Q_INVALID, "accounts file %s has more than %d bytes", path, ACCOUNTS_FILE_MAX);
+    }
+    rc = rc == 0 ? accounts_parse((const char *)text.data, text.len, path, ret_accounts, e) : rc;
+    buf_wipe(&text);
+    return rc;
+}
+
+struct accounts *accounts_hold(struct accounts *a)
+{
+    a->holders++;
+    return a;
+}
+
+void accounts_release(struct accounts *a)
+{
+    while (a != NULL && --a->holders == 0) {
+        struct accounts *next = a->next;
+
+        for (unsigned i = 0; i < a->count; i++) {
+            close_account(&a->account[i]);
+        }
+        free(a->account);
+        free(a);
+        a = next;
+    }
+}
+
+static bool is_same_text(const char *a, const char *b)
+{
+    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
+/* Whether what was good for a login at A is at B. */
+static bool is_same_login(const struct account *a, const struct account *b)
+{
+    return is_same_text(a->password, b->password) && is_same_text(a->certificate, b->certificate) &&
+           a->has_token == b->has_token && memcmp(a->token, b->token, sizeof a->token) == 0;
+}
+
+void accounts_replace(struct accounts *a, struct accounts *other)
+{
+    a->next = accounts_hold(other);
+    for (unsigned i = 0; i < a->count; i++) {
+        struct account *one = &a->account[i], *now = accounts_find(other, one->name, strlen(one->name));
+
+        one->now = now != NULL && is_same_login(one, now) ? now : NULL;
+    }
+    a->everybody->now = other->everybody;
+}
+
+/* ---- looking for one ---- */
+
+struct account *accounts_find(struct accounts *a, const char *name, size_t n)
+{
+    for (unsigned i = 0; i < a->count; i++) {
+        if (strlen(a->account[i].name) == n && memcmp(a->account[i].name, name, n) == 0) {
+            return &a->account[i];
+        }
+    }
+    return NULL;
+}
+
+struct account *accounts_find_token(struct accounts *a, const char *token, size_t n)
+{
+    uint8_t hash[crypto_hash_sha256_BYTES];
+    struct account *found = NULL;
+
+    crypto_hash_sha256(hash, (const unsigned char *)token, n);
+    for (unsigned i = 0; i < a->count; i++) {
+        struct account *one = &a->account[i];
+
+        if (sodium_memcmp(hash, one->token, sizeof hash) == 0 && one->has_token) {
+            found = one;
+        }
+    }
+    return found;
+}
+
+struct account *accounts_find_certificate(struct accounts *a, const char *name)
+{
+    for (unsigned i = 0; i < a->count; i++) {
+        if (a->account[i].certificate != NULL && strcmp(a->account[i].certificate, name) == 0) {
+            return &a->account[i];
+        }
+    }
+    return NULL;
+}
+
+/* The letter behind $2 says which program made the hash. libcrypt takes "a" for one with a fault, and changes
+ * some hashes of it. */
+static int bcrypt_check(const char *hash, const char *given)
+{
+    struct crypt_data *data = calloc(1, sizeof *data);
+    int rv = Q_NOMEM;
+
+    if (data != NULL) {
+        snprintf(data->setting, sizeof data->setting, "$2b%s", hash + strlen("$2b"));
+        const char *own = crypt_r(given, data->setting, data);
+        rv = own != NULL && strcmp(own, data->setting) == 0 ? 0 : Q_DENIED;
+        explicit_bzero(data, sizeof *data);
+        free(data);
+    }
+    return rv;
+}
+
+/* libsodium fails in the same way for a wrong password and for lack of memory. */
+static int argon2_check(const char *hash, const char *given)
+{
+    size_t needed = number_in(hash, "$m=") * 1024;
+
+    if (crypto_pwhash_str_verify(hash, given, strlen(given)) == 0) {
+        return 0;
+    }
+    void *probe = mmap(NULL, needed, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (probe == MAP_FAILED) {
+        return Q_NOMEM;
+    }
+    munmap(probe, needed);
+    return Q_DENIED;
+}
+
+int accounts_check_password(const char *password, bool hashed, const char *given)
+{
+    uint8_t hash[2][crypto_hash_sha256_BYTES];
+    size_t n = strlen(given);
+
+    if (hashed) {
+        return is_bcrypt(password) ? bcrypt_check(password, given) : argon2_check(password, given);
+    }
+    crypto_hash_sha256(hash[0], (const unsigned char *)password, strlen(password));
+    crypto_hash_sha256(hash[1], (const unsigned char *)given, n);
+    return sodium_memcmp(hash[0], hash[1], sizeof hash[0]) == 0 ? 0 : Q_DENIED;
+}
+
+struct account *account_now(struct account *one, uint64_t wall_ms)
+{
+    while (one != NULL && one->owner->next != NULL) {
+        one = one->now;
+    }
+    return one != NULL && wall_ms < one->expires_ms ? one : NULL;
+}

@@ -1,0 +1,358 @@
+#include "http/api/admission.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "env/address.h"
+#include "http/access/login.h"
+#include "http/access/origin.h"
+#include "http/api/params.h"
+#include "storage/stores/procedures.h"
+
+/* As rqlite's clients see it. */
+#define CHALLENGE "Basic realm=\"rqlite\""
+
+static const char call_path[] = "/v1/call/";
+
+/* A request whose login takes a while. */
+struct undecided {
+    struct login_wait wait;
+    struct api *api;
+    struct http_request *http;
+};
+
+/* ---- permissions ---- */
+
+enum { CALLED_MAX = PROCEDURES_NAME_MAX * 3 + 1 };
+
+/* The procedure that R's path names. Returns the length of its name; 0: the path names none. */
+static size_t read_called(const struct http_request *r, char ret_name[CALLED_MAX])
+{
+    const char *path = http_path(r) + sizeof call_path - 1;
+    size_t n = strlen(path);
+
+    return n < CALLED_MAX && http_decode_segment(path, n, ret_name, &n) ? n : 0;
+}
+
+/* For a procedure it is enough to be allowed to call this one. Whoever may only read can call it, too, and
+ * fails if it writes. */
+static bool may_call(const struct rights *rights, const struct http_request *r)
+{
+    char name[CALLED_MAX];
+    size_t n = read_called(r, name);
+
+    return (rights->bits & (RIGHT_ALL | RIGHT_QUERY | RIGHT_EXECUTE)) != 0 ||
+           (n > 0 && rights_name_call(rights, name, n));
+}
+
+static bool may(const struct rights *rights, const struct http_route *route, const struct http_request *r)
+{
+    return route->needs == NEEDS_NOTHING ||
+           (route->needs == NEEDS_CALL ? may_call(rights, r) : rights_have(rights, route->needs));
+}
+
+static void release(void *account)
+{
+    accounts_release(((struct account *)account)->owner);
+}
+
+/* With a wrong method the route is any of the path: only who may use it learns of its methods. */
+static enum http_admission judge(struct http_request *r, struct account *account)
+{
+    const struct http_route *route = http_route_of(r);
+
+    accounts_hold(account->owner);
+    http_set_client(r, account, release);
+    return route == NULL || may(&account->rights, route, r) ? HTTP_ADMITTED : HTTP_DENIED;
+}
+
+bool admission_lasts(struct api *api, struct http_request *r)
+{
+    struct account *before = http_client(r), *now;
+
+    if (before == NULL) {
+        return true;
+    }
+    now = account_now(before, env_wall_ms(api->config.env));
+    if (now == before) {
+        return true;
+    }
+    if (now == NULL) { /* what everybody may do it may do still */
+        now = login_accounts(api->login)->everybody;
+    }
+    return judge(r, now) == HTTP_ADMITTED;
+}
+
+/* ---- what a connection has shown ---- */
+
+enum { HEADER_MAX = 256 };
+
+/* It holds for one file of accounts. */
+struct shown {
+    struct accounts *accounts; /* held; the accounts below are in it */
+    struct account *account;   /* of the certificate; NULL: none */
+    int64_t expires_s;         /* the certificate; 0: there is none */
+    struct account *login;     /* of HEADER; NULL: nothing is remembered */
+    uint64_t login_until_ms;
+    size_t header_len;
+    char header[HEADER_MAX]; /* the last Authorization that was right */
+};
+
+static void release_shown(void *kept)
+{
+    struct shown *shown = kept;
+
+    accounts_release(shown->accounts);
+    sodium_memzero(shown->header, sizeof shown->header);
+    free(shown);
+}
+
+/* Of several, the first one in the file. */
+static struct account *find_shown(struct accounts *accounts, const struct tls_session *tls)
+{
+    struct account *found = NULL;
+    struct tls_name name;
+
+    for (unsigned i = 0; tls_peer_name(tls, i, &name); i++) {
+        struct account *one = accounts_find_certificate(accounts, name.text);
+
+        if (strncmp(name.text, ACCOUNTS_NODE, strlen(ACCOUNTS_NODE)) == 0) {
+            return NULL;
+        }
+        found = one != NULL && (found == NULL || one < found) ? one : found;
+    }
+    return found;
+}
+
+/* NULL: there is no memory. */
+static struct shown *shown_of(struct accounts *accounts, struct http_request *r)
+{
+    const struct tls_session *tls = http_tls(r);
+    struct shown *shown = http_kept(r);
+
+    if (shown != NULL && shown->accounts == accounts) {
+        return shown;
+    }
+    shown = calloc(1, sizeof *shown);
+    if (shown != NULL) {
+        shown->accounts = accounts_hold(accounts);
+        shown->expires_s = tls != NULL ? tls_peer_expires(tls) : 0;
+        shown->account = shown->expires_s != 0 ? find_shown(accounts, tls) : NULL;
+        http_keep(r, shown, release_shown);
+    }
+    return shown;
+}
+
+/* The account of the certificate that the client has shown; else everybody. */
+static struct account *account_shown(const struct api *api, struct http_request *r)
+{
+    struct accounts *accounts = login_accounts(api->login);
+    const struct shown *shown = shown_of(accounts, r);
+    uint64_t now_ms = env_wall_ms(api->config.env);
+    struct account *account = NULL;
+
+    if (shown != NULL && now_ms / 1000 < (uint64_t)shown->expires_s) {
+        account = account_now(shown->account, now_ms);
+    }
+    return account != NULL ? account : accounts->everybody;
+}
+
+/* The account that AUTHORIZATION stands for, if that is remembered: by the connection, which is faster, or by
+ * the node. */
+static struct account *recall(const struct api *api, struct http_request *r, const char *authorization)
+{
+    struct shown *shown = shown_of(login_accounts(api->login), r);
+    size_t n = strlen(authorization);
+    struct account *account;
+    uint64_t until_ms;
+
+    if (shown != NULL && shown->login != NULL && n == shown->header_len &&
+        sodium_memcmp(shown->header, authorization, n) == 0 &&
+        env_now_ms(api->config.env) < shown->login_until_ms) {
+        return account_now(shown->login, env_wall_ms(api->config.env));
+    }
+    account = login_recall(api->login, authorization, &until_ms);
+    if (account != NULL && shown != NULL && n <= HEADER_MAX) {
+        memcpy(shown->header, authorization, n);
+        shown->header_len = n;
+        shown->login = account;
+        shown->login_until_ms = until_ms;
+    }
+    return account;
+}
+
+/* ---- logging in ---- */
+
+static void forget(void *ctx)
+{
+    struct undecided *u = ctx;
+
+    list_remove(&u->wait.link);
+    free(u);
+}
+
+static void on_login(struct login_wait *wait, enum login_verdict verdict, struct account *account)
+{
+    struct undecided *u = CONTAINER_OF(wait, struct undecided, wait);
+    struct http_request *r = u->http;
+
+    if (verdict == LOGIN_NO_MEMORY) {
+        http_set_client(r, NULL, NULL); /* U is gone */
+        http_decide(r, HTTP_NO_MEMORY);
+        return;
+    }
+    if (verdict != LOGIN_RIGHT) {
+        account = login_accounts(u->api->login)->everybody;
+    }
+    http_decide(r, judge(r, account)); /* U is gone with the first */
+}
+
+static enum http_admission log_in(struct api *api, struct http_request *r, const char *authorization)
+{
+    char address[ADDRESS_TEXT_MAX];
+    struct undecided *u = calloc(1, sizeof *u);
+    struct account *account;
+
+    if (u == NULL) {
+        return HTTP_NO_MEMORY;
+    }
+    *u = (struct undecided){.wait = {.done = on_login}, .api = api, .http = r};
+    http_client_address(r, address, sizeof address);
+    switch (login_try(api->login, authorization, address, &u->wait, &account)) {
+    case LOGIN_RIGHT: free(u); return judge(r, account);
+    case LOGIN_BUSY: free(u); return HTTP_CROWDED;
+    case LOGIN_NO_MEMORY:
+    case LOGIN_WRONG:
+    case LOGIN_LATER: break;
+    }
+    http_set_client(r, u, forget);
+    return HTTP_UNDECIDED;
+}
+
+enum http_admission admission_admit(void *ctx, struct http_request *r)
+{
+    struct api *api = ctx;
+    const struct http_route *route = http_route_of(r);
+    const char *authorization = http_header(r, "Authorization");
+
+    if (http_method(r) == HTTP_METHOD_OPTIONS || route == NULL || route->needs == NEEDS_NOTHING) {
+        return HTTP_ADMITTED;
+    }
+    struct account *account = authorization == NULL ? account_shown(api, r) : recall(api, r, authorization);
+    if (account != NULL && judge(r, account) == HTTP_ADMITTED) {
+        return HTTP_ADMITTED;
+    }
+    /* A web page that may not ask is refused later, and must not try passwords. */
+    if (origin_refuses(&api->origins, r) != NULL) {
+        return HTTP_ADMITTED;
+    }
+    return account != NULL ? HTTP_DENIED : log_in(api, r, authorization);
+}
+
+/* The account that R has logged in to; NULL: none. */
+static const struct account *logged_in(const struct http_request *r)
+{
+    const struct account *account = http_client(r);
+
+    return account != NULL && account != account->owner->everybody ? account : NULL;
+}
+
+static void name_missing(struct http_request *r, const struct account *account, struct error *e)
+{
+    const struct http_route *route = http_route_of(r);
+    const struct right_row *rights = rights_table();
+    char names[200] = "";
+
+    for (unsigned i = 0; i < RIGHTS_COUNT; i++) {
+        if ((route->needs & ~account->rights.bits & 1U << i) != 0) {
+            size_t n = strlen(names);
+            snprintf(names + n, sizeof names - n, "%s%s", n > 0 ? ", " : "", rights[i].name);
+        }
+    }
+    if (route->needs == NEEDS_CALL) {
+        char name[CALLED_MAX];
+        size_t n = read_called(r, name);
+        bool printable =
+            n > 0 && http_is_plain(name, n, true) && memchr(name, '"', n) == NULL; /* in the log */
+
+        snprintf(names, sizeof names, RIGHTS_CALL "%.*s", printable ? (int)n : 1, printable ? name : "*");
+    }
+    error_set(e, Q_DENIED, "%s may not do this; missing permission: %s",
+              http_header(r, "Authorization") == NULL ? "the account of this certificate" : "this account",
+              names);
+}
+
+static void explain(struct http_request *r, struct error *e)
+{
+    const struct shown *shown = http_kept(r);
+    const struct account *account = logged_in(r);
+
+    if (account != NULL) {
+        name_missing(r, account, e);
+    } else if (http_header(r, "Authorization") != NULL) {
+        error_set(e, Q_DENIED, "wrong name, password or token, or the account has expired");
+    } else if (shown != NULL && shown->expires_s != 0) {
+        error_set(e, Q_DENIED, "log in: no account has a name of this certificate");
+    } else {
+        error_set(e, Q_DENIED, "log in: this needs an account");
+    }
+}
+
+void admission_name_client(const struct http_request *r, char *ret_text, size_t size)
+{
+    const struct account *account = http_client(r);
+    const char *name = account != NULL && account->name != NULL ? account->name : "";
+    char address[ADDRESS_TEXT_MAX];
+
+    http_client_address(r, address, sizeof address);
+    snprintf(ret_text, size, "%s%s%s", name, name[0] != '\0' ? "@" : "", address[0] != '\0' ? address : "?");
+}
+
+/* Who has not tried to log in only learns that it must: browsers begin so. */
+static void log_refusal(const struct api *api, const struct http_request *r, const struct error *why)
+{
+    char client[COMMAND_SENDER_MAX], line[COMMAND_SENDER_MAX + ERROR_TEXT_MAX + 40];
+
+    if (api->config.log != NULL && (logged_in(r) != NULL || http_header(r, "Authorization") != NULL)) {
+        admission_name_client(r, client, sizeof client);
+        snprintf(line, sizeof line, "request_refused client=\"%s\" why=\"%s\"", client, why->text);
+        api->config.log(api->config.ctx, line);
+    }
+}
+
+void admission_deny(void *ctx, struct http_request *r, enum http_admission why)
+{
+    struct api *api = ctx;
+    struct error e;
+
+    origin_set_headers(&api->origins, r);
+    if (why != HTTP_DENIED) {
+        http_set_header(r, "Retry-After", "1");
+        http_respond_text(r, 503,
+                          why == HTTP_CROWDED ? "too many clients log in at the same time"
+                                              : "the server has no memory to check the password now");
+    } else if (params_check(r, &e) != 0) {
+        http_respond_text(r, 400, e.text); /* as rqlite, which looks at these first */
+    } else {
+        const struct account *account = logged_in(r);
+        bool script = http_header(r, "X-Requested-With") != NULL;
+
+        explain(r, &e);
+        log_refusal(api, r, &e);
+        if (script && account != NULL) { /* after 401 a browser forgets the login, and asks for another one */
+            api_respond_error(r, 403, e.text);
+            return;
+        }
+        http_set_header(r, "WWW-Authenticate", CHALLENGE);
+        if (api_is_hrana(r)) {
+            api_respond_hrana_error(r, 401, &e);
+        } else if (script || strncmp(http_path(r), "/v1/", 4) == 0) {
+            api_respond_error(r, 401, e.text);
+        } else if (account != NULL) {
+            http_respond_text(r, 401, e.text);
+        } else {
+            http_respond(r, 401, NULL, NULL); /* as rqlite */
+        }
+    }
+}

@@ -1,0 +1,25 @@
+/* admission: whether a client may send what it sends: its account (login.h) has the permissions that the
+ * table of routes asks for. It is decided when the head of a request is whole, and again when one that waits
+ * goes on. What statements need beyond that, storage/ checks. Without accounts everybody may do everything.
+ *
+ *     head --> nothing needed, or everybody may --> admitted
+ *       `----> login --> permission there? --> admitted, or 401
+ *
+ * An Authorization header alone counts, else the certificate that the client has shown. */
+#ifndef QUORATE_HTTP_API_ADMISSION_H
+#define QUORATE_HTTP_API_ADMISSION_H
+
+#include "http/access/accounts.h"
+#include "http/api/api.h"
+#include "http/server/connection.h"
+#include "http/server/server.h"
+
+/* For struct http_server_config, if there are accounts; ctx is the struct api. */
+enum http_admission admission_admit(void *ctx, struct http_request *r);
+void admission_deny(void *ctx, struct http_request *r, enum http_admission why);
+/* For people: ACCOUNT@ADDRESS, or the address alone. */
+void admission_name_client(const struct http_request *r, char *ret_text, size_t size);
+/* Whether R, which was admitted, still would be: other accounts may count now. */
+bool admission_lasts(struct api *api, struct http_request *r);
+
+#endif

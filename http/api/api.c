@@ -1,0 +1,167 @@
+#include "http/api/api.h"
+
+#include <assert.h>
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "http/api/waiting.h"
+#include "storage/command/utf8.h"
+
+void api_find_address(struct api *api)
+{
+    struct replica_member own;
+
+    api->id = replica_id(api->config.replica);
+    if (replica_member(api->config.replica, api->id, &own)) {
+        memcpy(api->address, own.api_address, sizeof api->address);
+    }
+}
+
+struct api *api_hold(struct api *api)
+{
+    api->holders++;
+    return api;
+}
+
+void api_release(struct api *api)
+{
+    if (--api->holders == 0) {
+        waiting_free(api->waiting);
+        free(api);
+    }
+}
+
+void *api_owner(void *api)
+{
+    return ((struct api *)api)->config.ctx;
+}
+
+const struct replica_member *api_member(const struct replica_status *status, uint64_t id)
+{
+    for (unsigned i = 0; i < status->count; i++) {
+        if (status->members[i].id == id) {
+            return &status->members[i];
+        }
+    }
+    return NULL;
+}
+
+/* False: its URL is not known. The leader told the URL itself, so it must not break a header. */
+static bool find_leader(struct api *api, uint64_t id, struct replica_member *ret_leader)
+{
+    return replica_member(api->config.replica, id, ret_leader) && ret_leader->api_address[0] != '\0' &&
+           http_is_plain(ret_leader->api_address, strlen(ret_leader->api_address), false);
+}
+
+void api_name_leader(struct api *api, struct http_request *r)
+{
+    struct replica_member leader;
+    struct replica_role role;
+
+    replica_role(api->config.replica, &role);
+    if (!role.leads && find_leader(api, role.leader, &leader)) {
+        http_set_header(r, "X-Quorate-Leader", leader.api_address);
+    }
+}
+
+bool api_redirect(struct api *api, struct http_request *r)
+{
+    struct replica_member leader;
+    struct replica_role role;
+    char *location;
+
+    replica_role(api->config.replica, &role);
+    if (!find_leader(api, role.leader, &leader) ||
+        asprintf(&location, "%s%s%s%s", leader.api_address, http_path(r),
+                 http_raw_query(r)[0] != '\0' ? "?" : "", http_raw_query(r)) < 0) {
+        return false;
+    }
+    http_set_header(r, "Location", location);
+    http_respond(r, 301, NULL, NULL);
+    free(location);
+    return true;
+}
+
+void api_begin_json(const struct http_request *r, struct buf *body, struct json *j)
+{
+    buf_init(body, API_REPLY_MAX);
+    js_init(j, body, http_param(r, "pretty") != NULL);
+    js_begin_object(j);
+}
+
+void api_respond_json(struct http_request *r, int status, struct json *j)
+{
+    js_end_object(j);
+    http_respond(r, status, API_JSON, j->out);
+}
+
+bool api_read_name(const struct http_request *r, const char *prefix, size_t max, char *ret_name)
+{
+    const char *segment = http_path(r) + strlen(prefix);
+    size_t n = strlen(segment);
+    char decoded[3 * API_NAME_MAX]; /* %XX for each byte */
+
+    assert(max <= API_NAME_MAX);
+    if (n > 3 * max || !http_decode_segment(segment, n, decoded, &n) || n == 0 || n > max ||
+        memchr(decoded, '\0', n) != NULL || !utf8_valid(decoded, n)) {
+        return false;
+    }
+    memcpy(ret_name, decoded, n);
+    ret_name[n] = '\0';
+    return true;
+}
+
+void api_respond_error(struct http_request *r, int status, const char *text)
+{
+    struct buf body;
+    struct json j;
+
+    buf_init(&body, (size_t)8 * ERROR_TEXT_MAX);
+    js_init(&j, &body, false);
+    js_begin_object(&j);
+    js_put_string(&j, "error", text);
+    api_respond_json(r, status, &j);
+}
+
+bool api_is_hrana(const struct http_request *r)
+{
+    return strncmp(http_path(r), "/v2/", 4) == 0 || strncmp(http_path(r), "/v3/", 4) == 0;
+}
+
+void api_respond_hrana_error(struct http_request *r, int status, const struct error *why)
+{
+    char code[32] = "";
+    struct buf body;
+    struct json j;
+
+    for (size_t i = 0; i < sizeof code - 1 && error_name(why->code)[i] != '\0'; i++) {
+        code[i] = (char)toupper(error_name(why->code)[i]);
+    }
+    api_begin_json(r, &body, &j);
+    js_put_string(&j, "message", why->text);
+    js_put_string(&j, "code", code);
+    js_put_string(&j, "error", why->text); /* Go's client shows only this one */
+    if (why->code == Q_UNKNOWN) {
+        js_put_string(&j, "outcome", "unknown");
+    }
+    js_end_object(&j);
+    if (why->code == Q_BUSY) {
+        http_set_header(r, "Retry-After", "1");
+    }
+    http_respond(r, status, API_HRANA_JSON, &body);
+}
+
+bool api_refuse_websocket(struct http_request *r)
+{
+    static const struct error why = {
+        Q_INVALID, "WebSockets are not supported: give the client a URL with http:// or https://"};
+    const char *upgrade = http_header(r, "Upgrade");
+
+    if (upgrade == NULL || strcasestr(upgrade, "websocket") == NULL) {
+        return false;
+    }
+    api_respond_hrana_error(r, 400, &why);
+    return true;
+}

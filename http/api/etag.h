@@ -1,0 +1,24 @@
+/* etag: makes the ETags of answers, and compares them with those of If-Match and If-None-Match (RFC 9110,
+ * sections 8.8.3 and 13.1). */
+#ifndef QUORATE_HTTP_API_ETAG_H
+#define QUORATE_HTTP_API_ETAG_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { ETAG_MAX = 72 };
+
+/* Of an answer that has a version of its own. */
+void etag_of_version(uint64_t version, char ret_tag[ETAG_MAX]);
+
+/* If-None-Match compares weakly: W/"1" stands for "1". If-Match compares strongly: W/"1" stands for nothing.
+ */
+enum etag_comparison { ETAG_WEAKLY, ETAG_STRONGLY };
+
+/* Whether LIST, the value of such a header, is * or has TAG. */
+bool etag_is_in(const char *list, const char *tag, enum etag_comparison how);
+/* If LIST, the value of If-Match, has only weak ETags: why it can never hold (static). Else NULL. LIST may be
+ * NULL. */
+const char *etag_explain_weak(const char *list);
+
+#endif

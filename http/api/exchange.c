@@ -1,0 +1,781 @@
+#include "http/api/exchange.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <xxhash.h>
+
+#include "base/spelling.h"
+#include "env/address.h"
+#include "http/api/admission.h"
+#include "http/api/params.h"
+#include "storage/command/command.h"
+
+/* Longer bodies, and results of writes, would hold up everybody else on the loop. */
+enum { ON_LOOP_MAX = 256 * 1024 };
+
+/* The one place where the product's errors become HTTP statuses. */
+int exchange_status(enum error_code code)
+{
+    /* Q_CONFLICT: only "stale read" comes here: try a fresher node. */
+    static const short statuses[Q_CODES] = {
+        [Q_INVALID] = 400,  [Q_DENIED] = 401,  [Q_NOT_FOUND] = 404, [Q_TOO_BIG] = 413,    [Q_NO_SPACE] = 507,
+        [Q_CONFLICT] = 503, [Q_NOMEM] = 503,   [Q_NO_LEADER] = 503, [Q_NOT_LEADER] = 503, [Q_BUSY] = 503,
+        [Q_TIMEOUT] = 503,  [Q_UNKNOWN] = 503, [Q_CLOSED] = 503,    [Q_SQL] = 400,
+    };
+
+    return statuses[code] != 0 ? statuses[code] : 500;
+}
+
+static void respond_body(struct exchange *x, UNUSED const struct replica_answer *answer)
+{
+    overflow_respond(&x->overflow, x->http, API_JSON, &x->body);
+}
+
+/* One that is equal for equal bytes, on every node. */
+static void tag_body(struct exchange *x)
+{
+    uint64_t hash[2];
+
+    overflow_hash(&x->overflow, &x->body, hash);
+    snprintf(x->tag, ETAG_MAX, "\"%016" PRIx64 "%016" PRIx64 "\"", hash[0], hash[1]);
+}
+
+static void render(struct exchange *x, const uint8_t *result, size_t n)
+{
+    const char *none = http_header(x->http, "If-None-Match");
+    struct error e;
+
+    if (x->render != NULL && x->render(x, result, n, &e) != 0) {
+        x->failed = e;
+        return;
+    }
+    if (x->tags) {
+        tag_body(x);
+    }
+    x->unchanged = none != NULL && x->tag[0] != '\0' && etag_is_in(none, x->tag, ETAG_WEAKLY);
+}
+
+static bool is_too_large(const uint8_t *result, size_t n)
+{
+    struct cursor body = cursor_of(result, n);
+    struct error failed = {.code = Q_OK}, ignored;
+    enum result_kind kind;
+
+    return result_decode(&body, &kind, &failed, &ignored) == 0 && failed.code == Q_TOO_BIG;
+}
+
+/* Away from the loop, where files may be written. */
+static void render_any_size(struct exchange *x, const uint8_t *result, size_t n)
+{
+    const struct error *file = &x->overflow.failed;
+
+    overflow_begin(&x->overflow, &x->body);
+    render(x, result, n);
+    overflow_end(&x->overflow, &x->body);
+    if (x->request.spill == NULL) {
+        return;
+    }
+    if (file->code != Q_OK &&
+        (is_too_large(result, n) || x->body.failed == Q_TOO_BIG || x->failed.code != Q_OK)) {
+        error_set(&x->failed, file->code == Q_NO_SPACE ? Q_NO_SPACE : Q_IO,
+                  "the answer is too large for memory, and this node cannot keep it in spool/: %s",
+                  file->text);
+    } else if (is_too_large(result, n)) {
+        error_set(&x->failed, Q_SQL,
+                  "a row is larger than the limit of %d MiB: select fewer columns at a time",
+                  RESULT_ROW_MAX >> 20);
+    }
+}
+
+static void on_reader(struct replica_request *request, const uint8_t *result, size_t n)
+{
+    struct exchange *x =
+        CAST(struct exchange, CONTAINER_OF(request, struct exchange, request), EXCHANGE_MAGIC);
+
+    render_any_size(x, result, n);
+    if (x->wait_until_us != 0 && (x->unchanged || x->learns)) { /* it is going to wait */
+        replica_read_tables(x->api->config.replica, x->command.data, x->command.len, &x->waiting.tables);
+    }
+}
+
+void exchange_set_level(struct exchange *x, enum read_level level)
+{
+    x->request.level = level;
+    if (level == READ_LINEARIZABLE) {
+        x->request.index_timeout_ms =
+            params_duration_ms(x->http, "linearizable_timeout", EXCHANGE_LINEARIZABLE_TIMEOUT_MS);
+    }
+}
+
+void *exchange_new(size_t size, struct api *api, struct http_request *r, enum exchange_style style)
+{
+    struct exchange *x = calloc(1, size);
+    if (x == NULL) {
+        http_respond_text(r, 503, "out of memory");
+        return NULL;
+    }
+    x->magic = EXCHANGE_MAGIC;
+    x->api = api_hold(api);
+    x->http = r;
+    x->style = style;
+    x->finish = respond_body;
+    x->pretty = params_flag(r, "pretty");
+    x->started_us = env_now_us(api->config.env);
+    buf_init(&x->command, api->config.command_max);
+    buf_init(&x->same, api->config.command_max);
+    buf_init(&x->body, api->config.reply_max);
+    buf_init(&x->result, SIZE_MAX);
+    x->request.timeout_ms = params_duration_ms(r, "timeout", api->config.request_timeout_ms);
+    x->request.sql_timeout_ms = params_duration_ms(r, "db_timeout", 0);
+    x->request.freshness_us = params_duration_us(r, "freshness", 0);
+    x->request.freshness_strict = params_flag(r, "freshness_strict");
+    x->request.only_here = params_flag(r, "redirect");
+    x->request.format = on_reader;
+    exchange_set_level(x, READ_LINEARIZABLE);
+    return x;
+}
+
+int exchange_read_level(const struct exchange *x, enum read_level *ret_level, struct error *e)
+{
+    static const char *const names[] = {[READ_NONE] = "none",
+                                        [READ_WEAK] = "weak",
+                                        [READ_LINEARIZABLE] = "linearizable",
+                                        [READ_STRONG] = "strong"};
+    const char *name = http_param(x->http, "level");
+    struct spelling meant = {.word = name, .n = name != NULL ? strlen(name) : 0};
+    struct replica_member own;
+
+    *ret_level = x->style == EXCHANGE_SQL ? READ_WEAK : READ_LINEARIZABLE;
+    if (meant.n == 0) {
+        return 0;
+    }
+    if (strcasecmp(name, "auto") == 0) {
+        bool is_standby = replica_member(x->api->config.replica, x->api->id, &own) && !own.voter;
+        *ret_level = is_standby ? READ_NONE : READ_WEAK;
+        return 0;
+    }
+    for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (strcasecmp(name, names[i]) == 0) {
+            *ret_level = (enum read_level)i;
+            return 0;
+        }
+    }
+    for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++) {
+        spelling_try(&meant, names[i]);
+    }
+    /* Clients of rqlite may send any word for its default; a misspelt level must not read weakly in silence.
+     */
+    return x->style == EXCHANGE_SQL && meant.best == NULL
+               ? 0
+               : error_set(e, Q_INVALID, "level must be none, weak, linearizable or strong");
+}
+
+int exchange_read_wait(struct exchange *x, struct error *e)
+{
+    const char *wait = http_param(x->http, "wait");
+    int64_t ns;
+
+    if (wait == NULL || *wait == '\0') {
+        return 0;
+    }
+    /* rqlite's flag for queued writes, which its JDBC driver sends with reads, too. */
+    if (x->style == EXCHANGE_SQL && (strcmp(wait, "true") == 0 || strcmp(wait, "false") == 0)) {
+        return 0;
+    }
+    if (!params_parse_duration(wait, &ns) || ns <= 0 || ns / 1000000000 > EXCHANGE_WAIT_MAX_S) {
+        return error_set(e, Q_INVALID, "wait must be a duration such as 30s, and at most 1h");
+    }
+    x->wait_until_us = env_now_us(x->api->config.env) + (uint64_t)ns / 1000;
+    return 0;
+}
+
+int exchange_begin_read(struct exchange *x, struct error *e)
+{
+    enum read_level level = READ_LINEARIZABLE;
+    int rv = exchange_read_level(x, &level, e);
+
+    rv = rv == 0 ? exchange_read_wait(x, e) : rv;
+    exchange_set_level(x, level);
+    return rv;
+}
+
+int exchange_read_condition(const struct http_request *r, enum kv_condition *ret_condition, struct error *e)
+{
+    const char *match = http_header(r, "If-Match"), *none = http_header(r, "If-None-Match");
+
+    *ret_condition = match == NULL ? KV_ALWAYS : strcmp(match, "*") == 0 ? KV_IF_PRESENT : KV_IF_VERSION;
+    if (none == NULL) {
+        return 0;
+    }
+    *ret_condition = KV_IF_ABSENT;
+    return match != NULL            ? error_set(e, Q_INVALID, "If-Match and If-None-Match together")
+           : strcmp(none, "*") == 0 ? 0
+                                    : error_set(e, Q_INVALID, "If-None-Match of a write can only be *");
+}
+
+void exchange_free(struct exchange *x)
+{
+    waiting_end(&x->waiting, !x->unchanged);
+    overflow_close(&x->overflow);
+    buf_close(&x->command);
+    buf_close(&x->same);
+    buf_close(&x->body);
+    buf_close(&x->result);
+    api_release(x->api);
+    x->magic = 0;
+    free(x);
+}
+
+struct json *exchange_begin_json(struct exchange *x)
+{
+    buf_clear(&x->body);
+    js_init(&x->json, &x->body, x->pretty);
+    js_begin_object(&x->json);
+    return &x->json;
+}
+
+void exchange_respond(struct exchange *x, int status)
+{
+    js_end_object(&x->json);
+    http_respond(x->http, status, API_JSON, &x->body);
+}
+
+/* ---- errors ---- */
+
+const char *exchange_no_leader(const struct error *why)
+{
+    static const char words[] = "leader not found";
+    return strncmp(why->text, words, strlen(words)) == 0 ? why->text : words;
+}
+
+/* What the clients of rqlite read for an error, where it has words for it. */
+static const char *text_of(const struct exchange *x, const struct error *why)
+{
+    switch (why->code) {
+    case Q_NO_LEADER: return exchange_no_leader(why);
+    case Q_NOT_LEADER: return x->style == EXCHANGE_SQL ? "leader not found" : why->text;
+    default: return why->text;
+    }
+}
+
+static void respond_json(struct exchange *x, int status, const struct error *why)
+{
+    bool statement = why->code == Q_SQL && x->style == EXCHANGE_SQL;
+    struct json *j = exchange_begin_json(x);
+
+    if (x->style == EXCHANGE_SQL) {
+        js_put_array(j, "results");
+        if (statement) { /* clients find the reason where they look for it */
+            js_begin_object(j);
+            js_put_string(j, "error", why->text);
+            js_end_object(j);
+        }
+        js_end_array(j);
+    }
+    if (!statement) {
+        js_put_string(j, "error", text_of(x, why));
+    }
+    if (why->code == Q_UNKNOWN) {
+        js_put_string(j, "outcome", "unknown");
+    }
+    exchange_respond(x, status);
+}
+
+void exchange_refuse(struct exchange *x, const struct error *why)
+{
+    bool in_band = why->code == Q_UNKNOWN || why->code == Q_CONFLICT || why->code == Q_SQL;
+    bool no_leader = why->code == Q_NO_LEADER || why->code == Q_NOT_LEADER;
+
+    if (why->code == Q_BUSY) {
+        http_set_header(x->http, "Retry-After", "1");
+    }
+    if (no_leader && x->request.only_here && !x->api->closed && api_redirect(x->api, x->http)) {
+        /* answered */
+    } else if (x->style == EXCHANGE_JSON || in_band) {
+        respond_json(x, x->style == EXCHANGE_SQL ? 200 : exchange_status(why->code), why);
+    } else if (why->code == Q_TIMEOUT && x->queued) {
+        http_respond_text(x->http, 408, "queue wait timeout");
+    } else {
+        /* 500 is what rqlite says to `redirect`. */
+        http_respond_text(x->http, no_leader && x->request.only_here ? 500 : exchange_status(why->code),
+                          text_of(x, why));
+    }
+    exchange_free(x);
+}
+
+/* An idempotency key without its first answer. */
+static void refuse_key(struct exchange *x, const struct replica_answer *answer)
+{
+    bool other = answer->replay == REPLAY_OTHER;
+    struct json *j = exchange_begin_json(x);
+
+    js_put_string(j, "error", answer->error.text);
+    js_put_string(j, "code", other ? "key_reused" : "already_done");
+    js_put_unsigned(j, "index", answer->index);
+    exchange_respond(x, other ? 422 : 409);
+    exchange_free(x);
+}
+
+/* ---- through the replica ---- */
+
+/* The leader's raft address where it ran there, else this node's own API address. */
+static void set_served_by(struct exchange *x, uint64_t id)
+{
+    const char *scheme = strstr(x->api->address, "://");
+    const char *own = scheme != NULL ? scheme + 3 : x->api->address;
+
+    if (id == x->api->id || id == 0) {
+        http_set_header(x->http, "X-RQLITE-SERVED-BY", own);
+    } else {
+        struct replica_member member;
+        bool known = replica_member(x->api->config.replica, id, &member);
+        http_set_header(x->http, "X-RQLITE-SERVED-BY", known ? member.address : own);
+    }
+}
+
+/* ---- reads that the client has the answer of ---- */
+
+static void respond_unchanged(struct exchange *x)
+{
+    http_set_header(x->http, "ETag", x->tag);
+    http_respond(x->http, 304, NULL, NULL);
+    exchange_free(x);
+}
+
+static void refuse_closed(struct exchange *x, const char *why)
+{
+    struct error closed;
+
+    error_set(&closed, Q_CLOSED, "%s", why);
+    exchange_refuse(x, &closed);
+}
+
+static void on_left(void *ctx)
+{
+    struct exchange *x = ctx;
+
+    atomic_store(&x->overflow.unwanted, true);
+    if (x->waiting.woken != NULL) {
+        waiting_hurry(&x->waiting);
+    }
+}
+
+void exchange_allow_any_size(struct exchange *x)
+{
+    bool exports = params_flag(x->http, "export") ||
+                   (http_param(x->http, "timeout") == NULL && x->request.sql_timeout_ms == 0);
+
+    if (overflow_open(&x->overflow, x->api, exports)) {
+        x->request.spill = &x->overflow.spill;
+        http_when_left(x->http, on_left, x);
+    }
+}
+
+/* What was applied here since then is newer than what the client has: that is what its level asks for, too.
+ */
+static void on_woken(struct waiting_request *waiting, enum waiting_why why)
+{
+    struct exchange *x =
+        CAST(struct exchange, CONTAINER_OF(waiting, struct exchange, waiting), EXCHANGE_MAGIC);
+
+    if (why == WAITING_CLOSED) {
+        refuse_closed(x, "this node is stopping");
+    } else if (why == WAITING_OVER && http_client_left(x->http)) {
+        refuse_closed(x, "the client has left");
+    } else if (x->again != NULL && why == WAITING_LEADERLESS) {
+        exchange_refuse(x, &(struct error){Q_NO_LEADER, "leader not found"});
+    } else if (x->again != NULL) {
+        x->again(x);
+    } else if (why == WAITING_OVER && env_now_us(x->api->config.env) >= x->wait_until_us) {
+        respond_unchanged(x);
+    } else {
+        x->unchanged = false;
+        x->request.level = why == WAITING_LEADERLESS ? x->level : READ_NONE;
+        exchange_submit(x);
+    }
+}
+
+static void understand(struct env_work *work)
+{
+    struct exchange *x = CONTAINER_OF(work, struct exchange, work);
+    x->rv = x->understand(x, &x->failed);
+}
+
+static void understood(struct env_work *work)
+{
+    struct exchange *x = CONTAINER_OF(work, struct exchange, work);
+    struct error e = x->failed;
+
+    x->failed.code = Q_OK;
+    if (x->api->closed) {
+        refuse_closed(x, "this node is stopping");
+    } else {
+        x->understood(x, x->rv, &e);
+    }
+}
+
+void exchange_understand(struct exchange *x, int (*how)(struct exchange *x, struct error *e),
+                         void (*done)(struct exchange *x, int rv, const struct error *e))
+{
+    size_t n;
+
+    http_body(x->http, &n);
+    x->understand = how;
+    x->understood = done;
+    x->work = (struct env_work){.run = understand, .done = understood, .thread = ENV_REQUEST};
+    if (n <= ON_LOOP_MAX) {
+        understand(&x->work);
+        understood(&x->work);
+    } else {
+        env_run(x->api->config.env, &x->work);
+    }
+}
+
+/* Equal for requests that get the same answer. */
+static uint64_t sameness(const struct exchange *x)
+{
+    const char *none = http_header(x->http, "If-None-Match");
+    const char *const texts[] = {http_path(x->http), http_raw_query(x->http), none != NULL ? none : ""};
+    size_t n;
+    const void *body = http_body(x->http, &n);
+    uint64_t same = XXH3_64bits(body, n);
+
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        same = XXH3_64bits_withSeed(texts[i], strlen(texts[i]), same);
+    }
+    return same;
+}
+
+static void begin_waiting(struct exchange *x)
+{
+    struct waiting_request *waiting = &x->waiting;
+    struct error e;
+
+    if (waiting->woken == NULL) {
+        x->level = x->request.level;
+        waiting->woken = on_woken;
+        waiting->same = sameness(x);
+        waiting->any_age = x->level == READ_NONE && x->again == NULL;
+        waiting->until_us = x->wait_until_us;
+        /* Another node has read: nobody knows which tables. */
+        waiting->tables.any = waiting->tables.any || waiting->tables.count == 0;
+        http_when_left(x->http, on_left, x);
+    }
+    buf_close(&x->body); /* it may be large */
+    overflow_close(&x->overflow);
+    waiting->index = x->index;
+    if (waiting_begin(x->api->waiting, waiting, &e) != 0) {
+        exchange_refuse(x, &e);
+    }
+}
+
+void exchange_wait(struct exchange *x, uint64_t due_us, void (*again)(struct exchange *x))
+{
+    x->again = again;
+    x->waiting.due_us = due_us;
+    x->waiting.wakes = 2;
+    begin_waiting(x);
+}
+
+/* True: X has its answer, or goes on. */
+static bool is_unchanged(struct exchange *x, const struct replica_answer *answer)
+{
+    struct env *env = x->api->config.env;
+    uint64_t now_us = env_now_us(env), wall_ms = env_wall_ms(env);
+
+    if (answer->logged && !x->reads) { /* it may have written: what it found is news */
+        x->tag[0] = '\0';
+        x->unchanged = false;
+    }
+    if (!x->unchanged) {
+        return false;
+    }
+    if (http_client_left(x->http)) {
+        refuse_closed(x, "the client has left");
+    } else if (now_us < x->wait_until_us) {
+        uint64_t left_ms = x->due_ms > wall_ms ? x->due_ms - wall_ms : 1;
+        x->waiting.due_us = x->due_ms != 0 ? now_us + left_ms * 1000 : 0;
+        begin_waiting(x);
+    } else {
+        respond_unchanged(x);
+    }
+    return true;
+}
+
+/* Who hears only of the limit would write again. */
+static void tell_done(struct exchange *x, struct replica_answer answer)
+{
+    error_set(&answer.error, Q_SQL, "this was done, but its answer is larger than the limit of %zu bytes",
+              x->body.max);
+    if (x->style == EXCHANGE_JSON) {
+        refuse_key(x, &answer);
+    } else {
+        exchange_refuse(x, &answer.error);
+    }
+}
+
+bool exchange_fails_match(struct exchange *x, const char *tag)
+{
+    const char *match = http_header(x->http, "If-Match"), *weak = etag_explain_weak(match);
+    bool reads = http_method(x->http) == HTTP_METHOD_GET || http_method(x->http) == HTTP_METHOD_HEAD;
+
+    if (!reads || match == NULL || tag[0] == '\0' || etag_is_in(match, tag, ETAG_STRONGLY)) {
+        return false;
+    }
+    http_set_header(x->http, "ETag", tag);
+    api_respond_error(x->http, 412,
+                      weak != NULL ? weak : "the condition does not hold: the ETag is not that of If-Match");
+    return true;
+}
+
+static void conclude(struct exchange *x, const struct replica_answer *answer)
+{
+    if (x->body.failed == Q_TOO_BIG && answer->logged && !x->reads) {
+        tell_done(x, *answer);
+        return;
+    }
+    if (x->failed.code != Q_OK) {
+        exchange_refuse(x, &x->failed);
+        return;
+    }
+    if (exchange_fails_match(x, x->tag)) {
+        exchange_free(x);
+        return;
+    }
+    if (is_unchanged(x, answer) || (x->goes_on != NULL && x->goes_on(x))) {
+        return;
+    }
+    if (x->tag[0] != '\0') {
+        http_set_header(x->http, "ETag", x->tag);
+    }
+    x->finish(x, answer);
+    exchange_free(x);
+}
+
+static void render_on_thread(struct env_work *work)
+{
+    struct exchange *x = CONTAINER_OF(work, struct exchange, work);
+
+    if (buf_check(&x->result, "the result", &x->failed) == 0) {
+        render_any_size(x, x->result.data, x->result.len);
+    }
+    buf_clear(&x->result);
+}
+
+static void rendered(struct env_work *work)
+{
+    struct exchange *x = CONTAINER_OF(work, struct exchange, work);
+
+    if (x->api->closed) {
+        refuse_closed(x, "this node is stopping");
+    } else {
+        conclude(x, &x->answer);
+    }
+}
+
+static void on_done(struct replica_request *request, const struct replica_answer *answer)
+{
+    struct exchange *x =
+        CAST(struct exchange, CONTAINER_OF(request, struct exchange, request), EXCHANGE_MAGIC);
+
+    if (x->api->closed) {
+        refuse_closed(x, "this node is stopping");
+        return;
+    }
+    x->index = answer->index;
+    if (answer->index != 0) {
+        http_set_number(x->http, "X-Quorate-Index", answer->index);
+    }
+    if (answer->replay != REPLAY_NONE && answer->error.code != Q_OK) {
+        refuse_key(x, answer);
+        return;
+    }
+    if (answer->replay == REPLAY_ANSWER) {
+        http_set_header(x->http, "Idempotency-Replayed", "true");
+    }
+    if (answer->error.code == Q_OK && !answer->logged) {
+        http_set_repeatable(x->http);
+    }
+    if (answer->error.code != Q_OK) {
+        exchange_refuse(x, &answer->error);
+        return;
+    }
+    set_served_by(x, answer->served_by);
+    if (answer->len > ON_LOOP_MAX && x->render != NULL && answer->result != NULL) {
+        buf_put_bytes(&x->result, answer->result, answer->len);
+        x->answer = *answer;
+        x->work = (struct env_work){.run = render_on_thread, .done = rendered, .thread = ENV_REQUEST};
+        env_run(x->api->config.env, &x->work);
+        return;
+    }
+    if (answer->result != NULL) {
+        render(x, answer->result, answer->len);
+    }
+    conclude(x, answer);
+}
+
+static bool is_abandoned(const struct replica_request *request)
+{
+    return http_client_left(CONTAINER_OF(request, const struct exchange, request)->http);
+}
+
+int exchange_read_key(const struct http_request *r, const char **ret_key, struct error *e)
+{
+    const char *key = http_header(r, "Idempotency-Key");
+
+    *ret_key = key;
+    return key != NULL && (key[0] == '\0' || strlen(key) > IDEMPOTENCY_KEY_MAX)
+               ? error_set(e, Q_INVALID, "Idempotency-Key has 1 to %d bytes, this one has %zu",
+                           IDEMPOTENCY_KEY_MAX, strlen(key))
+               : 0;
+}
+
+/* The key counts for this method and path. */
+static int add_key(struct exchange *x, struct error *e)
+{
+    const char *key;
+    enum http_method method = http_method(x->http);
+    struct buf *same = x->same.len > 0 ? &x->same : &x->command;
+    struct command keyed;
+    char *scope = NULL;
+
+    if (x->unkeyed || method == HTTP_METHOD_GET || method == HTTP_METHOD_HEAD) {
+        return 0;
+    }
+    int rv = exchange_read_key(x->http, &key, e);
+    if (rv != 0 || key == NULL) {
+        return rv;
+    }
+    if (asprintf(&scope, "%s %s", http_method_name(x->http), http_path(x->http)) < 0) {
+        return error_set(e, Q_NOMEM, "out of memory for an idempotency key");
+    }
+    command_add_key(same, scope, key, strlen(key), x->only_rows);
+    free(scope);
+    rv = buf_check(same, "the command", e);
+    if (rv == 0 && same == &x->same && (rv = command_decode(same->data, same->len, &keyed, e)) == 0) {
+        command_put_key(&x->command, &keyed.key);
+    }
+    return rv;
+}
+
+/* What the statements of X may do, wherever they run. */
+static int add_rights(struct exchange *x, const struct command *command, struct error *e)
+{
+    const struct account *account = http_client(x->http); /* NULL: there are no accounts */
+
+    if (account == NULL || command->statements == 0) {
+        return 0;
+    }
+    if (command_reads(command->op) || replica_next_rules(x->api->config.replica) >= BATCH_RULES_1) {
+        command_set_rights(&x->command, &account->rights);
+        x->request.rules_0 = false;
+    } else {
+        /* By the first rules there are no procedures and no audit, so nothing that the permission to write is
+         * not enough for. */
+        x->request.rules_0 = (account->rights.bits & RIGHT_ALL) == 0;
+    }
+    return buf_check(&x->command, "the command", e);
+}
+
+size_t exchange_name_sender(struct api *api, const struct http_request *r,
+                            char ret_sender[COMMAND_SENDER_MAX])
+{
+    char client[COMMAND_SENDER_MAX];
+    struct replica_role role;
+
+    replica_role(api->config.replica, &role);
+    if (!role.audits) {
+        return 0;
+    }
+    admission_name_client(r, client, sizeof client);
+    int n = snprintf(ret_sender, COMMAND_SENDER_MAX, "%s %s %s", client, http_method_name(r), http_path(r));
+    return n < COMMAND_SENDER_MAX ? (size_t)n : COMMAND_SENDER_MAX - 1;
+}
+
+void exchange_submit(struct exchange *x)
+{
+    struct command command;
+    struct error e;
+
+    if (!admission_lasts(x->api, x->http)) {
+        admission_deny(x->api, x->http, HTTP_DENIED);
+        exchange_free(x);
+        return;
+    }
+    if (buf_check(&x->command, "the command", &e) != 0 ||
+        command_decode(x->command.data, x->command.len, &command, &e) != 0) {
+        exchange_refuse(x, &e);
+        return;
+    }
+    if ((command.flags & (COMMAND_KEYED | COMMAND_SENT)) == 0 && add_rights(x, &command, &e) != 0) {
+        exchange_refuse(x, &e);
+        return;
+    }
+    bool dry = params_dry_run(x->http) && command_make_dry(&x->command);
+    /* A read that waited comes again as it was. */
+    if (!dry && (command.flags & COMMAND_KEYED) == 0 && command_takes_key(&x->command) &&
+        (add_key(x, &e) != 0 || buf_check(&x->command, "the command", &e) != 0)) {
+        exchange_refuse(x, &e);
+        return;
+    }
+    if ((command.flags & COMMAND_SENT) == 0 && command_takes_key(&x->command)) {
+        char sender[COMMAND_SENDER_MAX];
+        size_t n = exchange_name_sender(x->api, x->http, sender);
+
+        if (n > 0) {
+            command_add_sender(&x->command, sender, n);
+        }
+    }
+    x->request.command = x->command.data;
+    x->request.len = x->command.len;
+    x->request.done = on_done;
+    x->reads = command_reads(command.op);
+    if (!x->reads) {
+        x->request.timeout_ms = params_change_timeout_ms(x->http, x->request.timeout_ms);
+        x->request.abandoned = x->queued ? NULL : is_abandoned; /* who queues a write may leave */
+    }
+    replica_submit(x->api->config.replica, &x->request);
+}
+
+void exchange_submit_if(struct exchange *x, int rv, const struct error *e)
+{
+    if (rv != 0) {
+        exchange_refuse(x, e);
+    } else {
+        exchange_submit(x);
+    }
+}
+
+void exchange_respond_error(struct http_request *r, const struct error *why)
+{
+    bool nothing_done = http_method(r) != HTTP_METHOD_GET && strcmp(why->text, "leader not found") == 0;
+    struct buf body;
+    struct json j;
+
+    api_begin_json(r, &body, &j);
+    js_put_string(&j, "error", nothing_done ? "leader not found: nothing was done" : why->text);
+    js_put_string(&j, "code", error_name(why->code));
+    if (why->code == Q_UNKNOWN) {
+        js_put_string(&j, "outcome", "unknown");
+    }
+    if (why->code == Q_BUSY) {
+        http_set_header(r, "Retry-After", "1");
+    }
+    api_respond_json(r, why->code == Q_CONFLICT ? 409 : exchange_status(why->code), &j);
+}
+
+void exchange_refuse_request(struct http_request *r, const struct error *why)
+{
+    if (strncmp(http_path(r), "/v1/cluster/", 12) == 0) {
+        exchange_respond_error(r, why);
+    } else if (strncmp(http_path(r), "/v1/", 4) == 0) {
+        api_respond_error(r, exchange_status(why->code), why->text);
+    } else if (api_is_hrana(r)) {
+        api_respond_hrana_error(r, exchange_status(why->code), why);
+    } else {
+        http_respond_text(r, exchange_status(why->code), why->text);
+    }
+}

@@ -1,0 +1,350 @@
+#include "http/api/overflow.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <xxhash.h>
+
+#include "base/object.h"
+
+enum {
+    PATH_BYTES = REPLICA_DIR_MAX + 40,
+    MARGIN_BYTES = 256 * 1024 * 1024, /* of the disk, beyond what writes need: no answer may stop them */
+    STATUS_AGE_MS = 1000,
+    EXPORT_FACTOR = 8,                 /* rows ÷ database: a number has 9 bytes here, and 1 or more there */
+    ROW_TEXT_MAX = 4 * RESULT_ROW_MAX, /* bytes of one row as JSON */
+    SEND_BYTES = 256 * 1024,
+};
+
+/* ---- files, on any thread ---- */
+
+static void path_of(const struct api *api, const struct overflow_file *f, char ret_path[PATH_BYTES])
+{
+    snprintf(ret_path, PATH_BYTES, "%s/spool/answer-%" PRIu64, api->dir, f->number);
+}
+
+static void remove_file(const struct api *api, struct overflow_file *f)
+{
+    char path[PATH_BYTES];
+
+    if (f->file != NULL) {
+        path_of(api, f, path);
+        env_close(api->config.env, f->file);
+        env_unlink(api->config.env, path, NULL);
+    }
+    *f = (struct overflow_file){.file = NULL};
+}
+
+static int append(struct overflow *o, struct overflow_file *f, const void *p, size_t n, struct error *e)
+{
+    struct env *env = o->api->config.env;
+    char path[PATH_BYTES];
+    uint64_t free_bytes;
+
+    if (atomic_load(&o->unwanted)) {
+        return error_set(e, Q_CLOSED, "the client has left");
+    }
+    int rv = env_space(env, o->api->dir, &free_bytes, e);
+    if (rv == 0 && free_bytes < o->spare + n) {
+        rv = error_set(e, Q_NO_SPACE,
+                       "the disk has %" PRIu64 " MiB free, and keeps %" PRIu64 " MiB for writes",
+                       free_bytes >> 20, o->spare >> 20);
+    }
+    if (rv == 0 && f->file == NULL) {
+        f->number = atomic_fetch_add(&o->api->overflows, 1);
+        path_of(o->api, f, path);
+        rv = env_open(env, path, ENV_CREATE | ENV_WRITE, &f->file, e);
+    }
+    rv = rv == 0 ? env_write(env, f->file, f->bytes, p, n, e) : rv;
+    f->bytes += rv == 0 ? n : 0;
+    return rv;
+}
+
+/* N bytes of F, in place of what TO holds. */
+static int read_piece(struct env *env, const struct overflow_file *f, uint64_t at, size_t n, struct buf *to,
+                      struct error *e)
+{
+    buf_clear(to);
+    if (buf_reserve(to, n) == NULL) {
+        return buf_check(to, "a piece of the answer", e);
+    }
+    int rv = env_read(env, f->file, at, to->data, n, &to->len, e);
+    return rv == 0 && to->len < n ? error_set(e, Q_IO, "a file in spool/ is shorter than it was") : rv;
+}
+
+/* ---- rows ---- */
+
+/* 0 if it is not known. */
+static uint64_t database_bytes(const struct api *api)
+{
+    struct env_file *file = NULL;
+    char path[PATH_BYTES];
+    struct error ignored;
+    uint64_t bytes = 0;
+
+    snprintf(path, sizeof path, "%s/db.sqlite", api->dir);
+    if (env_open(api->config.env, path, ENV_DATABASE, &file, &ignored) == 0) {
+        env_size(api->config.env, file, &bytes, &ignored);
+        env_close(api->config.env, file);
+    }
+    return bytes;
+}
+
+static bool put_rows(struct result_spill *spill, const void *p, size_t n, uint64_t *ret_at)
+{
+    struct overflow *o = CONTAINER_OF(spill, struct overflow, spill);
+
+    *ret_at = o->rows.bytes;
+    if (append(o, &o->rows, p, n, &o->failed) != 0) {
+        return false;
+    }
+    if (o->exports && *ret_at == 0) {
+        o->export_bytes = database_bytes(o->api) * EXPORT_FACTOR;
+    }
+    spill->renews = o->rows.bytes < o->export_bytes; /* a query without an end has none */
+    return true;
+}
+
+static bool get_rows(struct result_spill *spill, uint64_t at, size_t n, struct cursor *ret_bytes)
+{
+    struct overflow *o = CONTAINER_OF(spill, struct overflow, spill);
+
+    if (read_piece(o->api->config.env, &o->rows, at, n, &o->piece, &o->failed) != 0) {
+        return false;
+    }
+    *ret_bytes = cursor_of(o->piece.data, o->piece.len);
+    return true;
+}
+
+bool overflow_open(struct overflow *o, struct api *api, bool exports)
+{
+    const char *dir = replica_snapshot_dir(api->config.replica);
+    uint64_t now_ms = env_now_ms(api->config.env);
+
+    if (dir == NULL) {
+        return false;
+    }
+    if (api->dir[0] == '\0') {
+        snprintf(api->dir, sizeof api->dir, "%s", dir);
+    }
+    if (now_ms >= api->disk_needed_until_ms) { /* the status is too much work for each read */
+        struct replica_status status;
+
+        replica_status(api->config.replica, &status);
+        api->disk_needed = status.disk_needed;
+        api->disk_needed_until_ms = now_ms + STATUS_AGE_MS;
+    }
+    o->spill = (struct result_spill){.put = put_rows, .get = get_rows};
+    o->api = api;
+    o->spare = api->disk_needed + MARGIN_BYTES;
+    o->exports = exports;
+    buf_init(&o->piece, SIZE_MAX);
+    return true;
+}
+
+bool overflow_has_rows(const struct overflow *o)
+{
+    return o->rows.bytes > 0;
+}
+
+/* ---- JSON ---- */
+
+void overflow_begin(struct overflow *o, struct buf *body)
+{
+    if (o->api != NULL) {
+        o->body_max = body->max;
+        body->max = ROW_TEXT_MAX;
+    }
+}
+
+/* The rest of BODY stays in memory. */
+static void restore_limit(struct overflow *o, struct buf *body)
+{
+    body->max = body->failed == Q_OK ? o->body_max : body->max;
+    body->failed = body->failed == Q_OK && body->len > body->max ? Q_TOO_BIG : body->failed;
+    o->body_max = 0;
+}
+
+static void write_text(struct overflow *o, struct buf *body)
+{
+    if (o->hash == NULL && (o->hash = XXH3_createState()) != NULL) {
+        XXH3_128bits_reset(o->hash);
+    }
+    if (o->hash == NULL || append(o, &o->text, body->data, body->len, &o->failed) != 0) {
+        restore_limit(o, body);
+        return;
+    }
+    XXH3_128bits_update(o->hash, body->data, body->len);
+    buf_clear(body);
+}
+
+void overflow_flush(struct overflow *o, struct buf *body)
+{
+    if (o != NULL && o->body_max != 0 && body->failed == Q_OK && body->len >= RESULT_PIECE_BYTES) {
+        write_text(o, body);
+    }
+}
+
+void overflow_end(struct overflow *o, struct buf *body)
+{
+    if (o->body_max == 0) {
+        return;
+    }
+    remove_file(o->api, &o->rows);
+    result_spill_rewind(&o->spill);
+    buf_close(&o->piece);
+    if (o->text.file != NULL && body->failed == Q_OK) {
+        write_text(o, body);
+    }
+    if (o->body_max != 0) {
+        restore_limit(o, body);
+    }
+    if (body->len == 0 && body->failed == Q_OK) {
+        buf_close(body); /* its memory is not kept for as long as the client takes */
+    }
+}
+
+void overflow_hash(struct overflow *o, const struct buf *body, uint64_t ret_hash[2])
+{
+    if (o->hash != NULL) {
+        XXH3_128bits_update(o->hash, body->data, body->len);
+    }
+    XXH128_hash_t hash = o->hash != NULL ? XXH3_128bits_digest(o->hash) : XXH3_128bits(body->data, body->len);
+    ret_hash[0] = hash.high64;
+    ret_hash[1] = hash.low64;
+}
+
+/* ---- to the client, and away ---- */
+
+/* Has the files from the end of the exchange on. */
+struct sender {
+    struct api *api; /* held */
+    struct env_work work;
+    bool busy, gone; /* a thread has it; the client has left meanwhile */
+    struct overflow_file rows, text;
+    struct http_stream stream;
+    struct buf piece, tail;
+    uint64_t sent;
+    bool failed;
+};
+
+static void run(struct sender *s, void (*on_thread)(struct env_work *), void (*done)(struct env_work *))
+{
+    s->busy = true;
+    s->work = (struct env_work){.run = on_thread, .done = done, .thread = ENV_READER};
+    env_run(s->api->config.env, &s->work);
+}
+
+static void remove_files(struct env_work *work)
+{
+    struct sender *s = CONTAINER_OF(work, struct sender, work);
+
+    remove_file(s->api, &s->rows);
+    remove_file(s->api, &s->text);
+}
+
+static void removed(struct env_work *work)
+{
+    struct sender *s = CONTAINER_OF(work, struct sender, work);
+
+    buf_close(&s->piece);
+    buf_close(&s->tail);
+    api_release(s->api);
+    free(s);
+}
+
+/* NULL: out of memory. */
+static struct sender *take_files(struct overflow *o)
+{
+    struct sender *s = malloc(sizeof *s);
+
+    if (s != NULL) {
+        *s = (struct sender){
+            .api = api_hold(o->api), .rows = o->rows, .text = o->text, .piece = {.max = SIZE_MAX}};
+        o->rows = o->text = (struct overflow_file){.file = NULL};
+    }
+    return s;
+}
+
+void overflow_close(struct overflow *o)
+{
+    if (o->rows.file != NULL || o->text.file != NULL) {
+        struct sender *s = take_files(o);
+
+        if (s != NULL) {
+            run(s, remove_files, removed);
+        }
+        remove_file(o->api, &o->rows); /* without memory, the loop waits for the disk */
+        remove_file(o->api, &o->text);
+    }
+    XXH3_freeState(o->hash);
+    o->hash = NULL;
+    o->failed.code = Q_OK;
+    result_spill_rewind(&o->spill);
+    buf_close(&o->piece);
+}
+
+static void make_piece(struct env_work *work)
+{
+    struct sender *s = CONTAINER_OF(work, struct sender, work);
+    uint64_t left = s->text.bytes - s->sent;
+    struct error e;
+    int rv = read_piece(s->api->config.env, &s->text, s->sent, left < SEND_BYTES ? left : SEND_BYTES,
+                        &s->piece, &e);
+
+    s->sent += s->piece.len;
+    if (s->sent == s->text.bytes) {
+        buf_put_bytes(&s->piece, s->tail.data, s->tail.len);
+    }
+    s->failed = rv != 0 || s->piece.failed != Q_OK;
+}
+
+static void piece_made(struct env_work *work)
+{
+    struct sender *s = CONTAINER_OF(work, struct sender, work);
+    bool fails = s->failed || s->api->closed;
+
+    s->busy = false;
+    if (!s->gone && fails) {
+        http_stream_fail(&s->stream); /* the body is shorter than its Content-Length */
+    }
+    if (s->gone || fails || !http_stream_put(&s->stream, &s->piece, s->sent == s->text.bytes)) {
+        run(s, remove_files, removed);
+    }
+}
+
+static void on_wanted(struct http_stream *stream)
+{
+    run(CONTAINER_OF(stream, struct sender, stream), make_piece, piece_made);
+}
+
+static void on_ended(struct http_stream *stream)
+{
+    struct sender *s = CONTAINER_OF(stream, struct sender, stream);
+
+    s->gone = true;
+    if (!s->busy) {
+        run(s, remove_files, removed);
+    }
+}
+
+void overflow_respond(struct overflow *o, struct http_request *r, const char *type, struct buf *body)
+{
+    if (o->text.bytes == 0 || body->failed != Q_OK) {
+        http_respond(r, 200, type, body);
+        return;
+    }
+    struct sender *s = take_files(o);
+    if (s == NULL) {
+        body->failed = Q_NOMEM;
+        http_respond(r, 200, type, body);
+        return;
+    }
+    s->tail = *body;
+    buf_init(body, body->max);
+    s->stream =
+        (struct http_stream){.length = s->text.bytes + s->tail.len, .wanted = on_wanted, .ended = on_ended};
+    if (!http_respond_stream(r, 200, type, &s->stream)) {
+        run(s, remove_files, removed);
+    }
+}

@@ -1,0 +1,336 @@
+#include "http/api/routes.h"
+
+#include "base/object.h"
+#include "http/access/accounts.h"
+#include "http/api/api.h"
+
+enum {
+    GET = 1U << HTTP_METHOD_GET,
+    POST = 1U << HTTP_METHOD_POST,
+    PUT = 1U << HTTP_METHOD_PUT,
+    DELETE = 1U << HTTP_METHOD_DELETE,
+    PATCH = 1U << HTTP_METHOD_PATCH,
+    ANY = GET | POST | PUT | DELETE | PATCH | 1U << HTTP_METHOD_OTHER
+};
+
+/* Parameters that several routes have. */
+#define OF_ALL     " timeout pretty"
+#define OF_READS   " level freshness freshness_strict linearizable_timeout"
+#define OF_WAITING " wait"
+#define OF_SQL                                                                                               \
+    " dry_run transaction db_timeout timings associative blob_array exact raft_index redirect" OF_ALL
+#define STATEMENTS "`[[SQL, VALUE, ...], SQL, ...]`"
+#define RESULTS    "`{\"results\":[...]}`"
+#define IN_COMMON  "wait" OF_ALL
+
+static void on_root(UNUSED void *ctx, struct http_request *r)
+{
+    if (!api_refuse_websocket(r)) {
+        http_set_header(r, "Location", "/status");
+        http_respond(r, 302, NULL, NULL);
+    }
+}
+
+/* Path, methods, permissions and handler; then, for docs/reference, what it is for, parameters, body and
+ * answer. */
+static const struct http_route routes[] = {
+    {"/db/execute", POST, RIGHT_EXECUTE, sql_api_execute, .help = "run statements that write",
+     "queue wait" OF_SQL, STATEMENTS "; as `text/plain` one SQL string", RESULTS, .prefix = true,
+     .group = "SQL"},
+    {"/db/query", GET, RIGHT_QUERY, sql_api_query, .help = "run a statement that reads",
+     "q export qualify_columns" OF_WAITING OF_READS OF_SQL, NULL, RESULTS, .prefix = true},
+    {"/db/query", POST, RIGHT_QUERY, sql_api_query, .help = "run statements that read",
+     "export qualify_columns" OF_WAITING OF_READS OF_SQL, STATEMENTS "; as `text/plain` one SQL string",
+     RESULTS, .prefix = true},
+    {"/db/request", POST, RIGHT_QUERY | RIGHT_EXECUTE, sql_api_request,
+     .help = "run statements that read or write", "export qualify_columns" OF_READS OF_SQL, STATEMENTS,
+     RESULTS, .prefix = true},
+    {"/db/sql", GET, RIGHT_QUERY, analyze_api_handle,
+     .help = "show how a statement goes into the log; nothing is run", "q timings pretty", NULL,
+     "`{\"results\":[{\"original\":SQL,\"rewritten\":SQL}]}`; `from_log` lists functions whose "
+     "values come from the log",
+     .prefix = true},
+    {"/db/sql", POST, RIGHT_QUERY, analyze_api_handle, .help = "the same for several statements",
+     "timings pretty", STATEMENTS, "the same", .prefix = true},
+
+    {"/v3/pipeline", POST, RIGHT_QUERY, hrana_api_pipeline,
+     .help = "run requests on a stream of [Hrana](../use/hrana.md); writes need `execute`, too", "timeout",
+     "`{\"baton\":TEXT,\"requests\":[...]}`", "`{\"baton\":TEXT,\"base_url\":null,\"results\":[...]}`",
+     .group = "The protocol of libSQL"},
+    {"/v2/pipeline", POST, RIGHT_QUERY, hrana_api_pipeline, .help = "the same, for clients of version 2",
+     "timeout", "the same", "the same"},
+    {"/v3/cursor", POST, RIGHT_QUERY, hrana_api_cursor, .help = "run a batch on a stream", "timeout",
+     "`{\"baton\":TEXT,\"batch\":{\"steps\":[...]}}`",
+     "lines of JSON: the baton, then the beginning, the rows and the end of each step"},
+    {"/v3", GET, NEEDS_NOTHING, hrana_api_version, .help = "say that the node has version 3", NULL, NULL,
+     "text"},
+    {"/v2", GET, NEEDS_NOTHING, hrana_api_version, .help = "say that the node has version 2", NULL, NULL,
+     "text"},
+    {"/v3-protobuf", GET | POST, NEEDS_NOTHING, hrana_api_protobuf, .help = "say that the node has only JSON",
+     NULL, NULL, "404", .prefix = true},
+
+    {"/v1/call/{name}", POST, NEEDS_CALL, call_api_call, .help = "run a procedure as one transaction",
+     "dry_run wait redirect" OF_READS OF_ALL,
+     "`{\"PARAMETER\":VALUE}`, or an array of them: a call for each, all or none",
+     "`{\"rows\":[{\"COLUMN\":VALUE}],\"index\":N}`; for an array `results` with `rows` for each, or "
+     "`element`, from 0, beside the error. "
+     "Errors: 404 `not_found`, 409 `conflict`, 410 `gone`, 422 `invalid`",
+     .group = "Procedures"},
+    {"/v1/procedures", GET, RIGHT_QUERY, call_api_procedures, .help = "list the procedures",
+     "redirect" OF_ALL, NULL,
+     "`{\"procedures\":[{\"name\":NAME,\"parameters\":TEXT,\"every\":TEXT,\"ran_at\":MS,\"error\":"
+     "TEXT}]}`"},
+    {"/v1/procedures/{name}", GET, RIGHT_QUERY, call_api_procedures, .help = "show a procedure",
+     "redirect" OF_ALL, NULL,
+     "the same with `body`, and for your own `etag`, which is also the header `ETag`"},
+    {"/v1/procedures/{name}", PUT, RIGHT_PROCEDURE, call_api_procedures,
+     .help = "make or replace a procedure", "parameters every redirect" OF_ALL,
+     "its SQL statements, which use parameters as `:name`",
+     "`{\"rows\":[],\"changed\":1,\"etag\":TEXT,\"index\":N}`; 412 if `If-Match` or `If-None-Match: *` does "
+     "not hold"},
+    {"/v1/procedures/{name}", DELETE, RIGHT_PROCEDURE, call_api_procedures, .help = "delete a procedure",
+     "redirect" OF_ALL, NULL, "the same without `etag`; `changed` is 0 if there was none"},
+    {"/v1/rules", GET, RIGHT_PRIVACY, call_api_rules,
+     .help = "list the [rules](../retention.md) for how long rows stay", "redirect" OF_ALL, NULL,
+     "`rows` with `name` `source` `time` `unit` `after` `subject` `changes` `confirmed` `ran_at` "
+     "`error`"},
+    {"/v1/rules/{name}", GET, RIGHT_PRIVACY, call_api_rules, .help = "say what a rule would do now",
+     "redirect" OF_ALL, NULL,
+     "up to three rows, each with `rows` (how many it would change) and `of` (how many there are)"},
+    {"/v1/rules/{name}", PUT, RIGHT_PRIVACY, call_api_rules,
+     .help = "make or replace a rule, to be confirmed", "redirect" OF_ALL,
+     "`{\"source\":TABLE,\"time\":COLUMN,\"unit\":\"s\",\"after\":\"30d\"}`, or the unit `ms` or "
+     "`iso`; `subject`: "
+     "the column that says whose rows they are; `changes`: `[[\"hash\",COLUMN],[\"remove\",COLUMN],"
+     "[\"round\",COLUMN,DIGITS],[\"replace\",COLUMN,TEXT]]`. Without changes rows are deleted",
+     "`{\"rows\":[],\"index\":N}`; 400 or 422 if it cannot work on this table"},
+    {"/v1/rules/{name}", POST, RIGHT_PRIVACY, call_api_rules,
+     .help = "confirm a rule: the leader applies it every hour", "redirect" OF_ALL, NULL,
+     "`{\"rows\":[],\"changed\":1,\"index\":N}`"},
+    {"/v1/rules/{name}", DELETE, RIGHT_PRIVACY, call_api_rules, .help = "delete a rule", "redirect" OF_ALL,
+     NULL, "`{\"rows\":[{\"name\":NAME}],\"index\":N}`; no row if there was none"},
+    {"/v1/changes/{table}", GET, RIGHT_QUERY, call_api_changes, .events = true,
+     .help = "read the changes of a table, in the order of the writes, since `changes.enable` was called",
+     "from group max wait redirect" OF_READS OF_ALL, NULL,
+     "`{\"changes\":[{\"position\":N,\"at\":MS,\"op\":\"put\",\"key\":{...},\"row\":{...}}],"
+     "\"next\":N,\"index\":N}`, or with `Accept: text/event-stream` an event for each change; 404 "
+     "the table is not followed; 410 the changes were deleted. [Events](../stores.md#in-a-browser) have no "
+     "410 and no 5xx"},
+    {"/v1/forget", POST, RIGHT_PRIVACY, forget_api_forget,
+     .help = "apply all confirmed rules with a `subject` to the rows of this one now, and to the recorded "
+             "changes; may be repeated",
+     "redirect" OF_ALL, "`{\"subject\":TEXT}`, or a number; with `\"dry_run\":true` rows are only counted",
+     "`{\"rules\":[{\"name\":NAME,\"rows\":N}],\"changes\":N,\"found\":BOOLEAN,\"index\":N}`; if rules fail, "
+     "the others are applied, and it is 400 with `error`, also beside the `name` of each"},
+    {"/v1/audit", GET, RIGHT_AUDIT, call_api_audit,
+     .help = "list the newest writes of the [audit](../audit.md)", "since like limit redirect" OF_ALL, NULL,
+     "`{\"rows\":[{\"number\":N,\"at\":MS,\"log_index\":N,\"client\":ADDRESS,\"request\":TEXT,"
+     "\"statement\":SQL,\"result\":TEXT}]}`"},
+
+    {"/v1/kv/{namespace}/{key}", GET, RIGHT_QUERY, kv_api_handle,
+     .help = "get the value of a key; a key may contain slashes", "redirect" OF_WAITING OF_READS OF_ALL, NULL,
+     "the value; the header `ETag` is its version, and `X-Quorate-Expires` the Unix time in ms "
+     "when it expires",
+     .group = "Keys and values"},
+    {"/v1/kv/{namespace}/{key}", PUT, RIGHT_EXECUTE, kv_api_handle, .help = "set the value of a key",
+     "ttl redirect" OF_ALL, "the value", "`{\"version\":N,\"index\":N}`"},
+    {"/v1/kv/{namespace}/{key}", PATCH, RIGHT_EXECUTE, kv_api_handle,
+     .help = "change members of a JSON value, or make a new key", "ttl redirect" OF_ALL,
+     "a JSON merge patch, with `Content-Type: application/merge-patch+json`",
+     "`{\"version\":N,\"index\":N}`; 409 the value is not JSON; 415 another type"},
+    {"/v1/kv/{namespace}/{key}", DELETE, RIGHT_EXECUTE, kv_api_handle, .help = "delete a key",
+     "redirect" OF_ALL, NULL, "`{\"version\":0,\"deleted\":BOOL,\"index\":N}`"},
+    {"/v1/kv/{namespace}", POST, RIGHT_EXECUTE, kv_api_handle,
+     .help = "store a value under its SHA-256; the same value again changes nothing", "ttl redirect" OF_ALL,
+     "the value", "`{\"key\":ID,\"version\":N,\"index\":N}`"},
+    {"/v1/kv/{namespace}", GET, RIGHT_QUERY, kv_api_handle,
+     .help = "list the keys of a namespace, sorted by their bytes",
+     "prefix after after_base64 limit values count redirect" OF_WAITING OF_READS OF_ALL, NULL,
+     "`{\"keys\":[{\"key\":KEY,\"version\":N,\"expires\":MS}],\"more\":BOOL,\"next\":KEY}`; "
+     "`key_base64` in place of `key` if it is not UTF-8"},
+    {"/v1/kv/", GET, RIGHT_QUERY, kv_api_handle, .help = "list the namespaces that have keys",
+     "count redirect" OF_WAITING OF_READS OF_ALL, NULL, "`{\"namespaces\":[{\"namespace\":NAME}]}`"},
+
+    {"/v1/blobs/{name}", GET, RIGHT_QUERY, blob_api_handle,
+     .help = "get a blob; its name may contain slashes", "redirect" OF_WAITING OF_READS OF_ALL, NULL,
+     "its bytes, with the `Content-Type` that it was put with; the header `ETag` is its SHA-256. "
+     "206 only the part that `Range` names",
+     .group = "Blobs"},
+    {"/v1/blobs/{name}", PUT, RIGHT_EXECUTE, blob_api_handle,
+     .help = "store a blob of up to 1 GiB, whole or not at all", "timeout pretty", "its bytes",
+     "`{\"size\":N,\"sha256\":HEX,\"index\":N}`"},
+    {"/v1/blobs/{name}", DELETE, RIGHT_EXECUTE, blob_api_handle, .help = "delete a blob", "redirect" OF_ALL,
+     NULL, "`{\"deleted\":BOOL,\"index\":N}`"},
+    {"/v1/blobs", GET, RIGHT_QUERY, blob_api_list, .help = "list the blobs, sorted by their names",
+     "prefix after limit redirect" OF_WAITING OF_READS OF_ALL, NULL,
+     "`{\"blobs\":[{\"name\":NAME,\"size\":N,\"sha256\":HEX,\"type\":TYPE,\"at\":MS}],"
+     "\"more\":BOOL,\"next\":NAME}`"},
+
+    {"/readyz", GET, RIGHT_READY, ready_api_readyz, .help = "say whether the node serves requests",
+     "sync noleader timeout", NULL, "200 or 503, and lines of text that say why", .prefix = true,
+     .group = "State of a node"},
+    {"/healthz", GET, NEEDS_NOTHING, status_api_healthz, .help = "say that the process runs", NULL, NULL,
+     "`ok`"},
+    {"/status", GET, RIGHT_STATUS, status_api_status, .help = "show the state of the node and the cluster",
+     "key pretty", NULL, "JSON; `quorate` in it has what `quorate status` shows", .prefix = true},
+    {"/v1/events", GET, RIGHT_STATUS, status_api_events,
+     .help = "list the recent [events](../monitoring.md#events) of the node", "after pretty", NULL,
+     "`{\"node\":ID,\"events\":[...]}`"},
+    {"/metrics", GET, RIGHT_STATUS, status_api_metrics,
+     .help = "show the [metrics](metrics.md), for Prometheus", NULL, NULL, "text"},
+    {"/debug/vars", GET, RIGHT_STATUS, status_api_vars,
+     .help = "the same metrics as JSON, and the memory of the process", "key pretty", NULL, "JSON"},
+    {"/licenses", GET, RIGHT_UI, licences_handle,
+     .help = "show the licences of the program and its libraries", NULL, NULL, "text"},
+    {"/", ANY, NEEDS_NOTHING, on_root, .help = "redirect to `/status`", NULL, NULL, "302"},
+
+    {"/v1/cluster/members", GET, RIGHT_STATUS, cluster_api_list, .help = "list the members",
+     "all redirect pretty", NULL, "`{\"cluster\":NAME,\"leader\":ID,\"members\":[...]}`", .group = "Members"},
+    {"/v1/cluster/members", POST, RIGHT_JOIN, cluster_api_change,
+     .help = "let a new machine join with this id", IN_COMMON, "`{\"id\":4,\"address\":\"HOST:PORT\"}`"},
+    {"/v1/cluster/members/{id}", DELETE, RIGHT_REMOVE, cluster_api_change, .help = "remove a member for good",
+     IN_COMMON},
+    {"/v1/cluster/members/{id}/promote", POST, RIGHT_JOIN | RIGHT_REMOVE, cluster_api_change,
+     .help = "make a standby a voter", IN_COMMON},
+    {"/v1/cluster/members/{id}/demote", POST, RIGHT_JOIN | RIGHT_REMOVE, cluster_api_change,
+     .help = "make a voter a standby", IN_COMMON},
+    {"/v1/cluster/members/{id}/move", POST, RIGHT_JOIN | RIGHT_REMOVE, cluster_api_change,
+     .help = "tell the members the new address of a stopped member", IN_COMMON,
+     "`{\"address\":\"HOST:PORT\"}`"},
+    {"/v1/cluster/members/{id}/replace", POST, RIGHT_JOIN | RIGHT_REMOVE, cluster_api_change,
+     .help = "remove a member and make another one a voter in its place", IN_COMMON,
+     "`{\"with\":5}`, or none: the next machine that joins"},
+    {"/v1/cluster/transfer", POST, RIGHT_LEADER_OPS, cluster_api_transfer,
+     .help = "make another member the leader", IN_COMMON,
+     "`{\"to\":2}`, or none: the member with the most recent log",
+     "`{\"done\":false}`; with `wait` `{\"done\":true,\"leader\":N}`"},
+    {"/v1/cluster/overview", GET, RIGHT_STATUS, members_api_overview,
+     .help = "get `/status` and `/metrics` of every member, from any one, and with `after` the events",
+     "after" OF_ALL, NULL,
+     "`{\"id\":N,\"leader\":N,\"nodes\":[{\"id\":N,\"api_address\":URL,\"reachable\":true,"
+     "\"report\":{\"status\":{...},\"metrics\":{NAME:N}}}]}`; `report` is null if the member does not "
+     "answer, or runs release 0.1"},
+    {"/ui", GET, RIGHT_UI, ui_api_handle,
+     .help = "[status page](../monitoring.md#the-status-page) for a browser", NULL, NULL, "HTML",
+     .prefix = true},
+    {"/nodes", GET, RIGHT_STATUS, members_api_nodes,
+     .help = "list the members as rqlite does, and ask each whether it is there", "nonvoters ver" OF_ALL,
+     NULL, "a JSON object with a member for each id", .prefix = true},
+    {"/leader", GET, RIGHT_LEADER_OPS, members_api_leader, .help = "show the leader as `/nodes` does",
+     "timeout pretty", NULL, "JSON; 503 if there is none"},
+    {"/leader", POST, RIGHT_LEADER_OPS, cluster_api_leader,
+     .help = "make another member the leader, as rqlite does", "wait redirect timeout",
+     "`{\"id\":\"2\"}` as `application/json`, or none", ""},
+    {"/remove", DELETE, RIGHT_REMOVE, cluster_api_remove, .help = "remove a member for good, as rqlite does",
+     "redirect timeout", "`{\"id\":\"4\"}`", "200, also if there is no such member", .prefix = true},
+
+    {"/db/backup", GET, RIGHT_BACKUP, dump_api_backup, .help = "copy the database",
+     "fmt tables vacuum compress noleader redirect", NULL, "an SQLite file, or SQL", .prefix = true,
+     .group = "The whole database"},
+    {LOAD_API_PATH, POST, RIGHT_LOAD, load_api_load,
+     .help = "replace the database by an SQLite file, or run SQL as one transaction", "timeout", "the file",
+     "`{\"results\":[]}`; 503 if another load is running", .prefix = true},
+    {LOAD_API_BOOT_PATH, POST, RIGHT_LOAD, load_api_load,
+     .help = "the same with an SQLite file, for a cluster of one node", "timeout", "the file", ""},
+    {"/v1/verify", POST, RIGHT_SNAPSHOT, verify_api_handle,
+     .help = "compare the content of the node with its digest, or decide about disputed content",
+     "content pretty", NULL,
+     "`{\"node\":N,\"index\":N,\"ok\":BOOL,\"differing\":TABLES}`; `verdict` if they differ"},
+    {"/v1/vacuum", POST, RIGHT_SNAPSHOT, vacuum_api_handle,
+     .help = "shrink the database file of each node, one node after the other", IN_COMMON, NULL,
+     "`{\"running\":true,\"error\":TEXT,\"nodes\":[...]}`"},
+    {"/v1/vacuum", GET, RIGHT_SNAPSHOT, vacuum_api_handle,
+     .help = "show the progress of the last vacuum that this node started", "pretty", NULL, "the same"},
+    {"/snapshot", POST, RIGHT_SNAPSHOT, compact_api_handle, .help = "remove log entries that no member needs",
+     NULL, NULL, "204 if there were none"},
+    {"/reap", POST, RIGHT_SNAPSHOT, compact_api_handle, .help = "the same, as rqlite's shell asks for it",
+     NULL, NULL, "`{\"snapshots_reaped\":N,\"wals_checkpointed\":N}`"},
+
+    {"/v1/snapshots", POST, RIGHT_BACKUP, snapshot_api_collection,
+     .help = "take a snapshot of the node's database, or find a recent one, which is kept for 10 minutes "
+             "after its last use",
+     "index" OF_ALL, NULL,
+     "`{\"node\":N,\"index\":N,\"term\":N,\"bytes\":N,\"chunks\":N,\"hash\":HEX}`; 202 if it takes "
+     "longer than `timeout`: ask again",
+     .group = "Snapshots, for backups"},
+    {"/v1/snapshots", GET, RIGHT_BACKUP, snapshot_api_collection, .help = "list the snapshots of the node",
+     "pretty", NULL, "`{\"snapshots\":[...]}`"},
+    {"/v1/snapshots/{index}-{term}/manifest", GET, RIGHT_BACKUP, snapshot_api_manifest,
+     .help = "get the manifest of a snapshot: its chunks", NULL, NULL, "[its bytes](../formats.md)"},
+    {"/v1/chunks/{hash}", GET, RIGHT_BACKUP, snapshot_api_chunk, .help = "get a chunk", "snapshot", NULL,
+     "[its bytes](../formats.md)"},
+    {"/v1/chunks/{hash}", POST, RIGHT_BACKUP, snapshot_api_chunk,
+     .help = "get the difference between a chunk and one that the client has", "snapshot",
+     "the sums of the client's chunk, 2048 bytes", "[its bytes](../formats.md)"},
+};
+
+static const struct route_parameter parameters[] = {
+    {"after", "only keys that sort after this one; `/v1/events`: only events with a higher `id`"},
+    {"after_base64", "the same, in base64"},
+    {"all", "show removed members, too"},
+    {"associative", "rows are objects, by column name"},
+    {"blob_array", "BLOBs are arrays of numbers, not base64"},
+    {"compress", "as a gzip file"},
+    {"content", "the disputed content of this node is wrong (`discard`) or right (`keep`)"},
+    {"count", "`/v1/kv/{namespace}`: only the number of keys; `/v1/kv/`: the number of keys of each, too"},
+    {"db_timeout", "time limit of each statement in a request that only reads; writes have "
+                   "[other limits](../http.md#large-and-long-writes)"},
+    {"dry_run", "the leader answers as if it had run this, and nothing is changed"},
+    {"every",
+     "interval at which the leader calls the procedure, such as `1h`; `0`: no more. Default: as before"},
+    {"exact", "values look as in SQL, whatever the type of their column: a BLOB is `x'00ff'`"},
+    {"export", "`timeout` begins again with each 4 MiB of rows, as it does if none is given: "
+               "[large results](../http.md#large-results)"},
+    {"fmt", "`binary` (default), `delete` (an SQLite file without WAL mode) or `sql`"},
+    {"freshness", "with `level=none`: refuse if the node has not heard of the leader for this long"},
+    {"freshness_strict", "with `freshness`: also compare how old the node's data is"},
+    {"index", "the snapshot has at least the log up to this index"},
+    {"from",
+     "position of the first change. Default, or with `0`: behind what `group` has committed, or the first"},
+    {"group", "name of a group of consumers, which commits positions with `changes.commit`"},
+    {"key", "only this part of the answer, such as `store.leader`"},
+    {"level", "[read level](../glossary.md#read-levels): `none`, `weak`, `linearizable`, `strong`, or `auto` "
+              "(`none` on a standby, else `weak`). Default: `weak` for SQL, `linearizable` for keys"},
+    {"like", "only writes with a text like this, such as `%DROP TABLE%`"},
+    {"limit", "at most this many keys (100 without it, up to 10000), or rows"},
+    {"linearizable_timeout", "time limit for asking the other members"},
+    {"max", "at most this many changes, up to 10000. Default: 100"},
+    {"noleader", "`/readyz`: only whether the node answers; `/db/backup`: copy what the node has, without "
+                 "asking the leader"},
+    {"nonvoters", "show standbys, too"},
+    {"parameters", "parameters with defaults, such as `from, to, amount=1`; empty: those of the SQL, all "
+                   "required. Default: as before"},
+    {"prefix", "only keys that begin with this"},
+    {"pretty", "indent the JSON"},
+    {"q", "the SQL statement"},
+    {"qualify_columns", "columns are named `table.column`"},
+    {"queue", "answer `{\"results\":[],\"sequence_number\":N}` in place of results, when the write is done"},
+    {"raft_index", "the answer has the log index of the write"},
+    {"redirect", "if another node leads, answer 301 with its URL, and forward nothing"},
+    {"since", "only writes since this Unix time in ms, or of the last `2h`"},
+    {"snapshot", "`INDEX-TERM` of the snapshot that has the chunk, so that it is kept"},
+    {"sync", "wait until the node has all that was committed at the request"},
+    {"tables", "with `fmt=sql`: only these tables, comma separated"},
+    {"timeout", "time limit of the request, such as `500ms` or `1m30s`"},
+    {"timings", "the answer says how long each statement took"},
+    {"transaction", "run all statements or none"},
+    {"ttl", "the key expires after this time, such as `7d`"},
+    {"vacuum", "leave out unused pages"},
+    {"values", "the answer has the values, in base64"},
+    {"ver", "`2`: the answer is `{\"nodes\":[...]}`"},
+    {"wait", "writes: answer when the change is done. Reads with `If-None-Match`: answer when the result is "
+             "another one, or 304 after this time, at most `1h`. `/v1/call/` without `If-None-Match`: wait "
+             "for so long until the call finds something"},
+};
+
+const struct http_route *api_routes(unsigned *ret_count)
+{
+    *ret_count = sizeof routes / sizeof routes[0];
+    return routes;
+}
+
+const struct route_parameter *api_parameters(unsigned *ret_count)
+{
+    *ret_count = sizeof parameters / sizeof parameters[0];
+    return parameters;
+}

@@ -1,0 +1,388 @@
+#include "http/api/waiting.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    LISTEN_MS = 1000,  /* without an entry, until the next look at who leads */
+    LOOK_MS_MAX = 100, /* a look does not wait longer for those that it woke */
+    PAUSE_TIMES = 4,   /* as long as the look took */
+};
+
+enum { WAITING, WOKEN, COUNTS };
+
+static const struct metric counts[COUNTS] = {
+    [WAITING] = {.kind = METRIC_GAUGE,
+                 .name = "quorate_http_waiting",
+                 .help = "Requests that wait for a change."},
+    [WOKEN] = {.kind = METRIC_COUNTER,
+               .name = "quorate_http_waiting_reads_total",
+               .help = "Reads repeated because a table had changed."},
+};
+
+/* Requests that read the same. */
+struct waiting_group {
+    struct list link;
+    uint64_t same, index;
+    struct touched_tables tables;
+    struct list requests;
+    struct waiting_request *reads; /* for all of them; NULL: nobody */
+    struct waiting_request *due;   /* waits for its DUE_US; NULL: nobody */
+    bool held;                     /* it is not freed now */
+};
+
+/*          .-- nobody waits --.
+ *          v                  |
+ *        IDLE -> LISTENING -> LOOKING -> PAUSING
+ *                    ^                      |
+ *                    '----------------------' */
+enum state { IDLE, LISTENING, LOOKING, PAUSING };
+
+struct waiting {
+    struct env *env;
+    struct replica *replica;
+    struct list groups;
+    unsigned count, max;
+    enum state state;
+    struct env_timer *timer; /* of LOOKING and PAUSING */
+    struct replica_wait entry;
+    bool listens; /* ENTRY is the replica's */
+    bool stopped, freed;
+    uint64_t look, looked_us, seen; /* number and time of the last look, and what was applied then */
+    unsigned reading;               /* requests that it woke and that have not ended */
+    uint64_t led_us;                /* when there was a leader */
+    struct metric metrics[COUNTS];
+};
+
+/* ---- groups ---- */
+
+static struct waiting_group *find_group(struct waiting *w, uint64_t same)
+{
+    LIST_EACH (&w->groups, link) {
+        struct waiting_group *g = CONTAINER_OF(link, struct waiting_group, link);
+        if (g->same == same) {
+            return g;
+        }
+    }
+    struct waiting_group *g = calloc(1, sizeof *g);
+    if (g != NULL) {
+        g->same = same;
+        list_init(&g->requests);
+        list_push(&w->groups, &g->link);
+    }
+    return g;
+}
+
+static void forget_if_empty(struct waiting_group *g)
+{
+    if (g->reads == NULL && list_empty(&g->requests) && !g->held) {
+        list_remove(&g->link);
+        free(g);
+    }
+}
+
+static void leave_group(struct waiting_request *r)
+{
+    struct waiting_group *g = r->group;
+
+    r->group = NULL;
+    if (g != NULL) {
+        list_remove(&r->link);
+        g->reads = g->reads == r ? NULL : g->reads;
+        g->due = g->due == r ? NULL : g->due;
+        forget_if_empty(g);
+    }
+}
+
+/* ---- waking ---- */
+
+static void wake(struct waiting_request *r, enum waiting_why why)
+{
+    struct waiting *w = r->all;
+
+    assert(r->waits);
+    r->waits = false;
+    metric_set(&w->metrics[WAITING], --w->count);
+    metric_add(&w->metrics[WOKEN], why == WAITING_CHANGED);
+    env_timer_stop(w->env, r->timer);
+    r->woken(r, why);
+}
+
+/* R is one of those that the present look waits for. */
+static void count_in(struct waiting_request *r)
+{
+    r->look = r->all->look;
+    r->all->reading++;
+}
+
+/* MAX: so many, those that have waited longest; 0: all. G may be gone at return. */
+static void wake_some(struct waiting_group *g, unsigned max, enum waiting_why why)
+{
+    struct list mine, *link;
+
+    list_init(&mine);
+    for (unsigned i = 0; (i < max || max == 0) && (link = list_pop(&g->requests)) != NULL; i++) {
+        struct waiting_request *r = CONTAINER_OF(link, struct waiting_request, link);
+
+        r->group = NULL;
+        g->due = g->due == r ? NULL : g->due;
+        list_push(&mine, link);
+    }
+    g->held = true;
+    while ((link = list_pop(&mine)) != NULL) {
+        struct waiting_request *r = CONTAINER_OF(link, struct waiting_request, link);
+        count_in(r);
+        wake(r, why);
+    }
+    g->held = false;
+    forget_if_empty(g);
+}
+
+/* For the others, too, unless somebody does already. */
+static void begin_reading(struct waiting_group *g, struct waiting_request *r)
+{
+    list_remove(&r->link);
+    g->due = g->due == r ? NULL : g->due;
+    if (g->reads == NULL) {
+        g->reads = r;
+    } else {
+        r->group = NULL;
+    }
+}
+
+static void on_time(void *owner)
+{
+    struct waiting_request *r = owner;
+
+    if (r->waits) {
+        begin_reading(r->group, r);
+        wake(r, WAITING_OVER);
+    }
+}
+
+/* ---- looking ---- */
+
+static void pause_now(struct waiting *w)
+{
+    uint64_t now = env_now_us(w->env), took = (now - w->looked_us) * PAUSE_TIMES;
+    uint64_t least = WAITING_PAUSE_MS * UINT64_C(1000);
+
+    w->state = PAUSING;
+    env_timer_start(w->env, w->timer, now + (took > least ? took : least));
+}
+
+static bool is_leaderless(struct waiting *w, const struct replica_role *role)
+{
+    if (role->leader != 0) {
+        w->led_us = w->looked_us;
+    }
+    return role->fenced || role->removed || w->looked_us - w->led_us > WAITING_LEADERLESS_MS * UINT64_C(1000);
+}
+
+static void look_at(struct waiting *w, struct waiting_group *g, bool leaderless)
+{
+    struct waiting_request *first = CONTAINER_OF(g->requests.next, struct waiting_request, link);
+    bool changed = w->seen > g->index && replica_touched(w->replica, &g->tables, g->index);
+
+    if (leaderless && !first->any_age) {
+        wake_some(g, 0, WAITING_LEADERLESS);
+        return;
+    }
+    if (g->reads == NULL && changed) {
+        begin_reading(g, first);
+        count_in(first);
+        wake(first, WAITING_CHANGED);
+    }
+}
+
+static void look(struct waiting *w)
+{
+    struct replica_role role;
+
+    replica_role(w->replica, &role);
+    w->look++;
+    w->looked_us = env_now_us(w->env);
+    w->seen = role.applied;
+    w->reading = 0;
+    w->state = LOOKING;
+    bool leaderless = is_leaderless(w, &role);
+    LIST_EACH_SAFE (&w->groups, link) {
+        struct waiting_group *g = CONTAINER_OF(link, struct waiting_group, link);
+        if (!list_empty(&g->requests)) {
+            look_at(w, g, leaderless);
+        }
+    }
+    if (w->reading == 0) {
+        pause_now(w);
+    } else {
+        env_timer_start(w->env, w->timer, w->looked_us + LOOK_MS_MAX * UINT64_C(1000));
+    }
+}
+
+static void on_entry(struct replica_wait *entry, const struct error *failed)
+{
+    struct waiting *w = CONTAINER_OF(entry, struct waiting, entry);
+    (void)failed; /* its time is over, or the node stops, which we are told */
+
+    w->listens = false;
+    if (w->freed) {
+        free(w);
+    } else if (w->state == LISTENING && !w->stopped) {
+        look(w);
+    }
+}
+
+static void listen(struct waiting *w)
+{
+    struct replica_role role;
+
+    if (list_empty(&w->groups) || w->stopped) {
+        w->state = IDLE;
+        return;
+    }
+    replica_role(w->replica, &role);
+    w->state = LISTENING;
+    if (role.applied != w->seen) {
+        look(w);
+    } else if (!w->listens) {
+        w->listens = true;
+        w->entry = (struct replica_wait){
+            .index = role.applied + 1, .deadline_ms = env_now_ms(w->env) + LISTEN_MS, .reached = on_entry};
+        replica_wait(w->replica, &w->entry);
+    }
+}
+
+static void on_timer(void *owner)
+{
+    struct waiting *w = owner;
+
+    if (w->state == LOOKING) {
+        pause_now(w);
+    } else if (w->state == PAUSING) {
+        listen(w);
+    }
+}
+
+/* ---- requests ---- */
+
+/* R has ended what it was woken for. */
+static void count_out(struct waiting_request *r)
+{
+    struct waiting *w = r->all;
+
+    if (w != NULL && r->look == w->look && r->look != 0 && --w->reading == 0 && w->state == LOOKING) {
+        pause_now(w);
+    }
+    r->look = 0;
+}
+
+int waiting_begin(struct waiting *w, struct waiting_request *r, struct error *e)
+{
+    r->all = w;
+    count_out(r);
+    if (w->stopped || w->count >= w->max) {
+        waiting_end(r, false);
+        return w->stopped
+                   ? error_set(e, Q_CLOSED, "this node is stopping")
+                   : error_set(e, Q_BUSY, "%u requests wait for a change on this node already, the limit",
+                               w->max);
+    }
+    struct waiting_group *g = r->group != NULL ? r->group : find_group(w, r->same);
+    r->timer = r->timer != NULL ? r->timer : env_timer_new(w->env, on_time, r);
+    if (g == NULL || r->timer == NULL) {
+        waiting_end(r, false);
+        return error_set(e, Q_NOMEM, "out of memory for a request that waits");
+    }
+    /* What one of them has found unchanged at an index is so for all. */
+    g->index = r->index > g->index ? r->index : g->index;
+    g->tables = r->tables;
+    g->reads = g->reads == r ? NULL : g->reads;
+    r->group = g;
+    list_push(&g->requests, &r->link);
+    r->waits = true;
+    metric_set(&w->metrics[WAITING], ++w->count);
+    bool due = r->due_us != 0 && r->due_us < r->until_us && (g->due == NULL || r->due_us < g->due->due_us);
+    g->due = due ? r : g->due;
+    env_timer_start(w->env, r->timer, due ? r->due_us : r->until_us);
+    if (w->state == IDLE || (w->state == LISTENING && w->seen > g->index)) {
+        w->led_us = w->state == IDLE ? env_now_us(w->env) : w->led_us;
+        w->seen = g->index;
+        w->state = PAUSING;
+        env_timer_start(w->env, w->timer, 0);
+    }
+    return 0;
+}
+
+void waiting_end(struct waiting_request *r, bool changed)
+{
+    struct waiting_group *g = r->group;
+
+    if (r->all == NULL) {
+        return;
+    }
+    assert(!r->waits);
+    if (changed && g != NULL && g->reads == r) {
+        wake_some(g, r->wakes, WAITING_CHANGED);
+    }
+    leave_group(r);
+    count_out(r);
+    env_timer_free(r->all->env, r->timer);
+    r->timer = NULL;
+    r->all = NULL;
+}
+
+void waiting_hurry(struct waiting_request *r)
+{
+    if (r->waits) {
+        env_timer_start(r->all->env, r->timer, 0);
+    }
+}
+
+struct waiting *waiting_new(struct env *env, struct replica *replica, unsigned max, struct metrics *metrics)
+{
+    struct waiting *w = calloc(1, sizeof *w);
+
+    if (w == NULL) {
+        return NULL;
+    }
+    w->env = env;
+    w->replica = replica;
+    w->max = max != 0 ? max : WAITING_MAX;
+    memcpy(w->metrics, counts, sizeof counts);
+    list_init(&w->groups);
+    w->timer = env_timer_new(env, on_timer, w);
+    if (w->timer == NULL) {
+        free(w);
+        return NULL;
+    }
+    metrics_register(metrics, w->metrics, COUNTS);
+    return w;
+}
+
+void waiting_wake(struct waiting *w)
+{
+    LIST_EACH_SAFE (&w->groups, link) {
+        wake_some(CONTAINER_OF(link, struct waiting_group, link), 0, WAITING_CHANGED);
+    }
+}
+
+void waiting_stop(struct waiting *w)
+{
+    w->stopped = true;
+    LIST_EACH_SAFE (&w->groups, link) {
+        wake_some(CONTAINER_OF(link, struct waiting_group, link), 0, WAITING_CLOSED);
+    }
+}
+
+void waiting_free(struct waiting *w)
+{
+    if (w == NULL) {
+        return;
+    }
+    env_timer_free(w->env, w->timer);
+    w->freed = true;
+    if (!w->listens) {
+        free(w);
+    }
+}

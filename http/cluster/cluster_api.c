@@ -1,0 +1,462 @@
+/* cluster_api: who is a member, and who leads. Each change is decided by the log and done by the leader,
+ * whichever node is asked.
+ *
+ * A change answers 202 {"index":N,"done":false} when it is decided. With `wait` it answers 200, "done":true,
+ * when it is done, or 202 if it is not after `timeout`; the change continues then. A change that is already
+ * in place succeeds. So does a transfer of leadership, with "leader":N in place of the index; but with `wait`
+ * it fails if no other member leads in time. rqlite's /remove and /leader answer with a status alone. */
+#include <errno.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "env/address.h"
+#include "http/api/deferred.h"
+#include "http/api/exchange.h"
+#include "http/api/params.h"
+#include "http/api/routes.h"
+#include "http/cluster/member_list.h"
+
+enum {
+    LOOK_MS = 10,
+    CHANGE_PATIENCE_MS = 1000, /* an election takes less */
+};
+
+/* A change on its way: first the leader decides; then, with `wait`, the timer looks until it is done. */
+struct change {
+    struct deferred x;
+    bool plain; /* answers as rqlite */
+    uint64_t deadline_us;
+    struct replica_change change;
+    bool transfers; /* leadership, by CALL, and not CHANGE: */
+    struct peer_call call;
+    uint64_t leader; /* before that, and then the new one */
+};
+
+/* ---- answers ---- */
+
+/* INDEX NULL: of a transfer, where LEADER, unless it is 0, leads now. */
+static void respond(struct http_request *r, bool done, const uint64_t *index, uint64_t leader)
+{
+    struct buf body;
+    struct json j;
+
+    api_begin_json(r, &body, &j);
+    if (index != NULL) {
+        js_put_unsigned(&j, "index", *index);
+    }
+    js_put_bool(&j, "done", done);
+    if (leader != 0) {
+        js_put_unsigned(&j, "leader", leader);
+    }
+    api_respond_json(r, done ? 200 : 202, &j);
+}
+
+static void succeed(struct change *c, bool done)
+{
+    if (c->plain) {
+        http_respond(c->x.http, 200, NULL, NULL);
+    } else if (c->transfers) {
+        respond(c->x.http, done, NULL, done ? c->leader : 0);
+    } else {
+        respond(c->x.http, done, &c->change.index, 0);
+    }
+    deferred_free(&c->x);
+}
+
+static int plain_status(const struct change *c, enum error_code code)
+{
+    if (c->transfers) {
+        return code == Q_NOT_FOUND || code == Q_INVALID ? 400 : 503;
+    }
+    return code == Q_CONFLICT ? 409 : exchange_status(code);
+}
+
+static void fail(struct change *c, const struct error *why)
+{
+    bool leaderless = why->code == Q_NO_LEADER || why->code == Q_NOT_LEADER;
+
+    if (!c->plain) {
+        exchange_respond_error(c->x.http, why);
+    } else if (!c->transfers && why->code == Q_NOT_FOUND) { /* it is gone already */
+        http_respond(c->x.http, 200, NULL, NULL);
+    } else {
+        http_respond_text(c->x.http, plain_status(c, why->code),
+                          leaderless ? exchange_no_leader(why) : why->text);
+    }
+    deferred_free(&c->x);
+}
+
+/* ---- a change on its way ---- */
+
+static void on_close(void *x)
+{
+    struct change *c = x;
+
+    if (c->transfers) {
+        fail(c, &(struct error){Q_CLOSED, "this node is stopping"});
+    } else {
+        succeed(c, false);
+    }
+}
+
+static void on_look(void *x)
+{
+    struct change *c = deferred_of(x);
+    struct replica_status status;
+    bool done;
+
+    replica_status(c->x.api->config.replica, &status);
+    done = c->transfers ? status.leader != 0 && status.leader != c->leader
+                        : member_list_shows(&status, &c->change);
+    if (!done && env_now_us(c->x.api->config.env) < c->deadline_us) {
+        deferred_start_timer(&c->x, LOOK_MS);
+    } else if (!done && c->transfers) {
+        fail(c, &(struct error){Q_TIMEOUT, "timeout: no other leader is known yet"});
+    } else {
+        c->leader = status.leader;
+        succeed(c, done);
+    }
+}
+
+static void decided(struct change *c, const struct error *failed)
+{
+    if (failed != NULL) {
+        fail(c, failed);
+    } else if (c->x.timer == NULL) {
+        succeed(c, false);
+    } else if (c->x.api->closed) {
+        on_close(c);
+    } else {
+        deferred_on_close(&c->x, on_close);
+        on_look(c);
+    }
+}
+
+static void on_decided(struct replica_change *change, const struct error *failed)
+{
+    decided(deferred_of(CONTAINER_OF(change, struct change, change)), failed);
+}
+
+static void on_asked(struct peer_call *call, const struct error *failed)
+{
+    decided(deferred_of(CONTAINER_OF(call, struct change, call)), failed);
+}
+
+static bool is_abandoned(const struct replica_change *change)
+{
+    return http_client_left(CONTAINER_OF(change, const struct change, change)->x.http);
+}
+
+/* NULL: R has its answer. */
+static struct change *change_new(struct api *api, struct http_request *r, bool waits, bool plain)
+{
+    struct change *c = deferred_new(sizeof *c, api, r, waits ? on_look : NULL);
+
+    if (c != NULL) {
+        c->plain = plain;
+        c->deadline_us = env_now_us(api->config.env) +
+                         params_duration_ms(r, "timeout", api->config.request_timeout_ms) * 1000;
+    }
+    return c;
+}
+
+/* CHANGE's public part is what is asked for. */
+static void begin(struct api *api, struct http_request *r, const struct replica_change *change, bool plain)
+{
+    struct change *c = change_new(api, r, params_flag(r, "wait") && !plain, plain);
+
+    if (c != NULL) {
+        c->change = *change;
+        c->change.timeout_ms = params_change_timeout_ms(r, api->config.request_timeout_ms);
+        c->change.patience_ms = CHANGE_PATIENCE_MS;
+        c->change.abandoned = is_abandoned;
+        c->change.done = on_decided;
+        replica_change_member(api->config.replica, &c->change);
+    }
+}
+
+/* TO 0: any member. */
+static void transfer(struct api *api, struct http_request *r, uint64_t to, uint64_t leader, bool plain)
+{
+    struct change *c = change_new(api, r, params_flag(r, "wait"), plain);
+
+    if (c != NULL) {
+        c->transfers = true;
+        c->leader = leader;
+        c->call.timeout_ms = params_change_timeout_ms(r, api->config.request_timeout_ms);
+        c->call.done = on_asked;
+        replica_transfer(api->config.replica, to, &c->call);
+    }
+}
+
+/* ---- what is asked ---- */
+
+/* What is asked of member ID, by the path members/ID/NAME. */
+static const struct verb {
+    const char *name; /* NULL: none */
+    enum http_method method;
+    enum replica_verb verb;
+} verbs[] = {
+    {NULL, HTTP_METHOD_DELETE, REPLICA_REMOVE},     {"promote", HTTP_METHOD_POST, REPLICA_PROMOTE},
+    {"demote", HTTP_METHOD_POST, REPLICA_DEMOTE},   {"move", HTTP_METHOD_POST, REPLICA_MOVE},
+    {"replace", HTTP_METHOD_POST, REPLICA_REPLACE},
+};
+
+/* An id from 1, decimal, and nothing behind it. TEXT may be NULL. */
+static bool read_id(const char *text, uint64_t *ret_id)
+{
+    uint64_t id;
+    char *end;
+
+    if (text == NULL || *text < '0' || *text > '9') {
+        return false;
+    }
+    errno = 0;
+    id = strtoull(text, &end, 10);
+    if (errno != 0 || *end != '\0' || id == 0 || id > INT64_MAX) {
+        return false;
+    }
+    *ret_id = id;
+    return true;
+}
+
+/* REST is what stands behind .../members in a path: nothing, /ID or /ID/VERB. */
+static int find_change(const char *rest, struct replica_change *ret_change, enum http_method *ret_method,
+                       struct error *e)
+{
+    const struct verb *verb = NULL;
+    char text[24];
+    uint64_t id;
+
+    if (*rest == '\0') {
+        *ret_change = (struct replica_change){.verb = REPLICA_ADD};
+        *ret_method = HTTP_METHOD_POST;
+        return 0;
+    }
+    size_t n = strcspn(++rest, "/");
+    const char *name = rest[n] != '\0' ? rest + n + 1 : NULL;
+
+    for (unsigned i = 0; i < sizeof verbs / sizeof verbs[0]; i++) {
+        const char *own = verbs[i].name;
+        if (name == NULL || own == NULL ? name == own : strcmp(name, own) == 0) {
+            verb = &verbs[i];
+        }
+    }
+    if (verb == NULL) {
+        return error_set(e, Q_NOT_FOUND, "unknown member action \"%.60s\"%s", name,
+                         name == NULL || name[0] == 0
+                             ? ""
+                             : " (known: promote, demote, move, replace; to remove a member use DELETE)");
+    }
+    snprintf(text, sizeof text, "%.*s", (int)(n < sizeof text ? n : sizeof text), rest);
+    if (n >= sizeof text || !read_id(text, &id)) {
+        return error_set(e, Q_INVALID, "invalid member id \"%s\": must be a number from 1", text);
+    }
+    *ret_change = (struct replica_change){.id = id, .verb = verb->verb};
+    *ret_method = verb->method;
+    return 0;
+}
+
+/* Where the fields of a body go; NULL: it has no such field. */
+struct fields {
+    const char *number; /* the name of the id */
+    uint64_t *id;
+    char *address; /* PEERS_ADDRESS_MAX + 1 bytes */
+};
+
+/* As a number, or as the text that ids are in rqlite's answers. */
+static bool read_id_value(const json_t *value, uint64_t *ret_id)
+{
+    if (json_is_integer(value) && json_integer_value(value) > 0) {
+        *ret_id = (uint64_t)json_integer_value(value);
+        return true;
+    }
+    return read_id(json_string_value(value), ret_id);
+}
+
+static int read_field(const char *key, const json_t *value, const struct fields *to, struct error *e)
+{
+    const char *text = json_string_value(value);
+
+    if (to->number != NULL && strcmp(key, to->number) == 0) {
+        return read_id_value(value, to->id)
+                   ? 0
+                   : error_set(e, Q_INVALID, "\"%s\" must be the id of a member, a number from 1", key);
+    }
+    if (to->address == NULL || strcmp(key, "address") != 0) {
+        return error_set(e, Q_INVALID, "unknown field \"%.60s\"", key);
+    }
+    if (text == NULL || strlen(text) > PEERS_ADDRESS_MAX) {
+        return error_set(e, Q_INVALID, "\"address\" is not a text of at most %d bytes", PEERS_ADDRESS_MAX);
+    }
+    snprintf(to->address, PEERS_ADDRESS_MAX + 1, "%s", text);
+    return address_dialable(text, e);
+}
+
+/* An empty body has no fields. */
+static int read_body(const struct http_request *r, const struct fields *to, struct error *e)
+{
+    size_t n;
+    const uint8_t *body = http_body(r, &n);
+    json_t *root, *value;
+    json_error_t where;
+    const char *key;
+    int rv = 0;
+
+    if (n == 0) {
+        return 0;
+    }
+    root = json_loadb((const char *)body, n, JSON_REJECT_DUPLICATES, &where);
+    if (!json_is_object(root)) {
+        rv = error_set(e, Q_INVALID, "the body is not a JSON object%s%.100s", root == NULL ? ": " : "",
+                       root == NULL ? where.text : "");
+    }
+    json_object_foreach(root, key, value)
+    {
+        rv = rv == 0 ? read_field(key, value, to, e) : rv;
+    }
+    json_decref(root);
+    return rv;
+}
+
+static int read_change(const struct http_request *r, struct replica_change *change, struct error *e)
+{
+    bool adds = change->verb == REPLICA_ADD, needs_address = adds || change->verb == REPLICA_MOVE;
+    struct fields to = {
+        .number = adds                              ? "id"
+                  : change->verb == REPLICA_REPLACE ? "with"
+                                                    : NULL,
+        .id = adds ? &change->id : &change->with,
+        .address = needs_address ? change->address : NULL,
+    };
+    int rv = read_body(r, &to, e);
+
+    if (rv == 0 && ((adds && change->id == 0) || (needs_address && change->address[0] == '\0'))) {
+        rv = error_set(e, Q_INVALID, "the body must be {%s\"address\":\"host:port\"}",
+                       adds ? "\"id\":N," : "");
+    }
+    if (rv == 0 && change->with == change->id) {
+        rv = error_set(e, Q_INVALID, "member %" PRIu64 " cannot take its own place", change->id);
+    }
+    return rv;
+}
+
+void cluster_api_change(void *ctx, struct http_request *r)
+{
+    struct replica_change change;
+    enum http_method method = HTTP_METHOD_GET;
+    struct error e;
+    int rv = find_change(http_path(r) + strlen("/v1/cluster/members"), &change, &method, &e);
+
+    if (rv == 0 && http_method(r) != method) {
+        http_respond(r, 405, NULL, NULL);
+    } else if (rv != 0 || read_change(r, &change, &e) != 0) {
+        exchange_respond_error(r, &e);
+    } else {
+        begin(ctx, r, &change, false);
+    }
+}
+
+/* {"to":N}, or no body: any member. */
+void cluster_api_transfer(void *ctx, struct http_request *r)
+{
+    struct api *api = ctx;
+    struct replica_role role;
+    struct error e;
+    uint64_t to = 0;
+
+    replica_role(api->config.replica, &role);
+    if (read_body(r, &(struct fields){.number = "to", .id = &to}, &e) != 0) {
+        exchange_respond_error(r, &e);
+    } else if (to != 0 && to == role.leader) {
+        respond(r, true, NULL, to); /* it leads already */
+    } else {
+        transfer(api, r, to, role.leader, false);
+    }
+}
+
+/* True, and answered, if the client wants the leader and this node is not it. One that was removed knows none
+ * and says what it is itself. */
+static bool redirected(struct api *api, struct http_request *r)
+{
+    struct replica_role role;
+
+    replica_role(api->config.replica, &role);
+    if (!params_flag(r, "redirect") || role.leads || role.removed) {
+        return false;
+    }
+    if (!api_redirect(api, r)) {
+        exchange_respond_error(r, &(struct error){Q_NO_LEADER, "leader not found"});
+    }
+    return true;
+}
+
+void cluster_api_list(void *ctx, struct http_request *r)
+{
+    struct api *api = ctx;
+    struct buf body;
+    struct json j;
+
+    if (!redirected(api, r)) {
+        api_begin_json(r, &body, &j);
+        member_list_put(&j, api->config.replica, params_flag(r, "all"));
+        api_respond_json(r, 200, &j);
+    }
+}
+
+/* ---- as rqlite ---- */
+
+void cluster_api_remove(void *ctx, struct http_request *r)
+{
+    struct replica_change change = {.verb = REPLICA_REMOVE};
+    size_t n;
+    const uint8_t *body = http_body(r, &n);
+    json_t *root = json_loadb((const char *)body, n, JSON_REJECT_DUPLICATES, NULL);
+    const char *text = json_object_size(root) == 1 ? json_string_value(json_object_get(root, "id")) : NULL;
+    bool known = text != NULL && read_id(text, &change.id);
+
+    if (text == NULL) {
+        http_respond(r, 400, NULL, NULL);
+    } else if (!known) {
+        http_respond(r, 200, NULL, NULL); /* rqlite's ids are any text: nobody here has this one */
+    } else if (!redirected(ctx, r)) {
+        begin(ctx, r, &change, true);
+    }
+    json_decref(root);
+}
+
+/* The member that the body names as {"id":"N"}; 0 if it is of another type. */
+static bool read_target(const struct http_request *r, uint64_t *ret_id)
+{
+    const char *type = http_header(r, "Content-Type");
+    size_t n;
+    const uint8_t *body = http_body(r, &n);
+
+    *ret_id = 0;
+    if (type == NULL || strcmp(type, "application/json") != 0 || n == 0) {
+        return true;
+    }
+    json_t *root = json_loadb((const char *)body, n, JSON_REJECT_DUPLICATES, NULL);
+    bool named = read_id(json_string_value(json_object_get(root, "id")), ret_id);
+    json_decref(root);
+    return named;
+}
+
+void cluster_api_leader(void *ctx, struct http_request *r)
+{
+    struct api *api = ctx;
+    struct replica_role role;
+    uint64_t to;
+
+    replica_role(api->config.replica, &role);
+    if (!read_target(r, &to)) {
+        http_respond_text(r, 400, "invalid request");
+    } else if (role.leader == api->id || !params_flag(r, "redirect")) {
+        transfer(api, r, to, role.leader, true);
+    } else if (!api_redirect(api, r)) {
+        http_respond_text(r, 500, "leader not found");
+    }
+}

@@ -1,0 +1,80 @@
+/* compact_api: the node's WAL is copied into its database, and log entries go that no member lacks, now and
+ * not when they have become many. */
+#include <string.h>
+
+#include "http/api/deferred.h"
+#include "http/api/routes.h"
+
+enum { COMPACTING_LOOK_MS = 10 };
+
+struct compacting {
+    struct deferred x;
+    bool reaps, begun;
+    uint64_t first; /* log entry, before */
+};
+
+static void respond(struct compacting *c)
+{
+    struct replica_status status;
+    struct buf body;
+
+    replica_status(c->x.api->config.replica, &status);
+    if (c->reaps) {
+        buf_init(&body, 100);
+        buf_printf(&body, "{\"snapshots_reaped\":0,\"wals_checkpointed\":%d}", c->begun);
+        http_respond(c->x.http, 200, API_JSON, &body);
+    } else {
+        http_respond(c->x.http, status.log_first > c->first ? 200 : 204, NULL, NULL);
+    }
+    deferred_free(&c->x);
+}
+
+static void refuse(struct compacting *c, const char *why)
+{
+    http_respond_text(c->x.http, 503, why);
+    deferred_free(&c->x);
+}
+
+static void on_look(void *x)
+{
+    struct compacting *c = deferred_of(x);
+    struct replica *replica = c->x.api->config.replica;
+
+    if (!replica_is_compacting(replica)) {
+        if (c->begun) {
+            respond(c);
+            return;
+        }
+        c->begun = replica_compact(replica);
+        if (!c->begun) {
+            refuse(c, "an image of the database is being taken: try again later");
+            return;
+        }
+    }
+    deferred_start_timer(&c->x, COMPACTING_LOOK_MS);
+}
+
+static void on_close(void *x)
+{
+    refuse(x, "this node is stopping");
+}
+
+void compact_api_handle(void *ctx, struct http_request *r)
+{
+    struct api *api = ctx;
+    struct compacting *c = deferred_new(sizeof *c, api, r, on_look);
+    struct replica_status status;
+
+    if (c == NULL) {
+        return;
+    }
+    deferred_on_close(&c->x, on_close);
+    replica_status(api->config.replica, &status);
+    c->reaps = strcmp(http_path(r), "/reap") == 0;
+    c->first = status.log_first;
+    if (replica_snapshot_dir(api->config.replica) == NULL) {
+        respond(c); /* a database in memory is rebuilt from its log, which stays */
+    } else {
+        on_look(c);
+    }
+}

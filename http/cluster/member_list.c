@@ -1,0 +1,134 @@
+#include "http/cluster/member_list.h"
+
+#include "http/api/api.h"
+
+const char *const member_list_roles[] = {
+    [ROLE_OUT] = "out", [ROLE_VOTER] = "voter", [ROLE_STANDBY] = "standby"};
+const char *const member_list_states[] = {
+    [MEMBER_AUTO] = "auto",       [MEMBER_VOTER] = "voter",     [MEMBER_STANDBY] = "standby",
+    [MEMBER_LEAVING] = "leaving", [MEMBER_REMOVED] = "removed",
+};
+
+static bool has_room(const struct replica_status *status)
+{
+    unsigned voters = 0;
+
+    for (unsigned i = 0; i < status->count; i++) {
+        voters += status->members[i].role == ROLE_VOTER;
+    }
+    return voters < status->voters;
+}
+
+/* Whether M, one of STATUS's members, is what is wanted of it. One that becomes a voter when there is room is
+ * settled as a standby while there is none; one that is to go never is. */
+static bool is_settled(const struct replica_status *status, const struct replica_member *m)
+{
+    switch (m->wanted) {
+    case MEMBER_VOTER: return m->role == ROLE_VOTER;
+    case MEMBER_STANDBY: return m->role == ROLE_STANDBY;
+    case MEMBER_LEAVING:
+    case MEMBER_REMOVED: return false;
+    case MEMBER_AUTO: break;
+    }
+    return m->role == ROLE_VOTER || (m->role == ROLE_STANDBY && !has_room(status));
+}
+
+/* Whether member ID is in and what was wanted of it at INDEX or later. */
+static bool settled_since(const struct replica_status *status, uint64_t id, uint64_t index)
+{
+    const struct replica_member *m = api_member(status, id);
+    bool known = m != NULL && m->changed >= index;
+    return known && is_settled(status, m);
+}
+
+bool member_list_shows(const struct replica_status *status, const struct replica_change *change)
+{
+    bool goes = change->verb == REPLICA_REMOVE || change->verb == REPLICA_REPLACE;
+
+    if (goes && status->removed && status->id == change->id) {
+        return true; /* it hears no more of the log; who takes its place had caught up before */
+    }
+    if (status->applied < change->index) {
+        return false; /* what this node knows of the members is older than the change */
+    }
+    if (change->verb == REPLICA_REMOVE) {
+        return api_member(status, change->id) == NULL;
+    }
+    if (change->verb == REPLICA_REPLACE) {
+        return api_member(status, change->id) == NULL &&
+               (change->with == 0 || settled_since(status, change->with, 0));
+    }
+    return settled_since(status, change->id, change->index);
+}
+
+static void put_progress(struct json *j, const struct replica_status *status, const struct replica_member *m)
+{
+    if (status->leader == status->id) {
+        js_put_bool(j, "caught_up", m->caught_up || m->leader);
+        js_put_unsigned(j, "match", m->match);
+        js_put_unsigned(j, "lag", status->log_last > m->match ? status->log_last - m->match : 0);
+        return;
+    }
+    js_key(j, "caught_up");
+    js_null(j);
+    js_key(j, "match");
+    js_null(j);
+    js_key(j, "lag");
+    js_null(j);
+}
+
+static void put_member(struct json *j, const struct replica_status *status, const struct replica_member *m)
+{
+    js_begin_object(j);
+    js_put_unsigned(j, "id", m->id);
+    js_put_string(j, "address", m->address);
+    js_put_string(j, "api_address", m->api_address);
+    js_put_string(j, "role", member_list_roles[m->role]);
+    js_put_string(j, "state", member_list_states[m->wanted]);
+    js_put_bool(j, "settled", is_settled(status, m));
+    js_put_bool(j, "leader", m->leader);
+    js_put_bool(j, "reachable", m->reachable);
+    put_progress(j, status, m);
+    js_put_bool(j, "disk_full", m->disk_full);
+    js_put_unsigned(j, "last_heard_ms", m->last_heard_ms);
+    js_put_unsigned(j, "changed", m->changed);
+    js_end_object(j);
+}
+
+static void put_removed(struct json *j, const struct member *m)
+{
+    js_begin_object(j);
+    js_put_unsigned(j, "id", m->id);
+    js_put_string(j, "address", m->address);
+    js_put_string(j, "role", member_list_roles[ROLE_OUT]);
+    js_put_string(j, "state", member_list_states[MEMBER_REMOVED]);
+    js_put_bool(j, "settled", true);
+    js_put_unsigned(j, "changed", m->changed);
+    js_end_object(j);
+}
+
+void member_list_put(struct json *j, struct replica *r, bool removed_too)
+{
+    struct replica_status status;
+    struct member gone;
+
+    replica_status(r, &status);
+    js_put_string(j, "cluster", status.cluster_name);
+    js_put_unsigned(j, "leader", status.leader);
+    js_put_unsigned(j, "term", status.term);
+    js_put_unsigned(j, "applied", status.applied);
+    js_put_unsigned(j, "voters", status.voters);
+    js_put_string(j, "waiting", status.reconciler);
+    if (status.removed) {
+        js_put_bool(j, "removed", true); /* the node that answers: its list is an old one */
+        js_put_unsigned(j, "node", status.id);
+    }
+    js_put_array(j, "members");
+    for (unsigned i = 0; i < status.count; i++) {
+        put_member(j, &status, &status.members[i]);
+    }
+    for (unsigned i = 0; removed_too && replica_removed(r, i, &gone); i++) {
+        put_removed(j, &gone);
+    }
+    js_end_array(j);
+}

@@ -1,0 +1,261 @@
+/* members_api: the list of members, with the state that each reports when the request arrives. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "http/api/deferred.h"
+#include "http/api/params.h"
+#include "http/api/routes.h"
+
+enum {
+    TIMEOUT_MS = 2000, /* for members that do not answer, unless `timeout` says another */
+    REPORT_MAX = 1024 * 1024,
+};
+
+/* A member that is asked whether it is there, and for what it reports of itself. */
+struct contact {
+    uint64_t id;
+    struct peer_call call;
+    struct error failed; /* Q_OK: it answered */
+    struct buf report;   /* status_api_report(); empty if it did not send any */
+    struct contacts *all;
+};
+
+struct contacts {
+    struct deferred x;
+    unsigned count, waiting;
+    struct contact contact[PEERS_MAX];
+    /* Writes the answer into an open object. False: there is no leader. */
+    bool (*put)(struct json *, const struct contacts *, const struct replica_status *);
+};
+
+static void answer(struct contacts *c)
+{
+    struct replica_status status;
+    struct buf body;
+    struct json j;
+
+    if (c->x.api->closed) {
+        http_respond_text(c->x.http, 503, "this node is stopping");
+    } else {
+        replica_status(c->x.api->config.replica, &status);
+        api_begin_json(c->x.http, &body, &j);
+        if (c->put(&j, c, &status)) {
+            api_respond_json(c->x.http, 200, &j);
+        } else {
+            buf_close(&body);
+            http_respond_text(c->x.http, 503, "leader not found");
+        }
+    }
+    for (unsigned i = 0; i < c->count; i++) {
+        buf_close(&c->contact[i].report);
+    }
+    deferred_free(&c->x);
+}
+
+static void on_answered(struct peer_call *call, const struct error *failed)
+{
+    struct contact *contact = CONTAINER_OF(call, struct contact, call);
+    struct contacts *c = deferred_of(contact->all);
+
+    contact->failed = failed != NULL ? *failed : (struct error){.code = Q_OK};
+    if (--c->waiting == 0) {
+        answer(c);
+    }
+}
+
+/* Asks the members for which WANTED says so (NULL: all). REPORTS: they send their reports, with the events
+ * above this id; NULL: they do not. PUT makes the answer when each has answered or its time is over. */
+static void ask(struct api *api, struct http_request *r, const uint64_t *reports,
+                bool (*wanted)(const struct http_request *r, const struct replica_status *status,
+                               const struct replica_member *m),
+                bool (*put)(struct json *, const struct contacts *, const struct replica_status *))
+{
+    struct contacts *c = deferred_new(sizeof *c, api, r, NULL);
+    struct replica_status status;
+
+    if (c == NULL) {
+        return;
+    }
+    c->put = put;
+    replica_status(api->config.replica, &status);
+    for (unsigned i = 0; i < status.count; i++) {
+        struct contact *contact = &c->contact[c->count];
+
+        if (wanted == NULL || wanted(r, &status, &status.members[i])) {
+            contact->all = c;
+            contact->id = status.members[i].id;
+            buf_init(&contact->report, REPORT_MAX);
+            contact->call = (struct peer_call){.timeout_ms = params_duration_ms(r, "timeout", TIMEOUT_MS),
+                                               .done = on_answered,
+                                               .report = reports != NULL ? &contact->report : NULL,
+                                               .report_after = reports != NULL ? *reports : 0};
+            c->count++;
+        }
+    }
+    c->waiting = c->count;
+    if (c->count == 0) {
+        answer(c);
+        return;
+    }
+    for (unsigned i = 0, n = c->count; i < n; i++) {
+        replica_contact(api->config.replica, c->contact[i].id, &c->contact[i].call);
+    }
+}
+
+/* As Go's durations look: 523µs, 1.5ms, 2s. */
+static void put_time(struct json *j, uint64_t us)
+{
+    static const struct {
+        uint64_t us;
+        int digits;
+        const char *name;
+    } units[] = {{1000000, 6, "s"}, {1000, 3, "ms"}, {1, 0, "\xc2\xb5s"}};
+    char text[40];
+    unsigned i = 0;
+    size_t n;
+
+    us = us > 0 ? us : 1;
+    while (us < units[i].us) {
+        i++;
+    }
+    n = (size_t)snprintf(text, sizeof text, "%.*f", units[i].digits, (double)us / (double)units[i].us);
+    while (units[i].digits > 0 && text[n - 1] == '0') {
+        n--;
+    }
+    n -= text[n - 1] == '.';
+    snprintf(text + n, sizeof text - n, "%s", units[i].name);
+    js_key(j, "time");
+    js_real(j, (double)us / 1e6);
+    js_put_string(j, "time_s", text);
+}
+
+static void put_member(struct json *j, const struct replica_member *m, const struct contact *contact)
+{
+    bool reachable = contact->failed.code == Q_OK;
+    char id[24], error[ERROR_TEXT_MAX + 60];
+
+    snprintf(id, sizeof id, "%" PRIu64, m->id);
+    js_put_string(j, "id", id);
+    js_put_string(j, "api_addr", m->api_address);
+    js_put_string(j, "addr", m->address);
+    js_put_string(j, "version", API_VERSION);
+    js_put_bool(j, "voter", m->voter);
+    js_put_bool(j, "reachable", reachable);
+    js_put_bool(j, "leader", m->leader && reachable);
+    if (reachable) {
+        put_time(j, contact->call.elapsed_us);
+    } else {
+        snprintf(error, sizeof error, "%s, last heard %" PRIu64 " ms ago", contact->failed.text,
+                 m->last_heard_ms);
+        js_put_string(j, "error", error);
+    }
+}
+
+static bool put_members(struct json *j, const struct contacts *c, const struct replica_status *status)
+{
+    const char *version = http_param(c->x.http, "ver");
+    bool list = version != NULL && strcmp(version, "2") == 0;
+
+    if (list) {
+        js_put_array(j, "nodes");
+    }
+    for (unsigned i = 0; i < c->count; i++) {
+        const struct replica_member *m = api_member(status, c->contact[i].id);
+        char id[24];
+        if (m != NULL) {
+            snprintf(id, sizeof id, "%" PRIu64, m->id);
+            if (list) {
+                js_begin_object(j);
+            } else {
+                js_put_object(j, id);
+            }
+            put_member(j, m, &c->contact[i]);
+            js_end_object(j);
+        }
+    }
+    if (list) {
+        js_end_array(j);
+    }
+    return true;
+}
+
+static bool put_leader(struct json *j, const struct contacts *c, const struct replica_status *status)
+{
+    const struct replica_member *leader = c->count > 0 ? api_member(status, c->contact[0].id) : NULL;
+
+    if (leader != NULL) {
+        put_member(j, leader, &c->contact[0]);
+    }
+    return leader != NULL;
+}
+
+static bool is_listed(const struct http_request *r, UNUSED const struct replica_status *status,
+                      const struct replica_member *m)
+{
+    return m->voter || params_flag(r, "nonvoters");
+}
+
+static bool is_leader(UNUSED const struct http_request *r, const struct replica_status *status,
+                      const struct replica_member *m)
+{
+    return m->id == status->leader;
+}
+
+void members_api_nodes(void *ctx, struct http_request *r)
+{
+    ask(ctx, r, NULL, is_listed, put_members);
+}
+
+void members_api_leader(void *ctx, struct http_request *r)
+{
+    ask(ctx, r, NULL, is_leader, put_leader);
+}
+
+/* What each member reports of itself, as its own /status and /metrics say it. */
+static bool put_overview(struct json *j, const struct contacts *c, const struct replica_status *status)
+{
+    js_put_unsigned(j, "id", status->id);
+    js_put_unsigned(j, "leader", status->leader);
+    js_put_array(j, "nodes");
+    for (unsigned i = 0; i < c->count; i++) {
+        const struct contact *contact = &c->contact[i];
+        const struct replica_member *m = api_member(status, contact->id);
+        bool reachable = contact->failed.code == Q_OK;
+
+        if (m == NULL) {
+            continue; /* it has just been removed */
+        }
+        js_begin_object(j);
+        js_put_unsigned(j, "id", m->id);
+        js_put_string(j, "address", m->address);
+        js_put_string(j, "api_address", m->api_address);
+        js_put_bool(j, "reachable", reachable);
+        if (!reachable) {
+            js_put_string(j, "error", contact->failed.text);
+            js_put_unsigned(j, "last_heard_ms", m->last_heard_ms);
+        }
+        js_key(j, "report");
+        if (contact->report.failed == Q_OK && contact->report.len > 0) {
+            js_raw(j, contact->report.data, contact->report.len);
+        } else {
+            js_null(j);
+        }
+        js_end_object(j);
+    }
+    js_end_array(j);
+    return true;
+}
+
+void members_api_overview(void *ctx, struct http_request *r)
+{
+    struct error e;
+    uint64_t after;
+
+    if (params_number(r, "after", 0, INT64_MAX, INT64_MAX, &after, &e) != 0) {
+        api_respond_error(r, 400, e.text);
+        return;
+    }
+    after = after == INT64_MAX ? UINT64_MAX : after;
+    ask(ctx, r, &after, NULL, put_overview);
+}

@@ -1,0 +1,87 @@
+/* verify_api: the node reads its whole database and compares it with its digest. If they differ, "differing"
+ * names tables, and "verdict" says what the members made of it. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "http/api/deferred.h"
+#include "http/api/routes.h"
+
+struct verify {
+    struct deferred x;
+    struct replica_check check;
+};
+
+static const char *const verdicts[] = {
+    [REPLICA_CONTENT_RIGHT] = "corrected",
+    [REPLICA_CONTENT_WRONG] = "wrong",
+    [REPLICA_CONTENT_OPEN] = "undecided",
+};
+
+static void respond(struct verify *v)
+{
+    const struct store_check *found = &v->check.found;
+    struct buf out;
+    struct json j;
+
+    api_begin_json(v->x.http, &out, &j);
+    js_put_unsigned(&j, "node", v->x.api->id);
+    js_put_unsigned(&j, "index", found->index);
+    js_put_hex(&j, "digest", found->digest, sizeof found->digest);
+    js_put_bool(&j, "ok", found->ok);
+    js_put_string(&j, "differing", found->differing);
+    if (!found->ok) {
+        js_put_string(&j, "verdict", verdicts[v->check.verdict]);
+    }
+    api_respond_json(v->x.http, 200, &j);
+}
+
+static void on_checked(struct replica_check *check, const struct error *failed)
+{
+    struct verify *v = deferred_of(CONTAINER_OF(check, struct verify, check));
+
+    if (failed != NULL) {
+        api_respond_error(v->x.http, 503, failed->text);
+    } else {
+        respond(v);
+    }
+    deferred_free(&v->x);
+}
+
+/* The operator knows whose content is right, and the members do not. */
+static void judge(struct api *api, struct http_request *r, const char *content)
+{
+    bool keeps = strcmp(content, "keep") == 0;
+    struct error e;
+    struct buf body;
+
+    if (!keeps && strcmp(content, "discard") != 0) {
+        api_respond_error(r, 400, "content is neither keep nor discard");
+    } else if (replica_judge(api->config.replica, keeps, &e) != 0) {
+        api_respond_error(r, 409, e.text);
+    } else {
+        buf_init(&body, 100);
+        buf_printf(&body, "{\"node\":%" PRIu64 ",\"content\":\"%s\"}", api->id, content);
+        http_respond(r, 200, API_JSON, &body);
+    }
+}
+
+void verify_api_handle(void *ctx, struct http_request *r)
+{
+    const char *content = http_param(r, "content");
+    struct verify *v;
+    struct error e;
+
+    if (content != NULL) {
+        judge(ctx, r, content);
+        return;
+    }
+    v = deferred_new(sizeof *v, ctx, r, NULL);
+    if (v == NULL) {
+        return;
+    }
+    v->check.done = on_checked;
+    if (replica_check(v->x.api->config.replica, &v->check, &e) != 0) {
+        api_respond_error(r, 503, e.text);
+        deferred_free(&v->x);
+    }
+}

@@ -1,0 +1,904 @@
+#include "http/data/blob_api.h"
+
+#include <inttypes.h>
+#include <openssl/evp.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "http/api/deferred.h"
+#include "http/api/exchange.h"
+#include "http/api/params.h"
+#include "http/api/routes.h"
+#include "http/data/call_sql.h"
+#include "storage/command/utf8.h"
+
+#define PATH "/v1/blobs/"
+
+static const char octets[] = "application/octet-stream";
+
+enum { TYPE_MAX = 200, LIST_MAX = 1000, LIST_DEFAULT = 100, COMMAND_BYTES = 256 };
+
+struct blob_content {
+    uint64_t number, bytes;
+    char sha256[BLOB_HASH_DIGITS + 1];
+};
+
+struct blob_exchange {
+    struct exchange x;
+    char name[BLOB_NAME_MAX + 1];
+    bool found;
+    struct blob_content content; /* of the blob, or of a list how many blobs it may have */
+    char type[TYPE_MAX + 1];
+    struct error refused; /* a condition does not hold, or pieces are missing */
+};
+
+/* ---- requests ---- */
+
+static int read_name(const struct http_request *r, char name[BLOB_NAME_MAX + 1], struct error *e)
+{
+    return api_read_name(r, PATH, BLOB_NAME_MAX, name) && http_is_plain(name, strlen(name), true)
+               ? 0
+               : error_set(e, Q_INVALID,
+                           "the name of a blob has 1 to %d bytes of UTF-8, without control characters",
+                           BLOB_NAME_MAX);
+}
+
+/* What blob.put and blob.delete take as match: NULL, "" (there is no such blob), "*" or a SHA-256. */
+static int read_condition(const struct http_request *r, char match[ETAG_MAX], const char **ret_match,
+                          struct error *e)
+{
+    const char *wanted = http_header(r, "If-Match");
+    enum kv_condition condition;
+    int rc = exchange_read_condition(r, &condition, e);
+
+    *ret_match = condition != KV_ALWAYS ? match : NULL;
+    snprintf(match, ETAG_MAX, "%s", condition == KV_IF_PRESENT ? "*" : "");
+    if (rc != 0 || condition != KV_IF_VERSION) {
+        return rc;
+    }
+    size_t n = strlen(wanted);
+    if (n != BLOB_HASH_DIGITS + 2 || wanted[0] != '"' || wanted[n - 1] != '"') {
+        return error_set(e, Q_INVALID, "If-Match must be * or the ETag of the blob, its SHA-256 in quotes");
+    }
+    snprintf(match, ETAG_MAX, "%.*s", BLOB_HASH_DIGITS, wanted + 1);
+    return 0;
+}
+
+/* ---- answers ---- */
+
+/* Leaves RET_ROWS at the first row of what a procedure of storage/stores/blob.sql has answered. Errors: those
+ * of result_open() and call_sql_explain(); Q_CONFLICT also if the upload has ended; Q_NOT_FOUND also if there
+ * was never a blob. */
+static int read_result(const uint8_t *result, size_t n, struct cursor *ret_rows, struct error *e)
+{
+    struct result_sql item;
+    int rc = call_sql_open(result, n, &item, ret_rows, e);
+
+    if (item.item != RESULT_STATEMENT_ERROR) {
+        return rc;
+    }
+    bool gone = strncmp(e->text, "gone:", 5) == 0;
+    rc = call_sql_explain(e, "blobs");
+    return gone ? (int)(e->code = Q_CONFLICT) : rc;
+}
+
+/* The same; there are no rows if there was never a blob. */
+static int read_rows(const uint8_t *result, size_t n, struct cursor *ret_rows, struct error *e)
+{
+    int rc = read_result(result, n, ret_rows, e);
+
+    if (rc == Q_NOT_FOUND) {
+        *ret_rows = cursor_of("", 1); /* the end of rows */
+        return 0;
+    }
+    return rc;
+}
+
+static void copy_text(char *to, size_t size, const struct value *v)
+{
+    bool fine = v->type == VALUE_TEXT && cursor_left(&v->bytes) < size &&
+                http_is_plain((const char *)v->bytes.p, cursor_left(&v->bytes), true);
+
+    snprintf(to, size, "%.*s", fine ? (int)cursor_left(&v->bytes) : 0, fine ? (const char *)v->bytes.p : "");
+}
+
+static void set_tag(struct blob_exchange *b)
+{
+    snprintf(b->x.tag, sizeof b->x.tag, "\"%s\"", b->content.sha256);
+}
+
+/* One row of size and SHA-256, or none. */
+static int render_write(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
+{
+    struct blob_exchange *b = (struct blob_exchange *)x;
+    struct cursor rows;
+    int rc = read_result(result, n, &rows, e);
+
+    if (rc == Q_CONFLICT) {
+        b->refused = *e;
+        return 0;
+    }
+    if (rc == 0 && result_next_row(&rows)) {
+        struct value size = value_get(&rows), sha256 = value_get(&rows);
+
+        b->found = true;
+        b->content.bytes = (uint64_t)size.integer;
+        copy_text(b->content.sha256, sizeof b->content.sha256, &sha256);
+    }
+    return rc;
+}
+
+static void finish_write(struct exchange *x, const struct replica_answer *answer)
+{
+    struct blob_exchange *b = (struct blob_exchange *)x;
+    bool deletes = http_method(x->http) == HTTP_METHOD_DELETE;
+
+    if (b->refused.code != Q_OK) {
+        bool condition = strncmp(b->refused.text, "the condition", strlen("the condition")) == 0;
+        api_respond_error(x->http, condition ? 412 : 409, b->refused.text);
+        return;
+    }
+    struct json *j = exchange_begin_json(x);
+    if (deletes) {
+        js_put_bool(j, "deleted", b->found);
+    } else {
+        js_put_unsigned(j, "size", b->content.bytes);
+        js_put_string(j, "sha256", b->content.sha256);
+        set_tag(b);
+        http_set_header(x->http, "ETag", x->tag);
+    }
+    js_put_unsigned(j, "index", answer->index);
+    exchange_respond(x, 200);
+}
+
+static int render_get(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
+{
+    struct blob_exchange *b = (struct blob_exchange *)x;
+    const char *none = http_header(x->http, "If-None-Match");
+    struct cursor rows;
+    int rc = read_rows(result, n, &rows, e);
+
+    b->found = rc == 0 && result_next_row(&rows);
+    if (b->found) {
+        struct value content = value_get(&rows), size = value_get(&rows), sha256 = value_get(&rows),
+                     type = value_get(&rows);
+
+        b->content.number = (uint64_t)content.integer;
+        b->content.bytes = (uint64_t)size.integer;
+        copy_text(b->content.sha256, sizeof b->content.sha256, &sha256);
+        copy_text(b->type, sizeof b->type, &type);
+        set_tag(b);
+    } else if (rc == 0 && x->wait_until_us != 0 && (none == NULL || strcmp(none, "*") != 0)) {
+        etag_of_version(0, x->tag); /* that there is no such blob is something to wait for the end of, too */
+    }
+    return rc;
+}
+
+/* ---- a download: its pieces ---- */
+
+struct download {
+    struct deferred x;
+    struct http_stream stream;
+    struct replica_request request;
+    struct buf command, piece;
+    uint64_t content, at, left; /* AT: the next byte */
+    struct error failed;
+    bool reads; /* the replica has the request */
+    bool gone;  /* the client has */
+};
+
+static void end(struct download *d)
+{
+    buf_close(&d->command);
+    buf_close(&d->piece);
+    deferred_free(&d->x);
+}
+
+static bool has_hash(const struct cursor *data, const struct cursor *hash)
+{
+    unsigned char made[EVP_MAX_MD_SIZE];
+    char digits[2 * EVP_MAX_MD_SIZE + 1] = "";
+    unsigned n = 0;
+
+    if (EVP_Digest(data->p, cursor_left(data), made, &n, EVP_sha256(), NULL) != 1) {
+        return false;
+    }
+    sodium_bin2hex(digits, sizeof digits, made, n);
+    return cursor_left(hash) == BLOB_HASH_DIGITS && memcmp(hash->p, digits, BLOB_HASH_DIGITS) == 0;
+}
+
+/* Takes what is wanted of the piece. */
+static int read_piece(struct download *d, const uint8_t *result, size_t n, struct error *e)
+{
+    struct cursor rows;
+    int rc = read_result(result, n, &rows, e);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (!result_next_row(&rows)) {
+        return error_set(e, Q_NOT_FOUND, "the piece is not there");
+    }
+    struct value hash = value_get(&rows), data = value_get(&rows);
+    size_t skipped = d->at % BLOB_PIECE_BYTES, size = cursor_left(&data.bytes);
+    if (rows.bad || size <= skipped || !has_hash(&data.bytes, &hash.bytes)) {
+        return error_set(e, Q_CORRUPT, "the piece is damaged");
+    }
+    size -= skipped;
+    buf_put_bytes(&d->piece, data.bytes.p + skipped, size < d->left ? size : (size_t)d->left);
+    return buf_check(&d->piece, "a piece of a blob", e);
+}
+
+static struct download *download_of(const struct replica_request *request)
+{
+    return deferred_of(CONTAINER_OF(request, struct download, request));
+}
+
+static void on_reader(struct replica_request *request, const uint8_t *result, size_t n)
+{
+    struct download *d = download_of(request);
+
+    read_piece(d, result, n, &d->failed);
+}
+
+static void ask(struct download *d, enum read_level level);
+
+static void on_read(struct replica_request *request, const struct replica_answer *answer)
+{
+    struct download *d = download_of(request);
+    bool here = request->level == READ_NONE;
+
+    d->reads = false;
+    if (answer->error.code != Q_OK) {
+        d->failed = answer->error;
+    } else if (answer->result != NULL) {
+        read_piece(d, answer->result, answer->len, &d->failed);
+    }
+    if (d->gone) {
+        end(d);
+    } else if (d->failed.code != Q_OK && here && !d->x.api->closed) {
+        ask(d, READ_LINEARIZABLE); /* this node may be behind the one that knew the name */
+    } else if (d->failed.code != Q_OK) {
+        http_stream_fail(&d->stream);
+        end(d);
+    } else {
+        d->at += d->piece.len;
+        d->left -= d->piece.len;
+        if (!http_stream_put(&d->stream, &d->piece, d->left == 0)) {
+            end(d);
+        }
+    }
+}
+
+static void ask(struct download *d, enum read_level level)
+{
+    const struct value values[] = {call_sql_number(d->content), call_sql_number(d->at / BLOB_PIECE_BYTES)};
+
+    d->failed = (struct error){.code = Q_OK};
+    buf_clear(&d->piece);
+    buf_clear(&d->command);
+    call_sql_put(&d->command, COMMAND_SQL_QUERY, "CALL blob.read", values, 2);
+    d->request = (struct replica_request){.command = d->command.data,
+                                          .len = d->command.len,
+                                          .level = level,
+                                          .timeout_ms = d->x.api->config.request_timeout_ms,
+                                          .format = on_reader,
+                                          .done = on_read};
+    d->reads = true;
+    replica_submit(d->x.api->config.replica, &d->request);
+}
+
+static void on_wanted(struct http_stream *stream)
+{
+    ask(deferred_of(CONTAINER_OF(stream, struct download, stream)), READ_NONE);
+}
+
+static void on_ended(struct http_stream *stream)
+{
+    struct download *d = deferred_of(CONTAINER_OF(stream, struct download, stream));
+
+    d->gone = true;
+    if (!d->reads) {
+        end(d);
+    }
+}
+
+/* Answers R with BYTES of CONTENT, more than 0, from byte FROM on, a piece at a time, each of which is read
+ * when the client has taken the one before. If one cannot be read, or has another SHA-256, the client is cut
+ * off before the end. */
+static void send_content(struct api *api, struct http_request *r, int status, const char *type,
+                         uint64_t content, uint64_t from, uint64_t bytes)
+{
+    struct download *d = deferred_new(sizeof *d, api, r, NULL);
+
+    if (d == NULL) {
+        return;
+    }
+    buf_init(&d->command, SIZE_MAX);
+    if (buf_reserve(&d->command, COMMAND_BYTES) == NULL) { /* all have the same length */
+        end(d);
+        api_respond_error(r, 503, "out of memory for a blob");
+        return;
+    }
+    d->content = content;
+    d->at = from;
+    d->left = bytes;
+    buf_init(&d->piece, SIZE_MAX);
+    d->stream = (struct http_stream){.length = bytes, .wanted = on_wanted, .ended = on_ended};
+    if (!http_respond_stream(r, status, type, &d->stream)) {
+        end(d);
+    }
+}
+
+/* ---- GET ---- */
+
+/* Digits at AT, which moves behind them. False: there are none, or too many. */
+static bool read_digits(const char **at, uint64_t *ret_number)
+{
+    size_t n = strspn(*at, "0123456789");
+
+    *ret_number = n > 0 && n < 19 ? strtoull(*at, NULL, 10) : 0;
+    *at += n;
+    return n > 0 && n < 19;
+}
+
+/* The part of SIZE bytes that TEXT, the value of a Range, names: bytes=A-B, A- or -N. False: it names none of
+ * this kind, and the whole is sent (RFC 9110, section 14.2). RET_BYTES 0: it begins behind the end. */
+static bool read_range(const char *text, uint64_t size, uint64_t *ret_from, uint64_t *ret_bytes)
+{
+    static const char unit[] = "bytes=";
+    uint64_t from, last = size;
+
+    if (strncasecmp(text, unit, sizeof unit - 1) != 0) {
+        return false;
+    }
+    text += sizeof unit - 1;
+    if (*text == '-') {
+        text++;
+        if (!read_digits(&text, &last) || *text != '\0') {
+            return false;
+        }
+        *ret_bytes = last < size ? last : size;
+        *ret_from = size - *ret_bytes;
+        return true;
+    }
+    bool has_from = read_digits(&text, &from) && *text++ == '-';
+    bool has_last = has_from && *text != '\0';
+    if (!has_from || (has_last && (!read_digits(&text, &last) || *text != '\0' || last < from))) {
+        return false;
+    }
+    last = last < size ? last : size - 1;
+    *ret_from = from;
+    *ret_bytes = from < size ? last - from + 1 : 0;
+    return true;
+}
+
+/* If-Range: only of the blob that the client has the rest of. */
+static bool wants_part(const struct blob_exchange *b)
+{
+    const char *same = http_header(b->x.http, "If-Range");
+
+    return http_header(b->x.http, "Range") != NULL && http_method(b->x.http) == HTTP_METHOD_GET &&
+           (same == NULL || strcmp(same, b->x.tag) == 0);
+}
+
+/* A browser gets what a client has stored under the address of this node: it must not speak to the node as a
+ * page of its own. */
+static void finish_get(struct exchange *x, UNUSED const struct replica_answer *answer)
+{
+    struct blob_exchange *b = (struct blob_exchange *)x;
+    const char *type = b->type[0] != '\0' ? b->type : octets;
+    uint64_t from = 0, size = b->content.bytes, bytes = size;
+    char text[80];
+
+    if (!b->found) {
+        api_respond_error(x->http, 404, "no such blob");
+        return;
+    }
+    bool part = wants_part(b) && read_range(http_header(x->http, "Range"), size, &from, &bytes);
+    if (part && bytes == 0) {
+        snprintf(text, sizeof text, "bytes */%" PRIu64, size);
+        http_set_header(x->http, "Content-Range", text);
+        snprintf(text, sizeof text, "the blob has %" PRIu64 " bytes", size);
+        api_respond_error(x->http, 416, text);
+        return;
+    }
+    http_set_header(x->http, "Accept-Ranges", "bytes");
+    http_set_header(x->http, "X-Content-Type-Options", "nosniff");
+    http_set_header(x->http, "Content-Security-Policy", "sandbox");
+    if (part) {
+        snprintf(text, sizeof text, "bytes %" PRIu64 "-%" PRIu64 "/%" PRIu64, from, from + bytes - 1, size);
+        http_set_header(x->http, "Content-Range", text);
+    }
+    if (bytes == 0) {
+        http_respond(x->http, 200, type, NULL);
+        return;
+    }
+    send_content(x->api, x->http, part ? 206 : 200, type, b->content.number, from, bytes);
+}
+
+/* ---- PUT ---- */
+
+/* With CONTENT 0 it is the same for the same request. */
+static void put_command(const struct blob_exchange *b, uint64_t content, const char *match,
+                        struct buf *command)
+{
+    const struct value values[] = {
+        call_sql_text(b->name),           call_sql_number(content), call_sql_number(b->content.bytes),
+        call_sql_text(b->content.sha256), call_sql_text(b->type),   call_sql_text(match),
+    };
+
+    call_sql_put(command, COMMAND_SQL_EXECUTE, "CALL blob.put", values, 6);
+}
+
+/* All pieces are in the database, unless FAILED says why not: makes the blob of them. */
+static void put_blob(struct api *api, struct http_request *r, const struct blob_content *content,
+                     const struct error *failed)
+{
+    const char *type = http_header(r, "Content-Type"), *match;
+    struct blob_exchange *b = exchange_new(sizeof *b, api, r, EXCHANGE_JSON);
+    char condition[ETAG_MAX];
+    struct error e;
+
+    if (b == NULL) {
+        return;
+    }
+    b->content = *content;
+    snprintf(b->type, sizeof b->type, "%s", type != NULL && *type != '\0' ? type : octets);
+    int rc = failed != NULL ? error_set(&e, failed->code, "%s", failed->text) : read_name(r, b->name, &e);
+    rc = rc == 0 ? read_condition(r, condition, &match, &e) : rc;
+    if (rc == 0) {
+        put_command(b, content->number, match, &b->x.command);
+        put_command(b, 0, match, &b->x.same);
+    }
+    b->x.request.only_here = false; /* the body has come already */
+    b->x.render = render_write;
+    b->x.finish = finish_write;
+    exchange_submit_if(&b->x, rc, &e);
+}
+
+struct slot {
+    struct blob_upload *upload;
+    struct replica_request request;
+    struct buf command;
+    bool busy;  /* it is not in the database yet */
+    bool again; /* it waits to be sent once more */
+    uint64_t since_ms;
+};
+
+struct blob_upload {
+    struct deferred x; /* its request is NULL until the whole body has come */
+    struct http_sink sink;
+    struct slot slot[BLOB_UPLOAD_WINDOW];
+    struct buf pending; /* what has come and is on no way yet */
+    EVP_MD_CTX *hash;
+    struct blob_content content;
+    uint64_t pieces;
+    uint64_t patience_ms; /* for each piece */
+    struct error failed;
+    bool whole; /* no more will come */
+    bool gone;  /* to be freed when nothing is on its way */
+};
+
+static void go_on(struct blob_upload *u);
+
+static uint64_t now_ms(const struct blob_upload *u)
+{
+    return env_now_ms(u->x.api->config.env);
+}
+
+static bool is_idle(const struct blob_upload *u)
+{
+    for (unsigned i = 0; i < BLOB_UPLOAD_WINDOW; i++) {
+        if (u->slot[i].busy) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The first reason counts. */
+static void fail(struct blob_upload *u, const struct error *why)
+{
+    if (u->failed.code == Q_OK) {
+        u->failed = *why;
+    }
+}
+
+/* ---- an upload: its pieces ---- */
+
+/* What may be otherwise a moment later. A piece may be sent twice. */
+static bool passes(enum error_code code)
+{
+    return code == Q_NO_LEADER || code == Q_NOT_LEADER || code == Q_BUSY || code == Q_TIMEOUT ||
+           code == Q_UNKNOWN;
+}
+
+static void on_answer(struct replica_request *request, const struct replica_answer *answer)
+{
+    struct slot *s = CONTAINER_OF(request, struct slot, request);
+    struct blob_upload *u = deferred_of(s->upload);
+    struct cursor rows;
+    struct error e = answer->error;
+
+    if (e.code == Q_OK) {
+        read_result(answer->result, answer->len, &rows, &e);
+    }
+    bool in_time = now_ms(u) - s->since_ms < u->patience_ms;
+    if (passes(e.code) && in_time && !u->gone && !u->x.api->closed && u->failed.code == Q_OK) {
+        s->again = true;
+        deferred_start_timer(&u->x, BLOB_UPLOAD_AGAIN_MS);
+        return;
+    }
+    s->busy = false;
+    if (e.code != Q_OK) {
+        fail(u, &e);
+    }
+    go_on(u);
+}
+
+static void send_slot(struct slot *s)
+{
+    struct blob_upload *u = s->upload;
+
+    s->again = false;
+    s->request = (struct replica_request){
+        .command = s->command.data, .len = s->command.len, .timeout_ms = u->patience_ms, .done = on_answer};
+    replica_submit(u->x.api->config.replica, &s->request);
+}
+
+static void on_timer(void *x)
+{
+    struct blob_upload *u = deferred_of(x);
+
+    for (unsigned i = 0; i < BLOB_UPLOAD_WINDOW; i++) {
+        if (u->slot[i].again) {
+            send_slot(&u->slot[i]);
+        }
+    }
+    if (!u->whole && !u->gone) {
+        http_sink_drained(&u->sink); /* the client is not late: the cluster is */
+    }
+}
+
+static void put_piece(struct blob_upload *u, struct slot *s, size_t n)
+{
+    const struct value values[] = {
+        call_sql_number(u->content.number),
+        call_sql_number(u->pieces),
+        {.type = VALUE_BLOB, .bytes = cursor_of(u->pending.data, n)},
+    };
+    struct replica_role role;
+    struct error e;
+
+    buf_clear(&s->command);
+    call_sql_put(&s->command, COMMAND_SQL_EXECUTE, "CALL blob.add", values, 3);
+    replica_role(u->x.api->config.replica, &role);
+    if (role.audits) {
+        command_add_sender(&s->command, "", 0); /* the audit has the blob, not each piece */
+    }
+    if (buf_check(&s->command, "a piece of a blob", &e) != 0) {
+        fail(u, &e);
+        return;
+    }
+    if (u->pending.len > n) {
+        memmove(u->pending.data, u->pending.data + n, u->pending.len - n);
+    }
+    u->pending.len -= n;
+    u->pieces++;
+    s->busy = true;
+    s->since_ms = now_ms(u);
+    send_slot(s);
+}
+
+/* An empty blob has one piece, too. */
+static bool has_piece(const struct blob_upload *u)
+{
+    return u->pending.len >= BLOB_PIECE_BYTES || (u->whole && (u->pending.len > 0 || u->pieces == 0));
+}
+
+static void send_pieces(struct blob_upload *u)
+{
+    for (unsigned i = 0; i < BLOB_UPLOAD_WINDOW && u->failed.code == Q_OK && has_piece(u); i++) {
+        if (!u->slot[i].busy) {
+            put_piece(u, &u->slot[i], u->pending.len < BLOB_PIECE_BYTES ? u->pending.len : BLOB_PIECE_BYTES);
+        }
+    }
+}
+
+static void free_now(struct blob_upload *u)
+{
+    u->x.api->upload_count--;
+    for (unsigned i = 0; i < BLOB_UPLOAD_WINDOW; i++) {
+        buf_close(&u->slot[i].command);
+    }
+    buf_close(&u->pending);
+    EVP_MD_CTX_free(u->hash);
+    deferred_free(&u->x);
+}
+
+/* What waits to be sent once more is not. */
+static void drop_waiting(struct blob_upload *u)
+{
+    for (unsigned i = 0; i < BLOB_UPLOAD_WINDOW; i++) {
+        u->slot[i].busy = u->slot[i].busy && !u->slot[i].again;
+        u->slot[i].again = false;
+    }
+}
+
+static void upload_free(struct blob_upload *u)
+{
+    u->gone = true;
+    drop_waiting(u);
+    if (is_idle(u)) {
+        free_now(u);
+    }
+}
+
+static void finish_hash(struct blob_upload *u)
+{
+    unsigned char hash[EVP_MAX_MD_SIZE];
+    unsigned n = 0;
+
+    if (EVP_DigestFinal_ex(u->hash, hash, &n) != 1 || 2 * n != BLOB_HASH_DIGITS) {
+        fail(u, &(struct error){Q_NOMEM, "the SHA-256 of the blob cannot be computed"});
+    }
+    if (n <= BLOB_HASH_DIGITS / 2) {
+        sodium_bin2hex(u->content.sha256, sizeof u->content.sha256, hash, n);
+    }
+}
+
+/* U may be gone when it returns. */
+static void go_on(struct blob_upload *u)
+{
+    if (u->gone) {
+        upload_free(u);
+        return;
+    }
+    send_pieces(u);
+    if (!u->whole) {
+        http_sink_drained(&u->sink);
+    } else if (is_idle(u) && (u->failed.code != Q_OK || !has_piece(u))) {
+        put_blob(u->x.api, u->x.http, &u->content, u->failed.code != Q_OK ? &u->failed : NULL);
+        upload_free(u);
+    }
+}
+
+/* ---- an upload: its body ---- */
+
+static struct blob_upload *upload_of(struct http_sink *sink)
+{
+    return deferred_of(CONTAINER_OF(sink, struct blob_upload, sink));
+}
+
+static const char too_large[] = "a blob has at most 1073741824 bytes (1 GiB)";
+
+static int on_put(struct http_sink *sink, const void *p, size_t n, const char **ret_why)
+{
+    struct blob_upload *u = upload_of(sink);
+
+    u->content.bytes += n;
+    if (u->content.bytes > BLOB_BYTES_MAX) {
+        *ret_why = too_large;
+        return 413;
+    }
+    buf_put_bytes(&u->pending, p, n);
+    if (u->pending.failed != Q_OK || EVP_DigestUpdate(u->hash, p, n) != 1) {
+        *ret_why = "out of memory for a piece of the blob";
+        return 503;
+    }
+    if (u->failed.code != Q_OK) {
+        snprintf(u->x.api->why, sizeof u->x.api->why, "%.*s", (int)sizeof u->x.api->why - 1, u->failed.text);
+        *ret_why = u->x.api->why;
+        return exchange_status(u->failed.code);
+    }
+    send_pieces(u);
+    return 0;
+}
+
+static bool is_full(struct http_sink *sink)
+{
+    const struct blob_upload *u = upload_of(sink);
+
+    return u->pending.len >= BLOB_PIECE_BYTES && u->failed.code == Q_OK;
+}
+
+static void on_abandoned(struct http_sink *sink)
+{
+    upload_free(upload_of(sink));
+}
+
+static void on_close(void *x)
+{
+    struct blob_upload *u = x;
+    struct error e;
+
+    error_set(&e, Q_CLOSED, "this node is stopping");
+    env_timer_stop(u->x.api->config.env, u->x.timer);
+    drop_waiting(u);
+    fail(u, &e);
+    go_on(u);
+}
+
+static struct blob_upload *new_upload(struct api *api, const struct http_request *r)
+{
+    struct blob_upload *u = deferred_new(sizeof *u, api, NULL, on_timer);
+
+    if (u == NULL) {
+        return NULL;
+    }
+    api->upload_count++;
+    u->hash = EVP_MD_CTX_new();
+    if (u->hash == NULL || EVP_DigestInit_ex(u->hash, EVP_sha256(), NULL) != 1) {
+        free_now(u);
+        return NULL;
+    }
+    u->sink = (struct http_sink){.put = on_put, .full = is_full, .abandoned = on_abandoned};
+    u->patience_ms = params_change_timeout_ms(r, api->config.request_timeout_ms);
+    env_random(api->config.env, &u->content.number, sizeof u->content.number);
+    u->content.number >>= 1; /* SQLite's numbers have a sign */
+    buf_init(&u->pending, SIZE_MAX);
+    for (unsigned i = 0; i < BLOB_UPLOAD_WINDOW; i++) {
+        u->slot[i].upload = u;
+        buf_init(&u->slot[i].command, SIZE_MAX);
+    }
+    deferred_on_close(&u->x, on_close);
+    return u;
+}
+
+/* For R, whose body is still to come. NULL: Q_TOO_BIG, Q_BUSY, Q_NOMEM. */
+static struct http_sink *begin_upload(struct api *api, struct http_request *r, struct error *e)
+{
+    uint64_t announced = http_body_announced(r);
+
+    if (announced != UINT64_MAX && announced > BLOB_BYTES_MAX) {
+        error_set(e, Q_TOO_BIG, "%s", too_large);
+        return NULL;
+    }
+    struct blob_upload *u = api->upload_count < BLOB_UPLOADS_MAX ? new_upload(api, r) : NULL;
+    if (u == NULL) {
+        error_set(e, Q_BUSY, "too many blobs are being uploaded to this node: try again");
+        return NULL;
+    }
+    return &u->sink;
+}
+
+/* R's whole body has come to SINK, which was taken. What no name points to is deleted later. */
+static void finish_upload(struct http_sink *sink, struct http_request *r)
+{
+    struct blob_upload *u = upload_of(sink);
+
+    u->x.http = r;
+    u->whole = true;
+    finish_hash(u);
+    go_on(u);
+}
+
+bool blob_api_wants(const struct http_request *r)
+{
+    return http_method(r) == HTTP_METHOD_PUT && strncmp(http_path(r), PATH, strlen(PATH)) == 0;
+}
+
+/* What is known to be wrong is refused before the body comes. */
+struct http_sink *blob_api_sink(struct api *api, struct http_request *r, struct error *e)
+{
+    const char *type = http_header(r, "Content-Type"), *match;
+    char name[BLOB_NAME_MAX + 1], condition[ETAG_MAX];
+    int rc = params_check(r, e);
+
+    rc = rc == 0 ? read_name(r, name, e) : rc;
+    rc = rc == 0 ? read_condition(r, condition, &match, e) : rc;
+    if (rc == 0 && type != NULL && (strlen(type) > TYPE_MAX || !utf8_valid(type, strlen(type)))) {
+        rc = error_set(e, Q_INVALID, "Content-Type has at most %d bytes", TYPE_MAX);
+    }
+    return rc == 0 ? begin_upload(api, r, e) : NULL;
+}
+
+/* ---- the others ---- */
+
+static int begin_delete(struct blob_exchange *b, struct error *e)
+{
+    char condition[ETAG_MAX];
+    const char *match;
+    int rc = read_condition(b->x.http, condition, &match, e);
+
+    const struct value values[] = {call_sql_text(b->name), call_sql_text(rc == 0 ? match : NULL)};
+    call_sql_put(&b->x.command, COMMAND_SQL_EXECUTE, "CALL blob.delete", values, 2);
+    b->x.render = render_write;
+    b->x.finish = finish_write;
+    return rc;
+}
+
+void blob_api_handle(void *ctx, struct http_request *r)
+{
+    struct blob_exchange *b;
+    struct error e;
+
+    if (http_method(r) == HTTP_METHOD_PUT) {
+        finish_upload(http_take_sink(r), r);
+        return;
+    }
+    b = exchange_new(sizeof *b, ctx, r, EXCHANGE_JSON);
+    if (b == NULL) {
+        return;
+    }
+    int rc = read_name(r, b->name, &e);
+    if (rc == 0 && http_method(r) == HTTP_METHOD_DELETE) {
+        rc = begin_delete(b, &e);
+    } else if (rc == 0) {
+        const struct value name = call_sql_text(b->name);
+
+        call_sql_put(&b->x.command, COMMAND_SQL_QUERY, "CALL blob.get", &name, 1);
+        b->x.render = render_get;
+        b->x.finish = finish_get;
+        rc = exchange_begin_read(&b->x, &e);
+    }
+    exchange_submit_if(&b->x, rc, &e);
+}
+
+/* ---- the list ---- */
+
+/* One more than the client asked for says that there are more. */
+static int render_list(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
+{
+    uint64_t most = ((struct blob_exchange *)x)->content.bytes;
+    struct value last = call_sql_text("");
+    struct json *j = exchange_begin_json(x);
+    struct cursor rows;
+    bool more = false;
+    int rc = read_rows(result, n, &rows, e);
+
+    if (rc != 0) {
+        return rc;
+    }
+    js_put_array(j, "blobs");
+    for (uint64_t i = 0; !more && result_next_row(&rows); i++) {
+        struct value name = value_get(&rows), size = value_get(&rows), sha256 = value_get(&rows),
+                     type = value_get(&rows), at = value_get(&rows);
+
+        more = i == most;
+        if (!more) {
+            js_begin_object(j);
+            js_put_text(j, "name", name.bytes.p, cursor_left(&name.bytes));
+            js_put_unsigned(j, "size", (uint64_t)size.integer);
+            js_put_text(j, "sha256", sha256.bytes.p, cursor_left(&sha256.bytes));
+            js_put_text(j, "type", type.bytes.p, cursor_left(&type.bytes));
+            js_put_unsigned(j, "at", (uint64_t)at.integer);
+            js_end_object(j);
+            last = name;
+        }
+    }
+    js_end_array(j);
+    js_put_bool(j, "more", more);
+    if (more) {
+        js_put_text(j, "next", last.bytes.p, cursor_left(&last.bytes));
+    }
+    js_end_object(j);
+    return 0;
+}
+
+void blob_api_list(void *ctx, struct http_request *r)
+{
+    const char *prefix = http_param(r, "prefix"), *after = http_param(r, "after");
+    struct blob_exchange *b = exchange_new(sizeof *b, ctx, r, EXCHANGE_JSON);
+    struct error e;
+
+    if (b == NULL) {
+        return;
+    }
+    int rc = params_number(r, "limit", 1, LIST_MAX, LIST_DEFAULT, &b->content.bytes, &e);
+    if (rc == 0) {
+        const struct value values[] = {call_sql_text(prefix != NULL ? prefix : ""),
+                                       call_sql_text(after != NULL ? after : ""),
+                                       call_sql_number(b->content.bytes + 1)};
+
+        call_sql_put(&b->x.command, COMMAND_SQL_QUERY, "CALL blob.list", values, 3);
+        b->x.render = render_list;
+        b->x.tags = true;
+        rc = exchange_begin_read(&b->x, &e);
+    }
+    exchange_submit_if(&b->x, rc, &e);
+}

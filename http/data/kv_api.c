@@ -1,0 +1,552 @@
+/* kv_api: the key-value store over HTTP. Everything behind the namespace's slash is the key, so it may hold
+ * slashes as they are. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/base64.h"
+#include "http/api/exchange.h"
+#include "http/api/params.h"
+#include "http/api/routes.h"
+#include "http/data/call_sql.h"
+#include "storage/command/result.h"
+#include "storage/command/utf8.h"
+#include "storage/stores/kv.h"
+
+enum { KV_LIST_DEFAULT = 100, KV_ID_MAX = 65 };
+
+#define MERGE_PATCH "application/merge-patch+json"
+
+struct kv_exchange {
+    struct exchange x;
+    /* What render found; for finish. */
+    bool done, found;
+    uint64_t version, until_ms;
+    bool tells, existed;   /* of DELETE: a leader of the first release does not tell */
+    char id[KV_ID_MAX];    /* of POST */
+    struct error conflict; /* the value is not one that can be patched */
+};
+
+struct kv_path {
+    char *bytes; /* namespace and key, decoded; owned */
+    struct cursor ns, key;
+    bool has_key;
+};
+
+/* ---- what is asked ---- */
+
+static int read_path(const char *path, struct kv_path *ret_path, struct error *e)
+{
+    const char *ns = path + strlen("/v1/kv/"), *slash = strchr(ns, '/');
+    size_t ns_len = slash != NULL ? (size_t)(slash - ns) : strlen(ns), key_len = 0;
+    char *bytes = malloc(strlen(ns) + 1);
+
+    if (bytes == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for a key");
+    }
+    if (slash != NULL) {
+        size_t at = ns_len;
+        if (!http_decode_segment(slash + 1, strlen(slash + 1), bytes + at, &key_len)) {
+            free(bytes);
+            return error_set(e, Q_INVALID, "the key has a malformed percent escape");
+        }
+    }
+    if (!http_decode_segment(ns, ns_len, bytes, &ns_len)) {
+        free(bytes);
+        return error_set(e, Q_INVALID, "the namespace has a malformed percent escape");
+    }
+    *ret_path = (struct kv_path){.bytes = bytes,
+                                 .ns = cursor_of(bytes, ns_len),
+                                 .key = cursor_of(bytes + (slash != NULL ? slash - ns : 0), key_len),
+                                 .has_key = slash != NULL};
+    return 0;
+}
+
+/* "N", as our ETag has it. */
+static bool read_etag(const char *text, uint64_t *ret_version)
+{
+    char *end;
+    if (text[0] != '"' || text[1] < '0' || text[1] > '9') {
+        return false;
+    }
+    errno = 0;
+    *ret_version = strtoull(text + 1, &end, 10);
+    return errno == 0 && strcmp(end, "\"") == 0;
+}
+
+static int read_condition(const struct http_request *r, enum kv_condition *ret_condition,
+                          uint64_t *ret_version, struct error *e)
+{
+    int rc = exchange_read_condition(r, ret_condition, e);
+
+    *ret_version = 0;
+    if (rc != 0 || *ret_condition != KV_IF_VERSION) {
+        return rc;
+    }
+    if (!read_etag(http_header(r, "If-Match"), ret_version)) {
+        return error_set(e, Q_INVALID, "If-Match must be * or one version in quotes, such as \"7\"");
+    }
+    *ret_condition = *ret_version == 0 ? KV_IF_ABSENT : KV_IF_VERSION; /* as a failed write names it */
+    return 0;
+}
+
+/* ---- answers ---- */
+
+static int check_end(const struct cursor *c, struct error *e)
+{
+    return c->bad ? error_set(e, Q_CORRUPT, "the bytes of a result do not follow its format") : 0;
+}
+
+static int render_write(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
+{
+    struct kv_exchange *k = (struct kv_exchange *)x;
+    bool deletes = http_method(x->http) == HTTP_METHOD_DELETE;
+    struct cursor body;
+    int rc = result_open(result, n, deletes ? RESULT_KV_DELETE : RESULT_KV_PUT, &body, e);
+
+    if (rc == 0) {
+        k->done = cursor_u8(&body) != 0;
+        k->version = cursor_u64(&body);
+        k->tells = cursor_left(&body) > 0;
+        k->existed = k->tells && cursor_u8(&body) != 0;
+        rc = check_end(&body, e);
+    }
+    return rc;
+}
+
+/* A condition that does not hold ends with the version of the key, if there is one. */
+static int refused(struct kv_exchange *k, struct error *e)
+{
+    static const char condition[] = "conflict: the condition does not hold";
+
+    if (strncmp(e->text, condition, sizeof condition - 1) == 0) {
+        k->version = strtoull(strrchr(e->text, ' '), NULL, 10);
+        return 0;
+    }
+    switch (call_sql_explain(e, "this")) {
+    case Q_CONFLICT: k->conflict = *e; return 0;
+    case Q_BUSY: return Q_BUSY;
+    default: return (int)(e->code = Q_INVALID);
+    }
+}
+
+/* The procedures answer with one row: the version, and kv.add also with the key. */
+static int render_call(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
+{
+    struct kv_exchange *k = (struct kv_exchange *)x;
+    struct result_sql item;
+    struct cursor body;
+    int rc = call_sql_open(result, n, &item, &body, e);
+
+    if (rc != 0) {
+        return item.item == RESULT_STATEMENT_ERROR ? refused(k, e) : rc;
+    }
+    if (item.item != RESULT_ROWS || !result_next_row(&body)) {
+        return error_set(e, Q_CORRUPT, "the result is not one of this command");
+    }
+    k->done = true;
+    k->version = (uint64_t)value_get(&body).integer;
+    if (item.columns > 1) {
+        struct value id = value_get(&body);
+        snprintf(k->id, sizeof k->id, "%.*s", (int)cursor_left(&id.bytes), (const char *)id.bytes.p);
+    }
+    return check_end(&body, e);
+}
+
+static void finish_write(struct exchange *x, const struct replica_answer *answer)
+{
+    struct kv_exchange *k = (struct kv_exchange *)x;
+    struct json *j;
+
+    if (k->conflict.code != Q_OK) {
+        api_respond_error(x->http, 409, k->conflict.text);
+        return;
+    }
+    j = exchange_begin_json(x);
+    if (!k->done) {
+        char text[80] = "the condition does not hold: there is no such key";
+        if (k->version != 0) {
+            snprintf(text, sizeof text, "the condition does not hold: the key has version %" PRIu64,
+                     k->version);
+        }
+        js_put_string(j, "error", text);
+    }
+    if (k->id[0] != '\0') {
+        js_put_string(j, "key", k->id);
+    }
+    js_put_unsigned(j, "version", k->version);
+    if (k->done && k->tells) {
+        js_put_bool(j, "deleted", k->existed);
+    }
+    if (k->done) {
+        js_put_unsigned(j, "index", answer->index);
+    }
+    if (k->version != 0) {
+        etag_of_version(k->version, x->tag);
+        http_set_header(x->http, "ETag", x->tag);
+    }
+    exchange_respond(x, k->done ? 200 : 412);
+}
+
+static int render_get(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
+{
+    struct kv_exchange *k = (struct kv_exchange *)x;
+    const char *none = http_header(x->http, "If-None-Match");
+    struct cursor body, value;
+    int rc = result_open(result, n, RESULT_KV_GET, &body, e);
+
+    if (rc != 0) {
+        return rc;
+    }
+    k->found = cursor_u8(&body) != 0;
+    k->version = cursor_u64(&body);
+    value = cursor_blob(&body);
+    k->until_ms = x->due_ms = result_until_ms(&body);
+    /* That there is no such key is something to wait for the end of, too. */
+    if (k->found || (x->wait_until_us != 0 && (none == NULL || strcmp(none, "*") != 0))) {
+        etag_of_version(k->version, x->tag);
+    }
+    buf_put_bytes(&x->body, value.p, cursor_left(&value));
+    return check_end(&body, e);
+}
+
+static void finish_get(struct exchange *x, UNUSED const struct replica_answer *answer)
+{
+    struct kv_exchange *k = (struct kv_exchange *)x;
+
+    if (!k->found) {
+        api_respond_error(x->http, 404, "no such key");
+        return;
+    }
+    if (k->until_ms != 0) {
+        http_set_number(x->http, "X-Quorate-Expires", k->until_ms);
+    }
+    http_respond(x->http, 200, "application/octet-stream", &x->body);
+}
+
+static void put_key(struct json *j, const char *name, const char *name_base64, const struct cursor *key)
+{
+    if (utf8_valid(key->p, cursor_left(key))) {
+        js_put_text(j, name, key->p, cursor_left(key));
+    } else {
+        js_key(j, name_base64);
+        js_base64(j, key->p, cursor_left(key));
+    }
+}
+
+static int render_list(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
+{
+    struct cursor body;
+    struct result_key key = {.version = 0};
+    struct json *j = exchange_begin_json(x);
+    bool more;
+    int rc = result_open(result, n, RESULT_KV_LIST, &body, e);
+
+    if (rc != 0) {
+        return rc;
+    }
+    js_put_array(j, "keys");
+    x->due_ms = 0;
+    while (j->out->failed == Q_OK && result_next_key(result_spill_next(x->request.spill, &body), &key)) {
+        x->due_ms =
+            key.until_ms != 0 && (x->due_ms == 0 || key.until_ms < x->due_ms) ? key.until_ms : x->due_ms;
+        js_begin_object(j);
+        put_key(j, "key", "key_base64", &key.key);
+        js_put_unsigned(j, "version", key.version);
+        if (key.has_value) {
+            js_key(j, "value");
+            js_base64(j, key.value.p, cursor_left(&key.value));
+        }
+        if (key.until_ms != 0) {
+            js_put_unsigned(j, "expires", key.until_ms);
+        }
+        js_end_object(j);
+        overflow_flush(&x->overflow, j->out);
+    }
+    if (j->out->failed != Q_OK) {
+        return buf_check(j->out, "the answer", e);
+    }
+    js_end_array(j);
+    more = cursor_u8(&body) != 0;
+    js_put_bool(j, "more", more);
+    if (more && key.version != 0) {
+        put_key(j, "next", "next_base64", &key.key);
+    }
+    js_end_object(j);
+    return check_end(&body, e);
+}
+
+/* Leaves RET_BODY at the rows of one statement, which can only fail for want of time. */
+static int open_rows(const uint8_t *result, size_t n, const char *what, struct result_sql *ret_item,
+                     struct cursor *ret_body, struct error *e)
+{
+    int rc = call_sql_open(result, n, ret_item, ret_body, e);
+
+    if (ret_item->item == RESULT_STATEMENT_ERROR) {
+        e->code = Q_TIMEOUT;
+        return error_wrap(e, "%s failed", what);
+    }
+    return rc;
+}
+
+static int render_count(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
+{
+    struct result_sql item;
+    struct cursor body;
+    int rc = open_rows(result, n, "counting", &item, &body, e);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (!result_next_row(&body)) {
+        return error_set(e, Q_CORRUPT, "the result is not one of this command");
+    }
+    js_put_unsigned(exchange_begin_json(x), "count", (uint64_t)value_get(&body).integer);
+    js_end_object(&x->json);
+    return check_end(&body, e);
+}
+
+static int render_namespaces(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
+{
+    struct result_sql item;
+    struct cursor body;
+    struct json *j = exchange_begin_json(x);
+    int rc = open_rows(result, n, "listing the namespaces", &item, &body, e);
+
+    if (rc != 0) {
+        return rc;
+    }
+    js_put_array(j, "namespaces");
+    while (result_next_row(&body)) {
+        struct value name = value_get(&body);
+        js_begin_object(j);
+        put_key(j, "namespace", "namespace_base64", &name.bytes);
+        if (item.columns > 1) {
+            js_put_unsigned(j, "keys", (uint64_t)value_get(&body).integer);
+        }
+        js_end_object(j);
+    }
+    js_end_array(j);
+    js_end_object(j);
+    return check_end(&body, e);
+}
+
+/* ---- commands ---- */
+
+static void put_namespaces(struct exchange *x)
+{
+    const char *sql = params_flag(x->http, "count") ? kv_namespaces_counted_sql : kv_namespaces_sql;
+
+    command_put_sql(&x->command, COMMAND_SQL_QUERY, 0, 1);
+    call_sql_put_statement(&x->command, sql, NULL, 0);
+    x->render = render_namespaces;
+}
+
+/* In place of the list command in X, which stays the one that says what a listing may ask for: keys from FROM
+ * on and below TO are counted where they are, by SQL that every release can run. */
+static int count_instead(struct exchange *x, struct error *e)
+{
+    static const char sql[] = "SELECT count(*) FROM quorate_kv WHERE ns = ? AND key >= ? AND key < ?";
+    struct buf list = x->command;
+    struct kv_range range;
+    struct command command;
+    int rv;
+
+    buf_init(&x->command, list.max);
+    rv = buf_check(&list, "the command", e);
+    rv = rv == 0 ? command_decode(list.data, list.len, &command, e) : rv;
+    if (rv == 0) {
+        kv_range_of(&command.kv, &range);
+        const struct value parameters[] = {
+            {.type = VALUE_TEXT, .bytes = command.kv.ns},
+            {.type = VALUE_BLOB, .bytes = cursor_of(range.from, range.from_len)},
+            {.type = VALUE_BLOB, .bytes = cursor_of(range.to, range.to_len)},
+        };
+        command_put_sql(&x->command, COMMAND_SQL_QUERY, 0, 1);
+        call_sql_put_statement(&x->command, sql, parameters, 3);
+        x->render = render_count;
+    }
+    buf_close(&list);
+    return rv;
+}
+
+static int put_list(struct exchange *x, const struct kv_path *path, struct error *e)
+{
+    size_t prefix_len = 0, after_len = 0, base64_len = 0;
+    const char *prefix = http_param_bytes(x->http, "prefix", &prefix_len);
+    const char *after = http_param_bytes(x->http, "after", &after_len);
+    const char *base64 = http_param_bytes(x->http, "after_base64", &base64_len);
+    struct buf decoded;
+    struct cursor from;
+    uint64_t limit;
+    int rv = 0;
+
+    if (after != NULL && base64 != NULL) {
+        return error_set(e, Q_INVALID, "after and after_base64 together");
+    }
+    buf_init(&decoded, KV_KEY_MAX);
+    if (base64 != NULL &&
+        (!base64_put_decoded(&decoded, base64, base64_len) || buf_check(&decoded, "a key", NULL) != 0)) {
+        rv = error_set(e, Q_INVALID, "after_base64 is not base64 of a key");
+    }
+    rv = rv == 0 ? params_number(x->http, "limit", 1, KV_LIST_MAX, KV_LIST_DEFAULT, &limit, e) : rv;
+    if (rv == 0) {
+        from = base64 != NULL ? cursor_of(decoded.data, decoded.len) : cursor_of(after, after_len);
+        command_put_kv_list(&x->command, path->ns, cursor_of(prefix, prefix_len),
+                            after != NULL || base64 != NULL ? &from : NULL, (uint32_t)limit,
+                            params_flag(x->http, "values"));
+    }
+    buf_close(&decoded);
+    if (rv != 0) {
+        return rv;
+    }
+    x->render = render_list;
+    exchange_allow_any_size(x);
+    return params_flag(x->http, "count") ? count_instead(x, e) : 0;
+}
+
+static int put_read(struct exchange *x, const struct kv_path *path, struct error *e)
+{
+    int rc = exchange_begin_read(x, e);
+
+    if (rc != 0) {
+        return rc;
+    }
+    x->tags = !path->has_key;
+    if (!path->has_key && cursor_left(&path->ns) == 0) {
+        put_namespaces(x);
+        return 0;
+    }
+    if (!path->has_key) {
+        return put_list(x, path, e);
+    }
+    command_put_kv_get(&x->command, path->ns, path->key);
+    x->render = render_get;
+    x->finish = finish_get;
+    return 0;
+}
+
+/* What no command of the key-value store can say is a call of a procedure: storage/stores/kv.sql. */
+static void put_call(struct exchange *x, const struct kv_path *path, enum kv_condition condition,
+                     uint64_t version)
+{
+    static const char *const calls[] = {[HTTP_METHOD_PUT] = "CALL kv.put",
+                                        [HTTP_METHOD_PATCH] = "CALL kv.patch",
+                                        [HTTP_METHOD_POST] = "CALL kv.add"};
+    enum http_method method = http_method(x->http);
+    const char *ttl = http_param(x->http, "ttl");
+    char wanted[24] = "*";
+    uint32_t count = 0;
+    size_t n;
+    const void *body = http_body(x->http, &n);
+
+    if (condition != KV_IF_PRESENT) { /* no key has version -1; 0 would stand for no key */
+        snprintf(wanted, sizeof wanted, "%" PRId64,
+                 condition == KV_IF_VERSION && version == 0 ? -1 : (int64_t)version);
+    }
+    const struct {
+        const char *name;
+        enum value_type type;
+        const void *p; /* NULL: it is left out */
+        size_t n;
+    } values[] = {
+        {"ns", VALUE_TEXT, path->ns.p, cursor_left(&path->ns)},
+        {"key", VALUE_BLOB, path->has_key ? path->key.p : NULL, cursor_left(&path->key)},
+        {method == HTTP_METHOD_PATCH ? "patch" : "value", VALUE_BLOB, n > 0 ? body : "", n},
+        {"version", VALUE_TEXT, condition != KV_ALWAYS ? wanted : NULL, strlen(wanted)},
+        {"ttl", VALUE_TEXT, ttl, ttl != NULL ? strlen(ttl) : 0},
+    };
+
+    for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
+        count += values[i].p != NULL;
+    }
+    command_put_sql(&x->command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, 1);
+    command_put_statement(&x->command, calls[method], strlen(calls[method]), count);
+    for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
+        if (values[i].p != NULL) {
+            command_put_parameter(
+                &x->command, values[i].name, strlen(values[i].name),
+                &(struct value){.type = values[i].type, .bytes = cursor_of(values[i].p, values[i].n)});
+        }
+    }
+    x->render = render_call;
+}
+
+static int put_write(struct exchange *x, const struct kv_path *path, struct error *e)
+{
+    enum kv_condition condition;
+    uint64_t version;
+    size_t n;
+    const void *value = http_body(x->http, &n);
+    enum http_method method = http_method(x->http);
+    int rc = read_condition(x->http, &condition, &version, e);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (method == HTTP_METHOD_POST && condition != KV_ALWAYS) {
+        return error_set(e, Q_INVALID, "POST knows no conditions: it never changes the value of a key");
+    }
+    if (method != HTTP_METHOD_POST && !path->has_key) {
+        return error_set(e, Q_INVALID, "the path has no key: /v1/kv/{namespace}/{key}");
+    }
+    if (method == HTTP_METHOD_PATCH && !utf8_valid(value, n)) { /* SQLite does not look */
+        return error_set(e, Q_INVALID, "the patch is not JSON: it is not UTF-8");
+    }
+    x->render = render_write;
+    x->finish = finish_write;
+    if (method == HTTP_METHOD_POST || method == HTTP_METHOD_PATCH ||
+        (method == HTTP_METHOD_PUT && http_param(x->http, "ttl") != NULL)) {
+        put_call(x, path, condition, version);
+    } else if (method == HTTP_METHOD_PUT) {
+        command_put_kv_put(&x->command, path->ns, path->key, cursor_of(value, n), condition, version);
+    } else {
+        command_put_kv_delete(&x->command, path->ns, path->key, condition, version);
+    }
+    return 0;
+}
+
+static bool is_merge_patch(const struct http_request *r)
+{
+    const char *type = http_header(r, "Content-Type");
+    size_t n = type != NULL ? strcspn(type, "; \t") : 0;
+
+    return n == sizeof MERGE_PATCH - 1 && strncasecmp(type, MERGE_PATCH, n) == 0;
+}
+
+static int put_command(struct exchange *x, struct error *e)
+{
+    enum http_method method = http_method(x->http);
+    bool reads = method == HTTP_METHOD_GET || method == HTTP_METHOD_HEAD;
+    struct kv_path path = {.bytes = NULL};
+    int rc = read_path(http_path(x->http), &path, e);
+
+    if (rc == 0) {
+        rc = reads ? put_read(x, &path, e) : put_write(x, &path, e);
+        free(path.bytes);
+    }
+    return rc;
+}
+
+void kv_api_handle(void *ctx, struct http_request *r)
+{
+    struct kv_exchange *k;
+
+    if (http_method(r) == HTTP_METHOD_POST && strchr(http_path(r) + strlen("/v1/kv/"), '/') != NULL) {
+        http_set_header(r, "Allow", "GET, HEAD, PUT, PATCH, DELETE");
+        api_respond_error(r, 405, "POST chooses the key itself: /v1/kv/{namespace}");
+        return;
+    }
+    if (http_method(r) == HTTP_METHOD_PATCH && !is_merge_patch(r)) {
+        http_set_header(r, "Accept-Patch", MERGE_PATCH);
+        api_respond_error(r, 415, "a patch is a JSON merge patch: send it with Content-Type: " MERGE_PATCH);
+        return;
+    }
+    k = exchange_new(sizeof *k, ctx, r, EXCHANGE_JSON);
+    if (k != NULL) {
+        exchange_understand(&k->x, put_command, exchange_submit_if);
+    }
+}

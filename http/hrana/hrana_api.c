@@ -1,0 +1,287 @@
+/* hrana_api: the routes of Hrana over HTTP, the protocol of libSQL's clients (docs/use/hrana.md).
+ *
+ *     body -> pipeline_parse -> replica_submit_stream -> pipeline_json_write -> answer
+ *
+ * The first and the third run on a thread if their input is long. A status other than 200 ends the stream in
+ * most clients, so errors of SQL are results. */
+#include <xxhash.h>
+
+#include "base/object.h"
+#include "http/access/accounts.h"
+#include "http/api/admission.h"
+#include "http/api/deferred.h"
+#include "http/api/exchange.h"
+#include "http/api/params.h"
+#include "http/api/routes.h"
+#include "http/hrana/pipeline_json.h"
+
+/* Bytes of a body, and of it and its outcomes together, that the loop handles itself. An outcome may have 16
+ * times as many in JSON. */
+enum { ON_LOOP_MAX = 64 * 1024 };
+
+struct hrana_request {
+    struct deferred x;
+    struct pipeline pipeline;
+    struct stream_request request;
+    char sender[COMMAND_SENDER_MAX];
+    struct cursor outcomes;
+    struct buf kept_outcomes; /* for a thread */
+    bool may_have_written;
+    struct overflow overflow;
+    struct buf body;
+};
+
+static void release(struct hrana_request *h)
+{
+    pipeline_close(&h->pipeline);
+    overflow_close(&h->overflow);
+    buf_close(&h->kept_outcomes);
+    buf_close(&h->body);
+    deferred_free(&h->x);
+}
+
+static void refuse(struct hrana_request *h, int status, const struct error *why)
+{
+    metric_add(&h->x.api->metrics[API_HRANA_FAILED], 1);
+    api_respond_hrana_error(h->x.http, status, why);
+    release(h);
+}
+
+static size_t body_bytes(const struct hrana_request *h)
+{
+    size_t n;
+
+    http_body(h->x.http, &n);
+    return n;
+}
+
+/* ---- the answer ---- */
+
+static int render(struct hrana_request *h, struct error *e)
+{
+    bool was_autocommit = h->request.order.stream.phase == STREAM_AUTOCOMMIT;
+
+    return pipeline_json_write(&h->body, &h->pipeline, was_autocommit, h->outcomes, &h->overflow, e);
+}
+
+static int render_any_size(void *x, struct error *e)
+{
+    struct hrana_request *h = deferred_of(x);
+    const struct error *file = &h->overflow.failed;
+    int rv = buf_check(&h->kept_outcomes, "the answer", e);
+
+    if (rv == 0) {
+        overflow_begin(&h->overflow, &h->body);
+        rv = render(h, e);
+        overflow_end(&h->overflow, &h->body);
+    }
+    rv = rv == 0 ? buf_check(&h->body, "the answer", e) : rv;
+    buf_close(&h->kept_outcomes);
+    if (rv != 0 && file->code != Q_OK) {
+        return error_set(e, file->code == Q_NO_SPACE ? Q_NO_SPACE : Q_IO,
+                         "the answer is too large for memory, and this node cannot keep it in spool/: %s",
+                         file->text);
+    }
+    return rv;
+}
+
+static void on_rendered(void *x, const struct error *failed)
+{
+    struct hrana_request *h = deferred_of(x);
+    struct error why;
+
+    if (failed != NULL && h->may_have_written) {
+        error_set(&why, Q_UNKNOWN, "the request was done, but has no answer: %s", failed->text);
+        refuse(h, failed->code == Q_CLOSED ? 503 : 500, &why);
+    } else if (failed != NULL) {
+        refuse(h, exchange_status(failed->code), failed);
+    } else {
+        if (!h->may_have_written) {
+            http_set_repeatable(h->x.http);
+        }
+        overflow_respond(&h->overflow, h->x.http,
+                         h->pipeline.is_cursor ? "application/x-ndjson" : API_HRANA_JSON, &h->body);
+        release(h);
+    }
+}
+
+static bool has_write(struct cursor outcomes)
+{
+    struct outcome o;
+
+    while (outcome_next(&outcomes, &o)) {
+        if (o.end == OUTCOME_DONE && o.writes) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Q_CORRUPT comes from a node that is fenced: another one can answer. */
+static int status_of(enum error_code code)
+{
+    return code == Q_CONFLICT ? 409 : code == Q_CORRUPT ? 503 : exchange_status(code);
+}
+
+static void on_done(struct stream_request *request, const struct stream_answer *answer)
+{
+    struct hrana_request *h = deferred_of(CONTAINER_OF(request, struct hrana_request, request));
+    size_t n = cursor_left(&answer->outcomes);
+    struct error e;
+
+    if (answer->error.code != Q_OK) {
+        refuse(h, status_of(answer->error.code), &answer->error);
+        return;
+    }
+    if (answer->index != 0) {
+        http_set_number(h->x.http, "X-Quorate-Index", answer->index);
+    }
+    if (answer->replay == REPLAY_ANSWER) {
+        http_set_header(h->x.http, "Idempotency-Replayed", "true");
+    }
+    if (!h->x.api->closed) {
+        api_name_leader(h->x.api, h->x.http);
+    }
+    h->pipeline.baton.stream = answer->stream;
+    h->outcomes = answer->outcomes;
+    h->may_have_written = request->order.stream.phase != STREAM_AUTOCOMMIT || has_write(answer->outcomes);
+    if (h->x.api->closed) {
+        on_rendered(h, &(struct error){Q_CLOSED, "this node is stopping"});
+    } else if (n + body_bytes(h) <= ON_LOOP_MAX && !overflow_has_rows(&h->overflow)) {
+        on_rendered(h, render(h, &e) != 0 ? &e : NULL);
+    } else {
+        buf_put_bytes(&h->kept_outcomes, answer->outcomes.p, n);
+        h->outcomes = cursor_of(h->kept_outcomes.data, h->kept_outcomes.len);
+        deferred_run(&h->x, render_any_size, on_rendered);
+    }
+}
+
+/* ---- the request ---- */
+
+static bool is_abandoned(const struct stream_request *request)
+{
+    return http_client_left(CONTAINER_OF(request, const struct hrana_request, request)->x.http);
+}
+
+static void on_left(void *x)
+{
+    struct hrana_request *h = deferred_of(x);
+
+    atomic_store(&h->overflow.unwanted, true);
+}
+
+static void submit(struct hrana_request *h)
+{
+    struct api *api = h->x.api;
+    struct http_request *r = h->x.http;
+    const struct account *account = http_client(r); /* NULL: there are no accounts */
+
+    h->request = (struct stream_request){
+        .order = {.stream = h->pipeline.baton.stream,
+                  .steps = cursor_of(h->pipeline.steps.bytes.data, h->pipeline.steps.bytes.len),
+                  .account = h->pipeline.baton.account,
+                  .has_rights = account != NULL,
+                  .rights = account != NULL ? account->rights : (struct rights){.bits = 0},
+                  .sender = cursor_of(h->sender, exchange_name_sender(api, r, h->sender)),
+                  .level = READ_LINEARIZABLE,
+                  .timeout_ms = params_change_timeout_ms(r, api->config.request_timeout_ms)},
+        .done = on_done,
+        .abandoned = is_abandoned,
+    };
+    if (overflow_open(&h->overflow, api, http_param(r, "timeout") == NULL)) {
+        h->request.spill = &h->overflow.spill;
+        http_when_left(r, on_left, h);
+    }
+    replica_submit_stream(api->config.replica, &h->request);
+}
+
+static int parse(void *x, struct error *e)
+{
+    struct hrana_request *h = deferred_of(x);
+    size_t n;
+    const void *body = http_body(h->x.http, &n);
+
+    return pipeline_parse(&h->pipeline, body, n, e);
+}
+
+static void on_parsed(void *x, const struct error *failed)
+{
+    struct hrana_request *h = deferred_of(x);
+
+    if (failed != NULL) {
+        refuse(h, exchange_status(failed->code), failed);
+    } else if (!admission_lasts(h->x.api, h->x.http)) {
+        admission_deny(h->x.api, h->x.http, HTTP_DENIED);
+        release(h);
+    } else {
+        submit(h);
+    }
+}
+
+/* With an idempotency key the id is the same at every node, so that the first request can be repeated, too.
+ */
+static int make_baton(struct hrana_request *h, struct error *e)
+{
+    const struct account *account = http_client(h->x.http);
+    const char *name = account != NULL ? account->name : NULL, *key;
+    struct baton *baton = &h->pipeline.baton;
+    int rv = exchange_read_key(h->x.http, &key, e);
+
+    baton->account = name != NULL ? XXH3_64bits(name, strlen(name)) | 1 : 0;
+    if (rv == 0 && key != NULL) {
+        XXH128_hash_t hash = XXH3_128bits_withSeed(key, strlen(key), baton->account);
+
+        put_le64(baton->stream.id, hash.low64);
+        put_le64(baton->stream.id + 8, hash.high64);
+    } else {
+        env_random(h->x.api->config.env, baton->stream.id, STREAM_ID_BYTES);
+    }
+    return rv;
+}
+
+static void run(struct api *api, struct http_request *r, bool is_cursor)
+{
+    struct hrana_request *h = deferred_new(sizeof *h, api, r, NULL);
+    struct error e;
+
+    if (h == NULL) {
+        return;
+    }
+    metric_add(&api->metrics[is_cursor ? API_HRANA_CURSORS : API_HRANA_PIPELINES], 1);
+    h->x.thread = ENV_REQUEST;
+    h->pipeline.is_cursor = is_cursor;
+    buf_init(&h->pipeline.steps.bytes, api->config.command_max);
+    buf_init(&h->kept_outcomes, SIZE_MAX);
+    buf_init(&h->body, api->config.reply_max);
+    if (make_baton(h, &e) != 0) {
+        on_parsed(h, &e);
+    } else if (body_bytes(h) <= ON_LOOP_MAX) {
+        on_parsed(h, parse(h, &e) != 0 ? &e : NULL);
+    } else {
+        deferred_run(&h->x, parse, on_parsed);
+    }
+}
+
+void hrana_api_pipeline(void *ctx, struct http_request *r)
+{
+    run(ctx, r, false);
+}
+
+void hrana_api_cursor(void *ctx, struct http_request *r)
+{
+    run(ctx, r, true);
+}
+
+void hrana_api_version(UNUSED void *ctx, struct http_request *r)
+{
+    if (!api_refuse_websocket(r)) {
+        http_respond_text(r, 200, "Hrana over HTTP with JSON");
+    }
+}
+
+void hrana_api_protobuf(UNUSED void *ctx, struct http_request *r)
+{
+    api_respond_hrana_error(
+        r, 404,
+        &(struct error){Q_NOT_FOUND, "Protobuf is not supported: send JSON to /v3/pipeline or /v3/cursor"});
+}

@@ -1,0 +1,489 @@
+#include "http/hrana/pipeline.h"
+
+#include <assert.h>
+#include <math.h>
+#include <stdlib.h>
+
+#include "base/base64.h"
+#include "http/hrana/json_view.h"
+#include "storage/command/json.h"
+#include "storage/command/token.h"
+
+static_assert((int)PIPELINE_NESTING_MAX < (int)CONDITION_DEPTH_MAX,
+              "each level keeps one value on the stack");
+
+static const char *const types[PIPELINE_TYPES] = {
+    [PIPELINE_EXECUTE] = "\"execute\"",
+    [PIPELINE_BATCH] = "\"batch\"",
+    [PIPELINE_SEQUENCE] = "\"sequence\"",
+    [PIPELINE_DESCRIBE] = "\"describe\"",
+    [PIPELINE_STORE_SQL] = "\"store_sql\"",
+    [PIPELINE_CLOSE_SQL] = "\"close_sql\"",
+    [PIPELINE_GET_AUTOCOMMIT] = "\"get_autocommit\"",
+    [PIPELINE_CLOSE] = "\"close\"",
+};
+
+struct parser {
+    struct pipeline *pipeline;
+    struct pipeline_request request;        /* that is being read */
+    struct buf text, name, blob, condition; /* scratch */
+    size_t sql_bytes;                       /* so far; stored SQL counts each time that it is used */
+    struct error *e;
+};
+
+/* The members of a request, of all types. */
+struct members {
+    struct cursor type, stmt, batch, sql, sql_id;
+};
+
+const char *pipeline_type_json(enum pipeline_type type)
+{
+    return types[type];
+}
+
+static int invalid(const struct parser *p, const char *text)
+{
+    return error_set(p->e, Q_INVALID, "%s", text);
+}
+
+/* ---- arguments ---- */
+
+static bool read_base64(struct parser *p, struct cursor view, struct cursor *ret_bytes)
+{
+    struct cursor letters;
+
+    p->blob.len = 0;
+    if (!json_view_text(view, &p->text, &letters) ||
+        !base64_put_decoded_unpadded(&p->blob, (const char *)letters.p, cursor_left(&letters))) {
+        return false;
+    }
+    *ret_bytes = cursor_of(p->blob.data, p->blob.len);
+    return true;
+}
+
+static bool read_real(struct cursor view, double *ret_real)
+{
+    bool positive = json_view_is(view, "\"Infinity\"");
+
+    if (positive || json_view_is(view, "\"-Infinity\"")) {
+        *ret_real = positive ? HUGE_VAL : -HUGE_VAL;
+        return true;
+    }
+    return json_view_real(view, ret_real);
+}
+
+/* V borrows from P. */
+static int read_value(struct parser *p, struct cursor view, struct value *v)
+{
+    struct cursor type, value, base64;
+
+    if (!JSON_VIEW_MEMBERS(view, {"type", &type}, {"value", &value}, {"base64", &base64})) {
+        return invalid(p, "a value must be an object, such as {\"type\":\"integer\",\"value\":\"7\"}");
+    }
+    if (json_view_is(type, "\"integer\"")) {
+        v->type = VALUE_INTEGER;
+        return json_view_integer(value, &v->integer)
+                   ? 0
+                   : invalid(p, "the value of an integer must be a string of digits that fits into 64 bits");
+    }
+    if (json_view_is(type, "\"float\"")) {
+        v->type = VALUE_REAL;
+        return read_real(value, &v->real) ? 0 : invalid(p, "the value of a float must be a number");
+    }
+    if (json_view_is(type, "\"text\"") && !json_view_exists(base64)) {
+        v->type = VALUE_TEXT;
+        return json_view_text(value, &p->text, &v->bytes)
+                   ? 0
+                   : invalid(p, "the value of a text must be a string");
+    }
+    if (json_view_is(type, "\"text\"") || json_view_is(type, "\"blob\"")) {
+        v->type = json_view_is(type, "\"text\"") ? VALUE_TEXT : VALUE_BLOB;
+        return read_base64(p, base64, &v->bytes) ? 0
+                                                 : invalid(p, "base64 must be a string in standard base64");
+    }
+    v->type = VALUE_NULL;
+    return json_view_is(type, "\"null\"")
+               ? 0
+               : invalid(p, "the type of a value must be null, integer, float, text or blob");
+}
+
+static int put_argument(struct parser *p, struct cursor view, bool named)
+{
+    struct cursor name = cursor_of("", 0);
+    struct value value = {.type = VALUE_NULL};
+
+    if (named && (!JSON_VIEW_MEMBERS(view, {"name", &name}, {"value", &view}) ||
+                  !json_view_text(name, &p->name, &name) || cursor_left(&name) == 0)) {
+        return invalid(p, "each of named_args must have a name and a value");
+    }
+    if (cursor_left(&name) > 1 && (*name.p == ':' || *name.p == '@' || *name.p == '$')) {
+        name.p++;
+    }
+    int rv = read_value(p, view, &value);
+    if (rv == 0) {
+        command_put_parameter(&p->pipeline->steps.bytes, name.p, cursor_left(&name), &value);
+    }
+    return rv;
+}
+
+/* At most COMMAND_PARAMETERS_MAX: SQLite refuses a statement that takes more, with its own error. */
+static uint32_t count_arguments(struct cursor positional, struct cursor named)
+{
+    struct cursor one;
+    uint32_t count = 0;
+
+    while (count < COMMAND_PARAMETERS_MAX &&
+           (json_view_next(&positional, &one) || json_view_next(&named, &one))) {
+        count++;
+    }
+    return count;
+}
+
+/* ---- statements ---- */
+
+static int read_sql_id(const struct parser *p, struct cursor view, int32_t *ret_id)
+{
+    int64_t id;
+
+    if (!json_view_integer(view, &id) || id < INT32_MIN || id > INT32_MAX) {
+        return invalid(p, "sql_id must be an integer of 32 bits");
+    }
+    *ret_id = (int32_t)id;
+    return 0;
+}
+
+/* RET_SQL borrows from P. An id without a text refuses the request, and gives empty SQL. */
+static int read_sql(struct parser *p, struct cursor sql, struct cursor sql_id, struct cursor *ret_sql)
+{
+    int32_t id = 0;
+
+    *ret_sql = cursor_of("", 0);
+    if (json_view_exists(sql) == json_view_exists(sql_id)) {
+        return invalid(p, "a statement needs either sql or sql_id");
+    }
+    if (json_view_exists(sql)) {
+        if (!json_view_text(sql, &p->text, ret_sql)) {
+            return invalid(p, "sql must be a string");
+        }
+    } else if (read_sql_id(p, sql_id, &id) != 0) {
+        return Q_INVALID;
+    } else if (!baton_find_sql(&p->pipeline->baton, id, ret_sql)) {
+        p->request.refusal = PIPELINE_SQL_NOT_FOUND;
+    }
+    p->sql_bytes += cursor_left(ret_sql);
+    return p->sql_bytes <= p->pipeline->steps.bytes.max
+               ? 0
+               : error_set(p->e, Q_TOO_BIG,
+                           "the SQL is larger than the limit of %zu bytes (option request-max)",
+                           p->pipeline->steps.bytes.max);
+}
+
+static int check_steps(const struct parser *p)
+{
+    const struct steps *steps = &p->pipeline->steps;
+
+    return steps->count > STEPS_MAX
+               ? error_set(p->e, Q_TOO_BIG, "a pipeline may have %d statements", STEPS_MAX)
+               : buf_check(&steps->bytes, "the pipeline", p->e);
+}
+
+static int put_statement(struct parser *p, struct cursor view, struct cursor condition)
+{
+    struct cursor sql, sql_id, positional, named, want_rows, one;
+
+    if (!JSON_VIEW_MEMBERS(view, {"sql", &sql}, {"sql_id", &sql_id}, {"args", &positional},
+                           {"named_args", &named}, {"want_rows", &want_rows})) {
+        return invalid(p, "stmt must be an object, such as {\"sql\":\"SELECT 1\"}");
+    }
+    if (!json_view_elements(positional, &positional) || !json_view_elements(named, &named)) {
+        return invalid(p, "args and named_args must be arrays");
+    }
+    bool drops_rows = json_view_is(want_rows, "false");
+    if (!drops_rows && json_view_exists(want_rows) && !json_view_is(want_rows, "true")) {
+        return invalid(p, "want_rows must be true or false");
+    }
+    uint32_t count = count_arguments(positional, named);
+    int rv = read_sql(p, sql, sql_id, &sql);
+
+    if (rv == 0) {
+        steps_add(&p->pipeline->steps, drops_rows ? STEP_DROPS_ROWS : 0, condition, sql, count);
+    }
+    for (uint32_t i = 0; rv == 0 && i < count; i++) {
+        bool is_named = !json_view_next(&positional, &one) && json_view_next(&named, &one);
+
+        if (put_argument(p, one, is_named) != 0) {
+            rv = error_wrap(p->e, "argument %u", i + 1);
+        }
+    }
+    return rv == 0 ? check_steps(p) : rv;
+}
+
+/* ---- batches ---- */
+
+static int put_condition(struct parser *p, struct cursor view, uint32_t first, unsigned depth);
+
+static int put_conditions(struct parser *p, struct cursor view, enum condition_op op, uint32_t first,
+                          unsigned depth)
+{
+    struct cursor elements, one;
+
+    if (!json_view_exists(view) || !json_view_elements(view, &elements)) {
+        return invalid(p, "conds must be an array");
+    }
+    if (!json_view_next(&elements, &one)) {
+        condition_put(&p->condition, CONDITION_TRUE, 0);
+        if (op == CONDITION_OR) {
+            condition_put(&p->condition, CONDITION_NOT, 0);
+        }
+        return 0;
+    }
+    int rv = put_condition(p, one, first, depth);
+    while (rv == 0 && json_view_next(&elements, &one)) {
+        rv = put_condition(p, one, first, depth);
+        condition_put(&p->condition, op, 0);
+    }
+    return rv;
+}
+
+/* FIRST: the number that step 0 of the batch has in the pipeline. */
+static int put_condition(struct parser *p, struct cursor view, uint32_t first, unsigned depth)
+{
+    struct cursor type, step, cond, conds;
+    int64_t number;
+
+    if (depth == PIPELINE_NESTING_MAX) {
+        return error_set(p->e, Q_TOO_BIG, "conditions may be nested %d deep", PIPELINE_NESTING_MAX);
+    }
+    if (!JSON_VIEW_MEMBERS(view, {"type", &type}, {"step", &step}, {"cond", &cond}, {"conds", &conds})) {
+        return invalid(p, "a condition must be an object, such as {\"type\":\"ok\",\"step\":0}");
+    }
+    if (json_view_is(type, "\"ok\"") || json_view_is(type, "\"error\"")) {
+        if (!json_view_integer(step, &number) || number < 0 || number >= p->pipeline->steps.count - first) {
+            return invalid(p, "the step of a condition must be the number of an earlier step, from 0");
+        }
+        condition_put(&p->condition, json_view_is(type, "\"ok\"") ? CONDITION_DONE : CONDITION_FAILED,
+                      first + (uint32_t)number);
+        return 0;
+    }
+    if (json_view_is(type, "\"not\"")) {
+        int rv = put_condition(p, cond, first, depth + 1);
+
+        condition_put(&p->condition, CONDITION_NOT, 0);
+        return rv;
+    }
+    if (json_view_is(type, "\"and\"") || json_view_is(type, "\"or\"")) {
+        return put_conditions(p, conds, json_view_is(type, "\"or\"") ? CONDITION_OR : CONDITION_AND, first,
+                              depth + 1);
+    }
+    condition_put(&p->condition, CONDITION_AUTOCOMMIT, 0);
+    return json_view_is(type, "\"is_autocommit\"")
+               ? 0
+               : invalid(p, "the type of a condition must be ok, error, not, and, or, or is_autocommit");
+}
+
+static int put_step(struct parser *p, struct cursor view, uint32_t first)
+{
+    struct cursor condition, stmt;
+
+    if (!JSON_VIEW_MEMBERS(view, {"condition", &condition}, {"stmt", &stmt})) {
+        return invalid(p, "a step must be an object with stmt");
+    }
+    p->condition.len = 0;
+    int rv = json_view_exists(condition) ? put_condition(p, condition, first, 0) : 0;
+    return rv == 0 ? put_statement(p, stmt, cursor_of(p->condition.data, p->condition.len)) : rv;
+}
+
+static int put_batch(struct parser *p, struct cursor view)
+{
+    struct cursor steps, one;
+    uint32_t first = p->pipeline->steps.count;
+
+    if (!JSON_VIEW_MEMBERS(view, {"steps", &steps}) || !json_view_exists(steps) ||
+        !json_view_elements(steps, &steps)) {
+        return invalid(p, "batch must be an object with the array steps");
+    }
+    for (uint32_t i = 0; json_view_next(&steps, &one); i++) {
+        if (put_step(p, one, first) != 0) {
+            return error_wrap(p->e, "steps[%u]", i);
+        }
+    }
+    return 0;
+}
+
+/* ---- requests ---- */
+
+static int put_sequence(struct parser *p, const struct members *m)
+{
+    struct cursor sql;
+    int rv = read_sql(p, m->sql, m->sql_id, &sql);
+
+    if (rv == 0) {
+        steps_add_script(&p->pipeline->steps, STEP_DROPS_ROWS, sql);
+    }
+    return rv;
+}
+
+static int put_describe(struct parser *p, const struct members *m)
+{
+    struct cursor sql;
+    int rv = read_sql(p, m->sql, m->sql_id, &sql);
+
+    if (rv == 0) {
+        steps_add(&p->pipeline->steps, STEP_DESCRIBES, cursor_of(NULL, 0), sql, 0);
+        p->request.explains = token_first_is((const char *)sql.p, (const char *)sql.end, "explain");
+    }
+    return rv;
+}
+
+static int store_sql(struct parser *p, const struct members *m)
+{
+    struct cursor sql;
+    int32_t id = 0;
+
+    if (!json_view_text(m->sql, &p->text, &sql)) {
+        return invalid(p, "sql must be a string");
+    }
+    int rv = read_sql_id(p, m->sql_id, &id);
+    switch (rv == 0 ? baton_store_sql(&p->pipeline->baton, id, sql) : Q_OK) {
+    case Q_CONFLICT: p->request.refusal = PIPELINE_SQL_EXISTS; return 0;
+    case Q_TOO_BIG: p->request.refusal = PIPELINE_SQL_STORE_FULL; return 0;
+    case Q_NOMEM: return error_set(p->e, Q_NOMEM, "out of memory for stored SQL");
+    default: return rv;
+    }
+}
+
+static int close_sql(struct parser *p, const struct members *m)
+{
+    int32_t id = 0;
+    int rv = read_sql_id(p, m->sql_id, &id);
+
+    if (rv == 0) {
+        baton_forget_sql(&p->pipeline->baton, id);
+    }
+    return rv;
+}
+
+static int put_steps_of(struct parser *p, const struct members *m)
+{
+    if (p->pipeline->closes) {
+        p->request.refusal = PIPELINE_STREAM_CLOSED;
+        return 0;
+    }
+    switch (p->request.type) {
+    case PIPELINE_EXECUTE: return put_statement(p, m->stmt, cursor_of(NULL, 0));
+    case PIPELINE_BATCH: return put_batch(p, m->batch);
+    case PIPELINE_SEQUENCE: return put_sequence(p, m);
+    case PIPELINE_DESCRIBE: return put_describe(p, m);
+    case PIPELINE_STORE_SQL: return store_sql(p, m);
+    case PIPELINE_CLOSE_SQL: return close_sql(p, m);
+    case PIPELINE_CLOSE:
+        steps_add_close(&p->pipeline->steps);
+        p->pipeline->closes = true;
+        return 0;
+    default: return 0;
+    }
+}
+
+static int add_request(struct parser *p, enum pipeline_type type, const struct members *m)
+{
+    struct pipeline *pipeline = p->pipeline;
+    struct steps *steps = &pipeline->steps;
+    uint32_t first = steps->count;
+    size_t at = steps->bytes.len;
+
+    if (pipeline->count == PIPELINE_REQUESTS_MAX) {
+        return error_set(p->e, Q_TOO_BIG, "a pipeline may have %d requests", PIPELINE_REQUESTS_MAX);
+    }
+    if (!array_grow(&pipeline->requests, pipeline->count, &pipeline->cap, sizeof *pipeline->requests)) {
+        return error_set(p->e, Q_NOMEM, "out of memory for the pipeline");
+    }
+    p->request = (struct pipeline_request){.type = type};
+    int rv = put_steps_of(p, m);
+    if (rv != 0) {
+        return rv;
+    }
+    if (p->request.refusal != PIPELINE_ACCEPTED) {
+        steps->count = first;
+        steps->bytes.len = at;
+    }
+    p->request.steps = steps->count - first;
+    pipeline->requests[pipeline->count++] = p->request;
+    return check_steps(p);
+}
+
+static int read_request(struct parser *p, struct cursor view)
+{
+    struct members m;
+
+    if (JSON_VIEW_MEMBERS(view, {"type", &m.type}, {"stmt", &m.stmt}, {"batch", &m.batch}, {"sql", &m.sql},
+                          {"sql_id", &m.sql_id})) {
+        for (enum pipeline_type type = 0; type < PIPELINE_TYPES; type++) {
+            if (json_view_is(m.type, types[type])) {
+                return add_request(p, type, &m);
+            }
+        }
+    }
+    return invalid(p,
+                   "the type of a request must be execute, batch, sequence, describe, store_sql, close_sql, "
+                   "get_autocommit or close");
+}
+
+static int read_body(struct parser *p, struct cursor view)
+{
+    struct cursor baton, requests, one;
+    struct members m = {.type = {0}};
+
+    if (!JSON_VIEW_MEMBERS(view, {"baton", &baton}, {"requests", &requests}, {"batch", &m.batch})) {
+        return invalid(p, "the body must be a JSON object");
+    }
+    if (json_view_exists(baton)) {
+        int rv = json_view_text(baton, &p->text, &baton) ? baton_read(&p->pipeline->baton, baton, p->e)
+                                                         : invalid(p, "baton must be a string or null");
+        if (rv != 0) {
+            return rv;
+        }
+    }
+    if (p->pipeline->is_cursor) {
+        return add_request(p, PIPELINE_BATCH, &m);
+    }
+    if (!json_view_exists(requests) || !json_view_elements(requests, &requests)) {
+        return invalid(p, "the body must have the array requests");
+    }
+    for (size_t i = 0; json_view_next(&requests, &one); i++) {
+        if (read_request(p, one) != 0) {
+            return error_wrap(p->e, "requests[%zu]", i);
+        }
+    }
+    return 0;
+}
+
+/* Copies BODY without its white space. */
+static bool is_json(struct buf *copy, const uint8_t *body, size_t n)
+{
+    while (n > 0 && body[n - 1] != '\0' && strchr(" \t\r\n", body[n - 1]) != NULL) {
+        n--;
+    }
+    return n > 0 && buf_reserve(copy, n) != NULL && js_copy(copy, body, n) == n;
+}
+
+int pipeline_parse(struct pipeline *pipeline, const void *body, size_t n, struct error *e)
+{
+    const struct buf empty = {.max = SIZE_MAX};
+    struct parser p = {pipeline, .text = empty, .name = empty, .blob = empty, .condition = empty, .e = e};
+    struct buf json = empty, *const buffers[] = {&json, &p.text, &p.name, &p.blob, &p.condition};
+    int rv = is_json(&json, body, n) && json.failed == Q_OK ? read_body(&p, cursor_of(json.data, json.len))
+                                                            : invalid(&p, "the body is not JSON");
+
+    for (size_t i = 0; i < sizeof buffers / sizeof buffers[0]; i++) {
+        rv = buffers[i]->failed != Q_OK ? buf_check(buffers[i], "the pipeline", e) : rv;
+        buf_close(buffers[i]);
+    }
+    return rv;
+}
+
+void pipeline_close(struct pipeline *p)
+{
+    baton_close(&p->baton);
+    buf_close(&p->steps.bytes);
+    free(p->requests);
+}

@@ -1,0 +1,412 @@
+#include "http/hrana/pipeline_json.h"
+
+#include <assert.h>
+#include <math.h>
+
+#include "base/base64.h"
+#include "storage/command/json.h"
+#include "storage/command/outcome.h"
+#include "storage/command/utf8.h"
+
+/* The fixed parts are written as text, not with js_key(): a value of a row is mostly such a part. */
+#define PUT(w, literal) buf_put_bytes((w)->out, "" literal, sizeof(literal) - 1)
+
+struct writer {
+    struct buf *out;
+    struct overflow *overflow;
+    struct cursor outcomes; /* bad: they do not fit the requests */
+    bool autocommit;        /* after the last outcome that was taken */
+};
+
+/* The rows of an outcome. */
+struct rows {
+    struct result_sql item; /* without columns if there is none */
+    struct cursor next;
+};
+
+static const struct {
+    const char *code, *message;
+} refusals[] = {
+    [PIPELINE_STREAM_CLOSED] = {"STREAM_CLOSED", "an earlier request of this pipeline closed the stream"},
+    [PIPELINE_SQL_NOT_FOUND] = {"SQL_NOT_FOUND", "this stream has stored no SQL with this sql_id"},
+    [PIPELINE_SQL_EXISTS] = {"SQL_EXISTS", "this sql_id is in use: free it with close_sql"},
+    [PIPELINE_SQL_STORE_FULL] =
+        {"SQL_STORE_TOO_MANY",
+         "a stream stores at most 4096 SQL texts and 512 KiB: free some with close_sql, "
+         "or send sql in place of sql_id"},
+};
+
+static_assert(BATON_TEXTS_MAX == 4096 && BATON_SQL_BYTES_MAX == 512 * 1024, "a message above names them");
+
+/* ---- values ---- */
+
+static void put_string(struct writer *w, struct cursor text)
+{
+    struct json j;
+
+    js_init(&j, w->out, false);
+    js_text(&j, text.p, cursor_left(&text));
+}
+
+static void put_string_or_null(struct writer *w, struct cursor text)
+{
+    if (cursor_left(&text) > 0) {
+        put_string(w, text);
+    } else {
+        PUT(w, "null");
+    }
+}
+
+static void put_bool(struct writer *w, bool v)
+{
+    buf_put_text(w->out, v ? "true" : "false");
+}
+
+/* As a string: JavaScript's numbers have 53 bits. */
+static void put_integer(struct writer *w, int64_t v)
+{
+    buf_put_text(w->out, v < 0 ? "\"-" : "\"");
+    buf_put_decimal(w->out, v < 0 ? 0 - (uint64_t)v : (uint64_t)v);
+    PUT(w, "\"");
+}
+
+static void put_real(struct writer *w, double v)
+{
+    struct json j;
+
+    if (isinf(v)) {
+        buf_put_text(w->out, v > 0 ? "1e999" : "-1e999");
+        return;
+    }
+    js_init(&j, w->out, false);
+    js_real(&j, v);
+    if (v == trunc(v) && fabs(v) < 0x1p63) { /* some parsers would read an integer, and -0 as 0 */
+        PUT(w, ".0");
+    }
+}
+
+/* Without padding, which Go's client does not accept. */
+static void put_base64(struct writer *w, struct cursor bytes)
+{
+    PUT(w, ",\"base64\":\"");
+    base64_put_unpadded(w->out, bytes.p, cursor_left(&bytes));
+    PUT(w, "\"");
+}
+
+static void put_value(struct writer *w, const struct value *v)
+{
+    switch (v->type) {
+    case VALUE_NULL: PUT(w, "{\"type\":\"null\""); break;
+    case VALUE_INTEGER:
+        PUT(w, "{\"type\":\"integer\",\"value\":");
+        put_integer(w, v->integer);
+        break;
+    case VALUE_REAL:
+        PUT(w, "{\"type\":\"float\",\"value\":");
+        put_real(w, v->real);
+        break;
+    case VALUE_TEXT:
+        PUT(w, "{\"type\":\"text\",\"value\":");
+        put_string(w, v->bytes);
+        if (!utf8_valid(v->bytes.p, cursor_left(&v->bytes))) {
+            put_base64(w, v->bytes);
+        }
+        break;
+    case VALUE_BLOB:
+        PUT(w, "{\"type\":\"blob\"");
+        put_base64(w, v->bytes);
+        break;
+    }
+    PUT(w, "}");
+}
+
+/* ---- outcomes ---- */
+
+static void put_comma(struct writer *w, uint64_t before)
+{
+    if (before > 0) {
+        PUT(w, ",");
+    }
+}
+
+static struct outcome take_outcome(struct writer *w)
+{
+    struct outcome o = {.end = OUTCOME_SKIPPED};
+
+    if (!outcome_next(&w->outcomes, &o)) {
+        w->outcomes.bad = true;
+        return (struct outcome){.end = OUTCOME_SKIPPED};
+    }
+    w->autocommit = o.autocommit;
+    overflow_flush(w->overflow, w->out);
+    return o;
+}
+
+/* The first item of ITEMS. */
+static struct rows open_rows(struct cursor items)
+{
+    struct rows rows = {.next = items};
+
+    if (!result_next_item(&rows.next, &rows.item) || rows.item.item != RESULT_ROWS) {
+        return (struct rows){.item = {.item = RESULT_EMPTY}};
+    }
+    return rows;
+}
+
+/* The parameters of a statement are columns without a type, and may have no name. */
+static void put_columns(struct writer *w, const struct rows *rows, bool are_parameters)
+{
+    struct cursor c = rows->item.column;
+
+    buf_put_text(w->out, are_parameters ? "\"params\":[" : "\"cols\":[");
+    for (uint32_t i = 0; i < rows->item.columns; i++) {
+        struct cursor name = cursor_blob(&c), type = cursor_blob(&c);
+
+        put_comma(w, i);
+        PUT(w, "{\"name\":");
+        if (are_parameters) {
+            put_string_or_null(w, name);
+        } else {
+            put_string(w, name);
+            PUT(w, ",\"decltype\":");
+            put_string_or_null(w, type);
+        }
+        PUT(w, "}");
+    }
+    PUT(w, "]");
+}
+
+/* Writes each row as an array, or as a line of a cursor. Returns how many there are. */
+static uint64_t put_rows(struct writer *w, struct rows *rows, bool as_lines)
+{
+    struct result_spill *spill = overflow_has_rows(w->overflow) ? &w->overflow->spill : NULL;
+    uint64_t count = 0;
+
+    for (; rows->item.item == RESULT_ROWS && w->out->failed == Q_OK; count++) {
+        struct cursor *c = result_spill_next(spill, &rows->next);
+
+        if (!result_next_row(c)) {
+            w->outcomes.bad = w->outcomes.bad || c->bad;
+            break;
+        }
+        buf_put_text(w->out, as_lines ? "{\"type\":\"row\",\"row\":[" : count > 0 ? ",[" : "[");
+        for (uint32_t i = 0; i < rows->item.columns; i++) {
+            struct value v = value_get(c);
+
+            put_comma(w, i);
+            put_value(w, &v);
+        }
+        buf_put_text(w->out, as_lines ? "]}\n" : "]");
+        overflow_flush(w->overflow, w->out);
+    }
+    return count;
+}
+
+static void put_changes(struct writer *w, const struct outcome *o)
+{
+    PUT(w, "\"affected_row_count\":");
+    buf_put_decimal(w->out, o->rows_affected);
+    PUT(w, ",\"last_insert_rowid\":");
+    if (o->writes) {
+        put_integer(w, o->last_rowid);
+    } else {
+        PUT(w, "null");
+    }
+}
+
+static void put_statement_result(struct writer *w, const struct outcome *o)
+{
+    struct rows rows = open_rows(o->items);
+
+    PUT(w, "{");
+    put_columns(w, &rows, false);
+    PUT(w, ",\"rows\":[");
+    uint64_t count = put_rows(w, &rows, false);
+    PUT(w, "],");
+    put_changes(w, o);
+    PUT(w, ",\"rows_read\":");
+    buf_put_decimal(w->out, count);
+    PUT(w, ",\"rows_written\":");
+    buf_put_decimal(w->out, o->rows_affected);
+    PUT(w, ",\"query_duration_ms\":");
+    buf_put_decimal(w->out, o->elapsed_ns / 1000);
+    PUT(w, "e-3}");
+}
+
+static void put_description(struct writer *w, const struct outcome *o, bool explains)
+{
+    struct rows columns = open_rows(o->items);
+
+    result_skip_rows(&columns.next, &columns.item);
+    struct rows parameters = open_rows(columns.next);
+    PUT(w, "{");
+    put_columns(w, &parameters, true);
+    PUT(w, ",");
+    put_columns(w, &columns, false);
+    PUT(w, ",\"is_explain\":");
+    put_bool(w, explains);
+    PUT(w, ",\"is_readonly\":");
+    put_bool(w, !o->writes);
+    PUT(w, "}");
+}
+
+static void put_error(struct writer *w, struct cursor message, const char *code, const char *extended_code)
+{
+    PUT(w, "{\"message\":");
+    put_string(w, message);
+    buf_printf(w->out, ",\"code\":\"%s\",\"extended_code\":\"%s\"}", code, extended_code);
+}
+
+static void put_failure(struct writer *w, const struct outcome *o)
+{
+    put_error(w, o->text, outcome_code_name(o->code & OUTCOME_PRIMARY), outcome_code_name(o->code));
+}
+
+static void put_refusal(struct writer *w, enum pipeline_refusal refusal)
+{
+    const char *message = refusals[refusal].message, *code = refusals[refusal].code;
+
+    PUT(w, "{\"type\":\"error\",\"error\":");
+    put_error(w, cursor_of(message, strlen(message)), code, code);
+    PUT(w, "}");
+}
+
+/* ---- a pipeline ---- */
+
+/* Writes an array with PUT_ONE for each of the next STEPS that ended so, and null for the others. */
+static void put_steps(struct writer *w, uint32_t steps, enum outcome_end end,
+                      void (*put_one)(struct writer *, const struct outcome *))
+{
+    PUT(w, "[");
+    for (uint32_t i = 0; i < steps; i++) {
+        struct outcome o = take_outcome(w);
+
+        put_comma(w, i);
+        if (o.end == end) {
+            put_one(w, &o);
+        } else {
+            PUT(w, "null");
+        }
+    }
+    PUT(w, "]");
+}
+
+static void put_batch_result(struct writer *w, uint32_t steps)
+{
+    struct cursor first = w->outcomes;
+
+    PUT(w, "{\"step_results\":");
+    put_steps(w, steps, OUTCOME_DONE, put_statement_result);
+    first.bad = w->outcomes.bad;
+    w->outcomes = first;
+    PUT(w, ",\"step_errors\":");
+    put_steps(w, steps, OUTCOME_FAILED, put_failure);
+    PUT(w, "}");
+}
+
+/* Of the next STEPS, the one that failed, else the last. */
+static struct outcome take_deciding(struct writer *w, uint32_t steps)
+{
+    struct outcome deciding = {.end = OUTCOME_SKIPPED};
+
+    for (uint32_t i = 0; i < steps; i++) {
+        struct outcome o = take_outcome(w);
+
+        deciding = deciding.end == OUTCOME_FAILED ? deciding : o;
+    }
+    return deciding;
+}
+
+static void put_result(struct writer *w, const struct pipeline_request *request)
+{
+    struct outcome o = take_deciding(w, request->type == PIPELINE_BATCH ? 0 : request->steps);
+
+    if (request->refusal != PIPELINE_ACCEPTED) {
+        put_refusal(w, request->refusal);
+        return;
+    }
+    if (o.end == OUTCOME_FAILED) {
+        PUT(w, "{\"type\":\"error\",\"error\":");
+        put_failure(w, &o);
+        PUT(w, "}");
+        return;
+    }
+    PUT(w, "{\"type\":\"ok\",\"response\":{\"type\":");
+    buf_put_text(w->out, pipeline_type_json(request->type));
+    if (request->type == PIPELINE_EXECUTE) {
+        PUT(w, ",\"result\":");
+        put_statement_result(w, &o);
+    } else if (request->type == PIPELINE_BATCH) {
+        PUT(w, ",\"result\":");
+        put_batch_result(w, request->steps);
+    } else if (request->type == PIPELINE_DESCRIBE) {
+        PUT(w, ",\"result\":");
+        put_description(w, &o, request->explains);
+    } else if (request->type == PIPELINE_GET_AUTOCOMMIT) {
+        PUT(w, ",\"is_autocommit\":");
+        put_bool(w, w->autocommit);
+    }
+    PUT(w, "}}");
+}
+
+static void put_results(struct writer *w, const struct pipeline *p)
+{
+    PUT(w, ",\"results\":[");
+    for (size_t i = 0; i < p->count; i++) {
+        put_comma(w, i);
+        put_result(w, &p->requests[i]);
+    }
+    PUT(w, "]}");
+}
+
+/* ---- a cursor ---- */
+
+static void put_entries(struct writer *w, const struct pipeline_request *batch)
+{
+    PUT(w, "}\n");
+    if (batch->refusal != PIPELINE_ACCEPTED) {
+        put_refusal(w, batch->refusal);
+        PUT(w, "\n");
+    }
+    for (uint32_t i = 0; i < batch->steps; i++) {
+        struct outcome o = take_outcome(w);
+
+        if (o.end == OUTCOME_FAILED) {
+            buf_printf(w->out, "{\"type\":\"step_error\",\"step\":%u,\"error\":", i);
+            put_failure(w, &o);
+            PUT(w, "}\n");
+        } else if (o.end == OUTCOME_DONE) {
+            struct rows rows = open_rows(o.items);
+
+            buf_printf(w->out, "{\"type\":\"step_begin\",\"step\":%u,", i);
+            put_columns(w, &rows, false);
+            PUT(w, "}\n");
+            put_rows(w, &rows, true);
+            PUT(w, "{\"type\":\"step_end\",");
+            put_changes(w, &o);
+            PUT(w, "}\n");
+        }
+    }
+}
+
+int pipeline_json_write(struct buf *out, const struct pipeline *p, bool was_autocommit,
+                        struct cursor outcomes, struct overflow *overflow, struct error *e)
+{
+    struct writer w = {.out = out, .overflow = overflow, .outcomes = outcomes, .autocommit = was_autocommit};
+
+    if (p->closes) {
+        PUT(&w, "{\"baton\":null");
+    } else {
+        PUT(&w, "{\"baton\":\"");
+        baton_write(&p->baton, out);
+        PUT(&w, "\"");
+    }
+    PUT(&w, ",\"base_url\":null");
+    if (p->is_cursor) {
+        put_entries(&w, &p->requests[0]);
+    } else {
+        put_results(&w, p);
+    }
+    return w.outcomes.bad ? error_set(e, Q_CORRUPT, "the outcomes do not fit the steps of the pipeline")
+                          : buf_check(out, "the answer", e);
+}

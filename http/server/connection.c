@@ -1,0 +1,1061 @@
+#include "http/server/connection.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "env/address.h"
+#include "env/descriptors.h"
+#include "http/server/answer.h"
+#include "http/server/parser.h"
+
+enum { CONNECTION_MAGIC = 0x48434f31, DATE_MS = 500 };
+
+struct connection {
+    OBJECT_MAGIC;
+    struct list link; /* in ALL */
+    struct connections *all;
+    uv_tcp_t tcp;
+    uv_timer_t timer;
+    uv_shutdown_t shutdown;
+    unsigned handles; /* that must close before it can be freed */
+    struct parser *parser;
+    struct tls_stream *tls; /* NULL: the port has none */
+
+    struct line line;
+    unsigned held;                 /* requests of LINE that wait for those before them */
+    struct http_request *incoming; /* the one that arrives, at the line's end; NULL between requests */
+    struct cursor input;           /* bytes that are not parsed yet, in the read buffer or in REST */
+    uint8_t *rest;                 /* those that had to be kept because the line is full */
+    size_t rest_len;
+
+    void *kept; /* http_keep() */
+    void (*kept_release)(void *kept);
+
+    bool local;    /* the client is on this machine */
+    bool stepping; /* inside step(): what happens meanwhile is seen by its loop */
+    bool answered; /* since the last step(): TIMER is due */
+    bool reading, lingering, closing;
+    bool eof;  /* the client sends no more */
+    bool last; /* no request is taken any more; the line's end is the connection's */
+
+    uint64_t arrive_ms, idle_ms, write_ms, linger_ms; /* deadlines in uv_now() time; 0: not running */
+    uint64_t ours_ms;   /* since then, the client's TLS handshake waits for this node; 0: it does not */
+    size_t unsent_seen; /* bytes waiting for the client, when write_ms was set */
+};
+
+static inline uint64_t connection_now(const struct connection *c)
+{
+    return uv_now(c->all->config.loop);
+}
+
+static void step(struct connection *c);
+static void drop_rest(struct connection *c);
+
+static struct connection *connection_of(struct list *link)
+{
+    return CAST(struct connection, CONTAINER_OF(link, struct connection, link), CONNECTION_MAGIC);
+}
+
+/* ---- the end ---- */
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct connection *c = CAST(struct connection, handle->data, CONNECTION_MAGIC);
+    if (--c->handles > 0) {
+        return;
+    }
+    tls_stream_free(c->tls);
+    drop_rest(c); /* while the server is there */
+    if (c->kept != NULL) {
+        c->kept_release(c->kept);
+    }
+    list_remove(&c->link);
+    metric_set(&c->all->metrics[CONNECTIONS_OPEN], --c->all->count);
+    c->all->closed(c->all);
+    c->magic = 0;
+    parser_free(c->parser);
+    free(c);
+}
+
+static void close_now(struct connection *c)
+{
+    if (c->closing) {
+        return;
+    }
+    c->closing = true;
+    answer_cut(&c->line);
+    c->incoming = NULL;
+    uv_close((uv_handle_t *)&c->tcp, on_closed);
+    uv_close((uv_handle_t *)&c->timer, on_closed);
+}
+
+static void on_sent(struct line *l, bool failed)
+{
+    struct connection *c =
+        CAST(struct connection, CONTAINER_OF(l, struct connection, line), CONNECTION_MAGIC);
+
+    if (failed) {
+        close_now(c);
+    } else {
+        step(c);
+    }
+}
+
+static void on_time(uv_timer_t *timer);
+
+static void on_shutdown(uv_shutdown_t *shutdown, int status)
+{
+    (void)shutdown;
+    (void)status; /* a failure shows itself to the reader, or the deadline comes */
+}
+
+/* ---- answers ---- */
+
+/* R has its status and headers, and is about to be sent. */
+static void count_answer(struct connections *all, struct http_request *r)
+{
+    unsigned class = r->status < 300   ? CONNECTIONS_2XX
+                     : r->status < 400 ? CONNECTIONS_3XX
+                     : r->status < 500 ? CONNECTIONS_4XX
+                                       : CONNECTIONS_5XX;
+    uint64_t now = uv_now(all->config.loop);
+
+    metric_add(&all->metrics[class], 1);
+    histogram_add(&all->seconds, (uv_hrtime() - r->whole_ns) / 1000);
+    if (all->config.prepare != NULL) {
+        all->config.prepare(all->config.ctx, r);
+    }
+    if (all->date[0] == '\0' || now - all->date_ms >= DATE_MS) {
+        answer_date(all->date);
+        all->date_ms = now;
+    }
+}
+
+/* R has its answer: sends it when its turn comes, or frees it if the client is gone. */
+static void take_answer(struct http_request *r)
+{
+    struct connection *c = r->connection;
+
+    if (c == NULL) {
+        http_request_free(r);
+        return;
+    }
+    r->close = r->close || ((c->last || c->eof) && r->link.next == &c->line.requests);
+    c->last = c->last || r->close;
+    r->state = HTTP_ANSWERED;
+    count_answer(c->all, r);
+    if (!answer_build(r, c->all->date) || answer_unsent(&c->line) > c->all->config.output_max) {
+        close_now(c);
+        return;
+    }
+    c->line.waiting += r->answer_head.len + r->answer_body.len;
+    if (c->line.whole > 1 && c->held == 0 && c->line.waiting < CONNECTION_READ_MAX && !c->stepping) {
+        /* Others of this client may be answered in the same round of the loop: they leave in one write. */
+        c->answered = true;
+        uv_timer_start(&c->timer, on_time, 0, 0);
+    } else {
+        step(c);
+    }
+}
+
+/* R, which is under way or streams, will have no answer: ends its connection and frees it. */
+static void end_without_answer(struct http_request *r)
+{
+    if (r->connection != NULL) {
+        close_now(r->connection); /* leaves R alone */
+    }
+    http_request_free(r);
+}
+
+/* There is no room for the answer. */
+static void refuse_answer(struct http_request *r, struct buf *body)
+{
+    bool repeatable = r->repeatable || r->method == HTTP_METHOD_GET || r->method == HTTP_METHOD_HEAD;
+
+    if (body != NULL) {
+        buf_close(body);
+    }
+    http_memory_refused(r->memory);
+    buf_close(&r->answer_headers);
+    if (repeatable) {
+        http_set_header(r, "Retry-After", "1");
+        http_respond_text(r, 503, "the server has no memory for the answer now");
+    } else {
+        end_without_answer(r);
+    }
+}
+
+void http_respond(struct http_request *r, int status, const char *type, struct buf *body)
+{
+    struct error why;
+
+    CAST(struct http_request, r, HTTP_REQUEST_MAGIC);
+    assert(r->state == HTTP_UNDER_WAY);
+    if (r->answered != NULL) {
+        void (*tell)(void *) = r->answered;
+        r->answered = NULL;
+        tell(r->answered_ctx);
+    }
+    if (body != NULL && buf_check(body, "the answer", &why) != 0) {
+        buf_close(body);
+        http_respond_text(r, 500, why.text);
+        return;
+    }
+    if (r->wants_events && status >= 500) {
+        answer_retry_events(r, status, body);
+        return;
+    }
+    if (type != NULL) {
+        http_set_header(r, "Content-Type", type);
+    }
+    if (!http_request_turn(r, body)) {
+        refuse_answer(r, body);
+        return;
+    }
+    r->status = status;
+    if (body != NULL) {
+        r->answer_body = *body;
+        buf_init(body, body->max);
+    }
+    take_answer(r);
+}
+
+bool http_stream_put(struct http_stream *s, struct buf *piece, bool last)
+{
+    struct http_request *r = CAST(struct http_request, s->request, HTTP_REQUEST_MAGIC);
+
+    assert(r->state == HTTP_STREAMING && r->stream == s && (piece->len > 0 || last));
+    if (r->stream_length == UINT64_MAX && !r->http_1_0) {
+        answer_frame(piece, last);
+    }
+    if (piece->failed != Q_OK || !http_request_turn_piece(r, piece->cap)) {
+        buf_close(piece);
+        http_memory_refused(r->memory);
+        http_stream_fail(s);
+        return false;
+    }
+    s->last = last;
+    r->answer_body = *piece;
+    buf_init(piece, piece->max);
+    r->state = HTTP_ANSWERED;
+    r->connection->line.waiting += r->answer_body.len;
+    step(r->connection);
+    return true;
+}
+
+void http_stream_fail(struct http_stream *s)
+{
+    struct http_request *r = CAST(struct http_request, s->request, HTTP_REQUEST_MAGIC);
+
+    r->stream = NULL;
+    close_now(r->connection); /* frees R */
+}
+
+/* ---- requests ---- */
+
+/* What was kept is not needed any more. */
+static void drop_rest(struct connection *c)
+{
+    if (c->rest != NULL) {
+        free(c->rest);
+        http_memory_give(c->all->memory, c->rest_len);
+        c->rest = NULL;
+    }
+}
+
+/* The incoming request has arrived, or no more of it is wanted. */
+static struct http_request *take_incoming(struct connection *c)
+{
+    struct http_request *r = c->incoming;
+    if (r->admission == HTTP_UNDECIDED) {
+        http_set_client(r, NULL, NULL);
+    }
+    c->incoming = NULL;
+    c->line.whole++;
+    c->last = c->last || r->close;
+    r->state = HTTP_UNDER_WAY;
+    r->whole_ns = uv_hrtime();
+    return r;
+}
+
+static void respond_refusal(struct http_request *r, int status, const char *why)
+{
+    if (status == 503) {
+        http_set_header(r, "Retry-After", "1");
+        http_memory_refused(r->memory);
+    }
+    http_respond_text(r, status, why);
+}
+
+/* Answers the incoming request with a refusal; nothing behind it can be understood. False. */
+static bool refuse(struct connection *c, int status, const char *why)
+{
+    c->incoming->close = true;
+    respond_refusal(take_incoming(c), status, why);
+    return false;
+}
+
+static void put_address(const struct connection *c, char *p, size_t n)
+{
+    struct sockaddr_storage address = {0};
+    int len = sizeof address;
+
+    p[0] = '\0';
+    if (uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&address, &len) == 0) {
+        address_print((const struct sockaddr *)&address, p, n);
+        char *port = strrchr(p, ':');
+        *(port != NULL ? port : p) = '\0';
+    }
+}
+
+/* C's client uses TLS where the server does not, or the other way round, or its handshake failed. */
+static void tell_refused(const struct connection *c, const char *why)
+{
+    const struct http_server_config *config = &c->all->config;
+    char address[ADDRESS_TEXT_MAX];
+
+    if (config->refused != NULL) {
+        put_address(c, address, sizeof address);
+        config->refused(config->ctx, address, why);
+    }
+}
+
+static const char no_room[] = "the server has no memory for this request now";
+
+/* Whether what is still to come of the incoming request is read and thrown away, so that the connection can
+ * go on. */
+static bool is_skipped(const struct http_request *r)
+{
+    return r->announced != UINT64_MAX && r->announced - r->body.len <= CONNECTION_READ_MAX &&
+           (!r->expects || r->continued);
+}
+
+/* There is no memory for the incoming request, whose head is whole. */
+static bool refuse_body(struct connection *c)
+{
+    struct http_request *r = c->incoming;
+
+    if (!is_skipped(r)) {
+        return refuse(c, 503, no_room);
+    }
+    http_request_drop_input(r);
+    r->unwanted = true;
+    return true;
+}
+
+static bool on_part(void *ctx, enum parser_part part, const char *p, size_t n)
+{
+    struct connection *c = ctx;
+    int status = http_request_add(c->incoming, part, p, n);
+
+    return status == 0     ? true
+           : status == 400 ? refuse(c, status, "control characters in a header")
+           : status == 414 ? refuse(c, status, "request target too long")
+           : status == 431 ? refuse(c, status, "request header too large")
+                           : refuse(c, status, no_room);
+}
+
+static int open_sink(struct connection *c, const char **ret_why)
+{
+    const struct http_server_config *config = &c->all->config;
+    struct http_request *r = c->incoming;
+    int status = 0;
+
+    r->sink = config->sink != NULL ? config->sink(config->ctx, r, &status, ret_why) : NULL;
+    if (r->sink != NULL) {
+        r->sink->request = r;
+    }
+    return status;
+}
+
+void http_sink_drained(struct http_sink *s)
+{
+    struct connection *c = s->request->connection;
+
+    if (c != NULL) {
+        c->arrive_ms = connection_now(c) + c->all->config.body_ms;
+        step(c);
+    }
+}
+
+/* The client may not send the incoming request. */
+static bool deny(struct connection *c)
+{
+    const struct http_server_config *config = &c->all->config;
+    struct http_request *r = c->incoming;
+
+    r->unwanted = true;
+    if (is_skipped(r)) {
+        return true;
+    }
+    r->close = true;
+    config->deny(config->ctx, take_incoming(c), r->admission);
+    return false;
+}
+
+/* The head of the incoming request is whole, and it is known whether it may go on. */
+static bool begin_body(struct connection *c, int status, const char *why)
+{
+    if (status == 0 && c->incoming->admission != HTTP_ADMITTED) {
+        return deny(c);
+    }
+    if (status == 0) {
+        int refused = open_sink(c, &why);
+        if (refused != 0) {
+            return refuse(c, refused, why);
+        }
+    }
+    status = status == 0 && c->incoming->sink == NULL ? http_request_check_body(c->incoming, &why) : status;
+    return status == 0 ? true : status == 503 ? refuse_body(c) : refuse(c, status, why);
+}
+
+static bool on_head(void *ctx, const struct parser_head *head)
+{
+    struct connection *c = ctx;
+    const struct http_server_config *config = &c->all->config;
+    const char *why = "";
+    int status = http_request_finish_head(c->incoming, head->method, head->major, head->minor, &why);
+
+    c->incoming->close = !head->keep_alive;
+    c->arrive_ms = connection_now(c) + config->body_ms;
+    if (status == 0 && config->admit != NULL) {
+        c->incoming->admission = config->admit(config->ctx, c->incoming);
+        if (c->incoming->admission == HTTP_UNDECIDED) {
+            c->arrive_ms = 0; /* they wait for us */
+            parser_pause(c->parser);
+            return true;
+        }
+    }
+    return begin_body(c, status, why);
+}
+
+void http_decide(struct http_request *r, enum http_admission admission)
+{
+    struct connection *c = r->connection;
+
+    if (c != NULL && c->incoming == r && r->admission == HTTP_UNDECIDED) {
+        r->admission = admission;
+        c->arrive_ms = connection_now(c) + c->all->config.body_ms;
+        begin_body(c, 0, "");
+        step(c);
+    }
+}
+
+/* A body of unknown length has become too large for memory: it goes to a sink, if it may. */
+static int outgrow(struct connection *c, const char **ret_why)
+{
+    struct http_request *r = c->incoming;
+    int status = open_sink(c, ret_why);
+
+    if (status == 0 && r->sink == NULL) {
+        *ret_why = http_request_too_large(r, UINT64_MAX);
+        return 413;
+    }
+    return status != 0 ? status : r->sink->put(r->sink, r->body.data, r->body.len, ret_why);
+}
+
+static bool on_body(void *ctx, const char *p, size_t n)
+{
+    struct connection *c = ctx;
+    struct http_request *r = c->incoming;
+    const char *why = "";
+
+    if (r->sink == NULL && !r->unwanted && r->body.len + n > r->body.max) {
+        int refused = outgrow(c, &why);
+        if (refused != 0) {
+            return refuse(c, refused, why);
+        }
+        buf_close(&r->body); /* what it took stays counted until the request ends */
+    }
+    if (r->sink != NULL) {
+        int refused = r->sink->put(r->sink, p, n, &why);
+        c->arrive_ms =
+            connection_now(c) + c->all->config.body_ms; /* it may be long: what counts is that it comes */
+        return refused == 0 ? true : refuse(c, refused, why);
+    }
+    return r->unwanted || http_request_add_body(r, p, n) || refuse_body(c);
+}
+
+static const struct parser_events parser_events = {.part = on_part, .head = on_head, .body = on_body};
+
+/* Starts a request with the first byte of it; stray line ends between requests are skipped (RFC 9112,
+ * section 2.2). False when there is no such byte. */
+static bool begin(struct connection *c)
+{
+    const struct http_server_config *config = &c->all->config;
+    struct http_request *r;
+
+    while (c->input.p < c->input.end && (*c->input.p == '\r' || *c->input.p == '\n')) {
+        c->input.p++;
+    }
+    if (cursor_left(&c->input) == 0) {
+        return false;
+    }
+    r = http_request_new(c, c->all->memory, config);
+    if (r == NULL) {
+        close_now(c);
+        return false;
+    }
+    list_push(&c->line.requests, &r->link);
+    c->incoming = r;
+    c->arrive_ms = connection_now(c) + config->head_ms;
+    return http_request_admit(r) || refuse(c, 503, no_room);
+}
+
+static bool is_safe(const struct http_request *r)
+{
+    return r->method == HTTP_METHOD_GET || r->method == HTTP_METHOD_HEAD || r->method == HTTP_METHOD_OPTIONS;
+}
+
+static bool says_any_order(const struct http_request *r)
+{
+    const char *order = http_header(r, "X-Quorate-Order");
+
+    return order != NULL && strcmp(order, "any") == 0;
+}
+
+/* Whether R may run while BEFORE, which came before it, does. */
+static bool run_together(const struct http_request *before, const struct http_request *r)
+{
+    return (is_safe(before) && is_safe(r)) || (before->any_order && r->any_order) ||
+           (before->method == HTTP_METHOD_PUT && r->method == HTTP_METHOD_PUT &&
+            strcmp(before->path, r->path) != 0);
+}
+
+/* The first request that may begin now; NULL: none. */
+static struct http_request *next_to_begin(struct connection *c)
+{
+    LIST_EACH (&c->line.requests, item) {
+        struct http_request *r = CONTAINER_OF(item, struct http_request, link);
+
+        if (!r->held) {
+            continue;
+        }
+        for (struct list *other = c->line.requests.next; other != item; other = other->next) {
+            const struct http_request *before = CONTAINER_OF(other, struct http_request, link);
+            if (before->state == HTTP_UNDER_WAY && !run_together(before, r)) {
+                return NULL; /* those behind it wait, too */
+            }
+        }
+        return r;
+    }
+    return NULL;
+}
+
+void http_handle(struct http_request *r)
+{
+    const struct http_route *route = http_route_of(r);
+
+    if (route == NULL) {
+        http_respond(r, 404, NULL, NULL);
+    } else if (http_method_is_among(route->methods, r->method)) {
+        route->handler(r->config->ctx, r);
+    } else {
+        http_request_refuse_method(r);
+    }
+}
+
+/* Begins whole requests that do not have to wait for those before them (RFC 9112, section 9.3.2): those that
+ * change nothing, PUTs of different resources, and what its client says goes in any order (X-Quorate-Order:
+ * any) run at the same time; any other one begins when those before it are answered. C may be closing when it
+ * returns.
+ */
+static void begin_requests(struct connection *c)
+{
+    const struct http_server_config *config = &c->all->config;
+    struct http_request *r;
+
+    while (!c->closing && (r = next_to_begin(c)) != NULL) {
+        r->held = false;
+        c->held--;
+        if (config->gate == NULL || !config->gate(config->ctx, r)) {
+            http_handle(r);
+        }
+    }
+}
+
+/* The incoming request is whole: its handler's now, or when those before it are answered. */
+static void take_whole(struct connection *c)
+{
+    struct http_request *r = take_incoming(c);
+    if (r->admission != HTTP_ADMITTED) {
+        c->all->config.deny(c->all->config.ctx, r, r->admission);
+    } else if (r->unwanted) {
+        respond_refusal(r, 503, no_room);
+    } else {
+        r->held = true;
+        r->any_order = says_any_order(r);
+        c->held++;
+        begin_requests(c);
+    }
+}
+
+static bool sink_is_full(const struct connection *c)
+{
+    struct http_sink *s = c->incoming != NULL ? c->incoming->sink : NULL;
+
+    return s != NULL && s->full(s);
+}
+
+/* Whether more may be parsed now: there is room in the line, and in the sink of the body that arrives. */
+static bool wants_more(const struct connection *c)
+{
+    return !c->closing && !c->last && c->line.whole < c->all->config.pipeline_max && !sink_is_full(c) &&
+           (c->incoming == NULL || c->incoming->admission != HTTP_UNDECIDED);
+}
+
+/* Parses what may be parsed of the input. */
+static void parse(struct connection *c)
+{
+    while (wants_more(c) && cursor_left(&c->input) > 0 && (c->incoming != NULL || begin(c))) {
+        size_t used;
+        enum parser_result result = parser_feed(c->parser, c->input.p, cursor_left(&c->input), &used);
+        c->input.p += used;
+        switch (result) {
+        case PARSER_MORE:
+        case PARSER_STOPPED: break;
+        case PARSER_DONE: take_whole(c); break;
+        case PARSER_BAD: refuse(c, 400, "malformed HTTP request"); break;
+        case PARSER_BAD_METHOD:
+            /* Methods are upper case; anything else is not HTTP at all. */
+            if (cursor_left(&c->input) > 0 && *c->input.p == TLS_FIRST_BYTE) {
+                tell_refused(c, "a client used TLS on a plain HTTP port (see http-cert)");
+                refuse(c, 400, "this port speaks plain HTTP: use http://");
+            } else if (cursor_left(&c->input) > 0 && *c->input.p >= 'A' && *c->input.p <= 'Z') {
+                refuse(c, 501, "method not implemented");
+            } else {
+                refuse(c, 400, "malformed HTTP request");
+            }
+            break;
+        case PARSER_BAD_VERSION: refuse(c, 505, "HTTP version not supported"); break;
+        case PARSER_TOO_LONG: refuse(c, 431, "request header too large"); break;
+        }
+    }
+}
+
+/* Keeps what is left of the input until the line has room again; what the server has no room for is dropped,
+ * and the connection ends with its line. False: out of memory. */
+static bool keep_rest(struct connection *c)
+{
+    size_t n = cursor_left(&c->input);
+    uint8_t *rest = NULL;
+
+    if (c->rest == NULL && n > 0 && !c->last) {
+        if (!http_memory_take(c->all->memory, n)) {
+            c->last = true; /* those in the line are the last that are answered */
+            http_memory_refused(c->all->memory);
+            c->input = cursor_of(NULL, 0);
+            return true;
+        }
+        rest = malloc(n);
+        if (rest == NULL) {
+            http_memory_give(c->all->memory, n);
+            return false;
+        }
+        memcpy(rest, c->input.p, n);
+        c->rest = rest;
+        c->rest_len = n;
+        c->input = cursor_of(rest, n);
+    } else if (n == 0 || c->last) {
+        drop_rest(c);
+        c->input = cursor_of(NULL, 0);
+    }
+    return true;
+}
+
+/* The incoming request, if there is one, will never be whole. */
+static void drop_incoming(struct connection *c)
+{
+    if (c->incoming != NULL) {
+        list_remove(&c->incoming->link);
+        http_request_free(c->incoming);
+        c->incoming = NULL;
+    }
+}
+
+/* ---- the socket ---- */
+
+/* Whether answers wait for the rest of a message of TLS itself. That is read even if no request may be: a
+ * byte at a time, so that no plaintext comes with it. */
+static bool awaits_tls(const struct connection *c)
+{
+    return c->line.tls != NULL && tls_stream_needs_input(c->line.tls);
+}
+
+static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_room)
+{
+    struct connection *c = CAST(struct connection, handle->data, CONNECTION_MAGIC);
+    (void)suggested;
+    *ret_room = uv_buf_init((char *)c->all->read_buffer, awaits_tls(c) ? 1 : CONNECTION_READ_MAX);
+}
+
+static bool is_loopback(const uv_tcp_t *tcp)
+{
+    struct sockaddr_storage address = {0};
+    const struct sockaddr_in *v4 = (const struct sockaddr_in *)&address;
+    const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)&address;
+    int n = sizeof address;
+
+    if (uv_tcp_getpeername(tcp, (struct sockaddr *)&address, &n) != 0) {
+        return false;
+    }
+    return address.ss_family == AF_INET6
+               ? IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr) ||
+                     (IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr) && v6->sin6_addr.s6_addr[12] == 127)
+               : ntohl(v4->sin_addr.s_addr) >> 24 == 127;
+}
+
+void http_client_address(const struct http_request *r, char *p, size_t n)
+{
+    p[0] = '\0';
+    if (r->connection != NULL) {
+        put_address(r->connection, p, n);
+    }
+}
+
+const struct tls_session *http_tls(const struct http_request *r)
+{
+    return r->connection != NULL && r->connection->tls != NULL ? tls_stream_session(r->connection->tls)
+                                                               : NULL;
+}
+
+void *http_kept(const struct http_request *r)
+{
+    return r->connection != NULL ? r->connection->kept : NULL;
+}
+
+void http_keep(struct http_request *r, void *kept, void (*release)(void *kept))
+{
+    struct connection *c = r->connection;
+
+    if (c->kept != NULL) {
+        c->kept_release(c->kept);
+    }
+    c->kept = kept;
+    c->kept_release = release;
+}
+
+bool http_is_local(const struct http_request *r)
+{
+    return r->connection != NULL && r->connection->local;
+}
+
+bool http_client_left(const struct http_request *r)
+{
+    return r->connection == NULL || r->connection->eof;
+}
+
+static bool is_shaking(const struct connection *c)
+{
+    return c->line.tls != NULL && tls_stream_state(c->line.tls) <= TLS_STREAM_HANDSHAKE;
+}
+
+/* After each step of its TLS, which may have been the last one. */
+static void look_at_tls(struct connection *c)
+{
+    static char plain[] = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\n"
+                          "Connection: close\r\nContent-Length: 38\r\n\r\n"
+                          "this port speaks HTTPS: use https://\r\n";
+    const uv_buf_t all = uv_buf_init(plain, sizeof plain - 1);
+    enum tls_stream_state state = tls_stream_state(c->tls);
+
+    if (state <= TLS_STREAM_OPEN) {
+        return;
+    }
+    if (!list_empty(&c->line.requests)) {
+        close_now(c);
+        return;
+    }
+    if (state == TLS_STREAM_PLAIN) {
+        uv_try_write((uv_stream_t *)&c->tcp, &all, 1); /* nothing was written before */
+        tell_refused(c, "a client used plain HTTP on the HTTPS port");
+    } else {
+        tell_refused(c, tls_stream_error(c->tls)->text);
+    }
+    c->line.tls = NULL;
+    c->last = true; /* the client has time to read why */
+}
+
+static void on_tls_step(void *ctx, struct cursor plain)
+{
+    struct connection *c = CAST(struct connection, ctx, CONNECTION_MAGIC);
+
+    if (!c->closing) {
+        c->arrive_ms += connection_now(c) - c->ours_ms;
+        c->ours_ms = 0;
+        c->input = plain;
+        look_at_tls(c);
+        step(c);
+    }
+}
+
+static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *room)
+{
+    struct connection *c = CAST(struct connection, stream->data, CONNECTION_MAGIC);
+
+    if (n == UV_EOF && !awaits_tls(c)) {
+        c->eof = true;
+        drop_incoming(c);
+        LIST_EACH (&c->line.requests, link) {
+            http_request_left(CONTAINER_OF(link, struct http_request, link));
+        }
+    } else if (n < 0) {
+        close_now(c);
+        return;
+    } else {
+        metric_add(&c->all->metrics[CONNECTIONS_RECEIVED], n);
+        if (awaits_tls(c) && n > 0) {
+            tls_stream_receive(c->tls, room->base, (size_t)n);
+            look_at_tls(c);
+        } else if (c->line.tls != NULL && !c->last && n > 0) {
+            c->input = tls_stream_receive(c->tls, room->base, (size_t)n);
+            look_at_tls(c);
+        } else if (!c->last && n > 0) {
+            c->input = cursor_of(room->base, (size_t)n);
+        }
+    }
+    step(c);
+    if (c->line.tls != NULL) {
+        tls_stream_resume(c->tls);
+    }
+}
+
+/* ---- what happens next ---- */
+
+/* Says once that no more will be sent, and waits for the client to close. */
+static void linger(struct connection *c)
+{
+    if (c->eof) {
+        close_now(c);
+    } else if (!c->lingering) {
+        c->lingering = true;
+        c->linger_ms = connection_now(c) + CONNECTION_LINGER_MS;
+        if (c->line.tls != NULL) {
+            tls_stream_end(c->line.tls);
+        }
+        if (uv_shutdown(&c->shutdown, (uv_stream_t *)&c->tcp, on_shutdown) != 0) {
+            close_now(c);
+        }
+    }
+}
+
+static uint64_t earlier(uint64_t a, uint64_t b)
+{
+    return a == 0 ? b : b == 0 || a < b ? a : b;
+}
+
+/* Sets the deadlines that hold in the present state, and the timer to the first of them. */
+static void watch(struct connection *c)
+{
+    const struct http_server_config *config = &c->all->config;
+    uint64_t now = connection_now(c), first;
+    size_t queued = answer_queued(&c->line);
+
+    if (c->ours_ms == 0 && is_shaking(c) && tls_stream_busy(c->tls)) {
+        c->ours_ms = now;
+    }
+    if (c->incoming == NULL && !is_shaking(c)) {
+        c->arrive_ms = 0;
+    }
+    if (!list_empty(&c->line.requests) || c->lingering || is_shaking(c)) {
+        c->idle_ms = 0;
+    } else if (c->idle_ms == 0) {
+        c->idle_ms = now + config->idle_ms;
+    }
+    if (queued == 0) {
+        c->write_ms = 0;
+    } else if (c->write_ms == 0 || queued < c->unsent_seen) {
+        c->write_ms = now + config->write_ms;
+    }
+    c->unsent_seen = queued;
+    first =
+        earlier(earlier(c->ours_ms == 0 ? c->arrive_ms : 0, c->idle_ms), earlier(c->write_ms, c->linger_ms));
+    if (first == 0) {
+        uv_timer_stop(&c->timer);
+    } else {
+        uv_timer_start(&c->timer, on_time, first > now ? first - now : 0, 0);
+    }
+}
+
+/* Does all that can be done now: parses, sends, and settles what to wait for. */
+static void step(struct connection *c)
+{
+    bool read;
+
+    if (c->stepping || c->closing) {
+        return;
+    }
+    c->stepping = true;
+    c->answered = false;
+    do {
+        begin_requests(c);
+        parse(c);
+        if (!c->closing && !answer_flush(&c->line)) {
+            close_now(c);
+        }
+    } while (wants_more(c) && cursor_left(&c->input) > 0);
+    c->stepping = false;
+    if (c->closing) {
+        return;
+    }
+    if (!keep_rest(c)) {
+        close_now(c);
+        return;
+    }
+    if (list_empty(&c->line.requests) && (c->last || c->eof)) {
+        linger(c);
+        if (c->closing) {
+            return;
+        }
+    }
+    read = !c->eof && (c->last || wants_more(c) || awaits_tls(c)) &&
+           !(c->line.tls != NULL && tls_stream_busy(c->line.tls));
+    if (read != c->reading) {
+        c->reading = read;
+        if (!read) {
+            uv_read_stop((uv_stream_t *)&c->tcp);
+        } else if (uv_read_start((uv_stream_t *)&c->tcp, on_room, on_read) != 0) {
+            close_now(c);
+            return;
+        }
+    }
+    watch(c);
+}
+
+static void on_time(uv_timer_t *timer)
+{
+    struct connection *c = CAST(struct connection, timer->data, CONNECTION_MAGIC);
+    uint64_t now = connection_now(c);
+    size_t queued = answer_queued(&c->line);
+
+    if (c->answered) {
+        step(c); /* which sets the timer again */
+        return;
+    }
+    if ((c->linger_ms != 0 && now >= c->linger_ms) || (c->idle_ms != 0 && now >= c->idle_ms) ||
+        (c->write_ms != 0 && now >= c->write_ms && queued >= c->unsent_seen) ||
+        (is_shaking(c) && c->ours_ms == 0 && now >= c->arrive_ms)) {
+        close_now(c);
+        return;
+    }
+    if (c->incoming != NULL && c->arrive_ms != 0 && now >= c->arrive_ms) {
+        refuse(c, 408, "the request did not arrive in time");
+        return;
+    }
+    watch(c);
+}
+
+/* For how long it has had no request; 0 if it has one. */
+static uint64_t idle_ms(const struct connection *c)
+{
+    uint64_t now = connection_now(c), since = now;
+
+    if (c->idle_ms != 0) {
+        since = c->idle_ms - c->all->config.idle_ms;
+    } else if (c->line.tls != NULL && tls_stream_state(c->line.tls) == TLS_STREAM_NEW) {
+        since = c->arrive_ms - c->all->config.handshake_ms;
+    }
+    return !c->closing && since <= now ? now - since : 0;
+}
+
+bool http_connections_make_place(struct connections *all)
+{
+    static char answer[] = "HTTP/1.1 408 Request Timeout\r\nContent-Type: text/plain\r\n"
+                           "Connection: close\r\nContent-Length: 76\r\n\r\n"
+                           "too many connections: this one was idle, and another client needs its place\n";
+    const uv_buf_t text = uv_buf_init(answer, sizeof answer - 1);
+    struct connection *idle = NULL;
+    uint64_t longest = CONNECTION_IDLE_MS - 1;
+
+    LIST_EACH (&all->list, link) {
+        struct connection *c = connection_of(link);
+        uint64_t ms = idle_ms(c);
+        if (ms > longest) {
+            longest = ms;
+            idle = c;
+        }
+    }
+    if (idle == NULL) {
+        return false;
+    }
+    if (idle->line.tls != NULL) {
+        tls_stream_try_write(idle->line.tls, &text, 1);
+        tls_stream_end(idle->line.tls);
+    } else {
+        uv_try_write((uv_stream_t *)&idle->tcp, &text, 1); /* it may have no room for it */
+    }
+    close_now(idle);
+    return true;
+}
+
+static void drain(struct connection *c)
+{
+    c->last = true;
+    drop_incoming(c);
+    if (list_empty(&c->line.requests)) {
+        if (c->line.tls != NULL) {
+            tls_stream_end(c->line.tls);
+        }
+        close_now(c);
+    } else {
+        step(c);
+    }
+}
+
+void http_connections_end(struct connections *all, bool now)
+{
+    LIST_EACH (&all->list, link) {
+        if (now) {
+            close_now(connection_of(link));
+        } else {
+            drain(connection_of(link));
+        }
+    }
+}
+
+int http_connection_accept(struct connections *all, uv_stream_t *listener)
+{
+    struct connection *c = calloc(1, sizeof *c);
+    int fd;
+
+    if (c == NULL || (c->parser = parser_new(&parser_events, c)) == NULL) {
+        free(c);
+        return UV_ENOMEM;
+    }
+    c->magic = CONNECTION_MAGIC;
+    c->all = all;
+    list_push(&all->list, &c->link);
+    metric_add(&all->metrics[CONNECTIONS_ACCEPTED], 1);
+    metric_set(&all->metrics[CONNECTIONS_OPEN], ++all->count);
+    list_init(&c->line.requests);
+    c->line.stream = (uv_stream_t *)&c->tcp;
+    c->line.sent = on_sent;
+    c->line.sent_bytes = &all->metrics[CONNECTIONS_SENT];
+    uv_tcp_init(all->config.loop, &c->tcp); /* cannot fail: it makes no socket yet */
+    uv_timer_init(all->config.loop, &c->timer);
+    c->tcp.data = c->timer.data = c;
+    c->handles = 2;
+    if (uv_accept(listener, (uv_stream_t *)&c->tcp) != 0) {
+        close_now(c);
+        return 0;
+    }
+    if (uv_fileno((uv_handle_t *)&c->tcp, &fd) == 0 && fd < DESCRIPTOR_FIRST) {
+        close_now(c);       /* it has the number of a standard stream: what the program prints */
+        descriptors_fill(); /* the next one has not */
+        return 0;
+    }
+    uv_tcp_nodelay(&c->tcp, 1); /* without it only slower */
+    c->local = is_loopback(&c->tcp);
+    if (all->tls != NULL) {
+        c->line.tls = c->tls = tls_stream_new(all->tls, (uv_stream_t *)&c->tcp, on_tls_step, c);
+        c->arrive_ms = connection_now(c) + all->config.handshake_ms;
+        if (c->tls == NULL) {
+            close_now(c);
+            return 0;
+        }
+    }
+    step(c);
+    return 0;
+}

@@ -1,0 +1,121 @@
+#include "http/server/framing.h"
+
+#include <string.h>
+
+bool framing_is_token(uint8_t c)
+{
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+           (c != '\0' && strchr("-!#$%&'*+.^_`|~", c) != NULL);
+}
+
+static bool is_text(uint8_t c)
+{
+    return c == '\t' || (c >= ' ' && c != 0x7f);
+}
+
+/* C must end the line; NEXT_LINE follows. */
+static enum framing_state end_line(struct framing *f, uint8_t c, enum framing_state next_line)
+{
+    f->next_line = next_line;
+    return c == '\r' ? FRAMING_LINE_FEED : FRAMING_BAD;
+}
+
+static enum framing_state end_request_line(struct framing *f, uint8_t c)
+{
+    bool is_other_word = f->version[0] == 'H' && f->version[6] == '.' && memcmp(f->version, "HTTP/", 5) != 0;
+    return is_other_word ? FRAMING_BAD : end_line(f, c, FRAMING_FIELD);
+}
+
+/* C follows the size of a chunk or one of its extensions. */
+static enum framing_state end_extension(struct framing *f, uint8_t c)
+{
+    return c == ';' ? FRAMING_EXTENSION : end_line(f, c, f->left > 0 ? FRAMING_DATA : FRAMING_FIELD);
+}
+
+/* The parser refuses a size without digits, or with too many. */
+static enum framing_state in_size(struct framing *f, uint8_t c)
+{
+    static const char digits[] = "0123456789abcdef";
+    const char *digit = memchr(digits, c >= 'A' && c <= 'F' ? c - 'A' + 'a' : c, sizeof digits - 1);
+
+    if (digit == NULL) {
+        return end_extension(f, c);
+    }
+    f->left = f->left << 4 | (uint64_t)(digit - digits);
+    return FRAMING_SIZE;
+}
+
+/* C is behind what take_run() has taken. */
+static enum framing_state state_behind(struct framing *f, uint8_t c)
+{
+    switch (f->state) {
+    case FRAMING_REQUEST_LINE: return end_request_line(f, c);
+    case FRAMING_FIELD: return framing_is_token(c) ? FRAMING_NAME : end_line(f, c, FRAMING_END);
+    case FRAMING_NAME: return c == ':' ? FRAMING_VALUE : FRAMING_BAD;
+    case FRAMING_VALUE: return end_line(f, c, FRAMING_FIELD);
+    case FRAMING_LINE_FEED: return c == '\n' ? f->next_line : FRAMING_BAD;
+    case FRAMING_SIZE: return in_size(f, c);
+    case FRAMING_EXTENSION: return framing_is_token(c) ? FRAMING_EXTENSION_NAME : FRAMING_BAD;
+    case FRAMING_EXTENSION_NAME:
+        return framing_is_token(c) ? f->state : c == '=' ? FRAMING_EXTENSION_VALUE : end_extension(f, c);
+    case FRAMING_EXTENSION_VALUE:
+        return framing_is_token(c) ? f->state : c == '"' ? FRAMING_QUOTED : end_extension(f, c);
+    case FRAMING_QUOTED:
+        return c == '"'     ? FRAMING_EXTENSION_END
+               : c == '\\'  ? FRAMING_ESCAPED
+               : is_text(c) ? FRAMING_QUOTED
+                            : FRAMING_BAD;
+    case FRAMING_ESCAPED: return is_text(c) ? FRAMING_QUOTED : FRAMING_BAD;
+    case FRAMING_EXTENSION_END: return end_extension(f, c);
+    case FRAMING_DATA: return end_line(f, c, FRAMING_SIZE);
+    case FRAMING_BODY:
+    case FRAMING_END:
+    case FRAMING_BAD: break;
+    }
+    return FRAMING_BAD;
+}
+
+/* Takes most bytes: returns how many of the N leave the state as it is. */
+static size_t take_run(struct framing *f, const uint8_t *p, size_t n)
+{
+    size_t run = 0;
+
+    if (f->state == FRAMING_VALUE) {
+        while (run < n && is_text(p[run])) {
+            run++;
+        }
+    } else if (f->state == FRAMING_NAME) {
+        while (run < n && framing_is_token(p[run])) {
+            run++;
+        }
+    } else if (f->state == FRAMING_REQUEST_LINE) {
+        while (run < n && p[run] != '\r' && p[run] != '\n') {
+            run++;
+        }
+        size_t last = run < sizeof f->version ? run : sizeof f->version;
+        memmove(f->version, f->version + last, sizeof f->version - last);
+        memcpy(f->version + sizeof f->version - last, p + run - last, last);
+    } else if (f->state == FRAMING_DATA) {
+        run = f->left < n ? (size_t)f->left : n;
+        f->left -= run;
+    }
+    return run;
+}
+
+size_t framing_take(struct framing *f, const uint8_t *p, size_t n)
+{
+    size_t at = f->state == FRAMING_BODY ? n : 0;
+
+    while (at < n && f->state != FRAMING_END) {
+        at += take_run(f, p + at, n - at);
+        if (at == n) {
+            break;
+        }
+        f->state = state_behind(f, p[at]);
+        if (f->state == FRAMING_BAD) {
+            break;
+        }
+        at++;
+    }
+    return at;
+}

@@ -1,0 +1,299 @@
+#include "http/server/server.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "env/address.h"
+#include "http/server/connection.h"
+#include "http/server/tls_stream.h"
+
+enum {
+    SERVER_MAGIC = 0x48535631,
+    SERVER_BACKLOG = 511,
+    SERVER_LOOK_MS = 200,
+    SERVER_HANDSHAKES = 4, /* one of so many connections may be in a TLS handshake */
+};
+
+struct http_server {
+    OBJECT_MAGIC;
+    struct connections all;
+    uv_tcp_t listener;
+    uv_timer_t grace, look; /* LOOK: for an idle client, while another one waits */
+    uint64_t crowded_ms;    /* when that was told last; 0: never */
+    unsigned handles;
+    bool held_back; /* a client waits to be accepted until another one leaves */
+    bool closing;
+    void (*closed)(void *ctx);
+};
+
+/* ---- the end ---- */
+
+static void on_tls_closed(void *ctx);
+
+static void finish(struct http_server *s)
+{
+    struct tls_streams *tls = s->all.tls;
+
+    if (!s->closing || !list_empty(&s->all.list)) {
+        return;
+    }
+    if (tls != NULL) {
+        s->all.tls = NULL;
+        tls_streams_free(tls, on_tls_closed, s);
+    } else if (s->handles == 0) {
+        void (*closed)(void *) = s->closed;
+        void *ctx = s->all.config.ctx;
+        http_memory_free(s->all.memory);
+        s->magic = 0;
+        free(s);
+        if (closed != NULL) {
+            closed(ctx);
+        }
+    }
+}
+
+static void on_tls_closed(void *ctx)
+{
+    struct http_server *s = CAST(struct http_server, ctx, SERVER_MAGIC);
+    s->handles--;
+    finish(s);
+}
+
+static void on_handle_closed(uv_handle_t *handle)
+{
+    on_tls_closed(handle->data);
+}
+
+/* ---- clients ---- */
+
+static void tell_crowded(struct http_server *s)
+{
+    uint64_t now = uv_now(s->all.config.loop);
+
+    if (s->all.config.crowded != NULL && (s->crowded_ms == 0 || now - s->crowded_ms >= SERVER_CROWDED_MS)) {
+        s->crowded_ms = now > 0 ? now : 1;
+        s->all.config.crowded(s->all.config.ctx, s->all.count);
+    }
+}
+
+static void on_look(uv_timer_t *look);
+
+/* Another one waits: the one that has been idle longest goes, soon or now. */
+static void make_place(struct http_server *s)
+{
+    tell_crowded(s);
+    if (!http_connections_make_place(&s->all)) { /* else the other one is accepted when it is closed */
+        uv_timer_start(&s->look, on_look, SERVER_LOOK_MS, 0);
+    }
+}
+
+static void accept_one(struct http_server *s)
+{
+    bool waited = s->held_back;
+
+    s->held_back = s->all.count >= s->all.config.connections_max;
+    if (s->closing) {
+        return;
+    }
+    if (!s->held_back && http_connection_accept(&s->all, (uv_stream_t *)&s->listener) != 0) {
+        s->held_back = true; /* out of memory: the client waits */
+        uv_timer_start(&s->look, on_look, SERVER_LOOK_MS, 0);
+    } else if (s->held_back && !waited) {
+        make_place(s);
+    }
+}
+
+static void on_look(uv_timer_t *look)
+{
+    struct http_server *s = CAST(struct http_server, look->data, SERVER_MAGIC);
+
+    if (s->held_back && s->all.count < s->all.config.connections_max) {
+        accept_one(s); /* there may be memory for it now */
+    } else if (s->held_back && !s->closing) {
+        make_place(s);
+    }
+}
+
+static void on_connection(uv_stream_t *listener, int status)
+{
+    if (status == 0) { /* else the client left before it was accepted, or there are no descriptors */
+        accept_one(CAST(struct http_server, listener->data, SERVER_MAGIC));
+    }
+}
+
+static void on_connection_closed(struct connections *all)
+{
+    struct http_server *s =
+        CAST(struct http_server, CONTAINER_OF(all, struct http_server, all), SERVER_MAGIC);
+
+    if (s->held_back) {
+        accept_one(s);
+    }
+    if (s->closing && list_empty(&s->all.list) && !uv_is_closing((uv_handle_t *)&s->grace)) {
+        uv_close((uv_handle_t *)&s->grace, on_handle_closed);
+    }
+    finish(s);
+}
+
+static void init_metrics(struct connections *all)
+{
+    static const char answers[] = "HTTP answers by status class.";
+    const struct metric table[CONNECTIONS_METRICS] = {
+        [CONNECTIONS_2XX] = {.name = "quorate_http_answers_total",
+                             .labels = "class=\"2xx\"",
+                             .help = answers},
+        [CONNECTIONS_3XX] = {.name = "quorate_http_answers_total",
+                             .labels = "class=\"3xx\"",
+                             .help = answers},
+        [CONNECTIONS_4XX] = {.name = "quorate_http_answers_total",
+                             .labels = "class=\"4xx\"",
+                             .help = answers},
+        [CONNECTIONS_5XX] = {.name = "quorate_http_answers_total",
+                             .labels = "class=\"5xx\"",
+                             .help = answers},
+        [CONNECTIONS_RECEIVED] = {.name = "quorate_http_received_bytes_total",
+                                  .help = "Bytes read from clients."},
+        [CONNECTIONS_SENT] = {.name = "quorate_http_sent_bytes_total", .help = "Answer bytes for clients."},
+        [CONNECTIONS_ACCEPTED] = {.name = "quorate_http_accepted_total",
+                                  .help = "Client connections accepted."},
+        [CONNECTIONS_OPEN] = {.kind = METRIC_GAUGE,
+                              .name = "quorate_http_connections",
+                              .help = "Client connections open now."},
+        [CONNECTIONS_SECONDS] = {.kind = METRIC_HISTOGRAM,
+                                 .name = "quorate_http_answer_seconds",
+                                 .help = "Time from the last byte of a request to its answer.",
+                                 .histogram = &all->seconds},
+    };
+    memcpy(all->metrics, table, sizeof table);
+}
+
+static int resolve(uv_loop_t *loop, const char *text, struct sockaddr_storage *ret_address, struct error *e)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
+    uv_getaddrinfo_t lookup;
+    struct address address;
+    char port[8];
+    int rc = address_parse(text, &address, e);
+
+    if (rc != 0) {
+        return error_wrap(e, "HTTP");
+    }
+    snprintf(port, sizeof port, "%u", address.port);
+    rc = uv_getaddrinfo(loop, &lookup, NULL, address.host, port, &hints);
+    if (rc != 0) {
+        return error_set(e, Q_INVALID, "HTTP address %s: %s", text, uv_strerror(rc));
+    }
+    memcpy(ret_address, lookup.addrinfo->ai_addr, lookup.addrinfo->ai_addrlen);
+    uv_freeaddrinfo(lookup.addrinfo);
+    return 0;
+}
+
+static int listen_on(struct http_server *s, const struct sockaddr_storage *address, struct error *e)
+{
+    const struct http_server_config *config = &s->all.config;
+    int rc = uv_tcp_bind(&s->listener, (const struct sockaddr *)address, 0);
+
+    if (rc == 0) {
+        rc = uv_listen((uv_stream_t *)&s->listener, SERVER_BACKLOG, on_connection);
+    }
+    if (rc != 0) {
+        return error_set(e, Q_IO, "HTTP address %s: %s", s->all.config.address, uv_strerror(rc));
+    }
+    if (config->tls != NULL) {
+        rc = tls_streams_new(config->loop, s->all.memory, config->tls,
+                             config->connections_max / SERVER_HANDSHAKES + 1, &s->all.tls, e);
+        s->handles += rc == 0;
+    }
+    return rc;
+}
+
+int http_server_open(const struct http_server_config *config, struct http_server **ret_server,
+                     struct error *e)
+{
+    struct sockaddr_storage address;
+    struct http_server *s;
+    int rc = resolve(config->loop, config->address, &address, e);
+
+    if (rc != 0) {
+        return rc;
+    }
+    s = calloc(1, sizeof *s);
+    if (s == NULL || (s->all.memory = http_memory_new(config->memory_max)) == NULL) {
+        free(s);
+        return error_set(e, Q_NOMEM, "out of memory for the HTTP server");
+    }
+    s->magic = SERVER_MAGIC;
+    s->all.config = *config;
+    s->all.closed = on_connection_closed;
+    list_init(&s->all.list);
+    init_metrics(&s->all);
+    uv_tcp_init(config->loop, &s->listener);
+    uv_timer_init(config->loop, &s->grace);
+    uv_timer_init(config->loop, &s->look);
+    s->handles = 3;
+    s->listener.data = s->grace.data = s->look.data = s;
+    rc = listen_on(s, &address, e);
+    if (rc != 0) {
+        http_server_close(s, 0, NULL);
+        return rc;
+    }
+    s->all.config.address = NULL; /* was borrowed, as was the context */
+    s->all.config.tls = NULL;
+    *ret_server = s;
+    return 0;
+}
+
+int http_server_port(const struct http_server *s)
+{
+    struct sockaddr_storage address = {0};
+    int n = sizeof address;
+
+    uv_tcp_getsockname(&s->listener, (struct sockaddr *)&address, &n);
+    return ntohs(address.ss_family == AF_INET6 ? ((const struct sockaddr_in6 *)&address)->sin6_port
+                                               : ((const struct sockaddr_in *)&address)->sin_port);
+}
+
+static void on_grace(uv_timer_t *timer)
+{
+    struct http_server *s = CAST(struct http_server, timer->data, SERVER_MAGIC);
+    http_connections_end(&s->all, true);
+}
+
+void http_server_close(struct http_server *s, uint64_t grace_ms, void (*closed)(void *ctx))
+{
+    int fd;
+
+    assert(!CAST(struct http_server, s, SERVER_MAGIC)->closing);
+    s->closing = true;
+    s->closed = closed;
+    if (uv_fileno((uv_handle_t *)&s->listener, &fd) == 0) {
+        (void)shutdown(fd,
+                       SHUT_RDWR); /* a child of this process may have a copy, which would keep the port */
+    }
+    uv_close((uv_handle_t *)&s->listener, on_handle_closed);
+    uv_close((uv_handle_t *)&s->look, on_handle_closed);
+    http_connections_end(&s->all, false);
+    if (list_empty(&s->all.list)) {
+        uv_close((uv_handle_t *)&s->grace, on_handle_closed);
+    } else {
+        uv_timer_start(&s->grace, on_grace, grace_ms, 0);
+    }
+}
+
+void http_server_set_tls(struct http_server *s, struct tls_context *context)
+{
+    if (s->all.tls != NULL) { /* else it closes */
+        tls_streams_set_context(s->all.tls, context);
+    }
+}
+
+void http_server_metrics(struct http_server *s, struct metrics *metrics)
+{
+    metrics_register(metrics, s->all.metrics, CONNECTIONS_METRICS);
+    if (s->all.tls != NULL) {
+        tls_streams_metrics(s->all.tls, metrics);
+    }
+    http_memory_metrics(s->all.memory, metrics);
+}

@@ -1,0 +1,37 @@
+/* server: HTTP/1.1 over TCP on the loop: keep-alive, pipelining (answers in order), chunked bodies, Expect:
+ * 100-continue, limits and timeouts.
+ *
+ * Bad requests get a status (400, 405, 408, 413, 414, 417, 431, 501, 505) and the connection is closed where
+ * the next request's beginning cannot be known. A request with both Content-Length and Transfer-Encoding is
+ * refused (RFC 9112, section 6.3). A client that does not read is cut off when more than output_max bytes
+ * wait for it, or after write_ms without progress.
+ *
+ * What all clients together make the server keep is bounded by memory_max: a request that would pass it gets
+ * 503 with Retry-After before its memory is taken. Where little of it is still to come, that is thrown away
+ * and the connection goes on. An answer that would pass it becomes a 503 too, unless asking again could do
+ * harm (http_set_repeatable()): then the connection ends without an answer. */
+#ifndef QUORATE_HTTP_SERVER_SERVER_H
+#define QUORATE_HTTP_SERVER_SERVER_H
+
+#include "base/error.h"
+#include "base/metrics.h"
+#include "http/server/server_config.h"
+
+struct http_server;
+
+enum { SERVER_CROWDED_MS = 10000 };
+
+int http_server_open(const struct http_server_config *config, struct http_server **ret_server,
+                     struct error *e);
+/* Clients that connect from now on get this one. The server must have had one from its beginning. */
+void http_server_set_tls(struct http_server *s, struct tls_context *context);
+/* The port that is listened on. */
+int http_server_port(const struct http_server *s);
+/* Stops accepting; connections close after the answers that are under way, or after GRACE_MS. CLOSED comes
+ * once, then the object is freed. */
+void http_server_close(struct http_server *s, uint64_t grace_ms, void (*closed)(void *ctx));
+/* Counters by status class, connections, bytes, memory, latency histogram. They live in S: METRICS must not
+ * be rendered once S is closed. */
+void http_server_metrics(struct http_server *s, struct metrics *metrics);
+
+#endif

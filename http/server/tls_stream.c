@@ -1,0 +1,580 @@
+#include "http/server/tls_stream.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "env/env_thread.h"
+
+enum {
+    STREAMS_MAGIC = 0x48545331,
+    STREAM_MAGIC = 0x48545332,
+    READ_MAX = 64 * 1024,                   /* bytes that come at once */
+    PLAIN_MAX = READ_MAX + TLS_RECORD_MAX,  /* their plaintext, and that of a record that was incomplete */
+    HANDSHAKE_OUT_MAX = 256 * 1024,         /* certificates may be long */
+    RECORD_OUT_MAX = TLS_RECORD_MAX + 4096, /* and what the session says by itself */
+    BUFFERED_MAX = 256,                     /* streams that keep their buffers */
+    LATE_MAX = 64, /* writes that wait for the socket: all but one are alerts that the client provokes */
+};
+
+enum { COUNT_DONE, COUNT_FAILED, COUNT_UNDER_WAY, COUNTS };
+
+static const struct metric metric_table[COUNTS] = {
+    [COUNT_DONE] = {.name = "quorate_http_tls_handshakes_total",
+                    .labels = "result=\"ok\"",
+                    .help = "TLS handshakes with clients."},
+    [COUNT_FAILED] = {.name = "quorate_http_tls_handshakes_total",
+                      .labels = "result=\"failed\"",
+                      .help = "TLS handshakes with clients."},
+    [COUNT_UNDER_WAY] = {.kind = METRIC_GAUGE,
+                         .name = "quorate_http_tls_handshakes_active",
+                         .help = "TLS handshakes under way."},
+};
+
+struct tls_streams {
+    OBJECT_MAGIC;
+    struct http_memory *memory;
+    struct tls_context *context;
+    unsigned handshakes_max;
+    struct thread thread;
+    struct list waiting; /* streams that have no place yet */
+    unsigned under_way;
+    unsigned buffered; /* streams that keep their buffers */
+    struct metric metrics[COUNTS];
+    void (*closed)(void *ctx);
+    void *closed_ctx;
+    struct buf out;                   /* ciphertext, until the socket has it */
+    uint8_t gathered[TLS_RECORD_MAX]; /* short parts, which share a record */
+    uint8_t plain[PLAIN_MAX];
+};
+
+enum phase {
+    PHASE_LISTENING, /* for more from the client */
+    PHASE_WAITING,   /* for a place */
+    PHASE_THREAD,    /* the thread has it */
+};
+
+/* What exists only until the stream is open. */
+struct handshake {
+    enum phase phase;
+    struct list link; /* in the thread, or among those that wait */
+    struct buf in, out;
+    size_t used; /* of IN */
+    bool placed; /* it counts as under way */
+    enum tls_result result;
+    struct error e;
+};
+
+/* Plaintext that is the caller's until DONE. */
+struct waiting_write {
+    struct list link;
+    uv_write_t *write;
+    uv_write_cb done;
+    uv_buf_t parts[2];
+};
+
+/* Ciphertext that the socket did not take at once. */
+struct late {
+    uv_write_t write;
+    uint8_t bytes[];
+};
+
+struct tls_stream {
+    OBJECT_MAGIC;
+    struct tls_streams *shared;
+    uv_stream_t *tcp;
+    struct tls_session *session; /* from its place on */
+    bool buffered;
+    enum tls_stream_state state;
+    struct handshake shake;
+    bool freed;    /* while the thread has it */
+    bool stepping; /* in tls_stream_resume() */
+    bool broken;   /* a write has failed: so do all later ones */
+    unsigned late; /* writes of ciphertext that the socket did not take at once */
+    struct list writes;
+    size_t queued; /* bytes in WRITES */
+    void (*turned)(void *ctx, struct cursor plain);
+    void *ctx;
+};
+
+/* ---- places ---- */
+
+static void begin_handshake(struct tls_stream *s);
+
+/* The handshake is over, or its client is gone: its place is the next one's. */
+static void leave_place(struct tls_stream *s)
+{
+    struct tls_streams *t = s->shared;
+    struct list *next;
+
+    buf_close(&s->shake.in);
+    buf_close(&s->shake.out);
+    if (!s->shake.placed) {
+        return;
+    }
+    s->shake.placed = false;
+    t->under_way--;
+    metric_set(&t->metrics[COUNT_UNDER_WAY], t->under_way);
+    next = list_pop(&t->waiting);
+    if (next != NULL) {
+        begin_handshake(CONTAINER_OF(next, struct tls_stream, shake.link));
+    }
+}
+
+static int make_session(struct tls_stream *s)
+{
+    struct tls_streams *t = s->shared;
+
+    if (!http_memory_take(t->memory, TLS_SESSION_BYTES)) {
+        http_memory_refused(t->memory);
+        return error_set(&s->shake.e, Q_NOMEM, "http-memory has no room for another TLS connection");
+    }
+    if (tls_session_new(t->context, TLS_SERVER, NULL, &s->session, &s->shake.e) != 0) {
+        http_memory_give(t->memory, TLS_SESSION_BYTES);
+        return Q_NOMEM;
+    }
+    s->buffered = t->buffered < BUFFERED_MAX &&
+                  http_memory_has(t->memory, (size_t)BUFFERED_MAX * TLS_BUFFER_BYTES) &&
+                  http_memory_take(t->memory, TLS_BUFFER_BYTES);
+    if (s->buffered) {
+        t->buffered++;
+        tls_keep_buffers(s->session);
+    }
+    return 0;
+}
+
+/* It has a place. If it gets no memory, the thread only brings the bad news. */
+static void begin_handshake(struct tls_stream *s)
+{
+    struct tls_streams *t = s->shared;
+
+    s->shake.placed = true;
+    t->under_way++;
+    metric_set(&t->metrics[COUNT_UNDER_WAY], t->under_way);
+    s->shake.result = make_session(s) == 0 ? TLS_WANTS_INPUT : TLS_FAILED;
+    s->shake.phase = PHASE_THREAD;
+    thread_submit(&t->thread, &s->shake.link);
+}
+
+/* ---- on the thread ---- */
+
+static void serve(struct thread *thread, struct list *taken, unsigned brief_ms)
+{
+    struct list *item;
+
+    (void)brief_ms;
+    while ((item = list_pop(taken)) != NULL) {
+        struct tls_stream *s = CONTAINER_OF(item, struct tls_stream, shake.link);
+        struct cursor in = cursor_of(s->shake.in.data, s->shake.in.len);
+
+        if (s->session != NULL) {
+            s->shake.result = tls_handshake(s->session, &in, &s->shake.out, &s->shake.e);
+        }
+        s->shake.used = s->shake.in.len - cursor_left(&in);
+        thread_finish(thread, item);
+    }
+}
+
+/* ---- ciphertext out ---- */
+
+static void on_late(uv_write_t *write, int status)
+{
+    struct tls_stream *s = CAST(struct tls_stream, write->data, STREAM_MAGIC);
+
+    free(CONTAINER_OF(write, struct late, write));
+    s->late--;
+    s->broken = s->broken || status < 0;
+    tls_stream_resume(s);
+}
+
+static bool send_later(struct tls_stream *s, const uint8_t *p, size_t n)
+{
+    struct late *late = s->late < LATE_MAX ? malloc(sizeof *late + n) : NULL;
+    uv_buf_t all;
+
+    if (late == NULL) {
+        return false;
+    }
+    memcpy(late->bytes, p, n);
+    late->write.data = s;
+    all = uv_buf_init((char *)late->bytes, (unsigned)n);
+    if (uv_write(&late->write, s->tcp, &all, 1, on_late) != 0) {
+        free(late);
+        return false;
+    }
+    s->late++;
+    return true;
+}
+
+/* Gives B to the socket and empties it. False: the connection is broken. */
+static bool send_out(struct tls_stream *s, struct buf *b)
+{
+    uv_buf_t all = uv_buf_init((char *)b->data, (unsigned)b->len);
+    int sent = b->len > 0 ? uv_try_write(s->tcp, &all, 1) : 0;
+    size_t taken = sent > 0 ? (size_t)sent : 0;
+    bool sound = b->failed == Q_OK && (sent >= 0 || sent == UV_EAGAIN) &&
+                 (taken == b->len || send_later(s, b->data + taken, b->len - taken));
+
+    buf_clear(b);
+    s->broken = s->broken || !sound;
+    return !s->broken;
+}
+
+static bool is_broken(const struct tls_stream *s)
+{
+    return s->broken || s->state != TLS_STREAM_OPEN;
+}
+
+/* Whether the next record waits: for room in the socket, or for the rest of a message of the client. */
+static bool is_blocked(const struct tls_stream *s)
+{
+    return !is_broken(s) && (s->late > 0 || !tls_writable(s->session));
+}
+
+/* Encrypts and sends what fits into one record, from byte SKIP of PARTS. Returns how much that was; 0: the
+ * stream is broken. */
+static size_t send_record(struct tls_stream *s, const uv_buf_t *parts, unsigned count, size_t skip)
+{
+    struct tls_streams *t = s->shared;
+    const void *from = t->gathered;
+    size_t n = 0;
+
+    for (unsigned i = 0; i < count && n < TLS_RECORD_MAX; i++) {
+        size_t left = parts[i].len - (skip < parts[i].len ? skip : parts[i].len);
+        size_t room = TLS_RECORD_MAX - n, part = left < room ? left : room;
+        const char *p = part > 0 ? parts[i].base + skip : NULL;
+
+        skip -= parts[i].len - left;
+        if (part == TLS_RECORD_MAX) {
+            from = p; /* it fills the record alone */
+        } else if (part > 0) {
+            memcpy(t->gathered + n, p, part);
+        }
+        n += part;
+    }
+    s->broken = is_broken(s) || tls_write(s->session, from, n, &t->out, NULL) != 0;
+    return send_out(s, &t->out) ? n : 0; /* also after a failure: OUT is shared with other streams */
+}
+
+int tls_stream_try_write(struct tls_stream *s, const uv_buf_t *parts, unsigned count)
+{
+    size_t size = 0, taken = 0;
+
+    if (is_broken(s)) {
+        return UV_EPIPE;
+    }
+    if (is_blocked(s) || s->stepping || !list_empty(&s->writes)) {
+        return UV_EAGAIN;
+    }
+    for (unsigned i = 0; i < count; i++) {
+        size += parts[i].len;
+    }
+    while (taken < size && s->late == 0) {
+        size_t n = send_record(s, parts, count, taken);
+        if (n == 0) {
+            return UV_EPIPE;
+        }
+        taken += n;
+    }
+    return (int)taken;
+}
+
+int tls_stream_write(struct tls_stream *s, uv_write_t *write, const uv_buf_t *parts, unsigned count,
+                     uv_write_cb done)
+{
+    struct waiting_write *w = is_broken(s) ? NULL : calloc(1, sizeof *w);
+
+    assert(count <= 2);
+    if (w == NULL) {
+        return is_broken(s) ? UV_EPIPE : UV_ENOMEM;
+    }
+    w->write = write;
+    w->done = done;
+    for (unsigned i = 0; i < count; i++) {
+        w->parts[i] = parts[i];
+        s->queued += parts[i].len;
+    }
+    list_push(&s->writes, &w->link);
+    return 0;
+}
+
+bool tls_stream_skip(uv_buf_t parts[2], size_t n)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        size_t part = n < parts[i].len ? n : parts[i].len;
+        if (part > 0) { /* an empty one has no bytes to point to */
+            parts[i].base += part;
+            parts[i].len -= part;
+            n -= part;
+        }
+    }
+    return parts[0].len + parts[1].len == 0;
+}
+
+static void give_back(struct waiting_write *w, int status)
+{
+    uv_write_t *write = w->write;
+    uv_write_cb done = w->done;
+
+    free(w);
+    done(write, status);
+}
+
+void tls_stream_resume(struct tls_stream *s)
+{
+    s->stepping = true;
+    while (!list_empty(&s->writes) && !is_blocked(s) && !uv_is_closing((uv_handle_t *)s->tcp)) {
+        struct waiting_write *w = CONTAINER_OF(s->writes.next, struct waiting_write, link);
+        size_t n = send_record(s, w->parts, 2, 0);
+
+        s->queued -= n;
+        if (n == 0 || tls_stream_skip(w->parts, n)) {
+            list_remove(&w->link);
+            give_back(w, n == 0 ? UV_EPIPE : 0);
+        }
+    }
+    s->stepping = false;
+}
+
+bool tls_stream_needs_input(const struct tls_stream *s)
+{
+    return !is_broken(s) && !tls_writable(s->session);
+}
+
+size_t tls_stream_queued(const struct tls_stream *s)
+{
+    return s->queued + uv_stream_get_write_queue_size(s->tcp);
+}
+
+void tls_stream_end(struct tls_stream *s)
+{
+    if (!is_broken(s) && list_empty(&s->writes)) {
+        tls_end(s->session, &s->shared->out);
+        send_out(s, &s->shared->out); /* without it the client only knows less */
+    }
+}
+
+/* ---- ciphertext in ---- */
+
+static struct cursor decrypt(struct tls_stream *s, struct cursor in)
+{
+    struct tls_streams *t = s->shared;
+    size_t len = 0, n;
+    enum tls_result result;
+
+    do {
+        result = tls_read(s->session, &in, &t->out, t->plain + len, PLAIN_MAX - len, &n, &s->shake.e);
+        len += result == TLS_OK ? n : 0;
+    } while (result == TLS_OK && (cursor_left(&in) > 0 || tls_pending(s->session)));
+    if (!send_out(s, &t->out) && result != TLS_FAILED) {
+        error_set(&s->shake.e, Q_CLOSED, "the client has closed the connection");
+        result = TLS_FAILED;
+    }
+    if (result == TLS_FAILED) {
+        s->state = TLS_STREAM_FAILED;
+    }
+    return cursor_of(t->plain, len); /* after TLS_ENDED, the socket's end follows */
+}
+
+/* Back on the loop. */
+static void on_step(struct thread *thread, struct list *item)
+{
+    struct tls_stream *s =
+        CAST(struct tls_stream, CONTAINER_OF(item, struct tls_stream, shake.link), STREAM_MAGIC);
+    struct tls_streams *t = s->shared;
+    struct cursor plain = cursor_of(NULL, 0);
+
+    (void)thread;
+    s->shake.phase = PHASE_LISTENING;
+    if (s->freed) {
+        s->freed = false;
+        tls_stream_free(s);
+        return;
+    }
+    if (!send_out(s, &s->shake.out) && s->shake.result != TLS_FAILED) {
+        error_set(&s->shake.e, Q_CLOSED, "the client has closed the connection");
+        s->shake.result = TLS_FAILED;
+    }
+    if (s->shake.result == TLS_OK) {
+        s->state = TLS_STREAM_OPEN;
+        metric_add(&t->metrics[COUNT_DONE], 1);
+        plain = decrypt(s, cursor_of(s->shake.in.data + s->shake.used, s->shake.in.len - s->shake.used));
+    } else if (s->shake.result == TLS_FAILED) {
+        s->state = TLS_STREAM_FAILED;
+        metric_add(&t->metrics[COUNT_FAILED], 1);
+    }
+    buf_clear(&s->shake.in);
+    if (s->shake.result != TLS_WANTS_INPUT) {
+        leave_place(s);
+    }
+    s->turned(s->ctx, plain);
+}
+
+static void on_thread_closed(uv_handle_t *thread)
+{
+    struct tls_streams *t = CAST(struct tls_streams, thread->data, STREAMS_MAGIC);
+    void (*closed)(void *) = t->closed;
+    void *ctx = t->closed_ctx;
+
+    buf_close(&t->out);
+    tls_context_release(t->context);
+    t->magic = 0;
+    free(t);
+    closed(ctx);
+}
+
+static void on_settled(void *owner)
+{
+    struct tls_streams *t = CAST(struct tls_streams, owner, STREAMS_MAGIC);
+
+    if (t->closed != NULL) {
+        thread_close(&t->thread, on_thread_closed);
+    }
+}
+
+struct cursor tls_stream_receive(struct tls_stream *s, const void *p, size_t n)
+{
+    struct tls_streams *t = s->shared;
+
+    if (s->state == TLS_STREAM_OPEN) {
+        return decrypt(s, cursor_of(p, n));
+    }
+    if (s->state == TLS_STREAM_NEW) {
+        s->state = *(const uint8_t *)p == TLS_FIRST_BYTE ? TLS_STREAM_HANDSHAKE : TLS_STREAM_PLAIN;
+    }
+    if (s->state != TLS_STREAM_HANDSHAKE) {
+        return cursor_of(NULL, 0);
+    }
+    assert(!tls_stream_busy(s) && n > 0);
+    buf_put_bytes(&s->shake.in, p, n);
+    if (buf_check(&s->shake.in, "the client's part of the handshake", &s->shake.e) != 0) {
+        s->state = TLS_STREAM_FAILED;
+    } else if (s->shake.placed) {
+        s->shake.phase = PHASE_THREAD;
+        thread_submit(&t->thread, &s->shake.link);
+    } else if (t->under_way < t->handshakes_max) {
+        begin_handshake(s);
+    } else {
+        s->shake.phase = PHASE_WAITING;
+        list_push(&t->waiting, &s->shake.link);
+    }
+    return cursor_of(NULL, 0);
+}
+
+bool tls_stream_busy(const struct tls_stream *s)
+{
+    return s->shake.phase != PHASE_LISTENING;
+}
+
+enum tls_stream_state tls_stream_state(const struct tls_stream *s)
+{
+    return s->state;
+}
+
+const struct error *tls_stream_error(const struct tls_stream *s)
+{
+    return &s->shake.e;
+}
+
+const struct tls_session *tls_stream_session(const struct tls_stream *s)
+{
+    return s->state == TLS_STREAM_OPEN ? s->session : NULL;
+}
+
+/* ---- life ---- */
+
+struct tls_stream *tls_stream_new(struct tls_streams *t, uv_stream_t *tcp,
+                                  void (*turned)(void *ctx, struct cursor plain), void *ctx)
+{
+    struct tls_stream *s = calloc(1, sizeof *s);
+
+    if (s != NULL) {
+        s->magic = STREAM_MAGIC;
+        s->shared = t;
+        s->tcp = tcp;
+        s->turned = turned;
+        s->ctx = ctx;
+        list_init(&s->shake.link);
+        list_init(&s->writes);
+        buf_init(&s->shake.in, READ_MAX);
+        buf_init(&s->shake.out, HANDSHAKE_OUT_MAX);
+    }
+    return s;
+}
+
+void tls_stream_free(struct tls_stream *s)
+{
+    struct list *item;
+
+    if (s == NULL) {
+        return;
+    }
+    if (CAST(struct tls_stream, s, STREAM_MAGIC)->shake.phase == PHASE_THREAD) {
+        s->freed = true; /* on_step() goes on */
+        return;
+    }
+    while ((item = list_pop(&s->writes)) != NULL) {
+        give_back(CONTAINER_OF(item, struct waiting_write, link), UV_ECANCELED);
+    }
+    list_remove(&s->shake.link);
+    leave_place(s);
+    if (s->session != NULL) {
+        tls_session_free(s->session);
+        http_memory_give(s->shared->memory, TLS_SESSION_BYTES + (s->buffered ? (size_t)TLS_BUFFER_BYTES : 0));
+        s->shared->buffered -= s->buffered;
+    }
+    s->magic = 0;
+    free(s);
+}
+
+int tls_streams_new(uv_loop_t *loop, struct http_memory *memory, struct tls_context *context,
+                    unsigned handshakes_max, struct tls_streams **ret_streams, struct error *e)
+{
+    struct tls_streams *t = calloc(1, sizeof *t);
+    const struct thread_config thread = {
+        .loop = loop,
+        .name = "quorate-tls",
+        .serve = serve,
+        .done = on_step,
+        .settled = on_settled,
+        .owner = t,
+    };
+
+    if (t == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for TLS");
+    }
+    if (thread_init(&t->thread, &thread, e) != 0) {
+        free(t);
+        return Q_IO;
+    }
+    t->magic = STREAMS_MAGIC;
+    t->memory = memory;
+    t->handshakes_max = handshakes_max;
+    t->context = tls_context_keep(context);
+    list_init(&t->waiting);
+    buf_init(&t->out, RECORD_OUT_MAX);
+    memcpy(t->metrics, metric_table, sizeof metric_table);
+    *ret_streams = t;
+    return 0;
+}
+
+void tls_streams_set_context(struct tls_streams *t, struct tls_context *context)
+{
+    tls_context_keep(context);
+    tls_context_release(t->context);
+    t->context = context;
+}
+
+void tls_streams_metrics(struct tls_streams *t, struct metrics *metrics)
+{
+    metrics_register(metrics, t->metrics, COUNTS);
+}
+
+void tls_streams_free(struct tls_streams *t, void (*closed)(void *ctx), void *ctx)
+{
+    t->closed = closed;
+    t->closed_ctx = ctx;
+    if (t->thread.in_flight == 0) {
+        on_settled(t);
+    }
+}

@@ -1,0 +1,373 @@
+#include "http/service.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/whole_file.h"
+#include "http/access/login.h"
+#include "http/access/origin.h"
+#include "http/api/admission.h"
+#include "http/api/deferred.h"
+#include "http/api/exchange.h"
+#include "http/api/params.h"
+#include "http/api/waiting.h"
+#include "http/data/blob_api.h"
+#include "http/transfer/spool.h"
+
+#define ALLOW_METHODS "Access-Control-Allow-Methods"
+#define ALLOW_HEADERS "Access-Control-Allow-Headers"
+
+static const struct metric counters[API_METRICS] = {
+    [API_HRANA_PIPELINES] = {.name = "quorate_hrana_requests_total",
+                             .labels = "route=\"pipeline\"",
+                             .help = "HTTP requests in the protocol of libSQL."},
+    [API_HRANA_CURSORS] = {.name = "quorate_hrana_requests_total",
+                           .labels = "route=\"cursor\"",
+                           .help = "HTTP requests in the protocol of libSQL."},
+    [API_HRANA_FAILED] = {.name = "quorate_hrana_requests_failed_total",
+                          .help = "Requests in the protocol of libSQL that failed as a whole, which ends the "
+                                  "stream in most clients."},
+};
+
+static uint64_t value_or(uint64_t given, uint64_t otherwise)
+{
+    return given != 0 ? given : otherwise;
+}
+
+int service_new(const struct api_config *config, struct api **ret_api, struct error *e)
+{
+    const char *origins = config->allow_origin != NULL ? config->allow_origin : "";
+    struct api *api = calloc(1, sizeof *api);
+    int rv = api != NULL ? origin_check(origins, e) : Q_NOMEM;
+
+    if (rv == 0) {
+        api->config = *config;
+        api->origins = (struct origin_rules){
+            .allowed = origins, .own = api->address, .takes_logins = config->accounts != NULL};
+        api->config.request_timeout_ms = value_or(config->request_timeout_ms, API_REQUEST_TIMEOUT_MS);
+        api->config.command_max = value_or(config->command_max, API_COMMAND_MAX);
+        api->config.body_max = value_or(config->body_max, API_BODY_MAX);
+        api->config.reply_max = value_or(config->reply_max, API_REPLY_MAX);
+        list_init(&api->deferred);
+        api->holders = 1;
+        api->started_ms = env_now_ms(config->env);
+        api->started_wall_ms = env_wall_ms(config->env);
+        api_find_address(api);
+        rv = spool_open(api, e);
+    }
+    if (rv == 0) {
+        api->waiting = waiting_new(config->env, config->replica, config->waiting_max, config->metrics);
+        rv = api->waiting != NULL ? 0 : Q_NOMEM;
+    }
+    if (rv == 0 && config->accounts != NULL) {
+        rv = login_new(config->loop, config->env, config->accounts, config->metrics, &api->login, e);
+    } else {
+        accounts_release(config->accounts);
+    }
+    if (rv != 0) {
+        waiting_free(api != NULL ? api->waiting : NULL);
+        free(api);
+        return rv == Q_NOMEM ? error_set(e, Q_NOMEM, "out of memory for the HTTP API") : rv;
+    }
+    memcpy(api->metrics, counters, sizeof counters);
+    metrics_register(config->metrics, api->metrics, API_METRICS);
+    *ret_api = api;
+    return 0;
+}
+
+void service_set_accounts(struct api *api, struct accounts *accounts)
+{
+    login_set_accounts(api->login, accounts);
+    waiting_wake(api->waiting);
+}
+
+void service_stop(struct api *api)
+{
+    waiting_stop(api->waiting);
+}
+
+void service_free(struct api *api)
+{
+    if (api != NULL) {
+        api->closed = true;
+        service_stop(api);
+        deferred_close_all(api);
+        login_free(api->login);
+        api->login = NULL;
+        api_release(api);
+    }
+}
+
+/* ---- large bodies ----
+ *
+ * They go to a file while they arrive, and come back when it is their turn, one at a time, so that many
+ * uploads at once take no more memory than one. */
+
+/* A request that waits for its turn, or whose body is being read. */
+struct large_body {
+    struct deferred x;
+    struct spool *spool;
+    struct buf bytes;
+    bool waits;
+};
+
+/* Whether R is for an endpoint that takes bodies that are too large for memory. */
+static bool takes_large(const struct http_request *r)
+{
+    static const char *const paths[] = {"/db/execute", "/db/query", "/db/request", "/v1/kv/",
+                                        "/v1/call/",   "/v2/",      "/v3/"};
+
+    for (unsigned i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        if (strncmp(http_path(r), paths[i], strlen(paths[i])) == 0) {
+            return http_method(r) == HTTP_METHOD_POST || http_method(r) == HTTP_METHOD_PUT ||
+                   http_method(r) == HTTP_METHOD_PATCH;
+        }
+    }
+    return false;
+}
+
+static void begin_next(struct api *api);
+
+static void end_large(struct large_body *b)
+{
+    spool_free(b->spool);
+    buf_close(&b->bytes);
+    deferred_free(&b->x);
+}
+
+static void refuse_large(struct large_body *b, const struct error *why)
+{
+    http_respond_text(b->x.http, exchange_status(why->code), why->text);
+    end_large(b);
+}
+
+static bool waits(const void *x)
+{
+    return ((const struct large_body *)x)->waits;
+}
+
+static void on_close(void *x)
+{
+    if (waits(x)) {
+        refuse_large(x, &(struct error){Q_CLOSED, "this node is stopping"});
+    }
+}
+
+/* The request that had the turn is answered. */
+static void on_answered(void *ctx)
+{
+    struct api *api = ctx;
+
+    api->large_body = false;
+    begin_next(api);
+}
+
+static int read_bytes(void *x, struct error *e)
+{
+    struct large_body *b = x;
+    return whole_file_read(b->x.api->config.env, b->spool->path, &b->bytes, e);
+}
+
+static void was_read(void *x, const struct error *failed)
+{
+    static const struct error gone = {Q_CLOSED, "the client has gone: nothing was done"};
+    struct large_body *b = x;
+    struct http_request *r = b->x.http;
+
+    if (failed == NULL && http_client_left(r)) {
+        failed = &gone;
+    }
+    if (failed != NULL) {
+        if (!b->x.api->closed) {
+            on_answered(b->x.api);
+        }
+        refuse_large(b, failed);
+        return;
+    }
+    http_set_body(r, &b->bytes, on_answered, b->x.api);
+    end_large(b);
+    http_handle(r);
+}
+
+static void begin_next(struct api *api)
+{
+    struct large_body *b = api->large_body ? NULL : deferred_find(api, on_close, waits);
+
+    if (b != NULL) {
+        b->waits = false;
+        api->large_body = true;
+        deferred_run(&b->x, read_bytes, was_read);
+    }
+}
+
+static void on_spooled(void *ctx, const struct error *failed)
+{
+    struct large_body *b = deferred_of(ctx);
+
+    if (failed != NULL) {
+        refuse_large(b, failed);
+    } else if (b->x.api->closed) {
+        refuse_large(b, &(struct error){Q_CLOSED, "this node is stopping"});
+    } else {
+        b->waits = true;
+        begin_next(b->x.api);
+    }
+}
+
+/* R is whole, and its body went to SINK, which was taken from it: R's handler is called later. */
+static void take_large(struct api *api, struct http_request *r, struct http_sink *sink)
+{
+    struct large_body *b = deferred_new(sizeof *b, api, r, NULL);
+
+    if (b == NULL) {
+        spool_free(spool_of(sink));
+        return;
+    }
+    b->spool = spool_of(sink);
+    buf_init(&b->bytes, SIZE_MAX);
+    deferred_on_close(&b->x, on_close);
+    spool_finish(b->spool, on_spooled, b);
+}
+
+/* ---- before the handler ---- */
+
+/* Elsewhere it would be ignored, and something done. */
+static bool may_be_dry(struct http_request *r)
+{
+    const struct http_route *route = http_route_of(r);
+
+    return http_method(r) == HTTP_METHOD_GET || http_method(r) == HTTP_METHOD_HEAD ||
+           (route != NULL && route->query != NULL && strstr(route->query, "dry_run") != NULL);
+}
+
+/* Why the If-Match of a write can never hold; NULL: it can. */
+static const char *explain_weak_match(const struct http_request *r)
+{
+    bool reads = http_method(r) == HTTP_METHOD_GET || http_method(r) == HTTP_METHOD_HEAD;
+
+    return !reads && strncmp(http_path(r), "/v1/", 4) == 0 ? etag_explain_weak(http_header(r, "If-Match"))
+                                                           : NULL;
+}
+
+bool service_gate(void *ctx, struct http_request *r)
+{
+    struct http_sink *sink;
+    struct error e;
+
+    if (http_method(r) == HTTP_METHOD_OPTIONS) {
+        /* To any other OPTIONS the answer is rqlite's. */
+        if (http_header(r, "Access-Control-Request-Method") != NULL ||
+            strncmp(http_path(r), "/v1/", 4) == 0) {
+            http_set_header(r, ALLOW_METHODS, "OPTIONS, GET, HEAD, POST, PUT, PATCH, DELETE");
+            http_set_header(
+                r, ALLOW_HEADERS,
+                "Content-Type, Authorization, Idempotency-Key, If-Match, If-None-Match, If-Range, "
+                "Last-Event-ID, Range, X-Quorate-Order, X-Requested-With");
+        }
+        http_respond(r, 200, NULL, NULL);
+        return true;
+    }
+    if (params_dry_run(r) && !may_be_dry(r)) {
+        exchange_refuse_request(
+            r, &(struct error){Q_INVALID, "dry_run is for SQL and procedures: nothing was done"});
+        return true;
+    }
+    if (params_check(r, &e) != 0) {
+        exchange_refuse_request(r, &e);
+        return true;
+    }
+    if (explain_weak_match(r) != NULL) {
+        api_respond_error(r, 412, explain_weak_match(r));
+        return true;
+    }
+    sink = takes_large(r) ? http_take_sink(r) : NULL;
+    if (sink != NULL) {
+        take_large(ctx, r, sink);
+    }
+    return sink != NULL;
+}
+
+static bool passes_limit(const struct api *api, const struct http_request *r, struct error *e)
+{
+    uint64_t announced = http_body_announced(r);
+
+    return announced != UINT64_MAX && announced > api->config.command_max &&
+           error_set(e, Q_TOO_BIG,
+                     "request body too large: %" PRIu64 " bytes, the limit of one request is %" PRIu64
+                     " (option request-max)",
+                     announced, api->config.command_max) != 0;
+}
+
+/* Whether R's body is too large for memory, or has turned out to be. */
+static bool is_large(const struct api *api, const struct http_request *r)
+{
+    uint64_t announced = http_body_announced(r);
+    size_t come;
+
+    http_body(r, &come);
+    return (announced == UINT64_MAX ? come > 0 : announced > api->config.body_max) && takes_large(r) &&
+           replica_snapshot_dir(api->config.replica) != NULL;
+}
+
+/* NULL with Q_OK: the body goes to memory. */
+static struct http_sink *choose_sink(struct api *api, struct http_request *r, struct error *e)
+{
+    uint64_t announced = http_body_announced(r);
+
+    if (http_method(r) == HTTP_METHOD_POST &&
+        (strncmp(http_path(r), LOAD_API_PATH, sizeof LOAD_API_PATH - 1) == 0 ||
+         strcmp(http_path(r), LOAD_API_BOOT_PATH) == 0)) {
+        return spool_new(api, announced, UINT64_MAX, e);
+    }
+    if (blob_api_wants(r)) {
+        return blob_api_sink(api, r, e);
+    }
+    return !passes_limit(api, r, e) && is_large(api, r)
+               ? spool_new(api, announced, api->config.command_max, e)
+               : NULL;
+}
+
+struct http_sink *service_sink(void *ctx, struct http_request *r, int *ret_status, const char **ret_why)
+{
+    struct api *api = ctx;
+    const char *refused = origin_refuses(&api->origins, r);
+    struct error e = {.code = Q_OK};
+
+    if (refused != NULL) {
+        *ret_status = 403;
+        *ret_why = refused;
+        return NULL;
+    }
+    origin_set_headers(&api->origins, r);
+    if (blob_api_wants(r) && explain_weak_match(r) != NULL) { /* before the upload */
+        *ret_status = 412;
+        *ret_why = explain_weak_match(r);
+        return NULL;
+    }
+    struct http_sink *sink = choose_sink(api, r, &e);
+    if (sink == NULL && e.code != Q_OK) {
+        snprintf(api->why, sizeof api->why, "%.*s", (int)sizeof api->why - 1, e.text);
+        *ret_status = exchange_status(e.code);
+        *ret_why = api->why;
+    }
+    return sink;
+}
+
+void service_prepare(void *ctx, struct http_request *r)
+{
+    struct api *api = ctx;
+
+    http_set_header(r, "X-RQLITE-VERSION", API_VERSION);
+    if (!http_header_is_set(r, ALLOW_METHODS)) {
+        http_set_header(r, ALLOW_METHODS, "OPTIONS, GET, POST");
+        http_set_header(r, ALLOW_HEADERS,
+                        api->login != NULL ? "Content-Type, Authorization" : "Content-Type");
+    }
+    if (!http_header_is_set(r, "X-Quorate-Index")) {
+        struct replica_role role;
+        replica_role(api->config.replica, &role);
+        http_set_number(r, "X-Quorate-Index", role.applied);
+    }
+}

@@ -1,0 +1,299 @@
+#include "http/sql/sql_api.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "http/api/exchange.h"
+#include "http/api/params.h"
+#include "http/api/routes.h"
+#include "http/sql/pragma.h"
+#include "http/sql/result_json.h"
+#include "http/sql/sql_json.h"
+#include "storage/command/result.h"
+#include "storage/command/transaction_control.h"
+
+struct sql_exchange {
+    struct exchange x;
+    struct result_json_options options;
+    const char *type; /* of the answer */
+    int64_t sequence; /* of a queued request; 0 for others */
+    enum command_op op;
+    bool qualifies; /* columns are called "table.column" */
+    /* What understand() found. */
+    uint32_t statements;
+    bool disallowed, refused;
+};
+
+/* ---- answers ---- */
+
+static void begin_answer(struct sql_exchange *s)
+{
+    js_key(exchange_begin_json(&s->x), "results");
+}
+
+static void end_answer(struct sql_exchange *s, uint64_t raft_index)
+{
+    struct exchange *x = &s->x;
+    uint64_t elapsed_us = env_now_us(x->api->config.env) - x->started_us;
+
+    if (s->options.timings && elapsed_us > 0) {
+        js_key(&s->x.json, "time");
+        js_real(&s->x.json, (double)elapsed_us / 1e6);
+    }
+    if (s->sequence != 0) {
+        js_key(&s->x.json, "sequence_number");
+        js_integer(&s->x.json, s->sequence);
+    }
+    if (raft_index != 0 && params_flag(x->http, "raft_index")) {
+        js_put_unsigned(&s->x.json, "raft_index", raft_index);
+    }
+    js_end_object(&s->x.json);
+    overflow_respond(&x->overflow, x->http, s->type, &x->body);
+}
+
+static int render(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
+{
+    struct sql_exchange *s = (struct sql_exchange *)x;
+    struct cursor body = cursor_of(result, n);
+    enum result_kind kind;
+    struct error failed;
+    int rc = result_decode(&body, &kind, &failed, e);
+
+    if (rc != 0) {
+        return rc;
+    }
+    begin_answer(s);
+    if (kind == RESULT_SQL && s->sequence == 0) {
+        return result_json_write(&s->x.json, body, &s->options, e);
+    }
+    if (kind != RESULT_SQL && kind != RESULT_ERROR) {
+        return error_set(e, Q_CORRUPT, "the result is not one of an SQL command");
+    }
+    js_begin_array(&s->x.json);
+    js_end_array(&s->x.json);
+    if (kind == RESULT_ERROR) {
+        js_put_string(&s->x.json, "error", failed.text);
+    }
+    return 0;
+}
+
+static void finish(struct exchange *x, const struct replica_answer *answer)
+{
+    end_answer((struct sql_exchange *)x, answer->logged ? answer->index : 0);
+}
+
+/* {"results":[]}, and why, if it is not that nothing was asked: nothing was done. */
+static void answer_nothing(struct sql_exchange *s, const char *why)
+{
+    begin_answer(s);
+    js_begin_array(&s->x.json);
+    if (why != NULL && s->refused) {
+        /* As a statement that failed: clients find the reason where they look for it. */
+        js_begin_object(&s->x.json);
+        js_put_string(&s->x.json, "error", why);
+        js_end_object(&s->x.json);
+    }
+    js_end_array(&s->x.json);
+    if (why != NULL && !s->refused) {
+        js_put_string(&s->x.json, "error", why);
+    }
+    s->sequence = why != NULL ? 0 : s->sequence;
+    end_answer(s, 0);
+    exchange_free(&s->x);
+}
+
+/* ---- requests ---- */
+
+static bool has_type(const struct http_request *r, const char *wanted)
+{
+    const char *type = http_header(r, "Content-Type");
+    return type != NULL && strncasecmp(type, wanted, strlen(wanted)) == 0;
+}
+
+/* BODY is a command, whose statements are taken. Its sender does not choose the flags, nor what follows. */
+static int put_encoded(struct exchange *x, enum command_op op, unsigned flags, const void *body, size_t n,
+                       uint32_t *ret_statements, struct error *e)
+{
+    struct command given;
+
+    if (command_decode(body, n, &given, NULL) != 0 || given.op != op || given.flags != 0) {
+        return error_set(e, Q_INVALID, "the body is not a command for this route");
+    }
+    command_put_sql(&x->command, op, flags, given.statements);
+    buf_put_bytes(&x->command, given.statement.p, n - (size_t)(given.statement.p - (const uint8_t *)body));
+    *ret_statements = given.statements;
+    return buf_check(&x->command, "the command", e);
+}
+
+/* One SQL string. The empty one is no statement. */
+static uint32_t put_one(struct exchange *x, enum command_op op, unsigned flags, const void *sql, size_t n)
+{
+    if (n == 0) {
+        return 0;
+    }
+    command_put_sql(&x->command, op, flags, 1);
+    command_put_statement(&x->command, sql, n, 0);
+    return 1;
+}
+
+static struct sql_exchange *new_exchange(struct api *api, struct http_request *r)
+{
+    struct sql_exchange *s = exchange_new(sizeof *s, api, r, EXCHANGE_SQL);
+    if (s != NULL) {
+        s->type = API_JSON;
+        s->options.timings = params_flag(r, "timings");
+        s->options.associative = params_flag(r, "associative");
+        s->options.blob_array = params_flag(r, "blob_array");
+        s->options.exact = params_flag(r, "exact");
+        s->x.render = render;
+        s->x.finish = finish;
+    }
+    return s;
+}
+
+/* The statements of the body, or of the parameter q, as the exchange's command. */
+static int put_command(struct sql_exchange *s, enum command_op op, uint32_t *ret_statements, struct error *e)
+{
+    struct http_request *r = s->x.http;
+    unsigned flags =
+        (params_flag(r, "transaction") ? COMMAND_TRANSACTION : 0) | (s->qualifies ? COMMAND_QUALIFY : 0);
+    size_t n;
+    const void *body = http_body(r, &n);
+
+    if (http_method(r) == HTTP_METHOD_GET || http_method(r) == HTTP_METHOD_HEAD) {
+        const char *q = http_param_bytes(r, "q", &n);
+        *ret_statements = put_one(&s->x, op, flags, q, q != NULL ? n : 0);
+        return 0;
+    }
+    if (has_type(r, COMMAND_MEDIA_TYPE)) {
+        return put_encoded(&s->x, op, flags, body, n, ret_statements, e);
+    }
+    if (has_type(r, "text/plain") && op != COMMAND_SQL_REQUEST) {
+        *ret_statements = put_one(&s->x, op, flags, body, n);
+        return 0;
+    }
+    if (has_type(r, "text/plain")) {
+        return error_set(e, Q_INVALID, "invalid JSON body");
+    }
+    return sql_json_parse(body, n, op, flags, &s->x.command, ret_statements, e);
+}
+
+/* The number under which a queued request is known: it grows by one, from a start that no earlier process of
+ * this node can have reached. */
+static int64_t next_sequence(struct api *api)
+{
+    if (api->sequence_number == 0) {
+        api->sequence_number = (int64_t)env_wall_ms(api->config.env) * 1000000;
+    }
+    return ++api->sequence_number;
+}
+
+/* The request as a command, ready for the log. */
+static int understand(struct exchange *x, struct error *e)
+{
+    struct sql_exchange *s = (struct sql_exchange *)x;
+    struct command command;
+    int rv = put_command(s, s->op, &s->statements, e);
+
+    if (rv == Q_NOT_FOUND && x->queued && params_flag(x->http, "wait")) {
+        return 0; /* everything that was queued before is done: see sql_api.h */
+    }
+    if (rv != 0 || s->statements == 0) {
+        return rv == Q_NOT_FOUND ? error_set(e, Q_INVALID, "no statements") : rv;
+    }
+    if (command_decode(x->command.data, x->command.len, &command, e) == 0 && pragma_disallowed_in(&command)) {
+        s->disallowed = true;
+    } else {
+        s->refused = transaction_control_settle(&x->command, e) != 0;
+    }
+    return 0;
+}
+
+static void understood(struct exchange *x, int rv, const struct error *e)
+{
+    struct sql_exchange *s = (struct sql_exchange *)x;
+
+    if (rv != 0) {
+        exchange_refuse(x, e);
+    } else if (s->statements == 0) {
+        answer_nothing(s, NULL);
+    } else if (s->disallowed || s->refused) {
+        answer_nothing(s, s->disallowed ? "disallowed pragma" : e->text);
+    } else {
+        enum read_level level;
+        struct error why;
+
+        exchange_allow_any_size(x);
+        s->options.overflow = &x->overflow;
+        if (s->op != COMMAND_SQL_EXECUTE) {
+            rv = exchange_read_level(x, &level, &why);
+            exchange_set_level(x, level);
+        }
+        x->tags = s->op == COMMAND_SQL_QUERY && !s->options.timings; /* these are never the same */
+        exchange_submit_if(x, rv, &why);
+    }
+}
+
+static int read_wait(struct sql_exchange *s, struct error *e)
+{
+    int rv = exchange_read_wait(&s->x, e);
+
+    return rv == 0 && s->x.wait_until_us != 0 && s->options.timings
+               ? error_set(e, Q_INVALID, "wait is for answers that stay the same: leave out timings")
+               : rv;
+}
+
+static void run(struct api *api, struct http_request *r, enum command_op op)
+{
+    struct sql_exchange *s = new_exchange(api, r);
+    struct error e;
+
+    if (s == NULL) {
+        return;
+    }
+    s->op = op;
+    if (op == COMMAND_SQL_QUERY && read_wait(s, &e) != 0) {
+        exchange_refuse(&s->x, &e);
+        return;
+    }
+    if (op != COMMAND_SQL_EXECUTE && params_flag(r, "qualify_columns")) {
+        struct replica_role role;
+        replica_role(api->config.replica, &role);
+        s->qualifies = role.rules >= BATCH_RULES_1; /* else a member may not know it */
+    }
+    if (op == COMMAND_SQL_EXECUTE && params_flag(r, "queue")) {
+        s->sequence = next_sequence(api);
+        s->x.queued = true;
+    }
+    exchange_understand(&s->x, understand, understood);
+}
+
+void sql_api_script(struct api *api, struct http_request *r, const void *sql, size_t n)
+{
+    struct sql_exchange *s = new_exchange(api, r);
+
+    if (s == NULL) {
+        return;
+    }
+    s->type = "text/plain; charset=utf-8";
+    if (put_one(&s->x, COMMAND_SQL_EXECUTE, COMMAND_TRANSACTION, sql, n) == 0) {
+        answer_nothing(s, NULL);
+    } else {
+        exchange_submit(&s->x);
+    }
+}
+
+void sql_api_execute(void *ctx, struct http_request *r)
+{
+    run(ctx, r, COMMAND_SQL_EXECUTE);
+}
+
+void sql_api_query(void *ctx, struct http_request *r)
+{
+    run(ctx, r, COMMAND_SQL_QUERY);
+}
+
+void sql_api_request(void *ctx, struct http_request *r)
+{
+    run(ctx, r, COMMAND_SQL_REQUEST);
+}

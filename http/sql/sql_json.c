@@ -1,0 +1,404 @@
+#include "http/sql/sql_json.h"
+
+#include <ctype.h>
+#include <jansson.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "env/text_file.h"
+
+int sql_json_text(const void *body, size_t n, struct cursor *ret_text, struct error *e)
+{
+    size_t skip;
+
+    if (n > 2 && memcmp(body, "\x1f\x8b", 2) == 0) {
+        return error_set(e, Q_INVALID, "the body is compressed with gzip: send it as it is");
+    }
+    if (text_file_mark(body, n, "the body", &skip, e) != 0) {
+        return (int)e->code;
+    }
+    *ret_text = cursor_of((const uint8_t *)body + skip, n - skip);
+    return 0;
+}
+
+/* ---- before jansson, which refuses them: integers beyond int64 become reals, halves of a pair U+FFFD ----
+ */
+
+/* The end of the string that begins at I. */
+static size_t skip_string(const uint8_t *p, size_t n, size_t i)
+{
+    for (i++; i < n && p[i] != '"'; i++) {
+        i += p[i] == '\\';
+    }
+    return i < n ? i + 1 : n;
+}
+
+/* The code unit of the escape \\uXXXX at I; -1: there is none. */
+static long code_unit(const uint8_t *p, size_t n, size_t i)
+{
+    char digits[5] = "";
+
+    if (i + 6 > n || p[i] != '\\' || p[i + 1] != 'u') {
+        return -1;
+    }
+    memcpy(digits, p + i + 2, 4);
+    return strspn(digits, "0123456789abcdefABCDEF") == 4 ? strtol(digits, NULL, 16) : -1;
+}
+
+/* Copies to REPAIRED what is up to END, from *COPIED on, with U+FFFD for each half of a surrogate pair that
+ * stands alone in the string from I to END. Nothing is copied if there is none. */
+static void repair_string(const uint8_t *p, size_t i, size_t end, struct buf *repaired, size_t *copied)
+{
+    const uint8_t *escape;
+
+    while (i < end && (escape = memchr(p + i, '\\', end - i)) != NULL) {
+        i = (size_t)(escape - p);
+        long unit = code_unit(p, end, i), next = code_unit(p, end, i + 6);
+
+        if (unit >= 0xd800 && unit < 0xdc00 && next >= 0xdc00 && next < 0xe000) {
+            i += 12;
+        } else if (unit >= 0xd800 && unit < 0xe000) {
+            buf_put_bytes(repaired, p + *copied, i - *copied);
+            buf_put_bytes(repaired, "\\ufffd", 6);
+            *copied = i += 6;
+        } else {
+            i += 2;
+        }
+    }
+}
+
+/* The end of the number that begins at I; says whether it is an integer that int64 does not hold. */
+static size_t skip_number(const uint8_t *p, size_t n, size_t i, bool *ret_beyond)
+{
+    bool negative = p[i] == '-';
+    size_t first = i + negative, end = first;
+    const char *limit = negative ? "9223372036854775808" : "9223372036854775807";
+
+    while (end < n && isdigit(p[end])) {
+        end++;
+    }
+    *ret_beyond = end - first > 19 || (end - first == 19 && memcmp(p + first, limit, 19) > 0);
+    if (end < n && (p[end] == '.' || p[end] == 'e' || p[end] == 'E')) {
+        *ret_beyond = false;
+        while (end < n && (isdigit(p[end]) || strchr(".eE+-", p[end]) != NULL)) {
+            end++;
+        }
+    }
+    return end > i ? end : i + 1;
+}
+
+/* Walks the value that begins at *AT, up to the comma or the closing bracket behind it, or to the end. Copies
+ * it to WIDENED if there is something to change; else leaves WIDENED empty. */
+static int widen(const uint8_t *p, size_t n, size_t *at, struct buf *widened, struct error *e)
+{
+    size_t i = *at, copied = i, values = 0, depth = 0;
+
+    while (i < n && (depth > 0 || (p[i] != ',' && p[i] != ']'))) {
+        bool beyond = false;
+        if (p[i] == '"') {
+            size_t end = skip_string(p, n, i);
+            repair_string(p, i, end, widened, &copied);
+            i = end;
+        } else if (p[i] == '-' || isdigit(p[i])) {
+            i = skip_number(p, n, i, &beyond);
+        } else {
+            values += p[i] == ',' || p[i] == '[' || p[i] == '{';
+            depth += p[i] == '[' || p[i] == '{';
+            depth -= depth > 0 && (p[i] == ']' || p[i] == '}');
+            i++;
+        }
+        if (values > SQL_JSON_VALUES_MAX) {
+            return error_set(e, Q_TOO_BIG, "the body holds more than %d values", SQL_JSON_VALUES_MAX);
+        }
+        if (beyond) {
+            buf_put_bytes(widened, p + copied, i - copied);
+            buf_put_bytes(widened, ".0", 2);
+            copied = i;
+        }
+    }
+    if (widened->len > 0) {
+        buf_put_bytes(widened, p + copied, i - copied);
+    }
+    *at = i;
+    return buf_check(widened, "the request body", e);
+}
+
+/* ---- parameters ---- */
+
+/* What Go calls the type of a JSON value: part of rqlite's error texts. */
+static const char *type_name(const json_t *v)
+{
+    switch (json_typeof(v)) {
+    case JSON_OBJECT: return "map[string]interface {}";
+    case JSON_ARRAY: return "[]interface {}";
+    case JSON_STRING: return "string";
+    case JSON_INTEGER:
+    case JSON_REAL: return "json.Number";
+    case JSON_TRUE:
+    case JSON_FALSE: return "bool";
+    case JSON_NULL: return "<nil>";
+    }
+    return "";
+}
+
+static int unsupported(const json_t *v, struct error *e)
+{
+    return error_set(e, Q_INVALID, "unsupported type %s", type_name(v));
+}
+
+/* Whether the text is X'...' with an even number of hexadecimal digits; appends their bytes to BLOB. */
+static bool is_hex_blob(const char *p, size_t n, struct buf *blob)
+{
+    while (n > 0 && strchr(" \t\r\n\v\f", p[0]) != NULL && p[0] != '\0') {
+        p++;
+        n--;
+    }
+    while (n > 0 && strchr(" \t\r\n\v\f", p[n - 1]) != NULL && p[n - 1] != '\0') {
+        n--;
+    }
+    if (n < 3 || (p[0] != 'x' && p[0] != 'X') || p[1] != '\'' || p[n - 1] != '\'' || n % 2 == 0) {
+        return false;
+    }
+    uint8_t *to = buf_reserve(blob, n / 2);
+    size_t bytes = 0;
+    if (to != NULL && sodium_hex2bin(to, n / 2, p + 2, n - 3, NULL, &bytes, NULL) != 0) {
+        return false;
+    }
+    blob->len += bytes;
+    return true; /* without memory BLOB says so */
+}
+
+static int read_bytes(const json_t *array, struct buf *blob, struct error *e)
+{
+    size_t i;
+    json_t *item;
+    json_array_foreach(array, i, item)
+    {
+        if (!json_is_integer(item) || json_integer_value(item) < 0 || json_integer_value(item) > 255) {
+            return unsupported(item, e);
+        }
+        buf_put_u8(blob, (uint8_t)json_integer_value(item));
+    }
+    return 0;
+}
+
+bool sql_json_scalar(const json_t *v, struct value *ret_value)
+{
+    struct value value = {.type = VALUE_NULL};
+
+    if (json_is_boolean(v) || json_is_integer(v)) {
+        value.type = VALUE_INTEGER;
+        value.integer = json_is_integer(v) ? json_integer_value(v) : json_is_true(v);
+    } else if (json_is_real(v)) {
+        value.type = VALUE_REAL;
+        value.real = json_real_value(v);
+    } else if (json_is_string(v)) {
+        value.type = VALUE_TEXT;
+        value.bytes = cursor_of(json_string_value(v), json_string_length(v));
+    } else if (!json_is_null(v)) {
+        return false;
+    }
+    *ret_value = value;
+    return true;
+}
+
+static int put_parameter(struct buf *command, const char *name, size_t name_len, const json_t *v,
+                         struct error *e)
+{
+    struct value value = {.type = VALUE_NULL};
+    struct buf blob;
+    int rc = 0;
+
+    buf_init(&blob, command->max);
+    if (json_is_array(v)) {
+        rc = read_bytes(v, &blob, e);
+    } else if (!sql_json_scalar(v, &value)) {
+        rc = unsupported(v, e);
+    }
+    if (json_is_array(v) ||
+        (json_is_string(v) && is_hex_blob(json_string_value(v), json_string_length(v), &blob))) {
+        value.type = VALUE_BLOB;
+        value.bytes = cursor_of(blob.data, blob.len);
+    }
+    rc = rc == 0 ? buf_check(&blob, "a parameter", e) : rc;
+    if (rc == 0) {
+        command_put_parameter(command, name, name_len, &value);
+    }
+    buf_close(&blob);
+    return rc;
+}
+
+static size_t count_parameters(const json_t *statement)
+{
+    size_t count = 0, i;
+    json_t *v;
+    json_array_foreach(statement, i, v)
+    {
+        count += json_is_object(v) ? json_object_size(v) : 1;
+    }
+    return count - 1; /* the first is the SQL */
+}
+
+/* A name may have the sigil that it has in the SQL. The empty name becomes one that nothing asks for. */
+static int put_named(struct buf *command, const char *name, size_t n, const json_t *v, struct error *e)
+{
+    bool sigil = n > 1 && strchr(":@$", name[0]) != NULL;
+
+    return n > 0 ? put_parameter(command, name + sigil, n - sigil, v, e)
+                 : put_parameter(command, "?", 1, v, e);
+}
+
+/* The first COUNT of them. */
+static int put_parameters(struct buf *command, json_t *statement, size_t count, struct error *e)
+{
+    for (size_t i = 1; i < json_array_size(statement) && count > 0; i++) {
+        json_t *v = json_array_get(statement, i);
+        int rc = 0;
+        if (json_is_object(v)) {
+            for (void *at = json_object_iter(v); at != NULL && rc == 0 && count > 0;
+                 at = json_object_iter_next(v, at), count--) {
+                rc = put_named(command, json_object_iter_key(at), json_object_iter_key_len(at),
+                               json_object_iter_value(at), e);
+            }
+        } else {
+            rc = put_parameter(command, "", 0, v, e);
+            count--;
+        }
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    return 0;
+}
+
+/* ---- statements ---- */
+
+/* The SQL of a statement; NULL if it is not one. */
+static const json_t *sql_of(const json_t *statement)
+{
+    const json_t *sql = json_is_array(statement) ? json_array_get(statement, 0) : statement;
+    return json_is_string(sql) ? sql : NULL;
+}
+
+static int put_statement(struct buf *command, json_t *statement, struct error *e)
+{
+    const json_t *sql = sql_of(statement);
+    size_t parameters = json_is_array(statement) ? count_parameters(statement) : 0;
+
+    /* SQLite refuses a statement that takes more, in its own answer. */
+    parameters = parameters < COMMAND_PARAMETERS_MAX ? parameters : COMMAND_PARAMETERS_MAX;
+    command_put_statement(command, json_string_value(sql), json_string_length(sql), (uint32_t)parameters);
+    return put_parameters(command, statement, parameters, e);
+}
+
+/* The value at *AT, which moves to what is behind it. */
+static int read_value(const uint8_t *p, size_t n, size_t *at, size_t flags, json_t **ret_value,
+                      struct error *e)
+{
+    size_t first = *at;
+    struct buf widened;
+    json_error_t why;
+
+    buf_init(&widened, SIZE_MAX);
+    int rc = widen(p, n, at, &widened, e);
+    if (rc == 0) {
+        bool same = widened.len == 0;
+        *ret_value =
+            json_loadb((const char *)(same ? p + first : widened.data), same ? *at - first : widened.len,
+                       JSON_REJECT_DUPLICATES | JSON_DECODE_ANY | JSON_ALLOW_NUL | flags, &why);
+        rc = *ret_value != NULL ? 0
+             : json_error_code(&why) == json_error_out_of_memory
+                 ? error_set(e, Q_NOMEM, "out of memory for the request body")
+                 : error_set(e, Q_INVALID, "invalid JSON body");
+    }
+    buf_close(&widened);
+    return rc;
+}
+
+/* The body, which is no array. */
+static int refuse(const uint8_t *p, size_t n, struct error *e)
+{
+    size_t at = 0;
+    json_t *root;
+    int rc = read_value(p, n, &at, JSON_DISABLE_EOF_CHECK, &root, e);
+
+    if (rc == 0) { /* null is how clients in Go send no statements */
+        rc = json_is_null(root) ? error_set(e, Q_NOT_FOUND, "no statements")
+                                : error_set(e, Q_INVALID, "invalid request");
+        json_decref(root);
+    }
+    return rc;
+}
+
+/* The elements from AT on, one at a time: so what a JSON tree takes besides the text does not grow with the
+ * body. That it is no JSON counts more than what is wrong with a statement. */
+static int put_statements(struct buf *command, const uint8_t *p, size_t n, size_t at,
+                          uint32_t *ret_statements, struct error *e)
+{
+    int rc = 0;
+
+    for (bool more = true; more; at++) {
+        json_t *statement;
+        int bad = read_value(p, n, &at, 0, &statement, e);
+
+        if (bad != 0) {
+            return bad;
+        }
+        if (sql_of(statement) == NULL) {
+            rc = error_set(e, Q_INVALID, "invalid request");
+        } else if (rc == 0 && json_string_length(sql_of(statement)) > 0) {
+            rc = ++*ret_statements <= COMMAND_STATEMENTS_MAX
+                     ? put_statement(command, statement, e)
+                     : error_set(e, Q_TOO_BIG, "the request has more than %d statements",
+                                 COMMAND_STATEMENTS_MAX);
+        }
+        json_decref(statement);
+        if (at == n) {
+            return error_set(e, Q_INVALID, "invalid JSON body");
+        }
+        more = p[at] == ',';
+    }
+    return rc;
+}
+
+static size_t skip_space(const uint8_t *p, size_t n, size_t i)
+{
+    while (i < n && p[i] != 0 && strchr(" \t\r\n", p[i]) != NULL) {
+        i++;
+    }
+    return i;
+}
+
+int sql_json_parse(const void *body, size_t n, enum command_op op, unsigned flags, struct buf *command,
+                   uint32_t *ret_statements, struct error *e)
+{
+    struct cursor text;
+    uint32_t statements = 0;
+    int rc = sql_json_text(body, n, &text, e);
+
+    if (rc != 0) {
+        return rc;
+    }
+    const uint8_t *p = text.p;
+    n = cursor_left(&text);
+    size_t at = command->len, first = skip_space(p, n, 0);
+    command_put_sql(command, op, flags, 0);
+    if (first == n || p[first] != '[') {
+        return refuse(p, n, e);
+    }
+    first = skip_space(p, n, first + 1);
+    rc = first < n && p[first] == ']' ? error_set(e, Q_NOT_FOUND, "no statements")
+                                      : put_statements(command, p, n, first, &statements, e);
+    rc = rc == 0 ? buf_check(command, "the command", e) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    if (statements == 0) {
+        command->len = at;
+    } else {
+        command_set_statements(command, at, statements);
+    }
+    *ret_statements = statements;
+    return 0;
+}

@@ -1,0 +1,40 @@
+/* ui_api: the status page, whose files are in ui/ and in this program. It asks /v1/cluster/overview and
+ * /db/query of the node that served it, and nothing else. */
+#include <string.h>
+
+#include "base/object.h"
+#include "http/api/routes.h"
+
+extern const char ui_index_html[], ui_page_css[], ui_page_js[];
+
+static const struct {
+    const char *path, *type, *text;
+} files[] = {
+    {"/ui", "text/html; charset=utf-8", ui_index_html},
+    {"/ui/", "text/html; charset=utf-8", ui_index_html},
+    {"/ui/page.css", "text/css; charset=utf-8", ui_page_css},
+    {"/ui/page.js", "text/javascript; charset=utf-8", ui_page_js},
+};
+
+enum { FILE_MAX = 256 * 1024 };
+
+void ui_api_handle(UNUSED void *ctx, struct http_request *r)
+{
+    struct buf body;
+
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        if (strcmp(http_path(r), files[i].path) == 0) {
+            buf_init(&body, FILE_MAX);
+            buf_put_text(&body, files[i].text);
+            /* Nothing from elsewhere runs in it, whatever text it shows. */
+            http_set_header(r, "Content-Security-Policy",
+                            "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
+                            "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
+            http_set_header(r, "Cache-Control", "no-cache");
+            http_set_header(r, "Referrer-Policy", "no-referrer");
+            http_respond(r, 200, files[i].type, &body);
+            return;
+        }
+    }
+    http_respond_text(r, 404, "the status page is /ui");
+}

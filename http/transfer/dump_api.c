@@ -1,0 +1,508 @@
+/* dump_api: the whole database as one SQLite file, or as SQL, as rqlite's clients know it.
+ *
+ * An SQLite file is a snapshot (snapshots/) of this node, sent chunk by chunk. It has the store's own tables
+ * (quorate_*) and 8 bytes of checksum at the end of each page; any SQLite opens it. Unless `noleader` is
+ * given, the node asks the leader how far the log is and waits until it is there itself, so a copy costs the
+ * leader nothing.
+ *
+ * SQL, and what is written anew for `vacuum`, goes to a file in the node's directory first, so that a slow
+ * client keeps neither a reader nor the WAL. One is written after the other, and none for a client that has
+ * gone before its turn. What fails on the way cuts the client off: its body is then shorter than
+ * Content-Length, or has no last chunk. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <zlib.h>
+
+#include "http/api/deferred.h"
+#include "http/api/exchange.h"
+#include "http/api/params.h"
+#include "http/api/routes.h"
+#include "http/transfer/spool.h"
+#include "snapshots/catalog.h"
+#include "snapshots/chunks/chunk_store.h"
+#include "storage/sqlite/page_sum.h"
+
+enum {
+    BACKUP_KEEP_MS = 10 * 60 * 1000, /* for a client that takes nothing */
+    TABLES_MAX = 4096,
+    PIECE_BYTES = CHUNK_BYTES, /* of a file, too */
+    JOURNAL_AT = 18,           /* in an SQLite file: how it is written and read, two bytes */
+    JOURNAL_ROLLBACK = 1,
+    JOURNAL_WAL = 2,
+    GZIP_ROOM = 64 * 1024,
+    GZIP_LEVEL = 1,        /* databases get half as small at a disk's speed; more effort gives little more */
+    GZIP_WINDOW = 15 + 16, /* the largest one; 16 asks for gzip's header instead of zlib's */
+    GZIP_MEMORY = 8,
+};
+
+enum format { FORMAT_WAL, FORMAT_DELETE, FORMAT_SQL };
+
+static const struct {
+    const char *name;
+    enum format format;
+} formats[] = {{"", FORMAT_WAL}, {"binary", FORMAT_WAL}, {"delete", FORMAT_DELETE}, {"sql", FORMAT_SQL}};
+
+enum { FORMATS = sizeof formats / sizeof formats[0] };
+
+struct options {
+    enum format format;
+    bool compress, vacuum;
+    char tables[TABLES_MAX]; /* "": all */
+};
+
+struct backup {
+    struct deferred x;
+    struct env *env;
+    char dir[REPLICA_DIR_MAX]; /* the node's */
+    struct options options;
+    struct http_stream stream;
+    bool gone, damaged;
+    bool waits; /* until the dumps before it are written */
+    struct replica_take take;
+    struct replica_dump dump;
+    struct file_loan loan;     /* of the database file, where there is no room for a snapshot */
+    bool lent, lost;           /* it is ours; it was taken back */
+    char path[SPOOL_PATH_MAX]; /* of a dump; "" while there is none */
+    struct manifest manifest;
+    uint32_t chunk; /* the next one */
+    struct env_file *file;
+    uint64_t offset;
+    z_stream gzip;
+    uint8_t *plain; /* CHUNK_BYTES */
+    struct buf piece;
+    bool last;
+};
+
+/* ---- the end ---- */
+
+static int clean(void *x, UNUSED struct error *e)
+{
+    struct backup *b = x;
+
+    env_close(b->env, b->file);
+    if (b->path[0] != '\0' && !b->lent) {
+        env_unlink(b->env, b->path, NULL);
+    }
+    return 0;
+}
+
+static void cleaned(void *x, UNUSED const struct error *failed)
+{
+    struct backup *b = x;
+
+    deflateEnd(&b->gzip); /* does nothing if it was not begun */
+    manifest_close(&b->manifest);
+    buf_close(&b->piece);
+    free(b->plain);
+    deferred_free(&b->x);
+}
+
+static void backup_end(struct backup *b)
+{
+    if (b->lent && !b->x.api->closed) {
+        replica_return_file(b->x.api->config.replica, &b->loan);
+    }
+    deferred_run(&b->x, clean, cleaned);
+}
+
+static void refuse(struct backup *b, const struct error *why)
+{
+    http_respond_text(b->x.http, exchange_status(why->code), why->text);
+    backup_end(b);
+}
+
+/* ---- pieces, on the thread ---- */
+
+/* Whether it is in a file of its own, and not a snapshot. */
+static bool is_dump(const struct backup *b)
+{
+    return b->options.format == FORMAT_SQL || b->options.vacuum;
+}
+
+/* Whether it comes out of a file, and not out of chunks. */
+static bool is_file(const struct backup *b)
+{
+    return is_dump(b) || b->lent;
+}
+
+/* The first page is in PLAIN. */
+static void set_journal(struct backup *b)
+{
+    b->plain[JOURNAL_AT] = b->plain[JOURNAL_AT + 1] =
+        b->options.format == FORMAT_DELETE ? JOURNAL_ROLLBACK : JOURNAL_WAL;
+    page_sum_set(b->plain, 1);
+}
+
+/* The next N bytes to PLAIN. */
+static int read_chunk(struct backup *b, size_t *ret_n, struct error *e)
+{
+    const struct chunk_name *name = &b->manifest.chunk[b->chunk];
+    struct buf encoded;
+    int rv;
+
+    buf_init(&encoded, CHUNK_ENCODED_MAX);
+    rv = chunk_store_read(b->env, b->dir, name, &encoded, e);
+    rv = rv == 0 ? chunk_decode(encoded.data, encoded.len, name, b->plain, ret_n, e) : rv;
+    b->damaged = chunk_store_is_damage(rv);
+    buf_close(&encoded);
+    if (rv != 0) {
+        return rv;
+    }
+    if (b->chunk == 0 && b->options.format == FORMAT_DELETE) {
+        set_journal(b);
+    }
+    b->chunk++;
+    b->last = b->chunk == b->manifest.chunks;
+    return 0;
+}
+
+static int read_file(struct backup *b, size_t *ret_n, struct error *e)
+{
+    int rv = b->file != NULL ? 0 : env_open(b->env, b->path, 0, &b->file, e);
+
+    rv = rv == 0 ? env_read(b->env, b->file, b->offset, b->plain, PIECE_BYTES, ret_n, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    if (b->offset == 0 && (b->options.vacuum || b->options.format == FORMAT_DELETE) &&
+        b->options.format != FORMAT_SQL && *ret_n >= PAGE_BYTES) {
+        set_journal(b);
+    }
+    b->offset += *ret_n;
+    b->last = b->offset >= b->dump.bytes;
+    return *ret_n > 0 || b->last ? 0 : error_set(e, Q_IO, "%s is shorter than it was", b->path);
+}
+
+/* Appends the N bytes in PLAIN to the piece; of the last ones also the end of the gzip file. */
+static void put_compressed(struct backup *b, size_t n)
+{
+    int rc = Z_OK;
+
+    b->gzip.next_in = b->plain;
+    b->gzip.avail_in = (uInt)n;
+    do {
+        b->gzip.next_out = buf_reserve(&b->piece, GZIP_ROOM);
+        if (b->gzip.next_out == NULL) {
+            return; /* the piece knows */
+        }
+        b->gzip.avail_out = GZIP_ROOM;
+        rc = deflate(&b->gzip, b->last ? Z_FINISH : Z_NO_FLUSH);
+        assert(rc != Z_STREAM_ERROR);
+        b->piece.len += GZIP_ROOM - b->gzip.avail_out;
+    } while (b->gzip.avail_out == 0 || (b->last && rc != Z_STREAM_END));
+}
+
+static int make_piece(void *x, struct error *e)
+{
+    struct backup *b = x;
+    size_t n;
+    int rv = 0;
+
+    while (rv == 0 && b->piece.len == 0 && !b->last) {
+        rv = is_file(b) ? read_file(b, &n, e) : read_chunk(b, &n, e);
+        if (rv == 0 && b->options.compress) {
+            put_compressed(b, n);
+        } else if (rv == 0) {
+            buf_put_bytes(&b->piece, b->plain, n);
+        }
+        rv = rv == 0 ? buf_check(&b->piece, "a piece of the backup", e) : rv;
+    }
+    return rv;
+}
+
+/* CHUNK NULL: of the manifest. */
+static void tell_damage(struct backup *b, const struct chunk_name *chunk, const struct error *why)
+{
+    if (b->damaged && !b->x.api->closed) {
+        replica_snapshot_damaged(b->x.api->config.replica, b->take.index, b->take.term, chunk, why);
+    }
+}
+
+static void piece_made(void *x, const struct error *failed)
+{
+    struct backup *b = x;
+
+    if (!b->gone && (failed != NULL || b->lost)) {
+        tell_damage(b, &b->manifest.chunk[b->chunk], failed);
+        http_stream_fail(&b->stream);
+        backup_end(b);
+    } else if (b->gone || !http_stream_put(&b->stream, &b->piece, b->last)) {
+        backup_end(b);
+    }
+}
+
+static void on_wanted(struct http_stream *stream)
+{
+    struct backup *b = deferred_of(CONTAINER_OF(stream, struct backup, stream));
+
+    if (!is_file(b)) {
+        /* If it is gone all the same, a chunk will be missing, which is seen then. */
+        replica_touch_snapshot(b->x.api->config.replica, b->take.index, b->take.term);
+    }
+    deferred_run(&b->x, make_piece, piece_made);
+}
+
+static void on_ended(struct http_stream *stream)
+{
+    struct backup *b = deferred_of(CONTAINER_OF(stream, struct backup, stream));
+
+    if (b->x.busy) {
+        b->gone = true;
+    } else {
+        backup_end(b);
+    }
+}
+
+static void respond(struct backup *b, const char *type, uint64_t index, uint64_t bytes)
+{
+    http_set_number(b->x.http, "X-Quorate-Index", index);
+    b->stream = (struct http_stream){
+        .length = b->options.compress ? UINT64_MAX : bytes, .wanted = on_wanted, .ended = on_ended};
+    if (!http_respond_stream(b->x.http, 200, type, &b->stream)) {
+        backup_end(b);
+    }
+}
+
+/* ---- a snapshot ---- */
+
+static int read_manifest(void *x, struct error *e)
+{
+    struct backup *b = x;
+    int rv = catalog_read(b->env, b->dir, b->take.index, b->take.term, NULL, &b->manifest, e);
+
+    b->damaged = chunk_store_is_damage(rv);
+    return rv;
+}
+
+static void manifest_read(void *x, const struct error *failed)
+{
+    struct backup *b = x;
+
+    if (failed != NULL) {
+        tell_damage(b, NULL, failed);
+        refuse(b, failed);
+    } else {
+        respond(b, "application/octet-stream", b->take.index, b->manifest.snapshot_bytes);
+    }
+}
+
+/* ---- the database file itself: the disk has no room for a snapshot ---- */
+
+static void on_lent(struct file_loan *loan, const struct error *failed)
+{
+    struct backup *b = deferred_of(CONTAINER_OF(loan, struct backup, loan));
+
+    if (failed != NULL) {
+        b->lent = false;
+        refuse(b, failed);
+        return;
+    }
+    snprintf(b->path, sizeof b->path, "%s", loan->path);
+    b->dump.bytes = loan->bytes;
+    respond(b, "application/octet-stream", loan->index, loan->bytes);
+}
+
+static void on_taken_back(struct file_loan *loan)
+{
+    ((struct backup *)deferred_of(CONTAINER_OF(loan, struct backup, loan)))->lost = true;
+}
+
+static void borrow_file(struct backup *b)
+{
+    struct error e;
+
+    b->loan = (struct file_loan){.ready = on_lent, .ended = on_taken_back};
+    b->lent = true;
+    if (replica_lend_file(b->x.api->config.replica, &b->loan, &e) != 0) {
+        b->lent = false;
+        refuse(b, &e);
+    }
+}
+
+static void on_taken(struct replica_take *take, const struct error *failed)
+{
+    struct backup *b = deferred_of(CONTAINER_OF(take, struct backup, take));
+
+    if (failed != NULL && failed->code == Q_NO_SPACE && !b->x.api->closed) {
+        borrow_file(b);
+    } else if (failed != NULL) {
+        refuse(b, failed);
+    } else {
+        deferred_run(&b->x, read_manifest, manifest_read);
+    }
+}
+
+/* ---- SQL, and a file that was written anew ---- */
+
+static void on_dumped(struct replica_dump *dump, const struct error *failed);
+
+static void begin_dump(struct backup *b)
+{
+    struct error e;
+
+    b->waits = false;
+    if (http_client_left(b->x.http)) {
+        refuse(b, &(struct error){Q_CLOSED, "the client has gone"});
+        return;
+    }
+    spool_path(b->x.api, b->path);
+    b->dump = (struct replica_dump){
+        .vacuum = b->options.vacuum, .path = b->path, .tables = b->options.tables, .done = on_dumped};
+    if (replica_dump(b->x.api->config.replica, &b->dump, &e) == 0) {
+        b->x.api->dumping = true;
+    } else {
+        b->path[0] = '\0';
+        refuse(b, &e);
+    }
+}
+
+static bool waits(const void *x)
+{
+    return ((const struct backup *)x)->waits;
+}
+
+static void on_close(void *x)
+{
+    struct backup *b = x;
+
+    if (b->waits) {
+        http_respond_text(b->x.http, 503, "this node is stopping");
+        cleaned(b, NULL); /* it has no file yet */
+    }
+}
+
+/* The thread would write them one after the other, too, but for clients that have gone meanwhile as well. */
+static void begin_next_dump(struct api *api)
+{
+    struct backup *next;
+
+    while (!api->dumping && (next = deferred_find(api, on_close, waits)) != NULL) {
+        begin_dump(next);
+    }
+}
+
+static void on_dumped(struct replica_dump *dump, const struct error *failed)
+{
+    struct backup *b = deferred_of(CONTAINER_OF(dump, struct backup, dump));
+    struct api *api = b->x.api;
+
+    if (api->closed) {
+        refuse(b, &(struct error){Q_CLOSED, "this node is stopping"});
+        return;
+    }
+    api->dumping = false;
+    if (failed != NULL) {
+        b->path[0] = '\0';
+        refuse(b, failed);
+    } else {
+        respond(b, dump->vacuum ? "application/octet-stream" : "application/sql", dump->index, dump->bytes);
+    }
+    begin_next_dump(api);
+}
+
+/* ---- the beginning ---- */
+
+static void begin(struct api *api, struct http_request *r, const struct options *options)
+{
+    const char *dir = replica_snapshot_dir(api->config.replica);
+    struct backup *b;
+    struct error e;
+
+    if (dir == NULL) {
+        http_respond_text(r, 503, "this node keeps no files");
+        return;
+    }
+    b = deferred_new(sizeof *b, api, r, NULL);
+    if (b == NULL) {
+        return;
+    }
+    deferred_on_close(&b->x, on_close);
+    snprintf(b->dir, sizeof b->dir, "%s", dir);
+    b->env = api->config.env;
+    b->options = *options;
+    b->plain = malloc(PIECE_BYTES);
+    buf_init(&b->piece, SIZE_MAX);
+    if (b->plain == NULL || (options->compress && deflateInit2(&b->gzip, GZIP_LEVEL, Z_DEFLATED, GZIP_WINDOW,
+                                                               GZIP_MEMORY, Z_DEFAULT_STRATEGY) != Z_OK)) {
+        refuse(b, &(struct error){Q_NOMEM, "out of memory"});
+        return;
+    }
+    if (is_dump(b)) {
+        b->waits = true;
+        begin_next_dump(api);
+        return;
+    }
+    b->take = (struct replica_take){.keep_ms = BACKUP_KEEP_MS, .done = on_taken};
+    int rv = replica_take(api->config.replica, &b->take, &e);
+    if (rv == Q_NO_SPACE) {
+        borrow_file(b);
+    } else if (rv != 0) {
+        refuse(b, &e);
+    }
+}
+
+/* False: it has been refused. */
+static bool read_options(struct http_request *r, struct options *ret_options)
+{
+    const char *fmt = http_param(r, "fmt"), *tables = http_param(r, "tables");
+    unsigned i = 0;
+
+    fmt = fmt != NULL ? fmt : "";
+    tables = tables != NULL ? tables : "";
+    while (i < FORMATS && strcmp(formats[i].name, fmt) != 0) {
+        i++;
+    }
+    *ret_options = (struct options){.format = i < FORMATS ? formats[i].format : FORMAT_WAL,
+                                    .compress = params_flag(r, "compress"),
+                                    .vacuum = params_flag(r, "vacuum")};
+    bool sql = ret_options->format == FORMAT_SQL;
+    const struct {
+        bool wrong;
+        int status;
+        const char *why;
+    } checks[] = {
+        {i == FORMATS, 400, "fmt is not one of: binary, delete, sql"},
+        {sql && ret_options->vacuum, 500, "invalid backup format"},
+        {!sql && tables[0] != '\0', 400, "tables can be chosen with fmt=sql alone"},
+        {strlen(tables) >= TABLES_MAX, 400, "the names of tables are longer than 4095 bytes"},
+    };
+
+    for (i = 0; i < sizeof checks / sizeof checks[0]; i++) {
+        if (checks[i].wrong) {
+            http_respond_text(r, checks[i].status, checks[i].why);
+            return false;
+        }
+    }
+    snprintf(ret_options->tables, sizeof ret_options->tables, "%s", tables);
+    return true;
+}
+
+/* This node is as far as the leader was. */
+static void on_reached(struct exchange *x, UNUSED const struct replica_answer *answer)
+{
+    struct options options;
+
+    if (read_options(x->http, &options)) {
+        begin(x->api, x->http, &options);
+    }
+}
+
+void dump_api_backup(void *ctx, struct http_request *r)
+{
+    static const char sql[] = "SELECT 1";
+    struct options options;
+    struct exchange *x;
+
+    if (!read_options(r, &options)) {
+        return;
+    }
+    if (params_flag(r, "noleader")) {
+        begin(ctx, r, &options);
+    } else if ((x = exchange_new(sizeof *x, ctx, r, EXCHANGE_SQL)) != NULL) {
+        x->finish = on_reached;
+        command_put_sql(&x->command, COMMAND_SQL_QUERY, 0, 1);
+        command_put_statement(&x->command, sql, sizeof sql - 1, 0);
+        exchange_submit(x);
+    }
+}

@@ -1,0 +1,681 @@
+#include "http/transfer/load_api.h"
+
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/whole_file.h"
+#include "http/access/accounts.h"
+#include "http/api/exchange.h"
+#include "http/api/params.h"
+#include "http/api/routes.h"
+#include "http/sql/sql_api.h"
+#include "http/transfer/spool.h"
+#include "storage/command/result.h"
+#include "storage/command/transaction_control.h"
+#include "storage/functions/determinism.h"
+#include "storage/transfer/load_source.h"
+#include "storage/transfer/script_file.h"
+#include "storage/transfer/script_parts.h"
+
+static const char file_head[] = "SQLite format", gzip_head[] = "\x1f\x8b";
+
+enum phase { PHASE_CHECK, PHASE_BEGIN, PHASE_PIECES, PHASE_FINISH, PHASE_ABORT, PHASE_DONE };
+
+/* What is loaded, and the steps that it takes. */
+enum kind { KIND_FILE, KIND_DUMP, KIND_SCRIPT };
+static const struct {
+    enum load_step piece, finish, abort;
+} steps[] = {
+    [KIND_FILE] = {LOAD_PIECE, LOAD_FINISH, LOAD_ABORT},
+    [KIND_DUMP] = {LOAD_PIECE, LOAD_ADD, LOAD_ABORT},
+    [KIND_SCRIPT] = {LOAD_PART, LOAD_RUN, LOAD_DROP},
+};
+
+struct slot {
+    struct load *of;
+    struct replica_request request;
+    struct buf command;
+    bool busy;  /* it holds a command that is not answered for good */
+    bool again; /* it waits to be sent once more */
+};
+
+struct load {
+    struct deferred x;
+    struct spool *spool;
+    enum kind kind;
+    bool boots;        /* it came to /boot */
+    uint8_t rules;     /* in force */
+    struct buf script; /* a small one */
+    /* Of a large script: */
+    struct script_reader reader;
+    struct buf taken;          /* the names in the schema */
+    char made[SPOOL_PATH_MAX]; /* the file of a dump */
+    /* Of that, and of a file: */
+    uint64_t patience_ms; /* without progress */
+    enum phase phase;
+    uint64_t load; /* its number */
+    struct slot slot[LOAD_API_WINDOW];
+    struct load_source *source;
+    struct buf stream; /* what was read and not sent; from AT on */
+    size_t at;
+    bool read_all;
+    uint64_t pieces, bytes;
+    uint64_t progress_ms, said_ms, begun_ms;
+    atomic_bool stopped; /* the thread looks at it, too */
+    bool begun;          /* something may be in the database that has to go if this fails */
+    bool unsure;         /* the last command may have been done */
+    struct error failed;
+};
+
+static void go_on(struct load *r);
+
+static uint64_t now_ms(const struct load *r)
+{
+    return env_now_ms(r->x.api->config.env);
+}
+
+static void say(struct load *r, const char *event, const char *rest)
+{
+    const struct api_config *config = &r->x.api->config;
+    struct load_source_progress p = {.rows = 0};
+    char line[ERROR_TEXT_MAX + 256];
+
+    if (config->log != NULL && !r->stopped) {
+        if (r->source != NULL && !r->x.busy) {
+            load_source_progress(r->source, &p);
+        }
+        snprintf(line, sizeof line,
+                 "%s load=%016" PRIx64 " pieces=%" PRIu64 " bytes=%" PRIu64 " rows=%" PRIu64
+                 " tables=%" PRIu64 "/%" PRIu64 " ms=%" PRIu64 "%s",
+                 event, r->load, r->pieces, r->bytes, p.rows, p.tables, p.tables_all, now_ms(r) - r->begun_ms,
+                 rest);
+        config->log(config->ctx, line);
+    }
+    r->said_ms = now_ms(r);
+}
+
+static bool is_idle(const struct load *r)
+{
+    for (unsigned i = 0; i < LOAD_API_WINDOW; i++) {
+        if (r->slot[i].busy) {
+            return false;
+        }
+    }
+    return !r->x.busy;
+}
+
+/* The first reason counts. */
+static void fail(struct load *r, enum error_code code, const char *text)
+{
+    if (r->failed.code == Q_OK) {
+        error_set(&r->failed, code, "%s", text);
+    }
+}
+
+/* ---- commands ---- */
+
+static void on_answer(struct replica_request *request, const struct replica_answer *answer);
+
+/* Its client has gone, and nothing says yet that the file becomes the content. */
+static bool is_for_nobody(const struct load *r)
+{
+    return r->phase != PHASE_ABORT && r->phase != PHASE_DONE && !r->stopped && !r->unsure &&
+           http_client_left(r->x.http);
+}
+
+static bool is_abandoned(const struct replica_request *request)
+{
+    return is_for_nobody(CONTAINER_OF(request, const struct slot, request)->of);
+}
+
+/* Behind the rows of all tables come the indexes, and the end. */
+static bool may_take_long(const struct load *r)
+{
+    struct load_source_progress p = {.rows = 0};
+
+    if (r->phase == PHASE_PIECES && !r->x.busy && r->source != NULL) {
+        load_source_progress(r->source, &p);
+    }
+    return r->phase == PHASE_FINISH || (p.tables_all > 0 && p.tables == p.tables_all);
+}
+
+static void send_slot(struct slot *s)
+{
+    struct load *r = s->of;
+    uint64_t long_ms =
+        LOAD_API_FINISH_MS + (r->kind == KIND_SCRIPT ? r->bytes / LOAD_API_SCRIPT_BYTES_PER_MS : 0);
+
+    s->again = false;
+    s->request = (struct replica_request){
+        .command = s->command.data,
+        .len = s->command.len,
+        .timeout_ms = may_take_long(r) && long_ms > r->patience_ms ? long_ms : r->patience_ms,
+        .level = READ_LINEARIZABLE,
+        .abandoned = is_abandoned,
+        .done = on_answer,
+    };
+    replica_submit(r->x.api->config.replica, &s->request);
+}
+
+static void fill_slot(struct slot *s)
+{
+    if (s->command.failed != Q_OK) {
+        fail(s->of, Q_NOMEM, "out of memory for a piece of the load");
+        return;
+    }
+    s->busy = true;
+    send_slot(s);
+}
+
+static void put_command(struct slot *s, enum load_step step, uint64_t number, const uint8_t *p, size_t n)
+{
+    struct load_command load = {
+        .step = step, .load = s->of->load, .number = number, .bytes = cursor_of(p, n)};
+
+    buf_clear(&s->command);
+    command_put_load(&s->command, &load);
+    fill_slot(s);
+}
+
+static void ask_for_names(struct slot *s)
+{
+    static const char sql[] = "SELECT name FROM sqlite_schema";
+
+    command_put_sql(&s->command, COMMAND_SQL_QUERY, 0, 1);
+    command_put_statement(&s->command, sql, strlen(sql), 0);
+    fill_slot(s);
+}
+
+/* What may be otherwise a moment later. An unknown outcome is made known by asking once more. A node that was
+ * removed stays it. */
+static bool passes(const struct load *r, enum error_code code)
+{
+    struct replica_role role;
+
+    replica_role(r->x.api->config.replica, &role);
+    return !role.removed && (code == Q_NO_LEADER || code == Q_NOT_LEADER || code == Q_BUSY ||
+                             code == Q_TIMEOUT || code == Q_UNKNOWN);
+}
+
+/* BODY answers ask_for_names(), or is that of a script. */
+static void read_sql_result(struct load *r, struct cursor body)
+{
+    struct result_sql item = {.item = RESULT_EMPTY};
+
+    result_next_item(&body, &item);
+    if (item.item == RESULT_STATEMENT_ERROR && r->failed.code == Q_OK) {
+        error_set(&r->failed, Q_SQL, "%.*s", (int)cursor_left(&item.text), (const char *)item.text.p);
+    }
+    while (item.item == RESULT_ROWS && result_next_row(&body)) {
+        struct value name = value_get(&body);
+
+        buf_put_bytes(&r->taken, name.bytes.p, cursor_left(&name.bytes));
+        buf_put_u8(&r->taken, 0);
+    }
+}
+
+static void fail_unknown(struct load *r)
+{
+    fail(r, Q_UNKNOWN, "the outcome is unknown: the file may or may not have been loaded");
+}
+
+static void read_result(struct load *r, const struct replica_answer *answer)
+{
+    bool is_sql = r->phase == PHASE_CHECK || (r->phase == PHASE_FINISH && r->kind == KIND_SCRIPT);
+    struct cursor body;
+    struct error e;
+
+    if (result_open(answer->result, answer->len, is_sql ? RESULT_SQL : RESULT_LOAD, &body, &e) == 0) {
+        r->progress_ms = now_ms(r);
+        if (is_sql) {
+            read_sql_result(r, body);
+        }
+    } else if (is_sql && r->unsure) { /* the parts have gone, and so has the answer */
+        fail_unknown(r);
+    } else {
+        fail(r, e.code, e.text);
+    }
+}
+
+static void on_answer(struct replica_request *request, const struct replica_answer *answer)
+{
+    struct slot *s = CONTAINER_OF(request, struct slot, request);
+    struct load *r = deferred_of(s->of);
+    bool in_time = now_ms(r) - r->progress_ms < r->patience_ms;
+
+    r->unsure = r->unsure || (r->phase == PHASE_FINISH && answer->error.code == Q_UNKNOWN);
+    if ((r->phase != PHASE_FINISH || answer->error.code != Q_OK) && is_for_nobody(r)) {
+        fail(r, Q_CLOSED, "the client has gone: nothing was changed");
+    }
+    if (passes(r, answer->error.code) && in_time && !r->stopped &&
+        (r->failed.code == Q_OK || r->phase == PHASE_ABORT)) {
+        s->again = true;
+        deferred_start_timer(&r->x, LOAD_API_AGAIN_MS);
+        return;
+    }
+    s->busy = false;
+    if (answer->error.code != Q_OK && r->unsure) {
+        fail_unknown(r);
+    } else if (answer->error.code != Q_OK) {
+        fail(r, answer->error.code, answer->error.text);
+    } else {
+        read_result(r, answer);
+    }
+    go_on(r);
+}
+
+static void on_timer(void *x)
+{
+    struct load *r = deferred_of(x);
+
+    for (unsigned i = 0; i < LOAD_API_WINDOW; i++) {
+        if (r->slot[i].again) {
+            send_slot(&r->slot[i]);
+        }
+    }
+}
+
+/* ---- the thread ---- */
+
+/* For the script_reader. Its file, if it makes one, leaves the disk the room that a body does. */
+static int read_spool(void *ctx, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e)
+{
+    struct load *r = ctx;
+    struct env *env = r->x.api->config.env;
+    uint64_t free_bytes = UINT64_MAX;
+    struct env_file *file;
+
+    if (r->phase == PHASE_CHECK && offset > 0 && env_space(env, r->spool->path, &free_bytes, e)) {
+        return (int)e->code;
+    }
+    if (free_bytes < r->spool->spare) {
+        return error_set(e, Q_NO_SPACE,
+                         "the disk of this node has no room for the tables of the script: free space on it");
+    }
+    if (env_open(env, r->spool->path, 0, &file, e)) {
+        return (int)e->code;
+    }
+    int rv = env_read(env, file, offset, p, n, ret_n, e);
+    env_close(env, file);
+    return rv;
+}
+
+/* Finds out whether the script is a dump. Its file needs no name once it is open. */
+static int open_script(void *x, struct error *e)
+{
+    struct load *r = x;
+    bool is_dump = false;
+    int rv = buf_check(&r->taken, "the names of the tables", e);
+
+    rv = rv == 0 ? script_file_make(&r->reader, r->made, &r->taken, &r->stopped, &is_dump, e) : rv;
+    script_reader_reset(&r->reader);
+    if (rv == 0 && is_dump) {
+        r->kind = KIND_DUMP;
+        rv = load_source_open(r->made, NULL, &r->stopped, &r->source, e);
+    }
+    env_unlink(r->x.api->config.env, r->made, NULL);
+    return rv;
+}
+
+static int open_file(void *x, struct error *e)
+{
+    struct load *r = x;
+    return load_source_open(r->spool->path, NULL, &r->stopped, &r->source, e);
+}
+
+static int read_source(void *x, struct error *e)
+{
+    struct load *r = x;
+    struct cursor piece = {.p = NULL};
+
+    if (r->kind != KIND_SCRIPT) {
+        return load_source_read(r->source, LOAD_API_PIECE_BYTES, &r->stream, &r->read_all, e);
+    }
+    if (script_reader_next(&r->reader, &piece, e)) {
+        return (int)e->code;
+    }
+    r->read_all = cursor_left(&piece) == 0;
+    buf_put_blob(&r->stream, piece.p, cursor_left(&piece));
+    return buf_check(&r->stream, "a piece of the script", e);
+}
+
+/* The first part of a script goes alone, as BEGIN does. */
+static void begin(struct load *r)
+{
+    const struct account *account = http_client(r->x.http); /* NULL: there are no accounts */
+
+    r->x.thread = ENV_READER;
+    r->phase = PHASE_BEGIN;
+    say(r, "load_started", "");
+    r->begun = true;
+    if (r->kind != KIND_SCRIPT) {
+        put_command(&r->slot[0], LOAD_BEGIN, 0, NULL, 0);
+        return;
+    }
+    script_parts_put_head(&r->stream, account != NULL ? &account->rights : NULL);
+    if (buf_check(&r->stream, "a piece of the script", &r->failed) == 0) {
+        r->at = r->stream.len;
+        put_command(&r->slot[0], LOAD_PART, ++r->pieces, r->stream.data, r->stream.len);
+    }
+}
+
+static void source_used(void *x, const struct error *failed)
+{
+    struct load *r = x;
+
+    r->progress_ms = now_ms(r);
+    if (failed != NULL) {
+        fail(r, failed->code, failed->text);
+    } else if (r->phase == PHASE_CHECK) {
+        begin(r);
+        if (r->failed.code == Q_OK) {
+            return;
+        }
+    }
+    go_on(r);
+}
+
+/* ---- what comes next ---- */
+
+static void send_pieces(struct load *r)
+{
+    for (unsigned i = 0; i < LOAD_API_WINDOW && r->at < r->stream.len && r->failed.code == Q_OK; i++) {
+        size_t left = r->stream.len - r->at, n = left < LOAD_API_PIECE_BYTES ? left : LOAD_API_PIECE_BYTES;
+
+        /* A short piece waits for what follows it. */
+        if (!r->slot[i].busy && (n == LOAD_API_PIECE_BYTES || r->read_all)) {
+            r->pieces++;
+            r->bytes += n;
+            put_command(&r->slot[i], steps[r->kind].piece, r->pieces, r->stream.data + r->at, n);
+            r->at += n;
+        }
+    }
+}
+
+static void go_on_with_pieces(struct load *r)
+{
+    if (r->x.busy) {
+        return; /* the stream is the thread's */
+    }
+    send_pieces(r);
+    if (!r->read_all && r->stream.len - r->at < LOAD_API_PIECE_BYTES) {
+        if (r->at > 0) {
+            memmove(r->stream.data, r->stream.data + r->at, r->stream.len - r->at);
+        }
+        r->stream.len -= r->at;
+        r->at = 0;
+        deferred_run(&r->x, read_source, source_used);
+    } else if (r->read_all && r->at == r->stream.len && is_idle(r)) {
+        r->phase = PHASE_FINISH;
+        say(r, "load_progress", " sent=all");
+        put_command(&r->slot[0], steps[r->kind].finish, r->pieces, NULL, 0);
+    }
+    if (now_ms(r) - r->said_ms >= LOAD_API_SAY_MS) {
+        say(r, "load_progress", "");
+    }
+}
+
+static void free_load(struct load *r)
+{
+    load_source_close(r->source);
+    spool_free(r->spool);
+    buf_close(&r->script);
+    script_reader_reset(&r->reader);
+    buf_close(&r->taken);
+    buf_close(&r->stream);
+    for (unsigned i = 0; i < LOAD_API_WINDOW; i++) {
+        buf_close(&r->slot[i].command);
+    }
+    deferred_free(&r->x);
+}
+
+static void refuse(struct load *r, const struct error *why)
+{
+    http_respond_text(r->x.http, exchange_status(why->code),
+                      why->code == Q_NO_LEADER ? exchange_no_leader(why) : why->text);
+    free_load(r);
+}
+
+/* As /db/execute does: a statement that failed is a result. */
+static void answer(struct load *r)
+{
+    struct buf body = {.max = SIZE_MAX};
+    struct json json;
+
+    js_init(&json, &body, false);
+    js_begin_object(&json);
+    js_key(&json, "results");
+    js_begin_array(&json);
+    if (r->failed.code != Q_OK) {
+        js_begin_object(&json);
+        js_put_string(&json, "error", r->failed.text);
+        js_end_object(&json);
+    }
+    js_end_array(&json);
+    js_end_object(&json);
+    http_respond(r->x.http, 200, "text/plain; charset=utf-8", &body);
+    free_load(r);
+}
+
+static void end(struct load *r)
+{
+    char rest[ERROR_TEXT_MAX + 16];
+
+    r->phase = PHASE_DONE;
+    if (r->failed.code != Q_OK) {
+        snprintf(rest, sizeof rest, " error=\"%s\"", r->failed.text);
+        say(r, "load_failed", rest);
+        if (r->kind != KIND_FILE && r->failed.code == Q_SQL) {
+            answer(r);
+        } else {
+            refuse(r, &r->failed);
+        }
+        return;
+    }
+    say(r, "load_done", "");
+    if (r->boots) {
+        http_respond(r->x.http, 200, NULL, NULL);
+        free_load(r);
+    } else {
+        answer(r);
+    }
+}
+
+/* A load that failed: what is on its way comes back first, then what is in the database goes. */
+static void give_up(struct load *r)
+{
+    if (!is_idle(r)) {
+        return;
+    }
+    if (r->begun && !r->stopped && r->phase != PHASE_ABORT) {
+        r->phase = PHASE_ABORT;
+        r->progress_ms = now_ms(r);
+        put_command(&r->slot[0], steps[r->kind].abort, 0, NULL, 0);
+    }
+    if (!r->slot[0].busy) {
+        end(r);
+    }
+}
+
+/* R may be gone when it returns. */
+static void go_on(struct load *r)
+{
+    if (r->failed.code == Q_OK && r->phase == PHASE_FINISH && is_idle(r)) {
+        end(r);
+        return;
+    }
+    if (r->failed.code == Q_OK && r->phase == PHASE_CHECK) { /* the names have come */
+        deferred_run(&r->x, open_script, source_used);
+    } else if (r->failed.code == Q_OK && r->phase != PHASE_FINISH) {
+        r->phase = PHASE_PIECES;
+        go_on_with_pieces(r);
+    }
+    if (r->failed.code != Q_OK) { /* perhaps just now: there was no memory for a command */
+        give_up(r);
+    }
+}
+
+static void on_close(void *x)
+{
+    struct load *r = x;
+
+    r->stopped = true;
+    env_timer_stop(r->x.api->config.env, r->x.timer);
+    for (unsigned i = 0; i < LOAD_API_WINDOW; i++) {
+        r->slot[i].busy = r->slot[i].busy && !r->slot[i].again;
+        r->slot[i].again = false;
+    }
+    fail(r, Q_CLOSED, "this node is stopping");
+    go_on(r);
+}
+
+/* Only one at a time. */
+static void begin_check(struct load *r)
+{
+    const struct api *api = r->x.api;
+
+    if (deferred_find(api, on_close, NULL) != NULL) {
+        refuse(r, &(struct error){Q_BUSY, "another file is being loaded at this node"});
+        return;
+    }
+    r->patience_ms = params_change_timeout_ms(r->x.http, api->config.request_timeout_ms);
+    r->begun_ms = r->said_ms = r->progress_ms = now_ms(r);
+    env_random(api->config.env, &r->load, sizeof r->load);
+    r->load |= 1; /* 0 is none */
+    deferred_on_close(&r->x, on_close);
+    r->x.thread = ENV_SCAN;
+    if (r->kind == KIND_FILE) {
+        deferred_run(&r->x, open_file, source_used);
+        return;
+    }
+    spool_path(r->x.api, r->made);
+    r->reader = (struct script_reader){.read = read_spool, .ctx = r};
+    ask_for_names(&r->slot[0]);
+    if (r->failed.code != Q_OK) {
+        give_up(r);
+    }
+}
+
+/* ---- the body ---- */
+
+/* Finds out what it is. */
+static int read_head(void *x, struct error *e)
+{
+    struct load *r = x;
+    char head[sizeof file_head - 1];
+    size_t n = 0;
+
+    if (read_spool(r, 0, head, sizeof head, &n, e)) {
+        return (int)e->code;
+    }
+    r->kind = n == sizeof head && memcmp(head, file_head, n) == 0 ? KIND_FILE : KIND_SCRIPT;
+    if (n >= sizeof gzip_head - 1 && memcmp(head, gzip_head, sizeof gzip_head - 1) == 0) {
+        return error_set(e, Q_INVALID, "this is a gzip file: unpack it first");
+    }
+    return r->boots && r->kind != KIND_FILE ? error_set(e, Q_INVALID, "invalid SQLite data") : 0;
+}
+
+static int read_script(void *x, struct error *e)
+{
+    struct load *r = x;
+
+    buf_reserve(&r->script, 1); /* an empty one has an address, too */
+    int rv = whole_file_read(r->x.api->config.env, r->spool->path, &r->script, e);
+    rv = rv == 0 ? script_keep_counters(&r->script, e) : rv;
+    if (rv == 0) {
+        script_clean((char *)r->script.data, r->script.len, r->rules >= BATCH_RULES_1);
+    }
+    return rv;
+}
+
+static void script_was_read(void *x, const struct error *failed)
+{
+    struct load *r = x;
+
+    if (failed != NULL) {
+        refuse(r, failed);
+    } else {
+        sql_api_script(r->x.api, r->x.http, r->script.data, r->script.len);
+        free_load(r);
+    }
+}
+
+/* NULL, or why the script cannot go in pieces. */
+static const char *needs_one_request(const struct load *r)
+{
+    return r->rules < BATCH_RULES_2                            ? "until all members run this release"
+           : http_header(r->x.http, "Idempotency-Key") != NULL ? "with an Idempotency-Key"
+           : deferred_find(r->x.api, on_close, NULL) != NULL
+               ? "while another file is being loaded at this node"
+               : NULL;
+}
+
+static void head_was_read(void *x, const struct error *failed)
+{
+    struct load *r = x;
+    uint64_t size = r->spool->bytes, most = r->x.api->config.command_max;
+    struct error e;
+
+    most = most < DETERMINISM_LENGTH_MAX ? most : DETERMINISM_LENGTH_MAX;
+    if (failed != NULL) {
+        refuse(r, failed);
+    } else if (r->kind == KIND_FILE ||
+               ((size > most || size > LOAD_API_WHOLE_MAX) && needs_one_request(r) == NULL)) {
+        begin_check(r);
+    } else if (size > most) {
+        error_set(&e, Q_TOO_BIG,
+                  "a script of %" PRIu64 " bytes is larger than %" PRIu64
+                  ", the limit of one request (option request-max, at most 64 MiB of SQL), and cannot go in "
+                  "pieces %s",
+                  size, most, needs_one_request(r));
+        refuse(r, &e);
+    } else {
+        deferred_run(&r->x, read_script, script_was_read);
+    }
+}
+
+static void on_spooled(void *ctx, const struct error *failed)
+{
+    struct load *r = deferred_of(ctx);
+
+    if (failed != NULL) {
+        refuse(r, failed);
+    } else {
+        deferred_run(&r->x, read_head, head_was_read);
+    }
+}
+
+void load_api_load(void *ctx, struct http_request *http)
+{
+    struct http_sink *sink = http_take_sink(http);
+    struct replica_status status;
+    struct load *r;
+
+    if (sink == NULL) {
+        http_respond_text(http, 503, "this node keeps no files");
+        return;
+    }
+    r = deferred_new(sizeof *r, ctx, http, on_timer);
+    if (r == NULL) {
+        spool_free(spool_of(sink));
+        return;
+    }
+    r->spool = spool_of(sink);
+    buf_init(&r->script, SIZE_MAX);
+    buf_init(&r->taken, SIZE_MAX);
+    buf_init(&r->stream, SIZE_MAX);
+    for (unsigned i = 0; i < LOAD_API_WINDOW; i++) {
+        r->slot[i].of = r;
+        buf_init(&r->slot[i].command, SIZE_MAX);
+    }
+    replica_status(r->x.api->config.replica, &status);
+    r->boots = strcmp(http_path(http), LOAD_API_BOOT_PATH) == 0;
+    r->rules = status.rules;
+    if (r->boots && status.count > 1) {
+        refuse(r, &(struct error){Q_INVALID, "not single-node: use " LOAD_API_PATH});
+    } else {
+        spool_finish(r->spool, on_spooled, r);
+    }
+}

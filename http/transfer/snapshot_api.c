@@ -1,0 +1,369 @@
+/* snapshot_api: snapshots of this node's database for clients that make backups: one is taken, its manifest
+ * is read, and then the chunks that the client lacks, each verified before it leaves. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "http/api/deferred.h"
+#include "http/api/exchange.h"
+#include "http/api/params.h"
+#include "http/api/routes.h"
+#include "snapshots/catalog.h"
+#include "snapshots/chunks/chunk_store.h"
+#include "snapshots/chunks/delta.h"
+
+enum {
+    ENTRIES_MAX = 1024 * 1024,
+    KEEP_MS = 10 * 60 * 1000, /* a snapshot that was taken or asked for; then it may be gone (404) */
+    LATE_MS = 1000,           /* who waits for an index has had his 202 by then */
+};
+
+struct snapshot {
+    uint64_t index, term;
+};
+
+/* A client that waits for files to be read. */
+struct look {
+    struct deferred x;
+    char dir[REPLICA_DIR_MAX];
+    const char *type; /* of BODY */
+    bool pretty;
+    struct snapshot snapshot; /* index 0: none is named */
+    bool of_chunk;            /* and not of the snapshot: */
+    struct chunk_name chunk;
+    bool delta; /* of the chunk, against: */
+    uint8_t base_sums[DELTA_SUMS_BYTES];
+    bool damaged; /* what was read is not what it should be */
+    struct buf body;
+};
+
+static void refuse(struct http_request *r, const struct error *why)
+{
+    bool failed = why->code == Q_CONFLICT || why->code == Q_TOO_BIG; /* the node, and not the request */
+    api_respond_error(r, failed ? 500 : exchange_status(why->code), why->text);
+}
+
+static void on_looked(void *x, const struct error *failed)
+{
+    struct look *l = x;
+
+    if (l->damaged && !l->x.api->closed) {
+        replica_snapshot_damaged(l->x.api->config.replica, l->snapshot.index, l->snapshot.term,
+                                 l->of_chunk ? &l->chunk : NULL, failed);
+    }
+    if (failed != NULL) {
+        refuse(l->x.http, failed);
+    } else {
+        http_respond(l->x.http, 200, l->type, &l->body);
+    }
+    buf_close(&l->body);
+    deferred_free(&l->x);
+}
+
+/* NULL: R has its answer. */
+static struct look *look_new(struct api *api, struct http_request *r, size_t body_max, const char *type)
+{
+    const char *dir = replica_snapshot_dir(api->config.replica);
+    struct look *l;
+
+    if (dir == NULL) {
+        api_respond_error(r, 503, "this node keeps no database on disk");
+        return NULL;
+    }
+    l = deferred_new(sizeof *l, api, r, NULL);
+    if (l != NULL) {
+        l->type = type;
+        l->pretty = params_flag(r, "pretty");
+        snprintf(l->dir, sizeof l->dir, "%s", dir);
+        buf_init(&l->body, body_max);
+    }
+    return l;
+}
+
+/* ---- entries ---- */
+
+static void put_entry(struct json *j, const struct catalog_entry *m)
+{
+    js_begin_object(j);
+    js_put_unsigned(j, "node", m->node);
+    js_put_unsigned(j, "index", m->index);
+    js_put_unsigned(j, "term", m->term);
+    js_put_unsigned(j, "made_ms", m->made_ms);
+    js_put_unsigned(j, "bytes", m->snapshot_bytes);
+    js_put_unsigned(j, "chunks", m->chunks);
+    js_put_hex(j, "digest", m->digest, sizeof m->digest);
+    js_put_hex(j, "hash", m->hash, sizeof m->hash);
+    js_end_object(j);
+}
+
+static int read_entry(void *x, struct error *e)
+{
+    struct look *l = x;
+    struct manifest m;
+    struct json j;
+    int rv = catalog_read(l->x.api->config.env, l->dir, l->snapshot.index, l->snapshot.term, NULL, &m, e);
+
+    if (rv == 0) {
+        struct catalog_entry entry = catalog_entry_of(&m);
+        js_init(&j, &l->body, l->pretty);
+        put_entry(&j, &entry);
+        manifest_close(&m);
+        rv = buf_check(&l->body, "the answer", e);
+    }
+    return rv;
+}
+
+/* ---- POST /v1/snapshots ---- */
+
+struct taking {
+    struct deferred x;        /* http is NULL when it has its answer */
+    struct replica_wait wait; /* until what the snapshot must hold is applied */
+    struct replica_take take;
+};
+
+static void on_late(void *x)
+{
+    struct taking *t = deferred_of(x);
+    struct buf body;
+
+    buf_init(&body, 64);
+    buf_printf(&body, "{\"taking\":true}");
+    http_respond(t->x.http, 202, API_JSON, &body);
+    t->x.http = NULL;
+}
+
+/* FAILED: the snapshot, or before that the wait for its index. */
+static void end_take(struct taking *t, const struct error *failed)
+{
+    struct look *l;
+
+    if (t->x.http != NULL && t->x.api->closed) {
+        api_respond_error(t->x.http, 503, "this node is stopping");
+    } else if (t->x.http != NULL && failed != NULL) {
+        refuse(t->x.http, failed);
+    } else if (t->x.http != NULL && (l = look_new(t->x.api, t->x.http, ENTRIES_MAX, API_JSON)) != NULL) {
+        l->snapshot = (struct snapshot){t->take.index, t->take.term};
+        deferred_run(&l->x, read_entry, on_looked);
+    }
+    deferred_free(&t->x);
+}
+
+static void on_taken(struct replica_take *take, const struct error *failed)
+{
+    end_take(deferred_of(CONTAINER_OF(take, struct taking, take)), failed);
+}
+
+static void on_applied(struct replica_wait *wait, const struct error *failed)
+{
+    struct taking *t = deferred_of(CONTAINER_OF(wait, struct taking, wait));
+    struct error e;
+
+    if (failed != NULL || t->x.api->closed) {
+        end_take(t, failed);
+    } else if (replica_take(t->x.api->config.replica, &t->take, &e) != 0) {
+        end_take(t, &e);
+    }
+}
+
+static void begin_take(struct api *api, struct http_request *r)
+{
+    uint64_t timeout_ms = params_duration_ms(r, "timeout", api->config.request_timeout_ms), index;
+    struct taking *t;
+    struct error e;
+
+    if (params_number(r, "index", 0, INT64_MAX, 0, &index, &e) != 0) {
+        api_respond_error(r, 400, e.text);
+        return;
+    }
+    t = deferred_new(sizeof *t, api, r, on_late);
+    if (t == NULL) {
+        return;
+    }
+    t->take.keep_ms = KEEP_MS;
+    t->take.done = on_taken;
+    deferred_start_timer(&t->x, timeout_ms);
+    t->wait = (struct replica_wait){.index = index,
+                                    .deadline_ms = env_now_ms(api->config.env) + timeout_ms + LATE_MS,
+                                    .reached = on_applied};
+    replica_wait(api->config.replica, &t->wait);
+}
+
+/* ---- GET /v1/snapshots ---- */
+
+/* "<index>-<term>" and then END; false if TEXT is anything else. */
+static bool parse_snapshot(const char *text, const char *end, struct snapshot *ret_snapshot)
+{
+    struct snapshot snapshot;
+    char *behind;
+
+    snapshot.index = strtoull(text, &behind, 10);
+    if (text[0] < '0' || text[0] > '9' || behind[0] != '-' || behind[1] < '0' || behind[1] > '9') {
+        return false;
+    }
+    snapshot.term = strtoull(behind + 1, &behind, 10);
+    if (strcmp(behind, end) != 0) {
+        return false;
+    }
+    *ret_snapshot = snapshot;
+    return true;
+}
+
+/* What goes meanwhile, or is damaged, is left out. */
+static int read_entries(void *x, struct error *e)
+{
+    struct look *l = x;
+    struct catalog *catalog = NULL;
+    struct json j;
+    int rv = catalog_open(l->x.api->config.env, l->dir, true, &catalog, e);
+
+    if (rv != 0 && rv != Q_NOT_FOUND) {
+        return rv;
+    }
+    js_init(&j, &l->body, l->pretty);
+    js_begin_object(&j);
+    js_put_array(&j, "snapshots");
+    for (unsigned i = 0; catalog != NULL && i < catalog->count; i++) {
+        if (!catalog->entry[i].damaged) {
+            put_entry(&j, &catalog->entry[i]);
+        }
+    }
+    js_end_array(&j);
+    js_end_object(&j);
+    catalog_close(catalog);
+    return buf_check(&l->body, "the answer", e);
+}
+
+void snapshot_api_collection(void *ctx, struct http_request *r)
+{
+    struct look *l;
+
+    if (http_method(r) == HTTP_METHOD_POST) {
+        begin_take(ctx, r);
+        return;
+    }
+    l = look_new(ctx, r, ENTRIES_MAX, API_JSON);
+    if (l != NULL) {
+        deferred_run(&l->x, read_entries, on_looked);
+    }
+}
+
+/* ---- GET /v1/snapshots/<index>-<term>/manifest ---- */
+
+static int read_manifest(void *x, struct error *e)
+{
+    struct look *l = x;
+    struct manifest m;
+    int rv = catalog_read(l->x.api->config.env, l->dir, l->snapshot.index, l->snapshot.term, &l->body, &m, e);
+
+    if (rv == 0) {
+        manifest_close(&m);
+    }
+    l->damaged = chunk_store_is_damage(rv);
+    return rv;
+}
+
+/* The snapshot is in use: it stays a while longer. */
+static bool touch(struct api *api, const struct snapshot *snapshot)
+{
+    return replica_touch_snapshot(api->config.replica, snapshot->index, snapshot->term);
+}
+
+void snapshot_api_manifest(void *ctx, struct http_request *r)
+{
+    static const char prefix[] = "/v1/snapshots/";
+    struct snapshot snapshot;
+    struct look *l;
+
+    if (!parse_snapshot(http_path(r) + sizeof prefix - 1, "/manifest", &snapshot)) {
+        api_respond_error(r, 404, "not a path of the form /v1/snapshots/<index>-<term>/manifest");
+        return;
+    }
+    if (!touch(ctx, &snapshot)) {
+        api_respond_error(r, 404, "this snapshot is not here any more: take one by POST /v1/snapshots");
+        return;
+    }
+    l = look_new(ctx, r, MANIFEST_BYTES_MAX, "application/octet-stream");
+    if (l != NULL) {
+        l->snapshot = snapshot;
+        deferred_run(&l->x, read_manifest, on_looked);
+    }
+}
+
+/* ---- GET /v1/chunks/<hex> ---- */
+
+/* Whether the snapshot that the client named has the chunk that it named. */
+static bool is_named(const struct look *l)
+{
+    struct manifest m;
+    bool named = false;
+
+    if (l->snapshot.index == 0 || catalog_read(l->x.api->config.env, l->dir, l->snapshot.index,
+                                               l->snapshot.term, NULL, &m, NULL) != 0) {
+        return false;
+    }
+    for (uint32_t i = 0; i < m.chunks && !named; i++) {
+        named = chunk_name_equal(&m.chunk[i], &l->chunk);
+    }
+    manifest_close(&m);
+    return named;
+}
+
+static int read_chunk(void *x, struct error *e)
+{
+    struct look *l = x;
+    uint8_t *plain = malloc(CHUNK_BYTES);
+    size_t n = 0;
+    int rv = plain != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a chunk");
+
+    rv = rv == 0 ? chunk_store_read(l->x.api->config.env, l->dir, &l->chunk, &l->body, e) : rv;
+    if (rv == 0) {
+        rv = chunk_decode(l->body.data, l->body.len, &l->chunk, plain, &n, e);
+    }
+    l->damaged = rv == Q_CORRUPT || rv == Q_IO || (rv == Q_NOT_FOUND && is_named(l));
+    if (rv == 0 && l->delta) { /* it becomes what differs from the client's base */
+        buf_clear(&l->body);
+        rv = delta_encode(plain, n, &l->chunk, l->base_sums, &l->body, e);
+    }
+    free(plain);
+    return rv;
+}
+
+void snapshot_api_chunk(void *ctx, struct http_request *r)
+{
+    static const char prefix[] = "/v1/chunks/";
+    const char *of = http_param(r, "snapshot");
+    bool delta = http_method(r) == HTTP_METHOD_POST;
+    struct snapshot snapshot = {0, 0};
+    struct chunk_name chunk;
+    struct look *l;
+    size_t n;
+    const uint8_t *sums = http_body(r, &n);
+
+    if (!chunk_name_parse(http_path(r) + sizeof prefix - 1, &chunk)) {
+        api_respond_error(r, 404, "not a path of the form /v1/chunks/<64 hexadecimal digits>");
+        return;
+    }
+    if (delta && n != DELTA_SUMS_BYTES) {
+        api_respond_error(r, 400, "the body must be the sums of 1024 blocks, 2 bytes each");
+        return;
+    }
+    if (of != NULL && !parse_snapshot(of, "", &snapshot)) {
+        api_respond_error(r, 400, "parameter snapshot is not of the form <index>-<term>");
+        return;
+    }
+    if (of != NULL && !touch(ctx, &snapshot)) {
+        api_respond_error(r, 404, "this snapshot is not here any more: take one by POST /v1/snapshots");
+        return;
+    }
+    l = look_new(ctx, r, DELTA_ENCODED_MAX, "application/octet-stream");
+    if (l != NULL) {
+        l->delta = delta;
+        if (delta) {
+            memcpy(l->base_sums, sums, sizeof l->base_sums);
+        }
+        l->snapshot = snapshot;
+        l->of_chunk = true;
+        l->chunk = chunk;
+        deferred_run(&l->x, read_chunk, on_looked);
+    }
+}

@@ -1,0 +1,29 @@
+#include "node/call_limits.h"
+
+static _Thread_local struct call_limits limits;
+
+struct call_limits *call_limits(void)
+{
+    return &limits;
+}
+
+bool call_is_cancelled(void)
+{
+    return limits.cancel != NULL && __atomic_load_n(limits.cancel, __ATOMIC_ACQUIRE) != 0;
+}
+
+uint64_t call_now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+struct timespec call_next_look(uint64_t deadline_ms)
+{
+    uint64_t at = limits.cancel != NULL ? call_now_ms() + CALL_LOOK_MS : deadline_ms;
+
+    at = at < deadline_ms ? at : deadline_ms;
+    at = at < INT32_MAX * UINT64_C(1000) ? at : INT32_MAX * UINT64_C(1000); /* fits any time_t */
+    return (struct timespec){.tv_sec = (time_t)(at / 1000), .tv_nsec = (long)(at % 1000 * 1000000)};
+}

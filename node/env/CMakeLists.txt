@@ -1,3 +1,0 @@
-quorate_folder(node/env
-    LINKS quorate_base quorate_storage PkgConfig::UV PkgConfig::URING Threads::Threads
-    PRIVATE PkgConfig::SSL PkgConfig::CRYPTO m)

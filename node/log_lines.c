@@ -1,0 +1,405 @@
+#include "node/log_lines.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/list.h"
+#include "env/env_thread.h"
+#include "node/call_limits.h"
+#include "node/events.h"
+#include "node/log_events.h"
+
+enum {
+    LOG_MAGIC = 0x106f0001,
+    LOOK_MS = 50,
+    LATE_MS = 100,
+    STAMP_MAX = 80,
+    KINDS_MAX = 64,    /* of lines that may be held back; further ones are written */
+    LINE_BYTES = 1280, /* of one line, with what is added here */
+    DIGITS_MIN = 5, /* a number of so many digits, such as a port or an index, does not make another kind */
+};
+
+struct line {
+    struct list link;
+    uint64_t node;
+    struct timespec at;
+    char text[];
+};
+
+struct kind {
+    uint64_t hash; /* 0: unused */
+    uint64_t told_ms;
+    unsigned held; /* lines since then */
+    char line[LINE_BYTES];
+};
+
+struct log_lines {
+    OBJECT_MAGIC;
+    struct log_lines_config config;
+    pthread_t thread;
+
+    pthread_mutex_t lock; /* guards what follows */
+    pthread_cond_t changed;
+    struct kind kind[KINDS_MAX];
+    struct list lines;
+    size_t bytes; /* of LINES */
+    uint64_t dropped;
+    bool closing, ending, done;
+    struct quorate_error why;
+    /* Changed under the lock, and read without it. */
+    atomic_ullong deadline_ms; /* 0: lines may wait for ever */
+    atomic_bool left;          /* the owner is gone */
+};
+
+/* ---- on the thread ---- */
+
+static bool is_late(struct log_lines *l)
+{
+    uint64_t deadline_ms = atomic_load(&l->deadline_ms);
+    return deadline_ms != 0 && call_now_ms() >= deadline_ms;
+}
+
+/* Waits until stderr takes a line without blocking, as a pipe does for PIPE_BUF bytes. */
+static bool has_room(struct log_lines *l)
+{
+    struct pollfd stream = {.fd = STDERR_FILENO, .events = POLLOUT};
+    bool late;
+    int rc;
+
+    do {
+        late = is_late(l);
+        rc = poll(&stream, 1, late ? 0 : LOOK_MS);
+    } while ((rc == 0 || (rc < 0 && errno == EINTR)) && !late);
+    return rc > 0 && (stream.revents & POLLOUT) != 0;
+}
+
+static void write_stderr(struct log_lines *l, const struct line *line)
+{
+    size_t n = strlen(line->text) + STAMP_MAX, at;
+    char *text = malloc(n), node[24] = "-";
+    struct tm tm;
+
+    if (text == NULL || !has_room(l)) {
+        free(text);
+        return;
+    }
+    gmtime_r(&line->at.tv_sec, &tm);
+    at = strftime(text, n, "%Y-%m-%dT%H:%M:%S", &tm);
+    if (line->node != 0) {
+        snprintf(node, sizeof node, "%" PRIu64, line->node);
+    }
+    at += (size_t)snprintf(text + at, n - at, ".%03ldZ node=%s %s\n", line->at.tv_nsec / 1000000, node,
+                           line->text);
+    if (write(STDERR_FILENO, text, at) < 0) {
+        /* There is no other place to say so. */
+    }
+    free(text);
+}
+
+static void tell(struct log_lines *l, const struct line *line)
+{
+    if (atomic_load(&l->left)) {
+        return;
+    }
+    if (l->config.line != NULL) {
+        l->config.line(l->config.line_ctx, line->text);
+    } else {
+        write_stderr(l, line);
+    }
+}
+
+/* What a text from elsewhere, such as an SQL error, breaks over lines stays one line here. */
+static struct line *line_new(uint64_t node, const struct timespec *at, const char *text)
+{
+    size_t n = strlen(text) + 1;
+    struct line *line = malloc(sizeof *line + n);
+
+    if (line != NULL) {
+        line->node = node;
+        line->at = *at;
+        for (size_t i = 0; i < n; i++) {
+            line->text[i] = text[i] == '\n' || text[i] == '\r' ? ' ' : text[i];
+        }
+    }
+    return line;
+}
+
+static void tell_dropped(struct log_lines *l, uint64_t node, uint64_t dropped)
+{
+    char text[64];
+    struct timespec now;
+    struct line *line;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    snprintf(text, sizeof text, "log_lines_dropped count=%" PRIu64, dropped);
+    line = line_new(node, &now, text);
+    if (line != NULL) {
+        tell(l, line);
+    }
+    free(line);
+}
+
+/* Without the lock. */
+static void tell_all(struct log_lines *l, struct list *lines, uint64_t dropped)
+{
+    uint64_t node = 0;
+    struct list *item;
+
+    while ((item = list_pop(lines)) != NULL) {
+        struct line *line = CONTAINER_OF(item, struct line, link);
+        node = line->node;
+        tell(l, line);
+        free(line);
+    }
+    if (dropped > 0) {
+        tell_dropped(l, node, dropped);
+    }
+}
+
+static void destroy(struct log_lines *l)
+{
+    pthread_cond_destroy(&l->changed);
+    pthread_mutex_destroy(&l->lock);
+    l->magic = 0;
+    free(l);
+}
+
+static void *run(void *arg)
+{
+    struct log_lines *l = CAST(struct log_lines, arg, LOG_MAGIC);
+    bool left;
+
+    pthread_mutex_lock(&l->lock);
+    for (;;) {
+        struct list mine;
+        uint64_t dropped;
+        bool ends;
+
+        while (list_empty(&l->lines) && l->dropped == 0 && !l->ending && !l->closing) {
+            pthread_cond_wait(&l->changed, &l->lock);
+        }
+        dropped = l->dropped;
+        ends = l->ending;
+        if (list_empty(&l->lines) && dropped == 0 && !ends) {
+            break; /* closing */
+        }
+        list_take(&mine, &l->lines);
+        l->bytes = 0;
+        l->dropped = 0;
+        l->ending = false;
+        pthread_mutex_unlock(&l->lock);
+        tell_all(l, &mine, dropped);
+        if (ends && l->config.ended != NULL) {
+            l->config.ended(l->config.ended_ctx, &l->why); /* set once, before ENDS */
+        }
+        pthread_mutex_lock(&l->lock);
+    }
+    l->done = true;
+    left = l->left;
+    pthread_cond_broadcast(&l->changed);
+    pthread_mutex_unlock(&l->lock);
+    if (left) {
+        destroy(l);
+    }
+    return NULL;
+}
+
+/* ---- on any ---- */
+
+static const struct log_event *find_event(const char *line)
+{
+    static const struct log_event other = {"", "info", LOG_ALWAYS, NULL, NULL};
+    const struct log_event *event = log_event_find(line);
+
+    return event != NULL ? event : &other;
+}
+
+/* FNV-1a; never 0. */
+static uint64_t hash_of(const char *line, enum log_repeats repeats)
+{
+    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+    size_t n = repeats == LOG_BY_EVENT ? strcspn(line, " ") : strlen(line);
+
+    for (size_t i = 0; i < n;) {
+        size_t digits = strspn(line + i, "0123456789");
+        size_t take = digits > 0 ? digits : 1;
+
+        for (size_t j = 0; j < take && digits < DIGITS_MIN; j++) {
+            hash = (hash ^ (unsigned char)line[i + j]) * UINT64_C(0x100000001b3);
+        }
+        i += take;
+    }
+    return hash != 0 ? hash : 1;
+}
+
+/* With the lock. */
+static void write_line(struct log_lines *l, uint64_t node, const char *line, unsigned repeated)
+{
+    char text[LINE_BYTES + 64];
+    int n = snprintf(text, sizeof text, "%.*s", LINE_BYTES, line);
+    struct timespec now;
+    struct line *queued;
+    size_t bytes;
+
+    if (repeated > 1) {
+        n += snprintf(text + n, sizeof text - (size_t)n, " repeated=%u", repeated);
+    }
+    n += snprintf(text + n, sizeof text - (size_t)n, " level=%s", find_event(line)->level);
+    clock_gettime(CLOCK_REALTIME, &now);
+    events_add(l->config.events, node, (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000, text);
+    queued = line_new(node, &now, text);
+    bytes = (size_t)n + sizeof *queued;
+    if (queued == NULL || l->bytes + bytes > LOG_QUEUE_BYTES) {
+        l->dropped++;
+        free(queued);
+    } else {
+        l->bytes += bytes;
+        list_push(&l->lines, &queued->link);
+    }
+    pthread_cond_broadcast(&l->changed);
+}
+
+/* The place of lines with this HASH: theirs, or one whose lines have not come for a minute; NULL if all are
+ * in use. */
+static struct kind *find_kind(struct log_lines *l, uint64_t hash, uint64_t now_ms)
+{
+    struct kind *unused = NULL;
+
+    for (unsigned i = 0; i < KINDS_MAX; i++) {
+        struct kind *k = &l->kind[i];
+
+        if (k->hash == hash) {
+            return k;
+        }
+        if (k->hash == 0 || (k->held == 0 && now_ms >= k->told_ms + LOG_LINES_EVERY_MS)) {
+            unused = k;
+        }
+    }
+    if (unused != NULL) {
+        *unused = (struct kind){.hash = hash};
+    }
+    return unused;
+}
+
+int log_lines_new(const struct log_lines_config *config, struct log_lines **ret_lines, struct error *e)
+{
+    struct log_lines *l = calloc(1, sizeof *l);
+    int rc;
+
+    if (l == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for the log");
+    }
+    l->magic = LOG_MAGIC;
+    l->config = *config;
+    list_init(&l->lines);
+    pthread_mutex_init(&l->lock, NULL);
+    thread_cond_init(&l->changed);
+    rc = thread_start(&l->thread, "quorate-log", run, l);
+    if (rc != 0) {
+        destroy(l);
+        return error_errno(e, rc, "cannot start the thread of the log");
+    }
+    *ret_lines = l;
+    return 0;
+}
+
+void log_lines_format(void (*log)(void *ctx, const char *line), void *ctx, const char *format, ...)
+{
+    char line[4096 + ERROR_TEXT_MAX];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(line, sizeof line, format, args);
+    va_end(args);
+    log(ctx, line);
+}
+
+void log_lines_put(struct log_lines *l, uint64_t node, const char *line, uint64_t now_ms)
+{
+    const struct log_event *event = find_event(line);
+    struct kind *k = NULL;
+
+    pthread_mutex_lock(&l->lock);
+    if (log_event_is_held(event)) {
+        k = find_kind(l, hash_of(line, event->repeats), now_ms);
+    }
+    if (k == NULL || k->told_ms == 0 || (k->held == 0 && now_ms >= k->told_ms + LOG_LINES_EVERY_MS)) {
+        write_line(l, node, line, 1);
+        if (k != NULL) {
+            k->told_ms = now_ms;
+        }
+    } else {
+        snprintf(k->line, sizeof k->line, "%s", line);
+        k->held++;
+    }
+    pthread_mutex_unlock(&l->lock);
+}
+
+void log_lines_tick(struct log_lines *l, uint64_t node, uint64_t now_ms, bool all)
+{
+    pthread_mutex_lock(&l->lock);
+    for (struct kind *k = l->kind; k < l->kind + KINDS_MAX; k++) {
+        if (k->held > 0 && (all || now_ms >= k->told_ms + LOG_LINES_EVERY_MS)) {
+            write_line(l, node, k->line, k->held);
+            k->held = 0;
+            k->told_ms = now_ms;
+        }
+    }
+    pthread_mutex_unlock(&l->lock);
+}
+
+/* With the lock. */
+static void hurry(struct log_lines *l)
+{
+    if (l->deadline_ms == 0) {
+        l->deadline_ms = call_now_ms() + LOG_PATIENCE_MS;
+    }
+}
+
+void log_lines_end(struct log_lines *l, const struct error *why)
+{
+    pthread_mutex_lock(&l->lock);
+    l->why.code = (enum quorate_code)why->code;
+    memcpy(l->why.text, why->text, sizeof l->why.text);
+    l->ending = true;
+    hurry(l);
+    pthread_cond_broadcast(&l->changed);
+    pthread_mutex_unlock(&l->lock);
+}
+
+void log_lines_close(struct log_lines *l)
+{
+    struct timespec until;
+    bool done;
+
+    if (l == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&l->lock);
+    l->closing = true;
+    hurry(l);
+    pthread_cond_broadcast(&l->changed);
+    until = (struct timespec){.tv_sec = (time_t)((l->deadline_ms + LATE_MS) / 1000),
+                              .tv_nsec = (long)((l->deadline_ms + LATE_MS) % 1000 * 1000000)};
+    while (!l->done && !pthread_equal(pthread_self(), l->thread) &&
+           pthread_cond_timedwait(&l->changed, &l->lock, &until) != ETIMEDOUT) {
+    }
+    done = l->done;
+    l->left = !done;
+    pthread_mutex_unlock(&l->lock);
+    if (done) {
+        pthread_join(l->thread, NULL);
+        destroy(l);
+    } else {
+        pthread_detach(l->thread); /* it destroys L when it comes back */
+    }
+}

@@ -1,0 +1,56 @@
+/* log_lines: what a node logs, written to stderr or to the program's own log, on a thread of its own. It does
+ * not know where an event is logged.
+ *
+ * Each line gets level=info, warn or error at its end. Events that come again and again, such as a member
+ * that is refused several times a second, are written at once the first time, then at most once a minute: the
+ * last line, with repeated=N for the N lines that it stands for. log_events.h has the level of each event;
+ * what it does not name is info, and never held back.
+ *
+ * Nobody who has a line waits: if the reader of stderr stops reading, lines wait in a queue of
+ * LOG_QUEUE_BYTES, then they are dropped, and counted in a line of their own when there is room again.
+ *
+ * Threads: any. */
+#ifndef QUORATE_NODE_LOG_LINES_H
+#define QUORATE_NODE_LOG_LINES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "node/quorate.h"
+
+enum {
+    LOG_LINES_EVERY_MS = 60000,
+    LOG_QUEUE_BYTES = 256 * 1024,
+    LOG_PATIENCE_MS = 1000, /* how long an end waits for lines that nobody takes */
+};
+
+struct log_lines;
+
+struct log_lines_config {
+    /* Where lines go; NULL: to stderr, with time and node. Called on the thread. */
+    void (*line)(void *ctx, const char *text);
+    void *line_ctx;
+    /* Called on the thread, once, after the lines that came before log_lines_end(). May be NULL. */
+    void (*ended)(void *ctx, const struct quorate_error *reason);
+    void *ended_ctx;
+    struct events *events; /* get what is written, too */
+};
+
+/* Starts the thread, with all signals blocked. Q_NOMEM, Q_IO. */
+int log_lines_new(const struct log_lines_config *config, struct log_lines **ret_lines, struct error *e);
+/* Formats a line for LOG, as the modules of a node are given it. */
+void log_lines_format(void (*log)(void *ctx, const char *line), void *ctx, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Never waits. NODE 0: not known yet. */
+void log_lines_put(struct log_lines *l, uint64_t node, const char *line, uint64_t now_ms);
+/* Writes what has been held back for a minute: call it now and then. ALL: whatever is held back, as the node
+ * ends. */
+void log_lines_tick(struct log_lines *l, uint64_t node, uint64_t now_ms, bool all);
+/* The node has ended by itself: ENDED comes after LOG_PATIENCE_MS at the latest. */
+void log_lines_end(struct log_lines *l, const struct error *why);
+/* Writes what waits, for LOG_PATIENCE_MS at most, and frees L; a callback that does not return is left alone,
+ * and none begins after this. May be called within ENDED. NULL is fine. */
+void log_lines_close(struct log_lines *l);
+
+#endif
