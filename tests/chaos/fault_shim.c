@@ -80,11 +80,21 @@ static bool path_of(int fd, char path[PATH_MAX])
     return below_directory(path) != NULL;
 }
 
+/* A node goes on if it cannot save its recent events or its copy of the member list, and tries again later.
+ */
+static bool may_be_lost(const char *path)
+{
+    const char *name = below_directory(path);
+
+    return strncmp(name, "/events", strlen("/events")) == 0 ||
+           strncmp(name, "/members", strlen("/members")) == 0;
+}
+
 static bool hits(const char *path, enum fault_call call)
 {
     int32_t left = atomic_load(&control->error_in);
 
-    if (left == 0 || (control->calls & call) == 0 ||
+    if (left == 0 || (control->calls & call) == 0 || (control->error != 0 && may_be_lost(path)) ||
         strstr(below_directory(path), control->pattern) == NULL) {
         return false;
     }
