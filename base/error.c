@@ -2,10 +2,11 @@
 
 #include <errno.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
-static const char *const names[Q_CODES] = {
+static const char *const names[REASONS_PUBLIC] = {
     [Q_OK] = "ok",
     [Q_INVALID] = "invalid",
     [Q_TOO_BIG] = "too_big",
@@ -24,11 +25,82 @@ static const char *const names[Q_CODES] = {
     [Q_UNKNOWN] = "unknown",
     [Q_CLOSED] = "closed",
     [Q_SQL] = "sql",
+    [REASON_CONDITION_FAILED] = "condition_failed",
+    [REASON_GONE] = "gone",
+    [REASON_KEY_REUSED] = "key_reused",
+    [REASON_ALREADY_DONE] = "already_done",
+    [REASON_STALE_READ] = "stale_read",
+    [REASON_OLD_MEMBER] = "old_member",
+    [REASON_ROLLED_BACK] = "rolled_back",
+    [REASON_SYNTAX] = "syntax",
+    [REASON_NO_SUCH_TABLE] = "no_such_table",
+    [REASON_NO_SUCH_COLUMN] = "no_such_column",
+    [REASON_NO_SUCH_OBJECT] = "no_such_object",
+    [REASON_EXISTS] = "exists",
+    [REASON_MISSING_PARAMETER] = "missing_parameter",
+    [REASON_UNIQUE] = "unique",
+    [REASON_NOT_NULL] = "not_null",
+    [REASON_CHECK] = "check",
+    [REASON_FOREIGN_KEY] = "foreign_key",
+    [REASON_WRONG_TYPE] = "wrong_type",
+    [REASON_CONSTRAINT] = "constraint",
 };
 
-const char *error_name(enum error_code code)
+static bool is_public(int reason)
 {
-    return (unsigned)code < Q_CODES ? names[code] : "unheard_of";
+    return reason >= 0 && reason < REASONS_PUBLIC && names[reason] != NULL;
+}
+
+const char *error_name(int reason)
+{
+    return is_public(reason) ? names[reason] : "unheard_of";
+}
+
+int error_named(const char *name)
+{
+    for (int reason = 0; reason < REASONS_PUBLIC; reason++) {
+        if (is_public(reason) && strcmp(names[reason], name) == 0) {
+            return reason;
+        }
+    }
+    return 0;
+}
+
+int error_of_status(int status)
+{
+    switch (status) {
+    case 401:
+    case 403: return Q_DENIED;
+    case 404: return Q_NOT_FOUND;
+    case 408: return Q_TIMEOUT;
+    case 409: return Q_CONFLICT;
+    case 410: return REASON_GONE;
+    case 412: return REASON_CONDITION_FAILED;
+    case 413:
+    case 414:
+    case 431: return Q_TOO_BIG;
+    case 429:
+    case 503: return Q_BUSY;
+    case 501:
+    case 505: return Q_INVALID;
+    case 507: return Q_NO_SPACE;
+    default: return status < 500 ? Q_INVALID : Q_IO;
+    }
+}
+
+int error_reason(const struct error *e)
+{
+    int reason = e->reason == REASON_UNKNOWN_CALL  ? REASON_SYNTAX
+                 : e->reason == REASON_WRONG_ROWID ? REASON_WRONG_TYPE
+                                                   : e->reason;
+
+    return reason != 0 && is_public(reason) && e->code != Q_UNKNOWN && e->code != Q_OK ? reason
+                                                                                       : (int)e->code;
+}
+
+uint64_t error_number(const struct error *e)
+{
+    return error_reason(e) == e->reason ? e->number : 0;
 }
 
 int error_set(struct error *e, enum error_code code, const char *format, ...)
@@ -39,8 +111,25 @@ int error_set(struct error *e, enum error_code code, const char *format, ...)
         e->code = code;
         vsnprintf(e->text, sizeof e->text, format, args);
         va_end(args);
+        error_because(e, 0, 0);
     }
     return (int)code;
+}
+
+void error_because(struct error *e, int reason, uint64_t number)
+{
+    if (e != NULL) {
+        e->reason = reason;
+        e->number = number;
+    }
+}
+
+int error_copy(struct error *e, const struct error *from)
+{
+    if (e != NULL) {
+        *e = *from;
+    }
+    return (int)from->code;
 }
 
 int error_wrap(struct error *e, const char *format, ...)
@@ -62,6 +151,20 @@ int error_wrap(struct error *e, const char *format, ...)
     return (int)e->code;
 }
 
+int error_append(struct error *e, const char *format, ...)
+{
+    va_list args;
+
+    if (e == NULL) {
+        return Q_INVALID;
+    }
+    size_t n = strlen(e->text);
+    va_start(args, format);
+    vsnprintf(e->text + n, sizeof e->text - n, format, args);
+    va_end(args);
+    return (int)e->code;
+}
+
 int error_errno(struct error *e, int errno_value, const char *format, ...)
 {
     enum error_code code = Q_IO;
@@ -77,5 +180,7 @@ int error_errno(struct error *e, int errno_value, const char *format, ...)
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    return error_set(e, code, "%s: %s", text, strerror(errno_value));
+    error_set(e, code, "%s: %s", text, strerror(errno_value));
+    error_because(e, REASON_ERRNO, (uint64_t)errno_value);
+    return (int)code;
 }

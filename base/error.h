@@ -1,7 +1,10 @@
-/* error: one error space for the whole product, and the sentence that explains a failure to a person.
+/* error: one error space for the whole product. An error has a code for the caller, a reason and a number for
+ * programs that must know more, and a sentence for a person. No code decides by that sentence.
  * It does not know about any library's codes: each edge translates what it saw, once. */
 #ifndef QUORATE_BASE_ERROR_H
 #define QUORATE_BASE_ERROR_H
+
+#include <stdint.h>
 
 enum error_code {
     Q_OK = 0,
@@ -25,29 +28,84 @@ enum error_code {
     Q_CODES
 };
 
+/* A reason is one of these, or a code. Users know these numbers and names: quorate.h says what each means. */
+enum error_reason {
+    REASON_CONDITION_FAILED = 32,
+    REASON_GONE,
+    REASON_KEY_REUSED,
+    REASON_ALREADY_DONE,
+    REASON_STALE_READ,
+    REASON_OLD_MEMBER,
+    REASON_ROLLED_BACK,
+    REASON_SYNTAX,
+    REASON_NO_SUCH_TABLE,
+    REASON_NO_SUCH_COLUMN,
+    REASON_NO_SUCH_OBJECT,
+    REASON_EXISTS,
+    REASON_MISSING_PARAMETER,
+    REASON_UNIQUE,
+    REASON_NOT_NULL,
+    REASON_CHECK,
+    REASON_FOREIGN_KEY,
+    REASON_WRONG_TYPE,
+    REASON_CONSTRAINT,
+    REASONS_PUBLIC,
+
+    /* For this process alone. Users get a more general one (error_reason()). */
+    REASON_ERRNO = 100,     /* the number is errno */
+    REASON_BAD_PAGE,        /* the text names a page that fails its checksum */
+    REASON_UNKNOWN_CALL,    /* a syntax error at CALL, as older rules have it */
+    REASON_NO_UNIQUE_INDEX, /* for an ON CONFLICT clause */
+    REASON_UNSAFE_USE,      /* of a function in the schema */
+    REASON_WRONG_ROWID,     /* it is no integer */
+};
+
 enum { ERROR_TEXT_MAX = 512 };
 
 /* Lives on the caller's stack. Functions that fail fill it; functions that succeed do not touch it. */
 struct error {
     enum error_code code;
+    int reason;      /* 0: the code says all */
+    uint64_t number; /* of the reason, such as the version of a key; 0: none */
     char text[ERROR_TEXT_MAX];
 };
 
-/* Sets code and text and returns the code, so that `return error_set(e, ...)` reads well. E may be NULL. A
- * text that is too long is cut. */
+/* An error with a constant text, as an argument. */
+#define ERROR_OF(its_code, its_text) (&(const struct error){.code = (its_code), .text = its_text})
+
+/* Sets code and text, without a reason, and returns the code, so that `return error_set(e, ...)` reads well.
+ * E may be NULL. A text that is too long is cut. */
 int error_set(struct error *e, enum error_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+
+/* Gives E, which is set, a reason. E may be NULL. */
+void error_because(struct error *e, int reason, uint64_t number);
+
+/* Copies all of FROM, and returns its code. E may be NULL. */
+int error_copy(struct error *e, const struct error *from);
 
 /* Puts "<format>: " before the text and returns the code that E already has: callers add the place, not the
  * cause. E may be NULL, then returns Q_INVALID. */
 int error_wrap(struct error *e, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
+/* The same behind the text, and without the colon. */
+int error_append(struct error *e, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
 /* Translates errno, once, at the edge that saw it: ENOSPC and EDQUOT are Q_NO_SPACE, ENOMEM Q_NOMEM, ENOENT
- * Q_NOT_FOUND, everything else Q_IO. The text ends in strerror(). */
+ * Q_NOT_FOUND, everything else Q_IO. The text ends in strerror(), and the reason is REASON_ERRNO. */
 int error_errno(struct error *e, int errno_value, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* A short lower-case name for logs and metrics, such as "not_found". Static. */
-const char *error_name(enum error_code code);
+/* The reason and the number that users get: a public reason, or else the code. An unknown outcome hides any
+ * other reason. */
+int error_reason(const struct error *e);
+uint64_t error_number(const struct error *e);
+
+/* A short lower-case name of a code or a public reason, such as "not_found". Static. */
+const char *error_name(int reason);
+/* The other way; 0: there is none of this name. */
+int error_named(const char *name);
+/* The reason of an HTTP answer with a status of 400 or more that names none. */
+int error_of_status(int status);
 
 #endif

@@ -19,7 +19,11 @@
 #include "env/descriptors.h"
 #include "env/output.h"
 
-enum { EXIT_MISUSED = 2, HELP_COLUMN = 36 /* characters before what a command does */ };
+enum {
+    EXIT_MISUSED = 2,
+    EXIT_REASONS = 10 /* plus the reason */,
+    HELP_COLUMN = 36 /* characters before what a command does */
+};
 
 static char help_option[] = "--help";
 
@@ -171,6 +175,9 @@ static int run_command(const struct command *c, const struct args *a, struct err
 
     if (c->ask != NULL) {
         rv = command_client(a, &client, e) == 0 ? c->ask(a, client, e) : OUTCOME_USAGE;
+        if (rv == Q_IO && e->reason == 0 && client != NULL) { /* the node has refused it as a whole */
+            error_because(e, client->reason, 0);
+        }
         client_free(client);
     } else if (c->files != NULL) {
         if ((env = local_files_open(e)) == NULL) {
@@ -263,16 +270,19 @@ static int run(const struct command *c, int argc, char **argv)
     struct args a;
     struct error e = {.code = Q_OK};
     int outcome = parse_and_run(c, &a, argc, argv, &e);
+    bool tells_reason = outcome > 0 && args_flag(&a, "exit-codes");
 
     args_close(&a);
     if (outcome == 0 ||
-        (outcome > 0 && strstr(e.text, strerror(EPIPE)) != NULL && output_is_unwanted())) { /* | head */
+        (outcome > 0 && e.reason == REASON_ERRNO && e.number == EPIPE && output_is_unwanted())) { /* | head */
         return EXIT_SUCCESS;
     }
     if (outcome != OUTCOME_SILENT) {
         complain(e.text);
     }
-    return outcome == OUTCOME_USAGE ? EXIT_MISUSED : EXIT_FAILURE;
+    return outcome == OUTCOME_USAGE ? EXIT_MISUSED
+           : tells_reason           ? EXIT_REASONS + error_reason(&e)
+                                    : EXIT_FAILURE;
 }
 
 /* Moves the options that stand before the command, or between its two words, behind it. Returns how many

@@ -39,8 +39,11 @@ int text_file_read(const char *path, const char *what, enum text_file_rule rule,
     ssize_t n = 1;
 
     if (fd < 0) { /* an option is wrong */
-        return error_set(e, Q_INVALID, "%s%s: %s", what[0] != '\0' ? what : "cannot open ", path,
-                         strerror(errno));
+        int failure = errno;
+
+        error_set(e, Q_INVALID, "%s%s: %s", what[0] != '\0' ? what : "cannot open ", path, strerror(failure));
+        error_because(e, REASON_ERRNO, (uint64_t)failure);
+        return Q_INVALID;
     }
     int rv = check(fd, path, what, rule, e);
     /* All at once: a buffer that grows leaves copies of a secret behind. */

@@ -12,6 +12,8 @@
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"
+#include "http/api/path_form.h"
+#include "http/api/refusal.h"
 #include "http/api/waiting.h"
 #include "http/data/blob_api.h"
 #include "http/transfer/spool.h"
@@ -113,21 +115,6 @@ struct large_body {
     bool waits;
 };
 
-/* Whether R is for an endpoint that takes bodies that are too large for memory. */
-static bool takes_large(const struct http_request *r)
-{
-    static const char *const paths[] = {"/db/execute", "/db/query", "/db/request", "/v1/kv/",
-                                        "/v1/call/",   "/v2/",      "/v3/"};
-
-    for (unsigned i = 0; i < sizeof paths / sizeof paths[0]; i++) {
-        if (strncmp(http_path(r), paths[i], strlen(paths[i])) == 0) {
-            return http_method(r) == HTTP_METHOD_POST || http_method(r) == HTTP_METHOD_PUT ||
-                   http_method(r) == HTTP_METHOD_PATCH;
-        }
-    }
-    return false;
-}
-
 static void begin_next(struct api *api);
 
 static void end_large(struct large_body *b)
@@ -139,7 +126,7 @@ static void end_large(struct large_body *b)
 
 static void refuse_large(struct large_body *b, const struct error *why)
 {
-    http_respond_text(b->x.http, exchange_status(why->code), why->text);
+    refuse_text(b->x.http, refusal_status(why->code), why);
     end_large(b);
 }
 
@@ -151,7 +138,7 @@ static bool waits(const void *x)
 static void on_close(void *x)
 {
     if (waits(x)) {
-        refuse_large(x, &(struct error){Q_CLOSED, "this node is stopping"});
+        refuse_large(x, ERROR_OF(Q_CLOSED, "this node is stopping"));
     }
 }
 
@@ -172,7 +159,7 @@ static int read_bytes(void *x, struct error *e)
 
 static void was_read(void *x, const struct error *failed)
 {
-    static const struct error gone = {Q_CLOSED, "the client has gone: nothing was done"};
+    static const struct error gone = {.code = Q_CLOSED, .text = "the client has gone: nothing was done"};
     struct large_body *b = x;
     struct http_request *r = b->x.http;
 
@@ -209,7 +196,7 @@ static void on_spooled(void *ctx, const struct error *failed)
     if (failed != NULL) {
         refuse_large(b, failed);
     } else if (b->x.api->closed) {
-        refuse_large(b, &(struct error){Q_CLOSED, "this node is stopping"});
+        refuse_large(b, ERROR_OF(Q_CLOSED, "this node is stopping"));
     } else {
         b->waits = true;
         begin_next(b->x.api);
@@ -239,7 +226,7 @@ static bool may_be_dry(struct http_request *r)
     const struct http_route *route = http_route_of(r);
 
     return http_method(r) == HTTP_METHOD_GET || http_method(r) == HTTP_METHOD_HEAD ||
-           (route != NULL && route->query != NULL && strstr(route->query, "dry_run") != NULL);
+           (route != NULL && route->dry);
 }
 
 /* Why the If-Match of a write can never hold; NULL: it can. */
@@ -247,8 +234,7 @@ static const char *explain_weak_match(const struct http_request *r)
 {
     bool reads = http_method(r) == HTTP_METHOD_GET || http_method(r) == HTTP_METHOD_HEAD;
 
-    return !reads && strncmp(http_path(r), "/v1/", 4) == 0 ? etag_explain_weak(http_header(r, "If-Match"))
-                                                           : NULL;
+    return !reads && path_form_is_v1(r) ? etag_explain_weak(http_header(r, "If-Match")) : NULL;
 }
 
 bool service_gate(void *ctx, struct http_request *r)
@@ -258,8 +244,7 @@ bool service_gate(void *ctx, struct http_request *r)
 
     if (http_method(r) == HTTP_METHOD_OPTIONS) {
         /* To any other OPTIONS the answer is rqlite's. */
-        if (http_header(r, "Access-Control-Request-Method") != NULL ||
-            strncmp(http_path(r), "/v1/", 4) == 0) {
+        if (http_header(r, "Access-Control-Request-Method") != NULL || path_form_is_v1(r)) {
             http_set_header(r, ALLOW_METHODS, "OPTIONS, GET, HEAD, POST, PUT, PATCH, DELETE");
             http_set_header(
                 r, ALLOW_HEADERS,
@@ -270,19 +255,18 @@ bool service_gate(void *ctx, struct http_request *r)
         return true;
     }
     if (params_dry_run(r) && !may_be_dry(r)) {
-        exchange_refuse_request(
-            r, &(struct error){Q_INVALID, "dry_run is for SQL and procedures: nothing was done"});
+        refuse_request(r, ERROR_OF(Q_INVALID, "dry_run is for SQL and procedures: nothing was done"));
         return true;
     }
     if (params_check(r, &e) != 0) {
-        exchange_refuse_request(r, &e);
+        refuse_request(r, &e);
         return true;
     }
     if (explain_weak_match(r) != NULL) {
-        api_respond_error(r, 412, explain_weak_match(r));
+        refuse_condition(r, explain_weak_match(r));
         return true;
     }
-    sink = takes_large(r) ? http_take_sink(r) : NULL;
+    sink = http_body_kind(r) == HTTP_BODY_LARGE ? http_take_sink(r) : NULL;
     if (sink != NULL) {
         take_large(ctx, r, sink);
     }
@@ -301,14 +285,14 @@ static bool passes_limit(const struct api *api, const struct http_request *r, st
 }
 
 /* Whether R's body is too large for memory, or has turned out to be. */
-static bool is_large(const struct api *api, const struct http_request *r)
+static bool is_large(const struct api *api, struct http_request *r)
 {
     uint64_t announced = http_body_announced(r);
     size_t come;
 
     http_body(r, &come);
-    return (announced == UINT64_MAX ? come > 0 : announced > api->config.body_max) && takes_large(r) &&
-           replica_snapshot_dir(api->config.replica) != NULL;
+    return (announced == UINT64_MAX ? come > 0 : announced > api->config.body_max) &&
+           http_body_kind(r) == HTTP_BODY_LARGE && replica_snapshot_dir(api->config.replica) != NULL;
 }
 
 /* NULL with Q_OK: the body goes to memory. */
@@ -316,12 +300,10 @@ static struct http_sink *choose_sink(struct api *api, struct http_request *r, st
 {
     uint64_t announced = http_body_announced(r);
 
-    if (http_method(r) == HTTP_METHOD_POST &&
-        (strncmp(http_path(r), LOAD_API_PATH, sizeof LOAD_API_PATH - 1) == 0 ||
-         strcmp(http_path(r), LOAD_API_BOOT_PATH) == 0)) {
+    if (http_body_kind(r) == HTTP_BODY_FILE) {
         return spool_new(api, announced, UINT64_MAX, e);
     }
-    if (blob_api_wants(r)) {
+    if (http_body_kind(r) == HTTP_BODY_BLOB) {
         return blob_api_sink(api, r, e);
     }
     return !passes_limit(api, r, e) && is_large(api, r)
@@ -341,7 +323,7 @@ struct http_sink *service_sink(void *ctx, struct http_request *r, int *ret_statu
         return NULL;
     }
     origin_set_headers(&api->origins, r);
-    if (blob_api_wants(r) && explain_weak_match(r) != NULL) { /* before the upload */
+    if (http_body_kind(r) == HTTP_BODY_BLOB && explain_weak_match(r) != NULL) { /* before the upload */
         *ret_status = 412;
         *ret_why = explain_weak_match(r);
         return NULL;
@@ -349,7 +331,7 @@ struct http_sink *service_sink(void *ctx, struct http_request *r, int *ret_statu
     struct http_sink *sink = choose_sink(api, r, &e);
     if (sink == NULL && e.code != Q_OK) {
         snprintf(api->why, sizeof api->why, "%.*s", (int)sizeof api->why - 1, e.text);
-        *ret_status = exchange_status(e.code);
+        *ret_status = refusal_status(e.code);
         *ret_why = api->why;
     }
     return sink;
@@ -359,6 +341,7 @@ void service_prepare(void *ctx, struct http_request *r)
 {
     struct api *api = ctx;
 
+    refusal_complete(r);
     http_set_header(r, "X-RQLITE-VERSION", API_VERSION);
     if (!http_header_is_set(r, ALLOW_METHODS)) {
         http_set_header(r, ALLOW_METHODS, "OPTIONS, GET, POST");

@@ -412,7 +412,7 @@ static void after_copy(struct backups *b)
     } else if (replica_touch_snapshot(b->config.replica, b->dir->index, b->dir->term)) {
         run(b->dir, COPY);
     } else {
-        fail(b, &(struct error){Q_NOT_FOUND, "the snapshot was dropped before it was copied"});
+        fail(b, ERROR_OF(Q_NOT_FOUND, "the snapshot was dropped before it was copied"));
     }
 }
 

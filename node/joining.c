@@ -258,7 +258,7 @@ int joining_run(const struct joining_config *config, struct join_answer *ret_ans
         uv_run(config->loop, UV_RUN_ONCE);
     }
     if (rv == 0 && j->failed.code != Q_OK) {
-        rv = error_set(e, j->failed.code, "%s", j->failed.text);
+        rv = error_copy(e, &j->failed);
     }
     if (rv == 0) {
         say(j, "joined id=%" PRIu64 " cluster=%s members=%u ms=%" PRIu64, j->answer.id,

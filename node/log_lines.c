@@ -17,6 +17,7 @@
 #include "node/call_limits.h"
 #include "node/events.h"
 #include "node/log_events.h"
+#include "node/public_error.h"
 
 enum {
     LOG_MAGIC = 0x106f0001,
@@ -368,8 +369,7 @@ static void hurry(struct log_lines *l)
 void log_lines_end(struct log_lines *l, const struct error *why)
 {
     pthread_mutex_lock(&l->lock);
-    l->why.code = (enum quorate_code)why->code;
-    memcpy(l->why.text, why->text, sizeof l->why.text);
+    public_error_put(&l->why, why);
     l->ending = true;
     hurry(l);
     pthread_cond_broadcast(&l->changed);

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
-static bool says(const struct error *e, int errno_value)
+static bool has_errno(const struct error *e, int errno_value)
 {
-    return strstr(e->text, strerror(errno_value)) != NULL;
+    return e->reason == REASON_ERRNO && e->number == (uint64_t)errno_value;
 }
 
 /* By ProtectHome and PrivateTmp. systemd sets INVOCATION_ID for each service. */
@@ -25,7 +25,8 @@ static bool is_hidden_by_systemd(const char *path)
 
 bool path_advice_add(struct error *e, const char *path, bool writes)
 {
-    bool denied = says(e, EACCES) || says(e, EROFS), missing = says(e, ENOENT) && access(path, F_OK) != 0;
+    bool denied = has_errno(e, EACCES) || has_errno(e, EROFS),
+         missing = has_errno(e, ENOENT) && access(path, F_OK) != 0;
     size_t n = strlen(e->text);
     char *end = e->text + n;
 

@@ -60,12 +60,41 @@ enum quorate_code {
     QUORATE_SQL = 17         /* the statement failed, or exceeded a limit while it ran */
 };
 
-struct quorate_error {
-    enum quorate_code code;
-    char text[512]; /* a sentence for a person; terminated */
+/* Reasons that say more than a code. Later releases may add some. */
+enum quorate_reason {
+    QUORATE_CONDITION_FAILED = 32,  /* a condition of the request does not hold; number: the key's version */
+    QUORATE_GONE = 33,              /* the position is no longer there; number: where to go on */
+    QUORATE_KEY_REUSED = 34,        /* another request had this idempotency key; number: its index */
+    QUORATE_ALREADY_DONE = 35,      /* done before, and the answer is not kept; number: its index */
+    QUORATE_STALE_READ = 36,        /* the node's data is older than the read allows */
+    QUORATE_OLD_MEMBER = 37,        /* a member runs an older release, or is away during an upgrade */
+    QUORATE_ROLLED_BACK = 38,       /* the open transaction has ended: run it again */
+    QUORATE_SYNTAX = 39,            /* the statement is not valid SQL */
+    QUORATE_NO_SUCH_TABLE = 40,     /* the statement names a table that is not there */
+    QUORATE_NO_SUCH_COLUMN = 41,    /* the same for a column */
+    QUORATE_NO_SUCH_OBJECT = 42,    /* the same for a function, an index, a view or a collation */
+    QUORATE_EXISTS = 43,            /* a table, column, index, view or trigger has this name */
+    QUORATE_MISSING_PARAMETER = 44, /* the statement has more parameters than values */
+    QUORATE_UNIQUE = 45,            /* a UNIQUE or PRIMARY KEY constraint failed */
+    QUORATE_NOT_NULL = 46,          /* a NOT NULL constraint failed */
+    QUORATE_CHECK = 47,             /* a CHECK constraint failed */
+    QUORATE_FOREIGN_KEY = 48,       /* a FOREIGN KEY constraint failed */
+    QUORATE_WRONG_TYPE = 49,        /* a value does not fit a column of a STRICT table, or a rowid */
+    QUORATE_CONSTRAINT = 50         /* another constraint failed */
 };
 
-/* The name of CODE, as in answers over HTTP: "not_found" for QUORATE_NOT_FOUND. Static, never NULL. */
+struct quorate_error {
+    enum quorate_code code;
+    char text[512]; /* a sentence for a person; terminated. The bytes behind its end are private */
+};
+
+/* Why a call failed, for programs: an enum quorate_reason, or else an enum quorate_code. ERROR is one that a
+ * call has filled, or a copy of the whole struct. */
+int quorate_reason(const struct quorate_error *error);
+/* The number of that reason; 0: none. */
+uint64_t quorate_reason_number(const struct quorate_error *error);
+/* The name of a code or a reason, as in answers over HTTP: "not_found" for QUORATE_NOT_FOUND. Static, never
+ * NULL. */
 const char *quorate_errstr(int code);
 /* Whether a call that failed with CODE has done nothing, and may succeed later as it is: NO_LEADER,
  * NOT_LEADER, BUSY, TIMEOUT and NO_SPACE. Not QUORATE_UNKNOWN: only you know what may be done twice. */

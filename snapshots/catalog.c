@@ -125,7 +125,7 @@ static int read_all(struct catalog *c, bool reads, struct error *e)
             *entry = catalog_entry_of(&m);
             manifest_close(&m);
         } else if (loaded == Q_NOMEM || loaded == Q_CLOSED) {
-            rc = error_set(e, why.code, "%s", why.text);
+            rc = error_copy(e, &why);
         } else {
             entry->damaged = true;
         }

@@ -24,6 +24,8 @@ static const struct args_option common[] = {
     {"token-file", ARGS_TEXT, "FILE", .help = "log in with the token in this file (default: QUORATE_TOKEN)"},
     {"timeout", ARGS_TIME, "TIME", "10s", 1, 86400000, "give up after this long"},
     {"json", .help = "print JSON for programs"},
+    {"exit-codes",
+     .help = "after a failure, exit with the status of its reason (docs/reference/errors.md), not with 1"},
     {"help", .help = "show this help"},
 };
 enum { COMMON_COUNT = sizeof common / sizeof common[0] };

@@ -306,8 +306,7 @@ static void add_advice(FILE *from, struct error *e)
     for (unsigned i = 0; i < sizeof foreign / sizeof foreign[0]; i++) {
         const char *sign = foreign[i].sign;
         if (memmem(head, sizeof head, sign, strlen(sign)) != NULL || strstr(e->text, sign) != NULL) {
-            struct error why = *e;
-            error_set(e, why.code, "%s; %s", why.text, foreign[i].advice);
+            error_append(e, "; %s", foreign[i].advice);
             return;
         }
     }

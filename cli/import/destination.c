@@ -127,7 +127,7 @@ static int add_columns(struct destination *t, unsigned from, unsigned to, struct
     rv = rv == 0 ? import_ask(t->im, &body, NULL, NULL, e) : rv;
     buf_close(&body);
     /* It was sent twice because the first answer was lost, or another import has made some of them. */
-    if (rv == Q_SQL && strstr(e->text, "duplicate column name") != NULL) {
+    if (rv == Q_SQL && e->reason == REASON_EXISTS) {
         rv = 0;
         for (unsigned i = from; rv == 0 && to - from > 1 && i < to; i++) {
             rv = add_columns(t, i, i + 1, e);

@@ -309,7 +309,7 @@ static int settle(struct once *x, const struct sending *s, bool *ret_written, st
         rv = rv == 0 && !*ret_written ? give_way(x, e) : rv;
     } else if (s->packed && (code == Q_INVALID || code == Q_SQL)) {
         /* Older nodes know no packed rows. And in one statement a row may come before its parent. */
-        bool unknown = code == Q_INVALID || strstr(s->failed.text, "not enough args") != NULL;
+        bool unknown = code == Q_INVALID || s->failed.reason == REASON_MISSING_PARAMETER;
         x->packs_from = unknown ? UINT64_MAX : b->end.print.records;
     } else if (code == Q_SQL) {
         rv = look_for_bad_row(x, s, e);

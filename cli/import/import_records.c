@@ -36,7 +36,7 @@ static int check_key(struct rows *r, struct error *e)
                               table, key, table, key);
 
     r->im->key_is_unique = rv == 0;
-    if (rv == Q_SQL && strstr(e->text, "ON CONFLICT") != NULL) {
+    if (rv == Q_SQL && e->reason == REASON_NO_UNIQUE_INDEX) {
         progress_note("%s of table %s is not unique: rows are added, also if they are there already", key,
                       table);
         rv = 0;

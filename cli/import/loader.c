@@ -7,6 +7,7 @@
 #include "cli/common/clock.h"
 #include "cli/common/memory.h"
 #include "cli/net/wire.h"
+#include "storage/command/statement_error.h"
 
 enum {
     TRY_EVERY_US = 10 * 1000,
@@ -58,7 +59,7 @@ static void judge_sql(const struct loader_job *job, const struct reply *reply, b
     for (size_t i = 0; whole == NULL && i < json_array_size(results); i++) {
         const char *one = json_string_value(json_object_get(json_array_get(results, i), "error"));
         if (one != NULL) {
-            error_set(e, Q_SQL, "%s", one);
+            statement_error_of(e, one);
         }
     }
     if (job->compares) {

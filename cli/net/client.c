@@ -391,16 +391,35 @@ static int judge(const struct client_request *request, const struct client_respo
         return 0;
     }
     client_words(&response->body, words, sizeof words);
-    return error_set(e, unknown ? Q_UNKNOWN : Q_NO_LEADER, "%s: %s", response->endpoint,
-                     words[0] != 0 ? words : "not available");
+    error_set(e, unknown ? Q_UNKNOWN : Q_NO_LEADER, "%s: %s", response->endpoint,
+              words[0] != 0 ? words : "not available");
+    error_because(e, unknown ? 0 : response->reason, 0);
+    return unknown ? Q_UNKNOWN : Q_NO_LEADER;
+}
+
+int client_reason(void *curl, const struct buf *body)
+{
+    static const char words[] = "leader not found";
+    const char *name = header(curl, "X-Quorate-Reason");
+
+    if (name != NULL) {
+        return error_named(name);
+    }
+    return status_of(curl) >= 500 && body->len > 0 &&
+                   memmem(body->data, body->len, words, strlen(words)) != NULL
+               ? Q_NO_LEADER
+               : 0;
 }
 
 static void read_head(CURL *curl, struct client_response *response, uint64_t *ret_retry_after_ms)
 {
     const char *etag = header(curl, "ETag"), *at = header(curl, "X-Quorate-Index"),
-               *after = header(curl, "Retry-After"), *expires = header(curl, "X-Quorate-Expires");
+               *after = header(curl, "Retry-After"), *expires = header(curl, "X-Quorate-Expires"),
+               *number = header(curl, "X-Quorate-Number");
 
     response->status = (int)status_of(curl);
+    response->reason = client_reason(curl, &response->body);
+    response->number = number != NULL ? strtoull(number, NULL, 10) : 0;
     response->index = at != NULL ? strtoull(at, NULL, 10) : 0;
     response->expires_ms = expires != NULL ? strtoull(expires, NULL, 10) : 0;
     snprintf(response->etag, sizeof response->etag, "%s", etag != NULL ? etag : "");
@@ -619,9 +638,7 @@ static bool may_find_leader(struct client *c, struct round *round, const char *e
 
 static bool says_no_leader(const struct client_response *response)
 {
-    static const char words[] = "leader not found";
-    return response->status == 503 && response->body.len > 0 &&
-           memmem(response->body.data, response->body.len, words, strlen(words)) != NULL;
+    return response->status == 503 && (response->reason == Q_NO_LEADER || response->reason == Q_NOT_LEADER);
 }
 
 /* Whether to give up since no endpoint is a node's. A refused connection shows it at once. A closed one may
@@ -746,8 +763,10 @@ static int call(struct client *c, const struct client_request *asked, struct cli
     client_response_close(&response);
     if (request->policy != CLIENT_PROBE) {
         give_up(c, request, &round, timeout_ms, &last);
+        error_because(&last,
+                      round.missing.code == Q_OK && round.reason.code != Q_OK ? round.reason.reason : 0, 0);
     }
-    return error_set(e, last.code, "%s", last.text);
+    return error_copy(e, &last);
 }
 
 int client_call(struct client *c, const struct client_request *request, struct client_response *ret_response,
@@ -769,6 +788,7 @@ int client_call(struct client *c, const struct client_request *request, struct c
         whole.len = strlen(text);
     }
     rv = rv == 0 ? call(c, &whole, ret_response, e) : rv;
+    c->reason = rv == 0 ? ret_response->reason : 0;
     free(text);
     json_decref(request->json);
     if (path != NULL) {
@@ -818,15 +838,19 @@ int client_refusal(const struct client_response *response, struct error *e)
     }
     client_words(&response->body, words, sizeof words);
     if (response->status == 401 && credentials_header() == NULL && !trust_shows_certificate()) {
-        return error_set(e, code, "%s wants to know who asks: use --user NAME or --token-file FILE",
-                         response->endpoint);
+        error_set(e, code, "%s wants to know who asks: use --user NAME or --token-file FILE",
+                  response->endpoint);
+    } else if (response->status == 401) {
+        error_set(e, code, "%s: %s", response->endpoint,
+                  words[0] != 0 ? words : "wrong name or password, or this account may not do this");
+    } else if (words[0] != 0) {
+        error_set(e, code, "%s", words);
+    } else {
+        client_bare_refusal(response->endpoint, response->status, code, e);
     }
-    if (response->status == 401) {
-        return error_set(e, code, "%s: %s", response->endpoint,
-                         words[0] != 0 ? words : "wrong name or password, or this account may not do this");
-    }
-    return words[0] != 0 ? error_set(e, code, "%s", words)
-                         : client_bare_refusal(response->endpoint, response->status, code, e);
+    error_because(e, response->reason != 0 ? response->reason : error_of_status(response->status),
+                  response->number);
+    return (int)code;
 }
 
 int client_ask(struct client *c, const struct client_request *request, struct client_response *ret_response,

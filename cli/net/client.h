@@ -45,6 +45,7 @@ struct client {
      * hour at most; the timeout limits the search for a node, and the time in which the node finds no more
      * rows. */
     bool patient;
+    int reason; /* to be read: that of the last answer */
     /* Private. */
     void *curl;
     struct silence silence;
@@ -85,6 +86,8 @@ struct client_response {
     struct buf body;     /* terminated by a zero byte behind len */
     uint64_t index;      /* X-Quorate-Index, 0 if there is none */
     uint64_t expires_ms; /* X-Quorate-Expires, 0 if there is none */
+    int reason;          /* X-Quorate-Reason (base/error.h), 0 if there is none */
+    uint64_t number;     /* X-Quorate-Number */
     char etag[64];       /* "" if there is none */
     char endpoint[ENDPOINT_MAX];
     unsigned attempts;
@@ -122,6 +125,9 @@ void client_draw_key(char key[CLIENT_KEY_MAX]);
  * be none. Returns its code. */
 int client_explain_majority(unsigned answering, unsigned voters, struct error *why);
 
+/* The reason of the last answer of the libcurl handle CURL, which has BODY; 0: none. Earlier releases name
+ * none: of them only Q_NO_LEADER is known, by rqlite's words. */
+int client_reason(void *curl, const struct buf *body);
 /* What a node says in BODY: the "error" of JSON, or the text; cut to MAX bytes. */
 void client_words(const struct buf *body, char *to, size_t max);
 /* The error CODE for an answer without words. Nodes give a 404 without words for paths that they do not know.

@@ -149,8 +149,8 @@ static size_t on_read(char *p, size_t size, size_t most, void *ctx)
 
 static bool has_no_leader(const struct transfer *t)
 {
-    static const char words[] = "leader not found";
-    return t->answer.len >= strlen(words) && memcmp(t->answer.data, words, strlen(words)) == 0;
+    return client_reason(t->curl, &t->answer) == Q_NO_LEADER ||
+           client_reason(t->curl, &t->answer) == Q_NOT_LEADER;
 }
 
 static int refused(struct transfer *t, const char *endpoint, struct error *e)
@@ -158,9 +158,14 @@ static int refused(struct transfer *t, const char *endpoint, struct error *e)
     char words[ERROR_TEXT_MAX];
 
     client_words(&t->answer, words, sizeof words);
-    return words[0] == '\0' ? client_bare_refusal(endpoint, status_of(t), Q_IO, e)
-                            : error_set(e, Q_IO, "%s: %s%s", endpoint, words,
-                                        has_no_leader(t) ? " (quorate status shows which nodes answer)" : "");
+    if (words[0] == '\0') {
+        client_bare_refusal(endpoint, status_of(t), Q_IO, e);
+    } else {
+        error_set(e, Q_IO, "%s: %s%s", endpoint, words,
+                  has_no_leader(t) ? " (quorate status shows which nodes answer)" : "");
+    }
+    error_because(e, client_reason(t->curl, &t->answer), 0);
+    return Q_IO;
 }
 
 static int broken(struct transfer *t, const char *endpoint, CURLcode rc, struct error *e)

@@ -500,7 +500,7 @@ static int scan(struct table *t, struct error *e)
     }
     progress_end(&progress);
     if (rv != 0) {
-        return error_set(e, now.code, "%s", now.text);
+        return error_copy(e, &now);
     }
     return t->records.skipped > 0 && !t->options.skip_bad ? refuse(t, &first, e) : 0;
 }

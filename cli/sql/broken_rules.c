@@ -5,6 +5,7 @@
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/net/answer.h"
+#include "storage/command/statement_error.h"
 
 enum { TIMEOUT_MS = 5000 };
 
@@ -27,7 +28,6 @@ static json_t *query(struct client *client, const char *url, json_t *statements)
 
 void broken_rules_warn(struct client *client, const char *url)
 {
-    static const char missing[] = "no such ";
     json_t *list = query(client, url, json_pack("[s]", "SELECT name FROM stored_rules ORDER BY name"));
     json_t *rules = json_object_get(json_array_get(json_object_get(list, "results"), 0), "values");
     json_t *checks = json_array(), *rule;
@@ -45,8 +45,10 @@ void broken_rules_warn(struct client *client, const char *url)
     json_array_foreach(rules, i, rule)
     {
         const char *why = answer_text(json_array_get(json_object_get(checked, "results"), i), "error");
+        struct error e;
 
-        if (strncmp(why, missing, sizeof missing - 1) == 0) {
+        statement_error_of(&e, why);
+        if (statement_error_is_missing(&e)) {
             progress_note(
                 "the rule %s cannot run any more (%s): add it again, or delete it (quorate rule list)",
                 json_string_value(json_array_get(rule, 0)), why);

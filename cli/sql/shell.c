@@ -150,12 +150,6 @@ static const struct {
     {"has no column named ", ".schema TABLE shows the columns", true},
 };
 
-static void add(struct error *e, const char *cure)
-{
-    struct error before = *e;
-    error_set(e, before.code, "%s: %s", before.text, cure);
-}
-
 /* WORD may be the column or table behind a dot, and followed by more text. */
 static void add_name(struct sql_session *s, const char *word, const char *list, struct error *e)
 {
@@ -173,7 +167,7 @@ static void add_name(struct sql_session *s, const char *word, const char *list, 
     if (meant.best != NULL) {
         snprintf(cure, sizeof cure, "did you mean %.150s?", meant.best);
     }
-    add(e, meant.best != NULL ? cure : list);
+    error_append(e, ": %s", meant.best != NULL ? cure : list);
     free(known);
 }
 
@@ -188,7 +182,7 @@ void sql_session_hint(struct sql_session *s, struct error *e)
     if (at != NULL && cures[i].names) {
         add_name(s, at + strlen(cures[i].says), cures[i].cure, e);
     } else if (at != NULL) {
-        add(e, cures[i].cure);
+        error_append(e, ": %s", cures[i].cure);
     }
 }
 

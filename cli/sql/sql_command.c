@@ -4,6 +4,7 @@
 
 #include "cli/common/command.h"
 #include "cli/sql/sql_dots.h"
+#include "storage/command/statement_error.h"
 
 static const struct args_option options[] = {
     {"file", ARGS_TEXT, "FILE", .help = "run the statements of this file first; repeatable"},
@@ -58,8 +59,7 @@ static int run_statements(struct sql_session *s, const struct args *a, unsigned 
     rv = rv == 0 ? sql_session_run(s, (const char *)text.data, text.len, e) : rv;
     buf_close(&text);
     if (rv == (int)Q_SQL && are_one_statement(a, first, i)) {
-        struct error why = *e;
-        error_set(e, Q_SQL, "%s (put the whole statement into quotes: quorate sql \"SELECT ...\")", why.text);
+        error_append(e, " (put the whole statement into quotes: quorate sql \"SELECT ...\")");
     }
     *ret_next = i;
     return rv;
@@ -136,14 +136,12 @@ static int run_all(struct sql_session *s, const struct args *a, struct error *e)
 /* RV is the outcome of statements that left their transaction open. */
 static int say_rolled_back(int rv, struct error *e)
 {
-    const struct error why = *e;
-
     if (rv == 0) {
-        return error_set(e, Q_SQL, "the transaction was rolled back: COMMIT is missing");
+        return statement_error_of(e, "the transaction was rolled back: COMMIT is missing");
     }
-    return strstr(why.text, "rolled back") != NULL || strstr(why.text, "outcome is unknown") != NULL
+    return strstr(e->text, "rolled back") != NULL || strstr(e->text, "outcome is unknown") != NULL
                ? rv
-               : error_set(e, why.code, "%s (the transaction was rolled back)", why.text);
+               : error_append(e, " (the transaction was rolled back)");
 }
 
 static int run(const struct args *a, struct client *client, struct error *e)

@@ -13,6 +13,7 @@
 #include "cli/records/csv.h"
 #include "cli/sql/spreadsheet.h"
 #include "storage/command/json.h"
+#include "storage/command/statement_error.h"
 
 /* ---- rows ---- */
 
@@ -370,8 +371,8 @@ static int visit(FILE *body, const json_t *result, size_t number, size_t count,
     int rv = 0;
 
     if (failed != NULL) {
-        return count > 1 ? error_set(e, Q_SQL, "statement %zu: %s", number, failed)
-                         : error_set(e, Q_SQL, "%s", failed);
+        statement_error_of(e, failed);
+        return count > 1 ? error_wrap(e, "statement %zu", number) : Q_SQL;
     }
     if (to == NULL) {
         return 0;
@@ -426,8 +427,7 @@ int sql_result_print(FILE *body, const struct sql_format *format, FILE *to, stru
     }
     json_decref(root);
     if (undone && rv == (int)Q_SQL && strstr(e->text, "nothing was done") == NULL) {
-        struct error first = *e;
-        rv = error_set(e, Q_SQL, "%s (nothing was changed: the transaction was undone)", first.text);
+        error_append(e, " (nothing was changed: the transaction was undone)");
     }
     return rv;
 }

@@ -9,6 +9,7 @@
 #include "cli/net/answer.h"
 #include "storage/command/json.h"
 #include "storage/command/result.h"
+#include "storage/command/statement_error.h"
 #include "storage/command/step_words.h"
 #include "storage/command/token.h"
 
@@ -285,7 +286,7 @@ static int take_answer(struct sql_stream *s, FILE *body, struct buf *result, str
                : json_is_object(json_array_get(errors, 1)) ? SQL_FAILED
                                                            : SQL_OPEN;
     rv = json_is_object(json_array_get(errors, 0))
-             ? error_set(e, Q_SQL, "%s", answer_text(json_array_get(errors, 0), "message"))
+             ? statement_error_of(e, answer_text(json_array_get(errors, 0), "message"))
              : put_item(result, body, json_array_get(json_object_get(batch, "step_results"), 0), e);
     json_decref(root);
     return rv;
@@ -367,7 +368,7 @@ static int run(struct sql_stream *s, const struct command_sql *statement, enum s
     }
     if (s->phase == SQL_FAILED && s->baton == NULL && kind != SQL_BEGIN && kind != SQL_BEGIN_READONLY) {
         s->phase = kind == SQL_COMMIT ? SQL_AUTOCOMMIT : s->phase;
-        return error_set(e, Q_SQL, "the transaction was rolled back after an earlier error");
+        return statement_error_of(e, "the transaction was rolled back after an earlier error");
     }
     s->phase = s->baton == NULL ? SQL_AUTOCOMMIT : s->phase;
 
@@ -402,7 +403,7 @@ bool sql_stream_run(struct sql_stream *s, const struct command_sql *statement, b
     }
     bool ended = was_open && s->phase == SQL_AUTOCOMMIT && e.code != Q_UNKNOWN;
     snprintf(text, sizeof text, "%s%s", e.text,
-             ended && strstr(e.text, "rolled back") == NULL ? " (the transaction was rolled back)" : "");
+             ended && e.reason != REASON_ROLLED_BACK ? " (the transaction was rolled back)" : "");
     result_put_statement_error(result, 0, text);
     return false;
 }

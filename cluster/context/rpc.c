@@ -32,7 +32,7 @@ static const struct metric requests_row = {
     .help = "Requests of other nodes that this node answered.",
 };
 
-static const struct error stopping = {Q_CLOSED, "this node is stopping"};
+static const struct error stopping = {.code = Q_CLOSED, .text = "this node is stopping"};
 
 /* The newest request of one client. */
 struct client {
@@ -262,8 +262,7 @@ static int receive_reply(struct rpc *rpc, uint64_t from, const uint8_t *body, si
     if (c.bad || code >= Q_CODES || cursor_left(&text) >= sizeof reply.error.text) {
         return error_set(e, Q_CORRUPT, "malformed reply of %zu bytes", n);
     }
-    reply.error.code = (enum error_code)code;
-    memset(reply.error.text, 0, sizeof reply.error.text);
+    reply.error = (struct error){.code = (enum error_code)code};
     memcpy(reply.error.text, text.p, cursor_left(&text));
     reply.result = c.p;
     reply.len = cursor_left(&c);

@@ -101,11 +101,18 @@ static void finish_error(struct replica_request *q, const struct error *why)
     finish(q);
 }
 
-static void finish_code(struct replica_request *q, enum error_code code, const char *text)
+static void finish_because(struct replica_request *q, enum error_code code, int reason, const char *text)
 {
     struct error why;
+
     error_set(&why, code, "%s", text);
+    error_because(&why, reason, 0);
     finish_error(q, &why);
+}
+
+static void finish_code(struct replica_request *q, enum error_code code, const char *text)
+{
+    finish_because(q, code, 0, text);
 }
 
 void requests_tell(struct requests *rs)
@@ -489,7 +496,7 @@ static void route_read(struct replica_request *q)
     if (q->level == READ_NONE) {
         metric_add(&rs->counters[C_READS_NONE], 1);
         if (!leads && is_stale(q)) {
-            finish_code(q, Q_CONFLICT, "stale read");
+            finish_because(q, Q_CONFLICT, REASON_STALE_READ, "stale read");
             return;
         }
         q->answer.served_by = rs->context->id;
@@ -663,7 +670,8 @@ static bool send_in_parts(struct replica_request *q)
         if (q->decoded.statements <= COMMAND_STATEMENTS_ENTRY_MAX) {
             return false;
         }
-        finish_code(q, Q_TOO_BIG, "so many statements need all members of the cluster to run this release");
+        finish_because(q, Q_TOO_BIG, REASON_OLD_MEMBER,
+                       "so many statements need all members of the cluster to run this release");
         return true;
     }
     q->phase = REQUEST_IN_PARTS;
@@ -689,8 +697,8 @@ static bool may_be_dry(struct replica_request *q)
     bool known = takes_parts(q->owner);
 
     if (!known) {
-        finish_code(q, Q_BUSY,
-                    "a dry run needs all members of the cluster to run this release: nothing was done");
+        finish_because(q, Q_BUSY, REASON_OLD_MEMBER,
+                       "a dry run needs all members of the cluster to run this release: nothing was done");
     } else if (is_large(q)) {
         finish_code(q, Q_TOO_BIG, "this request is too large for a dry run: nothing was done");
     }
@@ -708,9 +716,9 @@ static void route_write(struct replica_request *q)
             no_leader(q); /* the rules of the cluster may only be unknown here */
             return;
         }
-        finish_code(q, Q_BUSY,
-                    "idempotency keys need all members of the cluster to run this release: nothing "
-                    "was done");
+        finish_because(q, Q_BUSY, REASON_OLD_MEMBER,
+                       "idempotency keys need all members of the cluster to run this release: nothing "
+                       "was done");
         return;
     }
     if (q->rules_0 && takes_parts(rs)) {
@@ -745,8 +753,8 @@ static void route_write(struct replica_request *q)
     } else if (q->only_here) {
         finish_code(q, Q_NOT_LEADER, "this node does not lead");
     } else if (q->rules_0 && !rules_has_announced(rs->context->rules, leader)) {
-        finish_code(
-            q, Q_BUSY,
+        finish_because(
+            q, Q_BUSY, REASON_OLD_MEMBER,
             "the leader runs the first release, which knows no accounts: upgrade it; nothing was done");
     } else {
         q->phase = REQUEST_FORWARDED;

@@ -220,7 +220,7 @@ static void on_turn(struct turn_ticket *ticket, bool has)
 {
     struct trials_command *c = CONTAINER_OF(ticket, struct trials_command, ticket);
     struct trials *t = CAST(struct trials, c->owner, TRIALS_MAGIC);
-    struct error e = {Q_NOT_LEADER, "this node does not lead any more"};
+    struct error e = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};
 
     if (!has || admit(t, c, &e) != 0) {
         fail(t, c, &e);

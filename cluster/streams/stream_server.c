@@ -241,7 +241,8 @@ static void serve(void *ctx, struct rpc_request *request)
 static void withdraw(UNUSED void *ctx, struct rpc_request *request)
 {
     stream_server_leave(&CONTAINER_OF(request, struct forwarded_stream, request)->waiter);
-    rpc_reply(request, &(struct rpc_reply){.error = {Q_UNKNOWN, "nobody waits for this request any more"}});
+    rpc_reply(request, &(struct rpc_reply){
+                           .error = {.code = Q_UNKNOWN, .text = "nobody waits for this request any more"}});
 }
 
 void stream_server_init(struct stream_server *s)

@@ -11,7 +11,7 @@
 /* For so many election timeouts a request seeks a leader. Then its client may know a better node. */
 enum { SEEK_ELECTIONS = 10 };
 
-static const struct error not_found = {Q_NO_LEADER, "leader not found"};
+static const struct error not_found = {.code = Q_NO_LEADER, .text = "leader not found"};
 
 /* One request. */
 struct asking {
@@ -222,6 +222,7 @@ static void wait_for_rules(struct asking *q, uint64_t leader)
     rules_common(c, &member);
     error_set(&e, Q_BUSY, "%s (member %" PRIu64 " is older or away, or has max-rules)", STREAM_NEEDS_RELEASE,
               member);
+    error_because(&e, REASON_OLD_MEMBER, 0);
     if (member == c->id || rules_has_announced(c->rules, member)) {
         fail(q, &e);
     } else {
@@ -255,7 +256,7 @@ static void refuse_without_memory(struct rpc_call *call, const struct rpc_reply 
 
 void streams_submit(struct streams *s, struct stream_request *request)
 {
-    static const struct error no_memory = {Q_NOMEM, "out of memory for a request"};
+    static const struct error no_memory = {.code = Q_NOMEM, .text = "out of memory for a request"};
     struct asking *q = calloc(1, sizeof *q);
     struct error e;
 
@@ -309,7 +310,7 @@ static void walk(struct streams *s, void (*each)(struct asking *q))
 
 static void tick(struct asking *q)
 {
-    static const struct error late = {Q_TIMEOUT, "the leader did not answer in time"};
+    static const struct error late = {.code = Q_TIMEOUT, .text = "the leader did not answer in time"};
 
     if (is_abandoned(q) || (q->state != SEEKING && now_ms(q) >= q->deadline_ms)) {
         give_up(q, &late);
@@ -326,7 +327,7 @@ void streams_tick(struct streams *s)
 
 static void close_one(struct asking *q)
 {
-    static const struct error stopping = {Q_CLOSED, "this node is stopping"};
+    static const struct error stopping = {.code = Q_CLOSED, .text = "this node is stopping"};
 
     give_up(q, &stopping);
 }

@@ -53,7 +53,7 @@ struct led_transaction {
     struct trials_command commit;
 };
 
-static const struct error not_leader = {Q_NOT_LEADER, "this node does not lead any more"};
+static const struct error not_leader = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};
 
 uint64_t transactions_timeout_ms(const struct context *c)
 {
@@ -516,7 +516,7 @@ void transactions_run(struct transactions *ts, struct transaction_part *part)
 
 void transactions_abandon(struct transaction_part *part)
 {
-    static const struct error left = {Q_TIMEOUT, "nobody waits for this request any more"};
+    static const struct error left = {.code = Q_TIMEOUT, .text = "nobody waits for this request any more"};
 
     if (part->transaction != NULL && part->transaction->state == WAITING) {
         stop_waiting(part->transaction);

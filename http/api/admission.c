@@ -8,6 +8,8 @@
 #include "http/access/login.h"
 #include "http/access/origin.h"
 #include "http/api/params.h"
+#include "http/api/path_form.h"
+#include "http/api/refusal.h"
 #include "storage/stores/procedures.h"
 
 /* As rqlite's clients see it. */
@@ -329,11 +331,12 @@ void admission_deny(void *ctx, struct http_request *r, enum http_admission why)
     origin_set_headers(&api->origins, r);
     if (why != HTTP_DENIED) {
         http_set_header(r, "Retry-After", "1");
-        http_respond_text(r, 503,
-                          why == HTTP_CROWDED ? "too many clients log in at the same time"
-                                              : "the server has no memory to check the password now");
+        refuse_text(r, 503,
+                    why == HTTP_CROWDED
+                        ? ERROR_OF(Q_BUSY, "too many clients log in at the same time")
+                        : ERROR_OF(Q_NOMEM, "the server has no memory to check the password now"));
     } else if (params_check(r, &e) != 0) {
-        http_respond_text(r, 400, e.text); /* as rqlite, which looks at these first */
+        refuse_text(r, 400, &e); /* as rqlite, which looks at these first */
     } else {
         const struct account *account = logged_in(r);
         bool script = http_header(r, "X-Requested-With") != NULL;
@@ -341,16 +344,16 @@ void admission_deny(void *ctx, struct http_request *r, enum http_admission why)
         explain(r, &e);
         log_refusal(api, r, &e);
         if (script && account != NULL) { /* after 401 a browser forgets the login, and asks for another one */
-            api_respond_error(r, 403, e.text);
+            refuse_json(r, 403, &e);
             return;
         }
         http_set_header(r, "WWW-Authenticate", CHALLENGE);
-        if (api_is_hrana(r)) {
-            api_respond_hrana_error(r, 401, &e);
-        } else if (script || strncmp(http_path(r), "/v1/", 4) == 0) {
-            api_respond_error(r, 401, e.text);
+        if (path_form(r) == FORM_HRANA) {
+            refuse_hrana(r, 401, &e);
+        } else if (script || path_form_is_v1(r)) {
+            refuse_json(r, 401, &e);
         } else if (account != NULL) {
-            http_respond_text(r, 401, e.text);
+            refuse_text(r, 401, &e);
         } else {
             http_respond(r, 401, NULL, NULL); /* as rqlite */
         }

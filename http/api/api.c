@@ -1,7 +1,6 @@
 #include "http/api/api.h"
 
 #include <assert.h>
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -110,58 +109,5 @@ bool api_read_name(const struct http_request *r, const char *prefix, size_t max,
     }
     memcpy(ret_name, decoded, n);
     ret_name[n] = '\0';
-    return true;
-}
-
-void api_respond_error(struct http_request *r, int status, const char *text)
-{
-    struct buf body;
-    struct json j;
-
-    buf_init(&body, (size_t)8 * ERROR_TEXT_MAX);
-    js_init(&j, &body, false);
-    js_begin_object(&j);
-    js_put_string(&j, "error", text);
-    api_respond_json(r, status, &j);
-}
-
-bool api_is_hrana(const struct http_request *r)
-{
-    return strncmp(http_path(r), "/v2/", 4) == 0 || strncmp(http_path(r), "/v3/", 4) == 0;
-}
-
-void api_respond_hrana_error(struct http_request *r, int status, const struct error *why)
-{
-    char code[32] = "";
-    struct buf body;
-    struct json j;
-
-    for (size_t i = 0; i < sizeof code - 1 && error_name(why->code)[i] != '\0'; i++) {
-        code[i] = (char)toupper(error_name(why->code)[i]);
-    }
-    api_begin_json(r, &body, &j);
-    js_put_string(&j, "message", why->text);
-    js_put_string(&j, "code", code);
-    js_put_string(&j, "error", why->text); /* Go's client shows only this one */
-    if (why->code == Q_UNKNOWN) {
-        js_put_string(&j, "outcome", "unknown");
-    }
-    js_end_object(&j);
-    if (why->code == Q_BUSY) {
-        http_set_header(r, "Retry-After", "1");
-    }
-    http_respond(r, status, API_HRANA_JSON, &body);
-}
-
-bool api_refuse_websocket(struct http_request *r)
-{
-    static const struct error why = {
-        Q_INVALID, "WebSockets are not supported: give the client a URL with http:// or https://"};
-    const char *upgrade = http_header(r, "Upgrade");
-
-    if (upgrade == NULL || strcasestr(upgrade, "websocket") == NULL) {
-        return false;
-    }
-    api_respond_hrana_error(r, 400, &why);
     return true;
 }

@@ -93,14 +93,6 @@ void api_name_leader(struct api *api, struct http_request *r);
 /* Answers with 301 to the leader, with the request's path and query. False, and no answer, if it is not known
  * where that is. */
 bool api_redirect(struct api *api, struct http_request *r);
-/* Answers with {"error":TEXT}. */
-void api_respond_error(struct http_request *r, int status, const char *text);
-/* Whether R's path is one of Hrana. */
-bool api_is_hrana(const struct http_request *r);
-/* Answers with an error as the clients of Hrana read it. */
-void api_respond_hrana_error(struct http_request *r, int status, const struct error *why);
-/* If R asks for a WebSocket: answers what to use instead, and returns true. */
-bool api_refuse_websocket(struct http_request *r);
 /* Begins an answer in BODY, with J in an open object; R says whether it is indented. */
 void api_begin_json(const struct http_request *r, struct buf *body, struct json *j);
 /* Ends the object and answers with what J has written. */

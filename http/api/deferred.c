@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "http/api/exchange.h"
+#include "http/api/refusal.h"
 
 enum { DEFERRED_MAGIC = 0x434c4931 };
 
@@ -16,7 +17,7 @@ void *deferred_new(size_t size, struct api *api, struct http_request *r, void (*
     if (x == NULL || (on_timer != NULL && x->timer == NULL)) {
         free(x);
         if (r != NULL) {
-            exchange_refuse_request(r, &(struct error){Q_NOMEM, "out of memory"});
+            refuse_request(r, ERROR_OF(Q_NOMEM, "out of memory"));
         }
         return NULL;
     }

@@ -11,24 +11,13 @@
 #include "env/address.h"
 #include "http/api/admission.h"
 #include "http/api/params.h"
+#include "http/api/refusal.h"
 #include "storage/command/command.h"
 
 /* Longer bodies, and results of writes, would hold up everybody else on the loop. */
 enum { ON_LOOP_MAX = 256 * 1024 };
 
 /* The one place where the product's errors become HTTP statuses. */
-int exchange_status(enum error_code code)
-{
-    /* Q_CONFLICT: only "stale read" comes here: try a fresher node. */
-    static const short statuses[Q_CODES] = {
-        [Q_INVALID] = 400,  [Q_DENIED] = 401,  [Q_NOT_FOUND] = 404, [Q_TOO_BIG] = 413,    [Q_NO_SPACE] = 507,
-        [Q_CONFLICT] = 503, [Q_NOMEM] = 503,   [Q_NO_LEADER] = 503, [Q_NOT_LEADER] = 503, [Q_BUSY] = 503,
-        [Q_TIMEOUT] = 503,  [Q_UNKNOWN] = 503, [Q_CLOSED] = 503,    [Q_SQL] = 400,
-    };
-
-    return statuses[code] != 0 ? statuses[code] : 500;
-}
-
 static void respond_body(struct exchange *x, UNUSED const struct replica_answer *answer)
 {
     overflow_respond(&x->overflow, x->http, API_JSON, &x->body);
@@ -114,7 +103,7 @@ void *exchange_new(size_t size, struct api *api, struct http_request *r, enum ex
 {
     struct exchange *x = calloc(1, size);
     if (x == NULL) {
-        http_respond_text(r, 503, "out of memory");
+        refuse_text(r, 503, ERROR_OF(Q_NOMEM, "out of memory"));
         return NULL;
     }
     x->magic = EXCHANGE_MAGIC;
@@ -245,43 +234,22 @@ void exchange_respond(struct exchange *x, int status)
 
 /* ---- errors ---- */
 
-const char *exchange_no_leader(const struct error *why)
+/* As rqlite does it: a 200, with the error where its clients look for it. */
+static void refuse_in_results(struct exchange *x, const struct error *why)
 {
-    static const char words[] = "leader not found";
-    return strncmp(why->text, words, strlen(words)) == 0 ? why->text : words;
-}
-
-/* What the clients of rqlite read for an error, where it has words for it. */
-static const char *text_of(const struct exchange *x, const struct error *why)
-{
-    switch (why->code) {
-    case Q_NO_LEADER: return exchange_no_leader(why);
-    case Q_NOT_LEADER: return x->style == EXCHANGE_SQL ? "leader not found" : why->text;
-    default: return why->text;
-    }
-}
-
-static void respond_json(struct exchange *x, int status, const struct error *why)
-{
-    bool statement = why->code == Q_SQL && x->style == EXCHANGE_SQL;
     struct json *j = exchange_begin_json(x);
 
-    if (x->style == EXCHANGE_SQL) {
-        js_put_array(j, "results");
-        if (statement) { /* clients find the reason where they look for it */
-            js_begin_object(j);
-            js_put_string(j, "error", why->text);
-            js_end_object(j);
-        }
-        js_end_array(j);
+    refusal_mark(x->http, why);
+    js_put_array(j, "results");
+    if (why->code == Q_SQL) {
+        js_begin_object(j);
+        js_put_string(j, "error", why->text);
+        js_end_object(j);
     }
-    if (!statement) {
-        js_put_string(j, "error", text_of(x, why));
+    js_end_array(j);
+    if (why->code != Q_SQL) {
+        js_put_string(j, "error", why->text);
     }
-    if (why->code == Q_UNKNOWN) {
-        js_put_string(j, "outcome", "unknown");
-    }
-    exchange_respond(x, status);
 }
 
 void exchange_refuse(struct exchange *x, const struct error *why)
@@ -295,13 +263,21 @@ void exchange_refuse(struct exchange *x, const struct error *why)
     if (no_leader && x->request.only_here && !x->api->closed && api_redirect(x->api, x->http)) {
         /* answered */
     } else if (x->style == EXCHANGE_JSON || in_band) {
-        respond_json(x, x->style == EXCHANGE_SQL ? 200 : exchange_status(why->code), why);
+        if (x->style == EXCHANGE_JSON) {
+            refusal_put(x->http, exchange_begin_json(x),
+                        why->code == Q_NO_LEADER ? refusal_without_leader(why) : why);
+        } else {
+            refuse_in_results(x, why);
+        }
+        if (why->code == Q_UNKNOWN) {
+            js_put_string(&x->json, "outcome", "unknown");
+        }
+        exchange_respond(x, x->style == EXCHANGE_JSON ? refusal_status(why->code) : 200);
     } else if (why->code == Q_TIMEOUT && x->queued) {
-        http_respond_text(x->http, 408, "queue wait timeout");
+        refuse_text(x->http, 408, ERROR_OF(Q_TIMEOUT, "queue wait timeout"));
     } else {
         /* 500 is what rqlite says to `redirect`. */
-        http_respond_text(x->http, no_leader && x->request.only_here ? 500 : exchange_status(why->code),
-                          text_of(x, why));
+        refuse_text(x->http, no_leader && x->request.only_here ? 500 : refusal_status(why->code), why);
     }
     exchange_free(x);
 }
@@ -312,8 +288,8 @@ static void refuse_key(struct exchange *x, const struct replica_answer *answer)
     bool other = answer->replay == REPLAY_OTHER;
     struct json *j = exchange_begin_json(x);
 
-    js_put_string(j, "error", answer->error.text);
-    js_put_string(j, "code", other ? "key_reused" : "already_done");
+    refusal_put(x->http, j, &answer->error);
+    js_put_string(j, "code", error_name(other ? REASON_KEY_REUSED : REASON_ALREADY_DONE));
     js_put_unsigned(j, "index", answer->index);
     exchange_respond(x, other ? 422 : 409);
     exchange_free(x);
@@ -386,7 +362,7 @@ static void on_woken(struct waiting_request *waiting, enum waiting_why why)
     } else if (why == WAITING_OVER && http_client_left(x->http)) {
         refuse_closed(x, "the client has left");
     } else if (x->again != NULL && why == WAITING_LEADERLESS) {
-        exchange_refuse(x, &(struct error){Q_NO_LEADER, "leader not found"});
+        exchange_refuse(x, ERROR_OF(Q_NO_LEADER, "leader not found"));
     } else if (x->again != NULL) {
         x->again(x);
     } else if (why == WAITING_OVER && env_now_us(x->api->config.env) >= x->wait_until_us) {
@@ -526,8 +502,8 @@ bool exchange_fails_match(struct exchange *x, const char *tag)
         return false;
     }
     http_set_header(x->http, "ETag", tag);
-    api_respond_error(x->http, 412,
-                      weak != NULL ? weak : "the condition does not hold: the ETag is not that of If-Match");
+    refuse_condition(x->http,
+                     weak != NULL ? weak : "the condition does not hold: the ETag is not that of If-Match");
     return true;
 }
 
@@ -746,36 +722,5 @@ void exchange_submit_if(struct exchange *x, int rv, const struct error *e)
         exchange_refuse(x, e);
     } else {
         exchange_submit(x);
-    }
-}
-
-void exchange_respond_error(struct http_request *r, const struct error *why)
-{
-    bool nothing_done = http_method(r) != HTTP_METHOD_GET && strcmp(why->text, "leader not found") == 0;
-    struct buf body;
-    struct json j;
-
-    api_begin_json(r, &body, &j);
-    js_put_string(&j, "error", nothing_done ? "leader not found: nothing was done" : why->text);
-    js_put_string(&j, "code", error_name(why->code));
-    if (why->code == Q_UNKNOWN) {
-        js_put_string(&j, "outcome", "unknown");
-    }
-    if (why->code == Q_BUSY) {
-        http_set_header(r, "Retry-After", "1");
-    }
-    api_respond_json(r, why->code == Q_CONFLICT ? 409 : exchange_status(why->code), &j);
-}
-
-void exchange_refuse_request(struct http_request *r, const struct error *why)
-{
-    if (strncmp(http_path(r), "/v1/cluster/", 12) == 0) {
-        exchange_respond_error(r, why);
-    } else if (strncmp(http_path(r), "/v1/", 4) == 0) {
-        api_respond_error(r, exchange_status(why->code), why->text);
-    } else if (api_is_hrana(r)) {
-        api_respond_hrana_error(r, exchange_status(why->code), why);
-    } else {
-        http_respond_text(r, exchange_status(why->code), why->text);
     }
 }

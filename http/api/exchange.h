@@ -77,11 +77,6 @@ struct exchange {
     void (*finish)(struct exchange *x, const struct replica_answer *answer);
 };
 
-/* The status that tells a client of this error. */
-int exchange_status(enum error_code code);
-/* The words for Q_NO_LEADER: those that the clients of rqlite know, and what WHY has behind them, if it
- * begins with them. Borrowed from WHY. */
-const char *exchange_no_leader(const struct error *why);
 /* SIZE bytes, zeroed, with the exchange at their beginning. Fills the request from the parameters timeout,
  * db_timeout, freshness, redirect. NULL: out of memory, and R has its answer. */
 void *exchange_new(size_t size, struct api *api, struct http_request *r, enum exchange_style style);
@@ -128,9 +123,5 @@ int exchange_read_key(const struct http_request *r, const char **ret_key, struct
 /* The client and the route of R, for the audit. Returns the length; 0: there is no audit. */
 size_t exchange_name_sender(struct api *api, const struct http_request *r,
                             char ret_sender[COMMAND_SENDER_MAX]);
-/* Answers {"error":...,"code":...} with the status of the code, for routes that change the cluster. */
-void exchange_respond_error(struct http_request *r, const struct error *why);
-/* Answers with the error as the endpoints of R's path do. */
-void exchange_refuse_request(struct http_request *r, const struct error *why);
 
 #endif

@@ -6,6 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "http/api/path_form.h"
+
 static const struct {
     const char *name;
     uint64_t ns;
@@ -125,7 +127,7 @@ bool params_flag(const struct http_request *r, const char *name)
 {
     const char *text = http_param(r, name);
 
-    return strncmp(http_path(r), "/v1/", 4) == 0 ? is_on(text) : text != NULL;
+    return path_form_is_v1(r) ? is_on(text) : text != NULL;
 }
 
 bool params_dry_run(const struct http_request *r)

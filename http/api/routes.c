@@ -3,6 +3,7 @@
 #include "base/object.h"
 #include "http/access/accounts.h"
 #include "http/api/api.h"
+#include "http/api/refusal.h"
 
 enum {
     GET = 1U << HTTP_METHOD_GET,
@@ -25,7 +26,7 @@ enum {
 
 static void on_root(UNUSED void *ctx, struct http_request *r)
 {
-    if (!api_refuse_websocket(r)) {
+    if (!refuse_websocket(r)) {
         http_set_header(r, "Location", "/status");
         http_respond(r, 302, NULL, NULL);
     }
@@ -36,15 +37,15 @@ static void on_root(UNUSED void *ctx, struct http_request *r)
 static const struct http_route routes[] = {
     {"/db/execute", POST, RIGHT_EXECUTE, sql_api_execute, .help = "run statements that write",
      "queue wait" OF_SQL, STATEMENTS "; as `text/plain` one SQL string", RESULTS, .prefix = true,
-     .group = "SQL"},
+     .group = "SQL", .takes = HTTP_BODY_LARGE, .dry = true},
     {"/db/query", GET, RIGHT_QUERY, sql_api_query, .help = "run a statement that reads",
-     "q export qualify_columns" OF_WAITING OF_READS OF_SQL, NULL, RESULTS, .prefix = true},
+     "q export qualify_columns" OF_WAITING OF_READS OF_SQL, NULL, RESULTS, .prefix = true, .dry = true},
     {"/db/query", POST, RIGHT_QUERY, sql_api_query, .help = "run statements that read",
      "export qualify_columns" OF_WAITING OF_READS OF_SQL, STATEMENTS "; as `text/plain` one SQL string",
-     RESULTS, .prefix = true},
+     RESULTS, .prefix = true, .takes = HTTP_BODY_LARGE, .dry = true},
     {"/db/request", POST, RIGHT_QUERY | RIGHT_EXECUTE, sql_api_request,
      .help = "run statements that read or write", "export qualify_columns" OF_READS OF_SQL, STATEMENTS,
-     RESULTS, .prefix = true},
+     RESULTS, .prefix = true, .takes = HTTP_BODY_LARGE, .dry = true},
     {"/db/sql", GET, RIGHT_QUERY, analyze_api_handle,
      .help = "show how a statement goes into the log; nothing is run", "q timings pretty", NULL,
      "`{\"results\":[{\"original\":SQL,\"rewritten\":SQL}]}`; `from_log` lists functions whose "
@@ -56,12 +57,13 @@ static const struct http_route routes[] = {
     {"/v3/pipeline", POST, RIGHT_QUERY, hrana_api_pipeline,
      .help = "run requests on a stream of [Hrana](../use/hrana.md); writes need `execute`, too", "timeout",
      "`{\"baton\":TEXT,\"requests\":[...]}`", "`{\"baton\":TEXT,\"base_url\":null,\"results\":[...]}`",
-     .group = "The protocol of libSQL"},
+     .group = "The protocol of libSQL", .takes = HTTP_BODY_LARGE},
     {"/v2/pipeline", POST, RIGHT_QUERY, hrana_api_pipeline, .help = "the same, for clients of version 2",
-     "timeout", "the same", "the same"},
+     "timeout", "the same", "the same", .takes = HTTP_BODY_LARGE},
     {"/v3/cursor", POST, RIGHT_QUERY, hrana_api_cursor, .help = "run a batch on a stream", "timeout",
      "`{\"baton\":TEXT,\"batch\":{\"steps\":[...]}}`",
-     "lines of JSON: the baton, then the beginning, the rows and the end of each step"},
+     "lines of JSON: the baton, then the beginning, the rows and the end of each step",
+     .takes = HTTP_BODY_LARGE},
     {"/v3", GET, NEEDS_NOTHING, hrana_api_version, .help = "say that the node has version 3", NULL, NULL,
      "text"},
     {"/v2", GET, NEEDS_NOTHING, hrana_api_version, .help = "say that the node has version 2", NULL, NULL,
@@ -75,7 +77,7 @@ static const struct http_route routes[] = {
      "`{\"rows\":[{\"COLUMN\":VALUE}],\"index\":N}`; for an array `results` with `rows` for each, or "
      "`element`, from 0, beside the error. "
      "Errors: 404 `not_found`, 409 `conflict`, 410 `gone`, 422 `invalid`",
-     .group = "Procedures"},
+     .group = "Procedures", .takes = HTTP_BODY_LARGE, .dry = true},
     {"/v1/procedures", GET, RIGHT_QUERY, call_api_procedures, .help = "list the procedures",
      "redirect" OF_ALL, NULL,
      "`{\"procedures\":[{\"name\":NAME,\"parameters\":TEXT,\"every\":TEXT,\"ran_at\":MS,\"error\":"
@@ -121,7 +123,8 @@ static const struct http_route routes[] = {
              "changes; may be repeated",
      "redirect" OF_ALL, "`{\"subject\":TEXT}`, or a number; with `\"dry_run\":true` rows are only counted",
      "`{\"rules\":[{\"name\":NAME,\"rows\":N}],\"changes\":N,\"found\":BOOLEAN,\"index\":N}`; if rules fail, "
-     "the others are applied, and it is 400 with `error`, also beside the `name` of each"},
+     "the others are applied, and it is 400 with `error`, also beside the `name` of each",
+     .dry = true},
     {"/v1/audit", GET, RIGHT_AUDIT, call_api_audit,
      .help = "list the newest writes of the [audit](../audit.md)", "since like limit redirect" OF_ALL, NULL,
      "`{\"rows\":[{\"number\":N,\"at\":MS,\"log_index\":N,\"client\":ADDRESS,\"request\":TEXT,"
@@ -133,16 +136,16 @@ static const struct http_route routes[] = {
      "when it expires",
      .group = "Keys and values"},
     {"/v1/kv/{namespace}/{key}", PUT, RIGHT_EXECUTE, kv_api_handle, .help = "set the value of a key",
-     "ttl redirect" OF_ALL, "the value", "`{\"version\":N,\"index\":N}`"},
+     "ttl redirect" OF_ALL, "the value", "`{\"version\":N,\"index\":N}`", .takes = HTTP_BODY_LARGE},
     {"/v1/kv/{namespace}/{key}", PATCH, RIGHT_EXECUTE, kv_api_handle,
      .help = "change members of a JSON value, or make a new key", "ttl redirect" OF_ALL,
      "a JSON merge patch, with `Content-Type: application/merge-patch+json`",
-     "`{\"version\":N,\"index\":N}`; 409 the value is not JSON; 415 another type"},
+     "`{\"version\":N,\"index\":N}`; 409 the value is not JSON; 415 another type", .takes = HTTP_BODY_LARGE},
     {"/v1/kv/{namespace}/{key}", DELETE, RIGHT_EXECUTE, kv_api_handle, .help = "delete a key",
      "redirect" OF_ALL, NULL, "`{\"version\":0,\"deleted\":BOOL,\"index\":N}`"},
     {"/v1/kv/{namespace}", POST, RIGHT_EXECUTE, kv_api_handle,
      .help = "store a value under its SHA-256; the same value again changes nothing", "ttl redirect" OF_ALL,
-     "the value", "`{\"key\":ID,\"version\":N,\"index\":N}`"},
+     "the value", "`{\"key\":ID,\"version\":N,\"index\":N}`", .takes = HTTP_BODY_LARGE},
     {"/v1/kv/{namespace}", GET, RIGHT_QUERY, kv_api_handle,
      .help = "list the keys of a namespace, sorted by their bytes",
      "prefix after after_base64 limit values count redirect" OF_WAITING OF_READS OF_ALL, NULL,
@@ -158,7 +161,7 @@ static const struct http_route routes[] = {
      .group = "Blobs"},
     {"/v1/blobs/{name}", PUT, RIGHT_EXECUTE, blob_api_handle,
      .help = "store a blob of up to 1 GiB, whole or not at all", "timeout pretty", "its bytes",
-     "`{\"size\":N,\"sha256\":HEX,\"index\":N}`"},
+     "`{\"size\":N,\"sha256\":HEX,\"index\":N}`", .takes = HTTP_BODY_BLOB},
     {"/v1/blobs/{name}", DELETE, RIGHT_EXECUTE, blob_api_handle, .help = "delete a blob", "redirect" OF_ALL,
      NULL, "`{\"deleted\":BOOL,\"index\":N}`"},
     {"/v1/blobs", GET, RIGHT_QUERY, blob_api_list, .help = "list the blobs, sorted by their names",
@@ -229,9 +232,10 @@ static const struct http_route routes[] = {
      .group = "The whole database"},
     {LOAD_API_PATH, POST, RIGHT_LOAD, load_api_load,
      .help = "replace the database by an SQLite file, or run SQL as one transaction", "timeout", "the file",
-     "`{\"results\":[]}`; 503 if another load is running", .prefix = true},
+     "`{\"results\":[]}`; 503 if another load is running", .prefix = true, .takes = HTTP_BODY_FILE},
     {LOAD_API_BOOT_PATH, POST, RIGHT_LOAD, load_api_load,
-     .help = "the same with an SQLite file, for a cluster of one node", "timeout", "the file", ""},
+     .help = "the same with an SQLite file, for a cluster of one node", "timeout", "the file", "",
+     .takes = HTTP_BODY_FILE},
     {"/v1/verify", POST, RIGHT_SNAPSHOT, verify_api_handle,
      .help = "compare the content of the node with its digest, or decide about disputed content",
      "content pretty", NULL,

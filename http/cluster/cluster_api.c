@@ -16,6 +16,7 @@
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"
+#include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/cluster/member_list.h"
 
@@ -71,20 +72,17 @@ static int plain_status(const struct change *c, enum error_code code)
     if (c->transfers) {
         return code == Q_NOT_FOUND || code == Q_INVALID ? 400 : 503;
     }
-    return code == Q_CONFLICT ? 409 : exchange_status(code);
+    return code == Q_CONFLICT ? 409 : refusal_status(code);
 }
 
 static void fail(struct change *c, const struct error *why)
 {
-    bool leaderless = why->code == Q_NO_LEADER || why->code == Q_NOT_LEADER;
-
     if (!c->plain) {
-        exchange_respond_error(c->x.http, why);
+        refuse_change(c->x.http, why);
     } else if (!c->transfers && why->code == Q_NOT_FOUND) { /* it is gone already */
         http_respond(c->x.http, 200, NULL, NULL);
     } else {
-        http_respond_text(c->x.http, plain_status(c, why->code),
-                          leaderless ? exchange_no_leader(why) : why->text);
+        refuse_text(c->x.http, plain_status(c, why->code), why);
     }
     deferred_free(&c->x);
 }
@@ -96,7 +94,7 @@ static void on_close(void *x)
     struct change *c = x;
 
     if (c->transfers) {
-        fail(c, &(struct error){Q_CLOSED, "this node is stopping"});
+        fail(c, ERROR_OF(Q_CLOSED, "this node is stopping"));
     } else {
         succeed(c, false);
     }
@@ -114,7 +112,7 @@ static void on_look(void *x)
     if (!done && env_now_us(c->x.api->config.env) < c->deadline_us) {
         deferred_start_timer(&c->x, LOOK_MS);
     } else if (!done && c->transfers) {
-        fail(c, &(struct error){Q_TIMEOUT, "timeout: no other leader is known yet"});
+        fail(c, ERROR_OF(Q_TIMEOUT, "timeout: no other leader is known yet"));
     } else {
         c->leader = status.leader;
         succeed(c, done);
@@ -354,7 +352,7 @@ void cluster_api_change(void *ctx, struct http_request *r)
     if (rv == 0 && http_method(r) != method) {
         http_respond(r, 405, NULL, NULL);
     } else if (rv != 0 || read_change(r, &change, &e) != 0) {
-        exchange_respond_error(r, &e);
+        refuse_change(r, &e);
     } else {
         begin(ctx, r, &change, false);
     }
@@ -370,7 +368,7 @@ void cluster_api_transfer(void *ctx, struct http_request *r)
 
     replica_role(api->config.replica, &role);
     if (read_body(r, &(struct fields){.number = "to", .id = &to}, &e) != 0) {
-        exchange_respond_error(r, &e);
+        refuse_change(r, &e);
     } else if (to != 0 && to == role.leader) {
         respond(r, true, NULL, to); /* it leads already */
     } else {
@@ -389,7 +387,7 @@ static bool redirected(struct api *api, struct http_request *r)
         return false;
     }
     if (!api_redirect(api, r)) {
-        exchange_respond_error(r, &(struct error){Q_NO_LEADER, "leader not found"});
+        refuse_change(r, ERROR_OF(Q_NO_LEADER, "leader not found"));
     }
     return true;
 }
@@ -453,10 +451,10 @@ void cluster_api_leader(void *ctx, struct http_request *r)
 
     replica_role(api->config.replica, &role);
     if (!read_target(r, &to)) {
-        http_respond_text(r, 400, "invalid request");
+        refuse_text(r, 400, ERROR_OF(Q_INVALID, "invalid request"));
     } else if (role.leader == api->id || !params_flag(r, "redirect")) {
         transfer(api, r, to, role.leader, true);
     } else if (!api_redirect(api, r)) {
-        http_respond_text(r, 500, "leader not found");
+        refuse_text(r, 500, ERROR_OF(Q_NO_LEADER, "leader not found"));
     }
 }

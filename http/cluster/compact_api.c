@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "http/api/deferred.h"
+#include "http/api/refusal.h"
 #include "http/api/routes.h"
 
 enum { COMPACTING_LOOK_MS = 10 };
@@ -29,9 +30,9 @@ static void respond(struct compacting *c)
     deferred_free(&c->x);
 }
 
-static void refuse(struct compacting *c, const char *why)
+static void refuse(struct compacting *c, const struct error *why)
 {
-    http_respond_text(c->x.http, 503, why);
+    refuse_text(c->x.http, 503, why);
     deferred_free(&c->x);
 }
 
@@ -47,7 +48,7 @@ static void on_look(void *x)
         }
         c->begun = replica_compact(replica);
         if (!c->begun) {
-            refuse(c, "an image of the database is being taken: try again later");
+            refuse(c, ERROR_OF(Q_BUSY, "a snapshot of the database is being taken: try again later"));
             return;
         }
     }
@@ -56,7 +57,7 @@ static void on_look(void *x)
 
 static void on_close(void *x)
 {
-    refuse(x, "this node is stopping");
+    refuse(x, ERROR_OF(Q_CLOSED, "this node is stopping"));
 }
 
 void compact_api_handle(void *ctx, struct http_request *r)

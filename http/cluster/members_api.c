@@ -5,6 +5,7 @@
 
 #include "http/api/deferred.h"
 #include "http/api/params.h"
+#include "http/api/refusal.h"
 #include "http/api/routes.h"
 
 enum {
@@ -36,7 +37,7 @@ static void answer(struct contacts *c)
     struct json j;
 
     if (c->x.api->closed) {
-        http_respond_text(c->x.http, 503, "this node is stopping");
+        refuse_text(c->x.http, 503, ERROR_OF(Q_CLOSED, "this node is stopping"));
     } else {
         replica_status(c->x.api->config.replica, &status);
         api_begin_json(c->x.http, &body, &j);
@@ -44,7 +45,7 @@ static void answer(struct contacts *c)
             api_respond_json(c->x.http, 200, &j);
         } else {
             buf_close(&body);
-            http_respond_text(c->x.http, 503, "leader not found");
+            refuse_text(c->x.http, 503, ERROR_OF(Q_NO_LEADER, "leader not found"));
         }
     }
     for (unsigned i = 0; i < c->count; i++) {
@@ -253,7 +254,7 @@ void members_api_overview(void *ctx, struct http_request *r)
     uint64_t after;
 
     if (params_number(r, "after", 0, INT64_MAX, INT64_MAX, &after, &e) != 0) {
-        api_respond_error(r, 400, e.text);
+        refuse_json(r, 400, &e);
         return;
     }
     after = after == INT64_MAX ? UINT64_MAX : after;

@@ -5,6 +5,7 @@
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"
+#include "http/api/refusal.h"
 #include "http/api/routes.h"
 
 static const char *const state_names[VACUUM_STATES] = {
@@ -56,7 +57,7 @@ static void on_over(struct vacuum_wait *wait, const struct error *failed)
     struct vacuuming *v = deferred_of(CONTAINER_OF(wait, struct vacuuming, wait));
 
     if (failed != NULL) {
-        exchange_respond_error(v->x.http, failed);
+        refuse_change(v->x.http, failed);
     } else {
         respond(v->x.api, v->x.http, 200);
     }
@@ -75,7 +76,7 @@ static void on_close(void *x)
 {
     struct vacuuming *v = x;
 
-    on_over(&v->wait, &(struct error){Q_CLOSED, "the node stops"});
+    on_over(&v->wait, ERROR_OF(Q_CLOSED, "the node stops"));
 }
 
 static void begin(struct api *api, struct http_request *r)
@@ -90,7 +91,7 @@ static void begin(struct api *api, struct http_request *r)
     list_init(&v->wait.link);
     deferred_on_close(&v->x, on_close);
     if (replica_vacuum(api->config.replica, &v->wait, &e) != 0) {
-        exchange_respond_error(r, &e);
+        refuse_change(r, &e);
         end(v);
     } else if (!params_flag(r, "wait")) {
         respond(api, r, 202);

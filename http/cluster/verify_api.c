@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "http/api/deferred.h"
+#include "http/api/refusal.h"
 #include "http/api/routes.h"
 
 struct verify {
@@ -40,7 +41,7 @@ static void on_checked(struct replica_check *check, const struct error *failed)
     struct verify *v = deferred_of(CONTAINER_OF(check, struct verify, check));
 
     if (failed != NULL) {
-        api_respond_error(v->x.http, 503, failed->text);
+        refuse_json(v->x.http, 503, failed);
     } else {
         respond(v);
     }
@@ -55,9 +56,9 @@ static void judge(struct api *api, struct http_request *r, const char *content)
     struct buf body;
 
     if (!keeps && strcmp(content, "discard") != 0) {
-        api_respond_error(r, 400, "content is neither keep nor discard");
+        refuse_json(r, 400, ERROR_OF(Q_INVALID, "content is neither keep nor discard"));
     } else if (replica_judge(api->config.replica, keeps, &e) != 0) {
-        api_respond_error(r, 409, e.text);
+        refuse_json(r, 409, &e);
     } else {
         buf_init(&body, 100);
         buf_printf(&body, "{\"node\":%" PRIu64 ",\"content\":\"%s\"}", api->id, content);
@@ -81,7 +82,7 @@ void verify_api_handle(void *ctx, struct http_request *r)
     }
     v->check.done = on_checked;
     if (replica_check(v->x.api->config.replica, &v->check, &e) != 0) {
-        api_respond_error(r, 503, e.text);
+        refuse_json(r, 503, &e);
         deferred_free(&v->x);
     }
 }

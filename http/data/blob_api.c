@@ -11,6 +11,7 @@
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"
+#include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/data/call_sql.h"
 #include "storage/command/utf8.h"
@@ -80,9 +81,8 @@ static int read_result(const uint8_t *result, size_t n, struct cursor *ret_rows,
     if (item.item != RESULT_STATEMENT_ERROR) {
         return rc;
     }
-    bool gone = strncmp(e->text, "gone:", 5) == 0;
     rc = call_sql_explain(e, "blobs");
-    return gone ? (int)(e->code = Q_CONFLICT) : rc;
+    return e->reason == REASON_GONE ? (int)(e->code = Q_CONFLICT) : rc;
 }
 
 /* The same; there are no rows if there was never a blob. */
@@ -137,8 +137,7 @@ static void finish_write(struct exchange *x, const struct replica_answer *answer
     bool deletes = http_method(x->http) == HTTP_METHOD_DELETE;
 
     if (b->refused.code != Q_OK) {
-        bool condition = strncmp(b->refused.text, "the condition", strlen("the condition")) == 0;
-        api_respond_error(x->http, condition ? 412 : 409, b->refused.text);
+        refuse_json(x->http, b->refused.reason == REASON_CONDITION_FAILED ? 412 : 409, &b->refused);
         return;
     }
     struct json *j = exchange_begin_json(x);
@@ -320,7 +319,7 @@ static void send_content(struct api *api, struct http_request *r, int status, co
     buf_init(&d->command, SIZE_MAX);
     if (buf_reserve(&d->command, COMMAND_BYTES) == NULL) { /* all have the same length */
         end(d);
-        api_respond_error(r, 503, "out of memory for a blob");
+        refuse_json(r, 503, ERROR_OF(Q_NOMEM, "out of memory for a blob"));
         return;
     }
     d->content = content;
@@ -395,15 +394,16 @@ static void finish_get(struct exchange *x, UNUSED const struct replica_answer *a
     char text[80];
 
     if (!b->found) {
-        api_respond_error(x->http, 404, "no such blob");
+        refuse_json(x->http, 404, ERROR_OF(Q_NOT_FOUND, "no such blob"));
         return;
     }
     bool part = wants_part(b) && read_range(http_header(x->http, "Range"), size, &from, &bytes);
     if (part && bytes == 0) {
         snprintf(text, sizeof text, "bytes */%" PRIu64, size);
         http_set_header(x->http, "Content-Range", text);
-        snprintf(text, sizeof text, "the blob has %" PRIu64 " bytes", size);
-        api_respond_error(x->http, 416, text);
+        struct error why;
+        error_set(&why, Q_INVALID, "the blob has %" PRIu64 " bytes", size);
+        refuse_json(x->http, 416, &why);
         return;
     }
     http_set_header(x->http, "Accept-Ranges", "bytes");
@@ -448,7 +448,7 @@ static void put_blob(struct api *api, struct http_request *r, const struct blob_
     }
     b->content = *content;
     snprintf(b->type, sizeof b->type, "%s", type != NULL && *type != '\0' ? type : octets);
-    int rc = failed != NULL ? error_set(&e, failed->code, "%s", failed->text) : read_name(r, b->name, &e);
+    int rc = failed != NULL ? error_copy(&e, failed) : read_name(r, b->name, &e);
     rc = rc == 0 ? read_condition(r, condition, &match, &e) : rc;
     if (rc == 0) {
         put_command(b, content->number, match, &b->x.command);
@@ -644,7 +644,7 @@ static void finish_hash(struct blob_upload *u)
     unsigned n = 0;
 
     if (EVP_DigestFinal_ex(u->hash, hash, &n) != 1 || 2 * n != BLOB_HASH_DIGITS) {
-        fail(u, &(struct error){Q_NOMEM, "the SHA-256 of the blob cannot be computed"});
+        fail(u, ERROR_OF(Q_NOMEM, "the SHA-256 of the blob cannot be computed"));
     }
     if (n <= BLOB_HASH_DIGITS / 2) {
         sodium_bin2hex(u->content.sha256, sizeof u->content.sha256, hash, n);
@@ -693,7 +693,7 @@ static int on_put(struct http_sink *sink, const void *p, size_t n, const char **
     if (u->failed.code != Q_OK) {
         snprintf(u->x.api->why, sizeof u->x.api->why, "%.*s", (int)sizeof u->x.api->why - 1, u->failed.text);
         *ret_why = u->x.api->why;
-        return exchange_status(u->failed.code);
+        return refusal_status(u->failed.code);
     }
     send_pieces(u);
     return 0;
@@ -775,11 +775,6 @@ static void finish_upload(struct http_sink *sink, struct http_request *r)
     u->whole = true;
     finish_hash(u);
     go_on(u);
-}
-
-bool blob_api_wants(const struct http_request *r)
-{
-    return http_method(r) == HTTP_METHOD_PUT && strncmp(http_path(r), PATH, strlen(PATH)) == 0;
 }
 
 /* What is known to be wrong is refused before the body comes. */

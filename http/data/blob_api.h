@@ -22,8 +22,7 @@ enum {
     BLOB_UPLOADS_MAX = 64, /* of a node, each with up to a MiB in memory */
 };
 
-/* Whether R's body is a blob, and its way into the database; NULL: it is refused. */
-bool blob_api_wants(const struct http_request *r);
+/* The way of R's body, a blob, into the database; NULL: it is refused. */
 struct http_sink *blob_api_sink(struct api *api, struct http_request *r, struct error *e);
 
 #endif

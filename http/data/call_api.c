@@ -6,6 +6,7 @@
 
 #include "http/api/exchange.h"
 #include "http/api/params.h"
+#include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/data/call_sql.h"
 #include "http/sql/result_json.h"
@@ -231,18 +232,17 @@ static int fail(struct call_exchange *c, const struct result_sql *item, struct e
 {
     struct error why;
 
-    error_set(&c->failed, Q_SQL, "%.*s", (int)cursor_left(&item->text), (const char *)item->text.p);
+    statement_error(&c->failed, item->text);
     c->x.tags = false;
     why = c->failed;
-    return call_sql_explain(&why, "procedures") == Q_BUSY ? error_set(e, Q_BUSY, "%s", why.text) : 0;
+    return call_sql_explain(&why, "procedures") == Q_BUSY ? error_copy(e, &why) : 0;
 }
 
-/* The changes that the client asks for are gone: it must read the table again. The text of the refusal ends
- * with the position to go on from. Pages that only look at changes get the reset as one of these, too. */
+/* The changes that the client asks for are gone: it must read the table again. The number of the refusal is
+ * the position to go on from. Pages that only look at changes get the reset as one of these, too. */
 static void put_reset(struct call_exchange *c)
 {
-    const char *number = strrchr(c->failed.text, ' ');
-    long long last = (number != NULL ? strtoll(number, NULL, 10) : 1) - 1;
+    long long last = (long long)c->failed.number - 1;
     unsigned long long at = env_wall_ms(c->x.api->config.env);
 
     for (unsigned i = 0; i < 2; i++) {
@@ -319,11 +319,14 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
 
 static void respond_failed(struct call_exchange *c)
 {
-    const struct call_refusal *refusal = call_sql_refusal(c->failed.text);
+    const struct call_refusal *refusal = call_sql_refusal(&c->failed);
     struct json *j = exchange_begin_json(&c->x);
 
     call_sql_explain(&c->failed, "procedures");
-    js_put_string(j, "error", c->failed.text);
+    if (c->conditional && c->failed.code == Q_CONFLICT) {
+        c->failed.reason = REASON_CONDITION_FAILED;
+    }
+    refusal_put(c->x.http, j, &c->failed);
     if (refusal != NULL) {
         js_put_string(j, "code", refusal->name);
     }
@@ -339,7 +342,7 @@ static void finish(struct exchange *x, const struct replica_answer *answer)
 {
     struct call_exchange *c = (struct call_exchange *)x;
 
-    const struct call_refusal *refusal = c->failed.code != Q_OK ? call_sql_refusal(c->failed.text) : NULL;
+    const struct call_refusal *refusal = call_sql_refusal(&c->failed);
 
     if (c->events && refusal != NULL && refusal->status == 410) {
         put_reset(c);
@@ -425,7 +428,7 @@ static void look_again(struct exchange *x)
 /* A conflict can pass, such as when the lease of a task's owner ends: the call has found nothing yet. */
 static bool can_pass(const struct error *failed)
 {
-    const struct call_refusal *refusal = failed->code != Q_OK ? call_sql_refusal(failed->text) : NULL;
+    const struct call_refusal *refusal = call_sql_refusal(failed);
 
     return refusal != NULL && refusal->code == Q_CONFLICT;
 }
@@ -690,7 +693,7 @@ void call_api_procedures(void *ctx, struct http_request *r)
         return;
     }
     if (http_method(r) == HTTP_METHOD_PUT && has_call(r)) {
-        error_set(&c->failed, Q_SQL, "invalid: " PROCEDURES_NO_CALL);
+        statement_error_of(&c->failed, "invalid: " PROCEDURES_NO_CALL);
         respond_failed(c);
         exchange_free(&c->x);
         return;
@@ -756,8 +759,8 @@ static int render_audit(struct exchange *x, const uint8_t *result, size_t n, str
     struct call_exchange *c = (struct call_exchange *)x;
     int rc = render(x, result, n, e);
 
-    if (rc == 0 && strstr(c->failed.text, "no such table") != NULL) {
-        error_set(&c->failed, Q_SQL, "not_found: there is no audit: quorate audit --keep 365d begins it");
+    if (rc == 0 && c->failed.code != Q_OK && c->failed.reason == REASON_NO_SUCH_TABLE) {
+        statement_error_of(&c->failed, "not_found: there is no audit: quorate audit --keep 365d begins it");
     }
     return rc;
 }

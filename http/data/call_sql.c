@@ -48,22 +48,19 @@ int call_sql_open(const uint8_t *result, size_t n, struct result_sql *ret_item, 
     if (!result_next_item(ret_rows, ret_item)) {
         return error_set(e, Q_CORRUPT, "the result is not one of this command");
     }
-    return ret_item->item != RESULT_STATEMENT_ERROR
-               ? 0
-               : error_set(e, Q_SQL, "%.*s", (int)cursor_left(&ret_item->text),
-                           (const char *)ret_item->text.p);
+    return ret_item->item != RESULT_STATEMENT_ERROR ? 0 : statement_error(e, ret_item->text);
 }
 
-const struct call_refusal *call_sql_refusal(const char *text)
+const struct call_refusal *call_sql_refusal(const struct error *e)
 {
-    static const struct call_refusal refusals[] = {{"invalid", Q_INVALID, 422},
-                                                   {"not_found", Q_NOT_FOUND, 404},
-                                                   {"conflict", Q_CONFLICT, 409},
-                                                   {"gone", Q_NOT_FOUND, 410}};
-    size_t n = strcspn(text, ": ");
+    static const struct call_refusal refusals[] = {
+        {Q_INVALID, "invalid", Q_INVALID, 422},    {Q_NOT_FOUND, "not_found", Q_NOT_FOUND, 404},
+        {Q_CONFLICT, "conflict", Q_CONFLICT, 409}, {REASON_CONDITION_FAILED, "conflict", Q_CONFLICT, 409},
+        {REASON_GONE, "gone", Q_NOT_FOUND, 410},
+    };
 
-    for (size_t i = 0; text[n] == ':' && i < sizeof refusals / sizeof refusals[0]; i++) {
-        if (strlen(refusals[i].name) == n && strncmp(text, refusals[i].name, n) == 0) {
+    for (size_t i = 0; e->code == Q_SQL && i < sizeof refusals / sizeof refusals[0]; i++) {
+        if (refusals[i].reason == e->reason) {
             return &refusals[i];
         }
     }
@@ -72,18 +69,18 @@ const struct call_refusal *call_sql_refusal(const char *text)
 
 int call_sql_explain(struct error *e, const char *what)
 {
-    static const char unknown[] = "near \"CALL\"";
-    const struct call_refusal *refusal = call_sql_refusal(e->text);
+    const struct call_refusal *refusal = call_sql_refusal(e);
 
-    if (strncmp(e->text, unknown, sizeof unknown - 1) == 0) {
-        return error_set(e, Q_BUSY,
-                         "a member does not know %s yet, or the cluster has just started: try again", what);
-    }
-    e->code = refusal != NULL ? refusal->code : Q_SQL;
-    if (refusal != NULL) {
+    if (e->reason == REASON_UNKNOWN_CALL) {
+        error_set(e, Q_BUSY, "a member does not know %s yet, or the cluster has just started: try again",
+                  what);
+        error_because(e, REASON_OLD_MEMBER, 0);
+    } else if (refusal != NULL) {
         const char *rest = e->text + strlen(refusal->name);
+
         rest += strspn(rest, ": ");
         memmove(e->text, rest, strlen(rest) + 1);
+        e->code = refusal->code;
     }
     return (int)e->code;
 }

@@ -8,6 +8,7 @@
 
 #include "storage/command/command.h"
 #include "storage/command/result.h"
+#include "storage/command/statement_error.h"
 
 enum { CALL_SQL_CALLS_MAX = 10000 };
 
@@ -26,13 +27,14 @@ int call_sql_open(const uint8_t *result, size_t n, struct result_sql *ret_item, 
 
 /* What procedures and assert() refuse: the text begins with NAME and a colon. */
 struct call_refusal {
+    int reason;
     const char *name;
     enum error_code code;
     int status; /* of HTTP */
 };
-/* Static; NULL: TEXT is of another failure. */
-const struct call_refusal *call_sql_refusal(const char *text);
-/* E has the text of a failed call: gives it the code of the refusal, in place of its name. Q_BUSY: a member
+/* Static; NULL: E, as statement_error() has set it, is another failure. */
+const struct call_refusal *call_sql_refusal(const struct error *e);
+/* E is that of a failed call: gives it the code of the refusal, in place of its name. Q_BUSY: a member
  * does not know WHAT yet; else Q_SQL. Returns the code. */
 int call_sql_explain(struct error *e, const char *what);
 

@@ -10,7 +10,7 @@
 #include "http/sql/sql_json.h"
 #include "storage/stores/procedures.h"
 
-enum { RULES_MAX = 200, SUBJECT_MAX = 1000, FORMS_MAX = 3, REASON_MAX = 200 };
+enum { RULES_MAX = 200, SUBJECT_MAX = 1000, FORMS_MAX = 3, FAILURE_MAX = 200 };
 
 /* Of each rule in turn: FINDING rows on a reader, some at a time, and CHANGING those, unless it is a dry run.
  * Then the same with the recorded changes of followed tables. */
@@ -19,7 +19,7 @@ enum forget_step { LISTING, FINDING, CHANGING };
 struct forget_rule {
     char name[PROCEDURES_NAME_MAX + 1];
     uint64_t rows;
-    char failed[REASON_MAX]; /* "": it did not */
+    char failed[FAILURE_MAX]; /* "": it did not */
 };
 
 struct forget_exchange {
@@ -155,11 +155,12 @@ static bool choose_rows(struct forget_exchange *f, const json_t *all)
  * made, or no table followed. */
 static void take_failure(struct forget_exchange *f, const struct cursor *why)
 {
-    static const char missing[] = "not_found:";
     char *failed = f->rule[f->at].failed;
+    struct error e;
 
-    snprintf(failed, REASON_MAX, "%.*s", (int)cursor_left(why), (const char *)why->p);
-    if (f->step == LISTING || (f->at == f->count && strncmp(failed, missing, sizeof missing - 1) == 0)) {
+    statement_error(&e, *why);
+    snprintf(failed, FAILURE_MAX, "%.*s", (int)cursor_left(why), (const char *)why->p);
+    if (f->step == LISTING || (f->at == f->count && e.reason == Q_NOT_FOUND)) {
         failed[0] = '\0';
     }
     f->more = false;
@@ -245,6 +246,7 @@ static void finish(struct exchange *x, const struct replica_answer *answer)
     bool failed = failures.len > 0 || failures.failed != Q_OK;
     if (failed) {
         js_put_text(j, "error", failures.data, failures.len);
+        js_put_string(j, "reason", error_name(Q_INVALID));
     }
     buf_close(&failures);
     js_put_array(j, "rules");

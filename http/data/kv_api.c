@@ -10,6 +10,7 @@
 #include "base/base64.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"
+#include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/data/call_sql.h"
 #include "storage/command/result.h"
@@ -117,13 +118,10 @@ static int render_write(struct exchange *x, const uint8_t *result, size_t n, str
     return rc;
 }
 
-/* A condition that does not hold ends with the version of the key, if there is one. */
 static int refused(struct kv_exchange *k, struct error *e)
 {
-    static const char condition[] = "conflict: the condition does not hold";
-
-    if (strncmp(e->text, condition, sizeof condition - 1) == 0) {
-        k->version = strtoull(strrchr(e->text, ' '), NULL, 10);
+    if (e->reason == REASON_CONDITION_FAILED) {
+        k->version = e->number;
         return 0;
     }
     switch (call_sql_explain(e, "this")) {
@@ -162,17 +160,21 @@ static void finish_write(struct exchange *x, const struct replica_answer *answer
     struct json *j;
 
     if (k->conflict.code != Q_OK) {
-        api_respond_error(x->http, 409, k->conflict.text);
+        refuse_json(x->http, 409, &k->conflict);
         return;
     }
     j = exchange_begin_json(x);
     if (!k->done) {
-        char text[80] = "the condition does not hold: there is no such key";
+        struct error why;
+
+        error_set(&why, Q_CONFLICT, "the condition does not hold: ");
         if (k->version != 0) {
-            snprintf(text, sizeof text, "the condition does not hold: the key has version %" PRIu64,
-                     k->version);
+            error_append(&why, "the key has version %" PRIu64, k->version);
+        } else {
+            error_append(&why, "there is no such key");
         }
-        js_put_string(j, "error", text);
+        error_because(&why, REASON_CONDITION_FAILED, k->version);
+        refusal_put(x->http, j, &why);
     }
     if (k->id[0] != '\0') {
         js_put_string(j, "key", k->id);
@@ -218,7 +220,7 @@ static void finish_get(struct exchange *x, UNUSED const struct replica_answer *a
     struct kv_exchange *k = (struct kv_exchange *)x;
 
     if (!k->found) {
-        api_respond_error(x->http, 404, "no such key");
+        refuse_json(x->http, 404, ERROR_OF(Q_NOT_FOUND, "no such key"));
         return;
     }
     if (k->until_ms != 0) {
@@ -537,12 +539,14 @@ void kv_api_handle(void *ctx, struct http_request *r)
 
     if (http_method(r) == HTTP_METHOD_POST && strchr(http_path(r) + strlen("/v1/kv/"), '/') != NULL) {
         http_set_header(r, "Allow", "GET, HEAD, PUT, PATCH, DELETE");
-        api_respond_error(r, 405, "POST chooses the key itself: /v1/kv/{namespace}");
+        refuse_json(r, 405, ERROR_OF(Q_INVALID, "POST chooses the key itself: /v1/kv/{namespace}"));
         return;
     }
     if (http_method(r) == HTTP_METHOD_PATCH && !is_merge_patch(r)) {
         http_set_header(r, "Accept-Patch", MERGE_PATCH);
-        api_respond_error(r, 415, "a patch is a JSON merge patch: send it with Content-Type: " MERGE_PATCH);
+        refuse_json(
+            r, 415,
+            ERROR_OF(Q_INVALID, "a patch is a JSON merge patch: send it with Content-Type: " MERGE_PATCH));
         return;
     }
     k = exchange_new(sizeof *k, ctx, r, EXCHANGE_JSON);

@@ -12,6 +12,7 @@
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"
+#include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/hrana/pipeline_json.h"
 
@@ -43,7 +44,7 @@ static void release(struct hrana_request *h)
 static void refuse(struct hrana_request *h, int status, const struct error *why)
 {
     metric_add(&h->x.api->metrics[API_HRANA_FAILED], 1);
-    api_respond_hrana_error(h->x.http, status, why);
+    refuse_hrana(h->x.http, status, why);
     release(h);
 }
 
@@ -94,7 +95,7 @@ static void on_rendered(void *x, const struct error *failed)
         error_set(&why, Q_UNKNOWN, "the request was done, but has no answer: %s", failed->text);
         refuse(h, failed->code == Q_CLOSED ? 503 : 500, &why);
     } else if (failed != NULL) {
-        refuse(h, exchange_status(failed->code), failed);
+        refuse(h, refusal_status(failed->code), failed);
     } else {
         if (!h->may_have_written) {
             http_set_repeatable(h->x.http);
@@ -120,7 +121,7 @@ static bool has_write(struct cursor outcomes)
 /* Q_CORRUPT comes from a node that is fenced: another one can answer. */
 static int status_of(enum error_code code)
 {
-    return code == Q_CONFLICT ? 409 : code == Q_CORRUPT ? 503 : exchange_status(code);
+    return code == Q_CONFLICT ? 409 : code == Q_CORRUPT ? 503 : refusal_status(code);
 }
 
 static void on_done(struct stream_request *request, const struct stream_answer *answer)
@@ -146,7 +147,7 @@ static void on_done(struct stream_request *request, const struct stream_answer *
     h->outcomes = answer->outcomes;
     h->may_have_written = request->order.stream.phase != STREAM_AUTOCOMMIT || has_write(answer->outcomes);
     if (h->x.api->closed) {
-        on_rendered(h, &(struct error){Q_CLOSED, "this node is stopping"});
+        on_rendered(h, ERROR_OF(Q_CLOSED, "this node is stopping"));
     } else if (n + body_bytes(h) <= ON_LOOP_MAX && !overflow_has_rows(&h->overflow)) {
         on_rendered(h, render(h, &e) != 0 ? &e : NULL);
     } else {
@@ -209,7 +210,7 @@ static void on_parsed(void *x, const struct error *failed)
     struct hrana_request *h = deferred_of(x);
 
     if (failed != NULL) {
-        refuse(h, exchange_status(failed->code), failed);
+        refuse(h, refusal_status(failed->code), failed);
     } else if (!admission_lasts(h->x.api, h->x.http)) {
         admission_deny(h->x.api, h->x.http, HTTP_DENIED);
         release(h);
@@ -274,14 +275,13 @@ void hrana_api_cursor(void *ctx, struct http_request *r)
 
 void hrana_api_version(UNUSED void *ctx, struct http_request *r)
 {
-    if (!api_refuse_websocket(r)) {
+    if (!refuse_websocket(r)) {
         http_respond_text(r, 200, "Hrana over HTTP with JSON");
     }
 }
 
 void hrana_api_protobuf(UNUSED void *ctx, struct http_request *r)
 {
-    api_respond_hrana_error(
-        r, 404,
-        &(struct error){Q_NOT_FOUND, "Protobuf is not supported: send JSON to /v3/pipeline or /v3/cursor"});
+    refuse_hrana(r, 404,
+                 ERROR_OF(Q_NOT_FOUND, "Protobuf is not supported: send JSON to /v3/pipeline or /v3/cursor"));
 }

@@ -12,7 +12,7 @@ enum {
     ANSWER_HEADERS = 500, /* what most answers need */
     TOGETHER_MAX = 64,    /* answers that leave in one write */
     EVENTS_RETRY_MS = 1000,
-    REASON_MAX = 400, /* so short an answer needs no more of the server's memory */
+    COMMENT_MAX = 400, /* so short an answer needs no more of the server's memory */
 };
 
 static const struct http_status statuses[] = {
@@ -193,6 +193,11 @@ bool answer_build(struct http_request *r, const char *date)
     return r->answer_headers.failed == Q_OK && head->failed == Q_OK;
 }
 
+int http_answer_status(const struct http_request *r)
+{
+    return r->status;
+}
+
 void http_respond_text(struct http_request *r, int status, const char *text)
 {
     struct buf body;
@@ -213,7 +218,7 @@ void answer_retry_events(struct http_request *r, int status, struct buf *reason)
     buf_init(&body, HTTP_REQUEST_ANSWER_MIN);
     buf_printf(&body, "retry: %d\n: %d ", EVENTS_RETRY_MS, status);
     if (reason != NULL) {
-        put_line(&body, (const char *)reason->data, reason->len < REASON_MAX ? reason->len : REASON_MAX);
+        put_line(&body, (const char *)reason->data, reason->len < COMMENT_MAX ? reason->len : COMMENT_MAX);
         buf_close(reason);
     }
     buf_put_u8(&body, '\n');

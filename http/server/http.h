@@ -53,6 +53,8 @@ bool http_decode_segment(const char *from, size_t n, char *to, size_t *ret_len);
 void http_set_header(struct http_request *r, const char *name, const char *value);
 void http_set_number(struct http_request *r, const char *name, uint64_t value);
 bool http_header_is_set(const struct http_request *r, const char *name);
+/* In the server's callback `prepare`: the status of the answer. */
+int http_answer_status(const struct http_request *r);
 /* Answers, exactly once; R is gone when it returns. The bytes of BODY are taken (the buffer is left empty);
  * NULL is an empty one; one that failed (buf_check) becomes a 500. TYPE NULL: no Content-Type. May be called
  * inside the handler or later, on the loop. */
@@ -157,6 +159,13 @@ const struct http_status *http_statuses(unsigned *ret_count);
 typedef void (*http_handler)(void *ctx, struct http_request *r);
 
 /* What a server does with requests for a path. A path may have several routes, each with its own methods. */
+enum http_body_kind {
+    HTTP_BODY_SMALL, /* in memory */
+    HTTP_BODY_LARGE, /* if it is large, in a file until its turn; then in memory */
+    HTTP_BODY_FILE,  /* of any size, in a file */
+    HTTP_BODY_BLOB,  /* of any size, into the log while it arrives */
+};
+
 struct http_route {
     const char *path; /* from a '{' on it matches everything */
     unsigned methods; /* bits 1 << enum http_method; others get 405. HEAD follows GET */
@@ -166,14 +175,18 @@ struct http_route {
     const char *help;
     const char *query; /* names of parameters, with blanks between them */
     const char *body, *answer;
-    const char *group; /* title of the routes from this one on */
-    bool events;       /* it can answer with server-sent events: see http_wants_events() */
-    bool prefix;       /* PATH is the beginning of the request's path */
+    const char *group;         /* title of the routes from this one on */
+    enum http_body_kind takes; /* how its body is received */
+    bool dry;                  /* it takes the parameter dry_run */
+    bool events;               /* it can answer with server-sent events: see http_wants_events() */
+    bool prefix;               /* PATH is the beginning of the request's path */
 };
 
 /* The route for R's path and method; if its path has other methods alone, the first of them. NULL: none. The
  * client must not have left before the first call. */
 const struct http_route *http_route_of(struct http_request *r);
+/* Of the route for R's path and method; HTTP_BODY_SMALL if there is none. */
+enum http_body_kind http_body_kind(struct http_request *r);
 /* Calls the handler of R, whose client must be there: R came through the gate, which may have kept it. */
 void http_handle(struct http_request *r);
 

@@ -578,6 +578,13 @@ void http_request_refuse_method(struct http_request *r)
     http_respond(r, 405, NULL, NULL);
 }
 
+enum http_body_kind http_body_kind(struct http_request *r)
+{
+    const struct http_route *route = http_route_of(r);
+
+    return route != NULL && http_method_is_among(route->methods, r->method) ? route->takes : HTTP_BODY_SMALL;
+}
+
 const struct http_route *http_route_of(struct http_request *r)
 {
     if (r->route != NULL) {

@@ -6,6 +6,7 @@
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"
+#include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/sql/sql_json.h"
 #include "storage/command/syntax.h"
@@ -125,8 +126,7 @@ static void analyzed(void *x, const struct error *failed)
     struct analysis *a = x;
 
     if (failed != NULL) {
-        http_respond_text(a->x.http, failed->code == Q_NOT_FOUND ? 400 : exchange_status(failed->code),
-                          failed->text);
+        refuse_text(a->x.http, failed->code == Q_NOT_FOUND ? 400 : refusal_status(failed->code), failed);
     } else {
         if (params_flag(a->x.http, "timings")) {
             js_key(&a->json, "time");

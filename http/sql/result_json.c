@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "http/sql/timestamp.h"
+#include "storage/command/statement_error.h"
 #include "storage/command/utf8.h"
 
 /* How the values of a column look, by its type. */
@@ -382,7 +383,12 @@ int result_json_write(struct json *j, struct cursor body, const struct result_js
         js_begin_object(j);
         switch (item.item) {
         case RESULT_WRITE: put_write(j, &item, options); break;
-        case RESULT_STATEMENT_ERROR: js_put_text(j, "error", item.text.p, cursor_left(&item.text)); break;
+        case RESULT_STATEMENT_ERROR:
+            js_put_text(j, "error", item.text.p, cursor_left(&item.text));
+            if (options->failed != NULL && options->failed->code == Q_OK) {
+                statement_error(options->failed, item.text);
+            }
+            break;
         case RESULT_STATUS: /* of streams alone */
         case RESULT_EMPTY:
             if (options->associative) {

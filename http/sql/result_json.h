@@ -22,6 +22,7 @@
 struct result_json_options {
     bool timings, associative, blob_array, exact;
     struct overflow *overflow; /* has rows of the result, and takes the beginning of the JSON; NULL: none */
+    struct error *failed; /* gets the first error of a statement, if its code is Q_OK; NULL: nobody asks */
 };
 
 /* A value of a column without a type: a blob is base64, an infinity the string "Infinity" or "-Infinity". */

@@ -5,6 +5,7 @@
 
 #include "http/api/exchange.h"
 #include "http/api/params.h"
+#include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/sql/pragma.h"
 #include "http/sql/result_json.h"
@@ -15,8 +16,9 @@
 struct sql_exchange {
     struct exchange x;
     struct result_json_options options;
-    const char *type; /* of the answer */
-    int64_t sequence; /* of a queued request; 0 for others */
+    struct error failed; /* the first error in the answer */
+    const char *type;    /* of the answer */
+    int64_t sequence;    /* of a queued request; 0 for others */
     enum command_op op;
     bool qualifies; /* columns are called "table.column" */
     /* What understand() found. */
@@ -47,6 +49,9 @@ static void end_answer(struct sql_exchange *s, uint64_t raft_index)
     if (raft_index != 0 && params_flag(x->http, "raft_index")) {
         js_put_unsigned(&s->x.json, "raft_index", raft_index);
     }
+    if (s->failed.code != Q_OK) {
+        refusal_mark(x->http, &s->failed);
+    }
     js_end_object(&s->x.json);
     overflow_respond(&x->overflow, x->http, s->type, &x->body);
 }
@@ -62,6 +67,7 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
     if (rc != 0) {
         return rc;
     }
+    s->failed.code = Q_OK;
     begin_answer(s);
     if (kind == RESULT_SQL && s->sequence == 0) {
         return result_json_write(&s->x.json, body, &s->options, e);
@@ -73,6 +79,7 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
     js_end_array(&s->x.json);
     if (kind == RESULT_ERROR) {
         js_put_string(&s->x.json, "error", failed.text);
+        s->failed = failed;
     }
     return 0;
 }
@@ -145,6 +152,7 @@ static struct sql_exchange *new_exchange(struct api *api, struct http_request *r
         s->options.associative = params_flag(r, "associative");
         s->options.blob_array = params_flag(r, "blob_array");
         s->options.exact = params_flag(r, "exact");
+        s->options.failed = &s->failed;
         s->x.render = render;
         s->x.finish = finish;
     }
@@ -218,7 +226,8 @@ static void understood(struct exchange *x, int rv, const struct error *e)
     } else if (s->statements == 0) {
         answer_nothing(s, NULL);
     } else if (s->disallowed || s->refused) {
-        answer_nothing(s, s->disallowed ? "disallowed pragma" : e->text);
+        s->failed = s->disallowed ? *ERROR_OF(Q_DENIED, "disallowed pragma") : *e;
+        answer_nothing(s, s->failed.text);
     } else {
         enum read_level level;
         struct error why;

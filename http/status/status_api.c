@@ -13,6 +13,7 @@
 #include "http/access/login.h"
 #include "http/api/api.h"
 #include "http/api/params.h"
+#include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/cluster/member_list.h"
 #include "storage/sql/build.h"
@@ -504,7 +505,7 @@ void status_api_events(void *ctx, struct http_request *r)
     uint64_t after;
 
     if (params_number(r, "after", 0, INT64_MAX, 0, &after, &e) != 0) {
-        api_respond_error(r, 400, e.text);
+        refuse_json(r, 400, &e);
         return;
     }
     api_begin_json(r, &body, &j);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "http/api/refusal.h"
 #include "http/api/routes.h"
 
 extern const char ui_index_html[], ui_page_css[], ui_page_js[];
@@ -36,5 +37,5 @@ void ui_api_handle(UNUSED void *ctx, struct http_request *r)
             return;
         }
     }
-    http_respond_text(r, 404, "the status page is /ui");
+    refuse_text(r, 404, ERROR_OF(Q_NOT_FOUND, "the status page is /ui"));
 }

@@ -17,6 +17,7 @@
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"
+#include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/transfer/spool.h"
 #include "snapshots/catalog.h"
@@ -108,7 +109,7 @@ static void backup_end(struct backup *b)
 
 static void refuse(struct backup *b, const struct error *why)
 {
-    http_respond_text(b->x.http, exchange_status(why->code), why->text);
+    refuse_text(b->x.http, refusal_status(why->code), why);
     backup_end(b);
 }
 
@@ -343,7 +344,7 @@ static void begin_dump(struct backup *b)
 
     b->waits = false;
     if (http_client_left(b->x.http)) {
-        refuse(b, &(struct error){Q_CLOSED, "the client has gone"});
+        refuse(b, ERROR_OF(Q_CLOSED, "the client has gone"));
         return;
     }
     spool_path(b->x.api, b->path);
@@ -367,7 +368,7 @@ static void on_close(void *x)
     struct backup *b = x;
 
     if (b->waits) {
-        http_respond_text(b->x.http, 503, "this node is stopping");
+        refuse_text(b->x.http, 503, ERROR_OF(Q_CLOSED, "this node is stopping"));
         cleaned(b, NULL); /* it has no file yet */
     }
 }
@@ -388,7 +389,7 @@ static void on_dumped(struct replica_dump *dump, const struct error *failed)
     struct api *api = b->x.api;
 
     if (api->closed) {
-        refuse(b, &(struct error){Q_CLOSED, "this node is stopping"});
+        refuse(b, ERROR_OF(Q_CLOSED, "this node is stopping"));
         return;
     }
     api->dumping = false;
@@ -410,7 +411,7 @@ static void begin(struct api *api, struct http_request *r, const struct options 
     struct error e;
 
     if (dir == NULL) {
-        http_respond_text(r, 503, "this node keeps no files");
+        refuse_text(r, 503, ERROR_OF(Q_INVALID, "this node keeps no files"));
         return;
     }
     b = deferred_new(sizeof *b, api, r, NULL);
@@ -425,7 +426,7 @@ static void begin(struct api *api, struct http_request *r, const struct options 
     buf_init(&b->piece, SIZE_MAX);
     if (b->plain == NULL || (options->compress && deflateInit2(&b->gzip, GZIP_LEVEL, Z_DEFLATED, GZIP_WINDOW,
                                                                GZIP_MEMORY, Z_DEFAULT_STRATEGY) != Z_OK)) {
-        refuse(b, &(struct error){Q_NOMEM, "out of memory"});
+        refuse(b, ERROR_OF(Q_NOMEM, "out of memory"));
         return;
     }
     if (is_dump(b)) {

@@ -9,10 +9,12 @@
 #include "http/access/accounts.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"
+#include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/sql/sql_api.h"
 #include "http/transfer/spool.h"
 #include "storage/command/result.h"
+#include "storage/command/statement_error.h"
 #include "storage/command/transaction_control.h"
 #include "storage/functions/determinism.h"
 #include "storage/transfer/load_source.h"
@@ -206,7 +208,7 @@ static void read_sql_result(struct load *r, struct cursor body)
 
     result_next_item(&body, &item);
     if (item.item == RESULT_STATEMENT_ERROR && r->failed.code == Q_OK) {
-        error_set(&r->failed, Q_SQL, "%.*s", (int)cursor_left(&item.text), (const char *)item.text.p);
+        statement_error(&r->failed, item.text);
     }
     while (item.item == RESULT_ROWS && result_next_row(&body)) {
         struct value name = value_get(&body);
@@ -433,8 +435,7 @@ static void free_load(struct load *r)
 
 static void refuse(struct load *r, const struct error *why)
 {
-    http_respond_text(r->x.http, exchange_status(why->code),
-                      why->code == Q_NO_LEADER ? exchange_no_leader(why) : why->text);
+    refuse_text(r->x.http, refusal_status(why->code), why);
     free_load(r);
 }
 
@@ -449,6 +450,7 @@ static void answer(struct load *r)
     js_key(&json, "results");
     js_begin_array(&json);
     if (r->failed.code != Q_OK) {
+        refusal_mark(r->x.http, &r->failed);
         js_begin_object(&json);
         js_put_string(&json, "error", r->failed.text);
         js_end_object(&json);
@@ -537,7 +539,7 @@ static void begin_check(struct load *r)
     const struct api *api = r->x.api;
 
     if (deferred_find(api, on_close, NULL) != NULL) {
-        refuse(r, &(struct error){Q_BUSY, "another file is being loaded at this node"});
+        refuse(r, ERROR_OF(Q_BUSY, "another file is being loaded at this node"));
         return;
     }
     r->patience_ms = params_change_timeout_ms(r->x.http, api->config.request_timeout_ms);
@@ -654,7 +656,7 @@ void load_api_load(void *ctx, struct http_request *http)
     struct load *r;
 
     if (sink == NULL) {
-        http_respond_text(http, 503, "this node keeps no files");
+        refuse_text(http, 503, ERROR_OF(Q_INVALID, "this node keeps no files"));
         return;
     }
     r = deferred_new(sizeof *r, ctx, http, on_timer);
@@ -674,7 +676,7 @@ void load_api_load(void *ctx, struct http_request *http)
     r->boots = strcmp(http_path(http), LOAD_API_BOOT_PATH) == 0;
     r->rules = status.rules;
     if (r->boots && status.count > 1) {
-        refuse(r, &(struct error){Q_INVALID, "not single-node: use " LOAD_API_PATH});
+        refuse(r, ERROR_OF(Q_INVALID, "not single-node: use " LOAD_API_PATH));
     } else {
         spool_finish(r->spool, on_spooled, r);
     }

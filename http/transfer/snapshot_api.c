@@ -7,6 +7,7 @@
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"
+#include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "snapshots/catalog.h"
 #include "snapshots/chunks/chunk_store.h"
@@ -40,7 +41,7 @@ struct look {
 static void refuse(struct http_request *r, const struct error *why)
 {
     bool failed = why->code == Q_CONFLICT || why->code == Q_TOO_BIG; /* the node, and not the request */
-    api_respond_error(r, failed ? 500 : exchange_status(why->code), why->text);
+    refuse_json(r, failed ? 500 : refusal_status(why->code), why);
 }
 
 static void on_looked(void *x, const struct error *failed)
@@ -67,7 +68,7 @@ static struct look *look_new(struct api *api, struct http_request *r, size_t bod
     struct look *l;
 
     if (dir == NULL) {
-        api_respond_error(r, 503, "this node keeps no database on disk");
+        refuse_json(r, 503, ERROR_OF(Q_INVALID, "this node keeps no database on disk"));
         return NULL;
     }
     l = deferred_new(sizeof *l, api, r, NULL);
@@ -138,7 +139,7 @@ static void end_take(struct taking *t, const struct error *failed)
     struct look *l;
 
     if (t->x.http != NULL && t->x.api->closed) {
-        api_respond_error(t->x.http, 503, "this node is stopping");
+        refuse_json(t->x.http, 503, ERROR_OF(Q_CLOSED, "this node is stopping"));
     } else if (t->x.http != NULL && failed != NULL) {
         refuse(t->x.http, failed);
     } else if (t->x.http != NULL && (l = look_new(t->x.api, t->x.http, ENTRIES_MAX, API_JSON)) != NULL) {
@@ -172,7 +173,7 @@ static void begin_take(struct api *api, struct http_request *r)
     struct error e;
 
     if (params_number(r, "index", 0, INT64_MAX, 0, &index, &e) != 0) {
-        api_respond_error(r, 400, e.text);
+        refuse_json(r, 400, &e);
         return;
     }
     t = deferred_new(sizeof *t, api, r, on_late);
@@ -275,11 +276,14 @@ void snapshot_api_manifest(void *ctx, struct http_request *r)
     struct look *l;
 
     if (!parse_snapshot(http_path(r) + sizeof prefix - 1, "/manifest", &snapshot)) {
-        api_respond_error(r, 404, "not a path of the form /v1/snapshots/<index>-<term>/manifest");
+        refuse_json(r, 404,
+                    ERROR_OF(Q_NOT_FOUND, "not a path of the form /v1/snapshots/<index>-<term>/manifest"));
         return;
     }
     if (!touch(ctx, &snapshot)) {
-        api_respond_error(r, 404, "this snapshot is not here any more: take one by POST /v1/snapshots");
+        refuse_json(
+            r, 404,
+            ERROR_OF(Q_NOT_FOUND, "this snapshot is not here any more: take one by POST /v1/snapshots"));
         return;
     }
     l = look_new(ctx, r, MANIFEST_BYTES_MAX, "application/octet-stream");
@@ -340,19 +344,22 @@ void snapshot_api_chunk(void *ctx, struct http_request *r)
     const uint8_t *sums = http_body(r, &n);
 
     if (!chunk_name_parse(http_path(r) + sizeof prefix - 1, &chunk)) {
-        api_respond_error(r, 404, "not a path of the form /v1/chunks/<64 hexadecimal digits>");
+        refuse_json(r, 404,
+                    ERROR_OF(Q_NOT_FOUND, "not a path of the form /v1/chunks/<64 hexadecimal digits>"));
         return;
     }
     if (delta && n != DELTA_SUMS_BYTES) {
-        api_respond_error(r, 400, "the body must be the sums of 1024 blocks, 2 bytes each");
+        refuse_json(r, 400, ERROR_OF(Q_INVALID, "the body must be the sums of 1024 blocks, 2 bytes each"));
         return;
     }
     if (of != NULL && !parse_snapshot(of, "", &snapshot)) {
-        api_respond_error(r, 400, "parameter snapshot is not of the form <index>-<term>");
+        refuse_json(r, 400, ERROR_OF(Q_INVALID, "parameter snapshot is not of the form <index>-<term>"));
         return;
     }
     if (of != NULL && !touch(ctx, &snapshot)) {
-        api_respond_error(r, 404, "this snapshot is not here any more: take one by POST /v1/snapshots");
+        refuse_json(
+            r, 404,
+            ERROR_OF(Q_NOT_FOUND, "this snapshot is not here any more: take one by POST /v1/snapshots"));
         return;
     }
     l = look_new(ctx, r, DELTA_ENCODED_MAX, "application/octet-stream");

@@ -122,7 +122,7 @@ static int call_wait(struct call *call, struct error *e)
         if (!call->done) {
             rv = leave(call, cancelled, e);
         } else {
-            rv = call->error.code == Q_OK ? 0 : error_set(e, call->error.code, "%s", call->error.text);
+            rv = call->error.code == Q_OK ? 0 : error_copy(e, &call->error);
         }
         pthread_mutex_unlock(&call->lock);
     }

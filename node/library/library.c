@@ -10,6 +10,7 @@
 #include "env/address.h"
 #include "http/data/call_sql.h"
 #include "node/node.h"
+#include "node/public_error.h"
 #include "node/version.h"
 #include "storage/command/command.h"
 #include "storage/command/result.h"
@@ -22,7 +23,6 @@
 enum { LIBRARY_COMMAND_MAX = 65 * 1024 * 1024 }; /* a value of 64 MiB, and what stands around it */
 
 /* What the store says of a statement that was stopped (storage/engine/store.h). */
-#define SQL_TIMEOUT_TEXT "query timeout"
 
 #define SAME_CODE(a, b) _Static_assert((int)(a) == (int)(b), "the public codes are the internal ones")
 SAME_CODE(QUORATE_INVALID, Q_INVALID);
@@ -55,8 +55,7 @@ _Static_assert(sizeof((struct quorate_error *)0)->text == ERROR_TEXT_MAX,
 int library_report(struct quorate_error *to, int rv, const struct error *e)
 {
     if (rv != 0 && to != NULL) {
-        to->code = (enum quorate_code)e->code;
-        memcpy(to->text, e->text, sizeof to->text);
+        public_error_put(to, e);
     }
     return rv;
 }
@@ -104,27 +103,33 @@ int quorate_may_retry(int code)
 
 int quorate_sqlite_code(const struct quorate_error *error)
 {
-    /* SQLite's words and its extended codes (sqlite.org/rescode.html). */
-    static const struct {
-        const char *words;
-        int code;
-    } known[] = {
-        {"UNIQUE constraint failed", 2067},
-        {"NOT NULL constraint failed", 1299},
-        {"CHECK constraint failed", 275},
-        {"FOREIGN KEY constraint failed", 787},
-        {"cannot store ", 3091}, /* a value of another type, in a STRICT table */
-        {"constraint failed", 19},
-        {"datatype mismatch", 20},
-        {"string or blob too big", 18},
-    };
+    struct error e;
 
-    for (size_t i = 0; error->code == QUORATE_SQL && i < sizeof known / sizeof known[0]; i++) {
-        if (strncmp(error->text, known[i].words, strlen(known[i].words)) == 0) {
-            return known[i].code;
-        }
+    if (error->code != QUORATE_SQL) {
+        return 0;
     }
-    return error->code == QUORATE_SQL;
+    statement_error_of(&e, error->text);
+    switch (e.reason) { /* sqlite.org/rescode.html */
+    case REASON_UNIQUE: return 2067;
+    case REASON_NOT_NULL: return 1299;
+    case REASON_CHECK: return 275;
+    case REASON_FOREIGN_KEY: return 787;
+    case REASON_WRONG_TYPE: return 3091;
+    case REASON_CONSTRAINT: return 19;
+    case REASON_WRONG_ROWID: return 20;
+    case Q_TOO_BIG: return 18;
+    default: return 1;
+    }
+}
+
+int quorate_reason(const struct quorate_error *error)
+{
+    return public_error_reason(error);
+}
+
+uint64_t quorate_reason_number(const struct quorate_error *error)
+{
+    return public_error_number(error);
 }
 
 /* ---- a node ---- */
@@ -542,14 +547,6 @@ static bool parse_rows(struct quorate_result *r, struct cursor *c)
     return true;
 }
 
-/* Adds the way out to E. */
-static int advise(struct error *e, const char *advice)
-{
-    struct error why = *e;
-
-    return error_set(e, why.code, "%s: %s", why.text, advice);
-}
-
 /* Fills R from the items at C, in its raw bytes. Of several statements the last one that answered counts. */
 static int parse_items(struct quorate_result *r, struct cursor c, struct error *e)
 {
@@ -557,10 +554,8 @@ static int parse_items(struct quorate_result *r, struct cursor c, struct error *
 
     while (result_next_item(&c, &item)) {
         if (item.item == RESULT_STATEMENT_ERROR) {
-            bool late = cursor_left(&item.text) == strlen(SQL_TIMEOUT_TEXT) &&
-                        memcmp(item.text.p, SQL_TIMEOUT_TEXT, strlen(SQL_TIMEOUT_TEXT)) == 0;
-            return error_set(e, late ? Q_TIMEOUT : Q_SQL, "%.*s", (int)cursor_left(&item.text),
-                             (const char *)item.text.p);
+            statement_error(e, item.text);
+            return (int)(e->code = e->reason == Q_TIMEOUT ? Q_TIMEOUT : Q_SQL);
         }
         if (item.item == RESULT_WRITE) {
             r->last_insert_id = item.last_insert_id;
@@ -582,7 +577,7 @@ static int parse_sql(struct quorate_result *r, struct error *e)
     int rv = result_open(r->raw.bytes, r->raw.len, RESULT_SQL, &c, e);
 
     if (rv == Q_TOO_BIG) {
-        return advise(e, "read it in parts (WHERE id > ? ORDER BY id LIMIT n), or over HTTP");
+        return error_append(e, ": read it in parts (WHERE id > ? ORDER BY id LIMIT n), or over HTTP");
     }
     return rv == 0 ? parse_items(r, c, e) : rv;
 }
@@ -703,7 +698,7 @@ static int settle(struct buf *command, struct error *e)
 
 int library_explain_sql(const char *sql, size_t count, struct error *e)
 {
-    const struct call_refusal *refusal = call_sql_refusal(e->text);
+    const struct call_refusal *refusal = call_sql_refusal(e);
 
     if (refusal != NULL) {
         e->code = refusal->code;
@@ -973,7 +968,7 @@ static int parse_list(struct quorate_result *r, size_t limit, struct error *e)
     int rv = result_open(r->raw.bytes, r->raw.len, RESULT_KV_LIST, &c, e);
 
     if (rv == Q_TOO_BIG) {
-        return advise(e, "use a smaller limit, and go on behind the last key");
+        return error_append(e, ": use a smaller limit, and go on behind the last key");
     }
     rv = rv == 0 ? make_table(r, names, sizeof names / sizeof names[0], limit, e) : rv;
     if (rv != 0) {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/library/library.h"
+#include "storage/command/statement_error.h"
 #include "storage/command/token.h"
 
 enum { ROLLBACK_MS = 1000, CODE_BUSY = 5 /* SQLITE_BUSY */ };
@@ -47,7 +48,7 @@ static int last_outcome(struct quorate_transaction *t, const struct call_result 
         return 0;
     }
     t->sqlite_code = (int)ret_last->code;
-    return error_set(e, Q_SQL, "%.*s", (int)cursor_left(&ret_last->text), (const char *)ret_last->text.p);
+    return statement_error(e, ret_last->text);
 }
 
 /* After a request that had no answer, for the reason E, and that has not committed. */

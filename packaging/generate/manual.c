@@ -214,6 +214,7 @@ static const char tool_rest[] = ".SH ENVIRONMENT\n"
                                 "0: done.\n"
                                 "1: failed.\n"
                                 "2: wrong usage.\n"
+                                "11 and above: failed, with \\fB\\-\\-exit\\-codes\\fR.\n"
                                 "The reason is on standard error.\n"
                                 ".SH SEE ALSO\n"
                                 ".BR quorated (8)\n";

@@ -111,7 +111,7 @@ static int leave(struct driver *d, int rv, const char *what, struct error *e)
     }
     if (d->failed) {
         clear_ready(d);
-        return error_set(e, d->cause.code, "%s", d->cause.text);
+        return error_copy(e, &d->cause);
     }
     d->ready.messages = d->messages.messages;
     d->ready.n_messages = d->messages.n;

@@ -291,7 +291,7 @@ int message_decode(const void *p, size_t n, uint64_t from, const char *address,
     m.server_address = address;
     if (decode(&c, &m, &why) != 0) {
         message_close(&m, false);
-        return error_set(e, why.code, "%s", why.text);
+        return error_copy(e, &why);
     }
     *ret_message = m;
     return 0;

@@ -423,7 +423,7 @@ static int make_driver(struct consensus *c, struct error *e)
     rv = rv == 0 ? driver_new(&config, &c->driver, e) : rv;
     if (rv == 0) {
         do_work(c, 0);
-        rv = c->dead ? error_set(e, c->cause.code, "%s", c->cause.text) : 0;
+        rv = c->dead ? error_copy(e, &c->cause) : 0;
     }
     raft_configuration_close(&metadata.configuration);
     if (rv != 0) {
@@ -955,7 +955,7 @@ int consensus_installed(struct consensus *c, struct error *e)
 
     assert(consensus_installing(c));
     if (c->dead) {
-        return error_set(e, c->cause.code, "%s", c->cause.text);
+        return error_copy(e, &c->cause);
     }
     int rv = beside ? end_install(c, e) : c->driver == NULL ? replace_damaged_log(c, e) : replace_log(c, e);
     if (rv != 0) {
@@ -1319,7 +1319,7 @@ static int answer(struct consensus *c, int rv, struct error *failed, const char 
                   struct error *e)
 {
     if (rv == Q_NOT_LEADER || rv == Q_BUSY || rv == Q_INVALID || rv == Q_TOO_BIG || rv == Q_NOT_FOUND) {
-        return error_set(e, failed->code, "%s", failed->text);
+        return error_copy(e, failed);
     }
     must(c, rv, failed, what, when);
     return 0;
@@ -1477,7 +1477,7 @@ int consensus_admit(struct consensus *c, uint64_t id, uint64_t incarnation, stru
     if (rv != 0 && rv != Q_CONFLICT && rv != Q_TOO_BIG) {
         die(c, &failed);
     }
-    return rv == 0 ? 0 : error_set(e, failed.code, "%s", failed.text);
+    return rv == 0 ? 0 : error_copy(e, &failed);
 }
 
 void consensus_fence(struct consensus *c, enum meta_fence why, uint64_t index)

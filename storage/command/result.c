@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "storage/command/statement_error.h"
+
 void result_put_header(struct buf *b, enum result_kind kind)
 {
     buf_put_u8(b, RESULT_VERSION);
@@ -154,7 +156,12 @@ int result_decode(struct cursor *c, enum result_kind *ret_kind, struct error *re
         if (code == Q_OK || code >= Q_CODES) {
             return error_set(e, Q_MISMATCH, "unknown error %u in a result", code);
         }
-        error_set(ret_error, (enum error_code)code, "%.*s", (int)cursor_left(&text), (const char *)text.p);
+        if (code == Q_SQL) {
+            statement_error(ret_error, text);
+        } else {
+            error_set(ret_error, (enum error_code)code, "%.*s", (int)cursor_left(&text),
+                      (const char *)text.p);
+        }
     }
     *ret_kind = (enum result_kind)kind;
     return 0;
@@ -171,7 +178,7 @@ int result_open(const void *p, size_t n, enum result_kind kind, struct cursor *r
         return rv;
     }
     if (found == RESULT_ERROR) {
-        return error_set(e, failed.code, "%s", failed.text);
+        return error_copy(e, &failed);
     }
     *ret_body = body;
     return found == kind ? 0 : error_set(e, Q_CORRUPT, "the result is not one of this command");
@@ -210,9 +217,11 @@ bool result_open_replay(struct cursor *result, enum replay *ret_replay, uint64_t
         error_set(ret_why, Q_CONFLICT,
                   "this request was done already, by log entry %llu, and its answer was too long to be kept",
                   index);
+        error_because(ret_why, REASON_ALREADY_DONE, index);
     } else if (*ret_replay == REPLAY_OTHER) {
         error_set(ret_why, Q_CONFLICT,
                   "another request had this idempotency key, in log entry %llu: nothing was done", index);
+        error_because(ret_why, REASON_KEY_REUSED, index);
     }
     return true;
 }

@@ -6,6 +6,7 @@
 
 #include "base/object.h"
 #include "storage/command/command.h"
+#include "storage/command/statement_error.h"
 #include "storage/command/token.h"
 
 /* Some PRAGMAs act when they are compiled. */
@@ -18,14 +19,10 @@ static int deny_pragmas(UNUSED void *ctx, int action, UNUSED const char *a, UNUS
 /* Other errors are about what is in the database, and there is nothing in this one. */
 static bool is_about_grammar(const char *why)
 {
-    static const char *const words[] = {"syntax error", "incomplete input", "unrecognized token"};
+    struct error e;
 
-    for (unsigned i = 0; i < sizeof words / sizeof words[0]; i++) {
-        if (strstr(why, words[i]) != NULL) {
-            return true;
-        }
-    }
-    return false;
+    statement_error_of(&e, why);
+    return error_reason(&e) == REASON_SYNTAX;
 }
 
 static int check_statement(sqlite3 *db, const struct token_statement *s, struct error *e)
@@ -38,7 +35,7 @@ static int check_statement(sqlite3 *db, const struct token_statement *s, struct 
         return error_set(e, Q_NOMEM, "out of memory");
     }
     return rc == SQLITE_ERROR && is_about_grammar(sqlite3_errmsg(db))
-               ? error_set(e, Q_SQL, "%s", sqlite3_errmsg(db))
+               ? statement_error_of(e, sqlite3_errmsg(db))
                : 0;
 }
 

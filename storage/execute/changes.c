@@ -446,7 +446,7 @@ int changes_end(struct changes *c, struct error *e)
 {
     changes_forget(c);
     if (c->failed.code != Q_OK) {
-        return error_set(e, c->failed.code, "%s", c->failed.text);
+        return error_copy(e, &c->failed);
     }
     if (digest_table_version(c->digest, FOLLOWED) != c->version) {
         c->old = true;

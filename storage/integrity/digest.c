@@ -657,7 +657,7 @@ static int settle_rows(struct digest *d, struct error *e)
     int rc = digest_rows_settle(&d->rows, e);
 
     if (d->failed.code != Q_OK) {
-        return error_set(e, d->failed.code, "%s", d->failed.text);
+        return error_copy(e, &d->failed);
     }
     return rc == Q_OK && d->full != NULL ? refuse_full(d->full, e) : rc;
 }

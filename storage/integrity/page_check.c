@@ -208,7 +208,7 @@ int page_check(const struct connection_place *plain, void (*say)(void *ctx, cons
                  plain->name, c.bad.count);
         say(ctx, line);
     }
-    if (rv != 0 && rv != Q_MISMATCH && c.bad.count > 0 && strstr(e->text, "fails its checksum") == NULL) {
+    if (rv != 0 && rv != Q_MISMATCH && c.bad.count > 0 && e->reason != REASON_BAD_PAGE) {
         return error_wrap(e, "page %" PRIu64 " of %s fails its checksum", c.bad.first, plain->name);
     }
     return rv;

@@ -61,10 +61,14 @@ int sql_error(sqlite3 *db, int rc, const char *what, struct error *e)
     char bad_page[PAGE_VFS_TEXT_MAX];
 
     if (rc == SQLITE_IOERR_DATA && db != NULL && page_vfs_last_bad(db, bad_page)) {
-        return error_set(e, code, "%s: %s", what, bad_page);
+        error_set(e, code, "%s: %s", what, bad_page);
+        error_because(e, REASON_BAD_PAGE, 0);
+        return (int)code;
     }
     if (sql_error_is_nodes(code) && failure.rc != SQLITE_OK) {
-        return error_set(e, code, "%s: %s: %s", what, words, failure.text);
+        error_set(e, code, "%s: %s: %s", what, words, failure.text);
+        error_because(e, REASON_ERRNO, (uint64_t)failure.errno_value);
+        return (int)code;
     }
     return error_set(e, code, "%s: %s", what, words);
 }

@@ -72,6 +72,7 @@ static int note(const sqlite3_file *f, int rc, bool takes_room, const char *what
     }
     int code = full ? ENOSPC : u->xGetLastError != NULL ? u->xGetLastError(u, 0, NULL) : 0;
     failure->rc = rc;
+    failure->errno_value = code;
     failure->no_space =
         full || ((takes_room || rc == SQLITE_IOERR_WRITE) && (code == ENOSPC || code == EDQUOT));
     snprintf(failure->text, sizeof failure->text, "%s%s: %s", what,

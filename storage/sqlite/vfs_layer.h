@@ -14,7 +14,7 @@
 
 /* The last failure that SQLite was told of; RC is SQLITE_OK if there was none. */
 struct file_failure {
-    int rc;
+    int rc, errno_value;
     bool no_space;  /* there was no room for what is new: nothing that was there is in doubt */
     char text[384]; /* operation, place, file, and what the system said */
 };

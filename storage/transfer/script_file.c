@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "storage/command/command.h"
+#include "storage/command/statement_error.h"
 #include "storage/command/token.h"
 #include "storage/functions/determinism.h"
 #include "storage/sqlite/connection.h"
@@ -97,9 +98,10 @@ static int failed(struct making *m, int rc, struct error *e)
     if (code == Q_TIMEOUT || sql_error_is_nodes((enum error_code)code)) {
         return code;
     }
-    m->is_dump = authorizer_reason(&m->authorizer) == NULL && strstr(text, "no such ") == NULL &&
-                 strstr(text, "unsafe use") == NULL;
-    return m->is_dump ? error_set(e, Q_SQL, "%s", text) : 0;
+    statement_error_of(e, text);
+    m->is_dump = authorizer_reason(&m->authorizer) == NULL && !statement_error_is_missing(e) &&
+                 e->reason != REASON_UNSAFE_USE;
+    return m->is_dump ? Q_SQL : 0;
 }
 
 static int run_statement(struct making *m, const struct token_statement *s, struct error *e)

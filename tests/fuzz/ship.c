@@ -136,7 +136,9 @@ static void seeds(struct seeds *s, struct buf *b)
         {.head = {7, 3}, .kind = SNAPSHOT_CHUNK, .index = 100, .term = 3, .has_base = true},
     };
     static const struct snapshot_answer answers[] = {
-        {.head.number = 1, .kind = SNAPSHOT_MANIFEST, .error = {Q_BUSY, "an image is being taken"}},
+        {.head.number = 1,
+         .kind = SNAPSHOT_MANIFEST,
+         .error = {.code = Q_BUSY, .text = "an image is being taken"}},
         {.head.number = 1,
          .kind = SNAPSHOT_MANIFEST,
          .index = 9,

@@ -38,8 +38,8 @@ struct env_conn {
 
 enum { FLUSH_MAX_US = 30, CLOSED_MAX_US = 50, REST_MAX_US = 1000, REFUSED_MAX_US = 1000 };
 
-static const struct error ended = {Q_CLOSED, "the other side has closed the connection"};
-static const struct error unheard_of = {Q_IO, "connect: Connection refused"};
+static const struct error ended = {.code = Q_CLOSED, .text = "the other side has closed the connection"};
+static const struct error unheard_of = {.code = Q_IO, .text = "connect: Connection refused"};
 
 static struct env_conn *conn_of(struct env_conn *c)
 {

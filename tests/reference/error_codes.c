@@ -1,4 +1,4 @@
-#include "http/api/exchange.h"
+#include "http/api/refusal.h"
 #include "node/quorate.h"
 #include "tests/reference/tables.h"
 
@@ -8,7 +8,7 @@ json_t *error_codes(void)
 
     for (int code = Q_OK + 1; code < Q_CODES; code++) {
         json_array_append_new(all, MUST(json_pack("{s:s, s:i, s:b}", "name", error_name(code), "status",
-                                                  exchange_status(code), "retry", quorate_may_retry(code))));
+                                                  refusal_status(code), "retry", quorate_may_retry(code))));
     }
     return all;
 }

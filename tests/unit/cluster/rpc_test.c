@@ -68,7 +68,7 @@ static void on_request(void *ctx, struct rpc_request *request)
 
 static void on_withdrawn(void *ctx, struct rpc_request *request)
 {
-    const struct rpc_reply nothing = {.error = {Q_TIMEOUT, "nothing was done"}};
+    const struct rpc_reply nothing = {.error = {.code = Q_TIMEOUT, .text = "nothing was done"}};
 
     ((struct side *)ctx)->withdrawn++;
     rpc_reply(request, &nothing);

@@ -52,7 +52,7 @@ static const uint8_t *large(void)
 
 COPY_TEST(a_blob_comes_back_as_it_was_put)
 {
-    copy_world_expect_get(s, "/v1/blobs/a", 404, "{\"error\":\"no such blob\"}");
+    copy_world_expect_get(s, "/v1/blobs/a", 404, "{\"error\":\"no such blob\",\"reason\":\"not_found\"}");
     copy_world_expect_get(s, "/v1/blobs", 200, "{\"blobs\":[],\"more\":false}");
     assert_int_equal(request(s, "PUT", "/v1/blobs/dir/a%20b", "Content-Type: image/png\r\n", large(), LARGE),
                      200);

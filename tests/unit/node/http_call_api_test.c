@@ -100,7 +100,7 @@ API_TEST(a_failure_has_a_code_and_its_status)
 
 API_TEST(a_write_that_passes_a_limit_is_no_fault_of_the_node)
 {
-    w->replica.fail = (struct error){Q_SQL, "takes too long"};
+    w->replica.fail = (struct error){.code = Q_SQL, .text = "takes too long"};
 
     expect_part(call(w, "queue.put", "{\"queue\":\"q\",\"body\":\"b\"}"), 400, "takes too long");
     expect_part(ask(w, "PUT", "/v1/kv/n/k", "", "v"), 400, "takes too long");

@@ -94,7 +94,7 @@ API_TEST(the_list_of_the_leader_can_be_asked_for_at_any_node)
     expect_header(r, "Location", "http://10.0.0.2:4001/v1/cluster/members?redirect&all");
     w->replica.status.leader = 0;
     expect(get(w, "/v1/cluster/members?redirect"), 503,
-           "{\"error\":\"leader not found\",\"code\":\"no_leader\"}");
+           "{\"error\":\"leader not found\",\"reason\":\"no_leader\",\"code\":\"no_leader\"}");
 }
 
 API_TEST(removed_members_are_shown_to_who_asks_for_them)
@@ -201,7 +201,7 @@ API_TEST(what_is_asked_wrongly_never_reaches_the_replica)
         {"POST", "/v1/cluster/members/4/", "", 404, "unknown member action"},
         {"POST", "/v1/cluster/members/4/explode", "", 404, "unknown member action \\\"explode\\\""},
         {"DELETE", "/v1/cluster/members/4?timeout=soon", "", 400,
-         "{\"error\":\"timeout is not a valid duration\",\"code\":\"invalid\"}"},
+         "{\"error\":\"timeout is not a valid duration\",\"reason\":\"invalid\",\"code\":\"invalid\"}"},
         {"GET", "/v1/cluster/nonsense", "", 404, ""},
     };
 
@@ -228,13 +228,15 @@ API_TEST(a_refusal_is_told_in_the_leaders_own_words)
 
     for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         error_set(&w->replica.change_fails, rows[i].code, "remove 3 first");
-        snprintf(body, sizeof body, "{\"error\":\"remove 3 first\",\"code\":\"%s\"}", rows[i].name);
+        snprintf(body, sizeof body, "{\"error\":\"remove 3 first%s\",\"reason\":\"%s\",\"code\":\"%s\"}",
+                 rows[i].code == Q_NO_LEADER ? ": nothing was done" : "", rows[i].name, rows[i].name);
         expect(post(w, "/v1/cluster/members/4/promote", ""), rows[i].status, body);
         expect(post(w, "/v1/cluster/members/4/promote?wait", ""), rows[i].status, body);
     }
     error_set(&w->replica.change_fails, Q_UNKNOWN, "the answer was lost");
     expect(post(w, "/v1/cluster/members/4/promote", ""), 503,
-           "{\"error\":\"the answer was lost\",\"code\":\"unknown\",\"outcome\":\"unknown\"}");
+           "{\"error\":\"the answer was "
+           "lost\",\"reason\":\"unknown\",\"code\":\"unknown\",\"outcome\":\"unknown\"}");
 }
 
 /* Waiting. */
@@ -313,15 +315,16 @@ API_TEST(leadership_moves_by_either_interface)
 {
     expect(post(w, "/v1/cluster/transfer", ""), 202, "{\"done\":false}");
     assert_int_equal(w->replica.transferred_to, 0);
-    expect(post(w, "/v1/cluster/transfer?wait&timeout=30ms", ""), 503,
-           "{\"error\":\"timeout: no other leader is known yet\",\"code\":\"timeout\"}");
+    expect(
+        post(w, "/v1/cluster/transfer?wait&timeout=30ms", ""), 503,
+        "{\"error\":\"timeout: no other leader is known yet\",\"reason\":\"timeout\",\"code\":\"timeout\"}");
     w->replica.leader_after_transfer = 2;
     expect(post(w, "/v1/cluster/transfer?wait", "{\"to\":2}"), 200, "{\"done\":true,\"leader\":2}");
     assert_int_equal(w->replica.transferred_to, 2);
     error_set(&w->replica.transfer_fails, Q_NOT_FOUND, "there is no member 9");
     expect(post(w, "/v1/cluster/transfer", "{\"to\":2}"), 200, "{\"done\":true,\"leader\":2}");
     expect(post(w, "/v1/cluster/transfer", "{\"to\":9}"), 404,
-           "{\"error\":\"there is no member 9\",\"code\":\"not_found\"}");
+           "{\"error\":\"there is no member 9\",\"reason\":\"not_found\",\"code\":\"not_found\"}");
 }
 
 /* rqlite's way. */

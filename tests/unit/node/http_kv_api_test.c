@@ -28,7 +28,7 @@ API_TEST(a_value_is_put_and_got_and_deleted)
     expect(r, 200, "{\"version\":0,\"deleted\":true,\"index\":3}");
     assert_null(reply_header(r, "ETag"));
     r = get(w, "/v1/kv/ns/key");
-    expect(r, 404, "{\"error\":\"no such key\"}");
+    expect(r, 404, "{\"error\":\"no such key\",\"reason\":\"not_found\"}");
     expect_header(r, "X-Quorate-Index", "3");
     expect(ask(w, "HEAD", "/v1/kv/ns/key", "", NULL), 404, "");
 }
@@ -51,7 +51,7 @@ API_TEST(keys_are_bytes)
     expect(get(w, "/v1/kv/ns/a/b%20c"), 200, "1"); /* the same key */
     assert_int_equal(put(w, "/v1/kv/ns/%00%ff", "", "2").status, 200);
     expect(get(w, "/v1/kv/ns/%00%FF"), 200, "2");
-    expect(get(w, "/v1/kv/ns/%00"), 404, "{\"error\":\"no such key\"}");
+    expect(get(w, "/v1/kv/ns/%00"), 404, "{\"error\":\"no such key\",\"reason\":\"not_found\"}");
     assert_int_equal(put(w, "/v1/kv/ns/a+b", "", "3").status, 200);
     expect(get(w, "/v1/kv/ns/a%2Bb"), 200, "3");
     expect(get(w, "/v1/kv/n%73/a%2Bb"), 200, "3");
@@ -60,16 +60,19 @@ API_TEST(keys_are_bytes)
 API_TEST(conditions_hold_or_change_nothing)
 {
     expect(put(w, "/v1/kv/ns/k", "If-Match: *\r\n", "a"), 412,
-           "{\"error\":\"the condition does not hold: there is no such key\",\"version\":0}");
+           "{\"error\":\"the condition does not hold: there is no such "
+           "key\",\"reason\":\"condition_failed\",\"version\":0}");
     expect(put(w, "/v1/kv/ns/k", "If-Match: \"1\"\r\n", "a"), 412,
-           "{\"error\":\"the condition does not hold: there is no such key\",\"version\":0}");
+           "{\"error\":\"the condition does not hold: there is no such "
+           "key\",\"reason\":\"condition_failed\",\"version\":0}");
     assert_int_equal(put(w, "/v1/kv/ns/k", "If-None-Match: *\r\n", "a").status, 200);
     struct reply r = put(w, "/v1/kv/ns/k", "If-None-Match: *\r\n", "b");
     uint64_t version = strtoull(reply_header(r, "ETag") + 1, NULL, 10);
     char expected[200], header[100];
     snprintf(expected, sizeof expected,
-             "{\"error\":\"the condition does not hold: the key has version %llu\",\"version\":%llu}",
-             (unsigned long long)version, (unsigned long long)version);
+             "{\"error\":\"the condition does not hold: the key has version "
+             "%llu\",\"reason\":\"condition_failed\",\"number\":%llu,\"version\":%llu}",
+             (unsigned long long)version, (unsigned long long)version, (unsigned long long)version);
     expect(r, 412, expected);
     snprintf(header, sizeof header, "If-Match: \"%llu\"\r\n", (unsigned long long)version + 1);
     expect(put(w, "/v1/kv/ns/k", header, "b"), 412, expected);
@@ -135,7 +138,7 @@ API_TEST(bad_requests_are_told_in_json_and_go_nowhere)
     for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char expected[200];
         struct reply r = ask(w, cases[i].method, cases[i].target, cases[i].headers, NULL);
-        snprintf(expected, sizeof expected, "{\"error\":\"%s\"}", cases[i].error);
+        snprintf(expected, sizeof expected, "{\"error\":\"%s\",\"reason\":\"invalid\"}", cases[i].error);
         expect(r, 400, expected);
         expect_header(r, "Content-Type", "application/json; charset=utf-8");
     }
@@ -143,7 +146,7 @@ API_TEST(bad_requests_are_told_in_json_and_go_nowhere)
     snprintf(target, sizeof target, "/v1/kv/ns/%05000d", 0);
     assert_int_equal(put(w, target, "", "x").status, 400);
     expect(post(w, "/v1/kv/ns/k", "x"), 405,
-           "{\"error\":\"POST chooses the key itself: /v1/kv/{namespace}\"}");
+           "{\"error\":\"POST chooses the key itself: /v1/kv/{namespace}\",\"reason\":\"invalid\"}");
     assert_int_equal(w->replica.submitted, 0);
 }
 
@@ -164,19 +167,25 @@ API_TEST(a_merge_patch_changes_a_value)
     expect_header(r, "ETag", "\"2\"");
     expect(get(w, "/v1/kv/ns/a"), 200, "{\"c\":2}");
     r = patch(w, "/v1/kv/ns/a", "If-Match: \"1\"\r\n", "{\"c\":3}");
-    expect(r, 412, "{\"error\":\"the condition does not hold: the key has version 2\",\"version\":2}");
+    expect(r, 412,
+           "{\"error\":\"the condition does not hold: the key has version "
+           "2\",\"reason\":\"condition_failed\",\"number\":2,\"version\":2}");
     expect_header(r, "ETag", "\"2\"");
     expect(patch(w, "/v1/kv/ns/b", "If-Match: *\r\n", "{}"), 412,
-           "{\"error\":\"the condition does not hold: there is no such key\",\"version\":0}");
+           "{\"error\":\"the condition does not hold: there is no such "
+           "key\",\"reason\":\"condition_failed\",\"version\":0}");
     expect(patch(w, "/v1/kv/ns/b", "If-Match: \"7\"\r\n", "{}"), 412,
-           "{\"error\":\"the condition does not hold: there is no such key\",\"version\":0}");
+           "{\"error\":\"the condition does not hold: there is no such "
+           "key\",\"reason\":\"condition_failed\",\"version\":0}");
     assert_int_equal(patch(w, "/v1/kv/ns/b", "If-None-Match: *\r\n", "{}").status, 200);
-    expect(patch(w, "/v1/kv/ns/b", "", ""), 400, "{\"error\":\"the patch is not JSON\"}");
+    expect(patch(w, "/v1/kv/ns/b", "", ""), 400,
+           "{\"error\":\"the patch is not JSON\",\"reason\":\"invalid\"}");
     expect(patch(w, "/v1/kv/ns/b", "", "\"\xff\""), 400,
-           "{\"error\":\"the patch is not JSON: it is not UTF-8\"}");
+           "{\"error\":\"the patch is not JSON: it is not UTF-8\",\"reason\":\"invalid\"}");
     put(w, "/v1/kv/ns/b", "", "text");
-    expect(patch(w, "/v1/kv/ns/b", "", "{}"), 409,
-           "{\"error\":\"the value of the key is not JSON, so it cannot be patched\"}");
+    expect(
+        patch(w, "/v1/kv/ns/b", "", "{}"), 409,
+        "{\"error\":\"the value of the key is not JSON, so it cannot be patched\",\"reason\":\"conflict\"}");
     r = ask(w, "PATCH", "/v1/kv/ns/b", "Content-Type: application/json\r\n", "{}");
     assert_int_equal(r.status, 415);
     expect_header(r, "Accept-Patch", "application/merge-patch+json");
@@ -222,16 +231,19 @@ API_TEST(a_key_says_when_it_expires)
     struct reply r = get(w, "/v1/kv/ns/a");
     expect(r, 200, "x");
     expect_header(r, "X-Quorate-Expires", "4853600000000");
-    expect(get(w, "/v1/kv/ns/b"), 404, "{\"error\":\"no such key\"}");
+    expect(get(w, "/v1/kv/ns/b"), 404, "{\"error\":\"no such key\",\"reason\":\"not_found\"}");
     expect(get(w, "/v1/kv/ns"), 200,
            "{\"keys\":[{\"key\":\"a\",\"version\":1,\"expires\":4853600000000}],\"more\":false}");
     expect(get(w, "/v1/kv/ns?count"), 200, "{\"count\":1}");
     expect(put(w, "/v1/kv/ns/a?ttl=soon", "", "x"), 400,
-           "{\"error\":\"\\\"soon\\\" is no duration with a unit: write 500ms, 30s, 5m, 2h or 7d\"}");
-    expect(put(w, "/v1/kv/ns/a?ttl=0", "", "x"), 400, "{\"error\":\"ttl must be more than 0\"}");
+           "{\"error\":\"\\\"soon\\\" is no duration with a unit: write 500ms, 30s, 5m, 2h or "
+           "7d\",\"reason\":\"invalid\"}");
+    expect(put(w, "/v1/kv/ns/a?ttl=0", "", "x"), 400,
+           "{\"error\":\"ttl must be more than 0\",\"reason\":\"invalid\"}");
     assert_int_equal(put(w, "/v1/kv/ns/a?ttl=60", "", "x").status, 400); /* seconds? */
     expect(put(w, "/v1/kv/ns/a?ttl=1d", "If-None-Match: *\r\n", "x"), 412,
-           "{\"error\":\"the condition does not hold: the key has version 1\",\"version\":1}");
+           "{\"error\":\"the condition does not hold: the key has version "
+           "1\",\"reason\":\"condition_failed\",\"number\":1,\"version\":1}");
 }
 
 API_TEST(version_0_is_that_of_no_key)
@@ -253,7 +265,7 @@ API_TEST(who_waits_for_a_key_or_a_list_hears_when_a_key_expires)
                                     (uint64_t)now.tv_nsec / 1000;
     expect(put(w, "/v1/kv/ns/a?ttl=300ms", "", "x"), 200, "{\"version\":1,\"index\":1}");
     expect(ask(w, "GET", "/v1/kv/ns/a?wait=60s", "If-None-Match: \"1\"\r\n", NULL), 404,
-           "{\"error\":\"no such key\"}");
+           "{\"error\":\"no such key\",\"reason\":\"not_found\"}");
 
     put(w, "/v1/kv/ns/a?ttl=300ms", "", "x");
     char tag[80];
@@ -353,14 +365,14 @@ API_TEST(errors_of_the_replica_are_json)
         int status;
         const char *body;
     } cases[] = {
-        {Q_NO_LEADER, 503, "{\"error\":\"leader not found\"}"},
-        {Q_BUSY, 503, "{\"error\":\"why\"}"},
-        {Q_TIMEOUT, 503, "{\"error\":\"why\"}"},
-        {Q_TOO_BIG, 413, "{\"error\":\"why\"}"},
-        {Q_NO_SPACE, 507, "{\"error\":\"why\"}"},
-        {Q_CONFLICT, 503, "{\"error\":\"why\"}"},
-        {Q_NOT_LEADER, 503, "{\"error\":\"why\"}"},
-        {Q_UNKNOWN, 503, "{\"error\":\"why\",\"outcome\":\"unknown\"}"},
+        {Q_NO_LEADER, 503, "{\"error\":\"leader not found\",\"reason\":\"no_leader\"}"},
+        {Q_BUSY, 503, "{\"error\":\"why\",\"reason\":\"busy\"}"},
+        {Q_TIMEOUT, 503, "{\"error\":\"why\",\"reason\":\"timeout\"}"},
+        {Q_TOO_BIG, 413, "{\"error\":\"why\",\"reason\":\"too_big\"}"},
+        {Q_NO_SPACE, 507, "{\"error\":\"why\",\"reason\":\"no_space\"}"},
+        {Q_CONFLICT, 503, "{\"error\":\"why\",\"reason\":\"conflict\"}"},
+        {Q_NOT_LEADER, 503, "{\"error\":\"why\",\"reason\":\"not_leader\"}"},
+        {Q_UNKNOWN, 503, "{\"error\":\"why\",\"reason\":\"unknown\",\"outcome\":\"unknown\"}"},
     };
     w->replica.status.leader = 0;
     for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {

@@ -52,11 +52,13 @@ SNAPSHOT_TEST(one_that_takes_long_is_told_to_be_asked_for_again)
 SNAPSHOT_TEST(what_the_replica_refuses_is_said)
 {
     error_set(&s->w->replica.take_fails, Q_NO_SPACE, "the disk is full");
-    expect(post(s->w, "/v1/snapshots", ""), 507, "{\"error\":\"the disk is full\"}");
+    expect(post(s->w, "/v1/snapshots", ""), 507, "{\"error\":\"the disk is full\",\"reason\":\"no_space\"}");
     error_set(&s->w->replica.take_fails, Q_INVALID, "the database is in memory");
-    expect(post(s->w, "/v1/snapshots", ""), 400, "{\"error\":\"the database is in memory\"}");
+    expect(post(s->w, "/v1/snapshots", ""), 400,
+           "{\"error\":\"the database is in memory\",\"reason\":\"invalid\"}");
     error_set(&s->w->replica.take_fails, Q_NO_LEADER, "leader not found: node 1 was removed");
-    expect(post(s->w, "/v1/snapshots", ""), 503, "{\"error\":\"leader not found: node 1 was removed\"}");
+    expect(post(s->w, "/v1/snapshots", ""), 503,
+           "{\"error\":\"leader not found: node 1 was removed\",\"reason\":\"no_leader\"}");
     assert_int_equal(post(s->w, "/v1/snapshots?index=-1", "").status, 400);
 }
 

@@ -432,7 +432,8 @@ API_TEST(verify_tells_what_the_scan_found)
            "{\"node\":1,\"index\":17,\"digest\":\"ab000000000000000000000000000000\",\"ok\":false,"
            "\"differing\":\"t, u\",\"verdict\":\"corrected\"}");
     error_set(&w->replica.check_fails, Q_BUSY, "the database is being checked already");
-    expect(post(w, "/v1/verify", ""), 503, "{\"error\":\"the database is being checked already\"}");
+    expect(post(w, "/v1/verify", ""), 503,
+           "{\"error\":\"the database is being checked already\",\"reason\":\"busy\"}");
 }
 
 API_TEST(disputed_content_is_told_and_judged)
@@ -456,7 +457,7 @@ API_TEST(disputed_content_is_told_and_judged)
     assert_int_equal(post(w, "/v1/verify?content=yes", "").status, 400);
     error_set(&w->replica.judge_fails, Q_CONFLICT, "the content of node 1 is not disputed");
     expect(post(w, "/v1/verify?content=discard", ""), 409,
-           "{\"error\":\"the content of node 1 is not disputed\"}");
+           "{\"error\":\"the content of node 1 is not disputed\",\"reason\":\"conflict\"}");
 }
 
 API_TEST(vacuum_tells_how_far_each_node_is)
@@ -480,5 +481,6 @@ API_TEST(vacuum_tells_how_far_each_node_is)
     expect(post(w, "/v1/vacuum?wait&timeout=10ms", ""), 202, running);
     w->replica.vacuum_hangs = false;
     error_set(&w->replica.vacuum_fails, Q_BUSY, "another one runs");
-    expect(post(w, "/v1/vacuum?wait", ""), 503, "{\"error\":\"another one runs\",\"code\":\"busy\"}");
+    expect(post(w, "/v1/vacuum?wait", ""), 503,
+           "{\"error\":\"another one runs\",\"reason\":\"busy\",\"code\":\"busy\"}");
 }

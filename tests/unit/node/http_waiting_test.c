@@ -167,7 +167,8 @@ TABLE_TEST(a_key_is_waited_for_also_when_it_is_not_there)
     expect_end(w, fd, "404", "ETag: \"0\"");
 
     expect(ask(w, "GET", "/v1/kv/n/k?wait=10ms", "If-None-Match: \"0\"\r\n", NULL), 304, "");
-    expect(ask(w, "GET", "/v1/kv/n/k", "If-None-Match: \"0\"\r\n", NULL), 404, "{\"error\":\"no such key\"}");
+    expect(ask(w, "GET", "/v1/kv/n/k", "If-None-Match: \"0\"\r\n", NULL), 404,
+           "{\"error\":\"no such key\",\"reason\":\"not_found\"}");
 }
 
 /* The node cannot know all tables that it reads: any change may be one. */

@@ -404,6 +404,26 @@ STARTED_TEST(the_code_of_sqlite_tells_which_constraint_failed)
     assert_false(quorate_may_retry(QUORATE_SQL));
 }
 
+STARTED_TEST(an_error_has_a_reason_also_in_a_copy_and_behind_a_long_text)
+{
+    code_of(n, "SELECT * FROM nowhere");
+    assert_int_equal(quorate_reason(&n->e), QUORATE_NO_SUCH_TABLE);
+    assert_string_equal(quorate_errstr(quorate_reason(&n->e)), "no_such_table");
+
+    quorate_execute(n->node, "SELECT assert(0, 'gone', 'go on from 5000000000')", NULL, 0, NULL, &n->e);
+    struct quorate_error copy = n->e;
+    assert_int_equal(quorate_reason(&copy), QUORATE_GONE);
+    assert_int_equal(quorate_reason_number(&copy), 5000000000);
+
+    quorate_execute(n->node, "SELECT assert(0, 'conflict', printf('%.900c', 'x'))", NULL, 0, NULL, &n->e);
+    assert_int_equal(quorate_reason(&n->e), QUORATE_CONFLICT);
+    assert_int_equal(strlen(n->e.text), 502);
+
+    assert_int_equal(quorate_execute(n->node, NULL, NULL, 0, NULL, &n->e), QUORATE_INVALID);
+    assert_int_equal(quorate_reason(&n->e), QUORATE_INVALID);
+    assert_int_equal(quorate_reason_number(&n->e), 0);
+}
+
 /* What a node tells. */
 
 STARTED_TEST(the_status_names_leader_and_members)

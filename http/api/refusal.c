@@ -1,0 +1,151 @@
+#include "http/api/refusal.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "http/api/api.h"
+#include "http/api/path_form.h"
+
+#define REASON_HEADER "X-Quorate-Reason"
+
+int refusal_status(enum error_code code)
+{
+    /* Q_CONFLICT: only "stale read" comes here: try a fresher node. */
+    static const short statuses[Q_CODES] = {
+        [Q_INVALID] = 400,  [Q_DENIED] = 401,  [Q_NOT_FOUND] = 404, [Q_TOO_BIG] = 413,    [Q_NO_SPACE] = 507,
+        [Q_CONFLICT] = 503, [Q_NOMEM] = 503,   [Q_NO_LEADER] = 503, [Q_NOT_LEADER] = 503, [Q_BUSY] = 503,
+        [Q_TIMEOUT] = 503,  [Q_UNKNOWN] = 503, [Q_CLOSED] = 503,    [Q_SQL] = 400,
+    };
+
+    return statuses[code] != 0 ? statuses[code] : 500;
+}
+
+const struct error *refusal_without_leader(const struct error *why)
+{
+    static const struct error plain = {.code = Q_NO_LEADER, .text = "leader not found"};
+
+    return strncmp(why->text, plain.text, strlen(plain.text)) == 0 ? why : &plain;
+}
+
+void refusal_mark(struct http_request *r, const struct error *why)
+{
+    http_set_header(r, REASON_HEADER, error_name(error_reason(why)));
+    if (error_number(why) != 0) {
+        http_set_number(r, "X-Quorate-Number", error_number(why));
+    }
+}
+
+void refusal_put(struct http_request *r, struct json *j, const struct error *why)
+{
+    refusal_mark(r, why);
+    js_put_string(j, "error", why->text);
+    js_put_string(j, "reason", error_name(error_reason(why)));
+    if (error_number(why) != 0) {
+        js_put_unsigned(j, "number", error_number(why));
+    }
+}
+
+void refusal_complete(struct http_request *r)
+{
+    int status = http_answer_status(r);
+
+    if (status >= 400 && !http_header_is_set(r, REASON_HEADER)) {
+        http_set_header(r, REASON_HEADER, error_name(error_of_status(status)));
+    }
+}
+
+void refuse_text(struct http_request *r, int status, const struct error *why)
+{
+    why = why->code == Q_NO_LEADER || why->code == Q_NOT_LEADER ? refusal_without_leader(why) : why;
+    refusal_mark(r, why);
+    http_respond_text(r, status, why->text);
+}
+
+void refuse_json(struct http_request *r, int status, const struct error *why)
+{
+    struct buf body = {.max = (size_t)8 * ERROR_TEXT_MAX};
+    struct json j;
+
+    js_init(&j, &body, false);
+    js_begin_object(&j);
+    refusal_put(r, &j, why);
+    api_respond_json(r, status, &j);
+}
+
+void refuse_condition(struct http_request *r, const char *text)
+{
+    struct error why;
+
+    error_set(&why, Q_CONFLICT, "%s", text);
+    error_because(&why, REASON_CONDITION_FAILED, 0);
+    refuse_json(r, 412, &why);
+}
+
+/* Whether to repeat the request. */
+static void advise(struct http_request *r, struct json *j, const struct error *why)
+{
+    if (why->code == Q_UNKNOWN) {
+        js_put_string(j, "outcome", "unknown");
+    }
+    if (why->code == Q_BUSY) {
+        http_set_header(r, "Retry-After", "1");
+    }
+}
+
+void refuse_change(struct http_request *r, const struct error *why)
+{
+    struct error told = *why;
+    struct buf body;
+    struct json j;
+
+    if (http_method(r) != HTTP_METHOD_GET && why->code == Q_NO_LEADER) {
+        error_append(&told, ": nothing was done");
+    }
+    api_begin_json(r, &body, &j);
+    refusal_put(r, &j, &told);
+    js_put_string(&j, "code", error_name(why->code));
+    advise(r, &j, why);
+    api_respond_json(r, why->code == Q_CONFLICT ? 409 : refusal_status(why->code), &j);
+}
+
+void refuse_hrana(struct http_request *r, int status, const struct error *why)
+{
+    char code[32] = "";
+    struct buf body;
+    struct json j;
+
+    for (size_t i = 0; i < sizeof code - 1 && error_name(why->code)[i] != '\0'; i++) {
+        code[i] = (char)toupper(error_name(why->code)[i]);
+    }
+    refusal_mark(r, why);
+    api_begin_json(r, &body, &j);
+    js_put_string(&j, "message", why->text);
+    js_put_string(&j, "code", code);
+    js_put_string(&j, "error", why->text); /* Go's client shows only this one */
+    advise(r, &j, why);
+    js_end_object(&j);
+    http_respond(r, status, API_HRANA_JSON, &body);
+}
+
+void refuse_request(struct http_request *r, const struct error *why)
+{
+    switch (path_form(r)) {
+    case FORM_CHANGE: refuse_change(r, why); break;
+    case FORM_V1: refuse_json(r, refusal_status(why->code), why); break;
+    case FORM_HRANA: refuse_hrana(r, refusal_status(why->code), why); break;
+    case FORM_RQLITE: refuse_text(r, refusal_status(why->code), why); break;
+    }
+}
+
+bool refuse_websocket(struct http_request *r)
+{
+    const char *upgrade = http_header(r, "Upgrade");
+
+    if (upgrade == NULL || strcasestr(upgrade, "websocket") == NULL) {
+        return false;
+    }
+    refuse_hrana(
+        r, 400,
+        ERROR_OF(Q_INVALID, "WebSockets are not supported: give the client a URL with http:// or https://"));
+    return true;
+}

@@ -1,0 +1,88 @@
+#include "storage/command/statement_error.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { DIGITS_MAX = 19 };
+
+/* The first row that fits counts. */
+static const struct {
+    const char *begins;
+    const char *has; /* somewhere behind that; NULL: anything */
+    int reason;
+} rows[] = {
+    /* assert() */
+    {"conflict: the condition does not hold", NULL, REASON_CONDITION_FAILED},
+    {"conflict:", NULL, Q_CONFLICT},
+    {"gone:", NULL, REASON_GONE},
+    {"invalid:", NULL, Q_INVALID},
+    {"not_found:", NULL, Q_NOT_FOUND},
+    /* SQLite */
+    {"UNIQUE constraint failed", NULL, REASON_UNIQUE},
+    {"NOT NULL constraint failed", NULL, REASON_NOT_NULL},
+    {"CHECK constraint failed", NULL, REASON_CHECK},
+    {"FOREIGN KEY constraint failed", NULL, REASON_FOREIGN_KEY},
+    {"constraint failed", NULL, REASON_CONSTRAINT},
+    {"cannot store ", NULL, REASON_WRONG_TYPE},
+    {"datatype mismatch", NULL, REASON_WRONG_ROWID},
+    {"string or blob too big", NULL, Q_TOO_BIG},
+    {"near \"CALL\"", NULL, REASON_UNKNOWN_CALL},
+    {"near \"", "syntax error", REASON_SYNTAX},
+    {"incomplete input", NULL, REASON_SYNTAX},
+    {"unrecognized token", NULL, REASON_SYNTAX},
+    {"no such table", NULL, REASON_NO_SUCH_TABLE},
+    {"no such column", NULL, REASON_NO_SUCH_COLUMN},
+    {"no such ", NULL, REASON_NO_SUCH_OBJECT},
+    {"table ", " has no column named ", REASON_NO_SUCH_COLUMN},
+    {"table ", " already exists", REASON_EXISTS},
+    {"index ", " already exists", REASON_EXISTS},
+    {"view ", " already exists", REASON_EXISTS},
+    {"trigger ", " already exists", REASON_EXISTS},
+    {"duplicate column name", NULL, REASON_EXISTS},
+    {"ON CONFLICT clause does not match", NULL, REASON_NO_UNIQUE_INDEX},
+    {"", "unsafe use of ", REASON_UNSAFE_USE},
+    {"", ": no such ", REASON_NO_SUCH_OBJECT}, /* in a view, a trigger or an index */
+    /* the store */
+    {"not enough args", NULL, REASON_MISSING_PARAMETER},
+    {"query timeout", NULL, Q_TIMEOUT},
+    {"the transaction was rolled back", NULL, REASON_ROLLED_BACK},
+};
+
+/* 0: the last word is no number. */
+static uint64_t last_number(const char *text)
+{
+    const char *blank = strrchr(text, ' '), *word = blank != NULL ? blank + 1 : text;
+    size_t digits = strspn(word, "0123456789");
+
+    return word[digits] == '\0' && digits <= DIGITS_MAX ? strtoull(word, NULL, 10) : 0;
+}
+
+int statement_error(struct error *e, struct cursor words)
+{
+    size_t n = cursor_left(&words) < ERROR_TEXT_MAX ? cursor_left(&words) : ERROR_TEXT_MAX;
+
+    error_set(e, Q_SQL, "%.*s", (int)n, n > 0 ? (const char *)words.p : "");
+    for (size_t i = 0; e != NULL && e->reason == 0 && i < sizeof rows / sizeof rows[0]; i++) {
+        size_t length = strlen(rows[i].begins);
+
+        if (strncmp(e->text, rows[i].begins, length) == 0 &&
+            (rows[i].has == NULL ||
+             memmem(words.p, cursor_left(&words), rows[i].has, strlen(rows[i].has)) != NULL)) {
+            bool has_number = rows[i].reason == REASON_CONDITION_FAILED || rows[i].reason == REASON_GONE;
+
+            error_because(e, rows[i].reason, has_number ? last_number(e->text) : 0);
+        }
+    }
+    return Q_SQL;
+}
+
+int statement_error_of(struct error *e, const char *words)
+{
+    return statement_error(e, cursor_of(words, strlen(words)));
+}
+
+bool statement_error_is_missing(const struct error *e)
+{
+    return e->reason == REASON_NO_SUCH_TABLE || e->reason == REASON_NO_SUCH_COLUMN ||
+           e->reason == REASON_NO_SUCH_OBJECT;
+}

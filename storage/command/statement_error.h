@@ -1,0 +1,19 @@
+/* statement_error: the error of a statement that failed, with its reason.
+ *
+ * A result has only the words of such an error (result.h): results are stored, and members of earlier
+ * releases send them. SQLite itself tells a missing table from wrong syntax only by words. So this module
+ * reads them, and no other does (docs/decisions/0025-reasons.md). */
+#ifndef QUORATE_STORAGE_COMMAND_STATEMENT_ERROR_H
+#define QUORATE_STORAGE_COMMAND_STATEMENT_ERROR_H
+
+#include "base/buf.h"
+#include "base/error.h"
+
+/* Sets E to Q_SQL, WORDS and their reason. A refusal by assert(..., 'conflict', ...) has the reason
+ * Q_CONFLICT, and so on. Returns Q_SQL. */
+int statement_error(struct error *e, struct cursor words);
+int statement_error_of(struct error *e, const char *words);
+/* Whether the statement names something that the database does not have. */
+bool statement_error_is_missing(const struct error *e);
+
+#endif
