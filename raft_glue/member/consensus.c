@@ -42,17 +42,22 @@ static const struct metric counter_table[CONSENSUS_COUNTERS] = {
                       "Log entries read from the disk, not from memory."},
 };
 
+static bool has_failed(const struct consensus *c)
+{
+    return c->phase == PHASE_FAILED;
+}
+
 /* Runs, and was neither removed nor has failed. */
 static bool takes_part(const struct consensus *c)
 {
-    return c->driver != NULL && !c->dead && !c->removed;
+    return c->phase == PHASE_RUNNING && !c->removed;
 }
 
 /* Tells the owner, once, that the process must stop. */
 static void die(struct consensus *c, const struct error *why)
 {
-    if (!c->dead) {
-        c->dead = true;
+    if (!has_failed(c)) {
+        c->phase = PHASE_FAILED;
         c->cause = *why;
         if (c->log != NULL) {
             log_stop(c->log);
@@ -117,7 +122,7 @@ static void tell_snapshots(struct consensus *c)
         c->fetch.index = 0;
         c->config.fetch(c->config.ctx, fetch.from, fetch.index, fetch.term);
     }
-    if (c->install_due && !c->dead) {
+    if (c->install_due && !has_failed(c)) {
         c->install_due = false;
         c->config.install(c->config.ctx);
     }
@@ -197,19 +202,19 @@ static int do_work(struct consensus *c, int rv)
     if (work->save_vote) {
         save_vote(c, work->term, work->vote);
     }
-    if (work->install.index != 0 && !c->dead) {
+    if (work->install.index != 0 && !has_failed(c)) {
         install_snapshot(c, &work->install);
     }
-    for (unsigned i = 0; i < work->n_messages && !c->dead && !c->removed; i++) {
+    for (unsigned i = 0; i < work->n_messages && !has_failed(c) && !c->removed; i++) {
         send(c, &work->messages[i]);
     }
-    if (work->flush && !c->dead) {
+    if (work->flush && !has_failed(c)) {
         log_flush(c->log);
     }
-    if (work->fetch.index != 0 && !c->dead) {
+    if (work->fetch.index != 0 && !has_failed(c)) {
         take_fetch(c, &work->fetch);
     }
-    if (work->changed && !c->dead && !c->removed) {
+    if (work->changed && !has_failed(c) && !c->removed) {
         take_role(c);
     }
     return rv;
@@ -272,7 +277,7 @@ static void settle(struct consensus *c)
 {
     struct read_index_view v;
     c->unsettled = true; /* in an inner call: the outer one goes round again */
-    if (c->settling || c->dead) {
+    if (c->settling || has_failed(c)) {
         return;
     }
     c->settling = true;
@@ -287,9 +292,9 @@ static void settle(struct consensus *c)
             c->dirty = false;
             c->config.changed(c->config.ctx);
         }
-    } while ((c->dirty || c->unsettled || c->install_due || c->fetch.index != 0) && !c->dead);
+    } while ((c->dirty || c->unsettled || c->install_due || c->fetch.index != 0) && !has_failed(c));
     c->settling = false;
-    if (!c->dead) {
+    if (!has_failed(c)) {
         arm(c);
     }
 }
@@ -423,14 +428,14 @@ static int make_driver(struct consensus *c, struct error *e)
     rv = rv == 0 ? driver_new(&config, &c->driver, e) : rv;
     if (rv == 0) {
         do_work(c, 0);
-        rv = c->dead ? error_copy(e, &c->cause) : 0;
+        rv = has_failed(c) ? error_copy(e, &c->cause) : 0;
     }
     raft_configuration_close(&metadata.configuration);
     if (rv != 0) {
         return error_wrap(e, "consensus core, start");
     }
     permit_campaigns(c);
-    c->starting = false;
+    c->phase = PHASE_RUNNING;
     c->dirty = true;
     settle_soon(c);
     return 0;
@@ -470,7 +475,7 @@ int consensus_start(struct consensus *c, uint64_t applied, uint64_t applied_term
                          applied, applied_term, log_term(c->log, applied));
     }
     c->applied = applied;
-    c->starting = true;
+    c->phase = has_failed(c) ? PHASE_FAILED : PHASE_STARTING;
     int rv = begin_waiting(c, e);
     return rv == 0 ? boot(c, e) : rv;
 }
@@ -480,13 +485,14 @@ static void on_timer(void *owner)
     struct consensus *c = consensus_of(owner);
     struct error e;
     uint64_t now = env_now_ms(c->config.env);
-    if (c->dead) {
+
+    if (has_failed(c)) {
         return;
     }
-    if (c->starting) {
-        die_if(c, boot(c, &e), &e);
-    } else if (c->driver == NULL) {
+    if (c->phase == PHASE_OPENED) {
         tell_snapshots(c); /* recovering */
+    } else if (c->phase == PHASE_STARTING) {
+        die_if(c, boot(c, &e), &e);
     } else if (!c->removed && now >= driver_deadline(c->driver)) {
         must(c, do_work(c, driver_timeout(c->driver, now, &e)), &e, "timeout", NOW);
     } else {
@@ -511,14 +517,11 @@ static void on_durable(void *ctx, uint64_t index)
     struct consensus *c = consensus_of(ctx);
     struct error e;
 
-    if (c->dead) {
-        return;
-    }
-    if (c->driver != NULL && !c->removed) {
+    if (takes_part(c)) {
         note_begun(c);
         int rv = driver_durable(c->driver, env_now_ms(c->config.env), index, &e);
         must(c, do_work(c, rv), &e, "durable entries", NOW);
-    } else if (c->starting) {
+    } else if (c->phase == PHASE_STARTING) {
         die_if(c, boot(c, &e), &e);
     }
 }
@@ -577,7 +580,7 @@ bool consensus_recovering(const struct consensus *c)
 static void on_repair_changed(void *ctx)
 {
     struct consensus *c = consensus_of(ctx);
-    if (!c->dead) {
+    if (!has_failed(c)) {
         c->config.recovering(c->config.ctx);
     }
 }
@@ -620,7 +623,7 @@ int consensus_recover(struct consensus *c, struct error *e)
 
 const struct log_want *consensus_wanted(const struct consensus *c)
 {
-    return c->repair != NULL && !c->dead ? log_repair_want(c->repair) : NULL;
+    return c->repair != NULL && !has_failed(c) ? log_repair_want(c->repair) : NULL;
 }
 
 int consensus_add_missing(struct consensus *c, enum log_proof proof, uint64_t before_term,
@@ -765,7 +768,7 @@ static uint64_t behind_losses(const struct consensus *c)
 
 uint64_t consensus_snapshot_wanted(const struct consensus *c)
 {
-    if (c->dead || c->removed || consensus_installing(c)) {
+    if (has_failed(c) || c->removed || consensus_installing(c)) {
         return 0;
     }
     if (consensus_recovering(c)) {
@@ -814,7 +817,7 @@ int consensus_staged(struct consensus *c, const struct consensus_snapshot *snaps
     struct error failed;
     uint64_t known_in;
 
-    if (c->dead || c->removed) {
+    if (has_failed(c) || c->removed) {
         return 0;
     }
     if (consensus_installing(c)) {
@@ -954,7 +957,7 @@ int consensus_installed(struct consensus *c, struct error *e)
     bool beside = meta_state(c->meta)->installing == META_INSTALLING_DATABASE && !log_damaged(c->log);
 
     assert(consensus_installing(c));
-    if (c->dead) {
+    if (has_failed(c)) {
         return error_copy(e, &c->cause);
     }
     int rv = beside ? end_install(c, e) : c->driver == NULL ? replace_damaged_log(c, e) : replace_log(c, e);
@@ -976,7 +979,8 @@ int consensus_rebuild(struct consensus *c, const struct consensus_snapshot *snap
 {
     struct meta_state state = *meta_state(c->meta);
 
-    if (c->dead || consensus_installing(c) || log_damaged(c->log) || snapshot->index > log_durable(c->log)) {
+    if (has_failed(c) || consensus_installing(c) || log_damaged(c->log) ||
+        snapshot->index > log_durable(c->log)) {
         return error_set(e, Q_BUSY, "the log is not durable up to the image at index %" PRIu64 " now",
                          snapshot->index);
     }
@@ -1178,7 +1182,7 @@ static int receive_core(struct consensus *c, uint64_t from, const uint8_t *bytes
 
 static void end_bootstrap(struct consensus *c)
 {
-    if (c->starting && !meta_state(c->meta)->superseded) {
+    if (c->phase == PHASE_STARTING && !meta_state(c->meta)->superseded) {
         c->bootstrap.waits = false;
         settle_soon(c);
     }
@@ -1363,7 +1367,7 @@ void consensus_forget_member(struct consensus *c, uint64_t id)
 {
     struct error e;
 
-    die_if(c, c->dead ? 0 : meta_forget(c->meta, id, &e), &e);
+    die_if(c, has_failed(c) ? 0 : meta_forget(c->meta, id, &e), &e);
 }
 
 bool consensus_removed(const struct consensus *c)
@@ -1376,7 +1380,7 @@ void consensus_retire_removed(struct consensus *c)
     struct meta_state state = *meta_state(c->meta);
     struct error e;
 
-    if (c->removed || c->dead) {
+    if (c->removed || has_failed(c)) {
         return;
     }
     state.removed = true;
@@ -1440,7 +1444,7 @@ void consensus_read(struct consensus *c, struct consensus_read *read)
     read_index_add(&c->reads, read);
     /* A round that cannot finish at once may start now; everything else is answered from the timer, not in
      * here. */
-    if (c->driver != NULL && !c->dead) {
+    if (c->phase == PHASE_RUNNING) {
         struct read_index_view v;
         view(c, &v);
         if (v.leads && v.count > 1 && list_empty(&c->reads.running)) {
@@ -1531,7 +1535,7 @@ void consensus_save_met(struct consensus *c)
 {
     struct error e;
 
-    die_if(c, c->dead ? 0 : meta_save_observed(c->meta, &e), &e);
+    die_if(c, has_failed(c) ? 0 : meta_save_observed(c->meta, &e), &e);
 }
 
 void consensus_describe(struct consensus *c, uint64_t id, struct meta_peer *ret_own,
@@ -1561,7 +1565,7 @@ static void tell_bootstrap(struct consensus *c, const struct meta_peer *life)
     if (c->bootstrap.waits) {
         bool is_new = life->durable_index <= first_index(state);
         bootstrap_connected(&c->bootstrap, life->id, is_new, state->superseded);
-        if (c->starting) {
+        if (c->phase == PHASE_STARTING) {
             settle_soon(c);
         }
     }
@@ -1641,7 +1645,7 @@ int consensus_recognise(struct consensus *c, uint64_t from, const struct meta_pe
                          c->config.id, from, seen->incarnation, state->incarnation);
     }
     if (can_be_true(c, seen)) {
-        if (c->starting && c->word_due_ms > 0) {
+        if (c->phase == PHASE_STARTING && c->word_due_ms > 0) {
             c->word_due_ms = 0;
             settle_soon(c);
         }
@@ -1653,7 +1657,7 @@ int consensus_recognise(struct consensus *c, uint64_t from, const struct meta_pe
               "; the disk has boot %" PRIu64 ", term %" PRIu64 ", entry %" PRIu64 ")",
               c->config.id, c->config.id, c->config.id, from, seen->boots, seen->term, seen->durable_index,
               seen->durable_term, state->boots, consensus_term(c), log_durable(c->log));
-    if (!c->dead) {
+    if (!has_failed(c)) {
         retire(c, e);
     }
     return Q_CONFLICT;
@@ -1685,7 +1689,7 @@ bool consensus_leads(const struct consensus *c)
 uint64_t consensus_term(const struct consensus *c)
 {
     /* Of a member that has failed, only the term that was saved counts. */
-    return c->driver && !c->dead ? driver_term(c->driver) : meta_state(c->meta)->term;
+    return c->phase == PHASE_RUNNING ? driver_term(c->driver) : meta_state(c->meta)->term;
 }
 
 uint64_t consensus_leader(const struct consensus *c)
@@ -1785,10 +1789,10 @@ bool consensus_lacks_room(const struct consensus *c)
 
 void consensus_retry(struct consensus *c)
 {
-    if (!c->dead) {
+    if (!has_failed(c)) {
         log_retry(c->log);
     }
-    if (!c->dead && c->repair != NULL) {
+    if (!has_failed(c) && c->repair != NULL) {
         log_repair_retry(c->repair);
     }
 }

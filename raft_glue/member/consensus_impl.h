@@ -38,16 +38,28 @@ enum consensus_counter {
     CONSENSUS_COUNTERS
 };
 
+/*             consensus_start()            the log is durable, and the members
+ *     OPENED ------------------> STARTING ------------------------------------> RUNNING
+ *       |                           |        that it waits for have come           |
+ *       +---------------------------+---------------> FAILED <---------------------+
+ *                                                 die()
+ *
+ * While OPENED, a damaged log is repaired (consensus_recovering()). From RUNNING on there is a driver.
+ * Whether the member was removed, or installs a snapshot, is durable, and so beside the phase: meta has both.
+ */
+enum consensus_phase { PHASE_OPENED, PHASE_STARTING, PHASE_RUNNING, PHASE_FAILED };
+
 struct consensus {
     OBJECT_MAGIC;
+    enum consensus_phase phase;
+    struct error cause; /* of PHASE_FAILED */
     struct consensus_config config;
     char dir[CONSENSUS_DIR_MAX];
     struct meta *meta;
     struct log *log;
     uint64_t known_index, known_term; /* what the database held at consensus_open() */
     struct log_repair *repair;        /* while recovering */
-    struct driver *driver;            /* NULL until consensus_start() was called and the log is durable */
-    bool starting;
+    struct driver *driver;            /* NULL before PHASE_RUNNING */
     struct bootstrap bootstrap;
     uint64_t word_due_ms; /* until then a sole voter waits for others to know its disk; 0: it does not */
     uint64_t applied;     /* what the database held at consensus_start() */
@@ -62,8 +74,7 @@ struct consensus {
     enum consensus_claim claim;
     bool campaigns_fenced; /* consensus_let_campaign() */
     /* State of the callbacks. */
-    bool dirty, settling, unsettled, dead;
-    struct error cause; /* of dead */
+    bool dirty, settling, unsettled;
     enum consensus_role role;
     uint64_t term, leader;
     struct metric counters[CONSENSUS_COUNTERS];
