@@ -42,3 +42,36 @@ release() {
     OLD=$(realpath -m "$PROGRAMS/../releases/${1:0:7}/bin")
     [ -x "$OLD/quorate" ] || { echo "needs release $1: ctest -R upgrade_build_"; return 77; }
 }
+
+# fails TEXT WORD...: quorate WORD... must end with status 1, and say TEXT in its error output. Prints its output.
+fails() { ends_with 1 "$@"; }
+
+# misused TEXT WORD...: the same with status 2. It must print nothing but one line of error.
+misused() { ends_with 2 "$@" >"$HOME/.output" && ! grep '' "$HOME/.output" && [ "$(wc -l <"$HOME/.error")" = 1 ]; }
+
+ends_with() {
+    local status=0
+    quorate "${@:3}" 2>"$HOME/.error" || status=$?
+    cat "$HOME/.error" >&2
+    [ $status = "$1" ] || { echo "quorate ${*:3}: status $status" >&2 && return 1; }
+    grep -qF -- "$2" "$HOME/.error" || { echo "quorate ${*:3}: does not say: $2" >&2 && return 1; }
+}
+
+# fake ANSWER...: starts a node that answers by a script (see fake_node), and adds it to the endpoints. absent: adds one that is not there.
+# anew: the next of them is the first again.
+fake() { absent && mkdir "$HOME/.fake$fakes" && "$SOURCE/tests/sessions/fake_node" $((PORT + fakes - 1)) "$HOME/.fake$fakes" "$@"; }
+absent() {
+    ((fakes > earlier_fakes)) || QUORATE_ENDPOINT=
+    QUORATE_ENDPOINT+=${QUORATE_ENDPOINT:+,}http://127.0.0.1:$((PORT + fakes++))
+}
+anew() { earlier_fakes=$fakes; }
+fakes=0 earlier_fakes=0
+
+# sent N [NODE]: request N, from 1, that the first fake node got, or another one; as ASCII without carriage returns. "*" gives all.
+sent() {
+    # shellcheck disable=SC2086 # N may be a pattern
+    cat "$HOME/.fake$((earlier_fakes + ${2:-1}))"/$1 | tr -d '\r' | tr '\0\200-\377' '?'
+}
+
+# requests [NODE]: how many it got, up to 100.
+requests() { find "$HOME/.fake$((earlier_fakes + ${1:-1}))" -type f | wc -l; }

@@ -8,20 +8,14 @@ endforeach()
 foreach(test client loader local view)
     quorate_test(cli_${test}_test LABEL unit SOURCES cli/${test}_test.c cli/fake_node.c LINKS quorate_cli PkgConfig::JANSSON Threads::Threads)
 endforeach()
-# These run the program itself.
-foreach(test commands copy events https import member restore setup shell)
-    quorate_test(cli_${test}_test LABEL unit SOURCES cli/${test}_test.c cli/fake_node.c cli/tool.c
-        LINKS quorate_base PkgConfig::JANSSON Threads::Threads)
-    target_compile_definitions(cli_${test}_test PRIVATE QUORATE="$<TARGET_FILE:quorate>")
-    add_dependencies(cli_${test}_test quorate)
+# These run the program itself, behind TLS and at a terminal. Other tests of the program are sessions.
+quorate_test(cli_https_test LABEL unit SOURCES cli/https_test.c cli/fake_node.c cli/tool.c cli/tls_front.c node/tls_kit.c
+    LINKS quorate_env PkgConfig::SSL PkgConfig::CRYPTO Threads::Threads)
+quorate_test(cli_shell_test LABEL unit SOURCES cli/shell_test.c cli/fake_node.c LINKS quorate_base Threads::Threads)
+foreach(target tests_unit_cli_tool_c cli_shell_test)
+    target_compile_definitions(${target} PRIVATE QUORATE="$<TARGET_FILE:quorate>")
 endforeach()
-target_compile_definitions(tests_unit_cli_tool_c PRIVATE QUORATE="$<TARGET_FILE:quorate>")
-quorate_test_helpers(cli_https_test cli/tls_front.c node/tls_kit.c)
-target_link_libraries(cli_https_test PRIVATE quorate_env PkgConfig::SSL PkgConfig::CRYPTO)
-target_link_libraries(cli_commands_test PRIVATE PkgConfig::SODIUM)
-# It starts the program a thousand times.
-set_tests_properties(cli_commands_test PROPERTIES TIMEOUT 400 COST 400)
-target_link_libraries(cli_restore_test PRIVATE PkgConfig::SQLITE)
-target_link_libraries(cli_import_test PRIVATE PkgConfig::SQLITE)
+add_dependencies(cli_https_test quorate)
+add_dependencies(cli_shell_test quorate)
 quorate_test(cli_restore_race_test LABEL unit SOURCES cli/restore_race_test.c
     LINKS quorate_cli quorate_cluster PkgConfig::SQLITE)

@@ -120,7 +120,7 @@ static bool serve(struct fake_node *f, struct connection *c)
             }
             return false;
         }
-        if (step->action == FAKE_HANG || step->action == FAKE_PART_HANG) {
+        if (step->action == FAKE_HANG) {
             atomic_store(&f->hangs, true);
         }
         if (step->action == FAKE_SILENT || step->action == FAKE_HANG) {
@@ -130,10 +130,9 @@ static bool serve(struct fake_node *f, struct connection *c)
         int len = asprintf(&text, "HTTP/1.1 %d Fake\r\nContent-Length: %zu\r\n%s\r\n%s",
                            step->status != 0 ? step->status : 200, strlen(body),
                            step->headers != NULL ? step->headers : "", body);
-        bool closes = step->action == FAKE_PART, part = closes || step->action == FAKE_PART_HANG;
-        bool sent = send(c->fd, text, (size_t)len - part, MSG_NOSIGNAL) >= 0;
+        bool sent = send(c->fd, text, (size_t)len, MSG_NOSIGNAL) >= 0;
         free(text);
-        if (!sent || closes) {
+        if (!sent) {
             return false;
         }
     }

@@ -7,10 +7,8 @@
 enum fake_action {
     FAKE_ANSWER,
     FAKE_CLOSE,  /* reads the request and closes the connection, after 100 Continue if that is its status */
-    FAKE_PART,   /* answers with all but the last byte of the body, and closes the connection */
     FAKE_SILENT, /* reads the request and never answers, but says that it is alive */
     FAKE_HANG,   /* reads the request, and answers no question from then on */
-    FAKE_PART_HANG, /* the same after all but the last byte of the body */
 };
 
 struct fake_step {
