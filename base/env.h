@@ -97,9 +97,9 @@ struct env_protection {
     bool encrypted; /* this connection is */
     /* Encrypted: known to both ends of this connection, and to nobody else. Else zeros. */
     uint8_t binding[ENV_BINDING_BYTES];
-    /* With certificates of a CA: whom that of this end is for; "" without. */
+    /* With certificates of a CA: the subject of this end's; "" without. */
     char own_identity[ENV_IDENTITY_MAX];
-    /* Whom the other end's certificate is for, if it is valid; else "", and REFUSAL says why. */
+    /* The subject of the other end's certificate, if it is valid; else "", and REFUSAL says why. */
     char identity[ENV_IDENTITY_MAX];
     char refusal[ENV_REFUSAL_MAX];
 };

@@ -1,5 +1,5 @@
 /* metrics: counters, gauges and latency histograms, and their Prometheus text form.
- * It does not know who counts what: each module owns a table of its metrics and registers it.
+ * Each module owns a table of its metrics and registers it.
  * Updates are relaxed atomics and may come from any thread; registering and rendering belong to one thread.
  */
 #ifndef QUORATE_BASE_METRICS_H

@@ -1,4 +1,4 @@
-/* spelling: finds the name that somebody meant who mistyped it. */
+/* spelling: finds the name that a mistyped one was meant to be. */
 #ifndef QUORATE_BASE_SPELLING_H
 #define QUORATE_BASE_SPELLING_H
 

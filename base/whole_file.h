@@ -16,10 +16,10 @@ int whole_file_path(const char *dir, const char *name, char ret_path[WHOLE_FILE_
 bool whole_file_is_there(struct env *env, const char *dir, const char *name);
 /* Appends all of the file to RET_BYTES, whose maximum holds. Q_NOT_FOUND, Q_TOO_BIG, Q_NOMEM, Q_IO. */
 int whole_file_read(struct env *env, const char *path, struct buf *ret_bytes, struct error *e);
-/* The halves of whole_file_write(), for who writes many: once the first of them is synced, the others cost
- * little. BEGIN writes the content under the temporary name; END makes it durable and gives it its name. FILE
- * is closed by END and by DROP, which leaves nothing behind, as END does after a failure. Errors: those of
- * whole_file_write(). */
+/* The halves of whole_file_write(), for a caller that writes many: once the first of them is synced, the
+ * others cost little. BEGIN writes the content under the temporary name; END makes it durable and gives it
+ * its name. FILE is closed by END and by DROP, which leaves nothing behind, as END does after a failure.
+ * Errors: those of whole_file_write(). */
 int whole_file_begin(struct env *env, const char *dir, const char *name, const void *p, size_t n,
                      struct env_file **ret_file, struct error *e);
 int whole_file_end(struct env *env, const char *dir, const char *name, struct env_file *file,

@@ -45,7 +45,7 @@ void descriptors_close(struct descriptors *d);
 bool descriptors_wait(struct descriptors *d, int errno_value, bool patient);
 /* Takes back what was given up, if the process has it again. */
 void descriptors_refill(struct descriptors *d);
-/* Who waits gets the error; nobody waits from now on. */
+/* What waits gets the error; nothing waits from now on. */
 void descriptors_end(struct descriptors *d);
 
 #endif

@@ -417,7 +417,7 @@ int env_disk_space(UNUSED struct env *env, const char *path, uint64_t *ret_free,
     if (statvfs(path, &st) != 0) {
         return error_errno(e, errno, "cannot get the free space of the file system of %s", path);
     }
-    /* Not f_bfree: what is kept for root is not ours, whoever we are. */
+    /* Not f_bfree: what is kept for root is not ours, whichever user runs the node. */
     *ret_free = (uint64_t)st.f_bavail * st.f_frsize;
     return 0;
 }

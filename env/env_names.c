@@ -9,7 +9,7 @@
 #include "env/env_thread.h"
 #include "env/loop_queue.h"
 
-/* The last one who uses it frees it: a thread, or the loop. */
+/* Its last user frees it: a thread, or the loop. */
 struct env_names {
     atomic_uint uses;
     struct loop_queue arrived;

@@ -2,8 +2,9 @@
  * that does not answer holds up neither the loop nor other names, and the program may keep libuv's threads as
  * busy as it likes.
  *
- * Each name has at most one lookup at a time, for all who wait for it, and keeps the last addresses that were
- * found. A lookup cannot be ended: its thread is left alone at the end, and goes when it has its answer. */
+ * Each name has at most one lookup at a time, for all that wait for it, and keeps the last addresses that
+ * were found. A lookup cannot be ended: its thread is left alone at the end, and goes when it has its answer.
+ */
 #ifndef QUORATE_ENV_ENV_NAMES_H
 #define QUORATE_ENV_ENV_NAMES_H
 
@@ -24,7 +25,7 @@ struct names_found {
 
 struct env_names;
 
-/* Embedded by who waits, until FOUND comes, once, or it is taken out of its list. If the lookup fails, FOUND
+/* Embedded by the caller, until FOUND comes, once, or it is taken out of its list. If the lookup fails, FOUND
  * gets the last addresses that were found, if there are any. */
 struct names_wait {
     void (*found)(struct names_wait *wait, const struct names_found *found);

@@ -573,7 +573,7 @@ static void on_connect(uv_connect_t *connect, int status)
 {
     struct env_conn *c = CAST(struct env_conn, connect->data, CONN_MAGIC);
 
-    /* Cancelled: whoever closed the socket goes on. */
+    /* Cancelled: the code that closed the socket goes on. */
     if (c->state != CONN_CONNECTING || status == UV_ECANCELED) {
         return;
     }

@@ -19,7 +19,7 @@ static const char binding_label[] = "EXPORTER-quorate-peers", identity_name[] = 
 
 /* ---- on the thread */
 
-/* Whom the other side's certificate is for. */
+/* The subject of the other side's certificate. */
 static void identify(struct net_tls_conn *c)
 {
     struct env_protection *p = &c->protection;

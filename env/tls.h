@@ -24,7 +24,7 @@ enum {
     TLS_FIRST_BYTE = 0x16,         /* of every TLS connection; no HTTP request begins with it */
     TLS_RECORD_MAX = 16 * 1024,    /* bytes of plaintext in one record */
     TLS_OVERHEAD_MAX = 64,         /* bytes that a record may add to its plaintext */
-    TLS_SESSION_BYTES = 16 * 1024, /* memory of an idle session, for who counts it */
+    TLS_SESSION_BYTES = 16 * 1024, /* memory of an idle session, for callers that count it */
     TLS_BUFFER_BYTES = 34 * 1024,  /* and of one with buffers */
     TLS_NAME_MAX = 512,
     TLS_KEY_RECORDS = 1 << 22, /* a sixth of what is safe with AES-GCM (RFC 8446, section 5.5) */

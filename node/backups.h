@@ -1,5 +1,5 @@
 /* backups: the backups that a node makes by itself, at an interval, into a directory: one that all nodes see,
- * or one of its own. It does not know the command line, nor who restores them.
+ * or one of its own. It does not know the command line, nor how they are restored.
  *
  *             due, and this node's turn
  *     IDLE ---------------------------> LOOKING   opens and locks DIR: is its newest backup old enough?

@@ -69,7 +69,7 @@ static int make_context(const struct certificates_config *config, struct tls_con
     return rv;
 }
 
-/* Whom the certificate of a node is for. Any thread. */
+/* The subject of a node's certificate. Any thread. */
 static int read_identity(const struct certificates_config *config, const struct tls_context *context,
                          char ret_identity[ENV_IDENTITY_MAX], struct error *e)
 {

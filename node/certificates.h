@@ -36,7 +36,8 @@ struct certificates {
     uint64_t told_ms;            /* when the coming end was logged; 0: it was not */
     struct metric metric;
     char error[ERROR_TEXT_MAX]; /* why the files, as they are now, are of no use; "": they are in force */
-    char identity[ENV_IDENTITY_MAX]; /* IS_NODE: whom the certificate is for, as in "quorate://CLUSTER/ID" */
+    char identity[ENV_IDENTITY_MAX]; /* IS_NODE: the subject of the certificate, as in "quorate://CLUSTER/ID"
+                                      */
 };
 
 /* Reads the files. Errors: Q_INVALID, Q_DENIED: others can read the key, Q_IO, Q_NOMEM; the text names the

@@ -15,14 +15,14 @@
 enum {
     JOINING_MAGIC = 0x4a4f494e,
     QUESTION_MAGIC = 0x4b494e31,
-    FIRST_SAY_MS = 1000, /* who looks on is told soon */
+    FIRST_SAY_MS = 1000, /* the operator is told soon */
     LINE_BYTES = 64,
     HEX_BYTES = 2 * CLUSTER_ID_BYTES + 1,
 };
 
 #define say(j, ...) log_lines_format((j)->config->log, (j)->config->ctx, __VA_ARGS__)
 
-/* ---- who asks ---- */
+/* ---- the identity of the new node ---- */
 
 static size_t print(char line[LINE_BYTES], uint64_t incarnation)
 {
@@ -373,7 +373,7 @@ int joining_check(const struct joining_config *config, struct error *e)
         return error_set(e, Q_NOMEM, "out of memory for asking the members");
     }
     if (meta_read(config->env, dir, &k->own, &ignored) != 0) {
-        rv = 0; /* who opens it says what is wrong */
+        rv = 0; /* opening it says what is wrong */
     } else if (config->settings->replaces == k->own.node_id) {
         rv = error_set(e, Q_INVALID,
                        "%.200s holds node %" PRIu64 " itself, which cannot take its own place: leave replace "

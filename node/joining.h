@@ -1,10 +1,10 @@
 /* joining: how a new machine becomes a member: it asks members of the cluster until one of them answers. It
  * does not know how they decide.
  *
- *     incarnation_take (who asks) -> join (cluster/membership/join.h), on the loop -> the answer ->
+ *     incarnation_take (identity) -> join (cluster/membership/join.h), on the loop -> the answer ->
  *     replica_open -> incarnation_forget
  *
- * Who asks must be the same when it asks again, or its first self would be a member that never comes. So the
+ * The node must be the same when it asks again, or its first self would be a member that never comes. So the
  * incarnation that the node will have is made first, and kept in the file DIR/joining, durable before the
  * first question:
  *

@@ -6,7 +6,7 @@
  * last line, with repeated=N for the N lines that it stands for. log_events.h has the level of each event;
  * what it does not name is info, and never held back.
  *
- * Nobody who has a line waits: if the reader of stderr stops reading, lines wait in a queue of
+ * No thread with a line waits: if the reader of stderr stops reading, lines wait in a queue of
  * LOG_QUEUE_BYTES, then they are dropped, and counted in a line of their own when there is room again.
  *
  * Threads: any. */

@@ -67,7 +67,7 @@ enum port { PORT_HTTP, PORT_PEERS, PORTS };
 /* How a node that failed comes to its end, while the program goes on:
  *
  *     on_fatal() --> the disk is cut: nothing is written or sent any more; the program is told
- *     fall()     --> all who wait are answered; the HTTP server closes
+ *     fall()     --> all requests are answered; the HTTP server closes
  *     on_quiet() --> nothing is in flight: replica and files are closed, as after a crash
  *
  * Then the loop ends, and what is left waits for node_stop(). */
@@ -387,7 +387,7 @@ static int join_cluster(struct quorate *node, struct error *e)
     return rv;
 }
 
-/* A command line stays as it is when the machine has joined; whoever adds `replace` to it later is to know.
+/* A command line stays as it is when the machine has joined; an operator who adds `replace` later must know.
  */
 static void say_unless_replaced(struct quorate *node)
 {
@@ -470,7 +470,7 @@ static void open_reading(struct quorate *node)
     gate_leave(&node->reading);
 }
 
-/* Waits for those who read: each is brief. */
+/* Waits for the threads that read: each is brief. */
 static void close_reading(struct quorate *node)
 {
     if (node->read_by != NULL) {
@@ -549,12 +549,12 @@ static void on_quiet(void *ctx)
     struct quorate *node = node_of(ctx);
 
     if (node->replica != NULL) {
-        replica_abandon(node->replica); /* those who have come since */
+        replica_abandon(node->replica); /* requests that have come since */
     }
     free_replica(node);
 }
 
-/* Who is in the door's queue is answered by the replica before it has stopped; nobody may come after that. */
+/* The replica answers the calls in the queue before it has stopped; none may come after that. */
 static void stop_replica(struct quorate *node)
 {
     close_interfaces(node);
@@ -1115,7 +1115,7 @@ static void *run(void *arg)
     return NULL;
 }
 
-/* Waits until it has started, or failed and is gone. Who has no time left makes it give up joining. */
+/* Waits until it has started, or failed and is gone. A caller without time left makes it give up joining. */
 static int wait_start(struct quorate *node, int give_up_fd, struct error *e)
 {
     const struct call_limits *limits = call_limits();

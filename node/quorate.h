@@ -208,8 +208,8 @@ struct quorate_status {
 int quorate_get_status(struct quorate *node, struct quorate_status **ret_status, struct quorate_error *error);
 void quorate_status_free(struct quorate_status *status); /* NULL is fine */
 
-/* Who is in the cluster: see `quorate member --help`, which does the same. Each is decided by the log and
- * done by the leader, whichever node is asked. Asked for again, what is so already succeeds. */
+/* The members of the cluster: see `quorate member --help`, which does the same. Each is decided by the log
+ * and done by the leader, whichever node is asked. Asked for again, what is so already succeeds. */
 enum quorate_member_verb {
     QUORATE_MEMBER_ADD,     /* ID at ADDRESS may join */
     QUORATE_MEMBER_REMOVE,  /* ID goes for good; a leader transfers leadership before */

@@ -105,7 +105,7 @@ static bool is_given(const struct options *o, enum option option)
     return options_text(o, option)[0] != 0;
 }
 
-/* What cannot be looked at counts as there: whoever opens it says what is wrong. */
+/* What cannot be looked at counts as there: opening it says what is wrong. */
 static bool has(const char *dir, const char *name)
 {
     char path[4096];
@@ -114,7 +114,7 @@ static bool has(const char *dir, const char *name)
            (access(path, F_OK) == 0 || errno != ENOENT);
 }
 
-/* Whether who this node is, and of which cluster, can be known. */
+/* Whether this node's id and cluster can be known. */
 static int check_identity(const struct options *o, bool settled, struct error *e)
 {
     bool members = is_given(o, OPTION_members), join = is_given(o, OPTION_join);
@@ -311,7 +311,7 @@ static int make(const struct options *o, struct settings *s, struct error *e)
 {
     int rv;
 
-    /* The directory knows whose it is, or would, had its restore not been killed: who opens it says that. */
+    /* The directory knows whose it is, or would, had its restore not been killed: opening it says that. */
     s->settled = has(options_text(o, OPTION_dir), "meta") || has(options_text(o, OPTION_dir), RESTORING_NAME);
     rv = check(o, s, e);
     rv = rv == 0 ? parse_members(o, s, e) : rv;

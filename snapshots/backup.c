@@ -438,7 +438,7 @@ static int check_chunk(struct run *r, const struct manifest *m, uint32_t i, stru
 }
 
 /* After Q_IO: whether the disk has lost something of the chunk, or of what it is stored as a difference to. A
- * file that cannot even be opened says more of this machine, or of who asks, than of the chunk. */
+ * file that cannot even be opened says more of this machine, or of its user, than of the chunk. */
 static bool is_unreadable(struct run *r, const struct chunk_name *name)
 {
     struct chunk_store *chunks = r->backup->chunks;
@@ -570,7 +570,7 @@ static int verify_one(struct run *r, const struct catalog_entry *entry, struct e
     return rv;
 }
 
-/* Whoever has just ended has saved his manifest before he gave the lock back. */
+/* A process that has just ended has saved its manifest before it gave the lock back. */
 static bool has_manifests(const struct backup *b)
 {
     struct catalog *now;

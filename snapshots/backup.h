@@ -1,14 +1,14 @@
 /* backup: a directory of backups of one cluster: chunks and manifests as in a node's directory, wherever an
  * operator wants them. It does not know nodes, nor how chunks come here.
  *
- *     DIR/lock        held by whoever may change something, so that two do not meet
+ *     DIR/lock        held by the process that may change something, so that two do not meet
  *     DIR/chunks      chunk_store.h
  *     DIR/manifests   catalog.h
  *
  * A backup is there when its manifest is, which is written last, when all its chunks are durable; it goes
  * when its manifest goes, first of all. What lies between is chunks that no manifest names: the next backup
  * finds and uses them, and backup_prune() or a full disk removes them. So whatever ends a run, and at
- * whatever point, each backup is whole or is none. Who only reads needs no lock: a backup whose manifest is
+ * whatever point, each backup is whole or is none. A reader needs no lock: a backup whose manifest is
  * still there has lost nothing to a prune.
  *
  * Threads: any thread, one at a time per object; calls block. */
@@ -28,7 +28,7 @@ struct backup_totals {
 struct backup {
     /* To be read. */
     struct catalog *catalog;    /* the backups that are there */
-    struct chunk_store *chunks; /* for who puts a snapshot together */
+    struct chunk_store *chunks; /* for putting a snapshot together */
     struct backup_totals totals;
     /* Private. */
     struct env *env;
@@ -43,7 +43,7 @@ struct backup {
 enum backup_use {
     BACKUP_CREATE, /* makes DIR if need be, but not the directory above it */
     BACKUP_WRITE,  /* one that is there; Q_NOT_FOUND: DIR holds no backups, and stays as it is */
-    /* The same for any number of readers, also where nothing can be written, and beside who writes. Nothing
+    /* The same for any number of readers, also where nothing can be written, and beside a writer. Nothing
      * in DIR changes, and nothing may be begun or pruned. */
     BACKUP_READ,
 };

@@ -1,6 +1,6 @@
 /* take: a snapshot of the database cut into chunks, which go to the chunk store where they are new, and its
- * manifest to the catalog. It reads the file as a file. It does not know who holds the file still meanwhile,
- * nor of what index it is: whoever starts it does.
+ * manifest to the catalog. It reads the file as a file. The caller holds the file still meanwhile, and knows
+ * its index.
  *
  *     take_new, take_step ... until copied     the file must not change
  *     take_finish                              it may change again

@@ -475,7 +475,7 @@ static int lead(struct endpoints *endpoints, struct error *e)
     if (rv == 0) {
         *endpoints = sorted;
     }
-    return rv == Q_DENIED ? 0 : rv; /* this account may not ask who leads: any node forwards */
+    return rv == Q_DENIED ? 0 : rv; /* this account may not ask for the leader: any node forwards */
 }
 
 static int make_plan(const struct args *a, struct bench_plan *plan, struct endpoints *endpoints,

@@ -808,7 +808,7 @@ static int ask_all(struct doctor *d, struct error *e)
 }
 
 /* A member that is CONNECTED can have made the connections itself, while its address is wrong. Others are
- * asked who they are, which nodes log as a refused connection. */
+ * asked for their ids, which nodes log as a refused connection. */
 static void check_peer(struct doctor *d, struct peer_probe probe, const struct doctor_node *node,
                        bool connected)
 {

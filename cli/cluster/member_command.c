@@ -1,4 +1,5 @@
-/* member: who is in the cluster, and changes of that: each is asked for, and then watched until it is done.
+/* member: the members of the cluster, and changes of that: each is asked for, and then watched until it is
+ * done.
  */
 #include <errno.h>
 #include <inttypes.h>

@@ -65,7 +65,7 @@ static bool dial(struct talk *t, const char *address, bool tls)
     curl_easy_setopt(t->curl, CURLOPT_TIMEOUT_MS, now < t->deadline_ms ? (long)(t->deadline_ms - now) : 1L);
     curl_easy_setopt(t->curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_3);
     curl_easy_setopt(t->curl, CURLOPT_SSL_ENABLE_ALPN, 0L);
-    curl_easy_setopt(t->curl, CURLOPT_SSL_VERIFYPEER, 0L); /* nodes prove who they are in the handshake */
+    curl_easy_setopt(t->curl, CURLOPT_SSL_VERIFYPEER, 0L); /* nodes prove their identity in the handshake */
     curl_easy_setopt(t->curl, CURLOPT_SSL_VERIFYHOST, 0L);
     switch (curl_easy_perform(t->curl)) {
     case CURLE_OK: return true;

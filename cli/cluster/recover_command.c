@@ -51,7 +51,7 @@ struct run {
     struct progress progress;
 };
 
-/* ---- who is there ---- */
+/* ---- the nodes that run ---- */
 
 static int check_same_cluster(const struct run *r, struct error *e)
 {

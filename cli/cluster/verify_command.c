@@ -58,7 +58,7 @@ static bool was_corrected(const struct verdict *v)
     return strcmp(answer_text(v->body, "verdict"), "corrected") == 0;
 }
 
-/* Once all have answered: only then it is known who differs. */
+/* Once all have answered: only then it is known which node differs. */
 static void judge(const struct verdict *all, unsigned count, struct verdict *v)
 {
     const struct verdict *other = find_other(all, count, v);

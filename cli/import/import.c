@@ -15,7 +15,7 @@ enum {
     TURN_EVERY = 64, /* rows read between two looks at the wire */
     WAIT_MS = 50,
     PACE_MS = 2,
-    LOOK_AFTER_US = 300 * 1000, /* from the last failure to the question who leads now */
+    LOOK_AFTER_US = 300 * 1000, /* from the last failure to the question for the new leader */
     LOOK_MS = 300,
     SILENCE_US = 3000 * 1000,
 };

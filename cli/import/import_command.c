@@ -132,7 +132,7 @@ static int check_format(const struct args *a, const struct request *r, struct er
     return 0;
 }
 
-/* The leader first, then everybody else who answers: that is the way that the connections go. */
+/* The leader first, then the other nodes that answer: that is the way that the connections go. */
 static int find_nodes(struct client *client, struct endpoints *ret_nodes, struct error *e)
 {
     struct endpoints nodes = {0};

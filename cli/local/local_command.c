@@ -461,7 +461,7 @@ static bool has_joined(const struct local_node *node)
     return access(meta, F_OK) == 0;
 }
 
-/* Who is a member stays one and is left to go on; of any other nothing is left. */
+/* A node that is a member stays one and is left to go on; of any other nothing is left. */
 static void clean_up(struct local_cluster *c, const struct local_node *node, struct error *e)
 {
     struct error why = *e;

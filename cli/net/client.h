@@ -1,5 +1,5 @@
-/* client: one request at a time to whichever node answers. It does not know what the requests mean, nor who
- * leads: every node forwards, and a redirect is followed.
+/* client: one request at a time to whichever node answers. It does not know what the requests mean, nor which
+ * node leads: every node forwards, and a redirect is followed.
  *
  * What may be tried again is said by each call, in its policy:
  *

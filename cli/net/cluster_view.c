@@ -283,7 +283,7 @@ static int fetch(struct client *c, const char *target, const char *endpoint, uin
     return rv;
 }
 
-/* Who was removed answers, too, but the others know more. */
+/* A removed node answers, too, but the others know more. */
 static int fetch_newest(struct client *c, const char *target, uint64_t timeout_ms, json_t **ret_roster,
                         struct error *e)
 {

@@ -2,7 +2,7 @@
  *
  *     DIR/nodes                                  a line for each node, see read_nodes()
  *     DIR/secret, accounts.json, ca.pem, ca.key  what all have, and what signs new certificates
- *     DIR/admin/{env,ca.pem,password}            for who runs `quorate`
+ *     DIR/admin/{env,ca.pem,password}            for the user of `quorate`
  *     DIR/trial                                  all nodes run on this machine, with their files in DIR/NAME
  *     DIR/NAME/                                  what goes to /etc/quorate of that machine
  *
@@ -54,7 +54,7 @@ struct setup {
     unsigned count, removed; /* those that this run removes are behind the others */
     unsigned last_id;        /* of all nodes, also of removed ones: a cluster takes no id twice */
     bool trial;
-    bool certified; /* the nodes prove who they are by certificates: not in directories of older releases */
+    bool certified; /* the nodes prove their identity by certificates: not in directories of older releases */
 };
 
 /* ---- the nodes ---- */
@@ -404,7 +404,7 @@ static int inherit_line(void *ctx, const struct ini_pair *pair, UNUSED struct er
     for (char *sign = option; (sign = strchr(sign, '_')) != NULL;) {
         *sign = '-';
     }
-    /* How a node proves who it is depends on the files that it gets. */
+    /* How a node proves its identity depends on the files that it gets. */
     bool is_proof = strncmp(option, "node-", strlen("node-")) == 0 || strcmp(option, "secret") == 0;
     if (!is_identity(option, strlen(option)) && !is_proof && !sets(ctx, option)) {
         buf_printf(ctx, strpbrk(pair->value, "#;") != NULL ? "%s = \"%s\"\n" : "%s = %s\n", option,

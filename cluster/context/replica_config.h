@@ -35,7 +35,7 @@ struct replica_config {
     const char *listen;       /* peers' address to listen on; NULL: the one in the member list */
     bool listen_is_address;   /* the others can reach this node by it: no wildcard */
     const char *api_address;  /* URL of the HTTP port, for clients of any member; see api_address.h */
-    bool certificates;        /* members prove who they are by certificates; as in struct peers_self */
+    bool certificates;        /* members prove their identity by certificates; as in struct peers_self */
     const struct peers_secrets *secrets; /* copied */
     bool in_memory; /* for tests: the database is rebuilt at each start from the log, which only grows */
     const char *vfs;

@@ -32,7 +32,7 @@
 #include "cluster/context/rpc.h"
 #include "storage/sql/build.h"
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct sqlite_versions {
     struct context *context;
     uint64_t (*next_leader)(void *ctx); /* 0: no other member can lead now */

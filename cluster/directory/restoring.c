@@ -37,7 +37,7 @@ static void look(void *ctx, const char *name)
 /* Not by opening it: it may be another user's. */
 int restoring_check(struct env *env, const char *dir, struct error *e)
 {
-    struct error ignored; /* who opens or makes the directory says what is wrong with it */
+    struct error ignored; /* opening or making the directory says what is wrong with it */
     bool found = false;
 
     env_list_dir(env, dir, look, &found, &ignored);

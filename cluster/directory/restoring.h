@@ -16,8 +16,8 @@
 int restoring_begin(struct env *env, const char *dir, struct error *e);
 /* When all else is durable, or gone. Not marked is fine. Errors: as above. */
 int restoring_end(struct env *env, const char *dir, struct error *e);
-/* For who wants to start a node in DIR, which need not exist. Q_CONFLICT: it is marked; the text says what to
- * do. */
+/* Call it before starting a node in DIR, which need not exist. Q_CONFLICT: it is marked; the text says what
+ * to do. */
 int restoring_check(struct env *env, const char *dir, struct error *e);
 
 #endif

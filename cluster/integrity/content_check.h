@@ -43,7 +43,7 @@ struct replica_check {
     struct error error;
 };
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct content_check {
     struct context *context;
     const char *wrong; /* as the fence knows: why this node's content is wrong; NULL: it is not known to be */

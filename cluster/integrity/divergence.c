@@ -92,7 +92,7 @@ static void ask(struct divergence *d)
     }
 }
 
-/* The voters who state the digest of WITH, and those who state another. */
+/* The voters that state the digest of WITH, and those that state another. */
 static void count(const struct divergence *d, const struct member_digest *with, struct divergence_verdict *v)
 {
     v->agree = v->differ = 0;
@@ -172,7 +172,7 @@ static void set_against(struct divergence *d, uint64_t id, bool against)
     }
 }
 
-/* Whether this node is contradicted, by what the members have said; who is silent keeps his word. */
+/* Whether this node is contradicted, by what the members have said; a silent member keeps its statement. */
 static bool is_contradicted(struct divergence *d)
 {
     const struct member_digest *self = &d->statements[0];
@@ -223,7 +223,7 @@ static void decide(struct divergence *d)
 
     if (most == NULL && d->counted(d->context, d->index) != DIVERGENCE_NOT_COUNTED && !all_spoke(d) &&
         !late) {
-        return; /* who has not spoken yet may be the one whose digest was right */
+        return; /* a member that has not answered yet may be the one whose digest was right */
     }
     most = most != NULL ? most : find_majority(d, &v);
     most = most != NULL && d->keeps && !same(most, self) ? NULL : most;
@@ -283,7 +283,7 @@ void divergence_differs(struct divergence *d, uint64_t index)
     uint64_t leader = consensus_leader(d->context->consensus);
 
     if (d->disputed || (d->open && d->index == index)) {
-        d->suspect = true; /* who was asked about it sees it in a header, too */
+        d->suspect = true; /* a member that was asked about it sees it in a header, too */
         return;
     }
     if (d->open || !open_inquiry(d, index)) {

@@ -1,11 +1,11 @@
 /* divergence: finds out whose database is the odd one when two members have different digests at one index.
  *
- * The digest in a batch header is a leader's. A node that has another one at that index cannot know who is
- * wrong, so it asks all members what they have there (ASK, which says what the asker has). Whoever is asked
- * answers (SAY), and asks the others in turn if its own digest is different: so the leader learns of it, too.
- * Each node counts for itself, itself included:
+ * The digest in a batch header is a leader's. A node that has another one at that index cannot know which is
+ * wrong, so it asks all members what they have there (ASK, which says what the asker has). A member that is
+ * asked answers (SAY), and asks the others in turn if its own digest is different: so the leader learns of
+ * it, too. Each node counts for itself, itself included:
  *
- *   A majority of the voters has one digest: whoever has another is odd, a standby too. A voter's own word
+ *   A majority of the voters has one digest: a node with another is wrong, a standby too. A voter's own word
  *   counts as much as the others', so all come to the same result.
  *
  *   All voters have spoken and there is none, or DIVERGENCE_PATIENCE_MS have passed: the content is disputed.
@@ -14,17 +14,17 @@
  * (a voter came back), a member vouches (below), or those that had another content have none any more.
  *
  * What is compared are kept digests. One can be wrong although the content is not, so nobody is judged by a
- * scan of his own: an entry of the log makes all count the same tables anew (COMMAND_RECOUNT), and its
- * digests are compared. Whoever found what his digest had named vouches for it, and is right whatever a
+ * scan of its own: an entry of the log makes all count the same tables anew (COMMAND_RECOUNT), and its
+ * digests are compared. A node that found what its digest had named vouches for it, and is right whatever a
  * majority has: wrong content that was copied from node to node is no better for that. So all are heard
  * before a majority counts. While the content is disputed a node vouches only when it has also found all its
  * other tables right; until it knows, it says "not yet".
  *
  * A fenced node keeps a digest that differs from the asker's to itself: nobody has to doubt for its sake.
  *
- * Digests are remembered for some time and not over a restart; who does not know any more says so. That loses
- * nothing: contents that differ go on to differ, and the next header asks again. Until it is decided the node
- * that differs from the leader does not answer out of its own content (SUSPECT).
+ * Digests are remembered for some time and not over a restart; a node that does not know any more says so.
+ * That loses nothing: contents that differ go on to differ, and the next header asks again. Until it is
+ * decided the node that differs from the leader does not answer out of its own content (SUSPECT).
  *
  * Frame body, little-endian: u8 version 1, u8 kind (1 ASK, 2 SAY), u8 state (0 not known, 1 known, 2 not
  * applied yet, 3 known and vouched for), u64 index, 16 bytes digest (of a known one; else zeros). A frame may
@@ -73,7 +73,7 @@ struct member_digest {
     uint8_t digest[DIGEST_BYTES];
 };
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct divergence {
     struct context *context;
     enum divergence_count (*counted)(void *ctx, uint64_t index); /* by the entry INDEX, here */
@@ -90,7 +90,7 @@ struct divergence {
      * not show that its content is wrong. */
     bool keeps;
     /* To be read. */
-    bool suspect;  /* it differs from the leader, and it is not known yet who is wrong */
+    bool suspect;  /* it differs from the leader, and it is not known yet which is wrong */
     bool disputed; /* since UNDECIDED */
 
     /* Private. */
@@ -101,7 +101,7 @@ struct divergence {
     uint64_t index, since_ms, asked_ms;
     uint64_t settled_index; /* of the last inquiry */
     struct member_digest
-        statements[PEERS_MAX]; /* of those who were members when it was opened, this node first */
+        statements[PEERS_MAX]; /* of the nodes that were members when it was opened, this node first */
     unsigned count;
     struct metric counters[DIVERGENCE_COUNTERS];
 };

@@ -251,7 +251,7 @@ void fence_page_bad(void *ctx, const struct error *why)
             consensus_fence(f->context->consensus, META_FENCE_PAGE,
                             applier_position(f->context->applier)->index);
         }
-        f->context->fatal(f->context, why); /* there is nobody who could help */
+        f->context->fatal(f->context, why); /* no other node could help */
     } else if (!f->raised) {
         context_log(f->context, "page_bad error=\"%s\"", why->text);
         raise_fence(f, META_FENCE_PAGE, applier_position(f->context->applier)->index, NULL, 0);
@@ -432,7 +432,7 @@ int fence_may_copy(struct context *c, struct error *e)
     return fence_may_copy_at(c, 1, e);
 }
 
-/* Whoever gets a copy of a disputed content would count as a witness for it. */
+/* A node that gets a copy of a disputed content would count as a witness for it. */
 int fence_may_give(void *ctx, uint64_t to, struct error *e)
 {
     const struct context *c = ctx;

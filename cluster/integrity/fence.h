@@ -17,13 +17,14 @@
 #include "cluster/disk/snapshots.h"
 #include "cluster/integrity/content_check.h"
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct fence {
     struct context *context;
     int (*transfer)(void *ctx, struct error *e); /* leadership to another member */
 
     bool installing;    /* set by installer.h: another database takes the place of this one */
-    uint64_t bad_pages; /* of the store, as far as they were acted on; set by who has rewritten it, too */
+    uint64_t bad_pages; /* of the store, as far as they were acted on; set by the part that has rewritten it,
+                           too */
     /* To be read. */
     bool raised;
     struct {

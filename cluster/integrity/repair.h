@@ -48,7 +48,7 @@ enum repair_verdict {
     REPAIR_COMPACTED = 4, /* FROM is below the first index of the log */
 };
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct repair {
     struct context *context;
     int (*run)(void *ctx, struct error *e); /* the log is whole: starts consensus */

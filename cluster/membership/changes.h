@@ -58,11 +58,11 @@ struct replica_change {
     bool (*abandoned)(const struct replica_change *);
     /* FAILED is NULL when the leader has it in the log, or it was so already; borrowed. The reconciler goes
      * on from there: watch the status. Q_INVALID, Q_NOT_FOUND; Q_CONFLICT with the reason and the safe order;
-     * Q_BUSY the same for one that joins, who may come again; Q_NO_LEADER, Q_TIMEOUT: nothing was done;
+     * Q_BUSY the same for one that joins, which may come again; Q_NO_LEADER, Q_TIMEOUT: nothing was done;
      * Q_UNKNOWN; Q_CLOSED. */
     void (*done)(struct replica_change *, const struct error *failed);
     uint64_t index;  /* of the entry that made it so; 0: the first list */
-    uint64_t member; /* whom it was about: the new one of an addition or a replacement */
+    uint64_t member; /* the node that it was about: the new one of an addition or a replacement */
 
     /* Private. */
     struct list link;
@@ -77,7 +77,7 @@ struct replica_change {
     bool withdrawn;         /* the leader was asked not to begin any more */
 };
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct changes {
     struct context *context;
     /* The members as this leader sees them, for REQUEST (NULL: for the next step); valid until the next call.

@@ -56,7 +56,7 @@ void join_close(struct join *j, void (*closed)(void *ctx));
 /* After DONE, or when the env will not call back any more. NULL is fine. */
 void join_free(struct join *j);
 
-/* The member's side. Memory of the owner, who sets the first part. */
+/* The member's side. Memory of the owner, which sets the first part. */
 struct join_server {
     struct context *context;
     struct changes *changes;

@@ -17,7 +17,7 @@
 #include "cluster/membership/reconciler.h"
 #include "raft_glue/applier.h"
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. All pointers are borrowed for as
+/* Memory of the owner, which sets the first part; the rest begins as zeros. All pointers are borrowed for as
  * long as the membership lives. */
 struct membership {
     struct context *context;

@@ -11,7 +11,7 @@
 #include "cluster/membership/changes.h"
 #include "raft_glue/member/consensus.h"
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct reconciler {
     struct context *context;
     struct changes *changes;

@@ -20,7 +20,7 @@
 
 #include "cluster/integrity/divergence.h"
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct confirmations {
     struct context *context;
 

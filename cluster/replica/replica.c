@@ -366,7 +366,7 @@ static void after_checkpoint(void *ctx)
         return; /* replica_abandon() ends it */
     }
     replica_say(r, "stopped applied=%" PRIu64, applier_position(r->context.applier)->index);
-    requests_tell(&r->requests); /* who has asked since its last event */
+    requests_tell(&r->requests); /* the requests since its last event */
     rpc_tell(r->context.rpc);
     r->stopped(r->stopped_ctx);
 }

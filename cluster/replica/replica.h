@@ -38,9 +38,9 @@ int replica_start(struct replica *r, struct error *e);
 /* Refuses new work, transfers leadership if it leads, answers or fails what is pending, makes the database
  * durable and closes. STOPPED comes once; then replica_free(). */
 void replica_stop(struct replica *r, void (*stopped)(void *ctx));
-/* After FATAL, in place of replica_stop() or in the middle of it: answers all who wait, with Q_CLOSED, or
- * Q_UNKNOWN where it may have been done. It may be called again, for those who have come since. When the env
- * has nothing in flight any more, replica_free(). */
+/* After FATAL, in place of replica_stop() or in the middle of it: answers all requests, with Q_CLOSED, or
+ * Q_UNKNOWN where it may have been done. It may be called again, for requests that have come since. When the
+ * env has nothing in flight any more, replica_free(). */
 void replica_abandon(struct replica *r);
 /* Also after a crash of a simulated world, without replica_stop(): pending requests get no callback. NULL is
  * fine. */
@@ -95,7 +95,7 @@ struct replica_dispute {
     bool last_copy; /* it has applied what the others have lost, and no majority decides */
     uint64_t index; /* where it was found */
     unsigned count;
-    uint64_t others[PEERS_MAX]; /* who has other content */
+    uint64_t others[PEERS_MAX]; /* the nodes with other content */
 };
 
 struct replica_status {
@@ -143,7 +143,7 @@ struct replica_status {
     struct replica_member members[PEERS_MAX];
 };
 
-/* For those who show it: it takes some microseconds. A request asks replica_role() or replica_member(). */
+/* For display: it takes some microseconds. A request asks replica_role() or replica_member(). */
 void replica_status(struct replica *r, struct replica_status *ret_status);
 /* The slow statements of this node: as slow_list_copy(), but LAST_NS says how long ago each ended. */
 unsigned replica_slow_statements(struct replica *r, struct slow_statement ret_statements[SLOW_LIST_MAX]);
@@ -154,7 +154,7 @@ uint64_t replica_id(const struct replica *r);
 /* The part of the status that changes with every event; costs nothing. */
 struct replica_role {
     bool leads, fenced, removed;
-    bool audits;   /* commands must say who sent them (storage/execute/audit.h) */
+    bool audits;   /* commands must name their sender (storage/execute/audit.h) */
     uint8_t rules; /* as in struct replica_status */
     uint64_t term, leader, last, commit, applied;
 };
@@ -235,7 +235,7 @@ int replica_lend_file(struct replica *r, struct file_loan *loan, struct error *e
 void replica_return_file(struct replica *r, struct file_loan *loan);
 /* Keeps a snapshot for as long again. False: it is gone. */
 bool replica_touch_snapshot(struct replica *r, uint64_t index, uint64_t term);
-/* Who reads a snapshot found CHUNK of it (NULL: its manifest) damaged or lost, or cannot read it: the
+/* A reader of a snapshot found CHUNK of it (NULL: its manifest) damaged or lost, or cannot read it: the
  * snapshot is dropped, and the next one does not trust what is there. */
 struct chunk_name;
 void replica_snapshot_damaged(struct replica *r, uint64_t index, uint64_t term,

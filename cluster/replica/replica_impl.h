@@ -36,7 +36,7 @@ struct replica {
     char advertise[PEERS_ADDRESS_MAX + 1];
     struct peers_member first[PEERS_MAX]; /* the first configuration: config.members */
     unsigned ignored; /* so many of them, if the directory knows other members: config.count is 0 then */
-    pthread_mutex_t secrets_lock; /* for who writes, and for other threads than the loop's */
+    pthread_mutex_t secrets_lock; /* for writing, and for other threads than the loop's */
     struct peers_secrets secrets; /* config.secrets */
 
     struct env_file *lock;

@@ -17,7 +17,7 @@ enum {
     VOTERS_DEFAULT = 3,
 };
 
-/* ---- who it is: what it is told at its start, and what its directory remembers ---- */
+/* ---- its identity: what it is told at its start, and what its directory remembers ---- */
 
 enum { IGNORED_TEXT_MAX = 512 };
 
@@ -67,8 +67,7 @@ static int compare_cluster(struct replica *r, const struct meta_state *meta, str
     if (rv != 0 || memcmp(meta->cluster_id, r->context.cluster_id, sizeof r->context.cluster_id) == 0) {
         return rv;
     }
-    return cluster_info_load(r->config.env, r->dir, ret_kept, e) == 0 ? Q_MISMATCH
-                                                                      : 0; /* told by who opens it */
+    return cluster_info_load(r->config.env, r->dir, ret_kept, e) == 0 ? Q_MISMATCH : 0; /* opening it tells */
 }
 
 /* The list makes a new cluster. A directory that is a member's already knows the members of today: a list
@@ -104,7 +103,7 @@ static int replica_make_cluster_id(struct replica *r, struct error *e)
         memcpy(r->context.cluster_id, r->config.joined->cluster_id, sizeof r->context.cluster_id);
         return 0;
     }
-    /* What is wrong with it is said by who opens it. */
+    /* What is wrong with it is said when it is opened. */
     return meta_read(r->config.env, r->dir, &meta, NULL) == 0
                ? settle_list(r, &meta, e)
                : cluster_id_make(r->context.info.name, r->first, r->config.count, r->context.info.semantics,
@@ -291,7 +290,7 @@ static int replica_save_members(struct replica *r, struct error *e)
     return rv == Q_NO_SPACE ? 0 : rv;
 }
 
-/* Who is given neither a list nor a cluster must have been there before. */
+/* A node that is given neither a list nor a cluster must have been there before. */
 static int replica_check_begun(struct replica *r, struct error *e)
 {
     char path[REPLICA_DIR_MAX];

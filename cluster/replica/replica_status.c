@@ -290,7 +290,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     uint64_t contact_us = context_leader_contact_us(&r->context);
     struct error waits;
 
-    replica_permit_reads(r); /* who hears that this node is fenced reads nothing any more */
+    replica_permit_reads(r); /* a client that hears that this node is fenced reads nothing any more */
     memset(s, 0, sizeof *s);
     s->id = r->config.id;
     s->term = consensus_term(r->context.consensus);

@@ -1,4 +1,4 @@
-/* turn: who may change the tables of clients, at the leader: one open transaction, or any number of single
+/* turn: what may change the tables of clients, at the leader: one open transaction, or any number of single
  * writes.
  *
  * A transaction gets the turn when the writes before it are applied, so it never conflicts with one. When it

@@ -9,7 +9,7 @@
 #include "cluster/snapshot/snapshot_receiver.h"
 #include "raft_glue/member/consensus.h"
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct installer {
     struct context *context;
     void (*advanced)(void *ctx); /* the database is another one, and entries are applied again */

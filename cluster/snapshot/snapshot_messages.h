@@ -15,7 +15,7 @@
  *       not Q_OK:  blob text, for the operator
  *       MANIFEST:  u64 index, u64 term, u64 bytes of the whole manifest, u64 offset, blob part
  *       CHUNK:     blob, as it is in the chunk store
- *       DELTA:     blob: what is new in the chunk, for who has the base in the question
+ *       DELTA:     blob: what is new in the chunk, for a node that has the base in the question
  *
  * What an answer may say besides Q_OK: Q_BUSY (a snapshot is being taken, or too much is asked at once: ask
  * again), Q_NOT_FOUND (not here, or not any more), Q_NO_SPACE (no snapshot fits on the disk), and others, all

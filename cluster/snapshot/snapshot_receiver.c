@@ -394,7 +394,7 @@ static bool ask_chunk(struct snapshot_receiver *t, struct snapshot_flight *f, ui
     return sent;
 }
 
-/* False: nobody is left who could be asked. */
+/* False: no node is left to ask. */
 static bool ask_all(struct snapshot_receiver *t)
 {
     uint64_t ids[PEERS_MAX], now = env_now_ms(t->context->env);

@@ -11,10 +11,10 @@
  *                                  STAGED
  *
  * Chunks are asked from the member that sent the manifest, and from each other member that turns out to have
- * one. When nobody is left who has them, another manifest is asked for; all that was staged stays and is used
- * again. A member that gives a chunk or a manifest that is wrong is named, and not asked again for
+ * one. When no node that has them is left, another manifest is asked for; all that was staged stays and is
+ * used again. A member that gives a chunk or a manifest that is wrong is named, and not asked again for
  * SNAPSHOT_WRONG_MS. A snapshot that is wrong itself (a chunk has the right name and a bad page) is given up,
- * and whoever gave its manifest is asked for none for SNAPSHOT_AVOID_MS.
+ * and the node that gave its manifest is asked for none for SNAPSHOT_AVOID_MS.
  *
  * A chunk in whose place there is something is asked for as a delta; one that does not make the chunk is
  * nobody's fault (delta.h), and the chunk is asked for whole. At most SNAPSHOT_FLIGHTS chunks are on their
@@ -142,9 +142,9 @@ void snapshot_receiver_free(struct snapshot_receiver *t);
 void snapshot_receiver_want(struct snapshot_receiver *t, uint64_t index);
 /* None is needed any more; what is staged stays for the next time, unless CLEAR. */
 void snapshot_receiver_end(struct snapshot_receiver *t, bool clear);
-/* The snapshot that was staged last was read as a database: is it what its manifest says? If not, whoever
- * gave the manifest is asked for none for SNAPSHOT_AVOID_MS, twice as long for each time in a row; returns
- * that time.
+/* The snapshot that was staged last was read as a database: is it what its manifest says? If not, the node
+ * that gave the manifest is asked for none for SNAPSHOT_AVOID_MS, twice as long for each time in a row;
+ * returns that time.
  */
 uint64_t snapshot_receiver_judge(struct snapshot_receiver *t, bool right);
 void snapshot_receiver_up(struct snapshot_receiver *t);

@@ -1,6 +1,6 @@
 /* snapshot_sources: which members can be asked for chunks of a snapshot, and how they did so far.
  *
- * Who is not known to have the snapshot gets one question; its answer says whether it gets more. */
+ * A member that is not known to have the snapshot gets one question; its answer says whether it gets more. */
 #ifndef QUORATE_CLUSTER_SNAPSHOT_SNAPSHOT_SOURCES_H
 #define QUORATE_CLUSTER_SNAPSHOT_SNAPSHOT_SOURCES_H
 
@@ -26,12 +26,12 @@ struct snapshot_sources {
     uint64_t turns;
 };
 
-/* Another snapshot: nobody is known to have it, and nothing is under way. Who is to be waited for stays so.
+/* Another snapshot: no member is known to have it, and nothing is under way. Pauses of members stay.
  * */
 void snapshot_sources_renew(struct snapshot_sources *g);
-/* One that is new gets a place, if need be that of who was not looked for the longest. */
+/* One that is new gets a place, if need be that of the member that was not looked for the longest. */
 struct snapshot_source *snapshot_sources_find(struct snapshot_sources *g, uint64_t id);
-/* Whom of the N members IDS to ask for a chunk now; NULL: nobody. RET_LATER: somebody who is only to be
+/* Which of the N members IDS to ask for a chunk now; NULL: none. RET_LATER: one that is only to be
  * waited for. */
 struct snapshot_source *snapshot_sources_pick(struct snapshot_sources *g, const uint64_t *ids, unsigned n,
                                               uint64_t now_ms, bool *ret_later);

@@ -26,14 +26,14 @@ struct replica_snapshot_transfer {
     /* Of a target: "asking", "scanning", "fetching", "verifying", "staged", "installing". */
     const char *state;
     char waits[ERROR_TEXT_MAX]; /* "asking": why no member has given one so far; else "" */
-    uint64_t peer;              /* who gives, or gets */
+    uint64_t peer;              /* the other node */
     uint64_t index, term;
     uint64_t bytes_all, bytes_wire, bytes_per_s;
     uint32_t chunks_all, chunks_reused, chunks_fetched; /* of a source: FETCHED are those that it sent */
     uint64_t eta_ms;                                    /* UINT64_MAX: not known */
 };
 
-/* Memory of the owner, who sets the first part; the rest begins as zeros. */
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct takes {
     struct context *context;
 
@@ -49,6 +49,6 @@ int takes_check_room(const struct takes *t, struct error *e);
 /* As the DONE of snapshots. */
 void takes_ended(void *ctx, const struct error *failed);
 void takes_tick(struct takes *t); /* about every 50 ms */
-void takes_stop(struct takes *t); /* tells all who wait */
+void takes_stop(struct takes *t); /* tells all that wait */
 
 #endif

@@ -23,7 +23,8 @@ void stream_server_init(struct stream_server *s);
 /* Those that wait get no callback. Idle, or the world has crashed. */
 void stream_server_close(struct stream_server *s);
 
-/* Who waits for an answer. The caller embeds it, and keeps it until DONE or stream_server_leave(). */
+/* A request that waits for an answer. The caller embeds it, and keeps it until DONE or stream_server_leave().
+ */
 struct stream_waiter {
     /* As of an RPC_STREAM. It may come inside stream_server_ask(). */
     void (*done)(struct stream_waiter *, const struct rpc_reply *);

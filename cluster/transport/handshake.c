@@ -91,7 +91,8 @@ static void put_message(struct buf *out, enum handshake_type type, struct buf *b
     buf_close(body);
 }
 
-/* Our own hello, into its place in the transcript. A guest, and who answers one, says nothing of itself. */
+/* Our own hello, into its place in the transcript. A guest, and a node that answers one, says nothing of
+ * itself. */
 static void make_hello(struct handshake *h, uint64_t wanted)
 {
     const struct peers_self *self = h->self;
@@ -281,7 +282,8 @@ static int check_identity(const struct handshake *h, const struct hello *hello, 
     return 0;
 }
 
-/* The dialler sees to it that it got whom it wants: an acceptor cannot know whom else it would like to meet.
+/* The dialler sees to it that it got the node that it wants: an acceptor cannot know which other it would
+ * like to meet.
  */
 static int check_wanted(const struct handshake *h, struct error *e)
 {
@@ -323,7 +325,8 @@ static int take_hello(struct handshake *h, enum handshake_type type, struct curs
     return h->guest ? 0 : check_identity(h, &hello, e);
 }
 
-/* Who has proved that it knows the secret: is it a member, in the life that we know, and in ours? */
+/* The other side has proved that it knows the secret: is it a member, in the life that we know, and in ours?
+ */
 static int admit(struct handshake *h, struct buf *out, struct error *e)
 {
     const struct peers_self *self = h->self;
@@ -388,7 +391,7 @@ static void explain_certificates(const struct handshake *h, char to[ENV_REFUSAL_
     }
 }
 
-/* What the other side has shown, and whether that or the secret can prove who it is. */
+/* What the other side has shown, and whether that or the secret can prove its identity. */
 static int check_certificate(const struct handshake *h, struct error *e)
 {
     struct side_name own = name_of(h, true);
@@ -415,7 +418,7 @@ static bool proves_nothing(const uint8_t *mac)
     return memcmp(mac, nothing, sizeof nothing) == 0;
 }
 
-/* The other side's MAC, in ROLE, then who it is. */
+/* The other side's MAC, in ROLE, then its identity. */
 static int authenticate(struct handshake *h, enum handshake_role role, const uint8_t *mac, struct buf *out,
                         struct error *e)
 {
@@ -525,7 +528,7 @@ static int on_proof(struct handshake *h, struct cursor in, struct buf *out, stru
     return 0;
 }
 
-/* The text comes from somebody who need not have proved anything: it is cleaned before it reaches a log. */
+/* The text comes from a peer that need not have proved anything: it is cleaned before it reaches a log. */
 static int on_refused(struct handshake *h, struct cursor in, struct error *e)
 {
     uint16_t code = cursor_u16(&in);

@@ -31,16 +31,16 @@
  * old copy. What it says of its own life is remembered only when the handshake is done (met), that is, after
  * it could find that out.
  *
- * Who is reached in the place of another one is refused by the dialler, but only when it has proved that it
- * knows the secret: one that belongs to the cluster and is not in the dialler's list is introduced that way.
- * A node that was away for long may find nobody else.
+ * A node that is reached in the place of another one is refused by the dialler, but only when it has proved
+ * that it knows the secret: one that belongs to the cluster and is not in the dialler's list is introduced
+ * that way. A node that was away for long may find nobody else.
  *
  * A removed member hears that it was only when it has proved that it knows the secret, and believes it only
  * with a MAC: it acts upon it for ever.
  *
  * A GUEST is a node without a cluster that wants to join. Its hello is all zeros and empty but for magic,
- * version and nonce, and so is the one that answers it: who has not proved anything learns nothing. Both
- * prove the secret as ever; admit, check and met are for members.
+ * version and nonce, and so is the one that answers it: a peer that has not proved anything learns nothing.
+ * Both prove the secret as ever; admit, check and met are for members.
  *
  * Two secrets. While the secret of a cluster is changed, a node knows the old one and the new one. It accepts
  * a proof with either. An acceptor proves its secret first, so it cannot know which one the dialler has: it
@@ -48,7 +48,7 @@
  * dialler answers with the secret that the acceptor has proved. So a node that knows one of them alone, also
  * one of an older version, is met after a few attempts at most.
  *
- * Who finds another version in a hello reads no further, says which one it speaks and refuses.
+ * A node that finds another version in a hello reads no further, says which one it speaks and refuses.
  *
  * Every refusal is one sentence that names what was expected and what came. The other side is told it when
  * it reveals nothing but version, cluster and ids, or that the secrets differ, or when the other side has
@@ -63,15 +63,15 @@
  * begins with TLS again. So only nodes of older releases are talked to without it.
  *
  * Certificates. On an encrypted connection whose certificates are those of a CA, each side compares the other
- * one's (node_identity.h) with its own, for the cluster, and with the hello, for the id. Who accepts the
- * other side's certificate ends its nonce with HANDSHAKE_ACCEPTED. If both do, the key of the MACs is
+ * one's (node_identity.h) with its own, for the cluster, and with the hello, for the id. A node that accepts
+ * the other side's certificate ends its nonce with HANDSHAKE_ACCEPTED. If both do, the key of the MACs is
  * HMAC-SHA256("quorate certificates", binding): nobody needs a secret. Else both need it, and a node that
  * demands certificates refuses those that it does not accept. An acceptor answers in any case, so that a
  * command can ask which nodes run; if it can prove nothing, its MAC is all zeros.
  *
- * What it does not do: without encryption the MAC proves who opened the connection, not who wrote the later
- * bytes. An acceptor's MAC can be had by anybody who reaches the port, so the secret must be random, not a
- * word. */
+ * What it does not do: without encryption the MAC proves which node opened the connection, not which wrote
+ * the later bytes. An acceptor's MAC can be had by any process that reaches the port, so the secret must be
+ * random, not a word. */
 #ifndef QUORATE_CLUSTER_TRANSPORT_HANDSHAKE_H
 #define QUORATE_CLUSTER_TRANSPORT_HANDSHAKE_H
 
@@ -121,7 +121,7 @@ struct handshake {
     enum handshake_state state;
     enum handshake_type expected; /* the next message */
     bool silent;                  /* the other side is not told why it is refused */
-    uint64_t wanted;              /* dialler: whom it wants to reach */
+    uint64_t wanted;              /* dialler: the node that it wants to reach */
     uint8_t nonce[HANDSHAKE_NONCE_BYTES];
     uint8_t hello[2][HELLO_MAX]; /* by enum handshake_role */
     size_t hello_len[2];
@@ -151,8 +151,8 @@ void handshake_start(struct handshake *h, struct buf *out);
  * 0: the state is HANDSHAKE_GOING or HANDSHAKE_DONE. Otherwise it is one of the refused ones, E says why,
  * and OUT may hold what the other side is to be told before the connection is closed.
  * E is not NULL. Errors: Q_MISMATCH (version, cluster, ids), Q_DENIED (the secrets differ), what admit says,
- * Q_CORRUPT (not a message of the handshake), Q_NOMEM, and any code that the other side refused with. Who was
- * removed gets Q_DENIED, on both sides. */
+ * Q_CORRUPT (not a message of the handshake), Q_NOMEM, and any code that the other side refused with. A node
+ * that was removed gets Q_DENIED, on both sides. */
 int handshake_receive(struct handshake *h, const struct frame *f, struct buf *out, struct error *e);
 
 #endif

@@ -12,8 +12,8 @@
  *
  * A guest's, and the one that answers it, is all zeros and empty but for magic, version and nonce.
  *
- * Magic and version keep their place in all versions; who finds another version reads no further. Version 1
- * had no lives, version 2 no peers' address and no guests. */
+ * Magic and version keep their place in all versions; a node that finds another version reads no further.
+ * Version 1 had no lives, version 2 no peers' address and no guests. */
 #ifndef QUORATE_CLUSTER_TRANSPORT_HELLO_H
 #define QUORATE_CLUSTER_TRANSPORT_HELLO_H
 

@@ -124,7 +124,7 @@ static void on_ready(void *owner)
         return;
     }
     i->member = transport_member(peers, i->session.handshake.other.id);
-    if (i->member == NULL) { /* gone while it proved who it is */
+    if (i->member == NULL) { /* gone during its handshake */
         session_close(&i->session);
         return;
     }
@@ -135,7 +135,7 @@ static void on_ready(void *owner)
     if (news) {
         peer_redial(i->member, false);
     } else {
-        peer_dial(i->member); /* who reaches us can probably be reached */
+        peer_dial(i->member); /* a member that reaches us can probably be reached */
     }
     peer_tell_moved(i->member);
 }

@@ -1,6 +1,6 @@
 /* inbound: the connections that others dialled to us: half-open ones until they have authenticated
  * themselves, then one for each member.
- * It does not know our own connections to the members, but that a member who reaches us is worth dialling.
+ * It does not know our own connections to the members, but that a member that reaches us is worth dialling.
  *
  * At most INBOUND_HALF_OPEN_MAX connections may be unauthenticated; one more drops the oldest. A handshake
  * takes a round trip, so honest ones come through a flood that leaves them that long. A newly authenticated

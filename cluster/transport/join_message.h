@@ -11,14 +11,14 @@
  *            string cluster's name, u32 number of members, and of each
  *            {u64 id, u64 incarnation, u64 changed, u8 state, string address}
  *
- * Who has no incarnation asks to be let in nowhere, needs no address, and only wants to know which cluster
- * this is: it is refused, and a refusal names the cluster, too. If it says which member it replaces, it asks
- * whether that one answers: the refusal has this member's id if it does, and else 0, as has that of a member
- * of an older release.
+ * A node without an incarnation asks to be let in nowhere, needs no address, and only wants to know which
+ * cluster this is: it is refused, and a refusal names the cluster, too. If it says which member it replaces,
+ * it asks whether that one answers: the refusal has this member's id if it does, and else 0, as has that of a
+ * member of an older release.
  *
  * In place of its rules, a node of the first release says the URL of its HTTP port, which no release reads.
  *
- * Every length is checked; who finds another version says so. */
+ * Every length is checked; a node that finds another version says so. */
 #ifndef QUORATE_CLUSTER_TRANSPORT_JOIN_MESSAGE_H
 #define QUORATE_CLUSTER_TRANSPORT_JOIN_MESSAGE_H
 

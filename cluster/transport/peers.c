@@ -38,7 +38,7 @@ static bool is_member(const void *peers, uint64_t id)
     return transport_member(peers, id) != NULL;
 }
 
-/* ---- who this node is ---- */
+/* ---- this node's identity ---- */
 
 /* Whether COUNT members can be those of one cluster. Errors: Q_INVALID. */
 static int check_members(const struct peers_member *members, unsigned count, struct error *e)
@@ -393,7 +393,7 @@ void transport_refused(struct peers *p, enum handshake_role role, enum transport
     p->config.refused(p->self.ctx, address, id, &told);
 }
 
-/* ---- for those who send ---- */
+/* ---- sending ---- */
 
 void peers_answer_guest(struct peers *p, uint64_t guest, const struct join_answer *answer)
 {

@@ -53,7 +53,7 @@ bool peers_connected(const struct peers *p, uint64_t id);
 /* How the connection to it is protected; "" without one. Borrowed until the next callback. */
 struct peers_protection {
     const char *encryption; /* "tls", or "none"; "" where the env never encrypts */
-    const char *proof;      /* by what both ends have proved who they are: "certificate", or "secret" */
+    const char *proof;      /* by what both ends have proved their identity: "certificate", or "secret" */
     /* Why its certificate is not accepted; without a connection why the last one was refused. "": it was not.
      */
     const char *refusal;

@@ -63,7 +63,7 @@ struct peers_self {
     /* Node BY, which proved that it knows the secret, says that the log entry at INDEX removed this node. */
     void (*told_removed)(void *ctx, uint64_t by, uint64_t index);
     /* Node ID, which is not in the list, proved that it knows the secret and belongs to this cluster, and
-     * says that it is at ADDRESS: it became a member while this node was away. The connection, whoever
+     * says that it is at ADDRESS: it became a member while this node was away. The connection, whichever side
      * dialled it, is refused; once ID is in the list (peers_set_members(), also from here), the next is not.
      */
     void (*introduced)(void *ctx, uint64_t id, const char *address);

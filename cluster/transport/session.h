@@ -15,7 +15,7 @@
  * words and closed, SESSION_LINGER_MS at most. A READY session that receives no byte for
  * SESSION_DIALLER_IDLE_MS or SESSION_ACCEPTOR_IDLE_MS is closed; one with a guest after SESSION_GUEST_MS,
  * whatever comes. Before READY the other side may send HANDSHAKE_READ_MAX bytes, and then, what it may send
- * in one frame depends on who it is.
+ * in one frame depends on which node it is.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_TRANSPORT_SESSION_H
@@ -48,7 +48,7 @@ enum session_state {
 
 /* Never called inside session_dial(), session_accept() or session_close(). Each may call session_close(). */
 struct session_callbacks {
-    void (*ready)(void *owner);                        /* the handshake is done; its fields tell who it is */
+    void (*ready)(void *owner); /* the handshake is done; its fields name the other side */
     void (*frame)(void *owner, const struct frame *f); /* a frame of a READY session; borrowed */
     void (*progress)(void *owner);                     /* optional: bytes came in READY, whole frame or not */
     void (*drained)(void *owner);                      /* optional: READY, and the network has taken all */

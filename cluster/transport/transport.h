@@ -1,5 +1,5 @@
-/* transport: what all peer connections of one node share: the world, who we are, who the members are, the
- * owner's callbacks and the counters. It is a part of peers.c.
+/* transport: what all peer connections of one node share: the environment, this node's identity, the members,
+ * the owner's callbacks and the counters. It is a part of peers.c.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_TRANSPORT_TRANSPORT_H

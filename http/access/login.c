@@ -82,7 +82,7 @@ static void compare(struct thread *thread, struct list *taken, UNUSED unsigned b
     thread_finish(thread, item);
 }
 
-/* Gives the thread, which has none, a job: that of one who has been here before, else the oldest. */
+/* Gives the thread, which has none, a job: that of a client that has been here before, else the oldest. */
 static void begin_next(void *owner)
 {
     struct login *l = CAST(struct login, owner, LOGIN_MAGIC);

@@ -6,7 +6,7 @@
  *     wrong ---> told after a pause, which grows with each one from the same address
  *
  * No account is ever locked: a wrong password delays only its own answer. A full queue refuses clients that
- * are not remembered; those who have logged in from the same address before go first.
+ * are not remembered; clients that have logged in from the same address before go first.
  *
  * Threads: loop only. */
 #ifndef QUORATE_HTTP_ACCESS_LOGIN_H
@@ -36,7 +36,7 @@ enum login_verdict {
     LOGIN_LATER,     /* DONE is called */
 };
 
-/* One that waits; embedded by the caller, until DONE comes or he takes it out of its list. */
+/* One that waits; embedded by the caller, until DONE comes or the caller takes it out of its list. */
 struct login_wait {
     /* Once, later than login_try(). ACCOUNT is held by the login; NULL unless LOGIN_RIGHT. */
     void (*done)(struct login_wait *w, enum login_verdict verdict, struct account *account);

@@ -37,8 +37,8 @@ static size_t read_called(const struct http_request *r, char ret_name[CALLED_MAX
     return n < CALLED_MAX && http_decode_segment(path, n, ret_name, &n) ? n : 0;
 }
 
-/* For a procedure it is enough to be allowed to call this one. Whoever may only read can call it, too, and
- * fails if it writes. */
+/* For a procedure it is enough to be allowed to call this one. An account that may only read can call it,
+ * too, and fails if it writes. */
 static bool may_call(const struct rights *rights, const struct http_request *r)
 {
     char name[CALLED_MAX];
@@ -59,7 +59,7 @@ static void release(void *account)
     accounts_release(((struct account *)account)->owner);
 }
 
-/* With a wrong method the route is any of the path: only who may use it learns of its methods. */
+/* With a wrong method the route is any of the path: only an account that may use it learns of its methods. */
 static enum http_admission judge(struct http_request *r, struct account *account)
 {
     const struct http_route *route = http_route_of(r);
@@ -311,7 +311,7 @@ void admission_name_client(const struct http_request *r, char *ret_text, size_t 
     snprintf(ret_text, size, "%s%s%s", name, name[0] != '\0' ? "@" : "", address[0] != '\0' ? address : "?");
 }
 
-/* Who has not tried to log in only learns that it must: browsers begin so. */
+/* A client that has not tried to log in only learns that it must: browsers begin so. */
 static void log_refusal(const struct api *api, const struct http_request *r, const struct error *why)
 {
     char client[COMMAND_SENDER_MAX], line[COMMAND_SENDER_MAX + ERROR_TEXT_MAX + 40];

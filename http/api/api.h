@@ -15,7 +15,7 @@ struct login;
 struct uv_loop_s;
 struct waiting;
 
-/* What rqlite's clients look for, and who we are. */
+/* What rqlite's clients look for, and this product's name. */
 #define API_VERSION "v9.4.5-quorate"
 
 enum {
@@ -62,7 +62,7 @@ struct api {
     uint64_t started_wall_ms; /* env_wall_ms() */
     uint64_t started_ms;      /* env_now_ms() */
     int64_t sequence_number;  /* of the last queued request; 0 before the first */
-    struct list deferred;     /* whom deferred.h tells when the replica has stopped */
+    struct list deferred;     /* the requests that deferred.h tells when the replica has stopped */
     bool dumping;             /* the content is being written down for one of dump_api */
     uint64_t spooled;         /* files of spool.h that were named */
     unsigned upload_count;    /* of blob_upload */

@@ -481,7 +481,7 @@ static bool is_unchanged(struct exchange *x, const struct replica_answer *answer
     return true;
 }
 
-/* Who hears only of the limit would write again. */
+/* A client that hears only of the limit would write again. */
 static void tell_done(struct exchange *x, struct replica_answer answer)
 {
     error_set(&answer.error, Q_SQL, "this was done, but its answer is larger than the limit of %zu bytes",
@@ -711,7 +711,7 @@ void exchange_submit(struct exchange *x)
     x->reads = command_reads(command.op);
     if (!x->reads) {
         x->request.timeout_ms = params_change_timeout_ms(x->http, x->request.timeout_ms);
-        x->request.abandoned = x->queued ? NULL : is_abandoned; /* who queues a write may leave */
+        x->request.abandoned = x->queued ? NULL : is_abandoned; /* a client that queues a write may leave */
     }
     replica_submit(x->api->config.replica, &x->request);
 }

@@ -5,7 +5,7 @@
 #include <string.h>
 
 enum {
-    LISTEN_MS = 1000,  /* without an entry, until the next look at who leads */
+    LISTEN_MS = 1000,  /* without an entry, until the next look at the leader */
     LOOK_MS_MAX = 100, /* a look does not wait longer for those that it woke */
     PAUSE_TIMES = 4,   /* as long as the look took */
 };

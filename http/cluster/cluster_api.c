@@ -1,4 +1,4 @@
-/* cluster_api: who is a member, and who leads. Each change is decided by the log and done by the leader,
+/* cluster_api: the members and the leader. Each change is decided by the log and done by the leader,
  * whichever node is asked.
  *
  * A change answers 202 {"index":N,"done":false} when it is decided. With `wait` it answers 200, "done":true,

@@ -46,7 +46,7 @@ bool member_list_shows(const struct replica_status *status, const struct replica
     bool goes = change->verb == REPLICA_REMOVE || change->verb == REPLICA_REPLACE;
 
     if (goes && status->removed && status->id == change->id) {
-        return true; /* it hears no more of the log; who takes its place had caught up before */
+        return true; /* it hears no more of the log; the node that takes its place had caught up before */
     }
     if (status->applied < change->index) {
         return false; /* what this node knows of the members is older than the change */

@@ -16,7 +16,7 @@
 enum {
     ENTRIES_MAX = 1024 * 1024,
     KEEP_MS = 10 * 60 * 1000, /* a snapshot that was taken or asked for; then it may be gone (404) */
-    LATE_MS = 1000,           /* who waits for an index has had his 202 by then */
+    LATE_MS = 1000,           /* a client that waits for an index has had its 202 by then */
 };
 
 struct snapshot {

@@ -63,7 +63,7 @@ enum { CLUSTER_ID_BYTES = 16, META_ORIGIN_BYTES = 32 };
 enum meta_fence {
     META_NO_FENCE = 0,
     META_FENCE_MAJORITY = 1, /* a majority of the members has another digest there */
-    META_FENCE_LEADER = 2,   /* the leader has another digest, and nobody can say yet who is right */
+    META_FENCE_LEADER = 2,   /* the leader has another digest, and it is not known yet which is right */
     META_FENCE_SCAN = 3,     /* a scan found content that its own digest does not name */
     META_FENCE_PAGE = 4,     /* it cannot be read: a page fails its checksum, or worse */
     /* The others have lost entries that were applied here. On disk it is META_FENCE_LEADER, which older

@@ -1,6 +1,14 @@
 /* consensus: one member of the Raft group, with its log and its durable state. The caller transports its
  * messages and applies its entries. consensus_types.h has struct consensus_config with the callbacks.
  *
+ * Each event (a message, the timer, a new entry, a finished write of the log) takes three steps:
+ *   1. The driver gives it to libraft, which says what is to be done.
+ *   2. do_work() does that in a safe order: term and vote become durable before any message leaves; the log
+ * is written beside the messages, and its end is a new event.
+ *   3. settle() ends the reads that a majority has confirmed, tells the owner what has changed, and sets the
+ *      timer. The owner may cause further events in its callbacks: settle() repeats until there are none.
+ * A failure to save anything ends the member for good. consensus_impl.h draws its phases.
+ *
  * Threads: loop only. consensus_open() and a change of term or vote block for small durable writes. */
 #ifndef QUORATE_RAFT_GLUE_MEMBER_CONSENSUS_H
 #define QUORATE_RAFT_GLUE_MEMBER_CONSENSUS_H
@@ -156,7 +164,7 @@ int consensus_rebuild(struct consensus *c, const struct consensus_snapshot *snap
 /* Between the commit point and consensus_installed(). */
 bool consensus_installing(const struct consensus *c);
 
-/* MEMBERSHIP. One change at a time, made by the leader. Who may vote changes by one voter in a step. */
+/* MEMBERSHIP. One change at a time, made by the leader. The voters change by one in a step. */
 enum consensus_member_role { CONSENSUS_STANDBY, CONSENSUS_VOTER, CONSENSUS_SPARE };
 struct consensus_member {
     uint64_t id;

@@ -6,13 +6,13 @@
  *
  * WHY THIS IS SAFE. Of a hole we know the index and term of its last entry. Two logs that have an entry of
  * the same index and term in common are the same up to there (the Log Matching Property: Ongaro and
- * Ousterhout, "In Search of an Understandable Consensus Algorithm", 5.3), whoever leads now, and whether it
- * is committed or not. So entries of any member whose log has, or once had, that last entry are ours. What is
- * below a hole may have been replaced by a group that is lost with it: so the entry before it has to match as
- * well; if it does not, the hole grows downwards until one does. A member that runs and has committed entries
- * at the place of the hole may give those: if the last one differs from ours, ours was never committed, and
- * neither was anything after it, which goes. Nothing else ever goes: the repair waits for an entry that no
- * member has (PAR, FAST'18, decides the same way for a leader; here it needs none).
+ * Ousterhout, "In Search of an Understandable Consensus Algorithm", 5.3), whichever node leads now, and
+ * whether it is committed or not. So entries of any member whose log has, or once had, that last entry are
+ * ours. What is below a hole may have been replaced by a group that is lost with it: so the entry before it
+ * has to match as well; if it does not, the hole grows downwards until one does. A member that runs and has
+ * committed entries at the place of the hole may give those: if the last one differs from ours, ours was
+ * never committed, and neither was anything after it, which goes. Nothing else ever goes: the repair waits
+ * for an entry that no member has (PAR, FAST'18, decides the same way for a leader; here it needs none).
  *
  * Threads: loop only. */
 #ifndef QUORATE_RAFT_GLUE_REPAIR_LOG_REPAIR_H

@@ -1,6 +1,6 @@
 /* offline: meta and log of a member that does not run, to be read and not changed.
  *
- * Who calls offline_open() holds the lock of the directory. Threads: any; blocks. */
+ * The caller of offline_open() holds the lock of the directory. Threads: any; blocks. */
 #ifndef QUORATE_RAFT_GLUE_REPAIR_OFFLINE_H
 #define QUORATE_RAFT_GLUE_REPAIR_OFFLINE_H
 

@@ -9,7 +9,7 @@
  *    u32      plain length, 1 to CHUNK_BYTES
  *    u32      stored length: all that follows
  *    bytes
- * It has no checksum of its own: who reads one knows its name, and what does not hash to it is refused.
+ * It has no checksum of its own: its reader knows its name, and what does not hash to it is refused.
  * Another magic is an unknown version, and is refused as damage is: the reader cannot tell them apart and
  * needs not, as manifests carry the version of the whole.
  *

@@ -1,6 +1,6 @@
 /* chunk_over: a chunk as its difference to another one, the base, that the reader has, too. For stores that
  * keep many snapshots: rows that change all over a table touch nearly every chunk, but little of each. It
- * does not know where chunks are kept. (A delta, delta.h, is made by somebody who does not have the base.)
+ * does not know where chunks are kept. (A delta, delta.h, is made by a node that does not have the base.)
  *
  * Format, little-endian:
  *    4 bytes  "QCO1"

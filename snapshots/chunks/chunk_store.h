@@ -3,8 +3,8 @@
  * know which ones are needed.
  *
  * A chunk's content is durable before its name is there; its name is after chunk_store_sync(). So power loss
- * leaves of each chunk all or nothing. What the disk did to one later is found by who decodes it: he removes
- * it, and whoever wants it next puts it again.
+ * leaves of each chunk all or nothing. What the disk did to one later is found when it is decoded: the reader
+ * removes it, and the next one that needs it puts it again.
  *
  * Threads: any thread, one at a time per object; calls block. One object per directory; chunk_store_read()
  * needs none. */

@@ -1,5 +1,5 @@
 /* manifest: what names a database snapshot: of which cluster and log index it is, and its chunks in order.
- * Who has a manifest whose hash is right can get the chunks from anybody. It does not know files.
+ * With a manifest whose hash is right, the chunks may come from any node. It does not know files.
  *
  * Format, little-endian:
  *    8 bytes  "QRTMANI1"; the last character is the version

@@ -15,7 +15,7 @@
 
 struct rebase_link;
 
-/* Memory of the caller, who sets the first part; the rest begins as zeros, and is freed by rebase_end(). */
+/* Memory of the caller, which sets the first part; the rest begins as zeros, and is freed by rebase_end(). */
 struct rebase {
     struct chunk_store *store;
     void (*progress)(void *ctx, uint64_t chunks_done, uint64_t chunks_all); /* may be NULL */

@@ -12,7 +12,7 @@
 #include "snapshots/chunks/manifest.h"
 #include "snapshots/chunks/name_set.h"
 
-/* Memory of the caller, who sets the first part; the rest begins as zeros, and is freed by sweep_end(). */
+/* Memory of the caller, which sets the first part; the rest begins as zeros, and is freed by sweep_end(). */
 struct sweep {
     struct chunk_store *store;
     bool whole; /* no chunk of STORE is a difference, as in a node's own: then none is read */

@@ -23,7 +23,7 @@
  *   for COMMAND_MEMBER: storage/command/member_change.h
  *   for COMMAND_LOAD: one step of a load (load.h), or of a command that comes in parts (parts.h):
  *     u8  step            enum load_step; a reader refuses an unknown one with Q_MISMATCH
- *     u64 load            which one; not 0; drawn at random by who begins it
+ *     u64 load            which one; not 0; drawn at random by the node that begins it
  *     BEGIN, ABORT: nothing
  *     PIECE:  u64 number  from 1
  *             blob        1 to LOAD_PIECE_MAX bytes of the stream
@@ -51,7 +51,7 @@
  *     u8  only_rows       1: an answer without a row is not kept, else 0
  *     16 bytes name       XXH3-128 of what the key belongs to, a NUL, and the key
  *     16 bytes request    XXH3-128 of the command without the key
- *   then with COMMAND_SENT (BATCH_RULES_1): who sent it, for the audit (audit.h):
+ *   then with COMMAND_SENT (BATCH_RULES_1): its sender, for the audit (audit.h):
  *     text                client, method and path with blanks between them, at most COMMAND_SENDER_MAX;
  *                         client: its address, behind the name of its account and @ if it has one
  *     u16                 its length
@@ -81,7 +81,7 @@ enum command_flags {
     COMMAND_QUALIFY = 2,     /* but for COMMAND_SQL_EXECUTE: columns are called "table.column". Only while
                                 BATCH_RULES_1 are in force: the first release refuses it */
     COMMAND_KEYED = 4,       /* writes of clients: it has an idempotency key. As well */
-    COMMAND_SENT = 8,        /* writes of clients: it says who sent it. As well */
+    COMMAND_SENT = 8,        /* writes of clients: it names its sender. As well */
     COMMAND_DRY = 16,        /* SQL: the leader tries it and answers; it never gets into the log. As well */
     COMMAND_RIGHTS = 32,     /* SQL: it says what its sender may do. Without it everything. As well */
     /* SQL, only while BATCH_RULES_2 are in force. Each item of the result has a RESULT_STATUS behind it. */
@@ -282,7 +282,8 @@ bool command_takes_key(const struct buf *b);
 /* Gives the command that fills B, a client's write without a key, the idempotency KEY of N bytes. Keys of
  * another SCOPE are others, also if they have the same bytes. */
 void command_add_key(struct buf *b, const char *scope, const char *key, size_t n, bool only_rows);
-/* Says who sent the command that fills B, which has no sender yet; after command_add_key(). It is cut. */
+/* Names the sender of the command that fills B, which has no sender yet; after command_add_key(). It is cut.
+ */
 void command_add_sender(struct buf *b, const void *text, size_t n);
 void command_put_key(struct buf *b, const struct command_key *key);
 void command_put_load(struct buf *b, const struct load_command *load);

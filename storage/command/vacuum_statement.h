@@ -8,7 +8,7 @@
 
 /* Whether SQL is VACUUM, or VACUUM main, and nothing else. */
 bool vacuum_statement_is(struct cursor sql);
-/* Whether COMMAND has it where it works, and from someone who may write. */
+/* Whether COMMAND has it where it works, and from an account that may write. */
 bool vacuum_statement_works(const struct command *command);
 
 #endif

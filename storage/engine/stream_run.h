@@ -10,7 +10,7 @@
 #include "storage/command/steps.h"
 #include "storage/command/stream.h"
 
-/* Memory of the caller, who may read all of it, and change the phase of STREAM. */
+/* Memory of the caller, which may read all of it, and change the phase of STREAM. */
 struct stream_run {
     struct stream stream;
     const struct rights *rights; /* NULL: all */

@@ -1,6 +1,20 @@
 /* writer: the one connection that changes the database: a log entry in, results out. A function does what
  * that of the same name does for a store.
  *
+ * An entry is applied so:
+ *   1. Begin a transaction. If the entry has newer rules, record them.
+ *   2. For each command: set clock and random numbers from the entry, run it, and append its result. A
+ * command that fails is undone, and its error is its result. One whose idempotency key is known does not run.
+ *   3. If SQLite has ended the whole transaction for a command, note that command's result, roll back, and go
+ *      to 1. The next attempt takes the noted result in place of running it, so the attempts end.
+ *   4. Save index, term, time and digest in quorate_state, and commit. Nothing is synced: the log has the
+ * entry.
+ *   5. Tell the readers which tables have changed.
+ * If this node fails on the way, all is rolled back, and the error is returned.
+ *
+ * Small entries that follow each other share steps 1, 4 and 5. If that fails, each is applied alone.
+ * A trial (writer_try()) runs one command under limits, and always rolls back.
+ *
  * One thread at a time. */
 #ifndef QUORATE_STORAGE_ENGINE_WRITER_H
 #define QUORATE_STORAGE_ENGINE_WRITER_H

@@ -10,7 +10,7 @@
 
 enum { AUDIT_STATEMENT_MAX = 1000, AUDIT_RESULT_MAX = 300 }; /* bytes; longer texts are cut */
 
-/* The writer's. Memory of the caller, who sets W; the others are private. */
+/* The writer's. Memory of the caller, which sets W; the others are private. */
 struct audit {
     struct sql *w;
     uint64_t version; /* of the settings that were read */

@@ -10,8 +10,8 @@
  * KEY has the columns of the primary key; "rowid" if there is none. Blobs are base64.
  *
  * The digest's hook says which rows change; they are read when the command is over. So a row that changed
- * several times has its last values in each of its records, and whoever applies all records of a command has
- * the rows of the table. Tables WITHOUT ROWID cannot be followed. */
+ * several times has its last values in each of its records, and a reader that applies all records of a
+ * command has the rows of the table. Tables WITHOUT ROWID cannot be followed. */
 #ifndef QUORATE_STORAGE_EXECUTE_CHANGES_H
 #define QUORATE_STORAGE_EXECUTE_CHANGES_H
 

@@ -33,7 +33,7 @@ enum {
  * EXPLAIN CALL is empty. */
 bool idempotency_can_keep(const struct command *command);
 
-/* The writer's. Memory of the caller, who sets W. */
+/* The writer's. Memory of the caller, which sets W. */
 struct idempotency {
     struct sql *w;
     sqlite3_stmt *statement[5]; /* private */
@@ -43,7 +43,7 @@ struct idempotency {
 void idempotency_close(struct idempotency *i);
 
 /* Whether a write with this key was done: then RESULT gets what the request is answered (RESULT_REPLAY).
- * ret_changed: its sender may do something else than the first one; whether he may see that answer is the
+ * ret_changed: its sender may do something else than the first one; whether it may see that answer is the
  * caller's concern. Errors: this node's. */
 int idempotency_find(struct idempotency *i, const struct command_key *key, struct buf *result,
                      bool *ret_found, bool *ret_changed, struct error *e);

@@ -27,7 +27,7 @@ struct slow_statement {
 };
 
 struct slow_list {
-    const struct store_config *config; /* its clock, and who hears the lines */
+    const struct store_config *config; /* its clock, and the callback for lines */
     pthread_mutex_t lock;
     unsigned count;
     struct slow_statement statement[SLOW_LIST_MAX];

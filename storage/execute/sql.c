@@ -54,7 +54,7 @@ struct run {
     bool closed;                    /* a statement was stopped because the node stops */
     bool lists_schema;              /* what is run may list the schema or keys: own_tables.h */
     const struct procedure *called; /* its statements are run; NULL: those of the command */
-    const struct rights *rights;    /* of who sent the command; NULL: all */
+    const struct rights *rights;    /* of the command's sender; NULL: all */
     bool may_only_read;             /* what is called */
     bool skips_vacuum;              /* a dry run: VACUUM would work, and is not done */
     char *why;                      /* of FAILED; ours */
@@ -125,8 +125,8 @@ static void allow_own(const struct sql *s, bool owns)
     }
 }
 
-/* The body of a client's procedure may do what it could do with these two, whoever calls it; that of a store
- * everything. */
+/* The body of a client's procedure may do what it could do with these two, whichever account calls it; that
+ * of a store everything. */
 static void guard_body(const struct run *run, struct procedure *p)
 {
     uint32_t held = p->tables[0][0] != '\0' ? RIGHT_ALL : RIGHT_QUERY | RIGHT_EXECUTE;
@@ -938,7 +938,7 @@ static bool names_call(const struct rights *rights, const char *name, size_t n)
            (stores_asks(name, n) && rights_name_call(rights, name, n - strlen(".ready")));
 }
 
-/* Whether the sender of the command may call it; if he may only read, it must not write. */
+/* Whether the sender of the command may call it; if it may only read, it must not write. */
 static int check_call(struct run *run, const struct call_statement *call, struct error *e)
 {
     const struct rights *rights = run->rights;

@@ -34,7 +34,8 @@
  * with the first failure, and a RESULT_STATUS.
  *
  * Where the command says what its sender may do (rights.h), a statement that needs more fails. The body of a
- * procedure runs with the permissions to read and to write, whoever calls it, that of a store with all.
+ * procedure runs with the permissions to read and to write, whichever account calls it, that of a store with
+ * all.
  *
  * Parameters: a named one sets all of :name, @name and $name. Those parameters of the statement that got
  * nothing so take the positional ones, in order; a further statement of the same string goes on where the one
@@ -57,7 +58,8 @@
 
 #define SQL_WRITE_REFUSED AUTHORIZER_WRITE_REFUSED
 
-/* One connection that runs SQL commands. Memory of the caller, who fills all but the last; it keeps pointers.
+/* One connection that runs SQL commands. Memory of the caller, which fills all but the last; it keeps
+ * pointers.
  */
 struct sql {
     sqlite3 *db;

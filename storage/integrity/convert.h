@@ -1,5 +1,5 @@
 /* convert: makes room for checksums (page_sum.h) in a database file from before there were any, or that came
- * from elsewhere, once. It does not know who uses the database afterwards.
+ * from elsewhere, once. It does not open the database for use.
  *
  * VACUUM INTO writes the database anew into PATH-converted, with the bytes reserved; it keeps rowids, which
  * an ordinary VACUUM would count anew. The digest that is recorded in the database is compared with a full

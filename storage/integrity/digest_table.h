@@ -102,7 +102,7 @@ struct digest_rows {
     /* Its by_key statement is bound to a new row that is to be read back, and added. */
     struct digest_table *pending;
     digest_sum group; /* pending is a whole group: what names it */
-    bool any_stale;   /* some table became stale; cleared by who scans them */
+    bool any_stale;   /* some table became stale; cleared by the scan */
 };
 
 /* One row of T changes; from inside the hook, with its arguments. Errors: Q_NOMEM, SQLite's: T's sum is then

@@ -196,7 +196,7 @@ int page_check(const struct connection_place *plain, void (*say)(void *ctx, cons
     }
     int rv = open_content(&c, &authorizer, &db, e);
     rv = rv == 0 ? check_content(&c, db, e) : rv;
-    if (rv == Q_CORRUPT && db != NULL) { /* so that the file is all there is, for who takes it elsewhere */
+    if (rv == Q_CORRUPT && db != NULL) { /* so that the file is all there is, if it is copied */
         sqlite3_wal_checkpoint_v2(db, "main", SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL);
     }
     sqlite3_close(db);

@@ -18,7 +18,7 @@ enum audience { NOBODY, READERS, EVERYBODY };
 
 /* What not everybody may use, with NULL behind the last name. */
 struct rules {
-    const char *nobody[5], *readers[12]; /* who may */
+    const char *nobody[5], *readers[12]; /* the permissions that suffice */
 };
 
 /* What becomes of the value that a client gives to a PRAGMA. */

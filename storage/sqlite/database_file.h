@@ -1,7 +1,8 @@
 /* database_file: reads the file of a database that SQLite may have open in this process, too. A descriptor of
  * our own would not do: POSIX locks belong to the process, and closing any descriptor of the file takes
- * SQLite's away. Whoever looks at the database next then believes to be alone, and deletes the WAL when he
- * goes (sqlite.org/howtocorrupt.html, 2.2). SQLite's own files know when a descriptor may be closed.
+ * SQLite's away. The next process that opens the database then takes itself for the only one, and deletes the
+ * WAL when it goes (sqlite.org/howtocorrupt.html, 2.2). SQLite's own files know when a descriptor may be
+ * closed.
  *
  * Threads: any, one at a time per object; calls block. */
 #ifndef QUORATE_STORAGE_SQLITE_DATABASE_FILE_H

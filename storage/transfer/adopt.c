@@ -118,7 +118,7 @@ static int copy_rows(struct adopt *a, struct error *e)
     sqlite3_vfs *vfs = sqlite3_vfs_find(a->vfs);
     int rc = pages != NULL ? copy_pages(a, pages, a->vfs, e) : error_set(e, Q_NOMEM, "out of memory");
 
-    close_made(a); /* the pages may say that there is a WAL: that is for who opens them */
+    close_made(a); /* the pages may say that there is a WAL: that matters when they are opened */
     rc = rc == 0 ? open_made(a, pages, a->vfs, e) : rc;
     rc = rc == 0 ? vacuum(a, e) : rc;
     close_made(a);

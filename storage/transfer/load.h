@@ -12,7 +12,7 @@
  *     ABORT     throws the pieces away
  *
  * So readers see the old content, all of it, and then the new one, all of it. Every step may be sent again
- * when it is not known whether it was done. Whoever begins later wins: the other one's next step is
+ * when it is not known whether it was done. The load that begins later wins: the other one's next step is
  * Q_CONFLICT.
  *
  * The pieces, one after the other, are a stream of records, each u8 kind, u32 length, and so many bytes:
