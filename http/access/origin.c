@@ -162,7 +162,8 @@ void origin_set_headers(const struct origin_rules *rules, struct http_request *r
     http_set_header(
         r, "Access-Control-Expose-Headers",
         "Accept-Patch, Accept-Ranges, Allow, Content-Range, ETag, Idempotency-Replayed, Retry-After, "
-        "X-Quorate-Expires, X-Quorate-Index, X-RQLITE-SERVED-BY, X-RQLITE-VERSION");
+        "X-Quorate-Expires, X-Quorate-Index, X-Quorate-Leader, X-Quorate-Number, X-Quorate-Reason, "
+        "X-RQLITE-SERVED-BY, X-RQLITE-VERSION");
     if (http_method(r) == HTTP_METHOD_OPTIONS &&
         http_header(r, "Access-Control-Request-Private-Network") != NULL) {
         http_set_header(r, "Access-Control-Allow-Private-Network", "true");

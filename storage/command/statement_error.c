@@ -8,7 +8,7 @@ enum { DIGITS_MAX = 19 };
 /* The first row that fits counts. */
 static const struct {
     const char *begins;
-    const char *has; /* somewhere behind that; NULL: anything */
+    const char *has; /* somewhere behind that; NULL: anything; "": nothing */
     int reason;
 } rows[] = {
     /* assert() */
@@ -44,7 +44,7 @@ static const struct {
     {"", ": no such ", REASON_NO_SUCH_OBJECT}, /* in a view, a trigger or an index */
     /* the store */
     {"not enough args", NULL, REASON_MISSING_PARAMETER},
-    {"query timeout", NULL, Q_TIMEOUT},
+    {"query timeout", "", Q_TIMEOUT},
     {"the transaction was rolled back", NULL, REASON_ROLLED_BACK},
 };
 
@@ -57,20 +57,27 @@ static uint64_t last_number(const char *text)
     return word[digits] == '\0' && digits <= DIGITS_MAX ? strtoull(word, NULL, 10) : 0;
 }
 
+static bool fits(const char *begins, const char *has, struct cursor words)
+{
+    size_t n = cursor_left(&words), length = strlen(begins);
+
+    if (n == 0 || n < length || memcmp(words.p, begins, length) != 0) {
+        return false;
+    }
+    return has == NULL ||
+           (has[0] == '\0' ? n == length : memmem(words.p + length, n - length, has, strlen(has)) != NULL);
+}
+
 int statement_error(struct error *e, struct cursor words)
 {
     size_t n = cursor_left(&words) < ERROR_TEXT_MAX ? cursor_left(&words) : ERROR_TEXT_MAX;
 
     error_set(e, Q_SQL, "%.*s", (int)n, n > 0 ? (const char *)words.p : "");
     for (size_t i = 0; e != NULL && e->reason == 0 && i < sizeof rows / sizeof rows[0]; i++) {
-        size_t length = strlen(rows[i].begins);
-
-        if (strncmp(e->text, rows[i].begins, length) == 0 &&
-            (rows[i].has == NULL ||
-             memmem(words.p, cursor_left(&words), rows[i].has, strlen(rows[i].has)) != NULL)) {
+        if (fits(rows[i].begins, rows[i].has, words)) {
             bool has_number = rows[i].reason == REASON_CONDITION_FAILED || rows[i].reason == REASON_GONE;
 
-            error_because(e, rows[i].reason, has_number ? last_number(e->text) : 0);
+            error_because(e, rows[i].reason, has_number && n < ERROR_TEXT_MAX ? last_number(e->text) : 0);
         }
     }
     return Q_SQL;
