@@ -169,7 +169,8 @@ API_TEST(a_page_that_is_allowed_may_send_and_read_every_header_of_the_api)
                                        "X-Requested-With",
                                        NULL};
     static const char *const read[] = {
-        "Accept-Ranges", "Allow", "Content-Range", "ETag", "Retry-After", "Idempotency-Replayed", NULL};
+        "X-Quorate-Reason", "Accept-Ranges",        "Allow", "Content-Range", "ETag",
+        "Retry-After",      "Idempotency-Replayed", NULL};
     static const char headers[] = "Host: h\r\nOrigin: http://a.example\r\n"
                                   "Access-Control-Request-Method: DELETE\r\n";
 
