@@ -302,7 +302,7 @@ static void take_value(struct op *op, struct cursor c)
 /* The leader refuses what it cannot try to the end, as its disk is stuck. */
 static bool hangs(struct op *op, const char *text)
 {
-    if (strstr(text, "cannot be stopped, and holds up others") == NULL) {
+    if (strstr(text, "this write takes more than") == NULL) {
         return false;
     }
     op->outcome = OP_NOTHING;

@@ -447,7 +447,8 @@ static void conclude(struct worker *k, unsigned rows)
     }
 }
 
-/* A reader whose records were trimmed is told where to go on. */
+/* A reader whose records were trimmed is told where to go on. Any write can pass its time while a disk is
+ * stuck. */
 static void refused(struct worker *k, const char *text)
 {
     static const char begins[] = "the log begins at ";
@@ -458,7 +459,7 @@ static void refused(struct worker *k, const char *text)
         if (k->from > k->all->appends - KEPT_RECORDS + 1) {
             wrong(k, "finds that records were trimmed too early: %s", text);
         }
-    } else if (strncmp(text, "conflict: ", 10) != 0 && strstr(text, "holds up others") == NULL &&
+    } else if (strncmp(text, "conflict: ", 10) != 0 && strstr(text, "this write takes more than") == NULL &&
                !(k->step == STORE && k->all->clocks_jump && strncmp(text, "gone: ", 6) == 0)) {
         wrong(k, "fails: %s", text);
     }
