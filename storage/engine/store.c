@@ -390,13 +390,13 @@ static int open_file(struct store *s, struct error *e)
     const struct connection_place plain = {.name = s->path, .vfs = s->temps->name};
     void *ctx = s->config.say_ctx;
     uint64_t bad = store_bad_pages(s);
-    int rc = s->config.doubted ? page_check(&plain, s->config.say, ctx, e) : 0;
+    int rc = s->config.doubted ? page_check(&plain, true, s->config.say, ctx, e) : 0;
 
     s->config.doubted = s->config.doubted && rc != 0;
     rc = rc == 0 ? convert_if_needed(&plain, s->config.say, ctx, e) : rc;
     rc = rc == 0 ? open_once(s, e) : rc;
     if (rc == Q_CORRUPT && store_bad_pages(s) > bad) {
-        rc = page_check(&plain, s->config.say, ctx, e);
+        rc = page_check(&plain, false, s->config.say, ctx, e);
         rc = rc == 0 ? open_once(s, e) : rc;
     }
     return rc;

@@ -157,6 +157,17 @@ static int check_content(const struct check *c, sqlite3 *db, struct error *e)
     return compare_digest(c, db, e);
 }
 
+static int check_state_page(const struct check *c, sqlite3 *db, struct error *e)
+{
+    int64_t page;
+
+    if (statement_ask(db, "SELECT rootpage FROM sqlite_schema WHERE name = 'quorate_state'", NULL, &page,
+                      e)) {
+        return (int)e->code;
+    }
+    return (uint64_t)page == c->bad.first ? error_set(e, Q_CORRUPT, "it holds quorate_state; " CURE) : 0;
+}
+
 /* Reads through the WAL, if there is one, and leaves it as it is. */
 static int open_content(const struct check *c, struct authorizer *authorizer, sqlite3 **ret_db,
                         struct error *e)
@@ -173,8 +184,8 @@ static int open_content(const struct check *c, struct authorizer *authorizer, sq
     return 0;
 }
 
-int page_check(const struct connection_place *plain, void (*say)(void *ctx, const char *line), void *ctx,
-               struct error *e)
+int page_check(const struct connection_place *plain, bool doubted, void (*say)(void *ctx, const char *line),
+               void *ctx, struct error *e)
 {
     struct check c = {.place = plain};
     struct authorizer authorizer;
@@ -196,6 +207,7 @@ int page_check(const struct connection_place *plain, void (*say)(void *ctx, cons
     }
     int rv = open_content(&c, &authorizer, &db, e);
     rv = rv == 0 ? check_content(&c, db, e) : rv;
+    rv = rv == 0 && doubted && c.bad.count == 1 ? check_state_page(&c, db, e) : rv;
     if (rv == Q_CORRUPT && db != NULL) { /* so that the file is all there is, if it is copied */
         sqlite3_wal_checkpoint_v2(db, "main", SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL);
     }

@@ -82,6 +82,16 @@ KIT_TEST(a_doubted_database_that_is_sound_is_opened, fill)
     expect_as_it_was(k, &was);
 }
 
+KIT_TEST(a_second_flip_in_the_page_of_the_state_does_not_make_it_sound, fill)
+{
+    kit_stop(k);
+    flip_bit(k->path, 4096 + 1000);
+    flip_bit(k->path, 4096 + 1100);
+    k->config.doubted = true;
+
+    kit_fail_to_start(k, Q_CORRUPT, "quorate_state");
+}
+
 /* Nothing may be served that the log has not made. */
 KIT_TEST(a_row_that_was_written_by_hand_is_named_with_a_cure, fill)
 {
