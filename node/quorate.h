@@ -209,7 +209,7 @@ int quorate_get_status(struct quorate *node, struct quorate_status **ret_status,
 void quorate_status_free(struct quorate_status *status); /* NULL is fine */
 
 /* The members of the cluster: see `quorate member --help`, which does the same. Each is decided by the log
- * and done by the leader, whichever node is asked. Asked for again, what is so already succeeds. */
+ * and done by the leader, whichever node is asked. A repeated change succeeds. */
 enum quorate_member_verb {
     QUORATE_MEMBER_ADD,     /* ID at ADDRESS may join */
     QUORATE_MEMBER_REMOVE,  /* ID goes for good; a leader transfers leadership before */
