@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "env/text_file.h"
+#include "storage/command/json.h"
+#include "storage/command/token.h"
 
 int sql_json_text(const void *body, size_t n, struct cursor *ret_text, struct error *e)
 {
@@ -24,6 +26,14 @@ int sql_json_text(const void *body, size_t n, struct cursor *ret_text, struct er
 
 /* ---- before jansson, which refuses them: integers beyond int64 become reals, halves of a pair U+FFFD ----
  */
+
+static size_t skip_space(const uint8_t *p, size_t n, size_t i)
+{
+    while (i < n && p[i] != 0 && strchr(" \t\r\n", p[i]) != NULL) {
+        i++;
+    }
+    return i;
+}
 
 /* The end of the string that begins at I. */
 static size_t skip_string(const uint8_t *p, size_t n, size_t i)
@@ -126,25 +136,10 @@ static int widen(const uint8_t *p, size_t n, size_t *at, struct buf *widened, st
 
 /* ---- parameters ---- */
 
-/* What Go calls the type of a JSON value: part of rqlite's error texts. */
-static const char *type_name(const json_t *v)
+/* All other objects and arrays have become strings, or bytes. */
+static int too_deep(struct error *e)
 {
-    switch (json_typeof(v)) {
-    case JSON_OBJECT: return "map[string]interface {}";
-    case JSON_ARRAY: return "[]interface {}";
-    case JSON_STRING: return "string";
-    case JSON_INTEGER:
-    case JSON_REAL: return "json.Number";
-    case JSON_TRUE:
-    case JSON_FALSE: return "bool";
-    case JSON_NULL: return "<nil>";
-    }
-    return "";
-}
-
-static int unsupported(const json_t *v, struct error *e)
-{
-    return error_set(e, Q_INVALID, "unsupported type %s", type_name(v));
+    return error_set(e, Q_INVALID, "a parameter is nested too deeply");
 }
 
 /* Whether the text is X'...' with an even number of hexadecimal digits; appends their bytes to BLOB. */
@@ -176,7 +171,7 @@ static int read_bytes(const json_t *array, struct buf *blob, struct error *e)
     json_array_foreach(array, i, item)
     {
         if (!json_is_integer(item) || json_integer_value(item) < 0 || json_integer_value(item) > 255) {
-            return unsupported(item, e);
+            return too_deep(e);
         }
         buf_put_u8(blob, (uint8_t)json_integer_value(item));
     }
@@ -214,7 +209,7 @@ static int put_parameter(struct buf *command, const char *name, size_t name_len,
     if (json_is_array(v)) {
         rc = read_bytes(v, &blob, e);
     } else if (!sql_json_scalar(v, &value)) {
-        rc = unsupported(v, e);
+        rc = too_deep(e);
     }
     if (json_is_array(v) ||
         (json_is_string(v) && is_hex_blob(json_string_value(v), json_string_length(v), &blob))) {
@@ -316,6 +311,189 @@ static int read_value(const uint8_t *p, size_t n, size_t *at, size_t flags, json
     return rc;
 }
 
+/* ---- objects and arrays that are values become strings of their text: a JSON tree would change numbers ----
+ */
+
+/* The comma or closing bracket behind the value at I, or N. */
+static size_t skip_value(const uint8_t *p, size_t n, size_t i)
+{
+    for (size_t depth = 0; i < n && (depth > 0 || (p[i] != ',' && p[i] != ']' && p[i] != '}'));) {
+        depth += p[i] == '[' || p[i] == '{';
+        depth -= p[i] == ']' || p[i] == '}';
+        i = p[i] == '"' ? skip_string(p, n, i) : i + 1;
+    }
+    return i;
+}
+
+/* Whether the array at I has only integers from 0 to 255. */
+static bool is_bytes(const uint8_t *p, size_t n, size_t i)
+{
+    do {
+        unsigned value = 0, max = UINT8_MAX;
+
+        i = skip_space(p, n, i + 1);
+        if (i < n && p[i] == '-') {
+            max = 0;
+            i++;
+        }
+        for (; i < n && isdigit(p[i]) && value <= max; i++) {
+            value = value * 10 + (unsigned)(p[i] - '0');
+        }
+        if (value > max) {
+            return false;
+        }
+        i = skip_space(p, n, i);
+    } while (i < n && p[i] == ',');
+    return i < n && p[i] == ']';
+}
+
+/* JSON text, which has no control characters, as a string. */
+static void put_string(struct buf *b, const struct buf *text)
+{
+    size_t from = 0;
+
+    buf_put_u8(b, '"');
+    for (size_t i = 0; i < text->len; i++) {
+        if (text->data[i] == '"' || text->data[i] == '\\') {
+            buf_put_bytes(b, text->data + from, i - from);
+            buf_put_u8(b, '\\');
+            from = i;
+        }
+    }
+    buf_put_bytes(b, text->data + from, text->len - from);
+    buf_put_u8(b, '"');
+}
+
+/* A statement in the N bytes at P. QUOTED has it up to COPIED, or is empty if nothing was to change. */
+struct quoting {
+    const uint8_t *p;
+    size_t n, copied;
+    struct buf quoted;
+};
+
+/* Quotes the value at I if it is an object, or an array but not of bytes. What is no JSON stays. */
+static void quote_value(struct quoting *q, size_t i)
+{
+    if (i == q->n || (q->p[i] != '{' && (q->p[i] != '[' || is_bytes(q->p, q->n, i)))) {
+        return;
+    }
+    struct buf text = {.max = SIZE_MAX};
+    size_t taken = js_copy(&text, q->p + i, q->n - i);
+    if (text.failed != Q_OK) {
+        q->quoted.failed = text.failed;
+    } else if (taken > 0) {
+        buf_put_bytes(&q->quoted, q->p + q->copied, i - q->copied);
+        put_string(&q->quoted, &text);
+        q->copied = i + taken;
+    }
+    buf_close(&text);
+}
+
+/* The same for each value of the object at I. */
+static void quote_members(struct quoting *q, size_t i)
+{
+    do {
+        i = skip_space(q->p, q->n, i + 1);
+        if (i < q->n && q->p[i] == '"') {
+            i = skip_space(q->p, q->n, skip_string(q->p, q->n, i));
+            if (i < q->n && q->p[i] == ':') {
+                quote_value(q, skip_space(q->p, q->n, i + 1));
+            }
+        }
+        i = skip_value(q->p, q->n, i);
+    } while (i < q->n && q->p[i] == ',');
+}
+
+static bool has_named_parameter(const char *sql, size_t n)
+{
+    const char *end = sql + n;
+    struct token t;
+
+    while (token_next(&sql, end, &t)) {
+        if (t.kind == TOKEN_OTHER && t.n > 1 && strchr(":@$#", *t.p) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the object at I begins with COMMAND_ROWS_PARAMETER, which has the values of each ?. */
+static bool has_rows(const uint8_t *p, size_t n, size_t i)
+{
+    static const char key[] = "\"" COMMAND_ROWS_PARAMETER "\"";
+
+    i = skip_space(p, n, i + 1);
+    return n - i >= sizeof key - 1 && memcmp(p + i, key, sizeof key - 1) == 0;
+}
+
+/* Whether the objects behind the SQL at I are values: it asks for no name, and lacks values without them. */
+static int takes_objects(const uint8_t *p, size_t n, size_t i, bool *ret_takes, struct error *e)
+{
+    size_t end = skip_value(p, n, i), values = 0, objects = 0;
+    json_t *sql;
+
+    *ret_takes = false;
+    for (size_t at = end; at < n && p[at] == ','; at = skip_value(p, n, at)) {
+        at = skip_space(p, n, at + 1);
+        bool is_object = at < n && p[at] == '{';
+        objects += is_object && !has_rows(p, n, at);
+        values += !is_object;
+    }
+    if (objects == 0 ||
+        (memchr(p + i, '?', end - i) == NULL && memmem(p + i, end - i, "\\u003", 5) == NULL)) {
+        return 0;
+    }
+    int rc = read_value(p, end, &i, 0, &sql, e);
+    if (rc == 0) {
+        *ret_takes = token_parameters(json_string_value(sql), json_string_length(sql)) > values &&
+                     !has_named_parameter(json_string_value(sql), json_string_length(sql));
+        json_decref(sql);
+    }
+    return rc;
+}
+
+/* The parameters behind the SQL at I. */
+static int quote_parameters(struct quoting *q, size_t i, struct error *e)
+{
+    bool takes;
+    int rc = takes_objects(q->p, q->n, i, &takes, e);
+
+    while (rc == 0 && (i = skip_value(q->p, q->n, i)) < q->n && q->p[i] == ',') {
+        i = skip_space(q->p, q->n, i + 1);
+        if (i < q->n && q->p[i] == '{' && !takes) {
+            quote_members(q, i);
+        } else {
+            quote_value(q, i);
+        }
+    }
+    return rc;
+}
+
+/* As read_value(), with such parameters as strings. */
+static int read_statement(const uint8_t *p, size_t n, size_t *at, json_t **ret_statement, struct error *e)
+{
+    size_t first = skip_space(p, n, *at), end = skip_value(p, n, first), from = 0;
+    size_t sql = first < end && p[first] == '[' ? skip_space(p, end, first + 1) : end;
+    struct quoting q = {.p = p, .n = end, .copied = first, .quoted = {.max = SIZE_MAX}};
+    bool may_nest = sql < end && p[sql] == '"' && (end == n || p[end] != '}') &&
+                    (memchr(p + sql, '[', end - sql) != NULL || memchr(p + sql, '{', end - sql) != NULL);
+    int rc = may_nest ? quote_parameters(&q, sql, e) : 0;
+
+    if (q.quoted.len > 0) {
+        buf_put_bytes(&q.quoted, p + q.copied, end - q.copied);
+        *at = end;
+    }
+    rc = rc == 0 ? buf_check(&q.quoted, "the request body", e) : rc;
+    if (rc == 0) {
+        rc = q.quoted.len > 0 ? read_value(q.quoted.data, q.quoted.len, &from, 0, ret_statement, e)
+                              : read_value(p, n, at, 0, ret_statement, e);
+    }
+    buf_close(&q.quoted);
+    return rc;
+}
+
+/* ---- the body ---- */
+
 /* The body, which is no array. */
 static int refuse(const uint8_t *p, size_t n, struct error *e)
 {
@@ -340,7 +518,7 @@ static int put_statements(struct buf *command, const uint8_t *p, size_t n, size_
 
     for (bool more = true; more; at++) {
         json_t *statement;
-        int bad = read_value(p, n, &at, 0, &statement, e);
+        int bad = read_statement(p, n, &at, &statement, e);
 
         if (bad != 0) {
             return bad;
@@ -360,14 +538,6 @@ static int put_statements(struct buf *command, const uint8_t *p, size_t n, size_
         more = p[at] == ',';
     }
     return rc;
-}
-
-static size_t skip_space(const uint8_t *p, size_t n, size_t i)
-{
-    while (i < n && p[i] != 0 && strchr(" \t\r\n", p[i]) != NULL) {
-        i++;
-    }
-    return i;
 }
 
 int sql_json_parse(const void *body, size_t n, enum command_op op, unsigned flags, struct buf *command,

@@ -8,8 +8,10 @@
  *     string x'<even hex>'       BLOB (also X, also with space around)
  *     any other string           TEXT
  *     array of integers 0..255   BLOB
+ *     any other array            TEXT: its JSON without white space, and else as it came
  *     null                       NULL
- *     object                     named parameters, keyed without their sigil */
+ *     object                     named parameters, keyed without their sigil. TEXT as such an array if it is
+ * the value of a name, or if the SQL has only ? and lacks values without the objects */
 #ifndef QUORATE_HTTP_SQL_SQL_JSON_H
 #define QUORATE_HTTP_SQL_SQL_JSON_H
 
@@ -28,9 +30,9 @@ struct json_t;
 bool sql_json_scalar(const struct json_t *v, struct value *ret_value);
 /* Appends the command of the N bytes at BODY to COMMAND, and says how many statements it has: with 0, nothing
  * is appended (all of them were empty). Errors, in rqlite's words where it has some: those of
- * sql_json_text(); Q_INVALID "invalid JSON body", "invalid request", "unsupported type ..."; Q_NOT_FOUND "no
- * statements" (the array is empty); Q_TOO_BIG (statements, parameters, values, or COMMAND's maximum);
- * Q_NOMEM. */
+ * sql_json_text(); Q_INVALID "invalid JSON body", "invalid request", a parameter is nested too deeply;
+ * Q_NOT_FOUND "no statements" (the array is empty); Q_TOO_BIG (statements, parameters, values, or COMMAND's
+ * maximum); Q_NOMEM. */
 int sql_json_parse(const void *body, size_t n, enum command_op op, unsigned flags, struct buf *command,
                    uint32_t *ret_statements, struct error *e);
 

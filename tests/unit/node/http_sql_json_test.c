@@ -164,17 +164,43 @@ TEST_CASE(parameters_bind_by_their_json_type)
     CHECK(rows);
 }
 
-TEST_CASE(unsupported_parameters_are_named)
+TEST_CASE(arrays_that_are_no_bytes_and_named_objects_are_json_text)
 {
     static const struct row rows[] = {
-        {"[[\"a\",{\"k\":{}}]]", "invalid: unsupported type map[string]interface {}"},
-        {"[[\"a\",[\"b\"]]]", "invalid: unsupported type string"},
-        {"[[\"a\",[1,256]]]", "invalid: unsupported type json.Number"},
-        {"[[\"a\",[-1]]]", "invalid: unsupported type json.Number"},
-        {"[[\"a\",[1.5]]]", "invalid: unsupported type json.Number"},
-        {"[[\"a\",[[1]]]]", "invalid: unsupported type []interface {}"},
-        {"[[\"a\",[true]]]", "invalid: unsupported type bool"},
-        {"[[\"a\",[null]]]", "invalid: unsupported type <nil>"},
+        {"[[\"a\",{\"k\":{}}]]", "a(k='{}')"},
+        {"[[\"a\",[\"b\"],[1,256],[-1],[1.0],[[1]],[true],[null]]]",
+         "a('[\"b\"]','[1,256]','[-1]','[1.0]','[[1]]','[true]','[null]')"},
+        {"[[\"a\",[ ],[ -0 , 255 ],[4294967296]]]", "a(x,x00ff,'[4294967296]')"},
+        {"[ [ \"a\" , { \"k\" : { \"b\" : [ 1, 2 ] } , \"l\" : [1], \"m\" : [ \"x y\" ] } , 7 ] , \"b\" ]",
+         "a(k='{\"b\":[1,2]}',l=x01,m='[\"x y\"]',7) b()"},
+        {"[[\"a\",[0.10,1e999,18446744073709551615],18446744073709551616]]",
+         "a('[0.10,1e999,18446744073709551615]',1.8446744073709552e+19R)"},
+        {"[[\"a\",[\"\\\"]\\\\\",\"\\u00e9\"]]]", "a('[\"\\\"]\\\\\",\"\\u00e9\"]')"},
+        {"[[\"a\",[\"b\",]]]", "invalid: invalid JSON body"},
+        {"[[\"a\",[\"b\"]]}", "invalid: invalid JSON body"},
+        {"[[\"a\",[\"b\"]]", "invalid: invalid JSON body"},
+        {"[[\"a\",[\"b\"] 1]]", "invalid: invalid JSON body"},
+        {"[[\"a\",{[\"b\"]:1}]]", "invalid: invalid JSON body"},
+        {"[[\"a\",{\"k\":", "invalid: invalid JSON body"},
+        {"[[\"a\",[1,,2]]]", "invalid: invalid JSON body"},
+    };
+    CHECK(rows);
+}
+
+TEST_CASE(an_object_is_a_value_only_where_question_marks_lack_one)
+{
+    static const struct row rows[] = {
+        {"[[\"?,?\",\"z\",{\"a\":1}]]", "?,?('z','{\"a\":1}')"},
+        {"[[\"?;?\",{},{\"a\":[1]}]]", "?;?('{}','{\"a\":[1]}')"},
+        {"[[\"?2\",1,{\"a\":1}]]", "?2(1,'{\"a\":1}')"},
+        {"[[\"\\u003f\",{\"a\":1}]]", "?('{\"a\":1}')"},
+        {"[[\"?,':a'\",{\"a\":1}]]", "?,':a'('{\"a\":1}')"},
+        {"[[\"?\",1,{\"a\":1}]]", "?(1,a=1)"},
+        {"[[\"?1,?1\",1,{\"a\":1}]]", "?1,?1(1,a=1)"},
+        {"[[\"?,:a\",{\"a\":1}]]", "?,:a(a=1)"},
+        {"[[\"'?' -- ?\",{\"a\":1}]]", "'?' -- ?(a=1)"},
+        {"[[\"?,?\",{\"[]\":[1]}]]", "?,?([]=x01)"},
+        {"[[\"?\",{\"a\":}]]", "invalid: invalid JSON body"},
     };
     CHECK(rows);
 }
@@ -245,6 +271,9 @@ TEST_CASE(counts_have_limits)
     text = repeat("[\"a\"]", ",1", SQL_JSON_VALUES_MAX, "");
     assert_string_equal(parse(text), "a()"); /* what is ignored does not count */
     free(text);
+    text = repeat("[[\"a\",", "[", 100000, "");
+    assert_string_equal(parse(text), "invalid: invalid JSON body");
+    free(text);
     text = repeat("", "[", 100000, "");
     assert_string_equal(parse(text), "invalid: invalid JSON body");
     free(text);
@@ -291,7 +320,7 @@ TEST_CASE(no_bytes_break_the_parser)
             body[k] = alphabet[(bits >> 33) % (sizeof alphabet - 1)];
         }
         if (n > 2) {
-            memcpy(body, "[[\"", 3);
+            memcpy(body, "[[\"?\",", i % 3 == 0 || n < 6 ? 3 : 6);
         }
         /* On the heap, so that reading past the end is seen. */
         char *exact = malloc(n + (n == 0));
