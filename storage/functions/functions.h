@@ -26,6 +26,8 @@ int like_attach(sqlite3 *db, struct error *e);
 int json_patch_attach(sqlite3 *db, bool unescapes, struct error *e);
 /* unistr(), concat() and others that SQLite 3.40 lacks. */
 int newer_functions_attach(sqlite3 *db, struct error *e);
+/* unix_ms(): a time in ISO 8601 as ms since 1970. Numbers, also as text, and NULL stay as they are. */
+int unix_ms_attach(sqlite3 *db, struct error *e);
 
 /* What Django and SQLAlchemy register in their own process. A, which is kept, says at each call whether the
  * result is replicated: then what depends on the machine's tzdata or Unicode tables is an error. */

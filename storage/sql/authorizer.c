@@ -328,6 +328,15 @@ static int judge_definition(struct authorizer *a, const char *name, const char *
     return judge_change(a, name, table);
 }
 
+/* SQLite asks for each index, and leaves out the one that is ignored. */
+static int judge_reindex(struct authorizer *a, const char *index, const char *database)
+{
+    static const char of_key[] = "sqlite_autoindex_" AUTHORIZER_OWN_PREFIX;
+    bool own = is_own(index) || sqlite3_strnicmp(index, of_key, sizeof of_key - 1) == 0;
+
+    return own && a->sets_flags && !a->owns ? SQLITE_IGNORE : judge_definition(a, index, NULL, database);
+}
+
 /* SQLite compiles a trigger, or the action of a foreign key, within the statement that fires it, and so on,
  * without a limit. It runs only 1,000 levels; a node's stack has room for twice as many, and for the deepest
  * statement below them. A reader may be on a caller's thread, where R-tree compiles its own statements. */
@@ -480,7 +489,7 @@ static int judge(void *context, int action, const char *third, const char *fourt
                           " is not allowed: name a table, as in ANALYZE t");
         }
         return judge_definition(a, third, NULL, database);
-    case SQLITE_REINDEX: return judge_definition(a, third, NULL, database);
+    case SQLITE_REINDEX: return judge_reindex(a, third, database);
     case SQLITE_CREATE_VTABLE:
         if (!one_of(modules, fourth)) {
             return refuse(a, "virtual tables of module ", fourth, " are not allowed");

@@ -46,7 +46,7 @@ struct authorizer {
     bool permits; /* by the rules of this release (batch.h) a writer may use only what is known to be the same
                      everywhere; by those of the first one, all that is not known to differ */
     bool sets_flags; /* BATCH_RULES_2: a request may turn on the PRAGMAs of AUTHORIZER_FLAGS_OFF, and call the
-                        functions of FUNCTION_CLIENTS */
+                        functions of FUNCTION_CLIENTS; REINDEX leaves out the store's own indexes */
     bool planner;    /* saw a statement that changes the schema or the statistics of the query planner */
     bool statistics; /* saw one that changes the statistics */
     struct touched_tables *reads; /* gets the tables that the statements read which are compiled; or NULL */

@@ -16,9 +16,11 @@ SELECT assert(ms(:keep) = 0 OR ms(:keep) BETWEEN ms('1h') AND ms('36600d'), 'inv
 INSERT INTO quorate_audit_settings VALUES(1, ms(:keep)) ON CONFLICT DO UPDATE SET keep = excluded.keep RETURNING keep;
 
 -- procedure audit.list(since=null, like=null, max=100)
--- The newest rows, in their order. since: ms since 1970, or how long ago, such as 2h.
+-- The newest rows, in their order. since: ms since 1970, ISO 8601, or how long ago, such as 2h.
+SELECT unix_ms(:since) WHERE :since GLOB '[0-9][0-9][0-9][0-9]-*'; -- refuses a wrong time also if there is no row
 SELECT * FROM (SELECT number, at, log_index, client, request, statement, result FROM quorate_audit
-    WHERE (:since IS NULL OR at >= iif(:since GLOB '*[^0-9]*', now_ms() - ms(:since), CAST(:since AS INTEGER)))
+    WHERE (:since IS NULL OR at >= CASE WHEN :since GLOB '[0-9][0-9][0-9][0-9]-*' THEN unix_ms(:since)
+        WHEN :since GLOB '*[^0-9]*' THEN now_ms() - ms(:since) ELSE CAST(:since AS INTEGER) END)
       AND (:like IS NULL OR client LIKE :like OR request LIKE :like OR statement LIKE :like OR result LIKE :like)
     ORDER BY number DESC LIMIT max(0, min(:max, 10000)))
   ORDER BY number;

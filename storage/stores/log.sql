@@ -21,19 +21,19 @@ UPDATE log_ends SET first = first + 1, bytes = bytes - (SELECT r.bytes FROM log_
 DELETE FROM log_records WHERE log = :log AND position = (SELECT first - 1 FROM log_ends WHERE log = :log);
 SELECT last AS position FROM log_ends WHERE log = :log;
 
--- procedure log.read(log, from=1, max=100, bytes=1000000)
+-- procedure log.read(log, from=1, max=100, bytes=1000000, to number=null)
 -- Never skips what a trim took away without saying so. At least one record, however large. Only bodies that it returns are read.
 SELECT assert(max(:from, 1) >= ifnull((SELECT first FROM log_ends WHERE log = :log), 1), 'gone', 'records from there on were trimmed; the log begins at ' || (SELECT first FROM log_ends WHERE log = :log));
 SELECT assert(:from <= last + 1, 'gone', 'the log ends at position ' || last || ', before ' || :from || ': it may have been restored from a backup')
   FROM (SELECT ifnull((SELECT last FROM log_ends WHERE log = :log), 0) AS last);
 SELECT position, at, key, (SELECT body FROM log_records r WHERE r.rowid = l.id) AS body FROM (SELECT id, position, at, key, bytes, sum(bytes) OVER (ORDER BY position) AS upto
-  FROM (SELECT rowid AS id, position, at, key, bytes FROM log_records WHERE log = :log AND position >= :from ORDER BY position LIMIT max(0, :max))) l
+  FROM (SELECT rowid AS id, position, at, key, bytes FROM log_records WHERE log = :log AND position BETWEEN :from AND coalesce(:to, 9e15) ORDER BY position LIMIT max(0, :max))) l
   WHERE upto <= :bytes OR upto = bytes ORDER BY position;
 
--- procedure log.read.ready(log, from=1, max=100, bytes=1000000)
+-- procedure log.read.ready(log, from=1, max=100, bytes=1000000, to number=null)
 SELECT assert(:from <= last + 1, 'gone', 'the log ends at position ' || last || ', before ' || :from || ': it may have been restored from a backup')
   FROM (SELECT ifnull((SELECT last FROM log_ends WHERE log = :log), 0) AS last);
-SELECT CASE WHEN ifnull((SELECT last FROM log_ends WHERE log = :log), 0) >= :from THEN 0 END;
+SELECT CASE WHEN ifnull((SELECT last FROM log_ends WHERE log = :log), 0) >= :from AND coalesce(:to, :from) >= :from THEN 0 END;
 
 -- procedure log.commit(log, group, position number, expected number=null)
 -- Repeating it is no error. Without expected it goes forward only.

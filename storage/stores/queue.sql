@@ -43,10 +43,23 @@ CREATE TRIGGER queue_next_after_redrive AFTER UPDATE OF failed_at ON queue_messa
 END;
 
 -- procedure queue.configure(queue, attempts number=null, visible=null, running number=null)
--- What is not given stays. running=0 stops deliveries, running=-1 takes the limit away. attempts counts for messages put from now on.
+-- What is not given stays. running=0 stops deliveries, running=-1 takes the limit away.
 SELECT assert(:attempts IS NULL OR :attempts > 0, 'invalid', 'attempts must be at least 1'),
   assert(:visible IS NULL OR ms(:visible) > 0, 'invalid', 'visible must be more than 0'),
   assert(:running IS NULL OR :running >= -1, 'invalid', 'running must be at least 0, or -1 for no limit');
+-- Messages that have the queue's old limit get the new one; they are found by the four indexes that together have all. A dead letter stays
+-- one, so it is marked before. A message that waits for an attempt beyond the new limit becomes one.
+UPDATE queue_messages SET failed_at = now_ms() WHERE :attempts IS NOT NULL AND id IN
+  (SELECT id FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND attempts >= attempts_max AND due_at <= now_ms());
+WITH old(attempts) AS (SELECT coalesce((SELECT attempts FROM queue_settings WHERE queue = :queue), 10))
+UPDATE queue_messages SET attempts_max = :attempts WHERE attempts_max = (SELECT attempts FROM old) AND id IN
+  (SELECT id FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max
+    UNION ALL SELECT id FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND attempts >= attempts_max
+    UNION ALL SELECT id FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 1
+    UNION ALL SELECT id FROM queue_messages WHERE queue = :queue AND failed_at IS NOT NULL
+    LIMIT iif(:attempts <> (SELECT attempts FROM old), -1, 0));
+UPDATE queue_messages SET failed_at = now_ms() WHERE :attempts IS NOT NULL AND id IN
+  (SELECT id FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND attempts >= attempts_max AND (lease IS NULL OR due_at <= now_ms()));
 INSERT INTO queue_settings VALUES(:queue, :attempts, ms(:visible), nullif(:running, -1)) ON CONFLICT DO UPDATE SET
   attempts = coalesce(:attempts, attempts), visible = coalesce(ms(:visible), visible), running = nullif(coalesce(:running, running), -1)
   RETURNING *;

@@ -1,6 +1,15 @@
 -- The procedures that entries of rules 0 and 1 call, where they differ from those of the stores (storage/command/batch.h). Nodes of the
 -- release with rules 1 have these texts, so they never change. A heading without a line behind it: those rules have no such procedure.
 
+-- procedure queue.configure(queue, attempts number=null, visible=null, running number=null)
+-- What is not given stays. running=0 stops deliveries, running=-1 takes the limit away. attempts counts for messages put from now on.
+SELECT assert(:attempts IS NULL OR :attempts > 0, 'invalid', 'attempts must be at least 1'),
+  assert(:visible IS NULL OR ms(:visible) > 0, 'invalid', 'visible must be more than 0'),
+  assert(:running IS NULL OR :running >= -1, 'invalid', 'running must be at least 0, or -1 for no limit');
+INSERT INTO queue_settings VALUES(:queue, :attempts, ms(:visible), nullif(:running, -1)) ON CONFLICT DO UPDATE SET
+  attempts = coalesce(:attempts, attempts), visible = coalesce(ms(:visible), visible), running = nullif(coalesce(:running, running), -1)
+  RETURNING *;
+
 -- procedure queue.ack(id number, lease number)
 -- A message that is gone is acknowledged already: repeating it is no error. Late is fine, unless another consumer has got it.
 SELECT assert(NOT EXISTS(SELECT 1 FROM queue_messages WHERE id = :id AND lease IS NOT :lease), 'conflict', 'the lease is no longer yours');
@@ -85,6 +94,11 @@ INSERT INTO usage_values SELECT :call, key, CAST(round(CAST(value AS REAL) * 100
   WHERE EXISTS(SELECT 1 FROM usage_records WHERE number = :call);
 SELECT :id AS id, EXISTS(SELECT 1 FROM usage_records WHERE number = :call) AS counted;
 
+-- procedure usage.query(agent_id, from number=null, to number=null, max=1000)
+SELECT id, task_id, consumer_id, at,
+    (SELECT json_group_object(metric, CASE WHEN millionths % 1000000 = 0 THEN millionths / 1000000 ELSE millionths / 1e6 END) FROM usage_values WHERE record = number) AS metrics
+  FROM usage_records WHERE agent_id = :agent_id AND at >= coalesce(:from, 0) AND at < coalesce(:to, 9e15) ORDER BY at, number LIMIT max(0, min(:max, 10000));
+
 -- procedure usage.total(agent_id=null, consumer_id=null, period=null, from number=null, to number=null)
 -- period: hour, day or month, in UTC; without it one total for each metric.
 SELECT assert(:period IS NULL OR :period IN ('hour', 'day', 'month'), 'invalid', 'period must be hour, day or month');
@@ -99,4 +113,20 @@ SELECT period, metric, CASE WHEN sum % 1000000 = 0 THEN sum / 1000000 ELSE sum /
 SELECT name, size, sha256, type, at FROM blob_names WHERE name >= :prefix AND name > :after AND name < :prefix || CAST(x'ff' AS TEXT)
   ORDER BY name LIMIT max(0, min(:max, 10000));
 
+-- procedure audit.list(since=null, like=null, max=100)
+-- The newest rows, in their order. since: ms since 1970, or how long ago, such as 2h.
+SELECT * FROM (SELECT number, at, log_index, client, request, statement, result FROM quorate_audit
+    WHERE (:since IS NULL OR at >= iif(:since GLOB '*[^0-9]*', now_ms() - ms(:since), CAST(:since AS INTEGER)))
+      AND (:like IS NULL OR client LIKE :like OR request LIKE :like OR statement LIKE :like OR result LIKE :like)
+    ORDER BY number DESC LIMIT max(0, min(:max, 10000)))
+  ORDER BY number;
+
 -- procedure kv.touch()
+
+-- procedure task.put()
+
+-- procedure task.versions()
+
+-- procedure task.forget()
+
+-- procedure usage.summary()

@@ -107,9 +107,10 @@ bool stores_asks(const char *name, size_t n)
 
 bool stores_reads(const struct stores_procedure *p)
 {
-    static const char *const readers[] = {
-        "audit.list", "changes.read", "queue.stats", "log.read", "task.load", "usage.query", "usage.total",
-        "kv.get",     "job.list",     "task.lost",   "blob.get", "blob.read", "blob.list"};
+    static const char *const readers[] = {"audit.list", "changes.read",  "queue.stats",  "log.read",
+                                          "task.load",  "usage.query",   "usage.total",  "kv.get",
+                                          "job.list",   "task.lost",     "blob.get",     "blob.read",
+                                          "blob.list",  "task.versions", "usage.summary"};
 
     if (stores_asks(p->name.p, p->name.n)) {
         return true;

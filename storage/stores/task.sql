@@ -33,6 +33,32 @@ INSERT INTO task_states SELECT task, version, agent, now_ms(), :data FROM task_o
 DELETE FROM task_states WHERE task = :task AND version <= (SELECT version FROM task_owners WHERE task = :task) - :keep;
 SELECT version, until FROM task_owners WHERE task = :task;
 
+-- procedure task.put(task, version number, data, token number=null)
+-- The caller numbers the versions. A task needs no owner, but while it has one, others cannot write. task_owners has the highest version.
+SELECT assert(:version BETWEEN 0 AND 9e15 AND :version = CAST(:version AS INTEGER), 'invalid', 'version must be a whole number from 0 to 9000000000000000');
+SELECT assert(iif(:token IS NULL, agent IS NULL OR until <= now_ms(), token = :token AND agent IS NOT NULL), 'conflict',
+    CASE WHEN agent IS NULL THEN 'the task has no owner' WHEN :token IS NULL THEN 'held by ' || agent || ' for ' || (until - now_ms()) || ' ms: give its token'
+      ELSE 'the task has another owner' END) FROM (SELECT 1) LEFT JOIN task_owners ON task = :task;
+INSERT INTO task_owners VALUES(:task, NULL, :call, 0, :version) ON CONFLICT DO UPDATE SET version = max(version, excluded.version);
+INSERT INTO task_states SELECT task, :version, iif(:token IS NULL, NULL, agent), now_ms(), :data FROM task_owners WHERE task = :task
+  ON CONFLICT DO UPDATE SET agent = excluded.agent, at = excluded.at, data = excluded.data;
+SELECT CAST(:version AS INTEGER) AS version;
+
+-- procedure task.versions(task)
+SELECT version, agent, at FROM task_states WHERE task = :task ORDER BY version;
+
+-- procedure task.forget(task, version number=null, token number=null)
+-- The highest version that is left becomes the newest. Nothing stays of a task without versions and owner.
+SELECT assert(iif(:token IS NULL, agent IS NULL OR until <= now_ms(), token = :token AND agent IS NOT NULL), 'conflict',
+    CASE WHEN agent IS NULL THEN 'the task has no owner' WHEN :token IS NULL THEN 'held by ' || agent || ' for ' || (until - now_ms()) || ' ms: give its token'
+      ELSE 'the task has another owner' END) FROM (SELECT 1) LEFT JOIN task_owners ON task = :task;
+UPDATE task_owners SET version = ifnull((SELECT s.version FROM task_states s WHERE s.task = :task AND :version IS NOT NULL AND s.version <> :version
+  ORDER BY s.version DESC LIMIT 1), 0) WHERE task = :task;
+DELETE FROM task_owners WHERE task = :task AND agent IS NULL
+  AND NOT EXISTS(SELECT 1 FROM task_states s WHERE s.task = :task AND :version IS NOT NULL AND s.version <> :version);
+DELETE FROM task_states WHERE task = :task AND version BETWEEN coalesce(:version, 0) AND coalesce(:version, 9223372036854775807);
+SELECT changes() AS removed;
+
 -- procedure task.load(task, version number=null)
 SELECT version, agent, at, data FROM task_states WHERE task = :task AND version = coalesce(:version, (SELECT version FROM task_owners WHERE task = :task));
 

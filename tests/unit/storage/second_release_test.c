@@ -75,3 +75,34 @@ KIT_TEST(stores_of_rules_1_go_on_with_the_newest_procedures, kit_open_file)
     expect_write(k, "CALL log.append('l', 'b')", "... | 2");
     expect_write(k, "CALL kv.touch('n', 'k', '1h')", "rows until...");
 }
+
+KIT_TEST(versions_times_and_limits_wait_for_the_newest_rules, kit_open_file)
+{
+    static const struct {
+        const char *sql, *before, *after;
+    } rows[] = {
+        {"CALL task.put('t', 7, 'x')", "error not_found: ...", "... | 7"},
+        {"CALL task.versions('t')", "error not_found: ...", "... | 7,NULL,..."},
+        {"CALL task.forget('t')", "error not_found: ...", "... | 1"},
+        {"CALL usage.record('r', 'a', '{}', NULL, NULL, '1970-01-02')", "...must be a number", "... | 'r',1"},
+        {"CALL usage.query('a', '1970-01-02')", "...must be a number", "...,86400000,..."},
+        {"CALL usage.summary('a')", "error not_found: ...", "... | NULL,0,0,0,0,1"},
+        {"CALL audit.list('2026-01-01')", "...no duration...", "rows ..."},
+        {"CALL log.read('l', 1, 1, 1, 1)", "...takes 4 parameters...", "rows ..."},
+        {"CALL queue.configure('p', 2); CALL queue.put('p', 'y'); CALL queue.configure('p', 1)", "rows ...",
+         "rows ..."},
+        {"SELECT attempts_max FROM queue_messages ORDER BY id DESC LIMIT 1", "... | 2", "... | 1"},
+        {"SELECT unix_ms('1970-01-02')", "...no such function...", "... | 86400000"},
+        {"REINDEX", "...is reserved...", "write ..."},
+    };
+
+    k->rules = BATCH_RULES_1;
+    RUN(k, "CALL kv.put('n', 'k', 'v', NULL, '1h')", "CALL audit.configure()", "CREATE TABLE t(a)");
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        expect_answer(k, REQUEST(rows[i].sql), rows[i].before);
+    }
+    k->rules = BATCH_RULES_MAX;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        expect_answer(k, REQUEST(rows[i].sql), rows[i].after);
+    }
+}

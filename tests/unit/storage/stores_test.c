@@ -310,9 +310,9 @@ KIT_TEST(usage_counts_a_record_once_and_adds_exactly, set_up)
                 i % 2 ? "0.1" : "\"0.1\"", i % 2);
         }
     }
-    expect_write(
-        k, "CALL usage.total('agent')",
-        "rows period,metric:TEXT,total,records,by | NULL,'cost',1,10,NULL | NULL,'tokens',70,10,NULL");
+    expect_write(k, "CALL usage.total('agent')",
+                 "rows period,metric:TEXT,total,records,by,tasks | NULL,'cost',1,10,NULL,0 | "
+                 "NULL,'tokens',70,10,NULL,0");
     expect_write(k, "CALL usage.total(NULL, 'c1', 'day')", "...'cost',0.5,5...");
     assert_int_equal(ask(k, "CALL usage.record('x', 'agent', '[1]')"), INVALID);
     for (const char *const *text =
@@ -320,7 +320,7 @@ KIT_TEST(usage_counts_a_record_once_and_adds_exactly, set_up)
          *text; text++) {
         assert_int_equal(ask(k, "CALL usage.record('x', 'agent', '{\"a\":\"%s\"}')", *text), INVALID);
     }
-    assert_int_equal(ask(k, "CALL usage.total('agent', NULL, NULL, '2020-01-01')"), INVALID);
+    assert_int_equal(ask(k, "CALL usage.total('agent', NULL, NULL, 'yesterday')"), INVALID);
     assert_int_equal(ask(k, "CALL usage.total(NULL, NULL, 'week')"), INVALID);
 }
 
@@ -511,10 +511,10 @@ KIT_TEST(usage_of_any_size_is_added_without_losing_a_digit, set_up)
     }
     ask(k, "CALL usage.record('back', 'b', '{\"credit\":\"8000000000000.000003\"}')");
     expect_read(k, "CALL usage.total()",
-                "... | NULL,'bytes',15000000000003,3,NULL | NULL,'credit',-16000000000000,4,NULL | "
-                "NULL,'e',450,3,NULL");
-    expect_read(k, "CALL usage.total('a', by => 'consumer_id')", "...'e',300,2,'0' | ...'e',150,1,'1'");
-    expect_read(k, "CALL usage.total('b', 1)", "rows period,metric:TEXT,total,records,by");
+                "... | NULL,'bytes',15000000000003,3,NULL,0 | NULL,'credit',-16000000000000,4,NULL,0 | "
+                "NULL,'e',450,3,NULL,0");
+    expect_read(k, "CALL usage.total('a', by => 'consumer_id')", "...'e',300,2,'0',0 | ...'e',150,1,'1',0");
+    expect_read(k, "CALL usage.total('b', 1)", "rows period,metric:TEXT,total,records,by,tasks");
     assert_int_equal(ask(k, "CALL usage.total(by => 'colour')"), INVALID);
 }
 
@@ -526,11 +526,17 @@ KIT_TEST(a_filter_reads_only_the_rows_that_it_names, set_up)
     ask(k, "CALL blob.list()");
     RUN(k, MANY "INSERT INTO usage_records SELECT x, x, 'busy', NULL, 'other', x FROM c",
         MANY "INSERT INTO blob_names SELECT 100000 + x, x, 0, '', '', 0 FROM c");
+    RUN(k, "CALL queue.configure('long', 3)",
+        MANY "INSERT INTO queue_messages(id, queue, due_at, attempts_max, bytes) SELECT x, 'long', 0, 3, 0 "
+             "FROM c");
     k->budget = BATCH_BUDGET_LEAST;
 
-    expect_write(k, "CALL usage.total(consumer_id => 'mine')", "...'n',1,1,NULL");
-    expect_write(k, "CALL usage.total('agent')", "...'n',1,1,NULL");
-    expect_write(k, "CALL usage.total(from => 60000)", "...'n',1,1,NULL");
+    RUN(k, "CALL queue.configure('long', 3)", "CALL queue.configure('long', running => 1)",
+        "CALL queue.configure('short', 1)");
+    expect_write(k, "CALL usage.total(consumer_id => 'mine')", "...'n',1,1,NULL,0");
+    expect_write(k, "CALL usage.total('agent')", "...'n',1,1,NULL,0");
+    expect_write(k, "CALL usage.total(from => 60000)", "...'n',1,1,NULL,0");
+    expect_write(k, "CALL usage.summary('busy', from => '1970-01-01T00:00:50Z')", "... | NULL,0,0,0,0,1");
     expect_write(k, "CALL blob.list('1', '149999')", "rows ... | '150000',0,'','',0");
     expect_write(k, "CALL blob.list('15')", "rows ... | '150000',0,'','',0");
     expect_write(k, "CALL usage.total()", "failed ...");
@@ -635,4 +641,187 @@ KIT_TEST(times_of_another_unit_refuse_a_rule, set_up)
     expect_write(k, "CALL rule.add('r', 't', 's', 'iso', '1d')", "error invalid: ...unit s,...");
     RUN(k, "CALL rule.add('r', 't', 's', 's', '1d')", "CALL rule.add('r', 't', 'ms', 'ms', '1d')",
         "CALL rule.add('r', 't', 'iso', 'iso', '1d')", "CALL rule.add('r', 't', 'none', 'ms', '1d')");
+}
+
+KIT_TEST(versions_that_the_caller_numbers_stay_until_they_are_forgotten, set_up)
+{
+    for (int version = 30; version >= 0; version -= 2) {
+        assert_int_equal(ask(k, "CALL task.put('t', %d, 'state %d')", version, version), version);
+    }
+    RUN(k, "CALL task.put('other', 30, 'x')", "CALL task.put('t', '4', 'replaced')");
+
+    expect_read(k, "CALL task.versions('t')",
+                "... | 0,NULL,1800000000000 | 2,NULL,... | 30,NULL,1800000000000");
+    expect_read(k, "CALL task.load('t')", "... | 30,NULL,1800000000000,'state 30'");
+    expect_read(k, "CALL task.load('t', 4)", "...'replaced'");
+    assert_int_equal(ask(k, "CALL task.lost()"), NOTHING);
+    assert_int_equal(ask(k, "CALL task.forget('t', 30)"), 1);
+    assert_int_equal(ask(k, "CALL task.forget('t', 30)"), 0);
+    assert_int_equal(ask(k, "CALL task.forget('t', 2)"), 1);
+    assert_int_equal(ask(k, "CALL task.load('t')"), 28);
+    assert_int_equal(ask(k, "CALL task.forget('t')"), 14);
+    assert_int_equal(ask(k, "CALL task.versions('t')"), NOTHING);
+    assert_int_equal(ask(k, "CALL task.forget('other', 30)"), 1);
+    assert_int_equal(ask(k, "SELECT count(*) FROM task_owners"), 0);
+    for (const char *const *bad = (const char *const[]){"-1", "1.5", "1e16", "'one'", "NULL", NULL}; *bad;
+         bad++) {
+        assert_int_equal(ask(k, "CALL task.put('t', %s, 'x')", *bad), INVALID);
+    }
+}
+
+KIT_TEST(while_a_task_is_held_only_its_owner_puts_and_forgets, set_up)
+{
+    ask(k, "CALL task.put('t', 7, 'seven')");
+    assert_int_equal(ask(k, "CALL task.put('t', 8, 'x', 1)"), CONFLICT);
+    int64_t old = ask(k, "CALL task.claim('t', 'ada', '1s')");
+
+    assert_int_equal(ask(k, "CALL task.put('t', 8, 'x')"), CONFLICT);
+    assert_int_equal(ask(k, "CALL task.forget('t')"), CONFLICT);
+    assert_int_equal(ask(k, "CALL task.save('t', %" PRId64 ", 'eight')", old), 8);
+    assert_int_equal(ask(k, "CALL task.put('t', 20, 'twenty', %" PRId64 ")", old), 20);
+    k->time_ms += 60000;
+    assert_int_equal(ask(k, "CALL task.put('t', 9, 'nine')"), 9);
+    expect_read(k, "CALL task.versions('t')", "... | 7,NULL,... | 8,'ada',... | 9,NULL,... | 20,'ada',...");
+    expect_write(k, "CALL task.claim('t', 'bob')", "...,20,'twenty'");
+    assert_int_equal(ask(k, "CALL task.put('t', 21, 'late', %" PRId64 ")", old), CONFLICT);
+    assert_int_equal(ask(k, "CALL task.forget('t', token => %" PRId64 ")", old), CONFLICT);
+    assert_int_equal(ask(k, "CALL task.forget('t', token => (SELECT token FROM task_owners))"), 4);
+    assert_int_equal(ask(k, "CALL task.save('t', (SELECT token FROM task_owners), 'anew')"), 1);
+}
+
+KIT_TEST(times_are_read_as_iso_8601, set_up)
+{
+    static const struct {
+        const char *time, *ms;
+    } rows[] = {
+        {"'1970-01-01'", "0"},
+        {"'2024-02'", "1706745600000"},
+        {"'2024-02-29'", "1709164800000"},
+        {"'2024-02-29T10'", "1709200800000"},
+        {"'2024-02-29 10:30'", "1709202600000"},
+        {"'2024-02-29t10:30:01z'", "1709202601000"},
+        {"'2024-02-29T10:30:01.5Z'", "1709202601500"},
+        {"'2024-02-29T10:30:01,123999999+00:00'", "1709202601123"},
+        {"'2024-02-29T16:00:00+05:30'", "1709202600000"},
+        {"'2024-02-29T07:00:00-0330'", "1709202600000"},
+        {"'2024-03-01T00:30+14'", "1709202600000"},
+        {"'2016-12-31T23:59:60Z'", "1483228800000"},
+        {"'1969-12-31T23:59:59.999'", "-1"},
+        {"'0001-01-01'", "-62135596800000"},
+        {"'9999-12-31T23:59:59.999'", "253402300799999"},
+        {"'2024'", "2024"},
+        {"'-5'", "-5"},
+        {"'1.5'", "1.5"},
+        {"1709202600000", "1709202600000"},
+        {"NULL", "NULL"},
+    };
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (ask(k, "SELECT unix_ms(%s) IS %s", rows[i].time, rows[i].ms) != 1) {
+            fail_msg("%s is not %s", rows[i].time, rows[i].ms);
+        }
+    }
+}
+
+KIT_TEST(a_wrong_time_names_its_cause, set_up)
+{
+    static const struct {
+        const char *time, *cause;
+    } rows[] = {
+        {"'2023-02-29'", "day"},
+        {"'2023-04-00'", "day"},
+        {"'2023-13-01'", "month must"},
+        {"'2023-00-01'", "month must"},
+        {"'2023-01-01T24:00'", "hour"},
+        {"'2023-01-01T10:60'", "minute"},
+        {"'2023-01-01T10:00:61'", "second"},
+        {"'2023-01-01T10:00+24:00'", "offset"},
+        {"'2023-01-01T10:00:00.'", "write"},
+        {"'2023-01-01T10:00Z+01'", "write"},
+        {"'2023-01-01T'", "write"},
+        {"'2023-1-1'", "write"},
+        {"'2023-01-01' || char(0)", "write"},
+        {"'now'", "write"},
+        {"''", "write"},
+        {"x'31'", "blob"},
+    };
+    char sql[100], shown[100];
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        snprintf(sql, sizeof sql, "SELECT unix_ms(%s)", rows[i].time);
+        snprintf(shown, sizeof shown, "error invalid: ...%s...", rows[i].cause);
+        expect_read(k, sql, shown);
+    }
+    assert_int_equal(ask(k, "CALL usage.record('r', 'a', '{}', at => '2023-02-29')"), INVALID);
+    assert_int_equal(ask(k, "CALL usage.query('a', to => '2023-02-29')"), INVALID);
+    assert_int_equal(ask(k, "CALL usage.total('a', to => '2023-02-29')"), INVALID);
+    assert_int_equal(ask(k, "CALL usage.summary('a', to => '2023-02-29')"), INVALID);
+    ask(k, "CALL audit.configure(0)");
+    assert_int_equal(ask(k, "CALL audit.list('2023-02-29')"), INVALID);
+}
+
+KIT_TEST(a_summary_has_the_usual_metrics_and_the_tasks_of_each_period, set_up)
+{
+    RUN(k,
+        "CALL usage.record(1, 'a', '{\"tokens_in\":1,\"tokens_out\":2,\"tokens\":3,\"duration_ms\":0.05}', "
+        "'t', at => '2026-01-31T10:00Z')",
+        "CALL usage.record(2, 'a', '{\"tokens\":10,\"duration_ms\":0.2,\"api_calls\":4}', 't', at => "
+        "'2026-01-31T11:59:59.999+01:00')",
+        "CALL usage.record(3, 'a', '{\"cost\":5}', 'u', at => '2026-01-31T11:00')",
+        "CALL usage.record(4, 'a', '{\"tokens_in\":100}', at => '2026-02-01')",
+        "CALL usage.record(5, 'b', '{\"tokens\":1000}', 'v', at => '1769853600000')");
+
+    expect_read(
+        k, "CALL usage.summary('a')",
+        "rows period,total_tokens,total_duration,total_api_calls,total_tasks,records | NULL,113,0.25,4,2,4");
+    expect_read(k, "CALL usage.summary('a', 'hour')",
+                "...records | '2026-01-31T10',13,0.25,4,1,2 | '2026-01-31T11',0,0,0,1,1 | "
+                "'2026-02-01T00',100,0,0,0,1");
+    expect_read(k, "CALL usage.summary('a', 'day', '2026-01-31T10:01', '2026-02')",
+                "...records | '2026-01-31',10,0.2...,4,2,2");
+    expect_read(k, "CALL usage.summary('nobody')", "...records | NULL,0,0,0,0,0");
+    assert_int_equal(ask(k, "CALL usage.summary('nobody', 'day')"), NOTHING);
+    assert_int_equal(ask(k, "CALL usage.summary('a', 'week')"), INVALID);
+    expect_read(k, "CALL usage.total(from => '2026-01-31', to => '2026-01-31T11')",
+                "... | NULL,'tokens',1013,3,NULL,2 | ...");
+    expect_read(k, "CALL usage.query('a', '2026-01-31T11', '2026-02-01')",
+                "...metrics | '3','u',NULL,1769857200000,'{\"cost\":5}'");
+}
+
+KIT_TEST(a_log_is_read_up_to_a_position, set_up)
+{
+    for (int i = 1; i <= 4; i++) {
+        ask(k, "CALL log.append('l', %d)", 10 * i);
+    }
+
+    expect_read(k, "CALL log.read('l', 2, to => 3)",
+                "...body:ANY | 2,1800000000000,NULL,20 | 3,1800000000000,NULL,30");
+    assert_int_equal(ask(k, "CALL log.read('l', 4, to => 900)"), 4);
+    assert_int_equal(ask(k, "CALL log.read('l', 3, to => 2)"), NOTHING);
+    expect_read(k, "CALL log.read.ready('l', 3, to => 3)", "... | 0");
+    expect_read(k, "CALL log.read.ready('l', 3, to => 2)", "... | NULL");
+}
+
+KIT_TEST(a_new_limit_of_attempts_reaches_the_messages_that_wait, set_up)
+{
+    int64_t poison = ask(k, "CALL queue.put('q', 'poison', 'key')");
+    int64_t next = ask(k, "CALL queue.put('q', 'next', 'key')");
+    RUN(k, "CALL queue.put('q', 'own', delay => '1d', attempts => 50)",
+        "CALL queue.put('q', 'later', delay => '1d')", "CALL queue.put('other', 'x')",
+        "CALL queue.take('q')");
+    ask(k, "CALL queue.retry(%" PRId64 ", %" PRId64 ", '1h')", poison, lease_of(k, poison));
+
+    ask(k, "CALL queue.configure('q', 1)");
+
+    expect_read(k, "SELECT attempts_max, failed_at IS NOT NULL FROM queue_messages ORDER BY id",
+                "... | 1,1 | 1,0 | 50,0 | 1,0 | 10,0");
+    assert_int_equal(ask(k, "CALL queue.take('q', 1, '1s')"), next);
+    ask(k, "CALL queue.configure('q', 1)");
+    ask(k, "CALL queue.extend(%" PRId64 ", %" PRId64 ", '1s')", next, lease_of(k, next));
+    assert_int_equal(ask(k, "SELECT count(failed_at) FROM queue_messages"), 1);
+    k->time_ms += 1000;
+    /* Dead letters stay dead, and have the new limit when they return. */
+    ask(k, "CALL queue.configure('q', 3)");
+    expect_read(k, "SELECT attempts_max, failed_at IS NOT NULL FROM queue_messages ORDER BY id",
+                "... | 3,1 | 3,1 | 50,0 | 3,0 | 10,0");
 }
