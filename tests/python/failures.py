@@ -1,5 +1,6 @@
 """What a program sees when answers get lost and nodes die. Needs the local cluster of three nodes in ./c, with its URLs in NODES."""
 
+import concurrent.futures
 import contextlib
 import http.client
 import http.server
@@ -29,11 +30,11 @@ def leader():
 
 
 class Proxy(http.server.ThreadingHTTPServer):
-    """Passes requests on to a node, and answers in chunks. While LOSE is set, it calls that in place of answering."""
+    """Passes requests on to a node, and answers in chunks. While LOSE is set, it calls that in place of answering. SCRIPT has answers to give first."""
 
     def __init__(self, node):
         super().__init__(("127.0.0.1", 0), Relay)
-        self.node, self.url, self.lose, self.requests = node, f"http://127.0.0.1:{self.server_port}", None, 0
+        self.node, self.url, self.lose, self.requests, self.script = node, f"http://127.0.0.1:{self.server_port}", None, 0, []
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
 
 
@@ -44,18 +45,24 @@ class Relay(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         self.server.requests += 1
         with contextlib.closing(http.client.HTTPConnection(self.server.node.removeprefix("http://"))) as node:
-            node.request("POST", self.path, self.rfile.read(int(self.headers["Content-Length"])), dict(self.headers))
+            node.request(self.command, self.path, self.rfile.read(int(self.headers["Content-Length"])), dict(self.headers))
             answer = node.getresponse()
             body = answer.read()
-        if self.server.lose:
+        if self.server.script:
+            self.wfile.write(self.server.script.pop(0))
+            self.close_connection = True
+        elif self.server.lose:
             self.server.lose()
             self.close_connection = True
         else:
             chunks = b"".join(b"%x\r\n%s\r\n" % (len(part), part) for part in (body[:10], body[10:], b""))
-            self.wfile.write(b"HTTP/1.1 %d X\r\nTransfer-Encoding: chunked\r\n\r\n%s" % (answer.status, chunks))
+            headers = "".join(f"{name}: {answer.headers[name]}\r\n" for name in ("Content-Type", "ETag", "X-Quorate-Index", "X-Quorate-Reason") if name in answer.headers)
+            self.wfile.write(b"HTTP/1.1 %d X\r\n%sTransfer-Encoding: chunked\r\n\r\n%s" % (answer.status, headers.encode(), chunks))
+
+    do_GET = do_PUT = do_DELETE = do_POST
 
 
-class Failures(unittest.TestCase):
+class Cluster(unittest.TestCase):
     def setUp(self):
         self.other = self.connect(NODES, isolation_level=None)
         self.other.executescript("CREATE TABLE IF NOT EXISTS t (x); DELETE FROM t")
@@ -84,6 +91,8 @@ class Failures(unittest.TestCase):
         self.proxy.lose = once
         self.proxy.handle_error = lambda *_: None
 
+
+class Driver(Cluster):
     def fails(self, name, call, *arguments):
         with self.assertRaises(quorate.OperationalError) as caught:
             call(*arguments)
@@ -206,6 +215,81 @@ class Failures(unittest.TestCase):
             unused.bind(("127.0.0.1", 0))
             failure = self.fails("SQLITE_CANTOPEN", quorate.connect, f"127.0.0.1:{unused.getsockname()[1]}", 3600)
         self.assertIn("refused", str(failure))
+
+
+def scripted(status, reason, body):
+    head = f"HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Length: {len(body)}\r\n"
+    return (head + (f"X-Quorate-Index: 1\r\nX-Quorate-Reason: {reason}\r\n" if reason else "") + f"\r\n{body}").encode()
+
+
+class Client(Cluster):
+    def client(self, *endpoints):
+        db = quorate.Client(endpoints, timeout=100)
+        self.addCleanup(db.close)
+        return db
+
+    def hurry(self, db):
+        """Only the calls that must fail get a short timeout."""
+        db.close()
+        db._pool._timeout = 0.2
+
+    def fails(self, call, *arguments):
+        with self.assertRaises(quorate.Error) as caught:
+            call(*arguments)
+        return type(caught.exception), caught.exception.reason
+
+    def test_each_kind_of_write_is_done_once_after_a_lost_answer(self):
+        db = self.client(self.proxy.url)
+        for write, answer in [(lambda: db.execute("INSERT INTO t VALUES (1)").last_id, 1),
+                              (lambda: db.transaction("INSERT INTO t VALUES (2)")[0].last_id, 2),
+                              (lambda: db.log.append(log="once", body="a"), [{"position": 1}]),
+                              (lambda: db.kv.put("once", "k", "v", version=0) == db.kv.get("once", "k").version, True),
+                              (lambda: db.kv.delete("once", "k"), True),
+                              (lambda: len(db.blob.put("once", b"v", match=0)), 64),
+                              (lambda: db.blob.delete("once"), True)]:
+            self.proxy.script = [b""]
+            self.assertEqual(write(), answer)
+        self.assertEqual(self.committed(), [1, 2])
+
+    def test_an_unknown_outcome_and_a_failure_of_the_node_or_a_proxy_are_repeated(self):
+        db = self.client(self.proxy.url)
+        self.proxy.script = [scripted(200, "unknown", '{"results":[],"error":"x","outcome":"unknown"}'), scripted(503, "no_leader", "leader not found"),
+                             scripted(500, "corrupt", "damaged"), scripted(502, None, "<html>"), scripted(200, None, "<html>")]
+        self.assertEqual(db.request("POST", "/db/execute", ["INSERT INTO t VALUES (1)"])["results"], [{"last_insert_id": 1, "rows_affected": 1}])
+        self.assertEqual((self.proxy.script, self.committed()), ([], [1]))
+
+    def test_after_a_lost_answer_a_refused_login_is_an_unknown_outcome_and_a_refused_write_is_not(self):
+        db = self.client(self.proxy.url)
+        self.proxy.script = [b"", scripted(401, "denied", "")]
+        self.assertEqual(self.fails(db.execute, "INSERT INTO t VALUES (1)"), (quorate.OutcomeUnknown, "unknown"))
+        self.proxy.script = [b""]
+        self.assertEqual(self.fails(db.call, "queue.put"), (quorate.ClientError, "invalid"))
+
+    def test_without_any_answer_only_a_write_has_an_unknown_outcome(self):
+        db = self.client(self.proxy.url)
+        self.hurry(db)
+        self.proxy.lose = lambda: None
+        self.assertEqual(self.fails(db.kv.put, "lost", "k", "v"), (quorate.OutcomeUnknown, "unknown"))
+        self.assertEqual(self.fails(db.query, "SELECT 1"), (quorate.ClientError, "unavailable"))
+
+    def test_a_write_to_a_node_that_died_before_it_is_known_to_have_failed(self):
+        db = self.client(self.followers[0])
+        node = NODES.index(self.followers[0]) + 1
+        local("kill", node)
+        self.addCleanup(local, "restart", node)
+        db._pool._idle[0]._timeout = 0.2
+        self.assertEqual(self.fails(db.execute, "INSERT INTO t VALUES (1)"), (quorate.ClientError, "unavailable"))
+        self.assertEqual(self.fails(quorate.Client, self.followers[0], 3600), (quorate.ClientError, "unavailable"))
+
+    def test_a_paused_leader_is_left_also_by_a_call_that_waits(self):
+        db = self.client(NODES[self.leader - 1], *self.followers)
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            waiting = threads.submit(db.queue.take, queue="paused", wait="1h")
+            local("pause", self.leader)
+            self.addCleanup(local, "resume", self.leader)
+            db.transaction("INSERT INTO t VALUES (1)", "CALL queue.put('paused', 'hello')")
+            self.assertEqual([job["body"] for job in waiting.result()], ["hello"])
+        self.assertEqual(db.query("SELECT x FROM t"), [{"x": 1}])
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""A DB-API 2.0 driver for Quorate with the interface of the module sqlite3. The manual is docs/use/python.md.
+"""Client, for SQL, keys, blobs and stores of Quorate, and a DB-API 2.0 driver with the interface of the module sqlite3. The manual is docs/use/python.md.
 
 The exception classes and the registries of adapters and converters are those of sqlite3, so code that names them there keeps working.
 """
@@ -8,9 +8,12 @@ from sqlite3 import (PARSE_COLNAMES, PARSE_DECLTYPES, Binary, DatabaseError, Dat
                      NotSupportedError, OperationalError, PrepareProtocol, ProgrammingError, Time, TimeFromTicks, TimestampFromTicks, Warning,
                      complete_statement, register_adapter, register_converter)
 
+from .client.client import Client
+from .client.keys import Entry
+from .client.sql import Result
 from .connection import LEGACY_TRANSACTION_CONTROL, Connection, connect
 from .cursor import Cursor, Row
-from .errors import OutcomeUnknown
+from .errors import ClientError, OutcomeUnknown
 
 __version__ = "0.2.0"
 
@@ -23,8 +26,8 @@ sqlite_version = "3.40.0"
 sqlite_version_info = (3, 40, 0)
 
 __all__ = [
-    "LEGACY_TRANSACTION_CONTROL", "PARSE_COLNAMES", "PARSE_DECLTYPES", "Binary", "Connection", "Cursor", "DataError", "DatabaseError", "Date", "DateFromTicks",
-    "Error", "IntegrityError", "InterfaceError", "InternalError", "NotSupportedError", "OperationalError", "OutcomeUnknown", "PrepareProtocol", "ProgrammingError",
-    "Row", "Time", "TimeFromTicks", "Timestamp", "TimestampFromTicks", "Warning", "apilevel", "complete_statement", "connect", "paramstyle", "register_adapter",
-    "register_converter", "sqlite_version", "sqlite_version_info", "threadsafety",
+    "LEGACY_TRANSACTION_CONTROL", "PARSE_COLNAMES", "PARSE_DECLTYPES", "Binary", "Client", "ClientError", "Connection", "Cursor", "DataError", "DatabaseError",
+    "Date", "DateFromTicks", "Entry", "Error", "IntegrityError", "InterfaceError", "InternalError", "NotSupportedError", "OperationalError", "OutcomeUnknown",
+    "PrepareProtocol", "ProgrammingError", "Result", "Row", "Time", "TimeFromTicks", "Timestamp", "TimestampFromTicks", "Warning", "apilevel", "complete_statement",
+    "connect", "paramstyle", "register_adapter", "register_converter", "sqlite_version", "sqlite_version_info", "threadsafety",
 ]

@@ -15,7 +15,7 @@ from .cursor import AnyCursor, Cursor, RowFactory
 from .endpoints import File
 from .errors import error, from_answer, misuse
 from .statement import Statement, parse
-from .stream import Stream
+from .stream import Stream, chain, transaction_steps
 from .transport import Transport
 from .values import Json, Parameters
 
@@ -122,8 +122,7 @@ class Connection:
     def batch(self, statements: Iterable[str | tuple[str, Parameters]], /) -> list[Cursor]:
         """Runs STATEMENTS as one transaction in one request, and returns a cursor for each. They may be CALLs. Not in sqlite3."""
         pairs = [(parse(each), ()) if isinstance(each, str) else (parse(each[0]), each[1]) for each in statements]
-        steps = _chain([{"sql": "BEGIN"}, *({"sql": statement.sql, **values.arguments(statement.sql, row)} for statement, row in pairs), {"sql": "COMMIT"}])
-        steps.append({"stmt": {"sql": "ROLLBACK"}, "condition": {"type": "not", "cond": {"type": "ok", "step": len(steps) - 1}}})
+        steps = transaction_steps([{"sql": statement.sql, **values.arguments(statement.sql, row)} for statement, row in pairs])
         with self._lock:
             self._check()
             if self._stream.in_transaction:
@@ -234,7 +233,7 @@ class Connection:
         if len(rows) == 1 and not begins:
             return [self._stream.send([{"type": "execute", "stmt": {"sql": sql, **rows[0]}}], commits)[0]["result"]]
         source: Json = {"sql": sql} if len(rows) == 1 else {"sql_id": 1}
-        steps = _chain([{"sql": "BEGIN"}] * begins + [{**source, **row} for row in rows])
+        steps = chain([{"sql": "BEGIN"}] * begins + [{**source, **row} for row in rows])
         batch = {"type": "batch", "batch": {"steps": steps}}
         if len(rows) == 1:
             response, = self._stream.send([batch], commits)
@@ -269,11 +268,6 @@ class Connection:
             self.total_changes += result["affected_row_count"]
         if statement.keyword in ("INSERT", "REPLACE", "WITH") and result["affected_row_count"] and result["last_insert_rowid"] is not None:
             self._last_rowid = int(result["last_insert_rowid"])
-
-
-def _chain(statements: list[Json]) -> list[Json]:
-    """The steps of a batch that stops at its first error."""
-    return [{"stmt": statement, "condition": {"type": "ok", "step": number - 1}} if number else {"stmt": statement} for number, statement in enumerate(statements)]
 
 
 def _results(response: Json) -> list[Json]:

@@ -1,4 +1,4 @@
-"""Makes the exception for an error code. Each exception has sqlite_errorcode and sqlite_errorname, also if the driver itself found the error."""
+"""Makes the exception for an error code. Each exception of the driver has sqlite_errorcode and sqlite_errorname, also if the driver itself found the error."""
 
 from __future__ import annotations
 
@@ -9,6 +9,19 @@ from typing import Any
 
 class OutcomeUnknown(sqlite3.OperationalError):
     """A COMMIT, or a write outside of a transaction, was sent, and no node told its outcome in time. It was done whole, or not at all."""
+
+    reason, number = "unknown", 0
+
+
+class ClientError(sqlite3.DatabaseError):
+    """A request of a Client failed. REASON is one of docs/reference/errors.md, or "unavailable". NUMBER belongs to the reason, or is 0."""
+
+    def __init__(self, reason: str, message: str, number: int = 0) -> None:
+        super().__init__(reason, message, number)
+        self.reason, self.message, self.number = reason, message, number
+
+    def __str__(self) -> str:
+        return f"{self.reason}: {self.message}"
 
 
 # SQLite's primary codes, and the classes that sqlite3 has for them. The other codes give an OperationalError.

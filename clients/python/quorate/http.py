@@ -2,22 +2,53 @@
 
 from __future__ import annotations
 
+import json
 import re
+import selectors
 import socket
 from collections.abc import Callable
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from .endpoints import Endpoint
 
 _STATUS = re.compile(rb"http/1\.[01] (\d{3})")
 _LENGTH = re.compile(rb"\ncontent-length:[ \t]*(\d+)")
 _CHUNKED = re.compile(rb"\ntransfer-encoding:[^\r]*chunked")
-_LEADER = re.compile(rb"\nx-quorate-leader:[ \t]*(\S+)")
 _CHUNK_SIZE = re.compile(rb"[0-9a-fA-F]+")
 _LINE_MAX = 65536
+_TEXT_MAX = 600  # of a body that is not JSON; a node's error is shorter
+_from_json = json.JSONDecoder().raw_decode
 
 A = TypeVar("A")
 R = TypeVar("R")
+
+
+class Answer:
+    def __init__(self, status: int, head: bytes, body: bytes) -> None:
+        self.status, self.body = status, body
+        self._head = head  # in lower case
+        self._json: dict[str, Any] | None = None
+
+    def header(self, name: bytes) -> str | None:
+        """NAME and the result are in lower case."""
+        _, found, rest = self._head.partition(b"\n%s:" % name)
+        return rest.partition(b"\r")[0].strip().decode(errors="replace") if found else None
+
+    @property
+    def reason(self) -> str | None:
+        """A node names one in each answer with an error. A proxy does not."""
+        return self.header(b"x-quorate-reason")
+
+    @property
+    def json(self) -> dict[str, Any]:
+        """A body that is no JSON object counts as the text of an error."""
+        if self._json is None:
+            try:
+                value, _ = _from_json(self.body.decode())
+            except ValueError:
+                value = None
+            self._json = value if isinstance(value, dict) else {"error": self.body[:_TEXT_MAX].decode(errors="replace").strip()}
+        return self._json
 
 
 class HttpConnection:
@@ -31,13 +62,19 @@ class HttpConnection:
         self._path = endpoint.path
         self._headers = f"Host: {endpoint.authority}\r\n" + (f"Authorization: {endpoint.authorization}\r\n" if endpoint.authorization else "")
         self._received = bytearray()
-        self.leader: str | None = None  # the URL that the last answer names, in lower case
+        self._closes = False  # the last answer says so
 
     def close(self) -> None:
         self._socket.close()
 
-    def request(self, method: str, path: str, headers: str, body: bytes, keep_waiting: Callable[[], bool]) -> tuple[int, bytes]:
-        """Returns status and body. After each silence, KEEP_WAITING decides whether the request goes on."""
+    def has_ended(self) -> bool:
+        """Between requests, a node sends nothing but the end of the connection."""
+        with selectors.DefaultSelector() as selector:
+            selector.register(self._socket, selectors.EVENT_READ)
+            return self._closes or bool(selector.select(0))
+
+    def request(self, method: str, path: str, headers: str, body: bytes, keep_waiting: Callable[[], bool]) -> Answer:
+        """After each silence, KEEP_WAITING decides whether the request goes on."""
         head = f"{method} {self._path}{path} HTTP/1.1\r\n{self._headers}{headers}Content-Length: {len(body)}\r\n\r\n"
         unsent = memoryview(head.encode() + body)
         try:
@@ -47,20 +84,22 @@ class HttpConnection:
             pass  # a node that refuses a large request answers before it closes
         return self._read_answer(keep_waiting)
 
-    def _read_answer(self, keep_waiting: Callable[[], bool]) -> tuple[int, bytes]:
+    def _read_answer(self, keep_waiting: Callable[[], bool]) -> Answer:
         head = self._read_until(b"\r\n\r\n", keep_waiting).lower()
         status = _STATUS.match(head)
         if not status:
             raise ConnectionError("the answer is not HTTP")
-        leader = _LEADER.search(head)
-        self.leader = leader[1].decode(errors="replace") if leader else None
+        self._closes = b"\nconnection: close" in head
+        return Answer(int(status[1]), head, b"" if status[1] in (b"204", b"304") else self._read_body(head, keep_waiting))
+
+    def _read_body(self, head: bytes, keep_waiting: Callable[[], bool]) -> bytes:
         if length := _LENGTH.search(head):
-            return int(status[1]), self._read(int(length[1]), keep_waiting)
+            return self._read(int(length[1]), keep_waiting)
         if _CHUNKED.search(head):
-            return int(status[1]), self._read_chunks(keep_waiting)
+            return self._read_chunks(keep_waiting)
         while self._receive(keep_waiting):  # the body ends with the connection
             pass
-        return int(status[1]), self._read(len(self._received), keep_waiting)
+        return self._read(len(self._received), keep_waiting)
 
     def _read_chunks(self, keep_waiting: Callable[[], bool]) -> bytes:
         chunks: list[bytes] = []

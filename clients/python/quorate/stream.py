@@ -18,6 +18,17 @@ from .values import Json
 _to_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False).encode
 
 
+def chain(statements: list[Json]) -> list[Json]:
+    """The steps of a batch that stops at its first error."""
+    return [{"stmt": statement, "condition": {"type": "ok", "step": number - 1}} if number else {"stmt": statement} for number, statement in enumerate(statements)]
+
+
+def transaction_steps(statements: list[Json]) -> list[Json]:
+    """The steps of a batch that is one log entry: BEGIN, STATEMENTS, COMMIT, and a ROLLBACK if one fails."""
+    steps = chain([{"sql": "BEGIN"}, *statements, {"sql": "COMMIT"}])
+    return [*steps, {"stmt": {"sql": "ROLLBACK"}, "condition": {"type": "not", "cond": {"type": "ok", "step": len(steps) - 1}}}]
+
+
 class Stream:
     def __init__(self, transport: Transport) -> None:
         self.in_transaction = False

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import contextlib
-import json
 import socket
 import time
+from typing import NamedTuple
 
 from .endpoints import Endpoint
-from .http import HttpConnection
+from .http import Answer, HttpConnection
 from .values import Json
 
 _CONNECT_SECONDS = 2.0  # doubles with each round of all endpoints
@@ -18,33 +18,51 @@ _PAUSE_SECONDS = (0.02, 0.05, 0.1, 0.2)  # after each round
 _AVOID_SECONDS = 60.0  # after a failure: followers may reach a leader that this process cannot
 _REPEATED_STATUSES = (408, 429, 502, 503, 504)
 _CODES = {401: "SQLITE_AUTH", 403: "SQLITE_AUTH", 413: "SQLITE_TOOBIG", 507: "SQLITE_FULL"}
-_from_json = json.JSONDecoder().raw_decode
 
 # For each list of endpoints, the index of the one to ask first: a new connection does not wait for a dead node again.
 _preferred: dict[tuple[Endpoint, ...], int] = {}
 _avoided_until: dict[Endpoint, float] = {}
 
 
+class Request(NamedTuple):
+    method: str
+    path: str  # with its query, if it has one
+    headers: str = ""
+    body: bytes = b""
+    member: str | None = None  # of the JSON object that a node answers with; None: the answer may be anything
+    wait: float = 0  # seconds for which the node may wait for a change, besides the timeout
+
+
 class RequestFailed(Exception):
-    """No node gave results. CODE is one of SQLite. MAY_HAVE_RUN is false if certainly no node ran the request."""
+    """No node gave results. CODE is one of SQLite. MAY_HAVE_RUN is false if certainly no node ran the request. ANSWER is the refusal, if there was one."""
 
-    def __init__(self, code: str, message: str, may_have_run: bool) -> None:
+    def __init__(self, code: str, message: str, may_have_run: bool, answer: Answer | None = None) -> None:
         super().__init__(message)
-        self.code, self.may_have_run = code, may_have_run
+        self.code, self.may_have_run, self.answer = code, may_have_run, answer
 
 
-def _leaves_doubt(status: int, answer: Json) -> bool:
+def _serves(request: Request, answer: Answer) -> bool:
+    if answer.status >= 300:
+        return answer.status == 304
+    if answer.reason == "unknown":
+        return False
+    return request.member in answer.json if request.member else answer.header(b"x-quorate-index") is not None
+
+
+def _leaves_doubt(answer: Answer) -> bool:
     """A node says if the outcome is unknown. A proxy that fails cannot know."""
-    return answer.get("outcome") == "unknown" if "message" in answer else status == 200 or status >= 500
+    return answer.json.get("outcome") == "unknown" if answer.reason or "message" in answer.json else answer.status < 300 or answer.status >= 500
 
 
 class Transport:
-    def __init__(self, endpoints: tuple[Endpoint, ...], timeout: float) -> None:
+    """For one thread at a time. REACHED says that one of the endpoints is known to be a node."""
+
+    def __init__(self, endpoints: tuple[Endpoint, ...], timeout: float, reached: bool = False) -> None:
         self._endpoints = endpoints
         self._timeout = timeout
         self._current = _preferred.get(endpoints, 0)
         self._http: HttpConnection | None = None
-        self._worth_waiting = False  # false while all endpoints may be wrong ones
+        self._worth_waiting = reached  # false while all endpoints may be wrong ones
         self._deadline = 0.0
 
     def disconnect(self) -> None:
@@ -52,9 +70,19 @@ class Transport:
             self._http.close()
         self._http = None
 
+    def drop_closed_connection(self) -> None:
+        """A write that is sent on a connection which the node has closed would count as one that may have run."""
+        if self._http and self._http.has_ended():
+            self.disconnect()
+
     def post(self, body: bytes, headers: str) -> Json:
-        """Returns the answer to a pipeline. Tries until the timeout, except that the first request fails at once if all endpoints refuse it."""
-        self._deadline = time.monotonic() + self._timeout
+        """Returns the answer to a pipeline."""
+        return self.send(Request("POST", "/v3/pipeline", "Content-Type: application/json\r\n" + headers, body, "results")).json
+
+    def send(self, request: Request) -> Answer:
+        """Tries until the timeout, except that the first request fails at once if all endpoints refuse it."""
+        self._deadline = time.monotonic() + self._timeout + request.wait
+        self._follow_others()
         problems: dict[Endpoint, str] = {}
         may_have_run = False
         attempts = 0
@@ -63,7 +91,7 @@ class Transport:
             rounds = attempts // len(self._endpoints)
             try:
                 self._http = self._http or self._connect(_CONNECT_SECONDS * 2 ** min(rounds, 3))
-                status, answer = self._exchange(self._http, body, headers)
+                answer = self._exchange(self._http, request)
             except OSError as failure:
                 may_have_run |= self._http is not None
                 self._worth_waiting |= isinstance(failure, socket.timeout)
@@ -72,13 +100,13 @@ class Transport:
                     self.disconnect()
                     continue
             else:
-                if status == 200 and "results" in answer:
+                if _serves(request, answer):
                     self._worth_waiting = True
-                    if self._http.leader:
-                        self._move_to(self._http.leader)
+                    if leader := answer.header(b"x-quorate-leader"):
+                        self._move_to(leader)
                     return answer
-                may_have_run |= _leaves_doubt(status, answer)
-                problems[endpoint] = self._problem(status, answer, may_have_run)
+                may_have_run |= _leaves_doubt(answer)
+                problems[endpoint] = self._problem(answer, may_have_run)
             self.disconnect()
             _avoided_until[endpoint] = time.monotonic() + _AVOID_SECONDS
             self._current = _preferred[self._endpoints] = (self._current + 1) % len(self._endpoints)
@@ -96,6 +124,13 @@ class Transport:
         with contextlib.suppress(OSError), contextlib.closing(HttpConnection(self._endpoints[self._current], _SILENCE_SECONDS, _SILENCE_SECONDS)) as http:
             http.request("POST", "/v3/pipeline", "Content-Type: application/json\r\n", body, lambda: False)
 
+    def _follow_others(self) -> None:
+        """Leaves a node that another connection has just left: if it hangs, each would wait for it again."""
+        preferred = _preferred.get(self._endpoints, 0)
+        if preferred != self._current and time.monotonic() < _avoided_until.get(self._endpoints[self._current], 0):
+            self.disconnect()
+            self._current = preferred
+
     def _move_to(self, url: str) -> None:
         """Credentials go only to endpoints that the program has named."""
         for index, endpoint in enumerate(self._endpoints):
@@ -108,23 +143,22 @@ class Transport:
         left = max(self._deadline - time.monotonic(), 0.01)
         return HttpConnection(self._endpoints[self._current], min(seconds, left), min(_SILENCE_SECONDS, self._timeout))
 
-    def _exchange(self, http: HttpConnection, body: bytes, headers: str) -> tuple[int, Json]:
-        milliseconds = max(int((self._deadline - time.monotonic()) * _NODE_SHARE * 1000), 1)
-        status, content = http.request("POST", f"/v3/pipeline?timeout={milliseconds}ms", "Content-Type: application/json\r\n" + headers, body, self._keep_waiting)
-        try:
-            answer, _ = _from_json(content.decode())
-        except ValueError:
-            answer = None
-        return status, answer if isinstance(answer, dict) else {"error": content[:200].decode(errors="replace").strip()}
+    def _exchange(self, http: HttpConnection, request: Request) -> Answer:
+        """A repeated request waits only for the rest of its time."""
+        left = self._deadline - time.monotonic()
+        query = f"timeout={max(int(min(left, self._timeout) * _NODE_SHARE * 1000), 1)}ms"
+        if request.wait:
+            query += f"&wait={max(int((left - self._timeout) * 1000), 1)}ms"
+        return http.request(request.method, f"{request.path}{'&' if '?' in request.path else '?'}{query}", request.headers, request.body, self._keep_waiting)
 
-    def _problem(self, status: int, answer: Json, may_have_run: bool) -> str:
+    def _problem(self, answer: Answer, may_have_run: bool) -> str:
         """Describes an answer without results. Raises if another attempt would end in the same way."""
-        message = answer.get("message") or answer.get("error") or "no results"
-        if status == 404 and "message" not in answer:
+        status, message = answer.status, answer.json.get("message") or answer.json.get("error") or "no results"
+        if status == 404 and not answer.reason:
             return "status 404: not a node, or one that needs an upgrade"
-        if status != 200 and status not in _REPEATED_STATUSES:
-            raise RequestFailed(_CODES.get(status, "SQLITE_PROTOCOL"), f"{message} (status {status} from {self._endpoints[self._current]})", may_have_run)
-        self._worth_waiting |= status != 200
+        if status >= 300 and status not in _REPEATED_STATUSES and answer.reason != "corrupt":  # only this node is damaged
+            raise RequestFailed(_CODES.get(status, "SQLITE_PROTOCOL"), f"{message} (status {status} from {self._endpoints[self._current]})", may_have_run, answer)
+        self._worth_waiting |= status >= 300
         return f"status {status}: {message}"
 
     def _keep_waiting(self) -> bool:
