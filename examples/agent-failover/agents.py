@@ -13,6 +13,7 @@ import json
 import os
 import sys
 import time
+from typing import Any
 
 try:
     import quorate
@@ -26,58 +27,44 @@ STEPS = 5
 LEASE = "3s"  # Another agent gets the job of a dead one after this time. A step must be shorter.
 
 
-def work_on(db: quorate.Connection, job: quorate.Row, agent: str) -> None:
+def work_on(db: quorate.Client, job: dict[str, Any], agent: str) -> None:
     task = f"report {job['id']}"
-    claim = db.execute("CALL task.claim(?, ?, ?)", (task, agent, LEASE)).fetchone()
+    claim, = db.task.claim(task=task, agent=agent, lease=LEASE)
     steps: list[str] = json.loads(claim["data"] or "[]")
     while len(steps) < STEPS:
         time.sleep(0.25)  # the work of one step
         steps.append(agent)
-        db.batch([
-            ("CALL task.save(?, ?, ?, ?)", (task, claim["token"], json.dumps(steps), LEASE)),
-            ("CALL queue.extend(?, ?, ?)", (job["id"], job["lease"], LEASE)),
-        ])
+        db.transaction(("CALL task.save(?, ?, ?, ?)", task, claim["token"], steps, LEASE),
+                       ("CALL queue.extend(?, ?, ?)", job["id"], job["lease"], LEASE))
         print(f"{agent}: {job['body']}, step {len(steps)}", flush=True)
-    db.batch([
-        ("INSERT INTO reports (name, steps) VALUES (?, ?)", (job["body"], " ".join(steps))),
-        ("CALL task.release(?, ?)", (task, claim["token"])),
-        ("CALL queue.ack(?, ?)", (job["id"], job["lease"])),
-    ])
+    db.transaction(("INSERT INTO reports (name, steps) VALUES (?, ?)", job["body"], " ".join(steps)),
+                   ("CALL task.release(?, ?)", task, claim["token"]),
+                   ("CALL queue.ack(?, ?)", job["id"], job["lease"]))
 
 
-def work(db: quorate.Connection, agent: str) -> None:
-    while True:
-        if job := db.execute("CALL queue.take(?, visible => ?)", (QUEUE, LEASE)).fetchone():
+def work(db: quorate.Client, agent: str) -> None:
+    while any(left["ready"] or left["running"] for left in db.queue.stats(queue=QUEUE)):
+        for job in db.queue.take(queue=QUEUE, visible=LEASE, wait="250ms"):
             try:
                 work_on(db, job, agent)
-            except quorate.DatabaseError as reason:  # the job returns to the queue when its lease ends
+            except quorate.Error as reason:  # the job returns to the queue when its lease ends
                 print(f"{agent}: stops {job['body']}: {reason}", flush=True)
-            continue
-        left = db.execute("CALL queue.stats(?)", (QUEUE,)).fetchone()
-        if left["ready"] + left["running"] == 0:
-            return
-        time.sleep(0.25)
 
 
-def connect() -> quorate.Connection:
-    db = quorate.connect(NODES, timeout=60, isolation_level=None)
-    db.row_factory = quorate.Row
-    return db
-
-
-def main() -> int:
+def main() -> None:
     match sys.argv[1:]:
-        case ["put", count]:
-            db = connect()
-            db.execute("CREATE TABLE IF NOT EXISTS reports (name TEXT, steps TEXT)")
-            db.batch(("CALL queue.put(?, ?)", (QUEUE, f"report {n + 1}")) for n in range(int(count)))
+        case ["put", count] if count.isdecimal():
+            jobs = [("CALL queue.put(?, ?)", QUEUE, f"report {n + 1}") for n in range(int(count))]
+            quorate.Client(NODES, timeout=60).transaction("CREATE TABLE IF NOT EXISTS reports (name TEXT, steps TEXT)", *jobs)
         case ["work", agent]:
-            work(connect(), agent)
+            work(quorate.Client(NODES, timeout=60), agent)
         case _:
             print(__doc__, file=sys.stderr)
-            return 2
-    return 0
+            sys.exit(2)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    try:
+        main()
+    except quorate.Error as reason:
+        sys.exit(f"agents.py: {reason}")
