@@ -1,0 +1,1 @@
+"""Makes this folder a package, so that mypy can tell these programs from others with their names."""
