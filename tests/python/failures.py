@@ -251,6 +251,15 @@ class Client(Cluster):
             self.assertEqual(write(), answer)
         self.assertEqual(self.committed(), [1, 2])
 
+    def test_a_lost_answer_that_was_too_long_to_be_kept_is_already_done(self):
+        db = self.client(self.proxy.url)
+        self.proxy.script = [b""]
+        self.assertEqual(self.fails(db.execute, "INSERT INTO t VALUES (1) RETURNING zeroblob(20000)"), (quorate.ClientError, "already_done"))
+        db.request("PUT", "/v1/procedures/long", "INSERT INTO t VALUES (2) RETURNING zeroblob(20000)")
+        self.proxy.script = [b""]
+        self.assertEqual(self.fails(db.call, "long"), (quorate.ClientError, "already_done"))
+        self.assertEqual(self.committed(), [1, 2])
+
     def test_an_unknown_outcome_and_a_failure_of_the_node_or_a_proxy_are_repeated(self):
         db = self.client(self.proxy.url)
         self.proxy.script = [scripted(200, "unknown", '{"results":[],"error":"x","outcome":"unknown"}'), scripted(503, "no_leader", "leader not found"),

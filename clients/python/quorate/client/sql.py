@@ -91,7 +91,12 @@ def _result(result: Json) -> Result:
 
 def _run(pool: Pool, steps: list[Json], writes: bool) -> list[Json]:
     body = to_json({"baton": None, "requests": [{"type": "batch", "batch": {"steps": steps}}, {"type": "close"}]})
-    batch = pool.send(Request("POST", "/v3/pipeline", "Content-Type: application/json\r\n", body, "results"), writes).json["results"][0]
+    try:
+        batch = pool.send(Request("POST", "/v3/pipeline", "Content-Type: application/json\r\n", body, "results"), writes).json["results"][0]
+    except ClientError as refusal:
+        if refusal.reason == "conflict":  # no other request has this key, so it is the first answer that the cluster has not kept
+            raise ClientError("already_done", refusal.message) from None
+        raise
     for failure in [batch["error"]] if "error" in batch else batch["response"]["result"]["step_errors"]:
         if failure:
             raise _refusal(failure)
