@@ -22,7 +22,7 @@
 
 enum rpc_kind {
     RPC_COMMAND = 1,           /* a command: write it into the log. Reply: its result */
-    RPC_READ_LINEARIZABLE = 2, /* nothing, or to nodes that know BATCH_RULES_2: u64 the client's term. Reply:
+    RPC_READ_LINEARIZABLE = 2, /* nothing, or to nodes with ABILITY_READ_HELP: u64 the client's term. Reply:
                                   the index of a leader that a majority confirmed */
     RPC_READ_WEAK = 3,         /* nothing. Reply: the commit index of a node that believes it leads */
     RPC_PING = 4,     /* to any node. Nothing, or u8 1, u64 after: the reply has the node's report, from
@@ -35,10 +35,10 @@ enum rpc_kind {
                                client waits, then a command. The server sees an RPC_COMMAND */
     RPC_COMMAND_RULES_0 = 9, /* only in frames: as RPC_COMMAND_WITHIN, for a command that is right by
                                 BATCH_RULES_0 alone. The server sees an RPC_COMMAND */
-    RPC_QUERY = 10, /* to nodes that know BATCH_RULES_2: u8 level (enum read_level), u64 milliseconds that the
-                       client waits, u64 those of each statement or 0, then a command that only reads. Reply:
-                       its result */
-    RPC_STREAM = 11, /* to nodes that know BATCH_RULES_2: a request with an open transaction. Reply: its
+    RPC_QUERY = 10,  /* to nodes with ABILITY_READ_HELP: u8 level (enum read_level), u64 milliseconds that the
+                        client waits, u64 those of each statement or 0, then a command that only reads. Reply:
+                        its result */
+    RPC_STREAM = 11, /* to nodes with ABILITY_STREAMS: a request with an open transaction. Reply: its
                         answer (both: cluster/streams/stream_order.h) */
     RPC_KINDS
 };

@@ -1,4 +1,4 @@
-/* rules: which rules for executing commands (storage/command/batch.h) all members of the cluster know.
+/* rules: which rules for executing commands (storage/command/abilities.h) all members of the cluster know.
  *
  * Each node announces the highest that it knows as the first frame of a connection: FRAME_RULES, whose body
  * is one byte. A node of the first release announces nothing and logs the frame as unknown. A leader writes

@@ -5,6 +5,7 @@
 
 #include "cluster/context/rules.h"
 #include "cluster/requests/requests.h"
+#include "storage/command/abilities.h"
 
 enum {
     AGAIN_MS = 30 * 1000, /* the first time, then twice as long each time: */
@@ -75,9 +76,9 @@ static void submit(struct content_check *c, enum correction_step step)
 
 static void begin(struct content_check *c)
 {
-    if (applier_position(c->context->applier)->rules >= BATCH_RULES_1) {
+    if (rules_have(applier_position(c->context->applier)->rules, ABILITY_RECOUNT)) {
         submit(c, CORRECTION_COUNTING);
-    } else if (rules_next(c->context) >= BATCH_RULES_1) {
+    } else if (rules_have(rules_next(c->context), ABILITY_RECOUNT)) {
         submit(c, CORRECTION_RAISING);
     } else {
         end(c, REPLICA_CONTENT_OPEN, OLDER_MEMBER);
@@ -91,7 +92,7 @@ static void go_on(struct content_check *c)
     if (c->wrong != NULL) {
         end(c, REPLICA_CONTENT_WRONG, c->wrong);
     } else if (c->step == CORRECTION_RAISED && applied) {
-        if (applier_position(c->context->applier)->rules >= BATCH_RULES_1) {
+        if (rules_have(applier_position(c->context->applier)->rules, ABILITY_RECOUNT)) {
             submit(c, CORRECTION_COUNTING);
         } else {
             end(c, REPLICA_CONTENT_OPEN, OLDER_MEMBER);

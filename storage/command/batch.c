@@ -8,7 +8,7 @@ void batch_put_header(struct buf *b, const struct batch *batch)
     assert(batch->commands >= 1 && batch->commands <= BATCH_COMMANDS_MAX);
     buf_put_u8(b, BATCH_VERSION);
     buf_put_u8(b, batch->rules);
-    buf_put_u8(b, batch->rules >= BATCH_RULES_1 ? batch->budget : 0);
+    buf_put_u8(b, rules_have(batch->rules, ABILITY_BUDGET) ? batch->budget : 0);
     buf_put_u8(b, 0);
     buf_put_u32(b, batch->commands);
     buf_put_u64(b, batch->term);
@@ -40,7 +40,7 @@ int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error 
     batch.rules = cursor_u8(&c);
     batch.budget = cursor_u8(&c);
     if (cursor_u8(&c) != 0 || batch.budget % BATCH_SAVES > BATCH_BUDGET_MAX ||
-        (batch.budget > 0 && batch.rules < BATCH_RULES_1)) {
+        (batch.budget > 0 && !rules_have(batch.rules, ABILITY_BUDGET))) {
         return error_set(e, Q_MISMATCH, "unknown flags in the header of a batch");
     }
     if (batch.rules > BATCH_RULES_MAX) {

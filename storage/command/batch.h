@@ -2,9 +2,9 @@
  *
  * Format, version 1, little-endian:
  *     u8  version         1; a reader refuses any other with Q_MISMATCH
- *     u8  rules           by which the commands are executed (enum batch_rules); a reader refuses an unknown
+ *     u8  rules           by which the commands are executed (abilities.h); a reader refuses an unknown
  *                         one with Q_MISMATCH
- *     u8  budget          0, or from BATCH_RULES_1 on: a command may take 2^budget instructions (budget.h);
+ *     u8  budget          0, or with ABILITY_BUDGET: a command may take 2^budget instructions (budget.h);
  *                         one that needs more is not done, and its result is a Q_BUSY error. With
  *                         BATCH_SAVES added, the pages that it frees are not overwritten
  *     u8  0               reserved: refused with Q_MISMATCH if not zero
@@ -22,6 +22,7 @@
 #define QUORATE_STORAGE_COMMAND_BATCH_H
 
 #include "base/buf.h"
+#include "storage/command/abilities.h"
 
 enum {
     BATCH_VERSION = 1,
@@ -33,17 +34,6 @@ enum {
     BATCH_BUDGET_MAX = 62,
     BATCH_SAVES = 128, /* of a budget: no disk needs room for the pages that are freed */
     DIGEST_BYTES = 16,
-};
-
-/* A release that changes what a command does to the database adds a value here and keeps the code for those
- * below it: nodes of both releases work side by side during an upgrade, and must stay identical. A leader
- * uses the highest that all members know (cluster/context/rules.h); once used, an older one never comes back.
- * */
-enum batch_rules {
-    BATCH_RULES_0, /* the first release */
-    BATCH_RULES_1, /* the second; docs/formats.md says what each adds */
-    BATCH_RULES_2,
-    BATCH_RULES_MAX = BATCH_RULES_2,
 };
 
 struct batch {

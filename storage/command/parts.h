@@ -6,7 +6,7 @@
  *            that it never runs twice
  *     DROP   throws the parts away
  *
- * From BATCH_RULES_2 on the parts may hold a script, which is never whole in memory (script_parts.h).
+ * With ABILITY_SCRIPT_IN_PARTS the parts may hold a script, which is never whole in memory (script_parts.h).
  *
  * Any number of commands may be on their way at once. The parts of a sender that died go when a first part
  * comes an hour later, or when the clock of a leader is an hour behind theirs.

@@ -5,6 +5,8 @@
 
 enum { DIGITS_MAX = 19 };
 
+#define NEAR_CALL "near \"CALL\""
+
 /* The first row that fits counts. */
 static const struct {
     const char *begins;
@@ -26,7 +28,7 @@ static const struct {
     {"cannot store ", NULL, REASON_WRONG_TYPE},
     {"datatype mismatch", NULL, REASON_WRONG_ROWID},
     {"string or blob too big", NULL, Q_TOO_BIG},
-    {"near \"CALL\"", NULL, REASON_UNKNOWN_CALL},
+    {NEAR_CALL, NULL, REASON_UNKNOWN_CALL},
     {"near \"", "syntax error", REASON_SYNTAX},
     {"incomplete input", NULL, REASON_SYNTAX},
     {"unrecognized token", NULL, REASON_SYNTAX},
@@ -86,6 +88,11 @@ int statement_error(struct error *e, struct cursor words)
 int statement_error_of(struct error *e, const char *words)
 {
     return statement_error(e, cursor_of(words, strlen(words)));
+}
+
+bool statement_error_is_at_call(const char *words)
+{
+    return strncasecmp(words, NEAR_CALL, strlen(NEAR_CALL)) == 0;
 }
 
 bool statement_error_is_missing(const struct error *e)

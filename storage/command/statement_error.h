@@ -13,6 +13,8 @@
  * Q_CONFLICT, and so on. Returns Q_SQL. */
 int statement_error(struct error *e, struct cursor words);
 int statement_error_of(struct error *e, const char *words);
+/* Whether SQLite has stopped at the keyword CALL, in any case. Results of log entries depend on this. */
+bool statement_error_is_at_call(const char *words);
 /* Whether the statement names something that the database does not have. */
 bool statement_error_is_missing(const struct error *e);
 

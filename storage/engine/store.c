@@ -16,6 +16,7 @@
 #include "storage/execute/member_table.h"
 #include "storage/execute/reads.h"
 #include "storage/execute/sql.h"
+#include "storage/execute/sql_inspect.h"
 #include "storage/functions/call_functions.h"
 #include "storage/integrity/convert.h"
 #include "storage/integrity/page_check.h"

@@ -13,6 +13,7 @@
 #include "storage/execute/bounded.h"
 #include "storage/execute/idempotency.h"
 #include "storage/execute/member_table.h"
+#include "storage/execute/sql_inspect.h"
 #include "storage/sql/stream_settings.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/statement.h"
@@ -95,7 +96,8 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
     sqlite3_wal_hook(w->db, on_commit, w);
     if (state_open(w->db, config->adopt_sqlite, &w->state, &w->sums, e) ||
         /* The digest reads generated columns, which may call the functions of these rules. */
-        (w->state.rules >= BATCH_RULES_2 && determinism_set_rules(w->determinism, w->state.rules, e)) ||
+        (rules_have(w->state.rules, ABILITY_NEWER_FUNCTIONS) &&
+         determinism_set_rules(w->determinism, w->state.rules, e)) ||
         digest_new(w->db, w->sums.len > 0 ? w->sums.data : NULL, w->sums.len, &w->digest, e) ||
         digest_use_rules(w->digest, w->state.rules, NULL, e) ||
         transaction_init(&w->transaction, w->db, w->digest, &w->changes, e) ||
@@ -288,7 +290,7 @@ static int run_whole(struct writer *w, const struct buf *bytes, struct error *e)
     if (rc == Q_MISMATCH) {
         return rc;
     }
-    if (rc == 0 && w->sql.rules < BATCH_RULES_1) {
+    if (rc == 0 && !rules_have(w->sql.rules, ABILITY_ANY_TEXT)) {
         rc = command_check_texts(&whole, e);
     }
     if (rc == 0 && (whole.op == COMMAND_MEMBER || whole.op == COMMAND_LOAD || whole.op == COMMAND_RECOUNT)) {
@@ -335,7 +337,7 @@ static int follow_on(struct writer *w, struct error *e)
 
 static int run_load(struct writer *w, const struct load_command *step, struct error *e)
 {
-    bool replaces = step->step == LOAD_FINISH && w->sql.rules >= BATCH_RULES_1, changed;
+    bool replaces = step->step == LOAD_FINISH && rules_have(w->sql.rules, ABILITY_CHANGE_FEED), changed;
 
     if (step->step == LOAD_RUN) {
         return run_parts(w, step, e);
@@ -362,7 +364,8 @@ static int run_sql(struct writer *w, const struct command *command, struct error
 {
     int64_t base = 0;
 
-    if ((command->flags & (COMMAND_STREAM | COMMAND_RECORDED)) != 0 && w->sql.rules < BATCH_RULES_2) {
+    if ((command->flags & (COMMAND_STREAM | COMMAND_RECORDED)) != 0 &&
+        !rules_have(w->sql.rules, ABILITY_STREAMS)) {
         result_refuse(&w->result, Q_MISMATCH, STREAM_NEEDS_RELEASE);
         return 0;
     }
@@ -390,7 +393,7 @@ static int run_op(struct writer *w, const struct command *command, struct error 
     case COMMAND_LOAD: return run_load(w, &command->load, e);
     case COMMAND_RECOUNT: break;
     }
-    if (w->sql.rules >= BATCH_RULES_1) {
+    if (rules_have(w->sql.rules, ABILITY_RECOUNT)) {
         return recount(w, &command->recount, e);
     }
     result_refuse(&w->result, Q_INVALID, SQL_WRITE_REFUSED);
@@ -403,7 +406,7 @@ static int run_once(struct writer *w, const struct command *command, struct erro
 {
     bool found = false, changed = false;
 
-    if (w->sql.rules < BATCH_RULES_1) {
+    if (!rules_have(w->sql.rules, ABILITY_IDEMPOTENCY_KEYS)) {
         result_refuse(&w->result, Q_INVALID, SQL_WRITE_REFUSED);
         return 0;
     }
@@ -440,7 +443,7 @@ static int run_command(struct writer *w, const struct cursor *bytes, struct erro
     if (rc == 0 && command.statements > COMMAND_STATEMENTS_ENTRY_MAX) {
         rc = error_set(e, Q_CORRUPT, "the command's bytes do not follow its format"); /* as it ever was */
     }
-    if (rc == 0 && w->sql.rules < BATCH_RULES_1) {
+    if (rc == 0 && !rules_have(w->sql.rules, ABILITY_ANY_TEXT)) {
         rc = command_check_texts(&command, e);
     }
     if (rc != 0) {
@@ -510,7 +513,8 @@ static int run_keeping_base(struct writer *w, struct entry *entry, const struct 
 {
     uint8_t op = op_of(*bytes);
 
-    if (entry->is_base || w->sql.rules < BATCH_RULES_2 || op == COMMAND_KV_PUT || op == COMMAND_KV_DELETE) {
+    if (entry->is_base || !rules_have(w->sql.rules, ABILITY_STREAMS) || op == COMMAND_KV_PUT ||
+        op == COMMAND_KV_DELETE) {
         return run_command(w, bytes, e);
     }
     uint64_t before = digest_clients_version(w->digest);
@@ -623,7 +627,7 @@ static int begin(struct writer *w, uint8_t rules, bool saves, struct error *e)
         return (int)e->code;
     }
     if (rules > w->state.rules) {
-        w->recounts = w->state.rules < BATCH_RULES_1; /* later rules count alike */
+        w->recounts = !rules_have(w->state.rules, ABILITY_EXACT_DIGEST);
         if (state_save_rules(w->db, rules, e) ||
             digest_use_rules(w->digest, rules, w->recounts ? &w->recounted : NULL, e)) {
             return (int)e->code;
@@ -726,7 +730,7 @@ static int read_entry(const struct writer *w, const struct store_position *befor
         .time_ms = batch->time_ms,
         .rules = batch->rules > before->rules ? batch->rules : before->rules,
     };
-    bool never_falls = entry->state.rules < BATCH_RULES_1;
+    bool never_falls = !rules_have(entry->state.rules, ABILITY_FALLING_TIME);
     if (from->n == 0 || (never_falls && batch->time_ms < before->time_ms)) {
         entry->state.time_ms = before->time_ms;
     }
@@ -967,7 +971,7 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
     }
     w->sql.index = w->state.index + 1;
     w->sql.time_ms = limits->time_ms;
-    if (prepare(w, w->state.rules, limits->saves && w->state.rules >= BATCH_RULES_1, e)) {
+    if (prepare(w, w->state.rules, limits->saves && rules_have(w->state.rules, ABILITY_BUDGET), e)) {
         return judge(&watch, (int)e->code, false, ret_trial, e);
     }
     authorizer_watch(w->authorizer, ends, &watch);

@@ -11,8 +11,6 @@
 
 #define FOLLOWED "log_changes"
 
-enum { KEYS_MAX = 64 * 1024 * 1024 }; /* bytes of the keys of one command */
-
 struct changes_table {
     char *log;     /* changes.NAME */
     char *name;    /* in it */

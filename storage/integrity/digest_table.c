@@ -5,6 +5,7 @@
 #include <string.h>
 #include <xxhash.h>
 
+#include "storage/command/abilities.h"
 #include "storage/sql/schema_list.h"
 #include "storage/sqlite/statement.h"
 
@@ -254,7 +255,7 @@ static void put_key(const struct digest_table *t, bool group, sqlite3_str *condi
 
 void digest_table_use_rules(struct digest_table *t, uint8_t rules)
 {
-    if (rules >= BATCH_RULES_1 && t->misread && t->source != DIGEST_BY_GROUP) {
+    if (rules_have(rules, ABILITY_EXACT_DIGEST) && t->misread && t->source != DIGEST_BY_GROUP) {
         sqlite3_finalize(t->by_key);
         t->by_key = NULL;
         t->source = DIGEST_BY_GROUP;

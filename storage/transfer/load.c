@@ -334,7 +334,7 @@ static int run_schema(struct stream *s, struct cursor *c, struct error *e)
         return malformed(e);
     }
     if (determinism_check(sql, n, e) ||
-        (s->w->rules >= BATCH_RULES_1 && extensions_check_tokenizers(sql, n, e))) {
+        (rules_have(s->w->rules, ABILITY_TOKENIZER_CHECK) && extensions_check_tokenizers(sql, n, e))) {
         return (int)e->code;
     }
     authorizer_trust(s->w->authorizer, false);
@@ -558,8 +558,8 @@ static int put_pieces(struct stream *s, const char *sql, int64_t last, struct er
 
 /* ---- pieces ----
  *
- * By BATCH_RULES_1, in the order of their numbers: each piece that is whole up to there is read, its rows go
- * into twins, and it is let go. */
+ * With ABILITY_STAGED_LOAD, in the order of their numbers: each piece that is whole up to there is read, its
+ * rows go into twins, and it is let go. */
 
 static void close_stage(struct stage *s)
 {
@@ -671,7 +671,7 @@ static int take_next(struct sql *w, struct stage *s, struct error *e)
     return rc;
 }
 
-/* Again or for the first time. A load that began by BATCH_RULES_0 only keeps it. */
+/* Again or for the first time. A load that began without a stage only keeps it. */
 static int put_piece(struct sql *w, uint64_t number, const struct cursor *piece, struct error *e)
 {
     struct stage s;
@@ -689,7 +689,7 @@ static int put_piece(struct sql *w, uint64_t number, const struct cursor *piece,
     return rc;
 }
 
-/* Q_CONFLICT unless PIECES are all that came, without a gap. RET_STAGED: it began by BATCH_RULES_1. */
+/* Q_CONFLICT unless PIECES are all that came, without a gap. RET_STAGED: it began with a stage. */
 static int check_pieces(struct sql *w, uint64_t pieces, bool *ret_staged, struct error *e)
 {
     static const char count_sql[] = "SELECT count(*) FROM quorate_load WHERE number > 0";
@@ -828,7 +828,7 @@ static int run_step(struct sql *w, const struct load_command *command, bool fore
     *ret_changed = command->step == LOAD_BEGIN ? !mine : open;
     if (command->step == LOAD_BEGIN) {
         return !mine && (make_table(w, command->load, false, e) ||
-                         (w->rules >= BATCH_RULES_1 &&
+                         (rules_have(w->rules, ABILITY_STAGED_LOAD) &&
                           write_stage(w, &(struct stage){.need = RECORD_HEADER}, e)))
                    ? (int)e->code
                    : 0;

@@ -1,5 +1,5 @@
 /* script_parts: a script of any size as a command in parts (parts.h), which the writer reads and runs piece
- * by piece, in one transaction. From BATCH_RULES_2 on. The parts, one after the other, hold:
+ * by piece, in one transaction. Needs ABILITY_SCRIPT_IN_PARTS. The parts, one after the other, hold:
  *
  *     u8   0        no command has this version
  *     blob command  COMMAND_SQL_EXECUTE with COMMAND_TRANSACTION and the rights of its sender; the pieces
@@ -12,7 +12,7 @@
 
 #include "storage/command/command.h"
 
-struct sql; /* storage/execute/sql.h */
+struct sql; /* storage/execute/sql_connection.h */
 
 /* Appends what stands before the pieces. RIGHTS NULL: its sender may do everything. */
 void script_parts_put_head(struct buf *b, const struct rights *rights);

@@ -1,0 +1,62 @@
+/* abilities: the rules of log entries, and what each adds. Code asks for an ability by name, and compares no
+ * number of rules with a constant. Without an ability, a command does what it did in the release before. */
+#ifndef QUORATE_STORAGE_COMMAND_ABILITIES_H
+#define QUORATE_STORAGE_COMMAND_ABILITIES_H
+
+#include <stdbool.h>
+
+/* A release that changes what a command does to the database adds a value here and keeps the code for those
+ * below it: nodes of both releases work side by side during an upgrade, and must stay identical. A leader
+ * uses the highest that all members know (cluster/context/rules.h); once used, an older one never returns. */
+enum batch_rules {
+    BATCH_RULES_0, /* the first release */
+    BATCH_RULES_1, /* the second */
+    BATCH_RULES_2,
+    BATCH_RULES_MAX = BATCH_RULES_2,
+};
+
+/* The value of each is the first rules that have it. It never changes after a release. */
+enum ability {
+    ABILITY_ANY_TEXT = BATCH_RULES_1,          /* text that is not UTF-8 fails only its statement */
+    ABILITY_ARCHITECTURE = BATCH_RULES_1,      /* the description of SQLite's build names the CPU */
+    ABILITY_BUDGET = BATCH_RULES_1,            /* an entry limits instructions, and has BATCH_SAVES */
+    ABILITY_CHANGE_FEED = BATCH_RULES_1,       /* writes are recorded in the change feed */
+    ABILITY_ERROR_PLACES = BATCH_RULES_1,      /* a failure names its line, statement and parameter */
+    ABILITY_EXACT_DIGEST = BATCH_RULES_1,      /* the digest counts all tables correctly */
+    ABILITY_EXPANSION_LIMIT = BATCH_RULES_1,   /* a statement that expands too much fails */
+    ABILITY_FALLING_TIME = BATCH_RULES_1,      /* an entry's time may be before that of the last */
+    ABILITY_HIDDEN_TABLES = BATCH_RULES_1,     /* lists of the schema leave out quorate_* */
+    ABILITY_IDEMPOTENCY_KEYS = BATCH_RULES_1,  /* a command with a key is done once */
+    ABILITY_OWN_STATEMENTS = BATCH_RULES_1,    /* CALL, ANALYZE of all tables, ROLLBACK at the end */
+    ABILITY_PARTS = BATCH_RULES_1,             /* a command larger than an entry (parts.h) */
+    ABILITY_PERMISSIONS = BATCH_RULES_1,       /* a command says what its sender may do */
+    ABILITY_PRAGMAS = BATCH_RULES_1,           /* foreign_keys, optimize and others work in a write */
+    ABILITY_PROCEDURES = BATCH_RULES_1,        /* procedures, jobs, their functions, a trusted schema */
+    ABILITY_QUALIFIED_COLUMNS = BATCH_RULES_1, /* COMMAND_QUALIFY */
+    ABILITY_RECOUNT = BATCH_RULES_1,           /* COMMAND_RECOUNT */
+    ABILITY_STAGED_LOAD = BATCH_RULES_1,       /* a load fills twin tables piece by piece */
+    ABILITY_STATISTICS = BATCH_RULES_1,        /* readers learn the results of ANALYZE */
+    ABILITY_TOKENIZER_CHECK = BATCH_RULES_1,   /* only tokenizers that are equal on all nodes */
+
+    ABILITY_BODY_CHECKS = BATCH_RULES_2,          /* of a procedure: no CALL, no unlisted parameter */
+    ABILITY_CALL_KEEPS_COUNTERS = BATCH_RULES_2,  /* last_insert_rowid() and changes() stay */
+    ABILITY_CORRECTED_STORES = BATCH_RULES_2,     /* the stores' procedures, and not rules_1.sql */
+    ABILITY_DEPTH_LIMIT = BATCH_RULES_2,          /* a statement that is nested too deeply fails */
+    ABILITY_FIRST_STATEMENT_LINE = BATCH_RULES_2, /* a script's first statement names its line, too */
+    ABILITY_FLAG_PRAGMAS = BATCH_RULES_2,         /* legacy_alter_table and recursive_triggers */
+    ABILITY_KEPT_PARAMETERS = BATCH_RULES_2,      /* a replaced procedure can keep its parameters */
+    ABILITY_NAMED_ARGUMENTS = BATCH_RULES_2,      /* CALL NAME(PARAMETER => VALUE) */
+    ABILITY_NEWER_FUNCTIONS = BATCH_RULES_2,      /* unistr(), REGEXP, those of Django and others */
+    ABILITY_PACKED_ROWS = BATCH_RULES_2,          /* COMMAND_ROWS_PARAMETER */
+    ABILITY_READ_HELP = BATCH_RULES_2,            /* members answer reads for each other, with their term */
+    ABILITY_SCRIPT_IN_PARTS = BATCH_RULES_2,      /* script_parts.h */
+    ABILITY_STREAMS = BATCH_RULES_2,              /* streams, open transactions and their base */
+    ABILITY_TUNING_PRAGMAS = BATCH_RULES_2,       /* PRAGMAs that succeed without effect */
+};
+
+static inline bool rules_have(unsigned rules, enum ability ability)
+{
+    return rules >= (unsigned)ability;
+}
+
+#endif

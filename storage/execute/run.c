@@ -1,0 +1,98 @@
+#include "storage/execute/run.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "storage/sqlite/foreign_keys.h"
+#include "storage/sqlite/statement.h"
+
+uint64_t run_elapsed_ns(const struct run *run)
+{
+    return store_now_ns(run->s->config) - run->started_ns;
+}
+
+void run_cut_result(const struct run *run, size_t at)
+{
+    run->result->len = run->result->failed == Q_OK ? at : run->result->len;
+}
+
+void run_put_write(const struct run *run)
+{
+    struct command_counters counters = {0};
+
+    if (run->s->determinism != NULL) {
+        counters = determinism_counters(run->s->determinism);
+    }
+    result_put_write(run->result, run_elapsed_ns(run), counters.last_rowid, (uint64_t)counters.changes);
+}
+
+int run_fail(struct run *run, struct error *e, const char *format, ...)
+{
+    va_list values;
+    char *text;
+
+    va_start(values, format);
+    int n = vasprintf(&text, format, values);
+    va_end(values);
+    if (n < 0) {
+        return error_set(e, Q_NOMEM, "out of memory");
+    }
+    free(run->why);
+    run->why = text;
+    return RUN_FAILED;
+}
+
+struct run *run_coded(struct run *run, int code)
+{
+    run->code = code;
+    return run;
+}
+
+int run_refuse_write(struct run *run, struct error *e)
+{
+    return run_fail(run_coded(run, SQLITE_READONLY), e, SQL_WRITE_REFUSED);
+}
+
+int run_fail_with(struct run *run, struct error *e)
+{
+    return run_fail(run_coded(run, sql_error_code(e->code)), e, "%s", e->text);
+}
+
+int run_fail_budget(struct run *run, struct error *e)
+{
+    return run_fail(run_coded(run, SQLITE_INTERRUPT), e,
+                    "this takes more than %llu instructions of SQLite, the limit of one request (option "
+                    "sql-instructions)",
+                    (unsigned long long)run->s->budget->max);
+}
+
+int run_fail_sqlite(struct run *run, int rc, struct error *e)
+{
+    struct sql *s = run->s;
+    const char *reason = authorizer_reason(s->authorizer);
+    int code = sql_error(s->db, rc, "statement", e);
+
+    if (sql_error_is_nodes((enum error_code)code)) {
+        return code;
+    }
+    if (code == Q_DENIED && s->budget == NULL && sql_must_stop(s)) {
+        code = Q_TIMEOUT; /* while it was compiled */
+    }
+    if (code == Q_TIMEOUT && s->budget != NULL) {
+        return run_fail_budget(run, e);
+    }
+    if (code == Q_TIMEOUT) {
+        run->closed = s->ends != NULL && atomic_load(s->ends);
+        reason = "query timeout";
+    }
+    run->code = code == Q_TIMEOUT ? SQLITE_INTERRUPT : reason != NULL ? SQLITE_AUTH : rc;
+    return run_fail(run, e, "%s", reason != NULL ? reason : sqlite3_errmsg(s->db));
+}
+
+int run_check_foreign_keys(struct run *run, struct error *e)
+{
+    return run->t != NULL && !run->s->stays_open && foreign_keys_are_unresolved(run->s->db)
+               ? run_fail(run_coded(run, SQLITE_CONSTRAINT_FOREIGNKEY), e, FOREIGN_KEYS_FAILED)
+               : 0;
+}

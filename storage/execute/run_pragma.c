@@ -1,0 +1,107 @@
+#include "storage/execute/run_pragma.h"
+
+#include <stdio.h>
+
+#include "storage/execute/statistics.h"
+#include "storage/sqlite/statement.h"
+
+/* SQLite changes this only outside of a transaction, and an entry is one. Off lasts to the end of the
+ * command. */
+static int set_foreign_keys(struct run *run, bool on, bool followed, struct error *e)
+{
+    int enforced;
+
+    sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &enforced);
+    if (on == (enforced != 0)) {
+        run->unenforced = run->unenforced || !on; /* ON may follow, to restore what was */
+        return 0;
+    }
+    if (on && !run->enforces) {
+        return run->unenforced
+                   ? 0
+                   : run_fail(run, e,
+                              "PRAGMA foreign_keys cannot be turned on: this cluster does not enforce them "
+                              "(option foreign-keys)");
+    }
+    if (!on && (!followed || run->t == NULL)) {
+        return run_fail(run, e,
+                        "PRAGMA foreign_keys = OFF ends with its request: send it in one request with the "
+                        "statements that need it");
+    }
+    sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, on, &enforced);
+    run->unenforced = true;
+    return 0;
+}
+
+static int set_flag(struct run *run, const char *name, bool on, bool followed, struct error *e)
+{
+    char sql[60];
+
+    if (on && (!followed || run->t == NULL)) {
+        return run_fail(
+            run, e,
+            "PRAGMA %s = ON ends with its request: send it in one request with the statements that "
+            "need it, as quorate load FILE does",
+            name);
+    }
+    run->flagged = run->flagged || on;
+    snprintf(sql, sizeof sql, "PRAGMA %s = %d", name, on);
+    sql_trust(run->s, true);
+    int rc = run->flagged ? statement_once(run->s->db, sql, e) : 0;
+    sql_trust(run->s, false);
+    return rc;
+}
+
+static int optimize(struct run *run, int mask, struct error *e)
+{
+    if (mask & AUTHORIZER_OPTIMIZE_LISTS) {
+        return run_fail(
+            run, e, "PRAGMA optimize cannot list what it would do: leave out the lowest bit of its value");
+    }
+    if ((mask & AUTHORIZER_OPTIMIZE_ANALYZE) == 0) {
+        return 0;
+    }
+    int rc = statistics_run(run->s->db, run->s->authorizer, run->s->budget, true);
+    return rc == SQLITE_OK ? 0 : run_fail_sqlite(run, rc, e);
+}
+
+int run_pragma(struct run *run, const struct authorizer_pragma *pragma, bool followed, bool *ret_done,
+               struct error *e)
+{
+    *ret_done = true;
+    run->writes = run->writes || pragma->changes;
+    if (pragma->changes && run->t == NULL) {
+        return run_refuse_write(run, e);
+    }
+    if (pragma->optimizes) {
+        return optimize(run, pragma->mask, e);
+    }
+    if (pragma->flag != NULL) {
+        return set_flag(run, pragma->flag, pragma->flag_on, followed, e);
+    }
+    if (pragma->foreign_keys >= 0) {
+        return set_foreign_keys(run, pragma->foreign_keys == 1, followed, e);
+    }
+    run->defers = run->defers || pragma->defers;
+    if (pragma->local && run->op != COMMAND_SQL_EXECUTE) {
+        return run_fail(
+            run, e,
+            "the answer of this PRAGMA may differ between nodes: ask for it in a request that only reads");
+    }
+    *ret_done = pragma->local || pragma->defers;
+    return 0;
+}
+
+int run_pragma_restore(struct run *run, struct error *e)
+{
+    int now;
+
+    if (run->unenforced) {
+        sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, run->enforces, &now);
+    }
+    if ((run->flagged && statement_once(run->s->db, AUTHORIZER_FLAGS_OFF, e)) ||
+        (run->t != NULL && !run->s->stays_open && stream_settings_use(&run->s->settings, 0, e))) {
+        return (int)e->code;
+    }
+    return run->defers ? statement_once(run->s->db, "PRAGMA defer_foreign_keys = OFF", e) : 0;
+}

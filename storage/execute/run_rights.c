@@ -1,0 +1,102 @@
+#include "storage/execute/run_rights.h"
+
+#include <string.h>
+
+#include "storage/command/token.h"
+#include "storage/stores/stores.h"
+
+const struct rights *run_rights_of(const struct command *command)
+{
+    return (command->flags & COMMAND_RIGHTS) != 0 ? &command->rights : NULL;
+}
+
+void run_rights_allow_own(const struct sql *s, bool owns)
+{
+    if (s->transaction != NULL) {
+        authorizer_make_own(s->authorizer, owns);
+        sql_trust(s, true);
+    }
+}
+
+void run_rights_guard_body(const struct run *run, struct procedure *p)
+{
+    uint32_t held = p->tables[0][0] != '\0' ? RIGHT_ALL : RIGHT_QUERY | RIGHT_EXECUTE;
+
+    procedures_guard(p, run->rights != NULL);
+    authorizer_guard(run->s->authorizer, run->rights != NULL ? &held : NULL);
+}
+
+void run_rights_guard_command(const struct run *run)
+{
+    authorizer_guard(run->s->authorizer, run->rights != NULL ? &run->rights->bits : NULL);
+}
+
+int run_rights_check_names(const struct run *run, const char *p, size_t n, struct error *e)
+{
+    const char *at = p;
+    bool hides = false;
+    struct token t;
+
+    if (run->rights == NULL || (run->rights->bits & RIGHT_ALL) != 0) {
+        return 0;
+    }
+    bool named = token_holds(p, n, AUTHORIZER_OWN_PREFIX) || token_holds(p, n, "stored_");
+    while (named && !hides && token_next(&at, p + n, &t)) {
+        hides = token_is_one_of(&t, "virtual rename");
+    }
+    return hides ? error_set(e, Q_DENIED,
+                             "permission denied: a virtual table or a new name for what begins with quorate_ "
+                             "or stored_")
+                 : 0;
+}
+
+/* Procedures that need a permission of their own; a name that ends in . or : stands for all that begin so. */
+static uint32_t special_right(const char *name, size_t n)
+{
+    static const struct {
+        const char *name;
+        uint32_t right;
+    } special[] = {{"audit.", RIGHT_AUDIT},
+                   {"changes.forget", RIGHT_PRIVACY},
+                   {"job.", RIGHT_PROCEDURE},
+                   {"rule.", RIGHT_PRIVACY},
+                   {"rule:", RIGHT_PRIVACY}};
+
+    for (size_t i = 0; i < sizeof special / sizeof special[0]; i++) {
+        size_t len = strlen(special[i].name);
+
+        if (n >= len && memcmp(name, special[i].name, len) == 0) {
+            return special[i].right;
+        }
+    }
+    return 0;
+}
+
+/* Whether the permission to call NAME is there, also for NAME.ready, which says when to call it. */
+static bool names_call(const struct rights *rights, const char *name, size_t n)
+{
+    return rights_name_call(rights, name, n) ||
+           (stores_asks(name, n) && rights_name_call(rights, name, n - strlen(".ready")));
+}
+
+int run_rights_check_call(struct run *run, const struct call_statement *call, struct error *e)
+{
+    const struct rights *rights = run->rights;
+    uint32_t special = special_right(call->name, call->name_len);
+
+    if (rights == NULL || run->called != NULL || (rights->bits & (RIGHT_ALL | special)) != 0) {
+        return 0;
+    }
+    if (special == 0) {
+        bool may = (rights->bits & RIGHT_EXECUTE) != 0 || names_call(rights, call->name, call->name_len) ||
+                   (call->explains && (rights->bits & RIGHT_PROCEDURE) != 0);
+
+        run->may_only_read = !may;
+        if (may || (rights->bits & RIGHT_QUERY) != 0) {
+            return 0;
+        }
+    }
+    return run_fail(run_coded(run, SQLITE_AUTH), e, "permission denied for procedure %.*s",
+                    (int)(call->name_len < PROCEDURES_NAME_MAX ? call->name_len : PROCEDURES_NAME_MAX),
+                    call->name);
+}

@@ -1,0 +1,304 @@
+#include "storage/execute/run_statement.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "storage/command/result_spill.h"
+#include "storage/command/token.h"
+#include "storage/execute/bounded.h"
+#include "storage/execute/run_pragma.h"
+#include "storage/execute/run_rights.h"
+#include "storage/functions/functions.h"
+#include "storage/sql/expansion.h"
+#include "storage/sql/own_tables.h"
+#include "storage/sql/tuning.h"
+#include "storage/sqlite/statement.h"
+#include "storage/stores/kv.h"
+
+int run_statement_check_text(const struct run *run, const struct cursor *sql, bool may_write, struct error *e)
+{
+    const char *p = (const char *)sql->p;
+    size_t n = cursor_left(sql);
+
+    return command_check_text(sql, e) || run_rights_check_names(run, p, n, e) ||
+                   (may_write && (determinism_check(p, n, e) || (sql_can(run->s, ABILITY_TOKENIZER_CHECK) &&
+                                                                 extensions_check_tokenizers(p, n, e))))
+               ? (int)e->code
+               : 0;
+}
+
+int run_statement_check_size(struct run *run, const char *sql, const char *end, struct error *e)
+{
+    if (expansion_check(run->s->db, sql, end, sql_can(run->s, ABILITY_DEPTH_LIMIT), e) == 0) {
+        return 0;
+    }
+    return e->code == Q_SQL              ? run_fail_with(run, e)
+           : sql_error_is_nodes(e->code) ? (int)e->code
+                                         : run_fail_sqlite(run, SQLITE_AUTH, e); /* its time is over */
+}
+
+int run_statement_compile(struct run *run, struct cursor *sql, sqlite3_stmt **ret_statement)
+{
+    const char *at = (const char *)sql->p, *end = (const char *)sql->end, *tail = at;
+    struct buf changed = {.max = INT_MAX};
+    int rc;
+
+    if ((sql_can(run->s, ABILITY_TUNING_PRAGMAS) && tuning_replace(&at, end, &changed)) ||
+        (run->lists_schema && own_tables_hide(&at, end, kv_may_expire(run->s->db), &changed))) {
+        rc = changed.failed != Q_OK ? SQLITE_NOMEM
+                                    : sqlite3_prepare_v2(run->s->db, (const char *)changed.data,
+                                                         (int)changed.len, ret_statement, NULL);
+        tail = at;
+    } else {
+        rc = sqlite3_prepare_v2(run->s->db, at, (int)(end - at) + 1, ret_statement, &tail);
+    }
+    buf_close(&changed);
+    if (rc == SQLITE_OK) {
+        sql->p = (const uint8_t *)tail;
+    }
+    return rc;
+}
+
+int run_statement_bind(struct run *run, struct sql_bind *given, sqlite3_stmt *statement, struct error *e)
+{
+    const char *name;
+    int wanted, got;
+    int rc = sql_bind(given, statement, &wanted, &got, &name);
+
+    if (rc == SQLITE_RANGE && run->called != NULL) {
+        char text[PROCEDURES_NAME_MAX + 100];
+
+        snprintf(text, sizeof text, "invalid: the procedure %s uses a parameter that is not in its list",
+                 run->called->name);
+        return run_fail(run, e, "%s", text);
+    }
+    if (rc == SQLITE_RANGE) {
+        char which[40] = "";
+
+        if (run->statement == 1 || !sql_can(run->s, ABILITY_ERROR_PLACES)) {
+            got = (int)given->given.parameters; /* rqlite's words, which clients know */
+        } else {
+            snprintf(which, sizeof which, " (statement %u)", run->statement);
+        }
+        name = sql_can(run->s, ABILITY_ERROR_PLACES) ? name : NULL;
+        return run_fail(run_coded(run, rc), e, "not enough args to execute query: want %d got %d%s%s%.100s",
+                        wanted, got, which, name != NULL ? ": no value for " : "", name != NULL ? name : "");
+    }
+    if (rc == SQLITE_NOMEM) {
+        return error_set(e, Q_NOMEM, "out of memory");
+    }
+    if (rc == SQLITE_OK && run->streams && run->called == NULL && sql_bind_has_more(given)) {
+        return run_fail(run_coded(run, SQLITE_RANGE), e,
+                        "too many args to execute query: want %d got %" PRIu32,
+                        sqlite3_bind_parameter_count(statement), given->given.parameters);
+    }
+    return rc == SQLITE_OK ? 0 : run_fail_sqlite(run, rc, e);
+}
+
+static void put_text(struct buf *b, const char *text)
+{
+    buf_put_blob(b, text, text != NULL ? strlen(text) : 0);
+}
+
+/* An SQLite that was built without SQLITE_ENABLE_COLUMN_METADATA does not have it. */
+extern const char *sqlite3_column_table_name(sqlite3_stmt *, int) __attribute__((weak));
+
+/* The name of column I, behind that of the table that it comes from, if it does. */
+static void put_qualified(struct buf *b, sqlite3_stmt *statement, int i)
+{
+    const char *table = sqlite3_column_table_name != NULL ? sqlite3_column_table_name(statement, i) : NULL;
+    const char *name = sqlite3_column_name(statement, i);
+    size_t from = table != NULL ? strlen(table) + 1 : 0, n = name != NULL ? strlen(name) : 0;
+
+    buf_put_u32(b, (uint32_t)(from + n));
+    if (table != NULL) {
+        buf_put_bytes(b, table, from - 1);
+        buf_put_u8(b, '.');
+    }
+    buf_put_bytes(b, name, n);
+}
+
+/* Only after the first step: that may have compiled the statement again, for a schema that changed. */
+static size_t put_columns(struct buf *b, sqlite3_stmt *statement, bool qualified)
+{
+    int columns = sqlite3_column_count(statement);
+    size_t at = result_put_rows(b, (uint32_t)columns);
+
+    for (int i = 0; i < columns; i++) {
+        if (qualified) {
+            put_qualified(b, statement, i);
+        } else {
+            put_text(b, sqlite3_column_name(statement, i));
+        }
+        put_text(b, sqlite3_column_decltype(statement, i));
+    }
+    return at;
+}
+
+/* False when SQLite had no memory for a value. */
+static bool put_row(struct buf *b, sqlite3_stmt *statement)
+{
+    int columns = sqlite3_column_count(statement);
+
+    buf_put_u8(b, 1);
+    for (int i = 0; i < columns; i++) {
+        struct value v;
+
+        if (!sql_bind_column(statement, i, &v)) {
+            return false;
+        }
+        value_put(b, &v);
+    }
+    return true;
+}
+
+/* Steps STATEMENT to its end. ROWS: writes the item; it is cut short when the result cannot hold it. */
+static int step(struct run *run, sqlite3_stmt *statement, bool rows, struct error *e)
+{
+    struct buf *b = run->result;
+    struct result_spill *spill = rows ? run->spill : NULL;
+    int rc = sql_step(run->s, statement);
+    size_t at = 0;
+
+    if (rows && (rc == SQLITE_ROW || rc == SQLITE_DONE)) {
+        at = put_columns(b, statement, run->qualified);
+    }
+    result_spill_begin(spill, b);
+    while (rc == SQLITE_ROW && b->failed == Q_OK) {
+        if (rows && !put_row(b, statement)) {
+            return error_set(e, Q_NOMEM, "out of memory for a row");
+        }
+        if (result_spill_row(spill, b) && run->timeout_ns > 0) {
+            run->s->deadline_ns = store_now_ns(run->s->config) + run->timeout_ns;
+        }
+        rc = sql_step(run->s, statement);
+    }
+    result_spill_end(spill, b);
+    if (rc != SQLITE_ROW && rc != SQLITE_DONE) {
+        return run_fail_sqlite(run, rc, e);
+    }
+    if (rows) {
+        buf_put_u8(b, 0);
+        result_set_elapsed(b, at, run_elapsed_ns(run));
+    }
+    return 0;
+}
+
+static bool begins_with(sqlite3_stmt *statement, const char *word)
+{
+    const char *sql = sqlite3_sql(statement);
+
+    return token_first_is(sql, sql + strlen(sql), word);
+}
+
+bool run_statement_reads(sqlite3_stmt *statement)
+{
+    return sqlite3_stmt_readonly(statement) != 0 || sqlite3_stmt_isexplain(statement) != 0 ||
+           begins_with(statement, "pragma");
+}
+
+/* Runs STATEMENT, which writes, once for each of the ROWS of values. */
+static int run_for_rows(struct run *run, sqlite3_stmt *statement, struct cursor rows, struct error *e)
+{
+    uint64_t changes = 0;
+
+    while (cursor_left(&rows) > 0) {
+        int rc = sql_bind_row(statement, &rows);
+
+        if (rc == SQLITE_RANGE) {
+            return run_fail(run, e, "the rows do not have a value for each parameter");
+        }
+        rc = rc == SQLITE_OK ? sql_step(run->s, statement) : rc;
+        if (rc != SQLITE_DONE) {
+            return run_fail_sqlite(run, rc, e);
+        }
+        changes += (uint64_t)sqlite3_changes64(run->s->db);
+        sqlite3_reset(statement);
+    }
+    result_put_write(run->result, run_elapsed_ns(run), determinism_counters(run->s->determinism).last_rowid,
+                     changes);
+    return 0;
+}
+
+/* Its columns, and its parameters as the columns of another item. */
+static void describe(const struct run *run, sqlite3_stmt *statement)
+{
+    int parameters = sqlite3_bind_parameter_count(statement);
+
+    put_columns(run->result, statement, false);
+    buf_put_u8(run->result, 0);
+    result_put_rows(run->result, (uint32_t)parameters);
+    for (int i = 1; i <= parameters; i++) {
+        put_text(run->result, sqlite3_bind_parameter_name(statement, i));
+        put_text(run->result, NULL);
+    }
+    buf_put_u8(run->result, 0);
+}
+
+int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *given,
+                  const struct authorizer_pragma *pragma, bool followed, struct error *e)
+{
+    struct sql *s = run->s;
+    bool reads = run_statement_reads(statement), done = false;
+
+    run->writes = run->writes || !reads;
+    if (run->describes) {
+        describe(run, statement);
+        return 0;
+    }
+    if (!reads && run->t == NULL) {
+        return run_refuse_write(run, e);
+    }
+    if (!reads && run->may_only_read) {
+        return run_fail(run_coded(run, SQLITE_AUTH), e, "permission denied: this procedure writes");
+    }
+    if (s->brief_until_ns > 0 && !s->may_overrun && bounded_not_by_time(statement)) {
+        s->is_long = true;
+        return run_fail(run, e, "this may not end in time");
+    }
+    if (s->budget != NULL && budget_exceeded(s->budget)) {
+        return run_fail_budget(run, e);
+    }
+    if (!reads && begins_with(statement, "vacuum")) {
+        if (run->rights != NULL && (run->rights->bits & (RIGHT_ALL | RIGHT_EXECUTE)) == 0) {
+            return run_fail(run_coded(run, SQLITE_AUTH), e,
+                            "permission denied: VACUUM needs the permission execute");
+        }
+        return run_fail(
+            run, e,
+            "VACUUM works outside of transactions only; instead of VACUUM INTO use `quorate dump --vacuum "
+            "FILE`");
+    }
+    struct cursor values;
+    if (!reads && sql_can(s, ABILITY_PACKED_ROWS) && sqlite3_column_count(statement) == 0 &&
+        sql_bind_has_rows(given, &values)) {
+        return run_for_rows(run, statement, values, e);
+    }
+    int rc = run_statement_bind(run, given, statement, e);
+    rc = rc == 0 && pragma != NULL ? run_pragma(run, pragma, followed, &done, e) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    bool columns = sqlite3_column_count(statement) > 0;
+    bool rows = columns && !done && (run->called != NULL || !(reads && run->op == COMMAND_SQL_EXECUTE));
+    rc = done ? 0 : step(run, statement, rows, e);
+    if (rc != 0 || rows) {
+        return rc;
+    }
+    if (!reads || run->op == COMMAND_SQL_EXECUTE) {
+        run_put_write(run);
+    } else {
+        result_put_empty(run->result, run_elapsed_ns(run));
+    }
+    return 0;
+}
+
+int run_statement_follow(struct run *run, struct error *e)
+{
+    if (run->describes || digest_follow(run->s->digest, e) == 0) {
+        return 0;
+    }
+    return e->code == Q_INVALID ? run_fail_with(run, e) : (int)e->code;
+}

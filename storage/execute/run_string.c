@@ -1,0 +1,217 @@
+#include "storage/execute/run_string.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "storage/command/token.h"
+#include "storage/command/transaction_control.h"
+#include "storage/execute/run_call.h"
+#include "storage/execute/run_statement.h"
+#include "storage/execute/statistics.h"
+#include "storage/sql/own_tables.h"
+#include "storage/sqlite/statement.h"
+
+/* Whether a further statement follows behind AT, in this string or in another one. */
+static bool is_followed(const struct run *run, const char *at, const char *end)
+{
+    struct token t;
+
+    return !run->last || token_next(&at, end, &t);
+}
+
+/* ANALYZE of all tables. */
+static int analyze_all(struct run *run, struct error *e)
+{
+    struct sql *s = run->s;
+
+    if (run->t == NULL) {
+        return run_refuse_write(run, e);
+    }
+    if (budget_exceeded(s->budget)) {
+        return run_fail_budget(run, e);
+    }
+    run->writes = true;
+    int rc = statistics_run(s->db, s->authorizer, s->budget, false);
+    if (rc != SQLITE_OK) {
+        return run_fail_sqlite(run, rc, e);
+    }
+    run_put_write(run);
+    return run_statement_follow(run, e);
+}
+
+/* The first statement at SQL, if it is one that the rules of this release do in place of SQLite: then SQL
+ * moves behind it, and ret_ran is set. Most statements begin with another word. */
+static int take_own(struct run *run, struct cursor *sql, struct sql_bind *given, bool *ret_ran,
+                    struct error *e)
+{
+    const char *at = (const char *)sql->p, *end = (const char *)sql->end;
+    bool writer = run->s->transaction != NULL;
+    struct token_statement first;
+    struct call_statement call;
+
+    if (!sql_can(run->s, ABILITY_OWN_STATEMENTS) ||
+        !token_first_is(at, end, "rollback analyze call explain") ||
+        !token_next_statement(&at, end, &first)) {
+        return 0;
+    }
+    bool calls = call_statement_is(&first), analyzes = token_is(&first.word[0], "analyze");
+    /* The last statement of a command that is all or nothing. */
+    bool undoes = writer && run->together && transaction_control_of(&first) == CONTROL_ROLLBACK &&
+                  !is_followed(run, at, end);
+    *ret_ran = undoes || calls || (writer && analyzes && statistics_of_all(&first));
+    if (!*ret_ran) {
+        return 0;
+    }
+    sql->p = undoes ? sql->end : (const uint8_t *)at;
+    run->statement++;
+    if (undoes) {
+        run->undone = true;
+        result_put_empty(run->result, run_elapsed_ns(run));
+        return 0;
+    }
+    return analyzes ? analyze_all(run, e)
+           : call_statement_read(&first, &call)
+               ? run_call(run, &call, given, e)
+               : run_fail(run, e, "invalid: write CALL NAME or CALL NAME(ARGUMENT, ...)");
+}
+
+/* Compiles and runs the first statement at SQL, which is moved behind it. ret_ran: there was one. */
+static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given, bool *ret_ran,
+                    struct error *e)
+{
+    struct sql *s = run->s;
+    sqlite3_stmt *statement = NULL;
+    struct authorizer_pragma pragma = {.foreign_keys = -1};
+    bool wrote = false, is_pragma = s->transaction != NULL && sql_can(s, ABILITY_PRAGMAS) &&
+                                    token_first_is((const char *)sql->p, (const char *)sql->end, "pragma");
+
+    int taken = take_own(run, sql, given, ret_ran, e);
+    if (*ret_ran) {
+        return taken;
+    }
+    int large = sql_can(s, ABILITY_EXPANSION_LIMIT)
+                    ? run_statement_check_size(run, (const char *)sql->p, (const char *)sql->end, e)
+                    : 0;
+    if (large != 0) {
+        *ret_ran = true;
+        return large;
+    }
+    sql_trust(s, false);
+    s->authorizer->pragma = is_pragma ? &pragma : NULL;
+    int rc = run_statement_compile(run, sql, &statement);
+    if (rc != SQLITE_OK) {
+        rc = run_fail_sqlite(run, rc, e);
+        *ret_ran = true;
+    } else if (statement != NULL) {
+        bool followed = is_pragma && is_followed(run, (const char *)sql->p, (const char *)sql->end);
+
+        run->statement++;
+        rc = run_statement(run, statement, given, is_pragma ? &pragma : NULL, followed, e);
+        wrote = !run_statement_reads(statement);
+        budget_ended(s->budget, statement);
+        *ret_ran = true;
+    }
+    sqlite3_finalize(statement);
+    s->authorizer->pragma = NULL;
+    authorizer_reason(s->authorizer); /* forgotten, so that it does not explain another failure */
+    sql_trust(s, true);
+    return rc == 0 && wrote ? run_statement_follow(run, e) : rc;
+}
+
+/* Whether the text has more than one statement, or a comment before its only one. */
+static bool is_script(const char *sql, const char *end)
+{
+    const char *at = sql;
+    struct token_statement first, second;
+
+    return token_next_statement(&at, end, &first) &&
+           (sql + strspn(sql, " \t\r\n\f") < first.from || token_next_statement(&at, end, &second));
+}
+
+/* In a script, a failure says where: AT is behind the statement before the one that failed. */
+static int name_line(struct run *run, const char *sql, const char *at, const char *end, struct error *e)
+{
+    const char *next = at;
+    struct token first;
+
+    if (!sql_can(run->s, ABILITY_ERROR_PLACES) || !token_next(&next, end, &first) ||
+        (at == sql && run->script == NULL &&
+         !(sql_can(run->s, ABILITY_FIRST_STATEMENT_LINE) && is_script(sql, end)))) {
+        return RUN_FAILED;
+    }
+    uint64_t line = 1 + run->lines + token_line_ends(sql, first.p);
+    return line == 1 ? RUN_FAILED : run_fail(run, e, "%s (line %" PRIu64 ")", run->why, line);
+}
+
+int run_string_statements(struct run *run, struct cursor sql, struct sql_bind *given, struct error *e)
+{
+    const char *begin = (const char *)sql.p, *last = begin;
+    size_t at = run->result->len;
+    bool ran = false;
+    int rc = 0;
+
+    while (rc == 0 && cursor_left(&sql) > 0) {
+        bool another = false;
+        size_t before = run->result->len;
+
+        last = (const char *)sql.p;
+        rc = run_next(run, &sql, given, &another, e);
+        if (another && before > at && run->result->failed == Q_OK) {
+            /* Only the last statement answers. */
+            memmove(run->result->data + at, run->result->data + before, run->result->len - before);
+            run->result->len -= before - at;
+        }
+        ran = ran || another;
+    }
+    if (rc == 0 && !ran) {
+        result_put_empty(run->result, run_elapsed_ns(run));
+    }
+    return rc == RUN_FAILED ? name_line(run, begin, last, (const char *)sql.end, e) : rc;
+}
+
+int run_string(struct run *run, const struct command_sql *text, uint64_t timeout_ms, struct error *e)
+{
+    struct sql *s = run->s;
+    struct sql_bind given = sql_bind_of(text);
+    size_t n = cursor_left(&text->sql);
+
+    run->statement = 0;
+    if (n >= INT_MAX) {
+        return run_fail(run, e, "statement too long");
+    }
+    if (run_statement_check_text(run, &text->sql, run->t != NULL, e)) {
+        return run_fail_with(run, e);
+    }
+    char *sql = strndup((const char *)text->sql.p, n);
+    if (sql == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for a statement of %zu bytes", n);
+    }
+    run->lists_schema = sql_can(s, ABILITY_HIDDEN_TABLES) && own_tables_may_show(sql, n);
+    run->timeout_ns = timeout_ms * 1000000;
+    s->deadline_ns = timeout_ms > 0 ? run->started_ns + run->timeout_ns : 0;
+    int rc = run_string_statements(run, cursor_of(sql, n), &given, e);
+    s->deadline_ns = 0; /* the connection's next statement may be the store's own */
+    free(sql);
+    return rc;
+}
+
+int run_string_script(struct run *run, struct error *e)
+{
+    struct command_sql text = {.parameters = 0};
+    size_t at = run->result->len;
+    int rc;
+
+    run->last = false;
+    do {
+        rc = run->script->next(run->script->ctx, &text.sql, e);
+        if (rc != 0) {
+            return sql_error_is_nodes((enum error_code)rc) ? rc : run_fail_with(run, e);
+        }
+        run_cut_result(run, at);
+        rc = cursor_left(&text.sql) > 0 ? run_string(run, &text, 0, e) : 0;
+        run->lines += token_line_ends((const char *)text.sql.p, (const char *)text.sql.end);
+    } while (rc == 0 && cursor_left(&text.sql) > 0 && run->result->failed == Q_OK);
+    return rc;
+}

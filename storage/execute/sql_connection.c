@@ -1,0 +1,38 @@
+#include "storage/execute/sql_connection.h"
+
+/* Of SQLite's virtual machine between two looks at the clock; one may take 0.1 s. */
+enum { PROGRESS_STEPS = 200 };
+
+bool sql_is_long(struct sql *s)
+{
+    s->is_long = s->is_long || (s->brief_until_ns > 0 && store_now_ns(s->config) > s->brief_until_ns) ||
+                 (s->reading != NULL && reading_stops(s->reading));
+    return s->is_long;
+}
+
+bool sql_must_stop(struct sql *s)
+{
+    return (s->ends != NULL && atomic_load(s->ends)) || sql_is_long(s) ||
+           (s->deadline_ns > 0 && store_now_ns(s->config) > s->deadline_ns);
+}
+
+static int on_progress(void *context)
+{
+    return sql_must_stop(context);
+}
+
+static bool ends(void *context)
+{
+    return sql_must_stop(context);
+}
+
+void sql_allow_timeouts(struct sql *s)
+{
+    sqlite3_progress_handler(s->db, PROGRESS_STEPS, on_progress, s);
+    authorizer_watch(s->authorizer, ends, s);
+}
+
+void sql_trust(const struct sql *s, bool trusted)
+{
+    authorizer_trust(s->authorizer, trusted && s->transaction != NULL);
+}
