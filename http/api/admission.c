@@ -15,8 +15,6 @@
 /* As rqlite's clients see it. */
 #define CHALLENGE "Basic realm=\"rqlite\""
 
-static const char call_path[] = "/v1/call/";
-
 /* A request whose login takes a while. */
 struct undecided {
     struct login_wait wait;
@@ -29,9 +27,9 @@ struct undecided {
 enum { CALLED_MAX = PROCEDURES_NAME_MAX * 3 + 1 };
 
 /* The procedure that R's path names. Returns the length of its name; 0: the path names none. */
-static size_t read_called(const struct http_request *r, char ret_name[CALLED_MAX])
+static size_t read_called(struct http_request *r, char ret_name[CALLED_MAX])
 {
-    const char *path = http_path(r) + sizeof call_path - 1;
+    const char *path = params_path(r);
     size_t n = strlen(path);
 
     return n < CALLED_MAX && http_decode_segment(path, n, ret_name, &n) ? n : 0;
@@ -39,7 +37,7 @@ static size_t read_called(const struct http_request *r, char ret_name[CALLED_MAX
 
 /* For a procedure it is enough to be allowed to call this one. An account that may only read can call it,
  * too, and fails if it writes. */
-static bool may_call(const struct rights *rights, const struct http_request *r)
+static bool may_call(const struct rights *rights, struct http_request *r)
 {
     char name[CALLED_MAX];
     size_t n = read_called(r, name);
@@ -48,7 +46,7 @@ static bool may_call(const struct rights *rights, const struct http_request *r)
            (n > 0 && rights_name_call(rights, name, n));
 }
 
-static bool may(const struct rights *rights, const struct http_route *route, const struct http_request *r)
+static bool may(const struct rights *rights, const struct http_route *route, struct http_request *r)
 {
     return route->needs == NEEDS_NOTHING ||
            (route->needs == NEEDS_CALL ? may_call(rights, r) : rights_have(rights, route->needs));

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "http/api/params.h"
 #include "http/api/waiting.h"
 #include "storage/command/utf8.h"
 
@@ -96,9 +97,9 @@ void api_respond_json(struct http_request *r, int status, struct json *j)
     http_respond(r, status, API_JSON, j->out);
 }
 
-bool api_read_name(const struct http_request *r, const char *prefix, size_t max, char *ret_name)
+bool api_read_name(struct http_request *r, size_t max, char *ret_name)
 {
-    const char *segment = http_path(r) + strlen(prefix);
+    const char *segment = params_path(r);
     size_t n = strlen(segment);
     char decoded[3 * API_NAME_MAX]; /* %XX for each byte */
 

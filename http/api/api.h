@@ -97,9 +97,8 @@ bool api_redirect(struct api *api, struct http_request *r);
 void api_begin_json(const struct http_request *r, struct buf *body, struct json *j);
 /* Ends the object and answers with what J has written. */
 void api_respond_json(struct http_request *r, int status, struct json *j);
-/* What stands behind PREFIX in R's path, decoded: 1 to MAX bytes of UTF-8 without zeros. False: something
- * else. */
-bool api_read_name(const struct http_request *r, const char *prefix, size_t max, char *ret_name);
+/* params_path(), decoded: 1 to MAX bytes of UTF-8 without zeros. False: something else. */
+bool api_read_name(struct http_request *r, size_t max, char *ret_name);
 
 #define API_JSON "application/json; charset=utf-8"
 /* @libsql/client shows the message of an error only with exactly this type. */

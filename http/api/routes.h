@@ -5,21 +5,20 @@
 
 #include "http/server/http.h"
 
-#define LOAD_API_PATH      "/db/load"
-#define LOAD_API_BOOT_PATH "/boot"
-
 /* The handlers. CTX is the struct api. */
 typedef void api_handler(void *ctx, struct http_request *r);
 
 api_handler sql_api_execute, sql_api_query, sql_api_request, analyze_api_handle;
 api_handler hrana_api_version, hrana_api_pipeline, hrana_api_cursor, hrana_api_protobuf;
-api_handler call_api_call, call_api_procedures, call_api_rules, call_api_changes, call_api_audit;
+api_handler call_api_call, call_api_procedures, call_api_procedure, call_api_rules, call_api_rule,
+    call_api_changes, call_api_audit;
 api_handler forget_api_forget, kv_api_handle, blob_api_handle, blob_api_list;
 api_handler ready_api_readyz, status_api_healthz, status_api_status, status_api_events, status_api_metrics;
 api_handler status_api_vars, licences_handle, ui_api_handle;
 api_handler cluster_api_list, cluster_api_change, cluster_api_transfer, cluster_api_leader,
     cluster_api_remove, members_api_nodes, members_api_leader, members_api_overview;
-api_handler dump_api_backup, load_api_load, verify_api_handle, vacuum_api_handle, compact_api_handle;
+api_handler dump_api_backup, load_api_load, load_api_boot, verify_api_handle, vacuum_api_handle,
+    compact_api_snapshot, compact_api_reap;
 api_handler snapshot_api_collection, snapshot_api_manifest, snapshot_api_chunk;
 
 /* For struct http_server_config; its ctx is the struct api. Each names the permissions that it needs. */

@@ -1,7 +1,5 @@
 /* compact_api: the node's WAL is copied into its database, and log entries go that no member lacks, now and
  * not when they have become many. */
-#include <string.h>
-
 #include "http/api/deferred.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
@@ -60,9 +58,8 @@ static void on_close(void *x)
     refuse(x, ERROR_OF(Q_CLOSED, "this node is stopping"));
 }
 
-void compact_api_handle(void *ctx, struct http_request *r)
+static void compact(struct api *api, struct http_request *r, bool reaps)
 {
-    struct api *api = ctx;
     struct compacting *c = deferred_new(sizeof *c, api, r, on_look);
     struct replica_status status;
 
@@ -71,11 +68,21 @@ void compact_api_handle(void *ctx, struct http_request *r)
     }
     deferred_on_close(&c->x, on_close);
     replica_status(api->config.replica, &status);
-    c->reaps = strcmp(http_path(r), "/reap") == 0;
+    c->reaps = reaps;
     c->first = status.log_first;
     if (replica_snapshot_dir(api->config.replica) == NULL) {
         respond(c); /* a database in memory is rebuilt from its log, which stays */
     } else {
         on_look(c);
     }
+}
+
+void compact_api_snapshot(void *ctx, struct http_request *r)
+{
+    compact(ctx, r, false);
+}
+
+void compact_api_reap(void *ctx, struct http_request *r)
+{
+    compact(ctx, r, true);
 }

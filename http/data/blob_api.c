@@ -16,8 +16,6 @@
 #include "http/data/call_sql.h"
 #include "storage/command/utf8.h"
 
-#define PATH "/v1/blobs/"
-
 static const char octets[] = "application/octet-stream";
 
 enum { TYPE_MAX = 200, LIST_MAX = 1000, LIST_DEFAULT = 100, COMMAND_BYTES = 256 };
@@ -38,9 +36,9 @@ struct blob_exchange {
 
 /* ---- requests ---- */
 
-static int read_name(const struct http_request *r, char name[BLOB_NAME_MAX + 1], struct error *e)
+static int read_name(struct http_request *r, char name[BLOB_NAME_MAX + 1], struct error *e)
 {
-    return api_read_name(r, PATH, BLOB_NAME_MAX, name) && http_is_plain(name, strlen(name), true)
+    return api_read_name(r, BLOB_NAME_MAX, name) && http_is_plain(name, strlen(name), true)
                ? 0
                : error_set(e, Q_INVALID,
                            "the name of a blob has 1 to %d bytes of UTF-8, without control characters",

@@ -10,6 +10,7 @@
 #include "http/api/routes.h"
 #include "http/data/call_sql.h"
 #include "http/sql/result_json.h"
+#include "storage/command/abilities.h"
 #include "storage/command/batch.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/stores.h"
@@ -487,10 +488,9 @@ static void read_events(struct call_exchange *c, uint64_t *from)
     }
 }
 
-static int read_name(const struct http_request *r, const char *prefix, char name[PROCEDURES_NAME_MAX + 1],
-                     struct error *e)
+static int read_name(struct http_request *r, char name[PROCEDURES_NAME_MAX + 1], struct error *e)
 {
-    return api_read_name(r, prefix, PROCEDURES_NAME_MAX, name) && strchr(name, '"') == NULL
+    return api_read_name(r, PROCEDURES_NAME_MAX, name) && strchr(name, '"') == NULL
                ? 0
                : error_set(e, Q_INVALID, "the name of a procedure has 1 to %d bytes of UTF-8, and no quotes",
                            PROCEDURES_NAME_MAX);
@@ -515,7 +515,7 @@ void call_api_call(void *ctx, struct http_request *r)
     if (c == NULL) {
         return;
     }
-    int rc = read_name(r, "/v1/call/", c->name, &e);
+    int rc = read_name(r, c->name, &e);
     rc = rc == 0 ? exchange_read_level(&c->x, &c->level, &e) : rc;
     rc = rc == 0 ? read_wait(c, &e) : rc;
     if (rc != 0) {
@@ -540,7 +540,7 @@ void call_api_changes(void *ctx, struct http_request *r)
     }
     buf_init(&body, API_BODY_MAX);
     js_init(&j, &body, false);
-    int rc = read_name(r, "/v1/changes/", table, &e);
+    int rc = read_name(r, table, &e);
     rc = rc == 0 ? exchange_read_level(&c->x, &c->level, &e) : rc;
     rc = rc == 0 ? params_number(r, "from", 0, INT64_MAX, 0, &from, &e) : rc;
     rc = rc == 0 ? params_number(r, "max", 1, CHANGES_MAX, CHANGES_DEFAULT, &max, &e) : rc;
@@ -597,8 +597,8 @@ static int begin_change(struct call_exchange *c, const char *name, unsigned more
     return 0;
 }
 
-/* Whether the body of R has a CALL. The rules before BATCH_RULES_2 cannot tell that from a member that knows
- * no procedures. */
+/* Whether the body of R has a CALL. Rules without ABILITY_BODY_CHECKS cannot tell that from a member that
+ * knows no procedures. */
 static bool has_call(const struct http_request *r)
 {
     struct token_statement statement;
@@ -623,7 +623,8 @@ static int put_definition(struct call_exchange *c, const char *name, struct erro
         " DO UPDATE SET parameters = iif(?4, parameters, excluded.parameters), body = excluded.body";
     struct buf *command = &c->x.command;
     const char *parameters = http_param(c->x.http, "parameters");
-    bool keeps = parameters == NULL && replica_next_rules(c->x.api->config.replica) >= BATCH_RULES_2;
+    bool keeps = parameters == NULL &&
+                 rules_have(replica_next_rules(c->x.api->config.replica), ABILITY_KEPT_PARAMETERS);
     char check[PROCEDURES_NAME_MAX + 20];
     size_t n;
     const void *body = http_body(c->x.http, &n);
@@ -675,15 +676,25 @@ static void put_query(struct call_exchange *c, const char *name)
 void call_api_procedures(void *ctx, struct http_request *r)
 {
     struct call_exchange *c = new_exchange(ctx, r);
+
+    if (c != NULL) {
+        put_query(c, NULL);
+        c->x.render = render_list;
+        exchange_submit(&c->x);
+    }
+}
+
+void call_api_procedure(void *ctx, struct http_request *r)
+{
+    struct call_exchange *c = new_exchange(ctx, r);
     char name[PROCEDURES_NAME_MAX + 1] = "";
-    bool all = strcmp(http_path(r), "/v1/procedures") == 0;
     struct stores_procedure one;
     struct error e;
 
     if (c == NULL) {
         return;
     }
-    if (!all && read_name(r, "/v1/procedures/", name, &e) != 0) {
+    if (read_name(r, name, &e) != 0) {
         exchange_refuse(&c->x, &e);
         return;
     }
@@ -704,7 +715,7 @@ void call_api_procedures(void *ctx, struct http_request *r)
     } else if (http_method(r) == HTTP_METHOD_DELETE) {
         rc = put_deletion(c, name, &e);
     } else {
-        put_query(c, all ? NULL : name);
+        put_query(c, name);
         memcpy(c->asked, name, sizeof name);
         c->x.render = render_list;
     }
@@ -724,7 +735,16 @@ static void put_rule_call(struct call_exchange *c, const char *procedure, const 
 void call_api_rules(void *ctx, struct http_request *r)
 {
     struct call_exchange *c = new_exchange(ctx, r);
-    const char *path = http_path(r);
+
+    if (c != NULL) {
+        put_rule_call(c, "CALL rule.list", "");
+        exchange_submit(&c->x);
+    }
+}
+
+void call_api_rule(void *ctx, struct http_request *r)
+{
+    struct call_exchange *c = new_exchange(ctx, r);
     char preview[PROCEDURES_NAME_MAX + 30];
     struct error e;
     size_t n;
@@ -732,12 +752,7 @@ void call_api_rules(void *ctx, struct http_request *r)
     if (c == NULL) {
         return;
     }
-    if (strcmp(path, "/v1/rules") == 0) {
-        put_rule_call(c, "CALL rule.list", "");
-        exchange_submit(&c->x);
-        return;
-    }
-    int rc = read_name(r, "/v1/rules/", c->name, &e);
+    int rc = read_name(r, c->name, &e);
     const void *body = http_body(r, &n);
     if (rc == 0 && http_method(r) == HTTP_METHOD_PUT) {
         rc = call_sql_put_rule(c->name, body, n, &c->x.command, &e);

@@ -39,9 +39,9 @@ struct kv_path {
 
 /* ---- what is asked ---- */
 
-static int read_path(const char *path, struct kv_path *ret_path, struct error *e)
+static int read_path(const char *ns, struct kv_path *ret_path, struct error *e)
 {
-    const char *ns = path + strlen("/v1/kv/"), *slash = strchr(ns, '/');
+    const char *slash = strchr(ns, '/');
     size_t ns_len = slash != NULL ? (size_t)(slash - ns) : strlen(ns), key_len = 0;
     char *bytes = malloc(strlen(ns) + 1);
 
@@ -524,7 +524,7 @@ static int put_command(struct exchange *x, struct error *e)
     enum http_method method = http_method(x->http);
     bool reads = method == HTTP_METHOD_GET || method == HTTP_METHOD_HEAD;
     struct kv_path path = {.bytes = NULL};
-    int rc = read_path(http_path(x->http), &path, e);
+    int rc = read_path(params_path(x->http), &path, e);
 
     if (rc == 0) {
         rc = reads ? put_read(x, &path, e) : put_write(x, &path, e);
@@ -537,7 +537,7 @@ void kv_api_handle(void *ctx, struct http_request *r)
 {
     struct kv_exchange *k;
 
-    if (http_method(r) == HTTP_METHOD_POST && strchr(http_path(r) + strlen("/v1/kv/"), '/') != NULL) {
+    if (http_method(r) == HTTP_METHOD_POST && strchr(params_path(r), '/') != NULL) {
         http_set_header(r, "Allow", "GET, HEAD, PUT, PATCH, DELETE");
         refuse_json(r, 405, ERROR_OF(Q_INVALID, "POST chooses the key itself: /v1/kv/{namespace}"));
         return;

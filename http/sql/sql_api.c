@@ -10,6 +10,7 @@
 #include "http/sql/pragma.h"
 #include "http/sql/result_json.h"
 #include "http/sql/sql_json.h"
+#include "storage/command/abilities.h"
 #include "storage/command/result.h"
 #include "storage/command/transaction_control.h"
 
@@ -268,7 +269,7 @@ static void run(struct api *api, struct http_request *r, enum command_op op)
     if (op != COMMAND_SQL_EXECUTE && params_flag(r, "qualify_columns")) {
         struct replica_role role;
         replica_role(api->config.replica, &role);
-        s->qualifies = role.rules >= BATCH_RULES_1; /* else a member may not know it */
+        s->qualifies = rules_have(role.rules, ABILITY_QUALIFIED_COLUMNS);
     }
     if (op == COMMAND_SQL_EXECUTE && params_flag(r, "queue")) {
         s->sequence = next_sequence(api);

@@ -13,6 +13,7 @@
 #include "http/api/routes.h"
 #include "http/sql/sql_api.h"
 #include "http/transfer/spool.h"
+#include "storage/command/abilities.h"
 #include "storage/command/result.h"
 #include "storage/command/statement_error.h"
 #include "storage/command/transaction_control.h"
@@ -587,7 +588,7 @@ static int read_script(void *x, struct error *e)
     int rv = whole_file_read(r->x.api->config.env, r->spool->path, &r->script, e);
     rv = rv == 0 ? script_keep_counters(&r->script, e) : rv;
     if (rv == 0) {
-        script_clean((char *)r->script.data, r->script.len, r->rules >= BATCH_RULES_1);
+        script_clean((char *)r->script.data, r->script.len, rules_have(r->rules, ABILITY_PRAGMAS));
     }
     return rv;
 }
@@ -607,7 +608,7 @@ static void script_was_read(void *x, const struct error *failed)
 /* NULL, or why the script cannot go in pieces. */
 static const char *needs_one_request(const struct load *r)
 {
-    return r->rules < BATCH_RULES_2                            ? "until all members run this release"
+    return !rules_have(r->rules, ABILITY_SCRIPT_IN_PARTS)      ? "until all members run this release"
            : http_header(r->x.http, "Idempotency-Key") != NULL ? "with an Idempotency-Key"
            : deferred_find(r->x.api, on_close, NULL) != NULL
                ? "while another file is being loaded at this node"
@@ -649,7 +650,7 @@ static void on_spooled(void *ctx, const struct error *failed)
     }
 }
 
-void load_api_load(void *ctx, struct http_request *http)
+static void receive(void *ctx, struct http_request *http, bool boots)
 {
     struct http_sink *sink = http_take_sink(http);
     struct replica_status status;
@@ -673,11 +674,21 @@ void load_api_load(void *ctx, struct http_request *http)
         buf_init(&r->slot[i].command, SIZE_MAX);
     }
     replica_status(r->x.api->config.replica, &status);
-    r->boots = strcmp(http_path(http), LOAD_API_BOOT_PATH) == 0;
+    r->boots = boots;
     r->rules = status.rules;
     if (r->boots && status.count > 1) {
-        refuse(r, ERROR_OF(Q_INVALID, "not single-node: use " LOAD_API_PATH));
+        refuse(r, ERROR_OF(Q_INVALID, "not single-node: use /db/load"));
     } else {
         spool_finish(r->spool, on_spooled, r);
     }
+}
+
+void load_api_load(void *ctx, struct http_request *r)
+{
+    receive(ctx, r, false);
+}
+
+void load_api_boot(void *ctx, struct http_request *r)
+{
+    receive(ctx, r, true);
 }

@@ -271,11 +271,10 @@ static bool touch(struct api *api, const struct snapshot *snapshot)
 
 void snapshot_api_manifest(void *ctx, struct http_request *r)
 {
-    static const char prefix[] = "/v1/snapshots/";
     struct snapshot snapshot;
     struct look *l;
 
-    if (!parse_snapshot(http_path(r) + sizeof prefix - 1, "/manifest", &snapshot)) {
+    if (!parse_snapshot(params_path(r), "/manifest", &snapshot)) {
         refuse_json(r, 404,
                     ERROR_OF(Q_NOT_FOUND, "not a path of the form /v1/snapshots/<index>-<term>/manifest"));
         return;
@@ -334,7 +333,6 @@ static int read_chunk(void *x, struct error *e)
 
 void snapshot_api_chunk(void *ctx, struct http_request *r)
 {
-    static const char prefix[] = "/v1/chunks/";
     const char *of = http_param(r, "snapshot");
     bool delta = http_method(r) == HTTP_METHOD_POST;
     struct snapshot snapshot = {0, 0};
@@ -343,7 +341,7 @@ void snapshot_api_chunk(void *ctx, struct http_request *r)
     size_t n;
     const uint8_t *sums = http_body(r, &n);
 
-    if (!chunk_name_parse(http_path(r) + sizeof prefix - 1, &chunk)) {
+    if (!chunk_name_parse(params_path(r), &chunk)) {
         refuse_json(r, 404,
                     ERROR_OF(Q_NOT_FOUND, "not a path of the form /v1/chunks/<64 hexadecimal digits>"));
         return;
