@@ -21,6 +21,9 @@
 #include "cli/common/memory.h"
 #include "cli/net/answer.h"
 #include "cli/net/cluster_view.h"
+#include "cli/net/credentials.h"
+#include "cli/net/node_words.h"
+#include "cli/net/trust.h"
 #include "env/address.h"
 #include "env/ini.h"
 #include "env/text_file.h"
@@ -95,10 +98,11 @@ static const char cure_in_reason[] = "do what the reason says";
 
 static const char *cure_refusal(const char *refusal)
 {
-    return strstr(refusal, "--replace") != NULL ? cure_in_reason
-                                                : "correct what the reason names; before you delete or "
-                                                  "replace a directory, see which one has the data: "
-                                                  "docs/recovery.md";
+    return node_words_in(refusal, WORDS_ADVISES_REPLACE)
+               ? cure_in_reason
+               : "correct what the reason names; before you delete or "
+                 "replace a directory, see which one has the data: "
+                 "docs/recovery.md";
 }
 
 /* FIX: NULL for that of the table. */
@@ -139,25 +143,24 @@ static bool is_waiting(const struct doctor_node *node)
 /* ---- addresses ---- */
 
 /* What to do about a node that gives no status, by the REASON; NULL: start it. */
-static const char *cure_silence(const char *reason)
+static const char *cure_silence(int reason)
 {
-    static const struct {
-        const char *part, *fix;
-    } cures[] = {
-        {"certificate", "correct the certificate, or give the option that the reason names"},
-        {"TLS", "use the scheme of the node in its URL: https:// if it has http-cert, else http://"},
-        {"--user", "give the option that the reason names; sudo removes variables such as QUORATE_USER"},
-        {"password", "log in with an account that may read the status: --user NAME"},
-        {"unknown host", "correct the URL: --endpoint, QUORATE_ENDPOINT, or http-advertise on that node"},
-        {"in time", "start the machine, or open its HTTP port to this one"},
-    };
+    static const char certificate[] = "correct the certificate, or give the option that the reason names";
 
-    for (size_t i = 0; i < sizeof cures / sizeof cures[0]; i++) {
-        if (strstr(reason, cures[i].part) != NULL) {
-            return cures[i].fix;
-        }
+    switch (reason) {
+    case REASON_CERTIFICATE: return certificate;
+    case REASON_NO_TLS:
+        return "use the scheme of the node in its URL: https:// if it has http-cert, else http://";
+    case REASON_UNKNOWN_HOST:
+        return "correct the URL: --endpoint, QUORATE_ENDPOINT, or http-advertise on that node";
+    case REASON_NO_ANSWER: return "start the machine, or open its HTTP port to this one";
+    case Q_DENIED:
+        return credentials_header() != NULL ? "log in with an account that may read the status: --user NAME"
+               : trust_shows_certificate()
+                   ? certificate
+                   : "give the option that the reason names; sudo removes variables such as QUORATE_USER";
+    default: return NULL;
     }
-    return NULL;
 }
 
 /* What the node that gave STATUS says of member ID; NULL: nothing. */
@@ -199,9 +202,9 @@ static void look_at_address(const struct doctor_node *node, const char *cluster,
         add(d, DOCTOR_ACCOUNTS, node->id, NULL, "has other accounts than those that accept this login: %s",
             node->error);
     } else if (node->status == NULL) {
-        const char *fix = cure_silence(node->error), *refusal = refusal_of(d, node->id);
+        const char *fix = cure_silence(node->reason), *refusal = refusal_of(d, node->id);
         /* A node that ends at its start has no time to tell the others why. */
-        bool refused = refusal[0] != '\0' && strstr(refusal, "connection ended before") == NULL;
+        bool refused = refusal[0] != '\0' && !node_words_in(refusal, WORDS_ENDED_EARLY);
         char start[DOCTOR_FIX_MAX];
         bool runs = false, all_answer = true; /* of the members */
 
@@ -783,6 +786,7 @@ static void ask(struct doctor *d, const struct node_view *view)
         snprintf(node->error, sizeof node->error, "%s", "its answer is not that of a node");
     } else {
         cluster_view_reason(&e, node->error, sizeof node->error);
+        node->reason = e.reason;
     }
 }
 
@@ -793,7 +797,7 @@ static int ask_all(struct doctor *d, struct error *e)
     int rv = cluster_view_fetch(d->client, CLUSTER_VIEW_PROBE_MS, &view, e);
 
     if (rv != 0) {
-        add(d, DOCTOR_UNREACHABLE, 0, cure_silence(e->text), "no node answers: %s", e->text);
+        add(d, DOCTOR_UNREACHABLE, 0, cure_silence(e->reason), "no node answers: %s", e->text);
         cluster_view_close(&view);
         return rv == Q_DENIED && !args_given(d->args, "config") ? rv : 0;
     }

@@ -54,6 +54,7 @@ struct doctor_node {
     char url[300], peers[260], error[ERROR_TEXT_MAX];
     char told[ERROR_TEXT_MAX];        /* what is wrong at the URL that members tell clients; "": nothing */
     json_t *status;                   /* of /status; NULL: no answer, and ERROR says why */
+    int reason;                       /* of ERROR; 0: none */
     bool denied;                      /* it refused the login, which at least one other node accepts */
     int64_t asked_ms, answered_ms;    /* this machine's clock around it, Unix time */
     uint64_t files_open, files_limit; /* 0: not known */

@@ -19,6 +19,7 @@
 #include "cli/local/process.h"
 #include "cli/net/answer.h"
 #include "cli/net/credentials.h"
+#include "cli/net/node_words.h"
 #include "cli/net/trust.h"
 #include "cli/setup/setup_files.h"
 
@@ -641,7 +642,7 @@ int local_node_ready(const struct local_cluster *c, const struct local_node *nod
         .method = "GET", .target = "/readyz", .policy = CLIENT_PROBE, .timeout_ms = READY_PROBE_MS};
     struct client_response response;
     struct client *client;
-    struct error refused;
+    struct error refused = {.code = Q_OK};
     char words[ERROR_TEXT_MAX];
     pid_t pid;
     int rv;
@@ -665,7 +666,7 @@ int local_node_ready(const struct local_cluster *c, const struct local_node *nod
         why_not_ready(node, &refused, ret_why);
     }
     client_free(client);
-    return strncmp(ret_why, "removed:", 8) != 0
+    return !node_words_in(refused.text, WORDS_REMOVED)
                ? rv
                : error_set(e, Q_CONFLICT, "node %u was removed from the cluster, and %s can be deleted",
                            node->id, node->dir);

@@ -12,7 +12,9 @@
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/net/credentials.h"
+#include "cli/net/node_words.h"
 #include "cli/net/trust.h"
+#include "storage/command/abilities.h"
 #include "storage/command/command.h"
 
 enum {
@@ -28,7 +30,6 @@ enum {
     PROBE_MS = 500,
     QUESTION_MAX = 64,
     OUTCOME_BODY_MAX = 4096, /* an answer that says "unknown" is short */
-    RULES_WITH_KEYS = 1,
     NOT_MODIFIED = 304,
     REDIRECTS_MAX = 4,
     WAIT_PIECE_MS =
@@ -399,16 +400,14 @@ static int judge(const struct client_request *request, const struct client_respo
 
 int client_reason(void *curl, const struct buf *body)
 {
-    static const char words[] = "leader not found";
     const char *name = header(curl, "X-Quorate-Reason");
+    char words[ERROR_TEXT_MAX];
 
-    if (name != NULL) {
-        return error_named(name);
+    if (name != NULL || status_of(curl) < 500) {
+        return name != NULL ? error_named(name) : 0;
     }
-    return status_of(curl) >= 500 && body->len > 0 &&
-                   memmem(body->data, body->len, words, strlen(words)) != NULL
-               ? Q_NO_LEADER
-               : 0;
+    client_words(body, words, sizeof words);
+    return node_words_in(words, WORDS_NO_LEADER) ? Q_NO_LEADER : 0;
 }
 
 static void read_head(CURL *curl, struct client_response *response, uint64_t *ret_retry_after_ms)
@@ -514,8 +513,10 @@ static int attempt(struct client *c, const struct client_request *request, const
         response->body.len -= response->body.failed == Q_OK;
         rv = judge(request, response, e);
     } else if (check_body(response, e) == 0) {
-        curl_reason(c->curl, code, reason);
+        int why = curl_reason(c->curl, code, reason);
+
         rv = error_set(e, nothing_sent(c->curl, code) ? Q_NO_LEADER : Q_UNKNOWN, "%s: %s", endpoint, reason);
+        error_because(e, why, 0);
     }
     c->code = code;
     curl_slist_free_all(headers);
@@ -677,8 +678,9 @@ static int ask_for_keys(struct client *c, const struct client_request *request, 
     int rv = attempt(c, &question, endpoint, timeout_ms, &response, &retry_after_ms, e);
     /* A node with accounts knows them, and refuses a key that others do not. */
     c->knows_keys =
-        response.status == 401 || (response.status == 200 && response.body.failed == Q_OK &&
-                                   strtol((const char *)response.body.data, NULL, 10) >= RULES_WITH_KEYS);
+        response.status == 401 ||
+        (response.status == 200 && response.body.failed == Q_OK &&
+         rules_have((unsigned)strtoul((const char *)response.body.data, NULL, 10), ABILITY_IDEMPOTENCY_KEYS));
     client_response_close(&response);
     if (rv != 0) {
         e->code = Q_NO_LEADER; /* REQUEST has not left */

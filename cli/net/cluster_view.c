@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/net/answer.h"
+#include "cli/net/trust.h"
 
 /* ID 0: an unknown one, which is none of those that are there. NULL: there is no room. */
 static struct node_view *find_or_add(struct cluster_view *view, uint64_t id)
@@ -118,9 +119,9 @@ static int by_id(const void *a, const void *b)
 
 void cluster_view_reason(const struct error *e, char *ret_why, size_t max)
 {
-    const char *advice = strstr(e->text, ": is a node running");
+    size_t n = strlen(e->text), advice = e->reason == REASON_NO_LISTENER ? strlen(CURL_ADVICE) : 0;
 
-    snprintf(ret_why, max, "%.*s", advice != NULL ? (int)(advice - e->text) : ERROR_TEXT_MAX, e->text);
+    snprintf(ret_why, max, "%.*s", (int)(n > advice ? n - advice : n), e->text);
 }
 
 /* An endpoint that did not answer is a node of its own only if no other node has named it. */

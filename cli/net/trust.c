@@ -114,82 +114,86 @@ void trust_set(void *curl, const char *url)
 /* What OpenSSL calls them (x509_vfy.h). */
 enum { NOT_YET_VALID = 9, HAS_EXPIRED = 10 };
 
-/* The node has refused our certificate, or wants one. With TLS 1.3, it says so after our handshake. */
-static bool is_refused(void)
-{
-    static const char *const alerts[] = {"alert certificate required", "alert unknown ca",
-                                         "alert bad certificate", "alert certificate expired",
-                                         "alert certificate unknown"};
+#define DEMANDED "the node demands a certificate: --cert FILE --cert-key FILE ("
+#define FAILED   "the TLS handshake failed: "
 
-    for (size_t i = 0; i < sizeof alerts / sizeof alerts[0]; i++) {
-        if (strstr(failure, alerts[i]) != NULL) {
-            return true;
+/* The first row that fits says why. libcurl has no codes for TLS alerts, only OpenSSL's words. */
+static const struct cause {
+    CURLcode code;
+    int reason;
+    long verified;          /* what OpenSSL says of the certificate; 0: anything */
+    const char *part;       /* of what libcurl says; "": anything */
+    const char *text, *end; /* END, if not NULL: between the two stands what libcurl says */
+} causes[] = {
+    {CURLE_COULDNT_RESOLVE_HOST, REASON_UNKNOWN_HOST, 0, "",
+     "unknown host name: check --endpoint and QUORATE_ENDPOINT", NULL},
+    {CURLE_GOT_NOTHING, 0, 0, "",
+     "the connection was closed without an answer: --endpoint takes the HTTP port (4001), not the port for "
+     "peers",
+     NULL},
+    {CURLE_PEER_FAILED_VERIFICATION, REASON_CERTIFICATE, HAS_EXPIRED, "", "its certificate has expired",
+     NULL},
+    {CURLE_PEER_FAILED_VERIFICATION, REASON_CERTIFICATE, NOT_YET_VALID, "",
+     "its certificate is not valid yet", NULL},
+    {CURLE_PEER_FAILED_VERIFICATION, REASON_CERTIFICATE, 0, "subject name",
+     "its certificate is not for the name or address in this URL", NULL},
+    {CURLE_PEER_FAILED_VERIFICATION, REASON_CERTIFICATE, 0, "",
+     "its certificate is signed by an unknown CA: name the CA's with --ca-cert or QUORATE_CA_CERT", NULL},
+    /* The node has refused our certificate, or wants one. With TLS 1.3, it says so after our handshake. */
+    {CURLE_RECV_ERROR, REASON_CERTIFICATE, 0, "alert certificate required", DEMANDED, ")"},
+    {CURLE_RECV_ERROR, REASON_CERTIFICATE, 0, "alert unknown ca", FAILED, ""},
+    {CURLE_RECV_ERROR, REASON_CERTIFICATE, 0, "alert bad certificate", FAILED, ""},
+    {CURLE_RECV_ERROR, REASON_CERTIFICATE, 0, "alert certificate expired", FAILED, ""},
+    {CURLE_RECV_ERROR, REASON_CERTIFICATE, 0, "alert certificate unknown", FAILED, ""},
+    {CURLE_SSL_CONNECT_ERROR, REASON_NO_TLS, 0, "wrong version number", "no TLS on this port: use http://",
+     NULL},
+    {CURLE_SSL_CONNECT_ERROR, REASON_NO_TLS, 0, "packet length too long", "no TLS on this port: use http://",
+     NULL},
+    {CURLE_SSL_CONNECT_ERROR, REASON_CERTIFICATE, 0, "certificate required", DEMANDED, ")"},
+    {CURLE_SSL_CONNECT_ERROR, REASON_CERTIFICATE, 0, "handshake failure", DEMANDED, ")"},
+    {CURLE_SSL_CONNECT_ERROR, REASON_CERTIFICATE, 0, "certificate", FAILED, ""},
+    {CURLE_SSL_CONNECT_ERROR, REASON_NO_TLS, 0, "", FAILED, ""},
+    {CURLE_UNSUPPORTED_PROTOCOL, 0, 0, "", "it redirects from https to http, which is not followed", NULL},
+    {CURLE_OPERATION_TIMEDOUT, REASON_NO_ANSWER, 0, "", "no answer in time", NULL},
+    {CURLE_ABORTED_BY_CALLBACK, 0, 0, "", "the node does not respond", NULL},
+};
+
+/* NULL: no row fits. */
+static const struct cause *find_cause(int code, long verified)
+{
+    for (const struct cause *c = causes; c < causes + sizeof causes / sizeof causes[0]; c++) {
+        if ((int)c->code == code && (c->verified == 0 || c->verified == verified) &&
+            strstr(failure, c->part) != NULL) {
+            return c;
         }
     }
-    return false;
+    return NULL;
 }
 
 bool curl_never_trusted(int code)
 {
-    return (code == CURLE_RECV_ERROR && is_refused()) || code == CURLE_PEER_FAILED_VERIFICATION ||
-           code == CURLE_SSL_CONNECT_ERROR || code == CURLE_SSL_CERTPROBLEM ||
-           code == CURLE_SSL_CACERT_BADFILE;
+    return (code == CURLE_RECV_ERROR && find_cause(code, 0) != NULL) ||
+           code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CONNECT_ERROR ||
+           code == CURLE_SSL_CERTPROBLEM || code == CURLE_SSL_CACERT_BADFILE;
 }
 
-/* The first row that fits says why. */
-static const struct {
-    CURLcode code;
-    long verified;          /* what OpenSSL says of the certificate; 0: anything */
-    const char *part;       /* of what libcurl says; "": anything */
-    const char *text, *end; /* END, if not NULL: between the two stands what libcurl says */
-} reasons[] = {
-    {CURLE_COULDNT_RESOLVE_HOST, 0, "", "unknown host name: check --endpoint and QUORATE_ENDPOINT", NULL},
-    {CURLE_GOT_NOTHING, 0, "",
-     "the connection was closed without an answer: --endpoint takes the HTTP port (4001), not the port for "
-     "peers",
-     NULL},
-    {CURLE_PEER_FAILED_VERIFICATION, HAS_EXPIRED, "", "its certificate has expired", NULL},
-    {CURLE_PEER_FAILED_VERIFICATION, NOT_YET_VALID, "", "its certificate is not valid yet", NULL},
-    {CURLE_PEER_FAILED_VERIFICATION, 0, "subject name",
-     "its certificate is not for the name or address in this URL", NULL},
-    {CURLE_PEER_FAILED_VERIFICATION, 0, "",
-     "its certificate is signed by an unknown CA: name the CA's with --ca-cert or QUORATE_CA_CERT", NULL},
-    {CURLE_SSL_CONNECT_ERROR, 0, "wrong version number", "no TLS on this port: use http://", NULL},
-    {CURLE_SSL_CONNECT_ERROR, 0, "packet length too long", "no TLS on this port: use http://", NULL},
-    {CURLE_SSL_CONNECT_ERROR, 0, "certificate required",
-     "the node demands a certificate: --cert FILE --cert-key FILE (", ")"},
-    {CURLE_SSL_CONNECT_ERROR, 0, "handshake failure",
-     "the node demands a certificate: --cert FILE --cert-key FILE (", ")"},
-    {CURLE_SSL_CONNECT_ERROR, 0, "", "the TLS handshake failed: ", ""},
-    {CURLE_UNSUPPORTED_PROTOCOL, 0, "", "it redirects from https to http, which is not followed", NULL},
-    {CURLE_OPERATION_TIMEDOUT, 0, "", "no answer in time", NULL},
-    {CURLE_ABORTED_BY_CALLBACK, 0, "", "the node does not respond", NULL},
-};
-
-void curl_reason(void *curl, int code, char ret_text[CURL_REASON_MAX])
+int curl_reason(void *curl, int code, char ret_text[CURL_REASON_MAX])
 {
     long system_error = 0, verified = 0;
 
     curl_easy_getinfo(curl, CURLINFO_OS_ERRNO, &system_error);
     curl_easy_getinfo(curl, CURLINFO_SSL_VERIFYRESULT, &verified);
     if (code == CURLE_COULDNT_CONNECT) {
-        snprintf(
-            ret_text, CURL_REASON_MAX,
-            "%s: is a node running there? (start one: quorate local start --dir DIR; name one: --endpoint "
-            "URL)",
-            system_error != 0 ? strerror((int)system_error) : "cannot connect");
-        return;
+        snprintf(ret_text, CURL_REASON_MAX, "%s" CURL_ADVICE,
+                 system_error != 0 ? strerror((int)system_error) : "cannot connect");
+        return REASON_NO_LISTENER;
     }
-    code = code == CURLE_RECV_ERROR && is_refused() ? CURLE_SSL_CONNECT_ERROR : code;
-    for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++) {
-        if ((int)reasons[i].code == code && (reasons[i].verified == 0 || reasons[i].verified == verified) &&
-            strstr(failure, reasons[i].part) != NULL) {
-            const char *end = reasons[i].end;
-
-            snprintf(ret_text, CURL_REASON_MAX, "%s%s%s", reasons[i].text, end != NULL ? failure : "",
-                     end != NULL ? end : "");
-            return;
-        }
+    const struct cause *c = find_cause(code, verified);
+    if (c == NULL) {
+        snprintf(ret_text, CURL_REASON_MAX, "%s", curl_easy_strerror((CURLcode)code));
+        return code == CURLE_SSL_CERTPROBLEM ? REASON_CERTIFICATE : 0;
     }
-    snprintf(ret_text, CURL_REASON_MAX, "%s", curl_easy_strerror((CURLcode)code));
+    snprintf(ret_text, CURL_REASON_MAX, "%s%s%s", c->text, c->end != NULL ? failure : "",
+             c->end != NULL ? c->end : "");
+    return c->reason;
 }

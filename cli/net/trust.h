@@ -26,10 +26,22 @@ int trust_context(struct tls_context **ret_context, struct error *e);
 
 enum { CURL_REASON_MAX = 400 };
 
+/* Reasons of a request without an answer. They stay in this process, and follow those of base/error.h. */
+enum {
+    REASON_NO_LISTENER = 200, /* the text ends in CURL_ADVICE */
+    REASON_UNKNOWN_HOST,
+    REASON_NO_ANSWER, /* in time */
+    REASON_CERTIFICATE,
+    REASON_NO_TLS, /* the handshake failed for another cause than a certificate */
+};
+
+#define CURL_ADVICE                                                                                          \
+    ": is a node running there? (start one: quorate local start --dir DIR; name one: --endpoint URL)"
+
 /* Whether CODE says that the TLS handshake failed, so that nothing was sent, and nothing will be. */
 bool curl_never_trusted(int code);
 /* Why a request got no answer, and what a user can check. CURL and CODE: the handle and the result of
- * curl_easy_perform(). */
-void curl_reason(void *curl, int code, char ret_text[CURL_REASON_MAX]);
+ * curl_easy_perform(). Returns one of the reasons above, or 0. */
+int curl_reason(void *curl, int code, char ret_text[CURL_REASON_MAX]);
 
 #endif

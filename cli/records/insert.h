@@ -9,8 +9,8 @@
  * is not UTF-8; those go as a list of bytes and are cast back to text.
  *
  * A packed body is a command (storage/command/command.h) in place of JSON. Its INSERT has one row of
- * parameters, and runs for each row of values: that takes a node a fraction of the time, if it knows
- * BATCH_RULES_2. */
+ * parameters, and runs for each row of values: that takes a node a fraction of the time, if it has
+ * ABILITY_PACKED_ROWS. */
 #ifndef QUORATE_CLI_RECORDS_INSERT_H
 #define QUORATE_CLI_RECORDS_INSERT_H
 

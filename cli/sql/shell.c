@@ -10,6 +10,7 @@
 
 #include "base/spelling.h"
 #include "cli/common/memory.h"
+#include "cli/net/node_words.h"
 #include "cli/sql/sql_dots.h"
 #include "storage/command/token.h"
 
@@ -136,18 +137,19 @@ static size_t shared(const struct matches *m)
 /* ---- advice ---- */
 
 static const struct {
-    const char *says, *cure;
+    enum node_words says;
+    const char *cure;
     bool names; /* what follows does not exist: the cure, or a name that is nearly the same */
 } cures[] = {
-    {"disallowed pragma", "each node sets its journal mode, its syncs and its checkpoints itself", false},
-    {"query timeout", "a longer --timeout gives it more time", false},
-    {"ATTACH is not allowed", "to copy the tables of the other file, use quorate import FILE", false},
-    {"near \"show\": syntax", ".tables lists the tables, and .schema TABLE shows the columns", false},
-    {"near \"describe\": syntax", ".schema TABLE shows the columns", false},
-    {"near \"use\": syntax", "a cluster has one database; .tables lists its tables", false},
-    {"no such table: ", ".tables lists the tables", true},
-    {"no such column: ", ".schema TABLE shows the columns", true},
-    {"has no column named ", ".schema TABLE shows the columns", true},
+    {WORDS_PRAGMA_REFUSED, "each node sets its journal mode, its syncs and its checkpoints itself", false},
+    {WORDS_QUERY_TIMEOUT, "a longer --timeout gives it more time", false},
+    {WORDS_ATTACH_REFUSED, "to copy the tables of the other file, use quorate import FILE", false},
+    {WORDS_SHOW, ".tables lists the tables, and .schema TABLE shows the columns", false},
+    {WORDS_DESCRIBE, ".schema TABLE shows the columns", false},
+    {WORDS_USE, "a cluster has one database; .tables lists its tables", false},
+    {WORDS_MISSING_TABLE, ".tables lists the tables", true},
+    {WORDS_MISSING_COLUMN, ".schema TABLE shows the columns", true},
+    {WORDS_MISSING_INSERT_COLUMN, ".schema TABLE shows the columns", true},
 };
 
 /* WORD may be the column or table behind a dot, and followed by more text. */
@@ -176,11 +178,11 @@ void sql_session_hint(struct sql_session *s, struct error *e)
     const char *at = NULL;
     unsigned i = 0;
 
-    while (i < sizeof cures / sizeof cures[0] && (at = strcasestr(e->text, cures[i].says)) == NULL) {
+    while (i < sizeof cures / sizeof cures[0] && (at = node_words_find(e->text, cures[i].says)) == NULL) {
         i++;
     }
     if (at != NULL && cures[i].names) {
-        add_name(s, at + strlen(cures[i].says), cures[i].cure, e);
+        add_name(s, at, cures[i].cure, e);
     } else if (at != NULL) {
         error_append(e, ": %s", cures[i].cure);
     }

@@ -134,12 +134,12 @@ static int run_all(struct sql_session *s, const struct args *a, struct error *e)
 }
 
 /* RV is the outcome of statements that left their transaction open. */
-static int say_rolled_back(int rv, struct error *e)
+static int say_rolled_back(const struct sql_stream *stream, int rv, struct error *e)
 {
     if (rv == 0) {
         return statement_error_of(e, "the transaction was rolled back: COMMIT is missing");
     }
-    return strstr(e->text, "rolled back") != NULL || strstr(e->text, "outcome is unknown") != NULL
+    return stream->told_outcome || e->code == Q_UNKNOWN
                ? rv
                : error_append(e, " (the transaction was rolled back)");
 }
@@ -163,7 +163,7 @@ static int run(const struct args *a, struct client *client, struct error *e)
     struct error closing;
 
     int rv = set_format(&s, a, e) != 0 || set_parameters(&s, a, e) != 0 ? OUTCOME_USAGE : run_all(&s, a, e);
-    rv = sql_stream_close(&stream) ? say_rolled_back(rv, e) : rv;
+    rv = sql_stream_close(&stream) ? say_rolled_back(&stream, rv, e) : rv;
     parameters_close(&s.parameters);
     if (sql_session_output(&s, stdout, &closing) != 0 && rv == 0) {
         *e = closing;

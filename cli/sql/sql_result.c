@@ -10,6 +10,7 @@
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/common/table.h"
+#include "cli/net/node_words.h"
 #include "cli/records/csv.h"
 #include "cli/sql/spreadsheet.h"
 #include "storage/command/json.h"
@@ -426,7 +427,7 @@ int sql_result_print(FILE *body, const struct sql_format *format, FILE *to, stru
         }
     }
     json_decref(root);
-    if (undone && rv == (int)Q_SQL && strstr(e->text, "nothing was done") == NULL) {
+    if (undone && rv == (int)Q_SQL && !node_words_in(e->text, WORDS_NOTHING_DONE)) {
         error_append(e, " (nothing was changed: the transaction was undone)");
     }
     return rv;

@@ -402,6 +402,7 @@ bool sql_stream_run(struct sql_stream *s, const struct command_sql *statement, b
         return true;
     }
     bool ended = was_open && s->phase == SQL_AUTOCOMMIT && e.code != Q_UNKNOWN;
+    s->told_outcome = ended || e.code == Q_UNKNOWN || e.reason == REASON_ROLLED_BACK;
     snprintf(text, sizeof text, "%s%s", e.text,
              ended && e.reason != REASON_ROLLED_BACK ? " (the transaction was rolled back)" : "");
     result_put_statement_error(result, 0, text);

@@ -26,6 +26,7 @@ struct sql_stream {
     enum sql_phase phase; /* to be read */
     char *settings;       /* to be read: the PRAGMAs that were set; NULL: none */
     char *commit;         /* to be read: the request of a COMMIT with an unknown outcome; NULL: none */
+    bool told_outcome;    /* to be read: the last failure said what became of the transaction */
     /* Private. */
     char *baton;       /* NULL: the cluster knows no stream */
     bool by_savepoint; /* SAVEPOINT has opened the transaction, so RELEASE may commit it */

@@ -4,6 +4,7 @@
 #include <limits.h>
 
 #include "cli/cluster/peer_probe.h"
+#include "cli/net/trust.h"
 #include "tests/unit/node/scratch.h"
 
 enum { NODES = 3, NOW_MS = 2000000000, DAY_MS = 86400000 };
@@ -212,21 +213,26 @@ SCENE_TEST(a_node_that_refuses_the_login_of_the_others_has_other_accounts)
 SCENE_TEST(the_cure_fits_the_reason)
 {
     static const struct {
-        const char *reason, *fix;
+        int reason;
+        const char *text, *fix;
     } cases[] = {
-        {"Connection refused", "systemctl start quorated"},
-        {"its certificate has expired", "correct the certificate"},
-        {"unknown host name: check --endpoint", "correct the URL"},
-        {"https://db3:4001 wants to know who asks: use --user NAME", "the option that the reason names"},
+        {REASON_NO_LISTENER, "Connection refused", "systemctl start quorated"},
+        {REASON_CERTIFICATE, "its certificate has expired", "correct the certificate"},
+        {REASON_UNKNOWN_HOST, "unknown host name: check --endpoint", "correct the URL"},
+        {Q_DENIED, "https://db3:4001 wants to know who asks: use --user NAME",
+         "the option that the reason names"},
+        {REASON_NO_ANSWER, "https://certificates:4001: no answer in time", "start the machine"},
     };
 
     json_decref(s->d.nodes[2].status);
     s->d.nodes[2].status = NULL;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        snprintf(s->d.nodes[2].error, sizeof s->d.nodes[2].error, "%s", cases[i].reason);
-        expect_one(s, DOCTOR_UNREACHABLE, 3, cases[i].reason);
+        snprintf(s->d.nodes[2].error, sizeof s->d.nodes[2].error, "%s", cases[i].text);
+        s->d.nodes[2].reason = cases[i].reason;
+        expect_one(s, DOCTOR_UNREACHABLE, 3, cases[i].text);
         assert_says(s->d.finding[0].fix, cases[i].fix);
     }
+    s->d.nodes[2].reason = REASON_NO_LISTENER;
     snprintf(s->d.nodes[2].error, sizeof s->d.nodes[2].error, "Connection refused");
     json_object_set_new(s->own[0], "members", json_pack("[{s:i,s:b}]", "id", 3, "reachable", 1));
     expect_one(s, DOCTOR_UNREACHABLE, 3, "Connection refused");

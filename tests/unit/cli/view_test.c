@@ -116,7 +116,7 @@ NODE_TEST(a_node_that_is_down_has_a_place_all_the_same)
     assert_int_equal(view.nodes[1].id, 2);
     assert_false(view.nodes[1].answered);
     assert_string_equal(view.nodes[1].url, fake_node_url(absent));
-    assert_says(view.nodes[1].error, "Connection refused");
+    assert_string_equal(strrchr(view.nodes[1].error, ':'), ": Connection refused"); /* without advice */
 }
 
 NODE_TEST(an_endpoint_that_nobody_knows_is_shown_without_id)
