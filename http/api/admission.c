@@ -29,7 +29,7 @@ enum { CALLED_MAX = PROCEDURES_NAME_MAX * 3 + 1 };
 /* The procedure that R's path names. Returns the length of its name; 0: the path names none. */
 static size_t read_called(struct http_request *r, char ret_name[CALLED_MAX])
 {
-    const char *path = params_path(r);
+    const char *path = api_path_rest(r);
     size_t n = strlen(path);
 
     return n < CALLED_MAX && http_decode_segment(path, n, ret_name, &n) ? n : 0;

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "http/api/params.h"
 #include "http/api/waiting.h"
 #include "storage/command/utf8.h"
 
@@ -97,9 +96,14 @@ void api_respond_json(struct http_request *r, int status, struct json *j)
     http_respond(r, status, API_JSON, j->out);
 }
 
+const char *api_path_rest(struct http_request *r)
+{
+    return http_path(r) + strcspn(http_route_of(r)->path, "{");
+}
+
 bool api_read_name(struct http_request *r, size_t max, char *ret_name)
 {
-    const char *segment = params_path(r);
+    const char *segment = api_path_rest(r);
     size_t n = strlen(segment);
     char decoded[3 * API_NAME_MAX]; /* %XX for each byte */
 

@@ -97,7 +97,9 @@ bool api_redirect(struct api *api, struct http_request *r);
 void api_begin_json(const struct http_request *r, struct buf *body, struct json *j);
 /* Ends the object and answers with what J has written. */
 void api_respond_json(struct http_request *r, int status, struct json *j);
-/* params_path(), decoded: 1 to MAX bytes of UTF-8 without zeros. False: something else. */
+/* The path of R from where its route has the first {name}, not decoded. R must have a route. */
+const char *api_path_rest(struct http_request *r);
+/* The same, decoded: 1 to MAX bytes of UTF-8 without zeros. False: something else. */
 bool api_read_name(struct http_request *r, size_t max, char *ret_name);
 
 #define API_JSON "application/json; charset=utf-8"

@@ -130,11 +130,6 @@ bool params_flag(const struct http_request *r, const char *name)
     return path_form_is_v1(r) ? is_on(text) : text != NULL;
 }
 
-const char *params_path(struct http_request *r)
-{
-    return http_path(r) + strcspn(http_route_of(r)->path, "{");
-}
-
 bool params_dry_run(const struct http_request *r)
 {
     return is_on(http_param(r, "dry_run")) || is_on(http_param(r, "dry-run"));

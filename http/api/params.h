@@ -6,9 +6,6 @@
 #include "base/error.h"
 #include "http/server/http.h"
 
-/* The path of R from where its route has the first {name}, not decoded. R must have a route. */
-const char *params_path(struct http_request *r);
-
 /* Q_INVALID and rqlite's words for the first parameter that is wrong, whether the endpoint uses it or not. */
 int params_check(const struct http_request *r, struct error *e);
 

@@ -524,7 +524,7 @@ static int put_command(struct exchange *x, struct error *e)
     enum http_method method = http_method(x->http);
     bool reads = method == HTTP_METHOD_GET || method == HTTP_METHOD_HEAD;
     struct kv_path path = {.bytes = NULL};
-    int rc = read_path(params_path(x->http), &path, e);
+    int rc = read_path(api_path_rest(x->http), &path, e);
 
     if (rc == 0) {
         rc = reads ? put_read(x, &path, e) : put_write(x, &path, e);
@@ -537,7 +537,7 @@ void kv_api_handle(void *ctx, struct http_request *r)
 {
     struct kv_exchange *k;
 
-    if (http_method(r) == HTTP_METHOD_POST && strchr(params_path(r), '/') != NULL) {
+    if (http_method(r) == HTTP_METHOD_POST && strchr(api_path_rest(r), '/') != NULL) {
         http_set_header(r, "Allow", "GET, HEAD, PUT, PATCH, DELETE");
         refuse_json(r, 405, ERROR_OF(Q_INVALID, "POST chooses the key itself: /v1/kv/{namespace}"));
         return;

@@ -274,7 +274,7 @@ void snapshot_api_manifest(void *ctx, struct http_request *r)
     struct snapshot snapshot;
     struct look *l;
 
-    if (!parse_snapshot(params_path(r), "/manifest", &snapshot)) {
+    if (!parse_snapshot(api_path_rest(r), "/manifest", &snapshot)) {
         refuse_json(r, 404,
                     ERROR_OF(Q_NOT_FOUND, "not a path of the form /v1/snapshots/<index>-<term>/manifest"));
         return;
@@ -341,7 +341,7 @@ void snapshot_api_chunk(void *ctx, struct http_request *r)
     size_t n;
     const uint8_t *sums = http_body(r, &n);
 
-    if (!chunk_name_parse(params_path(r), &chunk)) {
+    if (!chunk_name_parse(api_path_rest(r), &chunk)) {
         refuse_json(r, 404,
                     ERROR_OF(Q_NOT_FOUND, "not a path of the form /v1/chunks/<64 hexadecimal digits>"));
         return;
