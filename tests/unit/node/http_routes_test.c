@@ -59,6 +59,29 @@ API_TEST(each_route_names_a_permission)
     }
 }
 
+/* A path is matched only up to its first '{', so the first of such rows decides for all. */
+API_TEST(routes_that_match_the_same_requests_decide_the_same)
+{
+    unsigned count, pairs = 0;
+    const struct http_route *routes = api_routes(&count);
+
+    for (const struct http_route *a = routes; a < routes + count; a++) {
+        size_t n = strcspn(a->path, "{");
+
+        for (const struct http_route *b = a + 1; b < routes + count; b++) {
+            bool hidden = (a->methods & b->methods) != 0 &&
+                          strncmp(a->path, b->path, a->prefix || a->path[n] == '{' ? n : n + 1) == 0;
+
+            pairs += hidden;
+            if (hidden && (a->needs != b->needs || a->takes != b->takes || a->dry != b->dry ||
+                           a->events != b->events || a->handler != b->handler)) {
+                fail_msg("%s decides in place of %s", a->path, b->path);
+            }
+        }
+    }
+    assert_true(pairs > 0);
+}
+
 API_TEST(another_method_is_refused_with_those_of_all_routes_for_the_path)
 {
     struct reply r = ask(w, "PUT", "/v1/cluster/members", "", NULL);
