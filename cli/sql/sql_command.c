@@ -9,7 +9,8 @@
 static const struct args_option options[] = {
     {"file", ARGS_TEXT, "FILE", .help = "run the statements of this file first; repeatable"},
     {"param", ARGS_TEXT, "NAME=TEXT",
-     .help = "value of :NAME, or of the first ? if NAME is 1; NAME:=5 for numbers and null; repeatable"},
+     .help =
+         "value of :NAME, or of the first ? if NAME is 1; NAME:=5 for numbers, null and JSON; repeatable"},
     {"csv", .help = "the same as --mode csv"},
     {"list", .help = "the same as --mode list"},
     {"line", .help = "the same as --mode line"},

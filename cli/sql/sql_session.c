@@ -18,6 +18,7 @@
 #include "env/output.h"
 #include "http/sql/result_json.h"
 #include "http/sql/sql_json.h"
+#include "storage/command/json.h"
 #include "storage/command/token.h"
 
 /* ---- statements ---- */
@@ -94,6 +95,20 @@ void parameters_unset(struct parameters *p, const char *name)
     json_object_del(p->values, without_mark(name));
 }
 
+/* An object or array becomes its text, so that its numbers keep their digits. NULL: TEXT is no JSON. */
+static json_t *typed_value(const char *text)
+{
+    struct buf copy = {.max = SIZE_MAX};
+    size_t n = js_copy(&copy, text, strlen(text));
+    bool whole = n > 0 && copy.failed == Q_OK && text[n + strspn(text + n, " \t\r\n")] == '\0';
+    json_t *value = whole && (copy.data[0] == '{' || copy.data[0] == '[')
+                        ? json_stringn((const char *)copy.data, copy.len)
+                        : json_loads(text, JSON_DECODE_ANY, NULL);
+
+    buf_close(&copy);
+    return value;
+}
+
 int parameters_set_option(struct parameters *p, const char *option, struct error *e)
 {
     const char *equals = strchr(option, '=');
@@ -106,11 +121,11 @@ int parameters_set_option(struct parameters *p, const char *option, struct error
         return error_set(e, Q_INVALID, "--param: \"%s\" is not NAME=TEXT or NAME:=NUMBER", option);
     }
     snprintf(name, sizeof name, "%.*s", (int)(n - typed), option);
-    value = typed ? json_loads(equals + 1, JSON_DECODE_ANY, NULL) : json_string(equals + 1);
-    if (typed && (value == NULL || json_is_array(value) || json_is_object(value))) {
-        json_decref(value);
-        return error_set(e, Q_INVALID,
-                         "--param: \"%s\": after := write a number, \"text\", true, false or null", option);
+    value = typed ? typed_value(equals + 1) : json_string(equals + 1);
+    if (typed && value == NULL) {
+        return error_set(
+            e, Q_INVALID,
+            "--param: \"%s\": after := write a number, \"text\", true, false, null or other JSON", option);
     }
     return parameters_set(p, name, value, e);
 }

@@ -228,6 +228,16 @@ static int render_list(struct exchange *x, const uint8_t *result, size_t n, stru
 
 /* ---- failures ---- */
 
+/* Whether the call is of a store's procedure that the rules in force lack. */
+static bool is_too_new(const struct call_exchange *c)
+{
+    uint8_t rules = replica_next_rules(c->x.api->config.replica);
+    struct stores_procedure one;
+
+    return stores_find(c->name, strlen(c->name), &one) &&
+           !stores_find_by_rules(c->name, strlen(c->name), rules, &one);
+}
+
 /* Each entry of the log is executed as all members know it. */
 static int fail(struct call_exchange *c, const struct result_sql *item, struct error *e)
 {
@@ -236,7 +246,9 @@ static int fail(struct call_exchange *c, const struct result_sql *item, struct e
     statement_error(&c->failed, item->text);
     c->x.tags = false;
     why = c->failed;
-    return call_sql_explain(&why, "procedures") == Q_BUSY ? error_copy(e, &why) : 0;
+    bool too_new = why.reason == Q_NOT_FOUND && is_too_new(c);
+    why.reason = too_new ? REASON_UNKNOWN_CALL : why.reason;
+    return call_sql_explain(&why, too_new ? c->name : "procedures") == Q_BUSY ? error_copy(e, &why) : 0;
 }
 
 /* The changes that the client asks for are gone: it must read the table again. The number of the refusal is

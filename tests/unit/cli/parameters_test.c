@@ -67,7 +67,7 @@ SCENE_TEST(a_parameter_without_a_value_is_named)
 
 TEST_CASE(options_that_name_no_value_are_refused)
 {
-    static const char *const wrong[] = {"name", "=x", "", "n:=[1]", "n:=abc", ":=5"};
+    static const char *const wrong[] = {"name", "=x", "", "n:=[1", "n:=abc", ":=5"};
 
     for (unsigned i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         struct parameters p = {0};
