@@ -28,6 +28,7 @@ struct hrana_request {
     struct cursor outcomes;
     struct buf kept_outcomes; /* for a thread */
     bool may_have_written;
+    struct error first_failure; /* of a statement; as under /db/, the headers tell of it */
     struct overflow overflow;
     struct buf body;
 };
@@ -100,6 +101,9 @@ static void on_rendered(void *x, const struct error *failed)
         if (!h->may_have_written) {
             http_set_repeatable(h->x.http);
         }
+        if (h->first_failure.code != Q_OK) {
+            refusal_mark(h->x.http, &h->first_failure);
+        }
         overflow_respond(&h->overflow, h->x.http,
                          h->pipeline.is_cursor ? "application/x-ndjson" : API_HRANA_JSON, &h->body);
         release(h);
@@ -118,6 +122,17 @@ static bool has_write(struct cursor outcomes)
     return false;
 }
 
+static void find_first_failure(struct cursor outcomes, struct error *ret_why)
+{
+    struct outcome o;
+
+    while (ret_why->code == Q_OK && outcome_next(&outcomes, &o)) {
+        if (o.end == OUTCOME_FAILED) {
+            outcome_error(&o, ret_why);
+        }
+    }
+}
+
 /* Q_CORRUPT comes from a node that is fenced: another one can answer. */
 static int status_of(enum error_code code)
 {
@@ -131,7 +146,11 @@ static void on_done(struct stream_request *request, const struct stream_answer *
     struct error e;
 
     if (answer->error.code != Q_OK) {
-        refuse(h, status_of(answer->error.code), &answer->error);
+        e = answer->error;
+        if (answer->replay == REPLAY_NO_ANSWER) {
+            error_because(&e, REASON_ALREADY_DONE, 0);
+        }
+        refuse(h, status_of(e.code), &e);
         return;
     }
     if (answer->index != 0) {
@@ -145,6 +164,7 @@ static void on_done(struct stream_request *request, const struct stream_answer *
     }
     h->pipeline.baton.stream = answer->stream;
     h->outcomes = answer->outcomes;
+    find_first_failure(answer->outcomes, &h->first_failure);
     h->may_have_written = request->order.stream.phase != STREAM_AUTOCOMMIT || has_write(answer->outcomes);
     if (h->x.api->closed) {
         on_rendered(h, ERROR_OF(Q_CLOSED, "this node is stopping"));

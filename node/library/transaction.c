@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "node/library/library.h"
-#include "storage/command/statement_error.h"
 #include "storage/command/token.h"
 
 enum { ROLLBACK_MS = 1000, CODE_BUSY = 5 /* SQLITE_BUSY */ };
@@ -48,7 +47,7 @@ static int last_outcome(struct quorate_transaction *t, const struct call_result 
         return 0;
     }
     t->sqlite_code = (int)ret_last->code;
-    return statement_error(e, ret_last->text);
+    return outcome_error(ret_last, e);
 }
 
 /* After a request that had no answer, for the reason E, and that has not committed. */

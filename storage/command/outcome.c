@@ -2,6 +2,8 @@
 
 #include <sqlite3.h>
 
+#include "storage/command/statement_error.h"
+
 void outcome_put(struct buf *b, const struct outcome *outcome)
 {
     buf_put_u8(b, (uint8_t)outcome->end);
@@ -42,6 +44,30 @@ bool outcome_next(struct cursor *c, struct outcome *ret_outcome)
     outcome.end = (enum outcome_end)end;
     *ret_outcome = outcome;
     return true;
+}
+
+static int reason_of_code(uint32_t code)
+{
+    switch (code & OUTCOME_PRIMARY) {
+    case SQLITE_AUTH:
+    case SQLITE_READONLY: return Q_DENIED;
+    case SQLITE_BUSY: return Q_BUSY;
+    case SQLITE_FULL: return Q_NO_SPACE;
+    case SQLITE_INTERRUPT: return Q_TIMEOUT;
+    case SQLITE_MISUSE: return Q_INVALID;
+    case SQLITE_TOOBIG: return Q_TOO_BIG;
+    default: return 0;
+    }
+}
+
+int outcome_error(const struct outcome *outcome, struct error *e)
+{
+    int rv = statement_error(e, outcome->text);
+
+    if (e != NULL && e->reason == 0) {
+        error_because(e, reason_of_code(outcome->code), 0);
+    }
+    return rv;
 }
 
 bool outcome_is_plain_error(const struct outcome *outcome)

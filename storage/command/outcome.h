@@ -34,6 +34,8 @@ void outcome_put(struct buf *b, const struct outcome *outcome);
 /* False at the end, or if C is bad then. */
 bool outcome_next(struct cursor *c, struct outcome *ret_outcome);
 
+/* The failure of OUTCOME as an error: Q_SQL, with the reason of its words, or else of its code. */
+int outcome_error(const struct outcome *outcome, struct error *e);
 /* Whether it has failed with SQLITE_ERROR, as a statement does that names no table of the database. */
 bool outcome_is_plain_error(const struct outcome *outcome);
 

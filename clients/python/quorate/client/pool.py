@@ -16,10 +16,17 @@ _PAGE = 1000  # the most blobs that a node lists at once
 _REASON_OF_STATUS = {400: "invalid", 401: "denied", 403: "denied", 412: "condition_failed", 413: "too_big"}  # for a proxy's answer
 
 
+def _messages(part: Json) -> Iterator[str]:
+    """The texts of the errors in an answer: its own, those of statements under /db/, and those of Hrana's steps."""
+    if failure := part.get("error"):
+        yield failure["message"] if isinstance(failure, dict) else str(failure)
+    yield from (step["message"] for step in part.get("response", {}).get("result", {}).get("step_errors", []) if step)
+    for result in part.get("results") or []:
+        yield from _messages(result)
+
+
 def _refusal(answer: Answer) -> ClientError:
-    """The text is the body, or an `error`: that of the JSON object, or under /db/ that of a statement."""
-    parts = [answer.json, *(answer.json.get("results") or [])]
-    message = str(next((part["error"] for part in parts if part.get("error")), f"status {answer.status}"))
+    message = next(_messages(answer.json), f"status {answer.status}")
     reason = str(answer.reason or answer.json.get("code") or _REASON_OF_STATUS.get(answer.status, "io"))
     return ClientError(reason, message.removeprefix(f"{reason}: "), int(answer.header(b"x-quorate-number") or 0))
 

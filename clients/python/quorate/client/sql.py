@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import datetime
-import re
 import sqlite3
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from .. import values
-from ..errors import ClientError
 from ..statement import parameter_names, parse
 from ..stream import chain, transaction_steps
 from ..transport import Request
@@ -18,30 +16,6 @@ from .encoding import invalid, time_text, to_json
 from .pool import Pool
 
 _CONTROL = ("BEGIN", "COMMIT", "END", "ROLLBACK", "SAVEPOINT", "RELEASE")
-
-# Hrana has SQLite's codes and no reasons. These tables give those that /db/ has in a header (storage/command/statement_error.c); a test compares them.
-_REASON_OF_CODE = {"SQLITE_AUTH": "denied", "SQLITE_BUSY": "busy", "SQLITE_FULL": "no_space", "SQLITE_INTERRUPT": "timeout", "SQLITE_MISUSE": "invalid",
-                   "SQLITE_READONLY": "denied", "SQLITE_TOOBIG": "too_big"}
-_REASON_OF_TEXT = {
-    "conflict: the condition does not hold": "condition_failed",
-    "conflict:": "conflict",
-    "gone:": "gone",
-    "invalid:": "invalid",
-    "not_found:": "not_found",
-    "UNIQUE constraint failed": "unique",
-    "NOT NULL constraint failed": "not_null",
-    "CHECK constraint failed": "check",
-    "FOREIGN KEY constraint failed": "foreign_key",
-    "constraint failed": "constraint",
-    "cannot store |datatype mismatch": "wrong_type",
-    'near ".*syntax error|incomplete input|unrecognized token': "syntax",
-    "no such table": "no_such_table",
-    "no such column|table .* has no column named ": "no_such_column",
-    "(table|index|view|trigger) .* already exists|duplicate column name": "exists",
-    "(.*: )?no such ": "no_such_object",
-    "not enough args": "missing_parameter",
-    "query timeout$": "timeout",
-}
 
 
 class Result(NamedTuple):
@@ -72,14 +46,6 @@ def statement(sql: str, positional: Sequence[Any], named: Mapping[str, Any]) -> 
         raise invalid(str(failure)) from None
 
 
-def _refusal(failure: Json) -> ClientError:
-    message: str = failure["message"]
-    by_text = (reason for pattern, reason in _REASON_OF_TEXT.items() if re.match(pattern, message, re.DOTALL))
-    reason = next(by_text, _REASON_OF_CODE.get(failure["code"], "sql"))
-    number = re.search(r" (\d+)$", message) if reason in ("condition_failed", "gone") else None
-    return ClientError(reason, message.removeprefix(f"{reason}: "), int(number[1]) if number else 0)
-
-
 def _result(result: Json) -> Result:
     names = [column["name"] for column in result["cols"]]
     try:
@@ -91,15 +57,9 @@ def _result(result: Json) -> Result:
 
 def _run(pool: Pool, steps: list[Json], writes: bool) -> list[Json]:
     body = to_json({"baton": None, "requests": [{"type": "batch", "batch": {"steps": steps}}, {"type": "close"}]})
-    try:
-        batch = pool.send(Request("POST", "/v3/pipeline", "Content-Type: application/json\r\n", body, "results"), writes).json["results"][0]
-    except ClientError as refusal:
-        if refusal.reason == "conflict":  # no other request has this key, so it is the first answer that the cluster has not kept
-            raise ClientError("already_done", refusal.message) from None
-        raise
-    for failure in [batch["error"]] if "error" in batch else batch["response"]["result"]["step_errors"]:
-        if failure:
-            raise _refusal(failure)
+    batch = pool.send(Request("POST", "/v3/pipeline", "Content-Type: application/json\r\n", body, "results"), writes).json["results"][0]
+    if "error" in batch:
+        raise invalid(batch["error"]["message"])
     return list(batch["response"]["result"]["step_results"])
 
 
