@@ -16,6 +16,7 @@
 #include "cli/records/records.h"
 #include "cli/records/text_input.h"
 #include "cli/sql/sql_result.h"
+#include "storage/command/statement_error.h"
 #include "storage/transfer/dump.h"
 
 enum { PATH_LONGEST = 4096, TARGET_LONGEST = 1000, ANSWER_LONGEST = 64 * 1024 };
@@ -270,7 +271,7 @@ static void print_load(const struct args *a, uint64_t bytes, int64_t before)
     }
 }
 
-/* What a dump says of itself in its first bytes, or its error, and how the tables get here. */
+/* What a dump says of itself in its first bytes, and how the tables get here. */
 static const char of_postgres[] =
     "this is a dump of PostgreSQL, whose SQL is not that of SQLite: export each "
     "table with psql -c \"\\copy TABLE TO 'TABLE.csv' CSV HEADER\", and import "
@@ -291,12 +292,19 @@ static const struct {
      "this is a dump of MariaDB, whose SQL is not that of SQLite: export each table with mariadb "
      "--batch -e 'SELECT * FROM TABLE' DATABASE >TABLE.tsv, and import that file with --quote none "
      "--escape '\\' --null NULL"},
-    {"table _import",
-     "it says which files a cluster has imported: name the other tables, quorate dump --sql --tables A,B"},
-    {"is reserved: names that begin with quorate_", "this SQL is of the file of a whole cluster: use quorate "
-                                                    "import FILE for its tables, or the SQL of quorate "
-                                                    "dump --sql"},
 };
+
+/* Whether TEXT stands anywhere in FROM. Its first character is in it only once. */
+static bool has_text(FILE *from, const char *text)
+{
+    size_t matched = 0;
+
+    rewind(from);
+    for (int c; text[matched] != 0 && (c = getc_unlocked(from)) != EOF;) {
+        matched = c == text[matched] ? matched + 1 : (size_t)(c == text[0]);
+    }
+    return text[matched] == 0;
+}
 
 static void add_advice(FILE *from, struct error *e)
 {
@@ -304,11 +312,18 @@ static void add_advice(FILE *from, struct error *e)
 
     peek(from, head, sizeof head);
     for (unsigned i = 0; i < sizeof foreign / sizeof foreign[0]; i++) {
-        const char *sign = foreign[i].sign;
-        if (memmem(head, sizeof head, sign, strlen(sign)) != NULL || strstr(e->text, sign) != NULL) {
+        if (memmem(head, sizeof head, foreign[i].sign, strlen(foreign[i].sign)) != NULL) {
             error_append(e, "; %s", foreign[i].advice);
             return;
         }
+    }
+    if (has_text(from, "CREATE TABLE quorate_")) {
+        error_append(e,
+                     "; this SQL is of the file of a whole cluster: use quorate import FILE for its tables, "
+                     "or the SQL of quorate dump --sql");
+    } else if (e->reason == REASON_EXISTS && has_text(from, "CREATE TABLE _import")) {
+        error_append(e, "; the table _imports says which files a cluster has imported, and each has its own: "
+                        "name the other tables, quorate dump --sql --tables A,B");
     }
 }
 
@@ -327,8 +342,8 @@ static int post(const struct args *a, FILE *from, uint64_t bytes, int64_t timeou
     int rv = config_of(a, target, &endpoints, &config, e);
     rv = rv == 0 ? transfer_send(&config, from, bytes, &answer, e) : rv;
     if (rv == 0 && (rv = sql_result_check(&answer, e)) == Q_IO) { /* the node refuses all of it */
-        e->code = Q_SQL;
-        rv = Q_SQL;
+        const struct error whole = *e;
+        rv = statement_error_of(e, whole.text);
     }
     if (rv == (int)Q_SQL) {
         add_advice(from, e);

@@ -87,9 +87,12 @@ int history_put_behind(const struct history *h, const struct fingerprint *to, un
                    : rv;
 }
 
-bool history_has_moved(const struct error *e)
+bool history_has_moved(const struct history *h, const struct error *e)
 {
-    return e->code == Q_SQL && strstr(e->text, "_imports.n") != NULL;
+    uint64_t guard = h->continues ? 3 : 2; /* the last statement of history_put_before() */
+
+    return e->code == Q_SQL && e->number == guard &&
+           (e->reason == REASON_NOT_NULL || e->reason == REASON_UNIQUE);
 }
 
 int history_is_at(const struct history *h, const struct fingerprint *to, bool *ret_is, struct error *e)

@@ -60,8 +60,8 @@ int history_put_before(const struct history *h, const struct fingerprint *to, st
                        struct error *e);
 int history_put_behind(const struct history *h, const struct fingerprint *to, unsigned rows,
                        const struct history_rowids *ids, struct buf *body, struct error *e);
-/* Whether E says that the digest in _imports was another one. */
-bool history_has_moved(const struct error *e);
+/* Whether E, of import_ask() with such a body, says that the digest in _imports was another one. */
+bool history_has_moved(const struct history *h, const struct error *e);
 /* Whether it is that of TO. */
 int history_is_at(const struct history *h, const struct fingerprint *to, bool *ret_is, struct error *e);
 /* That batch is in the table. */

@@ -6,8 +6,8 @@
 #include "cli/common/clock.h"
 #include "cli/net/answer.h"
 #include "cli/net/cluster_view.h"
-#include "cli/sql/sql_result.h"
 #include "storage/command/command.h"
+#include "storage/command/statement_error.h"
 
 enum {
     BATCH_ROWS = 256,
@@ -207,6 +207,29 @@ int import_drain(struct import *im, struct error *e)
     return rv;
 }
 
+/* ROOT: an answer of /db/. */
+static int check_answer(const json_t *root, struct error *e)
+{
+    const json_t *results = json_object_get(root, "results");
+    const char *failed = json_string_value(json_object_get(root, "error"));
+
+    if (!json_is_array(results)) {
+        return error_set(e, Q_CORRUPT, "the answer is not that of a quorated node: it has no results");
+    }
+    if (failed != NULL) {
+        return error_set(e, json_object_get(root, "outcome") != NULL ? Q_UNKNOWN : Q_IO, "%s", failed);
+    }
+    for (size_t i = 0; i < json_array_size(results); i++) {
+        failed = json_string_value(json_object_get(json_array_get(results, i), "error"));
+        if (failed != NULL) {
+            statement_error_of(e, failed);
+            error_because(e, e->reason, i + 1);
+            return Q_SQL;
+        }
+    }
+    return 0;
+}
+
 int import_ask(struct import *im, const struct buf *body, json_t **ret_results, unsigned *ret_attempts,
                struct error *e)
 {
@@ -226,13 +249,13 @@ int import_ask(struct import *im, const struct buf *body, json_t **ret_results, 
     if (ret_attempts != NULL) {
         *ret_attempts = response.attempts;
     }
+    json_t *root = answer_read(&response);
     rv = client_refusal(&response, e);
-    rv = rv == 0 ? sql_result_check(&response.body, e) : rv;
+    rv = rv == 0 ? check_answer(root, e) : rv;
     if (rv == 0 && ret_results != NULL) {
-        json_t *root = answer_read(&response);
         *ret_results = json_incref(json_object_get(root, "results"));
-        json_decref(root);
     }
+    json_decref(root);
     client_response_close(&response);
     return rv;
 }

@@ -59,7 +59,7 @@ int import_flush(struct import *im, struct error *e);
 int import_drain(struct import *im, struct error *e);
 /* One transaction of SQL, at once, on any one thread; it may be repeated. RET_RESULTS, if not NULL, is the
  * list of results, to be released by the caller. RET_ATTEMPTS, if not NULL: how often it was sent. Errors
- * also: Q_SQL what SQLite says. */
+ * also: Q_SQL what SQLite says; the error's number is that of the statement, from 1. */
 int import_ask(struct import *im, const struct buf *body, json_t **ret_results, unsigned *ret_attempts,
                struct error *e);
 /* The same with one statement, in the FORMAT of insert_statement(). */

@@ -248,10 +248,8 @@ static void *send_body(void *ctx)
 /* The table refuses a row of the batch. Smaller batches find it. */
 static int look_for_bad_row(struct once *x, const struct sending *s, struct error *e)
 {
-    const char *text = s->failed.text,
-               *why = strncmp(text, "statement ", 10) == 0 ? strstr(text, ": ") : NULL;
+    const char *why = s->failed.text;
 
-    why = why != NULL ? why + 2 : text;
     if (s->batch.rows > 1) {
         x->most = s->batch.rows / 2;
         return 0;
@@ -301,7 +299,7 @@ static int settle(struct once *x, const struct sending *s, bool *ret_written, st
     int rv = 0;
 
     *ret_written = code == Q_OK;
-    if (history_has_moved(&s->failed)) {
+    if (history_has_moved(&x->history, &s->failed)) {
         /* An attempt whose answer was lost has done it, or another import of this file, unless both shall add
          * it. */
         rv = history_is_at(&x->history, &b->end.print, ret_written, e);

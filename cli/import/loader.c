@@ -51,7 +51,7 @@ static void judge_sql(const struct loader_job *job, const struct reply *reply, b
 
     *ret_again = false;
     if (whole != NULL) {
-        *ret_again = json_object_get(root, "outcome") != NULL || strstr(whole, "leadership lost") != NULL;
+        *ret_again = json_object_get(root, "outcome") != NULL;
         error_set(e, *ret_again ? Q_UNKNOWN : Q_SQL, "%s", whole);
     } else if (!json_is_array(results)) {
         error_set(e, Q_CORRUPT, "the answer is not that of a quorated node: check --endpoint");
@@ -78,7 +78,10 @@ static void judge(const struct loader_job *job, const struct reply *reply, bool 
     if (reply->status == 200 && job->sql) {
         judge_sql(job, reply, ret_again, ret_replaced, e);
     } else if (reply->status < 200 || reply->status > 299) {
-        bool unknown = reply->len > 0 && memmem(reply->body, reply->len, "\"outcome\"", 9) != NULL;
+        json_t *root = json_loadb(reply->body, reply->len, 0, NULL);
+        bool unknown = json_object_get(root, "outcome") != NULL;
+
+        json_decref(root);
         error_set(e,
                   unknown      ? Q_UNKNOWN
                   : *ret_again ? Q_NO_LEADER
