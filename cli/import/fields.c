@@ -1,5 +1,6 @@
 #include "cli/import/fields.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "cli/common/memory.h"
@@ -189,4 +190,42 @@ int fields_match(struct fields *f, const char *const *names, const char *const *
         rv = take(f, names[i], types != NULL ? types[i] : "", names, count, e);
     }
     return rv;
+}
+
+const struct insert_value *fields_value_of(const struct record *record, const char *name)
+{
+    for (unsigned i = 0; i < record->count; i++) {
+        if (strcmp(record->names[i], name) == 0) {
+            return &record->values[i];
+        }
+    }
+    return NULL;
+}
+
+int fields_key(const struct record *record, const char *name, char number[FIELDS_NUMBER_MAX],
+               const char **ret_key, size_t *ret_len, struct error *e)
+{
+    const struct insert_value *v = fields_value_of(record, name);
+
+    if (v == NULL) {
+        return error_set(e, Q_INVALID, "line %" PRIu64 " has no field %s, which is the key", record->line,
+                         name);
+    }
+    if (v->type == INSERT_NULL || (record->no_key != NULL && record->no_key[v - record->values])) {
+        return error_set(e, Q_INVALID, "line %" PRIu64 ": the field %s is neither text nor a number",
+                         record->line, name);
+    }
+    if (v->text != NULL) {
+        *ret_key = v->text;
+        *ret_len = v->len;
+        return 0;
+    }
+    if (v->type == INSERT_INTEGER) {
+        snprintf(number, FIELDS_NUMBER_MAX, "%" PRId64, v->integer);
+    } else {
+        snprintf(number, FIELDS_NUMBER_MAX, "%.17g", v->real);
+    }
+    *ret_key = number;
+    *ret_len = strlen(number);
+    return 0;
 }

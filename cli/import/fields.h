@@ -8,7 +8,7 @@
 
 #include <stdbool.h>
 
-#include "cli/records/insert.h"
+#include "cli/records/records.h"
 
 enum { FIELDS_COLUMNS_MAX = INSERT_COLUMNS_MAX - 1 }; /* of a table: its rowid is read with them */
 
@@ -47,5 +47,13 @@ int fields_match(struct fields *f, const char *const *names, const char *const *
 
 /* The column of a field that has one, else -1. */
 int fields_column(struct fields *f, const char *name);
+
+/* The value of the field NAME; NULL: RECORD has none. */
+const struct insert_value *fields_value_of(const struct record *record, const char *name);
+
+enum { FIELDS_NUMBER_MAX = 64 };
+/* That value as the text of a key: a string's own, or a number's digits in NUMBER. Errors: Q_INVALID. */
+int fields_key(const struct record *record, const char *name, char number[FIELDS_NUMBER_MAX],
+               const char **ret_key, size_t *ret_len, struct error *e);
 
 #endif

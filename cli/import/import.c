@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/common/clock.h"
+#include "cli/common/json_outline.h"
 #include "cli/net/answer.h"
 #include "cli/net/cluster_view.h"
 #include "storage/command/command.h"
@@ -170,6 +171,14 @@ int import_row(struct import *im, const struct insert_value *values, size_t inpu
 int import_entry(struct import *im, const void *key, size_t key_len, const void *value, size_t len,
                  size_t input_bytes, struct error *e)
 {
+    const struct import_put put = {.input_bytes = input_bytes, .counts_replaced = im->ns_has_entries};
+
+    return import_put(im, key, key_len, value, len, &put, e);
+}
+
+int import_put(struct import *im, const void *key, size_t key_len, const void *value, size_t len,
+               const struct import_put *put, struct error *e)
+{
     struct loader_job *job;
     int rv = take_job(im, &job, e);
 
@@ -179,13 +188,17 @@ int import_entry(struct import *im, const void *key, size_t key_len, const void 
     job->method = "PUT";
     job->type = "application/octet-stream";
     job->sql = false;
-    job->if_absent = im->ns_has_entries;
+    job->if_absent = put->counts_replaced;
+    memcpy(job->condition, put->condition, sizeof job->condition);
     job->rows = 1;
-    job->bytes = input_bytes;
+    job->bytes = put->input_bytes;
     percent_add(&job->target, "/v1/kv/", im->ns);
     buf_put_u8(&job->target, '/');
     percent_put(&job->target, key, key_len);
-    end_target(im, job, '?');
+    if (put->ttl_ms != 0) {
+        buf_printf(&job->target, "?ttl=%" PRIu64 "ms", put->ttl_ms);
+    }
+    end_target(im, job, put->ttl_ms != 0 ? '&' : '?');
     buf_put_bytes(&job->body, value, len);
     rv = buf_check(&job->target, "a key", e);
     rv = rv == 0 ? buf_check(&job->body, "a value", e) : rv;
@@ -271,6 +284,44 @@ int import_statement(struct import *im, json_t **ret_results, struct error *e, c
     va_end(args);
     rv = rv == 0 ? import_ask(im, &body, ret_results, NULL, e) : rv;
     buf_close(&body);
+    return rv;
+}
+
+static int read_rows(FILE *answer, int (*each)(void *ctx, const json_t *row, struct error *e), void *ctx,
+                     struct error *e)
+{
+    json_t *root = json_outline(answer, "values", e);
+    struct json_elements rows;
+    const json_t *row;
+    int rv = root != NULL ? check_answer(root, e) : (int)e->code;
+
+    json_elements_init(&rows, answer,
+                       json_object_get(json_array_get(json_object_get(root, "results"), 0), "values"));
+    while (rv == 0 && (rv = json_elements_next(&rows, &row, e)) == 0 && row != NULL) {
+        rv = each(ctx, row, e);
+    }
+    json_elements_close(&rows);
+    json_decref(root);
+    return rv;
+}
+
+int import_select(struct import *im, const struct buf *body,
+                  int (*each)(void *ctx, const json_t *row, struct error *e), void *ctx, struct error *e)
+{
+    const struct client_request request = {.method = "POST",
+                                           .target = "/db/query?level=linearizable",
+                                           .body = body->data,
+                                           .len = body->len,
+                                           .policy = CLIENT_REPEATABLE,
+                                           .reads = true,
+                                           .large = true};
+    struct client_response response;
+    int rv = client_ask(im->client, &request, &response, e);
+
+    if (rv == 0) {
+        rv = read_rows(client_response_file(&response), each, ctx, e);
+        client_response_close(&response);
+    }
     return rv;
 }
 

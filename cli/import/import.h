@@ -53,6 +53,17 @@ struct import {
 int import_row(struct import *im, const struct insert_value *values, size_t input_bytes, struct error *e);
 int import_entry(struct import *im, const void *key, size_t key_len, const void *value, size_t len,
                  size_t input_bytes, struct error *e);
+
+struct import_put {
+    char condition[LOADER_CONDITION_MAX]; /* as in struct loader_job */
+    uint64_t ttl_ms;                      /* 0: the entry does not expire */
+    size_t input_bytes;
+    bool counts_replaced;
+};
+
+/* import_entry() with more to say. */
+int import_put(struct import *im, const void *key, size_t key_len, const void *value, size_t len,
+               const struct import_put *put, struct error *e);
 /* Submits the rows that wait for company. Before the columns change. */
 int import_flush(struct import *im, struct error *e);
 /* Waits until everything is acknowledged. */
@@ -64,6 +75,10 @@ int import_ask(struct import *im, const struct buf *body, json_t **ret_results, 
                struct error *e);
 /* The same with one statement, in the FORMAT of insert_statement(). */
 int import_statement(struct import *im, json_t **ret_results, struct error *e, const char *format, ...);
+/* A SELECT whose result may have any size. Calls EACH for its rows, which are borrowed. Errors: as
+ * import_ask(), and those of EACH. */
+int import_select(struct import *im, const struct buf *body,
+                  int (*each)(void *ctx, const json_t *row, struct error *e), void *ctx, struct error *e);
 /* After rows that were written with it: shows the progress and keeps the rate. */
 int import_wrote(struct import *im, unsigned rows, size_t input_bytes, struct error *e);
 /* The row of the first result of an import_ask(); NULL if there is none. Borrowed. */

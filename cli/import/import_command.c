@@ -13,24 +13,30 @@
 #include "cli/common/memory.h"
 #include "cli/import/copy_command.h"
 #include "cli/import/import.h"
+#include "cli/import/merge.h"
+#include "cli/import/sqlite_records.h"
 #include "cli/net/answer.h"
 #include "cli/net/cluster_view.h"
 #include "cli/records/records_options.h"
+#include "env/output.h"
 #include "storage/command/utf8.h"
 
-enum { DEPTH = 8, JOBS_PER_PLACE = 4, ATTEMPT_MS = 1500, NODE_MS = 10000 };
+enum { DEPTH = 8, JOBS_PER_PLACE = 4, ATTEMPT_MS = 1500, NODE_MS = 10000, EXIT_DIFFERS = 3 };
 
 static const struct args_option options[] = {
     COMMAND_QUIET,
     {"format", ARGS_TEXT, "FORMAT",
-     .help = "csv, tsv, json, deb822, sql or sqlite (default: by name and content)"},
+     .help = "csv, tsv, json, bson, deb822, sql or sqlite (default: by name and content)"},
     {"csv", ARGS_TEXT, "FILE", .help = "the same as FILE --format csv"},
     {"deb822", ARGS_TEXT, "FILE", .help = "the same as FILE --format deb822: a Debian package list"},
     {"jsonl", ARGS_TEXT, "FILE", .help = "the same as FILE --format json"},
     RECORDS_OPTIONS,
-    {"table", ARGS_TEXT, "TABLE", .help = "table for the rows"},
+    {"table", ARGS_TEXT, "TABLE", .help = "table for the rows; of a whole database: only these, as A,B"},
     {"namespace", ARGS_TEXT, "NS", .help = "key-value namespace for the entries"},
-    {"key", ARGS_TEXT, "FIELD", .help = "field that is the key; not for deb822"},
+    {"key", ARGS_TEXT, "FIELD", .help = "field that is the key; in a merge also A,B; not for deb822"},
+    {"dry-run", .help = "list the keys that differ, and change nothing; exit status 3 if there are any"},
+    {"on-conflict", ARGS_TEXT, "RULE",
+     .help = "merge; if a key has other values: fail, keep, replace or newer=COLUMN"},
     {"append", .help = "without --key: add all rows, even if the file was imported already"},
     {"replace", .help = "delete the rows that an earlier import of this file added, then add all"},
     {"limit", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "read at most N rows, objects or stanzas"},
@@ -47,6 +53,10 @@ struct request {
     const char *path;
     enum import_format format; /* FORMAT_UNKNOWN: not known before the file is opened */
     struct records_options reading;
+    struct source source;
+    bool merges; /* it compares first (merge.h) */
+    struct merge_options merging;
+    bool differs; /* a merge has found */
 };
 
 static int read_path(const struct args *a, struct request *r, struct error *e)
@@ -66,15 +76,38 @@ static int read_path(const struct args *a, struct request *r, struct error *e)
         return error_set(e, Q_INVALID,
                          "give one input: quorate import FILE --table TABLE (- is standard input)");
     }
-    if (args_given(a, "format")) {
+    r->source.kind =
+        r->format == FORMAT_UNKNOWN && !args_given(a, "format") ? source_kind_of(r->path) : SOURCE_TEXT;
+    if (r->source.kind != SOURCE_TEXT ||
+        (args_given(a, "format") && strcasecmp(args_text(a, "format"), "bson") == 0)) {
+        r->source.kind = source_kind_of(r->path) == SOURCE_MONGODUMP ? SOURCE_MONGODUMP : SOURCE_BSON;
+        r->format = FORMAT_JSON; /* which it becomes */
+    } else if (args_given(a, "format")) {
         r->format = import_format_of(args_text(a, "format"));
         if (r->format == FORMAT_UNKNOWN) {
             return error_set(e, Q_INVALID,
-                             "unknown --format \"%s\" (known: csv, tsv, json, deb822, sql, sqlite)",
+                             "unknown --format \"%s\" (known: csv, tsv, json, bson, deb822, sql, sqlite)",
                              args_text(a, "format"));
         }
     }
     return 0;
+}
+
+/* The first of NAMES, a list that ends with NULL, that is given; NULL: none. */
+static const char *first_given(const struct args *a, const char *const *names)
+{
+    while (*names != NULL && !args_given(a, *names)) {
+        names++;
+    }
+    return *names;
+}
+
+#define FIRST_GIVEN(a, ...) first_given(a, (const char *const[]){__VA_ARGS__, NULL})
+
+/* It names its tables and their keys itself. */
+static bool is_database(const struct request *r)
+{
+    return r->source.kind == SOURCE_MONGODUMP || r->source.kind == SOURCE_TINYDB;
 }
 
 static int check(const struct args *a, struct request *r, struct error *e)
@@ -82,6 +115,16 @@ static int check(const struct args *a, struct request *r, struct error *e)
     if (read_path(a, r, e) != 0 || records_options_read(a, &r->reading, e) != 0) {
         return (int)e->code;
     }
+    if (args_given(a, "on-conflict") && merge_read_rule(args_text(a, "on-conflict"), &r->merging, e) != 0) {
+        return (int)e->code;
+    }
+    if (r->source.kind == SOURCE_TEXT && (r->format == FORMAT_UNKNOWN || r->format == FORMAT_JSON) &&
+        FIRST_GIVEN(a, "table", "key", "rows", "plain-json") == NULL &&
+        source_is_tinydb(r->path, args_text(a, "encoding"))) {
+        r->source.kind = SOURCE_TINYDB;
+        r->format = FORMAT_JSON;
+    }
+    r->merges = FIRST_GIVEN(a, "dry-run", "on-conflict") != NULL || is_database(r);
     if (args_flag(a, "append") && args_flag(a, "replace")) {
         return error_set(e, Q_INVALID, "give --append or --replace, not both");
     }
@@ -93,13 +136,18 @@ static int check(const struct args *a, struct request *r, struct error *e)
 
 static int check_script(const struct args *a, const struct request *r, struct error *e)
 {
-    static const char *const of_rows[] = {"namespace", "key", "append", "replace", "limit", "rate"};
+    const char *wrong =
+        r->merges ? NULL : FIRST_GIVEN(a, "namespace", "key", "append", "replace", "limit", "rate");
 
-    for (unsigned i = 0; i < sizeof of_rows / sizeof of_rows[0]; i++) {
-        if (args_given(a, of_rows[i])) {
-            return error_set(e, Q_INVALID, "--%s is not for %s", of_rows[i],
-                             r->format == FORMAT_SQL ? "SQL, which runs as it is" : "SQLite files");
-        }
+    if (wrong != NULL) {
+        return error_set(e, Q_INVALID, "--%s is not for %s", wrong,
+                         r->format == FORMAT_SQL ? "SQL, which runs as it is"
+                                                 : "SQLite files that are added; --on-conflict merges one");
+    }
+    if (args_given(a, "namespace") && (wrong = FIRST_GIVEN(a, "table", "key")) != NULL) {
+        return error_set(e, Q_INVALID,
+                         "--namespace takes the keys that a dump has in that namespace: leave out --%s",
+                         wrong);
     }
     if (r->format == FORMAT_SQL && args_given(a, "table")) {
         return error_set(e, Q_INVALID, "--table is not for SQL, which names its tables itself");
@@ -110,10 +158,31 @@ static int check_script(const struct args *a, const struct request *r, struct er
     return 0;
 }
 
+static int check_merge(const struct args *a, const struct request *r, struct error *e)
+{
+    const char *wrong = FIRST_GIVEN(a, "append", "replace", "limit");
+
+    if (r->format == FORMAT_SQL || r->format == FORMAT_DEB822) {
+        return error_set(e, Q_INVALID, "--%s is not for %s", FIRST_GIVEN(a, "dry-run", "on-conflict"),
+                         r->format == FORMAT_SQL ? "SQL, which runs as it is" : "package lists");
+    }
+    return wrong == NULL
+               ? 0
+               : error_set(e, Q_INVALID,
+                           "--%s is not for %s, which compares all rows by their keys (see --on-conflict)",
+                           wrong, is_database(r) ? "the import of a whole database" : "a merge");
+}
+
 static int check_format(const struct args *a, const struct request *r, struct error *e)
 {
-    if (records_options_check(a, r->format, r->path, e) != 0) {
+    if (records_options_check(a, r->format, r->path, e) != 0 || (r->merges && check_merge(a, r, e) != 0)) {
         return (int)e->code;
+    }
+    if (r->source.kind != SOURCE_TEXT && args_given(a, "rows")) {
+        return error_set(e, Q_INVALID, "--rows is for JSON: each document of BSON is a row");
+    }
+    if (is_database(r)) {
+        return 0;
     }
     if (r->format == FORMAT_SQL || r->format == FORMAT_SQLITE) {
         return check_script(a, r, e);
@@ -235,7 +304,9 @@ static int look_at_namespace(struct import *im, struct error *e)
     return rv;
 }
 
-static int write_records(struct import *im, const struct args *a, struct records *records, struct error *e)
+/* RECORDS: NULL for a merge. */
+static int write_records(struct import *im, const struct args *a, struct request *r, struct records *records,
+                         struct error *e)
 {
     int rv = 0;
 
@@ -246,8 +317,7 @@ static int write_records(struct import *im, const struct args *a, struct records
     im->node_ms = args_number(a, "timeout") < NODE_MS ? (uint64_t)args_number(a, "timeout") : 0;
     im->rate = (uint64_t)args_number(a, "rate");
     im->begin_us = clock_us();
-    im->skipped = records->skipped;
-    if (!im->append) { /* which begins anew each time */
+    if (!im->append && !args_flag(a, "dry-run")) { /* which begin anew each time */
         tell_when_interrupted();
     }
     progress_init(&im->progress, stderr, isatty(STDERR_FILENO), (uint64_t)args_number(a, "progress"),
@@ -255,6 +325,11 @@ static int write_records(struct import *im, const struct args *a, struct records
     if (im->ns != NULL) {
         rv = look_at_namespace(im, e);
     }
+    if (records == NULL) {
+        im->client->patient = !args_given(a, "timeout");
+        return rv == 0 ? merge_run(im, &r->source, a, &r->merging, &r->differs, e) : rv;
+    }
+    im->skipped = records->skipped;
     if (rv == 0) {
         rv = import_records(im, records, args_text(a, "key"), e);
     }
@@ -263,7 +338,8 @@ static int write_records(struct import *im, const struct args *a, struct records
     return rv;
 }
 
-static int load(struct import *im, const struct args *a, struct records *records, struct error *e)
+static int load(struct import *im, const struct args *a, struct request *r, struct records *records,
+                struct error *e)
 {
     unsigned connections = (unsigned)args_number(a, "connections");
     struct endpoints nodes;
@@ -278,11 +354,27 @@ static int load(struct import *im, const struct args *a, struct records *records
     insert_init(&im->insert);
     rv = rv == 0 ? find_nodes(im->client, &nodes, e) : rv;
     rv = rv == 0 ? loader_new(&config, &im->loader, e) : rv;
-    rv = rv == 0 ? write_records(im, a, records, e) : rv;
+    rv = rv == 0 ? write_records(im, a, r, records, e) : rv;
     loader_free(im->loader);
     client_free(im->client);
     insert_close(&im->insert);
     return rv;
+}
+
+/* Of an SQLite file whose tables are all imported. */
+static void note_views(const struct args *a, const char *path)
+{
+    struct buf names = {.max = SIZE_MAX};
+    struct error ignored; /* the import meets it again */
+
+    if (FIRST_GIVEN(a, "table", "namespace") == NULL &&
+        sqlite_records_list_views(path, &names, &ignored) == 0) {
+        for (size_t at = 0; at < names.len; at += strlen((const char *)names.data + at) + 1) {
+            progress_note("the view %s is left out: create it with quorate sql",
+                          (const char *)names.data + at);
+        }
+    }
+    buf_close(&names);
 }
 
 static int run_script(const struct args *a, const struct request *r, FILE *from, struct error *e)
@@ -292,6 +384,10 @@ static int run_script(const struct args *a, const struct request *r, FILE *from,
     int rv = r->format == FORMAT_SQL ? import_sql(a, from, &bytes, e)
                                      : import_sqlite(a, r->path, args_text(a, "table"), &facts, &bytes, e);
 
+    if (rv == Q_SQL && e->reason == REASON_EXISTS && r->format == FORMAT_SQLITE) {
+        error_append(
+            e, "; for tables that are there, --dry-run compares the rows and --on-conflict merges them");
+    }
     if (rv == Q_SQL) {
         return error_wrap(e, "nothing was changed");
     }
@@ -349,7 +445,7 @@ static void describe_file(struct import *im, const struct args *a, const char *p
     im->options = im->path + at;
 }
 
-static int run(const struct args *a, struct error *e)
+static int run_source(const struct args *a, struct request *r, struct error *e)
 {
     struct buf noted = {.max = SIZE_MAX};
     struct import im = {.table = args_text(a, "table"),
@@ -357,44 +453,66 @@ static int run(const struct args *a, struct error *e)
                         .append = args_flag(a, "append"),
                         .replace = args_flag(a, "replace"),
                         .limit = UINT64_MAX,
-                        .skip_bad = args_flag(a, "skip-bad")};
-    struct request r = {0};
-    struct text_input input = {0};
+                        .skip_bad = args_flag(a, "skip-bad"),
+                        .bytes_total = r->merges ? 0 : r->source.input->bytes};
     struct records *records = NULL;
+
+    if (r->format == FORMAT_SQLITE) {
+        r->source.kind = im.ns != NULL ? SOURCE_KEYS : SOURCE_SQLITE;
+    }
+    describe_file(&im, a, r->path, &noted);
+    int rv = source_open(&r->source, r->source.kind == SOURCE_KEYS ? im.ns : im.table, e);
+    rv = rv == 0 && !r->merges ? source_read(&r->source, 0, false, &records, e) : rv;
+    rv = rv == 0 ? load(&im, a, r, records, e) : rv;
+    source_close(&r->source);
+    buf_close(&noted);
+    return rv;
+}
+
+static int run(const struct args *a, struct error *e)
+{
+    struct text_input input = {0};
+    struct request r = {.source = {.options = &r.reading, .input = &input}};
 
     if (check(a, &r, e) != 0 || (r.format != FORMAT_UNKNOWN && check_format(a, &r, e) != 0)) {
         return OUTCOME_USAGE;
     }
-    int rv = text_input_open(r.path, args_text(a, "encoding"), &input, e);
+    bool is_text = r.source.kind == SOURCE_TEXT || r.source.kind == SOURCE_TINYDB;
+    int rv = is_text ? text_input_open(r.path, args_text(a, "encoding"), &input, e) : 0;
     if (rv != 0) {
         return rv;
     }
-    enum import_format named = r.format;
-    r.format = named != FORMAT_UNKNOWN ? named : input.suggested;
+    r.source.path = r.path;
+    r.source.format = r.format;
+    r.format = r.format != FORMAT_UNKNOWN ? r.format : input.suggested;
     if (check_format(a, &r, e) != 0) {
         rv = OUTCOME_USAGE;
-    } else if (r.format == FORMAT_SQL || r.format == FORMAT_SQLITE) {
+    } else if (!r.merges && (r.format == FORMAT_SQL || r.format == FORMAT_SQLITE)) {
         rv = run_script(a, &r, input.from, e);
     } else {
-        im.bytes_total = input.bytes;
-        describe_file(&im, a, r.path, &noted);
-        rv = records_open(&input, named, &r.reading, &records, e);
-        rv = rv == 0 ? load(&im, a, records, e) : rv;
+        rv = run_source(a, &r, e);
     }
-    buf_close(&noted);
-    records_free(records);
+    if (rv == 0 && r.format == FORMAT_SQLITE) {
+        note_views(a, r.path);
+    }
     text_input_close(&input);
+    if (rv == 0 && r.differs && args_flag(a, "dry-run")) { /* no failure, as in diff(1) */
+        exit(output_finish("quorate") ? EXIT_DIFFERS : EXIT_FAILURE);
+    }
     return rv;
 }
 
 const struct command import_commands[] = {
     {"import", "FILE --table TABLE",
-     "add the rows of a file to a table: CSV, JSON, SQL, SQLite, package lists",
+     "add the rows of a file to a table: CSV, JSON, BSON, SQL, SQLite, package lists",
      "Each row, object or stanza becomes a row of --table, an entry of --namespace, or both. Missing\n"
      "tables and columns are created. FILE - is standard input. With --key, a row or entry replaces the\n"
      "one with the same key. Without, a file is added once: repeat the command to complete an\n"
      "interrupted import. SQL runs as one transaction. Of an SQLite file, all tables are added, or\n"
-     "those that --table names; they must not exist yet. Views are left out.\n",
+     "those that --table names; they must not exist yet. Views are left out.\n"
+     "A merge (--dry-run or --on-conflict) first compares all rows by their keys, also with tables\n"
+     "that exist; it then adds the missing rows and deletes none. A folder of mongodump, and a file\n"
+     "of TinyDB without --table, are merged, each collection into the table of its name.\n",
      COMMAND_OPTIONS(options), .words_max = 1, .run = run},
     {.name = NULL},
 };

@@ -10,7 +10,7 @@
 #include "cli/import/destination.h"
 #include "cli/records/seen.h"
 
-enum { KEY_TEXT_MAX = 64, SEEN_MAX = 1 << 19 };
+enum { SEEN_MAX = 1 << 19 };
 
 struct rows {
     struct import *im;
@@ -147,49 +147,21 @@ static int take_row(struct rows *r, size_t bytes, struct error *e)
 
 /* ---- records ---- */
 
-/* The key's text: a string's own, a number's digits. */
-static int key_of(const struct rows *r, char number[KEY_TEXT_MAX], const char **ret_key, size_t *ret_len,
+static int key_of(const struct rows *r, char number[FIELDS_NUMBER_MAX], const char **ret_key, size_t *ret_len,
                   struct error *e)
 {
-    const struct insert_value *v;
-    unsigned i = 0;
-
-    while (i < r->now.count && strcmp(r->now.names[i], r->key) != 0) {
-        i++;
-    }
-    if (i == r->now.count && r->by_line) {
-        *ret_len = (size_t)snprintf(number, KEY_TEXT_MAX, "%" PRIu64, r->now.line);
+    if (r->by_line && fields_value_of(&r->now, r->key) == NULL) {
+        *ret_len = (size_t)snprintf(number, FIELDS_NUMBER_MAX, "%" PRIu64, r->now.line);
         *ret_key = number;
         return 0;
     }
-    if (i == r->now.count) {
-        return error_set(e, Q_INVALID, "line %" PRIu64 " has no field %s, which is the key", r->now.line,
-                         r->key);
-    }
-    v = &r->now.values[i];
-    if (v->type == INSERT_NULL || (r->now.no_key != NULL && r->now.no_key[i])) {
-        return error_set(e, Q_INVALID, "line %" PRIu64 ": the field %s is neither text nor a number",
-                         r->now.line, r->key);
-    }
-    if (v->text != NULL) {
-        *ret_key = v->text;
-        *ret_len = v->len;
-        return 0;
-    }
-    if (v->type == INSERT_INTEGER) {
-        snprintf(number, KEY_TEXT_MAX, "%" PRId64, v->integer);
-    } else {
-        snprintf(number, KEY_TEXT_MAX, "%.17g", v->real);
-    }
-    *ret_key = number;
-    *ret_len = strlen(number);
-    return 0;
+    return fields_key(&r->now, r->key, number, ret_key, ret_len, e);
 }
 
 static int take_record(struct rows *r, struct error *e)
 {
     struct import *im = r->im;
-    char number[KEY_TEXT_MAX];
+    char number[FIELDS_NUMBER_MAX];
     const char *key = NULL;
     size_t n = r->now.bytes, key_len = 0, entry_bytes = im->ns == NULL ? 0 : im->table == NULL ? n : n / 2;
     int rv = key_of(r, number, &key, &key_len, e);
@@ -212,7 +184,7 @@ static int take_record(struct rows *r, struct error *e)
 static int check_record(void *ctx, const struct record *record, struct error *e)
 {
     struct rows *r = ctx;
-    char number[KEY_TEXT_MAX];
+    char number[FIELDS_NUMBER_MAX];
     const char *key;
     size_t len;
 
@@ -240,11 +212,30 @@ static int survey(struct rows *r, struct error *e)
                : rv;
 }
 
+/* The same without a table: a record that cannot be read is an error before any entry is written. */
+static int check_records(struct rows *r, struct error *e)
+{
+    struct records_place begin = r->from->place;
+    struct record record;
+    bool end = false;
+    int rv = 0;
+
+    begin.at = ftello(r->from->from);
+    if (begin.at < 0 || r->from->columns.count > 0) {
+        return 0;
+    }
+    for (uint64_t i = 0;
+         rv == 0 && i < r->im->limit && (rv = records_next(r->from, &record, &end, e)) == 0 && !end; i++) {
+        rv = check_record(r, &record, e);
+    }
+    return rv == 0 ? records_return(r->from, &begin, e) : rv;
+}
+
 static int take_records(struct rows *r, struct error *e)
 {
     struct import *im = r->im;
     bool end = false;
-    int rv = im->table != NULL && r->from->schema == NULL ? survey(r, e) : 0;
+    int rv = r->from->schema != NULL ? 0 : im->table != NULL ? survey(r, e) : check_records(r, e);
 
     if (rv == 0 && r->by_line) {
         progress_note(

@@ -156,7 +156,11 @@ static void on_done(void *ctx, unsigned connection, void *tag, const struct repl
         list_push(l->waiting.next, &job->link);
         return;
     }
-    judge(job, reply, &again, &replaced, &e);
+    if (job->condition[0] != 0 && reply->status == STATUS_CONDITION_FAILED) {
+        l->totals.unmet += !job->maybe; /* else this very job may have written the key */
+    } else {
+        judge(job, reply, &again, &replaced, &e);
+    }
     if (e.code == Q_OK) {
         l->totals.replaced += replaced + job->replaces;
         l->totals.replaced_more = l->totals.replaced_more || (job->compares && job->maybe);
@@ -214,8 +218,10 @@ static int send_waiting(struct loader *l, struct error *e)
         job->attempts++;
         l->totals.retried += job->attempts > 1;
         rv = wire_send(l->wire, connection, job->method, (const char *)job->target.data,
-                       job->if_absent ? "If-None-Match: *" : NULL, job->type, job->body.data, job->body.len,
-                       job, e);
+                       job->if_absent           ? "If-None-Match: *"
+                       : job->condition[0] != 0 ? job->condition
+                                                : NULL,
+                       job->type, job->body.data, job->body.len, job, e);
         if (rv != 0) {
             list_push(&l->waiting, &job->link);
         } else {

@@ -27,7 +27,7 @@ struct loader_config {
     uint64_t attempt_ms;               /* until a silent node is given up for another */
 };
 
-enum { LOADER_TARGET_MAX = 64 * 1024, LOADER_BODY_MAX = 64 * 1024 * 1024 };
+enum { LOADER_TARGET_MAX = 64 * 1024, LOADER_BODY_MAX = 64 * 1024 * 1024, LOADER_CONDITION_MAX = 40 };
 
 /* One write. The first part is the caller's to fill; buffers are empty when taken and keep their memory. */
 struct loader_job {
@@ -38,6 +38,7 @@ struct loader_job {
     bool sql;                  /* the answer is one of /db/: errors may stand in a 200 */
     bool compares;             /* its first result is that of INSERT_COMPARISON */
     bool if_absent; /* a put that first tries to create the key: so it is seen if it replaces one */
+    char condition[LOADER_CONDITION_MAX]; /* a header; the put is left out if it does not hold. "": none */
     /* Private. */
     struct list link;
     uint64_t first_us;
@@ -53,6 +54,7 @@ struct loader_totals {
     /* Rows that had other values before, and entries that were there. What an attempt of unknown outcome has
      * replaced is not in it: REPLACED_MORE says that there may be such. */
     uint64_t replaced;
+    uint64_t unmet;   /* puts that were left out for their condition */
     char reason[200]; /* of the last failure */
     bool replaced_more;
     uint64_t last_us;        /* of the last acknowledgement; 0: none yet */

@@ -1,0 +1,22 @@
+/* digest_set: a set of texts of any size in constant memory: a hash table of their 128-bit digests in a
+ * temporary file. Errors of all functions: Q_IO, Q_NO_SPACE. */
+#ifndef QUORATE_CLI_IMPORT_DIGEST_SET_H
+#define QUORATE_CLI_IMPORT_DIGEST_SET_H
+
+#include <stdbool.h>
+#include <stdio.h>
+
+#include "base/error.h"
+
+struct digest_set {
+    FILE *file;
+    uint64_t slots, room; /* room: for so many more texts */
+};
+
+/* For up to MOST texts. To be closed also after an error. */
+int digest_set_init(struct digest_set *s, uint64_t most, struct error *e);
+void digest_set_close(struct digest_set *s); /* a zeroed one is fine */
+/* RET_HAS: TEXT was in the set. With ADDS it is afterwards. Errors also: Q_TOO_BIG the set is full. */
+int digest_set_find(struct digest_set *s, const char *text, bool adds, bool *ret_has, struct error *e);
+
+#endif

@@ -1,0 +1,263 @@
+#include "cli/import/merge.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "cli/common/clock.h"
+#include "cli/common/input.h"
+#include "cli/common/memory.h"
+#include "cli/import/copy_command.h"
+#include "cli/import/sqlite_records.h"
+
+/* A part of the source on its way to one target. */
+struct step {
+    unsigned part;
+    struct target *target; /* NULL: a table of an SQLite file that is new, and is added with its schema */
+    off_t decisions_at;
+};
+
+struct merge {
+    struct import *im;
+    struct source *source;
+    const struct args *a;
+    const struct merge_options *options;
+    struct differences report;
+    FILE *decisions;
+    unsigned count; /* of both: */
+    struct step *steps;
+    struct difference_counts *counts;
+};
+
+int merge_read_rule(const char *text, struct merge_options *ret_options, struct error *e)
+{
+    static const char *const names[] = {
+        [CONFLICT_FAIL] = "fail", [CONFLICT_KEEP] = "keep", [CONFLICT_REPLACE] = "replace"};
+    static const char newer[] = "newer=";
+
+    for (enum conflict_rule rule = CONFLICT_FAIL; rule < CONFLICT_NEWER; rule++) {
+        if (strcmp(text, names[rule]) == 0) {
+            *ret_options = (struct merge_options){.rule = rule};
+            return 0;
+        }
+    }
+    if (strncmp(text, newer, strlen(newer)) != 0 || text[strlen(newer)] == 0) {
+        return error_set(e, Q_INVALID,
+                         "unknown --on-conflict \"%s\" (known: fail, keep, replace, newer=COLUMN)", text);
+    }
+    *ret_options = (struct merge_options){.rule = CONFLICT_NEWER, .time = text + strlen(newer)};
+    return 0;
+}
+
+static uint64_t total(const struct merge *m, enum difference_state state)
+{
+    uint64_t rows = 0;
+
+    for (unsigned i = 0; i < m->count; i++) {
+        rows += m->counts[i].rows[state];
+    }
+    return rows;
+}
+
+static int name_target(const struct target *t, struct error *e)
+{
+    return t->prefix != NULL ? error_wrap(e, "%s %s, keys %s/*", t->kind, t->name, t->prefix)
+                             : error_wrap(e, "%s %s", t->kind, t->name);
+}
+
+/* ---- comparing ---- */
+
+/* Takes TARGET. */
+static int compare(struct merge *m, unsigned part, struct target *target, struct error *e)
+{
+    const struct comparison c = {.target = target,
+                                 .rule = m->options->rule,
+                                 .report = &m->report,
+                                 .counts = &m->counts[m->count],
+                                 .decisions = m->decisions};
+    struct records *records;
+
+    *c.counts = (struct difference_counts){
+        .kind = target->kind, .name = target->name, .prefix = target->prefix, .is_new = target->is_new};
+    m->steps[m->count++] =
+        (struct step){.part = part, .target = target, .decisions_at = ftello(m->decisions)};
+    int rv = source_read(m->source, part, true, &records, e);
+    return rv == 0 && comparison_run(&c, records, e) != 0 ? name_target(target, e) : rv;
+}
+
+static int discard(void *ctx, const void *p, size_t n, struct error *e)
+{
+    (void)ctx, (void)p, (void)n, (void)e;
+    return 0;
+}
+
+/* Reads it as import_sqlite() will. */
+static int count_new_table(struct merge *m, unsigned part, struct error *e)
+{
+    const char *name = source_name(m->source, part);
+    struct dump_file_facts facts = {0};
+    int rv = dump_file(m->source->path, name, &(struct dump_out){.put = discard}, &facts, e);
+
+    m->counts[m->count] = (struct difference_counts){
+        .kind = "table", .name = name, .is_new = true, .rows[ONLY_IN_FILE] = facts.rows};
+    m->steps[m->count++] = (struct step){.part = part};
+    return rv;
+}
+
+static int compare_part(struct merge *m, unsigned part, struct error *e)
+{
+    const struct source *s = m->source;
+    struct import *im = m->im;
+    const char *name = source_name(s, part), *key = args_given(m->a, "key") ? args_text(m->a, "key") : s->key;
+    const char *table = name == NULL ? im->table : im->ns == NULL ? name : NULL;
+    struct target *target;
+    bool has_table = true;
+    int rv = s->kind == SOURCE_SQLITE ? target_has_table(im, table, &has_table, e) : 0;
+
+    if (rv == 0 && !has_table) {
+        return count_new_table(m, part, e);
+    }
+    if (rv == 0 && table != NULL) {
+        rv = target_open_table(im, table, key, m->options->time, &target, e);
+        rv = rv == 0 ? compare(m, part, target, e) : rv;
+    }
+    if (rv == 0 && im->ns != NULL) {
+        target = target_open_namespace(im, name, key, s->kind == SOURCE_KEYS ? SQLITE_RECORDS_TTL_AT : -1,
+                                       m->options->time);
+        rv = compare(m, part, target, e);
+    }
+    return rv;
+}
+
+/* ---- writing ---- */
+
+static int write_step(struct merge *m, const struct step *step, const struct difference_counts *counts,
+                      struct error *e)
+{
+    struct target *t = step->target;
+    uint64_t left = counts->rows[ONLY_IN_FILE] + counts->replaced;
+    struct records *records = NULL;
+    struct record record;
+    char *decision = NULL;
+    size_t size = 0;
+    bool end = false;
+    int rv = left > 0 ? source_read(m->source, step->part, true, &records, e) : 0;
+
+    fseeko(m->decisions, step->decisions_at, SEEK_SET);
+    while (rv == 0 && left > 0 && (rv = records_next(records, &record, &end, e)) == 0) {
+        ssize_t n = getline(&decision, &size, m->decisions);
+
+        if (end || n < 2) {
+            rv = error_set(e, Q_CONFLICT, "the file has changed since it was compared");
+        } else if (decision[0] != DECISION_NONE) {
+            decision[n - 1] = 0;
+            rv = t->write(t, &record, decision[0] == DECISION_REPLACE ? decision + 1 : NULL, e);
+            left--;
+        }
+    }
+    free(decision);
+    rv = rv == 0 ? t->flush(t, e) : rv;
+    return rv == 0 ? 0 : name_target(t, e);
+}
+
+/* Those of the steps from *AT on that follow each other, in one transaction: they may refer to each other. */
+static int add_new_tables(struct merge *m, unsigned *at, struct error *e)
+{
+    struct buf names = {.max = SIZE_MAX};
+    struct dump_file_facts facts;
+    uint64_t bytes;
+
+    for (; *at < m->count && m->steps[*at].target == NULL; ++*at) {
+        buf_printf(&names, "%s,", m->counts[*at].name);
+    }
+    done_or_end(names.failed == Q_OK);
+    names.data[names.len - 1] = 0;
+    int rv = import_sqlite(m->a, m->source->path, (const char *)names.data, &facts, &bytes, e);
+    buf_close(&names);
+    return rv;
+}
+
+static int write_all(struct merge *m, struct error *e)
+{
+    struct import *im = m->im;
+    uint64_t unmet = 0;
+    int rv = 0;
+
+    im->begin_us = im->progress.begun_us = clock_us(); /* of the rate */
+    for (unsigned i = 0; rv == 0 && i < m->count;) {
+        if (m->steps[i].target == NULL) {
+            rv = add_new_tables(m, &i, e);
+            continue;
+        }
+        rv = write_step(m, &m->steps[i], &m->counts[i], e);
+        unmet += m->steps[i++].target->unmet;
+    }
+    progress_end(&im->progress);
+    if (rv != 0) {
+        return error_append(e, "; what was written before stays: remove the cause and repeat the command");
+    }
+    unmet += loader_totals(im->loader)->unmet;
+    return unmet == 0 ? 0
+                      : error_set(e, Q_CONFLICT,
+                                  "%" PRIu64 " rows or entries have changed since they were compared, and "
+                                  "were left as they are: repeat the command",
+                                  unmet);
+}
+
+static int run(struct merge *m, struct error *e)
+{
+    int rv = m->decisions != NULL ? 0 : error_errno(e, errno, "creating a temporary file");
+
+    for (unsigned part = 0; rv == 0 && part < m->source->count; part++) {
+        rv = compare_part(m, part, e);
+    }
+    if (rv == 0 && (fflush(m->decisions) != 0 || ferror(m->decisions))) {
+        rv = error_errno(e, errno, "writing a temporary file");
+    }
+    if (rv != 0) {
+        return error_append(e, "; nothing was changed");
+    }
+    uint64_t different = total(m, DIFFERENT);
+    bool writes = !m->report.is_dry_run && (m->options->rule != CONFLICT_FAIL || different == 0);
+    rv = writes ? write_all(m, e) : 0;
+    rv = rv == 0 ? differences_print(&m->report, m->counts, m->count, writes, e) : rv;
+    return rv != 0 || writes || m->report.is_dry_run
+               ? rv
+               : error_set(e, Q_CONFLICT,
+                           "%" PRIu64
+                           " key%s other values in the cluster; nothing was changed: --dry-run lists them, "
+                           "and --on-conflict keep, replace or newer=COLUMN decides",
+                           different, different == 1 ? " has" : "s have");
+}
+
+int merge_run(struct import *im, struct source *source, const struct args *a,
+              const struct merge_options *options, bool *ret_differs, struct error *e)
+{
+    size_t most = 2 * (size_t)source->count; /* a table and a namespace */
+    struct merge m = {.im = im,
+                      .source = source,
+                      .a = a,
+                      .options = options,
+                      .report = {.json = args_flag(a, "json"),
+                                 .is_dry_run = args_flag(a, "dry-run"),
+                                 .has_rule = options->rule != CONFLICT_FAIL},
+                      .steps = memory_or_end(calloc(most, sizeof *m.steps)),
+                      .counts = memory_or_end(calloc(most, sizeof *m.counts)),
+                      .decisions = input_temporary()};
+    int rv = run(&m, e);
+
+    *ret_differs = total(&m, ONLY_IN_CLUSTER) + total(&m, ONLY_IN_FILE) + total(&m, DIFFERENT) > 0;
+    for (unsigned i = 0; i < m.count; i++) {
+        *ret_differs = *ret_differs || (m.steps[i].target == NULL);
+        if (m.steps[i].target != NULL) {
+            m.steps[i].target->free(m.steps[i].target);
+        }
+    }
+    if (m.decisions != NULL) {
+        fclose(m.decisions);
+    }
+    differences_close(&m.report);
+    free(m.steps);
+    free(m.counts);
+    return rv;
+}

@@ -1,0 +1,421 @@
+#include "cli/import/source.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/common/input.h"
+#include "cli/common/memory.h"
+#include "cli/import/bson_file.h"
+#include "cli/import/sqlite_records.h"
+#include "cli/records/json_stream.h"
+#include "storage/command/utf8.h"
+
+static const char *const bson_endings[] = {".bson", ".bson.gz"};
+
+static char *path_of(const char *folder, const char *name, const char *ending)
+{
+    char *path;
+
+    done_or_end(asprintf(&path, "%s/%s%s", folder, name, ending) >= 0);
+    return path;
+}
+
+static void add_name(struct buf *names, const char *p, size_t n)
+{
+    buf_put_bytes(names, p, n);
+    buf_put_u8(names, 0);
+    done_or_end(names->failed == Q_OK);
+}
+
+/* ---- mongodump ---- */
+
+/* The length of NAME without the ending of a BSON file; 0: it has none. */
+static size_t stem_of(const char *name)
+{
+    for (unsigned i = 0; i < sizeof bson_endings / sizeof bson_endings[0]; i++) {
+        size_t n = strlen(name), ending = strlen(bson_endings[i]);
+
+        if (n > ending && strcmp(name + n - ending, bson_endings[i]) == 0) {
+            return n - ending;
+        }
+    }
+    return 0;
+}
+
+enum source_kind source_kind_of(const char *path)
+{
+    struct stat st;
+
+    if (strcmp(path, "-") == 0 || stat(path, &st) != 0) {
+        return SOURCE_TEXT;
+    }
+    if (S_ISDIR(st.st_mode)) {
+        return SOURCE_MONGODUMP;
+    }
+    FILE *file = S_ISREG(st.st_mode) ? fopen(path, "rbe") : NULL;
+    bool is_bson = stem_of(path) > 0 || (file != NULL && bson_file_is(file));
+    if (file != NULL) {
+        fclose(file);
+    }
+    return is_bson ? SOURCE_BSON : SOURCE_TEXT;
+}
+
+/* Not the files of MongoDB itself, nor those that macOS puts beside others. */
+static int is_of_user(const struct dirent *entry)
+{
+    const char *name = entry->d_name;
+
+    return name[0] != '.' && strncmp(name, "system.", strlen("system.")) != 0 && strcmp(name, "admin") != 0 &&
+           strcmp(name, "config") != 0 && strcmp(name, "local") != 0;
+}
+
+/* Appends the collections in FOLDER to NAMES. With DATABASES, also the folders in it that have collections.
+ */
+static int list_folder(const char *folder, struct buf *names, struct buf *databases, struct error *e)
+{
+    struct dirent **entries;
+    int count = scandir(folder, &entries, is_of_user, alphasort);
+
+    if (count < 0) {
+        return errno == ENOTDIR ? 0 : error_errno(e, errno, "%s", folder);
+    }
+    int rv = 0;
+    for (int i = 0; i < count; i++) {
+        const char *name = entries[i]->d_name;
+
+        if (stem_of(name) > 0) {
+            add_name(names, name, stem_of(name));
+        } else if (databases != NULL && rv == 0) {
+            char *path = path_of(folder, name, "");
+            struct buf inside = {.max = SIZE_MAX};
+
+            rv = list_folder(path, &inside, NULL, e);
+            if (inside.len > 0) {
+                add_name(databases, name, strlen(name));
+            }
+            buf_close(&inside);
+            free(path);
+        }
+        free(entries[i]);
+    }
+    free(entries);
+    return rv;
+}
+
+/* mongodump writes a folder for each database, and beside them at most its oplog. */
+static int list_collections(struct source *s, struct error *e)
+{
+    struct buf databases = {.max = SIZE_MAX};
+    int rv = list_folder(s->path, &s->names, &databases, e);
+    const char *first = (const char *)databases.data;
+    bool has_oplog = s->names.len == sizeof "oplog" && strcmp((const char *)s->names.data, "oplog") == 0;
+
+    if (rv != 0 || databases.len == 0 || (s->names.len > 0 && !has_oplog)) {
+        s->folder = memory_or_end(strdup(s->path));
+    } else if (databases.len > strlen(first) + 1) {
+        rv = error_set(e, Q_INVALID, "%s has several databases: import each by its folder, such as %s/%s",
+                       s->path, s->path, first);
+    } else {
+        if (has_oplog) {
+            progress_note("the oplog is not read: writes that ran during the dump may be missing");
+        }
+        s->folder = path_of(s->path, first, "");
+        buf_clear(&s->names);
+        rv = list_folder(s->folder, &s->names, NULL, e);
+    }
+    buf_close(&databases);
+    return rv == 0 && s->names.len == 0
+               ? error_set(e, Q_INVALID,
+                           "%s is a directory without .bson files: give a file, or a folder of mongodump",
+                           s->path)
+               : rv;
+}
+
+/* The documents of FROM, which can be read only once if it is a pipe. */
+static int convert(const struct source *s, FILE *from, FILE *to, struct error *e)
+{
+    struct stat st;
+
+    if (fstat(fileno(from), &st) == 0 && S_ISREG(st.st_mode)) {
+        return bson_file_to_json(from, s->options->json.is_plain, to, e);
+    }
+    FILE *kept = input_temporary();
+    int rv = kept != NULL && input_copy(from, kept, NULL) && fflush(kept) == 0
+                 ? bson_file_to_json(kept, s->options->json.is_plain, to, e)
+                 : error_errno(e, errno, "copying it to a temporary file");
+    if (kept != NULL) {
+        fclose(kept);
+    }
+    return rv;
+}
+
+static int open_bson(struct source *s, const char *path, struct error *e)
+{
+    bool is_stdin = strcmp(path, "-") == 0;
+    FILE *from = is_stdin ? stdin : fopen(path, "rbe");
+
+    if (from == NULL) {
+        return error_errno(e, errno, "%s", path);
+    }
+    FILE *json = input_temporary();
+    int rv = json != NULL ? convert(s, from, json, e) : error_errno(e, errno, "creating a temporary file");
+    if (!is_stdin) {
+        fclose(from);
+    }
+    if (rv == 0) {
+        rewind(json);
+        rv = records_json_open(json, &s->options->json, &s->records, e);
+    }
+    if (rv == 0) {
+        s->records->owns_from = true;
+    } else if (json != NULL) {
+        fclose(json);
+    }
+    return rv == 0 ? 0 : error_wrap(e, "%s", is_stdin ? "standard input" : path);
+}
+
+static int open_collection(struct source *s, const char *name, struct error *e)
+{
+    char *path = path_of(s->folder, name, bson_endings[0]);
+
+    if (access(path, F_OK) != 0) {
+        free(path);
+        path = path_of(s->folder, name, bson_endings[1]);
+    }
+    int rv = open_bson(s, path, e);
+    free(path);
+    return rv;
+}
+
+/* ---- TinyDB: {"TABLE": {"1": {...}, "2": {...}}, ...} ---- */
+
+/* False: something else stands there. */
+static bool skip_documents(struct json_stream *j, struct buf *id, uint64_t *documents)
+{
+    int c = json_stream_next(j) == '{' ? ',' : EOF;
+
+    while (c == ',' && json_stream_peek(j) != '}') {
+        if (!json_stream_name(j, id) || id->len <= 2 || json_stream_peek(j) != '{' ||
+            strspn((const char *)id->data + 1, "0123456789") != id->len - 2) {
+            return false;
+        }
+        ++*documents;
+        c = json_stream_value(j, NULL) ? json_stream_next(j) : EOF;
+    }
+    return (c == ',' ? json_stream_next(j) : c) == '}';
+}
+
+/* Appends the tables to NAMES. False: the file is no whole database. */
+static bool list_tinydb(struct json_stream *j, struct buf *names, uint64_t *documents)
+{
+    struct buf text = {.max = RECORD_MAX_BYTES};
+    int c = json_stream_next(j) == '{' ? ',' : EOF;
+
+    while (c == ',') {
+        json_t *name = json_stream_name(j, &text)
+                           ? json_loadb((const char *)text.data, text.len, JSON_DECODE_ANY, NULL)
+                           : NULL;
+
+        if (name != NULL) {
+            add_name(names, json_string_value(name), json_string_length(name));
+        }
+        c = name != NULL && skip_documents(j, &text, documents) ? json_stream_next(j) : EOF;
+        json_decref(name);
+    }
+    buf_close(&text);
+    return c == '}' && json_stream_next(j) == EOF;
+}
+
+bool source_is_tinydb(const char *path, const char *encoding)
+{
+    struct buf names = {.max = SIZE_MAX};
+    struct text_input input;
+    struct error ignored;
+    struct stat st;
+    uint64_t documents = 0;
+
+    if (strcmp(path, "-") == 0 || stat(path, &st) != 0 || !S_ISREG(st.st_mode) ||
+        text_input_open(path, encoding, &input, &ignored) != 0) {
+        return false;
+    }
+    bool whole = list_tinydb(&(struct json_stream){.from = input.from}, &names, &documents);
+    text_input_close(&input);
+    buf_close(&names);
+    return whole || documents > 0;
+}
+
+/* s->tinydb gets the text, in a file that can be read again. */
+static int list_tinydb_tables(struct source *s, struct error *e)
+{
+    uint64_t documents = 0;
+
+    s->tinydb = input_temporary();
+    if (s->tinydb == NULL || !input_copy(s->input->from, s->tinydb, NULL) ||
+        fseeko(s->tinydb, 0, SEEK_SET) != 0) {
+        return error_errno(e, errno, "copying %s to a temporary file", s->path);
+    }
+    struct json_stream j = {.from = s->tinydb, .line = 1};
+    return list_tinydb(&j, &s->names, &documents)
+               ? 0
+               : error_set(e, Q_INVALID,
+                           "%s is no whole database of TinyDB: it is damaged or cut off in line %" PRIu64
+                           ", at byte %" PRIu64,
+                           s->path, j.line, j.bytes);
+}
+
+static int open_tinydb_table(struct source *s, const char *name, struct error *e)
+{
+    /* Plain: there is no note for each table. */
+    const struct records_json_options options = {.rows = name, .is_plain = true, .again = ""};
+
+    rewind(s->tinydb);
+    return records_json_open(s->tinydb, &options, &s->records, e);
+}
+
+/* ---- parts ---- */
+
+/* In LIST, which has commas between its names. */
+static bool is_listed(const char *list, const char *name)
+{
+    for (const char *p = list; *p != 0; p += *p == ',') {
+        size_t n = strcspn(p, ",");
+
+        if (n == strlen(name) && strncasecmp(p, name, n) == 0) {
+            return true;
+        }
+        p += n;
+    }
+    return false;
+}
+
+static bool has_part(const struct source *s, const char *name, size_t n)
+{
+    for (unsigned i = 0; i < s->count; i++) {
+        if (strlen(s->parts[i]) == n && strncasecmp(s->parts[i], name, n) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int choose(struct source *s, const char *chosen, struct error *e)
+{
+    const char *names = (const char *)s->names.data;
+
+    s->parts = memory_or_end(calloc(s->names.len + 1, sizeof *s->parts));
+    s->count = 0;
+    for (size_t at = 0, n; at < s->names.len; at += n + 1) {
+        n = strlen(names + at);
+        if (chosen != NULL && !is_listed(chosen, names + at)) {
+            continue;
+        }
+        if (has_part(s, names + at, n) || !utf8_valid(names + at, n)) {
+            return error_set(e, Q_INVALID,
+                             "%s has the name %s twice, or it is not UTF-8: import that part by itself",
+                             s->path, names + at);
+        }
+        s->parts[s->count++] = names + at;
+    }
+    for (const char *p = chosen; p != NULL && *p != 0; p += *p == ',') {
+        size_t n = strcspn(p, ",");
+
+        if (n > 0 && !has_part(s, p, n)) {
+            return error_set(e, Q_NOT_FOUND, "%s has no %s %.*s", s->path,
+                             s->kind == SOURCE_MONGODUMP ? "collection" : "table", (int)n, p);
+        }
+        p += n;
+    }
+    return s->count > 0 ? 0 : error_set(e, Q_INVALID, "%s has no tables", s->path);
+}
+
+int source_open(struct source *s, const char *chosen, struct error *e)
+{
+    int rv = s->kind == SOURCE_SQLITE || s->kind == SOURCE_KEYS ? input_check_alone(s->path, e) : 0;
+
+    buf_init(&s->names, SIZE_MAX);
+    s->count = 1;
+    switch (s->kind) {
+    case SOURCE_TEXT:
+        return s->format == FORMAT_UNKNOWN && s->input->suggested == FORMAT_CSV &&
+                       bson_file_may_be(s->input->from)
+                   ? error_set(e, Q_INVALID,
+                               "the input is no text: if it is BSON of MongoDB, give --format bson")
+                   : 0;
+    case SOURCE_BSON: return 0;
+    case SOURCE_KEYS:
+        s->key = SQLITE_RECORDS_KEY;
+        add_name(&s->names, chosen, strlen(chosen));
+        return rv;
+    case SOURCE_MONGODUMP:
+        s->key = "_id";
+        rv = list_collections(s, e);
+        break;
+    case SOURCE_TINYDB:
+        s->key = "doc_id";
+        rv = list_tinydb_tables(s, e);
+        break;
+    case SOURCE_SQLITE:
+        if (rv == 0 && sqlite_records_list_tables(s->path, &s->names, e) != 0) {
+            rv = error_wrap(e, "%s", s->path);
+        }
+        break;
+    }
+    return rv == 0 ? choose(s, chosen, e) : rv;
+}
+
+void source_close(struct source *s)
+{
+    records_free(s->records);
+    if (s->tinydb != NULL) {
+        fclose(s->tinydb);
+    }
+    buf_close(&s->names);
+    free(s->parts);
+    free(s->folder);
+}
+
+const char *source_name(const struct source *s, unsigned part)
+{
+    return s->parts != NULL ? s->parts[part] : NULL;
+}
+
+static int open_part(struct source *s, const char *name, struct error *e)
+{
+    int rv = 0;
+
+    switch (s->kind) {
+    case SOURCE_TEXT: return records_open(s->input, s->format, s->options, &s->records, e);
+    case SOURCE_BSON: return open_bson(s, s->path, e);
+    case SOURCE_MONGODUMP: return open_collection(s, name, e);
+    case SOURCE_TINYDB: return open_tinydb_table(s, name, e);
+    case SOURCE_SQLITE: rv = sqlite_records_of_table(s->path, name, &s->records, e); break;
+    case SOURCE_KEYS:
+        rv = sqlite_records_of_namespace(s->path, (const char *)s->names.data, &s->records, e);
+        break;
+    }
+    return rv == 0 ? 0 : error_wrap(e, "%s", s->path);
+}
+
+int source_read(struct source *s, unsigned part, bool again, struct records **ret_records, struct error *e)
+{
+    if (s->records != NULL && s->current == part) {
+        *ret_records = s->records;
+        return records_return(s->records, &s->begin, e);
+    }
+    records_free(s->records);
+    s->records = NULL;
+    s->current = part;
+    int rv = open_part(s, source_name(s, part), e);
+    rv = rv == 0 && again ? records_keep(s->records, e) : rv;
+    if (rv == 0) {
+        s->begin = s->records->place;
+        s->begin.at = ftello(s->records->from);
+        *ret_records = s->records;
+    }
+    return rv;
+}

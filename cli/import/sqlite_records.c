@@ -1,0 +1,218 @@
+#include "cli/import/sqlite_records.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <sodium.h>
+#include <string.h>
+
+#include "cli/common/memory.h"
+#include "storage/transfer/file_rows.h"
+
+struct rows {
+    struct records records; /* first */
+    struct file_rows *file;
+    bool has_text; /* in the column behind the fields */
+    struct buf labels, blobs;
+    const char *names[INSERT_COLUMNS_MAX];
+    struct insert_value values[INSERT_COLUMNS_MAX];
+};
+
+/* ---- the schema ---- */
+
+/* Takes SQL. */
+static int open_select(const char *path, struct buf *sql, struct file_rows **ret_rows, struct error *e)
+{
+    buf_put_u8(sql, 0);
+    done_or_end(sql->failed == Q_OK);
+    int rv = file_rows_open(path, (const char *)sql->data, ret_rows, e);
+    buf_close(sql);
+    return rv;
+}
+
+/* Appends the texts that FORMAT selects. It may have a %Q for ARGUMENT. */
+static int list(const char *path, const char *format, const char *argument, struct buf *names,
+                struct error *e)
+{
+    struct buf sql = {.max = SIZE_MAX};
+    struct file_rows *rows = NULL;
+    bool end = false;
+
+    insert_format(&sql, format, argument);
+    int rv = open_select(path, &sql, &rows, e);
+    while (rv == 0 && (rv = file_rows_next(rows, &end, e)) == 0 && !end) {
+        struct value name = file_rows_value(rows, 0);
+
+        buf_put_text(names, name.type == VALUE_TEXT ? (const char *)name.bytes.p : "");
+        buf_put_u8(names, 0);
+    }
+    file_rows_free(rows);
+    return rv == 0 ? buf_check(names, "the names", e) : rv;
+}
+
+int sqlite_records_list_tables(const char *path, struct buf *names, struct error *e)
+{
+    return list(
+        path,
+        "WITH RECURSIVE own AS (SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN "
+        "('table', 'virtual') AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'quorate_*' AND name NOT "
+        "IN ('_imports', '_import_files', '_import_rows')), refers AS MATERIALIZED (SELECT own.name AS "
+        "child, k.\"table\" AS parent FROM own, pragma_foreign_key_list(own.name) AS k WHERE parent <> "
+        "child COLLATE NOCASE), level(name, n) AS (SELECT name, 0 FROM own UNION SELECT child, n + 1 FROM "
+        "level, refers WHERE parent = name COLLATE NOCASE AND n < (SELECT count(*) FROM refers)) SELECT "
+        "name FROM level GROUP BY name ORDER BY max(n), name",
+        NULL, names, e);
+}
+
+int sqlite_records_list_views(const char *path, struct buf *names, struct error *e)
+{
+    return list(path, "SELECT name FROM sqlite_schema WHERE type = 'view' ORDER BY name", NULL, names, e);
+}
+
+/* ---- rows ---- */
+
+static void rows_free(struct records *records)
+{
+    struct rows *r = (struct rows *)records;
+
+    file_rows_free(r->file);
+    buf_close(&r->labels);
+    buf_close(&r->blobs);
+    free(r);
+}
+
+/* Sets r->values, and returns their bytes. */
+static size_t read_values(struct rows *r)
+{
+    static const enum insert_type types[] = {[VALUE_NULL] = INSERT_NULL,
+                                             [VALUE_INTEGER] = INSERT_INTEGER,
+                                             [VALUE_REAL] = INSERT_REAL,
+                                             [VALUE_TEXT] = INSERT_TEXT,
+                                             [VALUE_BLOB] = INSERT_BLOB};
+    unsigned count = r->records.columns.count;
+    size_t bytes = 0, at = 0;
+
+    buf_clear(&r->blobs);
+    for (unsigned i = 0; i < count; i++) {
+        struct value v = file_rows_value(r->file, i);
+        size_t n = v.type == VALUE_TEXT || v.type == VALUE_BLOB ? cursor_left(&v.bytes) : 0;
+
+        r->values[i] = (struct insert_value){.type = types[v.type],
+                                             .integer = v.integer,
+                                             .real = v.real,
+                                             .text = (const char *)v.bytes.p,
+                                             .len = n};
+        bytes += n;
+        if (v.type == VALUE_BLOB) {
+            buf_put_text(&r->blobs, "x'");
+            sodium_bin2hex(memory_or_end(buf_reserve(&r->blobs, 2 * n + 1)), 2 * n + 1, v.bytes.p, n);
+            r->blobs.len += 2 * n;
+            buf_put_u8(&r->blobs, '\'');
+            r->values[i].len = 2 * n + strlen("x''");
+        }
+    }
+    for (unsigned i = 0; i < count; i++) { /* now that the buffer moves no more */
+        if (r->values[i].type == INSERT_BLOB) {
+            r->values[i].text = (const char *)r->blobs.data + at;
+            at += r->values[i].len;
+        }
+    }
+    return bytes;
+}
+
+static int rows_next(struct records *records, struct record *ret_record, bool *ret_end, struct error *e)
+{
+    struct rows *r = (struct rows *)records;
+
+    if (records->place.records == 0) {
+        file_rows_rewind(r->file);
+    }
+    int rv = file_rows_next(r->file, ret_end, e);
+    if (rv != 0 || *ret_end) {
+        return rv;
+    }
+    *ret_record = records->columns;
+    ret_record->line = ++records->place.records;
+    ret_record->values = r->values;
+    ret_record->bytes = read_values(r);
+    if (r->has_text) {
+        struct value text = file_rows_value(r->file, records->columns.count);
+
+        ret_record->text = (const char *)text.bytes.p;
+        ret_record->text_len = cursor_left(&text.bytes);
+    }
+    return ret_record->bytes <= RECORD_MAX_BYTES
+               ? 0
+               : error_set(e, Q_TOO_BIG, "row %" PRIu64 " is longer than %d bytes", ret_record->line,
+                           RECORD_MAX_BYTES);
+}
+
+/* Takes LABELS, the names of the fields, and SQL. */
+static int open_rows(const char *path, struct buf *labels, struct buf *sql, bool has_text,
+                     struct records **ret_records, struct error *e)
+{
+    struct rows *r = memory_or_end(calloc(1, sizeof *r));
+    struct records *records = &r->records;
+
+    *records = (struct records){.columns = {.names = r->names}, .next = rows_next, .free = rows_free};
+    r->has_text = has_text;
+    r->labels = *labels;
+    buf_init(&r->blobs, SIZE_MAX);
+    for (size_t at = 0; at < labels->len && records->columns.count < INSERT_COLUMNS_MAX;
+         at += strlen((const char *)labels->data + at) + 1) {
+        r->names[records->columns.count++] = (const char *)labels->data + at;
+    }
+    int rv = open_select(path, sql, &r->file, e);
+    if (rv == 0) {
+        records->from = fopen(path, "rbe"); /* records.c asks it for its position */
+        records->owns_from = records->from != NULL;
+        rv = records->from != NULL ? 0 : error_errno(e, errno, "%s", path);
+    }
+    if (rv != 0) {
+        records_free(records);
+        return rv;
+    }
+    *ret_records = records;
+    return 0;
+}
+
+int sqlite_records_of_table(const char *path, const char *table, struct records **ret_records,
+                            struct error *e)
+{
+    struct buf labels = {.max = SIZE_MAX}, sql = {.max = SIZE_MAX};
+
+    if (list(path, "SELECT name FROM pragma_table_info(%Q)", table, &labels, e) != 0) {
+        buf_close(&labels);
+        return (int)e->code;
+    }
+    for (size_t at = 0; at < labels.len; at += strlen((const char *)labels.data + at) + 1) {
+        insert_format(&sql, at == 0 ? "SELECT %w" : ", %w", (const char *)labels.data + at);
+    }
+    insert_format(&sql, " FROM %w", table);
+    return open_rows(path, &labels, &sql, false, ret_records, e);
+}
+
+int sqlite_records_of_namespace(const char *path, const char *ns, struct records **ret_records,
+                                struct error *e)
+{
+    static const char fields[] = SQLITE_RECORDS_KEY "\0ttl";
+    struct buf labels = {.max = SIZE_MAX}, sql = {.max = SIZE_MAX};
+    int rv = list(path, "SELECT name FROM sqlite_schema WHERE name IN ('quorate_kv', 'quorate_kv_expiry')",
+                  NULL, &labels, e);
+    bool expires = labels.len > sizeof "quorate_kv";
+
+    if (rv != 0 || labels.len == 0) {
+        buf_close(&labels);
+        return rv != 0 ? rv
+                       : error_set(e, Q_INVALID, "it has no keys: --namespace needs a file of quorate dump");
+    }
+    buf_clear(&labels);
+    buf_put_bytes(&labels, fields, sizeof fields);
+    insert_format(&sql,
+                  "SELECT CAST(key AS TEXT), %s AS ttl, CAST(value AS BLOB) FROM quorate_kv AS k WHERE ns = "
+                  "%Q AND ifnull(ttl, 1) > 0",
+                  expires ? "(SELECT until - unixepoch() * 1000 FROM quorate_kv_expiry AS e WHERE e.ns = "
+                            "k.ns AND e.key = k.key)"
+                          : "NULL",
+                  ns);
+    return open_rows(path, &labels, &sql, true, ret_records, e);
+}

@@ -1,0 +1,164 @@
+/* A namespace as the target of a merge (target.h). Values are equal if their bytes are, or if they are the
+ * same JSON. The columns of a difference are the members of two JSON objects. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "cli/common/memory.h"
+#include "cli/import/target.h"
+#include "storage/command/command.h"
+
+struct entries {
+    struct target target; /* first */
+    const char *field;
+    int ttl_at;
+    struct buf key; /* of the last record */
+};
+
+/* Sets x->key. */
+static int survey(struct target *t, const struct record *record, struct error *e)
+{
+    struct entries *x = (struct entries *)t;
+    char number[FIELDS_NUMBER_MAX];
+    const char *key;
+    size_t len;
+
+    if (fields_key(record, x->field, number, &key, &len, e) != 0) {
+        return (int)e->code;
+    }
+    buf_clear(&x->key);
+    if (t->prefix != NULL) {
+        buf_printf(&x->key, "%s/", t->prefix);
+    }
+    buf_put_bytes(&x->key, key, len);
+    return x->key.len > 0 && x->key.failed == Q_OK
+               ? 0
+               : error_set(e, Q_INVALID, "line %" PRIu64 ": a key has 1 to %d bytes", record->line,
+                           KV_KEY_MAX);
+}
+
+static int put_given(struct target *t, const struct record *record, struct value_rows *rows, struct error *e)
+{
+    const struct entries *x = (const struct entries *)t;
+    int rv = survey(t, record, e);
+
+    if (rv == 0) {
+        value_rows_put_text(rows, (const char *)x->key.data, x->key.len);
+        value_rows_put_text(rows, record->text, record->text_len);
+    }
+    return rv;
+}
+
+/* The values come back only if their bytes differ. */
+static void put_selects(struct target *t, struct buf *before, struct buf *behind, struct buf *keys)
+{
+    buf_put_text(before,
+                 "SELECT hex(given.column2), given.column2, CAST(here.version AS TEXT), iif(CAST(here.value "
+                 "AS BLOB) <> "
+                 "CAST(given.column3 AS BLOB), given.column3, NULL), CAST(nullif(CAST(here.value AS BLOB), "
+                 "CAST(given.column3 AS BLOB)) AS TEXT) FROM (");
+    insert_format(behind,
+                  ") AS given LEFT JOIN quorate_kv AS here ON here.ns = %Q AND here.key = CAST(given.column2 "
+                  "AS BLOB) ORDER BY given.column1",
+                  t->name);
+    insert_format(keys, "SELECT hex(key), CAST(key AS TEXT) FROM quorate_kv WHERE ns = %Q", t->name);
+    if (t->prefix != NULL) { /* 0 follows the slash */
+        insert_format(keys, " AND key >= CAST(%Q || '/' AS BLOB) AND key < CAST(%Q || '0' AS BLOB)",
+                      t->prefix, t->prefix);
+    }
+}
+
+/* NULL: TEXT is no JSON. Clears IS_EXACT if values that differ may be read as the same: integers beyond 64
+ * bits, and bytes that are not UTF-8, which the node has sent as U+FFFD. */
+static json_t *parse(const json_t *text, bool *is_exact)
+{
+    const char *p = json_string_value(text);
+    size_t n = json_string_length(text), flags = JSON_DECODE_ANY | JSON_ALLOW_NUL;
+    json_t *value = json_loadb(p, n, flags, NULL);
+
+    *is_exact = *is_exact && value != NULL && memmem(p, n, "\xef\xbf\xbd", 3) == NULL;
+    return value != NULL ? value : json_loadb(p, n, flags | JSON_DECODE_INT_AS_REAL, NULL);
+}
+
+/* Appends the members of A that B does not have; with ALL, also those that have another value there. */
+static void add_members(json_t *names, json_t *a, const json_t *b, bool all)
+{
+    for (void *at = json_object_iter(a); at != NULL && json_is_object(b); at = json_object_iter_next(a, at)) {
+        const json_t *other = json_object_get(b, json_object_iter_key(at));
+
+        if (other == NULL || (all && !json_equal(json_object_iter_value(at), other))) {
+            done_or_end(json_array_append_new(names, json_string(json_object_iter_key(at))) == 0);
+        }
+    }
+}
+
+static void read_difference(const struct target *t, const json_t *row, size_t at,
+                            struct target_difference *ret_difference)
+{
+    struct target_difference d = {.columns = memory_or_end(json_array())};
+    bool is_exact = true;
+
+    if (json_is_string(json_array_get(row, at))) {
+        json_t *file = parse(json_array_get(row, at), &is_exact),
+               *cluster = parse(json_array_get(row, at + 1), &is_exact);
+
+        d.differs = !is_exact || !json_equal(file, cluster);
+        add_members(d.columns, file, cluster, true);
+        add_members(d.columns, cluster, file, false);
+        if (t->time != NULL) {
+            d.file_time = json_incref(json_object_get(file, t->time));
+            d.cluster_time = json_incref(json_object_get(cluster, t->time));
+        }
+        json_decref(file);
+        json_decref(cluster);
+    }
+    *ret_difference = d;
+}
+
+static int write_entry(struct target *t, const struct record *record, const char *guard, struct error *e)
+{
+    const struct entries *x = (const struct entries *)t;
+    struct import_put put = {.input_bytes = record->bytes,
+                             .ttl_ms = x->ttl_at >= 0 ? (uint64_t)record->values[x->ttl_at].integer : 0};
+
+    if (guard == NULL || t->time != NULL) {
+        snprintf(put.condition, sizeof put.condition,
+                 guard == NULL ? "If-None-Match: *" : "If-Match: \"%.20s\"", guard);
+    }
+    int rv = survey(t, record, e);
+    return rv == 0 ? import_put(t->im, x->key.data, x->key.len, record->text, record->text_len, &put, e) : rv;
+}
+
+static int flush(struct target *t, struct error *e)
+{
+    return import_drain(t->im, e);
+}
+
+static void entries_free(struct target *t)
+{
+    buf_close(&((struct entries *)t)->key);
+    free(t);
+}
+
+struct target *target_open_namespace(struct import *im, const char *prefix, const char *key, int ttl_at,
+                                     const char *time)
+{
+    struct entries *x = memory_or_end(calloc(1, sizeof *x));
+
+    x->target = (struct target){.im = im,
+                                .kind = "namespace",
+                                .name = im->ns,
+                                .prefix = prefix,
+                                .time = time,
+                                .key_count = 1,
+                                .survey = survey,
+                                .put_selects = put_selects,
+                                .put_given = put_given,
+                                .read_difference = read_difference,
+                                .write = write_entry,
+                                .flush = flush,
+                                .free = entries_free};
+    x->field = key;
+    x->ttl_at = ttl_at;
+    buf_init(&x->key, KV_KEY_MAX);
+    return &x->target;
+}

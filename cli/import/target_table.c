@@ -1,0 +1,449 @@
+/* A table as the target of a merge (target.h). Only the columns that the file has are compared and written.
+ */
+#include <inttypes.h>
+#include <string.h>
+
+#include "cli/common/memory.h"
+#include "cli/import/destination.h"
+#include "cli/import/target.h"
+
+enum {
+    KEYS_MAX = 32,
+    TERMS_TOGETHER = 50, /* in parentheses: SQLite limits the depth of an expression */
+    FIRST_GIVEN = 2,     /* column1 of VALUES is the row's number, or its guard */
+};
+
+struct table {
+    struct target target; /* first */
+    struct destination cluster;
+    unsigned keys[KEYS_MAX]; /* columns */
+    bool is_key[INSERT_COLUMNS_MAX];
+    unsigned columns[INSERT_COLUMNS_MAX], count; /* those of the file, after the survey; first the keys */
+    int time;                                    /* index in COLUMNS; -1: none */
+    bool is_created;                             /* with all of them */
+    struct value_rows added, replaced;
+    struct insert_value values[INSERT_COLUMNS_MAX]; /* of a record, by column */
+};
+
+static const char *name_at(const struct table *x, unsigned i)
+{
+    return x->cluster.fields.columns[x->columns[i]];
+}
+
+/* ---- the key ---- */
+
+static int add_key(struct table *x, const char *name, struct error *e)
+{
+    struct fields *f = &x->cluster.fields;
+    int column = fields_find_column(f, name);
+
+    if (column < 0 && !x->target.is_new) {
+        return error_set(e, Q_INVALID, "it has no column %s, which is to be the key", name);
+    }
+    if (name[0] == 0 || x->target.key_count == KEYS_MAX || (column >= 0 && x->is_key[column])) {
+        return error_set(e, Q_INVALID, "a key has 1 to %d different columns, with commas between their names",
+                         KEYS_MAX);
+    }
+    column = column >= 0 ? column : (int)f->column_count;
+    x->is_key[column] = true;
+    x->keys[x->target.key_count++] = (unsigned)column;
+    return column == (int)f->column_count ? fields_add_column(f, name, "", e) : 0;
+}
+
+static int add_named_keys(struct table *x, const char *key, struct error *e)
+{
+    char *names = memory_or_end(strdup(key)), *rest = names;
+    int rv = 0;
+
+    while (rv == 0 && rest != NULL) {
+        rv = add_key(x, strsep(&rest, ","), e);
+    }
+    free(names);
+    return rv;
+}
+
+/* Each name in FORMAT, with commas between. */
+static void put_keys(struct buf *sql, const struct table *x, const char *format)
+{
+    for (unsigned i = 0; i < x->target.key_count; i++) {
+        buf_put_bytes(sql, ",", i > 0);
+        insert_format(sql, format, x->cluster.fields.columns[x->keys[i]]);
+    }
+}
+
+static const char *text_of(struct buf *sql)
+{
+    buf_put_u8(sql, 0);
+    done_or_end(sql->failed == Q_OK);
+    return (const char *)sql->data;
+}
+
+static int check_unique(const struct table *x, struct error *e)
+{
+    const struct target *t = &x->target;
+    struct buf texts = {.max = SIZE_MAX}, names = {.max = SIZE_MAX};
+    json_t *results = NULL;
+
+    put_keys(&texts, x, "%Q");
+    put_keys(&names, x, "%w");
+    const char *keys = text_of(&texts);
+    int64_t count = t->key_count;
+    int rv = import_statement(t->im, &results, e,
+                              "SELECT 1 FROM (SELECT '' AS i, name FROM pragma_table_info(%Q) WHERE pk UNION "
+                              "ALL SELECT l.name, c.name FROM "
+                              "pragma_index_list(%Q) AS l, pragma_index_info(l.name) AS c WHERE l.\"unique\" "
+                              "AND NOT l.partial) GROUP BY "
+                              "i HAVING count(*) = %d AND sum(name IN (%s)) = %d",
+                              t->name, t->name, count, keys, count);
+    if (rv == 0 && import_result_row(results, 0) == NULL) {
+        rv = error_set(e, Q_INVALID,
+                       "the key is not unique in it: first run CREATE UNIQUE INDEX \"%s_key\" ON \"%s\" (%s)",
+                       t->name, t->name, text_of(&names));
+    }
+    json_decref(results);
+    buf_close(&texts);
+    buf_close(&names);
+    return rv;
+}
+
+static int read_table(struct table *x, const char *key, struct error *e)
+{
+    struct target *t = &x->target;
+    const json_t *row;
+    json_t *results = NULL;
+    int rv = import_statement(t->im, &results, e,
+                              "SELECT name, type, pk FROM pragma_table_info(%Q) ORDER BY pk, cid", t->name);
+
+    t->is_new = import_result_row(results, 0) == NULL;
+    for (size_t i = 0; rv == 0 && (row = import_result_row(results, i)) != NULL; i++) {
+        rv = fields_add_column(&x->cluster.fields, import_text_at(row, 0), import_text_at(row, 1), e);
+        rv = rv == 0 && key == NULL && import_integer_at(row, 2) > 0 ? add_key(x, import_text_at(row, 0), e)
+                                                                     : rv;
+    }
+    json_decref(results);
+    x->cluster.existing = x->cluster.fields.column_count;
+    if (rv == 0 && key != NULL) {
+        rv = add_named_keys(x, key, e);
+        return rv == 0 && !t->is_new ? check_unique(x, e) : rv;
+    }
+    return rv != 0 || t->key_count > 0 ? rv
+           : t->is_new
+               ? error_set(e, Q_INVALID, "it does not exist yet: give --key, which becomes its primary key")
+               : error_set(e, Q_INVALID,
+                           "it has no primary key: give --key, or name only other tables with --table");
+}
+
+/* ---- records ---- */
+
+/* Sets x->values. */
+static int survey(struct target *t, const struct record *record, struct error *e)
+{
+    struct table *x = (struct table *)t;
+    struct fields *f = &x->cluster.fields;
+    int rv = fields_match(f, record->names, record->types, record->count, e);
+
+    for (unsigned i = 0; i < f->column_count; i++) {
+        x->values[i] = (struct insert_value){.type = INSERT_NULL};
+    }
+    for (unsigned i = 0; rv == 0 && i < record->count; i++) {
+        unsigned column = (unsigned)fields_column(f, record->names[i]);
+        x->values[column] = fields_value(f, column, &record->values[i]);
+    }
+    for (unsigned i = 0; rv == 0 && i < t->key_count; i++) {
+        if (x->values[x->keys[i]].type == INSERT_NULL) {
+            rv = error_set(e, Q_INVALID, "line %" PRIu64 " has no value for the key %s (--key names another)",
+                           record->line, f->columns[x->keys[i]]);
+        }
+    }
+    return rv;
+}
+
+static int put_given(struct target *t, const struct record *record, struct value_rows *rows, struct error *e)
+{
+    struct table *x = (struct table *)t;
+    int rv = survey(t, record, e);
+
+    for (unsigned i = 0; rv == 0 && i < x->count; i++) {
+        value_rows_put(rows, &x->values[x->columns[i]]);
+    }
+    return rv;
+}
+
+/* Sets x->columns, and says which columns only one side has. */
+static void choose_columns(struct table *x)
+{
+    const struct target *t = &x->target;
+    const struct fields *f = &x->cluster.fields;
+    bool in_file[INSERT_COLUMNS_MAX] = {false};
+
+    for (unsigned i = 0; i < f->count; i++) {
+        in_file[f->column_of[i]] = true;
+    }
+    memcpy(x->columns, x->keys, t->key_count * sizeof x->keys[0]);
+    x->count = t->key_count;
+    for (unsigned i = 0; i < f->column_count; i++) {
+        if (in_file[i] && !x->is_key[i]) {
+            x->time = t->time != NULL && strcasecmp(f->columns[i], t->time) == 0 ? (int)x->count : x->time;
+            x->columns[x->count++] = i;
+        }
+        if (!in_file[i] && f->count > 0 && strcmp(f->columns[i], IMPORT_LINE_COLUMN) != 0) {
+            progress_note(
+                "table %s: the file has no column %s, so its values are neither compared nor changed",
+                t->name, f->columns[i]);
+        } else if (i >= x->cluster.existing && !t->is_new) {
+            progress_note("table %s: only the file has the column %s, which a merge adds", t->name,
+                          f->columns[i]);
+        }
+    }
+}
+
+/* ---- comparing ---- */
+
+/* The value of column I in the cluster. */
+static void put_here(struct buf *sql, const struct table *x, unsigned i)
+{
+    insert_format(sql, x->columns[i] < x->cluster.existing ? "here.%w" : "NULL", name_at(x, i));
+}
+
+/* The + takes the affinity from a value, so that it gets the one of the column. */
+static void put_same_key(struct buf *sql, const struct table *x)
+{
+    for (unsigned i = 0; i < x->target.key_count; i++) {
+        insert_format(sql, "%shere.%w = +given.column%d", i > 0 ? " AND " : "", name_at(x, i),
+                      (int64_t)i + FIRST_GIVEN);
+    }
+}
+
+/* The identity and the values of the key. OR_GIVEN: that of the record, if the cluster has none. */
+static void put_key(struct buf *sql, const struct table *x, bool or_given)
+{
+    static const char *const terms[][2] = {{"typeof(", ")||"}, {"hex(", ")||','||"}, {",", ""}};
+
+    for (unsigned term = 0; term < sizeof terms / sizeof terms[0]; term++) {
+        buf_put_text(sql, term == 2 ? "''" : "");
+        for (unsigned i = 0; i < x->target.key_count; i++) {
+            insert_format(sql, or_given ? "%sifnull(" : "%s(", terms[term][0]);
+            put_here(sql, x, i);
+            insert_format(sql, or_given ? ", given.column%d)" : ")", (int64_t)i + FIRST_GIVEN);
+            buf_put_text(sql, terms[term][1]);
+        }
+    }
+}
+
+static void put_guard(struct buf *sql, const struct table *x)
+{
+    buf_put_text(sql, "hex(");
+    if (x->time >= 0) {
+        put_here(sql, x, (unsigned)x->time);
+    } else {
+        buf_put_text(sql, "''");
+    }
+    buf_put_u8(sql, ')');
+}
+
+/* A text with a digit for each column behind the key: 1 if it differs. */
+static void put_digits(struct buf *sql, const struct table *x)
+{
+    buf_put_text(sql, "(''");
+    for (unsigned i = x->target.key_count; i < x->count; i++) {
+        buf_put_text(sql, i % TERMS_TOGETHER == 0 ? ")||(''||(" : "||(");
+        put_here(sql, x, i);
+        insert_format(sql, " IS NOT +given.column%d COLLATE BINARY)", (int64_t)i + FIRST_GIVEN);
+    }
+    buf_put_u8(sql, ')');
+}
+
+static void put_selects(struct target *t, struct buf *before, struct buf *behind, struct buf *keys)
+{
+    struct table *x = (struct table *)t;
+
+    choose_columns(x);
+    buf_put_text(before, "SELECT ");
+    put_key(before, x, true);
+    if (t->is_new) {
+        buf_put_text(before, ", NULL FROM (");
+        buf_put_text(behind, ") AS given ORDER BY given.column1");
+        return;
+    }
+    insert_format(before, ", iif(here.%w IS NULL, NULL, ", name_at(x, 0));
+    put_guard(before, x);
+    buf_put_text(before, "), ");
+    put_digits(before, x);
+    if (x->time >= 0) {
+        insert_format(before, ", given.column%d, ", (int64_t)x->time + FIRST_GIVEN);
+        put_here(before, x, (unsigned)x->time);
+    }
+    buf_put_text(before, " FROM (");
+    insert_format(behind, ") AS given LEFT JOIN %w AS here ON ", t->name);
+    put_same_key(behind, x);
+    buf_put_text(behind, " ORDER BY given.column1");
+
+    buf_put_text(keys, "SELECT ");
+    put_key(keys, x, false);
+    insert_format(keys, " FROM %w AS here", t->name);
+}
+
+static void read_difference(const struct target *t, const json_t *row, size_t at,
+                            struct target_difference *ret_difference)
+{
+    const struct table *x = (const struct table *)t;
+    const char *digits = import_text_at(row, at);
+    json_t *columns = memory_or_end(json_array());
+
+    for (unsigned i = t->key_count; i < x->count && *digits != 0; i++) {
+        done_or_end(*digits++ == '0' || json_array_append_new(columns, json_string(name_at(x, i))) == 0);
+    }
+    *ret_difference = (struct target_difference){.differs = json_array_size(columns) > 0,
+                                                 .columns = columns,
+                                                 .file_time = json_incref(json_array_get(row, at + 1)),
+                                                 .cluster_time = json_incref(json_array_get(row, at + 2))};
+}
+
+/* ---- writing ---- */
+
+/* The table, or the columns that it lacks. */
+static int create(struct table *x, struct error *e)
+{
+    const struct target *t = &x->target;
+    struct buf sql = {.max = SIZE_MAX};
+
+    x->is_created = true;
+    t->im->table = t->name;
+    if (!t->is_new) {
+        return destination_create(&x->cluster, NULL, e);
+    }
+    for (unsigned i = 0; i < x->count; i++) {
+        const char *type = x->cluster.fields.types[x->columns[i]];
+        insert_format(&sql, "%w%s%s, ", name_at(x, i), type[0] != 0 ? " " : "", type);
+    }
+    buf_put_text(&sql, "PRIMARY KEY (");
+    put_keys(&sql, x, "%w");
+    int rv = import_statement(t->im, NULL, e, "CREATE TABLE IF NOT EXISTS %w (%s))", t->name, text_of(&sql));
+    buf_close(&sql);
+    return rv;
+}
+
+static void put_insert(struct buf *before, struct buf *behind, const struct table *x)
+{
+    insert_format(before, "INSERT INTO %w (", x->target.name);
+    for (unsigned i = 0; i < x->count; i++) {
+        insert_format(before, i > 0 ? ",%w" : "%w", name_at(x, i));
+    }
+    buf_put_text(before, ") ");
+    buf_put_text(behind, " ON CONFLICT (");
+    put_keys(behind, x, "%w");
+    buf_put_text(behind, ") DO NOTHING");
+}
+
+static void put_update(struct buf *before, struct buf *behind, const struct table *x)
+{
+    insert_format(before, "UPDATE %w AS here SET ", x->target.name);
+    for (unsigned i = x->target.key_count; i < x->count; i++) {
+        insert_format(before, "%s%w = given.column%d", i > x->target.key_count ? ", " : "", name_at(x, i),
+                      (int64_t)i + FIRST_GIVEN);
+    }
+    buf_put_text(before, " FROM (");
+    buf_put_text(behind, ") AS given WHERE ");
+    put_same_key(behind, x);
+    buf_put_text(behind, " AND given.column1 = ");
+    put_guard(behind, x);
+}
+
+static int send_rows(struct table *x, struct value_rows *rows, struct error *e)
+{
+    struct buf before = {.max = SIZE_MAX}, behind = {.max = SIZE_MAX}, body = {.max = INSERT_BODY_MAX};
+    unsigned count = rows->count, attempts = 0;
+    size_t bytes = rows->bytes;
+    json_t *results = NULL;
+
+    if (count == 0) {
+        return 0;
+    }
+    (rows == &x->added ? put_insert : put_update)(&before, &behind, x);
+    int rv = value_rows_finish(rows, &before, &behind, &body, e);
+    rv = rv == 0 ? import_ask(x->target.im, &body, &results, &attempts, e) : rv;
+    json_int_t written = json_integer_value(json_object_get(json_array_get(results, 0), "rows_affected"));
+    if (rv == 0 && attempts == 1 &&
+        written < count) { /* else an attempt without an answer may have written them */
+        x->target.unmet += count - (uint64_t)written;
+    }
+    json_decref(results);
+    buf_close(&before);
+    buf_close(&behind);
+    buf_close(&body);
+    return rv == 0 ? import_wrote(x->target.im, count, bytes, e) : rv;
+}
+
+/* A new row may have a unique value that a replaced one gives up. */
+static int flush(struct target *t, struct error *e)
+{
+    struct table *x = (struct table *)t;
+    int rv = send_rows(x, &x->replaced, e);
+
+    return rv == 0 ? send_rows(x, &x->added, e) : rv;
+}
+
+static int write_row(struct target *t, const struct record *record, const char *guard, struct error *e)
+{
+    struct table *x = (struct table *)t;
+    struct value_rows *rows = guard != NULL ? &x->replaced : &x->added;
+    int rv = x->is_created ? 0 : create(x, e);
+
+    x->cluster.existing = x->cluster.fields.column_count;
+    value_rows_begin(rows);
+    if (guard != NULL) {
+        value_rows_put_text(rows, guard, strlen(guard));
+    }
+    rv = rv == 0 ? put_given(t, record, rows, e) : rv;
+    return rv == 0 && (value_rows_is_full(rows) || rows->count == t->im->rate) ? flush(t, e) : rv;
+}
+
+/* ---- from outside ---- */
+
+static void table_free(struct target *t)
+{
+    struct table *x = (struct table *)t;
+
+    destination_close(&x->cluster);
+    value_rows_close(&x->added);
+    value_rows_close(&x->replaced);
+    free(x);
+}
+
+int target_open_table(struct import *im, const char *table, const char *key, const char *time,
+                      struct target **ret_target, struct error *e)
+{
+    struct table *x = memory_or_end(calloc(1, sizeof *x));
+
+    x->target = (struct target){.im = im,
+                                .kind = "table",
+                                .name = table,
+                                .time = time,
+                                .survey = survey,
+                                .put_selects = put_selects,
+                                .put_given = put_given,
+                                .read_difference = read_difference,
+                                .write = write_row,
+                                .flush = flush,
+                                .free = table_free};
+    x->cluster.im = im;
+    x->time = -1;
+    fields_init(&x->cluster.fields);
+    if (read_table(x, key, e) != 0) {
+        table_free(&x->target);
+        return error_wrap(e, "table %s", table);
+    }
+    *ret_target = &x->target;
+    return 0;
+}
+
+int target_has_table(struct import *im, const char *table, bool *ret_has, struct error *e)
+{
+    json_t *results = NULL;
+    int rv = import_statement(im, &results, e, "SELECT 1 FROM sqlite_schema WHERE name = %Q COLLATE NOCASE",
+                              table);
+
+    *ret_has = import_result_row(results, 0) != NULL;
+    json_decref(results);
+    return rv;
+}

@@ -1,0 +1,105 @@
+#include "cli/import/value_rows.h"
+
+#include <math.h>
+#include <sodium.h>
+#include <string.h>
+
+#include "cli/common/memory.h"
+
+enum { BATCH_BYTES = 256 * 1024 };
+
+void value_rows_close(struct value_rows *r)
+{
+    buf_close(&r->places);
+    json_decref(r->parameters);
+    *r = (struct value_rows){0};
+}
+
+void value_rows_begin(struct value_rows *r)
+{
+    if (r->count == 0) {
+        buf_init(&r->places, INSERT_BODY_MAX);
+        r->parameters = memory_or_end(json_pack("[n]"));
+    }
+    buf_put_text(&r->places, r->count++ == 0 ? "(" : "),(");
+    r->columns = 0;
+}
+
+/* PARAMETER is taken. */
+static void put(struct value_rows *r, const char *place, json_t *parameter)
+{
+    buf_put_bytes(&r->places, ",", r->columns++ > 0);
+    buf_put_text(&r->places, place);
+    r->bytes += json_string_length(parameter);
+    done_or_end(json_array_append_new(r->parameters, parameter) == 0);
+}
+
+void value_rows_put_integer(struct value_rows *r, int64_t integer)
+{
+    put(r, "?", json_integer(integer));
+}
+
+/* A node takes a parameter such as x'00' for a blob, and JSON has only UTF-8: such texts go as blobs. */
+void value_rows_put_text(struct value_rows *r, const char *p, size_t n)
+{
+    json_t *text = n > 0 && (memmem(p, n, "x'", 2) != NULL || memmem(p, n, "X'", 2) != NULL)
+                       ? NULL
+                       : json_stringn(n > 0 ? p : "", n);
+
+    if (text != NULL) {
+        put(r, "?", text);
+        return;
+    }
+    char *hex = memory_or_end(malloc(2 * n + 1));
+    put(r, "CAST(? AS TEXT)", json_sprintf("x'%s'", sodium_bin2hex(hex, 2 * n + 1, (const uint8_t *)p, n)));
+    free(hex);
+}
+
+void value_rows_put(struct value_rows *r, const struct insert_value *value)
+{
+    switch (value->type) {
+    case INSERT_NULL: put(r, "?", json_null()); break;
+    case INSERT_INTEGER: value_rows_put_integer(r, value->integer); break;
+    case INSERT_TEXT: value_rows_put_text(r, value->text, value->len); break;
+    case INSERT_BLOB: put(r, "?", json_stringn(value->text, value->len)); break;
+    case INSERT_REAL: /* JSON has no infinity */
+        put(r, isinf(value->real) ? "? * 9e999" : "?",
+            json_real(isinf(value->real) ? copysign(1, value->real) : value->real));
+        break;
+    }
+}
+
+bool value_rows_is_full(const struct value_rows *r)
+{
+    return r->count >= VALUE_ROWS_MAX || r->bytes >= BATCH_BYTES ||
+           (r->count + 1) * r->columns > INSERT_PARAMETERS_MAX;
+}
+
+static int append(const char *p, size_t n, void *body)
+{
+    buf_put_bytes(body, p, n);
+    return 0;
+}
+
+int value_rows_finish(struct value_rows *r, const struct buf *before, const struct buf *behind,
+                      struct buf *body, struct error *e)
+{
+    struct buf sql = {.max = SIZE_MAX};
+
+    buf_put_bytes(&sql, before->data, before->len);
+    buf_put_text(&sql, "VALUES ");
+    buf_put_bytes(&sql, r->places.data, r->places.len);
+    buf_put_u8(&sql, ')');
+    buf_put_bytes(&sql, behind->data, behind->len);
+    done_or_end(sql.failed == Q_OK && r->places.failed == Q_OK && before->failed == Q_OK &&
+                behind->failed == Q_OK);
+    int rv = json_array_set_new(r->parameters, 0, json_stringn((const char *)sql.data, sql.len)) == 0
+                 ? 0
+                 : error_set(e, Q_INVALID, "a name is not UTF-8");
+    buf_put_u8(body, '[');
+    done_or_end(json_dump_callback(r->parameters, append, body, JSON_COMPACT) == 0);
+    buf_put_u8(body, ']');
+    buf_close(&sql);
+    value_rows_close(r);
+    return rv == 0 ? buf_check(body, "a request", e) : rv;
+}
