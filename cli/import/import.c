@@ -248,7 +248,9 @@ int import_ask(struct import *im, const struct buf *body, json_t **ret_results, 
 {
     const struct client_request request = {
         .method = "POST",
-        .target = "/db/request?transaction&level=linearizable",
+        .target =
+            im->only_reads ? "/db/query?level=linearizable" : "/db/request?transaction&level=linearizable",
+        .reads = im->only_reads,
         .body = body->data,
         .len = body->len,
         .headers = {insert_is_packed(body) ? "Content-Type: " COMMAND_MEDIA_TYPE : NULL},

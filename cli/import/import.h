@@ -25,6 +25,7 @@ struct import {
     const char *path;       /* of the file, absolute; "": it has none */
     const char *options;    /* that say how it is read, as they are typed */
     bool append, replace;   /* as the options of these names */
+    bool only_reads;        /* import_ask() needs no permission to write */
     uint64_t limit;         /* stanzas or lines to read at most */
     uint64_t rate;          /* rows and entries a second at most; 0: as many as go */
     bool skip_bad;          /* leave out rows that the table refuses */

@@ -125,6 +125,9 @@ static int check(const struct args *a, struct request *r, struct error *e)
         r->format = FORMAT_JSON;
     }
     r->merges = FIRST_GIVEN(a, "dry-run", "on-conflict") != NULL || is_database(r);
+    if (r->merges) { /* notes must not propose --replace */
+        r->reading.csv.again = r->reading.json.again = "";
+    }
     if (args_flag(a, "append") && args_flag(a, "replace")) {
         return error_set(e, Q_INVALID, "give --append or --replace, not both");
     }
@@ -452,6 +455,7 @@ static int run_source(const struct args *a, struct request *r, struct error *e)
                         .ns = args_text(a, "namespace"),
                         .append = args_flag(a, "append"),
                         .replace = args_flag(a, "replace"),
+                        .only_reads = args_flag(a, "dry-run"),
                         .limit = UINT64_MAX,
                         .skip_bad = args_flag(a, "skip-bad"),
                         .bytes_total = r->merges ? 0 : r->source.input->bytes};

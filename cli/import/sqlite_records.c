@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <sodium.h>
 #include <string.h>
+#include <time.h>
 
 #include "cli/common/memory.h"
 #include "storage/transfer/file_rows.h"
@@ -198,6 +199,7 @@ int sqlite_records_of_namespace(const char *path, const char *ns, struct records
     struct buf labels = {.max = SIZE_MAX}, sql = {.max = SIZE_MAX};
     int rv = list(path, "SELECT name FROM sqlite_schema WHERE name IN ('quorate_kv', 'quorate_kv_expiry')",
                   NULL, &labels, e);
+    struct timespec now;
     bool expires = labels.len > sizeof "quorate_kv";
 
     if (rv != 0 || labels.len == 0) {
@@ -207,12 +209,13 @@ int sqlite_records_of_namespace(const char *path, const char *ns, struct records
     }
     buf_clear(&labels);
     buf_put_bytes(&labels, fields, sizeof fields);
+    clock_gettime(CLOCK_REALTIME, &now); /* once: each reading must find the same entries */
     insert_format(&sql,
-                  "SELECT CAST(key AS TEXT), %s AS ttl, CAST(value AS BLOB) FROM quorate_kv AS k WHERE ns = "
-                  "%Q AND ifnull(ttl, 1) > 0",
-                  expires ? "(SELECT until - unixepoch() * 1000 FROM quorate_kv_expiry AS e WHERE e.ns = "
-                            "k.ns AND e.key = k.key)"
-                          : "NULL",
-                  ns);
+                  expires ? "SELECT CAST(key AS TEXT), (SELECT until - %d FROM quorate_kv_expiry AS e WHERE "
+                            "e.ns = k.ns AND e.key = k.key)"
+                          : "SELECT CAST(key AS TEXT), NULL",
+                  (int64_t)now.tv_sec * 1000);
+    insert_format(
+        &sql, " AS ttl, CAST(value AS BLOB) FROM quorate_kv AS k WHERE ns = %Q AND ifnull(ttl, 1) > 0", ns);
     return open_rows(path, &labels, &sql, true, ret_records, e);
 }
