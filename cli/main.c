@@ -21,6 +21,7 @@
 
 enum {
     EXIT_MISUSED = 2,
+    EXIT_DIFFERS = 3,
     EXIT_REASONS = 10 /* plus the reason */,
     HELP_COLUMN = 36 /* characters before what a command does */
 };
@@ -276,6 +277,9 @@ static int run(const struct command *c, int argc, char **argv)
     if (outcome == 0 ||
         (outcome > 0 && e.reason == REASON_ERRNO && e.number == EPIPE && output_is_unwanted())) { /* | head */
         return EXIT_SUCCESS;
+    }
+    if (outcome == OUTCOME_DIFFERS) {
+        return output_finish("quorate") ? EXIT_DIFFERS : EXIT_FAILURE;
     }
     if (outcome != OUTCOME_SILENT) {
         complain(e.text);

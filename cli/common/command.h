@@ -8,8 +8,9 @@
 /* What a command's function returns besides 0, and besides the code of its error, which ends the process
  * with 1. */
 enum outcome {
-    OUTCOME_USAGE = -1,  /* it was called wrongly, and the error says how: exits with 2 */
-    OUTCOME_SILENT = -2, /* failed, and the function has said so itself: exits with 1 */
+    OUTCOME_USAGE = -1,   /* it was called wrongly, and the error says how: exits with 2 */
+    OUTCOME_SILENT = -2,  /* failed, and the function has said so itself: exits with 1 */
+    OUTCOME_DIFFERS = -3, /* a comparison is done, and has found differences: exits with 3 */
 };
 
 /* For the table of a command whose output is a report: main() prints it only if the command fails, and no

@@ -18,10 +18,9 @@
 #include "cli/net/answer.h"
 #include "cli/net/cluster_view.h"
 #include "cli/records/records_options.h"
-#include "env/output.h"
 #include "storage/command/utf8.h"
 
-enum { DEPTH = 8, JOBS_PER_PLACE = 4, ATTEMPT_MS = 1500, NODE_MS = 10000, EXIT_DIFFERS = 3 };
+enum { DEPTH = 8, JOBS_PER_PLACE = 4, ATTEMPT_MS = 1500, NODE_MS = 10000 };
 
 static const struct args_option options[] = {
     COMMAND_QUIET,
@@ -500,10 +499,7 @@ static int run(const struct args *a, struct error *e)
         note_views(a, r.path);
     }
     text_input_close(&input);
-    if (rv == 0 && r.differs && args_flag(a, "dry-run")) { /* no failure, as in diff(1) */
-        exit(output_finish("quorate") ? EXIT_DIFFERS : EXIT_FAILURE);
-    }
-    return rv;
+    return rv == 0 && r.differs && args_flag(a, "dry-run") ? OUTCOME_DIFFERS : rv;
 }
 
 const struct command import_commands[] = {
