@@ -407,7 +407,7 @@ void replica_metrics(struct replica *r, struct metrics *metrics)
     trials_metrics(r->context.trials, metrics);
     metrics_register(metrics, r->turn.counters, TURN_COUNTERS);
     metrics_register(metrics, r->streams.transactions.counters, TRANSACTIONS_COUNTERS);
-    metrics_register(metrics, r->jobs.counters, JOBS_COUNTERS);
+    jobs_metrics(&r->jobs, metrics);
     applier_metrics(r->context.applier, metrics);
     metrics_register(metrics, r->divergence.counters, DIVERGENCE_COUNTERS);
     metrics_register(metrics, r->requests.counters, REQUESTS_COUNTERS);

@@ -9,11 +9,14 @@
 #include "cluster/requests/requests.h"
 #include "raft_glue/applier.h"
 #include "storage/command/result.h"
+#include "storage/command/statement_error.h"
 #include "storage/stores/procedures.h"
+#include "storage/stores/retention.h"
 #include "storage/stores/stores.h"
 
 enum {
-    LOOK_MS = 1000, /* between two looks into the table, if something was written */
+    LOOK_MS = 1000,       /* between two looks into the table, if something was written */
+    IDLE_LOOK_MS = 30000, /* and if nothing was written: time alone makes a rule overdue */
     TIMEOUT_MS = 30000,
     WAITED_US = 500000, /* how long a call may have waited for the log and still count as busy */
     COMMAND_MAX = 16 * 1024 * 1024,
@@ -49,17 +52,48 @@ static struct value text_value(const char *text)
                         : (struct value){.type = VALUE_TEXT, .bytes = cursor_of(text, strlen(text))};
 }
 
+static struct value number_value(uint64_t number)
+{
+    return (struct value){.type = VALUE_INTEGER, .integer = (int64_t)number};
+}
+
+static void put_statement(struct jobs *j, const char *sql, const struct value *values, uint32_t count)
+{
+    command_put_statement(&j->command, sql, strlen(sql), count);
+    for (uint32_t i = 0; i < count; i++) {
+        command_put_parameter(&j->command, "", 0, &values[i]);
+    }
+}
+
+static bool is_rule(const struct job *job)
+{
+    return job->table != 0;
+}
+
+static bool has_figures(const struct jobs *j, const struct job *job)
+{
+    return is_rule(job) && rules_have(rules_next(j->context), ABILITY_CORRECTED_STORES);
+}
+
 /* What the table is to say of the call. ERROR NULL: it succeeded. */
 static void put_record(struct jobs *j, const struct job *job, const char *error, bool unfinished)
 {
-    static const char sql[] = "CALL job.ran(?, ?, ?)";
-    const struct value values[] = {
-        text_value(job->name), text_value(error), {.type = VALUE_INTEGER, .integer = unfinished}};
+    const struct value values[] = {text_value(job->name), text_value(error), number_value(unfinished)};
 
-    command_put_statement(&j->command, sql, sizeof sql - 1, 3);
-    for (size_t i = 0; i < 3; i++) {
-        command_put_parameter(&j->command, "", 0, &values[i]);
-    }
+    put_statement(j, "CALL job.ran(?, ?, ?)", values, sizeof values / sizeof values[0]);
+}
+
+/* The same for a rule, with its figures: behind a call of it, or alone at the end of its run. */
+static void put_figures(struct jobs *j, struct job *job, const char *error, bool behind_call)
+{
+    uint64_t now = now_ms(j);
+    const struct value values[] = {text_value(job->name + strlen(RETENTION_PREFIX)), text_value(job->version),
+                                   number_value(now - job->counted_ms), text_value(error)};
+
+    job->counted_ms = now;
+    put_statement(j,
+                  behind_call ? RETENTION_RAN "?, ?, changes(), ?, ?, 1)" : RETENTION_RAN "?, ?, 0, ?, ?, 0)",
+                  values, sizeof values / sizeof values[0]);
 }
 
 static void submit(struct jobs *j, answered done)
@@ -87,6 +121,8 @@ static void submit(struct jobs *j, answered done)
 
 struct outcome {
     char failed[ERROR_TEXT_MAX]; /* "": it did not */
+    int reason;                  /* of a statement that failed */
+    bool first_failed;           /* that was the first one */
     bool is_nodes;               /* another node leads, this one stops, or is busy: no fault of the job */
     uint64_t ran_us;             /* that the statements took */
     /* Of the first statement: */
@@ -136,6 +172,11 @@ static void read_row(struct cursor row, const struct result_sql *item, struct ou
 static void read_item(struct cursor *body, const struct result_sql *item, bool first, struct outcome *o)
 {
     if (item->item == RESULT_STATEMENT_ERROR) {
+        struct error e;
+
+        statement_error(&e, item->text);
+        o->reason = e.reason;
+        o->first_failed = first;
         snprintf(o->failed, sizeof o->failed, "%.*s", (int)cursor_left(&item->text),
                  (const char *)item->text.p);
     } else if (item->item == RESULT_WRITE && first) {
@@ -194,13 +235,25 @@ static void rest(struct jobs *j, const struct outcome *outcome)
     j->rests_until_ms = now_ms(j) + (took_us + 999) / 1000 * JOBS_REST;
 }
 
+/* Whether rule.ran has refused the step, because the rule is no longer the one for which the rows were found.
+ * The run begins again after a look into the table. */
+static bool restarts(struct jobs *j, struct job *job, const struct outcome *outcome)
+{
+    if (!is_rule(job) || outcome->reason != Q_CONFLICT) {
+        return false;
+    }
+    job->unfinished = job->walks = false;
+    job->due_ms = now_ms(j) + LOOK_MS;
+    return true;
+}
+
 static void on_recorded(struct replica_request *request, const struct replica_answer *answer)
 {
     struct jobs *j = CONTAINER_OF(request, struct jobs, request);
     struct outcome outcome = take_answer(j, answer);
 
     rest(j, &outcome);
-    if (outcome.failed[0] != '\0' && !outcome.is_nodes) {
+    if (outcome.failed[0] != '\0' && !outcome.is_nodes && !restarts(j, j->running, &outcome)) {
         log_failure(j, j->running, outcome.failed);
     }
 }
@@ -209,7 +262,11 @@ static void record(struct jobs *j, struct job *job, const char *error)
 {
     job->has_error = error != NULL;
     begin_command(j, COMMAND_SQL_EXECUTE, 1);
-    put_record(j, job, error, false);
+    if (has_figures(j, job)) {
+        put_figures(j, job, error, false);
+    } else {
+        put_record(j, job, error, false);
+    }
     submit(j, on_recorded);
 }
 
@@ -230,7 +287,7 @@ static void on_called(struct replica_request *request, const struct replica_answ
     struct job *job = j->running;
 
     rest(j, &outcome);
-    if (outcome.is_nodes) {
+    if (outcome.is_nodes || (!outcome.first_failed && restarts(j, job, &outcome))) {
         return;
     }
     metric_add(&j->counters[C_RUNS], 1);
@@ -241,7 +298,7 @@ static void on_called(struct replica_request *request, const struct replica_answ
     } else if (job->walks || (outcome.more && !job->knows_more)) {
         job->due_ms = now_ms(j);
         job->unfinished = true;
-    } else if ((job->unfinished && !job->of_store) || job->has_error) {
+    } else if ((job->unfinished && !job->of_store) || job->has_error || has_figures(j, job)) {
         job->unfinished = false;
         record(j, job, NULL);
     }
@@ -274,20 +331,21 @@ static void call(struct jobs *j, struct job *job, const struct outcome *found)
     begin_command(j, COMMAND_SQL_EXECUTE, job->of_store ? 1 : 2);
     command_put_statement(&j->command, sql, (size_t)n, put_found(j, found, true));
     put_found(j, found, false);
-    if (!job->of_store) {
+    if (has_figures(j, job)) {
+        put_figures(j, job, NULL, true);
+    } else if (!job->of_store) {
         put_record(j, job, NULL, job->unfinished || job->walks);
-        job->has_error = false;
     }
+    job->has_error = job->has_error && job->of_store;
     submit(j, on_called);
 }
 
 static void on_asked(struct replica_request *request, const struct replica_answer *answer)
 {
-    static const char none[] = "not_found:";
     struct jobs *j = CONTAINER_OF(request, struct jobs, request);
     struct outcome found = take_answer(j, answer);
     struct job *job = j->running;
-    bool asked = strncmp(found.failed, none, sizeof none - 1) != 0;
+    bool asked = found.reason != Q_NOT_FOUND;
 
     job->knows_more = found.tells_more;
     job->walks = found.more;
@@ -304,7 +362,8 @@ static void on_asked(struct replica_request *request, const struct replica_answe
     } else if (job->walks) {
         job->due_ms = now_ms(j);
         rest(j, &found);
-    } else if (!job->of_store && (job->unfinished || job->has_error || job->table != 0)) {
+    } else if (!job->of_store && (job->unfinished || job->has_error || is_rule(job))) {
+        metric_add(&j->counters[C_RUNS], is_rule(job) && !job->unfinished); /* it has found nothing */
         job->unfinished = false;
         record(j, job, NULL);
     }
@@ -317,6 +376,7 @@ static void ask(struct jobs *j, struct job *job)
     int n = snprintf(sql, sizeof sql, "CALL \"%s.ready\"", job->name);
 
     job->due_ms = now_ms(j) + job->every_ms;
+    job->counted_ms = job->walks ? job->counted_ms : now_ms(j);
     j->running = job;
     begin_command(j, COMMAND_SQL_QUERY, 1);
     command_put_statement(&j->command, sql, (size_t)n, job->walks ? 1 : 0);
@@ -348,11 +408,12 @@ static struct job *find(struct jobs *j, const struct value *name, bool of_store)
     return job;
 }
 
-/* One row: name, interval in ms, the last call, whether it failed, and of a rule the SQL of its table. */
+/* One row: name, interval in ms, the last call, whether it failed, and of a rule the SQL of its table and its
+ * version. */
 static void take_row(struct jobs *j, struct cursor *body)
 {
     struct value name = value_get(body), every = value_get(body), ran = value_get(body),
-                 failed = value_get(body), sql = value_get(body);
+                 failed = value_get(body), sql = value_get(body), version = value_get(body);
     struct job *job = find(j, &name, every.type == VALUE_NULL);
 
     if (job == NULL) {
@@ -362,8 +423,14 @@ static void take_row(struct jobs *j, struct cursor *body)
     job->has_error = failed.integer != 0;
     int64_t ran_ms = ran.type == VALUE_INTEGER ? ran.integer : -1;
     uint64_t table = sql.type == VALUE_TEXT ? XXH3_64bits(sql.bytes.p, cursor_left(&sql.bytes)) | 1 : 0;
-    bool altered = job->table != 0 && table != job->table;
+    bool altered = is_rule(job) && table != job->table;
     job->table = table;
+    if (version.type == VALUE_TEXT && !is_named(&version.bytes, job->version)) {
+        altered = altered || job->version[0] != '\0';
+        job->walks = false; /* rows before its position may be old now */
+        snprintf(job->version, sizeof job->version, "%.*s", (int)cursor_left(&version.bytes),
+                 (const char *)version.bytes.p);
+    }
     if (job->of_store || ((uint64_t)every.integer == job->every_ms && ran_ms == job->ran_ms && !altered)) {
         return;
     }
@@ -402,27 +469,41 @@ static void on_listed(struct replica_request *request, const struct replica_answ
         j->job[i].listed = false;
     }
     /* A failure: there is no such table. */
-    while (result_next_item(&body, &item) && item.item == RESULT_ROWS) {
+    if (result_next_item(&body, &item) && item.item == RESULT_ROWS) {
         while (result_next_row(&body)) {
             take_row(j, &body);
         }
     }
     forget_others(j);
+    if (j->leads && result_next_item(&body, &item) && item.item == RESULT_ROWS) {
+        rule_metrics_set(&j->rule_metrics, &item, body);
+    } else {
+        rule_metrics_clear(&j->rule_metrics);
+    }
 }
 
 static void look(struct jobs *j)
 {
     static const char sql[] =
-        "SELECT j.name, ms(every), ran_at, error IS NOT NULL, iif(r.name IS NULL, NULL, ifnull(t.sql, "
-        "'none'))"
+        "SELECT j.name, ms(every), ran_at, error IS NOT NULL,"
+        " iif(r.name IS NULL, NULL, ifnull(t.sql, 'none')),"
+        " (SELECT content_id(body) FROM stored_procedures p WHERE p.name = j.name AND r.name IS NOT NULL)"
         " FROM stored_jobs j LEFT JOIN stored_rules r ON j.name GLOB 'rule:*' AND r.name = substr(j.name, 6)"
         " LEFT JOIN sqlite_schema t ON t.name = r.source COLLATE NOCASE AND t.type = 'table'";
 
     j->look_ms = now_ms(j) + LOOK_MS;
     j->looked_at = applier_position(j->context->applier)->index;
-    begin_command(j, COMMAND_SQL_QUERY, 1);
-    command_put_statement(&j->command, sql, sizeof sql - 1, 0);
+    begin_command(j, COMMAND_SQL_QUERY, 2);
+    put_statement(j, sql, NULL, 0);
+    put_statement(j, "CALL rule.list", NULL, 0);
     submit(j, on_listed);
+}
+
+static bool should_look(const struct jobs *j)
+{
+    bool was_written = applier_position(j->context->applier)->index != j->looked_at;
+
+    return now_ms(j) >= j->look_ms + (was_written ? 0 : IDLE_LOOK_MS);
 }
 
 /* ---- the leader's time ---- */
@@ -457,8 +538,9 @@ static void begin_to_lead(struct jobs *j)
 void jobs_tick(struct jobs *j)
 {
     if (j->context->stopping || !consensus_leads(j->context->consensus) ||
-        rules_next(j->context) < BATCH_RULES_1) { /* else all members know procedures */
+        !rules_have(rules_next(j->context), ABILITY_PROCEDURES)) { /* else all members know procedures */
         j->leads = false;
+        rule_metrics_clear(&j->rule_metrics);
         return;
     }
     if (j->busy || now_ms(j) < j->rests_until_ms) {
@@ -467,7 +549,7 @@ void jobs_tick(struct jobs *j)
     if (!j->leads) {
         begin_to_lead(j);
     }
-    if (now_ms(j) >= j->look_ms && applier_position(j->context->applier)->index != j->looked_at) {
+    if (should_look(j)) {
         look(j);
         return;
     }
@@ -499,7 +581,14 @@ void jobs_init(struct jobs *j)
     add_those_of_stores(j);
 }
 
+void jobs_metrics(struct jobs *j, struct metrics *metrics)
+{
+    metrics_register(metrics, j->counters, JOBS_COUNTERS);
+    j->rule_metrics.metrics = metrics;
+}
+
 void jobs_close(struct jobs *j)
 {
+    rule_metrics_close(&j->rule_metrics);
     buf_close(&j->command);
 }

@@ -11,8 +11,9 @@
  * called each time. Its last call is in the table, so a new leader keeps to the interval.
  *
  * A rule for how long rows stay (stores/job.sql) is such a procedure. It is recorded also when it finds
- * nothing, and is due at once when its table is altered or dropped, so that a rule which is broken now says
- * so.
+ * nothing, and is due at once when it is changed, or its table is altered or dropped, so that a rule which is
+ * broken now says so. Each call of a rule counts its rows in the same transaction (rule.ran), and one more
+ * entry ends the run. So the figures are exact, also if another leader ends the run.
  *
  * A call has left some work if its last statement changed JOBS_BATCH rows, or answers with a column "more"
  * that is not 0.
@@ -31,6 +32,7 @@
 #include "base/metrics.h"
 #include "cluster/context/context.h"
 #include "cluster/requests/request.h"
+#include "cluster/requests/rule_metrics.h"
 #include "storage/stores/procedures.h"
 
 enum {
@@ -38,6 +40,7 @@ enum {
     JOBS_REST = 9,
     JOBS_MAX = 256,
     JOBS_COUNTERS = 3,
+    JOBS_VERSION_MAX = 64, /* bytes of a content_id() */
 };
 
 struct job {
@@ -49,9 +52,11 @@ struct job {
     bool walks;                /* NAME.ready goes on at POSITION */
     bool knows_more;           /* it says itself whether there is more */
     int64_t position;
-    uint64_t table; /* of a rule: a hash of the SQL of its table, as it was last seen */
-    bool has_error; /* in the table */
-    bool listed;    /* in the table, as it is being read */
+    uint64_t table;                     /* of a rule: a hash of the SQL of its table, as it was last seen */
+    char version[JOBS_VERSION_MAX + 1]; /* of a rule: content_id() of its procedure, the same */
+    uint64_t counted_ms;                /* of a rule: up to when the duration of its run is in the table */
+    bool has_error;                     /* in the table */
+    bool listed;                        /* in the table, as it is being read */
 };
 
 /* Memory of the owner, which sets the first part; the rest begins as zeros. */
@@ -63,6 +68,7 @@ struct jobs {
     unsigned count;
     bool leads;
     uint64_t rests_until_ms, look_ms, looked_at; /* LOOKED_AT: what was applied at the last look */
+    struct rule_metrics rule_metrics;            /* only while this node leads */
 
     bool busy;
     struct job *running;
@@ -73,6 +79,8 @@ struct jobs {
 };
 
 void jobs_init(struct jobs *j);
+/* METRICS is kept: the series of rules are added and removed in jobs_tick() and its answers. */
+void jobs_metrics(struct jobs *j, struct metrics *metrics);
 /* Not while a request is under way, but after a crash of a simulated world. */
 void jobs_close(struct jobs *j);
 /* Call about every 50 ms. */

@@ -7,6 +7,7 @@
 #include "storage/command/token.h"
 #include "storage/command/utf8.h"
 #include "storage/sqlite/statement.h"
+#include "storage/stores/retention.h"
 
 static const char keep_sql[] = "SELECT ifnull(max(keep), 0) FROM quorate_audit_settings";
 static const char write_sql[] =
@@ -157,6 +158,35 @@ static void hide_quoted(struct buf *result)
     }
 }
 
+/* ---- acts of the leader ---- */
+
+/* Nothing, unless the command ends the run of a rule, and its ANSWER has the two texts. */
+static void put_run(const struct audit *a, const struct command *command, struct cursor answer,
+                    struct buf *what, struct buf *result)
+{
+    struct cursor next = command->statement;
+    struct result_sql item;
+    struct error ignored;
+
+    if (!sql_can(a->w, ABILITY_CORRECTED_STORES) || command->op != COMMAND_SQL_EXECUTE ||
+        command->statements != 1) {
+        return;
+    }
+    struct cursor sql = command_statement(&next).sql;
+    if (cursor_left(&sql) < strlen(RETENTION_RAN) ||
+        memcmp(sql.p, RETENTION_RAN, strlen(RETENTION_RAN)) != 0 ||
+        result_open(answer.p, cursor_left(&answer), RESULT_SQL, &answer, &ignored) != 0) {
+        return;
+    }
+    if (result_next_item(&answer, &item) && item.item == RESULT_ROWS && item.columns == 2 &&
+        result_next_row(&answer)) {
+        struct value statement = value_get(&answer), figures = value_get(&answer);
+
+        buf_put_bytes(what, statement.bytes.p, cursor_left(&statement.bytes));
+        buf_put_bytes(result, figures.bytes.p, cursor_left(&figures.bytes));
+    }
+}
+
 /* ---- rows ---- */
 
 /* At most MAX bytes of B, which end with a whole character. What is no UTF-8 has other bytes for it. */
@@ -198,13 +228,16 @@ int audit_write(struct audit *a, const void *bytes, size_t n, const struct curso
     struct buf what = {.max = SIZE_MAX}, result = {.max = SIZE_MAX};
     int rc = 0;
 
-    if (command_decode(bytes, n, &command, NULL) != 0 ||
-        ((command.flags & COMMAND_SENT) != 0 && cursor_left(&command.sender) == 0)) {
+    if (command_decode(bytes, n, &command, NULL) != 0) {
         return 0;
     }
-    put_what(&what, &command);
-    put_result(&result, *answer);
-    hide_quoted(&result);
+    if ((command.flags & COMMAND_SENT) != 0 && cursor_left(&command.sender) == 0) {
+        put_run(a, &command, *answer, &what, &result);
+    } else {
+        put_what(&what, &command);
+        put_result(&result, *answer);
+        hide_quoted(&result);
+    }
     if (buf_check(&what, "the audit", e) != 0 || buf_check(&result, "the audit", e) != 0) {
         rc = (int)e->code;
     } else if (what.len > 0) {

@@ -308,11 +308,13 @@ static bool writes_own(const struct call_statement *call)
     return stores_owns(names[0]);
 }
 
-/* As after a trigger, last_insert_rowid() and changes() are after a call what they were before it. */
+/* As after a trigger, last_insert_rowid() and changes() are after a call what they were before it. Not after
+ * a rule's procedure: the leader counts its rows with changes(). */
 static int call_keeping_counters(struct run *run, const struct call_statement *call, struct sql_bind *given,
                                  struct error *e)
 {
-    if (run->t == NULL || !sql_can(run->s, ABILITY_CALL_KEEPS_COUNTERS)) {
+    if (run->t == NULL || !sql_can(run->s, ABILITY_CALL_KEEPS_COUNTERS) ||
+        retention_has_procedure(call->name, call->name_len)) {
         return call_procedure(run, call, given, e);
     }
     struct command_counters before = determinism_counters(run->s->determinism);

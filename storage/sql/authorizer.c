@@ -372,7 +372,7 @@ static const struct {
     {"quorate_audit", RIGHT_AUDIT, 0},   {"quorate_load", RIGHT_ALL, 0},
     {"quorate_new_", RIGHT_ALL, 0},      {"quorate_parts", RIGHT_ALL, 0},
     {"stored_jobs", 0, RIGHT_PROCEDURE}, {"stored_procedures", 0, RIGHT_PROCEDURE},
-    {"stored_rules", 0, RIGHT_PRIVACY},
+    {"stored_rules", 0, RIGHT_PRIVACY},  {"stored_rule_status", 0, RIGHT_PRIVACY},
 };
 
 static bool is_called(const char *table, const char *name)
@@ -388,6 +388,9 @@ static int guard_table(struct authorizer *a, const char *table, bool writes, con
 {
     static const char own_trigger[] = "stored_jobs_end"; /* of stores/job.sql */
 
+    if (table != NULL && !a->sets_flags && is_called(table, "stored_rule_status")) {
+        return SQLITE_OK; /* by older rules it is a client's table */
+    }
     for (size_t i = 0; table != NULL && i < COUNT(protected_tables); i++) {
         uint32_t needed = writes ? protected_tables[i].to_write : protected_tables[i].to_read;
 

@@ -49,11 +49,14 @@ INSERT INTO stored_jobs(name, ran_at, error) SELECT :name, iif(:unfinished, NULL
 -- procedure job.list()
 SELECT name, every, ran_at, error FROM stored_jobs ORDER BY name;
 
--- procedure rule.add(name, source, time, unit, after, subject=null, changes=null)
--- It does nothing before it is confirmed. t is the row, and k what was found: [rowid, hash or 0 for each change]. Columns of :source may have
--- any name but _rowid_: what could be taken for one has an alias before it.
+-- procedure rule.add(name, source, time, unit, after, subject=null, changes=null, confirm=0, every=null)
+-- A new or changed rule does not run before it is confirmed; an equal one stays as it is. Without every, the interval stays.
+-- The table stored_rule_status: storage/stores/retention.c. t is the row, and k what was found: [rowid, hash or 0 for each change].
+-- Columns of :source may have any name but _rowid_: what could be taken for one has an alias before it.
 SELECT assert(:unit IN ('s', 'ms', 'iso'), 'invalid', 'the unit of a time is s, ms or iso, not ' || :unit);
 SELECT assert(ms(:after) > 0, 'invalid', 'after must be more than 0');
+SELECT assert(:confirm IN (0, 1), 'invalid', 'confirm must be 0 or 1, not ' || :confirm);
+SELECT assert(ms(:every) BETWEEN 1000 AND ms('3660d'), 'invalid', 'every must be 1s to 3660d, not ' || :every) WHERE :every IS NOT NULL;
 SELECT assert(:name NOT GLOB '*["]*' AND length(:name) BETWEEN 1 AND 100, 'invalid', 'the name of a rule has 1 to 100 characters, and no quotes');
 SELECT assert(json_valid(:changes), 'invalid', 'changes must be JSON') WHERE :changes IS NOT NULL;
 SELECT assert(value ->> 0 IN ('hash', 'remove', 'round', 'replace') AND value ->> 1 IS NOT NULL AND (value ->> 0 IN ('hash', 'remove') OR value ->> 2 IS NOT NULL),
@@ -64,9 +67,20 @@ SELECT assert(EXISTS(SELECT 1 FROM pragma_table_list WHERE schema = 'main' AND n
   'a rule needs a table with rowids and without a column _rowid_, which ' || :source || ' is not');
 SELECT assert(0, 'invalid', 'UNIQUE: ' || i.name || ' cannot be the same in several rows; hash or remove it') FROM json_each(:changes) c
   JOIN pragma_index_list(:source) l JOIN pragma_index_info(l.name) i ON i.name = c.value ->> 1 COLLATE NOCASE WHERE c.value ->> 0 IN ('round', 'replace') AND l."unique";
-DELETE FROM stored_rules WHERE name = :name;
-DELETE FROM stored_procedures WHERE name IN ('rule:' || :name, 'rule:' || :name || '.ready', 'rule:' || :name || '.preview', 'rule:' || :name || '.check');
-INSERT INTO stored_rules VALUES(:name, :source, :time, :unit, :after || iif(typeof(:after) = 'text', '', 'ms'), :subject, :changes);
+INSERT INTO stored_rule_status(name, every, change, change_call, active_at)
+  SELECT :name, coalesce(:every || iif(typeof(:every) = 'text', '', 'ms'), j.every, s.every), CASE
+      WHEN r.name IS NULL THEN 'added'
+      WHEN NOT (r.source = :source AND r.time = :time AND r.unit = :unit AND ms(r.after) = ms(:after) AND r.subject IS :subject
+        AND json(r.changes) IS json(:changes)) THEN 'changed'
+      WHEN ms(:every) <> ms(coalesce(j.every, s.every, '1h')) THEN 'rescheduled'
+      WHEN :confirm AND j.name IS NULL THEN 'confirmed' END AS outcome, :call, now_ms()
+    FROM (SELECT 1) LEFT JOIN stored_rules r ON r.name = :name LEFT JOIN stored_jobs j ON j.name = 'rule:' || :name
+      LEFT JOIN stored_rule_status s ON s.name = :name WHERE outcome IS NOT NULL
+  ON CONFLICT DO UPDATE SET every = excluded.every, change = excluded.change, change_call = excluded.change_call, active_at = excluded.active_at;
+DELETE FROM stored_rules WHERE name IN (SELECT name FROM stored_rule_status WHERE name = :name AND change_call = :call AND change = 'changed');
+DELETE FROM stored_procedures WHERE name IN ('rule:' || :name || '.ready', 'rule:' || :name || '.preview', 'rule:' || :name || '.check',
+  (SELECT 'rule:' || :name WHERE NOT EXISTS(SELECT 1 FROM stored_rules WHERE name = :name))); -- the job ends with it
+INSERT INTO stored_rules VALUES(:name, :source, :time, :unit, :after || iif(typeof(:after) = 'text', '', 'ms'), :subject, :changes) ON CONFLICT DO NOTHING;
 WITH part(expired, remains, sets, found, random, hers) AS (SELECT
     CASE :unit WHEN 'iso' THEN printf('t."%w" GLOB ''[0-9][0-9][0-9][0-9]-*'' AND unixepoch(t."%w") < (now_ms() - %d) / 1000', :time, :time, ms(:after))
       ELSE printf('typeof(t."%w") IN (''integer'', ''real'') AND t."%w" < (now_ms() - %d) / %d', :time, :time, ms(:after), iif(:unit = 's', 1000, 1)) END,
@@ -101,16 +115,48 @@ SELECT iif(n > 0, 0, NULL) AS at, keys, :subject IS NOT NULL AS forget, position
   UNION ALL SELECT 'rule:' || :name || '.preview', 'subject=null', printf(
 'SELECT t.*, (SELECT count(*) FROM main."%w" AS t WHERE iif(:subject IS NULL, %s, %s)%s) AS "rows", (SELECT count(*) FROM main."%w") AS "of"
   FROM main."%w" AS t WHERE iif(:subject IS NULL, %s, %s)%s ORDER BY t._rowid_ LIMIT 3',
-    :source, expired, hers, ifnull(remains, ''), :source, :source, expired, hers, ifnull(remains, '')) FROM part;
+    :source, expired, hers, ifnull(remains, ''), :source, :source, expired, hers, ifnull(remains, '')) FROM part
+  WHERE true ON CONFLICT DO UPDATE SET parameters = excluded.parameters, body = excluded.body;
+INSERT INTO stored_jobs(name, every) SELECT 'rule:' || name, ifnull(every, '1h') FROM stored_rule_status
+  WHERE name = :name AND change_call = :call AND (:confirm OR EXISTS(SELECT 1 FROM stored_jobs WHERE name = 'rule:' || :name))
+  ON CONFLICT DO UPDATE SET every = excluded.every;
+SELECT r.name, iif(change_call = :call, change, 'unchanged') AS result, j.name IS NOT NULL AS confirmed, coalesce(j.every, s.every, '1h') AS every,
+    CASE WHEN j.name IS NOT NULL THEN NULL
+      WHEN change = 'changed' THEN 'the rule ' || r.name || ' has changed and is off until it is confirmed again'
+      ELSE 'the rule ' || r.name || ' is off until it is confirmed' END AS warning
+  FROM stored_rules r LEFT JOIN stored_jobs j ON j.name = 'rule:' || r.name LEFT JOIN stored_rule_status s ON s.name = r.name WHERE r.name = :name;
 
 -- procedure rule.delete(name)
 DELETE FROM stored_procedures WHERE name IN ('rule:' || :name, 'rule:' || :name || '.ready', 'rule:' || :name || '.preview', 'rule:' || :name || '.check');
+DELETE FROM stored_rule_status WHERE name = :name;
 DELETE FROM stored_rules WHERE name = :name RETURNING name;
 
 -- procedure rule.confirm(name)
 SELECT assert(EXISTS(SELECT 1 FROM stored_rules WHERE name = :name), 'not_found', 'there is no rule ' || :name);
-INSERT INTO stored_jobs(name, every) VALUES('rule:' || :name, '1h') ON CONFLICT DO NOTHING;
+INSERT INTO stored_rule_status(name, active_at) SELECT :name, now_ms() WHERE NOT EXISTS(SELECT 1 FROM stored_jobs WHERE name = 'rule:' || :name)
+  ON CONFLICT DO UPDATE SET active_at = excluded.active_at;
+INSERT INTO stored_jobs(name, every) VALUES('rule:' || :name, ifnull((SELECT every FROM stored_rule_status WHERE name = :name), '1h')) ON CONFLICT DO NOTHING;
+
+-- procedure rule.ran(name, version, changed=0, ms=0, error=null, unfinished=0)
+-- For the leader, in place of job.ran: a step of a run has changed so many rows, in so many ms. version is content_id() of the procedure for
+-- which the leader found the rows. The answer is the row for the audit, if the run has ended and has changed rows (storage/execute/audit.h).
+SELECT assert(EXISTS(SELECT 1 FROM stored_rules r JOIN stored_jobs j ON j.name = 'rule:' || r.name LEFT JOIN stored_procedures p ON p.name = j.name
+  WHERE r.name = :name AND ifnull(content_id(p.body), '') = :version), 'conflict', 'the rule was changed during its run');
+UPDATE stored_jobs SET ran_at = iif(:unfinished, NULL, now_ms()), error = :error WHERE name = 'rule:' || :name;
+INSERT INTO stored_rule_status(name) VALUES(:name) ON CONFLICT DO NOTHING;
+UPDATE stored_rule_status SET active_at = now_ms(), open_ms = open_ms + :ms, open_deleted = open_deleted + step.deleted, open_hidden = open_hidden + step.hidden,
+    total_deleted = total_deleted + step.deleted, total_hidden = total_hidden + step.hidden
+  FROM (SELECT iif(changes IS NULL, :changed, 0) AS deleted, iif(changes IS NULL, 0, :changed) AS hidden FROM stored_rules WHERE name = :name) AS step
+  WHERE name = :name;
+UPDATE stored_rule_status SET ran_at = now_ms(), runs = runs + 1, duration_ms = open_ms, deleted = open_deleted, hidden = open_hidden,
+  open_ms = 0, open_deleted = 0, open_hidden = 0 WHERE name = :name AND NOT :unfinished;
+SELECT 'rule ' || name AS statement, printf('%s, %d rows deleted, %d rows hidden, %d ms', iif(:error IS NULL, 'done', 'failed'), deleted, hidden, duration_ms) AS result
+  FROM stored_rule_status WHERE name = :name AND NOT :unfinished AND deleted + hidden > 0;
 
 -- procedure rule.list(name=null)
-SELECT r.*, j.name IS NOT NULL AS confirmed, ran_at, error FROM stored_rules r LEFT JOIN stored_jobs j ON j.name = 'rule:' || r.name
+SELECT r.*, j.name IS NOT NULL AS confirmed, coalesce(j.ran_at, s.ran_at) AS ran_at, error, coalesce(j.every, s.every, '1h') AS every,
+    CASE WHEN j.name IS NULL THEN 'unconfirmed' WHEN error IS NOT NULL THEN 'failed'
+      WHEN now_ms() > coalesce(s.active_at, j.ran_at) + ms(j.every) + ms('10m') THEN 'overdue' ELSE 'ok' END AS state,
+    ifnull(runs, 0) AS runs, duration_ms, deleted, hidden, ifnull(total_deleted, 0) AS total_deleted, ifnull(total_hidden, 0) AS total_hidden
+  FROM stored_rules r LEFT JOIN stored_jobs j ON j.name = 'rule:' || r.name LEFT JOIN stored_rule_status s ON s.name = r.name
   WHERE :name IS NULL OR r.name = :name ORDER BY r.name;

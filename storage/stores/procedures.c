@@ -9,6 +9,7 @@
 #include "base/spelling.h"
 #include "storage/command/batch.h"
 #include "storage/sqlite/statement.h"
+#include "storage/stores/retention.h"
 #include "storage/stores/stores.h"
 
 static const char find_sql[] =
@@ -308,22 +309,48 @@ static bool has_table(sqlite3 *db, const char *name)
     return has;
 }
 
+/* The procedure NAME, which a store has. PREFACE, unless it is NULL, comes before its body. */
+static int load_of_store(const struct procedures *p, struct stores_text name, const char *preface,
+                         struct procedure **ret_procedure, struct error *e)
+{
+    struct stores_procedure one;
+    char *joined = NULL;
+
+    stores_find_by_rules(name.p, name.n, p->rules, &one);
+    if (preface != NULL) {
+        int n = asprintf(&joined, "%s%.*s", preface, (int)one.body.n, one.body.p);
+
+        if (n < 0) {
+            return out_of_memory(e);
+        }
+        one.body = (struct stores_text){joined, (size_t)n};
+    }
+    int rc = load(name.p, name.n, one.parameters, one.body, ret_procedure, e);
+    free(joined);
+    if (rc == 0) {
+        stores_ends(&one, (*ret_procedure)->tables);
+        (*ret_procedure)->null_is_default = rules_have(p->rules, ABILITY_CORRECTED_STORES);
+        (*ret_procedure)->preface = preface;
+    }
+    return rc;
+}
+
 /* Whether the tables are there is asked each time: what made them may have been taken back. */
 static int find_in_stores(struct procedures *p, const struct stores_procedure *one, struct procedure **place,
                           struct error *e)
 {
     const char *name = one->name.p;
-    int rc = 0;
+    const char *preface = retention_preface(name, one->name.n, p->rules);
 
-    if (!is_kept(*place, name, one->name.n) || (*place)->tables[0][0] == '\0') {
+    preface = preface != NULL && !has_table(p->db, RETENTION_STATUS_TABLE) ? preface : NULL;
+    if (!is_kept(*place, name, one->name.n) || (*place)->tables[0][0] == '\0' ||
+        (*place)->preface != preface) {
         forget(*place);
         *place = NULL;
-        rc = load(name, one->name.n, one->parameters, one->body, place, e);
+        int rc = load_of_store(p, one->name, preface, place, e);
         if (rc != 0) {
             return rc;
         }
-        stores_ends(one, (*place)->tables);
-        (*place)->null_is_default = p->rules >= BATCH_RULES_2;
     }
     struct procedure *found = *place;
     bool made = has_table(p->db, found->tables[0]) && has_table(p->db, found->tables[1]);
@@ -589,11 +616,4 @@ char *call_statement_select(const struct call_statement *call, struct cursor *na
         argument += begins;
     }
     return text;
-}
-
-bool call_statement_unknown(const char *why)
-{
-    static const char near[] = "near \"CALL\"";
-
-    return strncasecmp(why, near, sizeof near - 1) == 0;
 }

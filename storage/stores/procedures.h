@@ -53,6 +53,7 @@ struct procedure {
     const char *next; /* in BODY: behind the last statement that was compiled */
     uint64_t used;
     char tables[2][STORES_NAME_MAX]; /* of a store: it is made if both are there; "" for others */
+    const char *preface;             /* with which BODY begins (retention.h); NULL: none */
     bool null_is_default;            /* of a parameter that has one */
     bool made;                       /* it was when the statements were compiled */
     bool guarded;                    /* they were compiled with a look at permissions */
@@ -111,7 +112,5 @@ bool call_statement_read(const struct token_statement *s, struct call_statement 
 /* The SELECT of its arguments, to be freed; NULL: no memory. NAMES has PROCEDURES_PARAMETERS_MAX places: that
  * of an argument "NAME => VALUE" gets the name, borrowed from CALL. NAMES NULL: no argument has one. */
 char *call_statement_select(const struct call_statement *call, struct cursor *names);
-/* Whether WHY is SQLite's error for a CALL in the SQL that it was given. */
-bool call_statement_unknown(const char *why);
 
 #endif

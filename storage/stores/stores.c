@@ -6,6 +6,7 @@
 
 #include "storage/command/batch.h"
 #include "storage/sql/authorizer.h"
+#include "storage/stores/retention.h"
 
 extern const char stores_audit_sql[], stores_queue_sql[], stores_log_sql[], stores_task_sql[],
     stores_usage_sql[], stores_kv_sql[], stores_job_sql[], stores_blob_sql[], stores_rules_1_sql[];
@@ -90,7 +91,7 @@ bool stores_find_by_rules(const char *name, size_t n, uint8_t rules, struct stor
     if (!stores_find(name, n, ret_procedure)) {
         return false;
     }
-    while (rules < BATCH_RULES_2 && next_procedure(&at, &old)) {
+    while (!rules_have(rules, ABILITY_CORRECTED_STORES) && next_procedure(&at, &old)) {
         if (is_named(&old, name, n)) {
             ret_procedure->parameters = old.parameters;
             ret_procedure->body = old.body;
@@ -179,6 +180,7 @@ bool stores_has_name(const char *name)
     for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++) {
         may = may || strncmp(name, prefixes[i], strlen(prefixes[i])) == 0;
     }
-    return stores_owns(name) || (may && (stores_has_table(name) || strcmp(name, "stored_procedures") == 0 ||
-                                         strcmp(name, "log_surplus") == 0));
+    return stores_owns(name) ||
+           (may && (stores_has_table(name) || strcmp(name, "stored_procedures") == 0 ||
+                    strcmp(name, "log_surplus") == 0 || strcmp(name, RETENTION_STATUS_TABLE) == 0));
 }

@@ -3,7 +3,7 @@ target_include_directories(storage_kit PUBLIC ${CMAKE_SOURCE_DIR})
 target_compile_definitions(storage_kit PRIVATE _GNU_SOURCE)
 target_link_libraries(storage_kit PUBLIC quorate_storage PkgConfig::CMOCKA PRIVATE quorate_warnings)
 
-foreach(test adopt audit authorizer batch blobs budget build changes checkpoint command digest digest_random digest_shapes digest_state django_functions dump expansion extensions first_release frame_buffer hold idempotency kv kv_procedures load long_reads members newer_functions page_check page_sum pages parts pragma private_connection procedures readers recount regexp result rights script second_release slow sql statement_error statistics store store_apply_some store_commands store_open store_random stores temp_files text_functions token tools touched transaction_control trial wal_reset wal_sums wal_writes)
+foreach(test adopt audit authorizer batch blobs budget build changes checkpoint command digest digest_random digest_shapes digest_state django_functions dump expansion extensions first_release frame_buffer hold idempotency kv kv_procedures load long_reads members newer_functions page_check page_sum pages parts pragma private_connection procedures readers recount regexp result retention rights script second_release slow sql statement_error statistics store store_apply_some store_commands store_open store_random stores temp_files text_functions token tools touched transaction_control trial wal_reset wal_sums wal_writes)
     quorate_test(storage_${test}_test LABEL unit SOURCES storage/${test}_test.c LINKS storage_kit)
 endforeach()
 foreach(test determinism rank)

@@ -224,6 +224,85 @@ CLUSTER_TEST(a_rule_hides_who_it_was_and_changes_each_row_once, set_up)
            "rows 5001");
 }
 
+#define FIGURES "SELECT runs, deleted, hidden, total_deleted, total_hidden FROM stored_rule_status"
+#define AUDITED                                                                                              \
+    "SELECT statement, substr(result, 1, instr(result, ' hidden') - 1) FROM quorate_audit"                   \
+    " WHERE statement GLOB 'rule *'"
+
+/* Returns while the run goes on. */
+static void wait_for_first_step(void)
+{
+    unsigned asked = 0;
+
+    do { /* a group that writes does not settle */
+        assert_in_range(asked++, 0, 10000);
+        ask_sql(&client.a, cluster_leader(), COMMAND_SQL_QUERY,
+                "SELECT open_deleted + open_hidden FROM stored_rule_status");
+        CLUSTER_UNTIL(client.a.done == 1);
+    } while (strcmp(client.a.shown, "rows 1000") != 0);
+}
+
+static void execute_at_once(const char *sql)
+{
+    expect_done(ask_sql(&client.a, cluster_leader(), COMMAND_SQL_EXECUTE, sql));
+}
+
+CLUSTER_TEST(a_run_that_two_leaders_share_has_exact_figures_and_one_row_in_the_audit, set_up)
+{
+    add_events();
+    execute("CALL audit.configure('1d')");
+    execute_at_once("CALL rule.add('old', 'events', 'at', 'ms', '30d', confirm => 1, every => '1m')");
+    wait_for_first_step();
+
+    group_kill(cluster_leader());
+    cluster_run_ms(2 * interval_ms);
+
+    expect(FIGURES, "rows 1,2500,0,2500,0");
+    expect("SELECT duration_ms BETWEEN 1 AND 20000 FROM stored_rule_status", "rows 1");
+    cluster_run_ms(6 * interval_ms);
+    expect(FIGURES, "rows 2,0,0,2500,0");
+    expect(AUDITED, "rows rule old,done, 2500 rows deleted, 0 rows");
+}
+
+CLUSTER_TEST(a_run_that_fails_counts_the_rows_that_it_has_changed, set_up)
+{
+    add_events();
+    execute("CALL audit.configure('1d')");
+    execute("CREATE TRIGGER keeps BEFORE UPDATE ON events WHEN OLD.id = 4500 BEGIN SELECT RAISE(ABORT, "
+            "'ada'); END");
+    execute("CALL rule.add('hide', 'events', 'at', 'ms', '30d', NULL, '[[\"remove\",\"device\"]]', 1)");
+    cluster_run_ms(interval_ms);
+
+    expect(FIGURES, "rows 1,0,1000,0,1000");
+    expect("SELECT error FROM stored_jobs", "rows ada");
+    expect(AUDITED, "rows rule hide,failed, 0 rows deleted, 1000 rows");
+}
+
+CLUSTER_TEST(a_rule_that_is_changed_during_its_run_begins_again, set_up)
+{
+    add_events();
+    execute_at_once("CALL rule.add('hide', 'events', 'at', 'ms', '30d', NULL, '[[\"hash\",\"person\"]]', 1)");
+    wait_for_first_step();
+
+    execute_at_once("CALL rule.add('hide', 'events', 'at', 'ms', '30d', NULL, '[[\"hash\",\"device\"]]', 1)");
+    cluster_run_ms(interval_ms);
+
+    expect("SELECT count(*) FROM events WHERE device = pseudonym('d')", "rows 2500");
+    assert_int_equal(cluster_said(NULL, "job_failed", NULL), 0);
+}
+
+CLUSTER_TEST(a_rule_that_is_off_since_its_last_step_changes_no_further_row, set_up)
+{
+    add_events();
+    execute_at_once("CALL rule.add('old', 'events', 'at', 'ms', '30d', confirm => 1)");
+    wait_for_first_step();
+
+    execute_at_once("CALL rule.add('old', 'events', 'at', 'ms', '1d')");
+    cluster_run_ms(interval_ms);
+
+    expect("SELECT count(*) FROM events", "rows 6501");
+}
+
 CLUSTER_TEST(a_name_that_only_looks_like_a_pseudonym_is_hidden, set_up)
 {
     execute("CREATE TABLE visits(at INTEGER, person TEXT)");
