@@ -35,6 +35,9 @@ groups:
       - alert: QuorateNoBackupForADay
         expr: time() - max by (job) (quorate_backup_last_success_timestamp_seconds) > 86400
         for: 1h
+      - alert: QuorateRuleNotApplied
+        expr: max by (job, rule, state) (quorate_rule_state{state!="ok"}) == 1
+        for: 15m
       - alert: QuorateCertificateExpires
         expr: quorate_certificate_expires_timestamp_seconds - time() < 14 * 86400
       - alert: QuorateAccountsDiffer

@@ -92,6 +92,8 @@ static const struct {
     [DOCTOR_TRANSACTION] =
         {"transaction", "SQL writes wait until it ends, or until transaction-turn is over",
          "commit sooner in the program or shell that has it; begin those that only read with BEGIN READONLY"},
+    [DOCTOR_RULE] = {"rule", "rows stay longer than the rule allows",
+                     "quorate rule list shows its state and error"},
 };
 
 static const char cure_in_reason[] = "do what the reason says";
@@ -747,6 +749,47 @@ static void ask_told(struct doctor *d, const struct node_view *view, struct doct
     json_decref(root);
 }
 
+/* AT is behind the quote that begins the value of a label. Returns where the value ends; NULL: it does not.
+ */
+static const char *read_label(const char *at, char *ret_value, size_t max)
+{
+    size_t n = 0;
+
+    for (; *at != '"' && *at != '\0'; at++) {
+        at += at[0] == '\\' && at[1] == '\\';
+        if (n + 1 < max) {
+            ret_value[n++] = *at;
+        }
+    }
+    ret_value[n] = '\0';
+    return *at == '"' ? at : NULL;
+}
+
+/* Only the leader has these METRICS. Other than /v1/rules, they need no permission but that of /status. */
+static void look_at_rules(const char *metrics, struct doctor *d)
+{
+    static const char begins[] = "\nquorate_rule_state{rule=\"";
+    static const struct {
+        const char *label, *what, *fix;
+    } states[] = {
+        {"\",state=\"unconfirmed\"", "is not confirmed, and does not run",
+         "look at quorate rule show NAME, then quorate rule confirm NAME; or quorate rule delete NAME"},
+        {"\",state=\"failed\"", "failed in its last run", NULL},
+        {"\",state=\"overdue\"", "is overdue by more than 10 minutes",
+         "look for job_failed, changes of leader and full disks: quorate events"},
+    };
+    char name[ERROR_TEXT_MAX];
+
+    for (const char *at = metrics; at != NULL && (at = strstr(at, begins)) != NULL;) {
+        at = read_label(at + strlen(begins), name, sizeof name);
+        for (size_t i = 0; at != NULL && i < sizeof states / sizeof states[0]; i++) {
+            if (strncmp(at, states[i].label, strlen(states[i].label)) == 0) {
+                add(d, DOCTOR_RULE, 0, states[i].fix, "the rule \"%s\" %s", name, states[i].what);
+            }
+        }
+    }
+}
+
 static void ask_metrics(struct doctor *d, struct doctor_node *node)
 {
     const struct client_request request = {.method = "GET",
@@ -760,6 +803,7 @@ static void ask_metrics(struct doctor *d, struct doctor_node *node)
     if (client_ask(d->client, &request, &response, &e) == 0) {
         node->files_open = metric(&response, "\nprocess_open_fds ");
         node->files_limit = metric(&response, "\nprocess_max_fds ");
+        look_at_rules((const char *)response.body.data, d);
         client_response_close(&response);
     }
 }

@@ -39,6 +39,7 @@ enum doctor_check {
     DOCTOR_CONFIG,
     DOCTOR_FILES,
     DOCTOR_TRANSACTION,
+    DOCTOR_RULE,
     DOCTOR_CHECKS
 };
 

@@ -19,6 +19,8 @@ static const struct args_option add_options[] = {
     {"replace", ARGS_TEXT, "COLUMN:TEXT", .help = "replace the value by this text"},
     {"subject", ARGS_TEXT, "COLUMN", .help = "column that says whose row it is, for quorate forget"},
     {"name", ARGS_TEXT, "NAME", .help = "name of the rule (default: the table)"},
+    {"every", ARGS_TEXT, "DURATION", .help = "time between two runs (default: as before, or 1h)"},
+    {"confirm", .help = "confirm the rule in the same step, so that it is never off"},
 };
 
 /* COLUMN, or COLUMN:ARGUMENT: the last colon counts before DIGITS, the first one before a TEXT. */
@@ -58,20 +60,25 @@ static int read_rule(const struct args *a, json_t **ret_rule, struct error *e)
         rv = error_set(e, Q_INVALID,
                        "say what happens to the rows: --delete, or --hash, --remove, --round, --replace");
     }
-    *ret_rule = json_pack("{s:s,s:s%,s:s,s:s,s:s*,s:O*}", "source", a->words[0], "time", time,
+    *ret_rule = json_pack("{s:s,s:s%,s:s,s:s,s:s*,s:O*,s:s*,s:o*}", "source", a->words[0], "time", time,
                           (size_t)(unit - time), "unit", unit + 1, "after", args_text(a, "after"), "subject",
-                          args_text(a, "subject"), "changes", deletes ? NULL : changes);
+                          args_text(a, "subject"), "changes", deletes ? NULL : changes, "every",
+                          args_text(a, "every"), "confirm", args_flag(a, "confirm") ? json_true() : NULL);
     json_decref(changes);
     return rv == 0 && *ret_rule == NULL ? error_set(e, Q_INVALID, "the rule is not UTF-8") : rv;
 }
 
-/* What the rule would do now, with examples. */
-static int show_rule(const struct args *a, struct client *client, const char *name, struct error *e)
+/* What the rule would do now, with examples. ADDED, the answer of rule.add or NULL, becomes part of JSON. */
+static int show_rule(const struct args *a, struct client *client, const char *name, json_t *added,
+                     struct error *e)
 {
     json_t *root, *rows, *row;
     size_t i;
     int rv = answer_manage(client, "GET", "/v1/rules/", name, NULL, &root, e);
 
+    if (rv == 0 && added != NULL) {
+        json_object_set(root, "rule", added);
+    }
     if (rv != 0 || args_flag(a, "json")) {
         return rv != 0 ? rv : answer_print_member(a, root, "rows", NULL, "", e);
     }
@@ -93,20 +100,44 @@ static int show_rule(const struct args *a, struct client *client, const char *na
     return rv;
 }
 
+/* ADDED is NULL while the cluster has the procedures of an older release. */
+static void tell_result(const struct args *a, const char *name, const json_t *added)
+{
+    bool is_on = answer_number(added, "confirmed") != 0;
+    const char *result = answer_text(added, "result");
+
+    if (!is_on && strcmp(result, "changed") == 0) {
+        fflush(stdout);
+        /* Also with --quiet: a script has turned a rule off. */
+        fprintf(stderr, "quorate: warning: %s: quorate rule confirm %s\n", answer_text(added, "warning"),
+                name);
+    } else if (args_flag(a, "json") || args_flag(a, "quiet")) {
+        return;
+    } else if (is_on) {
+        printf("rule %s: %s; it runs every %s\n", name, result, answer_text(added, "every"));
+    } else {
+        printf("%sIf that is right: quorate rule confirm %s\n",
+               strcmp(result, "unchanged") == 0 ? "The rule is unchanged, and not confirmed. " : "", name);
+    }
+}
+
 static int add(const struct args *a, struct client *client, struct error *e)
 {
     const char *name = args_text(a, "name") != NULL ? args_text(a, "name") : a->words[0];
-    json_t *rule = NULL;
+    json_t *rule = NULL, *root = NULL;
 
     if (read_rule(a, &rule, e) != 0) {
         json_decref(rule);
         return OUTCOME_USAGE;
     }
-    int rv = answer_manage(client, "PUT", "/v1/rules/", name, rule, NULL, e);
-    rv = rv == 0 ? show_rule(a, client, name, e) : rv;
-    if (rv == 0 && !args_flag(a, "json") && !args_flag(a, "quiet")) {
-        printf("If that is right: quorate rule confirm %s\n", name);
+    int rv = answer_manage(client, "PUT", "/v1/rules/", name, rule, &root, e);
+    if (rv != 0) {
+        return rv;
     }
+    json_t *added = json_array_get(json_object_get(root, "rows"), 0);
+    rv = show_rule(a, client, name, added, e);
+    tell_result(a, name, added);
+    json_decref(root);
     return rv;
 }
 
@@ -122,7 +153,7 @@ static int list(const struct args *a, struct client *client, struct error *e)
 
 static int show(const struct args *a, struct client *client, struct error *e)
 {
-    return show_rule(a, client, a->words[0], e);
+    return show_rule(a, client, a->words[0], NULL, e);
 }
 
 static int confirm(const struct args *a, struct client *client, struct error *e)
@@ -232,12 +263,12 @@ const struct command rule_commands[] = {
      "delete or hide rows after a time; shows the effect first",
      "quorate rule add events --time created_at:iso --after 30d --delete\n"
      "quorate rule add visits --time at:ms --after 90d --hash person_id --remove device_id\n"
-     "--hash, --remove, --round and --replace may be repeated. The rule waits for `quorate rule "
-     "confirm`.\n",
+     "--hash, --remove, --round and --replace may be repeated. A new or changed rule is off until\n"
+     "`quorate rule confirm`, unless --confirm is given. The same rule again changes nothing.\n",
      COMMAND_OPTIONS(add_options), .words_min = 1, .ask = add},
-    {"rule list", "", "list the rules for how long rows stay", .ask = list},
+    {"rule list", "", "list the rules for how long rows stay, with their state and runs", .ask = list},
     {"rule show", "NAME", "show what a rule would do now", .words_min = 1, .ask = show},
-    {"rule confirm", "NAME", "apply a rule from now on, every hour", .words_min = 1, .ask = confirm},
+    {"rule confirm", "NAME", "apply a rule from now on, at its interval", .words_min = 1, .ask = confirm},
     {"rule delete", "NAME", "delete a rule", .words_min = 1, .ask = delete_rule},
     {"forget", "SUBJECT", "apply all rules with a subject to the rows of SUBJECT now, however new they are",
      "Only confirmed rules count. It fails if no row has this subject, or after all other rules if one is\n"

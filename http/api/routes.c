@@ -94,19 +94,22 @@ static const struct http_route routes[] = {
     {"/v1/rules", GET, RIGHT_PRIVACY, call_api_rules,
      .help = "list the [rules](../retention.md) for how long rows stay", "redirect" OF_ALL, NULL,
      "`rows` with `name` `source` `time` `unit` `after` `subject` `changes` `confirmed` `ran_at` "
-     "`error`"},
+     "`error`, `every`, and the [figures](../retention.md#state-and-figures) `state` `runs` `duration_ms` "
+     "`deleted` `hidden` `total_deleted` `total_hidden`"},
     {"/v1/rules/{name}", GET, RIGHT_PRIVACY, call_api_rule, .help = "say what a rule would do now",
      "redirect" OF_ALL, NULL,
      "up to three rows, each with `rows` (how many it would change) and `of` (how many there are)"},
-    {"/v1/rules/{name}", PUT, RIGHT_PRIVACY, call_api_rule, .help = "make or replace a rule, to be confirmed",
-     "redirect" OF_ALL,
+    {"/v1/rules/{name}", PUT, RIGHT_PRIVACY, call_api_rule,
+     .help = "make or change a rule; the same rule again changes nothing", "redirect" OF_ALL,
      "`{\"source\":TABLE,\"time\":COLUMN,\"unit\":\"s\",\"after\":\"30d\"}`, or the unit `ms` or "
      "`iso`; `subject`: "
      "the column that says whose rows they are; `changes`: `[[\"hash\",COLUMN],[\"remove\",COLUMN],"
-     "[\"round\",COLUMN,DIGITS],[\"replace\",COLUMN,TEXT]]`. Without changes rows are deleted",
-     "`{\"rows\":[],\"index\":N}`; 400 or 422 if it cannot work on this table"},
+     "[\"round\",COLUMN,DIGITS],[\"replace\",COLUMN,TEXT]]`. Without changes rows are deleted. `confirm`: "
+     "`true`, or a new or changed rule is off until it is confirmed; `every`: the interval",
+     "`rows`: one, with `name`, [`result`](../retention.md#set-rules-at-each-start), `confirmed`, `every` "
+     "and `warning`; 400 or 422 if it cannot work on this table"},
     {"/v1/rules/{name}", POST, RIGHT_PRIVACY, call_api_rule,
-     .help = "confirm a rule: the leader applies it every hour", "redirect" OF_ALL, NULL,
+     .help = "confirm a rule: the leader applies it at its interval", "redirect" OF_ALL, NULL,
      "`{\"rows\":[],\"changed\":1,\"index\":N}`"},
     {"/v1/rules/{name}", DELETE, RIGHT_PRIVACY, call_api_rule, .help = "delete a rule", "redirect" OF_ALL,
      NULL, "`{\"rows\":[{\"name\":NAME}],\"index\":N}`; no row if there was none"},

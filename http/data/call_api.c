@@ -34,6 +34,7 @@ struct call_exchange {
         answer; /* of an administrative command: which result is the answer; the others are only to succeed */
     struct error failed; /* a statement did, and nothing was done */
     unsigned failed_at;  /* which one, from 0 */
+    bool adds_rule;      /* the call is of rule.add */
     bool conditional;    /* a conflict is that of If-Match or If-None-Match */
     char etag[ETAG_MAX]; /* of the procedure that was put or asked for; "": none was */
     uint64_t rows;       /* of the answer */
@@ -228,6 +229,23 @@ static int render_list(struct exchange *x, const uint8_t *result, size_t n, stru
 
 /* ---- failures ---- */
 
+/* The rule.add of older rules refuses newer parameters in the words of its release, which name no cause. */
+static void explain_new_parameters(struct call_exchange *c)
+{
+    static const char confirm[] = "\"confirm\"", every[] = "\"every\"";
+    size_t n, len = strlen(c->failed.text);
+    const void *body = http_body(c->x.http, &n);
+
+    if (c->adds_rule && c->failed.reason == Q_INVALID && n > 0 &&
+        !rules_have(replica_next_rules(c->x.api->config.replica), ABILITY_CORRECTED_STORES) &&
+        (memmem(body, n, confirm, sizeof confirm - 1) != NULL ||
+         memmem(body, n, every, sizeof every - 1) != NULL)) {
+        snprintf(c->failed.text + len, sizeof c->failed.text - len,
+                 " (confirm and every are refused until all members are upgraded: see rules_wait_for_member "
+                 "in /status)");
+    }
+}
+
 /* Whether the call is of a store's procedure that the rules in force lack. */
 static bool is_too_new(const struct call_exchange *c)
 {
@@ -244,6 +262,7 @@ static int fail(struct call_exchange *c, const struct result_sql *item, struct e
     struct error why;
 
     statement_error(&c->failed, item->text);
+    explain_new_parameters(c);
     c->x.tags = false;
     why = c->failed;
     bool too_new = why.reason == Q_NOT_FOUND && is_too_new(c);
@@ -409,6 +428,7 @@ static int put_call(struct exchange *x, struct error *e)
     size_t n;
     const void *body = http_body(x->http, &n);
 
+    c->adds_rule = stores_adds_rule(c->name, strlen(c->name));
     snprintf(name, sizeof name, "%s%s", c->name, c->asks ? ".ready" : "");
     int rv = call_sql_put_json(name, body, n, &x->command, &c->several, e);
     return rv == 0 && c->several && c->until_us != 0
@@ -767,6 +787,7 @@ void call_api_rule(void *ctx, struct http_request *r)
     int rc = read_name(r, c->name, &e);
     const void *body = http_body(r, &n);
     if (rc == 0 && http_method(r) == HTTP_METHOD_PUT) {
+        c->adds_rule = true;
         rc = call_sql_put_rule(c->name, body, n, &c->x.command, &e);
     } else if (rc == 0 && http_method(r) == HTTP_METHOD_DELETE) {
         put_rule_call(c, "CALL rule.delete(?)", c->name);
