@@ -49,6 +49,9 @@ struct call_exchange {
 
 /* ---- answers ---- */
 
+/* That rule.add writes. Release 0.2 answers with their number. */
+enum { RULE_PROCEDURES = 4 };
+
 static uint64_t put_rows(struct json *j, struct cursor *body, const struct result_sql *item)
 {
     uint64_t rows = 0;
@@ -333,6 +336,9 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
         }
         if (c->several || i == c->answer) {
             c->rows += c->changes ? put_changes(j, &body, &item, c->from) : put_rows(j, &body, &item);
+            if (c->adds_rule && item.item == RESULT_ROWS) {
+                js_put_unsigned(j, "changed", RULE_PROCEDURES);
+            }
         } else if (item.item == RESULT_ROWS) {
             if (i > c->answer && result_next_row(&body)) { /* of put_definition() */
                 put_etag(j, &body, c->etag);

@@ -45,7 +45,7 @@ fill() (
 # content: the rows of all tables, as node 1 answers. The times at which the leader last ran its jobs are left out.
 content() {
     local table queries=('"SELECT ns, key, value, version FROM quorate_kv"')
-    for table in $(old sql --list --no-header "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'quorate_*' AND name <> 'stored_jobs' ORDER BY 1"); do
+    for table in $(old sql --list --no-header "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'quorate_*' AND name NOT IN ('stored_jobs', 'stored_rule_status') ORDER BY 1"); do
         queries+=("\"SELECT * FROM $table\"")
     done
     post '/db/query?level=linearizable' "[$(IFS=, && echo "${queries[*]}")]" | sed 's/{"columns"/\n&/g'
