@@ -8,12 +8,12 @@ target_compile_options(fault_shim PRIVATE -fno-sanitize=all)
 target_link_options(fault_shim PRIVATE -fno-sanitize=all)
 
 add_executable(quorate-chaos
-    acts_on_disks.c acts_on_processes.c acts_on_the_network.c bank.c clients.c disk_faults.c machines.c nemesis.c netns.c
-    packets.c quorate_chaos.c record.c tunswitch.c verdict.c watch.c wire.c)
+    acts_on_disks.c acts_on_processes.c acts_on_the_network.c bank.c clients.c deadline.c disk_faults.c http_client.c machines.c
+    nemesis.c netns.c packets.c process.c quorate_chaos.c record.c status.c tunswitch.c verdict.c watch.c wire.c)
 target_include_directories(quorate-chaos PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(quorate-chaos PRIVATE _GNU_SOURCE QUORATED="$<TARGET_FILE:quorated>"
     FAULT_SHIM="$<TARGET_FILE:fault_shim>")
-target_link_libraries(quorate-chaos PRIVATE cluster_kit quorate_judges quorate_warnings PkgConfig::JANSSON
+target_link_libraries(quorate-chaos PRIVATE quorate_base quorate_judges quorate_warnings PkgConfig::CMOCKA PkgConfig::JANSSON
     Threads::Threads)
 add_dependencies(quorate-chaos quorated fault_shim)
 

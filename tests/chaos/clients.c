@@ -10,7 +10,7 @@
 
 #include "base/rng.h"
 #include "tests/chaos/bank.h"
-#include "tests/cluster/http_client.h"
+#include "tests/chaos/http_client.h"
 
 enum {
     PATIENCE_MS = 2000, /* for one answer: a node may be paused for longer */

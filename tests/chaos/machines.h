@@ -8,9 +8,9 @@
 #define QUORATE_TESTS_CHAOS_MACHINES_H
 
 #include "tests/chaos/disk_faults.h"
+#include "tests/chaos/process.h"
+#include "tests/chaos/status.h"
 #include "tests/chaos/tunswitch.h"
-#include "tests/cluster/process.h"
-#include "tests/cluster/status.h"
 
 #define MACHINES_SECRET "a secret of the chaos tests 0123456789"
 
