@@ -1,0 +1,15 @@
+# Each NAME.py is the test scene_NAME.
+file(GLOB scenes CONFIGURE_DEPENDS *.py)
+foreach(scene ${scenes})
+    cmake_path(GET scene STEM name)
+    add_test(NAME scene_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/play $<TARGET_FILE_DIR:quorate> ${scene})
+    set_tests_properties(scene_${name} PROPERTIES LABELS cluster TIMEOUT 300 COST 240 SKIP_RETURN_CODE 77)
+    file(STRINGS ${scene} needs_release REGEX "nodes[.]release[(]")
+    if(needs_release)
+        set_tests_properties(scene_${name} PROPERTIES FIXTURES_REQUIRED releases TIMEOUT 600 COST 600)
+    endif()
+endforeach()
+
+add_executable(change_rows change_rows.c)
+target_compile_definitions(change_rows PRIVATE _GNU_SOURCE)
+target_link_libraries(change_rows PRIVATE storage_kit quorate_warnings)

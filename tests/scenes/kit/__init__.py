@@ -1,0 +1,21 @@
+"""What scenes are written with. README.md in the folder above has an example."""
+
+from collections.abc import Callable
+
+from .connection import Answer, Connection
+from .faults import BadLink, SmallDisk, damage_all, damage_text
+from .load import Clients, Load
+from .nodes import Node, Nodes
+from .process import Skipped, within
+from .rows import Rows
+
+__all__ = ["SCENES", "Answer", "BadLink", "Clients", "Connection", "Load", "Node", "Nodes", "Rows", "Skipped", "SmallDisk", "damage_all", "damage_text",
+           "scene", "within"]
+
+SCENES: list[Callable[[Nodes], None]] = []
+
+
+def scene(function: Callable[[Nodes], None]) -> Callable[[Nodes], None]:
+    """Makes a function a scene. It gets three nodes that do not run yet."""
+    SCENES.append(function)
+    return function
