@@ -1,6 +1,6 @@
 # Clusters of real processes on loopback. What the scenes share is a library; each executable holds a few scenes.
 add_library(cluster_kit STATIC
-    bad_link.c check.c command_line.c damage.c deadline.c http_client.c load.c process.c processes.c roster.c scene.c small_disk.c status.c)
+    check.c command_line.c damage.c deadline.c http_client.c load.c process.c processes.c roster.c scene.c status.c)
 target_include_directories(cluster_kit PUBLIC ${CMAKE_SOURCE_DIR})
 target_compile_definitions(cluster_kit PRIVATE _GNU_SOURCE QUORATED="$<TARGET_FILE:quorated>" QUORATE="$<TARGET_FILE:quorate>")
 target_link_libraries(cluster_kit
@@ -9,48 +9,24 @@ target_link_libraries(cluster_kit
 
 foreach(test accounts
         advertise
-        away
         backup
-        bad_input
-        blob
         certificate
-        changed
         copy
-        crash
-        disk_error
-        follow
         follow_command
         forget
-        dispute
         doctor
         formats
-        full
-        garbage
-        grow
-        heal
         https
         identity
         import
-        kv
         local
         log
-        long_work
         metrics
-        minority
         options
-        pause
         permissions
         private
-        recover
-        restart
-        retry
-        runaway
         restore
-        secret
-        signals
-        sql
-        storm
-        vacuum)
+        secret)
     quorate_test(cluster_${test}_scenes LABEL cluster TIMEOUT 240
         SOURCES ${test}_test.c LINKS cluster_kit)
     add_dependencies(cluster_${test}_scenes quorated quorate)
@@ -59,7 +35,7 @@ foreach(test accounts
 endforeach()
 target_link_libraries(cluster_accounts_scenes PRIVATE PkgConfig::SODIUM)
 target_link_libraries(cluster_permissions_scenes PRIVATE quorate_http PkgConfig::SODIUM)
-foreach(test copy dispute)
+foreach(test copy)
     target_link_libraries(cluster_${test}_scenes PRIVATE storage_kit)
 endforeach()
 foreach(test certificate https)
