@@ -4,6 +4,7 @@ import signal
 from kit import Load, scene, within
 
 SOME = 40
+SHORT_LOG = ("--compact-bytes=64K", "--segment-bytes=128K", "--request-max=64K")  # a few hundred writes fill a segment
 
 
 def wait_removed(node):
@@ -112,7 +113,7 @@ def a_machine_that_waits_to_be_let_in_stops_when_it_is_asked_to(nodes):
 @scene
 def twenty_kills_on_the_way_of_a_snapshot_only_delay_it(nodes):
     rows = 16
-    nodes.start("--compact-bytes=64K", "--ship-rate=4M")
+    nodes.start(*SHORT_LOG, "--ship-rate=4M")
     nodes[0].execute("CREATE TABLE big (id INTEGER PRIMARY KEY, b BLOB)")
     for _ in range(rows):
         nodes[0].execute("INSERT INTO big (b) VALUES (randomblob(500000))")
@@ -155,7 +156,7 @@ def a_machine_that_has_joined_is_started_with_the_same_words(nodes):
 
 @scene
 def a_machine_that_comes_after_the_log_was_dropped_gets_a_snapshot(nodes):
-    nodes.start("--compact-bytes=64K", "--segment-bytes=128K", "--request-max=64K")
+    nodes.start(*SHORT_LOG)
     load = Load(nodes)
     wait_log_dropped(nodes, SOME)
     fourth = nodes.add()

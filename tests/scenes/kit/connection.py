@@ -34,8 +34,8 @@ class Answer:
 
     @property
     def outcome_unknown(self) -> bool:
-        """The node says that the write may have been done, or may still be done."""
-        return b'"outcome"' in self.body
+        """The node says that the write may have been done, or may still be done. Under /db/ it says so with status 200."""
+        return b'"outcome":"unknown"' in self.body
 
     def header(self, name: str) -> str | None:
         found = re.search(rf"\r\n{name}: *([^\r]*)", self.head, re.IGNORECASE)

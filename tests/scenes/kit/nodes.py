@@ -85,13 +85,13 @@ class Node(Process):
         return answer
 
     def insist(self, method: str, target: str, body: Body = None, headers: dict[str, str] | None = None) -> Answer:
-        """As ask(), but it outlasts an election: after a 503 the request is sent again, unless that could do a write twice."""
+        """As ask(), but it outlasts an election: a request that was not served is sent again, unless that could do a write twice."""
         repeatable = method != "POST" or "Idempotency-Key" in (headers or {})
         answers: list[Answer] = []
 
         def answered() -> bool:
             answers[:] = [answer := self.ask(method, target, body, headers)]
-            return answer.status != 503 or (answer.outcome_unknown and not repeatable)
+            return not repeatable if answer.outcome_unknown else answer.status != 503
 
         within(WAIT_SECONDS, answered)
         return answers[0]
