@@ -4,43 +4,67 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/buf.h"
+#include "base/object.h"
 #include "raft_glue/core/configuration.h"
-#include "raft_glue/member/consensus_impl.h"
+#include "raft_glue/core/driver.h"
+#include "raft_glue/core/message.h"
+#include "raft_glue/member/compaction.h"
+#include "raft_glue/member/consensus_counters.h"
 #include "raft_glue/member/consensus_seed.h"
+#include "raft_glue/member/peer_memory.h"
+#include "raft_glue/member/read_index.h"
+#include "raft_glue/member/snapshot_install.h"
 #include "raft_glue/member/snapshot_meta.h"
-#include "raft_glue/repair/log_swap.h"
+#include "raft_glue/member/voters.h"
 
-enum { INFLIGHT_MAX = 8192 }; /* entries sent to one follower and not acknowledged */
-
-static const struct metric counter_table[CONSENSUS_COUNTERS] = {
-    [C_ELECTIONS] = {METRIC_COUNTER, "quorate_raft_elections_won_total", NULL,
-                     "Elections that this node won."},
-    [C_TERM_CHANGES] = {METRIC_COUNTER, "quorate_raft_term_changes_total", NULL,
-                        "Terms entered since the start."},
-    [C_LEADER_CHANGES] = {METRIC_COUNTER, "quorate_raft_leader_changes_total", NULL,
-                          "Changes of the known leader."},
-    [C_MESSAGES_SENT] = {METRIC_COUNTER, "quorate_raft_messages_sent_total", NULL, "Raft messages sent."},
-    [C_MESSAGES_RECEIVED] = {METRIC_COUNTER, "quorate_raft_messages_received_total", NULL,
-                             "Raft messages received."},
-    [C_MESSAGES_REFUSED] = {METRIC_COUNTER, "quorate_raft_messages_refused_total", NULL,
-                            "Raft messages refused because they were malformed."},
-    [C_READ_ROUNDS] = {METRIC_COUNTER, "quorate_read_index_rounds_total", NULL,
-                       "Questions of the leader to the other members for linearizable reads."},
-    [C_READS] = {METRIC_COUNTER, "quorate_read_index_reads_total", NULL,
-                 "Linearizable reads that asked for an index."},
-    [G_TERM] = {METRIC_GAUGE, "quorate_raft_term", NULL, "Current term."},
-    [G_IS_LEADER] = {METRIC_GAUGE, "quorate_raft_is_leader", NULL, "1 if this node leads."},
-    [G_COMMIT] = {METRIC_GAUGE, "quorate_raft_commit_index", NULL, "Highest index known to be committed."},
-    [G_LAST] = {METRIC_GAUGE, "quorate_raft_last_index", NULL, "Highest index in the log."},
-    [G_LOG_BYTES] = {METRIC_COUNTER, "quorate_log_written_bytes_total", NULL,
-                     "Bytes written to log segments."},
-    [G_LOG_WRITES] = {METRIC_COUNTER, "quorate_log_writes_total", NULL, "Group writes to log segments."},
-    [G_COLD_READS] = {METRIC_COUNTER, "quorate_log_cold_reads_total", NULL,
-                      "Log entries read from the disk, not from memory."},
+enum {
+    CONSENSUS_MAGIC = 0x51c0de01,
+    CONSENSUS_DIR_MAX = 4096,
+    INFLIGHT_MAX = 8192, /* entries sent to one follower and not acknowledged */
+    /* Of entries in one AppendEntries message: it is cut after the entry that passes this, so the largest one
+     * has to fit into what a message may have besides. */
+    CONSENSUS_APPEND_BYTES = 1024 * 1024,
+    CONSENSUS_HEADERS_BYTES = 64 * 1024, /* of a message and its entries */
+    CONSENSUS_ENTRY_MAX = MESSAGE_BYTES_MAX - CONSENSUS_APPEND_BYTES - CONSENSUS_HEADERS_BYTES,
 };
+
+/* consensus.h draws them. */
+enum consensus_phase { PHASE_OPENED, PHASE_STARTING, PHASE_RUNNING, PHASE_FAILED };
+
+struct consensus {
+    OBJECT_MAGIC;
+    enum consensus_phase phase;
+    struct error cause; /* of PHASE_FAILED */
+    struct consensus_config config;
+    char dir[CONSENSUS_DIR_MAX];
+    struct member_files files;
+    struct compaction compaction;
+    struct log_recovery recovery;
+    struct snapshot_install install;
+    struct driver *driver; /* NULL before PHASE_RUNNING */
+    struct bootstrap bootstrap;
+    uint64_t word_due_ms; /* until then a sole voter waits for others to know its disk; 0: it does not */
+    uint64_t applied;     /* what the database held at consensus_start() */
+    struct env_timer *timer;
+    struct read_index reads;
+    uint64_t read_deadline_ms;
+    struct buf out;
+    struct driver_fetch fetch; /* for the callback; index 0: nothing */
+    bool removed;              /* as meta says; it takes part in nothing */
+    enum consensus_claim claim;
+    bool campaigns_fenced; /* consensus_let_campaign() */
+    /* State of the callbacks. */
+    bool dirty, settling, unsettled;
+    enum consensus_role role;
+    uint64_t term, leader;
+    struct metric counters[CONSENSUS_COUNTERS];
+};
+
+static struct consensus *consensus_of(void *ctx)
+{
+    return CAST(struct consensus, ctx, CONSENSUS_MAGIC);
+}
 
 static bool has_failed(const struct consensus *c)
 {
@@ -59,8 +83,8 @@ static void die(struct consensus *c, const struct error *why)
     if (!has_failed(c)) {
         c->phase = PHASE_FAILED;
         c->cause = *why;
-        if (c->log != NULL) {
-            log_stop(c->log);
+        if (c->files.log != NULL) {
+            log_stop(c->files.log);
         }
         c->config.fatal(c->config.ctx, why);
     }
@@ -77,54 +101,10 @@ static void die_if(struct consensus *c, int rv, const struct error *e)
 /* Call when the fence or the claim has changed. */
 static void permit_campaigns(struct consensus *c)
 {
-    bool trusted = meta_state(c->meta)->fence == META_NO_FENCE || c->campaigns_fenced;
+    bool trusted = meta_state(c->files.meta)->fence == META_NO_FENCE || c->campaigns_fenced;
 
     if (c->driver != NULL) {
         driver_let_campaign(c->driver, trusted && c->claim != CONSENSUS_FOLLOWS_ONLY);
-    }
-}
-
-/* A snapshot that takes the place of the log */
-
-bool consensus_installing(const struct consensus *c)
-{
-    return meta_state(c->meta)->installing != META_NOT_INSTALLING;
-}
-
-/* The commit point. */
-static int begin_install(struct consensus *c, enum meta_installing kind,
-                         const struct raft_snapshot_metadata *metadata, struct meta_state *state,
-                         struct error *e)
-{
-    int rv = snapshot_meta_put(state, metadata, e);
-
-    state->installing = kind;
-    state->installing_index = metadata->index;
-    state->installing_term = metadata->term;
-    rv = rv == 0 ? meta_save(c->meta, state, e) : rv;
-    return rv == 0 ? 0 : error_wrap(e, "the image at index %" PRIu64, state->installing_index);
-}
-
-static void install_snapshot(struct consensus *c, const struct raft_snapshot_metadata *metadata)
-{
-    struct meta_state state = *meta_state(c->meta);
-    struct error e;
-
-    c->install_due = true;
-    die_if(c, begin_install(c, META_INSTALLING_LOG, metadata, &state, &e), &e);
-}
-
-/* Tells the owner what the core asked for. */
-static void tell_snapshots(struct consensus *c)
-{
-    if (c->fetch.index != 0) {
-        struct driver_fetch fetch = c->fetch;
-        c->fetch.index = 0;
-        c->config.fetch(c->config.ctx, fetch.from, fetch.index, fetch.term);
-    }
-    if (c->install_due && !has_failed(c)) {
-        c->install_due = false;
-        c->config.install(c->config.ctx);
     }
 }
 
@@ -132,12 +112,12 @@ static void tell_snapshots(struct consensus *c)
 
 static void save_vote(struct consensus *c, uint64_t term, uint64_t vote)
 {
-    struct meta_state state = *meta_state(c->meta);
+    struct meta_state state = *meta_state(c->files.meta);
     struct error e;
 
     state.term = term;
     state.vote = vote;
-    if (meta_save(c->meta, &state, &e) != 0) {
+    if (meta_save(c->files.meta, &state, &e) != 0) {
         error_wrap(&e, "term %" PRIu64, term);
         die(c, &e);
     }
@@ -150,10 +130,10 @@ static void send(struct consensus *c, const struct raft_message *message)
 
     buf_clear(&c->out);
     buf_put_u8(&c->out, ENVELOPE_CORE);
-    int rv = message_encode(message, c->log, &c->out, &e);
+    int rv = message_encode(message, c->files.log, &c->out, &e);
     if (rv != 0) {
         die(c, &e);
-    } else if (rv == 0 && c->out.failed == Q_OK) {
+    } else if (c->out.failed == Q_OK) {
         metric_add(&c->counters[C_MESSAGES_SENT], 1);
         c->config.send(c->config.ctx, message->server_id, c->out.data, c->out.len);
     }
@@ -195,6 +175,7 @@ static void take_role(struct consensus *c)
 static int do_work(struct consensus *c, int rv)
 {
     const struct driver_ready *work = driver_ready(c->driver);
+    struct error e;
 
     if (work->replaced != 0 && c->config.replaced != NULL) {
         c->config.replaced(c->config.ctx, work->replaced);
@@ -203,13 +184,13 @@ static int do_work(struct consensus *c, int rv)
         save_vote(c, work->term, work->vote);
     }
     if (work->install.index != 0 && !has_failed(c)) {
-        install_snapshot(c, &work->install);
+        die_if(c, snapshot_install_begin(&c->install, &work->install, &e), &e);
     }
     for (unsigned i = 0; i < work->n_messages && !has_failed(c) && !c->removed; i++) {
         send(c, &work->messages[i]);
     }
     if (work->flush && !has_failed(c)) {
-        log_flush(c->log);
+        log_flush(c->files.log);
     }
     if (work->fetch.index != 0 && !has_failed(c)) {
         take_fetch(c, &work->fetch);
@@ -260,17 +241,18 @@ static void settle_soon(struct consensus *c)
     env_timer_start(c->config.env, c->timer, 0);
 }
 
-static void update_gauges(struct consensus *c)
+/* Tells the owner what the core asked for. */
+static void tell_snapshots(struct consensus *c)
 {
-    struct log_stats stats;
-    log_stats(c->log, &stats);
-    metric_set(&c->counters[G_TERM], (int64_t)driver_term(c->driver));
-    metric_set(&c->counters[G_IS_LEADER], leads(c));
-    metric_set(&c->counters[G_COMMIT], (int64_t)driver_commit(c->driver));
-    metric_set(&c->counters[G_LAST], (int64_t)log_last(c->log));
-    metric_set(&c->counters[G_LOG_BYTES], (int64_t)stats.written_bytes);
-    metric_set(&c->counters[G_LOG_WRITES], (int64_t)stats.writes);
-    metric_set(&c->counters[G_COLD_READS], (int64_t)stats.cold_reads);
+    if (c->fetch.index != 0) {
+        struct driver_fetch fetch = c->fetch;
+        c->fetch.index = 0;
+        c->config.fetch(c->config.ctx, fetch.from, fetch.index, fetch.term);
+    }
+    if (c->install.due && !has_failed(c)) {
+        c->install.due = false;
+        c->config.install(c->config.ctx);
+    }
 }
 
 static void settle(struct consensus *c)
@@ -281,7 +263,7 @@ static void settle(struct consensus *c)
         return;
     }
     c->settling = true;
-    update_gauges(c);
+    consensus_counters_update(c->counters, c->driver, c->files.log, leads(c));
     do {
         c->unsettled = false;
         view(c, &v);
@@ -292,7 +274,7 @@ static void settle(struct consensus *c)
             c->dirty = false;
             c->config.changed(c->config.ctx);
         }
-    } while ((c->dirty || c->unsettled || c->install_due || c->fetch.index != 0) && !has_failed(c));
+    } while ((c->dirty || c->unsettled || c->install.due || c->fetch.index != 0) && !has_failed(c));
     c->settling = false;
     if (!has_failed(c)) {
         arm(c);
@@ -317,35 +299,19 @@ static void must(struct consensus *c, int rv, struct error *e, const char *what,
 
 /* Start */
 
-/* The index of the first configuration, and the term that every member begins in. */
-static uint64_t first_index(const struct meta_state *state)
-{
-    return state->snapshot_index > 0 ? state->snapshot_index : 1;
-}
-
-static uint64_t first_term(const struct meta_state *state)
-{
-    return state->snapshot_index > 0 ? state->snapshot_term : 1;
-}
-
-/* The log has only the first configuration, and this node has not voted. */
 bool consensus_is_new(const struct consensus *c)
 {
-    const struct meta_state *state = meta_state(c->meta);
-
-    return state->founder && !c->removed && state->vote == 0 && state->term == first_term(state) &&
-           log_last(c->log) <= first_index(state) &&
-           (state->snapshot_index == 0 || state->configuration_index == state->snapshot_index);
+    return !c->removed && member_files_are_new(&c->files);
 }
 
 static void save_superseded(struct consensus *c, bool superseded)
 {
-    struct meta_state state = *meta_state(c->meta);
+    struct meta_state state = *meta_state(c->files.meta);
     struct error e;
 
     if (state.superseded != superseded) {
         state.superseded = superseded;
-        die_if(c, meta_save(c->meta, &state, &e), &e);
+        die_if(c, meta_save(c->files.meta, &state, &e), &e);
     }
 }
 
@@ -358,7 +324,7 @@ static bool wait_for_members(struct consensus *c)
         return false;
     }
     if (!bootstrap_poll(b, env_now_ms(c->config.env), c->config.bootstrap_ms,
-                        meta_state(c->meta)->superseded)) {
+                        meta_state(c->files.meta)->superseded)) {
         save_superseded(c, false);
         return false;
     }
@@ -374,7 +340,7 @@ static bool wait_for_members(struct consensus *c)
  * a member that knows its disk: sets word_due_ms. */
 static int begin_waiting(struct consensus *c, struct error *e)
 {
-    struct meta_state state = *meta_state(c->meta);
+    struct meta_state state = *meta_state(c->files.meta);
     struct raft_snapshot_metadata newest;
     bool first = c->config.bootstrap && consensus_is_new(c);
     bool knows_others = state.peers > 0 && !c->removed;
@@ -382,7 +348,7 @@ static int begin_waiting(struct consensus *c, struct error *e)
     if (!first && !knows_others) {
         return 0;
     }
-    int rv = snapshot_meta_set(&state, c->log, log_last(c->log), e);
+    int rv = snapshot_meta_set(&state, c->files.log, log_last(c->files.log), e);
     if (rv == Q_BUSY && !first) {
         return 0; /* no leader has sent the members yet */
     }
@@ -402,7 +368,7 @@ static int begin_waiting(struct consensus *c, struct error *e)
 
 static int make_driver(struct consensus *c, struct error *e)
 {
-    const struct meta_state *state = meta_state(c->meta);
+    const struct meta_state *state = meta_state(c->files.meta);
     struct raft_snapshot_metadata metadata;
     struct driver_config config = {
         .id = c->config.id,
@@ -410,7 +376,7 @@ static int make_driver(struct consensus *c, struct error *e)
         .heartbeat_ms = c->config.heartbeat_ms,
         .inflight_max = INFLIGHT_MAX,
         .message_bytes = CONSENSUS_APPEND_BYTES,
-        .state = {.log = c->log, .term = state->term, .vote = state->vote, .applied = c->applied},
+        .state = {.log = c->files.log, .term = state->term, .vote = state->vote, .applied = c->applied},
         .now_ms = env_now_ms(c->config.env),
         .guards = GUARD_ALL,
     };
@@ -444,7 +410,7 @@ static int make_driver(struct consensus *c, struct error *e)
 /* Makes the driver if all that it waits for has come. */
 static int boot(struct consensus *c, struct error *e)
 {
-    if (log_durable(c->log) < log_last(c->log)) {
+    if (log_durable(c->files.log) < log_last(c->files.log)) {
         return 0; /* the first entry of a new cluster may still be on its way to the disk */
     }
     if (wait_for_members(c)) {
@@ -459,24 +425,14 @@ static int boot(struct consensus *c, struct error *e)
 
 int consensus_start(struct consensus *c, uint64_t applied, uint64_t applied_term, struct error *e)
 {
-    assert(!log_damaged(c->log));
-    if (applied + 1 < log_first(c->log)) {
-        return error_set(e, Q_CORRUPT, "the database is at index %" PRIu64 " but the log begins at %" PRIu64,
-                         applied, log_first(c->log));
-    }
-    if (applied > log_last(c->log)) {
-        return error_set(e, Q_CORRUPT, "the database is at index %" PRIu64 " but the log ends at %" PRIu64,
-                         applied, log_last(c->log));
-    }
-    if (applied > 0 && log_term(c->log, applied) != applied_term) {
-        return error_set(e, Q_CORRUPT,
-                         "the database applied index %" PRIu64 " in term %" PRIu64
-                         " but the log has term %" PRIu64 " there",
-                         applied, applied_term, log_term(c->log, applied));
+    assert(!log_damaged(c->files.log));
+    int rv = member_files_check_database(&c->files, applied, applied_term, e);
+    if (rv != 0) {
+        return rv;
     }
     c->applied = applied;
     c->phase = has_failed(c) ? PHASE_FAILED : PHASE_STARTING;
-    int rv = begin_waiting(c, e);
+    rv = begin_waiting(c, e);
     return rv == 0 ? boot(c, e) : rv;
 }
 
@@ -503,12 +459,12 @@ static void on_timer(void *owner)
 /* Saved before the first entry of a new log is acknowledged. */
 static void note_begun(struct consensus *c)
 {
-    struct meta_state state = *meta_state(c->meta);
+    struct meta_state state = *meta_state(c->files.meta);
     struct error e;
 
     if (!state.begun && !state.founder) {
         state.begun = true;
-        die_if(c, meta_save(c->meta, &state, &e), &e);
+        die_if(c, meta_save(c->files.meta, &state, &e), &e);
     }
 }
 
@@ -533,48 +489,9 @@ static void on_log_failed(void *ctx, const struct error *why)
 
 /* A damaged log */
 
-static struct log_config log_config_of(struct consensus *c)
-{
-    const struct meta_state *state = meta_state(c->meta);
-    return (struct log_config){
-        .env = c->config.env,
-        .dir = c->dir,
-        .cluster = get_le64(state->cluster_id),
-        .segment_bytes = c->config.segment_bytes,
-        .cache_bytes = c->config.cache_bytes,
-        .first_index = state->log_first,
-        .before_term = state->log_before_term,
-        .known_index = c->known_index,
-        .known_term = c->known_term,
-        .durable = on_durable,
-        .failed = on_log_failed,
-        .ctx = c,
-    };
-}
-
-static int open_log(struct consensus *c, struct log_report *ret_report, struct error *e)
-{
-    struct log_config config = log_config_of(c);
-    struct log_report report;
-    struct log *log;
-    int rv = log_swap_recover(c->config.env, c->dir, e);
-    rv = rv == 0 ? log_open(&config, &log, &report, e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
-    rv = report.damaged ? 0 : log_swap_forget(c->config.env, c->dir, e);
-    if (rv != 0) {
-        log_close(log);
-        return rv;
-    }
-    c->log = log;
-    *ret_report = report;
-    return 0;
-}
-
 bool consensus_recovering(const struct consensus *c)
 {
-    return log_damaged(c->log) && c->driver == NULL;
+    return log_damaged(c->files.log) && c->driver == NULL;
 }
 
 static void on_repair_changed(void *ctx)
@@ -585,51 +502,26 @@ static void on_repair_changed(void *ctx)
     }
 }
 
-/* What the log kept only for others is not worth a repair. */
-static int drop_kept(struct consensus *c, struct error *e)
-{
-    struct meta_state state = *meta_state(c->meta);
-
-    if (state.log_first > state.snapshot_index) {
-        return 0;
-    }
-    if (log_last(c->log) < state.snapshot_index) {
-        return error_set(e, Q_CORRUPT,
-                         "%s/log is damaged, ends at index %" PRIu64
-                         " and does not reach the snapshot at index %" PRIu64,
-                         c->dir, log_last(c->log), state.snapshot_index);
-    }
-    state.log_first = state.snapshot_index + 1;
-    state.log_before_term = state.snapshot_term;
-    int rv = meta_save(c->meta, &state, e);
-    if (rv == 0) {
-        log_skip(c->log, state.snapshot_index, state.snapshot_term);
-    }
-    return rv;
-}
-
 int consensus_recover(struct consensus *c, struct error *e)
 {
-    int rv = drop_kept(c, e);
-    if (rv != 0) {
-        return rv;
-    }
-    if (c->repair != NULL) {
-        return log_repair_restart(c->repair, e);
-    }
-    struct log_config config = log_config_of(c);
-    return log_repair_new(&config, c->log, on_repair_changed, &c->repair, e);
+    return log_recovery_begin(&c->recovery, e);
+}
+
+int consensus_skip(struct consensus *c, const struct consensus_snapshot *snapshot, struct error *e)
+{
+    assert(consensus_recovering(c) && !consensus_installing(c));
+    return log_recovery_skip(&c->recovery, snapshot, e);
 }
 
 const struct log_want *consensus_wanted(const struct consensus *c)
 {
-    return c->repair != NULL && !has_failed(c) ? log_repair_want(c->repair) : NULL;
+    return c->recovery.repair != NULL && !has_failed(c) ? log_repair_want(c->recovery.repair) : NULL;
 }
 
 int consensus_add_missing(struct consensus *c, enum log_proof proof, uint64_t before_term,
                           const struct log_entry *entries, uint32_t n, uint32_t *ret_taken, struct error *e)
 {
-    int rv = log_repair_add(c->repair, proof, before_term, entries, n, ret_taken, e);
+    int rv = log_repair_add(c->recovery.repair, proof, before_term, entries, n, ret_taken, e);
     if (rv == Q_NOMEM) {
         die(c, e);
     }
@@ -638,132 +530,91 @@ int consensus_add_missing(struct consensus *c, enum log_proof proof, uint64_t be
 
 bool consensus_repaired(const struct consensus *c)
 {
-    return c->repair != NULL && log_repair_done(c->repair);
+    return c->recovery.repair != NULL && log_repair_done(c->recovery.repair);
 }
 
 int consensus_adopt(struct consensus *c, struct log_report *ret_report, uint64_t *ret_given, struct error *e)
 {
-    struct log *damaged = c->log;
-    uint64_t given = log_repair_added(c->repair);
-    int rv = log_swap_finish(c->config.env, c->dir, e);
-    rv = rv == 0 ? open_log(c, ret_report, e) : rv;
-    if (rv == 0) {
-        log_repair_free(c->repair);
-        c->repair = NULL;
-        log_close(damaged);
-        *ret_given = given;
-    }
-    return rv;
+    return log_recovery_adopt(&c->recovery, ret_report, ret_given, e);
 }
 
 uint64_t consensus_lost(const struct consensus *c)
 {
-    return log_lost(c->log);
+    return log_lost(c->files.log);
 }
 
 uint64_t consensus_term_at(const struct consensus *c, uint64_t index)
 {
-    return log_term(c->log, index);
+    return log_term(c->files.log, index);
 }
 
 bool consensus_linked(const struct consensus *c, uint64_t first, uint64_t last)
 {
-    return log_linked(c->log, first, last);
+    return log_linked(c->files.log, first, last);
 }
 
 /* Compaction */
 
-static void keep_from(struct consensus *c, uint64_t from, struct meta_state *state)
+int consensus_compact(struct consensus *c, uint64_t index, uint64_t keep_from, struct error *e)
 {
-    uint64_t first = log_first(c->log);
-
-    from = from > first ? from : first;
-    if (from <= state->snapshot_index) {
-        state->log_first = from;
-        state->log_before_term = log_term(c->log, from - 1);
-    }
-}
-
-int consensus_compact(struct consensus *c, uint64_t index, uint64_t from, struct error *e)
-{
-    struct meta_state state = *meta_state(c->meta);
-    struct raft_snapshot_metadata metadata;
+    struct compaction_plan plan;
     struct error failed;
 
-    if (index <= state.snapshot_index) {
+    if (index <= consensus_compacted_index(c)) {
         return 0;
     }
     if (!takes_part(c) || consensus_installing(c)) {
         return error_set(e, Q_BUSY, "not while an image is being installed, nor after the end");
     }
-    assert(index <= driver_applicable(c->driver) && from > 0 && from <= index + 1);
+    assert(index <= driver_applicable(c->driver) && keep_from > 0 && keep_from <= index + 1);
     if (index == 1) { /* the core cannot do it (driver_compacted()), and meta may not be ahead of the core */
         return error_set(e, Q_BUSY, "the first entry is not compacted alone");
     }
-    int rv = snapshot_meta_set(&state, c->log, index, e);
-    rv = rv == 0 ? snapshot_meta_get(&state, &metadata, e) : rv;
+    int rv = compaction_plan(&c->compaction, index, keep_from, &plan, e);
     if (rv != 0) {
         return rv;
     }
-    keep_from(c, from, &state);
-    rv = driver_compacted(c->driver, env_now_ms(c->config.env), &metadata, index + 1 - state.log_first,
-                          &failed);
-    do_work(c, rv);
-    raft_configuration_close(&metadata.configuration);
+    rv = do_work(
+        c, driver_compacted(c->driver, env_now_ms(c->config.env), &plan.metadata, plan.trailing, &failed));
+    raft_configuration_close(&plan.metadata.configuration);
     if (rv == Q_BUSY) {
         return error_set(e, Q_BUSY, "%s", failed.text);
     }
-    /* Meta names the new beginning durably before the log lets go of what lies before it. */
-    rv = rv == 0 ? meta_save(c->meta, &state, &failed) : rv;
-    if (rv == 0) {
-        log_trim(c->log, state.log_first);
-    }
+    rv = rv == 0 ? compaction_commit(&c->compaction, &plan, &failed) : rv;
     must(c, rv, &failed, "compaction", NOW);
     return 0;
 }
 
 uint64_t consensus_index_within(const struct consensus *c, uint64_t bytes)
 {
-    return log_index_within(c->log, bytes);
+    return log_index_within(c->files.log, bytes);
 }
 
 int consensus_compaction(struct consensus *c, struct consensus_snapshot *ret_snapshot, struct error *e)
 {
-    const struct meta_state *state = meta_state(c->meta);
+    return compaction_last(&c->compaction, consensus_term(c), ret_snapshot, e);
+}
 
-    return state->snapshot_index > 0 && !consensus_installing(c)
-               ? snapshot_meta_encode(state, consensus_term(c), &c->snapshot, ret_snapshot, e)
-               : error_set(e, Q_NOT_FOUND, "nothing was compacted");
+int consensus_compaction_alone(struct consensus *c, uint64_t index, struct consensus_snapshot *ret_snapshot,
+                               struct error *e)
+{
+    return compaction_alone(&c->compaction, index, consensus_term(c), ret_snapshot, e);
 }
 
 int consensus_snapshot_at(struct consensus *c, uint64_t index, struct consensus_snapshot *ret_snapshot,
                           struct error *e)
 {
-    struct meta_state state = *meta_state(c->meta);
-
     if (c->driver == NULL || consensus_installing(c) || index > driver_applicable(c->driver)) {
         return error_set(e, Q_BUSY, "index %" PRIu64 " is not known to be committed now", index);
     }
-    if (index == 0 || log_term(c->log, index) == 0 || index < state.snapshot_index) {
-        return error_set(e, Q_NOT_FOUND, "the log does not go back to index %" PRIu64, index);
-    }
-    int rv = snapshot_meta_set(&state, c->log, index, e);
-    return rv == 0 ? snapshot_meta_encode(&state, consensus_term(c), &c->snapshot, ret_snapshot, e) : rv;
+    return compaction_at(&c->compaction, index, consensus_term(c), ret_snapshot, e);
 }
 
-/* In place of the log */
+/* Snapshots of other members */
 
-/* The lowest index of a snapshot behind which all of a damaged log is there, and can be told to follow it. */
-static uint64_t behind_losses(const struct consensus *c)
+bool consensus_installing(const struct consensus *c)
 {
-    struct log_hole hole = {0};
-    uint64_t index = 0;
-
-    for (uint64_t i = meta_state(c->meta)->snapshot_index + 1; log_hole(c->log, i, &hole);
-         i = hole.last + 1) {
-        index = hole.term == 0 && hole.last < log_last(c->log) ? hole.last + 1 : hole.last;
-    }
-    return index;
+    return member_files_installing(&c->files);
 }
 
 uint64_t consensus_snapshot_wanted(const struct consensus *c)
@@ -772,49 +623,45 @@ uint64_t consensus_snapshot_wanted(const struct consensus *c)
         return 0;
     }
     if (consensus_recovering(c)) {
-        return behind_losses(c);
+        return log_recovery_losses(&c->recovery);
     }
     return c->driver != NULL ? driver_snapshot_wanted(c->driver) : 0;
 }
 
-/* What was durable here may have been acknowledged, so it may be committed: the snapshot has to reach as far
- * as the losses. What is there behind it stays, unless it is of another history than the snapshot: then it
- * was never committed. */
 static int stage_recovering(struct consensus *c, const struct raft_snapshot_metadata *metadata,
                             uint64_t known_in, struct error *e)
 {
-    struct meta_state state = *meta_state(c->meta);
-    uint64_t term = known_in > metadata->term ? known_in : metadata->term, losses = behind_losses(c);
-    bool goes_on = metadata->index < log_last(c->log) && log_term(c->log, metadata->index) == metadata->term;
     struct error failed;
+    int rv = snapshot_install_begin_damaged(&c->install, metadata, known_in, &failed);
 
-    if (metadata->index < losses) {
-        return error_set(e, Q_INVALID,
-                         "the image is of index %" PRIu64
-                         ", but what is lost of the log reaches up to %" PRIu64,
-                         (uint64_t)metadata->index, losses);
+    if (rv == Q_INVALID) {
+        return error_copy(e, &failed);
     }
-    if (losses == 0) {
-        return 0; /* the log can do without */
-    }
-    if (term > state.term) {
-        state.term = term; /* no log has entries of a later term than its owner's */
-        state.vote = 0;
-    }
-    c->install_due = true;
-    if (begin_install(c, goes_on ? META_INSTALLING_DATABASE : META_INSTALLING_LOG, metadata, &state,
-                      &failed) != 0) {
+    if (rv != 0) {
         die(c, &failed);
-        return 0;
+    } else if (c->install.due) {
+        settle_soon(c);
     }
-    settle_soon(c);
+    return 0;
+}
+
+static int stage_running(struct consensus *c, const struct raft_snapshot_metadata *metadata,
+                         uint64_t known_in, struct error *e)
+{
+    struct error failed;
+    int rv =
+        do_work(c, driver_snapshot_staged(c->driver, env_now_ms(c->config.env), metadata, known_in, &failed));
+
+    if (rv == Q_INVALID || rv == Q_BUSY) {
+        return error_copy(e, &failed);
+    }
+    must(c, rv, &failed, "snapshot staged", SOON);
     return 0;
 }
 
 int consensus_staged(struct consensus *c, const struct consensus_snapshot *snapshot, struct error *e)
 {
     struct raft_snapshot_metadata metadata;
-    struct error failed;
     uint64_t known_in;
 
     if (has_failed(c) || c->removed) {
@@ -830,121 +677,37 @@ int consensus_staged(struct consensus *c, const struct consensus_snapshot *snaps
     if (consensus_recovering(c)) {
         rv = stage_recovering(c, &metadata, known_in, e);
     } else if (c->driver != NULL) {
-        rv = driver_snapshot_staged(c->driver, env_now_ms(c->config.env), &metadata, known_in, &failed);
-        do_work(c, rv);
-        if (rv == Q_INVALID || rv == Q_BUSY) {
-            rv = error_set(e, (enum error_code)rv, "%s", failed.text);
-        } else {
-            must(c, rv, &failed, "snapshot staged", SOON);
-            rv = 0;
-        }
+        rv = stage_running(c, &metadata, known_in, e);
     }
     raft_configuration_close(&metadata.configuration);
     return rv;
 }
 
-int consensus_compaction_alone(struct consensus *c, uint64_t index, struct consensus_snapshot *ret_snapshot,
-                               struct error *e)
+int consensus_rebuild(struct consensus *c, const struct consensus_snapshot *snapshot, struct error *e)
 {
-    struct meta_state state = *meta_state(c->meta);
-    struct raft_snapshot_metadata metadata;
-
-    if (log_term(c->log, index) == 0 || index <= state.snapshot_index) {
-        return error_set(e, Q_NOT_FOUND, "the log has no whole entry %" PRIu64, index);
-    }
-    int rv = snapshot_meta_set(&state, c->log, index, e);
-    rv = rv == 0 ? snapshot_meta_get(&state, &metadata, e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
-    unsigned members = metadata.configuration.n;
-    raft_configuration_close(&metadata.configuration);
-    return members == 1 ? snapshot_meta_encode(&state, consensus_term(c), &c->snapshot, ret_snapshot, e)
-                        : error_set(e, Q_CONFLICT, "there are %u members", members);
-}
-
-int consensus_skip(struct consensus *c, const struct consensus_snapshot *snapshot, struct error *e)
-{
-    struct meta_state state = *meta_state(c->meta);
-    struct raft_snapshot_metadata metadata;
-    uint64_t known_in;
-
-    assert(consensus_recovering(c) && !consensus_installing(c));
-    if (snapshot->index <= state.snapshot_index || snapshot->index > log_last(c->log)) {
-        return error_set(e, Q_INVALID, "the log ends at index %" PRIu64 ", before %" PRIu64, log_last(c->log),
+    if (has_failed(c) || consensus_installing(c) || log_damaged(c->files.log) ||
+        snapshot->index > log_durable(c->files.log)) {
+        return error_set(e, Q_BUSY, "the log is not durable up to the image at index %" PRIu64 " now",
                          snapshot->index);
     }
-    int rv = snapshot_meta_decode(snapshot, &metadata, &known_in, e);
+    int rv = snapshot_install_check_beside(&c->install, snapshot, e);
     if (rv != 0) {
         return rv;
     }
-    rv = snapshot_meta_put(&state, &metadata, e);
-    raft_configuration_close(&metadata.configuration);
-    rv = rv == 0 ? meta_save(c->meta, &state, e) : rv;
-    if (rv == 0) {
-        log_skip(c->log, snapshot->index, snapshot->term);
-    }
+    rv = snapshot_install_begin_beside(&c->install, snapshot, e);
+    die_if(c, rv, e);
     return rv;
 }
 
-/* Meta says that it is done, and that the database is as good as any. */
-static int end_install(struct consensus *c, struct error *e)
+static int end_install_running(struct consensus *c, struct error *e)
 {
-    struct meta_state state = *meta_state(c->meta);
-
-    state.installing = META_NOT_INSTALLING;
-    state.installing_index = state.installing_term = 0;
-    state.fence = META_NO_FENCE;
-    state.fence_index = 0;
-    int rv = meta_save(c->meta, &state, e);
-    permit_campaigns(c);
-    return rv;
-}
-
-/* The log that was is nothing any more: it is cleared away, and what opens next begins behind the snapshot. A
- * crash in the middle of it leaves meta, which says that it is to be done. */
-static int clear_log(struct consensus *c, struct error *e)
-{
-    int rv = log_swap_recover(c->config.env, c->dir, e);
-    rv = rv == 0 ? log_swap_clear(c->config.env, c->dir, e) : rv;
-    return rv == 0 ? end_install(c, e) : rv;
-}
-
-/* The damaged log goes, and with it the recovery; or what is left of it is to be repaired. */
-static int replace_damaged_log(struct consensus *c, struct error *e)
-{
-    const struct meta_state *state = meta_state(c->meta);
-    struct log *damaged = c->log;
-    struct log_report report;
-
-    c->known_index = state->snapshot_index;
-    c->known_term = state->snapshot_term;
-    if (state->installing == META_INSTALLING_DATABASE) {
-        log_skip(c->log, state->snapshot_index, state->snapshot_term);
-        return end_install(c, e);
-    }
-    log_repair_free(c->repair);
-    c->repair = NULL;
-    int rv = clear_log(c, e);
-    rv = rv == 0 ? open_log(c, &report, e) : rv;
-    if (rv == 0) {
-        log_close(damaged);
-    }
-    return rv;
-}
-
-/* In place of a log that the driver works with. */
-static int replace_log(struct consensus *c, struct error *e)
-{
-    const struct meta_state *state = meta_state(c->meta);
     struct raft_snapshot_metadata metadata;
-    int rv = snapshot_meta_get(state, &metadata, e);
+    int rv = snapshot_meta_get(meta_state(c->files.meta), &metadata, e);
 
     if (rv != 0) {
         return rv;
     }
-    rv = log_reset(c->log, state->snapshot_index + 1, state->snapshot_term, e);
-    rv = rv == 0 ? end_install(c, e) : rv;
+    rv = snapshot_install_end(&c->install, e);
     if (rv == 0) {
         rv = do_work(c, driver_snapshot_installed(c->driver, env_now_ms(c->config.env), &metadata, e));
     }
@@ -954,18 +717,22 @@ static int replace_log(struct consensus *c, struct error *e)
 
 int consensus_installed(struct consensus *c, struct error *e)
 {
-    bool beside = meta_state(c->meta)->installing == META_INSTALLING_DATABASE && !log_damaged(c->log);
+    bool beside =
+        meta_state(c->files.meta)->installing == META_INSTALLING_DATABASE && !log_damaged(c->files.log);
 
     assert(consensus_installing(c));
     if (has_failed(c)) {
         return error_copy(e, &c->cause);
     }
-    int rv = beside ? end_install(c, e) : c->driver == NULL ? replace_damaged_log(c, e) : replace_log(c, e);
+    int rv = beside              ? snapshot_install_end_beside(&c->install, e)
+             : c->driver == NULL ? snapshot_install_end_damaged(&c->install, e)
+                                 : end_install_running(c, e);
     if (rv != 0) {
         error_wrap(e, "%s", beside ? "the fence of a rebuilt database" : "the log of an installed image");
         die(c, e);
         return rv;
     }
+    permit_campaigns(c); /* the fence is lifted */
     c->dirty = true;
     if (c->driver != NULL) {
         settle_soon(c);
@@ -973,93 +740,22 @@ int consensus_installed(struct consensus *c, struct error *e)
     return 0;
 }
 
-/* Beside the log */
-
-int consensus_rebuild(struct consensus *c, const struct consensus_snapshot *snapshot, struct error *e)
-{
-    struct meta_state state = *meta_state(c->meta);
-
-    if (has_failed(c) || consensus_installing(c) || log_damaged(c->log) ||
-        snapshot->index > log_durable(c->log)) {
-        return error_set(e, Q_BUSY, "the log is not durable up to the image at index %" PRIu64 " now",
-                         snapshot->index);
-    }
-    bool follows =
-        snapshot->index + 1 >= log_first(c->log) && log_term(c->log, snapshot->index) == snapshot->term;
-    if (!follows) {
-        return error_set(e, Q_CONFLICT,
-                         "the log, from index %" PRIu64 " on, does not follow the image at index %" PRIu64
-                         " of term %" PRIu64,
-                         log_first(c->log), snapshot->index, snapshot->term);
-    }
-    state.installing = META_INSTALLING_DATABASE;
-    state.installing_index = snapshot->index;
-    state.installing_term = snapshot->term;
-    int rv = meta_save(c->meta, &state, e);
-    if (rv != 0) {
-        die(c, e);
-    }
-    return rv;
-}
-
-/* A crash has interrupted it, and it is done once more, from the beginning. */
-static int finish_install(struct consensus *c, struct error *e)
-{
-    const struct meta_state *state = meta_state(c->meta);
-    struct consensus_snapshot snapshot = {.index = state->installing_index, .term = state->installing_term};
-
-    if (!consensus_installing(c)) {
-        return 0;
-    }
-    if (c->config.swap == NULL) {
-        return error_set(e, Q_CORRUPT, "%s: an image was being installed, and there is nobody to finish it",
-                         c->dir);
-    }
-    int rv = c->config.swap(c->config.ctx, &snapshot, e);
-    if (rv != 0) {
-        return rv;
-    }
-    return state->installing == META_INSTALLING_LOG ? clear_log(c, e) : end_install(c, e);
-}
-
 /* Open */
 
-/* Entry 1 of a new cluster: every founder writes the same bytes, so they need not agree on it first. A
- * founder that has voted had it once: there its absence is damage. Any other node waits for a leader to send
- * it, and may vote before that. */
-static int write_first_entry(struct consensus *c, struct error *e)
+static void init_parts(struct consensus *c)
 {
-    const struct meta_state *state = meta_state(c->meta);
-    struct raft_buffer bytes;
-
-    if (log_damaged(c->log) || log_last(c->log) > 0) {
-        return 0;
-    }
-    bool had_entries = state->founder ? state->term > 1 || state->vote != 0 : state->begun;
-    if (had_entries) {
-        return error_set(e, Q_CORRUPT,
-                         "the log in %s is empty, but this node has taken part in term %" PRIu64
-                         ": its log is lost and it must not vote any more: " META_REPLACE_IT,
-                         c->dir, state->term);
-    }
-    if (!state->founder) {
-        return 0;
-    }
-    if (c->config.count == 0) {
-        return error_set(
-            e, Q_NOT_FOUND,
-            "%s was made, but its first configuration was not written any more: the list of members is "
-            "needed once again",
-            c->dir);
-    }
-    int rv = consensus_seed_members(c->config.members, c->config.count, &bytes, e);
-    if (rv != 0) {
-        return rv;
-    }
-    rv = log_append(c->log, 1, LOG_CONFIGURATION, bytes.base, (uint32_t)bytes.len, e);
-    raft_free(bytes.base);
-    log_flush(c->log);
-    return rv;
+    c->files.config = (struct log_config){
+        .env = c->config.env,
+        .dir = c->dir,
+        .segment_bytes = c->config.segment_bytes,
+        .cache_bytes = c->config.cache_bytes,
+        .durable = on_durable,
+        .failed = on_log_failed,
+        .ctx = c,
+    };
+    compaction_init(&c->compaction, &c->files);
+    c->recovery = (struct log_recovery){.files = &c->files, .changed = on_repair_changed};
+    c->install = (struct snapshot_install){.files = &c->files, .recovery = &c->recovery};
 }
 
 int consensus_open(const struct consensus_config *config, struct consensus **ret_consensus,
@@ -1075,11 +771,11 @@ int consensus_open(const struct consensus_config *config, struct consensus **ret
     c->magic = CONSENSUS_MAGIC;
     c->config = *config;
     c->role = CONSENSUS_FOLLOWER;
-    memcpy(c->counters, counter_table, sizeof counter_table);
+    consensus_counters_init(c->counters);
     read_index_init(&c->reads, &c->counters[C_READ_ROUNDS], &c->counters[C_READS]);
     c->read_deadline_ms = UINT64_MAX;
     buf_init(&c->out, MESSAGE_BYTES_MAX + 1);
-    buf_init(&c->snapshot, META_CONFIGURATION_MAX);
+    init_parts(c);
     if ((size_t)snprintf(c->dir, sizeof c->dir, "%s", config->dir) >= sizeof c->dir) {
         rv = error_set(e, Q_INVALID, "the directory's name is longer than %zu bytes", sizeof c->dir - 1);
         goto fail;
@@ -1090,16 +786,16 @@ int consensus_open(const struct consensus_config *config, struct consensus **ret
         goto fail;
     }
     c->config.dir = c->dir;
-    rv = consensus_seed_open(&c->config, &c->meta, e);
+    rv = consensus_seed_open(&c->config, &c->files.meta, e);
     if (rv == 0) {
-        c->removed = meta_state(c->meta)->removed;
-        rv = finish_install(c, e);
+        c->removed = meta_state(c->files.meta)->removed;
+        rv = snapshot_install_resume(&c->install, &c->config, e);
     }
     if (rv == 0 && config->applied != NULL) {
-        rv = config->applied(config->ctx, &c->known_index, &c->known_term, e);
+        rv = config->applied(config->ctx, &c->files.config.known_index, &c->files.config.known_term, e);
     }
-    rv = rv == 0 ? open_log(c, &report, e) : rv;
-    rv = rv == 0 ? write_first_entry(c, e) : rv;
+    rv = rv == 0 ? member_files_open_log(&c->files, &report, e) : rv;
+    rv = rv == 0 ? member_files_begin_log(&c->files, c->config.members, c->config.count, e) : rv;
     if (rv != 0) {
         goto fail;
     }
@@ -1121,42 +817,15 @@ void consensus_free(struct consensus *c)
     }
     env_timer_free(c->config.env, c->timer);
     driver_free(c->driver);
-    log_repair_free(c->repair);
-    log_close(c->log);
-    meta_close(c->meta);
+    log_recovery_end(&c->recovery);
+    member_files_close(&c->files);
     buf_close(&c->out);
-    buf_close(&c->snapshot);
+    compaction_close(&c->compaction);
     c->magic = 0;
     free(c);
 }
 
 /* Messages. */
-
-static void observe_term(struct consensus *c, uint64_t id, uint64_t term)
-{
-    meta_observe(c->meta, &(struct meta_peer){.id = id, .term = term});
-}
-
-/* Member ID has INDEX, a committed entry, durable. */
-static void observe_index(struct consensus *c, uint64_t id, uint64_t index)
-{
-    meta_observe(c->meta, &(struct meta_peer){
-                              .id = id, .durable_index = index, .durable_term = log_term(c->log, index)});
-}
-
-/* Terms in messages that are sent only after they are durable there: not what a candidate asks for, nor the
- * echo of it. */
-static void remember_sender(struct consensus *c, uint64_t from, const struct raft_message *message)
-{
-    if (message->type == RAFT_APPEND_ENTRIES) {
-        observe_term(c, from, message->append_entries.term);
-    } else if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
-        observe_term(c, from, message->append_entries_result.term);
-    } else if (message->type == RAFT_REQUEST_VOTE_RESULT && message->request_vote_result.vote_granted &&
-               !message->request_vote_result.pre_vote) {
-        observe_term(c, from, message->request_vote_result.term);
-    }
-}
 
 static int receive_core(struct consensus *c, uint64_t from, const uint8_t *bytes, size_t n, struct error *e)
 {
@@ -1169,11 +838,11 @@ static int receive_core(struct consensus *c, uint64_t from, const uint8_t *bytes
     if (rv != 0) {
         return rv;
     }
-    remember_sender(c, from, &message);
+    peer_memory_note_message(&c->files, &message);
     rv = do_work(c, driver_receive(c->driver, env_now_ms(c->config.env), &message, &failed));
     if (rv == 0 && driver_state(c->driver) == RAFT_LEADER) {
         uint64_t match = driver_match(c->driver, from), commit = driver_commit(c->driver);
-        observe_index(c, from, match < commit ? match : commit);
+        peer_memory_note_index(&c->files, from, match < commit ? match : commit);
     }
     message_close(&message, true);
     must(c, rv, &failed, "message", NOW);
@@ -1182,7 +851,7 @@ static int receive_core(struct consensus *c, uint64_t from, const uint8_t *bytes
 
 static void end_bootstrap(struct consensus *c)
 {
-    if (c->phase == PHASE_STARTING && !meta_state(c->meta)->superseded) {
+    if (c->phase == PHASE_STARTING && !meta_state(c->files.meta)->superseded) {
         c->bootstrap.waits = false;
         settle_soon(c);
     }
@@ -1267,57 +936,6 @@ bool consensus_settled(const struct consensus *c)
     return consensus_leads(c) && driver_settled(c->driver);
 }
 
-/* MEMBERS with the change; Q_NOT_FOUND, Q_CONFLICT. */
-static int changed(const struct raft_configuration *members, enum consensus_change what, uint64_t id,
-                   struct raft_configuration *ret_next, struct error *e)
-{
-    const struct raft_server *server = configuration_find(members, id);
-    int role = what == CONSENSUS_PROMOTE ? RAFT_VOTER : RAFT_STANDBY, rv = 0;
-
-    if (server == NULL && what != CONSENSUS_ADD) {
-        return error_set(e, Q_NOT_FOUND, "node %" PRIu64 " is no member", id);
-    }
-    if (server != NULL && (what == CONSENSUS_ADD || (what != CONSENSUS_REMOVE && server->role == role))) {
-        return error_set(e, Q_CONFLICT, "node %" PRIu64 " is %s already", id,
-                         what == CONSENSUS_ADD       ? "a member"
-                         : what == CONSENSUS_PROMOTE ? "a voter"
-                                                     : "a standby");
-    }
-    raft_configuration_init(ret_next);
-    for (unsigned i = 0; i < members->n && rv == 0; i++) {
-        const struct raft_server *s = &members->servers[i];
-        if (s->id != id || what != CONSENSUS_REMOVE) {
-            rv = raft_configuration_add(ret_next, s->id, s->address, s->id == id ? role : s->role);
-        }
-    }
-    if (rv == 0 && what == CONSENSUS_ADD) {
-        char address[32]; /* a name: where the member is reached is no matter of the core */
-        snprintf(address, sizeof address, "%" PRIu64, id);
-        rv = raft_configuration_add(ret_next, id, address, role);
-    }
-    if (rv != 0) {
-        raft_configuration_close(ret_next);
-        return rv == RAFT_NOMEM ? error_set(e, Q_NOMEM, "out of memory for the members")
-                                : error_set(e, Q_INVALID, "node %" PRIu64 ": %s", id, raft_strerror(rv));
-    }
-    return 0;
-}
-
-static int check_successor(const struct consensus *c, uint64_t id, struct error *e)
-{
-    const struct raft_server *server = configuration_find(driver_configuration(c->driver), id);
-
-    if (server == NULL) {
-        return error_set(e, Q_NOT_FOUND, "no member has the id %" PRIu64, id);
-    }
-    if (server->role != RAFT_VOTER) {
-        return error_set(
-            e, Q_INVALID,
-            "node %" PRIu64 " stands by: only a voter can lead (quorate member promote %" PRIu64 ")", id, id);
-    }
-    return id == c->config.id ? error_set(e, Q_INVALID, "node %" PRIu64 " leads already", id) : 0;
-}
-
 /* What the driver said of a request: an error that changed nothing, or the end. */
 static int answer(struct consensus *c, int rv, struct error *failed, const char *what, enum when when,
                   struct error *e)
@@ -1337,7 +955,7 @@ int consensus_change(struct consensus *c, enum consensus_change what, uint64_t i
     if (!consensus_leads(c)) {
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
-    int rv = changed(driver_configuration(c->driver), what, id, &next, e);
+    int rv = voters_change(driver_configuration(c->driver), what, id, &next, e);
     if (rv != 0) {
         return rv;
     }
@@ -1367,7 +985,7 @@ void consensus_forget_member(struct consensus *c, uint64_t id)
 {
     struct error e;
 
-    die_if(c, has_failed(c) ? 0 : meta_forget(c->meta, id, &e), &e);
+    die_if(c, has_failed(c) ? 0 : meta_forget(c->files.meta, id, &e), &e);
 }
 
 bool consensus_removed(const struct consensus *c)
@@ -1377,14 +995,14 @@ bool consensus_removed(const struct consensus *c)
 
 void consensus_retire_removed(struct consensus *c)
 {
-    struct meta_state state = *meta_state(c->meta);
+    struct meta_state state = *meta_state(c->files.meta);
     struct error e;
 
     if (c->removed || has_failed(c)) {
         return;
     }
     state.removed = true;
-    if (meta_save(c->meta, &state, &e) != 0) {
+    if (meta_save(c->files.meta, &state, &e) != 0) {
         error_wrap(&e, "the removal of this node");
         die(c, &e);
         return;
@@ -1418,7 +1036,8 @@ int consensus_transfer(struct consensus *c, uint64_t to, struct error *e)
     if (leads(c) && driver_transferring(c->driver)) {
         return error_set(e, Q_BUSY, "leadership is being transferred already");
     }
-    if (consensus_leads(c) && to != 0 && check_successor(c, to, e)) {
+    if (consensus_leads(c) && to != 0 &&
+        voters_check_successor(driver_configuration(c->driver), c->config.id, to, e)) {
         return (int)e->code;
     }
     int rv = do_work(c, driver_transfer(c->driver, env_now_ms(c->config.env), to, &failed));
@@ -1476,7 +1095,7 @@ void consensus_forget(struct consensus_read *read)
 int consensus_admit(struct consensus *c, uint64_t id, uint64_t incarnation, struct error *e)
 {
     struct error failed;
-    int rv = meta_admit(c->meta, id, incarnation, &failed);
+    int rv = meta_admit(c->files.meta, id, incarnation, &failed);
 
     if (rv != 0 && rv != Q_CONFLICT && rv != Q_TOO_BIG) {
         die(c, &failed);
@@ -1486,7 +1105,7 @@ int consensus_admit(struct consensus *c, uint64_t id, uint64_t incarnation, stru
 
 void consensus_fence(struct consensus *c, enum meta_fence why, uint64_t index)
 {
-    struct meta_state state = *meta_state(c->meta);
+    struct meta_state state = *meta_state(c->files.meta);
     struct error e;
 
     bool doubt = state.fence == META_FENCE_LEADER || state.fence == META_FENCE_HISTORY;
@@ -1497,7 +1116,7 @@ void consensus_fence(struct consensus *c, enum meta_fence why, uint64_t index)
     }
     state.fence = why;
     state.fence_index = index;
-    if (meta_save(c->meta, &state, &e) != 0) {
+    if (meta_save(c->files.meta, &state, &e) != 0) {
         error_wrap(&e, "the fence at index %" PRIu64, index);
         die(c, &e);
     }
@@ -1535,35 +1154,25 @@ void consensus_save_met(struct consensus *c)
 {
     struct error e;
 
-    die_if(c, has_failed(c) ? 0 : meta_save_observed(c->meta, &e), &e);
+    die_if(c, has_failed(c) ? 0 : meta_save_observed(c->files.meta, &e), &e);
 }
 
 void consensus_describe(struct consensus *c, uint64_t id, struct meta_peer *ret_own,
                         struct meta_peer *ret_seen)
 {
-    const struct meta_state *state = meta_state(c->meta);
-    const struct meta_peer *seen = meta_find_peer(c->meta, id);
-    uint64_t index = consensus_applicable(c);
+    const struct meta_peer *seen = meta_find_peer(c->files.meta, id);
 
-    *ret_own = (struct meta_peer){
-        .id = c->config.id,
-        .incarnation = state->incarnation,
-        .boots = state->boots,
-        .mark = state->marks[state->boots % META_MARKS],
-        .term = consensus_term(c),
-        .durable_index = index,
-        .durable_term = log_term(c->log, index),
-    };
+    *ret_own = peer_memory_describe(&c->files, consensus_term(c), consensus_applicable(c));
     *ret_seen = seen != NULL ? *seen : (struct meta_peer){.id = id};
 }
 
 /* The directory of member LIFE->id is new, or not, and so is the cluster. */
 static void tell_bootstrap(struct consensus *c, const struct meta_peer *life)
 {
-    const struct meta_state *state = meta_state(c->meta);
+    const struct meta_state *state = meta_state(c->files.meta);
 
     if (c->bootstrap.waits) {
-        bool is_new = life->durable_index <= first_index(state);
+        bool is_new = life->durable_index <= member_files_first_index(&c->files);
         bootstrap_connected(&c->bootstrap, life->id, is_new, state->superseded);
         if (c->phase == PHASE_STARTING) {
             settle_soon(c);
@@ -1573,11 +1182,11 @@ static void tell_bootstrap(struct consensus *c, const struct meta_peer *life)
 
 void consensus_remember(struct consensus *c, const struct meta_peer *life)
 {
-    const struct meta_peer *known = meta_find_peer(c->meta, life->id);
+    const struct meta_peer *known = meta_find_peer(c->files.meta, life->id);
 
     tell_bootstrap(c, life);
     if (known != NULL && known->incarnation == life->incarnation) {
-        meta_observe(c->meta, life);
+        meta_observe(c->files.meta, life);
     }
 }
 
@@ -1592,44 +1201,23 @@ void consensus_remember_floor(struct consensus *c, uint64_t floor)
     }
     const struct raft_configuration *members = driver_committed_configuration(c->driver, &since);
     for (unsigned i = 0; i < members->n && floor >= since; i++) {
-        observe_index(c, members->servers[i].id, floor);
+        peer_memory_note_index(&c->files, members->servers[i].id, floor);
     }
 }
 
 static void retire(struct consensus *c, const struct error *why)
 {
-    struct meta_state state = *meta_state(c->meta);
+    struct meta_state state = *meta_state(c->files.meta);
     struct error failed;
 
     state.retired = true;
-    die_if(c, meta_save(c->meta, &state, &failed), &failed);
+    die_if(c, meta_save(c->files.meta, &state, &failed), &failed);
     die(c, why);
-}
-
-/* Whether SEEN, what another member remembers of this directory, can be true: else this disk is an old copy.
- */
-static bool can_be_true(const struct consensus *c, const struct meta_peer *seen)
-{
-    const struct meta_state *own = meta_state(c->meta);
-
-    if (seen->boots > own->boots || seen->term > consensus_term(c)) {
-        return false;
-    }
-    if (seen->boots > 0 && own->boots - seen->boots < META_MARKS &&
-        own->marks[seen->boots % META_MARKS] != seen->mark) {
-        return false;
-    }
-    if (log_damaged(c->log)) {
-        return true; /* what it lost comes from the others before this node votes again */
-    }
-    uint64_t entry_term = log_term(c->log, seen->durable_index); /* 0: compacted */
-    return seen->durable_index <= log_durable(c->log) &&
-           (entry_term == 0 || entry_term == seen->durable_term);
 }
 
 int consensus_recognise(struct consensus *c, uint64_t from, const struct meta_peer *seen, struct error *e)
 {
-    const struct meta_state *state = meta_state(c->meta);
+    const struct meta_state *state = meta_state(c->files.meta);
 
     if (seen->incarnation == 0) {
         return 0;
@@ -1644,19 +1232,13 @@ int consensus_recognise(struct consensus *c, uint64_t from, const struct meta_pe
                          ", and this directory is %016" PRIx64 ". " META_KEEP_BOTH,
                          c->config.id, from, seen->incarnation, state->incarnation);
     }
-    if (can_be_true(c, seen)) {
+    if (peer_memory_check(&c->files, consensus_term(c), from, seen, e) == 0) {
         if (c->phase == PHASE_STARTING && c->word_due_ms > 0) {
             c->word_due_ms = 0;
             settle_soon(c);
         }
         return 0;
     }
-    error_set(e, Q_CONFLICT,
-              "the disk of node %" PRIu64 " is an old copy: " META_OLD_COPY " (node %" PRIu64
-              " saw boot %" PRIu64 ", term %" PRIu64 ", entry %" PRIu64 " of term %" PRIu64
-              "; the disk has boot %" PRIu64 ", term %" PRIu64 ", entry %" PRIu64 ")",
-              c->config.id, c->config.id, c->config.id, from, seen->boots, seen->term, seen->durable_index,
-              seen->durable_term, state->boots, consensus_term(c), log_durable(c->log));
     if (!has_failed(c)) {
         retire(c, e);
     }
@@ -1665,7 +1247,7 @@ int consensus_recognise(struct consensus *c, uint64_t from, const struct meta_pe
 
 bool consensus_superseded(const struct consensus *c)
 {
-    return c->bootstrap.waits && meta_state(c->meta)->superseded;
+    return c->bootstrap.waits && meta_state(c->files.meta)->superseded;
 }
 
 const struct bootstrap *consensus_bootstrap(const struct consensus *c)
@@ -1682,14 +1264,14 @@ enum consensus_role consensus_role(const struct consensus *c)
 
 bool consensus_leads(const struct consensus *c)
 {
-    return leads(c) && !driver_transferring(c->driver) && meta_state(c->meta)->fence == META_NO_FENCE &&
+    return leads(c) && !driver_transferring(c->driver) && meta_state(c->files.meta)->fence == META_NO_FENCE &&
            c->claim == CONSENSUS_MAY_LEAD;
 }
 
 uint64_t consensus_term(const struct consensus *c)
 {
     /* Of a member that has failed, only the term that was saved counts. */
-    return c->phase == PHASE_RUNNING ? driver_term(c->driver) : meta_state(c->meta)->term;
+    return c->phase == PHASE_RUNNING ? driver_term(c->driver) : meta_state(c->files.meta)->term;
 }
 
 uint64_t consensus_leader(const struct consensus *c)
@@ -1714,27 +1296,27 @@ uint64_t consensus_applicable(const struct consensus *c)
 
 uint64_t consensus_first(const struct consensus *c)
 {
-    return log_first(c->log);
+    return log_first(c->files.log);
 }
 
 uint64_t consensus_last(const struct consensus *c)
 {
-    return log_last(c->log);
+    return log_last(c->files.log);
 }
 
 uint64_t consensus_durable(const struct consensus *c)
 {
-    return log_durable(c->log);
+    return log_durable(c->files.log);
 }
 
 uint64_t consensus_compacted_index(const struct consensus *c)
 {
-    return meta_state(c->meta)->snapshot_index;
+    return meta_state(c->files.meta)->snapshot_index;
 }
 
 uint32_t consensus_entry_max(const struct consensus *c)
 {
-    uint32_t max = log_entry_max(c->log);
+    uint32_t max = log_entry_max(c->files.log);
     return max < CONSENSUS_ENTRY_MAX ? max : CONSENSUS_ENTRY_MAX;
 }
 
@@ -1748,7 +1330,7 @@ uint64_t consensus_match(const struct consensus *c, uint64_t id)
     if (!leads(c)) {
         return 0;
     }
-    return id == c->config.id ? log_durable(c->log) : driver_match(c->driver, id);
+    return id == c->config.id ? log_durable(c->files.log) : driver_match(c->driver, id);
 }
 
 uint64_t consensus_floor(const struct consensus *c)
@@ -1767,33 +1349,44 @@ uint64_t consensus_floor(const struct consensus *c)
 
 const struct meta_state *consensus_meta(const struct consensus *c)
 {
-    return meta_state(c->meta);
+    return meta_state(c->files.meta);
 }
 
 int consensus_entry(struct consensus *c, uint64_t index, struct log_entry *ret_entry, struct error *e)
 {
-    return log_get(c->log, index, ret_entry, e);
+    return log_get(c->files.log, index, ret_entry, e);
+}
+
+struct log *consensus_log(const struct consensus *c)
+{
+    return c->files.log;
+}
+
+const struct driver *consensus_driver(const struct consensus *c)
+{
+    return c->driver;
 }
 
 uint64_t consensus_log_bytes(const struct consensus *c)
 {
     struct log_stats stats;
-    log_stats(c->log, &stats);
+    log_stats(c->files.log, &stats);
     return stats.segments * c->config.segment_bytes;
 }
 
 bool consensus_lacks_room(const struct consensus *c)
 {
-    return log_lacks_room(c->log) || (c->repair != NULL && log_repair_lacks_room(c->repair));
+    return log_lacks_room(c->files.log) ||
+           (c->recovery.repair != NULL && log_repair_lacks_room(c->recovery.repair));
 }
 
 void consensus_retry(struct consensus *c)
 {
     if (!has_failed(c)) {
-        log_retry(c->log);
+        log_retry(c->files.log);
     }
-    if (!has_failed(c) && c->repair != NULL) {
-        log_repair_retry(c->repair);
+    if (!has_failed(c) && c->recovery.repair != NULL) {
+        log_repair_retry(c->recovery.repair);
     }
 }
 

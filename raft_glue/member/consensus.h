@@ -1,13 +1,32 @@
 /* consensus: one member of the Raft group, with its log and its durable state. The caller transports its
  * messages and applies its entries. consensus_types.h has struct consensus_config with the callbacks.
  *
- * Each event (a message, the timer, a new entry, a finished write of the log) takes three steps:
+ *              consensus_start()           the log is durable, and the members
+ *     OPENED --------------------> STARTING ----------------------------------> RUNNING
+ *      | ^ |                          |         that it waits for have come        |
+ *      +-+ +--------------------------+--------------> FAILED <--------------------+
+ *   a damaged log                               anything could not be saved
+ *   is repaired
+ *
+ * Only a RUNNING member has a driver, and takes part in Raft. FAILED is final. That the member was removed,
+ * or installs a snapshot, is durable in meta, and so beside the phase.
+ *
+ * Each event of a RUNNING member (a message, the timer, a new entry, a finished write) takes three steps:
  *   1. The driver gives it to libraft, which says what is to be done.
- *   2. do_work() does that in a safe order: term and vote become durable before any message leaves; the log
- * is written beside the messages, and its end is a new event.
+ *   2. do_work() does that in a safe order: term and vote become durable before any message leaves. The log
+ *      is written beside the messages, and the end of that write is a new event.
  *   3. settle() ends the reads that a majority has confirmed, tells the owner what has changed, and sets the
  *      timer. The owner may cause further events in its callbacks: settle() repeats until there are none.
- * A failure to save anything ends the member for good. consensus_impl.h draws its phases.
+ *
+ * consensus.c has the phases and the events. The other jobs have their own modules:
+ *     member_files        meta and log fit each other and the database
+ *     compaction          the log drops entries
+ *     log_recovery        a damaged log becomes whole
+ *     snapshot_install    another member's snapshot replaces the database
+ *     peer_memory         a disk that is an old copy is noticed
+ *     voters              which changes of the members and of the leader make sense
+ *     bootstrap           a new cluster waits for its members
+ *     read_index          a majority confirms the leader for reads
  *
  * Threads: loop only. consensus_open() and a change of term or vote block for small durable writes. */
 #ifndef QUORATE_RAFT_GLUE_MEMBER_CONSENSUS_H
@@ -19,6 +38,7 @@
 #include "raft_glue/repair/log_repair.h"
 
 struct consensus;
+struct driver;
 
 /* Opens meta and log, or creates both in a new directory; a founder writes the first configuration
  * (entry 1, term 1, the same bytes on every member). Finishes an install or a rebuild that a crash has
@@ -174,12 +194,6 @@ struct consensus_member {
 unsigned consensus_members(const struct consensus *c, struct consensus_member *ret_members, unsigned max);
 /* Leader: neither a change nor a catch-up is under way, and an entry of the own term is committed. */
 bool consensus_settled(const struct consensus *c);
-enum consensus_change {
-    CONSENSUS_ADD,     /* as standby */
-    CONSENSUS_PROMOTE, /* a member to voter */
-    CONSENSUS_DEMOTE,  /* a voter to standby */
-    CONSENSUS_REMOVE,
-};
 /* Leader: begins the change; it is done when consensus_settled() again and consensus_members() shows it.
  * Errors (nothing done): Q_NOT_LEADER; Q_BUSY (not settled); Q_NOT_FOUND; Q_CONFLICT (it is so already);
  * Q_INVALID (it would leave no voter, or a sole one that is not this leader); Q_TOO_BIG; Q_NOMEM. */
@@ -211,11 +225,7 @@ int consensus_admit(struct consensus *c, uint64_t id, uint64_t incarnation, stru
 /* Member ID was removed for good: what is known of it is dropped, durably, and makes place for others. */
 void consensus_forget_member(struct consensus *c, uint64_t id);
 
-/* What members remember of each other, so that a node notices when its disk was set back to an older state,
- * which may lack a vote or an acknowledgement. Each start has a number, which is durable before it is sent,
- * and a random mark. Other members save both, with the highest term that this node sent, and the highest
- * committed entry that it had durable.
- *
+/* What members remember of each other (peer_memory.h).
  * RET_OWN: the state of this node; RET_SEEN: what it remembers of ID (incarnation 0: nothing). */
 void consensus_describe(struct consensus *c, uint64_t id, struct meta_peer *ret_own,
                         struct meta_peer *ret_seen);
@@ -259,5 +269,9 @@ void consensus_tell_commit(struct consensus *c, uint64_t id, uint64_t index);
 void consensus_forget(struct consensus_read *read);
 
 void consensus_metrics(struct consensus *c, struct metrics *metrics);
+
+/* For tests that look inside. Borrowed until the next event. The driver is NULL before the member runs. */
+struct log *consensus_log(const struct consensus *c);
+const struct driver *consensus_driver(const struct consensus *c);
 
 #endif

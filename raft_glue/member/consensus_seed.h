@@ -22,7 +22,7 @@ struct consensus_seed {
  * does not fit into meta; Q_IO, Q_NO_SPACE, Q_NOMEM. */
 int consensus_seed(const struct consensus_seed *seed, struct error *e);
 
-/* For consensus.c. */
+/* For consensus.c and member_files.c. */
 
 /* Blocking: opens CONFIG->dir/meta, or makes it in a new directory, and counts this start. Fills in the ids
  * that CONFIG leaves open. Errors: as consensus_open(). */

@@ -12,6 +12,13 @@ enum consensus_claim {
     CONSENSUS_FOLLOWS_ONLY,    /* it does not campaign either */
 };
 
+enum consensus_change {
+    CONSENSUS_ADD,     /* as standby */
+    CONSENSUS_PROMOTE, /* a member to voter */
+    CONSENSUS_DEMOTE,  /* a voter to standby */
+    CONSENSUS_REMOVE,
+};
+
 struct consensus_server {
     uint64_t id;
     const char *address;

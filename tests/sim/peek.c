@@ -3,12 +3,12 @@
 #include <assert.h>
 
 #include "cluster/replica/replica_impl.h"
+#include "raft_glue/core/driver.h"
 #include "raft_glue/log/segment_pool.h"
-#include "raft_glue/member/consensus_impl.h"
 
 static struct log *log_of(struct replica *r)
 {
-    return r->context.consensus->log;
+    return consensus_log(r->context.consensus);
 }
 
 static unsigned voters(const struct consensus *c, uint64_t id, bool *ret_there)
@@ -53,9 +53,10 @@ static bool sends(const struct replica *r)
 void peek(struct replica *r, struct peek *ret_peek)
 {
     const struct consensus *c = r->context.consensus;
-    const struct meta_state *meta = meta_state(c->meta);
+    const struct meta_state *meta = consensus_meta(c);
     const struct store_position *at = applier_position(r->context.applier);
-    const struct log *log = c->log;
+    const struct log *log = consensus_log(c);
+    const struct driver *driver = consensus_driver(c);
     struct log_hole hole = {.first = 0};
     struct log_stats stats;
 
@@ -65,10 +66,10 @@ void peek(struct replica *r, struct peek *ret_peek)
     }
     *ret_peek = (struct peek){
         .removed = consensus_removed(c),
-        .runs = c->driver != NULL,
+        .runs = driver != NULL,
         .recovering = consensus_recovering(c),
         .hole = hole.first,
-        .leads = c->driver != NULL && driver_state(c->driver) == RAFT_LEADER,
+        .leads = driver != NULL && driver_state(driver) == RAFT_LEADER,
         .fenced = r->fence.raised,
         .disputed = r->fence.dispute.index != 0,
         .fence = meta->fence,
@@ -77,8 +78,8 @@ void peek(struct replica *r, struct peek *ret_peek)
         .sends = sends(r),
         .term = meta->term,
         .vote = meta->vote,
-        .core_term = c->driver != NULL ? driver_term(c->driver) : 0,
-        .core_vote = c->driver != NULL ? driver_vote(c->driver) : 0,
+        .core_term = driver != NULL ? driver_term(driver) : 0,
+        .core_vote = driver != NULL ? driver_vote(driver) : 0,
         .commit = consensus_commit(c),
         .applied = at->index,
         .applied_term = at->term,

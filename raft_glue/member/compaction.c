@@ -1,0 +1,87 @@
+#include "raft_glue/member/compaction.h"
+
+#include <inttypes.h>
+
+#include "raft_glue/member/snapshot_meta.h"
+
+void compaction_init(struct compaction *c, struct member_files *files)
+{
+    c->files = files;
+    buf_init(&c->configuration, META_CONFIGURATION_MAX);
+}
+
+void compaction_close(struct compaction *c)
+{
+    buf_close(&c->configuration);
+}
+
+int compaction_plan(const struct compaction *c, uint64_t index, uint64_t keep_from,
+                    struct compaction_plan *ret_plan, struct error *e)
+{
+    struct log *log = c->files->log;
+    struct meta_state state = *meta_state(c->files->meta);
+    uint64_t from = keep_from > log_first(log) ? keep_from : log_first(log);
+    int rv = snapshot_meta_set(&state, log, index, e);
+
+    rv = rv == 0 ? snapshot_meta_get(&state, &ret_plan->metadata, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    if (from <= state.snapshot_index) {
+        state.log_first = from;
+        state.log_before_term = log_term(log, from - 1);
+    }
+    ret_plan->trailing = index + 1 - state.log_first;
+    ret_plan->state = state;
+    return 0;
+}
+
+int compaction_commit(struct compaction *c, const struct compaction_plan *plan, struct error *e)
+{
+    int rv = meta_save(c->files->meta, &plan->state, e);
+
+    if (rv == 0) {
+        log_trim(c->files->log, plan->state.log_first);
+    }
+    return rv;
+}
+
+int compaction_last(struct compaction *c, uint64_t term, struct consensus_snapshot *ret_snapshot,
+                    struct error *e)
+{
+    const struct meta_state *state = meta_state(c->files->meta);
+
+    return state->snapshot_index > 0 && !member_files_installing(c->files)
+               ? snapshot_meta_encode(state, term, &c->configuration, ret_snapshot, e)
+               : error_set(e, Q_NOT_FOUND, "nothing was compacted");
+}
+
+int compaction_at(struct compaction *c, uint64_t index, uint64_t term,
+                  struct consensus_snapshot *ret_snapshot, struct error *e)
+{
+    struct meta_state state = *meta_state(c->files->meta);
+
+    if (index == 0 || log_term(c->files->log, index) == 0 || index < state.snapshot_index) {
+        return error_set(e, Q_NOT_FOUND, "the log does not go back to index %" PRIu64, index);
+    }
+    int rv = snapshot_meta_set(&state, c->files->log, index, e);
+    return rv == 0 ? snapshot_meta_encode(&state, term, &c->configuration, ret_snapshot, e) : rv;
+}
+
+int compaction_alone(struct compaction *c, uint64_t index, uint64_t term,
+                     struct consensus_snapshot *ret_snapshot, struct error *e)
+{
+    struct compaction_plan plan;
+
+    if (log_term(c->files->log, index) == 0 || index <= meta_state(c->files->meta)->snapshot_index) {
+        return error_set(e, Q_NOT_FOUND, "the log has no whole entry %" PRIu64, index);
+    }
+    int rv = compaction_plan(c, index, index + 1, &plan, e);
+    if (rv != 0) {
+        return rv;
+    }
+    unsigned members = plan.metadata.configuration.n;
+    raft_configuration_close(&plan.metadata.configuration);
+    return members == 1 ? snapshot_meta_encode(&plan.state, term, &c->configuration, ret_snapshot, e)
+                        : error_set(e, Q_CONFLICT, "there are %u members", members);
+}

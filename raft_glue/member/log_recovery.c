@@ -1,0 +1,104 @@
+#include "raft_glue/member/log_recovery.h"
+
+#include <inttypes.h>
+
+#include "raft_glue/member/snapshot_meta.h"
+#include "raft_glue/repair/log_swap.h"
+
+/* Blocking: the damaged log begins behind the snapshot of STATE. */
+static int begin_behind(struct member_files *f, const struct meta_state *state, struct error *e)
+{
+    int rv = meta_save(f->meta, state, e);
+
+    if (rv == 0) {
+        log_skip(f->log, state->snapshot_index, state->snapshot_term);
+    }
+    return rv;
+}
+
+/* Entries that the log kept only for other members are not worth a repair. */
+static int drop_kept(struct member_files *f, struct error *e)
+{
+    struct meta_state state = *meta_state(f->meta);
+
+    if (state.log_first > state.snapshot_index) {
+        return 0;
+    }
+    if (log_last(f->log) < state.snapshot_index) {
+        return error_set(e, Q_CORRUPT,
+                         "%s/log is damaged, ends at index %" PRIu64
+                         " and does not reach the snapshot at index %" PRIu64,
+                         f->config.dir, log_last(f->log), state.snapshot_index);
+    }
+    state.log_first = state.snapshot_index + 1;
+    state.log_before_term = state.snapshot_term;
+    return begin_behind(f, &state, e);
+}
+
+int log_recovery_begin(struct log_recovery *r, struct error *e)
+{
+    int rv = drop_kept(r->files, e);
+
+    if (rv != 0) {
+        return rv;
+    }
+    if (r->repair != NULL) {
+        return log_repair_restart(r->repair, e);
+    }
+    struct log_config config = member_files_log_config(r->files);
+    return log_repair_new(&config, r->files->log, r->changed, &r->repair, e);
+}
+
+int log_recovery_skip(struct log_recovery *r, const struct consensus_snapshot *snapshot, struct error *e)
+{
+    struct meta_state state = *meta_state(r->files->meta);
+    struct raft_snapshot_metadata metadata;
+    uint64_t last = log_last(r->files->log), known_in;
+
+    if (snapshot->index <= state.snapshot_index || snapshot->index > last) {
+        return error_set(e, Q_INVALID, "the log ends at index %" PRIu64 ", before %" PRIu64, last,
+                         snapshot->index);
+    }
+    int rv = snapshot_meta_decode(snapshot, &metadata, &known_in, e);
+    if (rv != 0) {
+        return rv;
+    }
+    rv = snapshot_meta_put(&state, &metadata, e);
+    raft_configuration_close(&metadata.configuration);
+    return rv == 0 ? begin_behind(r->files, &state, e) : rv;
+}
+
+int log_recovery_adopt(struct log_recovery *r, struct log_report *ret_report, uint64_t *ret_given,
+                       struct error *e)
+{
+    struct log *damaged = r->files->log;
+    uint64_t given = log_repair_added(r->repair);
+    int rv = log_swap_finish(r->files->config.env, r->files->config.dir, e);
+
+    rv = rv == 0 ? member_files_open_log(r->files, ret_report, e) : rv;
+    if (rv == 0) {
+        log_recovery_end(r);
+        log_close(damaged);
+        *ret_given = given;
+    }
+    return rv;
+}
+
+void log_recovery_end(struct log_recovery *r)
+{
+    log_repair_free(r->repair);
+    r->repair = NULL;
+}
+
+uint64_t log_recovery_losses(const struct log_recovery *r)
+{
+    const struct log *log = r->files->log;
+    struct log_hole hole = {0};
+    uint64_t index = 0;
+
+    for (uint64_t i = meta_state(r->files->meta)->snapshot_index + 1; log_hole(log, i, &hole);
+         i = hole.last + 1) {
+        index = hole.term == 0 && hole.last < log_last(log) ? hole.last + 1 : hole.last;
+    }
+    return index;
+}

@@ -1,0 +1,77 @@
+#include "raft_glue/member/peer_memory.h"
+
+#include <inttypes.h>
+
+/* Not the term that a candidate asks for, nor the echo of it: those are sent before they are durable. */
+void peer_memory_note_message(struct member_files *f, const struct raft_message *message)
+{
+    struct meta_peer sender = {.id = message->server_id};
+
+    if (message->type == RAFT_APPEND_ENTRIES) {
+        sender.term = message->append_entries.term;
+    } else if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
+        sender.term = message->append_entries_result.term;
+    } else if (message->type == RAFT_REQUEST_VOTE_RESULT && message->request_vote_result.vote_granted &&
+               !message->request_vote_result.pre_vote) {
+        sender.term = message->request_vote_result.term;
+    } else {
+        return;
+    }
+    meta_observe(f->meta, &sender);
+}
+
+void peer_memory_note_index(struct member_files *f, uint64_t id, uint64_t index)
+{
+    meta_observe(f->meta, &(struct meta_peer){
+                              .id = id, .durable_index = index, .durable_term = log_term(f->log, index)});
+}
+
+struct meta_peer peer_memory_describe(const struct member_files *f, uint64_t term, uint64_t index)
+{
+    const struct meta_state *state = meta_state(f->meta);
+
+    return (struct meta_peer){
+        .id = state->node_id,
+        .incarnation = state->incarnation,
+        .boots = state->boots,
+        .mark = state->marks[state->boots % META_MARKS],
+        .term = term,
+        .durable_index = index,
+        .durable_term = log_term(f->log, index),
+    };
+}
+
+static bool can_be_true(const struct member_files *f, uint64_t term, const struct meta_peer *seen)
+{
+    const struct meta_state *own = meta_state(f->meta);
+
+    if (seen->boots > own->boots || seen->term > term) {
+        return false;
+    }
+    if (seen->boots > 0 && own->boots - seen->boots < META_MARKS &&
+        own->marks[seen->boots % META_MARKS] != seen->mark) {
+        return false;
+    }
+    if (log_damaged(f->log)) {
+        return true; /* the lost entries come from the others before this node votes again */
+    }
+    uint64_t entry_term = log_term(f->log, seen->durable_index); /* 0: compacted */
+    return seen->durable_index <= log_durable(f->log) &&
+           (entry_term == 0 || entry_term == seen->durable_term);
+}
+
+int peer_memory_check(const struct member_files *f, uint64_t term, uint64_t from,
+                      const struct meta_peer *seen, struct error *e)
+{
+    const struct meta_state *own = meta_state(f->meta);
+
+    if (can_be_true(f, term, seen)) {
+        return 0;
+    }
+    return error_set(e, Q_CONFLICT,
+                     "the disk of node %" PRIu64 " is an old copy: " META_OLD_COPY " (node %" PRIu64
+                     " saw boot %" PRIu64 ", term %" PRIu64 ", entry %" PRIu64 " of term %" PRIu64
+                     "; the disk has boot %" PRIu64 ", term %" PRIu64 ", entry %" PRIu64 ")",
+                     own->node_id, own->node_id, own->node_id, from, seen->boots, seen->term,
+                     seen->durable_index, seen->durable_term, own->boots, term, log_durable(f->log));
+}

@@ -1,0 +1,55 @@
+#include "raft_glue/member/voters.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+int voters_change(const struct raft_configuration *members, enum consensus_change what, uint64_t id,
+                  struct raft_configuration *ret_next, struct error *e)
+{
+    const struct raft_server *server = configuration_find(members, id);
+    int role = what == CONSENSUS_PROMOTE ? RAFT_VOTER : RAFT_STANDBY, rv = 0;
+
+    if (server == NULL && what != CONSENSUS_ADD) {
+        return error_set(e, Q_NOT_FOUND, "node %" PRIu64 " is no member", id);
+    }
+    if (server != NULL && (what == CONSENSUS_ADD || (what != CONSENSUS_REMOVE && server->role == role))) {
+        return error_set(e, Q_CONFLICT, "node %" PRIu64 " is %s already", id,
+                         what == CONSENSUS_ADD       ? "a member"
+                         : what == CONSENSUS_PROMOTE ? "a voter"
+                                                     : "a standby");
+    }
+    raft_configuration_init(ret_next);
+    for (unsigned i = 0; i < members->n && rv == 0; i++) {
+        const struct raft_server *s = &members->servers[i];
+        if (s->id != id || what != CONSENSUS_REMOVE) {
+            rv = raft_configuration_add(ret_next, s->id, s->address, s->id == id ? role : s->role);
+        }
+    }
+    if (rv == 0 && what == CONSENSUS_ADD) {
+        char address[32]; /* a name: where the member is reached is no matter of the core */
+        snprintf(address, sizeof address, "%" PRIu64, id);
+        rv = raft_configuration_add(ret_next, id, address, role);
+    }
+    if (rv != 0) {
+        raft_configuration_close(ret_next);
+        return rv == RAFT_NOMEM ? error_set(e, Q_NOMEM, "out of memory for the members")
+                                : error_set(e, Q_INVALID, "node %" PRIu64 ": %s", id, raft_strerror(rv));
+    }
+    return 0;
+}
+
+int voters_check_successor(const struct raft_configuration *members, uint64_t leader, uint64_t id,
+                           struct error *e)
+{
+    const struct raft_server *server = configuration_find(members, id);
+
+    if (server == NULL) {
+        return error_set(e, Q_NOT_FOUND, "no member has the id %" PRIu64, id);
+    }
+    if (server->role != RAFT_VOTER) {
+        return error_set(
+            e, Q_INVALID,
+            "node %" PRIu64 " stands by: only a voter can lead (quorate member promote %" PRIu64 ")", id, id);
+    }
+    return id == leader ? error_set(e, Q_INVALID, "node %" PRIu64 " leads already", id) : 0;
+}
