@@ -93,7 +93,7 @@ struct replica_request {
      * with Q_CLOSED or Q_TIMEOUT. */
     bool (*abandoned)(const struct replica_request *);
 
-    /* Private to requests.c. */
+    /* Private to requests.c and origin.c. */
     struct list link;
     enum request_phase phase;
     struct requests *owner;
@@ -108,6 +108,7 @@ struct replica_request {
         uint64_t needed;           /* the index of that answer; 0: it had none */
     } early;
     struct command decoded;
+    bool is_decoded; /* by origin_apply(), for the next submit */
     bool reads;      /* without the log */
     bool only_reads; /* also if it goes through the log; of SQL of any mix known only with a SPILL */
     struct trials_command writing;

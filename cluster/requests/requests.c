@@ -813,8 +813,10 @@ static void classified(struct env_work *work)
 void requests_submit(struct requests *rs, struct replica_request *q)
 {
     bool submitting = rs->submitting; /* a request in parts submits from anywhere */
+    bool is_decoded = q->is_decoded;
     struct error e;
 
+    q->is_decoded = false;
     q->owner = rs;
     q->answer = (struct replica_answer){.error.code = Q_OK};
     q->deadline_ms = env_now_ms(rs->context->env) + q->timeout_ms;
@@ -833,7 +835,8 @@ void requests_submit(struct requests *rs, struct replica_request *q)
     metric_set(&rs->counters[G_UNDER_WAY], rs->count);
 
     rs->submitting = true;
-    if (context_check(rs->context, &e) != 0 || command_decode(q->command, q->len, &q->decoded, &e) != 0) {
+    if (context_check(rs->context, &e) != 0 ||
+        (!is_decoded && command_decode(q->command, q->len, &q->decoded, &e) != 0)) {
         finish_error(q, &e);
     } else if (q->decoded.op == COMMAND_MEMBER) {
         finish_code(q, Q_INVALID, "a change of members is no client command");

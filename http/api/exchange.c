@@ -8,6 +8,7 @@
 #include <xxhash.h>
 
 #include "base/spelling.h"
+#include "cluster/requests/origin.h"
 #include "env/address.h"
 #include "http/api/admission.h"
 #include "http/api/params.h"
@@ -17,7 +18,6 @@
 /* Longer bodies, and results of writes, would hold up everybody else on the loop. */
 enum { ON_LOOP_MAX = 256 * 1024 };
 
-/* The one place where the product's errors become HTTP statuses. */
 static void respond_body(struct exchange *x, UNUSED const struct replica_answer *answer)
 {
     overflow_respond(&x->overflow, x->http, API_JSON, &x->body);
@@ -603,57 +603,7 @@ int exchange_read_key(const struct http_request *r, const char **ret_key, struct
     const char *key = http_header(r, "Idempotency-Key");
 
     *ret_key = key;
-    return key != NULL && (key[0] == '\0' || strlen(key) > IDEMPOTENCY_KEY_MAX)
-               ? error_set(e, Q_INVALID, "Idempotency-Key has 1 to %d bytes, this one has %zu",
-                           IDEMPOTENCY_KEY_MAX, strlen(key))
-               : 0;
-}
-
-/* The key counts for this method and path. */
-static int add_key(struct exchange *x, struct error *e)
-{
-    const char *key;
-    enum http_method method = http_method(x->http);
-    struct buf *same = x->same.len > 0 ? &x->same : &x->command;
-    struct command keyed;
-    char *scope = NULL;
-
-    if (x->unkeyed || method == HTTP_METHOD_GET || method == HTTP_METHOD_HEAD) {
-        return 0;
-    }
-    int rv = exchange_read_key(x->http, &key, e);
-    if (rv != 0 || key == NULL) {
-        return rv;
-    }
-    if (asprintf(&scope, "%s %s", http_method_name(x->http), http_path(x->http)) < 0) {
-        return error_set(e, Q_NOMEM, "out of memory for an idempotency key");
-    }
-    command_add_key(same, scope, key, strlen(key), x->only_rows);
-    free(scope);
-    rv = buf_check(same, "the command", e);
-    if (rv == 0 && same == &x->same && (rv = command_decode(same->data, same->len, &keyed, e)) == 0) {
-        command_put_key(&x->command, &keyed.key);
-    }
-    return rv;
-}
-
-/* What the statements of X may do, wherever they run. */
-static int add_rights(struct exchange *x, const struct command *command, struct error *e)
-{
-    const struct account *account = http_client(x->http); /* NULL: there are no accounts */
-
-    if (account == NULL || command->statements == 0) {
-        return 0;
-    }
-    if (command_reads(command->op) || replica_next_rules(x->api->config.replica) >= BATCH_RULES_1) {
-        command_set_rights(&x->command, &account->rights);
-        x->request.rules_0 = false;
-    } else {
-        /* By the first rules there are no procedures and no audit, so nothing that the permission to write is
-         * not enough for. */
-        x->request.rules_0 = (account->rights.bits & RIGHT_ALL) == 0;
-    }
-    return buf_check(&x->command, "the command", e);
+    return key != NULL ? origin_check_key(key, e) : 0;
 }
 
 size_t exchange_name_sender(struct api *api, const struct http_request *r,
@@ -671,9 +621,30 @@ size_t exchange_name_sender(struct api *api, const struct http_request *r,
     return n < COMMAND_SENDER_MAX ? (size_t)n : COMMAND_SENDER_MAX - 1;
 }
 
+/* What the client of X says besides its command. SENDER is kept. */
+static struct origin origin_of(struct exchange *x, char sender[COMMAND_SENDER_MAX])
+{
+    const struct account *account = http_client(x->http);
+    enum http_method method = http_method(x->http);
+    bool keyed = !x->unkeyed && method != HTTP_METHOD_GET && method != HTTP_METHOD_HEAD;
+    size_t named = command_takes_key(&x->command) ? exchange_name_sender(x->api, x->http, sender) : 0;
+
+    return (struct origin){
+        .rights = account != NULL ? &account->rights : NULL,
+        .dry = params_dry_run(x->http),
+        .key = keyed ? http_header(x->http, "Idempotency-Key") : NULL,
+        .method = http_method_name(x->http),
+        .path = http_path(x->http),
+        .only_rows = x->only_rows,
+        .same = x->same.len > 0 ? &x->same : NULL,
+        .sender = cursor_of(sender, named),
+    };
+}
+
 void exchange_submit(struct exchange *x)
 {
-    struct command command;
+    char sender[COMMAND_SENDER_MAX];
+    enum command_op op;
     struct error e;
 
     if (!admission_lasts(x->api, x->http)) {
@@ -681,34 +652,14 @@ void exchange_submit(struct exchange *x)
         exchange_free(x);
         return;
     }
-    if (buf_check(&x->command, "the command", &e) != 0 ||
-        command_decode(x->command.data, x->command.len, &command, &e) != 0) {
+    struct origin origin = origin_of(x, sender);
+    if (origin_apply(&origin, replica_next_rules(x->api->config.replica), &x->command, &x->request, &op,
+                     &e) != 0) {
         exchange_refuse(x, &e);
         return;
     }
-    if ((command.flags & (COMMAND_KEYED | COMMAND_SENT)) == 0 && add_rights(x, &command, &e) != 0) {
-        exchange_refuse(x, &e);
-        return;
-    }
-    bool dry = params_dry_run(x->http) && command_make_dry(&x->command);
-    /* A read that waited comes again as it was. */
-    if (!dry && (command.flags & COMMAND_KEYED) == 0 && command_takes_key(&x->command) &&
-        (add_key(x, &e) != 0 || buf_check(&x->command, "the command", &e) != 0)) {
-        exchange_refuse(x, &e);
-        return;
-    }
-    if ((command.flags & COMMAND_SENT) == 0 && command_takes_key(&x->command)) {
-        char sender[COMMAND_SENDER_MAX];
-        size_t n = exchange_name_sender(x->api, x->http, sender);
-
-        if (n > 0) {
-            command_add_sender(&x->command, sender, n);
-        }
-    }
-    x->request.command = x->command.data;
-    x->request.len = x->command.len;
     x->request.done = on_done;
-    x->reads = command_reads(command.op);
+    x->reads = command_reads(op);
     if (!x->reads) {
         x->request.timeout_ms = params_change_timeout_ms(x->http, x->request.timeout_ms);
         x->request.abandoned = x->queued ? NULL : is_abandoned; /* a client that queues a write may leave */
