@@ -65,7 +65,7 @@ struct applier {
     struct env_timer *again;
     struct store_position position;
     uint64_t floor;
-    bool stopped, dead;
+    bool stopped, dead, diverted;
     int broken; /* the thread's while a run is on it: an entry failed so, and none may follow */
     struct own_digest own[DIGESTS]; /* by index modulo DIGESTS */
     struct histogram apply;
@@ -118,14 +118,18 @@ static void finish_entry(struct applier *a, struct run *run, unsigned i)
 {
     const struct run_entry *entry = &run->entries[i];
     const struct store_entry *given = &run->given[i];
+    struct cursor results =
+        cursor_of(run->results.data + (run->results.data ? given->results : 0), given->results_len);
 
     compare_digest(a, entry);
     note_digest(a, &given->after);
     a->position = given->after;
     a->floor = entry->floor > a->floor ? entry->floor : a->floor;
-    a->config.applied(
-        a->config.ctx, given->index, given->term,
-        cursor_of(run->results.data + (run->results.data ? given->results : 0), given->results_len));
+    if (a->config.batcher != NULL && !a->diverted) {
+        batcher_applied(a->config.batcher, given->index, given->term, results);
+    } else {
+        a->config.applied(a->config.ctx, given->index, given->term, results);
+    }
 }
 
 /* The process must stop, and what it does not know to be right is not told any more. */
@@ -195,6 +199,9 @@ int applier_new(const struct applier_config *config, struct applier **ret_applie
         run->work = (struct env_work){.run = run_on_thread, .done = run_done, .thread = ENV_APPLY};
         buf_init(&run->payload, RUN_BYTES_MAX + (size_t)consensus_entry_max(config->consensus));
         buf_init(&run->results, SIZE_MAX / 2); /* each result has its own limit */
+    }
+    if (config->batcher != NULL) {
+        batcher_follow(config->batcher, &a->position);
     }
     *ret_applier = a;
     return 0;
@@ -350,6 +357,11 @@ void applier_need(struct applier *a, uint64_t index)
         a->needed = index;
         applier_poll(a);
     }
+}
+
+void applier_divert(struct applier *a, bool diverted)
+{
+    a->diverted = diverted;
 }
 
 void applier_stop(struct applier *a)

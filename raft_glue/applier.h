@@ -1,5 +1,5 @@
-/* applier: applies committed entries to the store, in order, on the apply thread, and returns their results
- * on the loop.
+/* applier: applies committed entries to the store, in order, on the apply thread, and gives their results
+ * to the batcher, on the loop.
  *
  * Entries are applied in runs, and a second run is prepared while the first is applied: so there is one
  * wake-up for each run, and the writer does not wait for the loop. Where nobody waits for results,
@@ -13,6 +13,7 @@
 #ifndef QUORATE_RAFT_GLUE_APPLIER_H
 #define QUORATE_RAFT_GLUE_APPLIER_H
 
+#include "raft_glue/batcher.h"
 #include "raft_glue/member/consensus.h"
 #include "storage/engine/store.h"
 
@@ -22,7 +23,9 @@ struct applier_config {
     struct env *env;
     struct consensus *consensus;
     struct store *store;
-    /* Entry INDEX of TERM is applied; RESULTS holds one blob a command. Borrowed. */
+    struct batcher *batcher; /* gets the position and the results; may be NULL */
+    /* In place of batcher_applied(), without a batcher or after applier_divert(): entry INDEX of TERM is
+     * applied; RESULTS holds one blob a command. Borrowed. */
     void (*applied)(void *ctx, uint64_t index, uint64_t term, struct cursor results);
     /* After each run of entries: the position has moved. */
     void (*advanced)(void *ctx);
@@ -43,6 +46,8 @@ void applier_poll(struct applier *a);
 void applier_pace(struct applier *a, uint64_t us);
 /* Somebody waits for INDEX. */
 void applier_need(struct applier *a, uint64_t index);
+/* While DIVERTED, results go to applied(), not to the batcher. At first they are not. */
+void applier_divert(struct applier *a, bool diverted);
 /* No further runs; those under way finish. */
 void applier_stop(struct applier *a);
 /* No entry behind INDEX is applied until there is another limit; UINT64_MAX: none. At least what is

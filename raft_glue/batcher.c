@@ -47,6 +47,9 @@ struct batcher_flight {
 struct batcher {
     OBJECT_MAGIC;
     struct batcher_config config;
+    struct batcher_conditions conditions;
+    const struct store_position *position;
+    bool halted;
     struct list queue;   /* struct batcher_command */
     struct list flights; /* struct batcher_flight, by index; stray ones may be among the others */
     uint64_t queued_bytes, queued_commands;
@@ -86,7 +89,7 @@ static bool refuses(const struct batcher *b, const struct batcher_command *comma
         error_set(e, Q_BUSY, BATCHER_OTHER_RULES);
         return true;
     }
-    return b->config.refuses != NULL && b->config.refuses(b->config.ctx, NULL, e) != 0 &&
+    return b->conditions.short_of_room && b->config.refuses(b->config.ctx, NULL, e) != 0 &&
            b->config.refuses(b->config.ctx, command, e) != 0;
 }
 
@@ -255,6 +258,21 @@ void batcher_free(struct batcher *b)
     buf_close(&b->payload);
     b->magic = 0;
     free(b);
+}
+
+void batcher_follow(struct batcher *b, const struct store_position *position)
+{
+    b->position = position;
+}
+
+void batcher_set_conditions(struct batcher *b, struct batcher_conditions conditions)
+{
+    b->conditions = conditions;
+}
+
+void batcher_halt(struct batcher *b)
+{
+    b->halted = true;
 }
 
 int batcher_may(struct batcher *b, const struct batcher_command *command, struct error *e)
@@ -451,12 +469,13 @@ static unsigned own_flights(const struct batcher *b)
 uint64_t batcher_poll(struct batcher *b)
 {
     struct consensus *consensus = b->config.consensus;
-    struct store_position position;
+    struct store_position position = *b->position;
     struct error e;
 
-    if (!b->config.position(b->config.ctx, &position)) {
+    if (b->halted) {
         return 0;
     }
+    position.rules = b->conditions.rules > position.rules ? b->conditions.rules : position.rules;
     if (!consensus_leads(consensus)) {
         fail_queue(b, Q_NOT_LEADER, "this node does not lead any more");
     } else if (!list_empty(&b->queue) && (position.rules != b->rules || refuses(b, NULL, &e))) {

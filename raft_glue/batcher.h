@@ -55,18 +55,27 @@ struct batcher_config {
     unsigned backlog_max;  /* entries that are not yet applied here: beyond it commands wait */
     uint64_t queue_bytes, queue_commands;
     uint64_t grace_ms; /* after losing leadership, until outcomes are called unknown */
-    /* Optional: whether a command is to be refused now, and with which error: 0 or its code. NULL: any
-     * command at all. */
+    /* Asked only while room is short: whether a command is refused now, and with which error: 0 or its code.
+     * NULL: any command at all. */
     int (*refuses)(void *ctx, const struct batcher_command *command, struct error *e);
-    /* What the database holds, for the header of the next entry, but with the rules by which that is to be
-     * applied. False: this node must not write any more. */
-    bool (*position)(void *ctx, struct store_position *ret_position);
     void *ctx;
+};
+
+/* What the batcher needs to know of the cluster. The owner sets it whenever it may have changed. */
+struct batcher_conditions {
+    uint8_t rules;      /* that all members know. An entry gets these, or those in force if they are later */
+    bool short_of_room; /* refuses() may refuse */
 };
 
 int batcher_new(const struct batcher_config *config, struct batcher **ret_batcher, struct error *e);
 /* Pending commands get no callback. NULL is fine. */
 void batcher_free(struct batcher *b);
+
+/* Before the first poll: where the database is. POSITION is kept, and read for the header of each entry. */
+void batcher_follow(struct batcher *b, const struct store_position *position);
+void batcher_set_conditions(struct batcher *b, struct batcher_conditions conditions);
+/* This node must not write any more: polls do nothing from now on. */
+void batcher_halt(struct batcher *b);
 
 /* Errors (nothing was taken): Q_NOT_LEADER; Q_BUSY the queue is full; Q_TOO_BIG the command fits into no
  * entry; those of refuses(), which also end what waits already. */

@@ -234,6 +234,7 @@ void membership_introduced(void *ctx, uint64_t id, const char *address)
     if (members_set(members, &member, 1, &e) != 0) {
         context_log(m->context, "members_not_saved error=\"%s\"", e.text);
     }
+    m->changed(m->context);
     connect_members(m);
 }
 
@@ -328,6 +329,7 @@ static void merge_rows(struct membership *m)
     if (rv != 0) {
         context_log(m->context, "members_not_saved error=\"%s\"", e.text);
     }
+    m->changed(m->context);
     if (rv != Q_NOMEM && m->context->peers != NULL) {
         connect_members(m);
     }

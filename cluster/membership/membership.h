@@ -21,6 +21,7 @@
  * long as the membership lives. */
 struct membership {
     struct context *context;
+    void (*changed)(void *ctx); /* the member list may have; CTX is the context */
 
     struct changes changes;       /* for requests of this node and of others */
     struct reconciler reconciler; /* on the leader; to be read */

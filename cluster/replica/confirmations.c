@@ -135,6 +135,12 @@ static void compare_with_leader(struct confirmations *c)
     }
 }
 
+bool confirmations_needed(const struct confirmations *c)
+{
+    return !list_empty(&c->held) || c->leader_index != 0 ||
+           sqlite_versions_may_differ(c->context->sqlite_versions);
+}
+
 void confirmations_applied(void *ctx, uint64_t index, uint64_t term, struct cursor results)
 {
     struct confirmations *c = of(ctx);

@@ -8,7 +8,8 @@
  *     a majority of the voters has this node's digest     the batcher gets the results
  *     all voters that answer have spoken, and do not      the outcome is unknown
  *
- * Entries are confirmed in order. Otherwise results pass through at once.
+ * Entries are confirmed in order. While all members are known to have this SQLite, the applier gives its
+ * results to the batcher itself.
  *
  * A member that is asked by its leader applies the entry without delay, and compares before it serves a read
  * of it. One that was away then would see a difference only in the header of the next entry, so the leader
@@ -37,6 +38,8 @@ struct confirmations {
 
 int confirmations_open(struct confirmations *c, struct error *e);
 void confirmations_close(struct confirmations *c); /* also one that was not opened */
+/* Whether the applier has to give its results to confirmations_applied(). */
+bool confirmations_needed(const struct confirmations *c);
 /* Call about every 50 ms. */
 void confirmations_tick(struct confirmations *c);
 

@@ -14,11 +14,19 @@ enum {
         5000, /* between two saves of what is known of the members, which stop the loop for a moment */
 };
 
+static void mark_dead(struct replica *r)
+{
+    r->context.dead = true;
+    if (r->context.batcher != NULL) {
+        batcher_halt(r->context.batcher);
+    }
+}
+
 void replica_on_fatal(void *ctx, const struct error *why)
 {
     struct replica *r = replica_of(ctx);
     if (!r->context.dead) {
-        r->context.dead = true;
+        mark_dead(r);
         replica_permit_reads(r); /* before anybody knows of it */
         r->config.fatal(r->config.ctx, why);
     }
@@ -31,13 +39,26 @@ uint8_t replica_next_rules(const struct replica *r)
     return rules_next(&r->context);
 }
 
-bool replica_batch_position(void *ctx, struct store_position *ret_position)
+static struct batcher_conditions write_conditions(struct replica *r)
+{
+    return (struct batcher_conditions){.rules = rules_common(&r->context, NULL),
+                                       .short_of_room = capacity_refuses(r, NULL, NULL) != 0};
+}
+
+void replica_update_writes(void *ctx)
 {
     struct replica *r = replica_of(ctx);
 
-    *ret_position = *applier_position(r->context.applier);
-    ret_position->rules = replica_next_rules(r);
-    return !r->context.dead;
+    if (r->tick != NULL) { /* all parts are open */
+        batcher_set_conditions(r->context.batcher, write_conditions(r));
+        applier_divert(r->context.applier, confirmations_needed(&r->confirmations));
+    }
+}
+
+void replica_on_space_changed(void *ctx)
+{
+    replica_update_writes(ctx);
+    capacity_changed(ctx);
 }
 
 void replica_consensus_sends(void *ctx, uint64_t to, const uint8_t *bytes, size_t n)
@@ -52,6 +73,7 @@ void replica_on_changed(void *ctx)
         return;
     }
     replica_log_role(r);
+    replica_update_writes(r);
     applier_pace(r->context.applier,
                  consensus_role(r->context.consensus) == CONSENSUS_FOLLOWER ? FOLLOWER_PACE_US : 0);
     applier_poll(r->context.applier);
@@ -228,6 +250,9 @@ static void replica_on_received(void *ctx, uint64_t from, uint8_t type, const ui
     } else {
         rv = error_set(&e, Q_MISMATCH, "frame type %u is not known", type);
     }
+    if (type == FRAME_SPACE || type == FRAME_RULES || type == FRAME_SQLITE) {
+        replica_update_writes(r);
+    }
     if (rv != 0) {
         replica_say(r, "frame_refused from=%" PRIu64 " error=\"%s\"", from, e.text);
     }
@@ -274,6 +299,7 @@ static void replica_on_down(void *ctx, uint64_t id)
     replica_say(r, "peer_down id=%" PRIu64, id);
     save_met(r); /* it may come back with another disk */
     sqlite_versions_down(&r->sqlite_versions, id);
+    replica_update_writes(r);
     rpc_down(r->context.rpc, id);
     if (r->installer.receiver != NULL) {
         snapshot_receiver_down(r->installer.receiver, id);
@@ -285,6 +311,7 @@ static void replica_on_reconnected(void *ctx, uint64_t id)
     struct replica *r = replica_of(ctx);
     rules_forget(&r->rules, id);
     sqlite_versions_down(&r->sqlite_versions, id);
+    replica_update_writes(r);
     backup_roles_forget(&r->backup_roles, id);
     rpc_lost(r->context.rpc, id);
     if (r->installer.receiver != NULL) {
@@ -433,7 +460,7 @@ static void refuse_new_work(struct replica *r)
 
 void replica_abandon(struct replica *r)
 {
-    r->context.dead = true;
+    mark_dead(r);
     refuse_new_work(r);
     store_end_reads(r->context.store);
     applier_stop(r->context.applier);
@@ -479,6 +506,7 @@ void replica_on_tick(void *owner)
     jobs_tick(&r->jobs);
     membership_tick(&r->membership);
     sqlite_versions_tick(&r->sqlite_versions);
+    replica_update_writes(r);
     replica_bootstrap_tick(r);
     repair_poll(&r->repair);
     divergence_tick(&r->divergence);

@@ -102,7 +102,10 @@ static inline struct replica *replica_of(void *ctx)
 void replica_on_fatal(void *ctx, const struct error *why);
 void replica_on_changed(void *ctx);
 void replica_consensus_sends(void *ctx, uint64_t to, const uint8_t *bytes, size_t n);
-bool replica_batch_position(void *ctx, struct store_position *ret_position);
+/* Gives batcher and applier what they need to know of the cluster, so that a write asks nothing. Call when
+ * the members, their votes, connections, rules, SQLite or room may have changed. */
+void replica_update_writes(void *ctx);
+void replica_on_space_changed(void *ctx);
 void replica_on_compacted(void *ctx, uint64_t index, const struct error *failed);
 void replica_on_hanging_try(void *ctx);
 /* Starts what comes after the peers: consensus, or the recovery of a damaged log. */

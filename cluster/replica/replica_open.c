@@ -548,7 +548,6 @@ static int make_parts(struct replica *r, struct error *e)
         .queue_commands = r->config.queue_commands,
         .grace_ms = r->config.election_ms / 2,
         .refuses = capacity_refuses,
-        .position = replica_batch_position,
         .ctx = r,
     };
     struct applier_config applier = {
@@ -592,6 +591,7 @@ static int make_parts(struct replica *r, struct error *e)
     };
     int rv = batcher_new(&batcher, &r->context.batcher, e);
 
+    applier.batcher = r->context.batcher;
     rv = rv == 0 ? applier_new(&applier, &r->context.applier, e) : rv;
     if (rv == 0) {
         r->rules.own =
@@ -662,8 +662,8 @@ int replica_open(const struct replica_config *config, struct replica **ret_repli
     r->installer = (struct installer){.context = &r->context, .advanced = replica_on_advanced};
     r->takes = (struct takes){.context = &r->context};
     list_init(&r->takes.waiting);
-    r->space = (struct space){.context = &r->context, .changed = capacity_changed};
-    r->membership = (struct membership){.context = &r->context};
+    r->space = (struct space){.context = &r->context, .changed = replica_on_space_changed};
+    r->membership = (struct membership){.context = &r->context, .changed = replica_update_writes};
     list_init(&r->waits);
     int rv = replica_copy_config(r, config, e);
     rv = rv == 0 ? replica_check_begun(r, e) : rv;
@@ -690,6 +690,7 @@ int replica_open(const struct replica_config *config, struct replica **ret_repli
         replica_free(r);
         return rv;
     }
+    replica_update_writes(r);
     r->config.joined = NULL; /* it was borrowed */
     *ret_replica = r;
     return 0;

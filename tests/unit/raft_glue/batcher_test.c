@@ -57,12 +57,6 @@ static void on_done(struct batcher_command *command, const struct batcher_answer
     }
 }
 
-static bool position_of(void *ctx, struct store_position *ret_position)
-{
-    *ret_position = ((struct scene *)ctx)->position;
-    return true;
-}
-
 static void open_scene(struct scene *s)
 {
     struct error e;
@@ -78,11 +72,11 @@ static void open_scene(struct scene *s)
         .queue_bytes = 4 * 1024 * 1024,
         .queue_commands = 2500,
         .grace_ms = GRACE_MS,
-        .position = position_of,
         .ctx = s,
     };
     fake_init(&s->consensus);
     assert_int_equal(batcher_new(&s->config, &s->batcher, &e), 0);
+    batcher_follow(s->batcher, &s->position);
     for (unsigned i = 0; i < COMMANDS; i++) {
         struct caller *caller = &s->callers[i];
         caller->scene = s;
@@ -405,6 +399,25 @@ BATCHER_TEST(a_command_of_the_first_rules_is_in_no_entry_of_later_ones)
     assert_int_equal(s->callers[1].done, 0);
     s->callers[2].command.rules_0 = true;
     assert_int_equal(push(s, 2, &s->error), Q_BUSY);
+}
+
+BATCHER_TEST(an_entry_has_the_rules_of_all_members_or_later_ones_in_force)
+{
+    batcher_set_conditions(s->batcher, (struct batcher_conditions){.rules = BATCH_RULES_1});
+    submit(s, 1);
+    assert_int_equal(batch_at(s, 1).rules, BATCH_RULES_1);
+
+    s->position.rules = BATCH_RULES_2;
+    submit(s, 1);
+    assert_int_equal(batch_at(s, 2).rules, BATCH_RULES_2);
+}
+
+BATCHER_TEST(a_halted_batcher_writes_no_entry)
+{
+    assert_int_equal(push(s, 0, NULL), 0);
+    batcher_halt(s->batcher);
+    batcher_poll(s->batcher);
+    assert_int_equal(s->consensus.last, 0);
 }
 
 BATCHER_TEST(a_full_queue_is_busy)
