@@ -445,6 +445,7 @@ BATCHER_TEST(the_largest_command_fits_into_an_empty_queue)
     batcher_free(s->batcher);
     s->config.queue_bytes = 65536;
     assert_int_equal(batcher_new(&s->config, &s->batcher, &s->error), 0);
+    batcher_follow(s->batcher, &s->position);
 
     push_large(s, 1024 * 1024);
     assert_int_equal(push(s, s->next, &s->error), Q_BUSY);
