@@ -364,6 +364,11 @@ void applier_divert(struct applier *a, bool diverted)
     a->diverted = diverted;
 }
 
+bool applier_is_diverted(const struct applier *a)
+{
+    return a->diverted;
+}
+
 void applier_stop(struct applier *a)
 {
     a->stopped = true;
@@ -413,6 +418,30 @@ bool applier_digest(const struct applier *a, uint64_t index, uint8_t ret_digest[
 uint64_t applier_floor(const struct applier *a)
 {
     return a->floor;
+}
+
+const char *applier_check_state(const struct applier *a)
+{
+    uint64_t index = a->position.index, pending = 0;
+
+    if (a->dead) {
+        return NULL;
+    }
+    for (const struct run *run = a->runs; run < a->runs + RUNS; run++) {
+        if (run->on_thread && !run->busy) {
+            return "applier: a run on the thread is not used again";
+        }
+        if (run->busy && (run->told >= run->count || run->given[run->told].index <= index ||
+                          run->given[run->count - 1].index > a->handed)) {
+            return "applier: a busy run has entries between the position and the last handed index";
+        }
+        pending += run->busy ? run->count - run->told : 0;
+    }
+    if (index + pending != a->handed) {
+        return "applier: each entry that was handed over is applied, or in a run";
+    }
+    return a->own[index % DIGESTS].index != index ? "applier: the digest at the position is remembered"
+                                                  : NULL;
 }
 
 void applier_metrics(struct applier *a, struct metrics *metrics)

@@ -48,6 +48,7 @@ void applier_pace(struct applier *a, uint64_t us);
 void applier_need(struct applier *a, uint64_t index);
 /* While DIVERTED, results go to applied(), not to the batcher. At first they are not. */
 void applier_divert(struct applier *a, bool diverted);
+bool applier_is_diverted(const struct applier *a);
 /* No further runs; those under way finish. */
 void applier_stop(struct applier *a);
 /* No entry behind INDEX is applied until there is another limit; UINT64_MAX: none. At least what is
@@ -71,6 +72,8 @@ bool applier_digest(const struct applier *a, uint64_t index, uint8_t ret_digest[
 /* The lowest index that the newest applied batch header says is durable on every member. */
 uint64_t applier_floor(const struct applier *a);
 
+/* Between two events: the invariant that is broken, as a static text; NULL: all hold. */
+const char *applier_check_state(const struct applier *a);
 void applier_metrics(struct applier *a, struct metrics *metrics);
 
 #endif

@@ -270,6 +270,11 @@ void batcher_set_conditions(struct batcher *b, struct batcher_conditions conditi
     b->conditions = conditions;
 }
 
+struct batcher_conditions batcher_conditions(const struct batcher *b)
+{
+    return b->conditions;
+}
+
 void batcher_halt(struct batcher *b)
 {
     b->halted = true;
@@ -551,6 +556,49 @@ void batcher_abandon(struct batcher *b)
 {
     fail_queue(b, Q_NOT_LEADER, "this node does not lead any more");
     give_up_flights(b, true, "the database of this node is damaged");
+}
+
+static const char *check_flights(const struct batcher *b)
+{
+    uint64_t index = 0;
+
+    LIST_EACH (&b->flights, item) {
+        const struct batcher_flight *f = CONTAINER_OF(item, struct batcher_flight, link);
+
+        if (f->index < index) {
+            return "batcher: batches are in the order of their indexes";
+        }
+        index = f->index;
+        for (uint32_t i = 0; i < f->count; i++) {
+            if (f->commands[i] != NULL && (f->commands[i]->flight != f || f->commands[i]->position != i)) {
+                return "batcher: a command knows its batch and its place in it";
+            }
+        }
+        if (!stray(b, f) && f->index > consensus_last(b->config.consensus)) {
+            return "batcher: a batch of this leader is in its log";
+        }
+    }
+    return own_flights(b) > b->config.inflight_max ? "batcher: at most inflight_max batches are on their way"
+                                                   : NULL;
+}
+
+const char *batcher_check_state(const struct batcher *b)
+{
+    uint64_t commands = 0, bytes = 0;
+
+    LIST_EACH (&b->queue, item) {
+        const struct batcher_command *command = CONTAINER_OF(item, struct batcher_command, link);
+
+        if (command->flight != NULL) {
+            return "batcher: a queued command is in no batch";
+        }
+        commands++;
+        bytes += command->len;
+    }
+    if (commands != b->queued_commands || bytes != b->queued_bytes) {
+        return "batcher: the counts of commands and bytes are those of the queue";
+    }
+    return check_flights(b);
 }
 
 void batcher_metrics(struct batcher *b, struct metrics *metrics)

@@ -74,6 +74,8 @@ void batcher_free(struct batcher *b);
 /* Before the first poll: where the database is. POSITION is kept, and read for the header of each entry. */
 void batcher_follow(struct batcher *b, const struct store_position *position);
 void batcher_set_conditions(struct batcher *b, struct batcher_conditions conditions);
+/* As they were set last. */
+struct batcher_conditions batcher_conditions(const struct batcher *b);
 /* This node must not write any more: polls do nothing from now on. */
 void batcher_halt(struct batcher *b);
 
@@ -105,6 +107,8 @@ void batcher_abandon(struct batcher *b);
 /* Fails everything: queued commands with Q_CLOSED, those on their way with Q_UNKNOWN. */
 void batcher_stop(struct batcher *b);
 
+/* Between two events: the invariant that is broken, as a static text; NULL: all hold. */
+const char *batcher_check_state(const struct batcher *b);
 void batcher_metrics(struct batcher *b, struct metrics *metrics);
 
 #endif

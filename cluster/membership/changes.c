@@ -493,3 +493,26 @@ void changes_drop(struct changes *cs)
     }
     env_timer_free(cs->context->env, cs->soon);
 }
+
+const char *changes_check_state(const struct changes *cs)
+{
+    LIST_EACH (&cs->proposals, item) {
+        if (CONTAINER_OF(item, struct proposal, link)->running && item != cs->proposals.next) {
+            return "membership: only the first proposal is on its way into the log";
+        }
+    }
+    LIST_EACH (&cs->under_way, item) {
+        const struct replica_change *change = CONTAINER_OF(item, struct replica_change, link);
+
+        if (change->phase == CHANGE_ENDED) {
+            return "membership: a change that has ended is on no list";
+        }
+        if (change->phase == CHANGE_HERE && list_empty(&change->proposal.link)) {
+            return "membership: a change at the leader has a proposal";
+        }
+        if (change->withdrawn && change->phase != CHANGE_FORWARDED) {
+            return "membership: a change that was withdrawn is not tried again";
+        }
+    }
+    return NULL;
+}

@@ -106,5 +106,7 @@ void changes_poll(struct changes *cs);
 void changes_tick(struct changes *cs);
 /* This node stops: ends all with Q_CLOSED. */
 void changes_stop(struct changes *cs);
+/* Between two events: the invariant that is broken, as a static text; NULL: all hold. */
+const char *changes_check_state(const struct changes *cs);
 
 #endif

@@ -534,6 +534,20 @@ bool membership_idle(const struct membership *m)
     return !m->reading.busy && list_empty(&m->changes.under_way) && m->id_holder.question == NULL;
 }
 
+const char *membership_check_state(const struct membership *m)
+{
+    if (m->reconciler.recording && list_empty(&m->reconciler.record.link)) {
+        return "membership: the reconciler waits only for a proposal that exists";
+    }
+    if (m->moving && m->move.phase != CHANGE_ENDED && list_empty(&m->move.link)) {
+        return "membership: a node that moves has a change under way";
+    }
+    if (m->disconnected && !consensus_removed(m->context->consensus)) {
+        return "membership: only a removed node dials no member";
+    }
+    return changes_check_state(&m->changes);
+}
+
 int membership_open(struct membership *m, struct error *e)
 {
     m->reading.rows = calloc(STORE_MEMBERS_MAX, sizeof *m->reading.rows);

@@ -66,6 +66,8 @@ void membership_applied(struct membership *m);
 void membership_tick(struct membership *m); /* about every 50 ms */
 /* No read of the table is under way, and every change that this node asked for has had its DONE. */
 bool membership_idle(const struct membership *m);
+/* Between two events: the invariant that is broken, as a static text; NULL: all hold. */
+const char *membership_check_state(const struct membership *m);
 
 /* Whether ID is this node, or was heard a moment ago. */
 bool membership_answers(const struct membership *m, uint64_t id);

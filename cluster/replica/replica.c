@@ -530,7 +530,40 @@ void replica_on_tick(void *owner)
     }
 }
 
-/* Doors. */
+/* Whether a call of replica_update_writes() is missing. A precaution that is not needed any more is fine. */
+static const char *check_write_conditions(struct replica *r)
+{
+    struct batcher_conditions set = batcher_conditions(r->context.batcher), now = write_conditions(r);
+
+    if (set.rules != now.rules || (now.short_of_room && !set.short_of_room)) {
+        return "replica: the batcher knows the rules of the members, and a lack of room";
+    }
+    if (!applier_is_diverted(r->context.applier) && confirmations_needed(&r->confirmations)) {
+        return "replica: results that a majority must confirm do not go straight to the batcher";
+    }
+    return NULL;
+}
+
+const char *replica_check_state(struct replica *r)
+{
+    const struct context *c = &r->context;
+    const char *broken = consensus_check_state(c->consensus);
+
+    broken = broken != NULL ? broken : batcher_check_state(c->batcher);
+    broken = broken != NULL ? broken : applier_check_state(c->applier);
+    broken = broken != NULL ? broken : requests_check_state(&r->requests);
+    broken = broken != NULL ? broken : trials_check_state(c->trials);
+    broken = broken != NULL ? broken : membership_check_state(&r->membership);
+    if (broken == NULL && r->installer.receiver != NULL) {
+        broken = snapshot_receiver_check_state(r->installer.receiver);
+    }
+    if (broken == NULL && !c->dead && consensus_role(c->consensus) == CONSENSUS_LEADER) {
+        broken = check_write_conditions(r);
+    }
+    return broken;
+}
+
+/* For clients. */
 
 void replica_submit(struct replica *r, struct replica_request *request)
 {

@@ -245,6 +245,8 @@ const char *replica_snapshot_dir(const struct replica *r);
 
 /* All counters and histograms below the doors: raft, log, batcher, apply, reads, peers. */
 void replica_metrics(struct replica *r, struct metrics *metrics);
+/* Between two events: the invariant that is broken, as a static text; NULL: all hold. */
+const char *replica_check_state(struct replica *r);
 
 /* ---- short requests to one member, apart from any client's command ---- */
 

@@ -1028,3 +1028,39 @@ void requests_count_read(struct requests *rs)
 {
     metric_add(&rs->counters[C_READS_NONE], 1);
 }
+
+static const struct list *list_of(const struct requests *rs, enum request_phase phase)
+{
+    return phase == REQUEST_CATCHING_UP ? &rs->catching_up
+           : phase == REQUEST_SEEKING   ? &rs->seeking
+           : phase == REQUEST_ANSWERED  ? &rs->answered
+                                        : &rs->under_way;
+}
+
+const char *requests_check_state(const struct requests *rs)
+{
+    const struct list *const lists[] = {&rs->under_way, &rs->catching_up, &rs->seeking, &rs->answered};
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        LIST_EACH (lists[i], item) {
+            const struct replica_request *q = CONTAINER_OF(item, struct replica_request, link);
+
+            if (list_of(rs, q->phase) != lists[i]) {
+                return "requests: a request is on the list of its phase";
+            }
+            if (q->phase == REQUEST_CATCHING_UP && q->answer.index <= applied(rs) &&
+                !context_ends(rs->context)) {
+                return "requests: no read waits for an index that is applied";
+            }
+            if (q->phase == REQUEST_ASKING_HERE && list_empty(&q->asking.link)) {
+                return "requests: consensus knows each read that waits for it";
+            }
+            count++;
+        }
+    }
+    if (count != rs->count) {
+        return "requests: the count is that of the lists";
+    }
+    return rs->submitting ? "requests: answers are put off only inside a call" : NULL;
+}

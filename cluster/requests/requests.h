@@ -79,5 +79,7 @@ const char *requests_why_behind(const struct requests *rs);
 bool requests_idle(const struct requests *rs);
 /* A read of READ_NONE that did not come here. Any thread. */
 void requests_count_read(struct requests *rs);
+/* Between two events: the invariant that is broken, as a static text; NULL: all hold. */
+const char *requests_check_state(const struct requests *rs);
 
 #endif

@@ -646,6 +646,36 @@ bool trials_idle(const struct trials *t)
     return !t->run.on_thread;
 }
 
+const char *trials_check_state(const struct trials *t)
+{
+    const struct list *const lists[] = {&t->waiting, &t->waiting_long};
+    uint64_t count = 0;
+
+    for (unsigned i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        LIST_EACH (lists[i], item) {
+            const struct trials_command *c = CONTAINER_OF(item, struct trials_command, link);
+
+            if (c->stage != TRIALS_WAITING || c->is_long != (lists[i] == &t->waiting_long)) {
+                return "trials: a write waits on the list of its kind";
+            }
+            count++;
+        }
+    }
+    if (count != t->count) {
+        return "trials: the count is that of the waiting writes";
+    }
+    for (unsigned i = 0; t->run.on_thread && i < t->run.count; i++) {
+        const struct trials_command *c = t->run.of[i].command;
+
+        if (c != NULL && (c->stage != TRIALS_RUNNING || c->place != i)) {
+            return "trials: a write that is being tried knows its place in the run";
+        }
+    }
+    return t->large != NULL && t->large->stage != TRIALS_WRITING
+               ? "trials: long tries wait only for a write that is in the batcher"
+               : NULL;
+}
+
 void trials_metrics(struct trials *t, struct metrics *metrics)
 {
     metrics_register(metrics, t->counters, TRIALS_COUNTERS);

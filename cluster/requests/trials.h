@@ -88,6 +88,8 @@ void trials_poll(struct trials *t);
 void trials_tick(struct trials *t);
 /* Nothing is on the apply thread. */
 bool trials_idle(const struct trials *t);
+/* Between two events: the invariant that is broken, as a static text; NULL: all hold. */
+const char *trials_check_state(const struct trials *t);
 void trials_metrics(struct trials *t, struct metrics *metrics);
 
 #endif

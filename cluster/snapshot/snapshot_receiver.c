@@ -830,6 +830,56 @@ struct replica_snapshot_transfer snapshot_receiver_progress(const struct snapsho
     return p;
 }
 
+/* Only of flights that the thread does not touch. */
+static bool has_chunk(const struct snapshot_flight *f)
+{
+    return f->state == FLIGHT_READY || f->state == FLIGHT_ASKED || f->state == FLIGHT_ANSWERED;
+}
+
+static const char *check_fetching(const struct snapshot_receiver *t)
+{
+    const struct snapshot_flight *end = t->flights + SNAPSHOT_FLIGHTS;
+
+    for (const struct snapshot_flight *f = t->flights; f < end; f++) {
+        if ((f->state == FLIGHT_FILLING || f->state == FLIGHT_PUTTING) && !t->busy) {
+            return "snapshot receiver: the thread has chunks only while it works";
+        }
+        for (const struct snapshot_flight *other = f + 1; has_chunk(f) && other < end; other++) {
+            if (has_chunk(other) && other->chunk == f->chunk) {
+                return "snapshot receiver: no chunk is fetched twice at once";
+            }
+        }
+    }
+    for (unsigned i = 0; i < t->sources.count; i++) {
+        unsigned asked = 0;
+
+        for (const struct snapshot_flight *f = t->flights; f < end; f++) {
+            asked += f->state == FLIGHT_ASKED && f->to == t->sources.of[i].id;
+        }
+        if (asked != t->sources.of[i].flights) {
+            return "snapshot receiver: a source counts the questions that wait for it";
+        }
+    }
+    return NULL;
+}
+
+const char *snapshot_receiver_check_state(const struct snapshot_receiver *t)
+{
+    if (t->state == SNAPSHOT_IDLE || context_ends(t->context)) {
+        return NULL;
+    }
+    if (!t->needed && !t->busy) {
+        return "snapshot receiver: a transfer that is not needed ends with the thread's work";
+    }
+    if (t->busy && (t->state == SNAPSHOT_ASKING || t->state == SNAPSHOT_STAGED)) {
+        return "snapshot receiver: the thread rests before there is a manifest, and when all is staged";
+    }
+    if (t->state != SNAPSHOT_ASKING && t->manifest.index < t->at_least && !(t->restart && t->busy)) {
+        return "snapshot receiver: a snapshot that is too old is given up";
+    }
+    return t->state == SNAPSHOT_FETCHING ? check_fetching(t) : NULL;
+}
+
 int snapshot_receiver_new(struct context *context, struct snapshot_receiver **ret_target, struct error *e)
 {
     struct snapshot_receiver *t = calloc(1, sizeof *t);

@@ -159,6 +159,8 @@ int snapshot_receiver_received(struct snapshot_receiver *t, uint64_t from, const
 const struct manifest *snapshot_receiver_tick(struct snapshot_receiver *t);
 
 struct replica_snapshot_transfer snapshot_receiver_progress(const struct snapshot_receiver *t);
+/* Between two events: the invariant that is broken, as a static text; NULL: all hold. */
+const char *snapshot_receiver_check_state(const struct snapshot_receiver *t);
 /* The connected members that could give a snapshot, the leader first; returns how many. */
 unsigned snapshot_receiver_members(const struct context *c, uint64_t ret_ids[PEERS_MAX]);
 /* Before anything is fetched: Q_MISMATCH a snapshot of another cluster, or of an SQLite that this one is not.

@@ -1394,3 +1394,26 @@ void consensus_metrics(struct consensus *c, struct metrics *metrics)
 {
     metrics_register(metrics, c->counters, CONSENSUS_COUNTERS);
 }
+
+const char *consensus_check_state(const struct consensus *c)
+{
+    const struct meta_state *state = meta_state(c->files.meta);
+
+    if (has_failed(c)) {
+        return NULL;
+    }
+    if ((c->driver != NULL) != (c->phase == PHASE_RUNNING)) {
+        return "consensus: a member has a driver exactly when it runs";
+    }
+    if (c->phase != PHASE_OPENED && (log_damaged(c->files.log) || c->recovery.repair != NULL)) {
+        return "consensus: a member that was started has a whole log and no repair";
+    }
+    if (c->removed != state->removed || (c->install.due && state->installing == META_NOT_INSTALLING)) {
+        return "consensus: a removal or an install is durable before it has an effect";
+    }
+    if (takes_part(c) &&
+        (c->leader != driver_leader(c->driver) || (c->role == CONSENSUS_LEADER) != leads(c))) {
+        return "consensus: role and leader are those of the driver";
+    }
+    return c->phase != PHASE_OPENED ? member_files_check_state(&c->files) : NULL;
+}

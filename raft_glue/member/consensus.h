@@ -268,6 +268,8 @@ void consensus_tell_commit(struct consensus *c, uint64_t id, uint64_t index);
 /* Gives up waiting; DONE will not be called. */
 void consensus_forget(struct consensus_read *read);
 
+/* Between two events: the invariant that is broken, as a static text; NULL: all hold. */
+const char *consensus_check_state(const struct consensus *c);
 void consensus_metrics(struct consensus *c, struct metrics *metrics);
 
 /* For tests that look inside. Borrowed until the next event. The driver is NULL before the member runs. */

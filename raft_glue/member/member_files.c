@@ -124,3 +124,16 @@ bool member_files_installing(const struct member_files *f)
 {
     return meta_state(f->meta)->installing != META_NOT_INSTALLING;
 }
+
+const char *member_files_check_state(const struct member_files *f)
+{
+    const struct meta_state *state = meta_state(f->meta);
+
+    if (state->installing != META_NOT_INSTALLING) {
+        return NULL;
+    }
+    if (state->log_first > state->snapshot_index + 1 || log_last(f->log) < state->snapshot_index) {
+        return "consensus: the log continues the snapshot without a gap";
+    }
+    return log_first(f->log) != state->log_first ? "consensus: the log begins where meta says" : NULL;
+}

@@ -37,5 +37,7 @@ bool member_files_are_new(const struct member_files *f);
 int member_files_check_database(const struct member_files *f, uint64_t index, uint64_t term, struct error *e);
 /* Between the commit point of an install and its end. */
 bool member_files_installing(const struct member_files *f);
+/* As consensus_check_state(), after member_files_check_database() has passed. */
+const char *member_files_check_state(const struct member_files *f);
 
 #endif

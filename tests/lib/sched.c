@@ -144,7 +144,11 @@ bool sched_step(struct sched *s)
     s->fired++;
     sched_fold(s, slot.at_us);
     sched_fold(s, slot.sequence << 16 | (uint64_t)ev->kind << 8 | ev->node);
+    struct event fired = *ev; /* FIRE may free it */
     ev->fire(ev);
+    if (s->after != NULL) {
+        s->after(s->after_ctx, fired.kind, fired.node);
+    }
     return true;
 }
 

@@ -54,6 +54,8 @@ struct sched {
     size_t len, cap;
     uint64_t now_us, sequence, fired, hash;
     struct rng rng;
+    void (*after)(void *ctx, enum event_kind kind, unsigned node); /* each event; may be NULL */
+    void *after_ctx;
 };
 
 void sched_init(struct sched *s, uint64_t seed);

@@ -13,6 +13,8 @@ struct sim {
     unsigned n_nodes;
     struct sim_net *net;
     struct list calls;
+    void (*look)(void *ctx, struct sim_node *node);
+    void *look_ctx;
 };
 
 /* One sim_call() that has not come yet. */
@@ -99,6 +101,26 @@ uint64_t sim_random(struct sim *sim, uint64_t low, uint64_t high)
 struct sim_net *sim_network(struct sim *sim)
 {
     return sim->net;
+}
+
+static void after_event(void *ctx, enum event_kind kind, unsigned node)
+{
+    struct sim *sim = ctx;
+
+    if (kind == EVENT_CALL) {
+        sim->look(sim->look_ctx, NULL);
+    } else if (kind == EVENT_TIMER || kind == EVENT_DONE || kind == EVENT_WRITTEN || kind == EVENT_DELIVER ||
+               kind == EVENT_CLOSED) {
+        sim->look(sim->look_ctx, sim->nodes[node]);
+    }
+}
+
+void sim_watch(struct sim *sim, void (*look)(void *ctx, struct sim_node *node), void *ctx)
+{
+    sim->look = look;
+    sim->look_ctx = ctx;
+    sim->sched.after = look != NULL ? after_event : NULL;
+    sim->sched.after_ctx = sim;
 }
 
 bool sim_step(struct sim *sim)

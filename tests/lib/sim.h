@@ -42,6 +42,9 @@ uint64_t sim_now_us(const struct sim *sim);
 uint64_t sim_hash(const struct sim *sim);
 /* How many events have fired. */
 uint64_t sim_events(const struct sim *sim);
+/* From now on LOOK is called after each event in which the loop of a node's process has run, with that node,
+ * and after each sim_call(), with NULL. It replaces an earlier one; NULL: none. */
+void sim_watch(struct sim *sim, void (*look)(void *ctx, struct sim_node *node), void *ctx);
 /* Folds something that the test saw into the hash. */
 void sim_note(struct sim *sim, uint64_t value);
 /* For the test's own choices. Uniform in [low, high]. */

@@ -209,6 +209,23 @@ struct group_node *group_add_spare(struct group *g)
     return node;
 }
 
+/* MACHINE NULL: any node may have changed. */
+static void check_states(void *ctx, struct sim_node *machine)
+{
+    struct group *g = ctx;
+
+    for (struct group_node *node = g->nodes; node < g->nodes + g->count && g->invariant == NULL; node++) {
+        bool ran = machine == NULL || machine == node->machine;
+
+        if (ran && node->replica != NULL && !node->broken && sim_node_env(node->machine) != NULL) {
+            g->invariant = replica_check_state(node->replica);
+        }
+        if (g->invariant != NULL) {
+            group_fail(g, "node %" PRIu64 " breaks an invariant of %s", node->id, g->invariant);
+        }
+    }
+}
+
 void group_init(struct group *g, struct sim *sim, unsigned count)
 {
     *g = (struct group){.sim = sim,
@@ -220,6 +237,7 @@ void group_init(struct group *g, struct sim *sim, unsigned count)
                         .on_disk = g->on_disk,
                         .undisturbed = g->undisturbed,
                         .story = g->story};
+    sim_watch(sim, check_states, g);
     for (unsigned i = 0; i < count; i++) {
         struct group_node *node = group_add_spare(g);
         node->founder = true;

@@ -65,6 +65,8 @@ struct group {
     bool on_disk;
     bool story; /* print what happens */
     uint64_t crashes, kills, boots, fatals;
+    const char
+        *invariant;    /* the first that replica_check_state() found broken, after any event; NULL: none */
     char failure[512]; /* what went wrong that must never go wrong; empty: nothing */
 };
 

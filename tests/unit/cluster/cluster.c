@@ -276,6 +276,7 @@ int cluster_tear_down(void **state)
     asker_close(&client.b);
     asker_close(&client.c);
     asker_close(&client.d);
+    assert_string_equal(cluster.invariant != NULL ? cluster.invariant : "", "");
     return 0;
 }
 
