@@ -22,6 +22,7 @@ enum {
 struct view {
     int state;
     uint64_t term, leader, applicable, configuration_index;
+    uint64_t proposed_index, proposed_term; /* of a configuration that is not committed; 0: none */
 };
 
 struct driver {
@@ -91,12 +92,16 @@ static void enter(struct driver *d, uint64_t now_ms)
 
 static struct view view(const struct driver *d)
 {
+    uint64_t proposed = d->raft.configuration_uncommitted_index;
+
     return (struct view){
         .state = d->raft.state,
         .term = d->raft.current_term,
         .leader = driver_leader(d),
         .applicable = d->applicable,
         .configuration_index = d->raft.configuration_committed_index,
+        .proposed_index = proposed,
+        .proposed_term = proposed != 0 ? log_term(d->log, proposed) : 0,
     };
 }
 
@@ -117,7 +122,9 @@ static int leave(struct driver *d, int rv, const char *what, struct error *e)
     d->ready.n_messages = d->messages.n;
     d->ready.changed = d->ready.changed || now.state != d->told.state || now.term != d->told.term ||
                        now.leader != d->told.leader || now.applicable != d->told.applicable ||
-                       now.configuration_index != d->told.configuration_index;
+                       now.configuration_index != d->told.configuration_index ||
+                       now.proposed_index != d->told.proposed_index ||
+                       now.proposed_term != d->told.proposed_term;
     d->told = now;
     return rv == 0 ? 0 : translate(rv, what, e);
 }

@@ -41,7 +41,7 @@ struct driver_ready {
         uint64_t from, index, term;
     } fetch;
     /* 6. One of these has changed: driver_state(), driver_term(), driver_leader(), driver_applicable() (up to
-     * there, entries may be applied), driver_committed_configuration(). */
+     * there, entries may be applied), driver_configuration(), driver_committed_configuration(). */
     bool changed;
 };
 

@@ -64,8 +64,8 @@ struct consensus_config {
     int (*applied)(void *ctx, uint64_t *ret_index, uint64_t *ret_term, struct error *e);
     /* Sends BYTES (borrowed) to another member. Messages may be lost, doubled, reordered or late. */
     void (*send)(void *ctx, uint64_t to, const uint8_t *bytes, size_t n);
-    /* Role, term, leader or consensus_applicable() has changed. Called at the end of consensus_receive() or
-     * from the loop, never inside another call. It may call any function. */
+    /* Role, term, leader, the members or consensus_applicable() has changed. Called at the end of
+     * consensus_receive() or from the loop, never inside another call. It may call any function. */
     void (*changed)(void *ctx);
     /* The leader's log has other entries from INDEX on, though this node's were committed and perhaps
      * applied. Comes before that is durable, and inside other calls: it may only call consensus_fence(). May

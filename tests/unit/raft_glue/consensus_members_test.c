@@ -345,3 +345,22 @@ MEMBERSHIP_TEST(a_new_directory_needs_an_id)
     member->config.id = 0;
     assert_int_equal(member_open(member, &g->error), Q_INVALID);
 }
+
+MEMBERSHIP_TEST(the_owner_hears_of_a_configuration_before_it_is_committed)
+{
+    struct member *leader = raft_cluster_start_all(g);
+    struct member *follower = &g->members.member[leader->id % FOUNDERS + 1];
+
+    raft_cluster_write(leader, 1);
+    members_run_ms(&g->members, MEMBERS_HEARTBEAT_MS * 2);
+    uint64_t commit = consensus_commit(leader->c);
+    unsigned at_leader = leader->changes, at_follower = follower->changes;
+    leader->deaf = true;
+    assert_int_equal(consensus_change(leader->c, CONSENSUS_ADD, 4, &g->error), 0);
+    members_run_ms(&g->members, MEMBERS_HEARTBEAT_MS);
+
+    assert_int_equal(role_of(follower, 4), CONSENSUS_STANDBY);
+    assert_int_equal(consensus_commit(leader->c), commit);
+    assert_int_equal(leader->changes, at_leader + 1);
+    assert_int_equal(follower->changes, at_follower + 1);
+}
