@@ -18,7 +18,7 @@
 
 enum {
     RESTLESS_US = 4 * 1000 * 1000,
-    HEAL_US = 60 * 1000 * 1000,   /* within which everything must be in order again */
+    HEAL_US = 60 * 1000 * 1000,   /* within which everything must be in order again, but for snapshots */
     INSTRUCTIONS_MAX = 500000,    /* of a command: one without an end takes some milliseconds here */
     REFUSED_US = 5 * 1000 * 1000, /* how long a cluster is looked at that need not come back */
 };
@@ -108,12 +108,33 @@ static bool unsettled(void *ctx)
     return false;
 }
 
+/* How long it takes if one node sends a snapshot to each of the others, at its limited rate. */
+static uint64_t sending_us(const struct life *life)
+{
+    const struct group *g = &life->group;
+    uint64_t most = 0;
+
+    if (!g->on_disk || life->swarm.snapshot_rate == 0) {
+        return 0;
+    }
+    for (unsigned i = 0; i < g->count; i++) {
+        uint64_t bytes = group_alive(&g->nodes[i]) ? peek_database_bytes(g->nodes[i].replica) : 0;
+
+        most = bytes > most ? bytes : most;
+    }
+    return (g->count - 1) * most * 1000000 / life->swarm.snapshot_rate;
+}
+
 static bool settles(struct life *life)
 {
-    bool settled = sim_run_while(life->sim, unsettled, life, sim_now_us(life->sim) + HEAL_US);
+    uint64_t began_us = sim_now_us(life->sim);
+    bool settled = sim_run_while(life->sim, unsettled, life, began_us + HEAL_US) ||
+                   sim_run_while(life->sim, unsettled, life, began_us + HEAL_US + sending_us(life));
+
     if (!settled) {
-        group_fail(&life->group, "no leader that everybody follows 60 s after the last fault%s%s",
-                   life->trouble[0] != 0 ? ": " : "", life->trouble);
+        group_fail(&life->group, "no leader that everybody follows %" PRIu64 " s after the last fault%s%s",
+                   (sim_now_us(life->sim) - began_us) / 1000000, life->trouble[0] != 0 ? ": " : "",
+                   life->trouble);
     }
     return settled && life->group.failure[0] == 0;
 }

@@ -37,6 +37,11 @@ unsigned peek_voters(struct replica *r)
     return voters(r->context.consensus, 0, &there);
 }
 
+uint64_t peek_database_bytes(struct replica *r)
+{
+    return r->space.content + r->space.unused + store_wal_bytes(r->context.store);
+}
+
 void peek_transfer(struct replica *r)
 {
     struct error e;

@@ -28,6 +28,8 @@ void peek(struct replica *r, struct peek *ret_peek);
 /* How many vote in its newest configuration, and whether ID is in it; 0 and false before it runs. */
 unsigned peek_voters(struct replica *r);
 bool peek_has_member(struct replica *r, uint64_t id);
+/* Of its database, file and WAL, as it has seen them last: more than a snapshot of it has. */
+uint64_t peek_database_bytes(struct replica *r);
 /* Has it hand leadership over. */
 void peek_transfer(struct replica *r);
 /* How often its node was started, this time included, and how often member ID was, as this one remembers it
