@@ -168,9 +168,9 @@ static void run_done(struct env_work *work)
     a->config.advanced(a->config.ctx);
 }
 
-static void on_again(void *owner)
+void applier_on_applicable(void *applier)
 {
-    applier_poll(CAST(struct applier, owner, APPLIER_MAGIC));
+    applier_poll(CAST(struct applier, applier, APPLIER_MAGIC));
 }
 
 int applier_new(const struct applier_config *config, struct applier **ret_applier, struct error *e)
@@ -181,7 +181,7 @@ int applier_new(const struct applier_config *config, struct applier **ret_applie
     }
     a->magic = APPLIER_MAGIC;
     a->config = *config;
-    a->again = env_timer_new(config->env, on_again, a);
+    a->again = env_timer_new(config->env, applier_on_applicable, a);
     if (a->again == NULL) {
         free(a);
         return error_set(e, Q_NOMEM, "out of memory for the applier");

@@ -41,6 +41,8 @@ void applier_free(struct applier *a);
 
 /* Starts what can be started: call when more has become applicable. */
 void applier_poll(struct applier *a);
+/* The same as a callback, for consensus_watch_applicable(). */
+void applier_on_applicable(void *applier);
 /* Runs begin at least this far apart while nobody needs them, so that entries share transactions. At first 0:
  * each is applied as soon as it may be. */
 void applier_pace(struct applier *a, uint64_t us);

@@ -89,7 +89,7 @@ int batcher_may(struct batcher *b, const struct batcher_command *command, struct
  * Q_UNKNOWN: it is on its way, and the text says how far. */
 int batcher_give_up(struct batcher *b, struct batcher_command *command, struct error *e);
 
-/* Submits what may go, and fails what cannot succeed. Call after a change of leadership, commit or applied
+/* Submits what may go, and fails what cannot succeed. Call after a change of leadership or of the applied
  * index; after batcher_push() a timer does, so that commands that arrive together share an entry. Returns 0,
  * or the time (env_now_us) at which the timer fires again: commands wait for others that will share their
  * entry. */

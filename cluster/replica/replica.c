@@ -19,6 +19,7 @@ static void mark_dead(struct replica *r)
     r->context.dead = true;
     if (r->context.batcher != NULL) {
         batcher_halt(r->context.batcher);
+        consensus_watch_applicable(r->context.consensus, NULL, NULL);
     }
 }
 

@@ -597,6 +597,7 @@ static int make_parts(struct replica *r, struct error *e)
         r->rules.own =
             r->config.first_release ? BATCH_RULES_0 : (uint8_t)(BATCH_RULES_MAX - r->config.rules_held_back);
         replica_clock_init(r);
+        consensus_watch_applicable(r->context.consensus, applier_on_applicable, r->context.applier);
         r->told_rules = applier_position(r->context.applier)->rules;
     }
     rv = rv == 0 ? confirmations_open(&r->confirmations, e) : rv;

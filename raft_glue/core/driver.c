@@ -18,7 +18,7 @@ enum {
     CONTACTS_PER_HEARTBEAT = 4,
 };
 
-/* What driver_ready.changed speaks of. */
+/* What driver_ready.changed and .advanced speak of. */
 struct view {
     int state;
     uint64_t term, leader, applicable, configuration_index;
@@ -120,11 +120,11 @@ static int leave(struct driver *d, int rv, const char *what, struct error *e)
     }
     d->ready.messages = d->messages.messages;
     d->ready.n_messages = d->messages.n;
-    d->ready.changed = d->ready.changed || now.state != d->told.state || now.term != d->told.term ||
-                       now.leader != d->told.leader || now.applicable != d->told.applicable ||
-                       now.configuration_index != d->told.configuration_index ||
-                       now.proposed_index != d->told.proposed_index ||
-                       now.proposed_term != d->told.proposed_term;
+    d->ready.changed =
+        d->ready.changed || now.state != d->told.state || now.term != d->told.term ||
+        now.leader != d->told.leader || now.configuration_index != d->told.configuration_index ||
+        now.proposed_index != d->told.proposed_index || now.proposed_term != d->told.proposed_term;
+    d->ready.advanced = d->ready.advanced || now.applicable != d->told.applicable;
     d->told = now;
     return rv == 0 ? 0 : translate(rv, what, e);
 }

@@ -40,9 +40,11 @@ struct driver_ready {
     struct driver_fetch {
         uint64_t from, index, term;
     } fetch;
-    /* 6. One of these has changed: driver_state(), driver_term(), driver_leader(), driver_applicable() (up to
-     * there, entries may be applied), driver_configuration(), driver_committed_configuration(). */
+    /* 6. One of these has changed: driver_state(), driver_term(), driver_leader(), driver_configuration(),
+     * driver_committed_configuration(). */
     bool changed;
+    /* 7. driver_applicable() has changed: up to there, entries may be applied. */
+    bool advanced;
 };
 
 struct driver_config {

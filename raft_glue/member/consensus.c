@@ -55,6 +55,9 @@ struct consensus {
     enum consensus_claim claim;
     bool campaigns_fenced; /* consensus_let_campaign() */
     /* State of the callbacks. */
+    void (*on_applicable)(void *ctx);
+    void *applicable_ctx;
+    bool advanced; /* only consensus_applicable() has changed */
     bool dirty, settling, unsettled;
     enum consensus_role role;
     uint64_t term, leader;
@@ -198,6 +201,7 @@ static int do_work(struct consensus *c, int rv)
     if (work->changed && !has_failed(c) && !c->removed) {
         take_role(c);
     }
+    c->advanced = c->advanced || (work->advanced && !has_failed(c) && !c->removed);
     return rv;
 }
 
@@ -255,6 +259,18 @@ static void tell_snapshots(struct consensus *c)
     }
 }
 
+static void tell_changes(struct consensus *c)
+{
+    bool dirty = c->dirty, advanced = c->advanced;
+
+    c->dirty = c->advanced = false;
+    if (dirty || (advanced && c->on_applicable == NULL)) {
+        c->config.changed(c->config.ctx);
+    } else if (advanced) {
+        c->on_applicable(c->applicable_ctx);
+    }
+}
+
 static void settle(struct consensus *c)
 {
     struct read_index_view v;
@@ -270,11 +286,9 @@ static void settle(struct consensus *c)
         c->read_deadline_ms = read_index_poll(&c->reads, &v, env_now_ms(c->config.env),
                                               c->config.heartbeat_ms, c->config.send, c->config.ctx);
         tell_snapshots(c);
-        if (c->dirty) {
-            c->dirty = false;
-            c->config.changed(c->config.ctx);
-        }
-    } while ((c->dirty || c->unsettled || c->install.due || c->fetch.index != 0) && !has_failed(c));
+        tell_changes(c);
+    } while ((c->dirty || c->advanced || c->unsettled || c->install.due || c->fetch.index != 0) &&
+             !has_failed(c));
     c->settling = false;
     if (!has_failed(c)) {
         arm(c);
@@ -808,6 +822,12 @@ int consensus_open(const struct consensus_config *config, struct consensus **ret
 fail:
     consensus_free(c);
     return rv;
+}
+
+void consensus_watch_applicable(struct consensus *c, void (*advanced)(void *ctx), void *ctx)
+{
+    c->on_applicable = advanced;
+    c->applicable_ctx = ctx;
 }
 
 void consensus_free(struct consensus *c)

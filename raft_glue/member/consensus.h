@@ -86,6 +86,9 @@ bool consensus_linked(const struct consensus *c, uint64_t first, uint64_t last);
  * removed starts, too, but takes part in nothing. A sole voter first waits until another node confirms that
  * its disk is not an old copy (consensus_recognise()), or for an election timeout. */
 int consensus_start(struct consensus *c, uint64_t applied, uint64_t applied_term, struct error *e);
+/* When nothing but consensus_applicable() has changed, ADVANCED is called in place of changed(), under the
+ * same rules. NULL, as at first: changed() is called. */
+void consensus_watch_applicable(struct consensus *c, void (*advanced)(void *ctx), void *ctx);
 void consensus_free(struct consensus *c); /* NULL is fine */
 
 /* What a member with a new directory waits for before it takes part, if it does. */

@@ -239,7 +239,7 @@ int server_work(struct server *s, int rv)
         s->fetch = work->fetch;
         s->fetches++;
     }
-    if (work->changed) {
+    if (work->changed || work->advanced) {
         look_again(s);
     }
     return rv;
