@@ -1,6 +1,14 @@
-/* replica: a whole node without its doors: store, log, consensus and peers, tied together.
+/* replica: a whole node without HTTP and library: store, log, consensus and peers, tied together.
  * It does not know HTTP, the command line, or which world it runs in: everything outside comes through struct
  * env, so the daemon and the simulator run the same code.
+ *
+ * Four events drive its parts (replica.c):
+ *     a frame comes                              the part that its type names gets it
+ *     role, term, leader or members change       writes that wait go on, or fail
+ *     entries were applied                       reads, transactions and writes that wait go on; compaction
+ *     a tick, every 50 ms                        deadlines, and all that is tried again
+ * A stop refuses new work, transfers leadership, waits for what is under way, closes the connections, and
+ * makes the database durable.
  *
  * Threads: loop only, but for the parts that it hands to other threads itself. */
 #ifndef QUORATE_CLUSTER_REPLICA_REPLICA_H

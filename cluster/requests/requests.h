@@ -4,15 +4,15 @@
  * A write:
  *   1. If it is larger than a log entry, it goes in parts (split.h, large.h), each of which is a write.
  *   2. At the leader, trials.h takes it to the log. Another node forwards it (rpc.h, forwarded.h).
- *   3. "Not the leader" means that nothing was done: it is routed again. If the answer is lost, the outcome
- * is unknown, and it is never sent again.
+ *   3. "Not the leader" means that nothing was done: it is routed again. If the answer is lost, the
+ *      outcome is unknown, and it is never sent again.
  *
  * A read:
  *   1. It gets the index that it must see: none at level none; else the leader's commit index, which for a
  *      linearizable read a majority has confirmed since the read began.
  *   2. It waits until this node has applied that index. A follower that stays behind sends it to the leader.
- *   3. A reader thread runs it. An idle node does so already during step 1, and keeps the result if that is
- * not older than the index.
+ *   3. A reader thread runs it. An idle node does so already during step 1, and keeps the result if that
+ *      is not older than the index.
  *
  * Without a leader, a request waits for two election timeouts. */
 #ifndef QUORATE_CLUSTER_REQUESTS_REQUESTS_H

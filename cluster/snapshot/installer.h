@@ -1,6 +1,12 @@
 /* installer: a database from the other members, where the log cannot bring this node's forward, or this one
  * is wrong: has it fetched (snapshot_receiver.h), and puts it in the place of the old one.
  *
+ *   1. Each tick asks which snapshot would help: one that the leader names, one behind the losses of
+ *      a damaged log, or one that the log of a fenced node continues. The receiver stages it.
+ *   2. Consensus makes the install durable (raft_glue/member/snapshot_install.h). Applying stops.
+ *   3. When no entry, try or snapshot uses the database any more, the worker thread swaps the files.
+ *   4. Consensus ends the install, the fence is lifted, and applying goes on behind the snapshot.
+ *
  * Threads: loop only; files are swapped on the worker thread. */
 #ifndef QUORATE_CLUSTER_SNAPSHOT_INSTALLER_H
 #define QUORATE_CLUSTER_SNAPSHOT_INSTALLER_H

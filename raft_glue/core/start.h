@@ -1,4 +1,5 @@
-/* start: the RAFT_START event of libraft, made from what is durable. */
+/* start: the RAFT_START event of libraft, made from what is durable. Of the entries libraft gets term and
+ * type, and the payload only of configurations: so a start reads little of a long log. */
 #ifndef QUORATE_RAFT_GLUE_CORE_START_H
 #define QUORATE_RAFT_GLUE_CORE_START_H
 

@@ -1,6 +1,12 @@
 /* log_scan: reads the segments of a log back into the table, distinguishes a torn tail from damage, and
  * continues after damage. The rules are in log_format.h.
  *
+ *   1. From the log's first segment on, it takes each group that continues the one before.
+ *   2. Where none does, the durable mark and the headers of later groups say whether one was durable there.
+ *   3. If so, it is damage: the scan notes a hole, finds the next group that counts, and goes on with 1.
+ *   4. If not, the log ends there. Of a whole log, what lies behind the mark is written again, and
+ *      the headers of torn groups are erased.
+ *
  * After Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST'18: what was durable
  * and cannot be read is a hole of known extent, never the end of the log. */
 #ifndef QUORATE_RAFT_GLUE_LOG_LOG_SCAN_H
