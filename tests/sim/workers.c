@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "storage/command/statement_error.h"
+
 enum {
     WORKERS = 3,
     CALLS_MAX = 10000, /* of all workers; the number of a call is the value that it writes */
@@ -451,16 +453,17 @@ static void conclude(struct worker *k, unsigned rows)
  * stuck. */
 static void refused(struct worker *k, const char *text)
 {
-    static const char begins[] = "the log begins at ";
-    const char *first = strstr(text, begins);
+    struct error e;
 
-    if (k->step == READ && first != NULL) {
-        k->from = strtoll(first + sizeof begins - 1, NULL, 10);
+    statement_error_of(&e, text);
+    bool conflict = e.reason == Q_CONFLICT || e.reason == REASON_CONDITION_FAILED;
+    if (k->step == READ && e.reason == REASON_GONE && e.number != 0) {
+        k->from = (int64_t)e.number;
         if (k->from > k->all->appends - KEPT_RECORDS + 1) {
             wrong(k, "finds that records were trimmed too early: %s", text);
         }
-    } else if (strncmp(text, "conflict: ", 10) != 0 && strstr(text, "this write takes more than") == NULL &&
-               !(k->step == STORE && k->all->clocks_jump && strncmp(text, "gone: ", 6) == 0)) {
+    } else if (!conflict && strstr(text, "this write takes more than") == NULL &&
+               !(k->step == STORE && k->all->clocks_jump && e.reason == REASON_GONE)) {
         wrong(k, "fails: %s", text);
     }
     k->token = k->step == SAVE ? 0 : k->token;
