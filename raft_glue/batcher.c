@@ -85,7 +85,7 @@ static void leave_queue(struct batcher *b, struct batcher_command *command)
 /* COMMAND NULL: any command at all. */
 static bool refuses(const struct batcher *b, const struct batcher_command *command, struct error *e)
 {
-    if (command != NULL && command->rules_0 && b->rules > BATCH_RULES_0) {
+    if (command != NULL && command->rules_0 && rules_have(b->rules, ABILITY_PERMISSIONS)) {
         error_set(e, Q_BUSY, BATCHER_OTHER_RULES);
         return true;
     }
@@ -396,7 +396,7 @@ static void encode_batch(struct batcher *b, const struct store_position *positio
         .commands = f->count,
     };
 
-    if (position->rules < BATCH_RULES_1) { /* time never falls */
+    if (!rules_have(position->rules, ABILITY_FALLING_TIME)) { /* time never falls */
         uint64_t last_ms = b->last_time_ms;
 
         last_ms = last_ms > position->time_ms ? last_ms : position->time_ms;

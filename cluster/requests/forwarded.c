@@ -74,7 +74,7 @@ static void serve_command(void *ctx, struct rpc_request *request)
                                          .deadline_ms = env_now_ms(q->context->env) + within_ms,
                                          .rules_0 = request->rules_0,
                                          .done = on_written};
-    if (request->rules_0 && rules_next(q->context) > BATCH_RULES_0) {
+    if (request->rules_0 && rules_have(rules_next(q->context), ABILITY_PERMISSIONS)) {
         error_set(&refused.error, Q_BUSY, BATCHER_OTHER_RULES);
         rpc_reply(request, &refused);
     } else if (command_decode(request->body, request->len, &decoded, &refused.error) != 0 ||

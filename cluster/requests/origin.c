@@ -15,7 +15,7 @@ int origin_check_key(const char *key, struct error *e)
 static void add_rights(const struct rights *rights, uint8_t rules, struct buf *command,
                        struct replica_request *request)
 {
-    if (command_reads(request->decoded.op) || rules >= BATCH_RULES_1) {
+    if (command_reads(request->decoded.op) || rules_have(rules, ABILITY_PERMISSIONS)) {
         command_set_rights(command, rights);
         request->rules_0 = false;
     } else {

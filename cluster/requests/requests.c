@@ -54,7 +54,7 @@ static uint64_t applied(const struct requests *rs)
 /* All members know how a command comes in parts (storage/command/parts.h), and idempotency keys. */
 static bool takes_parts(const struct requests *rs)
 {
-    return rules_next(rs->context) >= BATCH_RULES_1;
+    return rules_have(rules_next(rs->context), ABILITY_PARTS);
 }
 
 /* Ending. */
@@ -264,7 +264,8 @@ static bool send_to_leader(struct replica_request *q)
     struct error why;
 
     if (q->sent_to_leader || q->only_here || q->only_index || leader == 0 || leader == rs->context->id ||
-        now >= q->deadline_ms || rules_next(rs->context) < BATCH_RULES_2 || !may_answer(rs, &why)) {
+        now >= q->deadline_ms || !rules_have(rules_next(rs->context), ABILITY_READ_HELP) ||
+        !may_answer(rs, &why)) {
         return false;
     }
     buf_put_u8(&body, (uint8_t)q->level);
@@ -516,7 +517,8 @@ static void route_read(struct replica_request *q)
                     leader ? "this node does not lead" : "leader not found");
     } else {
         enum rpc_kind kind = q->level == READ_WEAK ? RPC_READ_WEAK : RPC_READ_LINEARIZABLE;
-        bool says_term = kind == RPC_READ_LINEARIZABLE && rules_next(rs->context) >= BATCH_RULES_2;
+        bool says_term =
+            kind == RPC_READ_LINEARIZABLE && rules_have(rules_next(rs->context), ABILITY_READ_HELP);
         uint8_t term[8];
 
         metric_add(&rs->counters[q->level == READ_WEAK ? C_READS_WEAK : C_READS_LINEARIZABLE], 1);

@@ -238,7 +238,7 @@ static void route(struct asking *q)
 
     if (requests_check(c, &e)) {
         fail(q, &e);
-    } else if (rules_next(c) < BATCH_RULES_2) {
+    } else if (!rules_have(rules_next(c), ABILITY_STREAMS)) {
         wait_for_rules(q, leader);
     } else if (q->summary.opens || q->request->order.stream.phase == STREAM_OPEN || frees_turn(q, leader)) {
         send_to_leader(q, leader);

@@ -406,7 +406,7 @@ static int begin_rules_2(struct determinism *d, struct error *e)
 
 int determinism_set_rules(struct determinism *d, uint8_t rules, struct error *e)
 {
-    bool trusted = rules >= BATCH_RULES_1;
+    bool trusted = rules_have(rules, ABILITY_PROCEDURES);
 
     if (d->rules == rules) {
         return 0;
@@ -415,16 +415,16 @@ int determinism_set_rules(struct determinism *d, uint8_t rules, struct error *e)
     if (rc != SQLITE_OK) {
         return sql_error(d->db, rc, "configuring the connection", e);
     }
-    if (d->rules < BATCH_RULES_1 && rules >= BATCH_RULES_1 &&
+    if (trusted && (d->rules < 0 || !rules_have((unsigned)d->rules, ABILITY_PROCEDURES)) &&
         (hide_build(d->db, e) || restore_functions(d->db, e) || extensions_hide(d->db, e) ||
          call_functions_attach(&d->call_functions, d->db, &d->authorizer, e))) {
         return (int)e->code;
     }
-    if (rules >= BATCH_RULES_2 && d->one_change == NULL && begin_rules_2(d, e)) {
+    if (rules_have(rules, ABILITY_NEWER_FUNCTIONS) && d->one_change == NULL && begin_rules_2(d, e)) {
         return (int)e->code;
     }
-    d->authorizer.permits = rules >= BATCH_RULES_1;
-    d->authorizer.sets_flags = rules >= BATCH_RULES_2;
+    d->authorizer.permits = rules_have(rules, ABILITY_PERMISSIONS);
+    d->authorizer.sets_flags = rules_have(rules, ABILITY_FLAG_PRAGMAS);
     d->rules = rules;
     return 0;
 }

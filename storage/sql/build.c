@@ -63,7 +63,7 @@ int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t rules, struct error *e)
             buf_printf(&text, " %s", option);
         }
     }
-    if (rules >= BATCH_RULES_1) {
+    if (rules_have(rules, ABILITY_ARCHITECTURE)) {
         buf_printf(&text, " %s", build_architecture);
     }
     buf_put_u8(&text, 0);
