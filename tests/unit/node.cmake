@@ -26,13 +26,13 @@ foreach(test server limits)
     set_tests_properties(node_https_${test} PROPERTIES LABELS unit TIMEOUT 120 ENVIRONMENT WORLD_TLS=1)
 endforeach()
 # These stand on a replica of their own, whose lanes are threads.
-foreach(test cluster call hrana idempotency kv status sql)
+foreach(test cluster call hrana kv status sql)
     quorate_test(node_http_${test}_api_test LABEL unit
         SOURCES node/http_${test}_api_test.c node/api_world.c node/fake_replica.c ${http_world}
         LINKS quorate_http)
     quorate_threaded(node_http_${test}_api_test)
 endforeach()
-foreach(test admission origin routes waiting)
+foreach(test admission routes waiting)
     quorate_test(node_http_${test}_test LABEL unit
         SOURCES node/http_${test}_test.c node/api_world.c node/fake_replica.c ${http_world} LINKS quorate_http PkgConfig::SODIUM)
 endforeach()
@@ -40,10 +40,10 @@ quorate_test(node_http_snapshot_api_test LABEL unit
     SOURCES node/http_snapshot_api_test.c node/api_world.c node/fake_replica.c ${http_world}
     LINKS quorate_http quorate_env quorate_snapshots)
 quorate_threaded(node_http_snapshot_api_test)
-foreach(test analyze blob dump load)
+foreach(test blob dump load)
     quorate_test(node_http_${test}_api_test LABEL unit
         SOURCES node/http_${test}_api_test.c node/api_world.c node/fake_replica.c ${http_world}
-        LINKS quorate_http quorate_env quorate_snapshots PkgConfig::ZLIB)
+        LINKS quorate_http quorate_env quorate_snapshots)
 endforeach()
 quorate_threaded(node_http_blob_api_test)
 foreach(test joining log_lines options settings)

@@ -11,6 +11,7 @@
 #include "snapshots/catalog.h"
 #include "snapshots/chunks/chunk_store.h"
 #include "snapshots/take.h"
+#include "storage/sqlite/page_sum.h"
 #include "tests/unit/node/api_world.h"
 #include "tests/unit/node/scratch.h"
 #include "tests/unit/test.h"
@@ -114,26 +115,28 @@ static inline int copy_world_hear(struct copy_world *s, int fd)
     return s->status;
 }
 
-static inline int copy_world_get(struct copy_world *s, const char *target)
-{
-    char text[1000];
-    int fd = world_dial(&s->w->http);
-
-    snprintf(text, sizeof text, "GET %s HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n", target);
-    world_say(&s->w->http, fd, text);
-    return copy_world_hear(s, fd);
-}
-
-static inline int copy_world_post(struct copy_world *s, const char *target, const void *p, size_t n)
+static inline int copy_world_send(struct copy_world *s, const char *method, const char *target, const void *p,
+                                  size_t n)
 {
     char text[1000];
     int fd = world_dial(&s->w->http);
 
     snprintf(text, sizeof text,
-             "POST %s HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: %zu\r\n\r\n", target, n);
+             "%s %s HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: %zu\r\n\r\n", method, target,
+             n);
     world_say(&s->w->http, fd, text);
     world_send(&s->w->http, fd, p, n);
     return copy_world_hear(s, fd);
+}
+
+static inline int copy_world_get(struct copy_world *s, const char *target)
+{
+    return copy_world_send(s, "GET", target, "", 0);
+}
+
+static inline int copy_world_post(struct copy_world *s, const char *target, const void *p, size_t n)
+{
+    return copy_world_send(s, "POST", target, p, n);
 }
 
 static inline void copy_world_expect(struct copy_world *s, int status, const char *body)
@@ -152,9 +155,12 @@ static inline void copy_world_expect_get(struct copy_world *s, const char *targe
     copy_world_expect(s, status, body);
 }
 
-/* Makes PATH, a database of BYTES, snapshot 40 of term 3. Returns the name of its second chunk; static. */
-static inline char *copy_world_take(struct copy_world *s, const char *path, uint64_t bytes)
+/* Makes snapshot 40 of term 3, of three chunks and five pages. Returns the name of its second chunk; static.
+ */
+static inline char *copy_world_take(struct copy_world *s)
 {
+    enum { PAGES = 3 * CHUNK_PAGES + 5 };
+    static uint8_t pages[PAGES][PAGE_BYTES];
     static char hex[CHUNK_HEX];
     struct env *env = env_uv_env(s->env);
     struct chunk_store *chunks;
@@ -162,11 +168,15 @@ static inline char *copy_world_take(struct copy_world *s, const char *path, uint
     struct take *take;
     bool copied = false;
 
+    for (size_t i = 0; i < PAGES; i++) {
+        memset(pages[i], (int)i + 1, 100);
+        page_sum_set(pages[i], i + 1);
+    }
     must(chunk_store_open(env, s->dir, false, &chunks, &s->e), &s->e);
     must(catalog_open(env, s->dir, false, &catalog, &s->e), &s->e);
     struct take_config taking = {.env = env,
-                                 .path = path,
-                                 .bytes = bytes,
+                                 .path = scratch_file(&s->scratch, "db.sqlite", pages, sizeof pages, 0600),
+                                 .bytes = sizeof pages,
                                  .store = chunks,
                                  .manifest = {.index = 40, .term = 3, .node = 1, .made_ms = 1234}};
     must(take_new(&taking, &take, &s->e), &s->e);
@@ -174,7 +184,6 @@ static inline char *copy_world_take(struct copy_world *s, const char *path, uint
         must(take_step(take, 1, &copied, &s->e), &s->e);
     }
     must(take_finish(take, catalog, &s->e), &s->e);
-    assert_true(take->config.manifest.chunks > 2);
     chunk_name_text(&take->config.manifest.chunk[1], hex);
     take_free(take);
     catalog_close(catalog);

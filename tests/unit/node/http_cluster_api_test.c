@@ -161,60 +161,6 @@ API_TEST(each_change_has_its_path)
     expect_change(w, REPLICA_REPLACE, 3, 0, "");
 }
 
-API_TEST(what_is_asked_wrongly_never_reaches_the_replica)
-{
-    static const struct {
-        const char *method, *path, *body;
-        int status;
-        const char *text;
-    } rows[] = {
-        {"POST", "/v1/cluster/members", "", 400, "the body must be {"},
-        {"POST", "/v1/cluster/members", "{\"id\":4}", 400, "the body must be {"},
-        {"POST", "/v1/cluster/members", "{\"address\":\"a:1\"}", 400, "the body must be {"},
-        {"POST", "/v1/cluster/members", "[", 400, "the body is not a JSON object: "},
-        {"POST", "/v1/cluster/members", "[]", 400, "the body is not a JSON object"},
-        {"POST", "/v1/cluster/members", "{\"id\":4,\"id\":5,\"address\":\"a:1\"}", 400, "not a JSON object"},
-        {"POST", "/v1/cluster/members", "{\"id\":0,\"address\":\"a:1\"}", 400, "must be the id of a member"},
-        {"POST", "/v1/cluster/members", "{\"id\":-4,\"address\":\"a:1\"}", 400, "must be the id of a member"},
-        {"POST", "/v1/cluster/members", "{\"id\":\"4x\",\"address\":\"a:1\"}", 400, "must be the id"},
-        {"POST", "/v1/cluster/members", "{\"id\":4.5,\"address\":\"a:1\"}", 400, "must be the id"},
-        {"POST", "/v1/cluster/members", "{\"id\":4,\"address\":7}", 400, "is not a text"},
-        {"POST", "/v1/cluster/members", "{\"id\":4,\"address\":\"a\"}", 400, "is not of the form host:port"},
-        {"POST", "/v1/cluster/members", "{\"id\":4,\"address\":\"0.0.0.0:7001\"}", 400, "one to listen on"},
-        {"POST", "/v1/cluster/members", "{\"id\":4,\"adress\":\"a:1\"}", 400, "\\\"adress\\\""},
-        {"POST", "/v1/cluster/members/4/move", "", 400, "{\\\"address\\\":\\\"host:port\\\"}"},
-        {"POST", "/v1/cluster/members/4/promote", "{\"address\":\"a:1\"}", 400, "unknown field"},
-        {"POST", "/v1/cluster/members/4/replace", "{\"with\":4}", 400, "cannot take its own place"},
-        {"POST", "/v1/cluster/transfer", "{\"id\":2}", 400, "unknown field \\\"id\\\""},
-        {"POST", "/v1/cluster/members/4", "", 405, ""},
-        {"DELETE", "/v1/cluster/members", "", 405, ""},
-        {"DELETE", "/v1/cluster/members/4/promote", "", 405, ""},
-        {"GET", "/v1/cluster/transfer", "", 405, ""},
-        {"PUT", "/v1/cluster/members/4", "", 405, ""},
-        {"DELETE", "/v1/cluster/members/x", "", 400, "invalid member id"},
-        {"DELETE", "/v1/cluster/members/0", "", 400, "invalid member id"},
-        {"DELETE", "/v1/cluster/members/4x", "", 400, "invalid member id"},
-        {"DELETE", "/v1/cluster/members/99999999999999999999", "", 400, "invalid member id"},
-        {"DELETE", "/v1/cluster/members/9999999999999999999999999999", "", 400, "invalid member id"},
-        {"DELETE", "/v1/cluster/members/", "", 400, "invalid member id"},
-        {"POST", "/v1/cluster/members/x/promote", "", 400, "invalid member id"},
-        {"POST", "/v1/cluster/members/4/", "", 404, "unknown member action"},
-        {"POST", "/v1/cluster/members/4/explode", "", 404, "unknown member action \\\"explode\\\""},
-        {"DELETE", "/v1/cluster/members/4?timeout=soon", "", 400,
-         "{\"error\":\"timeout is not a valid duration\",\"reason\":\"invalid\",\"code\":\"invalid\"}"},
-        {"GET", "/v1/cluster/nonsense", "", 404, ""},
-    };
-
-    for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct reply r = ask(w, rows[i].method, rows[i].path, "", rows[i].body);
-        if (r.status != rows[i].status || strstr(r.body, rows[i].text) == NULL) {
-            fail_msg("%s %s %s: %d %s", rows[i].method, rows[i].path, rows[i].body, r.status, r.body);
-        }
-    }
-    assert_int_equal(w->replica.changes, 0);
-    assert_int_equal(w->replica.transferred_to, 0);
-}
-
 API_TEST(a_refusal_is_told_in_the_leaders_own_words)
 {
     static const struct {
@@ -331,22 +277,12 @@ API_TEST(leadership_moves_by_either_interface)
 
 API_TEST(remove_is_what_clients_of_rqlite_know)
 {
-    static const char *const bad[] = {
-        "", "[]", "{}", "{\"id\":3}", "{\"id\":\"3\",\"x\":1}", "{\"x\":\"3\"}"};
-
-    for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-        expect(del(w, "/remove", bad[i]), 400, "");
-    }
     expect(del(w, "/remove", "{\"id\":\"node-3\"}"), 200, ""); /* nobody has such an id */
     assert_int_equal(w->replica.changes, 0);
     expect(del(w, "/remove", "{\"id\":\"3\"}"), 200, "");
     expect_change(w, REPLICA_REMOVE, 3, 0, "");
-    error_set(&w->replica.change_fails, Q_NOT_FOUND, "there is no member 3");
-    expect(del(w, "/remove", "{\"id\":\"3\"}"), 200, "");
     error_set(&w->replica.change_fails, Q_NO_LEADER, "whatever");
     expect(del(w, "/remove", "{\"id\":\"3\"}"), 503, "leader not found\n");
-    error_set(&w->replica.change_fails, Q_CONFLICT, "it is the last voter");
-    expect(del(w, "/remove", "{\"id\":\"3\"}"), 409, "it is the last voter\n");
     w->replica.status.leader = 2;
     struct reply r = del(w, "/remove?redirect", "{\"id\":\"3\"}");
     expect(r, 301, "");

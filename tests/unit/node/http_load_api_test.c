@@ -1,11 +1,7 @@
-/* POST /db/load. The replica is a fake one; the files are real. */
+/* POST /db/load when the replica fails, and large bodies. The rest is in tests/sessions/route_copy.session.
+ */
 #include "http/transfer/load_api.h"
 #include "tests/unit/node/copy_world.h"
-
-static void post_text(struct copy_world *s, const char *text)
-{
-    copy_world_post(s, "/db/load", text, strlen(text));
-}
 
 /* The file that SQL makes; the caller frees it. */
 static uint8_t *make_file(struct copy_world *s, const char *sql, size_t *ret_n)
@@ -38,105 +34,6 @@ static void post_file(struct copy_world *s, const char *sql)
 
     copy_world_post(s, "/db/load", p, n);
     free(p);
-}
-
-COPY_TEST(a_script_gives_one_result)
-{
-    post_text(s, "CREATE TABLE t (a); INSERT INTO t VALUES (1), (2);");
-    copy_world_expect(s, 200, "{\"results\":[{\"last_insert_id\":2,\"rows_affected\":2}]}");
-    assert_says((char *)s->heard.data, "Content-Type: text/plain");
-    copy_world_expect_get(s, "/db/query?q=SELECT+count(*)+AS+n+FROM+t", 200,
-                          "{\"results\":[{\"columns\":[\"n\"],\"types\":[\"integer\"],\"values\":[[2]]}]}");
-}
-
-COPY_TEST(a_dump_that_is_added_leaves_the_counters_of_other_tables)
-{
-    post_text(s,
-              "CREATE TABLE orders (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO orders VALUES (3);");
-    post_text(s, "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE t (a);\n"
-                 "DELETE FROM sqlite_sequence;\nCOMMIT;\n");
-    copy_world_expect_get(s, "/db/query?q=SELECT+seq+FROM+sqlite_sequence", 200,
-                          "{\"results\":[{\"columns\":[\"seq\"],\"types\":[\"integer\"],\"values\":[[3]]}]}");
-}
-
-COPY_TEST(a_script_that_fails_leaves_nothing)
-{
-    post_text(s, "CREATE TABLE t (a); INSERT INTO t VALUES (1); INSERT INTO nope VALUES (2);");
-    copy_world_expect(s, 200, "{\"results\":[{\"error\":\"no such table: nope\"}]}");
-    copy_world_expect_get(s, "/db/query?q=SELECT+*+FROM+t", 200,
-                          "{\"results\":[{\"error\":\"no such table: t\"}]}");
-    post_text(s, "");
-    copy_world_expect(s, 200, "{\"results\":[]}");
-}
-
-COPY_TEST(a_dump_is_a_script)
-{
-    post_text(s,
-              "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE t (a);\n"
-              "CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT CASE WHEN 1 THEN 2 END; SELECT 'end'; END;\n"
-              "INSERT INTO \"t\" VALUES('begin; commit;');\nCOMMIT;\n");
-    copy_world_expect(s, 200, "{\"results\":[{\"last_insert_id\":1,\"rows_affected\":1}]}");
-    copy_world_expect_get(
-        s, "/db/query?q=SELECT+a+FROM+t", 200,
-        "{\"results\":[{\"columns\":[\"a\"],\"types\":[\"text\"],\"values\":[[\"begin; commit;\"]]}]}");
-}
-
-COPY_TEST(a_file_replaces_the_content)
-{
-    post_text(s, "CREATE TABLE old (a)");
-
-    /* More than one window of pieces. */
-    post_file(s,
-              "CREATE TABLE t (a INTEGER PRIMARY KEY, b); WITH RECURSIVE c(x) AS (VALUES (1) UNION ALL SELECT"
-              " x + 1 FROM c LIMIT 1500) INSERT INTO t SELECT x * 2, zeroblob(500) FROM c");
-
-    copy_world_expect(s, 200, "{\"results\":[]}");
-    assert_says((char *)s->heard.data, "Content-Type: text/plain");
-    copy_world_expect_get(
-        s, "/db/query?q=SELECT+count(*)+AS+n,max(a)+AS+m,sum(length(b))+AS+l+FROM+t", 200,
-        "{\"results\":[{\"columns\":[\"n\",\"m\",\"l\"],\"types\":[\"integer\",\"integer\",\"integer\"],"
-        "\"values\":[[1500,3000,750000]]}]}");
-    copy_world_expect_get(s, "/db/query?q=SELECT+*+FROM+old", 200,
-                          "{\"results\":[{\"error\":\"no such table: old\"}]}");
-}
-
-COPY_TEST(what_is_no_database_changes_nothing)
-{
-    post_text(s, "CREATE TABLE old (a)");
-
-    post_text(s, "SQLite format 3, it says");
-    assert_int_equal(s->status, 400);
-    assert_memory_equal(s->body, "invalid SQLite data: ", 21);
-    post_file(s, "CREATE VIRTUAL TABLE v USING fts4 (a)");
-    copy_world_expect(
-        s, 400, "virtual tables of module fts4 are not allowed, in: CREATE VIRTUAL TABLE v USING fts4 (a)\n");
-    copy_world_expect_get(s, "/db/query?q=SELECT+count(*)+AS+n+FROM+old", 200,
-                          "{\"results\":[{\"columns\":[\"n\"],\"types\":[\"integer\"],\"values\":[[0]]}]}");
-    copy_world_expect_get(s, "/db/query?q=SELECT+count(*)+AS+n+FROM+sqlite_schema+WHERE+name='quorate_load'",
-                          200,
-                          "{\"results\":[{\"columns\":[\"n\"],\"types\":[\"integer\"],\"values\":[[0]]}]}");
-}
-
-COPY_TEST(what_is_compressed_is_called_so)
-{
-    copy_world_post(s, "/db/load", "\x1f\x8b\x08\0\0\0\0\0", 8);
-    copy_world_expect(s, 400, "this is a gzip file: unpack it first\n");
-}
-
-COPY_TEST(by_older_rules_a_script_is_bounded_and_a_file_is_not)
-{
-    size_t n = 600 * 1024; /* the limit of a command here is 512 KiB */
-    char *text = malloc(n);
-
-    memset(text, ' ', n);
-    copy_world_post(s, "/db/load", text, n);
-    copy_world_expect(
-        s, 413,
-        "a script of 614400 bytes is larger than 524288, the limit of one request (option "
-        "request-max, at most 64 MiB of SQL), and cannot go in pieces until all members run this release\n");
-    free(text);
-    post_file(s, "CREATE TABLE t (a); INSERT INTO t VALUES (zeroblob(3000000))");
-    copy_world_expect(s, 200, "{\"results\":[]}");
 }
 
 COPY_TEST(a_full_disk_refuses_before_the_body_comes)
@@ -216,17 +113,6 @@ COPY_TEST(a_piece_with_an_index_has_as_long_as_the_end)
 
     copy_world_expect(s, 200, "{\"results\":[]}");
     assert_int_equal(last_piece_ms, LOAD_API_FINISH_MS);
-}
-
-COPY_TEST(a_client_that_stops_sending_leaves_no_file)
-{
-    int fd = world_dial(&s->w->http);
-
-    world_say(&s->w->http, fd,
-              "POST /db/load HTTP/1.1\r\nHost: h\r\nContent-Length: 100000\r\n\r\nSQLite format 3");
-    copy_world_get(s, "/healthz");
-    world_leave(fd);
-    copy_world_get(s, "/healthz");
 }
 
 /* There is no leader until the load is given up. */
@@ -311,38 +197,12 @@ COPY_TEST(a_call_takes_a_value_as_large_as_that_of_a_put)
     buf_close(&body);
 }
 
-COPY_TEST(a_single_node_boots_from_a_file)
+COPY_TEST(only_a_single_node_boots_from_a_file)
 {
     size_t n;
     uint8_t *p = make_file(s, "CREATE TABLE t (a)", &n);
 
     copy_world_post(s, "/boot", p, n);
     copy_world_expect(s, 400, "not single-node: use /db/load\n");
-    s->w->replica.status.count = 1;
-    copy_world_post(s, "/boot", "SELECT 1", 8);
-    copy_world_expect(s, 400, "invalid SQLite data\n");
-    copy_world_post(s, "/boot", p, n);
-    copy_world_expect(s, 200, "");
-    copy_world_get(s, "/db/query?q=SELECT+count(*)+AS+n+FROM+t");
-    assert_says((const char *)s->body, "[[0]]");
     free(p);
-}
-
-COPY_TEST(a_body_over_the_limit_of_a_request_is_refused_with_its_option)
-{
-    int fd = world_dial(&s->w->http);
-    s->w->api->config.command_max = 1000;
-
-    world_say(&s->w->http, fd, "POST /db/execute HTTP/1.1\r\nHost: h\r\nContent-Length: 1001\r\n\r\n");
-    copy_world_hear(s, fd);
-    assert_int_equal(s->status, 413);
-    assert_says((const char *)s->body, "request-max");
-}
-
-COPY_TEST(what_a_crash_left_goes_at_the_start)
-{
-    scratch_file(&s->scratch, "spool/7", "x", 1, 0600);
-
-    assert_int_equal(spool_open(s->w->api, &s->e), 0);
-    assert_true(copy_world_spool_is_empty(s));
 }

@@ -1,25 +1,13 @@
-/* Snapshots of the database over HTTP. The replica is a fake one; the files are real. */
-#include "snapshots/chunks/delta.h"
-#include "storage/sqlite/page_sum.h"
+/* Snapshots over HTTP when the replica fails or files are damaged. The rest is in
+ * tests/sessions/route_copy.session. */
 #include "tests/unit/node/copy_world.h"
-
-enum { PAGES = 3 * CHUNK_PAGES + 5 };
 
 static char *hex; /* names a chunk */
 
-/* A world with a snapshot of a few pages. */
 static void open_snapshot(struct copy_world *s)
 {
-    uint8_t *p = calloc(PAGES, PAGE_BYTES);
-
     copy_world_open(s);
-    for (size_t i = 0; i < PAGES; i++) {
-        memset(p + i * PAGE_BYTES, (int)i + 1, 100);
-        page_sum_set(p + i * PAGE_BYTES, i + 1);
-    }
-    scratch_file(&s->scratch, "db.sqlite", p, PAGES * PAGE_BYTES, 0600);
-    free(p);
-    hex = copy_world_take(s, s->scratch.path, (uint64_t)PAGES * PAGE_BYTES);
+    hex = copy_world_take(s);
 }
 
 #define SNAPSHOT_TEST(name)                                                                                  \
@@ -59,66 +47,13 @@ SNAPSHOT_TEST(what_the_replica_refuses_is_said)
     error_set(&s->w->replica.take_fails, Q_NO_LEADER, "leader not found: node 1 was removed");
     expect(post(s->w, "/v1/snapshots", ""), 503,
            "{\"error\":\"leader not found: node 1 was removed\",\"reason\":\"no_leader\"}");
-    assert_int_equal(post(s->w, "/v1/snapshots?index=-1", "").status, 400);
 }
 
-SNAPSHOT_TEST(those_that_are_there_are_listed)
+SNAPSHOT_TEST(a_snapshot_is_kept_while_its_files_are_asked_for)
 {
-    expect_part(get(s->w, "/v1/snapshots"), 200, "{\"snapshots\":[{\"node\":1,\"index\":40,\"term\":3,");
-}
-
-static void expect_length(struct reply r, size_t wanted)
-{
-    assert_int_equal(r.status, 200);
-    assert_int_equal(strtoul(reply_header(r, "Content-Length"), NULL, 10), wanted);
-}
-
-SNAPSHOT_TEST(manifest_and_chunks_come_as_they_are_stored)
-{
-    struct chunk_name name;
-    struct manifest m;
-    struct buf bytes;
-
-    buf_init(&bytes, MANIFEST_BYTES_MAX);
-    must(catalog_read(env_uv_env(s->env), s->dir, 40, 3, &bytes, &m, &s->e), &s->e);
-    manifest_close(&m);
-    struct reply r = get(s->w, "/v1/snapshots/40-3/manifest");
-    expect_length(r, bytes.len);
-    assert_memory_equal(r.body, "QRTMANI1", 8);
-    assert_true(chunk_name_parse(hex, &name));
-    must(chunk_store_read(env_uv_env(s->env), s->dir, &name, &bytes, &s->e), &s->e);
-    expect_length(get(s->w, chunk("?snapshot=40-3")), bytes.len);
+    assert_int_equal(get(s->w, "/v1/snapshots/40-3/manifest").status, 200);
+    assert_int_equal(get(s->w, chunk("?snapshot=40-3")).status, 200);
     assert_int_equal(s->w->replica.touched, 2);
-    buf_close(&bytes);
-}
-
-SNAPSHOT_TEST(a_chunk_comes_as_a_delta_to_who_has_most_of_it)
-{
-    char sums[DELTA_SUMS_BYTES + 1];
-
-    memset(sums, 'x', sizeof sums - 1);
-    sums[sizeof sums - 1] = 0;
-    struct reply r = post(s->w, chunk("?snapshot=40-3"), sums);
-    assert_int_equal(r.status, 200);
-    assert_memory_equal(r.body, "QDL1", 4);
-    sums[sizeof sums - 2] = 0;
-    assert_int_equal(post(s->w, chunk("?snapshot=40-3"), sums).status, 400);
-}
-
-static void name_another_chunk(void)
-{
-    hex[0] = hex[0] == '0' ? '1' : '0';
-}
-
-SNAPSHOT_TEST(what_is_not_there_is_not_found)
-{
-    expect_part(get(s->w, "/v1/snapshots/41-3/manifest"), 404, "not here any more");
-    assert_int_equal(get(s->w, "/v1/snapshots/40-3").status, 404);
-    assert_int_equal(get(s->w, "/v1/chunks/abc").status, 404);
-    name_another_chunk();
-    assert_int_equal(get(s->w, chunk("")).status, 404);
-    assert_int_equal(get(s->w, chunk("?snapshot=41-3")).status, 404);
-    assert_int_equal(get(s->w, chunk("?snapshot=x")).status, 400);
 }
 
 static void flip(const struct copy_world *s, const char *name, long at)
@@ -163,7 +98,7 @@ SNAPSHOT_TEST(what_a_snapshot_has_lost_is_told_and_what_it_never_had_is_not)
     assert_int_equal(unlink(path), 0);
     assert_int_equal(get(s->w, chunk("?snapshot=40-3")).status, 404);
     expect_damaged(s, 1, true);
-    name_another_chunk();
+    hex[0] = hex[0] == '0' ? '1' : '0';
     assert_int_equal(get(s->w, chunk("?snapshot=40-3")).status, 404);
     expect_damaged(s, 1, true);
 }
