@@ -62,11 +62,12 @@ letters() { head -c "$1" /dev/zero | tr '\0' x; }
 connect() { exec 3<>"/dev/tcp/127.0.0.1/$PORT" && printf '%b' "$1" >&3; }
 disconnect() { exec 3>&-; }
 
-# refused TEXT [FLAG...]: quorated must end with status 2 and say TEXT, when these flags are added to those of a cluster of one.
+# refused TEXT [FLAG...]: quorated must end with status 2 and say TEXT, when these flags are added to those of a cluster of one. An empty
+# QUORATE_MEMBERS or QUORATE_SECRET leaves that option out.
 refused() {
-    local status=0
-    QUORATE_ID=${QUORATE_ID-1} QUORATE_DIR=${QUORATE_DIR-refused} QUORATE_MEMBERS=${QUORATE_MEMBERS-1=127.0.0.1:$((PORT + 21))} \
-        QUORATE_SECRET=${QUORATE_SECRET-correct horse battery} QUORATE_HTTP=127.0.0.1:$((PORT + 20)) timeout 20 quorated "${@:2}" 2>said || status=$?
+    local status=0 members=${QUORATE_MEMBERS-1=127.0.0.1:$((PORT + 21))} secret=${QUORATE_SECRET-correct horse battery}
+    env -u QUORATE_MEMBERS -u QUORATE_SECRET ${members:+"QUORATE_MEMBERS=$members"} ${secret:+"QUORATE_SECRET=$secret"} \
+        timeout 20 quorated --id 1 --dir refused --http "127.0.0.1:$((PORT + 20))" "${@:2}" 2>said || status=$?
     [ $status = 2 ] && fits "$(<said)" "...$1..." && return
     echo "quorated ${*:2}: expected status 2 and \"$1\", got $status and: $(<said)" >&2 && return 1
 }

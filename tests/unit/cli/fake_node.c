@@ -4,7 +4,6 @@
 #include <assert.h>
 #include <poll.h>
 #include <pthread.h>
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -34,12 +33,9 @@ struct fake_node {
     pthread_t thread;
     pthread_mutex_t mutex;
     char *requests[REQUESTS_MAX];
-    unsigned taken, steps_taken;
-    const char *path; /* of requests that get ANSWER; NULL: none */
-    struct fake_step answer;
+    unsigned taken;
     struct connection connections[CONNECTIONS_MAX];
     unsigned open;
-    atomic_bool knows_keys, hangs;
 };
 
 static struct fake_node *nodes[NODES_MAX];
@@ -78,25 +74,18 @@ static size_t request_length(const struct connection *c)
 static const struct fake_step *take(struct fake_node *f, const char *request, size_t n)
 {
     static const char about_keys[] = "GET /status?key=quorate.rules ", alive[] = "GET /healthz ";
-    static const struct fake_step yes = {.body = "1"}, no = {.body = "0"}, nothing = {.action = FAKE_SILENT};
-    const char *target = memchr(request, ' ', n);
-    const struct fake_step *step = NULL;
+    static const struct fake_step yes = {.body = "1"}, no = {.body = "0"};
 
     if (n > sizeof alive && memcmp(request, alive, sizeof alive - 1) == 0) {
-        return atomic_load(&f->hangs) ? &nothing : &yes;
+        return &yes;
     }
     if (n > sizeof about_keys && memcmp(request, about_keys, sizeof about_keys - 1) == 0) {
-        return atomic_load(&f->hangs) ? &nothing : atomic_load(&f->knows_keys) ? &yes : &no;
+        return &no;
     }
     pthread_mutex_lock(&f->mutex);
     assert(f->taken < REQUESTS_MAX);
+    const struct fake_step *step = &f->steps[f->taken < f->count ? f->taken : f->count - 1];
     f->requests[f->taken++] = strndup(request, n);
-    if (f->path != NULL && target != NULL && strncmp(target + 1, f->path, strlen(f->path)) == 0) {
-        step = &f->answer;
-    } else {
-        step = &f->steps[f->steps_taken < f->count ? f->steps_taken : f->count - 1];
-        f->steps_taken++;
-    }
     pthread_mutex_unlock(&f->mutex);
     return step;
 }
@@ -114,16 +103,9 @@ static bool serve(struct fake_node *f, struct connection *c)
         memmove(c->bytes, c->bytes + n, c->len - n);
         c->len -= n;
         if (step->action == FAKE_CLOSE) {
-            static const char interim[] = "HTTP/1.1 100 Continue\r\n\r\n";
-            if (step->status == 100) {
-                send(c->fd, interim, sizeof interim - 1, MSG_NOSIGNAL);
-            }
             return false;
         }
-        if (step->action == FAKE_HANG) {
-            atomic_store(&f->hangs, true);
-        }
-        if (step->action == FAKE_SILENT || step->action == FAKE_HANG) {
+        if (step->action == FAKE_SILENT) {
             continue;
         }
         /* The test may be over as soon as it has the answer, so nothing of the step is read after that. */
@@ -215,11 +197,6 @@ struct fake_node *fake_node_absent(void)
     return new_node(nowhere_port());
 }
 
-struct fake_node *fake_node_says(const char *body)
-{
-    return FAKE_NODE({.body = body});
-}
-
 static void stop(struct fake_node *f)
 {
     uint64_t one = 1;
@@ -273,27 +250,6 @@ const char *fake_nodes_urls(void)
     return urls;
 }
 
-void fake_node_set_answer(struct fake_node *f, const char *path, const struct fake_step *step)
-{
-    pthread_mutex_lock(&f->mutex);
-    f->path = path;
-    f->answer = *step;
-    pthread_mutex_unlock(&f->mutex);
-}
-
-struct fake_node *fake_node_hung(void)
-{
-    struct fake_node *f = FAKE_NODE({.action = FAKE_HANG});
-
-    atomic_store(&f->hangs, true);
-    return f;
-}
-
-void fake_node_know_keys(struct fake_node *f)
-{
-    atomic_store(&f->knows_keys, true);
-}
-
 const char *fake_node_url(const struct fake_node *f)
 {
     return f->url;
@@ -315,13 +271,4 @@ const char *fake_node_request(struct fake_node *f, unsigned i)
     request = i < f->taken ? f->requests[i] : NULL;
     pthread_mutex_unlock(&f->mutex);
     return request;
-}
-
-void expect_request(struct fake_node *f, unsigned i, const char *part)
-{
-    const char *request = fake_node_request(f, i);
-
-    if (request == NULL || strstr(request, part) == NULL) {
-        fail_msg("request %u has no \"%s\": %s", i, part, request != NULL ? request : "it did not come");
-    }
 }

@@ -6,9 +6,8 @@
 
 enum fake_action {
     FAKE_ANSWER,
-    FAKE_CLOSE,  /* reads the request and closes the connection, after 100 Continue if that is its status */
+    FAKE_CLOSE,  /* reads the request and closes the connection */
     FAKE_SILENT, /* reads the request and never answers, but says that it is alive */
-    FAKE_HANG,   /* reads the request, and answers no question from then on */
 };
 
 struct fake_step {
@@ -30,19 +29,10 @@ int fake_nodes_end(void **state);
     fake_node_new((const struct fake_step[]){__VA_ARGS__},                                                   \
                   sizeof((const struct fake_step[]){__VA_ARGS__}) / sizeof(struct fake_step))
 struct fake_node *fake_node_new(const struct fake_step *steps, size_t count);
-/* A node that answers everything with BODY. */
-struct fake_node *fake_node_says(const char *body);
 /* A node that cannot be reached: it has only a URL. */
 struct fake_node *fake_node_absent(void);
-/* A node that takes connections and answers nothing. */
-struct fake_node *fake_node_hung(void);
 /* Before the end of the test. */
 void fake_node_free(struct fake_node *f);
-/* Requests whose path begins with PATH get STEP from now on, and take none of the others. */
-void fake_node_set_answer(struct fake_node *f, const char *path, const struct fake_step *step);
-/* From now on it is one of a cluster that knows idempotency keys. Questions about that are no requests here.
- */
-void fake_node_know_keys(struct fake_node *f);
 /* "http://127.0.0.1:port" */
 const char *fake_node_url(const struct fake_node *f);
 /* The URLs of all nodes, in the order in which they were made, with commas. Static. */
@@ -50,7 +40,5 @@ const char *fake_nodes_urls(void);
 unsigned fake_node_requests(struct fake_node *f);
 /* Request I as it came, head and body, terminated; NULL if there is none. Lives as long as F. */
 const char *fake_node_request(struct fake_node *f, unsigned i);
-/* Fails unless request I has PART. */
-void expect_request(struct fake_node *f, unsigned i, const char *part);
 
 #endif

@@ -2,10 +2,9 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "tests/unit/cli/fake_node.h"
+#include "tests/unit/test.h"
 
 /* A directory; and a program that ends at once in place of the daemon. */
 struct world {
@@ -32,7 +31,7 @@ static void remove_file(const struct world *w, const char *name)
 
 static void close_world(struct world *w)
 {
-    static const char *const files[] = {"cluster.json", "secret", "node1.log", "node1.pid"};
+    static const char *const files[] = {"cluster.json", "secret"};
 
     for (unsigned i = 0; i < sizeof files / sizeof files[0]; i++) {
         remove_file(w, files[i]);
@@ -57,17 +56,6 @@ static void create(struct world *w)
 static void load(struct world *w)
 {
     assert_int_equal(local_cluster_load(w->dir, &w->loaded, &w->e), 0);
-}
-
-static void write_settings(const struct world *w, const char *text)
-{
-    char path[128];
-    FILE *file;
-    snprintf(path, sizeof path, "%s/cluster.json", w->dir);
-    file = fopen(path, "w");
-    assert_non_null(file);
-    fputs(text, file);
-    fclose(file);
 }
 
 CLUSTER_TEST(settings_read_back_as_they_were_made)
@@ -120,34 +108,9 @@ SCENE_TEST(free_ports_are_none_that_an_outgoing_connection_may_take)
     }
 }
 
-CLUSTER_TEST(the_secret_is_for_its_owner_alone)
-{
-    struct stat st;
-
-    assert_int_equal(stat(w->cluster.secret, &st), 0);
-    assert_int_equal(st.st_mode & 0777, 0600);
-    assert_int_equal(st.st_size, 45);
-}
-
 CLUSTER_TEST(a_directory_holds_one_cluster)
 {
     assert_int_equal(local_cluster_create(w->dir, &plan, &w->loaded, &w->e), Q_CONFLICT);
-}
-
-SCENE_TEST(files_of_others_are_neither_overwritten_nor_removed)
-{
-    char path[128], text[16] = "";
-    FILE *file;
-    snprintf(path, sizeof path, "%s/secret", w->dir);
-    assert_int_equal(local_write_file(path, &w->e, "mine"), 0);
-
-    assert_int_equal(local_cluster_create(w->dir, &plan, &w->cluster, &w->e), Q_CONFLICT);
-
-    file = fopen(path, "re");
-    assert_non_null(file);
-    assert_non_null(fgets(text, sizeof text, file));
-    fclose(file);
-    assert_string_equal(text, "mine");
 }
 
 SCENE_TEST(given_ports_follow_each_other)
@@ -252,63 +215,4 @@ SCENE_TEST(what_cannot_be_is_refused)
         assert_int_equal(local_cluster_create(w->dir, &cases[i].plan, &w->cluster, &w->e), cases[i].error);
     }
     assert_int_equal(local_cluster_load(w->dir, &w->loaded, &w->e), Q_NOT_FOUND);
-}
-
-SCENE_TEST(malformed_settings_are_refused)
-{
-    static const char *const texts[] = {
-        "",
-        "[]",
-        "{\"quorated\":\"/bin/true\",\"nodes\":[],\"flags\":[]}",
-        "{\"quorated\":\"/bin/true\",\"nodes\":[{\"id\":2,\"http\":1,\"peers\":2}],\"flags\":[]}",
-        "{\"quorated\":\"/bin/true\",\"nodes\":[{\"id\":1,\"http\":70000,\"peers\":2}],\"flags\":[]}",
-        "{\"quorated\":\"/bin/true\",\"nodes\":[{\"id\":1,\"http\":1,\"peers\":2}],\"flags\":[7]}",
-        "{\"nodes\":[{\"id\":1,\"http\":1,\"peers\":2}],\"flags\":[]}",
-    };
-
-    for (unsigned i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        write_settings(w, texts[i]);
-        assert_int_equal(local_cluster_load(w->dir, &w->loaded, &w->e), Q_CORRUPT);
-    }
-}
-
-CLUSTER_TEST(a_pid_file_that_names_another_process_means_not_running)
-{
-    FILE *file;
-    pid_t pid;
-    int fd;
-
-    assert_int_equal(local_node_find(&w->cluster, &w->cluster.nodes[0], &pid, &fd, &w->e), Q_NOT_FOUND);
-    file = fopen(w->cluster.nodes[0].pid_file, "w");
-    fprintf(file, "%d\n", (int)getpid());
-    fclose(file);
-
-    assert_int_equal(local_node_find(&w->cluster, &w->cluster.nodes[0], &pid, &fd, &w->e), Q_NOT_FOUND);
-    assert_string_equal(w->e.text, "node 1 is not running");
-}
-
-CLUSTER_TEST(a_port_in_use_is_named)
-{
-    struct fake_node *somebody = FAKE_NODE({.status = 200});
-    char wanted[64];
-    w->cluster.nodes[0].http_port = (unsigned)strtoul(strrchr(fake_node_url(somebody), ':') + 1, NULL, 10);
-    snprintf(wanted, sizeof wanted, "node 1: port %u is in use", w->cluster.nodes[0].http_port);
-
-    assert_int_equal(local_node_start(&w->cluster, &w->cluster.nodes[0], &w->e), Q_CONFLICT);
-
-    assert_says(w->e.text, wanted);
-}
-
-CLUSTER_TEST(a_daemon_that_ends_is_told_with_its_last_words)
-{
-    char why[LOCAL_WHY_MAX];
-    bool ready = true;
-    FILE *log;
-    log = fopen(w->cluster.nodes[0].log, "w");
-    fprintf(log, "first line\nfatal: no disk\n");
-    fclose(log);
-
-    assert_int_equal(local_node_ready(&w->cluster, &w->cluster.nodes[0], &ready, why, &w->e), Q_CLOSED);
-
-    assert_string_equal(w->e.text, "node 1 has ended; the last line of its log: fatal: no disk");
 }

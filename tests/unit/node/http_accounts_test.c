@@ -1,9 +1,9 @@
-/* The file of accounts: what it may say, and what is said of what it may not. */
+/* The file of accounts: what it may say. Its mistakes are in tests/sessions/settings.session. */
 #include "http/access/accounts.h"
 
 #include <sodium.h>
 
-#include "tests/unit/node/scratch.h"
+#include "tests/unit/test.h"
 
 /* Those of a test, which are released at its end. */
 static struct accounts *parsed[32];
@@ -122,16 +122,6 @@ ACCOUNTS_TEST(a_bcrypt_hash_of_rqlite_is_compared_and_is_no_password_itself)
     }
 }
 
-ACCOUNTS_TEST(a_token_finds_its_account)
-{
-    /* SHA-256 of "abc" */
-    struct accounts *a = parse("[{\"username\":\"a\"},{\"username\":\"b\",\"token_sha256\":"
-                               "\"ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad\"}]");
-
-    assert_ptr_equal(accounts_find_token(a, "abc", 3), find(a, "b"));
-    assert_null(accounts_find_token(a, "abd", 3));
-}
-
 ACCOUNTS_TEST(a_certificate_finds_its_account_by_a_whole_name)
 {
     struct accounts *a = parse("[{\"username\":\"a\"},{\"username\":\"b\",\"certificate\":\"email:b@x.org\"},"
@@ -185,76 +175,6 @@ ACCOUNTS_TEST(a_digest_tells_what_differs_but_no_password_and_no_token)
     for (size_t i = 0; i < sizeof different / sizeof different[0]; i++) {
         assert_false(are_equal(one, different[i]));
     }
-}
-
-ACCOUNTS_TEST(what_is_wrong_in_a_file_is_said_with_its_line)
-{
-    static const struct {
-        const char *text, *line, *word;
-    } bad[] = {
-        {"", "line 1", "array"},
-        {"{}", "line 1", "array"},
-        {"[\n\n{\"username\":\"a\" \"b\"}]", "line 3", "expected"},
-        {"[{\"username\":\"a\"}\n{\"username\":\"b\"}]", "line 2", "missing"},
-        {"[{\"username\":\"a\"}] x", "line 1", "follows"},
-        {"[{\"username\":\"a\"},\n1]", "line 2", ""},
-        {"[\n{\"password\":\"a\"}]", "line 2", "username"},
-        {"[{\"username\":\"a\"},\n{\"username\":\"a\"}]", "line 2", "another account"},
-        {"[{\"username\":\"a:b\"}]", "line 1", "colon"},
-        {"[{\"username\":\"a\",\n\"perms\":[\"excute\"]}]", "line 1", "did you mean \"execute\""},
-        {"[{\"username\":\"a\",\"perms\":\"all\"}]", "line 1", "array"},
-        {"[{\"username\":\"a\",\"expire\":\"2027-01-01\"}]", "line 1", "unknown member"},
-        {"[{\"username\":\"a\",\"expires\":\"soon\"}]", "line 1", "date"},
-        {"[{\"username\":\"a\",\"expires\":\"2027-02-31\"}]", "line 1", "date"},
-        {"[{\"username\":\"a\",\"expires\":\"2027-02-29T12:00:00Z\"}]", "line 1", "date"},
-        {"[{\"username\":\"a\",\"token_sha256\":\"12\"}]", "line 1", "64"},
-        {"[{\"username\":\"a\",\"password\":\"$argon2id$v=19$m=4000000000,t=1,p=1$x$y\"}]", "line 1",
-         "damaged"},
-        {"[{\"username\":\"a\",\"password\":\"$2a$10$CCCCCCCCCCCCCCCCCCCCC.\"}]", "line 1", "damaged"},
-        {"[{\"username\":\"a\",\"password\":\"$2a$31$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW\"}"
-         "]",
-         "line 1", "damaged"},
-        {"[{\"username\":\"a\",\"password\":12}]", "line 1", "text"},
-        {"[{\"username\":\"a\",\"certificate\":\"a\"}]", "line 1", "subject alternative name"},
-        {"[{\"username\":\"a\",\"certificate\":\"IP:10.0.0.1\"}]", "line 1", "subject alternative name"},
-        {"[{\"username\":\"a\",\"certificate\":\"URI:quorate://c/1\"}]", "line 1", "no node's"},
-        {"[{\"username\":\"a\",\"certificate\":\"DNS:a\"},\n{\"username\":\"b\",\"certificate\":\"DNS:a\"}]",
-         "line 2", "another account with the certificate"},
-    };
-
-    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-        struct accounts *a;
-        struct error e = {0};
-
-        assert_int_equal(accounts_parse(bad[i].text, strlen(bad[i].text), "FILE", &a, &e), Q_INVALID);
-        if (strstr(e.text, "FILE, ") == NULL || strstr(e.text, bad[i].line) == NULL ||
-            strstr(e.text, bad[i].word) == NULL) {
-            fail_msg("%s: %s", bad[i].text, e.text);
-        }
-    }
-}
-
-ACCOUNTS_TEST(a_file_that_an_editor_of_windows_wrote_is_read_or_named)
-{
-    struct accounts *a;
-    struct error e;
-
-    find(parse("\xef\xbb\xbf[{\"username\":\"a\"}]\r\n"), "a");
-    assert_int_equal(accounts_parse("\xff\xfe[\0]\0", 6, "FILE", &a, &e), Q_INVALID);
-    assert_says(e.text, "UTF-16");
-}
-
-ACCOUNTS_TEST(a_file_that_anybody_can_change_is_refused)
-{
-    struct scratch s;
-    struct accounts *a;
-    struct error e;
-
-    scratch_open(&s);
-    assert_int_equal(accounts_read(scratch_file(&s, "a", "[]", 2, 0666), &a, &e), Q_DENIED);
-    assert_int_equal(accounts_read(scratch_file(&s, "b", "[]", 2, 0644), &a, &e), 0);
-    accounts_release(a);
-    scratch_close(&s);
 }
 
 ACCOUNTS_TEST(who_logged_in_stays_logged_in_unless_the_password_changed)

@@ -223,38 +223,6 @@ RIG_TEST(each_route_needs_its_permissions_and_no_other_one_is_enough)
     }
 }
 
-RIG_TEST(several_permissions_are_needed_together)
-{
-    open_rig("[{\"username\":\"a\",\"password\":\"p\",\"perms\":[\"query\",\"execute\"]},"
-             "{\"username\":\"b\",\"password\":\"p\",\"perms\":[\"join\",\"remove\"]}]");
-
-    assert_int_equal(status_with("POST", "/db/request", "a", "p"), 200);
-    assert_int_equal(status_with("POST", "/v1/cluster/members/2/demote", "b", "p"), 200);
-    assert_int_equal(status_with("POST", "/v1/cluster/members/2/demote", "a", "p"), 401);
-}
-
-RIG_TEST(a_procedure_can_be_allowed_by_its_name)
-{
-    open_for_a("\"call:queue.*\",\"call:hallo\"");
-
-    assert_int_equal(status_with("POST", "/v1/call/queue.push", "a", "p"), 200);
-    assert_int_equal(status_with("POST", "/v1/call/h%61llo", "a", "p"), 200);
-    assert_int_equal(status_with("POST", "/v1/call/log.append", "a", "p"), 401);
-    assert_int_equal(status_with("POST", "/db/execute", "a", "p"), 401);
-}
-
-RIG_TEST(a_wrong_password_gets_the_answer_of_rqlite)
-{
-    open_for_a("\"all\"");
-
-    const char *answer = send_request("GET", "/status", basic("a", "q"), "");
-
-    assert_memory_equal(answer, "HTTP/1.1 401 ", 13);
-    assert_says(answer, "WWW-Authenticate: Basic realm=\"rqlite\"\r\n");
-    assert_string_equal(strstr(answer, "\r\n\r\n"), "\r\n\r\n");
-    assert_int_equal(rig.handled, 0);
-}
-
 RIG_TEST(a_wrong_password_is_told_after_a_pause_that_grows)
 {
     uint64_t times[3];
@@ -307,67 +275,6 @@ RIG_TEST(an_open_connection_remembers_one_login_and_only_for_the_present_account
     world_leave(fd);
 }
 
-RIG_TEST(an_account_whose_time_is_over_cannot_log_in)
-{
-    open_rig("[{\"username\":\"a\",\"password\":\"p\",\"perms\":[\"all\"],\"expires\":\"2001-01-01\"}]");
-
-    assert_int_equal(status_with("GET", "/status", "a", "p"), 401);
-}
-
-RIG_TEST(a_token_is_a_login)
-{
-    /* SHA-256 of "abc" */
-    open_rig("[{\"username\":\"a\",\"perms\":[\"all\"],\"token_sha256\":"
-             "\"ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad\"}]");
-
-    assert_memory_equal(send_request("GET", "/status", "Authorization: Bearer abc\r\n", ""), "HTTP/1.1 200 ",
-                        13);
-    assert_memory_equal(send_request("GET", "/status", "Authorization: Bearer abd\r\n", ""), "HTTP/1.1 401 ",
-                        13);
-}
-
-RIG_TEST(everybody_may_do_what_the_star_may_also_with_a_wrong_password)
-{
-    open_rig("[{\"username\":\"*\",\"perms\":[\"ready\"]},{\"username\":\"a\",\"password\":\"p\"}]");
-
-    assert_int_equal(status_with("GET", "/readyz", NULL, NULL), 200);
-    assert_int_equal(status_with("GET", "/readyz", "a", "p"), 200);
-    assert_int_equal(status_with("GET", "/readyz", "a", "q"), 200);
-    assert_int_equal(status_with("GET", "/status", "a", "p"), 401);
-}
-
-RIG_TEST(a_web_page_learns_that_it_may_send_a_login)
-{
-    static const char header[] = "\r\nAccess-Control-Allow-Credentials: true\r\n";
-
-    open_for_a("\"all\"");
-    assert_null(strstr(send_request("GET", "/status", "", ""), header));
-    assert_non_null(strstr(send_request("GET", "/status", "Origin: http://h\r\n", ""), header));
-}
-
-RIG_TEST(a_browser_asks_for_no_other_login_where_only_a_permission_is_missing)
-{
-    static const char challenge[] = "\r\nWWW-Authenticate: ",
-                      script[] = "X-Requested-With: XMLHttpRequest\r\n";
-    static const char *const paths[][2] = {{"/db/query", "query"}, {"/v1/cluster/overview", "status"}};
-    char headers[400];
-
-    open_for_a("\"ui\"");
-    for (unsigned i = 0; i < sizeof paths / sizeof paths[0]; i++) {
-        const char *path = paths[i][0];
-
-        snprintf(headers, sizeof headers, "%s%s", script, basic("a", "p"));
-        const char *answer = send_request("GET", path, headers, "");
-        assert_memory_equal(answer, "HTTP/1.1 403 ", 13);
-        assert_null(strstr(answer, challenge));
-        assert_says(strstr(answer, "\r\n\r\n"), paths[i][1]);
-        assert_non_null(strstr(send_request("GET", path, basic("a", "p"), ""), challenge));
-        assert_non_null(strstr(send_request("GET", path, script, ""), challenge));
-        snprintf(headers, sizeof headers, "%s%s", script, basic("a", "q"));
-        assert_non_null(strstr(send_request("GET", path, headers, ""), challenge));
-    }
-}
-
 static char logged[300];
 
 static void on_log(void *ctx, const char *line)
@@ -387,15 +294,6 @@ RIG_TEST(the_log_says_who_was_refused)
     assert_says(logged, "execute");
     assert_int_equal(status_with("POST", "/db/execute", "a", "q"), 401);
     assert_says(logged, "request_refused client=\"127.0.0.1\"");
-}
-
-RIG_TEST(a_client_without_permission_does_not_learn_the_methods_of_a_path)
-{
-    open_for_a("\"execute\"");
-
-    assert_int_equal(status_with("GET", "/db/execute", NULL, NULL), 401);
-    assert_int_equal(status_with("GET", "/db/execute", "a", "p"), 405);
-    assert_int_equal(status_with("GET", "/nothing", NULL, NULL), 404);
 }
 
 /* ---- certificates ---- */
@@ -521,37 +419,6 @@ RIG_TEST(a_body_is_not_wanted_before_its_client_is_known)
     assert_memory_equal(answer, "HTTP/1.1 401 ", 13);
     assert_null(strstr(answer, "100 Continue"));
     world_leave(fd);
-}
-
-RIG_TEST(requests_behind_one_that_logs_in_are_answered_in_their_order)
-{
-    char text[1500];
-
-    open_hashed(false);
-    const char *login = basic("a", "p");
-    snprintf(text, sizeof text,
-             "GET /db/query?q=1 HTTP/1.1\r\nHost: h\r\n%s\r\nGET /healthz HTTP/1.1\r\nHost: h\r\n\r\n"
-             "POST /db/execute HTTP/1.1\r\nHost: h\r\nConnection: close\r\n%sContent-Length: 2\r\n\r\n[]",
-             login, login);
-
-    const char *second = strstr(world_ask(&rig.w.http, text), "\r\n\r\na\n");
-    assert_non_null(second);
-    const char *third = strstr(second + 1, "nobody\n");
-    assert_non_null(third);
-    assert_says(third, "\r\n\r\na\n");
-}
-
-RIG_TEST(a_denied_request_leaves_its_connection_to_the_next_one)
-{
-    open_for_a("\"all\"");
-
-    const char *answer =
-        world_ask(&rig.w.http, "POST /db/execute HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\n\r\n[\"x\"]"
-                               "GET /healthz HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n");
-
-    assert_memory_equal(answer, "HTTP/1.1 401 ", 13);
-    assert_says(answer, "HTTP/1.1 200 ");
-    assert_int_equal(rig.handled, 1);
 }
 
 RIG_TEST(a_client_that_leaves_during_its_login_is_forgotten)

@@ -1,4 +1,5 @@
-/* What the options mean together, and what does not fit together. */
+/* What the options mean together, as the replica gets it. Most refusals are in
+ * tests/sessions/settings.session. */
 #include "node/settings.h"
 
 #include "tests/unit/node/scratch.h"
@@ -162,46 +163,6 @@ SCENE_TEST(as_many_members_as_peers_can_have)
     expect_invalid(s, "members", list, "more than 64 members");
 }
 
-SCENE_TEST(malformed_members_are_named)
-{
-    static const struct {
-        const char *list, *text;
-    } bad[] = {
-        {"a:7001", "\"a:7001\""},
-        {"2=b:1,x=c:1", "\"x=c:1\""},
-        {"2=b:1,0=c:1", "\"0=c:1\""},
-        {"2=b:1,-3=c:1", "\"-3=c:1\""},
-        {"2=b:1,+3=c:1", "\"+3=c:1\""},
-        {"2=b:1, -18446744073709551613=c:1", "\"-18446744073709551613=c:1\""},
-        {"2=b:1,99999999999999999999=c:1", "ID=HOST:PORT"},
-        {"2=b:1,3", "\"3\""},
-        {"2=b:1,,3=c:1", "\"\""},
-        {"2=b:1,3=", "option members: address \"\""},
-        {"2=b:1,3=c", "option members: address \"c\""},
-        {"2=b:1,3=c:", "option members: address \"c:\""},
-        {"2=b:1,3=:7001", "option members: address \":7001\""},
-        {"2=b:1,3=c:70000", "option members: address \"c:70000\" has no port from 1 to 65535"},
-        {"2=b:1,3=c:0", "option members: address \"c:0\" has no port from 1 to 65535"},
-        {"2=b:1,3=c:7x", "option members: address \"c:7x\""},
-        {"2=b:1,3=::1:7001", "option members: address \"::1:7001\""},
-        {"2=b:1 4=d:1", "option members: address \"b:1 4=d:1\""},
-    };
-
-    for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-        expect_invalid(s, "members", bad[i].list, bad[i].text);
-    }
-}
-
-SCENE_TEST(a_member_with_too_long_a_name_is_refused)
-{
-    char list[400];
-
-    memset(list, 'x', sizeof list);
-    memcpy(list, "2=", 2);
-    memcpy(list + 300, ":7001", 6);
-    expect_invalid(s, "members", list, "option members");
-}
-
 /* What is missing or does not fit. */
 
 SCENE_TEST(what_is_missing_is_named)
@@ -247,6 +208,9 @@ SCENE_TEST(a_new_machine_joins_without_members_and_without_an_id)
     assert_int_equal(s->settings.replica.count, 0);
     assert_string_equal(s->settings.replica.listen, "10.0.0.4:7001");
     assert_string_equal(s->settings.replica.advertise, "10.0.0.4:7001");
+    set(s, "id", "4");
+    make(s);
+    assert_int_equal(s->settings.replica.id, 4);
 }
 
 SCENE_TEST(a_new_machine_says_where_it_is_reached)
@@ -262,50 +226,6 @@ SCENE_TEST(a_new_machine_says_where_it_is_reached)
     make(s);
     assert_string_equal(s->settings.replica.listen, "0.0.0.0:7001");
     assert_string_equal(s->settings.replica.advertise, "db4.example:7001");
-}
-
-SCENE_TEST(an_address_that_nobody_can_dial_is_not_advertised)
-{
-    join(s, "a.example:7001");
-    expect_invalid(s, "listen", "0.0.0.0:7001",
-                   "if not there): address \"0.0.0.0:7001\" is one to listen on");
-    expect_invalid(s, "listen", "[::]:7001", "if not there): address \"[::]:7001\" is one to listen on");
-    expect_invalid(s, "advertise", "0.0.0.0:7001",
-                   "option advertise: address \"0.0.0.0:7001\" is one to listen on");
-    expect_invalid(s, "advertise", "db4.example:0",
-                   "option advertise: address \"db4.example:0\" has no port");
-    expect_invalid(s, "advertise", "db4.example", "option advertise: address");
-}
-
-SCENE_TEST(addresses_to_ask_are_checked)
-{
-    char list[1024] = "";
-    size_t n = 0;
-
-    join(s, "a.example:7001,b.example");
-    expect_invalid(s, "listen", "10.0.0.4:7001", "option join: address \"b.example\"");
-    expect_invalid(s, "join", "a.example:0", "option join: address \"a.example:0\" has no port");
-    for (unsigned i = 0; i <= SETTINGS_JOIN_MAX; i++) {
-        n += (size_t)snprintf(list + n, sizeof list - n, "%sn%u:7001", i > 0 ? "," : "", i);
-    }
-    expect_invalid(s, "join", list, "option join: more than 16 members");
-}
-
-SCENE_TEST(what_makes_no_sense_together_is_refused)
-{
-    expect_invalid(s, "join", "a.example:7001", "options members and join do not go together");
-    set(s, "join", "");
-    expect_invalid(s, "replace", "3", "option replace goes with join only");
-
-    join(s, "a.example:7001");
-    set(s, "listen", "10.0.0.4:7001");
-    set(s, "replace", "3");
-    expect_invalid(s, "id", "3", "options replace and id are the same");
-    set(s, "id", "4");
-    make(s);
-    assert_int_equal(s->settings.replica.id, 4);
-
-    expect_invalid(s, "backup-every", "1h", "option backup-every needs backup-dir");
 }
 
 SCENE_TEST(a_directory_that_is_a_nodes_already_needs_no_members)
@@ -359,39 +279,6 @@ SCENE_TEST(a_first_member_is_where_the_list_says_unless_it_advertises)
     make(s);
     assert_string_equal(s->settings.replica.advertise, "10.0.0.22:7001");
     assert_int_equal(s->settings.replica.voters, 3);
-}
-
-SCENE_TEST(a_heartbeat_that_is_not_well_below_the_election_timeout_is_refused)
-{
-    expect_invalid(s, "heartbeat-interval", "151ms",
-                   "heartbeat-interval (151 ms) must be at most half of election-timeout (300 ms)");
-    set(s, "heartbeat-interval", "150ms");
-    make(s);
-}
-
-/* It goes into the log in parts. */
-SCENE_TEST(a_request_may_be_larger_than_a_segment)
-{
-    set(s, "segment-bytes", "1M");
-    make(s);
-}
-
-SCENE_TEST(an_address_to_listen_on_is_checked)
-{
-    expect_invalid(s, "listen", "7001", "option listen: address \"7001\"");
-    set(s, "listen", "");
-    expect_invalid(s, "http", "127.0.0.1", "option http: address \"127.0.0.1\"");
-    set(s, "http", "");
-    make(s);
-}
-
-SCENE_TEST(sizes_that_cannot_work_are_refused)
-{
-    expect_invalid(s, "segment-bytes", "16777217", "segment-bytes (16777217) is not a multiple of 4096");
-    set(s, "segment-bytes", "16M");
-    expect_invalid(s, "ship-rate", "127K", "ship-rate (130048 bytes a second) must be at least 131072, or 0");
-    set(s, "ship-rate", "128K");
-    make(s);
 }
 
 /* A configuration file. */
@@ -468,20 +355,13 @@ SCENE_TEST(a_secret_of_the_largest_size_is_taken_and_a_larger_one_refused)
 
     memset(bytes, 'x', sizeof bytes);
     bytes[PEERS_SECRET_MAX] = '\n';
-    set(s, "secret-file", scratch_file(&s->scratch, "fits", bytes, sizeof bytes, 0600));
+    set(s, "secret-file", scratch_file(&s->scratch, "fits", bytes, sizeof bytes, 0400));
     make(s);
     assert_int_equal(s->settings.replica.secrets->secret[0].len, PEERS_SECRET_MAX);
 
     bytes[PEERS_SECRET_MAX] = 'x';
     expect_invalid(s, "secret-file", scratch_file(&s->scratch, "large", bytes, sizeof bytes, 0600),
                    "more than 1024 bytes"); /* not the first 1024 of them */
-}
-
-SCENE_TEST(a_short_secret_in_a_file_is_refused)
-{
-    expect_invalid(s, "secret-file", scratch_text(&s->scratch, "short", "hunter2\n"),
-                   "/short has 7 bytes, fewer than 16");
-    expect_invalid(s, "secret-file", scratch_text(&s->scratch, "empty", ""), "/empty has 0 bytes");
 }
 
 static void expect_secret(const struct scene *s, unsigned i, const char *text)
@@ -645,31 +525,6 @@ SCENE_TEST(the_group_may_read_a_secret_file_of_root)
     expect_refused(s, Q_DENIED, "(mode 440)");
 }
 
-SCENE_TEST(a_secret_file_that_others_may_touch_is_refused)
-{
-    static const mode_t modes[] = {0644, 0604, 0620, 0601, 0666};
-
-    for (unsigned i = 0; i < sizeof modes / sizeof modes[0]; i++) {
-        char text[32];
-        snprintf(text, sizeof text, "(mode %03o)", (unsigned)modes[i]);
-        set(s, "secret-file", scratch_file(&s->scratch, "secret", SECRET, strlen(SECRET), modes[i]));
-        expect_refused(s, Q_DENIED, text);
-    }
-    set(s, "secret-file", scratch_file(&s->scratch, "secret", SECRET, strlen(SECRET), 0400));
-    make(s);
-}
-
-SCENE_TEST(a_secret_file_that_is_no_file_is_refused)
-{
-    char path[128];
-
-    expect_invalid(s, "secret-file", "/nowhere/secret", "/nowhere/secret");
-    expect_invalid(s, "secret-file", s->scratch.dir, "is not a regular file");
-    snprintf(path, sizeof path, "%s/pipe", s->scratch.dir);
-    assert_int_equal(mkfifo(path, 0600), 0);
-    expect_invalid(s, "secret-file", path, "is not a regular file"); /* and does not wait for a writer */
-}
-
 SCENE_TEST(a_secure_node_has_no_open_port_without_a_certificate_and_accounts)
 {
     static const char *const here[] = {"127.0.0.1:4001", "127.8.9.10:4001", "[::1]:4001", "localhost:4001",
@@ -697,10 +552,4 @@ SCENE_TEST(an_open_port_of_another_node_is_told)
     set(s, "http", "0.0.0.0:4001");
     make(s);
     assert_string_equal(s->settings.unprotected, "http-cert and auth");
-}
-
-SCENE_TEST(no_secret_is_ever_in_an_errors_text)
-{
-    expect_invalid(s, "secret-file", scratch_text(&s->scratch, "short", "hunter2\n"), "the secret");
-    assert_null(strstr(s->e.text, "hunter2"));
 }
