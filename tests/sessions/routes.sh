@@ -7,7 +7,7 @@
 trap 'return 2>/dev/null' ERR
 
 # node [FLAG...]: starts one node with these flags of quorated, and waits until it has its stores.
-node() { cluster 1 -- "$@" && eventually 'quorate call queue.stats queue=none' >/dev/null; }
+node() { cluster 1 -- --request-timeout 50s "$@" && eventually 'quorate call queue.stats queue=none' >/dev/null; }
 
 # METHOD TARGET [BODY] [OPTION...]: sends a request with these options of curl, as `http` does. The body @FILE is that file.
 GET() { request "$@"; }
