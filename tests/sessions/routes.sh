@@ -43,7 +43,7 @@ header() {
     unset -v header
     while IFS=$'\r' read -r line _; do
         [[ ${line,,} != "${name,,}: "* ]] || { header=${line#*: } && echo "$header" && return; }
-    done <head
+    done <./head
     return 1
 }
 
