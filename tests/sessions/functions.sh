@@ -75,3 +75,35 @@ sent() {
 
 # requests [NODE]: how many it got, up to 100.
 requests() { find "$HOME/.fake$((earlier_fakes + ${1:-1}))" -type f | wc -l; }
+
+# documented PAGE KIND N: code block N, from 1, of this kind (sh, ini) in docs/PAGE.
+documented() { awk -v kind="$2" -v n="$3" '$1 == "```" { on = 0 } on { print } $1 == "```" kind { on = ++seen == n }' "$SOURCE/docs/$1" | grep ''; }
+
+# flip_bit TEXT FILE...: damages the first occurrence of TEXT in these files.
+flip_bit() {
+    local file offset
+    IFS=: read -r file offset _ < <(LC_ALL=C grep -aboHF -- "$1" "${@:2}") || return
+    printf %b "\\x$(printf %x $(($(printf %d "'$1") ^ 4)))" | dd of="$file" bs=1 seek="$offset" conv=notrunc status=none
+}
+
+# make_ca NAME: writes NAME.pem and NAME.key.
+make_ca() {
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 9 -subj "/CN=$1" -addext keyUsage=critical,keyCertSign \
+        -keyout "$1.key" -out "$1.pem"
+}
+
+# make_certificate CA NAME SUBJECT [YEAR]: replaces NAME.pem and NAME.key by a certificate of CA for SUBJECT, such as IP:127.0.0.1. It is valid from 2020
+# until YEAR begins.
+make_certificate() {
+    local work
+    work=$(mktemp -dp "$HOME" .certificate.XXXXXX) && : >"$work/index" && openssl rand -hex 8 >"$work/serial" || return
+    printf '%s\n' '[ca]' "database = $work/index" "serial = $work/serial" 'policy = names' 'x509_extensions = extensions' \
+        '[names]' 'commonName = supplied' '[extensions]' "subjectAltName = $3" 'authorityKeyIdentifier = keyid' >"$work/config"
+    openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=a test" -keyout "$work/key" -out "$work/request" &&
+        openssl ca -batch -notext -config "$work/config" -name ca -md sha256 -cert "$1.pem" -keyfile "$1.key" -outdir "$work" \
+            -startdate 20200101000000Z -enddate "${4:-2099}0101000000Z" -in "$work/request" -out "$work/pem" &&
+        chmod 600 "$work/key" && mv "$work/key" "$2.key" && mv "$work/pem" "$2.pem"
+}
+
+# shellcheck source=tests/sessions/nodes.sh
+. "$SOURCE/tests/sessions/nodes.sh"
