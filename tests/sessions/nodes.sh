@@ -100,9 +100,9 @@ voters_are() {
         grep -qx '$(printf '%s voter true\n' "$@" | xargs)'" >&2
 }
 
-# settled [N...]: waits until these nodes, or all that were started, are ready and have applied the same log, with the same digest.
+# settled: waits until all nodes that were started are ready and have applied the same log, with the same digest.
 settled() {
-    eventually "for n in ${*:-${!node_pids[*]}}; do state \$n '{ready,log.last,applied,digest}'; done |
+    eventually "for n in ${!node_pids[*]}; do state \$n '{ready,log.last,applied,digest}'; done |
         awk '{ print } \$1 != \"true\" || \$2 != \$3 || (NR > 1 && \$0 != last) { bad = 1 } { last = \$0 } END { exit bad }'" >&2
 }
 
