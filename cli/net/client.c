@@ -302,6 +302,32 @@ static bool is_patient(const struct client *c, const struct client_request *requ
     return c->patient && request->large && request->timeout_ms == 0 && only_reads(request);
 }
 
+/* Nothing has left this machine for the node: the request cannot have been done. */
+static bool nothing_sent(CURL *curl, CURLcode code)
+{
+    curl_off_t sent_at = 0;
+    curl_easy_getinfo(curl, CURLINFO_PRETRANSFER_TIME_T, &sent_at);
+    return code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST || curl_never_trusted(code) ||
+           (code == CURLE_OPERATION_TIMEDOUT && sent_at == 0);
+}
+
+static int on_send(void *client, UNUSED char *to, UNUSED char *from, UNUSED int to_port, UNUSED int from_port)
+{
+    ((struct client *)client)->sends++;
+    return CURL_PREREQFUNC_OK;
+}
+
+/* Whether the transfer that has ended with CODE has sent a request that got no answer, before its last one.
+ */
+static bool was_resent(const struct client *c, CURLcode code)
+{
+    bool last_began = !nothing_sent(c->curl, code) || curl_never_trusted(code);
+    long redirects = 0;
+
+    curl_easy_getinfo(c->curl, CURLINFO_REDIRECT_COUNT, &redirects);
+    return c->sends > redirects + last_began;
+}
+
 /* Sends what is prepared. A request that may be repeated leaves time for another node to be asked; any other
  * has all of its time. */
 static CURLcode perform(struct client *c, const struct client_request *request, uint64_t timeout_ms)
@@ -322,7 +348,11 @@ static CURLcode perform(struct client *c, const struct client_request *request, 
     curl_easy_setopt(c->curl, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(c->curl, CURLOPT_XFERINFOFUNCTION, on_waiting);
     curl_easy_setopt(c->curl, CURLOPT_XFERINFODATA, c);
+    curl_easy_setopt(c->curl, CURLOPT_PREREQFUNCTION, on_send);
+    curl_easy_setopt(c->curl, CURLOPT_PREREQDATA, c);
+    c->sends = 0;
     CURLcode code = curl_easy_perform(c->curl);
+    c->resent = c->resent || was_resent(c, code);
     fputs(c->shown ? "\r\033[K" : "", stderr);
     return code;
 }
@@ -423,15 +453,6 @@ static void read_head(CURL *curl, struct client_response *response, uint64_t *re
     response->expires_ms = expires != NULL ? strtoull(expires, NULL, 10) : 0;
     snprintf(response->etag, sizeof response->etag, "%s", etag != NULL ? etag : "");
     *ret_retry_after_ms = after != NULL ? strtoull(after, NULL, 10) * 1000 : 0;
-}
-
-/* Nothing has left this machine for the node: the request cannot have been done. */
-static bool nothing_sent(CURL *curl, CURLcode code)
-{
-    curl_off_t sent_at = 0;
-    curl_easy_getinfo(curl, CURLINFO_PRETRANSFER_TIME_T, &sent_at);
-    return code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST || curl_never_trusted(code) ||
-           (code == CURLE_OPERATION_TIMEDOUT && sent_at == 0);
 }
 
 static bool begins_at(const char *url, const char *endpoint)
@@ -738,6 +759,7 @@ static int call(struct client *c, const struct client_request *asked, struct cli
         response.status = 0;
         rv = settle(c, asked, endpoint, left, key, request, &last);
         left = clock_ms() - now > ATTEMPT_LEAST_MS ? time_left(&round, clock_ms()) : left;
+        c->resent = false;
         rv = rv == 0 ? attempt(c, request, endpoint, left, &response, &retry_after, &last) : rv;
         response.attempts++;
         if (rv == 0 && (rv = check_body(&response, e)) != 0) {
@@ -752,7 +774,7 @@ static int call(struct client *c, const struct client_request *asked, struct cli
             round.deadline_ms =
                 clock_ms() + timeout_ms; /* the node may have worked for long before it failed */
         }
-        round.maybe = round.maybe || rv == Q_UNKNOWN;
+        round.maybe = round.maybe || rv == Q_UNKNOWN || c->resent;
         if (response.status != 0) {
             round.reason = last;
         }

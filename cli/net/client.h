@@ -56,6 +56,8 @@ struct client {
     bool answered;   /* a node has answered a request */
     bool knows_keys; /* all members know idempotency keys */
     int code;        /* of libcurl for the last attempt */
+    long sends;      /* of the last transfer: requests that libcurl began to send */
+    bool resent;     /* in the last attempt, libcurl sent the request again after a kept connection broke */
 };
 
 enum client_policy { CLIENT_ONCE, CLIENT_REPEATABLE, CLIENT_PROBE, CLIENT_KEYED };
