@@ -68,9 +68,10 @@ anew() { earlier_fakes=$fakes; }
 fakes=0 earlier_fakes=0
 
 # sent N [NODE]: request N, from 1, that the first fake node got, or another one; as ASCII without carriage returns. "*" gives all.
+# What is left of the default timeout depends on the machine, and is shown as timeout=LEFT.
 sent() {
     # shellcheck disable=SC2086 # N may be a pattern
-    cat "$HOME/.fake$((earlier_fakes + ${2:-1}))"/$1 | tr -d '\r' | tr '\0\200-\377' '?'
+    cat "$HOME/.fake$((earlier_fakes + ${2:-1}))"/$1 | tr -d '\r' | tr '\0\200-\377' '?' | sed -E 's/timeout=[6-9][0-9]{3}ms/timeout=LEFT/'
 }
 
 # requests [NODE]: how many it got, up to 100.
