@@ -274,6 +274,7 @@ static int measure(struct bench *b, struct error *e)
         before[i] = process_cpu_us(plan->pids[i]);
     }
     b->phase = MEASURING;
+    b->result->first_error[0] = '\0'; /* errors of filling and warming up are not counted */
     b->last_ack_us = begin;
     int rv = run_until(b, begin + plan->duration_ms * 1000, e);
     uint64_t end = clock_us();
@@ -554,8 +555,8 @@ static void print_result(const struct bench_plan *plan, const struct bench_resul
     printf("latency      p50 %.2f ms, p90 %.2f ms, p99 %.2f ms, max %.2f ms\n", quantile_ms(r, 0.5),
            quantile_ms(r, 0.9), quantile_ms(r, 0.99), (double)r->max_us / 1000);
     printf("longest gap  %.1f ms\n", (double)r->longest_gap_us / 1000);
-    printf("errors       %" PRIu64 "%s%s\n", r->errors, r->first_error[0] != 0 ? "; the first: " : "",
-           r->first_error);
+    printf("errors       %" PRIu64 "%s%s\n", r->errors, r->errors > 0 ? "; the first: " : "",
+           r->errors > 0 ? r->first_error : "");
     printf("CPU          %.1f us an operation in this client", (double)r->client_cpu_us * per_op);
     if (plan->pid_count > 0) {
         printf(", %.1f us in %u nodes together", (double)r->nodes_cpu_us * per_op, plan->pid_count);
