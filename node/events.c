@@ -187,7 +187,8 @@ static bool is_event(const struct event *event, const char *name)
     return strncmp(event->line, name, n) == 0 && (event->line[n] == ' ' || event->line[n] == '\0');
 }
 
-/* Every run begins with `started`, and has `stopping` if somebody ended it. */
+/* Every run begins with `started`, and has `stopping` if somebody ended it. The `started` of a long run
+ * is forgotten. */
 static uint64_t ended_without_stop(const struct events *v)
 {
     unsigned at = v->count;
@@ -197,7 +198,7 @@ static uint64_t ended_without_stop(const struct events *v)
             return v->event[v->count - 1].id / 1000;
         }
     }
-    return 0;
+    return at == 0 && v->count == EVENTS_MAX ? v->event[v->count - 1].id / 1000 : 0;
 }
 
 void events_open(struct events *v, struct env *env, const char *dir, uint64_t *ret_ended_ms)

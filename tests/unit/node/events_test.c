@@ -157,6 +157,19 @@ SCENE_TEST(a_run_that_was_stopped_has_not_ended_unexpectedly)
     assert_int_equal(s->ended_ms, 0);
 }
 
+SCENE_TEST(a_run_with_more_events_than_are_kept_can_end_unexpectedly)
+{
+    events_add(s->events, NODE, 1000, "started version=1 level=info");
+    for (unsigned i = 1; i <= EVENTS_MAX; i++) {
+        events_add(s->events, NODE, 1000 + i, "role state=follower level=info");
+    }
+    events_save(s->events);
+
+    kill_and_start(s);
+
+    assert_int_equal(s->ended_ms, 1000 + EVENTS_MAX);
+}
+
 SCENE_TEST(a_damaged_line_of_the_file_is_left_out)
 {
     events_add(s->events, NODE, 1000, "peer_up id=1 level=info");
