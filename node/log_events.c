@@ -196,6 +196,7 @@ static const struct log_event events[] = {
      "[recover](../recovery.md) if a majority lost its disks"},
     {"swept", "info", LOG_ALWAYS, "parts of old snapshots were deleted", NULL},
     {"take_failed", "warn", LOG_BY_REASON, "a snapshot could not be taken", NULL},
+    {"temporary", "info", LOG_ALWAYS, "the directory of this node is deleted when the node stops", NULL},
     {"transaction_differs", "warn", LOG_ALWAYS,
      "a COMMIT has changed more or fewer rows than its client was told",
      "[Do not use the tables of stores in it](../use/transactions.md#stores-and-procedures)"},

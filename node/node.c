@@ -33,12 +33,14 @@
 #include "node/certificates.h"
 #include "node/events.h"
 #include "node/joining.h"
+#include "node/last_start.h"
 #include "node/log_lines.h"
 #include "node/node_metrics.h"
 #include "node/path_advice.h"
 #include "node/quorate.h"
 #include "node/reload.h"
 #include "node/settings.h"
+#include "node/temporary.h"
 #include "node/version.h"
 #include "storage/engine/gate.h"
 #include "storage/sql/build.h"
@@ -75,7 +77,8 @@ struct quorate {
     OBJECT_MAGIC;
     struct options options;
     struct settings settings;
-    struct join_answer joined; /* of a new machine */
+    struct temporary *temporary; /* NULL: its directory stays */
+    struct join_answer joined;   /* of a new machine */
     uv_loop_t loop;
     pthread_t thread;
     pid_t process;               /* that it belongs to */
@@ -101,6 +104,8 @@ struct quorate {
     atomic_bool reload_asked; /* by another thread */
     struct metrics metrics;
     struct node_metrics *own_metrics;
+    struct last_start last_start;
+    uv_prepare_t start_watch; /* active until the figures of the start are final */
     struct loop_queue loop_queue;
     struct loop_queue_item stop;
     atomic_uint callers; /* between node_enter() and node_leave() */
@@ -453,6 +458,45 @@ static int open_replica(struct quorate *node, struct error *e)
     return rv == 0 && settings->joins > 0 ? incarnation_forget(config.env, config.dir, e) : rv;
 }
 
+/* The figures of the start: read before the loop waits, so that no timer wakes a node that is not ready. */
+
+static void end_start_watch(struct quorate *node)
+{
+    if (node->start_watch.data != NULL) {
+        node->start_watch.data = NULL;
+        uv_close((uv_handle_t *)&node->start_watch, NULL);
+    }
+}
+
+const struct start_figures *node_start_figures(struct quorate *node)
+{
+    struct replica_status status;
+
+    if (node->start_watch.data != NULL) {
+        replica_status(node->replica, &status);
+        if (last_start_update(&node->last_start, &status, call_now_ms())) {
+            end_start_watch(node);
+        }
+    }
+    return &node->last_start.figures;
+}
+
+static void on_start_watch(uv_prepare_t *watch)
+{
+    node_start_figures(node_of(watch->data));
+}
+
+static void watch_start(struct quorate *node)
+{
+    struct replica_role role;
+
+    replica_role(node->replica, &role);
+    last_start_begin(&node->last_start, &role, &node->metrics);
+    uv_prepare_init(&node->loop, &node->start_watch);
+    node->start_watch.data = node;
+    uv_prepare_start(&node->start_watch, on_start_watch);
+}
+
 /* Reads on threads of the program. */
 
 static void on_before_wait(uv_prepare_t *before_wait)
@@ -534,6 +578,7 @@ static void on_replica_stopped(void *ctx)
 
 static void close_interfaces(struct quorate *node)
 {
+    end_start_watch(node);
     close_reading(node);
     backups_free(node->backups);
     node->backups = NULL;
@@ -705,6 +750,8 @@ static void put_status(void *ctx, struct json *j)
     js_put_string(j, "version", QUORATE_VERSION);
     js_put_string(j, "sqlite", build_sqlite());
     js_put_bool(j, "files_missing", node->files_missing);
+    js_put_bool(j, "temporary", node->temporary != NULL);
+    start_figures_put_status(node_start_figures(node), j);
     if (node->backups != NULL) {
         backups_put_status(node->backups, j);
     }
@@ -803,6 +850,9 @@ static void tell_started(struct quorate *node)
 {
     say(node, "started version=%s writes=\"%s\" sqlite=%s", QUORATE_VERSION,
         env_uv_disk(node->env)->writes_by, build_sqlite());
+    if (node->temporary != NULL) {
+        say(node, "temporary dir=\"%s\"", node->settings.replica.dir);
+    }
     if (node->options.notice[0] != 0) {
         say(node, "option_repeated why=\"%s\"", node->options.notice);
     }
@@ -906,6 +956,7 @@ static int open_events(struct quorate *node, UNUSED struct error *e)
     uint64_t ended_ms;
 
     events_open(node->events, env_uv_env(node->env), node->settings.replica.dir, &ended_ms);
+    node->last_start.figures.after_crash = ended_ms != 0;
     if (ended_ms != 0) {
         say(node,
             "ended_unexpectedly last_event_ms=%" PRIu64
@@ -964,8 +1015,8 @@ static int open_api(struct quorate *node, struct error *e)
 
 static int start_replica(struct quorate *node, struct error *e)
 {
+    watch_start(node);
     int rv = replica_start(node->replica, e);
-
     if (rv != 0) {
         return rv;
     }
@@ -1074,6 +1125,7 @@ static int prepare(struct quorate *node, struct error *e)
     for (size_t i = 0; rv == 0 && i < sizeof paths / sizeof paths[0]; i++) {
         rv = fix_path(&node->options, paths[i], e);
     }
+    rv = rv == 0 ? temporary_new(&node->options, &node->temporary, e) : rv;
     rv = rv == 0 ? settings_make(&node->options, &node->settings, e) : rv;
     rv = rv == 0 ? events_new(&node->events, e) : rv;
     log.events = node->events;
@@ -1155,6 +1207,7 @@ static struct quorate *node_new(void)
         node->magic = NODE_MAGIC;
         node->process = getpid();
         node->user = geteuid();
+        node->last_start.began_ms = call_now_ms();
         node->stop.enter = on_stop;
         atomic_init(&node->holders, 1);
         metrics_init(&node->metrics);
@@ -1175,6 +1228,7 @@ static void node_close(struct quorate *node)
     }
     log_lines_close(node->lines);
     events_free(node->events);
+    temporary_free(node->temporary);
     explicit_bzero(&node->settings, sizeof node->settings);
 }
 
@@ -1322,6 +1376,11 @@ bool node_reload(struct quorate *node)
 int node_http_port(const struct quorate *node)
 {
     return node->http_port;
+}
+
+void node_http_url(const struct quorate *node, char ret_url[PEERS_ADDRESS_MAX + 1])
+{
+    put_api_address(&node->options, node->http_port, ret_url);
 }
 
 uint64_t node_request_timeout_ms(const struct quorate *node)

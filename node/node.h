@@ -5,6 +5,7 @@
 
 #include "cluster/replica/replica.h"
 #include "env/loop_queue.h"
+#include "node/last_start.h"
 #include "node/log_lines.h"
 #include "node/options.h"
 
@@ -36,6 +37,8 @@ int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_w
 /* From any thread: reads accounts and the like again soon. False: this node has no such files. */
 bool node_reload(struct quorate *node);
 int node_http_port(const struct quorate *node);
+/* Where clients reach it; "" without HTTP. */
+void node_http_url(const struct quorate *node, char ret_url[PEERS_ADDRESS_MAX + 1]);
 uint64_t node_request_timeout_ms(const struct quorate *node);
 
 /* From any thread: runs VISIT on the loop. False, and Q_CLOSED with the reason, if the node is stopping, has
@@ -51,6 +54,8 @@ int node_read_apart(struct quorate *node, struct cursor command, uint64_t min_in
                     struct buf *result, uint64_t *ret_index);
 /* On the loop. */
 struct replica *node_replica(struct quorate *node);
+/* On the loop; borrowed. */
+const struct start_figures *node_start_figures(struct quorate *node);
 /* On the loop: if E was caused by the end of the node, gives it that reason. */
 void node_explain(const struct quorate *node, struct error *e);
 

@@ -23,6 +23,9 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(id, "id", OPTION_NUMBER, "0", 1, INT64_MAX, "id of this node in --members, or any free id",            \
       "With `--join`, the cluster chooses one if it is not given.")                                          \
     X(dir, "dir", OPTION_TEXT, "", 1, 4000, "directory for the data of this node alone", "")                 \
+    X(temporary, "temporary", OPTION_FLAG, "false", 0, 1,                                                    \
+      "for tests: a single node in a directory of its own, which is deleted when the node stops",            \
+      "See [for your tests](../http.md#for-your-tests).")                                                    \
     X(members, "members", OPTION_TEXT, "", 1, 16384,                                                         \
       "first members of a new cluster, the same list on each: 1=host:port,2=host:port,3=host:port",          \
       "Ignored after the first start: use `quorate member`.")                                                \
@@ -128,7 +131,8 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(max_rules, "max-rules", OPTION_NUMBER, "255", 0, 255,                                                  \
       "keep the cluster at these rules for log entries, though all members know newer ones",                 \
       "Set it during an [upgrade](../upgrade.md#go-back-to-the-older-version), to be able to go back.")      \
-    X(storage, "storage", OPTION_TEXT, "sqlite", 1, 16, "sqlite, or memory, which means the same", "")       \
+    X(storage, "storage", OPTION_TEXT, "sqlite", 1, 16, "sqlite, or memory, which also writes files",        \
+      "For a node that leaves no files, use `temporary`.")                                                   \
     X(election, "election-timeout", OPTION_TIME, "300ms", 50, 60000,                                         \
       "start an election after this long without a leader",                                                  \
       "Raise it if the leader changes though no node has failed.")                                           \

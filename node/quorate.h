@@ -112,7 +112,8 @@ void quorate_free(void *memory);
  * or "join" and "listen". "config" reads a file at once, as quorate_options_file(). http is on by
  * default: set it to "" if nobody but this program is to reach the database. Relative paths are those of the
  * moment of quorate_start(). A node that is the sole member needs no port: set listen to "127.0.0.1:0"; the
- * port in "members" is not used then. */
+ * port in "members" is not used then. For tests, set only "temporary" to "true": a single node makes a
+ * directory in TMPDIR, which quorate_stop() deletes. */
 struct quorate_options;
 struct quorate_options *quorate_options_new(void); /* NULL: out of memory */
 void quorate_options_free(struct quorate_options *options);
@@ -203,6 +204,9 @@ struct quorate_status {
     const struct quorate_member *const *members; /* COUNT of them */
     int disputed; /* another member has other content, and nobody can show yet which is right: see `quorate
                      status` */
+    uint64_t start_ready_ms;         /* from quorate_start() until it was ready; 0: it has not been yet */
+    uint64_t start_replayed_entries; /* of its own log, which it applied at its start */
+    int start_after_crash;           /* the run before ended without quorate_stop() */
 };
 
 int quorate_get_status(struct quorate *node, struct quorate_status **ret_status, struct quorate_error *error);

@@ -143,7 +143,8 @@ static void add_row(struct table *t, const struct node_view *n)
 static void print_notes(const struct node_view *n)
 {
     const json_t *fence = json_object_get(n->own, "fence"), *dispute = json_object_get(n->own, "dispute"),
-                 *transaction = json_object_get(n->own, "transaction");
+                 *transaction = json_object_get(n->own, "transaction"),
+                 *start = json_object_get(n->own, "start");
 
     if (answer_flag(n->own, "fenced")) {
         printf("node %" PRIu64 " is fenced at index %" PRIu64
@@ -162,6 +163,11 @@ static void print_notes(const struct node_view *n)
                ": a transaction has been open for %.1f s; SQL writes that wait for it: %" PRIu64 "\n",
                n->id, (double)answer_number(transaction, "open_ms") / 1000,
                answer_number(transaction, "waiting"));
+    }
+    if (answer_flag(start, "after_crash") && answer_number(start, "ready_ms") > 0) {
+        printf("node %" PRIu64 " started after a crash: ready in %.3f s, log entries replayed: %" PRIu64 "\n",
+               n->id, (double)answer_number(start, "ready_ms") / 1000,
+               answer_number(start, "replayed_entries"));
     }
     if (!n->answered && n->error[0] != '\0') {
         printf("no status from %s\n", n->error);
@@ -226,18 +232,18 @@ static void print_json(const struct cluster_view *view)
 
         json_array_append_new(
             nodes,
-            json_pack("{s:I,s:s,s:s,s:b,s:b,s:b,s:b,s:b,s:b,s:I,s:I,s:I,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s}",
-                      "id", (json_int_t)n->id, "role",
-                      n->answered ? answer_text(own, "state") : "unreachable", "membership", n->role,
-                      "removed", n->removed, "reachable", n->answered, "ready", answer_flag(own, "ready"),
-                      "fenced", answer_flag(own, "fenced"), "disputed", answer_flag(own, "disputed"),
-                      "disk_full", answer_flag(json_object_get(own, "disk"), "full"), "term",
-                      (json_int_t)answer_number(own, "term"), "commit",
-                      (json_int_t)answer_number(own, "commit"), "applied",
-                      (json_int_t)answer_number(own, "applied"), "digest", answer_text(own, "digest"), "http",
-                      n->url, "peers", n->address, "version", answer_text(own, "version"), "sqlite",
-                      answer_text(own, "sqlite"), "encryption", n->encryption, "accounts",
-                      answer_text(own, "accounts"), "refusal", n->refusal));
+            json_pack(
+                "{s:I,s:s,s:s,s:b,s:b,s:b,s:b,s:b,s:b,s:I,s:I,s:I,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:O*}",
+                "id", (json_int_t)n->id, "role", n->answered ? answer_text(own, "state") : "unreachable",
+                "membership", n->role, "removed", n->removed, "reachable", n->answered, "ready",
+                answer_flag(own, "ready"), "fenced", answer_flag(own, "fenced"), "disputed",
+                answer_flag(own, "disputed"), "disk_full", answer_flag(json_object_get(own, "disk"), "full"),
+                "term", (json_int_t)answer_number(own, "term"), "commit",
+                (json_int_t)answer_number(own, "commit"), "applied",
+                (json_int_t)answer_number(own, "applied"), "digest", answer_text(own, "digest"), "http",
+                n->url, "peers", n->address, "version", answer_text(own, "version"), "sqlite",
+                answer_text(own, "sqlite"), "encryption", n->encryption, "accounts",
+                answer_text(own, "accounts"), "refusal", n->refusal, "start", json_object_get(own, "start")));
     }
     answer_print(json_pack("{s:I,s:I,s:o,s:O*}", "leader", (json_int_t)view->leader, "term",
                            (json_int_t)view->term, "nodes", nodes, "transaction", transaction));

@@ -352,6 +352,16 @@ void local_cluster_close(struct local_cluster *c)
     c->flags = NULL;
 }
 
+bool local_flags_are_temporary(const json_t *flags)
+{
+    for (size_t i = 0; i < json_array_size(flags); i++) {
+        if (strcmp(json_string_value(json_array_get(flags, i)), "--temporary") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- members that come and go ---- */
 
 /* Ports behind those of the nodes before, if they are free; else any. */
@@ -492,7 +502,8 @@ int local_node_find(const struct local_cluster *c, const struct local_node *node
     if (pid == 0) {
         return error_set(e, Q_NOT_FOUND, "node %u is not running", node->id);
     }
-    rv = process_open((pid_t)pid, read_program(c, node, program), node->dir, &fd, e);
+    rv = process_open((pid_t)pid, read_program(c, node, program),
+                      local_flags_are_temporary(c->flags) ? c->secret : node->dir, &fd, e);
     if (rv != 0) {
         return rv == Q_NOT_FOUND ? error_set(e, Q_NOT_FOUND, "node %u is not running", node->id) : rv;
     }
@@ -533,8 +544,11 @@ static int spawn(const struct local_cluster *c, const struct local_node *node, p
     unsigned n = 0;
 
     buf_init(&line, ARGUMENT_BYTES_MAX);
-    buf_printf(&line, "%s%c--id%c%u%c--dir%c%s%c", c->program, 0, 0, node->id, 0, 0, node->dir, 0);
-    put_members(c, node, &line);
+    buf_printf(&line, "%s%c", c->program, 0);
+    if (!local_flags_are_temporary(c->flags)) {
+        buf_printf(&line, "--id%c%u%c--dir%c%s%c", 0, node->id, 0, 0, node->dir, 0);
+        put_members(c, node, &line);
+    }
     buf_printf(&line, "--http%c127.0.0.1:%u%c--secret-file%c%s%c", 0, node->http_port, 0, 0, c->secret, 0);
     if (node->joined) {
         buf_printf(&line, "--listen%c127.0.0.1:%u%c", 0, node->peer_port, 0);

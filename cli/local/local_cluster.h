@@ -76,6 +76,9 @@ void local_cluster_undo_create(const struct local_cluster *c);
 int local_cluster_load(const char *dir, struct local_cluster *ret_cluster, struct error *e);
 void local_cluster_close(struct local_cluster *c);
 
+/* Whether FLAGS for quorated make a temporary node, which has no nodeN/ and is the only one. */
+bool local_flags_are_temporary(const json_t *flags);
+
 /* One more node, that is to join as ID, which is higher than all before; cluster.json has it when this
  * returns. Errors: Q_TOO_BIG, Q_IO. */
 int local_cluster_add(struct local_cluster *c, unsigned id, struct local_node **ret_node, struct error *e);

@@ -36,6 +36,7 @@ static const struct args_option start_options[] = {
     {"peer-port", ARGS_NUMBER, "PORT", "0", 0, 65535,
      "peer port of node 1; 0: the HTTP port + 1000, or any free port"},
     {"tls", .help = "with HTTPS, and an account for an administrator"},
+    {"temporary", .help = "for tests: one node, whose data is deleted when it stops"},
     {"quorated", ARGS_TEXT, "PATH", .help = "path of quorated (default: beside this program)"},
 };
 
@@ -197,6 +198,16 @@ static int create(const struct args *a, struct local_cluster *ret_cluster, struc
     for (unsigned i = a->tail; i < a->word_count; i++) { /* one that is not UTF-8 is refused by create() */
         json_array_append_new(plan.flags, json_string_nocheck(a->words[i]));
     }
+    if (args_flag(a, "temporary")) {
+        json_array_append_new(plan.flags, json_string("--temporary"));
+    }
+    if (rv == 0 && local_flags_are_temporary(plan.flags)) {
+        rv = args_given(a, "nodes") && plan.nodes != 1
+                 ? error_set(e, Q_INVALID, "--temporary starts one node, not %u: leave out --nodes",
+                             plan.nodes)
+                 : 0;
+        plan.nodes = 1;
+    }
     rv = rv == 0 ? local_cluster_create(args_text(a, "dir"), &plan, ret_cluster, e) : rv;
     json_decref(plan.flags);
     return rv;
@@ -218,6 +229,10 @@ static int check_existing(const struct args *a, const struct local_cluster *c, s
     }
     if (args_flag(a, "tls") && !c->tls) {
         return error_set(e, Q_INVALID, "the cluster in %s exists without --tls: choose another --dir", dir);
+    }
+    if (args_flag(a, "temporary") && !local_flags_are_temporary(c->flags)) {
+        return error_set(e, Q_INVALID, "the cluster in %s exists without --temporary: choose another --dir",
+                         dir);
     }
     return a->tail < a->word_count
                ? error_set(e, Q_INVALID,
@@ -541,6 +556,9 @@ static int add(const struct args *a, struct local_cluster *c, const struct local
     char url[ENDPOINT_MAX];
     unsigned id = 0;
 
+    if (local_flags_are_temporary(c->flags)) {
+        return error_set(e, Q_INVALID, "cannot add a node in %s: a temporary node is a single node", c->dir);
+    }
     if ((args_given(a, "replace") && local_cluster_node(c, args_number(a, "replace"), &old, e) != 0) ||
         next_id(c, &id, e) != 0 || local_cluster_add(c, id, &node, e) != 0) {
         return (int)e->code;

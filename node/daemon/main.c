@@ -35,9 +35,11 @@ static void help(void)
     fputs("usage: quorated --id N --dir DIR --members 1=HOST:PORT,2=HOST:PORT,3=HOST:PORT [OPTIONS]\n"
           "       quorated --dir DIR --join HOST:PORT --listen HOST:PORT [OPTIONS]\n"
           "       quorated --dir DIR [OPTIONS]\n"
+          "       quorated --temporary [--http HOST:PORT] [OPTIONS]\n"
           "\n"
           "Runs one node of a replicated SQLite database and key-value store. The first form starts a\n"
           "new cluster, the second adds a machine to a cluster, the third starts a node again.\n"
+          "The fourth runs a single node for tests, prints its URL when it is ready, and leaves no files.\n"
           "\n"
           "Each option can also stand in the environment (--http-memory is QUORATE_HTTP_MEMORY) or in an\n"
           "INI file (--config). Flags win over the environment, the environment over the file.\n"
@@ -128,12 +130,23 @@ static void notify(const char *state)
     }
 }
 
-/* Says when the node is ready, or has had READY_MS for it. True if one of SIGNALS came meanwhile. */
-static bool tell_ready(struct quorate *node, const sigset_t *signals)
+/* The node goes on if no process reads it. */
+static void print_url(const struct quorate *node)
+{
+    char url[PEERS_ADDRESS_MAX + 1];
+
+    node_http_url(node, url);
+    signal(SIGPIPE, SIG_IGN);
+    dprintf(STDOUT_FILENO, "%s\n", url);
+}
+
+/* Says when the node is ready, or has had READY_MS for it; PRINTS: also on standard output. True if one of
+ * SIGNALS came meanwhile. */
+static bool tell_ready(struct quorate *node, bool prints, const sigset_t *signals)
 {
     static const struct timespec at_once;
     struct error e;
-    int rv = socket_name() != NULL ? Q_TIMEOUT : 0;
+    int rv = prints || socket_name() != NULL ? Q_TIMEOUT : 0;
 
     for (unsigned waited = 0; rv == Q_TIMEOUT && waited < READY_MS; waited += READY_LOOK_MS) {
         int signal_number = sigtimedwait(signals, NULL, &at_once);
@@ -141,6 +154,9 @@ static bool tell_ready(struct quorate *node, const sigset_t *signals)
             return true;
         }
         rv = call_wait_ready(node, READY_LOOK_MS, &e);
+    }
+    if (prints) {
+        print_url(node);
     }
     notify(rv == 0 ? "READY=1\nSTATUS=ready" : "READY=1\nSTATUS=started, not ready yet");
     return false;
@@ -153,7 +169,7 @@ static int wait_for_signal(struct quorate *node, const sigset_t *signals)
     uint64_t every_ms = watchdog_ms() / WATCHDOG_MESSAGES;
     struct timespec every = {.tv_sec = (time_t)(every_ms / 1000),
                              .tv_nsec = (long)(every_ms % 1000 * 1000000)};
-    struct replica_status status;
+    struct node_status status;
     struct error e;
     int signal_number;
 
@@ -209,6 +225,7 @@ int main(int argc, char **argv)
     raise_descriptor_limit();
     descriptors_fill(); /* before there is a descriptor to get one of their numbers */
     hooks.cancel_fd = signalfd(-1, &signals, SFD_CLOEXEC);
+    bool temporary = options_number(&options, OPTION_temporary) != 0;
     rv = node_start(&options, &hooks, &node, &e);
     options_close(&options);
     if (rv == Q_CLOSED) {
@@ -218,7 +235,7 @@ int main(int argc, char **argv)
         complain(e.text);
         return rv == Q_INVALID || rv == Q_DENIED || rv == Q_MISMATCH ? EXIT_USAGE : EXIT_FAILURE;
     }
-    if (!tell_ready(node, &signals)) {
+    if (!tell_ready(node, temporary, &signals)) {
         while (!is_end(node, wait_for_signal(node, &signals))) {
         }
     }

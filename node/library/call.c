@@ -632,18 +632,19 @@ int call_vacuum(struct quorate *node, uint64_t wait_ms, struct vacuum_view *ret_
 
 struct status_call {
     struct call call;
-    struct replica_status status;
+    struct node_status status;
 };
 
 static void status_enter(struct loop_queue_item *visit)
 {
     struct status_call *c = CONTAINER_OF(visit, struct status_call, call.visit);
 
-    replica_status(node_replica(c->call.node), &c->status);
+    replica_status(node_replica(c->call.node), &c->status.replica);
+    c->status.start = *node_start_figures(c->call.node);
     call_end(&c->call);
 }
 
-int call_status(struct quorate *node, struct replica_status *ret_status, struct error *e)
+int call_status(struct quorate *node, struct node_status *ret_status, struct error *e)
 {
     struct status_call *c = call_new(sizeof *c, node, status_enter, timeout_ms(node), e);
 

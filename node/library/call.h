@@ -44,7 +44,13 @@ struct vacuum_view;
 int call_vacuum(struct quorate *node, uint64_t wait_ms, struct vacuum_view *ret_view, struct error *e);
 /* Waits until the node is ready. Q_TIMEOUT, Q_CLOSED. */
 int call_wait_ready(struct quorate *node, uint64_t timeout_ms, struct error *e);
+
+struct node_status {
+    struct replica_status replica;
+    struct start_figures start;
+};
+
 /* RET_STATUS is a copy. Q_CLOSED. */
-int call_status(struct quorate *node, struct replica_status *ret_status, struct error *e);
+int call_status(struct quorate *node, struct node_status *ret_status, struct error *e);
 
 #endif

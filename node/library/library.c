@@ -258,14 +258,14 @@ int quorate_http_port(struct quorate *node)
 /* The status and all that it points to, in one piece. */
 struct told {
     struct quorate_status status;
-    struct replica_status from;
+    struct node_status from;
     const struct quorate_member *pointers[PEERS_MAX];
     struct quorate_member members[PEERS_MAX];
 };
 
 static void tell(struct told *t)
 {
-    const struct replica_status *from = &t->from;
+    const struct replica_status *from = &t->from.replica;
 
     t->status = (struct quorate_status){
         .id = from->id,
@@ -283,6 +283,9 @@ static void tell(struct told *t)
         .count = from->count,
         .members = t->pointers,
         .disputed = from->dispute.open,
+        .start_ready_ms = t->from.start.ready_ms,
+        .start_replayed_entries = t->from.start.replayed,
+        .start_after_crash = t->from.start.after_crash,
     };
     for (unsigned i = 0; i < from->count; i++) {
         const struct replica_member *m = &from->members[i];

@@ -42,6 +42,41 @@ LIBRARY_TEST(a_database_in_memory_is_rebuilt_from_the_log)
     assert_int_equal(embedded_number(n, "SELECT count(*) FROM t"), 0);
 }
 
+LIBRARY_TEST(a_temporary_node_needs_no_other_option_and_leaves_no_files)
+{
+    char parent[sizeof n->scratch.dir + 8];
+
+    snprintf(parent, sizeof parent, "%s/tmp", n->scratch.dir);
+    assert_int_equal(mkdir(parent, 0700), 0);
+    quorate_options_free(n->options);
+    n->options = quorate_options_new();
+    embedded_set(n, "temporary", "true");
+    embedded_set(n, "http", "");
+    char *before = getenv("TMPDIR") != NULL ? strdup(getenv("TMPDIR")) : NULL;
+    setenv("TMPDIR", parent, 1);
+    embedded_start(n);
+    embedded_execute(n, "CREATE TABLE t (x)");
+    assert_int_equal(rmdir(parent), -1);
+
+    embedded_stop(n);
+    before != NULL ? setenv("TMPDIR", before, 1) : unsetenv("TMPDIR");
+    free(before);
+
+    assert_int_equal(rmdir(parent), 0);
+}
+
+STARTED_TEST(the_status_has_the_figures_of_the_start)
+{
+    struct quorate_status *status;
+
+    expect_ok(n, quorate_get_status(n->node, &status, &n->e));
+
+    assert_true(status->start_ready_ms > 0);
+    assert_int_equal(status->start_replayed_entries, 0);
+    assert_false(status->start_after_crash);
+    quorate_status_free(status);
+}
+
 LIBRARY_TEST(a_node_may_be_stopped_before_it_is_ready)
 {
     for (unsigned i = 0; i < 3; i++) {

@@ -1,0 +1,36 @@
+/* last_start: the figures of the start of this process's node, for /status, /metrics and the C library.
+ *
+ * Threads: loop only. */
+#ifndef QUORATE_NODE_LAST_START_H
+#define QUORATE_NODE_LAST_START_H
+
+#include "base/metrics.h"
+#include "cluster/replica/replica.h"
+
+struct json;
+
+struct start_figures {
+    uint64_t ready_ms; /* from the start until the node was ready; 0: it has not been ready yet */
+    uint64_t replayed; /* entries that the log had at the start and the database lacked, as far as applied */
+    bool after_crash;  /* the run before ended without a stop */
+};
+
+enum { LAST_START_GAUGES = 3 };
+
+/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+struct last_start {
+    uint64_t began_ms;            /* monotonic */
+    struct start_figures figures; /* the owner sets AFTER_CRASH, and reads all */
+    /* Private. */
+    uint64_t applied, log_last; /* at the start */
+    struct metric gauges[LAST_START_GAUGES];
+};
+
+/* ROLE is that of the open replica, before it starts. S must outlive METRICS. */
+void last_start_begin(struct last_start *s, const struct replica_role *role, struct metrics *metrics);
+/* Call whenever the status may have changed, until it returns true: the figures are final. */
+bool last_start_update(struct last_start *s, const struct replica_status *status, uint64_t now_ms);
+/* Appends the member "start" to the open object of J. */
+void start_figures_put_status(const struct start_figures *figures, struct json *j);
+
+#endif
