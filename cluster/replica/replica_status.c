@@ -409,6 +409,7 @@ void replica_metrics(struct replica *r, struct metrics *metrics)
     metrics_register(metrics, r->streams.transactions.counters, TRANSACTIONS_COUNTERS);
     jobs_metrics(&r->jobs, metrics);
     applier_metrics(r->context.applier, metrics);
+    store_metrics(r->context.store, metrics);
     metrics_register(metrics, r->divergence.counters, DIVERGENCE_COUNTERS);
     metrics_register(metrics, r->requests.counters, REQUESTS_COUNTERS);
     rpc_metrics(r->context.rpc, metrics);

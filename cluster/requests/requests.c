@@ -19,6 +19,10 @@ enum request_counter {
     C_READS_NONE,
     C_READS_WEAK,
     C_READS_LINEARIZABLE,
+    C_FAILED_WRITES,
+    C_FAILED_NONE,
+    C_FAILED_WEAK,
+    C_FAILED_LINEARIZABLE,
     C_FORWARDED,
     C_TIMEOUTS,
     C_REPLAYED,
@@ -31,6 +35,13 @@ static const struct metric counter_table[REQUESTS_COUNTERS] = {
     [C_READS_NONE] = {METRIC_COUNTER, "quorate_requests_total", "kind=\"read_none\"", ""},
     [C_READS_WEAK] = {METRIC_COUNTER, "quorate_requests_total", "kind=\"read_weak\"", ""},
     [C_READS_LINEARIZABLE] = {METRIC_COUNTER, "quorate_requests_total", "kind=\"read_linearizable\"", ""},
+    [C_FAILED_WRITES] = {METRIC_COUNTER, "quorate_requests_failed_total", "kind=\"write\"",
+                         "Requests that were refused, timed out or have an unknown outcome, by kind; without "
+                         "errors of statements."},
+    [C_FAILED_NONE] = {METRIC_COUNTER, "quorate_requests_failed_total", "kind=\"read_none\"", ""},
+    [C_FAILED_WEAK] = {METRIC_COUNTER, "quorate_requests_failed_total", "kind=\"read_weak\"", ""},
+    [C_FAILED_LINEARIZABLE] = {METRIC_COUNTER, "quorate_requests_failed_total", "kind=\"read_linearizable\"",
+                               ""},
     [C_FORWARDED] = {METRIC_COUNTER, "quorate_requests_forwarded_total", NULL,
                      "Requests forwarded to the leader."},
     [C_TIMEOUTS] = {METRIC_COUNTER, "quorate_requests_timed_out_total", NULL,
@@ -59,11 +70,22 @@ static bool takes_parts(const struct requests *rs)
 
 /* Ending. */
 
+static enum request_counter failures_of(const struct replica_request *q)
+{
+    return !q->reads               ? C_FAILED_WRITES
+           : q->level == READ_NONE ? C_FAILED_NONE
+           : q->level == READ_WEAK ? C_FAILED_WEAK
+                                   : C_FAILED_LINEARIZABLE;
+}
+
 static void tell(struct replica_request *q)
 {
     struct requests *rs = q->owner;
     struct buf result = q->result;
 
+    if (q->answer.error.code != Q_OK && q->answer.error.code != Q_NOT_LEADER) { /* that is a redirect */
+        metric_add(&rs->counters[failures_of(q)], 1);
+    }
     rs->count--;
     metric_set(&rs->counters[G_UNDER_WAY], rs->count);
     buf_init(&q->result, 0);
@@ -829,7 +851,7 @@ void requests_submit(struct requests *rs, struct replica_request *q)
     q->seek_until_ms = 0;
     q->sent_to_leader = false;
     memset(&q->early, 0, sizeof q->early);
-    q->withdrawn = q->only_reads = false;
+    q->withdrawn = q->reads = q->only_reads = false;
     buf_init(&q->result, rs->context->config->result_max + 64);
     list_init(&q->link);
     list_push(&rs->under_way, &q->link);

@@ -30,7 +30,7 @@ enum { REQUESTS_EARLY_MS = 2 };
 /* A follower that is behind for so long lets the leader answer its reads; for so long, it is not ready. */
 enum { REQUESTS_BEHIND_MS = 1000, REQUESTS_FAR_BEHIND_MS = 5000 };
 /* A command that is larger than this, or than an entry of the log, goes in parts. */
-enum { REQUESTS_WHOLE_MAX = 8 * 1024 * 1024, REQUESTS_COUNTERS = 9 };
+enum { REQUESTS_WHOLE_MAX = 8 * 1024 * 1024, REQUESTS_COUNTERS = 13 };
 
 /* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct requests {

@@ -101,6 +101,8 @@ struct store {
     struct store_recount recount; /* under the same lock */
     struct store_shared shared;
     struct slow_list slow;
+    struct metric checkpoints;
+    struct histogram checkpoint_times;
 };
 
 static bool in_memory(const struct store *s)
@@ -949,6 +951,7 @@ static int copy_most(struct store *s, bool insists, bool *ret_alone, struct erro
 static int copy_back(struct store *s, bool insists, struct checkpoint_end *ret_end,
                      struct store_position *ret_position, struct error *e)
 {
+    uint64_t began_ns = store_now_ns(&s->config);
     bool alone = false;
     int rc = check_present(s, e);
 
@@ -973,7 +976,21 @@ static int copy_back(struct store *s, bool insists, struct checkpoint_end *ret_e
     keep_snapshots(s->readers, true);
     keep_snapshots(atomic_load(&s->apart), true);
     /* The WAL holds the pages that a reader keeps from being copied: it must be durable. */
-    return rc == 0 && !ret_end->whole ? checkpoint_sync_wal(s->checkpoint, e) : rc;
+    rc = rc == 0 && !ret_end->whole ? checkpoint_sync_wal(s->checkpoint, e) : rc;
+    if (rc == 0) {
+        histogram_add(&s->checkpoint_times, (store_now_ns(&s->config) - began_ns) / 1000);
+    }
+    return rc;
+}
+
+void store_metrics(struct store *s, struct metrics *metrics)
+{
+    s->checkpoints =
+        (struct metric){.kind = METRIC_HISTOGRAM,
+                        .name = "quorate_checkpoint_seconds",
+                        .help = "Duration of checkpoints, which copy the WAL into the database file.",
+                        .histogram = &s->checkpoint_times};
+    metrics_register(metrics, &s->checkpoints, 1);
 }
 
 int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e)

@@ -14,6 +14,7 @@
 #ifndef QUORATE_STORAGE_ENGINE_STORE_H
 #define QUORATE_STORAGE_ENGINE_STORE_H
 
+#include "base/metrics.h"
 #include "storage/command/batch.h"
 #include "storage/command/command.h"
 #include "storage/command/result.h"
@@ -114,6 +115,9 @@ bool store_touched(const struct store *s, const struct touched_tables *tables, u
  * anything. Q_NO_SPACE: the file could not grow; it may be tried again. Any other error: the caller stops the
  * process, because a failed fsync must not be tried again. */
 int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e);
+
+/* Registers the durations of checkpoints, by config.elapsed_ns. S must outlive METRICS. */
+void store_metrics(struct store *s, struct metrics *metrics);
 
 /* Syncs the WAL as far as it is written. Nothing needs it to be durable; but a checkpoint then has less to
  * sync at once. Errors: as store_checkpoint(). */
