@@ -87,8 +87,43 @@ static const char *rebuild_of(const struct fence *f)
                                                                                     : "from_others";
 }
 
+/* Before the database is replaced. A lost one does not say what it had applied, but that was durable in the
+ * log; and a damaged log can end before the database. */
+static void remember_applied(struct fence *f)
+{
+    struct consensus *consensus = f->context->consensus;
+    const struct store_position *at = applier_position(f->context->applier);
+    uint64_t last = consensus_last(consensus), term = consensus_term_at(consensus, last);
+
+    if (term < at->term || (term == at->term && last < at->index)) {
+        consensus_set_min_read(consensus, at->index, at->term);
+    } else {
+        consensus_set_min_read(consensus, last, term);
+    }
+}
+
+/* The end of the log need not be committed, and the index may never be reached. But then a leader of a later
+ * term commits an entry, which comes behind all that was committed before. */
+bool fence_catches_up(const struct fence *f)
+{
+    const struct meta_state *meta = consensus_meta(f->context->consensus);
+    const struct store_position *at = applier_position(f->context->applier);
+
+    return at->index < meta->min_read_index && at->term <= meta->min_read_term;
+}
+
+static int refuse_older(const struct fence *f, struct error *e)
+{
+    return error_set(e, Q_BUSY,
+                     "node %" PRIu64 " has a rebuilt database at index %" PRIu64
+                     ", and answers again from index %" PRIu64 " on: try again, or ask another node",
+                     f->context->id, applier_position(f->context->applier)->index,
+                     consensus_meta(f->context->consensus)->min_read_index);
+}
+
 static void set_raised(struct fence *f, enum meta_fence why)
 {
+    remember_applied(f);
     f->raised = true;
     f->context->divergence->keeps = false;
     f->context->check->wrong = reasons[why];
@@ -347,6 +382,9 @@ void fence_start(struct fence *f)
         : meta->fence == META_FENCE_PAGE && f->sound ? "the whole database was read and is undamaged"
                                                      : NULL;
 
+    if (applied == 0 && !f->context->config->in_memory && consensus_last(f->context->consensus) > 1) {
+        remember_applied(f); /* the database may have been removed; a new log has entry 1 */
+    }
     if (fence_is_unfit(f) || meta->fence == META_NO_FENCE) {
         return;
     }
@@ -389,6 +427,8 @@ bool fence_may_answer(void *ctx, struct error *why)
                   " differs from the leader's, and it is being found out who is wrong: try again, or without "
                   "level=none",
                   f->context->id);
+    } else if (fence_catches_up(f)) {
+        refuse_older(f, why);
     } else {
         return true;
     }
@@ -429,7 +469,10 @@ int fence_may_copy(struct context *c, struct error *e)
     if (c->snapshots == NULL) {
         return error_set(e, Q_INVALID, "a database in memory has no images");
     }
-    return fence_may_copy_at(c, 1, e);
+    if (fence_may_copy_at(c, 1, e) != 0) {
+        return (int)e->code;
+    }
+    return fence_catches_up(c->fence) ? refuse_older(c->fence, e) : 0;
 }
 
 /* A node that gets a copy of a disputed content would count as a witness for it. */

@@ -5,9 +5,12 @@
  * lead.
  * - Disputed: members have different content, and no majority can say which is right. A node whose content is
  *   not the leader's keeps its database, and has the leader read for its clients.
+ * - Catching up: the database that replaces a wrong or lost one can be older. The node answers nothing out of
+ * it until it has applied all that its log had before, so that no client sees deleted data again. It votes
+ * and leads as usual.
  *
- * Both are durable (consensus_fence()). divergence.h finds differences, content_check.h looks for their
- * cause.
+ * All are durable (consensus_fence(), consensus_set_min_read()). divergence.h finds differences,
+ * content_check.h looks for their cause.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_INTEGRITY_FENCE_H
@@ -57,10 +60,13 @@ bool fence_agrees(const struct fence *f, uint64_t id);
  * that stayed behind. Then this node is fenced. */
 bool fence_is_unfit(struct fence *f);
 const char *fence_reason(const struct fence *f); /* "" without a fence */
+/* The database may be older than one that this node has answered from. */
+bool fence_catches_up(const struct fence *f);
 /* False: WHY this node answers nothing out of its database. */
 bool fence_may_answer(void *ctx, struct error *why);
 /* Whether the database may be copied as a whole: 0 or why not; fence_may_copy_at(): if it has INDEX, for a
- * member. Q_CLOSED, Q_INVALID in memory, Q_CONFLICT, Q_NOT_FOUND, Q_NO_LEADER this node was removed. */
+ * member. Q_CLOSED, Q_INVALID in memory, Q_CONFLICT, Q_BUSY, Q_NOT_FOUND, Q_NO_LEADER this node was removed.
+ */
 int fence_may_copy(struct context *c, struct error *e);
 int fence_may_copy_at(void *ctx, uint64_t index, struct error *e);
 /* Whether member TO may have a copy: 0 or Q_CONFLICT. */

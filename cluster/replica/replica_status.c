@@ -320,6 +320,9 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->last_leader_contact_ms = contact_us == UINT64_MAX ? UINT64_MAX : contact_us / 1000;
     s->snapshot_transfer = snapshot_transfer(r);
     s->behind = requests_why_behind(&r->requests);
+    if (!r->fence.raised && fence_catches_up(&r->fence)) {
+        s->behind = "its database was rebuilt, and is older than before";
+    }
     s->ready = s->leader != 0 && s->behind == NULL && at->term == s->term && !r->fence.raised &&
                !r->divergence.suspect && !r->context.stopping &&
                strcmp(s->snapshot_transfer.role, "target") != 0 /* the log does not do */;

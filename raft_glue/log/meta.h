@@ -28,6 +28,7 @@
  *   32 bytes  origin
  *    u64 u64  first index that the log keeps, term of the entry before it
  *    u32      installing (enum meta_installing), u64 u64 index and term of the snapshot
+ *    u64 u64  minimum index and term for reads. Older releases ignore them, and write zeros
  *             zeros up to META_SLOT_BYTES - 4
  *    u32      CRC32C of all before it
  * "QRTMETA2" is the same without what stands behind what was seen of the peers, "QRTMETA1" without what
@@ -110,6 +111,7 @@ struct meta_state {
     uint64_t log_first, log_before_term;
     enum meta_installing installing;
     uint64_t installing_index, installing_term;
+    uint64_t min_read_index, min_read_term; /* see consensus_set_min_read() */
 };
 
 struct meta;

@@ -1144,6 +1144,22 @@ void consensus_fence(struct consensus *c, enum meta_fence why, uint64_t index)
     permit_campaigns(c);
 }
 
+void consensus_set_min_read(struct consensus *c, uint64_t index, uint64_t term)
+{
+    struct meta_state state = *meta_state(c->files.meta);
+    struct error e;
+
+    if (term < state.min_read_term || (term == state.min_read_term && index <= state.min_read_index)) {
+        return;
+    }
+    state.min_read_index = index;
+    state.min_read_term = term;
+    if (meta_save(c->files.meta, &state, &e) != 0) {
+        error_wrap(&e, "the minimum index for reads, %" PRIu64, index);
+        die(c, &e);
+    }
+}
+
 void consensus_let_campaign(struct consensus *c, bool may)
 {
     c->campaigns_fenced = may;

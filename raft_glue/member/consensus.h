@@ -251,6 +251,9 @@ void consensus_save_met(struct consensus *c);
  * as ever. An older fence stays, but for META_FENCE_LEADER and META_FENCE_HISTORY, unless WHY is the former.
  * META_NO_FENCE lifts it. */
 void consensus_fence(struct consensus *c, enum meta_fence why, uint64_t index);
+/* Makes durable that reads need a database with the entry INDEX of TERM, or with one of a later term.
+ * Consensus only keeps it, in meta. A later entry that was set before stays. */
+void consensus_set_min_read(struct consensus *c, uint64_t index, uint64_t term);
 /* Whether a node with META_FENCE_LEADER may campaign all the same, until the fence changes. It serves no
  * writes when it leads. */
 void consensus_let_campaign(struct consensus *c, bool may);

@@ -243,6 +243,23 @@ static void state_machine_safety(struct invariants *v, const struct group_node *
     }
 }
 
+/* Only a boot takes back what a node has answered, and not what it had answered before a repair. */
+static void monotonic_reads(struct invariants *v, const struct group_node *node, struct mirror *m,
+                            const struct peek *now)
+{
+    if (now->fenced && m->answered > m->before_fence) {
+        m->before_fence = m->answered;
+    }
+    if (m->boots != node->boots) {
+        m->answered = m->before_fence;
+    }
+    if (now->answers && now->applied < m->answered) {
+        group_fail(v->group, "node %" PRIu64 " answers at index %" PRIu64 ", and has answered at %" PRIu64,
+                   node->id, now->applied, m->answered);
+    }
+    m->answered = now->answers ? now->applied : m->answered;
+}
+
 static void check_known(struct invariants *v, const struct group_node *node, struct mirror *m)
 {
     bool rebooted = m->boots != node->boots;
@@ -266,6 +283,7 @@ static void check_known(struct invariants *v, const struct group_node *node, str
                    "node %" PRIu64 " counts entries up to %" PRIu64 " as durable, which end at %" PRIu64,
                    node->id, now.reported, now.durable);
     }
+    monotonic_reads(v, node, m, &now);
     if (now.recovering) {
         m->seen.term = now.term;
         m->seen.vote = now.vote;

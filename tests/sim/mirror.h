@@ -9,8 +9,10 @@ struct mirror {
     uint64_t boots; /* of the node, when it was last seen */
     unsigned lives; /* likewise */
     struct peek seen;
-    bool repaired;   /* since then others gave it parts of its log */
-    uint64_t *terms; /* by index, of the log from seen.first to seen.last */
+    bool repaired;         /* since then others gave it parts of its log */
+    uint64_t answered;     /* the highest applied index at which it answered reads, since its boot */
+    uint64_t before_fence; /* the same when it was last fenced, in any boot */
+    uint64_t *terms;       /* by index, of the log from seen.first to seen.last */
     uint64_t capacity;
 };
 

@@ -64,6 +64,7 @@ void peek(struct replica *r, struct peek *ret_peek)
     const struct driver *driver = consensus_driver(c);
     struct log_hole hole = {.first = 0};
     struct log_stats stats;
+    struct error why;
 
     log_stats(log, &stats);
     if (consensus_recovering(c)) {
@@ -77,6 +78,7 @@ void peek(struct replica *r, struct peek *ret_peek)
         .leads = driver != NULL && driver_state(driver) == RAFT_LEADER,
         .fenced = r->fence.raised,
         .disputed = r->fence.dispute.index != 0,
+        .answers = requests_check(&r->context, &why) == 0 && fence_may_answer(r, &why),
         .fence = meta->fence,
         .installs = r->installer.count,
         .stands = meta->installing == META_INSTALLING_LOG ? meta->installing_index : 0,

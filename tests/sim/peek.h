@@ -11,6 +11,7 @@ struct peek {
     bool recovering; /* its log has holes that others must fill; what is said of the log means nothing */
     uint64_t hole;   /* the first entry that it has lost; 0: none */
     bool leads, fenced, disputed;
+    bool answers;          /* reads at level none */
     enum meta_fence fence; /* why */
     uint64_t installs;     /* snapshots that became its database since its start */
     uint64_t stands;       /* an install is past its commit point: the snapshot of it stands up to here */

@@ -169,6 +169,97 @@ CLUSTER_TEST(a_damaged_page_is_never_served_and_comes_from_the_others, snapshot_
     snapshot_settled();
 }
 
+/* A follower whose database is damaged after rows were deleted, which the snapshots of the others still have.
+ */
+static struct group_node *follower_rebuilt_from_an_old_snapshot(void)
+{
+    struct replica_take take;
+    struct error e;
+
+    scene.rows = 2000;
+    snapshot_start(3);
+    struct group_node *node = cluster_follower(0);
+    snapshot_checkpointed(node);
+    assert_int_equal(snapshot_take(cluster_leader(), &take, &e), 0);
+    assert_int_equal(snapshot_take(cluster_follower(1), &take, &e), 0);
+    expect_done(ask_sql(&client.b, cluster_leader(), COMMAND_SQL_EXECUTE, "DELETE FROM t WHERE rowid <= 10"));
+    cluster_settled();
+    expect_shown(ask_sum(node), "rows 1990,955200");
+    uint64_t applied = status_of(node).applied;
+
+    fence_page_bad(node->replica, &(struct error){.code = Q_CORRUPT});
+    CLUSTER_UNTIL(status_of(node).installs == 1);
+    assert_true(status_of(node).applied < applied);
+    return node;
+}
+
+CLUSTER_TEST(a_rebuilt_node_does_not_answer_with_deleted_rows, snapshot_set_up)
+{
+    struct error e;
+
+    struct group_node *node = follower_rebuilt_from_an_old_snapshot();
+
+    assert_false(status_of(node).ready);
+    assert_false(atomic_load(&node->replica->readable)); /* by the threads of a program */
+    assert_int_equal(fence_may_copy(&node->replica->context, &e), Q_BUSY);
+    expect_failed(ask_sum(node), Q_BUSY, "rebuilt");
+    CLUSTER_UNTIL(status_of(node).ready);
+    expect_shown(ask_sum(node), "rows 1990,955200");
+}
+
+CLUSTER_TEST(a_rebuilt_node_does_not_answer_with_deleted_rows_after_a_restart, snapshot_set_up)
+{
+    struct group_node *node = follower_rebuilt_from_an_old_snapshot();
+
+    group_crash(node);
+    cluster_cut(node, true);
+    group_boot(node);
+    cluster_run_ms(2000);
+
+    expect_failed(ask_sum(node), Q_BUSY, "rebuilt");
+    cluster_cut(node, false);
+    CLUSTER_UNTIL(status_of(node).ready);
+    expect_shown(ask_sum(node), "rows 1990,955200");
+}
+
+CLUSTER_TEST(a_node_whose_database_was_removed_answers_when_it_has_applied_its_log, snapshot_set_up)
+{
+    struct error e;
+
+    scene.rows = 20;
+    snapshot_start(3);
+    struct group_node *node = cluster_follower(0);
+    cluster_stop(node);
+    assert_int_equal(sim_disk_unlink(sim_node_disk(node->machine), "/node/db.sqlite", &e), 0);
+    cluster_cut(node, true);
+    group_boot(node);
+
+    expect_failed(ask_sum(node), Q_BUSY, "rebuilt");
+    cluster_cut(node, false);
+    CLUSTER_UNTIL(status_of(node).ready);
+    expect_done(ask_sum(node));
+}
+
+CLUSTER_TEST(a_rebuilt_node_does_not_wait_for_entries_that_were_never_committed, snapshot_set_up)
+{
+    snapshot_start(3);
+    struct group_node *node = cluster_leader();
+    cluster_cut(node, true);
+    for (unsigned i = 0; i < 2; i++) {
+        ask_put(i == 0 ? &client.b : &client.c, node, "key", "lost");
+        cluster_run_ms(20);
+    }
+    uint64_t last = status_of(node).log_last;
+
+    fence_page_bad(node->replica, &(struct error){.code = Q_CORRUPT});
+    CLUSTER_UNTIL(cluster_leader() != NULL && cluster_leader() != node);
+    cluster_cut(node, false);
+
+    CLUSTER_UNTIL(status_of(node).ready);
+    assert_true(status_of(node).applied < last);
+    expect_done(ask_sum(node));
+}
+
 CLUSTER_TEST(a_leader_with_a_damaged_page_hands_over, snapshot_set_up)
 {
     scene.rows = 2000;
