@@ -260,6 +260,24 @@ CLUSTER_TEST(a_rebuilt_node_does_not_wait_for_entries_that_were_never_committed,
     expect_done(ask_sum(node));
 }
 
+/* A power loss keeps some names that are not durable, so it takes several. */
+CLUSTER_TEST(the_wal_of_a_rebuilt_database_outlasts_a_power_loss, snapshot_set_up)
+{
+    scene.rows = 20;
+    snapshot_start(3);
+    for (unsigned i = 0; i < 8; i++) {
+        struct group_node *node = cluster_follower(0);
+        fence_page_bad(node->replica, &(struct error){.code = Q_CORRUPT});
+        CLUSTER_UNTIL(status_of(node).installs == 1);
+
+        group_crash(node);
+
+        assert_int_equal(sim_disk_unlink(sim_node_disk(node->machine), "/node/db.sqlite-wal", NULL), 0);
+        group_boot(node);
+        cluster_settled();
+    }
+}
+
 CLUSTER_TEST(a_leader_with_a_damaged_page_hands_over, snapshot_set_up)
 {
     scene.rows = 2000;
