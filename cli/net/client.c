@@ -307,8 +307,8 @@ static bool nothing_sent(CURL *curl, CURLcode code)
 {
     curl_off_t sent_at = 0;
     curl_easy_getinfo(curl, CURLINFO_PRETRANSFER_TIME_T, &sent_at);
-    return code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST || curl_never_trusted(code) ||
-           (code == CURLE_OPERATION_TIMEDOUT && sent_at == 0);
+    return code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST ||
+           curl_handshake_failed(code) || (code == CURLE_OPERATION_TIMEDOUT && sent_at == 0);
 }
 
 static int on_send(void *client, UNUSED char *to, UNUSED char *from, UNUSED int to_port, UNUSED int from_port)
@@ -321,7 +321,7 @@ static int on_send(void *client, UNUSED char *to, UNUSED char *from, UNUSED int 
  */
 static bool was_resent(const struct client *c, CURLcode code)
 {
-    bool last_began = !nothing_sent(c->curl, code) || curl_never_trusted(code);
+    bool last_began = !nothing_sent(c->curl, code) || curl_handshake_failed(code);
     long redirects = 0;
 
     curl_easy_getinfo(c->curl, CURLINFO_REDIRECT_COUNT, &redirects);
@@ -670,15 +670,16 @@ static bool nobody_there(struct client *c, const struct client_request *request,
     enum { SIGNS = 2 };
     unsigned count = request->endpoint != NULL ? 1 : c->endpoints.count;
     bool refused = c->code == CURLE_COULDNT_CONNECT || c->code == CURLE_COULDNT_RESOLVE_HOST;
+    bool closed = c->code == CURLE_GOT_NOTHING || curl_handshake_was_cut(c->code);
 
-    if (curl_never_trusted(c->code)) {
+    if (curl_handshake_failed(c->code) && !closed) {
         round->vacant += SIGNS; /* waiting changes no certificate */
         return round->vacant >= SIGNS * count;
     }
     if (!c->hasty || c->answered || (refused && round->maybe)) {
         return false;
     }
-    round->vacant = refused ? round->vacant + SIGNS : c->code == CURLE_GOT_NOTHING ? round->vacant + 1 : 0;
+    round->vacant = refused ? round->vacant + SIGNS : closed ? round->vacant + 1 : 0;
     return round->vacant >= SIGNS * count;
 }
 

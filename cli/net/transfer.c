@@ -221,7 +221,7 @@ static int ask(struct transfer *t, const char *endpoint, bool *ret_again, struct
     curl_easy_setopt(t->curl, CURLOPT_URL, url);
     trust_set(t->curl, url);
     rc = curl_easy_perform(t->curl);
-    if (rc == CURLE_COULDNT_CONNECT || rc == CURLE_COULDNT_RESOLVE_HOST || curl_never_trusted((int)rc)) {
+    if (rc == CURLE_COULDNT_CONNECT || rc == CURLE_COULDNT_RESOLVE_HOST || curl_handshake_failed((int)rc)) {
         *ret_again = true;
         curl_reason(t->curl, rc, reason);
         return error_set(e, Q_NO_LEADER, "%s: %s", endpoint, reason);

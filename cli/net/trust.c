@@ -170,11 +170,24 @@ static const struct cause *find_cause(int code, long verified)
     return NULL;
 }
 
-bool curl_never_trusted(int code)
+bool curl_handshake_failed(int code)
 {
     return (code == CURLE_RECV_ERROR && find_cause(code, 0) != NULL) ||
            code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CONNECT_ERROR ||
            code == CURLE_SSL_CERTPROBLEM || code == CURLE_SSL_CACERT_BADFILE;
+}
+
+bool curl_handshake_was_cut(int code)
+{
+    static const char *const words[] = {"reset by peer", "Broken pipe", "SSL_ERROR_SYSCALL",
+                                        "unexpected eof"};
+
+    for (size_t i = 0; code == CURLE_SSL_CONNECT_ERROR && i < sizeof words / sizeof words[0]; i++) {
+        if (strstr(failure, words[i]) != NULL) {
+            return true;
+        }
+    }
+    return false;
 }
 
 int curl_reason(void *curl, int code, char ret_text[CURL_REASON_MAX])

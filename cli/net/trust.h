@@ -38,8 +38,10 @@ enum {
 #define CURL_ADVICE                                                                                          \
     ": is a node running there? (start one: quorate local start --dir DIR; name one: --endpoint URL)"
 
-/* Whether CODE says that the TLS handshake failed, so that nothing was sent, and nothing will be. */
-bool curl_never_trusted(int code);
+/* Whether CODE says that the TLS handshake failed, so that nothing was sent. */
+bool curl_handshake_failed(int code);
+/* Whether it failed only because the connection ended, as when a node is killed. */
+bool curl_handshake_was_cut(int code);
 /* Why a request got no answer, and what a user can check. CURL and CODE: the handle and the result of
  * curl_easy_perform(). Returns one of the reasons above, or 0. */
 int curl_reason(void *curl, int code, char ret_text[CURL_REASON_MAX]);
