@@ -95,7 +95,7 @@ enum { ENV_BINDING_BYTES = 32, ENV_IDENTITY_MAX = 320, ENV_REFUSAL_MAX = 320 };
 struct env_protection {
     bool possible;  /* this env can encrypt */
     bool encrypted; /* this connection is */
-    /* Encrypted: known to both ends of this connection, and to nobody else. Else zeros. */
+    /* Encrypted: known to both ends of this connection, and to no other. Else zeros. */
     uint8_t binding[ENV_BINDING_BYTES];
     /* With certificates of a CA: the subject of this end's; "" without. */
     char own_identity[ENV_IDENTITY_MAX];

@@ -192,7 +192,7 @@ static int run_command(const struct command *c, const struct args *a, struct err
     return rv;
 }
 
-/* What the command prints is kept until it is known whether somebody wants to see it. */
+/* What the command prints is kept until it is known whether it is to be shown. */
 static int run_quietly(const struct command *c, const struct args *a, struct error *e)
 {
     int real = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);

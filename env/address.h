@@ -1,5 +1,5 @@
 /* address: "host:port" as people write it and as sockets want it. It knows no sockets and never waits: names
- * stay names until somebody resolves them.
+ * stay names until they are resolved.
  *
  *     db1.example:4001    127.0.0.1:4001    [::1]:4001    [fe80::1%eth0]:4001
  *
@@ -29,7 +29,7 @@ int address_parse(const char *text, struct address *ret_address, struct error *e
 /* True, and the socket address, if the host is a number and not a name. */
 bool address_numeric(const struct address *address, struct sockaddr_storage *ret_socket);
 /* Whether it is a number that means "every address of this machine", such as 0.0.0.0: good to listen on, but
- * nobody reaches a machine by it. */
+ * no client reaches a machine by it. */
 bool address_is_wildcard(const struct address *address);
 /* Whether only programs on this machine reach it: 127.0.0.0/8, ::1, and localhost. */
 bool address_is_loopback(const struct address *address);

@@ -24,7 +24,7 @@ struct descriptors {
     pthread_mutex_t lock; /* guards the next three */
     int kept[DESCRIPTORS_KEPT_MAX];
     unsigned count, wanted;
-    atomic_bool ended;      /* nobody waits any more */
+    atomic_bool ended;      /* no thread waits any more */
     atomic_ullong refusals; /* by the system: a descriptor was asked for and there was none */
 };
 

@@ -181,7 +181,7 @@ void env_listener_stop(struct env_listener *l)
     }
     uv_timer_stop(&l->pause);
     /* Closed and not only stopped: a handle that is closed later would take the descriptor's number, which
-     * may be somebody else's by then, out of the loop's poll set. */
+     * may belong to another socket by then, out of the loop's poll set. */
     uv_close((uv_handle_t *)&l->readable, on_handle_closed);
     (void)shutdown(l->fd, SHUT_RDWR); /* a child of this process may have a copy, which would keep the port */
     close(l->fd);

@@ -59,7 +59,7 @@ static void deliver(struct name *name)
     struct env_names *n = name->names;
 
     if (!loop_queue_push(&n->arrived, &name->arrival)) {
-        free(name); /* nobody waits any more */
+        free(name); /* no caller waits any more */
     }
     release(n);
 }

@@ -34,7 +34,7 @@ struct names_wait {
 
 /* Q_NOMEM, Q_IO. */
 int env_names_new(uv_loop_t *loop, struct env_names **ret_names, struct error *e);
-/* Nobody may wait any more. NULL is fine. */
+/* No caller may wait any more. NULL is fine. */
 void env_names_free(struct env_names *n);
 /* Looks HOST up, or waits for the lookup that is under way. Q_NOMEM. */
 int env_names_find(struct env_names *n, const char *host, struct names_wait *wait, struct error *e);

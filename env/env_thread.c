@@ -85,7 +85,7 @@ static void destroy(struct thread *l)
     l->magic = 0;
 }
 
-/* On the thread that was left: nobody else knows the items any more. */
+/* On the thread that was left: no other thread knows the items any more. */
 static void go(struct thread *l)
 {
     struct list *item;

@@ -191,7 +191,7 @@ static int next_part(const struct env_write *write, struct iovec *ret_part, uint
 }
 
 /* Takes in the result of a system call. After an error nothing is tried again: a second attempt that succeeds
- * would hide that nobody knows what the first has left behind. */
+ * would hide that the effect of the first is unknown. */
 static void advance(struct env_write *write, int64_t result)
 {
     if (write->impl[ERRNO] != 0 || result == -EINTR || result == -EAGAIN) {

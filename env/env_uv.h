@@ -1,6 +1,6 @@
 /* env_uv: the daemon's implementation of base/env.h on libuv and io_uring. It puts the parts together
  * (env_thread, env_disk, env_net, env_listener) and has the clock, the timers, the random numbers and the
- * durable writes itself. It does not know who uses it.
+ * durable writes itself.
  *
  * What base/env.h leaves open:
  * - Timers have the resolution of the loop's clock, a millisecond: never early, up to a millisecond late on
@@ -69,9 +69,9 @@ void env_uv_certify(struct env_uv *u, struct tls_context *context);
 struct env_disk *env_uv_disk(struct env_uv *u);
 
 /* Ends it. Timers stop, listeners and connections are closed (their closed() still comes), and work and
- * writes in flight are finished and their DONE called; those callbacks, and nobody else, may start more. When
+ * writes in flight are finished and their DONE called; only those callbacks may start more. When
  * nothing is left the threads are joined, everything is freed, and CLOSED is called on the loop. Timers and
- * listeners that nobody freed go with it; until then their owners may still free them. Files do not: close
+ * listeners that were not freed go with it; until then their owners may still free them. Files do not: close
  * them before. Work of ENV_BACKUP that takes longer than ENV_UV_LEAVE_MS is left, with its thread and the
  * memory that the thread needs: both go when it comes back. CLOSED may be NULL. */
 void env_uv_close(struct env_uv *u, void (*closed)(void *owner), void *owner);

@@ -30,7 +30,7 @@ int loop_queue_open(struct loop_queue *d, uv_loop_t *loop, struct error *e);
 void loop_queue_close(struct loop_queue *d, uv_close_cb closed);
 /* After that, when no thread pushes any more. */
 void loop_queue_destroy(struct loop_queue *d);
-/* False if the door is closed. */
+/* False if the queue is closed. */
 bool loop_queue_push(struct loop_queue *d, struct loop_queue_item *visit);
 
 #endif

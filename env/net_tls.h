@@ -5,7 +5,7 @@
  *                                             stepped(): open --> tls_write(), net_tls_decrypt()
  *
  * Without net_tls_certify(), the certificates are made by the nodes themselves and prove nothing. What proves
- * who is there is the handshake inside (cluster/transport/handshake.h), which contains the binding.
+ * the peer's identity is the handshake inside (cluster/transport/handshake.h), which contains the binding.
  * Certificates of a CA are checked here, and the handshake inside decides: so it can tell both sides why one
  * is not accepted.
  *

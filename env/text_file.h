@@ -14,7 +14,7 @@ enum text_file_rule {
     TEXT_FILE_TRUSTED, /* not every user can change it */
 };
 
-/* Whether nobody but its user can touch a file with a secret. Where root owns the file, its group may read
+/* Whether only its user can touch a file with a secret. Where root owns the file, its group may read
  * it: so an administrator, or Kubernetes, gives it to the user of a service. */
 bool text_file_is_private(const struct stat *st);
 /* Up to the maximum of RET_TEXT, which is empty. WHAT is before PATH in errors, such as "secret file ", or

@@ -1,4 +1,4 @@
-/* tls: TLS 1.2 and 1.3 as a filter between a socket, which somebody else reads and writes, and a protocol.
+/* tls: TLS 1.2 and 1.3 as a filter between a socket, which the caller reads and writes, and a protocol.
  *
  *     socket -> IN  -> tls_read()  -> plaintext
  *     socket <- OUT <- tls_write() <- plaintext
@@ -132,7 +132,7 @@ const char *tls_peer_refusal(const struct tls_session *s);
 /* When the other side's certificate expires, in seconds since 1970; 0: it has shown none, or none that the CA
  * has signed. */
 int64_t tls_peer_expires(const struct tls_session *s);
-/* N bytes that both sides of this session know, and nobody else (RFC 8446, section 7.5). */
+/* N bytes that only the two sides of this session know (RFC 8446, section 7.5). */
 int tls_export(struct tls_session *s, const char *label, uint8_t *to, size_t n, struct error *e);
 /* As in "TLSv1.3"; static. */
 const char *tls_version(const struct tls_session *s);

@@ -456,7 +456,7 @@ static void on_step_done(struct backups *b)
     }
 }
 
-/* Nobody can end a step that the directory does not answer; the operator can make it answer. */
+/* The node cannot end a step that the directory does not answer; the operator can make it answer. */
 static void look_for_hanging(struct backups *b, uint64_t now)
 {
     if (!b->dir->busy || b->hangs || now - b->dir->began_ms < HANGS_MS) {

@@ -23,7 +23,7 @@
  * little. What fails is said, counted and tried again; it never stops the node. Neither does a DIR that does
  * not answer any more: that is said after some minutes, and the node works, and stops, without it.
  *
- * The directory may be somebody else's disk that never answers any more: it is touched one step at a time on
+ * The directory may be a remote disk that never answers any more: it is touched one step at a time on
  * a thread of its own, ENV_BACKUP. All functions are for the loop. */
 #ifndef QUORATE_NODE_BACKUPS_H
 #define QUORATE_NODE_BACKUPS_H

@@ -187,7 +187,7 @@ static bool is_event(const struct event *event, const char *name)
     return strncmp(event->line, name, n) == 0 && (event->line[n] == ' ' || event->line[n] == '\0');
 }
 
-/* Every run begins with `started`, and has `stopping` if somebody ended it. The `started` of a long run
+/* Every run begins with `started`, and has `stopping` if it was stopped. The `started` of a long run
  * is forgotten. */
 static uint64_t ended_without_stop(const struct events *v)
 {

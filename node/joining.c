@@ -311,7 +311,7 @@ static void on_closed(void *ctx)
 static int inquire(struct inquiry *k, const struct joining_config *config, struct error *e)
 {
     const struct replica_config *r = &config->settings->replica;
-    const struct join_ask whose = {.incarnation = 0}; /* nobody asks to be let in */
+    const struct join_ask whose = {.incarnation = 0}; /* this is no request to join */
     struct join_config join = question_of(config);
     int rv = 0;
 

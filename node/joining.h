@@ -45,8 +45,9 @@ int joining_run(const struct joining_config *config, struct join_answer *ret_ans
 /* Whether a directory that is a node's already belongs to the cluster that it is told to join. The same
  * command line starts a machine that has joined, again and again, so that is fine; but one of another cluster
  * would go on as that cluster's. All members that are named are asked at once, and the first answer decides.
- * Nobody may answer, as when a whole cluster starts again: then it is not looked at. Takes JOINING_CHECK_MS
- * at most. Errors: Q_MISMATCH it is another cluster's; Q_INVALID its node is to take its own place; Q_NOMEM.
+ * Perhaps no node answers, as when a whole cluster starts again: then it is not looked at. Takes
+ * JOINING_CHECK_MS at most. Errors: Q_MISMATCH it is another cluster's; Q_INVALID its node is to take its own
+ * place; Q_NOMEM.
  */
 int joining_check(const struct joining_config *config, struct error *e);
 

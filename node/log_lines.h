@@ -22,7 +22,7 @@
 enum {
     LOG_LINES_EVERY_MS = 60000,
     LOG_QUEUE_BYTES = 256 * 1024,
-    LOG_PATIENCE_MS = 1000, /* how long an end waits for lines that nobody takes */
+    LOG_PATIENCE_MS = 1000, /* how long an end waits for lines that no reader takes */
 };
 
 struct log_lines;

@@ -142,7 +142,7 @@ static void on_log(void *ctx, const char *line)
 
 #define say(node, ...) log_lines_format(on_log, (node), __VA_ARGS__)
 
-/* Nobody knows what the disk holds after a failed write: nothing is tried again, and from here on nothing is
+/* What the disk holds after a failed write is unknown: nothing is tried again, and from here on nothing is
  * written, sent or acknowledged. The node can start again from what is durable. */
 static void on_fatal(void *ctx, const struct error *why)
 {
@@ -383,7 +383,7 @@ static int join_cluster(struct quorate *node, struct error *e)
         }
         return rv;
     }
-    rv = env_listener_check(ports, 2, e); /* without them it would be a member that nobody reaches */
+    rv = env_listener_check(ports, 2, e); /* without them it would be a member that no peer reaches */
     rv = rv == 0 ? joining_run(&config, &node->joined, &replica->incarnation, e) : rv;
     if (rv == 0) {
         replica->id = node->joined.id;
@@ -1314,7 +1314,7 @@ void node_stop(struct quorate *node)
     pthread_mutex_unlock(&node->lock);
     node_visit(node, &node->stop, &ignored);
     pthread_join(node->thread, NULL);
-    while (atomic_load(&node->callers) > 0) { /* they find the door closed, and go */
+    while (atomic_load(&node->callers) > 0) { /* they find the queue closed, and return */
         sched_yield();
     }
     node_close(node);

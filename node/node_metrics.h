@@ -1,5 +1,5 @@
 /* node_metrics: what an operator watches of any service: its version, memory, CPU time and open files by
- * Prometheus' usual names, the sizes of the node's files, and whether it serves. Read when somebody asks for
+ * Prometheus' usual names, the sizes of the node's files, and whether it serves. Read when a client asks for
  * the metrics. In a program that embeds a node, process_* is that program's. */
 #ifndef QUORATE_NODE_NODE_METRICS_H
 #define QUORATE_NODE_NODE_METRICS_H

@@ -110,7 +110,7 @@ void quorate_free(void *memory);
  * dashes; and "secret", the secret itself. The environment is not read. Each start needs "dir", and "secret"
  * or "secret-file". The first start also needs "id" and "members" (ID=HOST:PORT of each member, with commas),
  * or "join" and "listen". "config" reads a file at once, as quorate_options_file(). http is on by
- * default: set it to "" if nobody but this program is to reach the database. Relative paths are those of the
+ * default: set it to "" if only this program is to reach the database. Relative paths are those of the
  * moment of quorate_start(). A node that is the sole member needs no port: set listen to "127.0.0.1:0"; the
  * port in "members" is not used then. For tests, set only "temporary" to "true": a single node makes a
  * directory in TMPDIR, which quorate_stop() deletes. */
@@ -175,7 +175,7 @@ void quorate_limit_calls(uint64_t timeout_ms, const volatile int *cancel);
  * its result was too long to be kept, which the text says; with QUORATE_BUSY, until all members run this
  * release. */
 int quorate_idempotency_key(const char *key, struct quorate_error *error);
-/* The port that the HTTP door listens on; 0 if it is switched off. */
+/* The port that the HTTP server listens on; 0 if it is switched off. */
 int quorate_http_port(struct quorate *node);
 
 /* What a node knows of itself and of the cluster. Later versions may add members at the end of both structs:
@@ -202,7 +202,7 @@ struct quorate_status {
     uint64_t disk_free, disk_needed; /* bytes */
     size_t count;
     const struct quorate_member *const *members; /* COUNT of them */
-    int disputed; /* another member has other content, and nobody can show yet which is right: see `quorate
+    int disputed; /* another member has other content, and no majority shows yet which is right: see `quorate
                      status` */
     uint64_t start_ready_ms;         /* from quorate_start() until it was ready; 0: it has not been yet */
     uint64_t start_replayed_entries; /* of its own log, which it applied at its start */
@@ -281,7 +281,7 @@ struct quorate_result;
  * COUNT positional parameters: each statement takes as many as it has, where the one before it ended. The
  * result is that of the last statement: its rows if it has any columns (SELECT, RETURNING), else what it has
  * changed. EXPLAIN and PRAGMAs about one node (page_count) have rows in quorate_query() only. ret_result may
- * be NULL if nobody wants it; otherwise it is returned: quorate_result_free().
+ * be NULL if it is not wanted; otherwise it is returned: quorate_result_free().
  *
  * SELECT assert(CONDITION, 'conflict', TEXT) undoes the whole call unless CONDITION holds, and it fails with
  * QUORATE_CONFLICT; likewise 'not_found' and 'invalid'. QUORATE_INVALID: too few or too many parameters.

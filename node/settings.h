@@ -15,7 +15,7 @@ struct settings {
     bool settled;   /* the directory is a node's already: it knows its cluster, and joins none */
     unsigned joins; /* members to ask; 0: it does not join */
     char join[SETTINGS_JOIN_MAX][PEERS_ADDRESS_MAX + 1];
-    uint64_t replaces; /* the member whose place it takes; 0: nobody's */
+    uint64_t replaces; /* the member whose place it takes; 0: none */
     struct peers_secrets secrets;
     const char *unprotected; /* options that clients on other machines need, and that are missing; or NULL */
     /* Strings borrow from the options and from here; env and callbacks are not set. */

@@ -141,7 +141,7 @@ static void die(struct applier *a, const struct error *why)
     }
 }
 
-/* What the thread has applied and nobody was told of. */
+/* What the thread has applied and the loop has not reported. */
 static void finish_entries(struct applier *a, struct run *run)
 {
     metric_add(&a->counters[C_ENTRIES], run->next - run->told);
@@ -268,7 +268,7 @@ static uint64_t last_wanted(const struct applier *a)
     return applicable < a->limit ? applicable : a->limit;
 }
 
-/* More entries may come to share the transaction, and nobody waits for these. */
+/* More entries may come to share the transaction, and no request waits for these. */
 static bool waits_for_more(struct applier *a)
 {
     uint64_t wanted = last_wanted(a), next_us = a->began_us + a->pace_us;

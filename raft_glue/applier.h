@@ -2,7 +2,7 @@
  * to the batcher, on the loop.
  *
  * Entries are applied in runs, and a second run is prepared while the first is applied: so there is one
- * wake-up for each run, and the writer does not wait for the loop. Where nobody waits for results,
+ * wake-up for each run, and the writer does not wait for the loop. Where no request waits for results,
  * applier_pace() makes the runs longer: their entries share transactions. Every batch header carries the
  * leader's digest at an earlier index: it is compared with what this node had there.
  *
@@ -43,10 +43,10 @@ void applier_free(struct applier *a);
 void applier_poll(struct applier *a);
 /* The same as a callback, for consensus_watch_applicable(). */
 void applier_on_applicable(void *applier);
-/* Runs begin at least this far apart while nobody needs them, so that entries share transactions. At first 0:
- * each is applied as soon as it may be. */
+/* Runs begin at least this far apart while no request needs them, so that entries share transactions. At
+ * first 0: each is applied as soon as it may be. */
 void applier_pace(struct applier *a, uint64_t us);
-/* Somebody waits for INDEX. */
+/* A request waits for INDEX. */
 void applier_need(struct applier *a, uint64_t index);
 /* While DIVERTED, results go to applied(), not to the batcher. At first they are not. */
 void applier_divert(struct applier *a, bool diverted);

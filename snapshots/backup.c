@@ -583,15 +583,15 @@ static bool has_manifests(const struct backup *b)
     return has;
 }
 
-/* Of one that only reads, and found no manifest: whether somebody is making the first backup, or has made it
- * since. The lock tells; where it cannot be taken for a moment, as in a place that cannot be written, the
- * answer is no. */
+/* Of one that only reads, and found no manifest: whether another process is making the first backup, or has
+ * made it since. The lock tells; where it cannot be taken for a moment, as in a place that cannot be written,
+ * the answer is no. */
 static bool is_being_made(const struct backup *b)
 {
     char path[WHOLE_FILE_PATH_MAX];
     struct env_file *lock;
 
-    /* The lock's file would be made where there is none: then nobody has it. */
+    /* The lock's file would be made where there is none: then no process has it. */
     if (b->lock != NULL || b->catalog->count > 0 || !whole_file_is_there(b->env, b->dir, "lock") ||
         whole_file_path(b->dir, "lock", path, NULL) != 0) {
         return false;

@@ -79,7 +79,7 @@ bool backup_make_room(struct backup *b);
 
 /* Which backups go: all but the newest KEEP; and those that were made before BEFORE_MS (Unix time), but never
  * the newest one. A manifest that is damaged is no backup; it goes with the older ones. While one is among
- * those that stay nobody knows which chunks it names: then no chunk goes. */
+ * those that stay it is unknown which chunks it names: then no chunk goes. */
 struct backup_prune {
     unsigned keep;      /* 0: no limit */
     uint64_t before_ms; /* 0: no limit */
@@ -114,7 +114,8 @@ struct backup_verify {
     bool remove_damaged;
     /* What was found. */
     unsigned backups, damaged_backups;
-    bool being_made; /* no backup was there yet: somebody is making the first one, or has just done so */
+    bool being_made; /* no backup was there yet: another process is making the first one, or has just done so
+                      */
     uint64_t chunks_read, bytes_read;
     uint64_t chunks_damaged, chunks_removed; /* one that was lost is damaged, but not removed */
 };

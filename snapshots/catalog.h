@@ -44,7 +44,7 @@ void catalog_close(struct catalog *c); /* NULL is fine */
 /* NULL if there is none. Borrowed until the next save or remove. */
 const struct catalog_entry *catalog_find(const struct catalog *c, uint64_t index, uint64_t term);
 
-/* Whether its file is there now: somebody else may have removed it since it was listed. */
+/* Whether its file is there now: another process may have removed it since it was listed. */
 bool catalog_is_there(const struct catalog *c, uint64_t index, uint64_t term);
 
 /* RET_M is the caller's to manifest_close(). Errors: Q_NOT_FOUND; Q_CORRUPT, Q_MISMATCH, Q_TOO_BIG as

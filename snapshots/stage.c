@@ -258,7 +258,7 @@ static bool is_zero(const uint8_t *p, size_t n)
 }
 
 /* BASE becomes what stands here: page by page what was staged, or else the own database's. The same as long
- * as nobody writes to either. False: nothing stands here. */
+ * as neither is written to. False: nothing stands here. */
 static bool load_base(struct stage *s, uint32_t chunk, size_t n)
 {
     read_place(s, s->file, chunk, s->base, n);

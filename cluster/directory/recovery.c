@@ -366,7 +366,7 @@ static void take_rules(const struct recovery *r, const struct recovery_options *
 static int bring_up_to_date(const struct recovery *r, const struct found_config *config, struct error *e)
 {
     struct store *s;
-    int rv = seed_open_store(config, true, &s, e); /* nobody else has it, if it is damaged */
+    int rv = seed_open_store(config, true, &s, e); /* no other node has it, if it is damaged */
 
     if (rv == 0) {
         rv = apply_log(r, s, e);

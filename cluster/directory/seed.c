@@ -59,7 +59,7 @@ int seed_open_store(const struct found_config *config, bool doubted, struct stor
         .foreign_keys = config->foreign_keys,
         .instructions_max = config->instructions_max,
         .doubted = doubted,
-        .adopt_sqlite = true, /* nobody has worked with the other one in this cluster */
+        .adopt_sqlite = true, /* no member has worked with the other one in this cluster */
     };
 
     if ((size_t)snprintf(path, sizeof path, "%s/db.sqlite", config->dir) >= sizeof path) {

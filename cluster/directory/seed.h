@@ -33,7 +33,7 @@ struct found_config {
     uint8_t origin[CLUSTER_ORIGIN_BYTES]; /* the same on all members */
     const uint8_t *digest;                /* that the backup names; NULL: none */
     bool scan;                            /* read all of it, so that its digest is right whatever it was */
-    struct seed_notes *notes;             /* filled; NULL: nobody wants to know */
+    struct seed_notes *notes;             /* filled; may be NULL */
 };
 
 /* Opens the database as a node would. DOUBTED: as in struct store_config. */

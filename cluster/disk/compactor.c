@@ -16,7 +16,7 @@ static uint64_t before_last(struct compactor *c, uint64_t bytes)
     return consensus_index_within(c->context->consensus, bytes) - 1;
 }
 
-/* What nobody needs any more, or costs too much to keep. */
+/* Entries that no member needs any more, or that cost too much to keep. */
 static uint64_t spare_index(struct compactor *c)
 {
     uint64_t limit = c->limit(c->context), last = c->last(c->context);

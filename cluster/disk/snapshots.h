@@ -1,4 +1,4 @@
-/* snapshots: the snapshots of this node's database that can be had from it: takes them, keeps what somebody
+/* snapshots: the snapshots of this node's database that can be had from it: takes them, keeps what a receiver
  * needs, and sweeps the rest.
  *
  *                 snapshots_want()
@@ -11,13 +11,14 @@
  *      |
  *      +-- something is not kept any more, or damaged --> SWEEPING --> IDLE
  *
- * With snapshots_lend() HOLDING leads to LENT: the file itself is read by somebody, until snapshots_return().
+ * With snapshots_lend() HOLDING leads to LENT: the file itself is read by the borrower, until
+ * snapshots_return().
  *
  * What is kept is there for others: a disk that cannot read it costs the snapshot, and the node goes on.
  *
  * A snapshot is kept for two reasons, each until a time of its own: because a shipment of it is under way,
  * which asks for chunks and so moves that time (and keeps the log behind it, see snapshots_log_limit()); and
- * because somebody took it for himself. What a start finds is kept for a while, as a shipment may go on.
+ * because a caller took it for its own use. What a start finds is kept for a while, as a shipment may go on.
  *
  * Threads: loop only; the work is done on the worker thread, a few chunks at a time. */
 #ifndef QUORATE_CLUSTER_DISK_SNAPSHOTS_H

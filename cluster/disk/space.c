@@ -12,7 +12,7 @@
 enum {
     LOOK_MS = 1000,
     GROW_AGAIN_MS = 10000, /* after the ballast found no room, though bytes are free: inodes, or a quota */
-    LACK_MS = 2000,        /* since somebody lacked room, until the disk counts as one that has some */
+    LACK_MS = 2000,        /* since a write lacked room, until the disk counts as one that has some */
     PIECE_MS = 50,         /* between two pieces of the ballast: a log that is written to must not feel it */
     PIECE_BYTES = 1024 * 1024,
     /* For the database and its WAL. A checkpoint may need more: it then gets the ballast. */

@@ -1,10 +1,10 @@
 /* space: the room on the disk of this node: looks at it, keeps a ballast in it, and says when it is full.
  *
- *         less than LOW_BYTES are free, or somebody lacks room
+ *         less than LOW_BYTES are free, or a write lacks room
  *    OK ----------------------------------------------------------> FULL: the ballast is given up
  *     ^                                                              |
  *     +--------------------------------------------------------------+
- *          LOW_BYTES and the ballast fit again, and nobody lacks room: the ballast is made again
+ *          LOW_BYTES and the ballast fit again, and no write lacks room: the ballast is made again
  *
  * Pages that the database file does not use any more, as after deletes, count as free for the way back to OK,
  * since later writes go there, and so does what the deletes added to the WAL, which is written over. There is
@@ -46,7 +46,7 @@ struct space {
     char path[SPACE_PATH_BYTES]; /* of the ballast */
     uint64_t wal_before;         /* when the disk was found full; UINT64_MAX: not weighed yet */
     uint64_t grow_ms;            /* when the ballast may grow again */
-    uint64_t lacked_ms;          /* when somebody last lacked room; 0: never */
+    uint64_t lacked_ms;          /* when a write last lacked room; 0: never */
     bool lent;                   /* only unused pages have ended FULL */
     uint64_t next_ms;            /* when the next look is due */
     enum space_job {
@@ -65,7 +65,7 @@ struct space {
  * finds room. Errors: Q_IO, Q_NOMEM. */
 int space_open(struct space *s, struct error *e);
 
-/* Call about every 50 ms: looks every second, oftener while the ballast is made, at once when somebody lacks
+/* Call about every 50 ms: looks every second, oftener while the ballast is made, at once when a write lacks
  * room. CHANGED comes from here or from the loop later. */
 void space_tick(struct space *s);
 uint64_t space_needed_bytes(const struct space *s); /* that must be free for FULL to end */

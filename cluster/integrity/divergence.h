@@ -9,18 +9,19 @@
  *   counts as much as the others', so all come to the same result.
  *
  *   All voters have spoken and there is none, or DIVERGENCE_PATIENCE_MS have passed: the content is disputed.
- *   Nobody is odd, since the node that differs from the leader may have the only good copy. Each node that
- * has another content than a voter goes on asking, about ever newer indexes, until a majority has one digest
- * (a voter came back), a member vouches (below), or those that had another content have none any more.
+ *   No node counts as wrong, since the node that differs from the leader may have the only good copy. Each
+ * node that has another content than a voter goes on asking, about ever newer indexes, until a majority has
+ * one digest (a voter came back), a member vouches (below), or those that had another content have none any
+ * more.
  *
- * What is compared are kept digests. One can be wrong although the content is not, so nobody is judged by a
+ * What is compared are kept digests. One can be wrong although the content is not, so no node is judged by a
  * scan of its own: an entry of the log makes all count the same tables anew (COMMAND_RECOUNT), and its
  * digests are compared. A node that found what its digest had named vouches for it, and is right whatever a
  * majority has: wrong content that was copied from node to node is no better for that. So all are heard
  * before a majority counts. While the content is disputed a node vouches only when it has also found all its
  * other tables right; until it knows, it says "not yet".
  *
- * A fenced node keeps a digest that differs from the asker's to itself: nobody has to doubt for its sake.
+ * A fenced node keeps a digest that differs from the asker's to itself: it makes no other node doubt.
  *
  * Digests are remembered for some time and not over a restart; a node that does not know any more says so.
  * That loses nothing: contents that differ go on to differ, and the next header asks again. Until it is
@@ -79,7 +80,7 @@ struct divergence {
     enum divergence_count (*counted)(void *ctx, uint64_t index); /* by the entry INDEX, here */
     /* This node is the odd one: it must be fenced. Nothing is asked any more after that. */
     void (*odd)(void *ctx, const struct divergence_verdict *verdict);
-    /* Another one is, or nobody has another content any more. */
+    /* Another one is, or no node has another content any more. */
     void (*settled)(void *ctx, const struct divergence_verdict *verdict);
     /* The content is disputed from now on. ODD or SETTLED comes later. */
     void (*undecided)(void *ctx, const struct divergence_verdict *verdict);
@@ -112,7 +113,7 @@ void divergence_corrected(struct divergence *d);
 
 /* A leader's digest at INDEX is not this node's. ODD or SETTLED may come inside. */
 void divergence_differs(struct divergence *d, uint64_t index);
-/* Asks all members what they have at INDEX, which nobody doubts yet. ODD or SETTLED comes, maybe inside.
+/* Asks all members what they have at INDEX, which no node doubts yet. ODD or SETTLED comes, maybe inside.
  * False: not now, as another inquiry is under way, or this node is fenced or does not know its own digest
  * there. */
 bool divergence_compare(struct divergence *d, uint64_t index);

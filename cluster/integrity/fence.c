@@ -223,7 +223,7 @@ void fence_replaced(void *ctx, uint64_t index)
     tell_dispute(f);
 }
 
-/* Nothing that anybody may need later is destroyed. The leader's content is what clients were told of, so it
+/* Nothing that may be needed later is destroyed. The leader's content is what clients were told of, so it
  * is served meanwhile, and no other. */
 void fence_undecided(void *ctx, const struct divergence_verdict *verdict)
 {

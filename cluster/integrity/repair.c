@@ -106,7 +106,7 @@ static bool skip_alone(struct repair *r, const struct log_want *want)
     return true;
 }
 
-/* All members that are reached were asked twice, and nobody has what is lost. Comes again after each round.
+/* All members that are reached were asked twice, and none has what is lost. Comes again after each round.
  */
 static void be_stuck(struct repair *r, const struct log_want *want)
 {
@@ -152,7 +152,7 @@ static bool ask(struct repair *r, uint64_t to)
            context_send(r->context, to, PEERS_BULK, FRAME_REPAIR_QUESTION, r->body.data, r->body.len);
 }
 
-/* Nobody could help: all over again a little later. */
+/* No member could help: all over again a little later. */
 static void end_round(struct repair *r, const struct log_want *want, uint64_t now)
 {
     r->declined = 0;

@@ -14,7 +14,7 @@
  * Session and number are the head of every request (rpc.h).
  *
  * One question is under way at a time. A member that does not have the entries, or does not answer in time,
- * is followed by the next one. When nobody has them all are asked again every REPAIR_AGAIN_MS, in turn for
+ * is followed by the next one. When none has them, all are asked again every REPAIR_AGAIN_MS, in turn for
  * the whole hole and for its beginning alone: members that are damaged themselves may have no run as long as
  * that.
  *
@@ -75,7 +75,7 @@ struct repair {
     unsigned declined;                 /* members that were asked in this round and could not help */
     struct consensus_snapshot offered; /* as a member said in this round; index 0: none has compacted it */
     uint8_t configuration[REPAIR_CONFIGURATION_MAX]; /* of OFFERED */
-    unsigned rounds;                                 /* in a row in which nobody could */
+    unsigned rounds;                                 /* in a row in which no member could */
     bool narrow;                                     /* ask for the beginning of the hole alone */
     struct log_want question;                        /* as it was asked */
     struct buf body;                                 /* freed by the owner */
@@ -88,10 +88,10 @@ void repair_opened(struct repair *r, const struct log_report *report);
 /* The callback recovering() of consensus. */
 void repair_recovering(void *ctx);
 
-/* Asks if something is wanted and nobody is being asked. Call when consensus_wanted() may have changed, and
- * about every 50 ms. */
+/* Asks if something is wanted and no member is being asked. Call when consensus_wanted() may have changed,
+ * and about every 50 ms. */
 void repair_poll(struct repair *r);
-/* A member is reached: if nobody is being asked, it is. */
+/* A member is reached: if no other is being asked, it is. */
 void repair_up(struct repair *r);
 /* A frame of one of the two types came. A body that does not decode, or that contradicts what is wanted, is
  * dropped: Q_CORRUPT and others of log_repair_add(). */

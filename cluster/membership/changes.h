@@ -54,7 +54,7 @@ struct replica_change {
     uint64_t incarnation; /* of a node that joins, or that says itself where it is; else 0 */
     uint64_t timeout_ms;
     uint64_t patience_ms; /* without any leader, then Q_NO_LEADER; 0: as long as TIMEOUT_MS */
-    /* Optional: whether nobody waits for it any more. Then it is taken back, if it has not begun. */
+    /* Optional: whether its client has left. Then it is taken back, if it has not begun. */
     bool (*abandoned)(const struct replica_change *);
     /* FAILED is NULL when the leader has it in the log, or it was so already; borrowed. The reconciler goes
      * on from there: watch the status. Q_INVALID, Q_NOT_FOUND; Q_CONFLICT with the reason and the safe order;

@@ -85,7 +85,7 @@ static void on_refused(void *owner, const struct error *why)
     error_wrap(&j->attempt, "%s", j->session.address);
 }
 
-/* The last trouble counts, but where nobody said anything that does not hide what another address said. */
+/* The last trouble counts, but an address that was silent does not hide what another address said. */
 static void note_trouble(struct join *j)
 {
     unsigned at = (j->next - 1) % j->config.count;

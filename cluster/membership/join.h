@@ -37,7 +37,7 @@ struct join_config {
     uint64_t deadline_ms;                /* env_now_ms(); UINT64_MAX: none */
     bool once;                           /* the first attempt decides, whatever comes of it */
     /* Once, not inside join_new(); then comes join_free(), also inside. FAILED NULL: this node is a member as
-     * ANSWER says. Otherwise ANSWER says no more than whose cluster refused, if somebody answered (else its
+     * ANSWER says. Otherwise ANSWER says no more than whose cluster refused, if a node answered (else its
      * cluster id is all zeros), and whether the member to replace answers (join_message.h). Q_TIMEOUT: names
      * the last trouble. Both are borrowed. */
     void (*done)(void *ctx, const struct join_answer *answer, const struct error *failed);

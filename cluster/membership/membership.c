@@ -187,7 +187,7 @@ static int view_members(void *ctx, const struct member_request *request, const s
 
 /* ---- connections ---- */
 
-/* A removed node dials nobody: the members would refuse it again and again, and another removed node would
+/* A removed node dials no member: the members would refuse it again and again, and another removed node would
  * take it for a member. */
 unsigned membership_peers(const struct membership *m, struct peers_member ret_members[PEERS_MAX])
 {

@@ -46,7 +46,7 @@ struct membership {
     struct replica_change move; /* of this node to another address */
     bool moving;
     uint64_t move_again_ms;
-    bool disconnected; /* this node was removed, and dials nobody any more */
+    bool disconnected; /* this node was removed, and dials no member any more */
 
     struct { /* a node whose id is taken asks a member whether the node that has it runs; to be read */
         struct join *question; /* NULL: none is under way */

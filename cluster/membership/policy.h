@@ -1,5 +1,5 @@
 /* policy: which membership changes are allowed, and which step brings the raft configuration closer to the
- * wanted members. Pure functions of what the leader knows: they change nothing and call nobody, so a new
+ * wanted members. Pure functions of what the leader knows: they change nothing and call no callback, so a new
  * leader continues where the last one stopped.
  *
  * policy_check() refuses a request that contradicts the present state, or that would leave the cluster

@@ -28,7 +28,7 @@ void replica_on_fatal(void *ctx, const struct error *why)
     struct replica *r = replica_of(ctx);
     if (!r->context.dead) {
         mark_dead(r);
-        replica_permit_reads(r); /* before anybody knows of it */
+        replica_permit_reads(r); /* before the owner knows of it */
         r->config.fatal(r->config.ctx, why);
     }
 }

@@ -96,7 +96,7 @@ struct replica_member {
     uint64_t last_heard_ms;       /* milliseconds ago; 0 for this node */
 };
 
-/* Other members have other content than this node, and nobody can show yet which is right. */
+/* Other members have other content than this node, and no majority shows yet which is right. */
 struct replica_dispute {
     bool open;
     bool served;    /* this node answers out of its own content; else the leader's is another */
@@ -192,7 +192,7 @@ bool replica_removed(struct replica *r, unsigned i, struct member *ret_member);
 
 /* What the operator says about this node's content while it is disputed: that it is RIGHT, so that this node
  * may lead and answer; or that it is wrong, so that it gets that of the others. Q_CONFLICT: it is not
- * disputed, or there is nobody to get another one from, or another member leads. */
+ * disputed, or there is no member to get another one from, or another member leads. */
 int replica_judge(struct replica *r, bool right, struct error *e);
 
 /* Reads the whole content of this node's database and compares it with its digest (store_check()). If they
@@ -251,7 +251,7 @@ void replica_snapshot_damaged(struct replica *r, uint64_t index, uint64_t term,
 /* The directory that has the manifests and chunks. */
 const char *replica_snapshot_dir(const struct replica *r);
 
-/* All counters and histograms below the doors: raft, log, batcher, apply, reads, peers. */
+/* All counters and histograms of the replica: raft, log, batcher, apply, reads, peers. */
 void replica_metrics(struct replica *r, struct metrics *metrics);
 /* Between two events: the invariant that is broken, as a static text; NULL: all hold. */
 const char *replica_check_state(struct replica *r);

@@ -215,7 +215,8 @@ static void say_ignored(struct replica *r)
     }
 }
 
-/* A list with a mistake is corrected before the cluster has ever worked: then the directory is nobody's. */
+/* A list with a mistake is corrected before the cluster has ever worked: then the directory belongs to no
+ * cluster. */
 static int check_never_worked(struct replica *r, struct error *e)
 {
     const struct meta_state *meta = consensus_meta(r->context.consensus);

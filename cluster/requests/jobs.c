@@ -104,7 +104,7 @@ static void submit(struct jobs *j, answered done)
         command_set_rights(&j->command, &all);
     }
     if (command_takes_key(&j->command)) {
-        command_add_sender(&j->command, "", 0); /* nobody: it is not in the audit */
+        command_add_sender(&j->command, "", 0); /* no sender: it is not in the audit */
     }
     j->busy = true;
     j->since_us = env_now_us(j->context->env);
@@ -226,7 +226,7 @@ static void log_failure(const struct jobs *j, const struct job *job, const char 
     context_log(j->context, "job_failed procedure=%s error=\"%s\"", job->name, error);
 }
 
-/* A call that waited for a majority, or in a process that was stopped, has held up nobody. */
+/* A call that waited for a majority, or in a process that was stopped, has held up no other write. */
 static void rest(struct jobs *j, const struct outcome *outcome)
 {
     uint64_t took_us = env_now_us(j->context->env) - j->since_us, most_us = outcome->ran_us + WAITED_US;

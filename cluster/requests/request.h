@@ -89,7 +89,7 @@ struct replica_request {
      * result is too large for the log is repeated at READ_LINEARIZABLE, which promises the same. */
     struct result_spill *spill;
     void (*done)(struct replica_request *, const struct replica_answer *);
-    /* Optional: whether nobody waits for the answer any more. What has not begun then is taken back, and ends
+    /* Optional: whether its client has left. What has not begun then is taken back, and ends
      * with Q_CLOSED or Q_TIMEOUT. */
     bool (*abandoned)(const struct replica_request *);
 
@@ -122,7 +122,7 @@ struct replica_request {
 /* A wait for the end of a vacuum (cluster/vacuum/vacuum.h). */
 struct vacuum_wait {
     /* FAILED NULL: the view of the replica says how it ended for each node. Comes once, not inside
-     * replica_vacuum(). Q_NO_LEADER: nobody gives the turn; Q_BUSY another node has it; Q_CLOSED. */
+     * replica_vacuum(). Q_NO_LEADER: no leader gives the turn; Q_BUSY another node has it; Q_CLOSED. */
     void (*done)(struct vacuum_wait *, const struct error *failed);
     /* Of the first member whose file could not be rewritten; NULL: there is none. Borrowed in DONE. */
     const char *failure;

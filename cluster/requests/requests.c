@@ -947,7 +947,7 @@ static void give_up(struct replica_request *q)
     finish_error(q, left.code == Q_UNKNOWN ? &left : &why);
 }
 
-/* Whether nobody waits for Q, and it can be taken back with certainty, or the leader be asked to. */
+/* Whether the client of Q has left, and it can be taken back with certainty, or the leader be asked to. */
 static bool is_for_nobody(const struct replica_request *q)
 {
     bool begun = q->phase == REQUEST_WRITING && trials_has_begun(&q->writing);
@@ -955,7 +955,7 @@ static bool is_for_nobody(const struct replica_request *q)
     return !begun && !q->withdrawn && q->abandoned != NULL && q->abandoned(q);
 }
 
-/* Ends with END what is past its deadline at NOW, or nobody's, and can be ended. Answers are told after the
+/* Ends with END what is past its deadline at NOW, or abandoned, and can be ended. Answers are told after the
  * walk, so that their callbacks cannot disturb it. */
 static void end_all(struct requests *rs, uint64_t now, void (*end)(struct replica_request *q))
 {

@@ -50,7 +50,7 @@ struct trials_run {
     atomic_uint tried; /* the thread's: the others had no time */
     uint64_t until_ms; /* it hangs then */
     struct {
-        struct trials_command *command; /* NULL: nobody waits for it any more */
+        struct trials_command *command; /* NULL: it was taken back */
         size_t at, len;                 /* in BYTES */
         struct trial_limits limits;
         atomic_bool ends;

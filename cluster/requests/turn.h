@@ -74,7 +74,7 @@ static inline uint64_t turn_waiting(const struct turn *t)
 }
 /* How long a transaction has had the turn; UINT64_MAX: none has it. */
 uint64_t turn_held_ms(const struct turn *t);
-/* Whether the transaction that has the turn has had it for too long, and somebody waits. */
+/* Whether the transaction that has the turn has had it for too long, and a write waits. */
 bool turn_is_over(const struct turn *t);
 
 #endif

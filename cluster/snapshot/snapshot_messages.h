@@ -19,7 +19,7 @@
  *
  * What an answer may say besides Q_OK: Q_BUSY (a snapshot is being taken, or too much is asked at once: ask
  * again), Q_NOT_FOUND (not here, or not any more), Q_NO_SPACE (no snapshot fits on the disk), and others, all
- * of which mean: ask somebody else. */
+ * of which mean: ask another member. */
 #ifndef QUORATE_CLUSTER_SNAPSHOT_SNAPSHOT_MESSAGES_H
 #define QUORATE_CLUSTER_SNAPSHOT_SNAPSHOT_MESSAGES_H
 

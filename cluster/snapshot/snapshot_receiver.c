@@ -124,7 +124,7 @@ static void ask_manifest(struct snapshot_receiver *t, uint64_t to, uint64_t numb
     t->ask_deadline_ms = sent ? env_now_ms(t->context->env) + SNAPSHOT_ASK_MS : 0;
 }
 
-/* Nobody is being asked, and what has come of a manifest is of no use. */
+/* No source is being asked, and what has come of a manifest is of no use. */
 static void forget_question(struct snapshot_receiver *t)
 {
     buf_clear(&t->manifest_bytes);
@@ -329,7 +329,7 @@ static void land(struct snapshot_receiver *t, struct snapshot_flight *f)
         blame(t, f->to, &f->error);
         again(f);
     } else if (put && f->rc == Q_CONFLICT) {
-        again(f); /* nobody's fault */
+        again(f); /* no fault of the source */
     } else if (put && f->rc != 0) {
         f->state = FLIGHT_ANSWERED;
         t->rc = f->rc;
@@ -463,7 +463,7 @@ static void fetch_poll(struct snapshot_receiver *t)
     }
 }
 
-/* Made against what nobody told it: it would be in vain for ever. */
+/* Made against checksums that it was never sent: it would be in vain for ever. */
 static bool is_unasked_delta(const struct snapshot_flight *f, const struct snapshot_answer *answer)
 {
     return answer->kind == SNAPSHOT_DELTA && !f->has_base;

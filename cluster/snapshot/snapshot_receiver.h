@@ -17,8 +17,8 @@
  * and the node that gave its manifest is asked for none for SNAPSHOT_AVOID_MS.
  *
  * A chunk in whose place there is something is asked for as a delta; one that does not make the chunk is
- * nobody's fault (delta.h), and the chunk is asked for whole. At most SNAPSHOT_FLIGHTS chunks are on their
- * way or wait for the disk, which bounds the memory. A full disk makes it wait.
+ * no fault of the source (delta.h), and the chunk is asked for whole. At most SNAPSHOT_FLIGHTS chunks are on
+ * their way or wait for the disk, which bounds the memory. A full disk makes it wait.
  *
  * Threads: loop only; files are touched on the worker thread, a few chunks at a time. */
 #ifndef QUORATE_CLUSTER_SNAPSHOT_SNAPSHOT_RECEIVER_H
@@ -104,7 +104,7 @@ struct snapshot_receiver {
 
     /* ASKING */
     struct buf manifest_bytes;
-    uint64_t asked, asked_number, ask_deadline_ms; /* 0: nobody is being asked */
+    uint64_t asked, asked_number, ask_deadline_ms; /* 0: no source is being asked */
     unsigned next;                                 /* in the list of members */
     unsigned declined;                             /* in this round */
     uint64_t part_index, part_term, part_bytes;    /* of the manifest that comes in parts; 0: none yet */

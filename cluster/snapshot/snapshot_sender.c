@@ -145,8 +145,8 @@ static bool is_named(struct snapshot_sender *s, const struct snapshot_question *
            chunk_name_equal(&s->manifest.chunk[q->chunk], &q->name);
 }
 
-/* Snapshots are kept for others: one that cannot be read harms nobody. A chunk that is not here was lost only
- * if the snapshot has it: anybody may ask for anything. */
+/* Snapshots are kept for others: one that cannot be read does no harm here. A chunk that is not here was lost
+ * only if the snapshot has it: a receiver may ask for any chunk. */
 static bool is_damage(struct snapshot_sender *s, const struct snapshot_question *q, int rv)
 {
     if (rv == Q_NOT_FOUND && q->kind == SNAPSHOT_CHUNK) {

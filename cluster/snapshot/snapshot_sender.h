@@ -36,7 +36,7 @@ struct snapshot_sender {
     OBJECT_MAGIC;
     /* To be read. */
     bool busy;                                 /* wait for its end when the node stops */
-    struct replica_snapshot_transfer progress; /* its role is "" when nobody has asked for a moment */
+    struct replica_snapshot_transfer progress; /* its role is "" when no node has asked for a moment */
     struct metric counters[SNAPSHOT_SENDER_COUNTERS];
     /* Private. */
     struct context *context;

@@ -12,7 +12,7 @@ struct stream_request {
     /* Optional: takes the rows of large reads outside of transactions (result_spill.h). */
     struct result_spill *spill;
     void (*done)(struct stream_request *, const struct stream_answer *);
-    /* Optional: whether nobody waits for the answer any more. It then waits for no turn. */
+    /* Optional: whether its client has left. It then waits for no turn. */
     bool (*abandoned)(const struct stream_request *);
 
     struct rpc_call refusal; /* private */

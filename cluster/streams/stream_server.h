@@ -35,7 +35,7 @@ struct stream_waiter {
 
 /* ORDER: its bytes (stream_order.h); copied. */
 void stream_server_ask(struct stream_server *s, struct cursor order, struct stream_waiter *waiter);
-/* DONE does not come any more. A request for which nobody waits does not go on waiting for the turn. */
+/* DONE does not come any more. A request whose client has left does not go on waiting for the turn. */
 void stream_server_leave(struct stream_waiter *waiter);
 bool stream_server_idle(const struct stream_server *s);
 

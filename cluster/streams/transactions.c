@@ -272,7 +272,7 @@ static void run_on_thread(struct env_work *work)
 {
     struct led_transaction *t = CONTAINER_OF(work, struct led_transaction, work);
 
-    if (work->brief_ms > 0) { /* nobody knows how long its statements take */
+    if (work->brief_ms > 0) { /* its statements may take long */
         work->again = true;
         return;
     }

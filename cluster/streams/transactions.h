@@ -58,7 +58,7 @@ struct transaction_part {
 
 /* Runs the next steps of PART: its stream is OPEN, or the next step is a BEGIN or a SAVEPOINT. */
 void transactions_run(struct transactions *ts, struct transaction_part *part);
-/* Nobody waits for PART any more: if it waits for the turn, it ends now, with Q_TIMEOUT. */
+/* The client of PART has left: if it waits for the turn, it ends now, with Q_TIMEOUT. */
 void transactions_abandon(struct transaction_part *part);
 /* The client of this stream has lost its way: its transaction is FAILED. */
 void transactions_break(struct transactions *ts, const struct stream_order *order);

@@ -257,7 +257,7 @@ static int check_listed(const struct handshake *h, uint64_t id, struct error *e)
     return 0;
 }
 
-/* Version, cluster and ids of a hello: what may be told to anybody. */
+/* Version, cluster and ids of a hello: what may be told before any proof. */
 static int check_identity(const struct handshake *h, const struct hello *hello, struct error *e)
 {
     const struct peers_self *self = h->self;
@@ -559,7 +559,7 @@ static int on_removed(struct handshake *h, struct cursor in, struct error *e)
     const uint8_t *mac = cursor_bytes(&in, HANDSHAKE_MAC_BYTES);
     bool right;
 
-    /* Before both hellos are known nobody can have proved anything. */
+    /* Before both hellos are known, neither side can have proved anything. */
     if (in.bad || cursor_left(&in) != 0 || index == 0 || h->guest || h->other.id == 0) {
         return malformed(h, HANDSHAKE_REMOVED, e);
     }

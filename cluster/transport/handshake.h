@@ -2,8 +2,8 @@
  * It does not know connections, time, or what comes after it: frames in, frames out.
  *
  *     dialler                                  acceptor
- *        | HELLO {who I am, whom I want}  ------> |  version, cluster, own id checked
- *        | <--- ANSWER {who I am, acceptor's MAC} |
+ *        | HELLO {own id, the wanted id}  ------> |  version, cluster, own id checked
+ *        | <--- ANSWER {own id, acceptor's MAC}   |
  *        |  the same checks, MAC, wanted, admit   |
  *        | PROOF {dialler's MAC}  --------------> |  MAC, admit
  *        | <----------------------------- WELCOME |
@@ -33,7 +33,7 @@
  *
  * A node that is reached in the place of another one is refused by the dialler, but only when it has proved
  * that it knows the secret: one that belongs to the cluster and is not in the dialler's list is introduced
- * that way. A node that was away for long may find nobody else.
+ * that way. A node that was away for long may find no other member.
  *
  * A removed member hears that it was only when it has proved that it knows the secret, and believes it only
  * with a MAC: it acts upon it for ever.
@@ -65,7 +65,7 @@
  * Certificates. On an encrypted connection whose certificates are those of a CA, each side compares the other
  * one's (node_identity.h) with its own, for the cluster, and with the hello, for the id. A node that accepts
  * the other side's certificate ends its nonce with HANDSHAKE_ACCEPTED. If both do, the key of the MACs is
- * HMAC-SHA256("quorate certificates", binding): nobody needs a secret. Else both need it, and a node that
+ * HMAC-SHA256("quorate certificates", binding): neither needs a secret. Else both need it, and a node that
  * demands certificates refuses those that it does not accept. An acceptor answers in any case, so that a
  * command can ask which nodes run; if it can prove nothing, its MAC is all zeros.
  *

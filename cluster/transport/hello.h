@@ -1,5 +1,5 @@
-/* hello: what each of two nodes says of itself at the beginning of a connection. It does not know who is
- * believed, nor what comes next (handshake.h).
+/* hello: what each of two nodes says of itself at the beginning of a connection. It does not know which node
+ * is believed, nor what comes next (handshake.h).
  *
  * Little-endian:
  *

@@ -45,7 +45,7 @@ void peers_retry_certificates(struct peers *p);
 void peers_answer_guest(struct peers *p, uint64_t guest, const struct join_answer *answer);
 
 /* Sends one frame: TYPE and the N bytes at BODY (copied). True if it was queued; false if the member is not
- * connected or its queue is full. For this and those that follow P may be NULL: nobody is connected. */
+ * connected or its queue is full. For this and those that follow P may be NULL: no peer is connected. */
 bool peers_send(struct peers *p, uint64_t to, enum peers_queue queue, uint8_t type, const void *body,
                 size_t n);
 

@@ -156,7 +156,7 @@ static int clean_files(struct rewrite *w, UNUSED struct error *e)
 }
 
 /* What is written goes to the disk bit by bit: all of it at once would keep the log's writes waiting. SQLite
- * loses its locks on the file, which nobody else knows yet. */
+ * loses its locks on the file, which no other connection knows yet. */
 static void look_on_thread(struct env_work *work)
 {
     struct rewrite *w = CONTAINER_OF(work, struct rewrite, look);

@@ -14,7 +14,7 @@
  *     quorate_parts (place INTEGER PRIMARY KEY, made INTEGER, data BLOB): PLACE is the low 42 bits of the
  *         command's number, then 20 bits of the part's; MADE is the time of its entry in seconds
  *
- * Nodes of the first release do not know these steps: nobody sends them before all members do. */
+ * Nodes of the first release do not know these steps: no node sends them before all members do. */
 #ifndef QUORATE_STORAGE_COMMAND_PARTS_H
 #define QUORATE_STORAGE_COMMAND_PARTS_H
 

@@ -43,7 +43,7 @@ struct store_config {
     void *hash_ctx;
     void (*say)(void *ctx, const char *line); /* for the operator, `event key=value ...`, while the store is
                                                  being opened, and from any thread of slow statements
-                                                 (slow.h); NULL: nobody hears */
+                                                 (slow.h); may be NULL */
     void *say_ctx;
 };
 
@@ -62,7 +62,7 @@ struct store_shared {
     _Atomic uint64_t wal_bytes;       /* of the WAL, as of the last commit or checkpoint */
     _Atomic uint64_t members_version; /* grows with each new writer and each change of quorate_members */
     _Atomic uint64_t schema_version;  /* another one with each new writer and each change of the schema */
-    _Atomic uint64_t changes;         /* another number after each commit, before anybody is told of it */
+    _Atomic uint64_t changes;         /* another number after each commit, before it is reported */
     struct touched touched;           /* the tables that each entry changes */
 };
 
@@ -108,7 +108,7 @@ struct trial_limits {
     bool always;             /* run it also if it is bounded */
     bool exact;              /* count also what would only be written at the commit */
     bool saves;              /* run it with BATCH_SAVES, if the rules know that */
-    struct buf *results;     /* gets what the command answers; NULL: nobody asks */
+    struct buf *results;     /* gets what the command answers; may be NULL */
     const atomic_bool *ends; /* stops it at any time; kept until the return */
 };
 

@@ -13,7 +13,7 @@ enum { TOUCHED_SLOTS = 1024, TOUCHED_TABLES_MAX = 30 };
 
 /* The tables that a command reads. */
 struct touched_tables {
-    bool any; /* or nobody can say: all */
+    bool any; /* or it is unknown: all */
     uint16_t count, slot[TOUCHED_TABLES_MAX];
 };
 
@@ -25,7 +25,7 @@ struct touched {
 void touched_init_tables(struct touched_tables *t);
 void touched_add_table(struct touched_tables *t, const char *name);
 
-/* Entry INDEX has changed this table; NULL: the schema. Before anybody is told that INDEX is applied. */
+/* Entry INDEX has changed this table; NULL: the schema. Before it is reported that INDEX is applied. */
 void touched_set(struct touched *t, const char *name, uint64_t index);
 /* The content is another one. */
 void touched_set_all(struct touched *t, uint64_t index);

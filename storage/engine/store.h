@@ -147,11 +147,11 @@ void store_release(struct store *s);
 /* Puts another database in the place of this one, in the same struct store: stops the queries that are
  * running and lets no new read begin, closes every connection without copying the WAL back (it would be
  * copied over the new file), calls SWAP, which may do with the files what it likes, and opens what it finds
- * as store_open() would. Nobody may apply meanwhile. A hold ends. After success position and answers are
- * those of the new database, which may be of a lower index. After an error, SWAP's or that of opening, there
- * is no database: every call is Q_CORRUPT, and the caller stops the process or swaps again. Q_BUSY: nothing
- * was done, as a read, or a trial, lasts longer than PATIENCE_MS. With TIMED_WAIT_NO_LIMIT, store_check(),
- * store_dump() and store_vacuum() end with Q_TIMEOUT instead. */
+ * as store_open() would. No entry may be applied meanwhile. A hold ends. After success position and answers
+ * are those of the new database, which may be of a lower index. After an error, SWAP's or that of opening,
+ * there is no database: every call is Q_CORRUPT, and the caller stops the process or swaps again. Q_BUSY:
+ * nothing was done, as a read, or a trial, lasts longer than PATIENCE_MS. With TIMED_WAIT_NO_LIMIT,
+ * store_check(), store_dump() and store_vacuum() end with Q_TIMEOUT instead. */
 int store_swap(struct store *s, unsigned patience_ms, int (*swap)(void *ctx, struct error *e), void *ctx,
                struct error *e);
 

@@ -1,9 +1,9 @@
 /* audit: while it is on, each write of a client and each change of the members has a row in quorate_audit:
  * its sender, its content and its result.
  *
- * The tables and the procedures that read and set them are those of stores/audit.sql. What says who sent it
- * (COMMAND_SENT), and names nobody, is an act of the leader itself. It has a row only if it ends a run of a
- * rule that has changed rows (rule.ran in stores/job.sql). */
+ * The tables and the procedures that read and set them are those of stores/audit.sql. A command that has a
+ * sender (COMMAND_SENT), and an empty one, is an act of the leader itself. It has a row only if it ends a run
+ * of a rule that has changed rows (rule.ran in stores/job.sql). */
 #ifndef QUORATE_STORAGE_EXECUTE_AUDIT_H
 #define QUORATE_STORAGE_EXECUTE_AUDIT_H
 

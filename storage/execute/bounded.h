@@ -21,7 +21,7 @@ bool bounded_command(sqlite3 *db, const struct command *command, int sequence);
 int bounded_sequence(sqlite3 *db);
 
 /* Whether STATEMENT asks a virtual table for rows. SQLite cannot be interrupted while a module looks for the
- * next one, and FTS5 may compare the places of many words in one long text. True also if nobody can say. */
+ * next one, and FTS5 may compare the places of many words in one long text. True also if that is unknown. */
 bool bounded_not_by_time(sqlite3_stmt *statement);
 
 /* A name for what such a verdict depends on besides the schema: the text of its statements but for the values

@@ -52,7 +52,7 @@ int changes_begin(struct changes *c, struct error *e);
 void changes_save(struct changes *c, unsigned depth);
 void changes_undo(struct changes *c, unsigned depth);
 /* The command is over and is kept: writes the records. Errors: this node's; others: the command must be taken
- * back, as they cannot be written (somebody has changed the log's tables). */
+ * back, as they cannot be written (a client has changed the log's tables). */
 int changes_end(struct changes *c, struct error *e);
 /* In place of changes_end(): the command is taken back. */
 void changes_forget(struct changes *c);

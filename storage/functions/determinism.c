@@ -123,7 +123,8 @@ static void sql_changes(sqlite3_context *context, UNUSED int n, UNUSED sqlite3_v
 }
 
 /* A virtual table that has no rows and takes no changes. A DELETE from it is a statement that changed 0 rows,
- * and so the one way to set what sqlite3_changes() remembers. Nobody asks it for values or for a next row. */
+ * and so the one way to set what sqlite3_changes() remembers. SQLite never asks it for values or for a next
+ * row. */
 struct void_table {
     sqlite3_vtab base;
     sqlite3_vtab_cursor cursor; /* all are the same */

@@ -15,7 +15,7 @@
 
 /* Blocking, before the database is opened on a page_vfs. PLAIN is the place without one. A file that is not
  * there, that is no database or that has the room already is left alone. SAY gets a line before it starts
- * and one after it; NULL: nobody hears. Errors: Q_MISMATCH it has tables, but not those of a store; Q_CORRUPT
+ * and one after it; it may be NULL. Errors: Q_MISMATCH it has tables, but not those of a store; Q_CORRUPT
  * it is damaged (it had checksums, or its digest is not that of its rows); SQLite's: it takes the room of the
  * database twice. */
 int convert_if_needed(const struct connection_place *plain, void (*say)(void *ctx, const char *line),

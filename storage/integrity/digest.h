@@ -125,7 +125,7 @@ void digest_watch(struct digest *d,
 /* Recomputes everything by a full scan of DB and compares it with SAVED, the N bytes that digest_save() gave;
  * NULL: with nothing. NAMES gets the names of what differs, with ", " between them: tables, and
  * sqlite_schema; RET_DIFFERENCE, if not NULL, more about them. Inside one read transaction of the caller's,
- * or nobody may write. Errors: as digest_new(). */
+ * or no connection may write. Errors: as digest_new(). */
 int digest_check(sqlite3 *db, const void *saved, size_t n, uint8_t ret_found[DIGEST_BYTES], struct buf *names,
                  struct digest_difference *ret_difference, struct error *e);
 /* The same with the sums of D, of whose content DB is: Q_CORRUPT names what differs. */

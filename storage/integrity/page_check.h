@@ -16,8 +16,8 @@
 
 #include "storage/sqlite/connection.h"
 
-/* Blocking, while nobody has the database open; reads all of it. PLAIN is the place without a page_vfs. SAY
- * gets a line before it starts and one when checksums are written; NULL: nobody hears. Errors: Q_CORRUPT as
+/* Blocking, while no process has the database open; reads all of it. PLAIN is the place without a page_vfs.
+ * SAY gets a line before it starts and one when checksums are written; it may be NULL. Errors: Q_CORRUPT as
  * in 1 and 3; Q_MISMATCH it is no store's; SQLite's. */
 int page_check(const struct connection_place *plain, bool doubted, void (*say)(void *ctx, const char *line),
                void *ctx, struct error *e);

@@ -16,7 +16,7 @@ enum { AUTHORIZER_MAGIC = 0x51415554 };
 /* Which of the two kinds of connection may use something. */
 enum audience { NOBODY, READERS, EVERYBODY };
 
-/* What not everybody may use, with NULL behind the last name. */
+/* Functions that not every connection may use, with NULL behind the last name. */
 struct rules {
     const char *nobody[5], *readers[12]; /* the permissions that suffice */
 };
@@ -366,7 +366,7 @@ static int judge_rows(struct authorizer *a, const char *table, const char *insid
  * so. */
 static const struct {
     const char *name;
-    uint32_t to_read, to_write; /* 0: no more. What nobody may write has none */
+    uint32_t to_read, to_write; /* 0: no more. A table that no client may write has none */
 } protected_tables[] = {
     {"quorate_answers", RIGHT_ALL, 0}, /* those of others */
     {"quorate_audit", RIGHT_AUDIT, 0},   {"quorate_load", RIGHT_ALL, 0},

@@ -63,7 +63,7 @@ struct authorizer {
     bool refused;
     bool guards;             /* looks at what the client may do */
     uint32_t held;           /* of enum right */
-    bool (*ends)(void *ctx); /* NULL: nobody stops it */
+    bool (*ends)(void *ctx); /* NULL: it is never stopped */
     void *ctx;
     char reason[AUTHORIZER_REASON_MAX];
 };

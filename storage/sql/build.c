@@ -244,7 +244,7 @@ int build_check_linked(struct error *e)
 #undef CURE
 }
 
-/* Repaired in 3.51.3, and in 3.44.6 and 3.50.7 for those who stay on these. */
+/* Repaired in 3.51.3, and in 3.44.6 and 3.50.7 of the older branches. */
 bool build_has_wal_reset_bug(int version)
 {
     enum { FIXED = 3051003, FIXED_3_50 = 3050007, FIXED_3_44 = 3044006 };

@@ -35,7 +35,7 @@ int connection_open_file(const char *path, const char *vfs, int flags, const cha
 /* One thread may use it at a time. sqlite3_close() it. Errors: SQLite's (sql_error.h). */
 int connection_open(const struct connection_place *place, enum connection_use use, sqlite3 **ret_db,
                     struct error *e);
-/* A file of somebody else, only to be read: it is all there is, no WAL, no journal and no lock, whatever its
+/* A foreign file, only to be read: it is all there is, no WAL, no journal and no lock, whatever its
  * header says. Nothing is made beside it. VFS as above. Errors: Q_NOT_FOUND; SQLite's. */
 int connection_open_alone(const char *path, const char *vfs, sqlite3 **ret_db, struct error *e);
 /* From now on what DB makes (a new database, VACUUM, VACUUM INTO) keeps BYTES free at the end of each page.

@@ -12,7 +12,7 @@
 #include "storage/sqlite/write_quota.h"
 
 enum {
-    /* Opcodes for sqlite3_file_control() that nobody else has. */
+    /* Opcodes for sqlite3_file_control() that no other VFS has. */
     LAST_BAD = 0x51425044,
     SYNC_OFTEN = 0x51534f46,
     SYNC_BYTES = 1024 * 1024,

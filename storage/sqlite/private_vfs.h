@@ -2,9 +2,9 @@
  * writer.
  *
  * The connection gets a copy of the WAL index, so it sees one snapshot, and its locks are pretended, so it
- * waits for nobody and holds up nobody. Every write to the database or the WAL is refused: the connection
- * must not spill its cache, and can only roll back. Nothing here keeps a checkpoint from changing what it
- * reads: another connection, the pin, must hold the same snapshot.
+ * waits for no connection and holds up none. Every write to the database or the WAL is refused: the
+ * connection must not spill its cache, and can only roll back. Nothing here keeps a checkpoint from changing
+ * what it reads: another connection, the pin, must hold the same snapshot.
  *
  * Threads: one at a time, together with its connection. */
 #ifndef QUORATE_STORAGE_SQLITE_PRIVATE_VFS_H
@@ -20,8 +20,8 @@ int private_vfs_new(const char *under, struct private_vfs **ret_vfs, struct erro
 void private_vfs_free(struct private_vfs *v);
 const char *private_vfs_name(const struct private_vfs *v);
 
-/* Copies the WAL index of PIN, which has just begun to read; nobody may commit or begin the WAL anew since
- * then. Before the connection is opened, and between its transactions. Errors: SQLite's; Q_NOMEM. */
+/* Copies the WAL index of PIN, which has just begun to read; no connection may commit or begin the WAL anew
+ * since then. Before the connection is opened, and between its transactions. Errors: SQLite's; Q_NOMEM. */
 int private_vfs_copy(struct private_vfs *v, sqlite3 *pin, struct error *e);
 
 #endif

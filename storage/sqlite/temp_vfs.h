@@ -1,6 +1,6 @@
 /* temp_vfs: an SQLite VFS that keeps SQLite's temporary files beside the database. Without it they go to
  * $SQLITE_TMPDIR, /var/tmp, /tmp or the working directory: places that a container may not have, and whose
- * free room nobody watches. SQLite spills there what a statement may have to take back, sorts and
+ * free room the node does not watch. SQLite spills there what a statement may have to take back, sorts and
  * materialized views.
  *
  * A temporary file is opened as PATH-temp-NUMBER with mode 0600, and SQLite's own VFS removes that name at

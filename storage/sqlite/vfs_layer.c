@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { TAKE_FAILURE = 0x51464c57 /* an opcode for sqlite3_file_control() that nobody else has */ };
+enum { TAKE_FAILURE = 0x51464c57 /* an opcode for sqlite3_file_control() that no other VFS has */ };
 
 /* ---- what is passed on ---- */
 
@@ -193,7 +193,7 @@ static sqlite3_io_methods methods(const sqlite3_io_methods *own)
 {
 #define PICK(method, passing) .method = own->method != NULL ? own->method : (passing)
     return (sqlite3_io_methods){
-        .iVersion = 2, /* a file of version 3 can be mapped into memory: then nobody would see it read */
+        .iVersion = 2, /* a file of version 3 can be mapped into memory: then no layer would see its reads */
         PICK(xClose, file_close),
         PICK(xRead, file_read),
         PICK(xWrite, file_write),
@@ -299,7 +299,7 @@ int vfs_layer_new(size_t bytes, const char *name, const char *kind, vfs_layer_op
         .xDelete = vfs_delete,
         .xAccess = vfs_access,
         .xFullPathname = vfs_full_pathname,
-        /* Nobody calls these: no connection loads extensions, and randomness is the default VFS's. */
+        /* These are never called: no connection loads extensions, and randomness is the default VFS's. */
         .xDlOpen = u->xDlOpen,
         .xDlError = u->xDlError,
         .xDlSym = u->xDlSym,

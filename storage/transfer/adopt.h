@@ -18,9 +18,9 @@ struct adopt_notes {
 
 /* Copies FROM into TO, which must not exist, and puts the store's tables beside those that are there, or
  * takes over those of a store; what those say of members is left out. FROM is all there is: no WAL or journal
- * beside it is read, and nobody writes it meanwhile. Rowids stay. Then store_open() opens TO, after a scan
- * for its digest. The same file gives the same content everywhere. VFS as in struct store_config. RET_NOTES
- * may be NULL. It takes the room of the file twice. TO is not synced, and what is left of it after
+ * beside it is read, and no process writes it meanwhile. Rowids stay. Then store_open() opens TO, after a
+ * scan for its digest. The same file gives the same content everywhere. VFS as in struct store_config.
+ * RET_NOTES may be NULL. It takes the room of the file twice. TO is not synced, and what is left of it after
  * an error is the caller's to remove. Errors: Q_NOT_FOUND there is no FROM; Q_MISMATCH not UTF-8, a virtual
  * table of a module that clients may not use, tables named quorate_* that are not a store's, or a store's of
  * a newer format; Q_INVALID FOREIGN_KEYS, and a row breaks one; Q_CORRUPT it is no database, or a damaged

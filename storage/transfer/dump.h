@@ -32,9 +32,9 @@ struct dump_file_facts {
     uint64_t tables, rows;
 };
 
-/* TABLES: names with commas between; NULL: all. Views stay out. Nobody may write to the file meanwhile, and
- * nothing is written beside it. Errors: Q_INVALID (no SQLite file, or no tables in it), Q_NOT_FOUND (no such
- * table), Q_NOMEM, and those of OUT. */
+/* TABLES: names with commas between; NULL: all. Views stay out. No process may write to the file meanwhile,
+ * and nothing is written beside it. Errors: Q_INVALID (no SQLite file, or no tables in it), Q_NOT_FOUND (no
+ * such table), Q_NOMEM, and those of OUT. */
 int dump_file(const char *path, const char *tables, const struct dump_out *out,
               struct dump_file_facts *ret_facts, struct error *e);
 

@@ -1,6 +1,6 @@
 /* file_rows: the rows of a SELECT on an SQLite file that no store has open, one after the other.
  *
- * Nobody may write to the file meanwhile, and nothing is written beside it. Errors of all functions:
+ * No process may write to the file meanwhile, and nothing is written beside it. Errors of all functions:
  * Q_INVALID with SQLite's words, Q_NOT_FOUND no such file, Q_NOMEM. */
 #ifndef QUORATE_STORAGE_TRANSFER_FILE_ROWS_H
 #define QUORATE_STORAGE_TRANSFER_FILE_ROWS_H

@@ -42,10 +42,10 @@ static int read_row(struct sql *w, int64_t number, struct buf *out, bool *ret_th
 
 /* ---- twins ----
  *
- * Rows go into tables that nobody sees while the pieces arrive, so that the last entry has none to write. The
- * twin of table t is quorate_new_t, with the same columns and constraints; the twins of its indexes are named
- * in the same way. At the end the tables are made by their own statements, without rows, and change places
- * with their twins in the file: only sqlite_schema.rootpage is written.
+ * Rows go into tables that no client sees while the pieces arrive, so that the last entry has none to write.
+ * The twin of table t is quorate_new_t, with the same columns and constraints; the twins of its indexes are
+ * named in the same way. At the end the tables are made by their own statements, without rows, and change
+ * places with their twins in the file: only sqlite_schema.rootpage is written.
  *
  * A twin has neither AUTOINCREMENT nor the parents of foreign keys: it fills no sqlite_sequence, and what
  * clients write to its future parents does not concern it. */

@@ -4,7 +4,7 @@
  *     BEGIN     makes the table quorate_load, in place of that of an earlier load that never ended: until
  *               then, the pieces of one whose sender died stay
  *     PIECE     keeps a piece there; in any order, also twice. From BATCH_RULES_1 on its rows are written at
- *               once, to tables that nobody sees
+ *               once, to tables that no client sees
  *     FINISH    the old tables, indexes, views and triggers go, what the pieces say comes, all in this one
  *               entry; or, if that fails, nothing changes
  *     ADD       in place of FINISH, from BATCH_RULES_2 on: nothing goes, so the names must be new.

@@ -1,8 +1,8 @@
-/* load_source: an SQLite file of somebody else as the stream of a load (load.h), piece by piece. It does not
+/* load_source: a foreign SQLite file as the stream of a load (load.h), piece by piece. It does not
  * know how the stream travels.
  *
  * Any version and page size, any text encoding, with or without a store's own tables, which are left out, as
- * statistics are. The file stays as it is; nobody else writes it meanwhile. */
+ * statistics are. The file stays as it is; no other process writes it meanwhile. */
 #ifndef QUORATE_STORAGE_TRANSFER_LOAD_SOURCE_H
 #define QUORATE_STORAGE_TRANSFER_LOAD_SOURCE_H
 

@@ -66,8 +66,8 @@ static int restore_sequence(sqlite3 *made, struct error *e)
                                                   e);
 }
 
-/* MADE is open on the file that VACUUM INTO made, which nobody else uses yet. Errors: Q_BUSY the schema has
- * changed between the two; SQLite's; Q_NOMEM. */
+/* MADE is open on the file that VACUUM INTO made, which no other connection uses yet. Errors: Q_BUSY the
+ * schema has changed between the two; SQLite's; Q_NOMEM. */
 static int schema_order_restore(sqlite3 *made, const struct schema_order *order, struct error *e)
 {
     static const char make_sql[] =
@@ -103,7 +103,7 @@ static int check_room(sqlite3 *db, uint64_t room, struct error *e)
                            bytes, bytes - room);
 }
 
-/* What the system said of the new file, which nobody watches (vfs_layer.h), counts more than SQLite's. */
+/* What the system said of the new file, which no layer watches (vfs_layer.h), counts more than SQLite's. */
 static int explain(sqlite3 *db, int rc, const char *path, struct error *e)
 {
     int failure = (rc & 0xff) == SQLITE_IOERR ? sqlite3_system_errno(db) : 0;
