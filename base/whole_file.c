@@ -52,7 +52,7 @@ int whole_file_read(struct env *env, const char *path, struct buf *ret_bytes, st
 }
 
 /* One that a crash left is in the way. */
-static int create(struct env *env, const char *path, struct env_file **ret_file, struct error *e)
+static int whole_file_create(struct env *env, const char *path, struct env_file **ret_file, struct error *e)
 {
     int rc = env_open(env, path, ENV_CREATE | ENV_WRITE, ret_file, e);
     if (rc == Q_CONFLICT && (rc = env_unlink(env, path, e)) == 0) {
@@ -84,7 +84,7 @@ int whole_file_begin(struct env *env, const char *dir, const char *name, const v
     char fresh[WHOLE_FILE_PATH_MAX];
     struct env_file *file;
     int rc = fresh_path(dir, name, fresh, e);
-    if (rc != 0 || (rc = create(env, fresh, &file, e)) != 0) {
+    if (rc != 0 || (rc = whole_file_create(env, fresh, &file, e)) != 0) {
         return rc;
     }
     if (n > 0 && (rc = env_write(env, file, 0, p, n, e)) != 0) {
@@ -143,7 +143,7 @@ struct listing {
     struct buf unwanted; /* names, each with its end: files that go are not listed at the same time */
 };
 
-static void look(void *ctx, const char *name)
+static void whole_file_look(void *ctx, const char *name)
 {
     struct listing *l = ctx;
     size_t n = strlen(name), end = sizeof fresh_end - 1;
@@ -159,7 +159,7 @@ int dir_list(struct env *env, const char *dir, bool reads, bool (*keep)(void *ct
     char path[WHOLE_FILE_PATH_MAX];
     struct listing l = {.keep = keep, .ctx = ctx};
     buf_init(&l.unwanted, NAMES_MAX);
-    int rc = env_list_dir(env, dir, look, &l, e);
+    int rc = env_list_dir(env, dir, whole_file_look, &l, e);
     rc = rc == 0 ? buf_check(&l.unwanted, "the list of files that a crash left", e) : rc;
     for (size_t at = 0; rc == 0 && !reads && at < l.unwanted.len;) {
         const char *name = (const char *)l.unwanted.data + at;

@@ -40,7 +40,7 @@ static bool split(const char *text, const char **ret_host, size_t *ret_len, cons
     return *ret_len > 0;
 }
 
-static int parse(const char *text, long least_port, struct address *ret_address, struct error *e)
+static int parse_address(const char *text, long least_port, struct address *ret_address, struct error *e)
 {
     struct address a;
     const char *host, *port_text;
@@ -71,7 +71,7 @@ static int parse(const char *text, long least_port, struct address *ret_address,
 
 int address_parse(const char *text, struct address *ret_address, struct error *e)
 {
-    return parse(text, 0, ret_address, e);
+    return parse_address(text, 0, ret_address, e);
 }
 
 bool address_numeric(const struct address *address, struct sockaddr_storage *ret_socket)
@@ -114,13 +114,13 @@ int address_with_port(const char *text, struct error *e)
 {
     struct address a;
 
-    return parse(text, 1, &a, e);
+    return parse_address(text, 1, &a, e);
 }
 
 int address_dialable(const char *text, struct error *e)
 {
     struct address a;
-    int rv = parse(text, 1, &a, e);
+    int rv = parse_address(text, 1, &a, e);
 
     if (rv == 0 && address_is_wildcard(&a)) {
         rv = error_set(e, Q_INVALID, "address \"%.100s\" is one to listen on: nobody reaches a machine by it",

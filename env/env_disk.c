@@ -86,7 +86,7 @@ static struct env_disk *disk_of(struct env *env)
 }
 
 /* Whether the disk may still be changed. */
-static int check(const struct env_disk *d, const char *verb, const char *path, struct error *e)
+static int env_disk_check(const struct env_disk *d, const char *verb, const char *path, struct error *e)
 {
     return env_disk_is_cut(d) ? error_set(e, Q_CLOSED, "cannot %s %s: this node has stopped", verb, path) : 0;
 }
@@ -164,7 +164,7 @@ int env_disk_open(struct env *env, const char *path, unsigned flags, struct env_
         return error_set(e, Q_NOMEM, "cannot open %s: out of memory", path);
     }
     f->disk = disk_of(env);
-    if (flags & (ENV_CREATE | ENV_WRITE) && check(f->disk, "open", path, e) != 0) {
+    if (flags & (ENV_CREATE | ENV_WRITE) && env_disk_check(f->disk, "open", path, e) != 0) {
         env_disk_close(f);
         return Q_CLOSED;
     }
@@ -258,7 +258,7 @@ int env_disk_write_error(const struct env_file *f, uint64_t offset, size_t n, in
 int env_disk_write(struct env_file *f, uint64_t offset, const void *p, size_t n, struct error *e)
 {
     size_t put = 0;
-    int rv = check(f->disk, "write to", f->path, e);
+    int rv = env_disk_check(f->disk, "write to", f->path, e);
 
     while (rv == 0 && put < n) {
         ssize_t r = pwrite(f->fd, (const char *)p + put, n - put, (off_t)(offset + put));
@@ -284,7 +284,7 @@ int env_disk_write_fd(const struct env_file *f, const void *data, size_t len, ui
 
 int env_disk_sync(struct env_file *f, struct error *e)
 {
-    int rv = check(f->disk, "sync", f->path, e);
+    int rv = env_disk_check(f->disk, "sync", f->path, e);
 
     /* Also writes the metadata that is needed to read the data back, such as a new size. */
     return rv != 0 || fdatasync(f->fd) == 0 ? rv : error_errno(e, errno, "cannot sync %s", f->path);
@@ -292,14 +292,14 @@ int env_disk_sync(struct env_file *f, struct error *e)
 
 int env_disk_rename(struct env *env, const char *from, const char *to, struct error *e)
 {
-    int rv = check(disk_of(env), "rename", from, e);
+    int rv = env_disk_check(disk_of(env), "rename", from, e);
 
     return rv != 0 || rename(from, to) == 0 ? rv : error_errno(e, errno, "cannot rename %s to %s", from, to);
 }
 
 int env_disk_unlink(struct env *env, const char *path, struct error *e)
 {
-    int rv = check(disk_of(env), "unlink", path, e);
+    int rv = env_disk_check(disk_of(env), "unlink", path, e);
 
     return rv != 0 || unlink(path) == 0 ? rv : error_errno(e, errno, "cannot unlink %s", path);
 }
@@ -307,7 +307,7 @@ int env_disk_unlink(struct env *env, const char *path, struct error *e)
 int env_disk_make_dir(struct env *env, const char *path, struct error *e)
 {
     struct stat st;
-    int rv = check(disk_of(env), "make directory", path, e);
+    int rv = env_disk_check(disk_of(env), "make directory", path, e);
 
     if (rv != 0) {
         return rv;
@@ -329,7 +329,7 @@ int env_disk_make_dir(struct env *env, const char *path, struct error *e)
 
 int env_disk_sync_dir(struct env *env, const char *path, struct error *e)
 {
-    int fd, rc = check(disk_of(env), "sync directory", path, e);
+    int fd, rc = env_disk_check(disk_of(env), "sync directory", path, e);
 
     if (rc != 0) {
         return rc;

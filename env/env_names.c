@@ -27,7 +27,7 @@ struct name {
     char host[];
 };
 
-static void release(struct env_names *n)
+static void env_names_release(struct env_names *n)
 {
     if (atomic_fetch_sub(&n->uses, 1) == 1) {
         loop_queue_destroy(&n->arrived);
@@ -61,10 +61,10 @@ static void deliver(struct name *name)
     if (!loop_queue_push(&n->arrived, &name->arrival)) {
         free(name); /* no caller waits any more */
     }
-    release(n);
+    env_names_release(n);
 }
 
-static void *run(void *arg)
+static void *env_names_run(void *arg)
 {
     struct name *name = arg;
 
@@ -112,7 +112,7 @@ int env_names_new(uv_loop_t *loop, struct env_names **ret_names, struct error *e
     return 0;
 }
 
-static struct name *find(const struct env_names *n, const char *host)
+static struct name *find_env_names(const struct env_names *n, const char *host)
 {
     LIST_EACH (&n->names, item) {
         struct name *name = CONTAINER_OF(item, struct name, link);
@@ -138,13 +138,13 @@ static struct name *name_new(struct env_names *n, const char *host)
     return name;
 }
 
-static void look(struct name *name)
+static void env_names_look(struct name *name)
 {
     pthread_t thread;
 
     name->looking = true;
     atomic_fetch_add(&name->names->uses, 1);
-    if (thread_start(&thread, "quorate-names", run, name) == 0) {
+    if (thread_start(&thread, "quorate-names", env_names_run, name) == 0) {
         pthread_detach(thread);
     } else {
         name->found = (struct names_found){.why = EAI_AGAIN};
@@ -154,14 +154,14 @@ static void look(struct name *name)
 
 int env_names_find(struct env_names *n, const char *host, struct names_wait *wait, struct error *e)
 {
-    struct name *name = find(n, host);
+    struct name *name = find_env_names(n, host);
 
     name = name != NULL ? name : name_new(n, host);
     if (name == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for looking up %s", host);
     }
     if (!name->looking) {
-        look(name);
+        env_names_look(name);
     }
     list_push(&name->waits, &wait->link);
     return 0;
@@ -169,7 +169,7 @@ int env_names_find(struct env_names *n, const char *host, struct names_wait *wai
 
 bool env_names_last(const struct env_names *n, const char *host, struct names_found *ret_found)
 {
-    const struct name *name = find(n, host);
+    const struct name *name = find_env_names(n, host);
 
     if (name == NULL || name->last.count == 0) {
         return false;
@@ -180,7 +180,7 @@ bool env_names_last(const struct env_names *n, const char *host, struct names_fo
 
 static void on_closed(uv_handle_t *wake)
 {
-    release(CONTAINER_OF(wake, struct env_names, arrived.wake));
+    env_names_release(CONTAINER_OF(wake, struct env_names, arrived.wake));
 }
 
 void env_names_free(struct env_names *n)

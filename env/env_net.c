@@ -70,7 +70,7 @@ static void begin_read(struct env_conn *c);
 
 /* ---- the end */
 
-static void release(struct env_conn *c)
+static void env_net_release(struct env_conn *c)
 {
     struct env_net *net = c->net;
 
@@ -112,7 +112,7 @@ static void on_handle_closed(uv_handle_t *handle)
     if (c->callbacks.closed != NULL) {
         c->callbacks.closed(c->owner, c->failed ? &c->why : NULL);
     }
-    release(c);
+    env_net_release(c);
 }
 
 static void on_attempt_closed(uv_handle_t *handle)
@@ -145,7 +145,7 @@ static void begin_close(struct env_conn *c)
 }
 
 /* The first failure is the one that closed() tells. */
-static void fail(struct env_conn *c, const struct error *why)
+static void env_net_fail(struct env_conn *c, const struct error *why)
 {
     if (c->state < CONN_CLOSING) {
         c->failed = true;
@@ -163,7 +163,7 @@ static void fail_uv(struct env_conn *c, int status, const char *what)
     } else {
         error_errno(&e, -status, "%s %s", what, c->peer);
     }
-    fail(c, &e);
+    env_net_fail(c, &e);
 }
 
 void env_net_conn_close(struct env_conn *c)
@@ -219,7 +219,7 @@ static void write_more(struct env_conn *c)
     int rc;
 
     if (c->cover == COVER_TLS && seal(c, &e) != 0) {
-        fail(c, &e);
+        env_net_fail(c, &e);
         return;
     }
     if (c->cover == COVER_TLS) {
@@ -242,7 +242,7 @@ static void write_more(struct env_conn *c)
     }
 }
 
-static void flush(struct env_conn *c)
+static void env_net_flush(struct env_conn *c)
 {
     if (flows(c) && !list_empty(&c->chunks) && c->writing == 0) {
         write_more(c);
@@ -263,7 +263,7 @@ static void on_written(uv_write_t *write, int status)
     if (status < 0) {
         fail_uv(c, status, "cannot send to");
     } else if (!list_empty(&c->chunks)) {
-        flush(c);
+        env_net_flush(c);
     } else {
         c->callbacks.drained(c->owner);
     }
@@ -287,7 +287,7 @@ void env_net_send(struct env_conn *c, uint8_t *bytes, size_t n)
     *chunk = (struct chunk){.bytes = bytes, .n = n};
     list_push(&c->chunks, &chunk->link);
     c->queued += n;
-    flush(c);
+    env_net_flush(c);
 }
 
 size_t env_net_unsent(struct env_conn *c)
@@ -350,16 +350,16 @@ static void receive_sealed(struct env_conn *c, const void *p, size_t n)
     buf_close(&out);
     if (rv != 0) {
         error_wrap(&e, "connection to %s", c->peer);
-        fail(c, &e);
+        env_net_fail(c, &e);
     }
-    flush(c); /* the session may be writable again */
+    env_net_flush(c); /* the session may be writable again */
 }
 
 static void on_connected(struct env_conn *c)
 {
     c->state = CONN_OPEN;
     uv_timer_stop(&c->timeout);
-    flush(c);
+    env_net_flush(c);
     if (c->state == CONN_OPEN) {
         c->callbacks.opened(c->owner);
     }
@@ -374,7 +374,7 @@ static void on_encrypted(struct env_conn *c)
     if (c->state == CONN_CONNECTING) {
         on_connected(c);
     } else {
-        flush(c);
+        env_net_flush(c);
     }
     if (c->state == CONN_OPEN && taken < in->len) {
         receive_sealed(c, in->data + taken, in->len - taken);
@@ -400,7 +400,7 @@ static void on_stepped(void *owner, enum tls_result result, struct buf *out, con
     } else {
         e = *why;
         error_wrap(&e, "cannot encrypt the connection to %s", c->peer);
-        fail(c, &e);
+        env_net_fail(c, &e);
     }
 }
 
@@ -427,10 +427,10 @@ static void find_cover(struct env_conn *c, const uint8_t *p, size_t n)
         begin_tls(c, TLS_SERVER, p, n);
     } else if (c->net->must_encrypt) {
         error_set(&e, Q_DENIED, "the connection from %s is not encrypted", c->peer);
-        fail(c, &e);
+        env_net_fail(c, &e);
     } else {
         c->cover = COVER_PLAIN;
-        flush(c);
+        env_net_flush(c);
         if (c->state == CONN_OPEN) {
             c->callbacks.received(c->owner, p, n);
         }
@@ -566,7 +566,7 @@ static void on_timeout(uv_timer_t *timeout)
     }
     error_set(&e, Q_TIMEOUT, "cannot connect to %s: no answer within %u ms", c->peer,
               c->net->connect_timeout_ms);
-    fail(c, &e);
+    env_net_fail(c, &e);
 }
 
 static void on_connect(uv_connect_t *connect, int status)
@@ -633,7 +633,7 @@ static void on_found(struct names_wait *wait, const struct names_found *found)
     }
     c->resolving = false;
     error_set(&e, Q_NOT_FOUND, "cannot find the address of %s: %s", c->peer, gai_strerror(found->why));
-    fail(c, &e);
+    env_net_fail(c, &e);
 }
 
 static int begin_resolve(struct env_conn *c, struct error *e)
@@ -709,7 +709,7 @@ struct env_conn *env_net_connect(struct env_net *net, const char *address,
     snprintf(c->peer, sizeof c->peer, "%s", address);
     uv_timer_start(&c->timeout, on_timeout, net->connect_timeout_ms, 0);
     if (begin_connect(c, address, &e) != 0) {
-        fail(c, &e);
+        env_net_fail(c, &e);
     }
     return c;
 }

@@ -54,7 +54,7 @@ static void wake_brief(struct thread *l)
 }
 
 /* Waits for work. False when there is none and there will be none. */
-static bool take(struct thread *l, bool brief, struct list *taken, unsigned *ret_brief_ms)
+static bool env_thread_take(struct thread *l, bool brief, struct list *taken, unsigned *ret_brief_ms)
 {
     list_init(taken);
     pthread_mutex_lock(&l->lock);
@@ -102,7 +102,7 @@ static void serve_all(struct thread *l, bool brief)
     struct list taken;
     unsigned brief_ms;
 
-    while (take(l, brief, &taken, &brief_ms)) {
+    while (env_thread_take(l, brief, &taken, &brief_ms)) {
         l->config.serve(l, &taken, brief_ms);
         assert(list_empty(&taken));
     }
@@ -179,7 +179,7 @@ struct start {
     void *arg;
 };
 
-static void *begin(void *arg)
+static void *env_thread_begin(void *arg)
 {
     struct start start = *(struct start *)arg;
 
@@ -203,7 +203,7 @@ int thread_start(pthread_t *ret_thread, const char *name, void *(*main)(void *ar
     pthread_attr_setstacksize(&attributes, THREAD_STACK_BYTES);
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before); /* threads inherit it */
-    rc = pthread_create(ret_thread, &attributes, begin, start);
+    rc = pthread_create(ret_thread, &attributes, env_thread_begin, start);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     pthread_attr_destroy(&attributes);
     if (rc == 0) {
@@ -310,7 +310,7 @@ void thread_finish(struct thread *l, struct list *item)
     }
 }
 
-static void leave(struct thread *l)
+static void env_thread_leave(struct thread *l)
 {
     pthread_detach(l->threads[0]);
     pthread_mutex_lock(&l->lock);
@@ -327,7 +327,7 @@ void thread_close(struct thread *l, uv_close_cb closed)
         join(l);
         destroy(l);
     } else {
-        leave(l);
+        env_thread_leave(l);
     }
     l->wake.data = l->config.owner;
     uv_close((uv_handle_t *)&l->wake, closed);

@@ -378,7 +378,7 @@ static void submit_write(struct env *env, struct env_write *write)
 
 /* ---- the parts */
 
-static void run(struct env *env, struct env_work *work)
+static void env_uv_run(struct env *env, struct env_work *work)
 {
     assert((unsigned)work->thread < WRITER && (work->thread != ENV_BACKUP || work->left != NULL));
     thread_submit(&usable(env)->threads[work->thread], &work->link);
@@ -414,7 +414,7 @@ static const struct env_ops ops = {
     .timer_start = timer_start,
     .timer_stop = timer_stop,
     .timer_free = timer_free,
-    .run = run,
+    .run = env_uv_run,
     .open = env_disk_open,
     .close = env_disk_close,
     .size = env_disk_size,
@@ -480,7 +480,7 @@ static void on_settled(void *owner)
 }
 
 /* From any thread. */
-static void release(void *owner)
+static void env_uv_release(void *owner)
 {
     struct env_uv *u = CAST(struct env_uv, owner, ENV_UV_MAGIC);
 
@@ -517,7 +517,7 @@ static int start_threads(struct env_uv *u, unsigned readers, struct error *e)
             .done = i == WRITER ? on_written : on_work_done,
             .settled = on_settled,
             .left = i == ENV_BACKUP ? on_work_left : NULL,
-            .gone = release,
+            .gone = env_uv_release,
             .owner = u,
         };
 
@@ -601,7 +601,7 @@ static void proceed(struct env_uv *u)
         if (u->ring_readable.data != NULL) {
             io_uring_queue_exit(&u->ring);
         }
-        release(u);
+        env_uv_release(u);
         if (closed != NULL) {
             closed(owner);
         }

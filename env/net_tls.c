@@ -58,7 +58,7 @@ static void step(struct env_work *work)
 
 /* ---- on the loop */
 
-static void drop(struct net_tls_conn *c)
+static void net_tls_drop(struct net_tls_conn *c)
 {
     tls_session_free(c->session);
     buf_close(&c->in);
@@ -75,7 +75,7 @@ static void on_step(struct env_work *work)
 
     c->stepping = false;
     if (c->ended) {
-        drop(c);
+        net_tls_drop(c);
     } else {
         c->stepped(c->owner, c->result, &c->out, &c->why);
     }
@@ -142,7 +142,7 @@ void net_tls_end(struct net_tls_conn *c)
     if (c->stepping) {
         c->ended = true;
     } else {
-        drop(c);
+        net_tls_drop(c);
     }
 }
 

@@ -12,7 +12,8 @@ bool text_file_is_private(const struct stat *st)
     return (st->st_mode & (group | S_IRWXO)) == 0;
 }
 
-static int check(int fd, const char *path, const char *what, enum text_file_rule rule, struct error *e)
+static int text_file_check(int fd, const char *path, const char *what, enum text_file_rule rule,
+                           struct error *e)
 {
     struct stat st;
 
@@ -45,7 +46,7 @@ int text_file_read(const char *path, const char *what, enum text_file_rule rule,
         error_because(e, REASON_ERRNO, (uint64_t)failure);
         return Q_INVALID;
     }
-    int rv = check(fd, path, what, rule, e);
+    int rv = text_file_check(fd, path, what, rule, e);
     /* All at once: a buffer that grows leaves copies of a secret behind. */
     uint8_t *to = rv == 0 ? buf_reserve(ret_text, ret_text->max) : NULL;
     while (to != NULL && n > 0) {

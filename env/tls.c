@@ -596,8 +596,8 @@ void tls_session_free(struct tls_session *s)
     }
 }
 
-/* IN and OUT are OpenSSL's until finish(). */
-static void begin(struct tls_session *s, struct cursor *in, struct buf *out)
+/* IN and OUT are OpenSSL's until tls_finish(). */
+static void tls_begin(struct tls_session *s, struct cursor *in, struct buf *out)
 {
     if (ERR_peek_error() != 0) { /* clearing an empty queue takes longer */
         ERR_clear_error();
@@ -606,7 +606,7 @@ static void begin(struct tls_session *s, struct cursor *in, struct buf *out)
     s->out = out;
 }
 
-static enum tls_result finish(struct tls_session *s, int returned, struct error *e)
+static enum tls_result tls_finish(struct tls_session *s, int returned, struct error *e)
 {
     int error = SSL_get_error(s->ssl, returned);
     struct buf *out = s->out;
@@ -632,8 +632,8 @@ static enum tls_result finish(struct tls_session *s, int returned, struct error 
 
 enum tls_result tls_handshake(struct tls_session *s, struct cursor *in, struct buf *out, struct error *e)
 {
-    begin(s, in, out);
-    enum tls_result result = finish(s, SSL_do_handshake(s->ssl), e);
+    tls_begin(s, in, out);
+    enum tls_result result = tls_finish(s, SSL_do_handshake(s->ssl), e);
 
     if (result == TLS_OK) {
         SSL_set_read_ahead(s->ssl, 1); /* a record comes in one read, not in two */
@@ -644,8 +644,8 @@ enum tls_result tls_handshake(struct tls_session *s, struct cursor *in, struct b
 enum tls_result tls_read(struct tls_session *s, struct cursor *in, struct buf *out, void *to, size_t n,
                          size_t *ret_n, struct error *e)
 {
-    begin(s, in, out);
-    return finish(s, SSL_read_ex(s->ssl, to, n, ret_n), e);
+    tls_begin(s, in, out);
+    return tls_finish(s, SSL_read_ex(s->ssl, to, n, ret_n), e);
 }
 
 bool tls_pending(const struct tls_session *s)
@@ -676,9 +676,9 @@ int tls_write(struct tls_session *s, const void *p, size_t n, struct buf *out, s
     if (n == 0) {
         return 0;
     }
-    begin(s, NULL, out);
+    tls_begin(s, NULL, out);
     renew_key(s, n);
-    result = finish(s, SSL_write_ex(s->ssl, p, n, &written), e);
+    result = tls_finish(s, SSL_write_ex(s->ssl, p, n, &written), e);
     if (result == TLS_OK || result == TLS_FAILED) {
         return result == TLS_OK ? 0 : e != NULL ? (int)e->code : Q_INVALID;
     }
@@ -687,7 +687,7 @@ int tls_write(struct tls_session *s, const void *p, size_t n, struct buf *out, s
 
 void tls_end(struct tls_session *s, struct buf *out)
 {
-    begin(s, NULL, out);
+    tls_begin(s, NULL, out);
     SSL_shutdown(s->ssl); /* what fails here only leaves out the notice */
     s->out = NULL;
     ERR_clear_error();

@@ -128,7 +128,7 @@ static int open_and_find_newest(struct dir *d, enum backup_use use)
     return 0;
 }
 
-static int look(struct dir *d)
+static int backups_look(struct dir *d)
 {
     return open_and_find_newest(d, BACKUP_CREATE);
 }
@@ -142,7 +142,7 @@ static int peek(struct dir *d)
     return 0;
 }
 
-static int begin(struct dir *d)
+static int backups_begin(struct dir *d)
 {
     int rv = catalog_read(d->env, d->source, d->index, d->term, &d->encoded, &d->manifest, &d->failed);
 
@@ -152,7 +152,7 @@ static int begin(struct dir *d)
     return d->exists ? 0 : rv;
 }
 
-static int copy(struct dir *d)
+static int copy_backups(struct dir *d)
 {
     unsigned left = STEP_CHUNKS;
     int rv = 0;
@@ -207,7 +207,8 @@ static struct dir *dir_of(struct env_work *work)
 static void on_thread(struct env_work *work)
 {
     static int (*const steps[])(struct dir *) = {
-        [PEEK] = peek, [LOOK] = look, [BEGIN] = begin, [COPY] = copy, [PRUNE] = prune, [CLOSE] = close_all};
+        [PEEK] = peek,         [LOOK] = backups_look, [BEGIN] = backups_begin,
+        [COPY] = copy_backups, [PRUNE] = prune,       [CLOSE] = close_all};
     struct dir *d = dir_of(work);
 
     d->rc = steps[d->step](d);
@@ -226,7 +227,7 @@ static void on_left(struct env_work *work)
 
 static void on_step_done(struct backups *b);
 
-static void run(struct dir *d, enum backup_step step)
+static void backups_run(struct dir *d, enum backup_step step)
 {
     assert(!d->busy);
     d->began_ms = env_now_ms(d->env);
@@ -235,14 +236,14 @@ static void run(struct dir *d, enum backup_step step)
     env_run(d->env, &d->work);
 }
 
-static void leave(struct dir *d)
+static void backups_leave(struct dir *d)
 {
     d->owner = NULL;
     if (d->busy) {
         return; /* on_done() or on_left() goes on */
     }
     if (d->backup != NULL) {
-        run(d, CLOSE);
+        backups_run(d, CLOSE);
     } else {
         on_left(&d->work);
     }
@@ -256,7 +257,7 @@ static void on_done(struct env_work *work)
     if (d->owner != NULL) {
         on_step_done(d->owner);
     } else {
-        leave(d);
+        backups_leave(d);
     }
 }
 
@@ -311,7 +312,7 @@ static void rest(struct backups *b, uint64_t ms)
 {
     b->next_ms = env_now_ms(b->config.env) + ms;
     if (b->dir->backup != NULL) {
-        run(b->dir, CLOSE);
+        backups_run(b->dir, CLOSE);
     } else {
         set_running(b, false);
     }
@@ -322,7 +323,7 @@ static uint64_t retry_ms(const struct backups *b)
     return b->config.every_ms < RETRY_MS ? b->config.every_ms : RETRY_MS;
 }
 
-static void fail(struct backups *b, const struct error *why)
+static void backups_fail(struct backups *b, const struct error *why)
 {
     struct error advised = *why;
 
@@ -338,13 +339,13 @@ static void on_taken(struct replica_take *take, const struct error *failed)
     struct backups *b = CAST(struct backups, CONTAINER_OF(take, struct backups, take), BACKUPS_MAGIC);
 
     if (failed != NULL) {
-        fail(b, failed);
+        backups_fail(b, failed);
         return;
     }
     b->dir->index = take->index;
     b->dir->term = take->term;
     snprintf(b->dir->source, sizeof b->dir->source, "%s", replica_snapshot_dir(b->config.replica));
-    run(b->dir, BEGIN);
+    backups_run(b->dir, BEGIN);
 }
 
 /* A backup of an unchanged database counts, though the directory does not show it. */
@@ -357,7 +358,7 @@ static void after_peek(struct backups *b)
     }
     b->peek_ms = env_now_ms(b->config.env) + (newest != 0 ? b->config.every_ms : retry_ms(b));
     if (b->running) {
-        run(b->dir, LOOK);
+        backups_run(b->dir, LOOK);
     }
 }
 
@@ -376,7 +377,7 @@ static void after_look(struct backups *b)
     }
     b->take = (struct replica_take){.keep_ms = SNAPSHOT_KEEP_MS, .done = on_taken};
     if (replica_take(b->config.replica, &b->take, &e) != 0) {
-        fail(b, &e);
+        backups_fail(b, &e);
     }
 }
 
@@ -408,11 +409,11 @@ static void after_copy(struct backups *b)
     if (b->dir->exists || b->dir->complete) {
         made(b);
         b->dir->prune.keep = b->config.keep;
-        run(b->dir, PRUNE);
+        backups_run(b->dir, PRUNE);
     } else if (replica_touch_snapshot(b->config.replica, b->dir->index, b->dir->term)) {
-        run(b->dir, COPY);
+        backups_run(b->dir, COPY);
     } else {
-        fail(b, ERROR_OF(Q_NOT_FOUND, "the snapshot was dropped before it was copied"));
+        backups_fail(b, ERROR_OF(Q_NOT_FOUND, "the snapshot was dropped before it was copied"));
     }
 }
 
@@ -443,7 +444,7 @@ static void on_step_done(struct backups *b)
                                      d->manifest.chunks > 0 ? &d->manifest.chunk[d->next_chunk] : NULL,
                                      &d->failed);
         }
-        fail(b, &d->failed);
+        backups_fail(b, &d->failed);
         return;
     }
     switch (d->step) {
@@ -472,7 +473,7 @@ static void look_for_hanging(struct backups *b, uint64_t now)
 static void start_peek(struct backups *b, const struct replica_status *status)
 {
     memcpy(b->dir->cluster_id, status->cluster_id, sizeof b->dir->cluster_id);
-    run(b->dir, PEEK);
+    backups_run(b->dir, PEEK);
 }
 
 static void start_backup(struct backups *b, const struct replica_status *status, uint64_t now)
@@ -481,7 +482,7 @@ static void start_backup(struct backups *b, const struct replica_status *status,
     set_running(b, true);
     if (!b->dir->busy) { /* else after_peek() goes on */
         memcpy(b->dir->cluster_id, status->cluster_id, sizeof b->dir->cluster_id);
-        run(b->dir, LOOK);
+        backups_run(b->dir, LOOK);
     }
 }
 
@@ -546,7 +547,7 @@ void backups_free(struct backups *b)
         replica_forget_take(&b->take);
     }
     env_timer_free(b->config.env, b->timer);
-    leave(b->dir);
+    backups_leave(b->dir);
     b->magic = 0;
     free(b);
 }

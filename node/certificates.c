@@ -114,7 +114,7 @@ static int check_node(const struct certificates *c, const struct tls_context *co
                                                           c->config.certificate, identity, c->identity);
 }
 
-static void tell(struct certificates *c, int64_t seconds)
+static void certificates_tell(struct certificates *c, int64_t seconds)
 {
     if (seconds <= 0) {
         log_lines_format(c->config.log, c->config.ctx, "certificate_expired file=\"%s\"",
@@ -134,7 +134,7 @@ void certificates_tick(struct certificates *c)
     if (seconds < (int64_t)CERTIFICATES_WARN_DAYS * DAY_S &&
         (c->told_ms == 0 || now >= c->told_ms + DAY_MS)) {
         c->told_ms = now > 0 ? now : 1;
-        tell(c, seconds);
+        certificates_tell(c, seconds);
     }
 }
 
@@ -161,7 +161,7 @@ static int read_again(void *ctx, void **ret_content, struct error *e)
     return rv;
 }
 
-static void take(void *ctx, void *content)
+static void certificates_take(void *ctx, void *content)
 {
     struct certificates *c = CAST(struct certificates, ctx, CERTIFICATES_MAGIC);
 
@@ -180,7 +180,7 @@ static void refused(void *ctx, const struct error *why)
     snprintf(c->error, sizeof c->error, "%s", why->text);
 }
 
-static void drop(void *content)
+static void certificates_drop(void *content)
 {
     tls_context_release(content);
 }
@@ -191,9 +191,9 @@ void certificates_watch(struct certificates *c, struct reload *reload)
         .name = c->config.is_node ? "node-certificates" : "certificates",
         .path = {c->config.certificate, c->config.key, c->config.ca[0] != '\0' ? c->config.ca : NULL},
         .read = read_again,
-        .take = take,
+        .take = certificates_take,
         .refused = refused,
-        .drop = drop,
+        .drop = certificates_drop,
         .ctx = c,
     };
     reload_add(reload, &set);

@@ -64,7 +64,7 @@ void events_free(struct events *v)
     }
 }
 
-static void drop(struct events *v, unsigned at)
+static void events_drop(struct events *v, unsigned at)
 {
     v->count--;
     memmove(&v->event[at], &v->event[at + 1], (v->count - at) * sizeof *v->event);
@@ -75,7 +75,7 @@ static void add(struct events *v, uint64_t id, uint64_t node, unsigned times, co
     struct event *to;
 
     if (v->count == EVENTS_MAX) {
-        drop(v, 0);
+        events_drop(v, 0);
     }
     to = &v->event[v->count++];
     to->id = v->last_id = id > v->last_id ? id : v->last_id + 1;
@@ -107,7 +107,7 @@ static unsigned take_same(struct events *v, const char *line)
     for (unsigned at = v->count; at-- > 0 && v->count - at <= SAME_MAX;) {
         if (is_same(v->event[at].line, line)) {
             unsigned times = v->event[at].times;
-            drop(v, at);
+            events_drop(v, at);
             return times;
         }
     }

@@ -176,7 +176,7 @@ static void put_ask(const struct joining_config *config, uint64_t incarnation, s
     snprintf(ask->semantics, sizeof ask->semantics, "%s", semantics);
 }
 
-static int start(struct joining *j, uint64_t incarnation, struct error *e)
+static int joining_start(struct joining *j, uint64_t incarnation, struct error *e)
 {
     const struct joining_config *config = j->config;
     const struct settings *settings = config->settings;
@@ -253,7 +253,7 @@ int joining_run(const struct joining_config *config, struct join_answer *ret_ans
     j->began_ms = env_now_ms(config->env);
     rv = incarnation_take(config->env, config->settings->replica.dir, &incarnation, e);
     rv = rv == 0 ? watch(j, e) : rv;
-    rv = rv == 0 ? start(j, incarnation, e) : rv;
+    rv = rv == 0 ? joining_start(j, incarnation, e) : rv;
     while (rv == 0 && !j->over) {
         uv_run(config->loop, UV_RUN_ONCE);
     }
@@ -343,7 +343,7 @@ static int inquire(struct inquiry *k, const struct joining_config *config, struc
     return rv;
 }
 
-static int refuse(const struct inquiry *k, const struct joining_config *config, struct error *e)
+static int joining_refuse(const struct inquiry *k, const struct joining_config *config, struct error *e)
 {
     const struct replica_config *r = &config->settings->replica;
     struct cluster_info own = {.name = ""};
@@ -383,7 +383,7 @@ int joining_check(const struct joining_config *config, struct error *e)
         rv = inquire(k, config, e);
         if (rv == 0 && k->first != NULL &&
             memcmp(k->answer.cluster_id, k->own.cluster_id, CLUSTER_ID_BYTES) != 0) {
-            rv = refuse(k, config, e);
+            rv = joining_refuse(k, config, e);
         }
     }
     free(k);

@@ -106,7 +106,7 @@ static void write_stderr(struct log_lines *l, const struct line *line)
     free(text);
 }
 
-static void tell(struct log_lines *l, const struct line *line)
+static void log_lines_tell(struct log_lines *l, const struct line *line)
 {
     if (atomic_load(&l->left)) {
         return;
@@ -144,7 +144,7 @@ static void tell_dropped(struct log_lines *l, uint64_t node, uint64_t dropped)
     snprintf(text, sizeof text, "log_lines_dropped count=%" PRIu64, dropped);
     line = line_new(node, &now, text);
     if (line != NULL) {
-        tell(l, line);
+        log_lines_tell(l, line);
     }
     free(line);
 }
@@ -158,7 +158,7 @@ static void tell_all(struct log_lines *l, struct list *lines, uint64_t dropped)
     while ((item = list_pop(lines)) != NULL) {
         struct line *line = CONTAINER_OF(item, struct line, link);
         node = line->node;
-        tell(l, line);
+        log_lines_tell(l, line);
         free(line);
     }
     if (dropped > 0) {
@@ -174,7 +174,7 @@ static void destroy(struct log_lines *l)
     free(l);
 }
 
-static void *run(void *arg)
+static void *log_lines_run(void *arg)
 {
     struct log_lines *l = CAST(struct log_lines, arg, LOG_MAGIC);
     bool left;
@@ -304,7 +304,7 @@ int log_lines_new(const struct log_lines_config *config, struct log_lines **ret_
     list_init(&l->lines);
     pthread_mutex_init(&l->lock, NULL);
     thread_cond_init(&l->changed);
-    rc = thread_start(&l->thread, "quorate-log", run, l);
+    rc = thread_start(&l->thread, "quorate-log", log_lines_run, l);
     if (rc != 0) {
         destroy(l);
         return error_errno(e, rc, "cannot start the thread of the log");

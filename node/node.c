@@ -414,7 +414,7 @@ static void say_unless_replaced(struct quorate *node)
 }
 
 /* While it closes, the metrics of parts that are gone must not be read. */
-static void report(void *ctx, uint64_t after, struct buf *to)
+static void node_report(void *ctx, uint64_t after, struct buf *to)
 {
     const struct quorate *node = node_of(ctx);
 
@@ -445,7 +445,7 @@ static int open_replica(struct quorate *node, struct error *e)
     config.api_address = api;
     config.log = on_log;
     config.fatal = on_fatal;
-    config.report = report;
+    config.report = node_report;
     config.ctx = node;
     rv = replica_open(&config, &node->replica, e);
     if (rv == 0) {
@@ -1117,7 +1117,7 @@ static void advise_on_paths(const struct quorate *node, struct error *e)
     }
 }
 
-static int prepare(struct quorate *node, struct error *e)
+static int node_prepare(struct quorate *node, struct error *e)
 {
     struct log_lines_config log = node->hooks.log;
     int rv = options_copy(node->given, &node->options, e);
@@ -1133,13 +1133,13 @@ static int prepare(struct quorate *node, struct error *e)
 }
 
 /* The loop's thread, from the first file to the last. */
-static void *run(void *arg)
+static void *node_run(void *arg)
 {
     struct quorate *node = node_of(arg);
     struct error e;
     int rv;
 
-    rv = prepare(node, &e);
+    rv = node_prepare(node, &e);
     if (rv == 0 && uv_loop_init(&node->loop) != 0) {
         rv = error_set(&e, Q_NOMEM, "the event loop cannot be made");
     }
@@ -1257,7 +1257,7 @@ static int start(struct quorate *node, const struct options *options, const stru
     node->hooks = *hooks;
     node->hooks.cancel_fd = hooks->cancel_fd >= 0 ? hooks->cancel_fd : give_up_fd;
     if (rv == 0) {
-        int rc = thread_start(&node->thread, "quorate-loop", run, node);
+        int rc = thread_start(&node->thread, "quorate-loop", node_run, node);
         rv = rc != 0 ? error_errno(e, rc, "cannot start the node's thread") : wait_start(node, give_up_fd, e);
         if (rc == 0 && rv != 0) {
             pthread_join(node->thread, NULL);

@@ -205,7 +205,7 @@ static char letter(char c)
     return c == '_' ? '-' : (char)tolower((unsigned char)c);
 }
 
-static bool find(const char *name, size_t n, enum option *ret_option)
+static bool options_find(const char *name, size_t n, enum option *ret_option)
 {
     for (enum option i = 0; i < OPTION_COUNT; i++) {
         size_t same = 0;
@@ -247,7 +247,7 @@ int options_set(struct options *o, const char *name, const char *value, enum opt
                 struct error *e)
 {
     enum option option;
-    if (!find(name, strlen(name), &option)) {
+    if (!options_find(name, strlen(name), &option)) {
         return refuse_name(name, strlen(name), "\"", "\"", e);
     }
     return assign(o, option, value, source, e);
@@ -294,7 +294,7 @@ static int on_pair(void *ctx, const struct ini_pair *pair, struct error *e)
     struct reading *r = ctx;
     enum option option;
 
-    if (!find(pair->name, strlen(pair->name), &option)) {
+    if (!options_find(pair->name, strlen(pair->name), &option)) {
         return refuse_name(pair->name, strlen(pair->name), "\"", "\"", e);
     }
     note_repeated(r, option, pair);
@@ -347,11 +347,11 @@ static int take_flag(struct options *o, int left, char **words, int *ret_taken, 
     int64_t ignored;
 
     *ret_taken = 1;
-    if (n > 3 && value == NULL && strncmp(name, "no-", 3) == 0 && find(name + 3, n - 3, &option) &&
+    if (n > 3 && value == NULL && strncmp(name, "no-", 3) == 0 && options_find(name + 3, n - 3, &option) &&
         rows[option].kind == OPTION_FLAG) {
         return assign(o, option, "false", FROM_FLAG, e);
     }
-    if (!find(name, n, &option)) {
+    if (!options_find(name, n, &option)) {
         return refuse_name(name, n, "--", "", e);
     }
     if (option == OPTION_secret) {

@@ -87,7 +87,7 @@ static void on_run(struct env_work *work)
     }
 }
 
-static void tell(const struct reload *r, const struct watched *w)
+static void reload_tell(const struct reload *r, const struct watched *w)
 {
     if (w->content != NULL) {
         log_lines_format(r->log, r->ctx, "files_reloaded files=%s", w->set.name);
@@ -114,7 +114,7 @@ static void on_done(struct env_work *work)
         if (r->closed && w->content != NULL) {
             w->set.drop(w->content);
         } else if (!r->closed && w->read) {
-            tell(r, w);
+            reload_tell(r, w);
             w->refused = w->content == NULL ? w->why : (struct error){.code = Q_OK};
             if (w->content != NULL) {
                 w->set.take(w->set.ctx, w->content);

@@ -35,7 +35,7 @@ static bool knows(const struct peers_secrets *s, const char *p, size_t n)
 }
 
 /* What fits, and is not there. */
-static void add(struct peers_secrets *s, const char *p, size_t n)
+static void secret_add(struct peers_secrets *s, const char *p, size_t n)
 {
     if (fits(n) && !knows(s, p, n) && s->count < PEERS_SECRETS_MAX) {
         memcpy(s->secret[s->count].bytes, p, n);
@@ -75,12 +75,12 @@ static void take_lines(const char *p, size_t n, struct peers_secrets *s)
         len[count++] = bytes;
     }
     for (unsigned i = 0; i < count; i++) {
-        add(s, secret[i], len[i]);
+        secret_add(s, secret[i], len[i]);
     }
 }
 
 /* Takes off what editors of Windows put before a text, and between its letters. False: there is nothing. */
-static bool decode(const char *p, size_t n, char ret_text[FILE_BYTES_MAX], size_t *ret_len)
+static bool secret_decode(const char *p, size_t n, char ret_text[FILE_BYTES_MAX], size_t *ret_len)
 {
     bool little = n >= 2 && memcmp(p, "\xff\xfe", 2) == 0;
     size_t len = 0;
@@ -111,14 +111,14 @@ int secrets_take(const void *p, size_t n, const char *where, struct peers_secret
 {
     char decoded[FILE_BYTES_MAX];
     size_t len = n = trimmed(p, n);
-    const char *text = decode(p, n, decoded, &len) ? decoded : p;
+    const char *text = secret_decode(p, n, decoded, &len) ? decoded : p;
 
     memset(ret_secrets, 0, sizeof *ret_secrets);
     take_lines(text, len, ret_secrets);
     if (ret_secrets->count == 0) {
-        add(ret_secrets, text, len);
+        secret_add(ret_secrets, text, len);
     }
-    add(ret_secrets, p, n); /* as the first release took it */
+    secret_add(ret_secrets, p, n); /* as the first release took it */
     explicit_bzero(decoded, sizeof decoded);
     if (ret_secrets->count > 0) {
         return 0;
@@ -141,9 +141,9 @@ int secrets_take_value(const char *value, struct peers_secrets *ret_secrets, str
     memset(ret_secrets, 0, sizeof *ret_secrets);
     memcpy(copy, value, n + 1);
     inner = ini_value(copy, &comment);
-    add(ret_secrets, inner, strlen(inner));
+    secret_add(ret_secrets, inner, strlen(inner));
     explicit_bzero(copy, sizeof copy);
-    add(ret_secrets, value, n);
+    secret_add(ret_secrets, value, n);
     return ret_secrets->count > 0
                ? 0
                : error_set(e, Q_INVALID, "option secret has %zu bytes, fewer than %d", n, PEERS_SECRET_MIN);
@@ -152,7 +152,7 @@ int secrets_take_value(const char *value, struct peers_secrets *ret_secrets, str
 void secrets_add(struct peers_secrets *to, const struct peers_secrets *more)
 {
     for (unsigned i = 0; i < more->count; i++) {
-        add(to, (const char *)more->secret[i].bytes, more->secret[i].len);
+        secret_add(to, (const char *)more->secret[i].bytes, more->secret[i].len);
     }
 }
 

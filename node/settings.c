@@ -106,7 +106,7 @@ static bool is_given(const struct options *o, enum option option)
 }
 
 /* What cannot be looked at counts as there: opening it says what is wrong. */
-static bool has(const char *dir, const char *name)
+static bool settings_has(const char *dir, const char *name)
 {
     char path[4096];
 
@@ -259,7 +259,7 @@ int64_t settings_body_max(const struct options *o)
     return options_number(o, OPTION_request_max) < most ? options_number(o, OPTION_request_max) : most;
 }
 
-static int check(const struct options *o, struct settings *s, struct error *e)
+static int settings_check(const struct options *o, struct settings *s, struct error *e)
 {
     int64_t election = options_number(o, OPTION_election), heartbeat = options_number(o, OPTION_heartbeat);
     int64_t snapshot_rate = options_number(o, OPTION_snapshot_rate);
@@ -312,8 +312,9 @@ static int make(const struct options *o, struct settings *s, struct error *e)
     int rv;
 
     /* The directory knows whose it is, or would, had its restore not been killed: opening it says that. */
-    s->settled = has(options_text(o, OPTION_dir), "meta") || has(options_text(o, OPTION_dir), RESTORING_NAME);
-    rv = check(o, s, e);
+    s->settled = settings_has(options_text(o, OPTION_dir), "meta") ||
+                 settings_has(options_text(o, OPTION_dir), RESTORING_NAME);
+    rv = settings_check(o, s, e);
     rv = rv == 0 ? parse_members(o, s, e) : rv;
     if (s->settled) {
         s->replica.elsewhere_count = s->joins;

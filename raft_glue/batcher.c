@@ -64,7 +64,8 @@ struct batcher {
     struct metric counters[BATCHER_COUNTERS];
 };
 
-static void answer(struct batcher *b, struct batcher_command *command, const struct batcher_answer *with)
+static void answer_batcher(struct batcher *b, struct batcher_command *command,
+                           const struct batcher_answer *with)
 {
     if (with->error.code == Q_OK) {
         histogram_add(&b->latency, env_now_us(b->config.env) - command->since_us);
@@ -111,7 +112,7 @@ static void sift_queue(struct batcher *b, const struct error *all)
             continue;
         }
         leave_queue(b, command);
-        answer(b, command, &with);
+        answer_batcher(b, command, &with);
     }
 }
 
@@ -146,7 +147,7 @@ static void land(struct batcher *b, struct batcher_flight *f, struct cursor resu
         with.result = result.p;
         with.len = cursor_left(&result);
         if (f->commands[i] != NULL) {
-            answer(b, f->commands[i], &with);
+            answer_batcher(b, f->commands[i], &with);
         }
     }
     assert(failed != NULL || (!results.bad && cursor_left(&results) == 0));

@@ -409,7 +409,7 @@ struct run {
     uint64_t bytes_done, bytes_all;
 };
 
-static void tell(struct run *r, const struct catalog_entry *entry, struct error *what)
+static void backup_tell(struct run *r, const struct catalog_entry *entry, struct error *what)
 {
     error_wrap(what, "backup %" PRIu64 "-%" PRIu64, entry->index, entry->term);
     r->verify->damage(r->verify->ctx, what);
@@ -469,7 +469,7 @@ static bool was_pruned(struct run *r, const struct catalog_entry *entry)
     return r->pruned;
 }
 
-static void judge(struct run *r, const struct catalog_entry *entry, bool whole)
+static void backup_judge(struct run *r, const struct catalog_entry *entry, bool whole)
 {
     r->verify->backups++;
     r->verify->damaged_backups += !whole;
@@ -512,7 +512,7 @@ static int look_at_chunk(struct run *r, const struct catalog_entry *entry, const
     }
     chunk_name_text(&m->chunk[i], name);
     error_wrap(&what, "chunk %" PRIu32 ", chunks/%s", i, name);
-    tell(r, entry, &what);
+    backup_tell(r, entry, &what);
     r->verify->chunks_damaged++;
     return r->verify->remove_damaged ? remove_chunk(r, &m->chunk[i], e) : 0;
 }
@@ -532,7 +532,7 @@ static int look_at(struct run *r, const struct catalog_entry *entry, const struc
         }
     }
     if (rv == 0 && !r->pruned) {
-        judge(r, entry, damaged == 0);
+        backup_judge(r, entry, damaged == 0);
     }
     return rv;
 }
@@ -548,8 +548,8 @@ static int verify_one(struct run *r, const struct catalog_entry *entry, struct e
         return 0;
     }
     if (rv == Q_CORRUPT || rv == Q_MISMATCH || rv == Q_TOO_BIG || rv == Q_IO) {
-        tell(r, entry, &what);
-        judge(r, entry, false);
+        backup_tell(r, entry, &what);
+        backup_judge(r, entry, false);
         return 0;
     }
     if (rv != 0) {

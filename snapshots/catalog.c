@@ -63,8 +63,8 @@ static int read_bytes(struct env *env, const char *manifests, uint64_t index, ui
     return rc != 0 ? rc : whole_file_read(env, path, ret_bytes, e);
 }
 
-static int decode(const struct buf *bytes, uint64_t index, uint64_t term, struct manifest *ret_m,
-                  struct error *e)
+static int catalog_decode(const struct buf *bytes, uint64_t index, uint64_t term, struct manifest *ret_m,
+                          struct error *e)
 {
     struct manifest m;
     int rc = manifest_decode(bytes->data, bytes->len, &m, e);
@@ -84,7 +84,7 @@ int catalog_load(struct catalog *c, uint64_t index, uint64_t term, struct manife
     struct buf bytes;
     buf_init(&bytes, MANIFEST_BYTES_MAX);
     int rc = read_bytes(c->env, c->dir, index, term, &bytes, e);
-    if (rc == 0 && (rc = decode(&bytes, index, term, ret_m, e)) != 0) {
+    if (rc == 0 && (rc = catalog_decode(&bytes, index, term, ret_m, e)) != 0) {
         char name[CATALOG_FILE_MAX];
         file_name(index, term, name);
         error_wrap(e, "%.300s/%s", c->dir, name);
@@ -179,7 +179,7 @@ int catalog_read(struct env *env, const char *dir, uint64_t index, uint64_t term
     buf_clear(bytes);
     int rc = whole_file_path(dir, "manifests", manifests, e);
     rc = rc == 0 ? read_bytes(env, manifests, index, term, bytes, e) : rc;
-    rc = rc == 0 ? decode(bytes, index, term, ret_m, e) : rc;
+    rc = rc == 0 ? catalog_decode(bytes, index, term, ret_m, e) : rc;
     buf_close(&own);
     return rc;
 }

@@ -15,7 +15,7 @@ enum state { MISSING, REUSED, FETCHED };
 
 static const char database_name[] = "db.sqlite"; /* in DIR and in DIR/stage */
 
-static bool has(const struct stage *s, uint32_t i)
+static bool stage_has(const struct stage *s, uint32_t i)
 {
     return s->state[i] != MISSING;
 }
@@ -137,7 +137,7 @@ static int sync_file(struct stage *s, struct error *e)
 {
     int rc = env_sync(s->env, s->file, e);
     for (unsigned i = 0; rc != 0 && i < s->unsynced_count; i++) {
-        if (has(s, s->unsynced[i])) {
+        if (stage_has(s, s->unsynced[i])) {
             unmark(s, s->unsynced[i]);
         }
     }
@@ -198,7 +198,7 @@ static bool is_stored(struct stage *s, uint32_t chunk, size_t *ret_n)
 static int scan(struct stage *s, uint32_t chunk, struct error *e)
 {
     size_t n = manifest_chunk_bytes(&s->manifest, chunk);
-    if (has(s, chunk)) {
+    if (stage_has(s, chunk)) {
         return 0;
     }
     bool staged = holds(s, s->file, chunk);
@@ -224,7 +224,7 @@ int stage_step(struct stage *s, unsigned chunks_max, bool *ret_scanned, struct e
 bool stage_missing(const struct stage *s, uint32_t from, uint32_t *ret_chunk)
 {
     for (uint32_t i = from; i < s->manifest.chunks; i++) {
-        if (!has(s, i)) {
+        if (!stage_has(s, i)) {
             *ret_chunk = i;
             return true;
         }
@@ -287,7 +287,7 @@ int stage_put(struct stage *s, uint32_t chunk, bool is_delta, const void *p, siz
 {
     size_t plain;
     int rc = check_chunk(s, chunk, e);
-    if (rc != 0 || has(s, chunk)) {
+    if (rc != 0 || stage_has(s, chunk)) {
         return rc;
     }
     const struct chunk_name *name = &s->manifest.chunk[chunk];

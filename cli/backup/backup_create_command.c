@@ -104,7 +104,7 @@ static uint64_t applied(const struct node_view *n)
 
 /* FROM "follower": one that is ready and not far behind, of several the one that is furthest; "leader": only
  * that; "any": a follower, else the leader. NULL: none serves. */
-static const struct node_view *choose(const struct cluster_view *view, const char *from)
+static const struct node_view *backup_create_choose(const struct cluster_view *view, const char *from)
 {
     const struct node_view *leader = cluster_view_leader(view), *best = NULL;
     uint64_t commit = leader != NULL ? answer_number(leader->own, "commit") : 0;
@@ -129,7 +129,7 @@ static int choose_node(struct copy *c, struct error *e)
 
     if (c->only.count == 0) {
         rv = cluster_view_fetch(c->client, CLUSTER_VIEW_PROBE_MS, &view, e);
-        n = rv == 0 ? choose(&view, from) : NULL;
+        n = rv == 0 ? backup_create_choose(&view, from) : NULL;
     } else {
         rv = cluster_view_ask(c->client, c->only.url[0], CLUSTER_VIEW_PROBE_MS, &view, e);
     }
@@ -155,8 +155,8 @@ static int choose_node(struct copy *c, struct error *e)
 /* ---- the snapshot ---- */
 
 /* One request to the node alone. */
-static int ask(const struct copy *c, const char *method, const char *target, uint64_t timeout_ms,
-               struct client_response *ret_response, struct error *e)
+static int backup_create_ask(const struct copy *c, const char *method, const char *target,
+                             uint64_t timeout_ms, struct client_response *ret_response, struct error *e)
 {
     const struct client_request request = {.method = method,
                                            .target = target,
@@ -176,7 +176,7 @@ static int ask_to_take(struct copy *c, uint64_t timeout_ms, bool *ret_again, uin
     *ret_again = false;
     snprintf(target, sizeof target, "/v1/snapshots?index=%" PRIu64 "&timeout=%" PRIu64 "ms", c->index,
              timeout_ms);
-    int rv = ask(c, "POST", target, timeout_ms + SILENCE_MS, &response, e);
+    int rv = backup_create_ask(c, "POST", target, timeout_ms + SILENCE_MS, &response, e);
     if (rv != 0) {
         return rv;
     }
@@ -201,7 +201,7 @@ static int read_manifest(struct copy *c, uint64_t index, uint64_t term, struct e
     char target[120];
 
     snprintf(target, sizeof target, "/v1/snapshots/%" PRIu64 "-%" PRIu64 "/manifest", index, term);
-    int rv = ask(c, "GET", target, SILENCE_MS, &response, e);
+    int rv = backup_create_ask(c, "GET", target, SILENCE_MS, &response, e);
     if (rv != 0) {
         return rv;
     }
@@ -244,7 +244,7 @@ static void try_again(struct copy *c, struct fetch *one, const struct error *why
     }
 }
 
-static void take(struct copy *c, struct fetch *one, const struct reply *reply)
+static void backup_create_take(struct copy *c, struct fetch *one, const struct reply *reply)
 {
     char hex[CHUNK_HEX];
     struct error e;
@@ -280,7 +280,7 @@ static void on_done(void *ctx, unsigned connection, void *tag, const struct repl
     if (reply == NULL) {
         try_again(c, one, why);
     } else if (reply->status == 200) {
-        take(c, one, reply);
+        backup_create_take(c, one, reply);
     } else {
         int n = reply->len < 300 ? (int)reply->len : 300;
         bool again = reply->status == 503 || reply->status == 429;
@@ -434,7 +434,7 @@ static bool may_try_again(int rv)
 }
 
 /* The directory first: nobody takes a snapshot for one that is in use. */
-static int create(struct copy *c, struct env *env, struct error *e)
+static int backup_create_create(struct copy *c, struct env *env, struct error *e)
 {
     uint64_t started_us = clock_us();
     int rv = backup_open(env, args_text(c->args, "to"), BACKUP_CREATE, &c->backup, e);
@@ -457,7 +457,7 @@ static int create(struct copy *c, struct env *env, struct error *e)
     return rv;
 }
 
-static void tell(const struct copy *c)
+static void backup_create_tell(const struct copy *c)
 {
     const struct manifest *m = &c->manifest;
     uint32_t reused = c->totals.chunks_all - c->totals.chunks_new;
@@ -482,7 +482,7 @@ static void tell(const struct copy *c)
     }
 }
 
-static int run(const struct args *a, struct client *client, struct error *e)
+static int backup_create_run(const struct args *a, struct client *client, struct error *e)
 {
     struct copy c = {.args = a, .client = client};
 
@@ -497,9 +497,9 @@ static int run(const struct args *a, struct client *client, struct error *e)
     if (env == NULL) {
         return (int)e->code;
     }
-    int rv = create(&c, env, e);
+    int rv = backup_create_create(&c, env, e);
     if (rv == 0) {
-        tell(&c);
+        backup_create_tell(&c);
     }
     manifest_close(&c.manifest);
     local_files_close();
@@ -510,6 +510,6 @@ const struct command backup_create_commands[] = {
     {"backup create", "--to DIR", "back up the database into a directory",
      "The first backup copies everything, each later one what has changed. An interrupted backup\n"
      "is continued by the next one. A directory holds the backups of one cluster.\n",
-     COMMAND_OPTIONS(options), .ask = run},
+     COMMAND_OPTIONS(options), .ask = backup_create_run},
     {.name = NULL},
 };

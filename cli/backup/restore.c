@@ -94,8 +94,8 @@ static void remove_made(const struct restore *r)
 
 /* ---- out of a backup ---- */
 
-static const struct catalog_entry *choose(const struct restore *r, const struct catalog *catalog,
-                                          struct error *e)
+static const struct catalog_entry *restore_choose(const struct restore *r, const struct catalog *catalog,
+                                                  struct error *e)
 {
     uint64_t index = r->index;
 
@@ -159,7 +159,7 @@ static int from_backup(struct restore *r, struct found_config *config, uint8_t r
     if (rv != 0) {
         return rv;
     }
-    entry = choose(r, backup->catalog, e);
+    entry = restore_choose(r, backup->catalog, e);
     rv = entry == NULL ? (int)e->code : catalog_load(backup->catalog, entry->index, entry->term, &m, e);
     rv = rv == 0 ? make_empty_dir(r, e) : rv;
     if (rv == 0) {

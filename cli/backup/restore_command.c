@@ -80,7 +80,7 @@ static int take_arguments(const struct args *a, struct peers_member members[PEER
     return error_set(e, Q_INVALID, "--members does not name node %" PRIu64, r.id);
 }
 
-static void tell(const struct args *a, const struct restore *r, uint64_t us)
+static void restore_tell(const struct args *a, const struct restore *r, uint64_t us)
 {
     if (args_flag(a, "json")) {
         answer_print(json_pack("{s:s,s:I,s:I,s:I,s:s,s:f,s:s}", "dir", r->dir, "id", (json_int_t)r->id,
@@ -109,7 +109,7 @@ static void tell(const struct args *a, const struct restore *r, uint64_t us)
     }
 }
 
-static int run(const struct args *a, struct env *env, struct error *e)
+static int restore_command_run(const struct args *a, struct env *env, struct error *e)
 {
     struct peers_member members[PEERS_MAX];
     struct progress progress;
@@ -124,7 +124,7 @@ static int run(const struct args *a, struct env *env, struct error *e)
     r.env = env;
     int rv = restore_run(&r, e);
     if (rv == 0) {
-        tell(a, &r, clock_us() - started_us);
+        restore_tell(a, &r, clock_us() - started_us);
     }
     return rv;
 }
@@ -139,6 +139,6 @@ const struct command restore_commands[] = {
      "\n"
      "What is read is verified, and stays unchanged. If the command is killed, remove the\n"
      "directory and run it again.\n",
-     COMMAND_OPTIONS(options), .files = run},
+     COMMAND_OPTIONS(options), .files = restore_command_run},
     {.name = NULL},
 };

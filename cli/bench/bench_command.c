@@ -310,7 +310,7 @@ static int create_table(const struct bench_plan *plan, struct error *e)
     return rv;
 }
 
-static int prepare(struct bench *b, struct error *e)
+static int bench_prepare(struct bench *b, struct error *e)
 {
     const struct bench_plan *plan = b->plan;
     size_t value_bytes = plan->value_size + VALUES;
@@ -347,7 +347,7 @@ int bench_run(const struct bench_plan *plan, struct bench_result *ret_result, st
 
     memset(ret_result, 0, sizeof *ret_result);
     rng_init(&b.rng, clock_us());
-    rv = prepare(&b, e);
+    rv = bench_prepare(&b, e);
     rv = rv == 0 ? wire_new(&config, &b.wire, e) : rv;
     for (unsigned i = 0; rv == 0 && i < plan->clients; i++) {
         start_next(&b, i);
@@ -564,7 +564,7 @@ static void print_result(const struct bench_plan *plan, const struct bench_resul
     putchar('\n');
 }
 
-static int run(const struct args *a, struct error *e)
+static int bench_command_run(const struct args *a, struct error *e)
 {
     struct bench_plan plan;
     struct endpoints endpoints;
@@ -588,6 +588,6 @@ const struct command bench_commands[] = {
      "Writes the keys key00000000, key00000001 and so on; before it measures gets, all of them.\n"
      "For SQL, it writes rows of a table (id INTEGER PRIMARY KEY, value TEXT), which it creates,\n"
      "by /db/execute with parameters. Quantiles are at most 2 % too high; max is exact.\n",
-     COMMAND_OPTIONS(options), .run = run},
+     COMMAND_OPTIONS(options), .run = bench_command_run},
     {.name = NULL},
 };

@@ -808,7 +808,7 @@ static void ask_metrics(struct doctor *d, struct doctor_node *node)
     }
 }
 
-static void ask(struct doctor *d, const struct node_view *view)
+static void doctor_ask(struct doctor *d, const struct node_view *view)
 {
     struct doctor_node *node = &d->nodes[d->count++];
     struct error e;
@@ -847,7 +847,7 @@ static int ask_all(struct doctor *d, struct error *e)
     }
     for (unsigned i = 0; i < view.count && d->count < DOCTOR_NODES_MAX; i++) {
         if (!view.nodes[i].removed) {
-            ask(d, &view.nodes[i]);
+            doctor_ask(d, &view.nodes[i]);
         }
     }
     cluster_view_close(&view);
@@ -984,7 +984,7 @@ static int examine(struct doctor *d, struct error *e)
     return rv == 0 || rv == Q_DENIED ? rv : OUTCOME_USAGE;
 }
 
-static int run(const struct args *a, struct error *e)
+static int doctor_run(const struct args *a, struct error *e)
 {
     struct doctor *d = memory_or_end(calloc(1, sizeof *d));
 
@@ -1010,6 +1010,6 @@ const struct command doctor_commands[] = {
     {"doctor", "", "find ordinary mistakes: clocks, disks, addresses, versions, backups, open ports",
      "Asks the endpoints and the nodes that they name. Each finding says why it matters, and what to do.\n"
      "Exits with 1 if there is one.\n",
-     COMMAND_OPTIONS(options), .run = run},
+     COMMAND_OPTIONS(options), .run = doctor_run},
     {.name = NULL},
 };

@@ -25,7 +25,7 @@ struct history {
 };
 
 /* A node that does not answer, or is older than this, has no events. */
-static int ask(struct history *h, const struct node_view *node, struct error *e)
+static int events_ask(struct history *h, const struct node_view *node, struct error *e)
 {
     char target[TARGET_MAX], name[24];
     json_t *root = NULL, *event;
@@ -126,7 +126,7 @@ static void print(struct history *h, size_t last)
     output_flush(stdout);
 }
 
-static int look(struct history *h, bool first, struct error *e)
+static int events_look(struct history *h, bool first, struct error *e)
 {
     struct cluster_view view;
     struct error why;
@@ -135,7 +135,7 @@ static int look(struct history *h, bool first, struct error *e)
     for (unsigned i = 0; rv == 0 && i < view.count; i++) {
         const struct node_view *node = &view.nodes[i];
 
-        if ((!node->answered || ask(h, node, &why) != 0) && first) {
+        if ((!node->answered || events_ask(h, node, &why) != 0) && first) {
             progress_note("node %" PRIu64 " gives no events: %s", node->id,
                           node->answered ? why.text : node->error);
         }
@@ -147,16 +147,16 @@ static int look(struct history *h, bool first, struct error *e)
     return rv;
 }
 
-static int run(const struct args *a, struct client *client, struct error *e)
+static int events_run(const struct args *a, struct client *client, struct error *e)
 {
     struct history h = {.args = a, .client = client, .last = json_object(), .events = json_array()};
-    int rv = look(&h, true, e);
+    int rv = events_look(&h, true, e);
 
     while (rv == 0 && args_flag(a, "follow") && !ferror(stdout)) {
         struct error ignored; /* a cluster without any node comes back */
 
         clock_pause(LOOK_MS);
-        look(&h, false, &ignored);
+        events_look(&h, false, &ignored);
     }
     json_decref(h.last);
     json_decref(h.events);
@@ -166,6 +166,6 @@ static int run(const struct args *a, struct client *client, struct error *e)
 const struct command events_commands[] = {
     {"events", "", "show what happened on all nodes: elections, members, snapshots, disks, clocks",
      "Each event has a cause, and warnings say what to do. With --json, a line for each event.\n",
-     COMMAND_OPTIONS(options), .ask = run},
+     COMMAND_OPTIONS(options), .ask = events_run},
     {.name = NULL},
 };

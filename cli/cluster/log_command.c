@@ -43,7 +43,7 @@ static void on_hole(void *ctx, const struct log_hole *hole)
     }
 }
 
-static void tell(const struct findings *f, const char *dir, const struct log_report *report)
+static void log_tell(const struct findings *f, const char *dir, const struct log_report *report)
 {
     printf("%s: entries %" PRIu64 " to %" PRIu64 " in %" PRIu64 " segments", dir, report->first, report->last,
            report->segments);
@@ -68,7 +68,7 @@ static void print_json(struct findings *f, const char *dir, const struct log_rep
                            f->damages, "lost", f->lost));
 }
 
-static int run(const struct args *a, struct env *env, struct error *e)
+static int log_run(const struct args *a, struct env *env, struct error *e)
 {
     struct findings f = {.json = args_flag(a, "json"), .damages = json_array(), .lost = json_array()};
     const char *dir = args_text(a, "dir");
@@ -81,7 +81,7 @@ static int run(const struct args *a, struct env *env, struct error *e)
         if (f.json) {
             print_json(&f, dir, &report);
         } else {
-            tell(&f, dir, &report);
+            log_tell(&f, dir, &report);
         }
         rv = report.damaged ? OUTCOME_SILENT : 0;
     }
@@ -93,6 +93,6 @@ static int run(const struct args *a, struct env *env, struct error *e)
 const struct command log_commands[] = {
     {"log verify", "", "check the log files of a stopped node",
      "Reads all records and changes nothing. Exits with 1 if something is damaged.\n",
-     COMMAND_OPTIONS(options), .files = run},
+     COMMAND_OPTIONS(options), .files = log_run},
     {.name = NULL},
 };

@@ -76,7 +76,7 @@ static int print_roster(const json_t *roster, struct error *e)
     return rv;
 }
 
-static int list(const struct args *a, struct client *client, struct error *e)
+static int member_command_list(const struct args *a, struct client *client, struct error *e)
 {
     json_t *roster;
     int rv = roster_fetch(client, args_flag(a, "all"), (uint64_t)args_number(a, "timeout"), &roster, e);
@@ -92,7 +92,7 @@ static int list(const struct args *a, struct client *client, struct error *e)
 /* ---- changes ---- */
 
 /* The member with this id that is in, or NULL. */
-static const json_t *find(const json_t *roster, uint64_t id)
+static const json_t *member_find(const json_t *roster, uint64_t id)
 {
     json_t *member;
     size_t i;
@@ -125,16 +125,16 @@ enum outlook {
 
 static bool is_done(const struct member_request *w, const json_t *r, uint64_t index)
 {
-    const json_t *m = w->settled != 0 ? find(r, w->settled) : NULL;
+    const json_t *m = w->settled != 0 ? member_find(r, w->settled) : NULL;
 
-    return answer_number(r, "applied") >= index && (w->gone == 0 || find(r, w->gone) == NULL) &&
+    return answer_number(r, "applied") >= index && (w->gone == 0 || member_find(r, w->gone) == NULL) &&
            (w->settled == 0 ||
             (answer_flag(m, "settled") && (w->gone != 0 || answer_number(m, "changed") >= index)));
 }
 
 static bool lacks_a_third(const struct member_request *w, const json_t *r, uint64_t index)
 {
-    const json_t *own = w->settled != 0 && w->gone == 0 ? find(r, w->settled) : NULL;
+    const json_t *own = w->settled != 0 && w->gone == 0 ? member_find(r, w->settled) : NULL;
     unsigned voters = 0, coming = 0;
     json_t *m;
     size_t i;
@@ -148,7 +148,7 @@ static bool lacks_a_third(const struct member_request *w, const json_t *r, uint6
            strcmp(answer_text(own, "state"), "voter") == 0 && voters == 1 && coming == 1;
 }
 
-static enum outlook look(const struct member_request *w, const json_t *r, uint64_t index)
+static enum outlook member_look(const struct member_request *w, const json_t *r, uint64_t index)
 {
     if (answer_flag(r, "removed") && w->gone != 0 && answer_number(r, "node") == w->gone) {
         return w->settled == 0 ? IS_DONE : OUT_OF_SIGHT;
@@ -159,7 +159,7 @@ static enum outlook look(const struct member_request *w, const json_t *r, uint64
 /* How far member ID is, in one line. */
 static void describe(const json_t *r, uint64_t id, char *to, size_t max)
 {
-    const json_t *m = find(r, id);
+    const json_t *m = member_find(r, id);
     const char *role = answer_text(m, "role"), *waiting = answer_text(r, "waiting"),
                *away = answer_flag(m, "reachable") ? "" : ", not reachable";
     int n;
@@ -190,8 +190,9 @@ static int wait_done(const struct args *a, struct client *client, const struct m
         json_t *r;
 
         if (roster_fetch(client, false, (uint64_t)args_number(a, "timeout"), &r, &why) == 0) {
-            *ret_outlook = look(w, r, index);
-            describe(r, w->gone != 0 && find(r, w->gone) != NULL ? w->gone : w->settled, now, sizeof now);
+            *ret_outlook = member_look(w, r, index);
+            describe(r, w->gone != 0 && member_find(r, w->gone) != NULL ? w->gone : w->settled, now,
+                     sizeof now);
             json_decref(r);
         } else {
             snprintf(now, sizeof now, "%.*s", PROGRESS_MAX - 1, why.text);
@@ -267,7 +268,7 @@ static int put_body(struct member_request *w, uint64_t id, const char *address, 
     return w->body != NULL ? 0 : error_set(e, Q_INVALID, "\"%.100s\" is not host:port", address);
 }
 
-static int add(const struct args *a, struct client *client, struct error *e)
+static int member_add(const struct args *a, struct client *client, struct error *e)
 {
     struct member_request w = {.method = "POST", .target = "/v1/cluster/members"};
     uint64_t id;
@@ -353,10 +354,10 @@ const struct command member_commands[] = {
      "wanted is the role that the member is to have (auto: voter if there are too few, else standby),\n"
      "behind the number of log entries that it lacks. (under way) means that the change is not done "
      "yet.\n",
-     COMMAND_OPTIONS(list_options), .ask = list},
+     COMMAND_OPTIONS(list_options), .ask = member_command_list},
     {"member add", "ID ADDRESS", "let a new machine join with this id",
      "Only needed to choose id and address beforehand: quorated --join MEMBER adds a machine by itself.\n",
-     COMMAND_OPTIONS(change_options), .words_min = 2, .ask = add},
+     COMMAND_OPTIONS(change_options), .words_min = 2, .ask = member_add},
     {"member remove", "ID", "remove a member for good",
      "Its id is not used again, and its directory cannot come back. A leader first transfers\n"
      "leadership. If the others could not go on without the member, the command is refused and says\n"

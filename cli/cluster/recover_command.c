@@ -88,7 +88,7 @@ static int check_same_cluster(const struct run *r, struct error *e)
 }
 
 /* The most advanced one. */
-static void choose(struct run *r)
+static void recover_choose(struct run *r)
 {
     for (unsigned i = 0; i < r->count; i++) {
         struct recovery *one = &r->at[i];
@@ -387,14 +387,14 @@ static int recover(struct run *r, struct recovery *which, struct error *e)
     return 0;
 }
 
-static int look(struct run *r, struct error *e)
+static int recover_look(struct run *r, struct error *e)
 {
     int rv = check_same_cluster(r, e);
 
     if (rv != 0) {
         return rv;
     }
-    choose(r);
+    recover_choose(r);
     if (r->best != NULL) {
         ask_voters(r);
     }
@@ -431,7 +431,7 @@ static int work(struct run *r, struct error *e)
             return 0;
         }
     }
-    rv = look(r, e);
+    rv = recover_look(r, e);
     if (rv == 0 && !json) {
         print_plan(r);
     }
@@ -456,7 +456,7 @@ static int open_directories(struct run *r, struct env *env, struct error *e)
     return rv;
 }
 
-static int run(const struct args *a, struct env *env, struct error *e)
+static int recover_run(const struct args *a, struct env *env, struct error *e)
 {
     struct run *r = memory_or_end(calloc(1, sizeof *r));
 
@@ -477,6 +477,6 @@ const struct command recover_commands[] = {
      "members is among the directories or runs: then nothing is lost.\n"
      "\n"
      "If it is interrupted, run it again.\n",
-     COMMAND_OPTIONS(options), .words_min = 1, .words_max = DIRS_MAX, .files = run},
+     COMMAND_OPTIONS(options), .words_min = 1, .words_max = DIRS_MAX, .files = recover_run},
     {.name = NULL},
 };

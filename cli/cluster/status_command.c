@@ -262,7 +262,7 @@ static int check_leader(const struct cluster_view *view, struct error *e)
     return view->leader != 0 ? 0 : client_explain_majority(answering, voters, e);
 }
 
-static int look(const struct args *a, struct client *client, bool clear, struct error *e)
+static int status_look(const struct args *a, struct client *client, bool clear, struct error *e)
 {
     int64_t timeout = args_number(a, "timeout");
     struct cluster_view view;
@@ -283,16 +283,16 @@ static int look(const struct args *a, struct client *client, bool clear, struct 
     return rv;
 }
 
-static int run(const struct args *a, struct client *client, struct error *e)
+static int status_run(const struct args *a, struct client *client, struct error *e)
 {
     bool clear = isatty(STDOUT_FILENO) && !args_flag(a, "json");
 
     if (!args_flag(a, "watch")) {
-        return look(a, client, false, e);
+        return status_look(a, client, false, e);
     }
     /* Looks again whatever happened: a watch is most wanted while things break. */
     while (!ferror(stdout)) {
-        if (look(a, client, clear, e) != 0) {
+        if (status_look(a, client, clear, e) != 0) {
             printf("quorate: %s\n", e->text);
             output_flush(stdout);
         }
@@ -304,6 +304,6 @@ static int run(const struct args *a, struct client *client, struct error *e)
 const struct command status_commands[] = {
     {"status", "", "show each node: its role, how far it is, and whether it is ready",
      "Asks the endpoints and every node that they know. Exits with 1 if there is no leader.\n",
-     COMMAND_OPTIONS(options), .ask = run},
+     COMMAND_OPTIONS(options), .ask = status_run},
     {.name = NULL},
 };

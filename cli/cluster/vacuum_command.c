@@ -15,15 +15,15 @@ enum { LOOK_MS = 200, NODES_MAX = 64 };
 
 static const struct args_option options[] = {COMMAND_QUIET};
 
-static int ask(struct client *client, const char *url, const char *method, json_t **ret_state,
-               struct error *e)
+static int vacuum_command_ask(struct client *client, const char *url, const char *method, json_t **ret_state,
+                              struct error *e)
 {
     return answer_probe(client, url, method, "/v1/vacuum", 0, ret_state, e);
 }
 
 /* The node that runs one already, or else any that answers and knows how; returned in RET_URL. */
-static int begin(struct client *client, const struct cluster_view *view, const char **ret_url,
-                 json_t **ret_state, struct error *e)
+static int vacuum_begin(struct client *client, const struct cluster_view *view, const char **ret_url,
+                        json_t **ret_state, struct error *e)
 {
     int rv = error_set(e, Q_NO_LEADER, "no node answers");
 
@@ -35,7 +35,7 @@ static int begin(struct client *client, const struct cluster_view *view, const c
             continue;
         }
         *ret_url = node->url;
-        rv = ask(client, node->url, looks ? "GET" : "POST", ret_state, e);
+        rv = vacuum_command_ask(client, node->url, looks ? "GET" : "POST", ret_state, e);
         if (looks ? rv == 0 && answer_flag(*ret_state, "running") : rv != Q_NOT_FOUND) {
             return rv;
         }
@@ -90,7 +90,7 @@ static int wait_for_end(struct client *client, const char *url, bool quiet, json
         clock_pause(LOOK_MS);
         json_decref(*state);
         *state = NULL;
-        rv = ask(client, url, "GET", state, e);
+        rv = vacuum_command_ask(client, url, "GET", state, e);
         if (rv != 0) {
             error_wrap(e,
                        "the node that runs the vacuum does not answer any more, so no further node begins: "
@@ -141,14 +141,14 @@ static bool all_done(const json_t *state)
     return true;
 }
 
-static int run(const struct args *a, struct client *client, struct error *e)
+static int vacuum_run(const struct args *a, struct client *client, struct error *e)
 {
     struct cluster_view view;
     json_t *state = NULL;
     const char *url = NULL;
     int rv = cluster_view_fetch(client, CLUSTER_VIEW_PROBE_MS, &view, e);
 
-    rv = rv == 0 ? begin(client, &view, &url, &state, e) : rv;
+    rv = rv == 0 ? vacuum_begin(client, &view, &url, &state, e) : rv;
     rv = rv == 0 ? wait_for_end(client, url, args_flag(a, "quiet"), &state, e) : rv;
     if (rv == 0 && answer_text(state, "error")[0] != '\0') {
         rv = error_set(e, Q_BUSY, "%s", answer_text(state, "error"));
@@ -170,6 +170,6 @@ const struct command vacuum_commands[] = {
      "\n"
      "If this command is interrupted, the work goes on; run it again to see the progress. Exits\n"
      "with 1 if a node failed or was skipped.\n",
-     COMMAND_OPTIONS(options), .ask = run},
+     COMMAND_OPTIONS(options), .ask = vacuum_run},
     {.name = NULL},
 };

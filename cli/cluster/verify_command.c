@@ -59,7 +59,7 @@ static bool was_corrected(const struct verdict *v)
 }
 
 /* Once all have answered: only then it is known which node differs. */
-static void judge(const struct verdict *all, unsigned count, struct verdict *v)
+static void verify_judge(const struct verdict *all, unsigned count, struct verdict *v)
 {
     const struct verdict *other = find_other(all, count, v);
     const char *differing = answer_text(v->body, "differing");
@@ -129,7 +129,7 @@ static int print_json(const struct verdict *all, unsigned count, struct error *e
     return rv == 0 ? 0 : error_set(e, Q_IO, "the answers could not be printed as JSON");
 }
 
-static void ask(struct client *client, struct verdict *v)
+static void verify_ask(struct client *client, struct verdict *v)
 {
     if (v->node->answered) {
         answer_probe(client, v->node->url, "POST", "/v1/verify", HOUR_MS, &v->body, &v->failed);
@@ -146,10 +146,10 @@ static int verify_all(struct client *client, const struct cluster_view *view, bo
 
     for (unsigned i = 0; i < view->count; i++) {
         all[i] = (struct verdict){.node = &view->nodes[i]};
-        ask(client, &all[i]);
+        verify_ask(client, &all[i]);
     }
     for (unsigned i = 0; i < view->count; i++) {
-        judge(all, view->count, &all[i]);
+        verify_judge(all, view->count, &all[i]);
         wrong += all[i].wrong[0] != '\0';
     }
     int rv = json ? print_json(all, view->count, e) : print_table(all, view->count, e);
@@ -182,7 +182,7 @@ static int decide(struct client *client, const struct cluster_view *view, const 
     return rv;
 }
 
-static int run(const struct args *a, struct client *client, struct error *e)
+static int verify_run(const struct args *a, struct client *client, struct error *e)
 {
     const char *content = args_given(a, "discard") ? "discard" : args_given(a, "keep") ? "keep" : NULL;
     struct cluster_view view;
@@ -215,6 +215,6 @@ const struct command verify_commands[] = {
      "\n"
      "If no majority can decide which of two contents is right, both are kept and the leader's is\n"
      "served, until --discard or --keep decides.\n",
-     COMMAND_OPTIONS(options), .ask = run},
+     COMMAND_OPTIONS(options), .ask = verify_run},
     {.name = NULL},
 };

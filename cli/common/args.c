@@ -58,7 +58,7 @@ static bool overridden(const struct args_option *table, unsigned count, const ch
     return false;
 }
 
-static int find(const struct args *a, const char *name, size_t n)
+static int args_find(const struct args *a, const char *name, size_t n)
 {
     for (unsigned i = 0; i < a->option_count; i++) {
         if (strlen(a->option[i]->name) == n && strncmp(a->option[i]->name, name, n) == 0) {
@@ -149,8 +149,8 @@ static int unknown_option(const struct args *a, const char *name, size_t n, stru
 }
 
 /* Option number I, which stands at ARGV; ATTACHED: its value behind a "="; NULL: there is none. */
-static int take(struct args *a, int i, const char *attached, int left, char **argv, int *ret_taken,
-                struct error *e)
+static int args_take(struct args *a, int i, const char *attached, int left, char **argv, int *ret_taken,
+                     struct error *e)
 {
     const struct args_option *o = a->option[i];
     const char *value = attached != NULL ? attached : left > 1 ? argv[1] : NULL;
@@ -172,9 +172,9 @@ static int take_option(struct args *a, int left, char **argv, int *ret_taken, st
 {
     const char *name = argv[0] + 2;
     size_t n = strcspn(name, "=");
-    int i = find(a, name, n);
+    int i = args_find(a, name, n);
 
-    return i >= 0 ? take(a, i, name[n] == '=' ? name + n + 1 : NULL, left, argv, ret_taken, e)
+    return i >= 0 ? args_take(a, i, name[n] == '=' ? name + n + 1 : NULL, left, argv, ret_taken, e)
                   : unknown_option(a, name, n, e);
 }
 
@@ -185,12 +185,12 @@ static int take_letter(struct args *a, int left, char **argv, int *ret_taken, st
     int i = -1;
 
     for (unsigned k = 0; k < LETTER_COUNT && word[2] == 0; k++) {
-        i = letters[k].letter == word[1] ? find(a, letters[k].name, strlen(letters[k].name)) : i;
+        i = letters[k].letter == word[1] ? args_find(a, letters[k].name, strlen(letters[k].name)) : i;
     }
     if (i >= 0) {
-        return take(a, i, NULL, left, argv, ret_taken, e);
+        return args_take(a, i, NULL, left, argv, ret_taken, e);
     }
-    return find(a, word + 1, strcspn(word + 1, "=")) >= 0
+    return args_find(a, word + 1, strcspn(word + 1, "=")) >= 0
                ? error_set(e, Q_INVALID, "unknown option %s: write -%s", word, word)
                : error_set(e, Q_INVALID, "unknown option %s (write -- before words that begin with -)", word);
 }
@@ -240,12 +240,12 @@ void args_close(struct args *a)
 
 bool args_knows(const struct args *a, const char *name)
 {
-    return find(a, name, strlen(name)) >= 0;
+    return args_find(a, name, strlen(name)) >= 0;
 }
 
 static unsigned index_of(const struct args *a, const char *name)
 {
-    int i = find(a, name, strlen(name));
+    int i = args_find(a, name, strlen(name));
     assert(i >= 0);
     return (unsigned)i;
 }

@@ -66,7 +66,7 @@ static void skip_array(FILE *from, struct buf *outline)
     buf_printf(outline, "%" PRId64 ",%" PRIu64 "%s", at, count, c == ']' ? "]" : "");
 }
 
-static json_t *parse(const struct buf *text, struct error *e)
+static json_t *json_outline_parse(const struct buf *text, struct error *e)
 {
     const size_t flags = JSON_ALLOW_NUL | JSON_DECODE_ANY;
     const char *p = text->len > 0 ? (const char *)text->data : "";
@@ -113,7 +113,7 @@ json_t *json_outline(FILE *from, const char *name, struct error *e)
     if (ferror(from)) {
         error_errno(e, errno, "reading the answer from a temporary file");
     } else {
-        root = parse(&outline, e);
+        root = json_outline_parse(&outline, e);
     }
     buf_close(&outline);
     return root;
@@ -137,7 +137,7 @@ int json_elements_next(struct json_elements *a, const json_t **ret_element, stru
     buf_clear(&a->text);
     read_element(a->from, &a->text);
     a->done++;
-    *ret_element = a->element = parse(&a->text, e);
+    *ret_element = a->element = json_outline_parse(&a->text, e);
     return a->element != NULL ? 0 : (int)e->code;
 }
 

@@ -78,7 +78,7 @@ static int send_file(const struct args *a, struct transfer_config *config, FILE 
     return rv;
 }
 
-static int put(const struct args *a, struct error *e)
+static int blob_put(const struct args *a, struct error *e)
 {
     const char *path = a->word_count > 1 ? a->words[1] : "-", *key = args_text(a, "idempotency-key");
     bool is_input = strcmp(path, "-") == 0;
@@ -224,7 +224,7 @@ static int print_page(const struct args *a, const json_t *root, struct table *ta
     return 0;
 }
 
-static int list(const struct args *a, struct client *client, struct error *e)
+static int blob_list(const struct args *a, struct client *client, struct error *e)
 {
     uint64_t limit = args_given(a, "limit") ? (uint64_t)args_number(a, "limit") : UINT64_MAX, count = 0;
     struct buf target, next;
@@ -261,12 +261,12 @@ const struct command blob_commands[] = {
     {"blob put", "NAME [FILE|-]", "store a file of up to 1 GiB beside the rows",
      "FILE - is standard input, which is the default. The blob is there when the command ends, whole;\n"
      "until then, and if it fails, the old one is. Prints its size and SHA-256.\n",
-     COMMAND_OPTIONS(put_options), .words_min = 1, .words_max = 2, .run = put},
+     COMMAND_OPTIONS(put_options), .words_min = 1, .words_max = 2, .run = blob_put},
     {"blob get", "NAME [FILE|-]", "write a blob to a file",
      "FILE - is standard output, which is the default. A file is replaced when the new one is complete.\n",
      COMMAND_OPTIONS(get_options), .words_min = 1, .words_max = 2, .run = get},
     {"blob list", "[PREFIX]", "list the blobs, or those whose names begin with PREFIX",
-     COMMAND_OPTIONS(list_options), .words_max = 1, .ask = list},
+     COMMAND_OPTIONS(list_options), .words_max = 1, .ask = blob_list},
     {"blob delete", "NAME", "delete a blob", COMMAND_OPTIONS(delete_options), .words_min = 1,
      .ask = delete_blob},
     {.name = NULL},

@@ -20,7 +20,7 @@ static const struct args_option call_options[] = {
 };
 
 /* NULL: it is not JSON. Objects and arrays become their text, as in the node. */
-static json_t *parse(const char *text)
+static json_t *call_parse(const char *text)
 {
     struct buf nested;
     json_t *value = NULL;
@@ -48,7 +48,7 @@ static int add_parameter(json_t *parameters, const char *word, struct error *e)
     }
     bool is_json = equals[-1] == ':';
     size_t n = (size_t)(equals - word) - is_json;
-    json_t *value = is_json ? parse(equals + 1) : json_string(equals + 1);
+    json_t *value = is_json ? call_parse(equals + 1) : json_string(equals + 1);
     if (value == NULL) {
         return error_set(e, Q_INVALID,
                          is_json ? "%.*s: \"%s\" is not JSON: write NAME=TEXT for text"
@@ -86,7 +86,7 @@ static int call(const struct args *a, struct client *client, struct error *e)
 
 /* ---- procedure ... ---- */
 
-static int list(const struct args *a, struct client *client, struct error *e)
+static int call_list(const struct args *a, struct client *client, struct error *e)
 {
     json_t *root;
     int rv = answer_manage(client, "GET", "/v1/procedures", NULL, NULL, &root, e);
@@ -161,7 +161,7 @@ static const struct args_option put_options[] = {
     {"if-absent", .help = "only if there is no such procedure"},
 };
 
-static int put(const struct args *a, struct client *client, struct error *e)
+static int call_put(const struct args *a, struct client *client, struct error *e)
 {
     struct buf target = {.max = TARGET_MAX}, body = {.max = BODY_MAX};
     json_t *root = NULL;
@@ -235,12 +235,12 @@ const struct command call_commands[] = {
 };
 
 const struct command procedure_commands[] = {
-    {"procedure list", "", "list the procedures, with parameters and intervals", .ask = list},
+    {"procedure list", "", "list the procedures, with parameters and intervals", .ask = call_list},
     {"procedure show", "NAME", "print the SQL of a procedure", .words_min = 1, .ask = show},
     {"procedure put", "NAME FILE", "make or replace a procedure from a file of SQL",
      "FILE - is standard input. The SQL uses parameters as :name. It is one transaction, and its last\n"
      "statement gives the answer.\n",
-     COMMAND_OPTIONS(put_options), .words_min = 2, .ask = put},
+     COMMAND_OPTIONS(put_options), .words_min = 2, .ask = call_put},
     {"procedure delete", "NAME", "delete a procedure", COMMAND_OPTIONS(delete_options), .words_min = 1,
      .ask = delete_procedure},
     {.name = NULL},

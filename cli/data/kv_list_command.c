@@ -22,7 +22,7 @@ enum {
     WAIT_MS = 100
 };
 
-static bool decode(const json_t *base64, struct buf *to)
+static bool kv_list_decode(const json_t *base64, struct buf *to)
 {
     return json_is_string(base64) &&
            base64_put_decoded(to, json_string_value(base64), json_string_length(base64));
@@ -34,7 +34,7 @@ static bool key_of(const json_t *item, struct buf *to)
     const json_t *text = json_object_get(item, "key");
 
     buf_put_bytes(to, json_string_value(text), json_string_length(text));
-    return json_is_string(text) || decode(json_object_get(item, "key_base64"), to);
+    return json_is_string(text) || kv_list_decode(json_object_get(item, "key_base64"), to);
 }
 
 static const struct args_option list_options[] = {
@@ -79,7 +79,7 @@ static int take_key(struct listing *l, const json_t *item, struct error *e)
     table_add_bytes(&l->table, key.data, key.len);
     table_addf(&l->table, "%" JSON_INTEGER_FORMAT, json_integer_value(version));
     if (l->values) {
-        good = decode(json_object_get(item, "value"), &value) && good;
+        good = kv_list_decode(json_object_get(item, "value"), &value) && good;
         table_add_bytes(&l->table, value.data, value.len);
     }
     clock_date(answer_number(item, "expires"), expires);
@@ -164,7 +164,7 @@ static int fetch_page(struct listing *l, struct client *client, struct error *e)
     return rv;
 }
 
-static int list(const struct args *a, struct client *client, struct error *e)
+static int kv_list_list(const struct args *a, struct client *client, struct error *e)
 {
     struct listing l = {
         .args = a,
@@ -348,7 +348,7 @@ const struct command kv_list_commands[] = {
      "Keys are sorted by their bytes. If a key expires, a column says when. With --json, values "
      "are base64, and a key that is not UTF-8\n"
      "is shown as key_base64.\n",
-     COMMAND_OPTIONS(list_options), .words_min = 1, .ask = list},
+     COMMAND_OPTIONS(list_options), .words_min = 1, .ask = kv_list_list},
     {"kv namespaces", "", "list the namespaces that have keys", COMMAND_OPTIONS(namespaces_options),
      .ask = namespaces},
     {"kv clear", "NAMESPACE", "delete all keys of a namespace, or those with a prefix",

@@ -121,7 +121,7 @@ static void tell_result(const struct args *a, const char *name, const json_t *ad
     }
 }
 
-static int add(const struct args *a, struct client *client, struct error *e)
+static int rule_add(const struct args *a, struct client *client, struct error *e)
 {
     const char *name = args_text(a, "name") != NULL ? args_text(a, "name") : a->words[0];
     json_t *rule = NULL, *root = NULL;
@@ -143,7 +143,7 @@ static int add(const struct args *a, struct client *client, struct error *e)
 
 /* ---- rule list, show, confirm, delete ---- */
 
-static int list(const struct args *a, struct client *client, struct error *e)
+static int rule_list(const struct args *a, struct client *client, struct error *e)
 {
     json_t *root;
     int rv = answer_manage(client, "GET", "/v1/rules", NULL, NULL, &root, e);
@@ -217,7 +217,7 @@ static void print_forgotten(const json_t *root, bool dry)
 }
 
 /* A refusal has the rules, too, if some of them were applied. */
-static int forget(const struct args *a, struct client *client, struct error *e)
+static int rule_forget(const struct args *a, struct client *client, struct error *e)
 {
     bool dry = args_flag(a, "dry-run");
     const struct client_request request = {.method = "POST",
@@ -265,14 +265,14 @@ const struct command rule_commands[] = {
      "quorate rule add visits --time at:ms --after 90d --hash person_id --remove device_id\n"
      "--hash, --remove, --round and --replace may be repeated. A new or changed rule is off until\n"
      "`quorate rule confirm`, unless --confirm is given. The same rule again changes nothing.\n",
-     COMMAND_OPTIONS(add_options), .words_min = 1, .ask = add},
-    {"rule list", "", "list the rules for how long rows stay, with their state and runs", .ask = list},
+     COMMAND_OPTIONS(add_options), .words_min = 1, .ask = rule_add},
+    {"rule list", "", "list the rules for how long rows stay, with their state and runs", .ask = rule_list},
     {"rule show", "NAME", "show what a rule would do now", .words_min = 1, .ask = show},
     {"rule confirm", "NAME", "apply a rule from now on, at its interval", .words_min = 1, .ask = confirm},
     {"rule delete", "NAME", "delete a rule", .words_min = 1, .ask = delete_rule},
     {"forget", "SUBJECT", "apply all rules with a subject to the rows of SUBJECT now, however new they are",
      "Only confirmed rules count. It fails if no row has this subject, or after all other rules if one is\n"
      "broken. Where copies stay for a while: docs/PRIVACY.md.\n",
-     COMMAND_OPTIONS(forget_options), .words_min = 1, .ask = forget},
+     COMMAND_OPTIONS(forget_options), .words_min = 1, .ask = rule_forget},
     {.name = NULL},
 };

@@ -67,7 +67,8 @@ static int compare_times(const struct target *t, const struct target_difference 
 }
 
 /* Of a key that both sides have. RET_REPLACES: the file wins. */
-static int judge(const struct run *r, const json_t *row, json_t *key, bool *ret_replaces, struct error *e)
+static int comparison_judge(const struct run *r, const json_t *row, json_t *key, bool *ret_replaces,
+                            struct error *e)
 {
     const struct comparison *c = r->c;
     struct target_difference d;
@@ -112,7 +113,7 @@ static int on_compared(void *ctx, const json_t *row, struct error *e)
         c->counts->rows[ONLY_IN_FILE]++;
         rv = differences_add(c->report, c->counts, ONLY_IN_FILE, key, NULL, NULL, e);
     } else if (rv == 0) {
-        rv = judge(r, row, key, &replaces, e);
+        rv = comparison_judge(r, row, key, &replaces, e);
     }
     fprintf(c->decisions, "%c%s\n",
             guard == NULL ? DECISION_ADD

@@ -365,7 +365,7 @@ static int check_sql(const char *name, const char *head, struct error *e)
 }
 
 /* *FROM becomes the text of the SQL in it, if that has another encoding than UTF-8, or a byte-order mark. */
-static int decode(const char *name, FILE **from, uint64_t *bytes, struct error *e)
+static int copy_decode(const char *name, FILE **from, uint64_t *bytes, struct error *e)
 {
     unsigned char head[2];
     char path[sizeof "/proc/self/fd/" + 20];
@@ -404,7 +404,7 @@ static int run_load(const struct args *a, struct error *e)
     if (rv != 0) {
         return rv;
     }
-    rv = decode(a->words[0], &from, &bytes, e);
+    rv = copy_decode(a->words[0], &from, &bytes, e);
     peek(from, head, sizeof head);
     if (rv == 0) {
         rv = memcmp(head, sqlite_head, sizeof head) == 0 ? check_content(a, &before, e)
@@ -454,7 +454,7 @@ int import_sql(const struct args *a, FILE *from, uint64_t *ret_bytes, struct err
     return rv;
 }
 
-static int put(void *ctx, const void *p, size_t n, struct error *e)
+static int copy_put(void *ctx, const void *p, size_t n, struct error *e)
 {
     return fwrite(p, 1, n, ctx) == n ? 0 : error_errno(e, errno, "writing a temporary file");
 }
@@ -465,7 +465,7 @@ int import_sqlite(const struct args *a, const char *path, const char *tables,
     if (input_check_alone(path, e) != 0) {
         return (int)e->code;
     }
-    struct dump_out out = {.put = put, .ctx = input_temporary()};
+    struct dump_out out = {.put = copy_put, .ctx = input_temporary()};
     if (out.ctx == NULL) {
         return error_errno(e, errno, "creating a temporary file");
     }

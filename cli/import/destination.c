@@ -92,7 +92,7 @@ int destination_survey(struct destination *t, struct records *from,
 }
 
 /* Without a type a key keeps what it is. */
-static int create(struct destination *t, const struct records *from, struct error *e)
+static int create_destination(struct destination *t, const struct records *from, struct error *e)
 {
     const struct fields *f = &t->fields;
     struct buf sql = {.max = SIZE_MAX};
@@ -139,7 +139,7 @@ static int add_columns(struct destination *t, unsigned from, unsigned to, struct
 int destination_create(struct destination *t, const struct records *from, struct error *e)
 {
     if (t->existing == 0) {
-        return create(t, from, e);
+        return create_destination(t, from, e);
     }
     int rv =
         t->existing < t->fields.column_count ? add_columns(t, t->existing, t->fields.column_count, e) : 0;

@@ -116,7 +116,7 @@ static bool is_exact(const struct fields *f, int column, const char *name)
 static void take_exact(struct fields *f, const char *name)
 {
     int column = fields_column(f, name);
-    struct error ignored; /* take() meets it again */
+    struct error ignored; /* fields_take() meets it again */
 
     if (column < 0) {
         column = fields_find_column(f, name);
@@ -149,8 +149,8 @@ static bool is_among(const char *name, const char *const *names, unsigned count)
 }
 
 /* NAME is one of the COUNT NAMES of an object. */
-static int take(struct fields *f, const char *name, const char *type, const char *const *names,
-                unsigned count, struct error *e)
+static int fields_take(struct fields *f, const char *name, const char *type, const char *const *names,
+                       unsigned count, struct error *e)
 {
     size_t max = strlen(name) + SUFFIX_MAX;
 
@@ -187,7 +187,7 @@ int fields_match(struct fields *f, const char *const *names, const char *const *
         take_exact(f, names[i]);
     }
     for (unsigned i = 0; rv == 0 && i < count; i++) {
-        rv = take(f, names[i], types != NULL ? types[i] : "", names, count, e);
+        rv = fields_take(f, names[i], types != NULL ? types[i] : "", names, count, e);
     }
     return rv;
 }

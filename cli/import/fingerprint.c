@@ -32,7 +32,7 @@ static void hash_bytes(struct hashing *h, const void *p, size_t n)
 }
 
 /* With its length, so that no two lists of texts are the same bytes. */
-static void put(struct hashing *h, char kind, const void *p, size_t n)
+static void fingerprint_put(struct hashing *h, char kind, const void *p, size_t n)
 {
     uint64_t len = n;
 
@@ -64,13 +64,13 @@ static void put_value(struct hashing *h, const struct insert_value *v)
         end--;
     }
     if (v->type == INSERT_NULL || (v->text != NULL && begin == end)) {
-        put(h, '0', "", 0);
+        fingerprint_put(h, '0', "", 0);
     } else if (v->text != NULL) {
-        put(h, 't', v->text + begin, end - begin);
+        fingerprint_put(h, 't', v->text + begin, end - begin);
     } else if (v->type == INSERT_INTEGER) {
-        put(h, 'i', &v->integer, sizeof v->integer);
+        fingerprint_put(h, 'i', &v->integer, sizeof v->integer);
     } else {
-        put(h, 'd', &v->real, sizeof v->real);
+        fingerprint_put(h, 'd', &v->real, sizeof v->real);
     }
 }
 
@@ -108,9 +108,9 @@ uint64_t fingerprint_add(struct fingerprint *f, const struct record *record)
 {
     struct hashing h = {.digest = &f->digest};
 
-    put(&h, 'r', "", 0);
+    fingerprint_put(&h, 'r', "", 0);
     for (unsigned i = 0; i < record->count; i++) {
-        put(&h, 'n', record->names[i], strlen(record->names[i]));
+        fingerprint_put(&h, 'n', record->names[i], strlen(record->names[i]));
         put_value(&h, &record->values[i]);
         f->types = mix(mix(f->types, record->values[i].type), number_of(&record->values[i]));
     }

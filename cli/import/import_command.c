@@ -109,7 +109,7 @@ static bool is_database(const struct request *r)
     return r->source.kind == SOURCE_MONGODUMP || r->source.kind == SOURCE_TINYDB;
 }
 
-static int check(const struct args *a, struct request *r, struct error *e)
+static int import_check(const struct args *a, struct request *r, struct error *e)
 {
     if (read_path(a, r, e) != 0 || records_options_read(a, &r->reading, e) != 0) {
         return (int)e->code;
@@ -340,8 +340,8 @@ static int write_records(struct import *im, const struct args *a, struct request
     return rv;
 }
 
-static int load(struct import *im, const struct args *a, struct request *r, struct records *records,
-                struct error *e)
+static int import_load(struct import *im, const struct args *a, struct request *r, struct records *records,
+                       struct error *e)
 {
     unsigned connections = (unsigned)args_number(a, "connections");
     struct endpoints nodes;
@@ -466,18 +466,18 @@ static int run_source(const struct args *a, struct request *r, struct error *e)
     describe_file(&im, a, r->path, &noted);
     int rv = source_open(&r->source, r->source.kind == SOURCE_KEYS ? im.ns : im.table, e);
     rv = rv == 0 && !r->merges ? source_read(&r->source, 0, false, &records, e) : rv;
-    rv = rv == 0 ? load(&im, a, r, records, e) : rv;
+    rv = rv == 0 ? import_load(&im, a, r, records, e) : rv;
     source_close(&r->source);
     buf_close(&noted);
     return rv;
 }
 
-static int run(const struct args *a, struct error *e)
+static int import_run(const struct args *a, struct error *e)
 {
     struct text_input input = {0};
     struct request r = {.source = {.options = &r.reading, .input = &input}};
 
-    if (check(a, &r, e) != 0 || (r.format != FORMAT_UNKNOWN && check_format(a, &r, e) != 0)) {
+    if (import_check(a, &r, e) != 0 || (r.format != FORMAT_UNKNOWN && check_format(a, &r, e) != 0)) {
         return OUTCOME_USAGE;
     }
     bool is_text = r.source.kind == SOURCE_TEXT || r.source.kind == SOURCE_TINYDB;
@@ -513,6 +513,6 @@ const struct command import_commands[] = {
      "A merge (--dry-run or --on-conflict) first compares all rows by their keys, also with tables\n"
      "that exist; it then adds the missing rows and deletes none. A folder of mongodump, and a file\n"
      "of TinyDB without --table, are merged, each collection into the table of its name.\n",
-     COMMAND_OPTIONS(options), .words_max = 1, .run = run},
+     COMMAND_OPTIONS(options), .words_max = 1, .run = import_run},
     {.name = NULL},
 };

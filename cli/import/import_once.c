@@ -292,7 +292,7 @@ static int give_way(struct once *x, struct error *e)
 
 /* After the answer. RET_WRITTEN: the batch is in the table; else the import goes on at x->done in another
  * way. */
-static int settle(struct once *x, const struct sending *s, bool *ret_written, struct error *e)
+static int import_once_settle(struct once *x, const struct sending *s, bool *ret_written, struct error *e)
 {
     const struct batch *b = &s->batch;
     enum error_code code = s->failed.code;
@@ -337,7 +337,7 @@ static int write_batch(struct once *x, struct sending *s, struct error *e)
     done_or_end(pthread_create(&thread, NULL, send_body, s) == 0);
     bool is_ready = !s->batch.is_last && read_batch(x, &s->batch.end, &unread) == 0;
     pthread_join(thread, NULL);
-    int rv = settle(x, s, &written, e);
+    int rv = import_once_settle(x, s, &written, e);
     if (rv == 0 && written && s->batch.is_last) {
         x->batch.rows = 0;
     } else if (rv == 0 && !(written && is_ready)) {
@@ -374,7 +374,7 @@ static int survey(struct once *x, struct error *e)
                : destination_survey(&x->table, x->from, NULL, NULL, &x->history.records, e);
 }
 
-static int run(struct once *x, struct error *e)
+static int import_once_run(struct once *x, struct error *e)
 {
     bool by_line = false;
     int rv = survey(x, e);
@@ -407,7 +407,7 @@ int import_once(struct import *im, struct records *from, struct error *e)
     x->most = BATCH_ROWS;
     insert_init(&x->insert);
     fingerprint_init(&x->begin.print);
-    int rv = run(x, e);
+    int rv = import_once_run(x, e);
     insert_close(&x->insert);
     destination_close(&x->table);
     free(x);

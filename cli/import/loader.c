@@ -69,8 +69,8 @@ static void judge_sql(const struct loader_job *job, const struct reply *reply, b
     json_decref(root);
 }
 
-static void judge(const struct loader_job *job, const struct reply *reply, bool *ret_again,
-                  uint64_t *ret_replaced, struct error *e)
+static void loader_judge(const struct loader_job *job, const struct reply *reply, bool *ret_again,
+                         uint64_t *ret_replaced, struct error *e)
 {
     int n = reply->len < 300 ? (int)reply->len : 300;
 
@@ -159,7 +159,7 @@ static void on_done(void *ctx, unsigned connection, void *tag, const struct repl
     if (job->condition[0] != 0 && reply->status == STATUS_CONDITION_FAILED) {
         l->totals.unmet += !job->maybe; /* else this very job may have written the key */
     } else {
-        judge(job, reply, &again, &replaced, &e);
+        loader_judge(job, reply, &again, &replaced, &e);
     }
     if (e.code == Q_OK) {
         l->totals.replaced += replaced + job->replaces;

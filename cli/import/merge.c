@@ -204,7 +204,7 @@ static int write_all(struct merge *m, struct error *e)
                                   unmet);
 }
 
-static int run(struct merge *m, struct error *e)
+static int run_merge(struct merge *m, struct error *e)
 {
     int rv = m->decisions != NULL ? 0 : error_errno(e, errno, "creating a temporary file");
 
@@ -244,7 +244,7 @@ int merge_run(struct import *im, struct source *source, const struct args *a,
                       .steps = memory_or_end(calloc(most, sizeof *m.steps)),
                       .counts = memory_or_end(calloc(most, sizeof *m.counts)),
                       .decisions = input_temporary()};
-    int rv = run(&m, e);
+    int rv = run_merge(&m, e);
 
     *ret_differs = total(&m, ONLY_IN_CLUSTER) + total(&m, ONLY_IN_FILE) + total(&m, DIFFERENT) > 0;
     for (unsigned i = 0; i < m.count; i++) {

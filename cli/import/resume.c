@@ -70,7 +70,8 @@ static int go_on_with(struct history *h, const struct earlier *one, const struct
     return one->located && one->owner == one->number ? earlier_keeps_rowids(h, one, &h->located, e) : 0;
 }
 
-static int choose(struct history *h, struct earlier_list *all, struct history_position *at, struct error *e)
+static int resume_choose(struct history *h, struct earlier_list *all, struct history_position *at,
+                         struct error *e)
 {
     struct import *im = h->table->im;
     struct history_position behind = *at;
@@ -110,7 +111,7 @@ int resume_find(struct history *h, struct history_position *at, bool *ret_by_lin
     if (rv == 0 && all.count == 0 && h->facts.has_rows && h->table->line >= 0 && !h->table->im->append) {
         rv = explain_unknown_rows(h, ret_by_line, e);
     } else if (rv == 0) {
-        rv = choose(h, &all, at, e);
+        rv = resume_choose(h, &all, at, e);
     }
     earlier_close(&all);
     return rv;

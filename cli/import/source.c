@@ -303,7 +303,7 @@ static bool has_part(const struct source *s, const char *name, size_t n)
     return false;
 }
 
-static int choose(struct source *s, const char *chosen, struct error *e)
+static int source_choose(struct source *s, const char *chosen, struct error *e)
 {
     const char *names = (const char *)s->names.data;
 
@@ -365,7 +365,7 @@ int source_open(struct source *s, const char *chosen, struct error *e)
         }
         break;
     }
-    return rv == 0 ? choose(s, chosen, e) : rv;
+    return rv == 0 ? source_choose(s, chosen, e) : rv;
 }
 
 void source_close(struct source *s)

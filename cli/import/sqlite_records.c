@@ -31,8 +31,8 @@ static int open_select(const char *path, struct buf *sql, struct file_rows **ret
 }
 
 /* Appends the texts that FORMAT selects. It may have a %Q for ARGUMENT. */
-static int list(const char *path, const char *format, const char *argument, struct buf *names,
-                struct error *e)
+static int sqlite_records_list(const char *path, const char *format, const char *argument, struct buf *names,
+                               struct error *e)
 {
     struct buf sql = {.max = SIZE_MAX};
     struct file_rows *rows = NULL;
@@ -52,7 +52,7 @@ static int list(const char *path, const char *format, const char *argument, stru
 
 int sqlite_records_list_tables(const char *path, struct buf *names, struct error *e)
 {
-    return list(
+    return sqlite_records_list(
         path,
         "WITH RECURSIVE own AS (SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN "
         "('table', 'virtual') AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'quorate_*' AND name NOT "
@@ -66,7 +66,8 @@ int sqlite_records_list_tables(const char *path, struct buf *names, struct error
 
 int sqlite_records_list_views(const char *path, struct buf *names, struct error *e)
 {
-    return list(path, "SELECT name FROM sqlite_schema WHERE type = 'view' ORDER BY name", NULL, names, e);
+    return sqlite_records_list(path, "SELECT name FROM sqlite_schema WHERE type = 'view' ORDER BY name", NULL,
+                               names, e);
 }
 
 /* ---- rows ---- */
@@ -181,7 +182,7 @@ int sqlite_records_of_table(const char *path, const char *table, struct records 
 {
     struct buf labels = {.max = SIZE_MAX}, sql = {.max = SIZE_MAX};
 
-    if (list(path, "SELECT name FROM pragma_table_info(%Q)", table, &labels, e) != 0) {
+    if (sqlite_records_list(path, "SELECT name FROM pragma_table_info(%Q)", table, &labels, e) != 0) {
         buf_close(&labels);
         return (int)e->code;
     }
@@ -197,8 +198,9 @@ int sqlite_records_of_namespace(const char *path, const char *ns, struct records
 {
     static const char fields[] = SQLITE_RECORDS_KEY "\0ttl";
     struct buf labels = {.max = SIZE_MAX}, sql = {.max = SIZE_MAX};
-    int rv = list(path, "SELECT name FROM sqlite_schema WHERE name IN ('quorate_kv', 'quorate_kv_expiry')",
-                  NULL, &labels, e);
+    int rv = sqlite_records_list(
+        path, "SELECT name FROM sqlite_schema WHERE name IN ('quorate_kv', 'quorate_kv_expiry')", NULL,
+        &labels, e);
     struct timespec now;
     bool expires = labels.len > sizeof "quorate_kv";
 

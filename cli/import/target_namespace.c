@@ -69,7 +69,7 @@ static void put_selects(struct target *t, struct buf *before, struct buf *behind
 
 /* NULL: TEXT is no JSON. Clears IS_EXACT if values that differ may be read as the same: integers beyond 64
  * bits, and bytes that are not UTF-8, which the node has sent as U+FFFD. */
-static json_t *parse(const json_t *text, bool *is_exact)
+static json_t *target_namespace_parse(const json_t *text, bool *is_exact)
 {
     const char *p = json_string_value(text);
     size_t n = json_string_length(text), flags = JSON_DECODE_ANY | JSON_ALLOW_NUL;
@@ -98,8 +98,8 @@ static void read_difference(const struct target *t, const json_t *row, size_t at
     bool is_exact = true;
 
     if (json_is_string(json_array_get(row, at))) {
-        json_t *file = parse(json_array_get(row, at), &is_exact),
-               *cluster = parse(json_array_get(row, at + 1), &is_exact);
+        json_t *file = target_namespace_parse(json_array_get(row, at), &is_exact),
+               *cluster = target_namespace_parse(json_array_get(row, at + 1), &is_exact);
 
         d.differs = !is_exact || !json_equal(file, cluster);
         add_members(d.columns, file, cluster, true);
@@ -128,7 +128,7 @@ static int write_entry(struct target *t, const struct record *record, const char
     return rv == 0 ? import_put(t->im, x->key.data, x->key.len, record->text, record->text_len, &put, e) : rv;
 }
 
-static int flush(struct target *t, struct error *e)
+static int target_namespace_flush(struct target *t, struct error *e)
 {
     return import_drain(t->im, e);
 }
@@ -155,7 +155,7 @@ struct target *target_open_namespace(struct import *im, const char *prefix, cons
                                 .put_given = put_given,
                                 .read_difference = read_difference,
                                 .write = write_entry,
-                                .flush = flush,
+                                .flush = target_namespace_flush,
                                 .free = entries_free};
     x->field = key;
     x->ttl_at = ttl_at;

@@ -302,7 +302,7 @@ static void read_difference(const struct target *t, const json_t *row, size_t at
 /* ---- writing ---- */
 
 /* The table, or the columns that it lacks. */
-static int create(struct table *x, struct error *e)
+static int target_table_create(struct table *x, struct error *e)
 {
     const struct target *t = &x->target;
     struct buf sql = {.max = SIZE_MAX};
@@ -375,7 +375,7 @@ static int send_rows(struct table *x, struct value_rows *rows, struct error *e)
 }
 
 /* A new row may have a unique value that a replaced one gives up. */
-static int flush(struct target *t, struct error *e)
+static int target_table_flush(struct target *t, struct error *e)
 {
     struct table *x = (struct table *)t;
     int rv = send_rows(x, &x->replaced, e);
@@ -387,7 +387,7 @@ static int write_row(struct target *t, const struct record *record, const char *
 {
     struct table *x = (struct table *)t;
     struct value_rows *rows = guard != NULL ? &x->replaced : &x->added;
-    int rv = x->is_created ? 0 : create(x, e);
+    int rv = x->is_created ? 0 : target_table_create(x, e);
 
     x->cluster.existing = x->cluster.fields.column_count;
     value_rows_begin(rows);
@@ -395,7 +395,8 @@ static int write_row(struct target *t, const struct record *record, const char *
         value_rows_put_text(rows, guard, strlen(guard));
     }
     rv = rv == 0 ? put_given(t, record, rows, e) : rv;
-    return rv == 0 && (value_rows_is_full(rows) || rows->count == t->im->rate) ? flush(t, e) : rv;
+    return rv == 0 && (value_rows_is_full(rows) || rows->count == t->im->rate) ? target_table_flush(t, e)
+                                                                               : rv;
 }
 
 /* ---- from outside ---- */
@@ -424,7 +425,7 @@ int target_open_table(struct import *im, const char *table, const char *key, con
                                 .put_given = put_given,
                                 .read_difference = read_difference,
                                 .write = write_row,
-                                .flush = flush,
+                                .flush = target_table_flush,
                                 .free = table_free};
     x->cluster.im = im;
     x->time = -1;

@@ -26,7 +26,7 @@ void value_rows_begin(struct value_rows *r)
 }
 
 /* PARAMETER is taken. */
-static void put(struct value_rows *r, const char *place, json_t *parameter)
+static void put_value_rows(struct value_rows *r, const char *place, json_t *parameter)
 {
     buf_put_bytes(&r->places, ",", r->columns++ > 0);
     buf_put_text(&r->places, place);
@@ -36,7 +36,7 @@ static void put(struct value_rows *r, const char *place, json_t *parameter)
 
 void value_rows_put_integer(struct value_rows *r, int64_t integer)
 {
-    put(r, "?", json_integer(integer));
+    put_value_rows(r, "?", json_integer(integer));
 }
 
 /* A node takes a parameter such as x'00' for a blob, and JSON has only UTF-8: such texts go as blobs. */
@@ -47,24 +47,25 @@ void value_rows_put_text(struct value_rows *r, const char *p, size_t n)
                        : json_stringn(n > 0 ? p : "", n);
 
     if (text != NULL) {
-        put(r, "?", text);
+        put_value_rows(r, "?", text);
         return;
     }
     char *hex = memory_or_end(malloc(2 * n + 1));
-    put(r, "CAST(? AS TEXT)", json_sprintf("x'%s'", sodium_bin2hex(hex, 2 * n + 1, (const uint8_t *)p, n)));
+    put_value_rows(r, "CAST(? AS TEXT)",
+                   json_sprintf("x'%s'", sodium_bin2hex(hex, 2 * n + 1, (const uint8_t *)p, n)));
     free(hex);
 }
 
 void value_rows_put(struct value_rows *r, const struct insert_value *value)
 {
     switch (value->type) {
-    case INSERT_NULL: put(r, "?", json_null()); break;
+    case INSERT_NULL: put_value_rows(r, "?", json_null()); break;
     case INSERT_INTEGER: value_rows_put_integer(r, value->integer); break;
     case INSERT_TEXT: value_rows_put_text(r, value->text, value->len); break;
-    case INSERT_BLOB: put(r, "?", json_stringn(value->text, value->len)); break;
+    case INSERT_BLOB: put_value_rows(r, "?", json_stringn(value->text, value->len)); break;
     case INSERT_REAL: /* JSON has no infinity */
-        put(r, isinf(value->real) ? "? * 9e999" : "?",
-            json_real(isinf(value->real) ? copysign(1, value->real) : value->real));
+        put_value_rows(r, isinf(value->real) ? "? * 9e999" : "?",
+                       json_real(isinf(value->real) ? copysign(1, value->real) : value->real));
         break;
     }
 }

@@ -61,7 +61,7 @@ static int find_program(char path[PATH_MAX], struct error *e)
 
 /* The cluster in --dir, to be closed also after an error. Its nodes start with that program, unless
  * --quorated chose one. */
-static int load(const struct args *a, struct local_cluster *ret_cluster, struct error *e)
+static int local_load(const struct args *a, struct local_cluster *ret_cluster, struct error *e)
 {
     const char *dir = args_text(a, "dir");
     char program[PATH_MAX], real[PATH_MAX];
@@ -91,7 +91,7 @@ int local_run(const struct command *command, const struct args *a, struct error 
                 ? 0
                 : error_set(e, Q_INVALID, "invalid node number \"%s\": must be a number from 1", a->words[0]);
     }
-    rv = rv == 0 ? load(a, &c, e) : rv;
+    rv = rv == 0 ? local_load(a, &c, e) : rv;
     rv = rv == 0 && end != NULL ? local_cluster_node(&c, id, &node, e) : rv;
     rv = rv == 0 ? command->local(a, &c, node, e) : rv;
     local_cluster_close(&c);
@@ -178,7 +178,7 @@ static int start_node(struct local_cluster *c, const struct local_node *node, ui
 
 /* ---- start ---- */
 
-static int create(const struct args *a, struct local_cluster *ret_cluster, struct error *e)
+static int local_create(const struct args *a, struct local_cluster *ret_cluster, struct error *e)
 {
     char quorated[PATH_MAX];
     int rv = 0;
@@ -195,7 +195,8 @@ static int create(const struct args *a, struct local_cluster *ret_cluster, struc
     if (plan.quorated == NULL && (rv = find_program(quorated, e)) == 0) {
         plan.quorated = quorated;
     }
-    for (unsigned i = a->tail; i < a->word_count; i++) { /* one that is not UTF-8 is refused by create() */
+    for (unsigned i = a->tail; i < a->word_count;
+         i++) { /* one that is not UTF-8 is refused by local_create() */
         json_array_append_new(plan.flags, json_string_nocheck(a->words[i]));
     }
     if (args_flag(a, "temporary")) {
@@ -311,7 +312,7 @@ static int start_all(struct local_cluster *c, uint64_t limit_ms, struct error *e
     return rv;
 }
 
-static int start(const struct args *a, struct error *e)
+static int local_start(const struct args *a, struct error *e)
 {
     const char *dir = args_text(a, "dir");
     char settings[PATH_MAX + 16];
@@ -325,7 +326,7 @@ static int start(const struct args *a, struct error *e)
     }
     snprintf(settings, sizeof settings, "%s/cluster.json", dir);
     bool exists = access(settings, F_OK) == 0;
-    int rv = exists ? load(a, &c, e) : create(a, &c, e);
+    int rv = exists ? local_load(a, &c, e) : local_create(a, &c, e);
     bool created = !exists && rv == 0;
     rv = rv == 0 && exists ? check_existing(a, &c, e) : rv;
     rv = created ? local_access_take(&c, e) : rv;
@@ -548,8 +549,8 @@ static int wait_replaced(const struct local_cluster *c, const struct local_node 
     return rv;
 }
 
-static int add(const struct args *a, struct local_cluster *c, const struct local_node *none UNUSED,
-               struct error *e)
+static int local_add(const struct args *a, struct local_cluster *c, const struct local_node *none UNUSED,
+                     struct error *e)
 {
     const struct local_node *old = NULL;
     struct local_node *node;
@@ -624,7 +625,7 @@ const struct command local_commands[] = {
     {"local start", "--dir DIR [-- FLAGS]", "start a cluster on this machine",
      "Creates the directory the first time; later it starts the nodes that do not run. FLAGS are\n"
      "options for each quorated. Returns when the nodes are ready.\n",
-     COMMAND_OPTIONS(start_options), .words_max = LOCAL_FLAGS_MAX, .run = start},
+     COMMAND_OPTIONS(start_options), .words_max = LOCAL_FLAGS_MAX, .run = local_start},
     {"local stop", "--dir DIR", "stop all nodes of the cluster", COMMAND_OPTIONS(dir_options), .local = stop},
     {"local status", "--dir DIR", "show the processes of the cluster", COMMAND_OPTIONS(dir_options),
      .local = status},
@@ -638,7 +639,7 @@ const struct command local_commands[] = {
      .how = "resumed", .local = signal_node},
     {"local add", "--dir DIR", "add a node to the cluster",
      "The new node is a standby, and becomes a voter if there are too few.\n", COMMAND_OPTIONS(add_options),
-     .local = add},
+     .local = local_add},
     {"local remove", "N --dir DIR", "remove node N from the cluster and stop it",
      COMMAND_OPTIONS(remove_options), .words_min = 1, .local = remove_node},
     {.name = NULL},

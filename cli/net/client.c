@@ -211,8 +211,8 @@ static struct curl_slist *make_headers(const struct client_request *request, boo
 }
 
 /* RESPONSE is emptied, and gets the body. */
-static void prepare(CURL *curl, const struct client_request *request, const char *url,
-                    struct curl_slist *headers, uint64_t timeout_ms, struct client_response *response)
+static void client_prepare(CURL *curl, const struct client_request *request, const char *url,
+                           struct curl_slist *headers, uint64_t timeout_ms, struct client_response *response)
 {
     client_response_close(response);
     response->large = request->large;
@@ -249,7 +249,7 @@ static json_t *inquire(struct client *c, const char *endpoint, const char *targe
     struct client_response response = {.body = {.max = CLIENT_BODY_MAX}};
 
     snprintf(url, sizeof url, "%s%s", endpoint, target);
-    prepare(c->curl, &request, url, headers, PROBE_MS, &response);
+    client_prepare(c->curl, &request, url, headers, PROBE_MS, &response);
     if (curl_easy_perform(c->curl) == CURLE_OK) {
         c->answered = true;
         root = json_loadb((const char *)response.body.data, response.body.len, JSON_DECODE_ANY, NULL);
@@ -409,8 +409,8 @@ static bool says_unknown(const struct client_response *response)
 }
 
 /* 0: it is an answer. Q_UNKNOWN, or Q_NO_LEADER: nothing was done. */
-static int judge(const struct client_request *request, const struct client_response *response,
-                 struct error *e)
+static int client_judge(const struct client_request *request, const struct client_response *response,
+                        struct error *e)
 {
     bool unknown = says_unknown(response);
     char words[ERROR_TEXT_MAX / 2];
@@ -503,7 +503,7 @@ static CURLcode follow(struct client *c, const struct client_request *request, c
             return CURLE_UNSUPPORTED_PROTOCOL; /* as libcurl says it, see trust_set() */
         }
         struct curl_slist *headers = make_headers(request, is_member(c, endpoint, to));
-        prepare(c->curl, request, to, headers, timeout_ms, response);
+        client_prepare(c->curl, request, to, headers, timeout_ms, response);
         code = perform(c, request, timeout_ms);
         curl_slist_free_all(headers);
         free(to);
@@ -511,7 +511,7 @@ static CURLcode follow(struct client *c, const struct client_request *request, c
     return code;
 }
 
-/* Errors: as judge(). */
+/* Errors: as client_judge(). */
 static int attempt(struct client *c, const struct client_request *request, const char *endpoint,
                    uint64_t timeout_ms, struct client_response *response, uint64_t *ret_retry_after_ms,
                    struct error *e)
@@ -524,7 +524,7 @@ static int attempt(struct client *c, const struct client_request *request, const
     *ret_retry_after_ms = 0;
     response->status = 0;
     snprintf(response->endpoint, sizeof response->endpoint, "%s", endpoint);
-    prepare(c->curl, request, url, headers, timeout_ms, response);
+    client_prepare(c->curl, request, url, headers, timeout_ms, response);
     CURLcode code = perform(c, request, timeout_ms);
     code = code == CURLE_OK ? follow(c, request, endpoint, timeout_ms, response) : code;
     if (code == CURLE_OK) {
@@ -532,7 +532,7 @@ static int attempt(struct client *c, const struct client_request *request, const
         read_head(c->curl, response, ret_retry_after_ms);
         buf_put_u8(&response->body, 0);
         response->body.len -= response->body.failed == Q_OK;
-        rv = judge(request, response, e);
+        rv = client_judge(request, response, e);
     } else if (check_body(response, e) == 0) {
         int why = curl_reason(c->curl, code, reason);
 
@@ -564,8 +564,8 @@ static uint64_t time_left(const struct round *round, uint64_t now_ms)
 }
 
 /* A node's own reason says more than that another one could not be reached. */
-static int give_up(const struct client *c, const struct client_request *request, const struct round *round,
-                   uint64_t timeout_ms, struct error *e)
+static int client_give_up(const struct client *c, const struct client_request *request,
+                          const struct round *round, uint64_t timeout_ms, struct error *e)
 {
     static const char unknown[] = "; the outcome is unknown: it may or may not have been done";
     bool maybe = round->maybe && !only_reads(request), said = round->reason.code != Q_OK;
@@ -592,8 +592,8 @@ static int give_up(const struct client *c, const struct client_request *request,
 }
 
 /* Chooses the next endpoint and waits if all have been tried. False: no time is left. */
-static bool go_on(struct client *c, const struct client_request *request, struct round *round,
-                  uint64_t retry_after_ms)
+static bool client_go_on(struct client *c, const struct client_request *request, struct round *round,
+                         uint64_t retry_after_ms)
 {
     unsigned count = request->endpoint != NULL ? 1 : c->endpoints.count;
     uint64_t pause = round->pause_ms;
@@ -712,8 +712,8 @@ static int ask_for_keys(struct client *c, const struct client_request *request, 
 
 /* REQUEST as it is sent to ENDPOINT. KEY is a new one. What cannot be repeated goes only to a node that has
  * just answered. Errors: Q_NO_LEADER the node is silent, or REQUEST needs a key and cannot have one yet. */
-static int settle(struct client *c, const struct client_request *request, const char *endpoint,
-                  uint64_t timeout_ms, char *key, struct client_request *ret_request, struct error *e)
+static int client_settle(struct client *c, const struct client_request *request, const char *endpoint,
+                         uint64_t timeout_ms, char *key, struct client_request *ret_request, struct error *e)
 {
     bool keyed = request->policy == CLIENT_KEYED;
     bool asks = keyed ? !c->knows_keys : request->policy == CLIENT_ONCE && has_choice(c, request);
@@ -758,7 +758,7 @@ static int call(struct client *c, const struct client_request *asked, struct cli
         int rv;
 
         response.status = 0;
-        rv = settle(c, asked, endpoint, left, key, request, &last);
+        rv = client_settle(c, asked, endpoint, left, key, request, &last);
         left = clock_ms() - now > ATTEMPT_LEAST_MS ? time_left(&round, clock_ms()) : left;
         c->resent = false;
         rv = rv == 0 ? attempt(c, request, endpoint, left, &response, &retry_after, &last) : rv;
@@ -782,12 +782,12 @@ static int call(struct client *c, const struct client_request *asked, struct cli
         again = !is_cancelled(c) && request->policy != CLIENT_PROBE &&
                 (rv == Q_NO_LEADER || request->policy == CLIENT_REPEATABLE) &&
                 (!says_no_leader(&response) || may_find_leader(c, &round, endpoint, now)) &&
-                !nobody_there(c, request, &round) && go_on(c, request, &round, retry_after);
+                !nobody_there(c, request, &round) && client_go_on(c, request, &round, retry_after);
         now = clock_ms();
     }
     client_response_close(&response);
     if (request->policy != CLIENT_PROBE) {
-        give_up(c, request, &round, timeout_ms, &last);
+        client_give_up(c, request, &round, timeout_ms, &last);
         error_because(&last,
                       round.missing.code == Q_OK && round.reason.code != Q_OK ? round.reason.reason : 0, 0);
     }

@@ -218,7 +218,7 @@ int credentials_take(const struct args *a, struct error *e)
 }
 
 /* Percent-encoded. */
-static bool decode(const char *p, size_t n, char to[CREDENTIALS_TEXT_MAX])
+static bool credentials_decode(const char *p, size_t n, char to[CREDENTIALS_TEXT_MAX])
 {
     size_t used = 0;
 
@@ -249,7 +249,8 @@ int credentials_take_url(const char *text, size_t n, struct error *e)
     if (header != NULL) {
         return 0;
     }
-    if (colon == NULL || !decode(text, first, name) || !decode(colon + 1, n - first - 1, password)) {
+    if (colon == NULL || !credentials_decode(text, first, name) ||
+        !credentials_decode(colon + 1, n - first - 1, password)) {
         return error_set(
             e, Q_INVALID,
             "write NAME:PASSWORD@ before the host of an endpoint, with %%40 for @, or use --user NAME");

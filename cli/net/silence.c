@@ -52,7 +52,7 @@ static size_t discard(char *p UNUSED, size_t size, size_t n, void *ctx UNUSED)
 }
 
 /* Any status will do. The route needs no account. */
-static CURLcode ask(struct silence *s, const char *url, uint64_t timeout_ms)
+static CURLcode silence_ask(struct silence *s, const char *url, uint64_t timeout_ms)
 {
     char health[ENDPOINT_MAX + sizeof "/healthz"];
 
@@ -82,7 +82,8 @@ bool silence_lasts(struct silence *s, uint64_t sent, uint64_t received)
     bool stalled = received > 0 && now - s->moved_ms >= s->stall_ms;
     bool last = now + SILENCE_BRIEF_MS >= until_ms;
     if (!stalled &&
-        ask(s, url, s->patience_ms < SILENCE_BRIEF_MS ? s->patience_ms + 1 : SILENCE_BRIEF_MS) == CURLE_OK) {
+        silence_ask(s, url, s->patience_ms < SILENCE_BRIEF_MS ? s->patience_ms + 1 : SILENCE_BRIEF_MS) ==
+            CURLE_OK) {
         s->ask_ms = clock_ms() + AGAIN_MS;
         return false;
     }
@@ -94,7 +95,7 @@ bool silence_lasts(struct silence *s, uint64_t sent, uint64_t received)
 
 bool silence_node_hangs(struct silence *s, const char *url)
 {
-    bool silent = ask(s, url, SILENCE_BRIEF_MS) == CURLE_OPERATION_TIMEDOUT;
+    bool silent = silence_ask(s, url, SILENCE_BRIEF_MS) == CURLE_OPERATION_TIMEDOUT;
 
     if (silent) {
         remember(url);

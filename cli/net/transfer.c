@@ -203,7 +203,7 @@ static bool start_over(struct transfer *t)
 }
 
 /* RET_AGAIN: another endpoint may be asked. */
-static int ask(struct transfer *t, const char *endpoint, bool *ret_again, struct error *e)
+static int transfer_ask(struct transfer *t, const char *endpoint, bool *ret_again, struct error *e)
 {
     char url[ENDPOINT_MAX + TARGET_MAX], reason[CURL_REASON_MAX];
     CURLcode rc;
@@ -245,7 +245,7 @@ static int ask_in_turn(struct transfer *t, struct error *e)
     struct error why;
 
     for (unsigned i = 0; i < attempts && again; i++) {
-        if (ask(t, all->url[(first + i) % all->count], &again, &why) == 0) {
+        if (transfer_ask(t, all->url[(first + i) % all->count], &again, &why) == 0) {
             return 0;
         }
         bool answered = why.code != Q_NO_LEADER && status_of(t) != 0;
@@ -261,7 +261,7 @@ static int ask_in_turn(struct transfer *t, struct error *e)
 }
 
 /* The whole transfer; of FROM, BYTES. T->ANSWER is to be closed by the caller. */
-static int run(struct transfer *t, uint64_t bytes, struct error *e)
+static int transfer_run(struct transfer *t, uint64_t bytes, struct error *e)
 {
     const struct transfer_config *config = t->config;
     struct curl_slist *headers = NULL;
@@ -318,7 +318,7 @@ static int get(const struct transfer_config *config, FILE *to, bool truncates, u
                struct error *e)
 {
     struct transfer t = {.config = config, .to = to, .truncates = truncates};
-    int rv = run(&t, 0, e);
+    int rv = transfer_run(&t, 0, e);
 
     buf_close(&t.answer);
     if (rv == 0 && fflush(to) != 0) {
@@ -378,7 +378,7 @@ int transfer_send(const struct transfer_config *config, FILE *from, uint64_t byt
     if (config->endpoints->count > 1 && ftello(from) < 0 && (t.kept = input_temporary()) == NULL) {
         return error_errno(e, errno, "creating a temporary file");
     }
-    int rv = run(&t, bytes, e);
+    int rv = transfer_run(&t, bytes, e);
     if (t.kept != NULL) {
         fclose(t.kept);
     }

@@ -154,7 +154,7 @@ static void want_writing(struct wire *w, struct connection *c, bool writing)
 }
 
 /* Sends what is queued, as much as the network takes. */
-static void flush(struct wire *w, struct connection *c)
+static void wire_flush(struct wire *w, struct connection *c)
 {
     struct error e;
 
@@ -272,7 +272,7 @@ static void receive(struct wire *w, struct connection *c)
         if (tls) {
             if (take_encrypted(w, c, (size_t)n) && take_replies(w, c) &&
                 (c->out.len > 0 || c->ready.len > 0)) {
-                flush(w, c);
+                wire_flush(w, c);
             }
             return;
         }
@@ -310,7 +310,7 @@ static void finish_connecting(struct wire *w, struct connection *c)
     }
     c->connecting = false;
     if (!endpoint_is_https(w->endpoints.url[c->endpoint]) || begin_tls(w, c)) {
-        flush(w, c);
+        wire_flush(w, c);
     }
 }
 
@@ -506,7 +506,7 @@ int wire_poll(struct wire *w, uint64_t timeout_ms, struct error *e)
         if (c->out.len > 0 && c->fd < 0) {
             open_connection(w, c);
         } else if (c->out.len > 0 && !c->connecting) {
-            flush(w, c);
+            wire_flush(w, c);
         }
     }
     memmove(w->dirty, w->dirty + dirty, (w->dirty_count - dirty) * sizeof *w->dirty);
@@ -522,7 +522,7 @@ int wire_poll(struct wire *w, uint64_t timeout_ms, struct error *e)
         } else if (c->fd >= 0 && (events[i].events & (EPOLLIN | EPOLLHUP | EPOLLERR)) != 0) {
             receive(w, c);
         } else if (c->fd >= 0) {
-            flush(w, c);
+            wire_flush(w, c);
         }
     }
     check_timeouts(w);

@@ -82,7 +82,7 @@ void column_type_free(struct column_type *c)
     free(c);
 }
 
-static bool has(const struct column_type *c, enum trait trait)
+static bool column_type_has(const struct column_type *c, enum trait trait)
 {
     return (c->traits & BIT(trait)) != 0;
 }
@@ -251,7 +251,7 @@ static unsigned learn_word(struct column_type *c, struct column_cell x)
 
 void column_type_learn(struct column_type *c, struct column_cell x, uint64_t line)
 {
-    unsigned traits = has(c, NO_BLOB) || insert_is_blob(x.p, x.len) ? 0 : BIT(NO_BLOB);
+    unsigned traits = column_type_has(c, NO_BLOB) || insert_is_blob(x.p, x.len) ? 0 : BIT(NO_BLOB);
     struct numeral n;
 
     x = column_cell_trim(x);
@@ -295,24 +295,24 @@ static enum trait reason_for_text(const struct column_type *c)
     static const enum trait certain[] = {MARKED, WORD, PADDED, TOO_LONG};
 
     for (unsigned i = 0; i < sizeof certain / sizeof certain[0]; i++) {
-        if (has(c, certain[i])) {
+        if (column_type_has(c, certain[i])) {
             return certain[i];
         }
     }
-    if (c->numbers > 0 && !has(c, FINITE)) {
+    if (c->numbers > 0 && !column_type_has(c, FINITE)) {
         return MARKED; /* Infinity alone is a word */
     }
-    if (has(c, FRACTION)) {
-        return c->decimal != 0                          ? NO_REASON
-               : has(c, VERSION) && !has(c, NO_VERSION) ? VERSION
-               : is_called(c, versions)                 ? FRACTION
-                                                        : NO_REASON;
+    if (column_type_has(c, FRACTION)) {
+        return c->decimal != 0                                                  ? NO_REASON
+               : column_type_has(c, VERSION) && !column_type_has(c, NO_VERSION) ? VERSION
+               : is_called(c, versions)                                         ? FRACTION
+                                                                                : NO_REASON;
     }
-    return has(c, DOUBTFUL)                      ? DOUBTFUL
-           : has(c, NEGATIVE)                    ? NO_REASON
-           : has(c, PHONE)                       ? PHONE
-           : has(c, PLUS) && is_called(c, codes) ? PLUS
-                                                 : NO_REASON;
+    return column_type_has(c, DOUBTFUL)                      ? DOUBTFUL
+           : column_type_has(c, NEGATIVE)                    ? NO_REASON
+           : column_type_has(c, PHONE)                       ? PHONE
+           : column_type_has(c, PLUS) && is_called(c, codes) ? PLUS
+                                                             : NO_REASON;
 }
 
 void column_type_decide(struct column_type *c, const char *name)
@@ -320,8 +320,8 @@ void column_type_decide(struct column_type *c, const char *name)
     c->name = name;
     c->reason = reason_for_text(c);
     c->kind = c->given != COLUMN_UNKNOWN ? c->given
-              : c->reason != NO_REASON   ? (has(c, NO_BLOB) ? COLUMN_TEXT : COLUMN_BLOB)
-              : c->numbers > 0           ? (has(c, REAL) ? COLUMN_REAL : COLUMN_INTEGER)
+              : c->reason != NO_REASON   ? (column_type_has(c, NO_BLOB) ? COLUMN_TEXT : COLUMN_BLOB)
+              : c->numbers > 0           ? (column_type_has(c, REAL) ? COLUMN_REAL : COLUMN_INTEGER)
                                          : COLUMN_UNKNOWN;
 }
 
@@ -338,10 +338,11 @@ bool column_type_has_figures(const struct column_type *c)
 
 int column_type_decimal(const struct column_type *c)
 {
-    if (has(c, NO_COMMA) == has(c, NO_POINT) || (has(c, NO_NULL) && !has(c, NOTATION))) {
+    if (column_type_has(c, NO_COMMA) == column_type_has(c, NO_POINT) ||
+        (column_type_has(c, NO_NULL) && !column_type_has(c, NOTATION))) {
         return 0;
     }
-    return has(c, NO_COMMA) ? '.' : ',';
+    return column_type_has(c, NO_COMMA) ? '.' : ',';
 }
 
 /* ---- values ---- */
@@ -412,7 +413,7 @@ struct line {
     FILE *to;
 };
 
-static void begin(const struct line *l, enum trait trait)
+static void column_type_begin(const struct line *l, enum trait trait)
 {
     const struct example *x = &l->c->first[trait];
 
@@ -456,26 +457,27 @@ static void explain_words(const struct line *l)
 {
     const struct column_type *c = l->c;
 
-    if (has(c, NOTATION) && (!has(c, NO_COMMA) || !has(c, NO_POINT))) {
-        bool comma = has(c, NO_POINT) || (!has(c, NO_COMMA) && l->likely_decimal == ',');
-        begin(l, NOTATION);
+    if (column_type_has(c, NOTATION) && (!column_type_has(c, NO_COMMA) || !column_type_has(c, NO_POINT))) {
+        bool comma =
+            column_type_has(c, NO_POINT) || (!column_type_has(c, NO_COMMA) && l->likely_decimal == ',');
+        column_type_begin(l, NOTATION);
         propose_options(l, comma ? ": --decimal ," : ": --decimal .");
         fputs(" makes such texts numbers", l->to);
         if (column_type_decimal(c) == 0 && strpbrk(c->first[NOTATION].text, ".,") != NULL) {
             fprintf(l->to, " (or --decimal %c if that is the decimal character)", comma ? '.' : ',');
         }
-    } else if (c->numbers > 0 && !has(c, NO_NULL)) {
-        begin(l, WORD);
+    } else if (c->numbers > 0 && !column_type_has(c, NO_NULL)) {
+        column_type_begin(l, WORD);
         propose_options(l, ":");
         fputs(" makes that NULL", l->to);
     } else if (c->numbers > 0 && c->numbers + c->amounts >= c->words - c->amounts) {
-        begin(l, WORD);
+        column_type_begin(l, WORD);
         propose_type(l, "any", "stores the numbers among its values as numbers");
-    } else if (has(c, NO_NULL) && c->amounts == c->words) {
-        begin(l, WORD);
+    } else if (column_type_has(c, NO_NULL) && c->amounts == c->words) {
+        column_type_begin(l, WORD);
         fputs(": a number has only digits and a sign before them", l->to);
     } else if (c->dates == c->words && is_local_date(c->first[WORD].text)) {
-        begin(l, WORD);
+        column_type_begin(l, WORD);
         fputs(": SQL sorts and computes only dates that are written like 2024-01-31", l->to);
     }
 }
@@ -492,30 +494,31 @@ static void explain_text(const struct line *l)
     if (c->reason == WORD) {
         explain_words(l);
     } else if (c->reason != MARKED) {
-        begin(l, c->reason == VERSION ? ZERO : c->reason);
+        column_type_begin(l, c->reason == VERSION ? ZERO : c->reason);
         fprintf(l->to, ", %s", why[c->reason]);
-        propose_type(l, has(c, REAL) ? "real" : "integer", "makes numbers of its values");
+        propose_type(l, column_type_has(c, REAL) ? "real" : "integer", "makes numbers of its values");
     }
 }
 
 static void explain_numbers(const struct line *l)
 {
     const struct column_type *c = l->c;
-    bool may_be_versions = c->decimal == 0 && has(c, ZERO) && has(c, DECIMALS_VARY) && !has(c, NO_VERSION);
+    bool may_be_versions = c->decimal == 0 && column_type_has(c, ZERO) && column_type_has(c, DECIMALS_VARY) &&
+                           !column_type_has(c, NO_VERSION);
 
-    if (l->likely_decimal == ',' && has(c, THOUSANDS) && !has(c, NO_COMMA)) {
-        begin(l, THOUSANDS);
+    if (l->likely_decimal == ',' && column_type_has(c, THOUSANDS) && !column_type_has(c, NO_COMMA)) {
+        column_type_begin(l, THOUSANDS);
         fprintf(l->to, ", read with a decimal point; if the point marks thousands: --decimal ,%s", l->again);
-    } else if (has(c, ROUNDED)) {
-        begin(l, ROUNDED);
+    } else if (column_type_has(c, ROUNDED)) {
+        column_type_begin(l, ROUNDED);
         fputs(", whose last digit is rounded", l->to);
         propose_type(l, "text", "keeps all digits");
     } else if (may_be_versions) {
-        begin(l, ZERO);
+        column_type_begin(l, ZERO);
         fputs(", which loses its last zero", l->to);
         propose_type(l, "text", "keeps it");
-    } else if (!has(c, NO_PLUS) && !has(c, REAL)) {
-        begin(l, PLUS);
+    } else if (!column_type_has(c, NO_PLUS) && !column_type_has(c, REAL)) {
+        column_type_begin(l, PLUS);
         fputs(", which loses its sign", l->to);
         propose_type(l, "text", "keeps it");
     }

@@ -61,7 +61,7 @@ static int next_char(struct csv *c)
     return ch;
 }
 
-static void put(struct csv *c, int ch)
+static void csv_put(struct csv *c, int ch)
 {
     if (c->text.len < c->text.cap) {
         c->text.data[c->text.len++] = (uint8_t)ch;
@@ -150,7 +150,7 @@ static int read_quoted(struct csv *c, int *ch, struct error *e)
                 break;
             }
         }
-        put(c, got);
+        csv_put(c, got);
         if (c->text.failed != Q_OK) {
             *ch = '\n';
             return error_set(e, Q_TOO_BIG,
@@ -193,7 +193,7 @@ static int read_field(struct csv *c, int *ch, struct error *e)
             if (*ch == c->escape && c->escape != 0) {
                 put_escaped(c, f, ch);
             } else {
-                put(c, *ch);
+                csv_put(c, *ch);
                 copy_ordinary(c, c->separator);
                 *ch = next_char(c);
             }
@@ -201,7 +201,7 @@ static int read_field(struct csv *c, int *ch, struct error *e)
         f->is_null = f->is_null && c->text.len == f->at + 2;
     }
     f->len = (uint32_t)c->text.len - f->at;
-    put(c, 0);
+    csv_put(c, 0);
     c->is_empty = c->is_empty && !f->quoted && c->text.failed == Q_OK &&
                   strspn(csv_text(c, c->count - 1), " ") == f->len;
     if (rv == 0 && c->text.failed != Q_OK) {

@@ -213,7 +213,7 @@ static struct rating *best_of(struct rating *ratings)
 }
 
 /* The best ones that make different texts. Returns how many there are. */
-static unsigned choose(struct rating *ratings, const struct rating *ret_best[PROPOSALS_MAX])
+static unsigned encodings_choose(struct rating *ratings, const struct rating *ret_best[PROPOSALS_MAX])
 {
     unsigned count = 0;
     long enough = 0;
@@ -251,7 +251,7 @@ void encodings_advise(const char *sample, size_t n, const char *word, size_t wor
         ratings[i] = (struct rating){.encoding = &encodings[i]};
         rate(&ratings[i], sample, n);
     }
-    unsigned count = choose(ratings, best);
+    unsigned count = encodings_choose(ratings, best);
     for (size_t at = 0, next;
          count > 1 && read_alike(best[0], best[1], word, word_len) && (next = next_word(sample, n, &at)) > 0;
          at += next) {

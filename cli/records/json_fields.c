@@ -97,7 +97,7 @@ static void replace_words(struct json_fields *f, const char *text, size_t n)
 }
 
 /* jansson says what is wrong with the N bytes, which begin in the object's line. */
-static int refuse(const struct json_fields *f, const char *text, size_t n, struct error *e)
+static int json_fields_refuse(const struct json_fields *f, const char *text, size_t n, struct error *e)
 {
     json_error_t where;
     json_t *root = json_loadb(text, n, JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL | JSON_DECODE_ANY, &where);
@@ -130,7 +130,7 @@ static int read_object(struct json_fields *f, struct record *record, struct erro
         record->text = text_of(&f->finite);
         record->text_len = f->finite.len;
         if (js_copy(&f->compact, record->text, record->text_len) == 0) {
-            return refuse(f, record->text, record->text_len, e);
+            return json_fields_refuse(f, record->text, record->text_len, e);
         }
     }
     return buf_check(&f->compact, "an object", e);
@@ -147,7 +147,7 @@ static int put_string(const struct json_fields *f, struct buf *to, const char *p
     }
     json_t *string = json_loadb(p, n, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
     if (string == NULL) {
-        return refuse(f, p, n, e); /* half a surrogate pair */
+        return json_fields_refuse(f, p, n, e); /* half a surrogate pair */
     }
     buf_put_bytes(to, json_string_value(string), json_string_length(string));
     json_decref(string);

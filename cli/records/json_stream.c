@@ -1,6 +1,6 @@
 #include "cli/records/json_stream.h"
 
-static int take(struct json_stream *s)
+static int json_stream_take(struct json_stream *s)
 {
     int c = getc_unlocked(s->from);
 
@@ -26,7 +26,7 @@ int json_stream_next(struct json_stream *s)
     int c;
 
     do {
-        c = take(s);
+        c = json_stream_take(s);
     } while (is_space(c));
     return c;
 }
@@ -40,7 +40,7 @@ int json_stream_peek(struct json_stream *s)
 }
 
 /* False: TO is full, and C is left to be read. */
-static bool put(struct json_stream *s, struct buf *to, int c)
+static bool json_stream_put(struct json_stream *s, struct buf *to, int c)
 {
     if (to != NULL && to->len < to->cap) {
         to->data[to->len++] = (uint8_t)c;
@@ -58,8 +58,8 @@ static bool put(struct json_stream *s, struct buf *to, int c)
 static bool read_string(struct json_stream *s, struct buf *to)
 {
     for (bool escaped = false;;) {
-        int c = take(s);
-        if (c == EOF || !put(s, to, c) || c == '\n') {
+        int c = json_stream_take(s);
+        if (c == EOF || !json_stream_put(s, to, c) || c == '\n') {
             return false;
         }
         if (c == '"' && !escaped) {
@@ -78,12 +78,12 @@ bool json_stream_value(struct json_stream *s, struct buf *to)
     }
     json_stream_peek(s);
     for (;;) {
-        int c = take(s);
+        int c = json_stream_take(s);
         if (depth == 0 && (c == ',' || c == '}' || c == ']')) { /* behind a number or a word */
             put_back(s, c);
             return true;
         }
-        if (c == EOF || !put(s, to, c) || (c == '"' && !read_string(s, to))) {
+        if (c == EOF || !json_stream_put(s, to, c) || (c == '"' && !read_string(s, to))) {
             return false;
         }
         depth += c == '{' || c == '[';

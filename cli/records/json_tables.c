@@ -144,7 +144,8 @@ static int choose_tinydb(const struct survey *v, const struct table **ret_table,
 }
 
 /* RET_TABLE is not set if the object is one row. */
-static int choose(const struct survey *v, bool whole, const struct table **ret_table, struct error *e)
+static int choose_json_tables(const struct survey *v, bool whole, const struct table **ret_table,
+                              struct error *e)
 {
     const struct records_json_options *o = v->options;
     bool is_tinydb =
@@ -206,7 +207,7 @@ int json_tables_choose(struct records *r, const struct records_json_options *opt
     bool whole = read_file(&v);
     progress_end(&v.progress);
     buf_close(&v.name);
-    int rv = ferror(r->from) ? records_read_error(v.stream.line, e) : choose(&v, whole, &t, e);
+    int rv = ferror(r->from) ? records_read_error(v.stream.line, e) : choose_json_tables(&v, whole, &t, e);
     *ret_closer = t->closer;
     return rv == 0 ? records_return(r, &t->place, e) : rv;
 }

@@ -18,7 +18,7 @@ struct reader {
     const char *p, *end;
 };
 
-static bool take(struct reader *r, const char *text)
+static bool numeral_take(struct reader *r, const char *text)
 {
     size_t n = strlen(text);
     bool found = (size_t)(r->end - r->p) >= n && memcmp(r->p, text, n) == 0;
@@ -34,7 +34,7 @@ static bool at_digit(const struct reader *r)
 
 static char take_sign(struct reader *r)
 {
-    return (char)(take(r, "+") ? '+' : take(r, "-") || take(r, "\u2212") ? '-' : 0);
+    return (char)(numeral_take(r, "+") ? '+' : numeral_take(r, "-") || numeral_take(r, "\u2212") ? '-' : 0);
 }
 
 /* Returns how many there are. */
@@ -61,7 +61,7 @@ static bool take_whole(struct reader *r, int decimal, struct numeral *x)
     x->whole = take_digits(r, x);
     bool may_have_marks = decimal != 0 && x->whole > 0 && x->whole <= GROUP && r->p < r->end;
     for (unsigned i = 0; may_have_marks && x->whole <= GROUP && i < sizeof marks / sizeof marks[0]; i++) {
-        while (take(r, marks[i])) {
+        while (numeral_take(r, marks[i])) {
             if (take_digits(r, x) != GROUP) {
                 return false;
             }
@@ -156,7 +156,7 @@ bool numeral_read(const char *p, size_t n, int decimal, struct numeral *ret)
     if (!take_whole(&r, decimal, ret)) {
         return false;
     }
-    ret->has_point = decimal == ',' ? take(&r, ",") : take(&r, ".");
+    ret->has_point = decimal == ',' ? numeral_take(&r, ",") : numeral_take(&r, ".");
     ret->decimals = take_digits(&r, ret);
     ret->scale = -ret->decimals;
     if (ret->whole + ret->decimals == 0 || !take_exponent(&r, ret) || r.p != r.end) {

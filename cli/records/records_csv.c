@@ -460,7 +460,7 @@ static void learn_row(struct table *t)
     }
 }
 
-static int refuse(const struct table *t, const struct error *first, struct error *e)
+static int records_csv_refuse(const struct table *t, const struct error *first, struct error *e)
 {
     uint64_t others = t->records.skipped - 1;
 
@@ -502,7 +502,7 @@ static int scan(struct table *t, struct error *e)
     if (rv != 0) {
         return error_copy(e, &now);
     }
-    return t->records.skipped > 0 && !t->options.skip_bad ? refuse(t, &first, e) : 0;
+    return t->records.skipped > 0 && !t->options.skip_bad ? records_csv_refuse(t, &first, e) : 0;
 }
 
 /* Whether the line of the names is a row: it has a figure where the others have figures, and nowhere a word
@@ -590,7 +590,7 @@ static void tell_of_footer(const struct table *t, const char *again)
     }
 }
 
-static void tell(const struct table *t)
+static void records_csv_tell(const struct table *t)
 {
     const char *again = t->options.again != NULL ? t->options.again : "";
 
@@ -639,7 +639,7 @@ static int open_table(struct table *t, struct error *e)
     end_types(t);
     rv = check_header(t, e);
     if (rv == 0) {
-        tell(t);
+        records_csv_tell(t);
         rv = records_return(&t->records, &(struct records_place){.at = begin.at, .line = begin.line}, e);
     }
     return rv;

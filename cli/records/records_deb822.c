@@ -165,7 +165,7 @@ static int read_stanza(struct deb822 *d, size_t *ret_bytes, struct error *e)
 /* ---- columns ---- */
 
 /* The first field of this name, in any case; NULL: there is none. */
-static const struct field *find(const struct deb822 *d, const char *name)
+static const struct field *records_deb822_find(const struct deb822 *d, const char *name)
 {
     for (const struct field *f = d->fields; f < d->fields + d->field_count; f++) {
         if (f->name_len == strlen(name) &&
@@ -237,7 +237,7 @@ static void set_values(struct deb822 *d)
     char *end;
 
     for (unsigned i = 0; i < COLUMNS; i++) {
-        const struct field *f = find(d, sources[i]);
+        const struct field *f = records_deb822_find(d, sources[i]);
         d->values[i] = f != NULL ? text_of(d->bytes.data + f->value, f->value_len) : (struct insert_value){0};
     }
     if (size->len > 0) {

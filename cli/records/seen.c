@@ -20,7 +20,7 @@ static uint64_t hash_of(const uint8_t *p, size_t n)
     return h != 0 ? h : 1;
 }
 
-static bool put(uint64_t *slots, size_t cap, uint64_t hash)
+static bool seen_put(uint64_t *slots, size_t cap, uint64_t hash)
 {
     size_t i = (size_t)(hash ^ (hash >> 32)) & (cap - 1);
     while (slots[i] != 0 && slots[i] != hash) {
@@ -33,14 +33,14 @@ static bool put(uint64_t *slots, size_t cap, uint64_t hash)
     return true;
 }
 
-static void grow(struct seen *s)
+static void seen_grow(struct seen *s)
 {
     size_t cap = s->cap != 0 ? s->cap * 2 : SEEN_FIRST;
     uint64_t *slots = memory_or_end(calloc(cap, sizeof *slots));
 
     for (size_t i = 0; i < s->cap; i++) {
         if (s->slots[i] != 0) {
-            put(slots, cap, s->slots[i]);
+            seen_put(slots, cap, s->slots[i]);
         }
     }
     free(s->slots);
@@ -51,9 +51,9 @@ static void grow(struct seen *s)
 bool seen_add(struct seen *s, const void *key, size_t n)
 {
     if (s->count * 2 >= s->cap) {
-        grow(s);
+        seen_grow(s);
     }
-    bool is_new = put(s->slots, s->cap, hash_of(key, n));
+    bool is_new = seen_put(s->slots, s->cap, hash_of(key, n));
     s->count += is_new;
     return is_new;
 }

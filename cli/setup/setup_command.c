@@ -279,7 +279,7 @@ static int write_nodes(struct setup *s, struct error *e)
 
 /* ---- what all have ---- */
 
-static int copy(struct setup *s, const char *from, const char *to, mode_t mode, struct error *e)
+static int setup_copy(struct setup *s, const char *from, const char *to, mode_t mode, struct error *e)
 {
     struct buf text;
     int rv = setup_files_get(&s->files, from, &text, e);
@@ -483,7 +483,7 @@ static int put_node(struct setup *s, const struct setup_node *node, struct error
 
     for (size_t i = 0; rv == 0 && i < count; i++) {
         snprintf(name, sizeof name, "%s/%s", node->name, shared[i]);
-        rv = copy(s, shared[i], name, SETUP_GROUP, e);
+        rv = setup_copy(s, shared[i], name, SETUP_GROUP, e);
     }
     snprintf(name, sizeof name, "%s/http.pem", node->name);
     snprintf(key_name, sizeof key_name, "%s/http.key", node->name);
@@ -511,7 +511,7 @@ static int delete_node(struct setup *s, const struct setup_node *node, struct er
 static int put_admin(struct setup *s, struct error *e)
 {
     struct buf urls;
-    int rv = copy(s, "ca.pem", "admin/ca.pem", SETUP_OWNER, e);
+    int rv = setup_copy(s, "ca.pem", "admin/ca.pem", SETUP_OWNER, e);
 
     buf_init(&urls, SETUP_TEXT_MAX);
     for (unsigned i = 0; i < s->count; i++) {
@@ -821,7 +821,7 @@ static int set_up(struct setup *s, struct error *e)
     return rv == 0 ? put_admin(s, e) : rv;
 }
 
-static int run(const struct args *a, struct error *e)
+static int setup_run(const struct args *a, struct error *e)
 {
     struct setup s = {.files = {.dir = a->words[0]}, .args = a};
 
@@ -865,6 +865,6 @@ const struct command setup_commands[] = {
      "Files that exist stay, except that each machine gets the present accounts and secret of DIR.\n"
      "Later, more names add machines, with the ports of the first one and the options that you added\n"
      "for the others. With --remove, --renew and --replace, NAME may be the id of the member.\n",
-     COMMAND_OPTIONS(options), .words_min = 1, .words_max = NODES_MAX + 1, .offline = true, .run = run},
+     COMMAND_OPTIONS(options), .words_min = 1, .words_max = NODES_MAX + 1, .offline = true, .run = setup_run},
     {.name = NULL},
 };

@@ -21,7 +21,7 @@ struct pager {
     void (*on_pipe)(int), (*on_interrupt)(int); /* from before it started */
 };
 
-static void start(struct pager *p)
+static void pager_start(struct pager *p)
 {
     const char *const argv[] = {"sh", "-c", p->command, NULL};
     posix_spawn_file_actions_t actions;
@@ -57,7 +57,7 @@ static bool fits(struct pager *p, const char *bytes, size_t n)
     return p->lines < p->screen.ws_row;
 }
 
-static void release(struct pager *p, FILE *to)
+static void pager_release(struct pager *p, FILE *to)
 {
     if (p->held.len > 0) {
         fwrite(p->held.data, 1, p->held.len, to);
@@ -75,8 +75,8 @@ static ssize_t on_write(void *ctx, const char *bytes, size_t n)
         return (ssize_t)n;
     }
     if (p->to == NULL) {
-        start(p);
-        release(p, p->to);
+        pager_start(p);
+        pager_release(p, p->to);
     }
     return (ssize_t)fwrite(bytes, 1, n, p->to);
 }
@@ -85,7 +85,7 @@ static int on_close(void *ctx)
 {
     struct pager *p = ctx;
 
-    release(p, stdout);
+    pager_release(p, stdout);
     if (p->to != NULL && p->to != stdout) {
         fclose(p->to);
         while (waitpid(p->pid, NULL, 0) < 0 && errno == EINTR) {

@@ -469,7 +469,7 @@ static void read_lines(struct shell *shell)
     remember(shell, "");
 }
 
-static void prepare(struct shell *shell)
+static void shell_prepare(struct shell *shell)
 {
     const char *terminal = getenv("TERM"), *editor = "";
     EditLine *line = shell->line;
@@ -515,7 +515,7 @@ void sql_session_shell(struct sql_session *s)
                           .script = {.typed = true}};
 
     buf_init(&shell.script.text, SHELL_TEXT_MAX);
-    prepare(&shell);
+    shell_prepare(&shell);
     s->shell = true;
     if (isatty(STDIN_FILENO)) {
         printf("Quorate shell. Statements end with ';'. Type .help for help.\n");

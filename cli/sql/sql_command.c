@@ -145,7 +145,7 @@ static int say_rolled_back(const struct sql_stream *stream, int rv, struct error
                : error_append(e, " (the transaction was rolled back)");
 }
 
-static int run(const struct args *a, struct client *client, struct error *e)
+static int sql_command_run(const struct args *a, struct client *client, struct error *e)
 {
     struct sql_stream stream = {.client = client};
     struct sql_session s = {
@@ -183,6 +183,6 @@ const struct command sql_commands[] = {
      "\n"
      "Commands such as .tables and .schema work everywhere; quorate sql .help lists them. --json\n"
      "prints the node's answer.\n",
-     COMMAND_OPTIONS(options), .words_max = 1000, .ask = run},
+     COMMAND_OPTIONS(options), .words_max = 1000, .ask = sql_command_run},
     {.name = NULL},
 };

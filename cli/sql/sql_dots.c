@@ -446,7 +446,7 @@ static void help_row(const struct dot *d, FILE *to)
 }
 
 /* By its name, with or without the dot, or by a beginning of it that no other has. */
-static const struct dot *find(const char *name)
+static const struct dot *sql_dots_find(const char *name)
 {
     const struct dot *found = NULL;
     size_t n = strlen(name), bare = name[0] != '.';
@@ -506,7 +506,7 @@ static int unknown(const char *name, struct error *e)
 static int dot_help(struct sql_session *s, const struct words *w, struct error *e)
 {
     if (w->count > 0) {
-        const struct dot *d = find(w->word[0].text);
+        const struct dot *d = sql_dots_find(w->word[0].text);
         if (d == NULL) {
             return unknown(w->word[0].text, e);
         }
@@ -575,7 +575,7 @@ int sql_dots_run(struct sql_session *s, const char *line, size_t n, struct error
     n -= n > 1 && line[n - 1] == ';' && !isspace((unsigned char)line[n - 2]); /* out of habit */
     copy = memory_or_end(strndup(line, n));
     rv = split(copy, &name, &words, e);
-    d = rv == 0 && name != NULL ? find(name) : NULL;
+    d = rv == 0 && name != NULL ? sql_dots_find(name) : NULL;
     if (rv == 0 && d == NULL) {
         rv = unknown(name != NULL ? name : "", e);
     } else if (rv == 0 && (words.count < d->min || words.count > d->max)) {

@@ -103,7 +103,7 @@ static void read_cell(const struct rows *r, const json_t *v, struct cell *ret_ce
     c->n = strlen(c->bytes);
 }
 
-static void put(const struct rows *r, const char *p, size_t n)
+static void sql_result_put(const struct rows *r, const char *p, size_t n)
 {
     if (!r->format->terminal) {
         fwrite(p, 1, n, r->to);
@@ -153,14 +153,14 @@ static void put_csv(const struct rows *r, const struct cell *c)
                     memmem(c->bytes, c->n, separator, strlen(separator)) != NULL));
 
     if (!quoted) {
-        put(r, c->bytes, c->n);
+        sql_result_put(r, c->bytes, c->n);
         return;
     }
     fputs(formula ? "\"'" : "\"", r->to);
     for (size_t at = 0; at < c->n;) {
         const char *quote = memchr(c->bytes + at, '"', c->n - at);
         size_t n = quote != NULL ? (size_t)(quote - c->bytes) + 1 - at : c->n - at;
-        put(r, c->bytes + at, n);
+        sql_result_put(r, c->bytes + at, n);
         if (quote != NULL) {
             fputc('"', r->to);
         }
@@ -176,7 +176,7 @@ static void put_fields(const struct rows *r, const json_t *row)
         read_cell(r, json_array_get(row, i), &c);
         fputs(i > 0 ? separator_of(r->format) : "", r->to);
         if (r->format->mode == SQL_MODE_LIST) {
-            put(r, c.bytes, c.n);
+            sql_result_put(r, c.bytes, c.n);
         } else if (r->format->mode != SQL_MODE_SPREADSHEET || !put_code(r, &c)) {
             put_csv(r, &c);
         }
@@ -192,7 +192,7 @@ static void put_json(const struct rows *r, const json_t *v)
 
     if (json_is_number(v)) {
         read_cell(r, v, &c);
-        put(r, c.bytes, c.n);
+        sql_result_put(r, c.bytes, c.n);
     } else {
         done_or_end(json_dumpf(v, r->to, JSON_ENCODE_ANY) == 0 || ferror(r->to));
     }
@@ -217,10 +217,10 @@ static void put_lines(const struct rows *r, const json_t *row)
         const json_t *name = json_array_get(r->columns, k);
         struct cell c;
         fprintf(r->to, "%*s", (int)(r->name_width - json_string_length(name)), "");
-        put(r, json_string_value(name), json_string_length(name));
+        sql_result_put(r, json_string_value(name), json_string_length(name));
         fputs(" = ", r->to);
         read_cell(r, json_array_get(row, k), &c);
-        put(r, c.bytes, c.n);
+        sql_result_put(r, c.bytes, c.n);
         fputc('\n', r->to);
     }
 }

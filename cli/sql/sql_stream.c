@@ -30,7 +30,7 @@ enum sql_kind sql_stream_kind(const char *p, size_t n)
 }
 
 /* Returns the status of the answer, 0 if there is none; RET_NUMBER, which may be NULL, gets its body. */
-static int ask(const struct sql_stream *s, const char *target, long *ret_number)
+static int sql_stream_ask(const struct sql_stream *s, const char *target, long *ret_number)
 {
     const struct client_request request = {
         .method = "GET", .target = target, .policy = CLIENT_REPEATABLE, .own_time = true};
@@ -50,10 +50,10 @@ static int ask(const struct sql_stream *s, const char *target, long *ret_number)
 bool sql_stream_is_offered(struct sql_stream *s)
 {
     long old_member = 0; /* stays 0 for an account that may not see the status */
-    int status = s->offered ? 0 : ask(s, "/v3", NULL);
+    int status = s->offered ? 0 : sql_stream_ask(s, "/v3", NULL);
 
     if (status == STATUS_OK) {
-        ask(s, "/status?key=quorate.rules_wait_for_member", &old_member);
+        sql_stream_ask(s, "/status?key=quorate.rules_wait_for_member", &old_member);
         s->offered = old_member == 0;
     }
     return s->offered || status == 0; /* without a node, the statement fails and says why */
@@ -176,7 +176,7 @@ static void replace(char **text, const char *with)
 }
 
 /* Gives the stream up. The leader is told, so that the next writer need not wait; also after Ctrl-C. */
-static void drop(struct sql_stream *s)
+static void sql_stream_drop(struct sql_stream *s)
 {
     const volatile sig_atomic_t *cancel = s->client->cancel;
     struct client_response response;
@@ -319,7 +319,7 @@ static int exchange(struct sql_stream *s, char *body, enum sql_kind kind, bool h
     }
     free(body);
     if (!answered) {
-        drop(s);
+        sql_stream_drop(s);
         s->phase = s->phase == SQL_AUTOCOMMIT || kind == SQL_COMMIT ? SQL_AUTOCOMMIT : SQL_FAILED;
     }
     return rv;
@@ -350,8 +350,8 @@ static void keep_setting(struct sql_stream *s, const struct cursor *sql)
     s->settings = all;
 }
 
-static int run(struct sql_stream *s, const struct command_sql *statement, enum sql_kind kind, bool reads,
-               struct buf *result, struct error *e)
+static int run_sql_stream(struct sql_stream *s, const struct command_sql *statement, enum sql_kind kind,
+                          bool reads, struct buf *result, struct error *e)
 {
     if (s->commit != NULL && kind == SQL_COMMIT) {
         return repeat_commit(s, result, e);
@@ -360,7 +360,7 @@ static int run(struct sql_stream *s, const struct command_sql *statement, enum s
         return error_set(e, Q_UNKNOWN, "cannot roll back: the outcome of the last COMMIT is unknown");
     }
     if (s->commit != NULL) {
-        drop(s);
+        sql_stream_drop(s);
     }
     if (kind == SQL_ROLLBACK && sql_stream_roll_back(s)) {
         result_put_write(result, 0, 0, 0);
@@ -382,7 +382,7 @@ static int run(struct sql_stream *s, const struct command_sql *statement, enum s
     s->by_savepoint = opens ? kind == SQL_SAVEPOINT : s->by_savepoint;
     int rv = exchange(s, make_request(s, statement), kind, has_outcome, result, e);
     if (rv != 0 && opens) {
-        drop(s);
+        sql_stream_drop(s);
         s->phase = SQL_FAILED;
     }
     if (rv == 0 && outside && kind == SQL_SETTING && !reads) {
@@ -398,7 +398,7 @@ bool sql_stream_run(struct sql_stream *s, const struct command_sql *statement, b
     char text[2 * ERROR_TEXT_MAX];
     struct error e;
 
-    if (run(s, statement, kind, reads, result, &e) == 0) {
+    if (run_sql_stream(s, statement, kind, reads, result, &e) == 0) {
         return true;
     }
     bool ended = was_open && s->phase == SQL_AUTOCOMMIT && e.code != Q_UNKNOWN;
@@ -414,7 +414,7 @@ bool sql_stream_roll_back(struct sql_stream *s)
     bool open = s->phase != SQL_AUTOCOMMIT;
 
     if (open) {
-        drop(s);
+        sql_stream_drop(s);
     }
     s->phase = SQL_AUTOCOMMIT;
     return open;
@@ -425,7 +425,7 @@ bool sql_stream_close(struct sql_stream *s)
     bool open = sql_stream_roll_back(s);
 
     if (s->commit != NULL) {
-        drop(s);
+        sql_stream_drop(s);
     }
     free(s->baton);
     free(s->settings);

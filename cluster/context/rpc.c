@@ -124,7 +124,7 @@ void rpc_withdraw(struct rpc *rpc, const struct rpc_call *call)
     send_request(rpc, call->to, RPC_WITHDRAW, 0, number, sizeof number);
 }
 
-static void finish(struct rpc_call *call, const struct rpc_reply *reply)
+static void rpc_finish(struct rpc_call *call, const struct rpc_reply *reply)
 {
     list_remove(&call->link);
     call->done(call, reply);
@@ -150,7 +150,7 @@ void rpc_tell(struct rpc *rpc)
         if (call->ended != NULL) {
             reply.error = *call->ended;
         }
-        finish(call, &reply);
+        rpc_finish(call, &reply);
     }
 }
 
@@ -160,7 +160,7 @@ static void on_soon(void *owner)
 }
 
 /* Ends a call without a reply. WHY: what went wrong, if it may be done; else Q_NO_LEADER says enough. */
-static void fail(struct rpc_call *call, const char *why)
+static void rpc_fail(struct rpc_call *call, const char *why)
 {
     const char *unknown = kinds[call->kind].unknown;
     struct rpc_reply reply = {.result = NULL};
@@ -171,7 +171,7 @@ static void fail(struct rpc_call *call, const char *why)
     } else {
         error_set(&reply.error, Q_UNKNOWN, "%s: %s", why, unknown);
     }
-    finish(call, &reply);
+    rpc_finish(call, &reply);
 }
 
 static void expire(struct rpc_call *call)
@@ -179,10 +179,10 @@ static void expire(struct rpc_call *call)
     struct rpc_reply reply = {.result = NULL};
 
     if (kinds[call->kind].unknown != NULL) {
-        fail(call, "the leader did not answer in time");
+        rpc_fail(call, "the leader did not answer in time");
     } else {
         error_set(&reply.error, Q_TIMEOUT, "timeout waiting for node to respond");
-        finish(call, &reply);
+        rpc_finish(call, &reply);
     }
 }
 
@@ -194,7 +194,7 @@ void rpc_down(struct rpc *rpc, uint64_t to)
     while (!list_empty(&mine)) {
         struct rpc_call *call = CONTAINER_OF(mine.next, struct rpc_call, link);
         if (call->to == to) {
-            fail(call, "the connection to the leader broke");
+            rpc_fail(call, "the connection to the leader broke");
         } else {
             list_remove(&call->link);
             list_push(&rpc->calls, &call->link);
@@ -240,7 +240,7 @@ void rpc_tick(struct rpc *rpc, uint64_t leader)
         const char *why = why_stray(rpc, call, leader, now);
 
         if (why != NULL) {
-            fail(call, why);
+            rpc_fail(call, why);
         } else if (call->timeout_ms != 0 && now >= call->deadline_ms) {
             expire(call);
         } else {
@@ -269,7 +269,7 @@ static int receive_reply(struct rpc *rpc, uint64_t from, const uint8_t *body, si
     LIST_EACH (&rpc->calls, item) {
         struct rpc_call *call = CONTAINER_OF(item, struct rpc_call, link);
         if (head.session == rpc->last.session && head.number == call->number && call->to == from) {
-            finish(call, &reply);
+            rpc_finish(call, &reply);
             return 0;
         }
     }

@@ -43,7 +43,7 @@ static struct member_version version_of(const struct sqlite_versions *v, uint64_
     return i < PEERS_MAX ? v->rows[i] : (struct member_version){.id = id, .build = v->own};
 }
 
-static bool has(const struct sqlite_versions *v, uint64_t id, struct build_id build)
+static bool sqlite_versions_has(const struct sqlite_versions *v, uint64_t id, struct build_id build)
 {
     return build_id_compare(version_of(v, id).build, build) == 0;
 }
@@ -136,7 +136,7 @@ static int save(struct sqlite_versions *v, struct error *e)
     return rv == Q_NO_SPACE ? 0 : rv; /* the next connection tries again */
 }
 
-static int load(struct sqlite_versions *v, struct error *e)
+static int sqlite_versions_load(struct sqlite_versions *v, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
     struct buf file = {.max = TABLE_BYTES_MAX + 4};
@@ -189,7 +189,7 @@ int sqlite_versions_open(struct sqlite_versions *v, struct error *e)
     }
     v->own = build_id_of(text);
     v->own.number += config->sqlite_later;
-    int rv = config->first_release ? 0 : load(v, e);
+    int rv = config->first_release ? 0 : sqlite_versions_load(v, e);
     return rv == 0 && config->adopt_sqlite && !config->in_memory ? assume_last_sqlite(v, e) : rv;
 }
 
@@ -201,7 +201,7 @@ static bool differ(const struct sqlite_versions *v, bool connected)
     for (unsigned i = 0; i < members_count(v->context->members); i++) {
         uint64_t id = members_at(v->context->members, i)->id;
 
-        if (!has(v, id, v->own) && (!connected || version_of(v, id).heard)) {
+        if (!sqlite_versions_has(v, id, v->own) && (!connected || version_of(v, id).heard)) {
             return true;
         }
     }
@@ -225,7 +225,7 @@ static struct support support_of(const struct sqlite_versions *v, struct build_i
         const struct member *m = members_in(v->context->members, all[i].id);
 
         s.all += all[i].role == CONSENSUS_VOTER;
-        if (all[i].role == CONSENSUS_VOTER && has(v, all[i].id, build)) {
+        if (all[i].role == CONSENSUS_VOTER && sqlite_versions_has(v, all[i].id, build)) {
             s.voters++;
             s.certain += version_of(v, all[i].id).boots > 0;
             s.staying += m != NULL && m->state != MEMBER_LEAVING && m->state != MEMBER_STANDBY;
@@ -299,7 +299,7 @@ int sqlite_versions_check_leader(const struct sqlite_versions *v, uint64_t id, s
     struct build_id leading = leading_version(v);
     char its[NAME_BYTES], theirs[NAME_BYTES];
 
-    return has(v, id, leading)
+    return sqlite_versions_has(v, id, leading)
                ? 0
                : error_set(e, Q_CONFLICT,
                            "node %" PRIu64 " has SQLite %s, and only nodes with %s lead until most voters "
@@ -365,7 +365,7 @@ static enum consensus_claim claim_of(const struct sqlite_versions *v)
     if (cluster_is_new(v)) {
         return differ(v, true) || expects_table(v) ? CONSENSUS_FOLLOWS_ONLY : CONSENSUS_MAY_LEAD;
     }
-    if (has(v, v->context->id, leading_version(v))) {
+    if (sqlite_versions_has(v, v->context->id, leading_version(v))) {
         return CONSENSUS_MAY_LEAD;
     }
     return v->leaderless_ms != 0 && is_over(v, v->leaderless_ms) ? CONSENSUS_REPLICATES_ONLY
@@ -412,7 +412,7 @@ static void ask_for_leadership(struct sqlite_versions *v, uint64_t leader)
     struct context *c = v->context;
     uint8_t body[8];
 
-    if (v->asks || c->stopping || version_of(v, leader).heard || has(v, leader, v->own) ||
+    if (v->asks || c->stopping || version_of(v, leader).heard || sqlite_versions_has(v, leader, v->own) ||
         !consensus_is_voter(c->consensus, c->id) || consensus_meta(c->consensus)->fence != META_NO_FENCE) {
         return;
     }

@@ -119,7 +119,8 @@ static bool take_text(struct cursor *c, char *to, size_t size)
     return true;
 }
 
-static int decode(const uint8_t *p, size_t n, struct cluster_info *ret_cluster_info, struct error *e)
+static int cluster_info_decode(const uint8_t *p, size_t n, struct cluster_info *ret_cluster_info,
+                               struct error *e)
 {
     struct cursor c = cursor_of(p, n), crc = cursor_of(n >= 4 ? p + n - 4 : p, n >= 4 ? 4 : 0);
     struct cluster_info found;
@@ -150,8 +151,8 @@ int cluster_info_load(struct env *env, const char *dir, struct cluster_info *ret
     buf_init(&b, FILE_MAX);
     rv = whole_file_read(env, path, &b, e);
     if (rv == 0 || rv == Q_TOO_BIG) {
-        rv =
-            rv == 0 ? decode(b.data, b.len, ret_cluster_info, e) : error_set(e, Q_CORRUPT, "it is too large");
+        rv = rv == 0 ? cluster_info_decode(b.data, b.len, ret_cluster_info, e)
+                     : error_set(e, Q_CORRUPT, "it is too large");
         rv = rv == 0 ? 0 : error_wrap(e, "%.200s", path);
     }
     buf_close(&b);

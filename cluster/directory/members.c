@@ -55,7 +55,7 @@ static int check_member(const struct member *m, struct error *e)
     return 0;
 }
 
-static struct member *find(struct member *all, unsigned known, uint64_t id)
+static struct member *find_members(struct member *all, unsigned known, uint64_t id)
 {
     for (unsigned i = 0; i < known; i++) {
         if (all[i].id == id) {
@@ -130,7 +130,8 @@ static bool is_zero(const uint8_t *p, size_t n)
 }
 
 /* One copy. RET_ALL is returned. */
-static int decode(const uint8_t *p, size_t n, struct member **ret_all, unsigned *ret_known, struct error *e)
+static int members_decode(const uint8_t *p, size_t n, struct member **ret_all, unsigned *ret_known,
+                          struct error *e)
 {
     struct cursor in = cursor_of(p, n);
     const uint8_t *magic = cursor_bytes(&in, sizeof file_magic);
@@ -177,7 +178,7 @@ static int read_file(struct members *m, struct buf *bytes, struct error *e)
 }
 
 /* Q_CORRUPT: no copy is whole. */
-static int load(struct members *m, struct error *e)
+static int members_load(struct members *m, struct error *e)
 {
     struct member *all = NULL, *copy = NULL;
     unsigned known = 0, copy_known = 0, whole = 0;
@@ -186,7 +187,7 @@ static int load(struct members *m, struct error *e)
     buf_init(&bytes, 2 * (size_t)COPY_MAX);
     int rv = read_file(m, &bytes, e);
     for (unsigned i = 0; i < 2 && (rv == 0 || (i > 0 && rv == Q_CORRUPT)); i++) {
-        rv = decode(bytes.data + i * (bytes.len / 2), bytes.len / 2, &copy, &copy_known, &m->damage);
+        rv = members_decode(bytes.data + i * (bytes.len / 2), bytes.len / 2, &copy, &copy_known, &m->damage);
         if (rv == 0 && whole++ == 0) {
             all = copy;
             known = copy_known;
@@ -215,7 +216,7 @@ int members_open(struct env *env, const char *dir, const struct peers_member *fi
     m->magic = MEMBERS_MAGIC;
     m->env = env;
     snprintf(m->dir, sizeof m->dir, "%s", dir);
-    int rv = load(m, &m->damage);
+    int rv = members_load(m, &m->damage);
     if ((rv == Q_NOT_FOUND || rv == Q_CORRUPT) && count > 0) {
         m->damage.code = rv == Q_CORRUPT ? Q_CORRUPT : Q_OK;
         rv = take_first(m, first, count, e);
@@ -289,7 +290,7 @@ static bool same(const struct member *a, const struct member *b)
 /* Into ALL, which has room. */
 static bool merge(struct member *all, unsigned *known, const struct member *row)
 {
-    struct member *old = find(all, *known, row->id);
+    struct member *old = find_members(all, *known, row->id);
 
     if (old == NULL) {
         all[(*known)++] = *row;
@@ -353,7 +354,7 @@ const struct member *members_known_at(const struct members *m, unsigned i)
 
 const struct member *members_find(const struct members *m, uint64_t id)
 {
-    return find(m->all, m->known, id);
+    return find_members(m->all, m->known, id);
 }
 
 const struct member *members_in(const struct members *m, uint64_t id)

@@ -155,7 +155,7 @@ static void take_members(struct recovery *r)
     members_free(members);
 }
 
-static int look(struct recovery *r, struct error *e)
+static int recovery_look(struct recovery *r, struct error *e)
 {
     int rv = cluster_info_load(r->env, r->dir, &r->cluster_info, e);
 
@@ -232,7 +232,7 @@ int recovery_open(struct env *env, const char *dir, const char *vfs, struct reco
     int rv = lock(&r, e);
 
     if (rv == 0 && !r.under_way) {
-        rv = look(&r, &why);
+        rv = recovery_look(&r, &why);
         if (rv == Q_IO || rv == Q_NOMEM) {
             *e = why;
         } else if (rv != 0) {
@@ -376,7 +376,7 @@ static int bring_up_to_date(const struct recovery *r, const struct found_config 
 }
 
 /* Makes DIR/recovery, empty. */
-static int prepare(const struct recovery *r, char ret_dir[PATH_BYTES], struct error *e)
+static int recovery_prepare(const struct recovery *r, char ret_dir[PATH_BYTES], struct error *e)
 {
     path_of(r->dir, RECOVERY_NEW, ret_dir);
     if (holds_meta(r->env, r->dir, RECOVERY_OLD)) {
@@ -405,7 +405,7 @@ static int make(const struct recovery *r, const struct recovery_options *options
         .scan = true,
     };
     struct store_position at;
-    int rv = prepare(r, dir, e);
+    int rv = recovery_prepare(r, dir, e);
 
     take_rules(r, options, &config);
     /* So that it is another cluster than the old one, and than one made of another survivor. */

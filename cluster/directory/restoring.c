@@ -27,7 +27,7 @@ int restoring_end(struct env *env, const char *dir, struct error *e)
     return rv == 0 || rv == Q_NOT_FOUND ? env_sync_dir(env, dir, e) : rv;
 }
 
-static void look(void *ctx, const char *name)
+static void restoring_look(void *ctx, const char *name)
 {
     bool *found = ctx;
 
@@ -40,7 +40,7 @@ int restoring_check(struct env *env, const char *dir, struct error *e)
     struct error ignored; /* opening or making the directory says what is wrong with it */
     bool found = false;
 
-    env_list_dir(env, dir, look, &found, &ignored);
+    env_list_dir(env, dir, restoring_look, &found, &ignored);
     return found ? error_set(e, Q_CONFLICT,
                              "%s/" RESTORING_NAME
                              " is there: a restore works in this directory, or was broken off in it. If none "

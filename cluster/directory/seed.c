@@ -24,8 +24,8 @@ static int check_list(const struct found_config *config, struct error *e)
 }
 
 /* A store whose digest is that of its content, without members, and durable. */
-static int settle(const struct found_config *config, struct store *s, struct store_position *ret_at,
-                  struct error *e)
+static int seed_settle(const struct found_config *config, struct store *s, struct store_position *ret_at,
+                       struct error *e)
 {
     struct store_recount counted = {.wrong = false};
     struct store_position at;
@@ -74,7 +74,7 @@ static int prepare_database(const struct found_config *config, struct store_posi
     int rv = seed_open_store(config, false, &s, e);
 
     if (rv == 0) {
-        rv = settle(config, s, ret_at, e);
+        rv = seed_settle(config, s, ret_at, e);
         store_close(s);
     }
     return rv;

@@ -99,7 +99,7 @@ static uint64_t cost_of(const struct capacity *c, enum removal removal, uint64_t
     return removal == REMOVAL_ROWS ? tried : content > KEY_BYTES ? KEY_BYTES : content;
 }
 
-static void tell(struct capacity *c, uint64_t to)
+static void capacity_tell(struct capacity *c, uint64_t to)
 {
     uint8_t body[SPACE_FRAME_BYTES];
 
@@ -113,7 +113,7 @@ static void tell(struct capacity *c, uint64_t to)
 static void tell_all(struct capacity *c)
 {
     for (unsigned i = 0; i < members_count(c->context->members); i++) {
-        tell(c, members_at(c->context->members, i)->id);
+        capacity_tell(c, members_at(c->context->members, i)->id);
     }
     c->told_ms = env_now_ms(c->context->env);
 }
@@ -139,7 +139,7 @@ void capacity_changed(void *ctx)
 void capacity_up(struct capacity *c, uint64_t id)
 {
     if (c->space->full) {
-        tell(c, id);
+        capacity_tell(c, id);
     }
 }
 

@@ -50,7 +50,7 @@ static void compact(struct compactor *c)
 
 static void checkpoint_done(struct env_work *work);
 
-static void start(struct compactor *c)
+static void compactor_start(struct compactor *c)
 {
     c->busy = true;
     c->is_last = c->finished != NULL;
@@ -72,7 +72,7 @@ static void checkpoint_done(struct env_work *work)
         compact(c);
     }
     if (c->finished != NULL && !c->is_last && !c->failed) {
-        start(c); /* what was applied meanwhile is not in this one */
+        compactor_start(c); /* what was applied meanwhile is not in this one */
     } else if (c->finished != NULL) {
         c->finished(c->finished_ctx);
     }
@@ -91,7 +91,7 @@ void compactor_poll(struct compactor *c, uint64_t applied, uint64_t floor)
 
     if (!c->busy && !c->held && !c->no_room && c->finished == NULL && due && applied > 0) {
         c->floor = floor;
-        start(c);
+        compactor_start(c);
     }
 }
 
@@ -99,7 +99,7 @@ void compactor_make_room(struct compactor *c, uint64_t floor)
 {
     if (!c->busy && !c->held && c->finished == NULL && c->log_bytes != UINT64_MAX) {
         c->floor = floor;
-        start(c);
+        compactor_start(c);
     }
 }
 
@@ -108,6 +108,6 @@ void compactor_finish(struct compactor *c, void (*finished)(void *ctx), void *ct
     c->finished = finished;
     c->finished_ctx = ctx;
     if (!c->busy) {
-        start(c);
+        compactor_start(c);
     }
 }

@@ -90,7 +90,7 @@ static void let_go(struct snapshots *s, struct kept_snapshot *snapshot)
 }
 
 /* One of the same index and term is there already: that one stays. */
-static void add(struct snapshots *s, const struct kept_snapshot *snapshot)
+static void snapshots_add(struct snapshots *s, const struct kept_snapshot *snapshot)
 {
     struct kept_snapshot *first = s->kept.of;
 
@@ -234,7 +234,7 @@ static void go(struct snapshots *s, enum snapshots_phase phase)
     env_run(s->context->env, &s->work);
 }
 
-static void release(struct snapshots *s)
+static void snapshots_release(struct snapshots *s)
 {
     if (s->holds) {
         s->holds = false;
@@ -262,9 +262,9 @@ static bool refuse_loan(struct snapshots *s, const struct error *why)
     return loan != NULL;
 }
 
-static void end(struct snapshots *s, const struct error *failed)
+static void snapshots_end(struct snapshots *s, const struct error *failed)
 {
-    release(s);
+    snapshots_release(s);
     take_free(s->take);
     s->take = NULL;
     s->phase = SNAPSHOTS_IDLE;
@@ -277,11 +277,11 @@ static void end(struct snapshots *s, const struct error *failed)
     s->config.done(s->context, failed);
 }
 
-static void fail(struct snapshots *s)
+static void snapshots_fail(struct snapshots *s)
 {
     struct error why = s->error;
 
-    end(s, &why);
+    snapshots_end(s, &why);
     if (why.code == Q_CORRUPT) {
         s->config.corrupt(s->context, &why);
     } else if (why.code == Q_IO) {
@@ -291,7 +291,7 @@ static void fail(struct snapshots *s)
 
 static void try_again(struct snapshots *s)
 {
-    release(s);
+    snapshots_release(s);
     s->phase = SNAPSHOTS_IDLE;
     s->wanted = true;
     s->again_ms = env_now_ms(s->context->env) + AGAIN_MS;
@@ -332,7 +332,7 @@ static void begin_copying(struct snapshots *s)
                           snapshot.configuration_len);
     }
     if (s->rc != 0) {
-        fail(s);
+        snapshots_fail(s);
         return;
     }
     *config = (struct take_config){
@@ -361,18 +361,18 @@ static void finished(struct snapshots *s)
     uint64_t now = env_now_ms(s->context->env);
     const struct take_progress *progress = &s->take->progress;
 
-    add(s, &(struct kept_snapshot){.index = m->index,
-                                   .term = m->term,
-                                   .bytes = m->snapshot_bytes,
-                                   .chunks = m->chunks,
-                                   .kept_until_ms = now + SNAPSHOTS_SEND_MS});
+    snapshots_add(s, &(struct kept_snapshot){.index = m->index,
+                                             .term = m->term,
+                                             .bytes = m->snapshot_bytes,
+                                             .chunks = m->chunks,
+                                             .kept_until_ms = now + SNAPSHOTS_SEND_MS});
     metric_add(&s->counters[C_CHUNKS_NEW], (int64_t)progress->chunks_new);
     context_log(s->context,
                 "image_taken index=%" PRIu64 " term=%" PRIu64 " bytes=%" PRIu64 " chunks=%" PRIu32
                 " chunks_new=%" PRIu64 " bytes_new=%" PRIu64 " ms=%" PRIu64,
                 m->index, m->term, m->snapshot_bytes, m->chunks, progress->chunks_new, progress->bytes_new,
                 now - s->since_ms);
-    end(s, NULL);
+    snapshots_end(s, NULL);
 }
 
 static void swept(struct snapshots *s)
@@ -405,11 +405,11 @@ static void thread_done(struct env_work *work)
         swept(s);
     } else if (s->called_off && s->rc != Q_IO) {
         error_set(&s->error, Q_CLOSED, "the snapshot was cancelled");
-        fail(s);
+        snapshots_fail(s);
     } else if (s->phase == SNAPSHOTS_HOLDING && s->rc == Q_BUSY) {
         try_again(s);
     } else if (s->rc != 0) {
-        fail(s);
+        snapshots_fail(s);
     } else if (s->phase == SNAPSHOTS_HOLDING && s->loan != NULL) {
         lend(s);
     } else if (s->phase == SNAPSHOTS_HOLDING) {
@@ -418,7 +418,7 @@ static void thread_done(struct env_work *work)
         s->progress = s->take->progress;
         go(s, SNAPSHOTS_COPYING);
     } else if (s->phase == SNAPSHOTS_COPYING) {
-        release(s);
+        snapshots_release(s);
         go(s, SNAPSHOTS_FINISHING);
     } else {
         finished(s);
@@ -485,7 +485,7 @@ void snapshots_return(struct snapshots *s, struct file_loan *loan)
     }
     if (s->phase == SNAPSHOTS_LENT) {
         s->loan = NULL;
-        release(s);
+        snapshots_release(s);
         s->phase = SNAPSHOTS_IDLE;
     } else {
         s->loan = &given_back;
@@ -520,11 +520,11 @@ static void keep_what_is_left(struct snapshots *s)
 {
     for (unsigned i = s->catalog->count; i > 0 && s->kept.count < SNAPSHOTS_KEPT_MAX; i--) {
         const struct catalog_entry *entry = &s->catalog->entry[i - 1];
-        add(s, &(struct kept_snapshot){.index = entry->index,
-                                       .term = entry->term,
-                                       .bytes = entry->snapshot_bytes,
-                                       .kept_until_ms = env_now_ms(s->context->env) + LEFT_MS,
-                                       .keep_ms = LEFT_MS});
+        snapshots_add(s, &(struct kept_snapshot){.index = entry->index,
+                                                 .term = entry->term,
+                                                 .bytes = entry->snapshot_bytes,
+                                                 .kept_until_ms = env_now_ms(s->context->env) + LEFT_MS,
+                                                 .keep_ms = LEFT_MS});
     }
     s->unswept = true;
 }

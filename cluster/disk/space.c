@@ -49,7 +49,7 @@ static int size_of(const struct space *s, const char *path, uint64_t *ret_size, 
 }
 
 /* The blocks are free for all only when the removal is on the disk. */
-static int give_up(struct space *s, struct error *e)
+static int space_give_up(struct space *s, struct error *e)
 {
     int rc = env_unlink(s->context->env, s->path, e);
 
@@ -76,7 +76,7 @@ static int write_piece(struct space *s, struct env_file *file, struct error *e)
     return rc;
 }
 
-static int grow(struct space *s, struct error *e)
+static int space_grow(struct space *s, struct error *e)
 {
     struct env_file *file;
     int rc = env_open(s->context->env, s->path, ENV_WRITE, &file, e);
@@ -121,7 +121,7 @@ static void weigh_database(struct space *s)
     size_of(s, wal, &s->seen_wal, NULL);
 }
 
-static int look(struct space *s, struct error *e)
+static int space_look(struct space *s, struct error *e)
 {
     if (s->full || s->lent) {
         weigh_database(s);
@@ -129,17 +129,17 @@ static int look(struct space *s, struct error *e)
     return env_space(s->context->env, s->context->config->dir, &s->seen_free, e);
 }
 
-static void run(struct env_work *work)
+static void space_run(struct env_work *work)
 {
     struct space *s = CONTAINER_OF(work, struct space, work);
 
     s->rc = 0;
     switch (s->job) {
     case JOB_LOOK: break;
-    case JOB_GROW: s->rc = grow(s, &s->error); break;
-    case JOB_GIVE_UP: s->rc = give_up(s, &s->error); break;
+    case JOB_GROW: s->rc = space_grow(s, &s->error); break;
+    case JOB_GIVE_UP: s->rc = space_give_up(s, &s->error); break;
     }
-    s->rc = s->rc == 0 ? look(s, &s->error) : s->rc;
+    s->rc = s->rc == 0 ? space_look(s, &s->error) : s->rc;
 }
 
 /* From here on the loop. */
@@ -163,7 +163,7 @@ static void retry(const struct context *c)
     }
 }
 
-static void take(struct space *s)
+static void space_take(struct space *s)
 {
     s->free = s->seen_free;
     s->ballast = s->seen_ballast;
@@ -212,7 +212,7 @@ static bool is_used_up(const struct space *s)
     return s->lent && room_for_writes(s) < spare - (spare - s->low_bytes) / 8;
 }
 
-static void start(struct space *s, enum space_job job)
+static void space_start(struct space *s, enum space_job job)
 {
     s->busy = true;
     s->job = job;
@@ -226,13 +226,13 @@ static void start_next(struct space *s)
     s->next_ms = now + LOOK_MS;
     if (s->ballast >
         (s->full ? 0 : s->context->config->ballast_bytes)) { /* it may be smaller than before, or none */
-        start(s, JOB_GIVE_UP);
+        space_start(s, JOB_GIVE_UP);
     } else if (!s->full && s->ballast < s->context->config->ballast_bytes && has_room_for_ballast(s) &&
                now >= s->grow_ms) {
         s->next_ms = now + PIECE_MS;
-        start(s, JOB_GROW);
+        space_start(s, JOB_GROW);
     } else {
-        start(s, JOB_LOOK);
+        space_start(s, JOB_LOOK);
     }
 }
 
@@ -248,7 +248,7 @@ static void done(struct env_work *work)
     if (context_ends(s->context)) {
         return;
     }
-    take(s);
+    space_take(s);
     bool lacking = lacks_room(s);
     if (lacking) {
         s->lacked_ms = env_now_ms(s->context->env);
@@ -276,7 +276,7 @@ void space_tick(struct space *s)
         return;
     }
     if (!s->full && lacks_room(s)) {
-        start(s, JOB_LOOK); /* what was free a second ago would be told otherwise */
+        space_start(s, JOB_LOOK); /* what was free a second ago would be told otherwise */
     } else if (env_now_ms(s->context->env) >= s->next_ms) {
         start_next(s);
     }
@@ -289,19 +289,19 @@ int space_open(struct space *s, struct error *e)
     s->low_bytes =
         config->space_min_bytes > 0 ? config->space_min_bytes : 2 * config->segment_bytes + LOW_BYTES;
     s->wal_before = UINT64_MAX;
-    s->work = (struct env_work){.run = run, .done = done, .thread = ENV_WORKER};
+    s->work = (struct env_work){.run = space_run, .done = done, .thread = ENV_WORKER};
     memcpy(s->gauges, gauge_table, sizeof gauge_table);
     snprintf(s->path, sizeof s->path, "%.*s/ballast", (int)sizeof s->path - 16, config->dir);
     int rc = size_of(s, s->path, &s->seen_ballast, e);
-    rc = rc == 0 ? look(s, e) : rc;
+    rc = rc == 0 ? space_look(s, e) : rc;
     if (rc == 0 && s->seen_free < s->low_bytes) {
         s->full = true;
-        rc = give_up(s, e);
-        rc = rc == 0 ? look(s, e) : rc;
+        rc = space_give_up(s, e);
+        rc = rc == 0 ? space_look(s, e) : rc;
     }
     if (rc == 0) {
         metric_set(&s->gauges[G_FULL], s->full);
-        take(s);
+        space_take(s);
     }
     if (rc == 0 && s->full) {
         context_log(s->context, "disk_full free=%" PRIu64 " needed=%" PRIu64, s->free, space_needed_bytes(s));

@@ -31,7 +31,7 @@ static void on_done(struct env_work *work)
     }
 }
 
-static void start(struct wal_flush *f, void (*run)(struct env_work *work))
+static void wal_flush_start(struct wal_flush *f, void (*run)(struct env_work *work))
 {
     f->running = true;
     f->work = (struct env_work){.run = run, .done = on_done, .thread = ENV_WORKER};
@@ -49,7 +49,7 @@ void wal_flush_poll(struct wal_flush *f, uint64_t applied)
     bool large = wal >= LARGE_BYTES;
     if (f->was_large && !large && wal > 0 && !f->running) {
         f->was_large = false;
-        start(f, trim_on_thread);
+        wal_flush_start(f, trim_on_thread);
     }
     f->was_large = f->was_large || large;
     uint64_t grown = wal - f->synced;
@@ -59,5 +59,5 @@ void wal_flush_poll(struct wal_flush *f, uint64_t applied)
     }
     f->synced = wal;
     f->synced_index = applied;
-    start(f, sync_on_thread);
+    wal_flush_start(f, sync_on_thread);
 }

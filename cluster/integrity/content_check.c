@@ -17,7 +17,7 @@ enum {
 
 /* ---- the end ---- */
 
-static void end(struct content_check *c, enum replica_verdict verdict, const char *why)
+static void content_check_end(struct content_check *c, enum replica_verdict verdict, const char *why)
 {
     static const char *const words[] = {
         [REPLICA_CONTENT_RIGHT] = "digest_corrected",
@@ -52,13 +52,13 @@ static void answered(struct replica_request *request, const struct replica_answe
 
     c->index = answer->index;
     if (answer->error.code != Q_OK) {
-        end(c, REPLICA_CONTENT_OPEN, answer->error.text);
+        content_check_end(c, REPLICA_CONTENT_OPEN, answer->error.text);
     } else {
         c->step = c->step == CORRECTION_RAISING ? CORRECTION_RAISED : CORRECTION_COUNTED;
     }
 }
 
-static void submit(struct content_check *c, enum correction_step step)
+static void content_check_submit(struct content_check *c, enum correction_step step)
 {
     c->step = step;
     buf_close(&c->command);
@@ -74,28 +74,28 @@ static void submit(struct content_check *c, enum correction_step step)
     requests_submit(c->context->requests, &c->request);
 }
 
-static void begin(struct content_check *c)
+static void begin_content_check(struct content_check *c)
 {
     if (rules_have(applier_position(c->context->applier)->rules, ABILITY_RECOUNT)) {
-        submit(c, CORRECTION_COUNTING);
+        content_check_submit(c, CORRECTION_COUNTING);
     } else if (rules_have(rules_next(c->context), ABILITY_RECOUNT)) {
-        submit(c, CORRECTION_RAISING);
+        content_check_submit(c, CORRECTION_RAISING);
     } else {
-        end(c, REPLICA_CONTENT_OPEN, OLDER_MEMBER);
+        content_check_end(c, REPLICA_CONTENT_OPEN, OLDER_MEMBER);
     }
 }
 
-static void go_on(struct content_check *c)
+static void content_check_go_on(struct content_check *c)
 {
     bool applied = applier_position(c->context->applier)->index >= c->index;
 
     if (c->wrong != NULL) {
-        end(c, REPLICA_CONTENT_WRONG, c->wrong);
+        content_check_end(c, REPLICA_CONTENT_WRONG, c->wrong);
     } else if (c->step == CORRECTION_RAISED && applied) {
         if (rules_have(applier_position(c->context->applier)->rules, ABILITY_RECOUNT)) {
-            submit(c, CORRECTION_COUNTING);
+            content_check_submit(c, CORRECTION_COUNTING);
         } else {
-            end(c, REPLICA_CONTENT_OPEN, OLDER_MEMBER);
+            content_check_end(c, REPLICA_CONTENT_OPEN, OLDER_MEMBER);
         }
     } else if (c->step == CORRECTION_COUNTED && applied) {
         uint8_t digest[DIGEST_BYTES];
@@ -105,15 +105,16 @@ static void go_on(struct content_check *c)
             c->step = CORRECTION_COMPARING;
         }
     } else if (c->step == CORRECTION_COMPARING && !divergence_compares(c->context->divergence)) {
-        end(c, c->agreed ? REPLICA_CONTENT_RIGHT : REPLICA_CONTENT_OPEN,
-            c->agreed ? "the content is that of the others" : "no majority has the same content");
+        content_check_end(c, c->agreed ? REPLICA_CONTENT_RIGHT : REPLICA_CONTENT_OPEN,
+                          c->agreed ? "the content is that of the others"
+                                    : "no majority has the same content");
     }
 }
 
 void content_check_abandon(struct content_check *c)
 {
     if (c->step != CORRECTION_NOT) {
-        end(c, REPLICA_CONTENT_OPEN, "this node is stopping");
+        content_check_end(c, REPLICA_CONTENT_OPEN, "this node is stopping");
     }
 }
 
@@ -129,13 +130,13 @@ void content_check_tick(struct content_check *c)
 
     if (c->context->stopping && c->step != CORRECTION_NOT && c->step != CORRECTION_RAISING &&
         c->step != CORRECTION_COUNTING) {
-        end(c, REPLICA_CONTENT_OPEN, "this node is stopping");
+        content_check_end(c, REPLICA_CONTENT_OPEN, "this node is stopping");
     } else if (c->step != CORRECTION_NOT) {
-        go_on(c);
+        content_check_go_on(c);
     } else if (c->context->stopping || c->busy) {
         return;
     } else if (c->again_ms != 0 && now >= c->again_ms) {
-        begin(c);
+        begin_content_check(c);
     } else if (c->wanted && consensus_leader(c->context->consensus) != 0) {
         c->own.done = own_done;
         c->wanted = content_check_begin(c, &c->own, &ignored) != 0;
@@ -171,11 +172,11 @@ static void check_done(struct env_work *work)
         c->recount = check->found.recount;
         memcpy(c->differing, check->found.differing, sizeof c->differing);
         if (c->wrong != NULL) {
-            end(c, REPLICA_CONTENT_WRONG, c->wrong);
+            content_check_end(c, REPLICA_CONTENT_WRONG, c->wrong);
         } else if (c->context->stopping) {
-            end(c, REPLICA_CONTENT_OPEN, "this node is stopping");
+            content_check_end(c, REPLICA_CONTENT_OPEN, "this node is stopping");
         } else {
-            begin(c);
+            begin_content_check(c);
         }
         return;
     }

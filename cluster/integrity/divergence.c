@@ -81,7 +81,7 @@ static void send(struct divergence *d, uint64_t to, enum kind kind, uint64_t ind
     context_send(d->context, to, PEERS_BULK, FRAME_DIGEST, body, sizeof body);
 }
 
-static void ask(struct divergence *d)
+static void ask_divergence(struct divergence *d)
 {
     d->asked_ms = env_now_ms(d->context->env);
     state_own(d, d->index, &d->statements[0]); /* it may vouch by now */
@@ -293,7 +293,7 @@ void divergence_differs(struct divergence *d, uint64_t index)
     if (leader != 0 && leader != d->context->id) {
         set_against(d, leader, true);
     }
-    ask(d);
+    ask_divergence(d);
     decide(d);
 }
 
@@ -303,7 +303,7 @@ bool divergence_compare(struct divergence *d, uint64_t index)
         return false;
     }
     d->comparing = true;
-    ask(d);
+    ask_divergence(d);
     decide(d);
     return true;
 }
@@ -351,7 +351,7 @@ static void on_ask(struct divergence *d, uint64_t index, const struct member_dig
         if (statement_of(d, said->id) != NULL) {
             *statement_of(d, said->id) = *said;
         }
-        ask(d);
+        ask_divergence(d);
     }
     if (d->open && d->index == index) {
         note(d, said);
@@ -389,12 +389,12 @@ int divergence_received(struct divergence *d, uint64_t from, const uint8_t *body
 void divergence_tick(struct divergence *d)
 {
     if (d->open && env_now_ms(d->context->env) - d->asked_ms >= DIVERGENCE_REPEAT_MS) {
-        ask(d);
+        ask_divergence(d);
         decide(d);
     }
     if (d->disputed && !d->comparing && (!d->open || is_late(d)) &&
         open_inquiry(d, applier_position(d->context->applier)->index)) {
-        ask(d);
+        ask_divergence(d);
     }
 }
 

@@ -139,7 +139,7 @@ static struct log_want narrowed(const struct repair *r, const struct log_want *w
     return narrow;
 }
 
-static bool ask(struct repair *r, uint64_t to)
+static bool repair_ask(struct repair *r, uint64_t to)
 {
     const struct log_want *q = &r->question;
     buf_clear(&r->body);
@@ -189,7 +189,7 @@ void repair_poll(struct repair *r)
     r->question = r->narrow ? narrowed(r, want) : *want;
     for (r->asked = 0; r->asked == 0 && r->declined < count; r->declined += r->asked == 0) {
         uint64_t id = members_at(r->context->members, r->next++ % count)->id;
-        if (id != r->context->id && ask(r, id)) {
+        if (id != r->context->id && repair_ask(r, id)) {
             r->asked = id;
         }
     }
@@ -342,7 +342,7 @@ void repair_recovering(void *ctx)
 
 /* ---- answering ---- */
 
-static enum repair_verdict judge(const struct repair *r, const struct log_want *want)
+static enum repair_verdict repair_judge(const struct repair *r, const struct log_want *want)
 {
     struct consensus *consensus = r->context->consensus;
     struct log_entry entry;
@@ -396,7 +396,7 @@ static int give_answer(struct repair *r, uint64_t from, const uint8_t *body, siz
     if (c.bad || cursor_left(&c) != 0 || want.from == 0 || want.from > want.to) {
         return error_set(e, Q_CORRUPT, "a question of %zu bytes for entries is not understood", n);
     }
-    enum repair_verdict verdict = judge(r, &want);
+    enum repair_verdict verdict = repair_judge(r, &want);
     struct consensus_snapshot snapshot;
     struct error why;
     if (verdict == REPAIR_COMPACTED && consensus_compaction(r->context->consensus, &snapshot, &why) != 0) {

@@ -144,7 +144,7 @@ static void on_ended(struct rpc_call *call, const struct rpc_reply *reply)
     change->done(change, reply->error.code != Q_OK ? &change->ended : NULL);
 }
 
-static void end(struct replica_change *change)
+static void end_changes(struct replica_change *change)
 {
     change->phase = CHANGE_ENDED;
     list_remove(&change->link);
@@ -167,7 +167,7 @@ static void conclude(struct replica_change *change)
     } else if (change->leaderless_ms != 0) {
         error_set(&change->ended, Q_NO_LEADER, "leader not found");
     }
-    end(change);
+    end_changes(change);
 }
 
 /* An attempt ended. */
@@ -175,7 +175,7 @@ static void tried(struct replica_change *change, const struct error *failed)
 {
     if (failed == NULL) {
         change->ended = (struct error){.code = Q_OK};
-        end(change);
+        end_changes(change);
         return;
     }
     uint64_t now = env_now_ms(change->owner->context->env);
@@ -187,7 +187,7 @@ static void tried(struct replica_change *change, const struct error *failed)
     change->again_ms = now + AGAIN_MS;
     change->leaderless_ms = !leaderless ? 0 : change->leaderless_ms != 0 ? change->leaderless_ms : now;
     if (!passes(failed->code)) {
-        end(change);
+        end_changes(change);
     } else if (change->withdrawn) {
         conclude(change);
     }
@@ -283,7 +283,7 @@ static uint64_t any_member(struct changes *cs)
     return cs->asked;
 }
 
-static void ask(struct replica_change *change)
+static void ask_changes(struct replica_change *change)
 {
     struct changes *cs = change->owner;
     uint64_t leader = consensus_leader(cs->context->consensus);
@@ -292,7 +292,7 @@ static void ask(struct replica_change *change)
 
     if (consensus_removed(cs->context->consensus)) {
         members_refuse_removed(cs->context->id, &change->ended);
-        end(change);
+        end_changes(change);
     } else if (leader == cs->context->id) {
         ask_here(change);
     } else if (to == 0 || !ask_there(change, to)) {
@@ -310,14 +310,14 @@ void changes_ask(struct changes *cs, struct replica_change *change)
     change->leaderless_ms = 0;
     list_push(&cs->under_way, &change->link);
     if (context_check(cs->context, &change->ended) != 0) {
-        end(change);
+        end_changes(change);
     } else {
-        ask(change);
+        ask_changes(change);
     }
 }
 
 /* Gives the attempt up that is under way. */
-static void give_up(struct replica_change *change)
+static void changes_give_up(struct replica_change *change)
 {
     if (change->phase == CHANGE_FORWARDED) {
         rpc_forget(&change->call);
@@ -337,7 +337,7 @@ static void expire(struct replica_change *change)
         change->deadline_ms = env_now_ms(cs->context->env) + WITHDRAW_MS;
         return;
     }
-    give_up(change);
+    changes_give_up(change);
     conclude(change);
 }
 
@@ -362,7 +362,7 @@ void changes_tick(struct changes *cs)
         if (now >= change->deadline_ms || finds_no_leader(change, now) || is_for_nobody(change)) {
             expire(change);
         } else if (change->phase == CHANGE_WAITING && now >= change->again_ms) {
-            ask(change);
+            ask_changes(change);
         }
     }
     changes_poll(cs);
@@ -462,10 +462,10 @@ void changes_stop(struct changes *cs)
 {
     LIST_EACH_SAFE (&cs->under_way, item) {
         struct replica_change *change = CONTAINER_OF(item, struct replica_change, link);
-        give_up(change);
+        changes_give_up(change);
         error_set(&change->ended, change->unknown ? Q_UNKNOWN : Q_CLOSED, "this node is stopping%s",
                   change->unknown ? ": the change may or may not be made" : "");
-        end(change);
+        end_changes(change);
     }
 }
 
@@ -486,7 +486,7 @@ int changes_serve(struct changes *cs, struct error *e)
 void changes_drop(struct changes *cs)
 {
     LIST_EACH_SAFE (&cs->under_way, item) {
-        give_up(CONTAINER_OF(item, struct replica_change, link));
+        changes_give_up(CONTAINER_OF(item, struct replica_change, link));
     }
     LIST_EACH_SAFE (&cs->proposals, item) {
         take_back(CONTAINER_OF(item, struct proposal, link), NULL);

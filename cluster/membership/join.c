@@ -128,7 +128,7 @@ static void dial(struct join *j)
 }
 
 /* Everything has ended: the last callback, in which J may be freed. */
-static void finish(struct join *j)
+static void join_finish(struct join *j)
 {
     void (*closed)(void *) = j->closed;
     void *ctx = j->config.ctx;
@@ -153,13 +153,13 @@ static void on_time(void *owner)
     if (j->session.state != SESSION_NONE) {
         session_close(&j->session); /* too late: ended() comes */
     } else if (j->over || j->closed != NULL || late) {
-        finish(j);
+        join_finish(j);
     } else {
         dial(j);
     }
 }
 
-static int check(const struct join_config *c, struct error *e)
+static int join_check(const struct join_config *c, struct error *e)
 {
     size_t n = strlen(c->ask->address);
 
@@ -182,7 +182,7 @@ static int check(const struct join_config *c, struct error *e)
 int join_new(const struct join_config *config, struct join **ret_join, struct error *e)
 {
     struct join *j;
-    int rv = check(config, e);
+    int rv = join_check(config, e);
 
     if (rv != 0) {
         return rv;
@@ -249,7 +249,7 @@ struct join_request {
     uint64_t deadline_ms;
 };
 
-static void answer(struct join_request *q, const struct error *failed)
+static void answer_join(struct join_request *q, const struct error *failed)
 {
     struct join_server *s = q->server;
     struct join_answer *joined = calloc(1, sizeof *joined);
@@ -284,7 +284,7 @@ static void log_and_answer(struct join_request *q, const struct error *failed)
     } else {
         context_log(q->server->context, "join_refused address=%s error=\"%s\"", q->ask.address, failed->text);
     }
-    answer(q, failed);
+    answer_join(q, failed);
 }
 
 static void on_decided(struct replica_change *change, const struct error *failed)
@@ -372,7 +372,7 @@ void join_server_asked(struct join_server *s, uint64_t guest, const struct join_
     q->ask = *ask;
     list_push(&s->requests, &q->link);
     if (check_can_help(s, q, &e)) {
-        answer(q, &e);
+        answer_join(q, &e);
         return;
     }
     context_log(s->context, "join_asked address=%s id=%" PRIu64 " replaces=%" PRIu64, ask->address, ask->id,

@@ -15,7 +15,7 @@ static bool is_leaving(const struct policy_member *m)
     return m->wanted == MEMBER_LEAVING || m->wanted == MEMBER_REMOVED;
 }
 
-static const struct policy_member *find(const struct policy_view *view, uint64_t id)
+static const struct policy_member *policy_find(const struct policy_view *view, uint64_t id)
 {
     for (EACH(m, view)) {
         if (m->id == id) {
@@ -79,7 +79,7 @@ static int fulfilled(struct check *c, const struct policy_member *m)
 static int find_staying(const struct check *c, uint64_t id, const struct policy_member **ret_member,
                         struct error *e)
 {
-    const struct policy_member *m = find(c->view, id);
+    const struct policy_member *m = policy_find(c->view, id);
 
     if (m == NULL) {
         return error_set(e, Q_NOT_FOUND, "no member has the id %" PRIu64, id);
@@ -102,7 +102,7 @@ static int find_staying(const struct check *c, uint64_t id, const struct policy_
  * none: of two dead voters either can be replaced first. */
 static int check_voters_answer(const struct check *c, uint64_t replaced, struct error *e)
 {
-    const struct policy_member *old = find(c->view, replaced);
+    const struct policy_member *old = policy_find(c->view, replaced);
 
     if (old != NULL && old->role == ROLE_VOTER && !old->answers) {
         return 0;
@@ -162,7 +162,7 @@ static int check_may_lose_vote(const struct check *c, const struct policy_member
 
 static int check_remove(struct check *c, uint64_t id, struct error *e)
 {
-    const struct policy_member *m = find(c->view, id);
+    const struct policy_member *m = policy_find(c->view, id);
 
     if (m == NULL) {
         return error_set(e, Q_NOT_FOUND, "no member has the id %" PRIu64, id);
@@ -217,7 +217,7 @@ static int check_add(struct check *c, uint64_t id, uint64_t replaced, struct err
         return error_set(e, Q_CONFLICT, "the node that asks for id %" PRIu64 " is member %" PRIu64, id,
                          m->id);
     }
-    m = m != NULL || id == 0 ? m : find(c->view, id);
+    m = m != NULL || id == 0 ? m : policy_find(c->view, id);
     if (m != NULL && check_same_node(c, m, e)) {
         return (int)e->code;
     }
@@ -321,8 +321,8 @@ static int check_move(struct check *c, uint64_t id, struct error *e)
 /* Whether WITH can take the place of OLD, as an operator requests. */
 static int check_successor(const struct check *c, uint64_t old, uint64_t with, struct error *e)
 {
-    const struct policy_member *leaver = find(c->view, old);
-    const struct policy_member *comer = with != 0 ? find(c->view, with) : NULL;
+    const struct policy_member *leaver = policy_find(c->view, old);
+    const struct policy_member *comer = with != 0 ? policy_find(c->view, with) : NULL;
 
     if (with != 0 && comer == NULL && c->request->address[0] == '\0') {
         return error_set(e, Q_NOT_FOUND, "no member has the id %" PRIu64, with);
@@ -362,13 +362,13 @@ static int check_successor(const struct check *c, uint64_t old, uint64_t with, s
 
 static int check_replace(struct check *c, uint64_t old, uint64_t with, struct error *e)
 {
-    const struct policy_member *m = with != 0 ? find(c->view, with) : NULL;
+    const struct policy_member *m = with != 0 ? policy_find(c->view, with) : NULL;
     bool joins = c->request->incarnation != 0;
 
     if (old == with) {
         return error_set(e, Q_INVALID, "node %" PRIu64 " cannot take its own place", old);
     }
-    if (joins && find(c->view, old) == NULL) {
+    if (joins && policy_find(c->view, old) == NULL) {
         /* A recovered cluster has forgotten its lost members, and lacks their votes. */
         return count_voters(c->view) < c->view->target
                    ? check_add(c, with, 0, e)
@@ -536,7 +536,7 @@ static void remove_leaving(const struct policy_view *view, struct policy_step *s
     }
 }
 
-static void add(const struct policy_view *view, struct policy_step *step)
+static void policy_add(const struct policy_view *view, struct policy_step *step)
 {
     for (EACH(m, view)) {
         if (m->role == ROLE_OUT && !is_leaving(m)) {
@@ -622,8 +622,8 @@ static void demote(const struct policy_view *view, struct policy_step *step)
 
 void policy_next_step(const struct policy_view *view, struct policy_step *ret_step)
 {
-    void (*const stages[])(const struct policy_view *,
-                           struct policy_step *) = {record_removed, remove_leaving, add, promote, demote};
+    void (*const stages[])(const struct policy_view *, struct policy_step *) = {
+        record_removed, remove_leaving, policy_add, promote, demote};
     struct policy_step step = {.kind = POLICY_NO_STEP};
 
     for (unsigned i = 0; i < sizeof stages / sizeof stages[0] && step.kind == POLICY_NO_STEP; i++) {

@@ -47,7 +47,7 @@ static const struct member_digest *statement_of(const struct confirmations *c, u
 
 enum verdict { OPEN, CONFIRMED, UNCONFIRMED };
 
-static enum verdict judge(const struct confirmations *c, const struct held_entry *entry)
+static enum verdict confirmations_judge(const struct confirmations *c, const struct held_entry *entry)
 {
     struct consensus_member all[PEERS_MAX];
     unsigned n = consensus_members(c->context->consensus, all, PEERS_MAX), voters = 0, agree = 0, awaited = 0;
@@ -89,13 +89,13 @@ static void ask_members(struct confirmations *c, uint64_t index)
 }
 
 /* Gives the batcher what is decided. AGAIN: the members are asked once more about the rest. */
-static void release(struct confirmations *c, bool again)
+static void confirmations_release(struct confirmations *c, bool again)
 {
     struct batcher *batcher = c->context->batcher;
     struct held_entry *entry;
 
     while (!c->context->dead && (entry = first_held(c)) != NULL) {
-        enum verdict verdict = judge(c, entry);
+        enum verdict verdict = confirmations_judge(c, entry);
 
         if (verdict == OPEN && batcher_waits_for(batcher, entry->index)) {
             if (again || c->asked_us == 0) {
@@ -119,7 +119,7 @@ static void release(struct confirmations *c, bool again)
 
 static void on_timer(void *owner)
 {
-    release(owner, true);
+    confirmations_release(owner, true);
 }
 
 static void compare_with_leader(struct confirmations *c)
@@ -182,7 +182,7 @@ void confirmations_heard(void *ctx, bool asks, uint64_t index, const struct memb
     } else if (!asks && entry != NULL && entry->index == index && said->known != NOT_YET &&
                statement_of(c, said->id) == NULL && c->count < PEERS_MAX) {
         c->statements[c->count++] = *said;
-        release(c, false);
+        confirmations_release(c, false);
     }
 }
 

@@ -655,14 +655,14 @@ static int start(struct replica *r, struct peer_call *call)
 }
 
 /* Without having been sent; RV not 0: ENDED says why. */
-static void end(struct peer_call *call, int rv)
+static void replica_end(struct peer_call *call, int rv)
 {
     rpc_end(call->owner->context.rpc, &call->rpc, rv != 0 ? &call->ended : NULL);
 }
 
 /* ---- Does it answer? ---- */
 
-static void report(const struct replica *r, uint64_t after, struct buf *to)
+static void replica_report(const struct replica *r, uint64_t after, struct buf *to)
 {
     if (r->config.report != NULL) {
         r->config.report(r->config.ctx, after, to);
@@ -682,9 +682,9 @@ void replica_contact(struct replica *r, uint64_t id, struct peer_call *call)
         }
         rv = error_set(&call->ended, Q_NO_LEADER, "not connected");
     } else if (rv == 0 && call->report != NULL) {
-        report(r, call->report_after, call->report);
+        replica_report(r, call->report_after, call->report);
     }
-    end(call, rv);
+    replica_end(call, rv);
 }
 
 static void serve_ping(void *ctx, struct rpc_request *request)
@@ -694,7 +694,7 @@ static void serve_ping(void *ctx, struct rpc_request *request)
 
     buf_init(&b, REPORT_MAX);
     if (request->len > 0) {
-        report(replica_of(ctx), request->len == 9 ? get_le64(request->body + 1) : UINT64_MAX, &b);
+        replica_report(replica_of(ctx), request->len == 9 ? get_le64(request->body + 1) : UINT64_MAX, &b);
     }
     if (b.failed == Q_OK) {
         reply.result = b.data;
@@ -723,7 +723,7 @@ void replica_transfer(struct replica *r, uint64_t to, struct peer_call *call)
         }
         rv = error_set(&call->ended, Q_NO_LEADER, "leader not found");
     }
-    end(call, rv);
+    replica_end(call, rv);
 }
 
 static void serve_transfer(void *ctx, struct rpc_request *request)
@@ -796,7 +796,7 @@ static int find_room(const struct replica_dump *dump, uint64_t *ret_room, struct
     return rv;
 }
 
-static int refuse(const struct replica_dump *dump, struct error *e)
+static int replica_refuse(const struct replica_dump *dump, struct error *e)
 {
     return error_set(e, Q_NO_SPACE,
                      "the disk of node %" PRIu64 " has no room for a dump of the database: %" PRIu64
@@ -804,13 +804,13 @@ static int refuse(const struct replica_dump *dump, struct error *e)
                      dump->owner->config.id, dump->spare);
 }
 
-static int put(void *ctx, const void *p, size_t n, struct error *e)
+static int replica_put(void *ctx, const void *p, size_t n, struct error *e)
 {
     struct replica_dump *dump = ctx;
     uint64_t room;
     int rv = find_room(dump, &room, e);
 
-    rv = rv == 0 && room < n ? refuse(dump, e) : rv;
+    rv = rv == 0 && room < n ? replica_refuse(dump, e) : rv;
     rv = rv == 0 ? env_write(dump->owner->config.env, dump->file, dump->bytes, p, n, e) : rv;
     dump->bytes += rv == 0 ? n : 0;
     return rv;
@@ -818,7 +818,7 @@ static int put(void *ctx, const void *p, size_t n, struct error *e)
 
 static int write_sql(struct replica_dump *dump, struct error *e)
 {
-    struct dump_out out = {.put = put, .ctx = dump};
+    struct dump_out out = {.put = replica_put, .ctx = dump};
 
     return store_dump(dump->owner->context.store, dump->tables, &out, &dump->index, e);
 }
@@ -829,7 +829,7 @@ static int write_file(struct replica_dump *dump, struct error *e)
     int rv = find_room(dump, &room, e);
 
     rv = rv == 0 ? store_vacuum(dump->owner->context.store, dump->path, room, &dump->index, e) : rv;
-    rv = rv == Q_NO_SPACE ? refuse(dump, e) : rv;
+    rv = rv == Q_NO_SPACE ? replica_refuse(dump, e) : rv;
     return rv == 0 ? env_size(dump->owner->config.env, dump->file, &dump->bytes, e) : rv;
 }
 

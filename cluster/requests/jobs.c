@@ -96,7 +96,7 @@ static void put_figures(struct jobs *j, struct job *job, const char *error, bool
                   values, sizeof values / sizeof values[0]);
 }
 
-static void submit(struct jobs *j, answered done)
+static void jobs_submit(struct jobs *j, answered done)
 {
     const struct rights all = {.bits = RIGHT_ALL};
 
@@ -267,11 +267,11 @@ static void record(struct jobs *j, struct job *job, const char *error)
     } else {
         put_record(j, job, error, false);
     }
-    submit(j, on_recorded);
+    jobs_submit(j, on_recorded);
 }
 
 /* It was refused, and has changed nothing. */
-static void fail(struct jobs *j, struct job *job, const char *why)
+static void jobs_fail(struct jobs *j, struct job *job, const char *why)
 {
     metric_add(&j->counters[C_FAILED], 1);
     log_failure(j, job, why);
@@ -294,7 +294,7 @@ static void on_called(struct replica_request *request, const struct replica_answ
     metric_add(&j->counters[C_ROWS], (int64_t)outcome.changed);
     if (outcome.failed[0] != '\0') {
         job->unfinished = job->walks = false;
-        fail(j, job, outcome.failed);
+        jobs_fail(j, job, outcome.failed);
     } else if (job->walks || (outcome.more && !job->knows_more)) {
         job->due_ms = now_ms(j);
         job->unfinished = true;
@@ -337,7 +337,7 @@ static void call(struct jobs *j, struct job *job, const struct outcome *found)
         put_record(j, job, NULL, job->unfinished || job->walks);
     }
     job->has_error = job->has_error && job->of_store;
-    submit(j, on_called);
+    jobs_submit(j, on_called);
 }
 
 static void on_asked(struct replica_request *request, const struct replica_answer *answer)
@@ -354,7 +354,7 @@ static void on_asked(struct replica_request *request, const struct replica_answe
         return;
     }
     if (asked && found.failed[0] != '\0') {
-        fail(j, job, found.failed);
+        jobs_fail(j, job, found.failed);
     } else if (asked ? found.value.type == VALUE_INTEGER &&
                            found.value.integer <= (int64_t)env_wall_ms(j->context->env)
                      : !job->of_store) { /* else the store was never used */
@@ -369,7 +369,7 @@ static void on_asked(struct replica_request *request, const struct replica_answe
     }
 }
 
-static void ask(struct jobs *j, struct job *job)
+static void jobs_ask(struct jobs *j, struct job *job)
 {
     const struct value position = {.type = VALUE_INTEGER, .integer = job->position};
     char sql[PROCEDURES_NAME_MAX + 20];
@@ -383,12 +383,12 @@ static void ask(struct jobs *j, struct job *job)
     if (job->walks) {
         command_put_parameter(&j->command, "position", strlen("position"), &position);
     }
-    submit(j, on_asked);
+    jobs_submit(j, on_asked);
 }
 
 /* ---- the table ---- */
 
-static struct job *find(struct jobs *j, const struct value *name, bool of_store)
+static struct job *jobs_find(struct jobs *j, const struct value *name, bool of_store)
 {
     size_t n = cursor_left(&name->bytes);
 
@@ -414,7 +414,7 @@ static void take_row(struct jobs *j, struct cursor *body)
 {
     struct value name = value_get(body), every = value_get(body), ran = value_get(body),
                  failed = value_get(body), sql = value_get(body), version = value_get(body);
-    struct job *job = find(j, &name, every.type == VALUE_NULL);
+    struct job *job = jobs_find(j, &name, every.type == VALUE_NULL);
 
     if (job == NULL) {
         return;
@@ -482,7 +482,7 @@ static void on_listed(struct replica_request *request, const struct replica_answ
     }
 }
 
-static void look(struct jobs *j)
+static void jobs_look(struct jobs *j)
 {
     static const char sql[] =
         "SELECT j.name, ms(every), ran_at, error IS NOT NULL,"
@@ -496,7 +496,7 @@ static void look(struct jobs *j)
     begin_command(j, COMMAND_SQL_QUERY, 2);
     put_statement(j, sql, NULL, 0);
     put_statement(j, "CALL rule.list", NULL, 0);
-    submit(j, on_listed);
+    jobs_submit(j, on_listed);
 }
 
 static bool should_look(const struct jobs *j)
@@ -550,12 +550,12 @@ void jobs_tick(struct jobs *j)
         begin_to_lead(j);
     }
     if (should_look(j)) {
-        look(j);
+        jobs_look(j);
         return;
     }
     struct job *job = next_job(j);
     if (job != NULL) {
-        ask(j, job);
+        jobs_ask(j, job);
     }
 }
 

@@ -29,7 +29,7 @@ struct large {
     struct slot slot[LARGE_WINDOW];
 };
 
-static void go_on(struct large *l);
+static void large_go_on(struct large *l);
 
 static bool is_abandoned(const struct replica_request *request)
 {
@@ -38,7 +38,8 @@ static bool is_abandoned(const struct replica_request *request)
     return l->whole != NULL && l->whole->abandoned != NULL && l->whole->abandoned(l->whole);
 }
 
-static void submit(struct slot *s, void (*done)(struct replica_request *, const struct replica_answer *))
+static void large_submit(struct slot *s,
+                         void (*done)(struct replica_request *, const struct replica_answer *))
 {
     struct large *l = s->owner;
 
@@ -63,7 +64,7 @@ static void send_step(struct slot *s, enum load_step step, uint64_t number, cons
 
     buf_clear(&s->command);
     command_put_load(&s->command, &load);
-    submit(s, done);
+    large_submit(s, done);
 }
 
 static struct slot *slot_of(struct replica_request *request)
@@ -75,7 +76,7 @@ static struct slot *slot_of(struct replica_request *request)
     return s;
 }
 
-static void end(struct large *l)
+static void large_end(struct large *l)
 {
     list_remove(&l->link);
     for (unsigned i = 0; i < LARGE_WINDOW; i++) {
@@ -88,7 +89,7 @@ static void end(struct large *l)
 static void dropped(struct replica_request *request, const struct replica_answer *answer)
 {
     (void)answer; /* if they are still there, they go later */
-    end(slot_of(request)->owner);
+    large_end(slot_of(request)->owner);
 }
 
 static void answer_whole(struct large *l, const struct replica_answer *answer)
@@ -124,7 +125,7 @@ static void on_run(struct replica_request *request, const struct replica_answer 
 
     answer_whole(l, &kept);
     if (done) {
-        end(l);
+        large_end(l);
     } else {
         send_step(s, LOAD_DROP, 0, NULL, 0, dropped);
     }
@@ -137,13 +138,13 @@ static void on_part(struct replica_request *request, const struct replica_answer
     uint64_t now = env_now_ms(l->by->context->env);
 
     if (answer->error.code == Q_UNKNOWN && now < l->progress_ms + l->timeout_ms && l->failed.code == Q_OK) {
-        submit(s, on_part); /* it may come twice */
+        large_submit(s, on_part); /* it may come twice */
         return;
     }
     if (succeeded(l, answer)) {
         l->progress_ms = now;
     }
-    go_on(l);
+    large_go_on(l);
 }
 
 static bool is_idle(const struct large *l)
@@ -157,7 +158,7 @@ static bool is_idle(const struct large *l)
 }
 
 /* Nothing of it was done. */
-static void give_up(struct large *l)
+static void large_give_up(struct large *l)
 {
     struct replica_answer answer = {.error = l->failed};
 
@@ -168,7 +169,7 @@ static void give_up(struct large *l)
     send_step(&l->slot[0], LOAD_DROP, 0, NULL, 0, dropped);
 }
 
-static void go_on(struct large *l)
+static void large_go_on(struct large *l)
 {
     size_t len = l->whole->len;
 
@@ -188,7 +189,7 @@ static void go_on(struct large *l)
         return;
     }
     if (l->failed.code != Q_OK) {
-        give_up(l);
+        large_give_up(l);
     } else {
         send_step(&l->slot[0], LOAD_RUN, l->parts, NULL, 0, on_run);
     }
@@ -197,7 +198,7 @@ static void go_on(struct large *l)
 void large_forget(struct list *larges)
 {
     LIST_EACH_SAFE (larges, item) {
-        end(CONTAINER_OF(item, struct large, link));
+        large_end(CONTAINER_OF(item, struct large, link));
     }
 }
 
@@ -234,6 +235,6 @@ int large_send(struct list *larges, const struct request_sender *by, struct repl
     l->load |= 1; /* 0 is none */
     list_init(&l->link);
     list_push(larges, &l->link);
-    go_on(l);
+    large_go_on(l);
     return 0;
 }

@@ -78,7 +78,7 @@ static enum request_counter failures_of(const struct replica_request *q)
                                    : C_FAILED_LINEARIZABLE;
 }
 
-static void tell(struct replica_request *q)
+static void tell_requests(struct replica_request *q)
 {
     struct requests *rs = q->owner;
     struct buf result = q->result;
@@ -94,7 +94,7 @@ static void tell(struct replica_request *q)
     buf_close(&result);
 }
 
-static void finish(struct replica_request *q)
+static void requests_finish(struct replica_request *q)
 {
     struct requests *rs = q->owner;
     q->phase = REQUEST_ANSWERED;
@@ -103,7 +103,7 @@ static void finish(struct replica_request *q)
         list_push(&rs->answered, &q->link);
         env_timer_start(rs->context->env, rs->soon, 0);
     } else {
-        tell(q);
+        tell_requests(q);
     }
 }
 
@@ -120,7 +120,7 @@ static void finish_error(struct replica_request *q, const struct error *why)
         /* What only reads has no outcome, also when it went through the log. */
         error_set(&q->answer.error, Q_TIMEOUT, "the read was not answered: try again");
     }
-    finish(q);
+    requests_finish(q);
 }
 
 static void finish_because(struct replica_request *q, enum error_code code, int reason, const char *text)
@@ -142,7 +142,7 @@ void requests_tell(struct requests *rs)
     struct list mine;
     list_take(&mine, &rs->answered);
     while (!list_empty(&mine)) {
-        tell(CONTAINER_OF(mine.next, struct replica_request, link));
+        tell_requests(CONTAINER_OF(mine.next, struct replica_request, link));
     }
 }
 
@@ -197,7 +197,7 @@ static void read_done(struct env_work *work)
         metric_add(&q->owner->counters[C_READS_ENDED], 1);
     }
     if (may_answer(q->owner, &why)) {
-        finish(q);
+        requests_finish(q);
     } else {
         finish_error(q, &why); /* found out while it was read */
     }
@@ -216,7 +216,7 @@ static void start_reading(struct replica_request *q)
     }
     if (q->only_index) {
         q->answer.index = applied(rs);
-        finish(q);
+        requests_finish(q);
         return;
     }
     q->phase = REQUEST_READING;
@@ -269,7 +269,7 @@ static void leader_has_read(struct rpc_call *call, const struct rpc_reply *reply
     if (reply->error.code == Q_OK) {
         q->answer = (struct replica_answer){
             .result = reply->result, .len = reply->len, .index = reply->index, .served_by = call->to};
-        finish(q);
+        requests_finish(q);
     } else if (reply->error.code == Q_SQL) {
         finish_error(q, &reply->error);
     } else {
@@ -385,7 +385,7 @@ static void follow_leader(struct replica_request *q, uint64_t asked)
 /* Asking for the index. A node that has nothing else to do reads meanwhile, for a moment. That early result
  * is the answer if it is not older than the index. */
 
-static void give_up(struct replica_request *q);
+static void give_up_requests(struct replica_request *q);
 
 static void drop_early_result(struct replica_request *q)
 {
@@ -405,7 +405,7 @@ static void take_index(struct replica_request *q, uint64_t index)
     q->answer.index = q->early.index;
     q->answer.result = q->result.data;
     q->answer.len = q->result.len;
-    finish(q);
+    requests_finish(q);
 }
 
 static void read_early_on_thread(struct env_work *work)
@@ -433,7 +433,7 @@ static void early_read_done(struct env_work *work)
         drop_early_result(q);
         route(q);
     } else if (requests_check(q->owner->context, &why) != 0) {
-        give_up(q);
+        give_up_requests(q);
     }
 }
 
@@ -598,7 +598,7 @@ static void end_write(struct replica_request *q, const struct error *error, cons
         q->answer.len = cursor_left(&first);
         metric_add(&q->owner->counters[C_REPLAYED], 1);
     }
-    finish(q);
+    requests_finish(q);
 }
 
 static void written(struct trials_command *command, const struct batcher_answer *answer)
@@ -935,7 +935,7 @@ static void expire(struct replica_request *q)
 }
 
 /* This node is stopping, or was removed. */
-static void give_up(struct replica_request *q)
+static void give_up_requests(struct replica_request *q)
 {
     struct error left, why;
 
@@ -1003,7 +1003,7 @@ void requests_tick(struct requests *rs)
 
 void requests_give_up(struct requests *rs)
 {
-    end_all(rs, UINT64_MAX, give_up);
+    end_all(rs, UINT64_MAX, give_up_requests);
 }
 
 /* Life. */

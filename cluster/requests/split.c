@@ -65,7 +65,7 @@ static void put_part(struct split *s, const struct command *whole, const uint8_t
     }
 }
 
-static void end(struct split *s)
+static void split_end(struct split *s)
 {
     list_remove(&s->link);
     list_remove(&s->wait.link);
@@ -74,10 +74,10 @@ static void end(struct split *s)
     free(s);
 }
 
-static void answer(struct split *s, const struct replica_answer *with)
+static void split_answer(struct split *s, const struct replica_answer *with)
 {
     s->done(s->whole, with);
-    end(s);
+    split_end(s);
 }
 
 static bool is_abandoned(const struct replica_request *request)
@@ -89,7 +89,7 @@ static bool is_abandoned(const struct replica_request *request)
 
 static void on_done(struct replica_request *request, const struct replica_answer *with);
 
-static void submit(struct split *s)
+static void split_submit(struct split *s)
 {
     uint64_t now = env_now_ms(s->by->context->env), until = s->progress_ms + s->timeout_ms;
     uint64_t left = until > now ? until - now : 1;
@@ -115,7 +115,7 @@ static void stop(struct split *s, const struct error *why)
         error_set(&with.error, Q_UNKNOWN, "%" PRIu32 " of %" PRIu32 " statements were done, then: %.300s",
                   s->finished, s->whole->decoded.statements, why->text);
     }
-    answer(s, &with);
+    split_answer(s, &with);
 }
 
 /* The statements that come next as a command of their own. Up to a VACUUM none is cut off, since a PRAGMA
@@ -141,7 +141,7 @@ static void send_part(struct split *s)
     if (buf_check(&s->command, "a part of the request", &e) != 0) {
         stop(s, &e);
     } else {
-        submit(s);
+        split_submit(s);
     }
 }
 
@@ -162,7 +162,7 @@ static void send_next(struct split *s)
 }
 
 /* ITEMS: the results of the last S->count statements. */
-static void go_on(struct split *s, struct cursor items, uint64_t index, uint64_t served_by)
+static void split_go_on(struct split *s, struct cursor items, uint64_t index, uint64_t served_by)
 {
     struct buf *results = &s->whole->result;
     struct error why;
@@ -175,11 +175,11 @@ static void go_on(struct split *s, struct cursor items, uint64_t index, uint64_t
     } else if (s->finished < s->whole->decoded.statements) {
         send_next(s);
     } else {
-        answer(s, &(struct replica_answer){.result = results->data,
-                                           .len = results->len,
-                                           .index = index,
-                                           .logged = true,
-                                           .served_by = served_by});
+        split_answer(s, &(struct replica_answer){.result = results->data,
+                                                 .len = results->len,
+                                                 .index = index,
+                                                 .logged = true,
+                                                 .served_by = served_by});
     }
 }
 
@@ -198,8 +198,8 @@ static void on_vacuumed(struct vacuum_wait *wait, const struct error *failed)
     } else {
         result_put_write(&item, 0, 0, 0);
     }
-    go_on(s, cursor_of(item.data, item.len), applier_position(s->by->context->applier)->index,
-          s->by->context->id);
+    split_go_on(s, cursor_of(item.data, item.len), applier_position(s->by->context->applier)->index,
+                s->by->context->id);
     buf_close(&item);
 }
 
@@ -218,7 +218,7 @@ static void on_done(struct replica_request *request, const struct replica_answer
     enum result_kind kind;
 
     if (may_try_again(s, why.code)) {
-        submit(s);
+        split_submit(s);
         return;
     }
     if (why.code == Q_OK && result_decode(&items, &kind, &why, &e) != 0) {
@@ -227,7 +227,7 @@ static void on_done(struct replica_request *request, const struct replica_answer
     if (why.code != Q_OK) {
         stop(s, &why);
     } else {
-        go_on(s, items, with->index, with->served_by);
+        split_go_on(s, items, with->index, with->served_by);
     }
 }
 
@@ -279,6 +279,6 @@ int split_send(struct list *splits, const struct request_sender *by, struct repl
 void split_forget(struct list *splits)
 {
     LIST_EACH_SAFE (splits, item) {
-        end(CONTAINER_OF(item, struct split, link));
+        split_end(CONTAINER_OF(item, struct split, link));
     }
 }

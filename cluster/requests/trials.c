@@ -85,18 +85,18 @@ static void take_out(struct trials *t, struct trials_command *c)
 }
 
 /* Ends C: its memory is its asker's. */
-static void tell(struct trials *t, struct trials_command *c, const struct batcher_answer *answer)
+static void trials_tell(struct trials *t, struct trials_command *c, const struct batcher_answer *answer)
 {
     take_out(t, c);
     turn_leave(t->context->turn, &c->ticket);
     c->done(c, answer);
 }
 
-static void fail(struct trials *t, struct trials_command *c, const struct error *why)
+static void trials_fail(struct trials *t, struct trials_command *c, const struct error *why)
 {
     const struct batcher_answer answer = {.error = *why};
 
-    tell(t, c, &answer);
+    trials_tell(t, c, &answer);
 }
 
 /* ---- What surely takes little ---- */
@@ -172,7 +172,7 @@ static void on_written(struct batcher_command *writing, const struct batcher_ans
         c->again = true;
         wait_for_a_try(t, c);
     } else {
-        tell(t, c, answer);
+        trials_tell(t, c, answer);
     }
     trials_poll(t);
 }
@@ -223,7 +223,7 @@ static void on_turn(struct turn_ticket *ticket, bool has)
     struct error e = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};
 
     if (!has || admit(t, c, &e) != 0) {
-        fail(t, c, &e);
+        trials_fail(t, c, &e);
     }
 }
 
@@ -343,11 +343,11 @@ static void answer_dry(struct trials *t, struct trials_command *c, const struct 
         answer.error.code = Q_OK;
         answer.result = t->run.results.data + trial->result;
     }
-    tell(t, c, &answer);
+    trials_tell(t, c, &answer);
 }
 
 /* C was tried: the way goes on to the log, to a longer try, or back to its asker. */
-static void settle(struct trials *t, struct trials_command *c, const struct trial *trial)
+static void trials_settle(struct trials *t, struct trials_command *c, const struct trial *trial)
 {
     bool needs_time = trial->too_long && !c->is_long && time_for(t, c) > TRIALS_SHORT_MS;
     bool needs_room = trial->end == TRIAL_REFUSED && trial->why.code == Q_NO_SPACE && !c->saves;
@@ -366,7 +366,7 @@ static void settle(struct trials *t, struct trials_command *c, const struct tria
         if (trial->too_long) {
             explain_too_long(t, c, &e);
         }
-        fail(t, c, &e);
+        trials_fail(t, c, &e);
         return;
     }
     if (c->dry) {
@@ -385,7 +385,7 @@ static void settle(struct trials *t, struct trials_command *c, const struct tria
     }
     list_remove(&c->link);
     if (write(t, c, &e) != 0) {
-        fail(t, c, &e);
+        trials_fail(t, c, &e);
     } else if (c->is_long || trial->bytes > LARGE_BYTES) {
         t->large = c;
     }
@@ -409,9 +409,9 @@ static void run_done(struct env_work *work)
             continue;
         }
         if (!consensus_leads(t->context->consensus) || run->rc != 0) {
-            fail(t, c, &lost);
+            trials_fail(t, c, &lost);
         } else if (i < atomic_load(&run->tried)) {
-            settle(t, c, &run->of[i].trial);
+            trials_settle(t, c, &run->of[i].trial);
         } else {
             list_remove(&c->link);
             wait_for_a_try(t, c);
@@ -423,7 +423,7 @@ static void run_done(struct env_work *work)
     trials_poll(t);
 }
 
-static void add(struct trials *t, struct trials_run *run, struct trials_command *c)
+static void trials_add(struct trials *t, struct trials_run *run, struct trials_command *c)
 {
     unsigned i = run->count++;
     uint64_t time_ms = time_for(t, c);
@@ -474,7 +474,7 @@ static void start_run(struct trials *t, struct list *waiting)
         }
         list_remove(&c->link);
         count_waiting(t, -1);
-        add(t, run, c);
+        trials_add(t, run, c);
     }
     run->on_thread = true;
     env_run(t->context->env, &run->work);
@@ -511,7 +511,7 @@ void trials_tick(struct trials *t)
         atomic_store(&run->of[at].ends, true);
         metric_add(&t->counters[C_REFUSED], 1);
         explain_too_long(t, c, &why);
-        fail(t, c, &why);
+        trials_fail(t, c, &why);
     }
     if (holds_up_others(t, at)) {
         t->hangs(t->context);
@@ -528,7 +528,7 @@ static void fail_waiting(struct trials *t, struct list *waiting)
     list_take(&mine, waiting);
     while (!list_empty(&mine)) {
         count_waiting(t, -1);
-        fail(t, CONTAINER_OF(mine.next, struct trials_command, link), &lost);
+        trials_fail(t, CONTAINER_OF(mine.next, struct trials_command, link), &lost);
     }
 }
 

@@ -60,7 +60,7 @@ void installer_fetch(void *ctx, UNUSED uint64_t from, uint64_t index, UNUSED uin
     }
 }
 
-static void begin(struct installer *i, bool log, uint64_t index, uint64_t term)
+static void begin_installer(struct installer *i, bool log, uint64_t index, uint64_t term)
 {
     i->context->fence->installing = true;
     i->log = log;
@@ -78,7 +78,7 @@ void installer_begin(void *ctx)
     const struct context *c = ctx;
     const struct meta_state *meta = consensus_meta(c->consensus);
 
-    begin(c->installer, true, meta->installing_index, meta->installing_term);
+    begin_installer(c->installer, true, meta->installing_index, meta->installing_term);
 }
 
 static void on_staged(struct installer *i, const struct manifest *m)
@@ -108,7 +108,7 @@ static void on_staged(struct installer *i, const struct manifest *m)
     } else {
         rv = consensus_rebuild(c->consensus, &snapshot, &e);
         if (rv == 0) {
-            begin(i, false, m->index, m->term);
+            begin_installer(i, false, m->index, m->term);
         } else if (rv == Q_CONFLICT) {
             snapshot_receiver_want(i->receiver, m->index + 1);
         }

@@ -588,7 +588,7 @@ static void advance(struct snapshot_receiver *t)
     }
 }
 
-static void failed(struct snapshot_receiver *t)
+static void snapshot_receiver_failed(struct snapshot_receiver *t)
 {
     if (t->rc == Q_NO_SPACE || t->rc == Q_NOMEM) {
         t->again_ms = env_now_ms(t->context->env) + ROOM_MS;
@@ -605,7 +605,7 @@ static void failed(struct snapshot_receiver *t)
     }
 }
 
-static void begin(struct snapshot_receiver *t)
+static void snapshot_receiver_begin(struct snapshot_receiver *t)
 {
     fetch_end(t);
     ask_begin(t);
@@ -631,9 +631,9 @@ static void thread_done(struct env_work *work)
     } else if (!t->needed) {
         snapshot_receiver_end(t, t->clear);
     } else if (t->restart || t->state == SNAPSHOT_IDLE) {
-        begin(t);
+        snapshot_receiver_begin(t);
     } else if (t->rc != 0) {
-        failed(t);
+        snapshot_receiver_failed(t);
     } else {
         advance(t);
     }
@@ -653,14 +653,14 @@ void snapshot_receiver_want(struct snapshot_receiver *t, uint64_t index)
         t->manifests = false;
         t->bytes_wire = t->bytes_per_s = 0;
         if (!t->busy) {
-            begin(t);
+            snapshot_receiver_begin(t);
         }
     } else if (t->state == SNAPSHOT_STAGED && t->manifest.index >= t->at_least) {
         t->tell = true;
     } else if (t->state != SNAPSHOT_ASKING && t->manifest.index < t->at_least) {
         t->restart = true;
         if (!t->busy) {
-            begin(t);
+            snapshot_receiver_begin(t);
         }
     }
 }

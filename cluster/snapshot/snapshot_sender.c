@@ -70,8 +70,8 @@ static void send(struct snapshot_sender *s, uint64_t to, const struct snapshot_a
     s->progress.chunks_fetched += answer->error.code == Q_OK && answer->kind != SNAPSHOT_MANIFEST;
 }
 
-static void refuse(struct snapshot_sender *s, uint64_t to, const struct snapshot_question *q,
-                   const struct error *why)
+static void snapshot_sender_refuse(struct snapshot_sender *s, uint64_t to, const struct snapshot_question *q,
+                                   const struct error *why)
 {
     struct snapshot_answer answer = {.head = q->head, .kind = q->kind, .error = *why};
 
@@ -191,7 +191,7 @@ static void read_done(struct env_work *work)
             snapshots_damaged(s->context->snapshots, q->index, q->term,
                               q->kind == SNAPSHOT_CHUNK ? &q->name : NULL, &why);
         }
-        refuse(s, s->now.from, q, &why);
+        snapshot_sender_refuse(s, s->now.from, q, &why);
     }
     next(s);
 }
@@ -235,7 +235,7 @@ static void wait_in_line(struct snapshot_sender *s, uint64_t from, const struct 
     }
     if (s->count == SNAPSHOT_SENDER_WAITING || same >= SNAPSHOT_SENDER_OF_ONE) {
         error_set(&busy, Q_BUSY, "too many questions about images wait here");
-        refuse(s, from, q, &busy);
+        snapshot_sender_refuse(s, from, q, &busy);
         return;
     }
     s->queue[(s->first + s->count++) % SNAPSHOT_SENDER_WAITING] = (struct snapshot_waiting){from, *q};
@@ -261,7 +261,7 @@ static void note_asked(struct snapshot_sender *s, uint64_t from, const struct sn
 }
 
 /* Q asks for any snapshot: it becomes one for what is kept, or one is taken. */
-static int choose(struct snapshot_sender *s, struct snapshot_question *q, struct error *e)
+static int snapshot_sender_choose(struct snapshot_sender *s, struct snapshot_question *q, struct error *e)
 {
     struct context *c = s->context;
     const struct kept_snapshot *snapshot = snapshots_find(c->snapshots, q->at_least);
@@ -291,13 +291,13 @@ int snapshot_sender_received(struct snapshot_sender *s, uint64_t from, const uin
     }
     rv = fence_may_give(s->context, from, &why);
     if (rv == 0 && q.kind == SNAPSHOT_MANIFEST && q.index == 0) {
-        rv = choose(s, &q, &why);
+        rv = snapshot_sender_choose(s, &q, &why);
     }
     if (rv == 0 && !snapshots_send(s->context->snapshots, q.index, q.term) && q.kind == SNAPSHOT_MANIFEST) {
         rv = error_set(&why, Q_NOT_FOUND, "the image of index %" PRIu64 " is not kept any more", q.index);
     }
     if (rv != 0) {
-        refuse(s, from, &q, &why);
+        snapshot_sender_refuse(s, from, &q, &why);
     } else {
         note_asked(s, from, &q);
         wait_in_line(s, from, &q);

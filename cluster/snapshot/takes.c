@@ -34,7 +34,7 @@ int takes_ask(struct takes *t, struct replica_take *take, struct error *e)
     return rv;
 }
 
-static void fail(struct takes *t, const struct error *why)
+static void takes_fail(struct takes *t, const struct error *why)
 {
     struct list mine, *link;
 
@@ -57,7 +57,7 @@ void takes_ended(void *ctx, const struct error *failed)
         t->no_room = *failed;
         t->no_room_until_ms = env_now_ms(t->context->env) + NO_ROOM_MS;
     }
-    fail(t, failed);
+    takes_fail(t, failed);
 }
 
 /* What was asked for is there, or has to be taken yet. */
@@ -94,5 +94,5 @@ void takes_stop(struct takes *t)
     struct error closed;
 
     context_check(t->context, &closed);
-    fail(t, &closed);
+    takes_fail(t, &closed);
 }

@@ -2,7 +2,7 @@
 
 #include "cluster/requests/requests.h"
 
-static void go_on(struct runner *r);
+static void runner_go_on(struct runner *r);
 
 static struct runner *runner_of(struct attempt *a)
 {
@@ -10,7 +10,7 @@ static struct runner *runner_of(struct attempt *a)
 }
 
 /* FAILED NULL: all steps have their outcomes. */
-static void finish(struct runner *r, const struct error *failed)
+static void runner_finish(struct runner *r, const struct error *failed)
 {
     struct attempt *a = &r->part.attempt;
     struct stream_answer answer = {.replay = a->replay,
@@ -68,7 +68,7 @@ static bool take_batch(struct stream_run *run, const struct stream_result *first
     return !failed;
 }
 
-static void take(struct runner *r, const uint8_t *bytes, size_t n)
+static void runner_take(struct runner *r, const uint8_t *bytes, size_t n)
 {
     struct attempt *a = &r->part.attempt;
     struct stream_result result;
@@ -98,15 +98,15 @@ static void on_recalled(struct attempt *a, const struct cursor *result, const st
     struct runner *r = runner_of(a);
 
     if (failed != NULL) {
-        finish(r, failed);
+        runner_finish(r, failed);
         return;
     }
     if (result != NULL) {
-        take(r, result->p, cursor_left(result));
+        runner_take(r, result->p, cursor_left(result));
     } else {
         stream_run_refuse(&a->run, &r->refused);
     }
-    go_on(r);
+    runner_go_on(r);
 }
 
 /* Whether it tells of the statement, and not of this node or the cluster. Of a read, Q_BUSY tells of the
@@ -117,7 +117,7 @@ static bool is_of_step(const struct runner *r, enum error_code code)
            (code == Q_BUSY && r->writes);
 }
 
-static void submit(struct runner *r);
+static void runner_submit(struct runner *r);
 
 static void on_answer(struct replica_request *request, const struct replica_answer *answer)
 {
@@ -128,17 +128,17 @@ static void on_answer(struct replica_request *request, const struct replica_answ
     attempt_saw(a, answer->index);
     r->unknown = e.code == Q_UNKNOWN || (r->unknown && e.code != Q_OK);
     if (e.code == Q_OK) {
-        take(r, answer->result, answer->len);
-        go_on(r);
+        runner_take(r, answer->result, answer->len);
+        runner_go_on(r);
     } else if (e.code == Q_UNKNOWN && !context_ends(a->context) &&
                env_now_ms(a->context->env) < r->deadline_ms) {
-        submit(r); /* its key tells */
+        runner_submit(r); /* its key tells */
     } else if (answer->replay != REPLAY_NONE) {
         attempt_conflict(a, answer->replay, &e);
-        finish(r, &e);
+        runner_finish(r, &e);
     } else if (r->unknown || !is_of_step(r, e.code)) {
         a->may_have_written = a->may_have_written || r->unknown;
-        finish(r, &e);
+        runner_finish(r, &e);
     } else if (r->writes && e.code == Q_BUSY) {
         r->refused = e;
         attempt_cancel(a, a->run.number, &r->refused, on_recalled);
@@ -147,7 +147,7 @@ static void on_answer(struct replica_request *request, const struct replica_answ
         attempt_recall(a, a->run.number, on_recalled);
     } else {
         stream_run_refuse(&a->run, &e);
-        go_on(r);
+        runner_go_on(r);
     }
 }
 
@@ -160,7 +160,7 @@ static bool is_abandoned(const struct replica_request *request)
     return r->abandoned(r);
 }
 
-static void submit(struct runner *r)
+static void runner_submit(struct runner *r)
 {
     struct attempt *a = &r->part.attempt;
     uint64_t now = env_now_ms(a->context->env);
@@ -192,7 +192,7 @@ static void send_steps(struct runner *r, struct cursor steps, uint32_t count, bo
     const struct command_stream settings = stream_run_settings(&a->run, &step);
     command_add_stream(&a->command, &settings);
     if (attempt_seal(a, r->writes, a->run.number, &e)) {
-        finish(r, &e);
+        runner_finish(r, &e);
         return;
     }
     surely_writes = surely_writes && r->writes; /* then no reader has to compile it first */
@@ -206,7 +206,7 @@ static void send_steps(struct runner *r, struct cursor steps, uint32_t count, bo
     };
     r->unknown = false;
     r->deadline_ms = env_now_ms(a->context->env) + a->order->timeout_ms;
-    submit(r);
+    runner_submit(r);
 }
 
 static void on_part_done(struct transaction_part *part, const struct error *failed)
@@ -214,19 +214,19 @@ static void on_part_done(struct transaction_part *part, const struct error *fail
     struct runner *r = CONTAINER_OF(part, struct runner, part);
 
     if (failed != NULL || part->attempt.run.stream.phase == STREAM_OPEN) {
-        finish(r, failed);
+        runner_finish(r, failed);
     } else {
-        go_on(r);
+        runner_go_on(r);
     }
 }
 
-static void go_on(struct runner *r)
+static void runner_go_on(struct runner *r)
 {
     struct attempt *a = &r->part.attempt;
     struct step step;
 
     if (!stream_run_next(&a->run, &step)) {
-        finish(r, NULL);
+        runner_finish(r, NULL);
         return;
     }
     struct cursor behind = {.p = step.bytes.end, .end = a->run.left.end};
@@ -253,6 +253,6 @@ void runner_start(struct runner *r)
     if (a->run.stream.phase == STREAM_OPEN) {
         transactions_run(a->context->transactions, &r->part); /* also without steps: it counts the requests */
     } else {
-        go_on(r);
+        runner_go_on(r);
     }
 }

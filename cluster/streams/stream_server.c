@@ -48,7 +48,7 @@ static void end_run(struct served *served)
     served->run = NULL;
 }
 
-static void forget(struct served *served)
+static void stream_server_forget(struct served *served)
 {
     list_remove(&served->link);
     buf_close(&served->answer);
@@ -59,7 +59,7 @@ static void forget_answer(struct served *served)
 {
     served->owner->answers--;
     served->owner->answer_bytes -= served->answer.cap;
-    forget(served);
+    stream_server_forget(served);
 }
 
 static void keep_answer(struct served *served)
@@ -95,7 +95,7 @@ static void on_run(struct runner *runner, const struct stream_answer *answer)
     if (reply.error.code == Q_OK) {
         keep_answer(served);
     } else {
-        forget(served);
+        stream_server_forget(served);
     }
 }
 
@@ -110,8 +110,8 @@ static void wait_for(struct served *served, struct stream_waiter *waiter)
     list_push(&served->waiters, &waiter->link);
 }
 
-static int start(struct stream_server *s, struct cursor bytes, uint64_t hash, struct stream_waiter *waiter,
-                 struct error *e)
+static int stream_server_start(struct stream_server *s, struct cursor bytes, uint64_t hash,
+                               struct stream_waiter *waiter, struct error *e)
 {
     uint64_t max = s->context->config->result_max;
     struct served *served = calloc(1, sizeof *served);
@@ -151,7 +151,7 @@ static int start(struct stream_server *s, struct cursor bytes, uint64_t hash, st
 }
 
 /* The newest one of the stream of ORDER; NULL: there is none. */
-static struct served *find(const struct list *all, const struct stream_order *order)
+static struct served *stream_server_find(const struct list *all, const struct stream_order *order)
 {
     for (struct list *link = all->prev; link != all; link = link->prev) {
         struct served *served = served_of(link);
@@ -164,7 +164,8 @@ static struct served *find(const struct list *all, const struct stream_order *or
     return NULL;
 }
 
-static int ask(struct stream_server *s, struct cursor bytes, struct stream_waiter *waiter, struct error *e)
+static int ask_stream_server(struct stream_server *s, struct cursor bytes, struct stream_waiter *waiter,
+                             struct error *e)
 {
     struct stream_order order;
 
@@ -172,8 +173,8 @@ static int ask(struct stream_server *s, struct cursor bytes, struct stream_waite
         return (int)e->code;
     }
     uint64_t hash = XXH3_64bits(order.steps.p, cursor_left(&order.steps));
-    struct served *last = find(&s->running, &order);
-    last = last != NULL ? last : find(&s->answered, &order);
+    struct served *last = stream_server_find(&s->running, &order);
+    last = last != NULL ? last : stream_server_find(&s->answered, &order);
     if (last != NULL && last->request == order.stream.request && last->hash == hash) {
         if (last->run != NULL) {
             wait_for(last, waiter);
@@ -197,7 +198,7 @@ static int ask(struct stream_server *s, struct cursor bytes, struct stream_waite
     if (last != NULL && last->run == NULL) {
         forget_answer(last);
     }
-    return start(s, bytes, hash, waiter, e);
+    return stream_server_start(s, bytes, hash, waiter, e);
 }
 
 void stream_server_ask(struct stream_server *s, struct cursor order, struct stream_waiter *waiter)
@@ -205,7 +206,7 @@ void stream_server_ask(struct stream_server *s, struct cursor order, struct stre
     struct rpc_reply refused = {.result = NULL};
 
     waiter->served = NULL;
-    if (ask(s, order, waiter, &refused.error)) {
+    if (ask_stream_server(s, order, waiter, &refused.error)) {
         waiter->done(waiter, &refused);
     }
 }
@@ -258,7 +259,7 @@ void stream_server_close(struct stream_server *s)
 {
     for (; s->runs > 0; s->runs--) {
         end_run(served_of(s->running.next));
-        forget(served_of(s->running.next));
+        stream_server_forget(served_of(s->running.next));
     }
     while (s->answers > 0) {
         forget_answer(served_of(s->answered.next));

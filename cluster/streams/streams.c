@@ -41,7 +41,7 @@ static uint64_t now_ms(const struct asking *q)
 
 /* ---- the end ---- */
 
-static void forget(struct asking *q)
+static void streams_forget(struct asking *q)
 {
     list_remove(&q->link);
     attempt_close(&q->runner.part.attempt);
@@ -49,21 +49,21 @@ static void forget(struct asking *q)
     free(q);
 }
 
-static void tell(struct asking *q, const struct stream_answer *answer)
+static void streams_tell(struct asking *q, const struct stream_answer *answer)
 {
     list_remove(&q->link);
     q->request->done(q->request, answer);
-    forget(q);
+    streams_forget(q);
 }
 
 static void tell_later(struct rpc_call *call, UNUSED const struct rpc_reply *reply)
 {
     struct asking *q = CONTAINER_OF(call, struct asking, call);
 
-    tell(q, &q->answer);
+    streams_tell(q, &q->answer);
 }
 
-static void finish(struct asking *q, const struct stream_answer *answer)
+static void streams_finish(struct asking *q, const struct stream_answer *answer)
 {
     q->state = ANSWERED;
     q->answer = *answer;
@@ -84,13 +84,13 @@ static void finish(struct asking *q, const struct stream_answer *answer)
         q->call.done = tell_later;
         rpc_end(q->owner->context->rpc, &q->call, NULL);
     } else {
-        tell(q, &q->answer);
+        streams_tell(q, &q->answer);
     }
 }
 
-static void fail(struct asking *q, const struct error *why)
+static void streams_fail(struct asking *q, const struct error *why)
 {
-    finish(q, &(struct stream_answer){.error = *why});
+    streams_finish(q, &(struct stream_answer){.error = *why});
 }
 
 /* ---- the way ---- */
@@ -104,7 +104,7 @@ static void seek(struct asking *q, const struct error *why)
     q->seek_until_ms =
         q->seek_until_ms != 0 ? q->seek_until_ms : now_ms(q) + (patience < timeout ? patience : timeout);
     if (now_ms(q) >= q->seek_until_ms || context_ends(c)) {
-        fail(q, why);
+        streams_fail(q, why);
     } else {
         q->state = SEEKING;
     }
@@ -112,7 +112,7 @@ static void seek(struct asking *q, const struct error *why)
 
 static void on_run(struct runner *runner, const struct stream_answer *answer)
 {
-    finish(CONTAINER_OF(runner, struct asking, runner), answer);
+    streams_finish(CONTAINER_OF(runner, struct asking, runner), answer);
 }
 
 static bool is_abandoned(const struct asking *q)
@@ -161,7 +161,7 @@ static void on_reply(struct asking *q, const struct rpc_reply *reply)
     if (code == Q_NOT_LEADER || code == Q_NO_LEADER || code == Q_UNKNOWN || code == Q_CLOSED) {
         seek(q, &answer.error);
     } else {
-        finish(q, &answer);
+        streams_finish(q, &answer);
     }
 }
 
@@ -185,7 +185,7 @@ static void send_to_leader(struct asking *q, uint64_t leader)
         stream_order_put(&q->bytes, &q->request->order);
     }
     if (buf_check(&q->bytes, "a request with an open transaction", &e)) {
-        fail(q, &e);
+        streams_fail(q, &e);
         return;
     }
     q->deadline_ms = now_ms(q) + 2 * (q->request->order.timeout_ms + transactions_timeout_ms(c));
@@ -224,7 +224,7 @@ static void wait_for_rules(struct asking *q, uint64_t leader)
               member);
     error_because(&e, REASON_OLD_MEMBER, 0);
     if (member == c->id || rules_has_announced(c->rules, member)) {
-        fail(q, &e);
+        streams_fail(q, &e);
     } else {
         seek(q, leader != 0 ? &e : &not_found);
     }
@@ -237,7 +237,7 @@ static void route(struct asking *q)
     struct error e;
 
     if (requests_check(c, &e)) {
-        fail(q, &e);
+        streams_fail(q, &e);
     } else if (!rules_have(rules_next(c), ABILITY_STREAMS)) {
         wait_for_rules(q, leader);
     } else if (q->summary.opens || q->request->order.stream.phase == STREAM_OPEN || frees_turn(q, leader)) {
@@ -271,7 +271,7 @@ void streams_submit(struct streams *s, struct stream_request *request)
     buf_init(&q->bytes, STREAM_REQUEST_BYTES_MAX + 64 * 1024);
     list_push(&s->under_way, &q->link);
     if (steps_check(request->order.steps, &q->summary, &e)) {
-        fail(q, &e);
+        streams_fail(q, &e);
     } else {
         route(q);
     }
@@ -280,7 +280,7 @@ void streams_submit(struct streams *s, struct stream_request *request)
 
 /* ---- time ---- */
 
-static void give_up(struct asking *q, const struct error *why)
+static void give_up_streams(struct asking *q, const struct error *why)
 {
     if (q->state == FORWARDED) {
         rpc_withdraw(q->owner->context->rpc, &q->call);
@@ -289,7 +289,7 @@ static void give_up(struct asking *q, const struct error *why)
         stream_server_leave(&q->waiter);
     }
     q->may_have_written = q->may_have_written || (q->state != SEEKING && may_write(q));
-    fail(q, why);
+    streams_fail(q, why);
 }
 
 /* Calls EACH for those that wait for a leader. Callbacks may end others, and bring new ones. */
@@ -313,7 +313,7 @@ static void tick(struct asking *q)
     static const struct error late = {.code = Q_TIMEOUT, .text = "the leader did not answer in time"};
 
     if (is_abandoned(q) || (q->state != SEEKING && now_ms(q) >= q->deadline_ms)) {
-        give_up(q, &late);
+        give_up_streams(q, &late);
     } else if (q->state == SEEKING) {
         route(q);
     }
@@ -329,7 +329,7 @@ static void close_one(struct asking *q)
 {
     static const struct error stopping = {.code = Q_CLOSED, .text = "this node is stopping"};
 
-    give_up(q, &stopping);
+    give_up_streams(q, &stopping);
 }
 
 void streams_give_up(struct streams *s)
@@ -360,7 +360,7 @@ void streams_close(struct streams *s)
         return;
     }
     while (!list_empty(&s->under_way)) {
-        forget(CONTAINER_OF(s->under_way.next, struct asking, link));
+        streams_forget(CONTAINER_OF(s->under_way.next, struct asking, link));
     }
     stream_server_close(&s->server);
     transactions_close(&s->transactions);

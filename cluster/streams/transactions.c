@@ -72,7 +72,7 @@ static bool is_in_its_term(const struct led_transaction *t)
 
 /* ---- the end ---- */
 
-static void forget(struct led_transaction *t)
+static void transactions_forget(struct led_transaction *t)
 {
     list_remove(&t->link);
     open_transaction_free(t->open);
@@ -89,11 +89,11 @@ static void discard_on_thread(struct env_work *work)
 
 static void discarded(struct env_work *work)
 {
-    forget(CONTAINER_OF(work, struct led_transaction, work));
+    transactions_forget(CONTAINER_OF(work, struct led_transaction, work));
 }
 
 /* T, which has begun, is gone afterwards. HOLDS: it may have a snapshot, which takes a while to give up. */
-static void end(struct led_transaction *t, enum counter how, bool holds)
+static void transactions_end(struct led_transaction *t, enum counter how, bool holds)
 {
     struct transactions *ts = t->owner;
 
@@ -110,7 +110,7 @@ static void end(struct led_transaction *t, enum counter how, bool holds)
         t->work = (struct env_work){.run = discard_on_thread, .done = discarded, .thread = ENV_TRANSACTION};
         env_run(ts->context->env, &t->work);
     } else {
-        forget(t);
+        transactions_forget(t);
     }
 }
 
@@ -123,7 +123,7 @@ static void end_failed(struct led_transaction *t, enum stream_failure failure, b
     ts->failed[t->number % TRANSACTIONS_FAILURES_KEPT].failure = failure;
     context_log(ts->context, "transaction_failed ms=%" PRIu64 " error=\"%s\"",
                 env_now_ms(ts->context->env) - t->since_ms, stream_failure_text(failure));
-    end(t, C_FAILED, holds);
+    transactions_end(t, C_FAILED, holds);
 }
 
 /* T has not begun, and is gone afterwards. */
@@ -133,7 +133,7 @@ static struct transaction_part *stop_waiting(struct led_transaction *t)
 
     turn_leave(t->owner->context->turn, &t->ticket);
     part->transaction = NULL;
-    forget(t);
+    transactions_forget(t);
     return part;
 }
 
@@ -226,13 +226,13 @@ static void on_committed(struct trials_command *command, const struct batcher_an
     if (why.code == Q_UNKNOWN || why.code == Q_NOT_LEADER || why.code == Q_CLOSED) {
         part->attempt.may_have_written = part->attempt.may_have_written || why.code == Q_UNKNOWN;
         turn_wait_for_log(t->owner->context->turn);
-        end(t, C_FAILED, false);
+        transactions_end(t, C_FAILED, false);
         part->done(part, &why);
         return;
     }
     bool done = end_commit(t, answer, &why);
     part->attempt.may_have_written = part->attempt.may_have_written || done;
-    end(t, done ? C_COMMITTED : C_FAILED, false);
+    transactions_end(t, done ? C_COMMITTED : C_FAILED, false);
     turn_poll(part->attempt.context->turn); /* the next one runs while this one is answered */
     part->done(part, NULL);
 }
@@ -302,7 +302,7 @@ static void run_done(struct env_work *work)
         commit(t);
         return;
     } else if (t->end != OPEN_GOES_ON) {
-        end(t, t->end == OPEN_IS_DONE ? C_COMMITTED : C_ROLLED_BACK, false);
+        transactions_end(t, t->end == OPEN_IS_DONE ? C_COMMITTED : C_ROLLED_BACK, false);
     } else {
         t->state = IDLE;
         t->request++;
@@ -312,7 +312,7 @@ static void run_done(struct env_work *work)
     part->done(part, NULL);
 }
 
-static void run(struct led_transaction *t, struct transaction_part *part)
+static void run_transactions(struct led_transaction *t, struct transaction_part *part)
 {
     struct context *c = t->owner->context;
     bool full;
@@ -329,7 +329,7 @@ static void run(struct led_transaction *t, struct transaction_part *part)
 
 /* ---- BEGIN ---- */
 
-static void begin(struct led_transaction *t, bool by_savepoint)
+static void transactions_begin(struct led_transaction *t, bool by_savepoint)
 {
     struct transactions *ts = t->owner;
     struct stream_run *steps = &t->part->attempt.run;
@@ -343,7 +343,7 @@ static void begin(struct led_transaction *t, bool by_savepoint)
     if (!by_savepoint) {
         stream_run_succeed(steps);
     }
-    run(t, t->part);
+    run_transactions(t, t->part);
 }
 
 static enum step_kind next_kind(const struct transaction_part *part)
@@ -360,7 +360,7 @@ static void on_turn(struct turn_ticket *ticket, bool has)
     struct led_transaction *t = CONTAINER_OF(ticket, struct led_transaction, ticket);
 
     if (has && is_in_its_term(t)) {
-        begin(t, next_kind(t->part) == STEP_SAVEPOINT);
+        transactions_begin(t, next_kind(t->part) == STEP_SAVEPOINT);
     } else {
         stop(t, STREAM_OTHER_LEADER);
     }
@@ -426,7 +426,7 @@ static void open_new(struct transaction_part *part)
     } else if (writes) {
         turn_wait(ts->context->turn, &part->transaction->ticket);
     } else {
-        begin(part->transaction, next_kind(part) == STEP_SAVEPOINT);
+        transactions_begin(part->transaction, next_kind(part) == STEP_SAVEPOINT);
     }
 }
 
@@ -464,7 +464,8 @@ static void on_recalled(struct attempt *a, const struct cursor *result, const st
 }
 
 /* That of the stream of ORDER; NULL: there is none. */
-static struct led_transaction *find(const struct transactions *ts, const struct stream_order *order)
+static struct led_transaction *transactions_find(const struct transactions *ts,
+                                                 const struct stream_order *order)
 {
     LIST_EACH (&ts->all, link) {
         struct led_transaction *t = CONTAINER_OF(link, struct led_transaction, link);
@@ -481,7 +482,7 @@ void transactions_run(struct transactions *ts, struct transaction_part *part)
 {
     struct attempt *a = &part->attempt;
     const struct stream *stream = &a->run.stream;
-    struct led_transaction *t = find(ts, a->order);
+    struct led_transaction *t = transactions_find(ts, a->order);
     bool open = stream->phase == STREAM_OPEN;
     struct error e;
 
@@ -499,7 +500,7 @@ void transactions_run(struct transactions *ts, struct transaction_part *part)
         part->done(part, &e);
     } else if (t != NULL && open && t->state == IDLE && t->request == stream->request &&
                t->term == stream->term && t->number == stream->transaction) {
-        run(t, part);
+        run_transactions(t, part);
     } else {
         if (t != NULL) {
             stop(t, STREAM_LOST); /* its client has gone on without it */
@@ -526,7 +527,7 @@ void transactions_abandon(struct transaction_part *part)
 
 void transactions_break(struct transactions *ts, const struct stream_order *order)
 {
-    struct led_transaction *t = find(ts, order);
+    struct led_transaction *t = transactions_find(ts, order);
 
     if (t != NULL && t->state != WAITING && t->request <= order->stream.request + 1) {
         stop(t, STREAM_LOST);
@@ -580,6 +581,6 @@ void transactions_init(struct transactions *ts)
 void transactions_close(struct transactions *ts)
 {
     while (!list_empty(&ts->all)) {
-        forget(CONTAINER_OF(ts->all.next, struct led_transaction, link));
+        transactions_forget(CONTAINER_OF(ts->all.next, struct led_transaction, link));
     }
 }

@@ -503,7 +503,7 @@ static int on_answer(struct handshake *h, struct cursor in, struct buf *out, str
     return 0;
 }
 
-static void finish(struct handshake *h)
+static void handshake_finish(struct handshake *h)
 {
     h->state = HANDSHAKE_DONE;
     if (!h->guest && !h->self->closing) {
@@ -524,7 +524,7 @@ static int on_proof(struct handshake *h, struct cursor in, struct buf *out, stru
         return rc;
     }
     put_message(out, HANDSHAKE_WELCOME, &nothing);
-    finish(h);
+    handshake_finish(h);
     return 0;
 }
 
@@ -599,7 +599,7 @@ static int take_message(struct handshake *h, const struct frame *f, struct buf *
         if (f->len != 0) {
             return malformed(h, HANDSHAKE_WELCOME, e);
         }
-        finish(h);
+        handshake_finish(h);
         return 0;
     case HANDSHAKE_REFUSED: return on_refused(h, in, e);
     case HANDSHAKE_REMOVED: return on_removed(h, in, e);

@@ -53,7 +53,7 @@ static void close_of(const struct peer *member, const struct inbound *but)
     }
 }
 
-static void answer(struct inbound *i, const struct join_answer *with)
+static void inbound_answer(struct inbound *i, const struct join_answer *with)
 {
     struct buf body;
 
@@ -76,7 +76,7 @@ static void welcome_guest(struct inbound *newest)
     }
     if (guests > INBOUND_GUESTS_MAX) {
         error_set(&busy.error, Q_BUSY, "%d nodes are being admitted already: try again", INBOUND_GUESTS_MAX);
-        answer(newest, &busy);
+        inbound_answer(newest, &busy);
     }
 }
 
@@ -107,7 +107,7 @@ static void hear_guest(struct inbound *i, const struct frame *f)
     } else {
         i->asked = true;
         if (check_asked_id(i, &ask, &e) != 0) {
-            answer(i, &(struct join_answer){.error = e});
+            inbound_answer(i, &(struct join_answer){.error = e});
             return;
         }
         peers->config.asked_to_join(peers->self.ctx, i->guest, &ask);
@@ -256,7 +256,7 @@ void inbounds_answer_guest(struct peers *peers, uint64_t guest, const struct joi
     LIST_EACH (&peers->inbounds, item) {
         struct inbound *i = CONTAINER_OF(item, struct inbound, link);
         if (i->guest == guest) {
-            answer(i, with);
+            inbound_answer(i, with);
             return;
         }
     }

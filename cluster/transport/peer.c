@@ -132,7 +132,7 @@ static void on_drained(void *owner)
 }
 
 /* The last connection to a member that is gone. */
-static void end(struct peer *p, bool was_ready)
+static void peer_end(struct peer *p, bool was_ready)
 {
     struct peers *peers = p->peers;
     uint64_t id = p->id;
@@ -158,7 +158,7 @@ static void on_ended(void *owner, bool was_ready)
         return;
     }
     if (p->gone) {
-        end(p, was_ready);
+        peer_end(p, was_ready);
         return;
     }
     if (p->redial) {

@@ -241,7 +241,7 @@ void peers_close(struct peers *p, void (*closed)(void *ctx))
 
 /* ---- the members ---- */
 
-static const struct peers_member *find(const struct peers_member *members, unsigned count, uint64_t id)
+static const struct peers_member *peers_find(const struct peers_member *members, unsigned count, uint64_t id)
 {
     for (unsigned i = 0; i < count; i++) {
         if (members[i].id == id) {
@@ -251,7 +251,7 @@ static const struct peers_member *find(const struct peers_member *members, unsig
     return NULL;
 }
 
-static void leave(struct peer *peer)
+static void peers_leave(struct peer *peer)
 {
     list_remove(&peer->link);
     list_push(&peer->peers->gone, &peer->link);
@@ -292,9 +292,9 @@ int peers_set_members(struct peers *p, const struct peers_member *members, unsig
     }
     LIST_EACH_SAFE (&p->members, item) {
         struct peer *peer = CONTAINER_OF(item, struct peer, link);
-        const struct peers_member *now = find(members, count, peer->id);
+        const struct peers_member *now = peers_find(members, count, peer->id);
         if (now == NULL) {
-            leave(peer);
+            peers_leave(peer);
         } else if (strcmp(now->address, peer->address) != 0) {
             move(peer, now->address);
         }

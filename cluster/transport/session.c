@@ -32,7 +32,7 @@ void session_send(struct session *s, uint8_t *bytes, size_t n)
 }
 
 /* ID: which node the other side is or claims to be; 0: it has not said. */
-static void report(struct session *s, enum transport_metric by, const struct error *why)
+static void session_report(struct session *s, enum transport_metric by, const struct error *why)
 {
     enum handshake_role role = s->handshake.role;
     uint64_t id = role == HANDSHAKE_DIALLER ? s->handshake.wanted : s->handshake.other.id;
@@ -78,28 +78,28 @@ static void linger(struct session *s, uint8_t *bytes, size_t n)
 }
 
 /* Leaves the handshake. TELL are whole frames for the other side (given), NULL for none. */
-static void refuse(struct session *s, enum transport_metric by, uint8_t *tell, size_t n,
-                   const struct error *why)
+static void refuse_session(struct session *s, enum transport_metric by, uint8_t *tell, size_t n,
+                           const struct error *why)
 {
     if (tell != NULL) {
         linger(s, tell, n);
     } else {
         session_close(s);
     }
-    report(s, by, why);
+    session_report(s, by, why);
 }
 
 void session_refuse(struct session *s, const struct error *why)
 {
     if (s->state == SESSION_CONNECTING || s->state == SESSION_SHAKING) {
-        refuse(s, TRANSPORT_REFUSED_HERE, NULL, 0, why);
+        refuse_session(s, TRANSPORT_REFUSED_HERE, NULL, 0, why);
     }
 }
 
 void session_bad_frame(struct session *s, const struct error *why)
 {
     if (s->state == SESSION_READY) {
-        refuse(s, TRANSPORT_BAD_FRAMES, NULL, 0, why);
+        refuse_session(s, TRANSPORT_BAD_FRAMES, NULL, 0, why);
     } else {
         transport_count(s->peers, TRANSPORT_BAD_FRAMES, 1);
         session_refuse(s, why);
@@ -142,10 +142,10 @@ static void shake(struct session *s, const struct frame *f)
     if (s->state == SESSION_CLOSING) { /* the owner closed it when it was asked to admit */
         free(bytes);
     } else if (rc != 0) {
-        refuse(s,
-               s->handshake.state == HANDSHAKE_REFUSED_THERE ? TRANSPORT_REFUSED_THERE
-                                                             : TRANSPORT_REFUSED_HERE,
-               bytes, n, &e);
+        refuse_session(s,
+                       s->handshake.state == HANDSHAKE_REFUSED_THERE ? TRANSPORT_REFUSED_THERE
+                                                                     : TRANSPORT_REFUSED_HERE,
+                       bytes, n, &e);
     } else {
         if (bytes != NULL) {
             session_send(s, bytes, n);
@@ -289,9 +289,9 @@ static void on_closed(void *owner, const struct error *why)
     if (early) {
         error_set(&e, Q_CLOSED, "the connection ended before the handshake did: %s",
                   why != NULL ? why->text : "closed");
-        report(s, TRANSPORT_REFUSED_THERE, &e);
+        session_report(s, TRANSPORT_REFUSED_THERE, &e);
     } else if (damaged) {
-        report(s, TRANSPORT_BAD_FRAMES, why); /* the encrypted data was damaged */
+        session_report(s, TRANSPORT_BAD_FRAMES, why); /* the encrypted data was damaged */
     }
     session_drop(s);
     s->callbacks->ended(s->owner, s->was_ready); /* may free S */
@@ -324,8 +324,8 @@ static void on_time(void *owner)
     }
 }
 
-static int start(struct session *s, struct peers *peers, enum handshake_role role, uint64_t wanted,
-                 const struct session_callbacks *callbacks, void *owner, struct error *e)
+static int session_start(struct session *s, struct peers *peers, enum handshake_role role, uint64_t wanted,
+                         const struct session_callbacks *callbacks, void *owner, struct error *e)
 {
     uint8_t nonce[HANDSHAKE_NONCE_BYTES] = {0};
 
@@ -347,7 +347,7 @@ static const struct env_conn_callbacks conn_callbacks = {
 int session_dial(struct session *s, struct peers *peers, uint64_t wanted, const char *address,
                  const struct session_callbacks *callbacks, void *owner, struct error *e)
 {
-    int rc = start(s, peers, HANDSHAKE_DIALLER, wanted, callbacks, owner, e);
+    int rc = session_start(s, peers, HANDSHAKE_DIALLER, wanted, callbacks, owner, e);
 
     if (rc != 0) {
         return rc;
@@ -367,7 +367,7 @@ int session_dial(struct session *s, struct peers *peers, uint64_t wanted, const 
 int session_accept(struct session *s, struct peers *peers, struct env_conn *conn,
                    const struct session_callbacks *callbacks, void *owner, struct error *e)
 {
-    int rc = start(s, peers, HANDSHAKE_ACCEPTOR, 0, callbacks, owner, e);
+    int rc = session_start(s, peers, HANDSHAKE_ACCEPTOR, 0, callbacks, owner, e);
 
     if (rc != 0) {
         env_conn_close(peers->env, conn);

@@ -84,7 +84,7 @@ static int check_rows(struct rewrite *w, struct error *e)
     return rv;
 }
 
-static int settle(struct rewrite *w, struct error *e)
+static int rewrite_settle(struct rewrite *w, struct error *e)
 {
     uint64_t index;
 
@@ -174,8 +174,8 @@ static const struct {
     enum env_thread thread;
     int (*run)(struct rewrite *w, struct error *e);
 } thread_steps[REWRITE_STEPS] = {
-    [REWRITE_WRITING] = {ENV_SCAN, write_new},    [REWRITE_CHECKING] = {ENV_SCAN, check_rows},
-    [REWRITE_SETTLING] = {ENV_WORKER, settle},    [REWRITE_SWAPPING] = {ENV_WORKER, swap},
+    [REWRITE_WRITING] = {ENV_SCAN, write_new},         [REWRITE_CHECKING] = {ENV_SCAN, check_rows},
+    [REWRITE_SETTLING] = {ENV_WORKER, rewrite_settle}, [REWRITE_SWAPPING] = {ENV_WORKER, swap},
     [REWRITE_CLEANING] = {ENV_SCAN, clean_files},
 };
 
@@ -208,7 +208,7 @@ static void resume(struct rewrite *w)
 }
 
 /* The first failure counts. What is on a thread ends first: see rewrite_tick(). */
-static void fail(void *ctx, const struct error *why)
+static void rewrite_fail(void *ctx, const struct error *why)
 {
     struct rewrite *w = ctx;
 
@@ -231,7 +231,7 @@ static void clean(struct rewrite *w)
     go(w, REWRITE_CLEANING);
 }
 
-static void finish(struct rewrite *w)
+static void rewrite_finish(struct rewrite *w)
 {
     struct vacuum_node *report = &w->report;
     uint64_t ms = env_now_ms(w->context->env) - w->since_ms;
@@ -264,7 +264,7 @@ static void follower_differs(void *ctx, uint64_t index)
 
     error_set(&why, Q_MISMATCH, "the content of the new file differs from the leader's at index %" PRIu64,
               index);
-    fail(ctx, &why);
+    rewrite_fail(ctx, &why);
 }
 
 static void follow(struct rewrite *w)
@@ -276,7 +276,7 @@ static void follow(struct rewrite *w)
         .applied = ignore_entry,
         .advanced = rewrite_advanced,
         .differs = follower_differs,
-        .fatal = fail,
+        .fatal = rewrite_fail,
         .ctx = w,
     };
     struct error e;
@@ -285,7 +285,7 @@ static void follow(struct rewrite *w)
     w->rounds = 0;
     w->wait_until_ms = env_now_ms(w->context->env) + FILE_WAIT_MS;
     if (applier_new(&config, &w->follower, &e) != 0) {
-        fail(w, &e);
+        rewrite_fail(w, &e);
     } else {
         applier_poll(w->follower);
     }
@@ -310,7 +310,7 @@ static void try_later(struct rewrite *w, const struct error *why)
     w->step = REWRITE_FOLLOWING;
     w->again_ms = now + SWAP_AGAIN_MS;
     if (now >= w->wait_until_ms) {
-        fail(w, why);
+        rewrite_fail(w, why);
     }
 }
 
@@ -342,7 +342,7 @@ static void swapped(struct rewrite *w)
         w->pause_us = env_now_us(w->context->env) - w->stop_us;
         w->context->fence->bad_pages = store_bad_pages(w->context->store);
     } else {
-        fail(w, &w->error);
+        rewrite_fail(w, &w->error);
         if (w->fresh == NULL) { /* there is no database any more; a start finds one that is whole */
             w->context->fatal(w->context, &w->error);
             return;
@@ -360,7 +360,7 @@ static void thread_done(struct env_work *work)
         return; /* the disk is not touched any more */
     }
     if (w->step == REWRITE_CLEANING) {
-        finish(w);
+        rewrite_finish(w);
     } else if (w->step == REWRITE_SWAPPING) {
         swapped(w);
     } else if (w->why.code != Q_OK) {
@@ -368,7 +368,7 @@ static void thread_done(struct env_work *work)
     } else if (w->rc == Q_BUSY && w->step == REWRITE_WRITING && ++w->tries < WRITE_TRIES) {
         go(w, REWRITE_WRITING); /* the schema was changed when it began */
     } else if (w->rc != 0) {
-        fail(w, &w->error);
+        rewrite_fail(w, &w->error);
         if (w->rc == Q_CORRUPT || w->rc == Q_MISMATCH) {
             w->context->check->wanted = true; /* which of the two files is wrong, a scan tells */
         }
@@ -395,7 +395,7 @@ static void look_done(struct env_work *work)
     }
 }
 
-static void look(struct rewrite *w, uint64_t now)
+static void rewrite_look(struct rewrite *w, uint64_t now)
 {
     if (w->step == REWRITE_WRITING && !w->looking && now >= w->look_ms) {
         w->looking = true;
@@ -414,7 +414,7 @@ static void on_lent(struct file_loan *loan, const struct error *failed)
         if (failed->code == Q_NO_SPACE) {
             explain_room(w, &w->error);
         }
-        fail(w, &w->error);
+        rewrite_fail(w, &w->error);
         return;
     }
     w->lent = true;
@@ -433,7 +433,7 @@ static void on_ended(struct file_loan *loan)
     }
     error_set(&why, Q_CLOSED, "%s",
               w->context->stopping ? "this node is stopping" : "this node gets its database from the others");
-    fail(w, &why);
+    rewrite_fail(w, &why);
     if (w->step == REWRITE_CHECKING) {
         store_give_up(w->fresh);
     }
@@ -449,7 +449,7 @@ static void ask_for_file(struct rewrite *w)
     if (rv == 0) {
         w->wait_until_ms = UINT64_MAX;
     } else if (rv != Q_BUSY || env_now_ms(w->context->env) >= w->wait_until_ms) {
-        fail(w, &e);
+        rewrite_fail(w, &e);
     }
 }
 
@@ -468,7 +468,7 @@ void rewrite_advanced(void *ctx)
     }
 }
 
-static void go_on(struct rewrite *w, uint64_t now)
+static void rewrite_go_on(struct rewrite *w, uint64_t now)
 {
     struct error e;
 
@@ -477,7 +477,7 @@ static void go_on(struct rewrite *w, uint64_t now)
     } else if (w->step == REWRITE_FOLLOWING && applier_lacks_room(w->follower)) {
         error_set(&e, Q_NO_SPACE, "the disk is full");
         explain_room(w, &e);
-        fail(w, &e);
+        rewrite_fail(w, &e);
     } else if (w->step == REWRITE_FOLLOWING) {
         applier_poll(w->follower);
         if (now >= w->again_ms && (lag(w) <= CLOSE_ENTRIES || w->rounds > 0)) {
@@ -497,12 +497,12 @@ void rewrite_tick(struct rewrite *w)
 {
     uint64_t now = env_now_ms(w->context->env);
 
-    look(w, now);
+    rewrite_look(w, now);
     if (w->step == REWRITE_IDLE || w->on_thread) {
         return;
     }
     if (w->why.code == Q_OK) {
-        go_on(w, now);
+        rewrite_go_on(w, now);
     } else if (!w->looking && (w->follower == NULL || applier_idle(w->follower))) {
         clean(w);
     }

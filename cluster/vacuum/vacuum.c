@@ -61,7 +61,7 @@ static void give_turn(struct vacuum *v, uint64_t from, uint64_t run)
 }
 
 /* How this node is. BEGIN: it has to begin, unless it has done so for this run. */
-static void report(struct vacuum *v, uint64_t to, uint64_t run, bool begin)
+static void vacuum_report(struct vacuum *v, uint64_t to, uint64_t run, bool begin)
 {
     const struct rewrite *own = v->rewrite;
     struct vacuum_node node = {.state = VACUUM_PENDING}; /* it knows nothing of this run */
@@ -92,13 +92,13 @@ static void set_state(struct vacuum_node *node, enum vacuum_state state, const c
 }
 
 /* The member at work is done, or given up. */
-static void leave(struct vacuum *v, enum vacuum_state state, const char *why)
+static void vacuum_leave(struct vacuum *v, enum vacuum_state state, const char *why)
 {
     set_state(v->now, state, why);
     v->now = NULL;
 }
 
-static void end(struct vacuum *v, const struct error *failed)
+static void vacuum_end(struct vacuum *v, const struct error *failed)
 {
     uint64_t leader = consensus_leader(v->context->consensus);
     const char *why = failed != NULL ? failed->text : "";
@@ -137,7 +137,7 @@ static void take_turn(struct vacuum *v, uint64_t holder)
         error_set(&why, Q_BUSY,
                   "another vacuum is under way, which was begun at node %" PRIu64 ": wait for its end",
                   holder);
-        end(v, &why);
+        vacuum_end(v, &why);
     }
 }
 
@@ -155,10 +155,10 @@ static void take_report(struct vacuum *v, uint64_t from, struct cursor *c)
     v->now->before = before;
     v->now->after = after;
     if (state == VACUUM_PENDING && v->seen) {
-        leave(v, VACUUM_FAILED, "the node was restarted meanwhile: its file is as it was");
+        vacuum_leave(v, VACUUM_FAILED, "the node was restarted meanwhile: its file is as it was");
     } else if (state == VACUUM_DONE || state == VACUUM_FAILED) {
         snprintf(text, sizeof text, "%.*s", (int)cursor_left(&why), (const char *)why.p);
-        leave(v, (enum vacuum_state)state, text);
+        vacuum_leave(v, (enum vacuum_state)state, text);
     }
     v->seen = state != VACUUM_PENDING;
 }
@@ -176,7 +176,7 @@ int vacuum_received(struct vacuum *v, uint64_t from, const uint8_t *body, size_t
     } else if (!c.bad && verb == VACUUM_END_TURN) {
         v->turn.until_ms = run == v->turn.run ? 0 : v->turn.until_ms;
     } else if (!c.bad && (verb == VACUUM_BEGIN || verb == VACUUM_LOOK)) {
-        report(v, from, run, verb == VACUUM_BEGIN);
+        vacuum_report(v, from, run, verb == VACUUM_BEGIN);
     } else if (!c.bad && own && verb == VACUUM_TURN) {
         take_turn(v, holder);
     } else if (!c.bad && own) {
@@ -242,7 +242,7 @@ static bool transfer(struct vacuum *v, uint64_t now)
     return true;
 }
 
-static void start(struct vacuum *v, struct vacuum_node *node, uint64_t now)
+static void vacuum_start(struct vacuum *v, struct vacuum_node *node, uint64_t now)
 {
     node->state = VACUUM_RUNNING;
     v->now = node;
@@ -252,7 +252,7 @@ static void start(struct vacuum *v, struct vacuum_node *node, uint64_t now)
 }
 
 /* A member that does not lead, the first in the order of ids; else the leader. */
-static void choose(struct vacuum *v, uint64_t now)
+static void vacuum_choose(struct vacuum *v, uint64_t now)
 {
     uint64_t leader = consensus_leader(v->context->consensus);
     struct vacuum_node *last = NULL;
@@ -263,15 +263,15 @@ static void choose(struct vacuum *v, uint64_t now)
     for (unsigned i = 0; i < v->view.count; i++) {
         struct vacuum_node *node = &v->view.nodes[i];
         if (node->state == VACUUM_PENDING && node->id != leader) {
-            start(v, node, now);
+            vacuum_start(v, node, now);
             return;
         }
         last = node->state == VACUUM_PENDING ? node : last;
     }
     if (last == NULL) {
-        end(v, NULL);
+        vacuum_end(v, NULL);
     } else if (!transfer(v, now)) {
-        start(v, last, now);
+        vacuum_start(v, last, now);
     }
 }
 
@@ -286,13 +286,13 @@ static void ask(struct vacuum *v, uint64_t now)
     uint64_t id = v->now->id;
 
     if (!v->seen && id != v->context->id && !peers_connected(v->context->peers, id)) {
-        leave(v, VACUUM_SKIPPED, "it does not answer");
+        vacuum_leave(v, VACUUM_SKIPPED, "it does not answer");
     } else if (!v->seen && is_old(v, id)) {
         if (now - v->since_ms >= MEET_MS) {
-            leave(v, VACUUM_SKIPPED, "it runs an older release, which cannot do this");
+            vacuum_leave(v, VACUUM_SKIPPED, "it runs an older release, which cannot do this");
         }
     } else if (now - v->heard_ms >= SILENCE_MS) {
-        leave(v, VACUUM_FAILED, "it does not answer any more");
+        vacuum_leave(v, VACUUM_FAILED, "it does not answer any more");
     } else {
         send(v, id, v->seen ? VACUUM_LOOK : VACUUM_BEGIN, v->view.run, NULL, 0);
     }
@@ -331,14 +331,14 @@ void vacuum_tick(struct vacuum *v)
         return;
     }
     if (v->has_turn) {
-        choose(v, now);
+        vacuum_choose(v, now);
     } else if (now - v->since_ms >= LEADER_MS) {
         error_set(&e, Q_NO_LEADER, "leader not found");
-        end(v, &e);
+        vacuum_end(v, &e);
     }
 }
 
-static void begin(struct vacuum *v)
+static void begin_vacuum(struct vacuum *v)
 {
     const struct members *members = v->context->members;
 
@@ -369,7 +369,7 @@ int vacuum_ask(void *ctx, struct vacuum_wait *wait, struct error *e)
         return error_set(e, Q_INVALID, "a database in memory has no file that could shrink");
     }
     if (!v->view.running) {
-        begin(v);
+        begin_vacuum(v);
     }
     list_push(&v->waiting, &wait->link);
     return 0;
@@ -381,6 +381,6 @@ void vacuum_stop(struct vacuum *v)
 
     if (v->view.running) {
         context_check(v->context, &closed);
-        end(v, &closed);
+        vacuum_end(v, &closed);
     }
 }

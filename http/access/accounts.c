@@ -290,7 +290,7 @@ static void skip_blanks(struct reader *r)
 }
 
 /* Whether C comes next: then it is skipped. */
-static bool take(struct reader *r, char c)
+static bool accounts_take(struct reader *r, char c)
 {
     skip_blanks(r);
     if (r->at < r->end && *r->at == c) {
@@ -303,16 +303,16 @@ static bool take(struct reader *r, char c)
 
 static int read_array(struct reader *r, struct accounts *all)
 {
-    int rc = take(r, '[') ? 0 : refuse_at(r, r->at, "the file is not a JSON array of accounts");
-    bool more = rc == 0 && !take(r, ']');
+    int rc = accounts_take(r, '[') ? 0 : refuse_at(r, r->at, "the file is not a JSON array of accounts");
+    bool more = rc == 0 && !accounts_take(r, ']');
 
     while (rc == 0 && more) {
         if (all->count == ACCOUNTS_MAX) {
             return refuse_at(r, r->at, "there are more than %d accounts", ACCOUNTS_MAX);
         }
         rc = read_account(r, all);
-        more = rc == 0 && take(r, ',');
-        if (rc == 0 && !more && !take(r, ']')) {
+        more = rc == 0 && accounts_take(r, ',');
+        if (rc == 0 && !more && !accounts_take(r, ']')) {
             return refuse_at(r, r->at, "',' or ']' is missing behind an account");
         }
     }

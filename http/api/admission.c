@@ -52,18 +52,18 @@ static bool may(const struct rights *rights, const struct http_route *route, str
            (route->needs == NEEDS_CALL ? may_call(rights, r) : rights_have(rights, route->needs));
 }
 
-static void release(void *account)
+static void admission_release(void *account)
 {
     accounts_release(((struct account *)account)->owner);
 }
 
 /* With a wrong method the route is any of the path: only an account that may use it learns of its methods. */
-static enum http_admission judge(struct http_request *r, struct account *account)
+static enum http_admission admission_judge(struct http_request *r, struct account *account)
 {
     const struct http_route *route = http_route_of(r);
 
     accounts_hold(account->owner);
-    http_set_client(r, account, release);
+    http_set_client(r, account, admission_release);
     return route == NULL || may(&account->rights, route, r) ? HTTP_ADMITTED : HTTP_DENIED;
 }
 
@@ -81,7 +81,7 @@ bool admission_lasts(struct api *api, struct http_request *r)
     if (now == NULL) { /* what everybody may do it may do still */
         now = login_accounts(api->login)->everybody;
     }
-    return judge(r, now) == HTTP_ADMITTED;
+    return admission_judge(r, now) == HTTP_ADMITTED;
 }
 
 /* ---- what a connection has shown ---- */
@@ -184,7 +184,7 @@ static struct account *recall(const struct api *api, struct http_request *r, con
 
 /* ---- logging in ---- */
 
-static void forget(void *ctx)
+static void admission_forget(void *ctx)
 {
     struct undecided *u = ctx;
 
@@ -205,7 +205,7 @@ static void on_login(struct login_wait *wait, enum login_verdict verdict, struct
     if (verdict != LOGIN_RIGHT) {
         account = login_accounts(u->api->login)->everybody;
     }
-    http_decide(r, judge(r, account)); /* U is gone with the first */
+    http_decide(r, admission_judge(r, account)); /* U is gone with the first */
 }
 
 static enum http_admission log_in(struct api *api, struct http_request *r, const char *authorization)
@@ -220,13 +220,13 @@ static enum http_admission log_in(struct api *api, struct http_request *r, const
     *u = (struct undecided){.wait = {.done = on_login}, .api = api, .http = r};
     http_client_address(r, address, sizeof address);
     switch (login_try(api->login, authorization, address, &u->wait, &account)) {
-    case LOGIN_RIGHT: free(u); return judge(r, account);
+    case LOGIN_RIGHT: free(u); return admission_judge(r, account);
     case LOGIN_BUSY: free(u); return HTTP_CROWDED;
     case LOGIN_NO_MEMORY:
     case LOGIN_WRONG:
     case LOGIN_LATER: break;
     }
-    http_set_client(r, u, forget);
+    http_set_client(r, u, admission_forget);
     return HTTP_UNDECIDED;
 }
 
@@ -240,7 +240,7 @@ enum http_admission admission_admit(void *ctx, struct http_request *r)
         return HTTP_ADMITTED;
     }
     struct account *account = authorization == NULL ? account_shown(api, r) : recall(api, r, authorization);
-    if (account != NULL && judge(r, account) == HTTP_ADMITTED) {
+    if (account != NULL && admission_judge(r, account) == HTTP_ADMITTED) {
         return HTTP_ADMITTED;
     }
     /* A web page that may not ask is refused later, and must not try passwords. */

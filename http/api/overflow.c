@@ -228,7 +228,8 @@ struct sender {
     bool failed;
 };
 
-static void run(struct sender *s, void (*on_thread)(struct env_work *), void (*done)(struct env_work *))
+static void overflow_run(struct sender *s, void (*on_thread)(struct env_work *),
+                         void (*done)(struct env_work *))
 {
     s->busy = true;
     s->work = (struct env_work){.run = on_thread, .done = done, .thread = ENV_READER};
@@ -272,7 +273,7 @@ void overflow_close(struct overflow *o)
         struct sender *s = take_files(o);
 
         if (s != NULL) {
-            run(s, remove_files, removed);
+            overflow_run(s, remove_files, removed);
         }
         remove_file(o->api, &o->rows); /* without memory, the loop waits for the disk */
         remove_file(o->api, &o->text);
@@ -309,13 +310,13 @@ static void piece_made(struct env_work *work)
         http_stream_fail(&s->stream); /* the body is shorter than its Content-Length */
     }
     if (s->gone || fails || !http_stream_put(&s->stream, &s->piece, s->sent == s->text.bytes)) {
-        run(s, remove_files, removed);
+        overflow_run(s, remove_files, removed);
     }
 }
 
 static void on_wanted(struct http_stream *stream)
 {
-    run(CONTAINER_OF(stream, struct sender, stream), make_piece, piece_made);
+    overflow_run(CONTAINER_OF(stream, struct sender, stream), make_piece, piece_made);
 }
 
 static void on_ended(struct http_stream *stream)
@@ -324,7 +325,7 @@ static void on_ended(struct http_stream *stream)
 
     s->gone = true;
     if (!s->busy) {
-        run(s, remove_files, removed);
+        overflow_run(s, remove_files, removed);
     }
 }
 
@@ -345,6 +346,6 @@ void overflow_respond(struct overflow *o, struct http_request *r, const char *ty
     s->stream =
         (struct http_stream){.length = s->text.bytes + s->tail.len, .wanted = on_wanted, .ended = on_ended};
     if (!http_respond_stream(r, 200, type, &s->stream)) {
-        run(s, remove_files, removed);
+        overflow_run(s, remove_files, removed);
     }
 }

@@ -196,7 +196,7 @@ static void look_at(struct waiting *w, struct waiting_group *g, bool leaderless)
     }
 }
 
-static void look(struct waiting *w)
+static void waiting_look(struct waiting *w)
 {
     struct replica_role role;
 
@@ -229,7 +229,7 @@ static void on_entry(struct replica_wait *entry, const struct error *failed)
     if (w->freed) {
         free(w);
     } else if (w->state == LISTENING && !w->stopped) {
-        look(w);
+        waiting_look(w);
     }
 }
 
@@ -244,7 +244,7 @@ static void listen(struct waiting *w)
     replica_role(w->replica, &role);
     w->state = LISTENING;
     if (role.applied != w->seen) {
-        look(w);
+        waiting_look(w);
     } else if (!w->listens) {
         w->listens = true;
         w->entry = (struct replica_wait){

@@ -39,7 +39,7 @@ struct change {
 /* ---- answers ---- */
 
 /* INDEX NULL: of a transfer, where LEADER, unless it is 0, leads now. */
-static void respond(struct http_request *r, bool done, const uint64_t *index, uint64_t leader)
+static void cluster_api_respond(struct http_request *r, bool done, const uint64_t *index, uint64_t leader)
 {
     struct buf body;
     struct json j;
@@ -60,9 +60,9 @@ static void succeed(struct change *c, bool done)
     if (c->plain) {
         http_respond(c->x.http, 200, NULL, NULL);
     } else if (c->transfers) {
-        respond(c->x.http, done, NULL, done ? c->leader : 0);
+        cluster_api_respond(c->x.http, done, NULL, done ? c->leader : 0);
     } else {
-        respond(c->x.http, done, &c->change.index, 0);
+        cluster_api_respond(c->x.http, done, &c->change.index, 0);
     }
     deferred_free(&c->x);
 }
@@ -75,7 +75,7 @@ static int plain_status(const struct change *c, enum error_code code)
     return code == Q_CONFLICT ? 409 : refusal_status(code);
 }
 
-static void fail(struct change *c, const struct error *why)
+static void cluster_api_fail(struct change *c, const struct error *why)
 {
     if (!c->plain) {
         refuse_change(c->x.http, why);
@@ -94,7 +94,7 @@ static void on_close(void *x)
     struct change *c = x;
 
     if (c->transfers) {
-        fail(c, ERROR_OF(Q_CLOSED, "this node is stopping"));
+        cluster_api_fail(c, ERROR_OF(Q_CLOSED, "this node is stopping"));
     } else {
         succeed(c, false);
     }
@@ -112,7 +112,7 @@ static void on_look(void *x)
     if (!done && env_now_us(c->x.api->config.env) < c->deadline_us) {
         deferred_start_timer(&c->x, LOOK_MS);
     } else if (!done && c->transfers) {
-        fail(c, ERROR_OF(Q_TIMEOUT, "timeout: no other leader is known yet"));
+        cluster_api_fail(c, ERROR_OF(Q_TIMEOUT, "timeout: no other leader is known yet"));
     } else {
         c->leader = status.leader;
         succeed(c, done);
@@ -122,7 +122,7 @@ static void on_look(void *x)
 static void decided(struct change *c, const struct error *failed)
 {
     if (failed != NULL) {
-        fail(c, failed);
+        cluster_api_fail(c, failed);
     } else if (c->x.timer == NULL) {
         succeed(c, false);
     } else if (c->x.api->closed) {
@@ -162,7 +162,8 @@ static struct change *change_new(struct api *api, struct http_request *r, bool w
 }
 
 /* CHANGE's public part is what is asked for. */
-static void begin(struct api *api, struct http_request *r, const struct replica_change *change, bool plain)
+static void cluster_api_begin(struct api *api, struct http_request *r, const struct replica_change *change,
+                              bool plain)
 {
     struct change *c = change_new(api, r, params_flag(r, "wait") && !plain, plain);
 
@@ -354,7 +355,7 @@ void cluster_api_change(void *ctx, struct http_request *r)
     } else if (rv != 0 || read_change(r, &change, &e) != 0) {
         refuse_change(r, &e);
     } else {
-        begin(ctx, r, &change, false);
+        cluster_api_begin(ctx, r, &change, false);
     }
 }
 
@@ -370,7 +371,7 @@ void cluster_api_transfer(void *ctx, struct http_request *r)
     if (read_body(r, &(struct fields){.number = "to", .id = &to}, &e) != 0) {
         refuse_change(r, &e);
     } else if (to != 0 && to == role.leader) {
-        respond(r, true, NULL, to); /* it leads already */
+        cluster_api_respond(r, true, NULL, to); /* it leads already */
     } else {
         transfer(api, r, to, role.leader, false);
     }
@@ -421,7 +422,7 @@ void cluster_api_remove(void *ctx, struct http_request *r)
     } else if (!known) {
         http_respond(r, 200, NULL, NULL); /* rqlite's ids are any text: nobody here has this one */
     } else if (!redirected(ctx, r)) {
-        begin(ctx, r, &change, true);
+        cluster_api_begin(ctx, r, &change, true);
     }
     json_decref(root);
 }

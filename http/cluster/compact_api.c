@@ -12,7 +12,7 @@ struct compacting {
     uint64_t first; /* log entry, before */
 };
 
-static void respond(struct compacting *c)
+static void compact_api_respond(struct compacting *c)
 {
     struct replica_status status;
     struct buf body;
@@ -28,7 +28,7 @@ static void respond(struct compacting *c)
     deferred_free(&c->x);
 }
 
-static void refuse(struct compacting *c, const struct error *why)
+static void compact_api_refuse(struct compacting *c, const struct error *why)
 {
     refuse_text(c->x.http, 503, why);
     deferred_free(&c->x);
@@ -41,12 +41,13 @@ static void on_look(void *x)
 
     if (!replica_is_compacting(replica)) {
         if (c->begun) {
-            respond(c);
+            compact_api_respond(c);
             return;
         }
         c->begun = replica_compact(replica);
         if (!c->begun) {
-            refuse(c, ERROR_OF(Q_BUSY, "a snapshot of the database is being taken: try again later"));
+            compact_api_refuse(
+                c, ERROR_OF(Q_BUSY, "a snapshot of the database is being taken: try again later"));
             return;
         }
     }
@@ -55,7 +56,7 @@ static void on_look(void *x)
 
 static void on_close(void *x)
 {
-    refuse(x, ERROR_OF(Q_CLOSED, "this node is stopping"));
+    compact_api_refuse(x, ERROR_OF(Q_CLOSED, "this node is stopping"));
 }
 
 static void compact(struct api *api, struct http_request *r, bool reaps)
@@ -71,7 +72,7 @@ static void compact(struct api *api, struct http_request *r, bool reaps)
     c->reaps = reaps;
     c->first = status.log_first;
     if (replica_snapshot_dir(api->config.replica) == NULL) {
-        respond(c); /* a database in memory is rebuilt from its log, which stays */
+        compact_api_respond(c); /* a database in memory is rebuilt from its log, which stays */
     } else {
         on_look(c);
     }

@@ -30,7 +30,7 @@ struct contacts {
     bool (*put)(struct json *, const struct contacts *, const struct replica_status *);
 };
 
-static void answer(struct contacts *c)
+static void members_api_answer(struct contacts *c)
 {
     struct replica_status status;
     struct buf body;
@@ -61,16 +61,17 @@ static void on_answered(struct peer_call *call, const struct error *failed)
 
     contact->failed = failed != NULL ? *failed : (struct error){.code = Q_OK};
     if (--c->waiting == 0) {
-        answer(c);
+        members_api_answer(c);
     }
 }
 
 /* Asks the members for which WANTED says so (NULL: all). REPORTS: they send their reports, with the events
  * above this id; NULL: they do not. PUT makes the answer when each has answered or its time is over. */
-static void ask(struct api *api, struct http_request *r, const uint64_t *reports,
-                bool (*wanted)(const struct http_request *r, const struct replica_status *status,
-                               const struct replica_member *m),
-                bool (*put)(struct json *, const struct contacts *, const struct replica_status *))
+static void members_api_ask(struct api *api, struct http_request *r, const uint64_t *reports,
+                            bool (*wanted)(const struct http_request *r, const struct replica_status *status,
+                                           const struct replica_member *m),
+                            bool (*put)(struct json *, const struct contacts *,
+                                        const struct replica_status *))
 {
     struct contacts *c = deferred_new(sizeof *c, api, r, NULL);
     struct replica_status status;
@@ -96,7 +97,7 @@ static void ask(struct api *api, struct http_request *r, const uint64_t *reports
     }
     c->waiting = c->count;
     if (c->count == 0) {
-        answer(c);
+        members_api_answer(c);
         return;
     }
     for (unsigned i = 0, n = c->count; i < n; i++) {
@@ -205,12 +206,12 @@ static bool is_leader(UNUSED const struct http_request *r, const struct replica_
 
 void members_api_nodes(void *ctx, struct http_request *r)
 {
-    ask(ctx, r, NULL, is_listed, put_members);
+    members_api_ask(ctx, r, NULL, is_listed, put_members);
 }
 
 void members_api_leader(void *ctx, struct http_request *r)
 {
-    ask(ctx, r, NULL, is_leader, put_leader);
+    members_api_ask(ctx, r, NULL, is_leader, put_leader);
 }
 
 /* What each member reports of itself, as its own /status and /metrics say it. */
@@ -258,5 +259,5 @@ void members_api_overview(void *ctx, struct http_request *r)
         return;
     }
     after = after == INT64_MAX ? UINT64_MAX : after;
-    ask(ctx, r, &after, NULL, put_overview);
+    members_api_ask(ctx, r, &after, NULL, put_overview);
 }

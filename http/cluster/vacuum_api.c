@@ -29,7 +29,7 @@ static void put_node(struct json *j, const struct vacuum_node *node)
     js_end_object(j);
 }
 
-static void respond(struct api *api, struct http_request *r, int status)
+static void vacuum_api_respond(struct api *api, struct http_request *r, int status)
 {
     const struct vacuum_view *view = replica_vacuum_view(api->config.replica);
     struct buf body;
@@ -46,7 +46,7 @@ static void respond(struct api *api, struct http_request *r, int status)
     api_respond_json(r, status, &j);
 }
 
-static void end(struct vacuuming *v)
+static void vacuum_api_end(struct vacuuming *v)
 {
     replica_forget_vacuum(&v->wait);
     deferred_free(&v->x);
@@ -59,17 +59,17 @@ static void on_over(struct vacuum_wait *wait, const struct error *failed)
     if (failed != NULL) {
         refuse_change(v->x.http, failed);
     } else {
-        respond(v->x.api, v->x.http, 200);
+        vacuum_api_respond(v->x.api, v->x.http, 200);
     }
-    end(v);
+    vacuum_api_end(v);
 }
 
 static void on_late(void *x)
 {
     struct vacuuming *v = deferred_of(x);
 
-    respond(v->x.api, v->x.http, 202);
-    end(v);
+    vacuum_api_respond(v->x.api, v->x.http, 202);
+    vacuum_api_end(v);
 }
 
 static void on_close(void *x)
@@ -79,7 +79,7 @@ static void on_close(void *x)
     on_over(&v->wait, ERROR_OF(Q_CLOSED, "the node stops"));
 }
 
-static void begin(struct api *api, struct http_request *r)
+static void vacuum_api_begin(struct api *api, struct http_request *r)
 {
     struct vacuuming *v = deferred_new(sizeof *v, api, r, on_late);
     struct error e;
@@ -92,10 +92,10 @@ static void begin(struct api *api, struct http_request *r)
     deferred_on_close(&v->x, on_close);
     if (replica_vacuum(api->config.replica, &v->wait, &e) != 0) {
         refuse_change(r, &e);
-        end(v);
+        vacuum_api_end(v);
     } else if (!params_flag(r, "wait")) {
-        respond(api, r, 202);
-        end(v);
+        vacuum_api_respond(api, r, 202);
+        vacuum_api_end(v);
     } else {
         deferred_start_timer(&v->x, params_duration_ms(r, "timeout", api->config.request_timeout_ms));
     }
@@ -106,8 +106,8 @@ void vacuum_api_handle(void *ctx, struct http_request *r)
     struct api *api = ctx;
 
     if (http_method(r) == HTTP_METHOD_POST) {
-        begin(api, r);
+        vacuum_api_begin(api, r);
     } else {
-        respond(api, r, 200);
+        vacuum_api_respond(api, r, 200);
     }
 }

@@ -18,7 +18,7 @@ static const char *const verdicts[] = {
     [REPLICA_CONTENT_OPEN] = "undecided",
 };
 
-static void respond(struct verify *v)
+static void verify_api_respond(struct verify *v)
 {
     const struct store_check *found = &v->check.found;
     struct buf out;
@@ -43,13 +43,13 @@ static void on_checked(struct replica_check *check, const struct error *failed)
     if (failed != NULL) {
         refuse_json(v->x.http, 503, failed);
     } else {
-        respond(v);
+        verify_api_respond(v);
     }
     deferred_free(&v->x);
 }
 
 /* The operator knows whose content is right, and the members do not. */
-static void judge(struct api *api, struct http_request *r, const char *content)
+static void verify_api_judge(struct api *api, struct http_request *r, const char *content)
 {
     bool keeps = strcmp(content, "keep") == 0;
     struct error e;
@@ -73,7 +73,7 @@ void verify_api_handle(void *ctx, struct http_request *r)
     struct error e;
 
     if (content != NULL) {
-        judge(ctx, r, content);
+        verify_api_judge(ctx, r, content);
         return;
     }
     v = deferred_new(sizeof *v, ctx, r, NULL);

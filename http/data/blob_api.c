@@ -187,7 +187,7 @@ struct download {
     bool gone;  /* the client has */
 };
 
-static void end(struct download *d)
+static void blob_api_end(struct download *d)
 {
     buf_close(&d->command);
     buf_close(&d->piece);
@@ -241,7 +241,7 @@ static void on_reader(struct replica_request *request, const uint8_t *result, si
     read_piece(d, result, n, &d->failed);
 }
 
-static void ask(struct download *d, enum read_level level);
+static void blob_api_ask(struct download *d, enum read_level level);
 
 static void on_read(struct replica_request *request, const struct replica_answer *answer)
 {
@@ -255,22 +255,22 @@ static void on_read(struct replica_request *request, const struct replica_answer
         read_piece(d, answer->result, answer->len, &d->failed);
     }
     if (d->gone) {
-        end(d);
+        blob_api_end(d);
     } else if (d->failed.code != Q_OK && here && !d->x.api->closed) {
-        ask(d, READ_LINEARIZABLE); /* this node may be behind the one that knew the name */
+        blob_api_ask(d, READ_LINEARIZABLE); /* this node may be behind the one that knew the name */
     } else if (d->failed.code != Q_OK) {
         http_stream_fail(&d->stream);
-        end(d);
+        blob_api_end(d);
     } else {
         d->at += d->piece.len;
         d->left -= d->piece.len;
         if (!http_stream_put(&d->stream, &d->piece, d->left == 0)) {
-            end(d);
+            blob_api_end(d);
         }
     }
 }
 
-static void ask(struct download *d, enum read_level level)
+static void blob_api_ask(struct download *d, enum read_level level)
 {
     const struct value values[] = {call_sql_number(d->content), call_sql_number(d->at / BLOB_PIECE_BYTES)};
 
@@ -290,7 +290,7 @@ static void ask(struct download *d, enum read_level level)
 
 static void on_wanted(struct http_stream *stream)
 {
-    ask(deferred_of(CONTAINER_OF(stream, struct download, stream)), READ_NONE);
+    blob_api_ask(deferred_of(CONTAINER_OF(stream, struct download, stream)), READ_NONE);
 }
 
 static void on_ended(struct http_stream *stream)
@@ -299,7 +299,7 @@ static void on_ended(struct http_stream *stream)
 
     d->gone = true;
     if (!d->reads) {
-        end(d);
+        blob_api_end(d);
     }
 }
 
@@ -316,7 +316,7 @@ static void send_content(struct api *api, struct http_request *r, int status, co
     }
     buf_init(&d->command, SIZE_MAX);
     if (buf_reserve(&d->command, COMMAND_BYTES) == NULL) { /* all have the same length */
-        end(d);
+        blob_api_end(d);
         refuse_json(r, 503, ERROR_OF(Q_NOMEM, "out of memory for a blob"));
         return;
     }
@@ -326,7 +326,7 @@ static void send_content(struct api *api, struct http_request *r, int status, co
     buf_init(&d->piece, SIZE_MAX);
     d->stream = (struct http_stream){.length = bytes, .wanted = on_wanted, .ended = on_ended};
     if (!http_respond_stream(r, status, type, &d->stream)) {
-        end(d);
+        blob_api_end(d);
     }
 }
 
@@ -481,7 +481,7 @@ struct blob_upload {
     bool gone;  /* to be freed when nothing is on its way */
 };
 
-static void go_on(struct blob_upload *u);
+static void blob_api_go_on(struct blob_upload *u);
 
 static uint64_t now_ms(const struct blob_upload *u)
 {
@@ -499,7 +499,7 @@ static bool is_idle(const struct blob_upload *u)
 }
 
 /* The first reason counts. */
-static void fail(struct blob_upload *u, const struct error *why)
+static void blob_api_fail(struct blob_upload *u, const struct error *why)
 {
     if (u->failed.code == Q_OK) {
         u->failed = *why;
@@ -533,9 +533,9 @@ static void on_answer(struct replica_request *request, const struct replica_answ
     }
     s->busy = false;
     if (e.code != Q_OK) {
-        fail(u, &e);
+        blob_api_fail(u, &e);
     }
-    go_on(u);
+    blob_api_go_on(u);
 }
 
 static void send_slot(struct slot *s)
@@ -579,7 +579,7 @@ static void put_piece(struct blob_upload *u, struct slot *s, size_t n)
         command_add_sender(&s->command, "", 0); /* the audit has the blob, not each piece */
     }
     if (buf_check(&s->command, "a piece of a blob", &e) != 0) {
-        fail(u, &e);
+        blob_api_fail(u, &e);
         return;
     }
     if (u->pending.len > n) {
@@ -642,7 +642,7 @@ static void finish_hash(struct blob_upload *u)
     unsigned n = 0;
 
     if (EVP_DigestFinal_ex(u->hash, hash, &n) != 1 || 2 * n != BLOB_HASH_DIGITS) {
-        fail(u, ERROR_OF(Q_NOMEM, "the SHA-256 of the blob cannot be computed"));
+        blob_api_fail(u, ERROR_OF(Q_NOMEM, "the SHA-256 of the blob cannot be computed"));
     }
     if (n <= BLOB_HASH_DIGITS / 2) {
         sodium_bin2hex(u->content.sha256, sizeof u->content.sha256, hash, n);
@@ -650,7 +650,7 @@ static void finish_hash(struct blob_upload *u)
 }
 
 /* U may be gone when it returns. */
-static void go_on(struct blob_upload *u)
+static void blob_api_go_on(struct blob_upload *u)
 {
     if (u->gone) {
         upload_free(u);
@@ -717,8 +717,8 @@ static void on_close(void *x)
     error_set(&e, Q_CLOSED, "this node is stopping");
     env_timer_stop(u->x.api->config.env, u->x.timer);
     drop_waiting(u);
-    fail(u, &e);
-    go_on(u);
+    blob_api_fail(u, &e);
+    blob_api_go_on(u);
 }
 
 static struct blob_upload *new_upload(struct api *api, const struct http_request *r)
@@ -772,7 +772,7 @@ static void finish_upload(struct http_sink *sink, struct http_request *r)
     u->x.http = r;
     u->whole = true;
     finish_hash(u);
-    go_on(u);
+    blob_api_go_on(u);
 }
 
 /* What is known to be wrong is refused before the body comes. */

@@ -260,7 +260,7 @@ static bool is_too_new(const struct call_exchange *c)
 }
 
 /* Each entry of the log is executed as all members know it. */
-static int fail(struct call_exchange *c, const struct result_sql *item, struct error *e)
+static int call_api_fail(struct call_exchange *c, const struct result_sql *item, struct error *e)
 {
     struct error why;
 
@@ -297,7 +297,7 @@ static int render_events(struct call_exchange *c, struct cursor *body, struct er
         return 0;
     }
     if (item.item == RESULT_STATEMENT_ERROR) {
-        return fail(c, &item, e);
+        return call_api_fail(c, &item, e);
     }
     for (; item.item == RESULT_ROWS && item.columns == 3 && result_next_row(body); c->rows++) {
         buf_printf(out, "data: ");
@@ -329,7 +329,7 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
     for (unsigned i = 0; result_next_item(&body, &item); i++) {
         if (item.item == RESULT_STATEMENT_ERROR) {
             c->failed_at = i;
-            return fail(c, &item, e);
+            return call_api_fail(c, &item, e);
         }
         if (c->several) {
             js_begin_object(j);
@@ -376,7 +376,7 @@ static void respond_failed(struct call_exchange *c)
     exchange_respond(&c->x, c->conditional && c->failed.code == Q_CONFLICT ? 412 : status);
 }
 
-static void finish(struct exchange *x, const struct replica_answer *answer)
+static void call_api_finish(struct exchange *x, const struct replica_answer *answer)
 {
     struct call_exchange *c = (struct call_exchange *)x;
 
@@ -418,7 +418,7 @@ static int render_ready(struct exchange *x, const uint8_t *result, size_t n, str
     c->ready_ms = UINT64_MAX; /* the call itself will say what is wrong */
     call_sql_open(result, n, &item, &body, &ignored);
     if (item.item == RESULT_STATEMENT_ERROR) {
-        return fail(c, &item, e);
+        return call_api_fail(c, &item, e);
     }
     if (item.item == RESULT_ROWS && result_next_row(&body)) {
         struct value v = value_get(&body);
@@ -443,7 +443,7 @@ static int put_call(struct exchange *x, struct error *e)
 }
 
 /* The call, or the question when it can find something. */
-static void submit(struct call_exchange *c, bool asks)
+static void call_api_submit(struct call_exchange *c, bool asks)
 {
     c->asks = asks;
     c->x.unkeyed = asks;
@@ -461,7 +461,7 @@ static void submit(struct call_exchange *c, bool asks)
 static void look_again(struct exchange *x)
 {
     struct call_exchange *c = (struct call_exchange *)x;
-    submit(c, env_now_us(x->api->config.env) < c->until_us);
+    call_api_submit(c, env_now_us(x->api->config.env) < c->until_us);
 }
 
 /* A conflict can pass, such as when the lease of a task's owner ends: the call has found nothing yet. */
@@ -487,7 +487,7 @@ static bool goes_on(struct exchange *x)
     bool is_ready = c->asks && c->ready_ms <= wall_ms, pauses = !c->asks && c->in_vain;
     if (!pauses && (!c->asks || is_ready)) {
         c->in_vain = is_ready;
-        submit(c, !c->asks);
+        call_api_submit(c, !c->asks);
         return true;
     }
     uint64_t wait_ms = pauses ? PAUSE_MS : c->ready_ms - wall_ms;
@@ -540,7 +540,7 @@ static struct call_exchange *new_exchange(struct api *api, struct http_request *
 
     if (c != NULL) {
         c->x.render = render;
-        c->x.finish = finish;
+        c->x.finish = call_api_finish;
     }
     return c;
 }
@@ -560,7 +560,7 @@ void call_api_call(void *ctx, struct http_request *r)
         exchange_refuse(&c->x, &e);
         return;
     }
-    submit(c, false);
+    call_api_submit(c, false);
 }
 
 /* A call of changes.read, whose parameters are those of the URL. */
@@ -606,7 +606,7 @@ void call_api_changes(void *ctx, struct http_request *r)
     c->changes = true;
     c->from = from;
     http_set_body(r, &body, NULL, NULL);
-    submit(c, false);
+    call_api_submit(c, false);
 }
 
 /* Begins the command that changes the procedure NAME, with room for MORE statements: the first is the answer.

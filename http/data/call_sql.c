@@ -192,7 +192,7 @@ static int put_calls(struct buf *command, const char *name, json_t *root, struct
     return rc;
 }
 
-static int parse(const void *body, size_t n, json_t **ret_root, struct error *e)
+static int call_sql_parse(const void *body, size_t n, json_t **ret_root, struct error *e)
 {
     struct buf quoted;
     struct cursor text;
@@ -227,7 +227,7 @@ int call_sql_put_rule(const char *name, const void *body, size_t n, struct buf *
 {
     json_t *root;
 
-    if (parse(body, n, &root, e) != 0) {
+    if (call_sql_parse(body, n, &root, e) != 0) {
         return (int)e->code;
     }
     command_put_sql(command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, 1);
@@ -247,7 +247,7 @@ int call_sql_put_json(const char *name, const void *body, size_t n, struct buf *
         return error_set(e, Q_INVALID, "the name of a procedure has 1 to %d bytes, and no quotes",
                          PROCEDURES_NAME_MAX);
     }
-    if (parse(body, n, &root, e) != 0) {
+    if (call_sql_parse(body, n, &root, e) != 0) {
         return (int)e->code;
     }
     *ret_several = json_is_array(root);

@@ -235,7 +235,7 @@ static void tell_failures(const struct forget_exchange *f, struct buf *text)
     }
 }
 
-static void finish(struct exchange *x, const struct replica_answer *answer)
+static void forget_api_finish(struct exchange *x, const struct replica_answer *answer)
 {
     struct forget_exchange *f = (struct forget_exchange *)x;
     struct json *j = exchange_begin_json(x);
@@ -342,7 +342,7 @@ void forget_api_forget(void *ctx, struct http_request *r)
         return;
     }
     f->x.render = render;
-    f->x.finish = finish;
+    f->x.finish = forget_api_finish;
     f->x.goes_on = goes_on;
     f->x.unkeyed = true; /* repeating it is harmless */
     call_sql_put(&f->x.command, COMMAND_SQL_QUERY, rules, NULL, 0);

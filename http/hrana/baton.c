@@ -87,22 +87,22 @@ void baton_forget_sql(struct baton *b, int32_t id)
 
 /* ---- the text ---- */
 
-static int refuse(struct error *e)
+static int baton_refuse(struct error *e)
 {
     return error_set(e, Q_INVALID, "invalid baton: send that of the last answer, or null for a new stream");
 }
 
-static int decode(struct baton *b, const uint8_t *p, size_t n, struct error *e)
+static int baton_decode(struct baton *b, const uint8_t *p, size_t n, struct error *e)
 {
     if (n <= CHECKSUM_BYTES || get_le64(p + n - CHECKSUM_BYTES) != XXH3_64bits(p, n - CHECKSUM_BYTES)) {
-        return refuse(e);
+        return baton_refuse(e);
     }
     struct cursor c = cursor_of(p, n - CHECKSUM_BYTES);
     uint8_t version = cursor_u8(&c);
     uint64_t account = cursor_u64(&c);
 
     if (version != BATON_VERSION || !stream_get(&c, &b->stream)) {
-        return refuse(e);
+        return baton_refuse(e);
     }
     if (account != b->account) {
         return error_set(e, Q_INVALID, "the baton belongs to another account");
@@ -112,7 +112,7 @@ static int decode(struct baton *b, const uint8_t *p, size_t n, struct error *e)
         int rv = baton_store_sql(b, id, cursor_blob(&c));
 
         if (rv != 0 || c.bad) {
-            return rv == Q_NOMEM ? error_set(e, Q_NOMEM, "out of memory for the baton") : refuse(e);
+            return rv == Q_NOMEM ? error_set(e, Q_NOMEM, "out of memory for the baton") : baton_refuse(e);
         }
     }
     return 0;
@@ -123,9 +123,9 @@ int baton_read(struct baton *b, struct cursor text, struct error *e)
     struct buf bytes = {.max = SIZE_MAX};
     int rv = base64_put_decoded_unpadded(&bytes, (const char *)text.p, cursor_left(&text))
                  ? buf_check(&bytes, "the baton", e)
-                 : refuse(e);
+                 : baton_refuse(e);
 
-    rv = rv == 0 ? decode(b, bytes.data, bytes.len, e) : rv;
+    rv = rv == 0 ? baton_decode(b, bytes.data, bytes.len, e) : rv;
     buf_close(&bytes);
     return rv;
 }

@@ -33,7 +33,7 @@ struct hrana_request {
     struct buf body;
 };
 
-static void release(struct hrana_request *h)
+static void hrana_api_release(struct hrana_request *h)
 {
     pipeline_close(&h->pipeline);
     overflow_close(&h->overflow);
@@ -42,11 +42,11 @@ static void release(struct hrana_request *h)
     deferred_free(&h->x);
 }
 
-static void refuse(struct hrana_request *h, int status, const struct error *why)
+static void hrana_api_refuse(struct hrana_request *h, int status, const struct error *why)
 {
     metric_add(&h->x.api->metrics[API_HRANA_FAILED], 1);
     refuse_hrana(h->x.http, status, why);
-    release(h);
+    hrana_api_release(h);
 }
 
 static size_t body_bytes(const struct hrana_request *h)
@@ -94,9 +94,9 @@ static void on_rendered(void *x, const struct error *failed)
 
     if (failed != NULL && h->may_have_written) {
         error_set(&why, Q_UNKNOWN, "the request was done, but has no answer: %s", failed->text);
-        refuse(h, failed->code == Q_CLOSED ? 503 : 500, &why);
+        hrana_api_refuse(h, failed->code == Q_CLOSED ? 503 : 500, &why);
     } else if (failed != NULL) {
-        refuse(h, refusal_status(failed->code), failed);
+        hrana_api_refuse(h, refusal_status(failed->code), failed);
     } else {
         if (!h->may_have_written) {
             http_set_repeatable(h->x.http);
@@ -106,7 +106,7 @@ static void on_rendered(void *x, const struct error *failed)
         }
         overflow_respond(&h->overflow, h->x.http,
                          h->pipeline.is_cursor ? "application/x-ndjson" : API_HRANA_JSON, &h->body);
-        release(h);
+        hrana_api_release(h);
     }
 }
 
@@ -150,7 +150,7 @@ static void on_done(struct stream_request *request, const struct stream_answer *
         if (answer->replay == REPLAY_NO_ANSWER) {
             error_because(&e, REASON_ALREADY_DONE, 0);
         }
-        refuse(h, status_of(e.code), &e);
+        hrana_api_refuse(h, status_of(e.code), &e);
         return;
     }
     if (answer->index != 0) {
@@ -191,7 +191,7 @@ static void on_left(void *x)
     atomic_store(&h->overflow.unwanted, true);
 }
 
-static void submit(struct hrana_request *h)
+static void hrana_api_submit(struct hrana_request *h)
 {
     struct api *api = h->x.api;
     struct http_request *r = h->x.http;
@@ -216,7 +216,7 @@ static void submit(struct hrana_request *h)
     replica_submit_stream(api->config.replica, &h->request);
 }
 
-static int parse(void *x, struct error *e)
+static int hrana_api_parse(void *x, struct error *e)
 {
     struct hrana_request *h = deferred_of(x);
     size_t n;
@@ -230,12 +230,12 @@ static void on_parsed(void *x, const struct error *failed)
     struct hrana_request *h = deferred_of(x);
 
     if (failed != NULL) {
-        refuse(h, refusal_status(failed->code), failed);
+        hrana_api_refuse(h, refusal_status(failed->code), failed);
     } else if (!admission_lasts(h->x.api, h->x.http)) {
         admission_deny(h->x.api, h->x.http, HTTP_DENIED);
-        release(h);
+        hrana_api_release(h);
     } else {
-        submit(h);
+        hrana_api_submit(h);
     }
 }
 
@@ -260,7 +260,7 @@ static int make_baton(struct hrana_request *h, struct error *e)
     return rv;
 }
 
-static void run(struct api *api, struct http_request *r, bool is_cursor)
+static void hrana_api_run(struct api *api, struct http_request *r, bool is_cursor)
 {
     struct hrana_request *h = deferred_new(sizeof *h, api, r, NULL);
     struct error e;
@@ -277,20 +277,20 @@ static void run(struct api *api, struct http_request *r, bool is_cursor)
     if (make_baton(h, &e) != 0) {
         on_parsed(h, &e);
     } else if (body_bytes(h) <= ON_LOOP_MAX) {
-        on_parsed(h, parse(h, &e) != 0 ? &e : NULL);
+        on_parsed(h, hrana_api_parse(h, &e) != 0 ? &e : NULL);
     } else {
-        deferred_run(&h->x, parse, on_parsed);
+        deferred_run(&h->x, hrana_api_parse, on_parsed);
     }
 }
 
 void hrana_api_pipeline(void *ctx, struct http_request *r)
 {
-    run(ctx, r, false);
+    hrana_api_run(ctx, r, false);
 }
 
 void hrana_api_cursor(void *ctx, struct http_request *r)
 {
-    run(ctx, r, true);
+    hrana_api_run(ctx, r, true);
 }
 
 void hrana_api_version(UNUSED void *ctx, struct http_request *r)

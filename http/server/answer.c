@@ -404,7 +404,7 @@ static bool send_continue(struct line *l, struct http_request *r)
     return true;
 }
 
-static bool ask(struct http_request *r)
+static bool answer_ask(struct http_request *r)
 {
     if (!r->asked) {
         r->asked = true;
@@ -426,7 +426,7 @@ bool answer_flush(struct line *l)
                 return true;
             }
             break;
-        case HTTP_STREAMING: return ask(r);
+        case HTTP_STREAMING: return answer_ask(r);
         case HTTP_RECEIVING: return send_continue(l, r);
         case HTTP_UNDER_WAY: return true;
         case HTTP_ANSWERED:
@@ -435,7 +435,7 @@ bool answer_flush(struct line *l)
                 return false;
             }
             if (more) {
-                return r->state == HTTP_STREAMING ? ask(r) : true;
+                return r->state == HTTP_STREAMING ? answer_ask(r) : true;
             }
             break;
         }

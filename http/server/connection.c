@@ -290,7 +290,7 @@ static void respond_refusal(struct http_request *r, int status, const char *why)
 }
 
 /* Answers the incoming request with a refusal; nothing behind it can be understood. False. */
-static bool refuse(struct connection *c, int status, const char *why)
+static bool connection_refuse(struct connection *c, int status, const char *why)
 {
     c->incoming->close = true;
     respond_refusal(take_incoming(c), status, why);
@@ -338,7 +338,7 @@ static bool refuse_body(struct connection *c)
     struct http_request *r = c->incoming;
 
     if (!is_skipped(r)) {
-        return refuse(c, 503, no_room);
+        return connection_refuse(c, 503, no_room);
     }
     http_request_drop_input(r);
     r->unwanted = true;
@@ -351,10 +351,10 @@ static bool on_part(void *ctx, enum parser_part part, const char *p, size_t n)
     int status = http_request_add(c->incoming, part, p, n);
 
     return status == 0     ? true
-           : status == 400 ? refuse(c, status, "control characters in a header")
-           : status == 414 ? refuse(c, status, "request target too long")
-           : status == 431 ? refuse(c, status, "request header too large")
-                           : refuse(c, status, no_room);
+           : status == 400 ? connection_refuse(c, status, "control characters in a header")
+           : status == 414 ? connection_refuse(c, status, "request target too long")
+           : status == 431 ? connection_refuse(c, status, "request header too large")
+                           : connection_refuse(c, status, no_room);
 }
 
 static int open_sink(struct connection *c, const char **ret_why)
@@ -404,11 +404,11 @@ static bool begin_body(struct connection *c, int status, const char *why)
     if (status == 0) {
         int refused = open_sink(c, &why);
         if (refused != 0) {
-            return refuse(c, refused, why);
+            return connection_refuse(c, refused, why);
         }
     }
     status = status == 0 && c->incoming->sink == NULL ? http_request_check_body(c->incoming, &why) : status;
-    return status == 0 ? true : status == 503 ? refuse_body(c) : refuse(c, status, why);
+    return status == 0 ? true : status == 503 ? refuse_body(c) : connection_refuse(c, status, why);
 }
 
 static bool on_head(void *ctx, const struct parser_head *head)
@@ -465,7 +465,7 @@ static bool on_body(void *ctx, const char *p, size_t n)
     if (r->sink == NULL && !r->unwanted && r->body.len + n > r->body.max) {
         int refused = outgrow(c, &why);
         if (refused != 0) {
-            return refuse(c, refused, why);
+            return connection_refuse(c, refused, why);
         }
         buf_close(&r->body); /* what it took stays counted until the request ends */
     }
@@ -473,7 +473,7 @@ static bool on_body(void *ctx, const char *p, size_t n)
         int refused = r->sink->put(r->sink, p, n, &why);
         c->arrive_ms =
             connection_now(c) + c->all->config.body_ms; /* it may be long: what counts is that it comes */
-        return refused == 0 ? true : refuse(c, refused, why);
+        return refused == 0 ? true : connection_refuse(c, refused, why);
     }
     return r->unwanted || http_request_add_body(r, p, n) || refuse_body(c);
 }
@@ -482,7 +482,7 @@ static const struct parser_events parser_events = {.part = on_part, .head = on_h
 
 /* Starts a request with the first byte of it; stray line ends between requests are skipped (RFC 9112,
  * section 2.2). False when there is no such byte. */
-static bool begin(struct connection *c)
+static bool connection_begin(struct connection *c)
 {
     const struct http_server_config *config = &c->all->config;
     struct http_request *r;
@@ -501,7 +501,7 @@ static bool begin(struct connection *c)
     list_push(&c->line.requests, &r->link);
     c->incoming = r;
     c->arrive_ms = connection_now(c) + config->head_ms;
-    return http_request_admit(r) || refuse(c, 503, no_room);
+    return http_request_admit(r) || connection_refuse(c, 503, no_room);
 }
 
 static bool is_safe(const struct http_request *r)
@@ -607,9 +607,9 @@ static bool wants_more(const struct connection *c)
 }
 
 /* Parses what may be parsed of the input. */
-static void parse(struct connection *c)
+static void connection_parse(struct connection *c)
 {
-    while (wants_more(c) && cursor_left(&c->input) > 0 && (c->incoming != NULL || begin(c))) {
+    while (wants_more(c) && cursor_left(&c->input) > 0 && (c->incoming != NULL || connection_begin(c))) {
         size_t used;
         enum parser_result result = parser_feed(c->parser, c->input.p, cursor_left(&c->input), &used);
         c->input.p += used;
@@ -617,20 +617,20 @@ static void parse(struct connection *c)
         case PARSER_MORE:
         case PARSER_STOPPED: break;
         case PARSER_DONE: take_whole(c); break;
-        case PARSER_BAD: refuse(c, 400, "malformed HTTP request"); break;
+        case PARSER_BAD: connection_refuse(c, 400, "malformed HTTP request"); break;
         case PARSER_BAD_METHOD:
             /* Methods are upper case; anything else is not HTTP at all. */
             if (cursor_left(&c->input) > 0 && *c->input.p == TLS_FIRST_BYTE) {
                 tell_refused(c, "a client used TLS on a plain HTTP port (see http-cert)");
-                refuse(c, 400, "this port speaks plain HTTP: use http://");
+                connection_refuse(c, 400, "this port speaks plain HTTP: use http://");
             } else if (cursor_left(&c->input) > 0 && *c->input.p >= 'A' && *c->input.p <= 'Z') {
-                refuse(c, 501, "method not implemented");
+                connection_refuse(c, 501, "method not implemented");
             } else {
-                refuse(c, 400, "malformed HTTP request");
+                connection_refuse(c, 400, "malformed HTTP request");
             }
             break;
-        case PARSER_BAD_VERSION: refuse(c, 505, "HTTP version not supported"); break;
-        case PARSER_TOO_LONG: refuse(c, 431, "request header too large"); break;
+        case PARSER_BAD_VERSION: connection_refuse(c, 505, "HTTP version not supported"); break;
+        case PARSER_TOO_LONG: connection_refuse(c, 431, "request header too large"); break;
         }
     }
 }
@@ -891,7 +891,7 @@ static void step(struct connection *c)
     c->answered = false;
     do {
         begin_requests(c);
-        parse(c);
+        connection_parse(c);
         if (!c->closing && !answer_flush(&c->line)) {
             close_now(c);
         }
@@ -941,7 +941,7 @@ static void on_time(uv_timer_t *timer)
         return;
     }
     if (c->incoming != NULL && c->arrive_ms != 0 && now >= c->arrive_ms) {
-        refuse(c, 408, "the request did not arrive in time");
+        connection_refuse(c, 408, "the request did not arrive in time");
         return;
     }
     watch(c);

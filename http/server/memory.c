@@ -40,7 +40,7 @@ struct http_memory *http_memory_new(size_t max)
     return m;
 }
 
-static void end(struct http_memory *m)
+static void memory_end(struct http_memory *m)
 {
     m->magic = 0;
     free(m);
@@ -53,7 +53,7 @@ void http_memory_free(struct http_memory *m)
     }
     m->abandoned = true;
     if (m->used == 0) {
-        end(m);
+        memory_end(m);
     }
 }
 
@@ -79,7 +79,7 @@ void http_memory_give(struct http_memory *m, size_t n)
     m->used -= n;
     metric_set(&m->metrics[USED], (int64_t)m->used);
     if (m->abandoned && m->used == 0) {
-        end(m);
+        memory_end(m);
     }
 }
 

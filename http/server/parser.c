@@ -31,7 +31,7 @@ struct parser {
 /* What both libraries take as "an error, stop". */
 enum { GO_ON = 0, STOP = -1 };
 
-static int answer(struct parser *p, bool go_on)
+static int parser_answer(struct parser *p, bool go_on)
 {
     p->stopped = !go_on;
     return go_on ? GO_ON : STOP;
@@ -40,19 +40,19 @@ static int answer(struct parser *p, bool go_on)
 static int on_url(library_t *l, const char *at, size_t n)
 {
     struct parser *p = l->data;
-    return answer(p, p->events->part(p->ctx, PARSER_TARGET, p->real != NULL ? p->real : at, n));
+    return parser_answer(p, p->events->part(p->ctx, PARSER_TARGET, p->real != NULL ? p->real : at, n));
 }
 
 static int on_header_field(library_t *l, const char *at, size_t n)
 {
     struct parser *p = l->data;
-    return answer(p, p->events->part(p->ctx, PARSER_NAME, at, n));
+    return parser_answer(p, p->events->part(p->ctx, PARSER_NAME, at, n));
 }
 
 static int on_header_value(library_t *l, const char *at, size_t n)
 {
     struct parser *p = l->data;
-    return answer(p, p->events->part(p->ctx, PARSER_VALUE, at, n));
+    return parser_answer(p, p->events->part(p->ctx, PARSER_VALUE, at, n));
 }
 
 #ifdef QUORATE_LLHTTP
@@ -67,14 +67,14 @@ static int on_url_complete(library_t *l)
 static int on_header_field_complete(library_t *l)
 {
     struct parser *p = l->data;
-    return answer(p, p->events->part(p->ctx, PARSER_VALUE, "", 0));
+    return parser_answer(p, p->events->part(p->ctx, PARSER_VALUE, "", 0));
 }
 #endif
 
 static int on_body(library_t *l, const char *at, size_t n)
 {
     struct parser *p = l->data;
-    return answer(p, p->events->body(p->ctx, at, n));
+    return parser_answer(p, p->events->body(p->ctx, at, n));
 }
 
 static int on_headers_complete(library_t *l)
@@ -99,7 +99,7 @@ static int on_headers_complete(library_t *l)
         http_parser_pause(l, 1);
 #endif
     }
-    return answer(p, goes_on);
+    return parser_answer(p, goes_on);
 }
 
 static int on_message_complete(library_t *l)

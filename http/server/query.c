@@ -12,7 +12,7 @@ static int hex_digit(char c)
 }
 
 /* Decodes N bytes to TO; -1, or where the malformed escape begins. */
-static ptrdiff_t decode(const char *from, size_t n, bool plus_is_space, char *to, size_t *ret_len)
+static ptrdiff_t query_decode(const char *from, size_t n, bool plus_is_space, char *to, size_t *ret_len)
 {
     size_t len = 0;
     for (size_t i = 0; i < n; i++) {
@@ -36,7 +36,7 @@ static ptrdiff_t decode(const char *from, size_t n, bool plus_is_space, char *to
 
 bool http_decode_segment(const char *from, size_t n, char *to, size_t *ret_len)
 {
-    return decode(from, n, false, to, ret_len) < 0;
+    return query_decode(from, n, false, to, ret_len) < 0;
 }
 
 /* Appends one decoded string; false (and nothing appended) on a malformed escape. */
@@ -49,7 +49,7 @@ static bool put_decoded(struct buf *b, const char *p, size_t n, char *error, siz
     if (to == NULL) {
         return false;
     }
-    bad = decode(p, n, true, (char *)to + 4, &len);
+    bad = query_decode(p, n, true, (char *)to + 4, &len);
     if (bad >= 0) {
         size_t left = n - (size_t)bad;
         if (error[0] == '\0') {

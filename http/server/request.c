@@ -44,7 +44,7 @@ struct http_request *http_request_new(struct connection *connection, struct http
 
 enum { BASE = sizeof(struct http_request) + HTTP_REQUEST_ANSWER_MIN };
 
-static bool take(struct http_request *r, size_t n)
+static bool request_take(struct http_request *r, size_t n)
 {
     if (!http_memory_take(r->memory, n)) {
         return false;
@@ -63,14 +63,14 @@ static void give(struct http_request *r, size_t n)
 
 bool http_request_admit(struct http_request *r)
 {
-    return take(r, BASE);
+    return request_take(r, BASE);
 }
 
 /* Makes room for N more bytes in B, one of the request's. False: nothing was done. Past B's own maximum it is
  * B that fails. */
 static bool room_for(struct http_request *r, struct buf *b, size_t n)
 {
-    if (!take(r, buf_growth(b, n))) {
+    if (!request_take(r, buf_growth(b, n))) {
         return false;
     }
     buf_reserve(b, n);
@@ -111,14 +111,14 @@ bool http_request_turn(struct http_request *r, const struct buf *body)
     size_t size = 2 * r->answer_headers.cap + (body != NULL ? body->cap : 0);
 
     http_request_drop_input(r);
-    return size <= HTTP_REQUEST_ANSWER_MIN / 2 || take(r, size);
+    return size <= HTTP_REQUEST_ANSWER_MIN / 2 || request_take(r, size);
 }
 
 bool http_request_turn_piece(struct http_request *r, size_t n)
 {
     give(r, r->piece_bytes);
     r->piece_bytes = 0;
-    if (!take(r, n)) {
+    if (!request_take(r, n)) {
         return false;
     }
     r->piece_bytes = n;
@@ -315,7 +315,7 @@ static bool split_target(struct http_request *r)
     return r->path[0] == '/' || (strcmp(r->path, "*") == 0 && r->method == HTTP_METHOD_OPTIONS);
 }
 
-static int refuse(int status, const char *why, const char **ret_why)
+static int request_refuse(int status, const char *why, const char **ret_why)
 {
     *ret_why = why;
     return status;
@@ -367,14 +367,14 @@ int http_request_finish_head(struct http_request *r, const char *method, unsigne
 {
     r->in_trailer = true;
     if (!room_for(r, &r->headers, 1) || !room_for(r, &r->target, 1)) {
-        return refuse(503, NO_ROOM, ret_why);
+        return request_refuse(503, NO_ROOM, ret_why);
     }
     if (r->in_value) {
         end_value(r);
     }
     buf_put_u8(&r->target, 0);
     if (r->headers.failed == Q_NOMEM || r->target.failed != Q_OK) {
-        return refuse(503, NO_ROOM, ret_why);
+        return request_refuse(503, NO_ROOM, ret_why);
     }
     r->method = HTTP_METHOD_OTHER;
     for (unsigned i = 0; i < sizeof method_names / sizeof method_names[0]; i++) {
@@ -384,7 +384,7 @@ int http_request_finish_head(struct http_request *r, const char *method, unsigne
     }
     r->http_1_0 = minor == 0;
     if (r->headers.len > 0 && r->headers.data[r->headers.len - 1] != 0) {
-        return refuse(400, "a header without a colon", ret_why);
+        return request_refuse(400, "a header without a colon", ret_why);
     }
     const char *coding = http_header(r, "Transfer-Encoding"), *length = http_header(r, "Content-Length"),
                *expect = minor > 0 ? http_header(r, "Expect") : NULL;
@@ -410,11 +410,11 @@ int http_request_finish_head(struct http_request *r, const char *method, unsigne
     r->expects = expect != NULL;
     for (unsigned i = 0; i < sizeof checks / sizeof checks[0]; i++) {
         if (checks[i].wrong) {
-            return refuse(checks[i].status, checks[i].why, ret_why);
+            return request_refuse(checks[i].status, checks[i].why, ret_why);
         }
     }
     r->wants_events = wants_events(r);
-    return parse_query(r) ? 0 : refuse(503, NO_ROOM, ret_why);
+    return parse_query(r) ? 0 : request_refuse(503, NO_ROOM, ret_why);
 }
 
 const char *http_request_too_large(struct http_request *r, uint64_t size)
@@ -457,10 +457,10 @@ void http_request_left(struct http_request *r)
 int http_request_check_body(struct http_request *r, const char **ret_why)
 {
     if (r->announced != UINT64_MAX && r->announced > r->body.max) {
-        return refuse(413, http_request_too_large(r, r->announced), ret_why);
+        return request_refuse(413, http_request_too_large(r, r->announced), ret_why);
     }
     if (r->announced != UINT64_MAX && !http_memory_has(r->memory, r->announced)) {
-        return refuse(503, NO_ROOM, ret_why);
+        return request_refuse(503, NO_ROOM, ret_why);
     }
     return 0;
 }

@@ -32,7 +32,7 @@ struct http_server {
 
 static void on_tls_closed(void *ctx);
 
-static void finish(struct http_server *s)
+static void server_finish(struct http_server *s)
 {
     struct tls_streams *tls = s->all.tls;
 
@@ -58,7 +58,7 @@ static void on_tls_closed(void *ctx)
 {
     struct http_server *s = CAST(struct http_server, ctx, SERVER_MAGIC);
     s->handles--;
-    finish(s);
+    server_finish(s);
 }
 
 static void on_handle_closed(uv_handle_t *handle)
@@ -134,7 +134,7 @@ static void on_connection_closed(struct connections *all)
     if (s->closing && list_empty(&s->all.list) && !uv_is_closing((uv_handle_t *)&s->grace)) {
         uv_close((uv_handle_t *)&s->grace, on_handle_closed);
     }
-    finish(s);
+    server_finish(s);
 }
 
 static void init_metrics(struct connections *all)

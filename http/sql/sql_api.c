@@ -85,7 +85,7 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
     return 0;
 }
 
-static void finish(struct exchange *x, const struct replica_answer *answer)
+static void sql_api_finish(struct exchange *x, const struct replica_answer *answer)
 {
     end_answer((struct sql_exchange *)x, answer->logged ? answer->index : 0);
 }
@@ -155,7 +155,7 @@ static struct sql_exchange *new_exchange(struct api *api, struct http_request *r
         s->options.exact = params_flag(r, "exact");
         s->options.failed = &s->failed;
         s->x.render = render;
-        s->x.finish = finish;
+        s->x.finish = sql_api_finish;
     }
     return s;
 }
@@ -253,7 +253,7 @@ static int read_wait(struct sql_exchange *s, struct error *e)
                : rv;
 }
 
-static void run(struct api *api, struct http_request *r, enum command_op op)
+static void sql_api_run(struct api *api, struct http_request *r, enum command_op op)
 {
     struct sql_exchange *s = new_exchange(api, r);
     struct error e;
@@ -295,15 +295,15 @@ void sql_api_script(struct api *api, struct http_request *r, const void *sql, si
 
 void sql_api_execute(void *ctx, struct http_request *r)
 {
-    run(ctx, r, COMMAND_SQL_EXECUTE);
+    sql_api_run(ctx, r, COMMAND_SQL_EXECUTE);
 }
 
 void sql_api_query(void *ctx, struct http_request *r)
 {
-    run(ctx, r, COMMAND_SQL_QUERY);
+    sql_api_run(ctx, r, COMMAND_SQL_QUERY);
 }
 
 void sql_api_request(void *ctx, struct http_request *r)
 {
-    run(ctx, r, COMMAND_SQL_REQUEST);
+    sql_api_run(ctx, r, COMMAND_SQL_REQUEST);
 }

@@ -495,7 +495,7 @@ static int read_statement(const uint8_t *p, size_t n, size_t *at, json_t **ret_s
 /* ---- the body ---- */
 
 /* The body, which is no array. */
-static int refuse(const uint8_t *p, size_t n, struct error *e)
+static int sql_json_refuse(const uint8_t *p, size_t n, struct error *e)
 {
     size_t at = 0;
     json_t *root;
@@ -555,7 +555,7 @@ int sql_json_parse(const void *body, size_t n, enum command_op op, unsigned flag
     size_t at = command->len, first = skip_space(p, n, 0);
     command_put_sql(command, op, flags, 0);
     if (first == n || p[first] != '[') {
-        return refuse(p, n, e);
+        return sql_json_refuse(p, n, e);
     }
     first = skip_space(p, n, first + 1);
     rc = first < n && p[first] == ']' ? error_set(e, Q_NOT_FOUND, "no statements")

@@ -6,7 +6,7 @@
 
 #include "base/buf.h"
 
-static void put(const struct tm *tm, int nanos, int offset_minutes, char to[TIMESTAMP_MAX])
+static void timestamp_put(const struct tm *tm, int nanos, int offset_minutes, char to[TIMESTAMP_MAX])
 {
     char fraction[12] = "", zone[8] = "Z";
 
@@ -41,7 +41,7 @@ static bool scan(struct cursor *c, const char *pattern, int *v)
     return *pattern == '\0';
 }
 
-static bool take(struct cursor *c, char wanted)
+static bool timestamp_take(struct cursor *c, char wanted)
 {
     if (cursor_left(c) == 0 || *c->p != (uint8_t)wanted) {
         return false;
@@ -80,12 +80,12 @@ static bool read_time(struct cursor *c, int time[5])
     if (!scan(c, two ? "##:##" : "#:##", time)) {
         return false;
     }
-    if (take(c, ':')) {
-        if (!scan(c, "##", &time[2]) || (take(c, '.') && !read_fraction(c, &time[3]))) {
+    if (timestamp_take(c, ':')) {
+        if (!scan(c, "##", &time[2]) || (timestamp_take(c, '.') && !read_fraction(c, &time[3]))) {
             return false;
         }
-        bool behind = take(c, '-');
-        if ((behind || take(c, '+')) && !scan(c, "##:##", offset)) {
+        bool behind = timestamp_take(c, '-');
+        if ((behind || timestamp_take(c, '+')) && !scan(c, "##:##", offset)) {
             return false;
         }
         time[4] = (offset[0] * 60 + offset[1]) * (behind ? -1 : 1);
@@ -102,17 +102,18 @@ bool timestamp_of_text(const void *text, size_t n, char to[TIMESTAMP_MAX])
         c.end--;
     }
     if (!scan(&c, "####-##-##", date) || !is_date(date[0], date[1], date[2]) ||
-        (cursor_left(&c) > 0 && ((!take(&c, ' ') && !take(&c, 'T')) || !read_time(&c, time))) ||
+        (cursor_left(&c) > 0 &&
+         ((!timestamp_take(&c, ' ') && !timestamp_take(&c, 'T')) || !read_time(&c, time))) ||
         cursor_left(&c) > 0) {
         return false;
     }
-    put(&(struct tm){.tm_year = date[0] - 1900,
-                     .tm_mon = date[1] - 1,
-                     .tm_mday = date[2],
-                     .tm_hour = time[0],
-                     .tm_min = time[1],
-                     .tm_sec = time[2]},
-        time[3], time[4], to);
+    timestamp_put(&(struct tm){.tm_year = date[0] - 1900,
+                               .tm_mon = date[1] - 1,
+                               .tm_mday = date[2],
+                               .tm_hour = time[0],
+                               .tm_min = time[1],
+                               .tm_sec = time[2]},
+                  time[3], time[4], to);
     return true;
 }
 
@@ -133,6 +134,6 @@ bool timestamp_of_integer(int64_t v, char to[TIMESTAMP_MAX])
     if (gmtime_r(&seconds, &tm) == NULL || tm.tm_year < 1 - 1900 || tm.tm_year > 9999 - 1900) {
         return false;
     }
-    put(&tm, nanos, 0, to);
+    timestamp_put(&tm, nanos, 0, to);
     return true;
 }

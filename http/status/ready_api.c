@@ -30,7 +30,7 @@ static void on_reached(struct replica_wait *wait, const struct error *failed)
     deferred_free(&w->x);
 }
 
-static void finish(struct exchange *x, const struct replica_answer *answer)
+static void ready_api_finish(struct exchange *x, const struct replica_answer *answer)
 {
     struct ready_wait *w = deferred_new(sizeof *w, x->api, x->http, NULL);
 
@@ -50,7 +50,7 @@ static void sync(struct api *api, struct http_request *r)
 
     if (x != NULL) {
         command_put_kv_get(&x->command, cursor_of(ns, strlen(ns)), cursor_of(key, strlen(key)));
-        x->finish = finish;
+        x->finish = ready_api_finish;
         exchange_submit(x);
     }
 }

@@ -354,7 +354,7 @@ static void put_status(struct json *j, const struct api *api, const struct repli
 }
 
 /* Answers with the document in BODY, or with the part that the dotted parameter `key` names. */
-static void respond(struct http_request *r, struct buf *body)
+static void status_api_respond(struct http_request *r, struct buf *body)
 {
     const char *key = http_param(r, "key");
     json_t *root, *part;
@@ -393,7 +393,7 @@ void status_api_status(void *ctx, struct http_request *r)
     buf_init(&body, STATUS_MAX);
     js_init(&j, &body, params_flag(r, "pretty"));
     put_status(&j, api, &status);
-    respond(r, &body);
+    status_api_respond(r, &body);
 }
 
 /* An object KEY with the value of each line of the metrics' text, under its name with its labels. Adds up
@@ -483,7 +483,7 @@ void status_api_vars(void *ctx, struct http_request *r)
     buf_init(&body, METRICS_MAX);
     js_init(&j, &body, params_flag(r, "pretty"));
     put_vars(&j, ctx);
-    respond(r, &body);
+    status_api_respond(r, &body);
 }
 
 void status_api_metrics(void *ctx, struct http_request *r)

@@ -107,7 +107,7 @@ static void backup_end(struct backup *b)
     deferred_run(&b->x, clean, cleaned);
 }
 
-static void refuse(struct backup *b, const struct error *why)
+static void dump_api_refuse(struct backup *b, const struct error *why)
 {
     refuse_text(b->x.http, refusal_status(why->code), why);
     backup_end(b);
@@ -255,7 +255,7 @@ static void on_ended(struct http_stream *stream)
     }
 }
 
-static void respond(struct backup *b, const char *type, uint64_t index, uint64_t bytes)
+static void dump_api_respond(struct backup *b, const char *type, uint64_t index, uint64_t bytes)
 {
     http_set_number(b->x.http, "X-Quorate-Index", index);
     b->stream = (struct http_stream){
@@ -282,9 +282,9 @@ static void manifest_read(void *x, const struct error *failed)
 
     if (failed != NULL) {
         tell_damage(b, NULL, failed);
-        refuse(b, failed);
+        dump_api_refuse(b, failed);
     } else {
-        respond(b, "application/octet-stream", b->take.index, b->manifest.snapshot_bytes);
+        dump_api_respond(b, "application/octet-stream", b->take.index, b->manifest.snapshot_bytes);
     }
 }
 
@@ -296,12 +296,12 @@ static void on_lent(struct file_loan *loan, const struct error *failed)
 
     if (failed != NULL) {
         b->lent = false;
-        refuse(b, failed);
+        dump_api_refuse(b, failed);
         return;
     }
     snprintf(b->path, sizeof b->path, "%s", loan->path);
     b->dump.bytes = loan->bytes;
-    respond(b, "application/octet-stream", loan->index, loan->bytes);
+    dump_api_respond(b, "application/octet-stream", loan->index, loan->bytes);
 }
 
 static void on_taken_back(struct file_loan *loan)
@@ -317,7 +317,7 @@ static void borrow_file(struct backup *b)
     b->lent = true;
     if (replica_lend_file(b->x.api->config.replica, &b->loan, &e) != 0) {
         b->lent = false;
-        refuse(b, &e);
+        dump_api_refuse(b, &e);
     }
 }
 
@@ -328,7 +328,7 @@ static void on_taken(struct replica_take *take, const struct error *failed)
     if (failed != NULL && failed->code == Q_NO_SPACE && !b->x.api->closed) {
         borrow_file(b);
     } else if (failed != NULL) {
-        refuse(b, failed);
+        dump_api_refuse(b, failed);
     } else {
         deferred_run(&b->x, read_manifest, manifest_read);
     }
@@ -344,7 +344,7 @@ static void begin_dump(struct backup *b)
 
     b->waits = false;
     if (http_client_left(b->x.http)) {
-        refuse(b, ERROR_OF(Q_CLOSED, "the client has gone"));
+        dump_api_refuse(b, ERROR_OF(Q_CLOSED, "the client has gone"));
         return;
     }
     spool_path(b->x.api, b->path);
@@ -354,7 +354,7 @@ static void begin_dump(struct backup *b)
         b->x.api->dumping = true;
     } else {
         b->path[0] = '\0';
-        refuse(b, &e);
+        dump_api_refuse(b, &e);
     }
 }
 
@@ -389,22 +389,23 @@ static void on_dumped(struct replica_dump *dump, const struct error *failed)
     struct api *api = b->x.api;
 
     if (api->closed) {
-        refuse(b, ERROR_OF(Q_CLOSED, "this node is stopping"));
+        dump_api_refuse(b, ERROR_OF(Q_CLOSED, "this node is stopping"));
         return;
     }
     api->dumping = false;
     if (failed != NULL) {
         b->path[0] = '\0';
-        refuse(b, failed);
+        dump_api_refuse(b, failed);
     } else {
-        respond(b, dump->vacuum ? "application/octet-stream" : "application/sql", dump->index, dump->bytes);
+        dump_api_respond(b, dump->vacuum ? "application/octet-stream" : "application/sql", dump->index,
+                         dump->bytes);
     }
     begin_next_dump(api);
 }
 
 /* ---- the beginning ---- */
 
-static void begin(struct api *api, struct http_request *r, const struct options *options)
+static void dump_api_begin(struct api *api, struct http_request *r, const struct options *options)
 {
     const char *dir = replica_snapshot_dir(api->config.replica);
     struct backup *b;
@@ -426,7 +427,7 @@ static void begin(struct api *api, struct http_request *r, const struct options 
     buf_init(&b->piece, SIZE_MAX);
     if (b->plain == NULL || (options->compress && deflateInit2(&b->gzip, GZIP_LEVEL, Z_DEFLATED, GZIP_WINDOW,
                                                                GZIP_MEMORY, Z_DEFAULT_STRATEGY) != Z_OK)) {
-        refuse(b, ERROR_OF(Q_NOMEM, "out of memory"));
+        dump_api_refuse(b, ERROR_OF(Q_NOMEM, "out of memory"));
         return;
     }
     if (is_dump(b)) {
@@ -439,7 +440,7 @@ static void begin(struct api *api, struct http_request *r, const struct options 
     if (rv == Q_NO_SPACE) {
         borrow_file(b);
     } else if (rv != 0) {
-        refuse(b, &e);
+        dump_api_refuse(b, &e);
     }
 }
 
@@ -485,7 +486,7 @@ static void on_reached(struct exchange *x, UNUSED const struct replica_answer *a
     struct options options;
 
     if (read_options(x->http, &options)) {
-        begin(x->api, x->http, &options);
+        dump_api_begin(x->api, x->http, &options);
     }
 }
 
@@ -499,7 +500,7 @@ void dump_api_backup(void *ctx, struct http_request *r)
         return;
     }
     if (params_flag(r, "noleader")) {
-        begin(ctx, r, &options);
+        dump_api_begin(ctx, r, &options);
     } else if ((x = exchange_new(sizeof *x, ctx, r, EXCHANGE_SQL)) != NULL) {
         x->finish = on_reached;
         command_put_sql(&x->command, COMMAND_SQL_QUERY, 0, 1);

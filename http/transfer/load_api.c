@@ -72,7 +72,7 @@ struct load {
     struct error failed;
 };
 
-static void go_on(struct load *r);
+static void load_api_go_on(struct load *r);
 
 static uint64_t now_ms(const struct load *r)
 {
@@ -110,7 +110,7 @@ static bool is_idle(const struct load *r)
 }
 
 /* The first reason counts. */
-static void fail(struct load *r, enum error_code code, const char *text)
+static void load_api_fail(struct load *r, enum error_code code, const char *text)
 {
     if (r->failed.code == Q_OK) {
         error_set(&r->failed, code, "%s", text);
@@ -165,7 +165,7 @@ static void send_slot(struct slot *s)
 static void fill_slot(struct slot *s)
 {
     if (s->command.failed != Q_OK) {
-        fail(s->of, Q_NOMEM, "out of memory for a piece of the load");
+        load_api_fail(s->of, Q_NOMEM, "out of memory for a piece of the load");
         return;
     }
     s->busy = true;
@@ -221,7 +221,7 @@ static void read_sql_result(struct load *r, struct cursor body)
 
 static void fail_unknown(struct load *r)
 {
-    fail(r, Q_UNKNOWN, "the outcome is unknown: the file may or may not have been loaded");
+    load_api_fail(r, Q_UNKNOWN, "the outcome is unknown: the file may or may not have been loaded");
 }
 
 static void read_result(struct load *r, const struct replica_answer *answer)
@@ -238,7 +238,7 @@ static void read_result(struct load *r, const struct replica_answer *answer)
     } else if (is_sql && r->unsure) { /* the parts have gone, and so has the answer */
         fail_unknown(r);
     } else {
-        fail(r, e.code, e.text);
+        load_api_fail(r, e.code, e.text);
     }
 }
 
@@ -250,7 +250,7 @@ static void on_answer(struct replica_request *request, const struct replica_answ
 
     r->unsure = r->unsure || (r->phase == PHASE_FINISH && answer->error.code == Q_UNKNOWN);
     if ((r->phase != PHASE_FINISH || answer->error.code != Q_OK) && is_for_nobody(r)) {
-        fail(r, Q_CLOSED, "the client has gone: nothing was changed");
+        load_api_fail(r, Q_CLOSED, "the client has gone: nothing was changed");
     }
     if (passes(r, answer->error.code) && in_time && !r->stopped &&
         (r->failed.code == Q_OK || r->phase == PHASE_ABORT)) {
@@ -262,11 +262,11 @@ static void on_answer(struct replica_request *request, const struct replica_answ
     if (answer->error.code != Q_OK && r->unsure) {
         fail_unknown(r);
     } else if (answer->error.code != Q_OK) {
-        fail(r, answer->error.code, answer->error.text);
+        load_api_fail(r, answer->error.code, answer->error.text);
     } else {
         read_result(r, answer);
     }
-    go_on(r);
+    load_api_go_on(r);
 }
 
 static void on_timer(void *x)
@@ -345,7 +345,7 @@ static int read_source(void *x, struct error *e)
 }
 
 /* The first part of a script goes alone, as BEGIN does. */
-static void begin(struct load *r)
+static void load_api_begin(struct load *r)
 {
     const struct account *account = http_client(r->x.http); /* NULL: there are no accounts */
 
@@ -370,14 +370,14 @@ static void source_used(void *x, const struct error *failed)
 
     r->progress_ms = now_ms(r);
     if (failed != NULL) {
-        fail(r, failed->code, failed->text);
+        load_api_fail(r, failed->code, failed->text);
     } else if (r->phase == PHASE_CHECK) {
-        begin(r);
+        load_api_begin(r);
         if (r->failed.code == Q_OK) {
             return;
         }
     }
-    go_on(r);
+    load_api_go_on(r);
 }
 
 /* ---- what comes next ---- */
@@ -434,14 +434,14 @@ static void free_load(struct load *r)
     deferred_free(&r->x);
 }
 
-static void refuse(struct load *r, const struct error *why)
+static void load_api_refuse(struct load *r, const struct error *why)
 {
     refuse_text(r->x.http, refusal_status(why->code), why);
     free_load(r);
 }
 
 /* As /db/execute does: a statement that failed is a result. */
-static void answer(struct load *r)
+static void load_api_answer(struct load *r)
 {
     struct buf body = {.max = SIZE_MAX};
     struct json json;
@@ -462,7 +462,7 @@ static void answer(struct load *r)
     free_load(r);
 }
 
-static void end(struct load *r)
+static void load_api_end(struct load *r)
 {
     char rest[ERROR_TEXT_MAX + 16];
 
@@ -471,9 +471,9 @@ static void end(struct load *r)
         snprintf(rest, sizeof rest, " error=\"%s\"", r->failed.text);
         say(r, "load_failed", rest);
         if (r->kind != KIND_FILE && r->failed.code == Q_SQL) {
-            answer(r);
+            load_api_answer(r);
         } else {
-            refuse(r, &r->failed);
+            load_api_refuse(r, &r->failed);
         }
         return;
     }
@@ -482,12 +482,12 @@ static void end(struct load *r)
         http_respond(r->x.http, 200, NULL, NULL);
         free_load(r);
     } else {
-        answer(r);
+        load_api_answer(r);
     }
 }
 
 /* A load that failed: what is on its way comes back first, then what is in the database goes. */
-static void give_up(struct load *r)
+static void load_api_give_up(struct load *r)
 {
     if (!is_idle(r)) {
         return;
@@ -498,15 +498,15 @@ static void give_up(struct load *r)
         put_command(&r->slot[0], steps[r->kind].abort, 0, NULL, 0);
     }
     if (!r->slot[0].busy) {
-        end(r);
+        load_api_end(r);
     }
 }
 
 /* R may be gone when it returns. */
-static void go_on(struct load *r)
+static void load_api_go_on(struct load *r)
 {
     if (r->failed.code == Q_OK && r->phase == PHASE_FINISH && is_idle(r)) {
-        end(r);
+        load_api_end(r);
         return;
     }
     if (r->failed.code == Q_OK && r->phase == PHASE_CHECK) { /* the names have come */
@@ -516,7 +516,7 @@ static void go_on(struct load *r)
         go_on_with_pieces(r);
     }
     if (r->failed.code != Q_OK) { /* perhaps just now: there was no memory for a command */
-        give_up(r);
+        load_api_give_up(r);
     }
 }
 
@@ -530,8 +530,8 @@ static void on_close(void *x)
         r->slot[i].busy = r->slot[i].busy && !r->slot[i].again;
         r->slot[i].again = false;
     }
-    fail(r, Q_CLOSED, "this node is stopping");
-    go_on(r);
+    load_api_fail(r, Q_CLOSED, "this node is stopping");
+    load_api_go_on(r);
 }
 
 /* Only one at a time. */
@@ -540,7 +540,7 @@ static void begin_check(struct load *r)
     const struct api *api = r->x.api;
 
     if (deferred_find(api, on_close, NULL) != NULL) {
-        refuse(r, ERROR_OF(Q_BUSY, "another file is being loaded at this node"));
+        load_api_refuse(r, ERROR_OF(Q_BUSY, "another file is being loaded at this node"));
         return;
     }
     r->patience_ms = params_change_timeout_ms(r->x.http, api->config.request_timeout_ms);
@@ -557,7 +557,7 @@ static void begin_check(struct load *r)
     r->reader = (struct script_reader){.read = read_spool, .ctx = r};
     ask_for_names(&r->slot[0]);
     if (r->failed.code != Q_OK) {
-        give_up(r);
+        load_api_give_up(r);
     }
 }
 
@@ -598,7 +598,7 @@ static void script_was_read(void *x, const struct error *failed)
     struct load *r = x;
 
     if (failed != NULL) {
-        refuse(r, failed);
+        load_api_refuse(r, failed);
     } else {
         sql_api_script(r->x.api, r->x.http, r->script.data, r->script.len);
         free_load(r);
@@ -623,7 +623,7 @@ static void head_was_read(void *x, const struct error *failed)
 
     most = most < DETERMINISM_LENGTH_MAX ? most : DETERMINISM_LENGTH_MAX;
     if (failed != NULL) {
-        refuse(r, failed);
+        load_api_refuse(r, failed);
     } else if (r->kind == KIND_FILE ||
                ((size > most || size > LOAD_API_WHOLE_MAX) && needs_one_request(r) == NULL)) {
         begin_check(r);
@@ -633,7 +633,7 @@ static void head_was_read(void *x, const struct error *failed)
                   ", the limit of one request (option request-max, at most 64 MiB of SQL), and cannot go in "
                   "pieces %s",
                   size, most, needs_one_request(r));
-        refuse(r, &e);
+        load_api_refuse(r, &e);
     } else {
         deferred_run(&r->x, read_script, script_was_read);
     }
@@ -644,7 +644,7 @@ static void on_spooled(void *ctx, const struct error *failed)
     struct load *r = deferred_of(ctx);
 
     if (failed != NULL) {
-        refuse(r, failed);
+        load_api_refuse(r, failed);
     } else {
         deferred_run(&r->x, read_head, head_was_read);
     }
@@ -677,7 +677,7 @@ static void receive(void *ctx, struct http_request *http, bool boots)
     r->boots = boots;
     r->rules = status.rules;
     if (r->boots && status.count > 1) {
-        refuse(r, ERROR_OF(Q_INVALID, "not single-node: use /db/load"));
+        load_api_refuse(r, ERROR_OF(Q_INVALID, "not single-node: use /db/load"));
     } else {
         spool_finish(r->spool, on_spooled, r);
     }

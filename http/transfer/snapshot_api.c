@@ -38,7 +38,7 @@ struct look {
     struct buf body;
 };
 
-static void refuse(struct http_request *r, const struct error *why)
+static void snapshot_api_refuse(struct http_request *r, const struct error *why)
 {
     bool failed = why->code == Q_CONFLICT || why->code == Q_TOO_BIG; /* the node, and not the request */
     refuse_json(r, failed ? 500 : refusal_status(why->code), why);
@@ -53,7 +53,7 @@ static void on_looked(void *x, const struct error *failed)
                                  l->of_chunk ? &l->chunk : NULL, failed);
     }
     if (failed != NULL) {
-        refuse(l->x.http, failed);
+        snapshot_api_refuse(l->x.http, failed);
     } else {
         http_respond(l->x.http, 200, l->type, &l->body);
     }
@@ -141,7 +141,7 @@ static void end_take(struct taking *t, const struct error *failed)
     if (t->x.http != NULL && t->x.api->closed) {
         refuse_json(t->x.http, 503, ERROR_OF(Q_CLOSED, "this node is stopping"));
     } else if (t->x.http != NULL && failed != NULL) {
-        refuse(t->x.http, failed);
+        snapshot_api_refuse(t->x.http, failed);
     } else if (t->x.http != NULL && (l = look_new(t->x.api, t->x.http, ENTRIES_MAX, API_JSON)) != NULL) {
         l->snapshot = (struct snapshot){t->take.index, t->take.term};
         deferred_run(&l->x, read_entry, on_looked);

@@ -49,7 +49,7 @@ static int write_out(void *x, struct error *e)
     return rv;
 }
 
-static void flush(struct spool *s);
+static void spool_flush(struct spool *s);
 
 static int remove_file(void *x, UNUSED struct error *e)
 {
@@ -84,7 +84,7 @@ static void written(void *x, const struct error *failed)
     if (s->gone) {
         spool_free(s);
     } else if (s->error.code == Q_OK && s->pending.len > 0) {
-        flush(s);
+        spool_flush(s);
         if (was_full && !s->taken) {
             http_sink_drained(&s->sink);
         }
@@ -95,7 +95,7 @@ static void written(void *x, const struct error *failed)
     }
 }
 
-static void flush(struct spool *s)
+static void spool_flush(struct spool *s)
 {
     struct buf swapped = s->writing;
 
@@ -120,7 +120,7 @@ static int on_put(struct http_sink *sink, const void *p, size_t n, const char **
         return full ? 507 : 503;
     }
     if (!s->x.busy) {
-        flush(s);
+        spool_flush(s);
     }
     return 0;
 }
@@ -171,7 +171,7 @@ void spool_finish(struct spool *s, void (*done)(void *ctx, const struct error *f
     s->done = done;
     s->ctx = ctx;
     if (!s->x.busy) {
-        flush(s); /* of nothing, if all is written: DONE comes later in any case */
+        spool_flush(s); /* of nothing, if all is written: DONE comes later in any case */
     }
 }
 

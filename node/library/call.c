@@ -67,7 +67,7 @@ static void *call_new(size_t size, struct quorate *node, void (*enter)(struct lo
     return call;
 }
 
-static void release(struct call *call)
+static void call_release(struct call *call)
 {
     if (atomic_fetch_sub(&call->uses, 1) == 1) {
         pthread_mutex_destroy(&call->lock);
@@ -87,10 +87,10 @@ static void call_end(struct call *call)
     call->done = true;
     pthread_cond_signal(&call->over);
     pthread_mutex_unlock(&call->lock);
-    release(call);
+    call_release(call);
 }
 
-static int leave(struct call *call, bool cancelled, struct error *e)
+static int call_leave(struct call *call, bool cancelled, struct error *e)
 {
     atomic_store(&call->left, true);
     return error_set(e, call->changes ? Q_UNKNOWN : Q_TIMEOUT, "the call %s%s",
@@ -105,10 +105,10 @@ static int call_wait(struct call *call, struct error *e)
 
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
     if (call_is_cancelled()) {
-        release(call);
+        call_release(call);
         rv = error_set(e, Q_TIMEOUT, "the call was cancelled before it began");
     } else if (!node_visit(call->node, &call->visit, e)) {
-        release(call);
+        call_release(call);
         rv = Q_CLOSED;
     } else {
         bool cancelled = false;
@@ -120,7 +120,7 @@ static int call_wait(struct call *call, struct error *e)
             cancelled = !call->done && call_is_cancelled();
         }
         if (!call->done) {
-            rv = leave(call, cancelled, e);
+            rv = call_leave(call, cancelled, e);
         } else {
             rv = call->error.code == Q_OK ? 0 : error_copy(e, &call->error);
         }
@@ -285,7 +285,7 @@ static int run(struct quorate *node, struct buf *command, enum read_level level,
         *command = c->command;
         buf_init(&c->command, 0);
     }
-    release(&c->call);
+    call_release(&c->call);
     return rv;
 }
 
@@ -423,7 +423,7 @@ int call_stream(struct quorate *node, struct stream *stream, struct steps *steps
         *ret_result = c->result;
         c->result.bytes = NULL;
     }
-    release(&c->call);
+    call_release(&c->call);
     return rv;
 }
 
@@ -437,7 +437,7 @@ struct progress_call {
     struct replica_wait wait;
 };
 
-static void look(struct progress_call *c);
+static void call_look(struct progress_call *c);
 
 static void on_progress(struct replica_wait *wait, const struct error *failed)
 {
@@ -447,11 +447,11 @@ static void on_progress(struct replica_wait *wait, const struct error *failed)
         c->call.error = *failed;
         call_end(&c->call);
     } else {
-        look(c); /* an index was applied, or the short deadline is over */
+        call_look(c); /* an index was applied, or the short deadline is over */
     }
 }
 
-static void look(struct progress_call *c)
+static void call_look(struct progress_call *c)
 {
     bool changes = c->change.done != NULL;
     struct replica_status status;
@@ -486,14 +486,14 @@ static void end_with(struct call *call, const struct error *failed)
 }
 
 /* Waits for CALL, and ends this side of it. After success N bytes at FROM, which is in it, go to TO. */
-static int finish(struct call *call, const void *from, void *to, size_t n, struct error *e)
+static int call_finish(struct call *call, const void *from, void *to, size_t n, struct error *e)
 {
     int rv = call_wait(call, e);
 
     if (rv == 0 && n > 0) {
         memcpy(to, from, n);
     }
-    release(call);
+    call_release(call);
     return rv;
 }
 
@@ -502,7 +502,7 @@ static void on_decided(struct replica_change *change, const struct error *failed
     struct progress_call *c = CONTAINER_OF(change, struct progress_call, change);
 
     if (failed == NULL && c->wait_ms > 0) {
-        look(c);
+        call_look(c);
     } else {
         end_with(&c->call, failed);
     }
@@ -520,7 +520,7 @@ static void progress_enter(struct loop_queue_item *visit)
     if (c->change.done != NULL) {
         replica_change_member(node_replica(c->call.node), &c->change);
     } else {
-        look(c);
+        call_look(c);
     }
 }
 
@@ -538,7 +538,7 @@ int call_change(struct quorate *node, const struct replica_change *change, uint6
     c->change.done = on_decided;
     c->change.abandoned = change_is_left;
     c->call.changes = true;
-    return finish(&c->call, NULL, NULL, 0, e);
+    return call_finish(&c->call, NULL, NULL, 0, e);
 }
 
 int call_wait_ready(struct quorate *node, uint64_t timeout_ms, struct error *e)
@@ -549,7 +549,7 @@ int call_wait_ready(struct quorate *node, uint64_t timeout_ms, struct error *e)
         return Q_NOMEM;
     }
     c->deadline_ms = later(call_now_ms(), timeout_ms);
-    return finish(&c->call, NULL, NULL, 0, e);
+    return call_finish(&c->call, NULL, NULL, 0, e);
 }
 
 struct transfer_call {
@@ -586,7 +586,7 @@ int call_transfer(struct quorate *node, uint64_t to, struct error *e)
     c->to = to;
     c->asked = (struct peer_call){.timeout_ms = timeout_ms(node), .done = on_transferred};
     c->call.changes = true;
-    return finish(&c->call, NULL, NULL, 0, e);
+    return call_finish(&c->call, NULL, NULL, 0, e);
 }
 
 struct vacuum_call {
@@ -626,7 +626,7 @@ int call_vacuum(struct quorate *node, uint64_t wait_ms, struct vacuum_view *ret_
     } else if (atomic_load(&c->call.left)) {
         rv = error_set(e, Q_TIMEOUT, "the vacuum is not over yet: it goes on");
     }
-    release(&c->call);
+    call_release(&c->call);
     return rv;
 }
 
@@ -648,5 +648,5 @@ int call_status(struct quorate *node, struct node_status *ret_status, struct err
 {
     struct status_call *c = call_new(sizeof *c, node, status_enter, timeout_ms(node), e);
 
-    return c != NULL ? finish(&c->call, &c->status, ret_status, sizeof *ret_status, e) : Q_NOMEM;
+    return c != NULL ? call_finish(&c->call, &c->status, ret_status, sizeof *ret_status, e) : Q_NOMEM;
 }

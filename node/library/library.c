@@ -263,7 +263,7 @@ struct told {
     struct quorate_member members[PEERS_MAX];
 };
 
-static void tell(struct told *t)
+static void library_tell(struct told *t)
 {
     const struct replica_status *from = &t->from.replica;
 
@@ -312,7 +312,7 @@ int quorate_get_status(struct quorate *node, struct quorate_status **ret_status,
 
     *ret_status = NULL;
     if (rv == 0) {
-        tell(t);
+        library_tell(t);
         *ret_status = &t->status;
     } else {
         free(t);
@@ -322,7 +322,7 @@ int quorate_get_status(struct quorate *node, struct quorate_status **ret_status,
 
 void quorate_status_free(struct quorate_status *status)
 {
-    free(status); /* the first member of what tell() made */
+    free(status); /* the first member of what library_tell() made */
 }
 
 /* Takes CHANGE apart, and refuses what has no meaning. */
@@ -606,8 +606,8 @@ int library_result_of(struct call_result *raw, const struct outcome *outcome,
 }
 
 /* Begins a call whose result is R, to be given to RET_RESULT, which may be NULL. */
-static int begin(struct quorate_result **r, struct quorate_result **ret_result, struct buf *command,
-                 struct error *e)
+static int library_begin(struct quorate_result **r, struct quorate_result **ret_result, struct buf *command,
+                         struct error *e)
 {
     if (ret_result != NULL) {
         *ret_result = NULL;
@@ -618,8 +618,8 @@ static int begin(struct quorate_result **r, struct quorate_result **ret_result, 
 }
 
 /* Ends it: the caller gets R, or learns of the error. */
-static int end(struct quorate_result *r, struct quorate_result **ret_result, struct buf *command, int rv,
-               const struct error *e, struct quorate_error *error)
+static int library_end(struct quorate_result *r, struct quorate_result **ret_result, struct buf *command,
+                       int rv, const struct error *e, struct quorate_error *error)
 {
     buf_close(command);
     if (rv == 0 && ret_result != NULL) {
@@ -688,7 +688,7 @@ static enum command_op op_of_write(const char *sql)
 }
 
 /* Takes BEGIN and COMMIT out of COMMAND, as each call is a transaction. */
-static int settle(struct buf *command, struct error *e)
+static int library_settle(struct buf *command, struct error *e)
 {
     int rv = transaction_control_settle(command, e);
 
@@ -718,7 +718,7 @@ static int run_sql(struct quorate *node, bool writes, enum quorate_level level, 
     struct quorate_result *r;
     struct error e;
     struct buf command;
-    int rv = begin(&r, ret_result, &command, &e);
+    int rv = library_begin(&r, ret_result, &command, &e);
 
     rv = rv == 0 ? check_level(level, &e) : rv;
     rv = rv == 0 ? library_check_sql(sql, parameters, count, &e) : rv;
@@ -728,14 +728,14 @@ static int run_sql(struct quorate *node, bool writes, enum quorate_level level, 
         for (size_t i = 0; i < count; i++) {
             library_put_parameter(&command, &parameters[i]);
         }
-        rv = settle(&command, &e);
+        rv = library_settle(&command, &e);
     }
     rv = rv == 0 ? call_run(node, &command, (enum read_level)level, &r->raw, &e) : rv;
     if (rv == 0) {
         rv = parse_sql(r, &e);
         rv = rv == Q_SQL ? library_explain_sql(sql, count, &e) : rv;
     }
-    return end(r, ret_result, &command, rv, &e, error);
+    return library_end(r, ret_result, &command, rv, &e, error);
 }
 
 int quorate_execute(struct quorate *node, const char *sql, const struct quorate_value *parameters,
@@ -787,7 +787,7 @@ int quorate_call(struct quorate *node, const char *procedure, const char *parame
     struct error e;
     struct buf command;
     struct procedure_call c = {procedure, parameters != NULL ? parameters : "", &command, &e, 0};
-    int rv = begin(&r, ret_result, &command, &e);
+    int rv = library_begin(&r, ret_result, &command, &e);
 
     if (rv == 0 && procedure == NULL) {
         rv = error_set(&e, Q_INVALID, "there is no name of a procedure");
@@ -797,7 +797,7 @@ int quorate_call(struct quorate *node, const char *procedure, const char *parame
     rv = rv == 0 ? call_run(node, &command, READ_LINEARIZABLE, &r->raw, &e) : rv;
     rv = rv == 0 ? parse_sql(r, &e) : rv;
     rv = rv == Q_SQL ? call_sql_explain(&e, "procedures") : rv;
-    return end_keyed(end(r, ret_result, &command, rv, &e, error));
+    return end_keyed(library_end(r, ret_result, &command, rv, &e, error));
 }
 
 int quorate_vacuum(struct quorate *node, uint64_t wait_ms, struct quorate_result **ret_result,
@@ -808,7 +808,7 @@ int quorate_vacuum(struct quorate *node, uint64_t wait_ms, struct quorate_result
     struct quorate_result *r;
     struct error e;
     struct buf none;
-    int rv = begin(&r, ret_result, &none, &e);
+    int rv = library_begin(&r, ret_result, &none, &e);
 
     rv = rv == 0 && view == NULL ? error_set(&e, Q_NOMEM, "out of memory for a result") : rv;
     rv = rv == 0 ? call_vacuum(node, wait_ms, view, &e) : rv;
@@ -827,7 +827,7 @@ int quorate_vacuum(struct quorate *node, uint64_t wait_ms, struct quorate_result
     } else {
         free(view);
     }
-    return end(r, ret_result, &none, rv, &e, error);
+    return library_end(r, ret_result, &none, rv, &e, error);
 }
 
 /* ---- keys ---- */
@@ -848,9 +848,9 @@ static int run_kv(struct quorate *node, struct buf *command, enum read_level lev
     return rv == 0 ? result_open(raw->bytes, raw->len, kind, ret_body, e) : rv;
 }
 
-static int put(struct quorate *node, const char *ns, const void *key, size_t key_len, const void *value,
-               size_t len, enum kv_condition condition, uint64_t version, uint64_t *ret_version,
-               struct quorate_error *error)
+static int library_put(struct quorate *node, const char *ns, const void *key, size_t key_len,
+                       const void *value, size_t len, enum kv_condition condition, uint64_t version,
+                       uint64_t *ret_version, struct quorate_error *error)
 {
     struct call_result raw = {.bytes = NULL};
     struct cursor body;
@@ -886,14 +886,15 @@ static int put(struct quorate *node, const char *ns, const void *key, size_t key
 int quorate_kv_put(struct quorate *node, const char *ns, const void *key, size_t key_len, const void *value,
                    size_t len, uint64_t if_version, uint64_t *ret_version, struct quorate_error *error)
 {
-    return put(node, ns, key, key_len, value, len,
-               if_version == QUORATE_ANY_VERSION ? KV_ALWAYS : KV_IF_VERSION, if_version, ret_version, error);
+    return library_put(node, ns, key, key_len, value, len,
+                       if_version == QUORATE_ANY_VERSION ? KV_ALWAYS : KV_IF_VERSION, if_version, ret_version,
+                       error);
 }
 
 int quorate_kv_create(struct quorate *node, const char *ns, const void *key, size_t key_len,
                       const void *value, size_t len, uint64_t *ret_version, struct quorate_error *error)
 {
-    return put(node, ns, key, key_len, value, len, KV_IF_ABSENT, 0, ret_version, error);
+    return library_put(node, ns, key, key_len, value, len, KV_IF_ABSENT, 0, ret_version, error);
 }
 
 int quorate_kv_get(struct quorate *node, enum quorate_level level, const char *ns, const void *key,
@@ -995,7 +996,7 @@ int quorate_kv_list(struct quorate *node, enum quorate_level level, const char *
     struct quorate_result *r;
     struct error e;
     struct buf command;
-    int rv = begin(&r, ret_result, &command, &e);
+    int rv = library_begin(&r, ret_result, &command, &e);
 
     if (rv == 0 && (ns == NULL || limit == 0 || limit > KV_LIST_MAX)) {
         rv = error_set(&e, Q_INVALID, "a list needs a namespace, and a limit from 1 to %d", KV_LIST_MAX);
@@ -1009,7 +1010,7 @@ int quorate_kv_list(struct quorate *node, enum quorate_level level, const char *
         rv = call_run(node, &command, (enum read_level)level, &r->raw, &e);
     }
     rv = rv == 0 ? parse_list(r, limit, &e) : rv;
-    return end(r, ret_result, &command, rv, &e, error);
+    return library_end(r, ret_result, &command, rv, &e, error);
 }
 
 int quorate_kv_namespaces(struct quorate *node, enum quorate_level level, struct quorate_result **ret_result,

@@ -51,7 +51,7 @@ static int last_outcome(struct quorate_transaction *t, const struct call_result 
 }
 
 /* After a request that had no answer, for the reason E, and that has not committed. */
-static int fail(struct quorate_transaction *t, struct error *e)
+static int transaction_fail(struct quorate_transaction *t, struct error *e)
 {
     stream_skip_request(&t->stream);
     t->state = QUORATE_TRANSACTION_FAILED;
@@ -60,15 +60,15 @@ static int fail(struct quorate_transaction *t, struct error *e)
 }
 
 /* Runs STEPS, which are taken and commit nothing. RET_RESULT may be NULL. */
-static int run(struct quorate_transaction *t, struct steps *steps, struct quorate_result **ret_result,
-               struct error *e)
+static int transaction_run(struct quorate_transaction *t, struct steps *steps,
+                           struct quorate_result **ret_result, struct error *e)
 {
     struct call_result raw = {.bytes = NULL};
     struct outcome last;
     int rv = call_stream(t->node, &t->stream, steps, false, &raw, e);
 
     if (rv != 0) {
-        return fail(t, e);
+        return transaction_fail(t, e);
     }
     if (t->stream.phase != STREAM_OPEN && t->state == QUORATE_TRANSACTION_OPEN) {
         t->state =
@@ -111,7 +111,7 @@ static int begin(struct quorate *node, unsigned flags, struct quorate_transactio
                                : (flags & QUORATE_FOREIGN_KEYS_OFF) != 0 ? STREAM_FOREIGN_KEYS_OFF
                                                                          : 0;
     struct steps steps = one_step((flags & QUORATE_READ_ONLY) != 0 ? "BEGIN READONLY" : "BEGIN");
-    if (run(t, &steps, NULL, e) != 0) {
+    if (transaction_run(t, &steps, NULL, e) != 0) {
         e->code = (t->sqlite_code & OUTCOME_PRIMARY) == CODE_BUSY ? Q_BUSY : e->code;
         quorate_transaction_free(t);
         return (int)e->code;
@@ -204,7 +204,7 @@ int quorate_transaction_execute(struct quorate_transaction *t, const char *sql,
         add_statements(&steps, sql, parameters, count);
         rv = check_statements(&steps, &e);
     }
-    rv = rv == 0 ? run(t, &steps, ret_result, &e) : rv;
+    rv = rv == 0 ? transaction_run(t, &steps, ret_result, &e) : rv;
     if (rv == Q_SQL && t->state != QUORATE_TRANSACTION_FAILED) {
         rv = library_explain_sql(sql, count, &e);
     }
@@ -226,7 +226,7 @@ static int commit_unanswered(struct quorate_transaction *t, struct error *e)
         t->state = QUORATE_TRANSACTION_UNKNOWN;
         return Q_UNKNOWN;
     }
-    return fail(t, e);
+    return transaction_fail(t, e);
 }
 
 static int commit(struct quorate_transaction *t, struct error *e)

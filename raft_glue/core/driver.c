@@ -106,7 +106,7 @@ static struct view view(const struct driver *d)
 }
 
 /* Ends what enter() began. RV: the code of libraft for it. */
-static int leave(struct driver *d, int rv, const char *what, struct error *e)
+static int driver_leave(struct driver *d, int rv, const char *what, struct error *e)
 {
     struct view now = view(d);
 
@@ -141,7 +141,7 @@ const struct driver_ready *driver_ready(struct driver *d)
 /* One step of libraft, and what it asks for */
 
 /* The update flags of raft.h are not parenthesised. */
-static bool has(const struct raft_update *update, int flags)
+static bool driver_has(const struct raft_update *update, int flags)
 {
     return (update->flags & (unsigned)flags) != 0;
 }
@@ -235,21 +235,21 @@ static void send_message(struct driver *d, struct raft_message message)
 
 static void take_update(struct driver *d, const struct raft_update *update)
 {
-    if (has(update, RAFT_UPDATE_CURRENT_TERM) || has(update, RAFT_UPDATE_VOTED_FOR)) {
+    if (driver_has(update, RAFT_UPDATE_CURRENT_TERM) || driver_has(update, RAFT_UPDATE_VOTED_FOR)) {
         save_vote(d, d->raft.current_term, d->raft.voted_for);
     }
-    if (has(update, RAFT_UPDATE_SNAPSHOT)) {
+    if (driver_has(update, RAFT_UPDATE_SNAPSHOT)) {
         install_begin(&d->install);
         raft_configuration_close(&d->ready.install.configuration);
         d->ready.install = update->snapshot.metadata;
     }
-    if (has(update, RAFT_UPDATE_ENTRIES)) {
+    if (driver_has(update, RAFT_UPDATE_ENTRIES)) {
         append_entries(d, update);
     }
     if (d->failed) {
         return; /* the messages may be of entries that are not in the log */
     }
-    for (unsigned i = 0; has(update, RAFT_UPDATE_MESSAGES) && i < update->messages.n; i++) {
+    for (unsigned i = 0; driver_has(update, RAFT_UPDATE_MESSAGES) && i < update->messages.n; i++) {
         send_message(d, update->messages.batch[i]);
     }
 }
@@ -271,8 +271,8 @@ static int step(struct driver *d, struct raft_event *event)
         progress_reset(&d->progress);
     }
     take_update(d, &update);
-    d->barrier_due =
-        guard_acts(&d->guards, GUARD_BARRIER, !was_leader && leads && !has(&update, RAFT_UPDATE_ENTRIES));
+    d->barrier_due = guard_acts(&d->guards, GUARD_BARRIER,
+                                !was_leader && leads && !driver_has(&update, RAFT_UPDATE_ENTRIES));
     return 0;
 }
 
@@ -354,13 +354,13 @@ static int follow_up(struct driver *d)
     return rv;
 }
 
-static int submit(struct driver *d, enum raft_entry_type type, const void *p, uint32_t len)
+static int submit_driver(struct driver *d, enum raft_entry_type type, const void *p, uint32_t len)
 {
     int rv = submit_entry(d, type, p, len);
     return rv == 0 ? follow_up(d) : rv;
 }
 
-static int run(struct driver *d, struct raft_event *event)
+static int driver_run(struct driver *d, struct raft_event *event)
 {
     int rv = step(d, event);
     return rv == 0 ? follow_up(d) : rv;
@@ -412,7 +412,7 @@ static int init(struct driver *d, const struct driver_config *config, struct err
     return rv;
 }
 
-static int start(struct driver *d, const struct driver_config *config, struct error *e)
+static int driver_start(struct driver *d, const struct driver_config *config, struct error *e)
 {
     struct start start;
     int rv = start_load(&start, &config->state, e);
@@ -430,7 +430,7 @@ static int start(struct driver *d, const struct driver_config *config, struct er
     raft_configuration_init(&start.snapshot.configuration); /* libraft has it, whatever happened */
     start_close(&start, rv != 0);
     d->told.configuration_index = d->raft.configuration_committed_index;
-    return leave(d, rv == 0 ? follow_up(d) : rv, "start", e);
+    return driver_leave(d, rv == 0 ? follow_up(d) : rv, "start", e);
 }
 
 int driver_new(const struct driver_config *config, struct driver **ret_driver, struct error *e)
@@ -442,7 +442,7 @@ int driver_new(const struct driver_config *config, struct driver **ret_driver, s
     }
     d->magic = DRIVER_MAGIC;
     int rv = init(d, config, e);
-    rv = rv == 0 ? start(d, config, e) : rv;
+    rv = rv == 0 ? driver_start(d, config, e) : rv;
     if (rv != 0) {
         driver_free(d);
         return rv;
@@ -473,7 +473,7 @@ void driver_free(struct driver *d)
 static int receive(struct driver *d, struct raft_message *message)
 {
     struct raft_event event = {.type = RAFT_RECEIVE, .receive = {.message = message}};
-    return run(d, &event);
+    return driver_run(d, &event);
 }
 
 static int receive_vote_request(struct driver *d, struct raft_message *message)
@@ -731,7 +731,7 @@ int driver_receive(struct driver *d, uint64_t now_ms, struct raft_message *messa
         return 0;
     }
     enter(d, now_ms);
-    return leave(d, dispatch(d, message), "receive", e);
+    return driver_leave(d, dispatch(d, message), "receive", e);
 }
 
 int driver_snapshot_staged(struct driver *d, uint64_t now_ms, const struct raft_snapshot_metadata *metadata,
@@ -755,7 +755,7 @@ int driver_snapshot_staged(struct driver *d, uint64_t now_ms, const struct raft_
     }
     enter(d, now_ms);
     install_staged(&d->install, &snapshot, known_in > snapshot.term ? known_in : snapshot.term);
-    return leave(d, deliver_snapshot(d), "snapshot staged", e);
+    return driver_leave(d, deliver_snapshot(d), "snapshot staged", e);
 }
 
 int driver_snapshot_installed(struct driver *d, uint64_t now_ms,
@@ -769,8 +769,8 @@ int driver_snapshot_installed(struct driver *d, uint64_t now_ms,
     install_finish(&d->install);
     d->durable = d->applicable = metadata->index;
     int rv = take_snapshot(d, metadata, &event.persisted_snapshot.metadata);
-    rv = rv == 0 ? run(d, &event) : rv;
-    return leave(d, rv, "snapshot installed", e);
+    rv = rv == 0 ? driver_run(d, &event) : rv;
+    return driver_leave(d, rv, "snapshot installed", e);
 }
 
 static int check_compaction(struct driver *d, const struct raft_snapshot_metadata *metadata, struct error *e)
@@ -807,8 +807,8 @@ int driver_compacted(struct driver *d, uint64_t now_ms, const struct raft_snapsh
     enter(d, now_ms);
     event.snapshot.trailing = trailing < UINT_MAX ? (unsigned)trailing : UINT_MAX;
     rv = take_snapshot(d, metadata, &event.snapshot.metadata);
-    rv = rv == 0 ? run(d, &event) : rv;
-    return leave(d, rv, "compaction", e);
+    rv = rv == 0 ? driver_run(d, &event) : rv;
+    return driver_leave(d, rv, "compaction", e);
 }
 
 /* Time, disk and requests */
@@ -829,7 +829,7 @@ static int timeout_without_campaign(struct driver *d, struct raft_event *event)
     int role = self != NULL ? self->role : 0, rv;
 
     if (self == NULL || d->raft.state != RAFT_FOLLOWER) {
-        return run(d, event);
+        return driver_run(d, event);
     }
     self->role = RAFT_SPARE;
     rv = step(d, event);
@@ -843,12 +843,12 @@ int driver_timeout(struct driver *d, uint64_t now_ms, struct error *e)
 
     enter(d, now_ms);
     bool expired = d->raft.state == RAFT_FOLLOWER && raft_timeout(&d->raft) <= now_ms;
-    int rv = d->no_campaign ? timeout_without_campaign(d, &event) : run(d, &event);
+    int rv = d->no_campaign ? timeout_without_campaign(d, &event) : driver_run(d, &event);
     if (rv == 0 && expired) {
         guard_vote_expired(&d->guards, &d->raft);
     }
     clamp_deadline(d);
-    return leave(d, rv, "timeout", e);
+    return driver_leave(d, rv, "timeout", e);
 }
 
 uint64_t driver_deadline(const struct driver *d)
@@ -863,20 +863,20 @@ int driver_durable(struct driver *d, uint64_t now_ms, uint64_t index, struct err
 
     enter(d, now_ms);
     if (install_running(&d->install) || index <= d->durable) {
-        return leave(d, 0, "durable", e);
+        return driver_leave(d, 0, "durable", e);
     }
     assert(index <= log_last(d->log));
     d->durable = index;
-    int rv = run(d, &event);
+    int rv = driver_run(d, &event);
     progress_continue(&d->progress, d->now_ms, d->durable);
-    return leave(d, rv, "durable", e);
+    return driver_leave(d, rv, "durable", e);
 }
 
 int driver_tell_commit(struct driver *d, uint64_t now_ms, uint64_t id, uint64_t index, struct error *e)
 {
     enter(d, now_ms);
     progress_tell_commit(&d->progress, d->now_ms, id, index); /* only a leader has followers there */
-    return leave(d, 0, "commit index", e);
+    return driver_leave(d, 0, "commit index", e);
 }
 
 int driver_submit(struct driver *d, uint64_t now_ms, enum log_entry_type type, const void *p, uint32_t len,
@@ -884,8 +884,8 @@ int driver_submit(struct driver *d, uint64_t now_ms, enum log_entry_type type, c
 {
     assert(type == LOG_COMMANDS || type == LOG_BARRIER);
     enter(d, now_ms);
-    int rv = submit(d, (enum raft_entry_type)type, p, len);
-    return leave(d, rv, "submit", e);
+    int rv = submit_driver(d, (enum raft_entry_type)type, p, len);
+    return driver_leave(d, rv, "submit", e);
 }
 
 static int check_change(struct driver *d, const struct raft_configuration *configuration, struct error *e)
@@ -921,9 +921,9 @@ int driver_change(struct driver *d, uint64_t now_ms, const struct raft_configura
         return rv;
     }
     enter(d, now_ms);
-    rv = submit(d, RAFT_CHANGE, encoded.base, (uint32_t)encoded.len);
+    rv = submit_driver(d, RAFT_CHANGE, encoded.base, (uint32_t)encoded.len);
     raft_free(encoded.base);
-    return leave(d, rv, "configuration", e);
+    return driver_leave(d, rv, "configuration", e);
 }
 
 int driver_transfer(struct driver *d, uint64_t now_ms, uint64_t id, struct error *e)
@@ -931,7 +931,7 @@ int driver_transfer(struct driver *d, uint64_t now_ms, uint64_t id, struct error
     struct raft_event event = {.type = RAFT_TRANSFER, .transfer = {.server_id = id}};
 
     enter(d, now_ms);
-    return leave(d, run(d, &event), "transfer", e);
+    return driver_leave(d, driver_run(d, &event), "transfer", e);
 }
 
 void driver_let_campaign(struct driver *d, bool may)
@@ -949,7 +949,7 @@ int driver_step_down(struct driver *d, uint64_t now_ms, struct error *e)
     }
     message.append_entries_result.term++;
     enter(d, now_ms);
-    return leave(d, dispatch(d, &message), "step down", e);
+    return driver_leave(d, dispatch(d, &message), "step down", e);
 }
 
 /* libraft checks nothing of this. */
@@ -981,11 +981,11 @@ int driver_catch_up(struct driver *d, uint64_t now_ms, uint64_t id, struct error
         return rv;
     }
     enter(d, now_ms);
-    rv = run(d, &event);
+    rv = driver_run(d, &event);
     /* libraft looks at the member only when it acknowledges something: one that has all may have nothing to
      * acknowledge for long. */
-    rv = rv == 0 ? submit(d, RAFT_BARRIER, NULL, 0) : rv;
-    return leave(d, rv, "catch-up", e);
+    rv = rv == 0 ? submit_driver(d, RAFT_BARRIER, NULL, 0) : rv;
+    return driver_leave(d, rv, "catch-up", e);
 }
 
 int driver_catch_up_status(const struct driver *d, uint64_t id)

@@ -250,7 +250,7 @@ static int decode_configuration(struct cursor *c, struct raft_install_snapshot *
     return 0;
 }
 
-static int decode(struct cursor *c, struct raft_message *m, struct error *e)
+static int decode_message(struct cursor *c, struct raft_message *m, struct error *e)
 {
     uint8_t version = cursor_u8(c);
     uint8_t type = cursor_u8(c);
@@ -289,7 +289,7 @@ int message_decode(const void *p, size_t n, uint64_t from, const char *address,
     memset(&m, 0, sizeof m);
     m.server_id = from;
     m.server_address = address;
-    if (decode(&c, &m, &why) != 0) {
+    if (decode_message(&c, &m, &why) != 0) {
         message_close(&m, false);
         return error_copy(e, &why);
     }

@@ -5,7 +5,7 @@
 
 #include "raft_glue/core/configuration.h"
 
-static int check(const struct start_state *c, uint64_t first, uint64_t last, struct error *e)
+static int start_check(const struct start_state *c, uint64_t first, uint64_t last, struct error *e)
 {
     const struct raft_snapshot_metadata *snapshot = c->snapshot;
     uint64_t base = snapshot != NULL ? snapshot->index : 0;
@@ -99,7 +99,7 @@ int start_load(struct start *s, const struct start_state *state, struct error *e
     s->event.start.voted_for = state->vote;
     s->event.start.start_index = first;
     buf_init(&s->payloads, SIZE_MAX);
-    int rv = check(state, first, last, e);
+    int rv = start_check(state, first, last, e);
     if (rv == 0 && state->snapshot != NULL) {
         s->event.start.metadata = &s->snapshot;
         s->snapshot = *state->snapshot;

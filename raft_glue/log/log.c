@@ -120,7 +120,7 @@ static void close_if_last(struct log *l)
     }
 }
 
-static void fail(struct log *l, const struct error *why)
+static void log_fail(struct log *l, const struct error *why)
 {
     if (!l->failed && !l->closing) {
         l->failed = true;
@@ -217,7 +217,7 @@ static void mark_saved(struct env_write *write, const struct error *failed)
     struct log *l = CAST(struct log, CONTAINER_OF(write, struct log, mark.write), LOG_MAGIC);
     l->mark.writing = false;
     if (failed != NULL) {
-        fail(l, failed);
+        log_fail(l, failed);
     } else {
         l->mark.slots[write->offset / ENV_BLOCK] = l->mark.saving;
         l->pool.covered = covered(l);
@@ -303,7 +303,7 @@ void log_close(struct log *l)
  * order, and count in the order of their numbers. A group that does not fit goes to the next segment; when
  * none is ready, writing waits for log_flush() to be called again. */
 
-static void release(struct group *g)
+static void log_release(struct group *g)
 {
     g->busy = g->done = false;
     if (g->capacity > GROUP_BYTES_MAX) {
@@ -325,7 +325,7 @@ static void continue_behind(struct log *l, const struct format_mark *at)
     l->durable = l->table.last;
     for (unsigned i = 0; i < LOG_WRITES_MAX; i++) {
         if (l->groups[i].done) {
-            release(&l->groups[i]); /* it waited for an earlier one, which no longer counts */
+            log_release(&l->groups[i]); /* it waited for an earlier one, which no longer counts */
         }
     }
 }
@@ -337,7 +337,7 @@ static struct segment *active(struct log *l)
 
 /* How many of the waiting entries the next group takes when it may have LIMIT bytes, and how many bytes that
  * is. The first is taken even if it alone passes GROUP_BYTES_MAX. */
-static uint32_t choose(const struct log *l, uint64_t limit, uint64_t *ret_bytes)
+static uint32_t log_choose(const struct log *l, uint64_t limit, uint64_t *ret_bytes)
 {
     uint64_t bytes = FORMAT_GROUP_BYTES;
     uint32_t n = 0;
@@ -398,7 +398,7 @@ static void encode(struct log *l, struct group *g, uint32_t records, uint64_t by
 
 static void written(struct env_write *write, const struct error *failed);
 
-static void submit(struct log *l, struct group *g, uint64_t bytes)
+static void log_submit(struct log *l, struct group *g, uint64_t bytes)
 {
     struct segment *s = active(l);
     uint64_t last = l->next - 1;
@@ -430,7 +430,7 @@ static bool find_room(struct log *l, uint32_t *ret_records, uint64_t *ret_bytes)
 {
     for (;;) {
         uint64_t rest = active(l)->head.bytes - l->position;
-        *ret_records = choose(l, rest, ret_bytes);
+        *ret_records = log_choose(l, rest, ret_bytes);
         bool bare = l->truncated && l->next > l->table.last;
         if (*ret_bytes <= rest && (*ret_records > 0 || bare)) {
             return true;
@@ -464,11 +464,11 @@ void log_flush(struct log *l)
         if (!make_room(g, bytes)) {
             struct error e;
             error_set(&e, Q_NOMEM, "out of memory for a write of %" PRIu64 " bytes to the log", bytes);
-            fail(l, &e);
+            log_fail(l, &e);
             return;
         }
         encode(l, g, records, bytes);
-        submit(l, g, bytes);
+        log_submit(l, g, bytes);
     }
 }
 
@@ -480,7 +480,7 @@ static void count(struct log *l)
         if (g->done && g->at.number == l->at.number + 1) {
             l->at = g->at;
             l->durable = g->last > l->durable ? g->last : l->durable;
-            release(g);
+            log_release(g);
         }
     }
 }
@@ -492,13 +492,13 @@ static void written(struct env_write *write, const struct error *failed)
     g->segment->writes--;
     if (failed != NULL || l->pool.stopped || g->at.number <= l->at.number) {
         /* The last: the log has begun anew since this write was submitted. */
-        release(g);
+        log_release(g);
     } else {
         g->done = true;
         count(l);
     }
     if (failed != NULL && !l->pool.stopped) {
-        fail(l, failed);
+        log_fail(l, failed);
     } else if (!l->pool.stopped) {
         log_flush(l);
         log_table_evict(&l->table, l->cache_bytes, l->durable);
@@ -516,7 +516,7 @@ static void pool_ended(void *ctx, const struct error *failed)
 {
     struct log *l = CAST(struct log, ctx, LOG_MAGIC);
     if (failed != NULL) {
-        fail(l, failed);
+        log_fail(l, failed);
     } else {
         log_flush(l);
         segment_pool_work(&l->pool);
@@ -704,7 +704,7 @@ static int read_log(struct opening *o, struct error *e)
 }
 
 /* The directory holds no segments: a new log, unless there was one. */
-static int begin(struct opening *o, bool marked, struct error *e)
+static int log_begin(struct opening *o, bool marked, struct error *e)
 {
     struct log *l = o->log;
     if (marked && newest_mark(l)->number > 0) {
@@ -719,7 +719,7 @@ static int begin(struct opening *o, bool marked, struct error *e)
     return rc != 0 ? rc : begin_anew(l, o->config->first_index, o->config->before_term, e);
 }
 
-static int load(struct opening *o, struct error *e)
+static int log_load(struct opening *o, struct error *e)
 {
     struct log *l = o->log;
     bool marked = false;
@@ -730,7 +730,7 @@ static int load(struct opening *o, struct error *e)
         return rc;
     }
     if (list_empty(&l->segments)) {
-        return begin(o, marked, e);
+        return log_begin(o, marked, e);
     }
     return marked ? read_log(o, e)
                   : error_set(e, Q_CORRUPT,
@@ -747,7 +747,7 @@ static uint64_t count_list(const struct list *list)
     return n;
 }
 
-static void report(struct opening *o)
+static void report_log(struct opening *o)
 {
     struct log *l = o->log;
     struct log_report *report = &o->report;
@@ -771,13 +771,13 @@ int log_open(const struct log_config *config, struct log **ret_log, struct log_r
     if (rc != 0) {
         return rc;
     }
-    rc = load(&o, e);
+    rc = log_load(&o, e);
     if (rc != 0) {
         free_log(o.log);
         return rc;
     }
     o.log->reported = o.log->durable;
-    report(&o);
+    report_log(&o);
     if (!o.log->frozen) {
         o.log->pool.covered = covered(o.log);
         retire_segments(o.log);

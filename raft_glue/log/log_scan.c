@@ -39,7 +39,7 @@ enum record_state {
 };
 
 /* Reads S into memory, in the place of the segment before. What the file does not have any more is zeros. */
-static int load(struct log_scan *r, struct segment *s, struct error *e)
+static int log_scan_load(struct log_scan *r, struct segment *s, struct error *e)
 {
     size_t n = 0;
     int rc = 0;
@@ -289,8 +289,8 @@ static int take_records(struct log_scan *r, const struct found_group *found, con
 }
 
 /* Takes a group that is next into the table. CHAIN is the one behind its last record, if that is KNOWN. */
-static int take(struct log_scan *r, const struct found_group *found, bool known, uint64_t chain,
-                struct error *e)
+static int log_scan_take(struct log_scan *r, const struct found_group *found, bool known, uint64_t chain,
+                         struct error *e)
 {
     const struct format_group *head = &found->head;
     struct log_table *t = r->table;
@@ -341,9 +341,9 @@ static int chain_behind(struct log_scan *r, const struct found_group *found, uin
     int rc = 0;
     bool known = group_at(r, end, &next) && next.head.number == number + 1;
     if (!known && after != NULL && after->head.sequence == s->head.sequence + 1) {
-        rc = load(r, after, e);
+        rc = log_scan_load(r, after, e);
         known = rc == 0 && group_at(r, ENV_BLOCK, &next) && next.head.number == number + 1;
-        rc = rc != 0 ? rc : load(r, s, e);
+        rc = rc != 0 ? rc : log_scan_load(r, s, e);
         /* It may be left over from a write that did not count, unless it says or shows that it follows. */
         known = rc == 0 && known && (next.head.durable == number || leads_to(found, next.head.chain));
     }
@@ -381,7 +381,7 @@ static struct format_mark before_group(const struct found_group *found)
 
 /* Where the log starts: r->at, r->end and the table. Only a segment in which it does not begin anew needs its
  * first group for that. */
-static int start(struct log_scan *r, struct error *e)
+static int log_scan_start(struct log_scan *r, struct error *e)
 {
     struct segment *s = CONTAINER_OF(r->segments->next, struct segment, link);
     const struct format_segment *head = &s->head;
@@ -399,7 +399,7 @@ static int start(struct log_scan *r, struct error *e)
         r->at.sequence = head->sequence;
         r->at.end = ENV_BLOCK;
     } else {
-        int rc = load(r, s, e);
+        int rc = log_scan_load(r, s, e);
         if (rc != 0) {
             return rc;
         }
@@ -423,10 +423,11 @@ static int start(struct log_scan *r, struct error *e)
 }
 
 /* Looks for the next group at OFFSET of S. What is not whole is a tear if it was not known to be durable. */
-static int look(struct log_scan *r, struct segment *s, uint64_t offset, bool *ret_taken, struct error *e)
+static int log_scan_look(struct log_scan *r, struct segment *s, uint64_t offset, bool *ret_taken,
+                         struct error *e)
 {
     struct found_group found;
-    int rc = load(r, s, e);
+    int rc = log_scan_load(r, s, e);
     *ret_taken = false;
     if (rc != 0 || !group_at(r, offset, &found) || !is_next(r, &found) || !is_consistent(&found)) {
         return rc;
@@ -440,7 +441,7 @@ static int look(struct log_scan *r, struct segment *s, uint64_t offset, bool *re
         return 0;
     }
     rc = whole ? 0 : chain_behind(r, &found, &chain, &known, e);
-    return rc == 0 ? take(r, &found, known, chain, e) : rc;
+    return rc == 0 ? log_scan_take(r, &found, known, chain, e) : rc;
 }
 
 /* Reads groups until neither place holds the next one. */
@@ -451,9 +452,9 @@ static int read_groups(struct log_scan *r, struct error *e)
     do {
         struct segment *s = r->end, *next = segment_after(r, s);
         r->n_torn = 0;
-        rc = look(r, s, r->at.end, &taken, e);
+        rc = log_scan_look(r, s, r->at.end, &taken, e);
         if (rc == 0 && !taken && next != NULL) {
-            rc = look(r, next, ENV_BLOCK, &taken, e);
+            rc = log_scan_look(r, next, ENV_BLOCK, &taken, e);
         }
     } while (rc == 0 && taken);
     return rc;
@@ -464,7 +465,7 @@ static int read_claims(struct log_scan *r, struct error *e)
 {
     uint64_t offset = r->at.end;
     for (struct segment *s = r->end; s != NULL; s = segment_after(r, s), offset = ENV_BLOCK) {
-        int rc = load(r, s, e);
+        int rc = log_scan_load(r, s, e);
         if (rc != 0) {
             return rc;
         }
@@ -539,10 +540,10 @@ static int counts(struct log_scan *r, const struct found_group *found, bool *ret
     }
     struct records records = records_of(found);
     if (!*ret_counts && after != NULL && walk(&records, RECORD_BAD)) {
-        rc = load(r, after, e); /* in the place of what FOUND points to */
+        rc = log_scan_load(r, after, e); /* in the place of what FOUND points to */
         *ret_counts = rc == 0 && group_at(r, ENV_BLOCK, &next) &&
                       next.head.number == found->head.number + 1 && next.head.chain == records.chain;
-        rc = rc != 0 ? rc : load(r, s, e);
+        rc = rc != 0 ? rc : log_scan_load(r, s, e);
     }
     return rc;
 }
@@ -592,7 +593,7 @@ static int resync(struct log_scan *r, struct error *e)
     uint64_t offset = r->at.end;
     int rc = 0;
     for (struct segment *s = r->end; s != NULL; s = segment_after(r, s), offset = ENV_BLOCK) {
-        if ((rc = load(r, s, e)) != 0) {
+        if ((rc = log_scan_load(r, s, e)) != 0) {
             return rc;
         }
         for (; offset < s->head.bytes; offset += ENV_BLOCK) {
@@ -646,7 +647,7 @@ static int write_again(struct log_scan *r, struct error *e)
             break;
         }
         if (s->head.sequence >= r->mark->sequence && from < to) {
-            rc = load(r, s, e);
+            rc = log_scan_load(r, s, e);
             rc = rc == 0 ? env_write(r->env, s->file, from, r->bytes + from, to - from, e) : rc;
         }
     }
@@ -673,7 +674,7 @@ int log_scan(struct log_scan *r, struct error *e)
         r->largest = bytes > r->largest ? bytes : r->largest;
     }
     r->durable = r->mark->number;
-    int rc = start(r, e);
+    int rc = log_scan_start(r, e);
     while (rc == 0 && (rc = read_groups(r, e)) == 0) {
         if (!looked) {
             looked = true;

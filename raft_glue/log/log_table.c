@@ -57,7 +57,7 @@ void log_table_close(struct log_table *t)
     log_table_init(t, t->first, t->before_term);
 }
 
-static int grow(struct log_table *t, struct error *e)
+static int log_table_grow(struct log_table *t, struct error *e)
 {
     struct log_table wider = *t;
     wider.capacity = t->capacity ? t->capacity * 2 : TABLE_FIRST;
@@ -77,7 +77,7 @@ int log_table_push(struct log_table *t, const struct log_entry *entry, struct er
 {
     uint8_t *payload = NULL;
     assert(entry->index == t->last + 1);
-    if (t->last + 1 - t->first == t->capacity && grow(t, e) != 0) {
+    if (t->last + 1 - t->first == t->capacity && log_table_grow(t, e) != 0) {
         return Q_NOMEM;
     }
     if (entry->len > 0) {

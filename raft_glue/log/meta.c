@@ -137,7 +137,7 @@ static bool decode_snapshots(struct cursor *c, struct meta_state *s)
     return flags <= FLAGS && s->installing <= META_INSTALLING_DATABASE;
 }
 
-static enum slot_kind decode(const uint8_t *slot, struct meta_state *ret_state, uint64_t *ret_version)
+static enum slot_kind meta_decode(const uint8_t *slot, struct meta_state *ret_state, uint64_t *ret_version)
 {
     struct meta_state s = {0};
     struct cursor c = cursor_of(slot, META_SUM_AT);
@@ -250,7 +250,7 @@ static int read_slots(struct meta *m, const char *path, struct error *e)
         if (rc != 0) {
             return rc;
         }
-        switch (n < META_SLOT_BYTES ? SLOT_DAMAGED : decode(m->slot, &state, &versions[i])) {
+        switch (n < META_SLOT_BYTES ? SLOT_DAMAGED : meta_decode(m->slot, &state, &versions[i])) {
         case SLOT_GOOD:
             if (good == 0 || versions[i] > m->version) {
                 take_state(m, &state);

@@ -107,8 +107,9 @@ static struct segment *segment_new(const struct format_segment *head, struct err
 
 /* Gives a spare, which has to be made first if ZERO, the header HEAD and the name of its segment, durably,
  * and opens it. */
-static int prepare(struct segment_pool *p, uint64_t spare, bool zero, const struct format_segment *head,
-                   struct segment **ret_segment, struct error *e)
+static int segment_pool_prepare(struct segment_pool *p, uint64_t spare, bool zero,
+                                const struct format_segment *head, struct segment **ret_segment,
+                                struct error *e)
 {
     char from[SEGMENT_PATH_MAX], path[SEGMENT_PATH_MAX];
     struct segment *s = segment_new(head, e);
@@ -418,7 +419,7 @@ int segment_pool_begin(struct segment_pool *p, struct format_segment *head, stru
         return rc;
     }
     choose_spare(p, &spare, &zero);
-    rc = prepare(p, spare, zero, head, ret_segment, e);
+    rc = segment_pool_prepare(p, spare, zero, head, ret_segment, e);
     if (rc != 0) {
         return rc;
     }
@@ -460,12 +461,12 @@ bool segment_pool_waits_for_mark(const struct segment_pool *p)
 }
 
 /* On the worker thread. */
-static void run(struct env_work *work)
+static void segment_pool_run(struct env_work *work)
 {
     struct segment_pool *p =
         CAST(struct segment_pool, CONTAINER_OF(work, struct segment_pool, work), POOL_MAGIC);
     if (p->job == POOL_PREPARE) {
-        p->rc = prepare(p, p->spare, p->zero, &p->head, &p->segment, &p->error);
+        p->rc = segment_pool_prepare(p, p->spare, p->zero, &p->head, &p->segment, &p->error);
         return;
     }
     p->rc = to_spare(p, p->segment, p->spare, &p->error);
@@ -518,12 +519,12 @@ static void done(struct env_work *work)
     p->ended(p->ctx, failed ? &p->error : NULL);
 }
 
-static void start(struct segment_pool *p, enum pool_job job)
+static void segment_pool_start(struct segment_pool *p, enum pool_job job)
 {
     p->job = job;
     p->rc = 0;
     p->work.thread = ENV_WORKER;
-    p->work.run = run;
+    p->work.run = segment_pool_run;
     p->work.done = done;
     env_run(p->env, &p->work);
 }
@@ -550,13 +551,13 @@ void segment_pool_work(struct segment_pool *p)
         p->head = (struct format_segment){.begins = false};
         fill_head(p, &p->head);
         choose_spare(p, &p->spare, &p->zero);
-        start(p, POOL_PREPARE);
+        segment_pool_start(p, POOL_PREPARE);
     } else if (old != NULL) {
         list_remove(&old->link);
         p->segment = old;
         p->spare = p->next_spare++;
         p->drop = p->spare_count == POOL_SPARES || old->head.bytes != p->bytes;
-        start(p, POOL_RETIRE);
+        segment_pool_start(p, POOL_RETIRE);
     }
 }
 

@@ -35,7 +35,7 @@ bool bootstrap_poll(struct bootstrap *b, uint64_t now_ms, uint64_t delay_ms, boo
     return b->waits;
 }
 
-static struct bootstrap_member *find(struct bootstrap *b, uint64_t id)
+static struct bootstrap_member *bootstrap_find(struct bootstrap *b, uint64_t id)
 {
     for (unsigned i = 0; i < b->count; i++) {
         if (b->others[i].id == id) {
@@ -47,7 +47,7 @@ static struct bootstrap_member *find(struct bootstrap *b, uint64_t id)
 
 void bootstrap_connected(struct bootstrap *b, uint64_t id, bool is_new, bool superseded)
 {
-    struct bootstrap_member *member = find(b, id);
+    struct bootstrap_member *member = bootstrap_find(b, id);
 
     if (member != NULL && is_new) {
         member->is_new = true;
@@ -59,7 +59,7 @@ void bootstrap_connected(struct bootstrap *b, uint64_t id, bool is_new, bool sup
 
 void bootstrap_superseded(struct bootstrap *b, uint64_t by)
 {
-    struct bootstrap_member *member = find(b, by);
+    struct bootstrap_member *member = bootstrap_find(b, by);
 
     if (member != NULL) {
         member->is_new = false;

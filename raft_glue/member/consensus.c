@@ -271,7 +271,7 @@ static void tell_changes(struct consensus *c)
     }
 }
 
-static void settle(struct consensus *c)
+static void consensus_settle(struct consensus *c)
 {
     struct read_index_view v;
     c->unsettled = true; /* in an inner call: the outer one goes round again */
@@ -307,7 +307,7 @@ static void must(struct consensus *c, int rv, struct error *e, const char *what,
     } else if (when == SOON) {
         settle_soon(c);
     } else {
-        settle(c);
+        consensus_settle(c);
     }
 }
 
@@ -466,7 +466,7 @@ static void on_timer(void *owner)
     } else if (!c->removed && now >= driver_deadline(c->driver)) {
         must(c, do_work(c, driver_timeout(c->driver, now, &e)), &e, "timeout", NOW);
     } else {
-        settle(c);
+        consensus_settle(c);
     }
 }
 
@@ -925,7 +925,7 @@ int consensus_receive(struct consensus *c, uint64_t from, const uint8_t *bytes, 
     if (kind == ENVELOPE_READ_ASK) {
         answer_read(c, from, round);
     } else if (read_index_answer(&c->reads, from, term, round)) {
-        settle(c);
+        consensus_settle(c);
     }
     return 0;
 }
@@ -957,8 +957,8 @@ bool consensus_settled(const struct consensus *c)
 }
 
 /* What the driver said of a request: an error that changed nothing, or the end. */
-static int answer(struct consensus *c, int rv, struct error *failed, const char *what, enum when when,
-                  struct error *e)
+static int consensus_answer(struct consensus *c, int rv, struct error *failed, const char *what,
+                            enum when when, struct error *e)
 {
     if (rv == Q_NOT_LEADER || rv == Q_BUSY || rv == Q_INVALID || rv == Q_TOO_BIG || rv == Q_NOT_FOUND) {
         return error_copy(e, failed);
@@ -981,7 +981,7 @@ int consensus_change(struct consensus *c, enum consensus_change what, uint64_t i
     }
     rv = do_work(c, driver_change(c->driver, env_now_ms(c->config.env), &next, &failed));
     raft_configuration_close(&next);
-    return answer(c, rv, &failed, "change of members", SOON, e);
+    return consensus_answer(c, rv, &failed, "change of members", SOON, e);
 }
 
 int consensus_catch_up(struct consensus *c, uint64_t id, struct error *e)
@@ -992,7 +992,7 @@ int consensus_catch_up(struct consensus *c, uint64_t id, struct error *e)
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
     int rv = do_work(c, driver_catch_up(c->driver, env_now_ms(c->config.env), id, &failed));
-    return answer(c, rv, &failed, "catch-up", SOON, e);
+    return consensus_answer(c, rv, &failed, "catch-up", SOON, e);
 }
 
 enum consensus_catch_up consensus_catch_up_state(const struct consensus *c, uint64_t id)
@@ -1044,7 +1044,7 @@ int consensus_submit(struct consensus *c, enum log_entry_type type, const void *
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
     int rv = do_work(c, driver_submit(c->driver, env_now_ms(c->config.env), type, p, len, &failed));
-    return answer(c, rv, &failed, "submit", NOW, e);
+    return consensus_answer(c, rv, &failed, "submit", NOW, e);
 }
 
 int consensus_transfer(struct consensus *c, uint64_t to, struct error *e)
@@ -1062,7 +1062,7 @@ int consensus_transfer(struct consensus *c, uint64_t to, struct error *e)
     }
     int rv = do_work(c, driver_transfer(c->driver, env_now_ms(c->config.env), to, &failed));
     return rv == Q_NOT_FOUND ? error_set(e, Q_NOT_FOUND, "no other voter can lead")
-                             : answer(c, rv, &failed, "transfer", NOW, e);
+                             : consensus_answer(c, rv, &failed, "transfer", NOW, e);
 }
 
 bool consensus_read_with(struct consensus *c, uint64_t id, uint64_t term)
@@ -1087,7 +1087,7 @@ void consensus_read(struct consensus *c, struct consensus_read *read)
         struct read_index_view v;
         view(c, &v);
         if (v.leads && v.count > 1 && list_empty(&c->reads.running)) {
-            settle(c);
+            consensus_settle(c);
         } else {
             c->read_deadline_ms = v.leads && v.count > 1 ? c->read_deadline_ms : 0;
             arm(c);

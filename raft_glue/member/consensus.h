@@ -15,8 +15,8 @@
  *   1. The driver gives it to libraft, which says what is to be done.
  *   2. do_work() does that in a safe order: term and vote become durable before any message leaves. The log
  *      is written beside the messages, and the end of that write is a new event.
- *   3. settle() ends the reads that a majority has confirmed, tells the owner what has changed, and sets the
- *      timer. The owner may cause further events in its callbacks: settle() repeats until there are none.
+ *   3. consensus_settle() ends the reads that a majority has confirmed, tells the owner what has changed, and
+ *      sets the timer. It repeats while the owner's callbacks cause further events.
  *
  * consensus.c has the phases and the events. The other jobs have their own modules:
  *     member_files        meta and log fit each other and the database

@@ -45,7 +45,7 @@ int consensus_seed_members(const struct consensus_server *members, unsigned coun
                    : error_set(e, Q_INVALID, "the member list is refused: an id or address is there twice");
 }
 
-static int check(const struct consensus_seed *seed, struct error *e)
+static int consensus_seed_check(const struct consensus_seed *seed, struct error *e)
 {
     bool listed = false;
 
@@ -84,8 +84,9 @@ static int put_members(const struct consensus_seed *seed, struct meta_state *sta
 }
 
 /* The first boot of a directory; STATE lacks only what is the same for all. */
-static int create(struct env *env, const char *dir, struct meta_state *state, const uint8_t *cluster_id,
-                  const uint8_t *origin, struct meta **ret_meta, struct error *e)
+static int consensus_seed_create(struct env *env, const char *dir, struct meta_state *state,
+                                 const uint8_t *cluster_id, const uint8_t *origin, struct meta **ret_meta,
+                                 struct error *e)
 {
     state->boots = 1;
     memcpy(state->cluster_id, cluster_id, CLUSTER_ID_BYTES);
@@ -109,10 +110,12 @@ int consensus_seed(const struct consensus_seed *seed, struct error *e)
         .log_before_term = seed->term,
     };
     struct meta *meta;
-    int rv = check(seed, e);
+    int rv = consensus_seed_check(seed, e);
 
     rv = rv == 0 ? put_members(seed, &state, e) : rv;
-    rv = rv == 0 ? create(seed->env, seed->dir, &state, seed->cluster_id, seed->origin, &meta, e) : rv;
+    rv = rv == 0
+             ? consensus_seed_create(seed->env, seed->dir, &state, seed->cluster_id, seed->origin, &meta, e)
+             : rv;
     if (rv == 0) {
         meta_close(meta);
     }
@@ -155,7 +158,8 @@ static int create_meta(struct consensus_config *config, struct meta **ret_meta, 
     if (rv == 0 && config->id == 0) {
         rv = error_set(e, Q_INVALID, "%s is a new directory: the node has no id", config->dir);
     }
-    return rv == 0 ? create(config->env, config->dir, &state, config->cluster_id, config->origin, ret_meta, e)
+    return rv == 0 ? consensus_seed_create(config->env, config->dir, &state, config->cluster_id,
+                                           config->origin, ret_meta, e)
                    : rv;
 }
 

@@ -25,7 +25,7 @@ void read_index_put(uint8_t bytes[READ_INDEX_BYTES], uint8_t kind, uint64_t term
     put_le64(bytes + 9, round);
 }
 
-static void finish(struct list *reads, uint64_t index, const struct error *failed)
+static void read_index_finish(struct list *reads, uint64_t index, const struct error *failed)
 {
     struct list mine, *link;
     list_take(&mine, reads); /* reads that the callbacks add wait for a round of their own */
@@ -39,8 +39,8 @@ static void fail_all(struct read_index *r)
 {
     struct error why;
     error_set(&why, Q_NOT_LEADER, "this node does not lead");
-    finish(&r->running, 0, &why);
-    finish(&r->waiting, 0, &why);
+    read_index_finish(&r->running, 0, &why);
+    read_index_finish(&r->waiting, 0, &why);
 }
 
 static bool majority(const struct read_index *r)
@@ -52,8 +52,8 @@ static bool majority(const struct read_index *r)
     return yes * 2 > r->count;
 }
 
-static void ask(struct read_index *r, uint64_t now_ms,
-                void (*send)(void *ctx, uint64_t to, const uint8_t *bytes, size_t n), void *ctx)
+static void read_index_ask(struct read_index *r, uint64_t now_ms,
+                           void (*send)(void *ctx, uint64_t to, const uint8_t *bytes, size_t n), void *ctx)
 {
     uint8_t bytes[READ_INDEX_BYTES];
     read_index_put(bytes, ENVELOPE_READ_ASK, r->term, r->round);
@@ -93,15 +93,15 @@ uint64_t read_index_poll(struct read_index *r, const struct read_index_view *vie
                 return UINT64_MAX;
             }
             start_round(r, view);
-            ask(r, now_ms, send, ctx);
+            read_index_ask(r, now_ms, send, ctx);
         }
         if (!majority(r)) {
             if (now_ms >= r->asked_ms + repeat_ms) {
-                ask(r, now_ms, send, ctx);
+                read_index_ask(r, now_ms, send, ctx);
             }
             return r->asked_ms + repeat_ms;
         }
-        finish(&r->running, r->index, NULL);
+        read_index_finish(&r->running, r->index, NULL);
     }
 }
 

@@ -24,7 +24,7 @@ struct log_repair {
     void *ctx;
 };
 
-static void fail(struct log_repair *m, const struct error *why)
+static void log_repair_fail(struct log_repair *m, const struct error *why)
 {
     if (!m->failed) {
         m->failed = true;
@@ -45,7 +45,7 @@ static void on_durable(void *ctx, uint64_t index)
 
 static void on_failed(void *ctx, const struct error *why)
 {
-    fail(CAST(struct log_repair, ctx, REPAIR_MAGIC), why);
+    log_repair_fail(CAST(struct log_repair, ctx, REPAIR_MAGIC), why);
 }
 
 static bool window_full(const struct log_repair *m)
@@ -72,7 +72,7 @@ static void want_next(struct log_repair *m)
 }
 
 /* Copies entries up to the next hole or the end of the window. */
-static int copy(struct log_repair *m, struct error *e)
+static int log_repair_copy(struct log_repair *m, struct error *e)
 {
     while (log_last(m->made) < m->end && !m->wants && !window_full(m)) {
         uint64_t index = log_last(m->made) + 1;
@@ -101,7 +101,7 @@ static void step(void *owner)
     if (m->failed || m->done) {
         return;
     }
-    int rc = copy(m, &e);
+    int rc = log_repair_copy(m, &e);
     if (rc == 0 && log_last(m->made) >= m->end) {
         if (!log_idle(m->made)) {
             step_soon(m, IDLE_US);
@@ -115,7 +115,7 @@ static void step(void *owner)
         }
     }
     if (rc != 0) {
-        fail(m, &e);
+        log_repair_fail(m, &e);
     } else if (m->done || m->wants) {
         m->changed(m->ctx);
     }
@@ -185,7 +185,7 @@ const struct log_want *log_repair_want(const struct log_repair *m)
 
 /* The entry before what is wanted is not the source's: what is below may have been replaced by what is lost.
  */
-static int grow(struct log_repair *m, struct error *e)
+static int log_repair_grow(struct log_repair *m, struct error *e)
 {
     uint64_t room = m->want.from - log_first(m->made);
     uint64_t by = m->step < room ? m->step : room;
@@ -201,8 +201,8 @@ static int grow(struct log_repair *m, struct error *e)
     return 0;
 }
 
-static int check(const struct log_repair *m, enum log_proof proof, uint64_t before_term,
-                 const struct log_entry *entries, uint32_t n, struct error *e)
+static int log_repair_check(const struct log_repair *m, enum log_proof proof, uint64_t before_term,
+                            const struct log_entry *entries, uint32_t n, struct error *e)
 {
     uint64_t term = before_term;
     for (uint32_t i = 0; i < n; i++) {
@@ -241,9 +241,9 @@ int log_repair_add(struct log_repair *m, enum log_proof proof, uint64_t before_t
             return error_set(e, Q_CORRUPT, "the entry before %" PRIu64 " is said to be of term %" PRIu64,
                              m->want.from, before_term);
         }
-        return grow(m, e);
+        return log_repair_grow(m, e);
     }
-    int rc = check(m, proof, before_term, entries, n, e);
+    int rc = log_repair_check(m, proof, before_term, entries, n, e);
     for (uint32_t i = 0; rc == 0 && i < n; i++) {
         rc = log_append(m->made, entries[i].term, entries[i].type, entries[i].data, entries[i].len, e);
     }

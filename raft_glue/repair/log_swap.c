@@ -21,7 +21,7 @@ static void see(void *ctx, const char *name)
     p->damaged |= strcmp(name, damaged_name) == 0;
 }
 
-static bool drop(void *any, UNUSED const char *name)
+static bool log_swap_drop(void *any, UNUSED const char *name)
 {
     *(bool *)any = true;
     return false;
@@ -32,7 +32,7 @@ static int empty(struct env *env, const char *dir, const char *name, struct erro
     char path[WHOLE_FILE_PATH_MAX];
     bool any = false;
     int rc = whole_file_path(dir, name, path, e);
-    rc = rc == 0 ? dir_list(env, path, false, drop, &any, e) : rc;
+    rc = rc == 0 ? dir_list(env, path, false, log_swap_drop, &any, e) : rc;
     return rc == 0 && any ? env_sync_dir(env, path, e) : rc;
 }
 

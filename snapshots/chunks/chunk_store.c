@@ -19,7 +19,7 @@ static bool see(void *ctx, const char *text)
     return true;
 }
 
-static int list(struct chunk_store *s, struct error *e)
+static int chunk_store_list(struct chunk_store *s, struct error *e)
 {
     s->e = e;
     int rc = dir_list(s->env, s->dir, s->reads, see, s, e);
@@ -39,7 +39,7 @@ int chunk_store_open(struct env *env, const char *dir, bool reads, struct chunk_
     s->reads = reads;
     s->unsynced = !reads;
     int rc = whole_file_path(dir, "chunks", s->dir, e);
-    if (rc != 0 || (!reads && (rc = dir_make(env, s->dir, e)) != 0) || (rc = list(s, e)) != 0) {
+    if (rc != 0 || (!reads && (rc = dir_make(env, s->dir, e)) != 0) || (rc = chunk_store_list(s, e)) != 0) {
         chunk_store_close(s);
         return rc;
     }
@@ -67,7 +67,7 @@ static void drop_waiting(struct chunk_store *s, unsigned from)
 }
 
 /* Makes those that wait durable. After a failure none of the rest was put. */
-static int settle(struct chunk_store *s, struct error *e)
+static int chunk_store_settle(struct chunk_store *s, struct error *e)
 {
     int rc = 0;
     for (unsigned i = 0; rc == 0 && i < s->waiting_count; i++) {
@@ -98,8 +98,8 @@ bool chunk_store_has(const struct chunk_store *s, const struct chunk_name *name)
     return name_set_has(&s->names, name);
 }
 
-static int put(struct chunk_store *s, const struct chunk_name *name, const void *bytes, size_t n,
-               struct error *e)
+static int put_chunk_store(struct chunk_store *s, const struct chunk_name *name, const void *bytes, size_t n,
+                           struct error *e)
 {
     char text[CHUNK_HEX];
     s->waiting[s->waiting_count].name = *name;
@@ -118,7 +118,7 @@ static int put(struct chunk_store *s, const struct chunk_name *name, const void 
     s->waiting[s->waiting_count++].file = file;
     s->unsynced = true;
     s->written += n;
-    return s->waiting_count == CHUNK_STORE_WAITING ? settle(s, e) : 0;
+    return s->waiting_count == CHUNK_STORE_WAITING ? chunk_store_settle(s, e) : 0;
 }
 
 int chunk_store_sync(struct chunk_store *s, struct error *e)
@@ -126,7 +126,7 @@ int chunk_store_sync(struct chunk_store *s, struct error *e)
     if (!s->unsynced) {
         return 0;
     }
-    int rc = settle(s, e);
+    int rc = chunk_store_settle(s, e);
     if (rc == 0) {
         rc = env_sync_dir(s->env, s->dir, e);
     }
@@ -142,7 +142,7 @@ static int path_of(struct chunk_store *s, const struct chunk_name *name, char re
 {
     char text[CHUNK_HEX];
     chunk_name_text(name, text);
-    int rc = settle(s, e);
+    int rc = chunk_store_settle(s, e);
     return rc != 0 ? rc : whole_file_path(s->dir, text, ret_path, e);
 }
 
@@ -255,7 +255,7 @@ int chunk_store_get(struct chunk_store *s, const struct chunk_name *name, struct
 {
     int rc = read_chunk(s->env, s->dir, name, 0, ret_encoded, e);
     if (rc != 0 && s->waiting_count > 0) { /* perhaps it is one of those that wait, or made of one */
-        rc = settle(s, e);
+        rc = chunk_store_settle(s, e);
         rc = rc == 0 ? read_chunk(s->env, s->dir, name, 0, ret_encoded, e) : rc;
     }
     return rc;
@@ -313,7 +313,7 @@ static int load_base(struct chunk_store *s, struct chunk_name *base, struct pair
 {
     struct chunk_name other;
     int rc = read_file(s->env, s->dir, base, &p->bytes, e);
-    if (rc == Q_NOT_FOUND && s->waiting_count > 0 && (rc = settle(s, e)) == 0) {
+    if (rc == Q_NOT_FOUND && s->waiting_count > 0 && (rc = chunk_store_settle(s, e)) == 0) {
         rc = read_file(s->env, s->dir, base, &p->bytes, e);
     }
     if (rc == 0 && chunk_over_base(p->bytes.data, p->bytes.len, &other)) {
@@ -329,7 +329,7 @@ static int put_over(struct chunk_store *s, const struct chunk_name *name, const 
     struct error no_base;
     struct pair *p = NULL;
     if (base == NULL || !chunk_store_has(s, base)) {
-        return put(s, name, encoded, n, e);
+        return put_chunk_store(s, name, encoded, n, e);
     }
     int rc = pair_new(&p, e);
     if (rc != 0) {
@@ -345,7 +345,7 @@ static int put_over(struct chunk_store *s, const struct chunk_name *name, const 
             n = p->bytes.len;
         }
     }
-    rc = rc == 0 ? put(s, name, encoded, n, e) : rc;
+    rc = rc == 0 ? put_chunk_store(s, name, encoded, n, e) : rc;
     pair_free(p);
     return rc;
 }
@@ -370,7 +370,8 @@ int chunk_store_rewrite(struct chunk_store *s, const struct chunk_name *name, co
                         struct error *e)
 {
     struct pair *p = NULL;
-    int rc = base != NULL && is_waiting(s, base) ? settle(s, e) : 0; /* else its old file would be read */
+    int rc = base != NULL && is_waiting(s, base) ? chunk_store_settle(s, e)
+                                                 : 0; /* else its old file would be read */
     if (rc != 0 || (rc = pair_new(&p, e)) != 0) {
         return rc;
     }

@@ -19,7 +19,7 @@ static size_t home_of(const struct name_set *s, const struct chunk_name *name)
 }
 
 /* Where NAME is, or the free slot where it would be. There is always a free one. */
-static size_t find(const struct name_set *s, const struct chunk_name *name)
+static size_t name_set_find(const struct name_set *s, const struct chunk_name *name)
 {
     size_t at = home_of(s, name);
     while (!is_free(&s->slot[at]) && !chunk_name_equal(&s->slot[at], name)) {
@@ -36,10 +36,10 @@ void name_set_close(struct name_set *s)
 
 bool name_set_has(const struct name_set *s, const struct chunk_name *name)
 {
-    return s->slots > 0 && !is_free(name) && !is_free(&s->slot[find(s, name)]);
+    return s->slots > 0 && !is_free(name) && !is_free(&s->slot[name_set_find(s, name)]);
 }
 
-static int grow(struct name_set *s, struct error *e)
+static int name_set_grow(struct name_set *s, struct error *e)
 {
     struct name_set larger = {.slots = s->slots == 0 ? SLOTS_AT_FIRST : s->slots * 2, .count = s->count};
     larger.slot = calloc(larger.slots, sizeof *larger.slot);
@@ -48,7 +48,7 @@ static int grow(struct name_set *s, struct error *e)
     }
     for (size_t i = 0; i < s->slots; i++) {
         if (!is_free(&s->slot[i])) {
-            larger.slot[find(&larger, &s->slot[i])] = s->slot[i];
+            larger.slot[name_set_find(&larger, &s->slot[i])] = s->slot[i];
         }
     }
     free(s->slot);
@@ -65,12 +65,12 @@ int name_set_add(struct name_set *s, const struct chunk_name *name, struct error
         return 0;
     }
     if (s->count + 1 > s->slots / 4 * 3) {
-        int rc = grow(s, e);
+        int rc = name_set_grow(s, e);
         if (rc != 0) {
             return rc;
         }
     }
-    s->slot[find(s, name)] = *name;
+    s->slot[name_set_find(s, name)] = *name;
     s->count++;
     return 0;
 }
@@ -81,7 +81,7 @@ void name_set_remove(struct name_set *s, const struct chunk_name *name)
     if (!name_set_has(s, name)) {
         return;
     }
-    size_t mask = s->slots - 1, gap = find(s, name);
+    size_t mask = s->slots - 1, gap = name_set_find(s, name);
     for (size_t at = (gap + 1) & mask; !is_free(&s->slot[at]); at = (at + 1) & mask) {
         size_t from_home = (at - home_of(s, &s->slot[at])) & mask;
         if (from_home >= ((at - gap) & mask)) {

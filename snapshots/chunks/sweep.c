@@ -1,6 +1,6 @@
 #include "snapshots/chunks/sweep.h"
 
-static void judge(void *ctx, const struct chunk_name *name)
+static void sweep_judge(void *ctx, const struct chunk_name *name)
 {
     struct sweep *w = ctx;
     if (!name_set_has(&w->kept, name)) {
@@ -37,7 +37,7 @@ int sweep_end(struct sweep *w, int rc, uint64_t *ret_chunks, uint64_t *ret_bytes
     *ret_chunks = *ret_bytes = 0;
     buf_init(&w->doomed, w->store->names.count * sizeof(struct chunk_name));
     if (rc == 0) {
-        name_set_each(&w->store->names, judge, w);
+        name_set_each(&w->store->names, sweep_judge, w);
         rc = buf_check(&w->doomed, "the list of chunks to remove", e);
     }
     for (size_t at = 0; rc == 0 && at < w->doomed.len; at += sizeof(struct chunk_name)) {

@@ -40,7 +40,7 @@ static void before(struct json *j)
     j->after_key = j->empty = false;
 }
 
-static void begin(struct json *j, char c)
+static void begin_json(struct json *j, char c)
 {
     before(j);
     buf_put_u8(j->out, (uint8_t)c);
@@ -48,7 +48,7 @@ static void begin(struct json *j, char c)
     j->empty = true;
 }
 
-static void end(struct json *j, char c)
+static void json_end(struct json *j, char c)
 {
     j->depth--;
     if (j->pretty && !j->empty) {
@@ -60,22 +60,22 @@ static void end(struct json *j, char c)
 
 void js_begin_object(struct json *j)
 {
-    begin(j, '{');
+    begin_json(j, '{');
 }
 
 void js_end_object(struct json *j)
 {
-    end(j, '}');
+    json_end(j, '}');
 }
 
 void js_begin_array(struct json *j)
 {
-    begin(j, '[');
+    begin_json(j, '[');
 }
 
 void js_end_array(struct json *j)
 {
-    end(j, ']');
+    json_end(j, ']');
 }
 
 void js_raw(struct json *j, const void *p, size_t n)

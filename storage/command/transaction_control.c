@@ -115,7 +115,7 @@ static void leave_out_pairs(struct walk w)
     }
 }
 
-static int refuse(const struct token *word, struct error *e)
+static int transaction_control_refuse(const struct token *word, struct error *e)
 {
     return error_set(e, Q_SQL,
                      "%.*s is not allowed here, and nothing was done: a transaction cannot stay open between "
@@ -127,7 +127,7 @@ static int refuse(const struct token *word, struct error *e)
 }
 
 /* What is left is one BEGIN and one COMMIT or ROLLBACK around all of the request, or is refused. */
-static int settle(struct buf *command, const struct command *c, struct error *e)
+static int settle_transaction_control(struct buf *command, const struct command *c, struct error *e)
 {
     bool together = (c->flags & COMMAND_TRANSACTION) != 0, outside = false;
     struct walk w = walk_all(command, c);
@@ -139,7 +139,7 @@ static int settle(struct buf *command, const struct command *c, struct error *e)
         if (control == CONTROL_NONE) {
             outside = outside || ((begin.words == 0 || end.words > 0) && !token_is(&s.word[0], "pragma"));
             if (end.words > 0 && transaction_control_of(&end) == CONTROL_ROLLBACK) {
-                return refuse(&end.word[0], e);
+                return transaction_control_refuse(&end.word[0], e);
             }
         } else if (control == CONTROL_BEGIN && begin.words == 0 && end.words == 0) {
             begin = s;
@@ -147,14 +147,14 @@ static int settle(struct buf *command, const struct command *c, struct error *e)
                    end.words == 0 && (begin.words > 0 || together)) {
             end = s;
         } else {
-            return refuse(&s.word[0], e);
+            return transaction_control_refuse(&s.word[0], e);
         }
     }
     if (begin.words == 0 && end.words == 0) {
         return 0;
     }
     if (end.words == 0 || (outside && !together)) {
-        return refuse(begin.words > 0 ? &begin.word[0] : &end.word[0], e);
+        return transaction_control_refuse(begin.words > 0 ? &begin.word[0] : &end.word[0], e);
     }
     if (begin.words > 0) {
         leave_out(&w, &begin);
@@ -187,7 +187,7 @@ int transaction_control_settle(struct buf *command, struct error *e)
     if (any && (c.flags & COMMAND_TRANSACTION) != 0) {
         leave_out_pairs(walk_all(command, &c));
     }
-    return any ? settle(command, &c, e) : 0;
+    return any ? settle_transaction_control(command, &c, e) : 0;
 }
 
 /* ---- scripts ---- */

@@ -72,7 +72,7 @@ static int read_index(struct checkpoint *c, uint64_t *ret_index, struct error *e
 }
 
 /* One checkpoint; BUSY is none of its errors: then some pages, or the start of a new WAL, are left to do. */
-static int copy(struct checkpoint *c, int mode, int *ret_pages, int *ret_copied, struct error *e)
+static int checkpoint_copy(struct checkpoint *c, int mode, int *ret_pages, int *ret_copied, struct error *e)
 {
     int rc = sqlite3_wal_checkpoint_v2(c->db, "main", mode, ret_pages, ret_copied);
 
@@ -173,7 +173,7 @@ int checkpoint_step(struct checkpoint *c, struct error *e)
 {
     int pages, copied;
 
-    return copy(c, SQLITE_CHECKPOINT_PASSIVE, &pages, &copied, e) ||
+    return checkpoint_copy(c, SQLITE_CHECKPOINT_PASSIVE, &pages, &copied, e) ||
                    sync_file(c, SQLITE_FCNTL_FILE_POINTER, e)
                ? (int)e->code
                : 0;
@@ -194,11 +194,11 @@ int checkpoint_finish(struct checkpoint *c, struct checkpoint_end *ret_end, stru
     int pages, copied;
     struct checkpoint_end end = {.index = 0};
 
-    if (read_index(c, &end.index, e) || copy(c, SQLITE_CHECKPOINT_PASSIVE, &pages, &copied, e)) {
+    if (read_index(c, &end.index, e) || checkpoint_copy(c, SQLITE_CHECKPOINT_PASSIVE, &pages, &copied, e)) {
         return (int)e->code;
     }
     sqlite3_busy_timeout(c->db, 0);
-    int rc = copy(c, SQLITE_CHECKPOINT_RESTART, &pages, &copied, e);
+    int rc = checkpoint_copy(c, SQLITE_CHECKPOINT_RESTART, &pages, &copied, e);
     sqlite3_busy_timeout(c->db, CONNECTION_BUSY_MS);
     end.whole = copied >= 0 && copied == pages;
     end.anew = end.whole && c->copied == 0;

@@ -186,7 +186,7 @@ static void enter(struct open_transaction *t)
     set_running(t, true);
 }
 
-static void leave(struct open_transaction *t, bool keeps_snapshot)
+static void open_transaction_leave(struct open_transaction *t, bool keeps_snapshot)
 {
     t->may_hold = keeps_snapshot && !t->all->place->in_memory;
     if (!t->may_hold) {
@@ -471,7 +471,7 @@ static size_t find_savepoint(const struct open_transaction *t, const struct step
     return depth;
 }
 
-static int release(struct open_transaction *t, size_t left, struct error *e)
+static int open_transaction_release(struct open_transaction *t, size_t left, struct error *e)
 {
     for (; t->savepoints > left; t->savepoints--) {
         if (t->connection != NULL && transaction_release(&t->connection->transaction, e)) {
@@ -492,7 +492,7 @@ static int roll_back_to(struct open_transaction *t, size_t depth, struct error *
     t->records.len = (size_t)mark->count * COMMAND_RECORD_BYTES;
     t->work = mark->work;
     t->work.index = index;
-    return release(t, depth, e) ||
+    return open_transaction_release(t, depth, e) ||
                    (t->connection != NULL && (transaction_undo(&t->connection->transaction, e) ||
                                               transaction_save(&t->connection->transaction, e)))
                ? (int)e->code
@@ -532,7 +532,8 @@ static int end_savepoint(struct open_transaction *t, const struct step *step,
     if (step->kind == STEP_RELEASE && depth == 1 && t->config.by_savepoint) {
         return commit(t, ret_end, e);
     }
-    int rc = step->kind == STEP_RELEASE ? release(t, depth - 1, e) : roll_back_to(t, depth, e);
+    int rc =
+        step->kind == STEP_RELEASE ? open_transaction_release(t, depth - 1, e) : roll_back_to(t, depth, e);
     if (rc == 0) {
         stream_run_succeed(t->run);
     }
@@ -595,7 +596,7 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
     t->began_ns = store_now_ns(t->all->config);
     enter(t);
     enum open_transaction_end end = run_steps(t, disk_bytes);
-    leave(t, end == OPEN_GOES_ON);
+    open_transaction_leave(t, end == OPEN_GOES_ON);
     buf_close(&t->result);
     return end;
 }

@@ -314,7 +314,7 @@ static bool wait_for_free(struct readers *r)
 }
 
 /* NULL: there was none within their patience. */
-static struct reader *take(struct readers *r)
+static struct reader *store_take(struct readers *r)
 {
     struct reader *reader = NULL;
 
@@ -561,8 +561,8 @@ static int begin_snapshot(const struct store *s, struct reader *reader, struct e
     return reader->holds ? 0 : (int)e->code;
 }
 
-static int run(const struct store *s, struct reader *reader, const struct command *command,
-               uint64_t timeout_ms, struct buf *result, uint64_t *ret_index, struct error *e)
+static int store_run(const struct store *s, struct reader *reader, const struct command *command,
+                     uint64_t timeout_ms, struct buf *result, uint64_t *ret_index, struct error *e)
 {
     int rc = begin_snapshot(s, reader, e);
 
@@ -615,7 +615,7 @@ static int run_query(struct store *s, struct query *q, struct error *e)
     if (readers == NULL) {
         return (int)e->code;
     }
-    struct reader *reader = take(readers);
+    struct reader *reader = store_take(readers);
     if (reader == NULL) {
         return error_set(e, Q_BUSY, "all connections are in use");
     }
@@ -624,7 +624,7 @@ static int run_query(struct store *s, struct query *q, struct error *e)
     sql->brief_until_ns = brief ? store_now_ns(&s->config) + q->brief_ms * UINT64_C(1000000) : 0;
     sql->may_overrun = q->may_overrun;
     sql->reading = &q->reading;
-    int rc = run(s, reader, q->command, q->timeout_ms, &q->answer, &q->index, e);
+    int rc = store_run(s, reader, q->command, q->timeout_ms, &q->answer, &q->index, e);
     if (sql->is_long) { /* what was interrupted looks like any failure; so does what ran beside it */
         rc = error_set(e, Q_BUSY, "the read takes longer than %u ms", q->brief_ms);
     }
@@ -737,7 +737,7 @@ static struct reader *begin_read(struct store *s, struct reading *reading, enum 
         reading_leave(reading);
         return NULL;
     }
-    struct reader *reader = take(s->readers);
+    struct reader *reader = store_take(s->readers);
     end_snapshot(reader);
     return reader;
 }

@@ -238,7 +238,7 @@ int writer_verify(struct writer *w, struct error *e)
 
 /* Before the transaction of entries, or of a try, that are executed by RULES. SAVES: as in BATCH_SAVES.
  * Errors: this node's. */
-static int prepare(struct writer *w, uint8_t rules, bool saves, struct error *e)
+static int writer_prepare(struct writer *w, uint8_t rules, bool saves, struct error *e)
 {
     saves |= atomic_load(&w->shared->saves_room);
     int rc = 0;
@@ -279,7 +279,7 @@ static int run_step(struct writer *w, const struct load_command *step, struct bu
     return transaction_settle(&w->transaction, rc, e);
 }
 
-static int run(struct writer *w, const struct command *command, struct error *e);
+static int writer_run(struct writer *w, const struct command *command, struct error *e);
 
 /* Runs the command that BYTES hold. What only its sender is to blame for is its result. */
 static int run_whole(struct writer *w, const struct buf *bytes, struct error *e)
@@ -300,7 +300,7 @@ static int run_whole(struct writer *w, const struct buf *bytes, struct error *e)
         result_put_error(&w->result, e);
         return 0;
     }
-    return run(w, &whole, e);
+    return writer_run(w, &whole, e);
 }
 
 /* Its parts go when it has run: SQL functions tell of the changes that the command itself makes. */
@@ -425,7 +425,7 @@ static int run_once(struct writer *w, const struct command *command, struct erro
     return idempotency_keep(&w->idempotency, command, &w->result, e);
 }
 
-static int run(struct writer *w, const struct command *command, struct error *e)
+static int writer_run(struct writer *w, const struct command *command, struct error *e)
 {
     return (command->flags & COMMAND_KEYED) != 0 ? run_once(w, command, e) : run_op(w, command, e);
 }
@@ -454,7 +454,7 @@ static int run_command(struct writer *w, const struct cursor *bytes, struct erro
     if (has_sql && determinism_count_anew(w->determinism, e)) {
         return (int)e->code;
     }
-    rc = run(w, &command, e);
+    rc = writer_run(w, &command, e);
     rc = rc == 0 ? result_finish(&w->result, e) : rc;
     if (rc == 0 || sql_error_is_nodes((enum error_code)rc)) {
         return rc;
@@ -619,11 +619,11 @@ static int run_commands(struct writer *w, struct entry *entry, struct error *e)
 }
 
 /* The transaction of entries that are executed by RULES. */
-static int begin(struct writer *w, uint8_t rules, bool saves, struct error *e)
+static int begin_writer(struct writer *w, uint8_t rules, bool saves, struct error *e)
 {
     w->recounts = w->asked = false;
     buf_clear(&w->recounted);
-    if (prepare(w, rules, saves, e) || transaction_begin(&w->transaction, e)) {
+    if (writer_prepare(w, rules, saves, e) || transaction_begin(&w->transaction, e)) {
         return (int)e->code;
     }
     if (rules > w->state.rules) {
@@ -639,7 +639,8 @@ static int begin(struct writer *w, uint8_t rules, bool saves, struct error *e)
 /* One attempt at the whole entry. ret_done: it is committed; else the transaction was lost on the way. */
 static int attempt(struct writer *w, struct entry *entry, bool *ret_done, struct error *e)
 {
-    if (begin(w, entry->state.rules, entry->batch.budget >= BATCH_SAVES, e) || run_commands(w, entry, e)) {
+    if (begin_writer(w, entry->state.rules, entry->batch.budget >= BATCH_SAVES, e) ||
+        run_commands(w, entry, e)) {
         return (int)e->code;
     }
     if (transaction_lost(&w->transaction)) {
@@ -781,8 +782,9 @@ static unsigned run_together(struct writer *w, struct store_entry *entries, unsi
            shares(w, &entry, &sql)) {
         size_t at = results->len;
 
-        if ((n == 0 && begin(w, state->rules, false, e)) || (n > 0 && sql && save_state(w, state, e)) ||
-            run_commands(w, &entry, e) || transaction_lost(&w->transaction)) {
+        if ((n == 0 && begin_writer(w, state->rules, false, e)) ||
+            (n > 0 && sql && save_state(w, state, e)) || run_commands(w, &entry, e) ||
+            transaction_lost(&w->transaction)) {
             return 0;
         }
         *state = entry.state;
@@ -873,7 +875,7 @@ static bool ends(void *ctx)
 
 /* Why it must not go into the log, if so. RC and E: what running it returned; OVER: it passed its quota of
  * bytes. */
-static int judge(const struct watch *watch, int rc, bool over, struct trial *trial, struct error *e)
+static int writer_judge(const struct watch *watch, int rc, bool over, struct trial *trial, struct error *e)
 {
     const struct trial_limits *limits = watch->limits;
     struct error *why = &trial->why;
@@ -971,15 +973,15 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
     }
     w->sql.index = w->state.index + 1;
     w->sql.time_ms = limits->time_ms;
-    if (prepare(w, w->state.rules, limits->saves && rules_have(w->state.rules, ABILITY_BUDGET), e)) {
-        return judge(&watch, (int)e->code, false, ret_trial, e);
+    if (writer_prepare(w, w->state.rules, limits->saves && rules_have(w->state.rules, ABILITY_BUDGET), e)) {
+        return writer_judge(&watch, (int)e->code, false, ret_trial, e);
     }
     authorizer_watch(w->authorizer, ends, &watch);
     bool bounded = false;
     if (!limits->always && command.op != COMMAND_LOAD && (command.flags & COMMAND_RECORDED) == 0 &&
         find_bounded(w, &command, &bounded, e)) {
         authorizer_watch(w->authorizer, NULL, NULL);
-        return judge(&watch, (int)e->code, false, ret_trial, e);
+        return writer_judge(&watch, (int)e->code, false, ret_trial, e);
     }
     if (bounded) {
         authorizer_watch(w->authorizer, NULL, NULL);
@@ -1009,5 +1011,5 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
         shorten_wal(w);
     }
     ret_trial->elapsed_ns = store_now_ns(config) - watch.began_ns;
-    return judge(&watch, rc, over, ret_trial, e);
+    return writer_judge(&watch, rc, over, ret_trial, e);
 }

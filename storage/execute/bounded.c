@@ -162,7 +162,7 @@ static void begin_program(struct reading *r)
     r->loop_end = -1;
 }
 
-static bool judge(struct reading *r)
+static bool bounded_judge(struct reading *r)
 {
     int at = number(r, 0);
     const char *name = (const char *)sqlite3_column_text(r->explain, 1);
@@ -202,7 +202,7 @@ static bool judge_text(sqlite3 *db, int sequence, const char *text)
     int rc = SQLITE_ROW;
 
     while (bounded && (rc = sqlite3_step(r.explain)) == SQLITE_ROW) {
-        bounded = judge(&r);
+        bounded = bounded_judge(&r);
     }
     sqlite3_finalize(r.explain);
     free(r.yields);

@@ -49,7 +49,7 @@ static void close_row(struct changes_table *t)
     t->is_key = NULL;
 }
 
-static struct changes_table *find(const struct changes *c, const char *name)
+static struct changes_table *changes_find(const struct changes *c, const char *name)
 {
     for (unsigned i = 0; i < c->tables; i++) {
         if (strcmp(c->table[i].name, name) == 0) {
@@ -59,7 +59,7 @@ static struct changes_table *find(const struct changes *c, const char *name)
     return NULL;
 }
 
-static int add(struct changes *c, const char *name, struct changes_table **ret_table, struct error *e)
+static int changes_add(struct changes *c, const char *name, struct changes_table **ret_table, struct error *e)
 {
     struct changes_table *more = reallocarray(c->table, c->tables + 1, sizeof *more);
     struct changes_table t = {.schema = -1};
@@ -93,10 +93,10 @@ static int read_tables(struct changes *c, bool new_ones, struct error *e)
     }
     while (statement_next(rows, "reading " FOLLOWED, &rc, e)) {
         const char *name = (const char *)sqlite3_column_text(rows, 0);
-        struct changes_table *t = name != NULL ? find(c, name) : NULL;
+        struct changes_table *t = name != NULL ? changes_find(c, name) : NULL;
 
         if (t == NULL) {
-            rc = name != NULL ? add(c, name, &t, e) : out_of_memory(e);
+            rc = name != NULL ? changes_add(c, name, &t, e) : out_of_memory(e);
             if (rc != 0) {
                 break;
             }
@@ -248,7 +248,7 @@ static int note(struct changes *c, struct changes_table *t, int64_t rowid, bool 
 static void on_change(void *ctx, const char *name, int operation, int64_t before, int64_t after)
 {
     struct changes *c = ctx;
-    struct changes_table *t = find(c, name);
+    struct changes_table *t = changes_find(c, name);
     bool inserts = operation == SQLITE_INSERT;
     struct error e;
 

@@ -49,7 +49,7 @@ void idempotency_close(struct idempotency *i)
     memset(i, 0, sizeof *i);
 }
 
-static int failed(struct idempotency *i, int rc, struct error *e)
+static int idempotency_failed(struct idempotency *i, int rc, struct error *e)
 {
     return sql_error(i->w->db, rc, "idempotency keys", e);
 }
@@ -61,10 +61,10 @@ static int exists(struct idempotency *i, bool *ret_exists, struct error *e)
                                            NULL);
 
     *ret_exists = rc == SQLITE_OK;
-    return rc == SQLITE_OK || rc == SQLITE_ERROR ? 0 : failed(i, rc, e);
+    return rc == SQLITE_OK || rc == SQLITE_ERROR ? 0 : idempotency_failed(i, rc, e);
 }
 
-static int prepare(struct idempotency *i, struct error *e)
+static int idempotency_prepare(struct idempotency *i, struct error *e)
 {
     int rc = 0;
 
@@ -147,14 +147,15 @@ int idempotency_find(struct idempotency *i, const struct command_key *key, struc
     bool there;
 
     *ret_found = *ret_changed = false;
-    if (exists(i, &there, e) || (there && prepare(i, e))) {
+    if (exists(i, &there, e) || (there && idempotency_prepare(i, e))) {
         return (int)e->code;
     }
     if (!there) {
         return 0;
     }
     sqlite3_stmt *find = i->statement[FIND];
-    int bound = statement_bind_blob(find, 1, &name), rc = bound == SQLITE_OK ? 0 : failed(i, bound, e);
+    int bound = statement_bind_blob(find, 1, &name),
+        rc = bound == SQLITE_OK ? 0 : idempotency_failed(i, bound, e);
     if (statement_next(find, "idempotency keys", &rc, e) &&
         (rc = read_end(i->statement[LAST], &last, e)) == 0) {
         put_found(i, key, &last, result, ret_found, ret_changed);
@@ -256,7 +257,7 @@ int idempotency_keep(struct idempotency *i, const struct command *command, const
     if (rc == 0 && is_final(command, &answer)) {
         rc = exists(i, &there, e);
         rc = rc == 0 && !there ? statement_once(i->w->db, make_sql, e) : rc;
-        rc = rc == 0 ? prepare(i, e) : rc;
+        rc = rc == 0 ? idempotency_prepare(i, e) : rc;
         rc = rc == 0 ? write_row(i, &command->key, &answer, e) : rc;
         rc = rc == 0 && !there ? digest_follow(i->w->digest, e) : rc;
     }

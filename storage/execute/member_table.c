@@ -61,7 +61,7 @@ struct draft {
     bool touched[STORE_MEMBERS_MAX];
 };
 
-static struct member *find(struct draft *d, uint64_t id)
+static struct member *member_table_find(struct draft *d, uint64_t id)
 {
     for (unsigned i = 0; i < d->count; i++) {
         if (d->members[i].id == id) {
@@ -184,7 +184,7 @@ static int admit(struct draft *d, struct member *m, const struct member_change *
 
 static int decide(struct draft *d, const struct member_change *change, struct error *e)
 {
-    struct member *m = find(d, change->id);
+    struct member *m = member_table_find(d, change->id);
 
     if (m == NULL) {
         return insert(d, change, e);
@@ -225,8 +225,8 @@ static int write_rows(struct sql *w, const struct draft *d, bool there, bool *re
     return digest_follow(w->digest, e);
 }
 
-static int run(struct sql *w, const struct command *command, struct draft *d, struct buf *result,
-               struct error *e)
+static int run_member_table(struct sql *w, const struct command *command, struct draft *d, struct buf *result,
+                            struct error *e)
 {
     struct error why;
     bool changed = false;
@@ -252,8 +252,8 @@ static int run(struct sql *w, const struct command *command, struct draft *d, st
 int member_table_run(struct sql *w, const struct command *command, struct buf *result, struct error *e)
 {
     struct draft *d = calloc(1, sizeof *d);
-    int rc =
-        d != NULL ? run(w, command, d, result, e) : error_set(e, Q_NOMEM, "out of memory for the members");
+    int rc = d != NULL ? run_member_table(w, command, d, result, e)
+                       : error_set(e, Q_NOMEM, "out of memory for the members");
 
     free(d);
     return rc;

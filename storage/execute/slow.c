@@ -70,7 +70,7 @@ static bool is_slow(struct slow_list *list, uint64_t elapsed_ns)
     return list->config->say != NULL && elapsed_ns / NS_PER_MS >= SLOW_MS;
 }
 
-static void tell(struct slow_list *list, const char *what, uint64_t elapsed_ns, uint64_t index)
+static void slow_tell(struct slow_list *list, const char *what, uint64_t elapsed_ns, uint64_t index)
 {
     char line[LINE_BYTES];
 
@@ -109,7 +109,7 @@ static unsigned tell_statements(struct slow_list *list, const char *what, uint64
     }
     for (; result_next_item(&result, &item); at++) {
         if (is_slow(list, item.elapsed_ns)) {
-            tell(list, what, item.elapsed_ns, index);
+            slow_tell(list, what, item.elapsed_ns, index);
             keep(list, command, at, writes, item.elapsed_ns, index);
             told++;
         }
@@ -139,7 +139,7 @@ void slow_tell_write(struct slow_list *list, uint64_t elapsed_ns, uint64_t index
             tell_statements(list, "slow_statement kind=write", index, &command, true, cursor_blob(&results));
     }
     if (told == 0) {
-        tell(list, "slow_entry", elapsed_ns, index);
+        slow_tell(list, "slow_entry", elapsed_ns, index);
     }
 }
 
@@ -148,6 +148,6 @@ void slow_tell_read(struct slow_list *list, uint64_t elapsed_ns, uint64_t index,
 {
     if (is_slow(list, elapsed_ns) &&
         tell_statements(list, "slow_statement kind=read", index, command, false, result) == 0) {
-        tell(list, "slow_statement kind=read", elapsed_ns, index);
+        slow_tell(list, "slow_statement kind=read", elapsed_ns, index);
     }
 }

@@ -35,7 +35,7 @@ bool statistics_of_all(const struct token_statement *s)
 }
 
 /* Steps STATEMENT, which has one row at most, and finalizes it. ret_integer may be NULL. */
-static int run(const struct work *w, sqlite3_stmt *statement, int64_t *ret_integer)
+static int run_statistics(const struct work *w, sqlite3_stmt *statement, int64_t *ret_integer)
 {
     int rc = budget_step(w->budget, statement);
 
@@ -59,7 +59,7 @@ static int run_for(const struct work *w, const char *format, const char *table, 
     int rc = sql != NULL ? sqlite3_prepare_v2(w->db, sql, -1, &statement, NULL) : SQLITE_NOMEM;
 
     sqlite3_free(sql);
-    return rc == SQLITE_OK ? run(w, statement, ret_integer) : rc;
+    return rc == SQLITE_OK ? run_statistics(w, statement, ret_integer) : rc;
 }
 
 /* As a client's statement: the authorizer notes that there are new statistics. */

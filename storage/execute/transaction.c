@@ -52,7 +52,7 @@ void transaction_close(struct transaction *t)
     memset(t, 0, sizeof *t);
 }
 
-static int run(struct transaction *t, unsigned i, struct error *e)
+static int run_transaction(struct transaction *t, unsigned i, struct error *e)
 {
     return statement_write(t->statement[i], sql[i], e, "");
 }
@@ -60,17 +60,18 @@ static int run(struct transaction *t, unsigned i, struct error *e)
 /* Statement FIRST, of the savepoint that makes the transaction DEPTH deep. The inner ones share a name. */
 static int run_at(struct transaction *t, unsigned first, unsigned depth, struct error *e)
 {
-    return run(t, first + (depth - 2 < TRANSACTION_SAVEPOINTS ? depth - 2 : TRANSACTION_SAVEPOINTS - 1), e);
+    return run_transaction(
+        t, first + (depth - 2 < TRANSACTION_SAVEPOINTS ? depth - 2 : TRANSACTION_SAVEPOINTS - 1), e);
 }
 
 int transaction_begin(struct transaction *t, struct error *e)
 {
     assert(t->depth == 0);
-    if (run(t, BEGIN, e)) {
+    if (run_transaction(t, BEGIN, e)) {
         return (int)e->code;
     }
     if (digest_savepoint(t->digest, e)) {
-        run(t, ROLLBACK, NULL);
+        run_transaction(t, ROLLBACK, NULL);
         return (int)e->code;
     }
     t->depth = 1;
@@ -130,7 +131,7 @@ int transaction_settle(struct transaction *t, int rc, struct error *e)
 int transaction_commit(struct transaction *t, struct error *e)
 {
     assert(t->depth == 1 && !transaction_lost(t));
-    if (run(t, COMMIT, e)) {
+    if (run_transaction(t, COMMIT, e)) {
         return (int)e->code;
     }
     digest_release(t->digest);
@@ -145,7 +146,7 @@ int transaction_abandon(struct transaction *t, struct error *e)
     /* After an error of the disk ROLLBACK may fail too; the transaction is gone then as well. Without memory
      * it is not, and another attempt may find some. */
     for (unsigned i = 0; i < ATTEMPTS && sqlite3_get_autocommit(t->db) == 0; i++) {
-        run(t, ROLLBACK, NULL);
+        run_transaction(t, ROLLBACK, NULL);
     }
     if (sqlite3_get_autocommit(t->db) == 0) {
         rc = error_set(e, Q_IO, "out of memory to take back a transaction");

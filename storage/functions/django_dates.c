@@ -130,7 +130,7 @@ static bool read_time(sqlite3_value *value, struct moment *m)
 }
 
 /* As Python's str() writes a date, a time, a datetime or a timedelta. */
-static void answer(sqlite3_context *context, struct moment m)
+static void django_dates_answer(sqlite3_context *context, struct moment m)
 {
     int64_t days = days_of(m.us), clock = clock_of(m.us);
     char date[TEXT_MAX] = "", seconds[TEXT_MAX] = "", fraction[TEXT_MAX] = "", text[3 * TEXT_MAX];
@@ -317,7 +317,7 @@ static void truncate_to(sqlite3_context *context, const char *unit, struct momen
 
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
         if ((m.parts & shown & units[i].needs) != 0 && strcmp(unit, units[i].name) == 0) {
-            answer(context, (struct moment){shown, units[i].begin});
+            django_dates_answer(context, (struct moment){shown, units[i].begin});
             return;
         }
     }
@@ -380,7 +380,7 @@ static void answer_cast(sqlite3_context *context, int n, sqlite3_value **argumen
     if (m.parts == DATE) {
         function_fail(context, "cannot cast a date without a time of day");
     } else if (convert(context, n, arguments, &m)) {
-        answer(context, (struct moment){shown, m.us});
+        django_dates_answer(context, (struct moment){shown, m.us});
     }
 }
 
@@ -432,7 +432,7 @@ static bool read_operand(sqlite3_value *value, struct moment *m)
 }
 
 /* Only the whole days of a duration count for a date. */
-static void add(sqlite3_context *context, struct moment a, struct moment b, bool subtracts)
+static void django_dates_add(sqlite3_context *context, struct moment a, struct moment b, bool subtracts)
 {
     struct moment sum = {subtracts && a.parts == b.parts ? DURATION : a.parts | b.parts, 0};
 
@@ -445,7 +445,7 @@ static void add(sqlite3_context *context, struct moment a, struct moment b, bool
     if (overflows || (sum.parts == DATE && subtracts && __builtin_add_overflow(sum.us, DAY - 1, &sum.us))) {
         function_fail(context, "integer overflow");
     } else if (sum.parts == DURATION || check_range(context, sum.us)) {
-        answer(context, sum);
+        django_dates_answer(context, sum);
     }
 }
 
@@ -482,7 +482,7 @@ static void sql_format_dtdelta(sqlite3_context *context, int n, sqlite3_value **
     if (sign != '+' && sign != '-') {
         scale(context, arguments[1], arguments[2], sign != '*');
     } else if (read_operand(arguments[1], &a) && read_operand(arguments[2], &b)) {
-        add(context, a, b, sign == '-');
+        django_dates_add(context, a, b, sign == '-');
     }
 }
 

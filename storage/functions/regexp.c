@@ -106,7 +106,7 @@ static struct regexp *regexp_new(sqlite3_context *context, const char *pattern, 
 }
 
 /* False: the statement must end. */
-static bool report(struct work *w)
+static bool regexp_report(struct work *w)
 {
     bool goes_on = budget_spend(w->steps - w->reported) && !authorizer_ends(w->authorizer);
 
@@ -139,7 +139,7 @@ static int on_item(pcre2_callout_block *b, void *work)
     if (w->steps > STEPS_MAX || (w->traits->repeats_group && w->depth > DEPTH_MAX)) {
         return TOO_COMPLEX;
     }
-    return w->steps - w->reported < REPORT_STEPS || report(w) ? 0 : STOPPED;
+    return w->steps - w->reported < REPORT_STEPS || regexp_report(w) ? 0 : STOPPED;
 }
 
 /* Returns the code of PCRE2. */
@@ -159,7 +159,7 @@ static int search(const struct regexp *r, const uint8_t *text, size_t n, struct 
     }
     pcre2_match_context_free(settings);
     pcre2_match_data_free(data);
-    return report(w) ? rc : STOPPED;
+    return regexp_report(w) ? rc : STOPPED;
 }
 
 /* False: the result is an error. */
@@ -184,7 +184,7 @@ static bool check_stable(sqlite3_context *context, const uint8_t *text, size_t n
     return true;
 }
 
-static void answer(sqlite3_context *context, int rc)
+static void regexp_answer(sqlite3_context *context, int rc)
 {
     if (rc >= PCRE2_ERROR_NOMATCH) {
         sqlite3_result_int(context, rc != PCRE2_ERROR_NOMATCH);
@@ -222,7 +222,7 @@ static void sql_regexp(sqlite3_context *context, int n, sqlite3_value **argument
     }
     w.steps += len / BYTES_OF_STEP;
     if (r != NULL && (!r->replicated || !r->traits.uses_unicode || check_stable(context, text, len))) {
-        answer(context, search(r, text, len, &w));
+        regexp_answer(context, search(r, text, len, &w));
     }
     if (made != NULL) { /* SQLite frees it if the pattern may be another next time */
         sqlite3_set_auxdata(context, 0, made, regexp_free);

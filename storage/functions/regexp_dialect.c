@@ -54,7 +54,7 @@ struct translation {
     } group[GROUPS_MAX + 1];
 };
 
-static unsigned fail(struct translation *t, const char *why)
+static unsigned regexp_dialect_fail(struct translation *t, const char *why)
 {
     t->why = t->why != NULL ? t->why : why;
     return 0;
@@ -65,7 +65,7 @@ static bool has_more(const struct translation *t)
     return t->why == NULL && t->at < t->end;
 }
 
-static bool take(struct translation *t, const char *text)
+static bool regexp_dialect_take(struct translation *t, const char *text)
 {
     bool is_there = strncmp(t->at, text, strlen(text)) == 0;
 
@@ -83,7 +83,7 @@ static uint32_t take_character(struct translation *t)
     const uint8_t *at = (const uint8_t *)t->at;
 
     if (t->at == t->end) {
-        return fail(t, "unexpected end");
+        return regexp_dialect_fail(t, "unexpected end");
     }
     uint32_t c = *at < 0x80 ? *at : *at & 0xffU >> (*at < 0xe0 ? 3 : *at < 0xf0 ? 4 : 5);
     while ((*++at & 0xc0) == 0x80) {
@@ -105,11 +105,11 @@ static unsigned take_number(struct translation *t, unsigned base, unsigned digit
     return number;
 }
 
-static void grow(struct translation *t, uint64_t bytes)
+static void regexp_dialect_grow(struct translation *t, uint64_t bytes)
 {
     t->compiled += bytes;
     if (t->compiled > COMPILED_MAX) {
-        fail(t, "too large");
+        regexp_dialect_fail(t, "too large");
     }
 }
 
@@ -122,9 +122,9 @@ __attribute__((format(printf, 2, 3))) static void put(struct translation *t, con
     vsnprintf(text, sizeof text, format, values);
     va_end(values);
     buf_put_text(t->out, text);
-    grow(t, ITEM_BYTES + strlen(text));
+    regexp_dialect_grow(t, ITEM_BYTES + strlen(text));
     for (const char *p = text; *p != '\0'; p++) {
-        grow(t, *p == '[' ? CLASS_BYTES : 0);
+        regexp_dialect_grow(t, *p == '[' ? CLASS_BYTES : 0);
     }
 }
 
@@ -154,35 +154,35 @@ static uint32_t take_escaped(struct translation *t)
         unsigned digits = c == 'x' ? 2 : c == 'u' ? 4 : 8;
 
         if (!utf8_read_hex(t->at + 1, digits, &code) || code > 0x10ffff) {
-            return fail(t, "bad escape");
+            return regexp_dialect_fail(t, "bad escape");
         }
         t->at += 1 + digits;
         return code;
     }
     if (c >= '0' && c <= '7') {
         code = take_number(t, 8, 3);
-        return code <= 0xff ? code : fail(t, "bad escape");
+        return code <= 0xff ? code : regexp_dialect_fail(t, "bad escape");
     }
     if (is_in(c, letters)) {
         t->at++;
         return (uint32_t)controls[strchr(letters, c) - letters];
     }
     bool is_reserved = is_in(c, "89") || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z');
-    return is_reserved ? fail(t, "bad escape") : take_character(t);
+    return is_reserved ? regexp_dialect_fail(t, "bad escape") : take_character(t);
 }
 
 /* A character, a range or a category. */
 static void read_class_item(struct translation *t)
 {
     enum { OTHER_CASES_MAX = 200 }; /* PCRE2 adds them to the class */
-    bool escaped = take(t, "\\");
+    bool escaped = regexp_dialect_take(t, "\\");
     const char *category = escaped ? take_category(t) : NULL;
     uint32_t from = category != NULL ? 0 : escaped ? take_escaped(t) : take_character(t), to = from;
 
-    if (t->at[0] == '-' && t->at[1] != ']' && take(t, "-")) {
-        to = take(t, "\\") ? take_escaped(t) : take_character(t);
+    if (t->at[0] == '-' && t->at[1] != ']' && regexp_dialect_take(t, "-")) {
+        to = regexp_dialect_take(t, "\\") ? take_escaped(t) : take_character(t);
         if (category != NULL || to < from) {
-            fail(t, "bad character range");
+            regexp_dialect_fail(t, "bad character range");
         }
     }
     if (category != NULL) {
@@ -191,7 +191,8 @@ static void read_class_item(struct translation *t)
         put(t, to > from ? "\\x{%x}-\\x{%x}" : "\\x{%x}", from, to);
     }
     if ((t->flags & NO_CASE) != 0 && to > 0x7f) {
-        grow(t, (uint64_t)ITEM_BYTES * (to - from < OTHER_CASES_MAX ? to - from + 1 : OTHER_CASES_MAX));
+        regexp_dialect_grow(t, (uint64_t)ITEM_BYTES *
+                                   (to - from < OTHER_CASES_MAX ? to - from + 1 : OTHER_CASES_MAX));
     }
 }
 
@@ -203,11 +204,11 @@ static void note_class(struct translation *t, uint64_t bytes)
 /* Behind [. */
 static void read_class(struct translation *t)
 {
-    put(t, "%s", take(t, "^") ? "[^" : "[");
+    put(t, "%s", regexp_dialect_take(t, "^") ? "[^" : "[");
     uint64_t before = t->compiled;
     do {
         read_class_item(t);
-    } while (t->why == NULL && !take(t, "]"));
+    } while (t->why == NULL && !regexp_dialect_take(t, "]"));
     note_class(t, t->compiled - before);
     put(t, "]");
 }
@@ -226,8 +227,8 @@ static struct cursor take_name(struct translation *t, const char *end)
         t->at++;
     }
     struct cursor name = cursor_of(from, (size_t)(t->at - from));
-    if (t->at == from || is_in(*from, "0123456789") || !take(t, end)) {
-        fail(t, "bad group name");
+    if (t->at == from || is_in(*from, "0123456789") || !regexp_dialect_take(t, end)) {
+        regexp_dialect_fail(t, "bad group name");
     }
     return name;
 }
@@ -247,7 +248,9 @@ static unsigned find_group(const struct translation *t, struct cursor name)
 static unsigned refer_to(struct translation *t, unsigned group)
 {
     t->traits.has_references = true;
-    return group <= GROUPS_MAX && t->group[group].is_closed ? group : fail(t, "invalid group reference");
+    return group <= GROUPS_MAX && t->group[group].is_closed
+               ? group
+               : regexp_dialect_fail(t, "invalid group reference");
 }
 
 static unsigned put_reference(struct translation *t, unsigned group)
@@ -259,22 +262,24 @@ static unsigned put_reference(struct translation *t, unsigned group)
 /* The rest of a group with at most MOST alternatives. */
 static unsigned read_inside(struct translation *t, unsigned most)
 {
-    unsigned width = ++t->depth > DEPTH_MAX ? fail(t, "nested too deeply") : read_alternatives(t, most);
+    unsigned width =
+        ++t->depth > DEPTH_MAX ? regexp_dialect_fail(t, "nested too deeply") : read_alternatives(t, most);
 
     t->depth--;
     put(t, ")");
-    return take(t, ")") ? width : fail(t, "missing )");
+    return regexp_dialect_take(t, ")") ? width : regexp_dialect_fail(t, "missing )");
 }
 
 static unsigned read_capture(struct translation *t, struct cursor name)
 {
     if (t->traits.groups == GROUPS_MAX || find_group(t, name) != 0) {
-        return fail(t, t->traits.groups == GROUPS_MAX ? "more than 200 groups" : "group name is used twice");
+        return regexp_dialect_fail(t, t->traits.groups == GROUPS_MAX ? "more than 200 groups"
+                                                                     : "group name is used twice");
     }
     struct group *group = &t->group[++t->traits.groups];
     group->name = name;
     put(t, "(");
-    grow(t, ITEM_BYTES);
+    regexp_dialect_grow(t, ITEM_BYTES);
     unsigned width = read_inside(t, UINT32_MAX);
     group->is_closed = true;
     return width;
@@ -296,9 +301,9 @@ static void set_flags(struct translation *t, unsigned on, unsigned off, char end
 {
     t->flags = ((t->flags & ~((on & UNICODE) != 0 ? (unsigned)ASCII : 0)) | on) & ~off;
     if ((on & off) != 0 || (off & (ASCII | UNICODE)) != 0 || (on & (ASCII | UNICODE)) == (ASCII | UNICODE)) {
-        fail(t, "flags contradict each other");
+        regexp_dialect_fail(t, "flags contradict each other");
     } else if ((t->flags & (NO_CASE | ASCII)) == (NO_CASE | ASCII)) {
-        fail(t, "the flags a and i together are not supported");
+        regexp_dialect_fail(t, "the flags a and i together are not supported");
     }
     t->traits.uses_unicode |= (t->flags & NO_CASE) != 0;
     put(t, "(?^%s%s%s%c", (t->flags & NO_CASE) != 0 ? "i" : "", (t->flags & LINES) != 0 ? "m" : "",
@@ -308,11 +313,12 @@ static void set_flags(struct translation *t, unsigned on, unsigned off, char end
 /* Behind (?, as in (?i-s:...). */
 static unsigned read_with_flags(struct translation *t)
 {
-    unsigned outer = t->flags, on = take_flags(t), off = take(t, "-") ? take_flags(t) : 0;
+    unsigned outer = t->flags, on = take_flags(t), off = regexp_dialect_take(t, "-") ? take_flags(t) : 0;
 
-    if (t->at[-1] == '-' || !take(t, ":")) {
-        return fail(t, on != 0 && *t->at == ')' ? "flags for the whole pattern must be at its start"
-                                                : "unknown kind of group");
+    if (t->at[-1] == '-' || !regexp_dialect_take(t, ":")) {
+        return regexp_dialect_fail(t, on != 0 && *t->at == ')'
+                                          ? "flags for the whole pattern must be at its start"
+                                          : "unknown kind of group");
     }
     set_flags(t, on, off, ':');
     unsigned width = read_inside(t, UINT32_MAX);
@@ -325,33 +331,34 @@ static unsigned read_group(struct translation *t)
 {
     const char *from = t->at;
 
-    if (take(t, "?P<")) {
+    if (regexp_dialect_take(t, "?P<")) {
         return read_capture(t, take_name(t, ">"));
     }
-    if (take(t, "?P=")) {
+    if (regexp_dialect_take(t, "?P=")) {
         return put_reference(t, find_group(t, take_name(t, ")")));
     }
-    if (take(t, "?(")) {
+    if (regexp_dialect_take(t, "?(")) {
         unsigned group = take_number(t, 10, 3);
 
-        put(t, "(?(%u)", refer_to(t, group > 0 && take(t, ")") ? group : find_group(t, take_name(t, ")"))));
+        put(t, "(?(%u)",
+            refer_to(t, group > 0 && regexp_dialect_take(t, ")") ? group : find_group(t, take_name(t, ")"))));
         read_inside(t, 2);
         return VARIES;
     }
-    if (take(t, "?:") || take(t, "?>") || take(t, "?=") || take(t, "?!") || take(t, "?<=") ||
-        take(t, "?<!")) {
+    if (regexp_dialect_take(t, "?:") || regexp_dialect_take(t, "?>") || regexp_dialect_take(t, "?=") ||
+        regexp_dialect_take(t, "?!") || regexp_dialect_take(t, "?<=") || regexp_dialect_take(t, "?<!")) {
         uint64_t before = t->compiled;
 
         put(t, "(%.*s", (int)(t->at - from), from);
         unsigned width = read_inside(t, UINT32_MAX);
-        grow(t,
-             from[1] == '<' ? 3 * (t->compiled - before) : 0); /* PCRE2 takes 2,000 alternatives in these */
+        regexp_dialect_grow(t, from[1] == '<' ? 3 * (t->compiled - before)
+                                              : 0); /* PCRE2 takes 2,000 alternatives in these */
         if (from[1] == '<' && width == VARIES) {
-            return fail(t, "a lookbehind needs a fixed width of at most 255 characters");
+            return regexp_dialect_fail(t, "a lookbehind needs a fixed width of at most 255 characters");
         }
         return is_in(from[1], ":>") ? width : 0;
     }
-    return take(t, "?") ? read_with_flags(t) : read_capture(t, cursor_of(NULL, 0));
+    return regexp_dialect_take(t, "?") ? read_with_flags(t) : read_capture(t, cursor_of(NULL, 0));
 }
 
 /* ---- sequences ---- */
@@ -361,11 +368,11 @@ static void skip_comments(struct translation *t)
     while (has_more(t)) {
         bool verbose = (t->flags & VERBOSE) != 0;
 
-        if (take(t, "(?#")) {
+        if (regexp_dialect_take(t, "(?#")) {
             while (t->why == NULL && take_character(t) != ')') {
                 t->at += t->at[-1] == '\\' && t->at < t->end && is_in(*t->at, "\\)");
             }
-        } else if (verbose && take(t, "#")) {
+        } else if (verbose && regexp_dialect_take(t, "#")) {
             t->at += strcspn(t->at, "\n");
         } else if (verbose && is_in(*t->at, " \t\n\v\f\r")) {
             t->at++;
@@ -380,17 +387,17 @@ static bool take_repeat(struct translation *t, unsigned *ret_least, unsigned *re
 {
     const char *from = t->at;
 
-    if (take(t, "*") || take(t, "+") || take(t, "?")) {
+    if (regexp_dialect_take(t, "*") || regexp_dialect_take(t, "+") || regexp_dialect_take(t, "?")) {
         *ret_least = *from == '+';
         *ret_most = *from == '?' ? 1 : UINT32_MAX;
         return true;
     }
-    if (take(t, "{") && *t->at != '}') {
+    if (regexp_dialect_take(t, "{") && *t->at != '}') {
         *ret_least = *ret_most = take_number(t, 10, UINT32_MAX);
-        if (take(t, ",")) {
+        if (regexp_dialect_take(t, ",")) {
             *ret_most = *t->at == '}' ? UINT32_MAX : take_number(t, 10, UINT32_MAX);
         }
-        if (take(t, "}")) {
+        if (regexp_dialect_take(t, "}")) {
             return true;
         }
     }
@@ -403,11 +410,12 @@ static bool take_anchor(struct translation *t)
 {
     const char *word = (t->flags & ASCII) != 0 ? "[" ASCII_WORD "]" : "[" WORD "]";
 
-    if (take(t, "^") || take(t, "$")) {
+    if (regexp_dialect_take(t, "^") || regexp_dialect_take(t, "$")) {
         put(t, "%c", t->at[-1]);
-    } else if (take(t, "\\A") || take(t, "\\Z") || take(t, "\\z")) {
+    } else if (regexp_dialect_take(t, "\\A") || regexp_dialect_take(t, "\\Z") ||
+               regexp_dialect_take(t, "\\z")) {
         put(t, "\\%c", t->at[-1] == 'A' ? 'A' : 'z');
-    } else if (take(t, "\\b") || take(t, "\\B")) {
+    } else if (regexp_dialect_take(t, "\\b") || regexp_dialect_take(t, "\\B")) {
         bool differs = t->at[-1] == 'b';
 
         t->traits.uses_unicode |= (t->flags & ASCII) == 0;
@@ -438,18 +446,18 @@ static unsigned read_atom(struct translation *t)
 {
     unsigned least, most;
 
-    if (take(t, "(")) {
+    if (regexp_dialect_take(t, "(")) {
         return read_group(t);
     }
-    if (take(t, "\\")) {
+    if (regexp_dialect_take(t, "\\")) {
         return read_escape(t);
     }
-    if (take(t, "[")) {
+    if (regexp_dialect_take(t, "[")) {
         read_class(t);
-    } else if (take(t, ".")) {
+    } else if (regexp_dialect_take(t, ".")) {
         put(t, ".");
     } else if (take_repeat(t, &least, &most)) {
-        fail(t, "nothing to repeat");
+        regexp_dialect_fail(t, "nothing to repeat");
     } else {
         put(t, "\\x{%x}", take_character(t));
     }
@@ -469,11 +477,12 @@ static unsigned read_repeated(struct translation *t)
     }
     unsigned last = most != UINT32_MAX ? most : least;
     if (least > most || last > REPEAT_MAX) {
-        return fail(t, least > most ? "minimum is above maximum" : "more than 65535 repetitions");
+        return regexp_dialect_fail(t,
+                                   least > most ? "minimum is above maximum" : "more than 65535 repetitions");
     }
-    grow(t, is_group ? (t->compiled - before + (uint64_t)2 * ITEM_BYTES) * last : 0);
+    regexp_dialect_grow(t, is_group ? (t->compiled - before + (uint64_t)2 * ITEM_BYTES) * last : 0);
     put(t, most != UINT32_MAX ? "{%u,%u}" : "{%u,}", least, most);
-    if (take(t, "?") || take(t, "+")) {
+    if (regexp_dialect_take(t, "?") || regexp_dialect_take(t, "+")) {
         put(t, "%c", t->at[-1]);
     }
     t->traits.repeats_group |= (is_group || width == VARIES) && most > 1;
@@ -496,7 +505,7 @@ static unsigned read_alternatives(struct translation *t, unsigned most)
 {
     unsigned width = read_sequence(t);
 
-    while (t->why == NULL && --most > 0 && take(t, "|")) {
+    while (t->why == NULL && --most > 0 && regexp_dialect_take(t, "|")) {
         put(t, "|");
         width = read_sequence(t) == width ? width : VARIES;
     }
@@ -508,9 +517,9 @@ static bool take_global_flags(struct translation *t)
 {
     skip_comments(t);
     const char *from = t->at;
-    unsigned flags = take(t, "(?") ? take_flags(t) : 0;
+    unsigned flags = regexp_dialect_take(t, "(?") ? take_flags(t) : 0;
 
-    if (flags == 0 || !take(t, ")")) {
+    if (flags == 0 || !regexp_dialect_take(t, ")")) {
         t->at = from;
         return false;
     }
@@ -527,7 +536,7 @@ int regexp_dialect_translate(const char *pattern, size_t n, struct buf *out, str
     }
     read_alternatives(&t, UINT32_MAX);
     if (has_more(&t)) {
-        fail(&t, "unbalanced )");
+        regexp_dialect_fail(&t, "unbalanced )");
     }
     if (t.why != NULL) {
         return error_set(e, Q_INVALID, "invalid regular expression: %s (near byte %td)", t.why,

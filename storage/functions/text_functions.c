@@ -59,8 +59,8 @@ static bool is_inside_character(const char *p)
 }
 
 /* Where NEEDLE begins in TEXT, from 1; 0: nowhere. By characters it is found only where one begins. */
-static sqlite3_int64 find(const char *text, int text_bytes, const char *needle, int needle_bytes,
-                          bool by_characters)
+static sqlite3_int64 text_functions_find(const char *text, int text_bytes, const char *needle,
+                                         int needle_bytes, bool by_characters)
 {
     const char *found = memmem(text, (size_t)text_bytes, needle, (size_t)needle_bytes);
     sqlite3_int64 characters = 1;
@@ -98,8 +98,9 @@ static void sql_instr(sqlite3_context *context, UNUSED int n, sqlite3_value **ar
     } else if (needle == NULL || (text == NULL && text_bytes > 0)) {
         sqlite3_result_error_nomem(context);
     } else {
-        sqlite3_result_int64(context,
-                             text_bytes <= 0 ? 0 : find(text, text_bytes, needle, needle_bytes, !blobs));
+        sqlite3_result_int64(
+            context,
+            text_bytes <= 0 ? 0 : text_functions_find(text, text_bytes, needle, needle_bytes, !blobs));
     }
 }
 

@@ -115,7 +115,7 @@ static void begin_part(struct text_pattern *p)
     p->parts++;
 }
 
-static void parse(struct text_pattern *p, const uint8_t *at)
+static void text_pattern_parse(struct text_pattern *p, const uint8_t *at)
 {
     const struct text_wildcards *w = &p->wildcards;
     uint32_t c;
@@ -185,7 +185,7 @@ struct text_pattern *text_pattern_new(const struct text_wildcards *wildcards, co
     p->set = (struct set *)(p->part + parts);
     p->element = (struct element *)(p->set + sets);
     p->range = (struct range *)(p->element + n);
-    parse(p, pattern);
+    text_pattern_parse(p, pattern);
     for (uint32_t i = 0; i < p->parts; i++) {
         link_plain(&p->part[i], &p->element[p->part[i].first]);
     }
@@ -276,8 +276,8 @@ static bool find_plain(const struct text_pattern *p, const struct part *part, co
 }
 
 /* The first place at or behind *at where PART stands; *at is moved behind it. */
-static enum text_match find(const struct text_pattern *p, const struct part *part, const uint8_t **at,
-                            uint64_t *steps)
+static enum text_match text_pattern_find(const struct text_pattern *p, const struct part *part,
+                                         const uint8_t **at, uint64_t *steps)
 {
     if (part->plain) {
         return find_plain(p, part, at) ? TEXT_MATCHES : TEXT_DIFFERS;
@@ -331,7 +331,7 @@ enum text_match text_pattern_match(const struct text_pattern *p, const uint8_t *
             return part->count == 0 || ends_with(p, part, text, &steps) ? TEXT_MATCHES : TEXT_DIFFERS;
         }
         if (part->count > 0) {
-            enum text_match found = find(p, part, &text, &steps);
+            enum text_match found = text_pattern_find(p, part, &text, &steps);
             if (found != TEXT_MATCHES) {
                 return found;
             }

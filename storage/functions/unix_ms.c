@@ -19,7 +19,7 @@ struct reader {
     const char *wrong; /* the first cause; NULL: none so far */
 };
 
-static void check(struct reader *r, bool holds, const char *cause)
+static void unix_ms_check(struct reader *r, bool holds, const char *cause)
 {
     if (!holds && r->wrong == NULL) {
         r->wrong = cause;
@@ -32,7 +32,7 @@ static bool at_digit(const struct reader *r)
 }
 
 /* Moves over the next byte if it is one of BYTES. */
-static bool take(struct reader *r, const char *bytes)
+static bool unix_ms_take(struct reader *r, const char *bytes)
 {
     bool found = *r->at != '\0' && strchr(bytes, *r->at) != NULL;
 
@@ -47,7 +47,7 @@ static int read_digits(struct reader *r, int digits)
     for (; digits > 0 && at_digit(r); digits--) {
         value = value * 10 + (*r->at++ - '0');
     }
-    check(r, digits == 0, wrong_form);
+    unix_ms_check(r, digits == 0, wrong_form);
     return value;
 }
 
@@ -57,7 +57,7 @@ static int read_field(struct reader *r, int least, int most, const char *cause)
     int value = read_digits(r, 2);
     bool fits = value >= least && value <= most;
 
-    check(r, fits, cause);
+    unix_ms_check(r, fits, cause);
     return fits ? value : least;
 }
 
@@ -66,7 +66,7 @@ static int read_fraction(struct reader *r)
 {
     int ms = 0;
 
-    check(r, at_digit(r), wrong_form);
+    unix_ms_check(r, at_digit(r), wrong_form);
     for (int i = 0; i < FRACTION_DIGITS; i++) {
         ms = ms * 10 + (at_digit(r) ? *r->at++ - '0' : 0);
     }
@@ -80,11 +80,11 @@ static int read_offset(struct reader *r)
     static const char cause[] = "the offset must be at most 23:59";
     int sign = *r->at == '-' ? -1 : 1;
 
-    if (take(r, "Zz") || !take(r, "+-")) {
+    if (unix_ms_take(r, "Zz") || !unix_ms_take(r, "+-")) {
         return 0;
     }
     int minutes = 60 * read_field(r, 0, 23, cause);
-    if (take(r, ":") || at_digit(r)) {
+    if (unix_ms_take(r, ":") || at_digit(r)) {
         minutes += read_field(r, 0, 59, cause);
     }
     return sign * minutes;
@@ -95,11 +95,11 @@ static int64_t read_clock(struct reader *r)
 {
     int minutes = 60 * read_field(r, 0, 23, "the hour must be 00 to 23"), ms = 0;
 
-    if (take(r, ":")) {
+    if (unix_ms_take(r, ":")) {
         minutes += read_field(r, 0, 59, "the minute must be 00 to 59");
-        if (take(r, ":")) {
+        if (unix_ms_take(r, ":")) {
             ms = 1000 * read_field(r, 0, 60, "the second must be 00 to 60");
-            ms += take(r, ".,") ? read_fraction(r) : 0;
+            ms += unix_ms_take(r, ".,") ? read_fraction(r) : 0;
         }
     }
     return (int64_t)(minutes - read_offset(r)) * MINUTE_MS + ms;
@@ -109,14 +109,14 @@ static int64_t read_time(struct reader *r)
 {
     struct calendar_date month = {.year = read_digits(r, 4), .day = 1};
 
-    check(r, take(r, "-"), wrong_form);
+    unix_ms_check(r, unix_ms_take(r, "-"), wrong_form);
     month.month = read_field(r, 1, 12, "the month must be 01 to 12");
     int64_t days = calendar_days(month), ms = 0;
-    if (take(r, "-")) {
+    if (unix_ms_take(r, "-")) {
         int64_t next = calendar_days((struct calendar_date){month.year, month.month + 1, 1});
 
         days += read_field(r, 1, (int)(next - days), "the month has no such day") - 1;
-        ms = take(r, "Tt ") ? read_clock(r) : 0;
+        ms = unix_ms_take(r, "Tt ") ? read_clock(r) : 0;
     }
     return days * CALENDAR_DAY_S * 1000 + ms;
 }
@@ -165,7 +165,7 @@ static void sql_unix_ms(sqlite3_context *context, UNUSED int count, sqlite3_valu
     }
     struct reader r = {.at = text};
     int64_t ms = read_time(&r);
-    check(&r, r.at == text + n, wrong_form);
+    unix_ms_check(&r, r.at == text + n, wrong_form);
     if (r.wrong != NULL) {
         function_fail(context, "invalid: \"%.40s\" is no time: %s", text, r.wrong);
     } else {

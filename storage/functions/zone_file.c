@@ -40,7 +40,7 @@ static int64_t big_endian(const uint8_t *p, size_t n)
 
 /* ---- the rule at the end of the file, as in the variable TZ: CET-1CEST,M3.5.0,M10.5.0/3 ---- */
 
-static bool take(const char **at, char c)
+static bool zone_file_take(const char **at, char c)
 {
     bool is_there = **at == c;
 
@@ -60,9 +60,11 @@ static bool take_number(const char **at, int least, int most, int *ret_number)
 
 static bool take_duration(const char **at, int *ret_seconds)
 {
-    int sign = !take(at, '+') && take(at, '-') ? -1 : 1, hours = 0, minutes = 0, seconds = 0;
-    bool good = take_number(at, 0, 167, &hours) && (!take(at, ':') || take_number(at, 0, 59, &minutes)) &&
-                (!take(at, ':') || take_number(at, 0, 59, &seconds));
+    int sign = !zone_file_take(at, '+') && zone_file_take(at, '-') ? -1 : 1, hours = 0, minutes = 0,
+        seconds = 0;
+    bool good = take_number(at, 0, 167, &hours) &&
+                (!zone_file_take(at, ':') || take_number(at, 0, 59, &minutes)) &&
+                (!zone_file_take(at, ':') || take_number(at, 0, 59, &seconds));
 
     *ret_seconds = sign * (hours * CALENDAR_HOUR_S + minutes * 60 + seconds);
     return good;
@@ -70,27 +72,27 @@ static bool take_duration(const char **at, int *ret_seconds)
 
 static bool take_name(const char **at)
 {
-    bool quoted = take(at, '<');
+    bool quoted = zone_file_take(at, '<');
     size_t n = strspn(*at, quoted ? LETTERS "0123456789+-" : LETTERS);
 
     *at += n;
-    return n > 0 && (!quoted || take(at, '>'));
+    return n > 0 && (!quoted || zone_file_take(at, '>'));
 }
 
 /* No zone has a rule by the day of the year. */
 static bool take_change(const char **at, struct change *c)
 {
     c->seconds = 2 * CALENDAR_HOUR_S;
-    return take(at, ',') && take(at, 'M') && take_number(at, 1, 12, &c->month) && take(at, '.') &&
-           take_number(at, 1, 5, &c->week) && take(at, '.') && take_number(at, 0, 6, &c->weekday) &&
-           (!take(at, '/') || take_duration(at, &c->seconds));
+    return zone_file_take(at, ',') && zone_file_take(at, 'M') && take_number(at, 1, 12, &c->month) &&
+           zone_file_take(at, '.') && take_number(at, 1, 5, &c->week) && zone_file_take(at, '.') &&
+           take_number(at, 0, 6, &c->weekday) && (!zone_file_take(at, '/') || take_duration(at, &c->seconds));
 }
 
 static bool read_rule(struct zone_file *z, const char *at)
 {
     int behind; /* UTC, in seconds */
 
-    if (!take(&at, '\n')) {
+    if (!zone_file_take(&at, '\n')) {
         return false;
     }
     if (*at == '\n') {

@@ -76,21 +76,21 @@ static struct digest_table **place_of(const struct digest *d, const char *name)
 }
 
 /* NULL if there is none. */
-static struct digest_table *find(const struct digest *d, const char *name)
+static struct digest_table *digest_find(const struct digest *d, const char *name)
 {
     struct digest_table **place = place_of(d, name);
 
     return place != NULL ? *place : NULL;
 }
 
-static int grow(void *array, size_t count, size_t *cap, size_t size, struct error *e)
+static int digest_grow(void *array, size_t count, size_t *cap, size_t size, struct error *e)
 {
     return array_grow(array, count, cap, size) ? Q_OK : error_set(e, Q_NOMEM, "out of memory");
 }
 
 static int remember(struct digest *d, enum change_kind kind, struct digest_table *t, struct error *e)
 {
-    int rc = d->marks > 0 ? grow(&d->change, d->changes, &d->change_cap, sizeof *d->change, e) : Q_OK;
+    int rc = d->marks > 0 ? digest_grow(&d->change, d->changes, &d->change_cap, sizeof *d->change, e) : Q_OK;
 
     if (rc == Q_OK && d->marks > 0) {
         d->change[d->changes++] = (struct change){kind, t, t->sum, t->stale};
@@ -130,9 +130,9 @@ static void take_out(struct digest *d, struct digest_table *t)
 }
 
 /* T is given if that succeeds; no table has its name. */
-static int add(struct digest *d, struct digest_table *t, struct error *e)
+static int digest_add(struct digest *d, struct digest_table *t, struct error *e)
 {
-    int rc = grow(&d->table, d->count, &d->cap, sizeof(struct digest_table *), e);
+    int rc = digest_grow(&d->table, d->count, &d->cap, sizeof(struct digest_table *), e);
 
     rc = rc == Q_OK ? remember(d, CHANGE_ADDED, t, e) : rc;
     if (rc == Q_OK) {
@@ -142,7 +142,7 @@ static int add(struct digest *d, struct digest_table *t, struct error *e)
 }
 
 /* T may be freed at once. After an error it stays. */
-static int drop(struct digest *d, struct digest_table *t, struct error *e)
+static int digest_drop(struct digest *d, struct digest_table *t, struct error *e)
 {
     int rc = remember(d, CHANGE_REMOVED, t, e);
 
@@ -158,7 +158,7 @@ static int drop(struct digest *d, struct digest_table *t, struct error *e)
 int digest_savepoint(struct digest *d, struct error *e)
 {
     assert(d->rows.pending == NULL); /* the statement before was followed, or rolled back */
-    int rc = grow(&d->mark, d->marks, &d->mark_cap, sizeof *d->mark, e);
+    int rc = digest_grow(&d->mark, d->marks, &d->mark_cap, sizeof *d->mark, e);
 
     if (rc == Q_OK) {
         d->serial = ++d->last_serial;
@@ -239,7 +239,7 @@ static void on_change(void *context, UNUSED sqlite3 *db, int operation, const ch
         d->watcher(d->watcher_ctx, name, operation, before, after);
     }
     if (t == NULL || strcmp(t->name, name) != 0) {
-        t = find(d, name);
+        t = digest_find(d, name);
     }
     /* A table that is not known is not counted, or is created by this very statement: digest_follow() will
      * scan it. */
@@ -326,16 +326,16 @@ static int check_names(struct digest *d, const struct digest_table *t, struct er
 static int follow_table(struct digest *d, const char *name, digest_sum schema, const struct saved *saved,
                         struct error *e)
 {
-    struct digest_table *t = find(d, name);
+    struct digest_table *t = digest_find(d, name);
 
     if (t != NULL && t->schema == schema) {
         t->seen = true;
         return Q_OK;
     }
-    if ((t != NULL && drop(d, t, e)) || digest_table_new(d->db, name, schema, &t, e)) {
+    if ((t != NULL && digest_drop(d, t, e)) || digest_table_new(d->db, name, schema, &t, e)) {
         return (int)e->code;
     }
-    if (add(d, t, e)) {
+    if (digest_add(d, t, e)) {
         digest_table_free(t);
         return (int)e->code;
     }
@@ -398,7 +398,7 @@ static int follow_schema(struct digest *d, int64_t version, const struct saved *
     for (size_t i = d->count; rc == Q_OK && i-- > 0;) {
         struct digest_table *t = d->table[i];
         if (!t->seen) {
-            rc = drop(d, t, e);
+            rc = digest_drop(d, t, e);
         }
     }
     if (rc == Q_OK) {
@@ -519,8 +519,8 @@ int digest_settle(struct digest *d, struct error *e)
 
 int digest_swap(struct digest *d, const char *a, const char *b, struct error *e)
 {
-    struct digest_table *first = find(d, a);
-    struct digest_table *second = find(d, b);
+    struct digest_table *first = digest_find(d, a);
+    struct digest_table *second = digest_find(d, b);
 
     if (first == NULL || second == NULL || first->seed != second->seed) {
         return error_set(e, Q_CORRUPT, "the digest does not know tables %s and %s as a pair", a, b);
@@ -679,7 +679,7 @@ int digest_follow(struct digest *d, struct error *e)
         rc = follow_schema(d, version, &(struct saved){.tables = NULL}, e);
     }
     rc = rc == Q_OK ? scan_stale(d, e) : rc;
-    struct digest_table *sequence = rc == Q_OK ? find(d, "sqlite_sequence") : NULL;
+    struct digest_table *sequence = rc == Q_OK ? digest_find(d, "sqlite_sequence") : NULL;
     return sequence != NULL ? scan_changed(d, sequence, e) : rc;
 }
 
@@ -753,7 +753,7 @@ int64_t digest_schema_version(const struct digest *d)
 
 uint64_t digest_table_version(const struct digest *d, const char *name)
 {
-    const struct digest_table *t = find(d, name);
+    const struct digest_table *t = digest_find(d, name);
 
     return t != NULL ? (uint64_t)t->sum : 0;
 }
@@ -770,14 +770,14 @@ uint64_t digest_clients_version(const struct digest *d)
 
 uint64_t digest_table_made(const struct digest *d, const char *name)
 {
-    const struct digest_table *t = find(d, name);
+    const struct digest_table *t = digest_find(d, name);
 
     return t != NULL ? t->made : 0;
 }
 
 const char *digest_table_rowid(const struct digest *d, const char *name)
 {
-    const struct digest_table *t = find(d, name);
+    const struct digest_table *t = digest_find(d, name);
 
     return t != NULL ? t->rowid : NULL;
 }

@@ -29,7 +29,7 @@ static int all_or_nothing(sqlite3 *db, const char *const *sql, struct error *e)
     return rc;
 }
 
-static int create(sqlite3 *db, struct error *e)
+static int state_create(sqlite3 *db, struct error *e)
 {
     int64_t tables;
 
@@ -113,7 +113,7 @@ int state_open(sqlite3 *db, bool adopt, struct store_position *ret_state, struct
     int64_t mine;
     int rc = statement_ask(db, STATE_EXISTS_SQL, NULL, &mine, e);
 
-    rc = rc == 0 && mine == 0 ? create(db, e) : rc;
+    rc = rc == 0 && mine == 0 ? state_create(db, e) : rc;
     rc = rc == 0 ? state_read(db, ret_state, ret_digest, &recorded, e) : rc;
     buf_put_u8(&recorded, 0);
     rc = rc == 0 ? buf_check(&recorded, "the recorded SQLite", e) : rc;

@@ -110,7 +110,7 @@ static bool is_refused(const struct rules *rules, const char *name, bool reads)
     return one_of(rules->nobody, name) || (!reads && one_of(rules->readers, name));
 }
 
-static int refuse(struct authorizer *a, const char *before, const char *name, const char *after)
+static int authorizer_refuse(struct authorizer *a, const char *before, const char *name, const char *after)
 {
     a->refused = true;
     snprintf(a->reason, sizeof a->reason, "%s%s%s", before, name != NULL ? name : "", after);
@@ -213,7 +213,7 @@ static int judge_pragma(struct authorizer *a, const char *name, const char *valu
     bool replicated = a->writer && a->pragma == NULL;
 
     if (p == NULL && !replicated) {
-        return refuse(a, "PRAGMA ", name, " is not allowed: it is unknown");
+        return authorizer_refuse(a, "PRAGMA ", name, " is not allowed: it is unknown");
     }
     bool writes = p != NULL && p->setting == WRITES && (value != NULL || p->audience == NOBODY);
     if (a->pragma != NULL && writes && p->audience == NOBODY) {
@@ -232,38 +232,39 @@ static int judge_pragma(struct authorizer *a, const char *name, const char *valu
         return SQLITE_OK;
     }
     if (writes && !replicated) {
-        return refuse(a, AUTHORIZER_WRITE_REFUSED, NULL, "");
+        return authorizer_refuse(a, AUTHORIZER_WRITE_REFUSED, NULL, "");
     }
     if (!replicated && (value != NULL ? p->setting != SELECTS && changes_nothing(a, p, name, value)
                                       : p->audience == NOBODY && p->setting != REFUSED)) {
         return SQLITE_IGNORE;
     }
     if (p == NULL || p->audience == NOBODY) {
-        return refuse(a, "PRAGMA ", name,
-                      " is not allowed: it would act on one node's connection or file alone");
+        return authorizer_refuse(a, "PRAGMA ", name,
+                                 " is not allowed: it would act on one node's connection or file alone");
     }
     if (value != NULL && !replicated && is_foreign_keys(name)) {
-        return refuse(a, "PRAGMA foreign_keys cannot be ", is_on(value) ? "turned on" : "turned off",
-                      is_on(value) ? ": this cluster does not enforce them (option foreign-keys)"
-                                   : " for a request that only reads");
+        return authorizer_refuse(a, "PRAGMA foreign_keys cannot be ",
+                                 is_on(value) ? "turned on" : "turned off",
+                                 is_on(value) ? ": this cluster does not enforce them (option foreign-keys)"
+                                              : " for a request that only reads");
     }
     if (value != NULL && !a->writer && find_flag(name) != NULL) {
-        return refuse(a, "PRAGMA ", name, " cannot be turned on for a request that only reads");
+        return authorizer_refuse(a, "PRAGMA ", name, " cannot be turned on for a request that only reads");
     }
     if (value != NULL && !replicated && sqlite3_stricmp(name, "writable_schema") == 0) {
-        return refuse(
+        return authorizer_refuse(
             a, "PRAGMA ", name,
             " may be read but not set: make a database file of a dump that has it (sqlite3 FILE <DUMP), and "
             "load that file");
     }
     if (value != NULL && p->setting != SELECTS) {
-        return refuse(a, "PRAGMA ", name,
-                      replicated ? " may be read but not set"
-                                 : " may be read but not set: all nodes work with the same value");
+        return authorizer_refuse(a, "PRAGMA ", name,
+                                 replicated ? " may be read but not set"
+                                            : " may be read but not set: all nodes work with the same value");
     }
     if (p->audience == READERS && a->writer) {
-        return refuse(a, "PRAGMA ", name,
-                      " is not allowed in what is replicated: nodes may answer differently");
+        return authorizer_refuse(a, "PRAGMA ", name,
+                                 " is not allowed in what is replicated: nodes may answer differently");
     }
     return SQLITE_OK;
 }
@@ -272,7 +273,7 @@ static int judge_read(struct authorizer *a, const char *table)
 {
     if (table != NULL &&
         (is_refused(&tables, table, !a->writer) || (a->permits && one_of(invented, table)))) {
-        return refuse(a, "table ", table, " is not allowed: nodes may answer differently");
+        return authorizer_refuse(a, "table ", table, " is not allowed: nodes may answer differently");
     }
     return SQLITE_OK;
 }
@@ -287,11 +288,11 @@ static bool is_place(const struct authorizer *a, const char *table, const char *
 static int judge_function(struct authorizer *a, const char *name)
 {
     if (is_refused(&functions, name, !a->writer)) {
-        return refuse(a, "function ", name, " is not allowed: nodes may answer differently");
+        return authorizer_refuse(a, "function ", name, " is not allowed: nodes may answer differently");
     }
     enum function_kind kind = a->permits ? function_list_find(name) : FUNCTION_SQLITES;
     if (kind <= FUNCTION_LOCAL || (kind == FUNCTION_CLIENTS && !a->sets_flags)) {
-        return refuse(
+        return authorizer_refuse(
             a, "function ", name,
             " is not allowed in what is replicated: it is not SQLite's own, and other nodes may lack it");
     }
@@ -302,15 +303,17 @@ static int judge_function(struct authorizer *a, const char *name)
 static int judge_change(struct authorizer *a, const char *name, const char *table)
 {
     if (!a->owns && (is_own(name) || is_own(table))) {
-        return refuse(a, is_own(name) ? name : table, NULL,
-                      " is reserved: names that begin with " AUTHORIZER_OWN_PREFIX " are the store's own");
+        return authorizer_refuse(a, is_own(name) ? name : table, NULL,
+                                 " is reserved: names that begin with " AUTHORIZER_OWN_PREFIX
+                                 " are the store's own");
     }
     return SQLITE_OK;
 }
 
 static int refuse_temp(struct authorizer *a)
 {
-    return refuse(a, "TEMP objects", NULL, " are not allowed: they live in one node's connection alone");
+    return authorizer_refuse(a, "TEMP objects", NULL,
+                             " are not allowed: they live in one node's connection alone");
 }
 
 static bool is_temp(const char *database)
@@ -350,11 +353,11 @@ static bool is_too_deep(const struct authorizer *a, const char *inside)
 static int judge_rows(struct authorizer *a, const char *table, const char *inside)
 {
     if (is_too_deep(a, inside)) {
-        return refuse(a, "triggers and foreign keys", NULL,
-                      " are nested too deeply: the limit is 1000 levels");
+        return authorizer_refuse(a, "triggers and foreign keys", NULL,
+                                 " are nested too deeply: the limit is 1000 levels");
     }
     if (table != NULL && is_refused(&tables, table, false)) {
-        return refuse(a, "table ", table, " is not allowed: nodes may answer differently");
+        return authorizer_refuse(a, "table ", table, " is not allowed: nodes may answer differently");
     }
     if (table != NULL && sqlite3_strnicmp(table, "sqlite_stat", 11) == 0) {
         a->planner = a->statistics = true;
@@ -398,12 +401,12 @@ static int guard_table(struct authorizer *a, const char *table, bool writes, con
             continue;
         }
         if (inside != NULL && sqlite3_stricmp(inside, own_trigger) != 0) {
-            return refuse(
+            return authorizer_refuse(
                 a, "table ", table,
                 " cannot be used inside a view, a trigger or WITH: name it in the statement itself");
         }
         if ((a->held & (needed | RIGHT_ALL)) == 0) {
-            return refuse(a, "permission denied for table ", table, "");
+            return authorizer_refuse(a, "permission denied for table ", table, "");
         }
     }
     return SQLITE_OK;
@@ -446,8 +449,8 @@ static void tell_read(struct touched_tables *reads, int action, const char *tabl
     }
 }
 
-static int judge(void *context, int action, const char *third, const char *fourth, const char *database,
-                 const char *inside)
+static int authorizer_judge(void *context, int action, const char *third, const char *fourth,
+                            const char *database, const char *inside)
 {
     struct authorizer *a = CAST(struct authorizer, context, AUTHORIZER_MAGIC);
 
@@ -458,7 +461,7 @@ static int judge(void *context, int action, const char *third, const char *fourt
         return SQLITE_OK;
     }
     if (authorizer_ends(a)) {
-        return refuse(a, "compiling this statement", NULL, " takes too long");
+        return authorizer_refuse(a, "compiling this statement", NULL, " takes too long");
     }
     if (a->guards && guard(a, action, third, fourth, inside) != SQLITE_OK) {
         return SQLITE_DENY;
@@ -488,21 +491,22 @@ static int judge(void *context, int action, const char *third, const char *fourt
             return SQLITE_OK; /* it writes, so it does not run there */
         }
         if (is_own(third)) {
-            return refuse(a, "ANALYZE of the store's own ", third,
-                          " is not allowed: name a table, as in ANALYZE t");
+            return authorizer_refuse(a, "ANALYZE of the store's own ", third,
+                                     " is not allowed: name a table, as in ANALYZE t");
         }
         return judge_definition(a, third, NULL, database);
     case SQLITE_REINDEX: return judge_reindex(a, third, database);
     case SQLITE_CREATE_VTABLE:
         if (!one_of(modules, fourth)) {
-            return refuse(a, "virtual tables of module ", fourth, " are not allowed");
+            return authorizer_refuse(a, "virtual tables of module ", fourth, " are not allowed");
         }
         return judge_definition(a, third, NULL, database);
     case SQLITE_TRANSACTION:
-        return refuse(a, third, NULL, " is not allowed: each request is a transaction of its own");
-    case SQLITE_SAVEPOINT: return refuse(a, "SAVEPOINT, RELEASE and ROLLBACK TO", NULL, " are not allowed");
-    case SQLITE_ATTACH: return refuse(a, "ATTACH", NULL, " is not allowed");
-    case SQLITE_DETACH: return refuse(a, "DETACH", NULL, " is not allowed");
+        return authorizer_refuse(a, third, NULL, " is not allowed: each request is a transaction of its own");
+    case SQLITE_SAVEPOINT:
+        return authorizer_refuse(a, "SAVEPOINT, RELEASE and ROLLBACK TO", NULL, " are not allowed");
+    case SQLITE_ATTACH: return authorizer_refuse(a, "ATTACH", NULL, " is not allowed");
+    case SQLITE_DETACH: return authorizer_refuse(a, "DETACH", NULL, " is not allowed");
     case SQLITE_CREATE_TEMP_TABLE:
     case SQLITE_CREATE_TEMP_INDEX:
     case SQLITE_CREATE_TEMP_VIEW:
@@ -512,13 +516,13 @@ static int judge(void *context, int action, const char *third, const char *fourt
     case SQLITE_DROP_TEMP_VIEW:
     case SQLITE_DROP_TEMP_TRIGGER: return refuse_temp(a);
     }
-    return refuse(a, "this kind of statement", NULL, " is not allowed");
+    return authorizer_refuse(a, "this kind of statement", NULL, " is not allowed");
 }
 
 int authorizer_attach(struct authorizer *a, sqlite3 *db, bool writer, struct error *e)
 {
     *a = (struct authorizer){.magic = AUTHORIZER_MAGIC, .db = db, .writer = writer};
-    int rc = sqlite3_set_authorizer(db, judge, a);
+    int rc = sqlite3_set_authorizer(db, authorizer_judge, a);
     return rc == SQLITE_OK ? Q_OK : sql_error(db, rc, "setting the authorizer", e);
 }
 

@@ -80,7 +80,7 @@ const char *build_sqlite(void)
     return sqlite3_libversion();
 }
 
-static bool has(const char *text, const char *word, size_t n)
+static bool build_has(const char *text, const char *word, size_t n)
 {
     while (*text != '\0' && (strncmp(text, word, n) != 0 || (text[n] != ' ' && text[n] != '\0'))) {
         text += strcspn(text, " ");
@@ -96,7 +96,7 @@ static int missing(const char *text, const char *other, bool architecture, const
     size_t n = strcspn(text, " ");
 
     while (n > 0 && ((strncmp(text, ARCHITECTURE, sizeof ARCHITECTURE - 1) == 0) != architecture ||
-                     has(other, text, n))) {
+                     build_has(other, text, n))) {
         text += n + (text[n] == ' ');
         n = strcspn(text, " ");
     }

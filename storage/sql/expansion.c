@@ -48,7 +48,7 @@ struct graph {
 };
 
 /* A new item of SIZE bytes at the end; NULL: no memory. */
-static void *add(struct graph *g, struct list *l, size_t size)
+static void *expansion_add(struct graph *g, struct list *l, size_t size)
 {
     if (!array_grow(&l->items, l->count, &l->room, size)) {
         g->failed = true;
@@ -64,7 +64,7 @@ static struct part *part_at(const struct graph *g, uint32_t i)
 
 static uint32_t add_part(struct graph *g, const struct token *name, uint32_t with)
 {
-    struct part *p = add(g, &g->parts, sizeof *p);
+    struct part *p = expansion_add(g, &g->parts, sizeof *p);
 
     if (p == NULL) {
         return 0;
@@ -96,7 +96,7 @@ struct reader {
 
 static void add_table(struct reader *r, struct level *l, const struct token *name)
 {
-    struct named *n = add(r->g, &r->g->tables, sizeof *n);
+    struct named *n = expansion_add(r->g, &r->g->tables, sizeof *n);
 
     if (n != NULL) {
         struct part *p = part_at(r->g, l->part);
@@ -108,7 +108,7 @@ static void add_table(struct reader *r, struct level *l, const struct token *nam
 
 static void open_with(struct reader *r, struct level *l)
 {
-    uint32_t *around = add(r->g, &r->g->withs, sizeof *around);
+    uint32_t *around = expansion_add(r->g, &r->g->withs, sizeof *around);
 
     if (around != NULL) {
         *around = l->with;
@@ -228,7 +228,7 @@ static bool same_name(const struct token *a, const struct token *b)
 }
 
 /* What N names: an expression of the nearest WITH that has one of that name, or a view; NULL: a table. */
-static struct part *find(const struct graph *g, const struct named *n)
+static struct part *expansion_find(const struct graph *g, const struct named *n)
 {
     uint32_t with = n->with;
 
@@ -259,7 +259,7 @@ static void count(const struct graph *g, struct part *p, unsigned depth)
     p->counting = true;
     for (uint32_t i = p->first; i != NONE;) {
         const struct named *n = (const struct named *)g->tables.items + i;
-        struct part *named = find(g, n);
+        struct part *named = expansion_find(g, n);
 
         if (named != NULL &&
             !named->counting) { /* a recursive one names itself, and is not copied for that */
@@ -287,7 +287,7 @@ static int refuse_depth(struct error *e)
         DEPTH_MAX - 1, EXPANSION_DEPTH_MAX);
 }
 
-static int check(const struct graph *g, struct part *p, uint64_t words_there, struct error *e)
+static int check_expansion(const struct graph *g, struct part *p, uint64_t words_there, struct error *e)
 {
     if (p->copies == 0) {
         count(g, p, 0);
@@ -500,7 +500,7 @@ static int check_statement(sqlite3 *db, const struct token_statement *s, bool ma
     rc = g->tables.count > 0 ? add_views(db, r, &texts, e) : 0;
     rc = rc == 0 && g->failed ? error_set(e, Q_NOMEM, "out of memory") : rc;
     for (uint32_t i = makes_view ? 1 : 0; rc == 0 && i < (makes_view ? g->parts.count : 1); i++) {
-        rc = check(g, part_at(g, i), words_there, e);
+        rc = check_expansion(g, part_at(g, i), words_there, e);
     }
     buf_close(&texts);
     return rc;

@@ -135,7 +135,7 @@ static bool is_from_schema(const char *at, const char *end)
 
 /* Copies the statement from FROM to END. Expressions have neither a schema nor arguments, so main. and () go.
  */
-static void copy(const char *from, const char *end, struct listing *l, struct buf *out)
+static void own_tables_copy(const char *from, const char *end, struct listing *l, struct buf *out)
 {
     struct token before[2] = {{.kind = TOKEN_OTHER, .p = ""}, {.kind = TOKEN_OTHER, .p = ""}}, t;
     const char *at = from, *copied = from, *behind;
@@ -230,7 +230,7 @@ bool own_tables_hide(const char **sql, const char *end, bool keys_expire, struct
     for (const char *at = l.at; token_next(&at, s.to, &t);) {
         l.rowid = l.rowid || is_rowid(&t);
     }
-    copy(l.at, s.to, &l, &rest);
+    own_tables_copy(l.at, s.to, &l, &rest);
     if (l.any) {
         buf_put_bytes(out, s.from, (size_t)(l.at - s.from));
         put_expressions(&l, out);

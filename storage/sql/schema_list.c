@@ -45,7 +45,7 @@ static void free_object(struct schema_object *o)
     free(o->sql);
 }
 
-static int add(struct schema_list *l, sqlite3_stmt *row, struct error *e)
+static int schema_list_add(struct schema_list *l, sqlite3_stmt *row, struct error *e)
 {
     struct schema_object o = {
         .type = copy_text(row, 0),
@@ -80,7 +80,7 @@ int schema_list_read(sqlite3 *db, struct schema_list *ret_list, struct error *e)
     int rc = statement_new(db, list_sql, &rows, e);
 
     while (statement_next(rows, "reading the schema", &rc, e)) {
-        rc = add(&l, rows, e);
+        rc = schema_list_add(&l, rows, e);
     }
     sqlite3_finalize(rows);
     if (rc != 0) {

@@ -13,7 +13,7 @@ struct database_file {
 };
 
 /* Why SQLite's last call failed. */
-static int failed(const struct database_file *d, const char *what, struct error *e)
+static int database_file_failed(const struct database_file *d, const char *what, struct error *e)
 {
     sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
     int why = vfs->xGetLastError != NULL ? vfs->xGetLastError(vfs, 0, NULL) : 0;
@@ -33,7 +33,7 @@ int database_file_open(const char *path, struct database_file **ret_database, st
     d->file = (sqlite3_file *)(d + 1);
     int rc = vfs->xOpen(vfs, d->path, d->file, SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_READONLY, NULL);
     if (rc != SQLITE_OK) {
-        rc = failed(d, "open", e);
+        rc = database_file_failed(d, "open", e);
         database_file_close(d);
         return rc;
     }
@@ -57,7 +57,7 @@ int database_file_size(struct database_file *d, uint64_t *ret_size, struct error
     sqlite3_int64 size;
 
     if (d->file->pMethods->xFileSize(d->file, &size) != SQLITE_OK) {
-        return failed(d, "get the size of", e);
+        return database_file_failed(d, "get the size of", e);
     }
     *ret_size = (uint64_t)size;
     return 0;
@@ -75,7 +75,7 @@ int database_file_read(struct database_file *d, uint64_t offset, void *p, size_t
         return 0;
     }
     if (rc != SQLITE_IOERR_SHORT_READ) {
-        return failed(d, "read", e);
+        return database_file_failed(d, "read", e);
     }
     if ((rc = database_file_size(d, &size, e)) == 0) {
         *ret_n = size > offset ? (size_t)(size - offset) : 0;

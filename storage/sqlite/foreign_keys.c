@@ -11,7 +11,7 @@ static int out_of_memory(struct error *e)
     return error_set(e, Q_NOMEM, "out of memory for checking foreign keys");
 }
 
-static int refuse(sqlite3_stmt *row, struct error *e)
+static int foreign_keys_refuse(sqlite3_stmt *row, struct error *e)
 {
     const char *child = (const char *)sqlite3_column_text(row, 0),
                *parent = (const char *)sqlite3_column_text(row, 2);
@@ -38,7 +38,7 @@ static int check_table(sqlite3 *db, const char *name, struct error *e)
     int rc = sqlite3_prepare_v2(db, sql, -1, &rows, NULL);
     sqlite3_free(sql);
     rc = rc == SQLITE_OK ? sqlite3_step(rows) : rc;
-    rc = rc == SQLITE_ROW                                   ? refuse(rows, e)
+    rc = rc == SQLITE_ROW                                   ? foreign_keys_refuse(rows, e)
          : rc == SQLITE_DONE || (rc & 0xff) == SQLITE_ERROR ? 0
                                                             : sql_error(db, rc, "checking foreign keys", e);
     sqlite3_finalize(rows);

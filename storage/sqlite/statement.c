@@ -162,8 +162,8 @@ int statement_run_with(sqlite3 *db, const char *sql, const char *what, struct er
     return rc;
 }
 
-static int ask(sqlite3 *db, const char *sql, const char *what, sqlite3_stmt **ret_row, bool *ret_found,
-               struct error *e)
+static int ask_statement(sqlite3 *db, const char *sql, const char *what, sqlite3_stmt **ret_row,
+                         bool *ret_found, struct error *e)
 {
     int rc = statement_new(db, sql, ret_row, e);
 
@@ -175,7 +175,7 @@ int statement_ask(sqlite3 *db, const char *sql, const char *what, int64_t *ret_i
 {
     sqlite3_stmt *row = NULL;
     bool found;
-    int rc = ask(db, sql, what, &row, &found, e);
+    int rc = ask_statement(db, sql, what, &row, &found, e);
 
     if (found) {
         *ret_integer = sqlite3_column_int64(row, 0);
@@ -188,7 +188,7 @@ int statement_ask_long(sqlite3 *db, const char *sql, const char *what, struct bu
 {
     sqlite3_stmt *row = NULL;
     bool found;
-    int rc = ask(db, sql, what, &row, &found, e);
+    int rc = ask_statement(db, sql, what, &row, &found, e);
 
     if (found && sqlite3_column_type(row, 0) != SQLITE_NULL) {
         const unsigned char *p = sqlite3_column_text(row, 0);
@@ -238,7 +238,7 @@ int statement_ask_text(sqlite3 *db, const char *sql, const char *what, char *ret
 {
     sqlite3_stmt *row = NULL;
     bool found;
-    int rc = ask(db, sql, what, &row, &found, e);
+    int rc = ask_statement(db, sql, what, &row, &found, e);
     const char *text = found ? (const char *)sqlite3_column_text(row, 0) : NULL;
 
     sqlite3_snprintf(size, ret_text, "%s", text != NULL ? text : "");

@@ -122,7 +122,7 @@ static int compile_again(struct kv *kv, struct error *e)
 }
 
 /* After a statement failed with RC: what is too large is the client's fault. */
-static int failed(struct kv *kv, int rc, struct buf *result, struct error *e)
+static int kv_failed(struct kv *kv, int rc, struct buf *result, struct error *e)
 {
     if (rc != SQLITE_TOOBIG) {
         return sql_error(kv->db, rc, "key-value store", e);
@@ -214,7 +214,7 @@ static int write_key(struct kv *kv, enum command_op op, const struct kv_command 
     }
     statement_end(row);
     if (rc != SQLITE_ROW && rc != SQLITE_DONE) {
-        return failed(kv, rc, result, e);
+        return kv_failed(kv, rc, result, e);
     }
     bool done = condition_holds(c, version);
     bool existed = version != 0;
@@ -226,7 +226,7 @@ static int write_key(struct kv *kv, enum command_op op, const struct kv_command 
         version = 0;
     }
     if (rc != SQLITE_OK) {
-        return failed(kv, rc, result, e);
+        return kv_failed(kv, rc, result, e);
     }
     put_outcome(result, op == COMMAND_KV_PUT ? RESULT_KV_PUT : RESULT_KV_DELETE, done, version);
     if (op == COMMAND_KV_DELETE) {
@@ -259,7 +259,7 @@ static int get_key(struct kv *kv, const struct kv_command *c, struct buf *result
         buf_put_blob(result, NULL, 0);
     }
     statement_end(row);
-    return rc == SQLITE_ROW || rc == SQLITE_DONE ? 0 : failed(kv, rc, result, e);
+    return rc == SQLITE_ROW || rc == SQLITE_DONE ? 0 : kv_failed(kv, rc, result, e);
 }
 
 void kv_range_of(const struct kv_command *c, struct kv_range *r)
@@ -327,7 +327,7 @@ static int list_keys(struct kv *kv, const struct kv_command *c, struct result_sp
     buf_put_u8(result, 0);
     buf_put_u8(result, rc == SQLITE_ROW);
     statement_end(row);
-    return rc == SQLITE_ROW || rc == SQLITE_DONE ? 0 : failed(kv, rc, result, e);
+    return rc == SQLITE_ROW || rc == SQLITE_DONE ? 0 : kv_failed(kv, rc, result, e);
 }
 
 int kv_run(struct kv *kv, const struct command *command, struct buf *result, struct error *e)

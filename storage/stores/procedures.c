@@ -25,7 +25,7 @@ static void forget_statements(struct procedure *p)
     p->next = p->body;
 }
 
-static void forget(struct procedure *p)
+static void procedures_forget(struct procedure *p)
 {
     if (p == NULL) {
         return;
@@ -54,7 +54,7 @@ void procedures_use_rules(struct procedures *p, uint8_t rules)
 void procedures_close(struct procedures *p)
 {
     for (size_t i = 0; i < PROCEDURES_KEPT; i++) {
-        forget(p->kept[i]);
+        procedures_forget(p->kept[i]);
         p->kept[i] = NULL;
     }
     sqlite3_finalize(p->find);
@@ -199,8 +199,8 @@ static int out_of_memory(struct error *e)
 }
 
 /* PARAMETERS.p NULL: those that the body uses. */
-static int load(const char *name, size_t n, struct stores_text parameters, struct stores_text body,
-                struct procedure **ret_procedure, struct error *e)
+static int procedures_load(const char *name, size_t n, struct stores_text parameters, struct stores_text body,
+                           struct procedure **ret_procedure, struct error *e)
 {
     struct procedure *p = calloc(1, sizeof *p);
 
@@ -210,7 +210,7 @@ static int load(const char *name, size_t n, struct stores_text parameters, struc
         p->source = calloc(1, parameters.n + body.n + 2);
     }
     if (p == NULL || p->name == NULL || p->words == NULL || p->source == NULL) {
-        forget(p);
+        procedures_forget(p);
         return out_of_memory(e);
     }
     memcpy(p->source, parameters.p != NULL ? parameters.p : "", parameters.n);
@@ -220,7 +220,7 @@ static int load(const char *name, size_t n, struct stores_text parameters, struc
     p->body = p->next = p->source + parameters.n + 1;
     p->body_end = p->body + body.n;
     if (read_parameters(p, e)) {
-        forget(p);
+        procedures_forget(p);
         return (int)e->code;
     }
     *ret_procedure = p;
@@ -325,7 +325,7 @@ static int load_of_store(const struct procedures *p, struct stores_text name, co
         }
         one.body = (struct stores_text){joined, (size_t)n};
     }
-    int rc = load(name.p, name.n, one.parameters, one.body, ret_procedure, e);
+    int rc = procedures_load(name.p, name.n, one.parameters, one.body, ret_procedure, e);
     free(joined);
     if (rc == 0) {
         stores_ends(&one, (*ret_procedure)->tables);
@@ -345,7 +345,7 @@ static int find_in_stores(struct procedures *p, const struct stores_procedure *o
     preface = preface != NULL && !has_table(p->db, RETENTION_STATUS_TABLE) ? preface : NULL;
     if (!is_kept(*place, name, one->name.n) || (*place)->tables[0][0] == '\0' ||
         (*place)->preface != preface) {
-        forget(*place);
+        procedures_forget(*place);
         *place = NULL;
         int rc = load_of_store(p, one->name, preface, place, e);
         if (rc != 0) {
@@ -377,9 +377,9 @@ static int find_in_table(struct procedures *p, const char *name, size_t n, struc
     sqlite3_bind_text(p->find, 1, name, (int)n, SQLITE_STATIC);
     int step = sqlite3_step(p->find);
     if (step == SQLITE_ROW && (!is_kept(*place, name, n) || !is_as_before(*place, p->find))) {
-        forget(*place);
+        procedures_forget(*place);
         *place = NULL;
-        rc = load(name, n, text_of(p->find, 0, false), text_of(p->find, 1, true), place, e);
+        rc = procedures_load(name, n, text_of(p->find, 0, false), text_of(p->find, 1, true), place, e);
     } else if (step != SQLITE_ROW && step != SQLITE_DONE && step != SQLITE_ERROR) {
         rc = sql_error(p->db, step, "reading a procedure", e);
     }

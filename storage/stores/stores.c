@@ -58,7 +58,7 @@ static bool is_named(const struct stores_procedure *p, const char *name, size_t 
 }
 
 /* The procedure NAME, or, if that is NULL, number I of all. */
-static bool find(const char *name, size_t n, unsigned i, struct stores_procedure *ret_procedure)
+static bool find_stores(const char *name, size_t n, unsigned i, struct stores_procedure *ret_procedure)
 {
     for (size_t k = 0; k < sizeof stores / sizeof stores[0]; k++) {
         const char *at = stores[k];
@@ -75,12 +75,12 @@ static bool find(const char *name, size_t n, unsigned i, struct stores_procedure
 
 bool stores_procedure(unsigned i, struct stores_procedure *ret_procedure)
 {
-    return find(NULL, 0, i, ret_procedure);
+    return find_stores(NULL, 0, i, ret_procedure);
 }
 
 bool stores_find(const char *name, size_t n, struct stores_procedure *ret_procedure)
 {
-    return find(name, n, 0, ret_procedure);
+    return find_stores(name, n, 0, ret_procedure);
 }
 
 bool stores_find_by_rules(const char *name, size_t n, uint8_t rules, struct stores_procedure *ret_procedure)

@@ -129,7 +129,7 @@ static int copy_rows(struct adopt *a, struct error *e)
     return rc == 0 ? open_made(a, a->to, a->vfs, e) : rc;
 }
 
-static int copy(struct adopt *a, struct error *e)
+static int adopt_copy(struct adopt *a, struct error *e)
 {
     int64_t page_bytes, auto_vacuum;
     int reserved = -1;
@@ -208,7 +208,7 @@ int store_adopt(const char *from, const char *to, const char *vfs, bool foreign_
         rv = connection_open_alone(from, a.vfs, &a.source, e);
     }
     rv = rv == 0 ? check_source(a.source, e) : rv;
-    rv = rv == 0 ? copy(&a, e) : rv;
+    rv = rv == 0 ? adopt_copy(&a, e) : rv;
     rv = rv == 0 ? check_copy(a.made, foreign_keys, e) : rv;
     rv = rv == 0 ? note_pages(&a, &notes, e) : rv;
     rv = rv == 0 ? state_adopt(a.made, ADOPT_INDEX, ADOPT_TERM, e) : rv;

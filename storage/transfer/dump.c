@@ -21,7 +21,7 @@ struct dump {
     bool for_store;
 };
 
-static void flush(struct dump *d)
+static void dump_flush(struct dump *d)
 {
     if (d->failed == 0) {
         d->failed = buf_check(&d->text, "a piece of the dump", d->e);
@@ -32,7 +32,7 @@ static void flush(struct dump *d)
     buf_clear(&d->text);
 }
 
-static void put(struct dump *d, const void *p, size_t n)
+static void dump_put(struct dump *d, const void *p, size_t n)
 {
     const uint8_t *from = p;
 
@@ -40,7 +40,7 @@ static void put(struct dump *d, const void *p, size_t n)
         size_t room = PIECE_BYTES - d->text.len, part = n < room ? n : room;
         buf_put_bytes(&d->text, from, part);
         if (d->text.len == PIECE_BYTES || d->text.failed != Q_OK) {
-            flush(d);
+            dump_flush(d);
         }
         from += part;
         n -= part;
@@ -49,23 +49,23 @@ static void put(struct dump *d, const void *p, size_t n)
 
 static void say(struct dump *d, const char *text)
 {
-    put(d, text, strlen(text));
+    dump_put(d, text, strlen(text));
 }
 
 static void put_quoted(struct dump *d, const char *p, size_t n, char quote)
 {
-    put(d, &quote, 1);
+    dump_put(d, &quote, 1);
     while (n > 0) {
         const char *at = memchr(p, quote, n);
         size_t part = at != NULL ? (size_t)(at - p) + 1 : n;
-        put(d, p, part);
+        dump_put(d, p, part);
         if (at != NULL) {
-            put(d, &quote, 1);
+            dump_put(d, &quote, 1);
         }
         p += part;
         n -= part;
     }
-    put(d, &quote, 1);
+    dump_put(d, &quote, 1);
 }
 
 static void put_hex(struct dump *d, const uint8_t *p, size_t n)
@@ -75,7 +75,7 @@ static void put_hex(struct dump *d, const uint8_t *p, size_t n)
     say(d, "X'");
     for (size_t i = 0; i < n; i++) {
         char pair[2] = {digits[p[i] >> 4], digits[p[i] & 15]};
-        put(d, pair, 2);
+        dump_put(d, pair, 2);
     }
     say(d, "'");
 }
@@ -443,7 +443,7 @@ int dump_sql(sqlite3 *db, const char *tables, const struct dump_out *out, bool f
     say(&d, d.schema_open ? "PRAGMA writable_schema=OFF;\n" : "");
     say(&d, "COMMIT;\n");
     if (rc == 0) {
-        flush(&d);
+        dump_flush(&d);
         rc = d.failed;
     }
     buf_close(&d.text);
@@ -453,7 +453,7 @@ int dump_sql(sqlite3 *db, const char *tables, const struct dump_out *out, bool f
 
 /* ---- files that no store has open ---- */
 
-static int fail(sqlite3 *db, const char *path, struct error *e)
+static int dump_fail(sqlite3 *db, const char *path, struct error *e)
 {
     return error_set(e, Q_INVALID, "%s: %s", path, sqlite3_errmsg(db));
 }
@@ -480,7 +480,7 @@ static int list_tables(sqlite3 *db, const char *path, struct buf *names, struct 
     }
     sqlite3_finalize(s);
     if (rv == 0 && sqlite3_errcode(db) != SQLITE_OK && sqlite3_errcode(db) != SQLITE_DONE) {
-        rv = fail(db, path, e);
+        rv = dump_fail(db, path, e);
     }
     return rv == 0 && names->len == 0 ? error_set(e, Q_INVALID, "%s has no tables", path) : rv;
 }
@@ -500,7 +500,7 @@ static int count_rows(sqlite3 *db, const char *path, const char *names, struct d
         }
         if (n > 0 &&
             (sqlite3_prepare_v2(db, sql, -1, &s, NULL) != SQLITE_OK || sqlite3_step(s) != SQLITE_ROW)) {
-            rv = fail(db, path, e);
+            rv = dump_fail(db, path, e);
         } else if (n > 0) {
             facts->tables++;
             facts->rows += (uint64_t)sqlite3_column_int64(s, 0);

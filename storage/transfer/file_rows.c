@@ -9,7 +9,7 @@ struct file_rows {
     sqlite3_stmt *select;
 };
 
-static int fail(const struct file_rows *r, struct error *e)
+static int file_rows_fail(const struct file_rows *r, struct error *e)
 {
     return error_set(e, sqlite3_errcode(r->db) == SQLITE_NOMEM ? Q_NOMEM : Q_INVALID, "%s",
                      sqlite3_errmsg(r->db));
@@ -24,7 +24,7 @@ int file_rows_open(const char *path, const char *sql, struct file_rows **ret_row
     }
     int rv = connection_open_alone(path, NULL, &r->db, e);
     if (rv == 0 && sqlite3_prepare_v2(r->db, sql, -1, &r->select, NULL) != SQLITE_OK) {
-        rv = fail(r, e);
+        rv = file_rows_fail(r, e);
     }
     if (rv != 0) {
         file_rows_free(r);
@@ -54,7 +54,7 @@ int file_rows_next(struct file_rows *r, bool *ret_end, struct error *e)
         }
     }
     *ret_end = rc != SQLITE_ROW;
-    return rc == SQLITE_ROW || rc == SQLITE_DONE ? 0 : fail(r, e);
+    return rc == SQLITE_ROW || rc == SQLITE_DONE ? 0 : file_rows_fail(r, e);
 }
 
 void file_rows_rewind(struct file_rows *r)

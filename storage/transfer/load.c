@@ -306,7 +306,7 @@ static int run_header(struct stream *s, struct cursor *c, struct error *e)
 }
 
 /* The words of SQLite, or of the authorizer, which it cannot say. Keeps a failure of this node as it is. */
-static int failed(struct stream *s, int rc, const char *sql, size_t n, struct error *e)
+static int failed_load(struct stream *s, int rc, const char *sql, size_t n, struct error *e)
 {
     const char *reason = authorizer_reason(s->w->authorizer);
     int shown = n < 80 ? (int)n : 80;
@@ -340,7 +340,7 @@ static int run_schema(struct stream *s, struct cursor *c, struct error *e)
     authorizer_trust(s->w->authorizer, false);
     int rc = sqlite3_prepare_v2(s->w->db, sql, (int)n, &statement, &tail);
     rc = rc == SQLITE_OK ? sqlite3_step(statement) : rc;
-    rc = rc == SQLITE_DONE ? 0 : failed(s, rc, sql, n, e);
+    rc = rc == SQLITE_DONE ? 0 : failed_load(s, rc, sql, n, e);
     sqlite3_finalize(statement);
     authorizer_reason(s->w->authorizer);
     authorizer_trust(s->w->authorizer, true);
@@ -626,8 +626,8 @@ static int keep_left(struct sql *w, struct stage *s, uint64_t number, struct cur
 }
 
 /* Piece NUMBER follows the last one. It is read when a record becomes whole by it. */
-static int take(struct sql *w, struct stage *stage, uint64_t number, const struct cursor *piece,
-                struct error *e)
+static int load_take(struct sql *w, struct stage *stage, uint64_t number, const struct cursor *piece,
+                     struct error *e)
 {
     static const char left_sql[] =
         "SELECT data FROM quorate_load WHERE number BETWEEN 1 AND ?1 ORDER BY number";
@@ -664,7 +664,7 @@ static int take_next(struct sql *w, struct stage *s, struct error *e)
         rc = read_row(w, (int64_t)number, &piece, &there, e);
         if (rc == 0 && there) {
             struct cursor bytes = cursor_of(piece.data, piece.len);
-            rc = forget_rows(w, number, number, e) || take(w, s, number, &bytes, e) ? (int)e->code : 0;
+            rc = forget_rows(w, number, number, e) || load_take(w, s, number, &bytes, e) ? (int)e->code : 0;
         }
     }
     buf_close(&piece);
@@ -681,7 +681,7 @@ static int put_piece(struct sql *w, uint64_t number, const struct cursor *piece,
     if (rc == 0 && (!there || number > s.last + 1)) {
         rc = keep_row(w, (int64_t)number, piece, e);
     } else if (rc == 0 && number > s.last) {
-        rc = take(w, &s, number, piece, e);
+        rc = load_take(w, &s, number, piece, e);
         rc = rc == 0 ? take_next(w, &s, e) : rc;
         rc = rc == 0 ? write_stage(w, &s, e) : rc;
     }
@@ -733,7 +733,7 @@ static int make_table(struct sql *w, uint64_t load, bool finished, struct error 
                                                                                                 : 0;
 }
 
-static int drop(struct sql *w, const struct schema_object *o, struct error *e)
+static int load_drop(struct sql *w, const struct schema_object *o, struct error *e)
 {
     char *sql = o->kind == SCHEMA_SEQUENCE
                     ? sqlite3_mprintf("DELETE FROM sqlite_sequence")
@@ -764,7 +764,7 @@ static int drop_all(struct sql *w, struct error *e)
 
     for (unsigned turn = 0; rc == 0 && turn < 3; turn++) { /* indexes go with their tables */
         for (size_t i = 0; rc == 0 && i < old.count; i++) {
-            rc = turn_of(&old.object[i]) == turn ? drop(w, &old.object[i], e) : 0;
+            rc = turn_of(&old.object[i]) == turn ? load_drop(w, &old.object[i], e) : 0;
         }
     }
     if (rc == 0) {
@@ -789,7 +789,7 @@ static int check_foreign_keys(struct sql *w, struct error *e)
 }
 
 /* Foreign keys are looked at when all is there; shadow tables and the schema may be written. */
-static int finish(struct sql *w, bool adds, bool staged, bool foreign_keys, struct error *e)
+static int load_finish(struct sql *w, bool adds, bool staged, bool foreign_keys, struct error *e)
 {
     /* What waited for the end, then the pieces. */
     static const char sql[] = "SELECT data FROM quorate_load WHERE number NOT IN (-1, 0) AND number <= ?1"
@@ -846,7 +846,7 @@ static int run_step(struct sql *w, const struct load_command *command, bool fore
         return put_piece(w, command->number, &command->bytes, e);
     }
     return check_pieces(w, command->number, &staged, e) ||
-                   finish(w, command->step == LOAD_ADD, staged, foreign_keys, e) ||
+                   load_finish(w, command->step == LOAD_ADD, staged, foreign_keys, e) ||
                    make_table(w, command->load, true, e)
                ? (int)e->code
                : 0;

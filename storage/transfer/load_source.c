@@ -40,7 +40,7 @@ static int blame(int code, struct error *e)
                : code;
 }
 
-static int check(struct load_source *s, struct error *e)
+static int load_source_check(struct load_source *s, struct error *e)
 {
     char answer[201];
 
@@ -54,7 +54,7 @@ static int check(struct load_source *s, struct error *e)
  * and this SQLite may lack a function. */
 static int check_as_store(struct load_source *s, struct error *e)
 {
-    return determinism_attach_own(&s->authorizer, s->db, e) ? (int)e->code : check(s, e);
+    return determinism_attach_own(&s->authorizer, s->db, e) ? (int)e->code : load_source_check(s, e);
 }
 
 /* A program that has the file open may have all of its content in FILE-wal, which does not come with it. */
@@ -85,7 +85,7 @@ static int open_file(struct load_source *s, const char *path, const char *vfs, a
      * this connection has no function that reaches out of the database. */
     sqlite3_db_config(s->db, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 1, NULL);
     sqlite3_db_config(s->db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL);
-    int rc = check(s, e);
+    int rc = load_source_check(s, e);
     rc = rc == Q_INVALID || rc == Q_SQL ? check_as_store(s, e) : rc;
     rc = rc == 0 ? state_check_names(s->db, e) : rc;
     rc = rc == 0 ? schema_list_read(s->db, &s->list, e) : rc;

@@ -90,7 +90,7 @@ static int check_name(struct making *m, const struct token_statement *s, struct 
 }
 
 /* After SQLite returned RC. What is missing here, or is refused, is for the cluster to judge. */
-static int failed(struct making *m, int rc, struct error *e)
+static int script_file_failed(struct making *m, int rc, struct error *e)
 {
     const char *text = sqlite3_errmsg(m->db);
     int code = sql_error(m->db, rc, "running the script", e);
@@ -112,7 +112,7 @@ static int run_statement(struct making *m, const struct token_statement *s, stru
     int rc = sqlite3_prepare_v2(m->db, s->from, (int)(s->to - s->from), &statement, NULL);
     m->is_dump = sqlite3_bind_parameter_count(statement) == 0;
     rc = rc == SQLITE_OK && statement != NULL && m->is_dump ? statement_run(statement) : rc;
-    rc = rc == SQLITE_OK ? 0 : failed(m, rc, e);
+    rc = rc == SQLITE_OK ? 0 : script_file_failed(m, rc, e);
     sqlite3_finalize(statement);
     authorizer_trust(&m->authorizer, true);
     m->has_trigger = m->has_trigger || token_is(&s->word[1], "trigger");

@@ -130,8 +130,8 @@ static int write_file(sqlite3 *db, const char *path, struct error *e)
 }
 
 /* SQLite runs no other statement during VACUUM, so the applied index is read from the new file. */
-static int settle(const struct connection_place *made, const struct schema_order *order, uint64_t *ret_index,
-                  struct error *e)
+static int vacuum_settle(const struct connection_place *made, const struct schema_order *order,
+                         uint64_t *ret_index, struct error *e)
 {
     int64_t index = 0;
     sqlite3 *db;
@@ -165,7 +165,7 @@ int vacuum_into(const struct connection_place *place, const char *path, uint64_t
         rc = rc == 0 ? write_file(db, path, e) : rc;
     }
     sqlite3_close(db);
-    rc = rc == 0 ? settle(&made, &order, ret_index, e) : rc;
+    rc = rc == 0 ? vacuum_settle(&made, &order, ret_index, e) : rc;
     buf_close(&order.places);
     return rc;
 }
