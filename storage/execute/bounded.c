@@ -211,16 +211,18 @@ static bool judge_text(sqlite3 *db, int sequence, const char *text)
 
 static bool judge_string(sqlite3 *db, int sequence, struct cursor string);
 
-/* The SQL of a procedure that clients have made; the shape of a call is judged anew when one is changed. */
-static bool judge_body(sqlite3 *db, int sequence, const struct call_statement *call)
+/* The SQL of a procedure that clients have made; the shape of a call is judged anew when one is changed.
+ * OTHERWISE: the verdict if there is no such procedure. */
+static bool judge_body(sqlite3 *db, int sequence, const struct call_statement *call, bool otherwise)
 {
     sqlite3_stmt *body = NULL;
-    bool bounded = sqlite3_prepare_v2(db, "SELECT body FROM main." PROCEDURES_TABLE " WHERE name = ?", -1,
-                                      &body, NULL) == SQLITE_OK &&
-                   sqlite3_bind_text(body, 1, call->name, (int)call->name_len, SQLITE_STATIC) == SQLITE_OK &&
-                   sqlite3_step(body) == SQLITE_ROW && sqlite3_column_text(body, 0) != NULL;
+    bool bounded = otherwise;
+    bool found = sqlite3_prepare_v2(db, "SELECT body FROM main." PROCEDURES_TABLE " WHERE name = ?", -1,
+                                    &body, NULL) == SQLITE_OK &&
+                 sqlite3_bind_text(body, 1, call->name, (int)call->name_len, SQLITE_STATIC) == SQLITE_OK &&
+                 sqlite3_step(body) == SQLITE_ROW && sqlite3_column_text(body, 0) != NULL;
 
-    if (bounded) {
+    if (found) {
         const char *text = (const char *)sqlite3_column_text(body, 0);
         bounded = judge_string(db, sequence, cursor_of(text, (size_t)sqlite3_column_bytes(body, 0)));
     }
@@ -237,9 +239,11 @@ static bool judge_call(sqlite3 *db, int sequence, const struct token_statement *
     if (!call_statement_read(s, &call)) {
         return false;
     }
-    bool bounded = stores_find(call.name, call.name_len, &one)
-                       ? !stores_reads(&one) && !stores_adds_rule(call.name, call.name_len)
-                       : judge_body(db, sequence, &call);
+    bool of_store = stores_find(call.name, call.name_len, &one);
+    bool bounded = of_store && !stores_reads(&one) && !stores_adds_rule(call.name, call.name_len);
+    if (!of_store || stores_gives_way(call.name, call.name_len)) {
+        bounded = judge_body(db, sequence, &call, bounded);
+    }
     if (bounded && call.arguments_len > 0) {
         struct cursor names[PROCEDURES_PARAMETERS_MAX];
         char *select = call_statement_select(&call, names);

@@ -365,17 +365,44 @@ static int find_in_stores(struct procedures *p, const struct stores_procedure *o
     return 0;
 }
 
+/* Steps p->find to the row of NAME, and returns SQLite's code. end_find() follows. */
+static int step_find(struct procedures *p, const char *name, size_t n)
+{
+    if (p->find == NULL &&
+        sqlite3_prepare_v3(p->db, find_sql, -1, SQLITE_PREPARE_PERSISTENT, &p->find, NULL) != SQLITE_OK) {
+        return SQLITE_ERROR;
+    }
+    sqlite3_bind_text(p->find, 1, name, (int)n, SQLITE_STATIC);
+    return sqlite3_step(p->find);
+}
+
+static void end_find(struct procedures *p, int step)
+{
+    if (p->find != NULL) {
+        statement_end(p->find);
+    }
+    if (step == SQLITE_ERROR) { /* the table is gone, or another one */
+        sqlite3_finalize(p->find);
+        p->find = NULL;
+    }
+}
+
+/* True also after a failure of this node, which find_in_table() then reports. */
+static bool may_be_in_table(struct procedures *p, const char *name, size_t n)
+{
+    if (!has_table(p->db, PROCEDURES_TABLE)) {
+        return false;
+    }
+    int step = step_find(p, name, n);
+    end_find(p, step);
+    return step != SQLITE_DONE && step != SQLITE_ERROR;
+}
+
 static int find_in_table(struct procedures *p, const char *name, size_t n, struct procedure **place,
                          struct error *e)
 {
-    int rc = 0;
+    int step = step_find(p, name, n), rc = 0;
 
-    if (p->find == NULL &&
-        sqlite3_prepare_v3(p->db, find_sql, -1, SQLITE_PREPARE_PERSISTENT, &p->find, NULL) != SQLITE_OK) {
-        return not_found(p, name, n, e);
-    }
-    sqlite3_bind_text(p->find, 1, name, (int)n, SQLITE_STATIC);
-    int step = sqlite3_step(p->find);
     if (step == SQLITE_ROW && (!is_kept(*place, name, n) || !is_as_before(*place, p->find))) {
         procedures_forget(*place);
         *place = NULL;
@@ -383,11 +410,7 @@ static int find_in_table(struct procedures *p, const char *name, size_t n, struc
     } else if (step != SQLITE_ROW && step != SQLITE_DONE && step != SQLITE_ERROR) {
         rc = sql_error(p->db, step, "reading a procedure", e);
     }
-    statement_end(p->find);
-    if (step == SQLITE_ERROR) { /* the table is gone, or another one */
-        sqlite3_finalize(p->find);
-        p->find = NULL;
-    }
+    end_find(p, step);
     return rc != 0 || step == SQLITE_ROW ? rc : not_found(p, name, n, e);
 }
 
@@ -402,6 +425,7 @@ int procedures_find(struct procedures *p, const char *name, size_t n, struct pro
     if (is_kept(*place, name, n) && (*place)->tables[0][0] != '\0') {
         one = (struct stores_procedure){.name = {name, n}};
     }
+    of_store = of_store && !(stores_gives_way(name, n) && may_be_in_table(p, name, n));
     int rc = of_store ? find_in_stores(p, &one, place, e) : find_in_table(p, name, n, place, e);
     if (rc != 0) {
         return rc;

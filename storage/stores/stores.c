@@ -106,6 +106,19 @@ bool stores_asks(const char *name, size_t n)
     return n > strlen(".ready") && memcmp(name + n - strlen(".ready"), ".ready", strlen(".ready")) == 0;
 }
 
+bool stores_gives_way(const char *name, size_t n)
+{
+    static const char *const names[] = {"kv.touch", "task.forget", "task.put", "task.versions",
+                                        "usage.summary"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (strlen(names[i]) == n && memcmp(name, names[i], n) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool stores_reads(const struct stores_procedure *p)
 {
     static const char *const readers[] = {"audit.list", "changes.read",  "queue.stats",  "log.read",

@@ -36,6 +36,9 @@ bool stores_find_by_rules(const char *name, size_t n, uint8_t rules, struct stor
 bool stores_asks(const char *name, size_t n);
 /* Whether it only reads, as each NAME.ready does. All others surely take little, whatever the tables hold. */
 bool stores_reads(const struct stores_procedure *p);
+/* Whether a client's procedure with this NAME is called in place of the store's: the stores got it after a
+ * release in which clients could choose the name. */
+bool stores_gives_way(const char *name, size_t n);
 /* Whether the procedure NAME is rule.add, whose call also tries the rule with rows of a client's table. */
 bool stores_adds_rule(const char *name, size_t n);
 
