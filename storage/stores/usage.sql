@@ -20,7 +20,8 @@ SELECT assert(json_valid(:metrics) AND json_type(:metrics) = 'object', 'invalid'
 SELECT assert(iif(type = 'text', json_type(iif(json_valid(value), value, 'null')), type) IN ('integer', 'real'), 'invalid', 'the metric ' || key || ' is no number')
   FROM json_each(:metrics);
 SELECT assert(abs(CAST(value AS REAL)) < 9e12, 'invalid', 'the metric ' || key || ' must be below 9000000000000') FROM json_each(:metrics);
-INSERT INTO usage_records(number, id, agent_id, task_id, consumer_id, at) VALUES(:call, :id, :agent_id, :task_id, :consumer_id, coalesce(unix_ms(:at), now_ms()))
+SELECT assert(unix_ms(:at) BETWEEN 0 AND 253402300799999, 'invalid', 'at must be in the years 1970 to 9999, and a number is ms since 1970: not ' || :at) WHERE :at IS NOT NULL;
+INSERT INTO usage_records(number, id, agent_id, task_id, consumer_id, at) VALUES(:call, :id, :agent_id, :task_id, :consumer_id, coalesce(CAST(unix_ms(:at) AS INTEGER), now_ms()))
   ON CONFLICT(id) DO NOTHING;
 -- The whole part and the fraction apart: together they may have more digits than a REAL.
 INSERT INTO usage_values SELECT :call, key, whole * 1000000 + CAST(round(1000000 * iif(digits, sign(number) * ('0' || substr(value, instr(value, '.'))), number - whole)) AS INTEGER)
