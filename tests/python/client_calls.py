@@ -189,6 +189,9 @@ class Connections(Case):
         self.fails("invalid", quorate.Client, "db1")
         self.fails("invalid", quorate.Client, timeout=0)
 
+    def test_a_list_of_endpoints_may_end_with_a_comma(self):
+        self.assertEqual(quorate.Client(os.environ["QUORATE_ENDPOINT"] + ",").query("SELECT 1 AS n"), [{"n": 1}])
+
     def test_threads_and_a_child_process_get_their_own_answers(self):
         def echoes(first):
             return all(db.query("SELECT ? AS n", n) == [{"n": n}] for n in range(first, first + 25))

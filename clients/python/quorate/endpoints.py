@@ -38,7 +38,7 @@ def split(endpoints: str | Sequence[str]) -> list[urllib.parse.SplitResult]:
     """Takes URLs, or HOST:PORT for HTTP, as a list or with commas between them."""
     if isinstance(endpoints, os.PathLike):
         endpoints = os.fspath(endpoints)
-    texts = [text.strip() for text in (endpoints.split(",") if isinstance(endpoints, str) else endpoints)]
+    texts = [text.strip() for text in (endpoints.split(",") if isinstance(endpoints, str) else endpoints) if text.strip()]
     return [_split_one(text) for text in texts or [""]]
 
 
