@@ -14,3 +14,4 @@ quorate_test(alloc_test LABEL unit TIMEOUT 400 SOURCES alloc_test.c failing.c
 set_source_files_properties(alloc_test.c PROPERTIES COMPILE_OPTIONS "-include;${CMAKE_CURRENT_SOURCE_DIR}/outside.h")
 target_link_options(alloc_test PRIVATE
     -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=strdup,--wrap=posix_memalign)
+quorate_nightly_test(alloc_all ${CMAKE_COMMAND} -E env ALLOC_STEP=1 $<TARGET_FILE:alloc_test>)

@@ -1,8 +1,7 @@
 /* Memory runs out, once, at every allocation in turn: on the way up, while requests are answered, replicated
  * and applied. The node says so or stops; what it acknowledged is there afterwards, on each node. Every
- * STEP-th allocation is tried, from a random one on; ALLOC_STEP=1 in the environment tries them all. */
+ * STEP-th allocation is tried; ALLOC_STEP=1 in the environment tries them all, as scripts/nightly does. */
 #include <inttypes.h>
-#include <sys/random.h>
 
 #include "tests/alloc/failing.h"
 #include "tests/unit/cluster/cluster.h"
@@ -10,7 +9,7 @@
 enum { START_STEP = 29, STEP = 3, WRITES = 40, VALUE_BYTES = 8 * 1024, PATIENCE_US = 4 * SECOND };
 
 struct scene {
-    uint64_t step, first, tried;
+    uint64_t step, tried;
     uint64_t times; /* how many allocations fail in a row */
 };
 
@@ -29,8 +28,6 @@ static int set_up(void **state)
 
     scene = (struct scene){.step = step != NULL ? strtoull(step, NULL, 10) : way->step, .times = way->times};
     assert_true(scene.step > 0);
-    assert_int_equal(getrandom(&scene.first, sizeof scene.first, 0), sizeof scene.first);
-    scene.first = scene.first % scene.step + 1;
     cluster_new(7);
     cluster.on_disk = way->on_disk;
     return 0;
@@ -98,7 +95,7 @@ static void start(void **state)
     uint64_t nth;
     bool fired = true;
 
-    for (nth = scene.first; fired; nth += scene.step, scene.tried += fired) {
+    for (nth = 1; fired; nth += scene.step, scene.tried += fired) {
         make_a_node();
 
         fired = boot_short_of_memory(nth);
@@ -194,7 +191,7 @@ static void writes(void **state)
                  "write 1/1");
 
     for (unsigned i = 0; i < cluster.count; i++) {
-        for (nth = scene.first; count_short_of_memory(&cluster.nodes[i], nth, &count); nth += scene.step) {
+        for (nth = 1; count_short_of_memory(&cluster.nodes[i], nth, &count); nth += scene.step) {
             scene.tried++;
         }
     }
@@ -249,7 +246,7 @@ static void compaction(void **state)
     cluster_settled();
     expect_shown(ask_put(&client.a, &cluster.nodes[0], "key", "000000000 "), "put 1");
 
-    for (nth = scene.first; compact_short_of_memory(nth, value, &w); nth += scene.step) {
+    for (nth = 1; compact_short_of_memory(nth, value, &w); nth += scene.step) {
         scene.tried++;
     }
 
