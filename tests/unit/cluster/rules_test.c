@@ -90,6 +90,10 @@ CLUSTER_TEST(a_member_that_goes_back_to_the_old_release_before_that_can_still_ta
 
     restart(2, true);
     restart(3, false);
+    if (cluster_settled() != &cluster.nodes[0]) { /* only node 1 has known node 2 as a new one */
+        assert_int_equal(cluster_transfer(&cluster.nodes[0], 1).code, Q_OK);
+        CLUSTER_UNTIL(cluster_leader() == &cluster.nodes[0]);
+    }
 
     assert_int_equal(rules_of_a_write(), BATCH_RULES_0);
 }
