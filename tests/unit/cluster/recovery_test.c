@@ -346,6 +346,7 @@ static void recover_again(void)
     }
 }
 
+/* Each step twice: chance decides which changes outlast a power loss. */
 TEST_CASE_WITH(power_may_go_at_any_step, set_up, tear_down)
 {
     unsigned crashes = 0;
@@ -355,10 +356,10 @@ TEST_CASE_WITH(power_may_go_at_any_step, set_up, tear_down)
     put("key", "value");
     lose_the_others();
     scene.copy = sim_disk_copy(scene.survivor->machine);
-    for (unsigned step = 1; !through; step++) {
+    for (unsigned attempt = 0; !through; attempt++) {
         sim_disk_restore(scene.survivor->machine, scene.copy);
         open_recovery();
-        sim_node_crash_in(scene.survivor->machine, step);
+        sim_node_crash_in(scene.survivor->machine, attempt / 2 + 1);
         through = recovery_run(&scene.recovery, &scene.options, &e) == 0;
         recovery_close(&scene.recovery);
         sim_node_crash_in(scene.survivor->machine, 0);
@@ -373,7 +374,7 @@ TEST_CASE_WITH(power_may_go_at_any_step, set_up, tear_down)
             sim_node_kill(scene.survivor->machine);
         }
     }
-    assert_in_range(crashes, 30, 1000);
+    assert_in_range(crashes, 60, 2000);
 }
 
 TEST_CASE_WITH(the_old_state_is_kept_beside_the_new_one, set_up, tear_down)
