@@ -128,12 +128,14 @@ CLUSTER_TEST(an_absent_voter_counts_with_its_last_version_also_after_a_restart_o
     upgrade(3, NEW);
     upgrade(2, NEW);
 
-    cluster_kill();
-    group_boot(node(1));
-    group_boot(node(3));
+    for (unsigned i = 0; i < 8; i++) { /* node 3 may also win by chance */
+        cluster_kill();
+        group_boot(node(1));
+        group_boot(node(3));
 
-    assert_int_equal(leader(), 3);
-    cluster_settled();
+        assert_int_equal(leader(), 3);
+        cluster_settled();
+    }
     assert_int_equal(cluster_transfer(node(1), 1).code, Q_CONFLICT);
 }
 
