@@ -178,6 +178,9 @@ int run_string(struct run *run, const struct command_sql *text, uint64_t timeout
     size_t n = cursor_left(&text->sql);
 
     run->statement = 0;
+    if (run->t == NULL) { /* an earlier read may have run out of time in a statement of the store */
+        authorizer_reason(s->authorizer);
+    }
     if (n >= INT_MAX) {
         return run_fail(run, e, "statement too long");
     }

@@ -72,6 +72,22 @@ KIT_TEST(a_read_that_is_not_brief_is_given_back_without_a_result, kit_open_ticki
     expect_read(k, long_one, "rows n | 100000");
 }
 
+KIT_TEST(a_read_that_ran_out_of_time_does_not_explain_the_failure_of_the_next, kit_open_ticking)
+{
+    static const char *const reads[] = {"CALL own()", "CALL none()", "CALL log.read('l')", "SELECT * FROM t"};
+    RUN(k, "CREATE TABLE t(x)", "CALL log.append('l', 1)", "CALL job.list()",
+        "INSERT INTO stored_procedures(name, body) VALUES ('own', 'SELECT * FROM t')");
+
+    for (unsigned ms = 1; ms < 20; ms++) {
+        for (unsigned i = 0; i < sizeof reads / sizeof reads[0]; i++) {
+            kit_reopen(k); /* its statements are compiled anew */
+            read_briefly(k, QUERY(reads[i]), ms);
+
+            expect_read(k, "SELECT (", "error incomplete input");
+        }
+    }
+}
+
 /* SQLite cannot be interrupted in the middle of one: it would keep the thread for brief reads from all
  * others. */
 KIT_TEST(a_full_text_search_is_no_brief_read_however_it_is_written, kit_open_ticking)
