@@ -118,7 +118,7 @@ static const struct http_route routes[] = {
      "from group max wait redirect" OF_READS OF_ALL, NULL,
      "`{\"changes\":[{\"position\":N,\"at\":MS,\"op\":\"put\",\"key\":{...},\"row\":{...}}],"
      "\"next\":N,\"index\":N}`, or with `Accept: text/event-stream` an event for each change; 404 "
-     "the table is not followed; 410 the changes were deleted. [Events](../stores.md#in-a-browser) have no "
+     "the table is not followed; 410 the changes were deleted. [Events](../use/changes.md#in-a-browser) have no "
      "410 and no 5xx"},
     {"/v1/forget", POST, RIGHT_PRIVACY, forget_api_forget,
      .help = "apply all confirmed rules with a `subject` to the rows of this one now, and to the recorded "

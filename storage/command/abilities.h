@@ -41,15 +41,20 @@ enum ability {
     ABILITY_BODY_CHECKS = BATCH_RULES_2,          /* of a procedure: no CALL, no unlisted parameter */
     ABILITY_CALL_KEEPS_COUNTERS = BATCH_RULES_2,  /* last_insert_rowid() and changes() stay */
     ABILITY_CORRECTED_STORES = BATCH_RULES_2,     /* the stores' procedures, and not rules_1.sql */
+    ABILITY_DEPLOYMENTS = BATCH_RULES_2,          /* procedures have versions, and jobs a time of day */
     ABILITY_DEPTH_LIMIT = BATCH_RULES_2,          /* a statement that is nested too deeply fails */
     ABILITY_FIRST_STATEMENT_LINE = BATCH_RULES_2, /* a script's first statement names its line, too */
     ABILITY_FLAG_PRAGMAS = BATCH_RULES_2,         /* legacy_alter_table and recursive_triggers */
     ABILITY_KEPT_PARAMETERS = BATCH_RULES_2,      /* a replaced procedure can keep its parameters */
+    ABILITY_KEY_CHANGES = BATCH_RULES_2,          /* writes of keys are recorded in the change feed */
     ABILITY_NAMED_ARGUMENTS = BATCH_RULES_2,      /* CALL NAME(PARAMETER => VALUE) */
+    ABILITY_NAMED_RIGHTS = BATCH_RULES_2,         /* rights name procedures, tables and keys */
+    ABILITY_NESTED_CALLS = BATCH_RULES_2,         /* a procedure may CALL others */
     ABILITY_NEWER_FUNCTIONS = BATCH_RULES_2,      /* unistr(), REGEXP, those of Django and others */
     ABILITY_PACKED_ROWS = BATCH_RULES_2,          /* COMMAND_ROWS_PARAMETER */
     ABILITY_READ_HELP = BATCH_RULES_2,            /* members answer reads for each other, with their term */
     ABILITY_SCRIPT_IN_PARTS = BATCH_RULES_2,      /* script_parts.h */
+    ABILITY_STORE_ADDITIONS = BATCH_RULES_2,      /* the additions to the tables of stores */
     ABILITY_STREAMS = BATCH_RULES_2,              /* streams, open transactions and their base */
     ABILITY_TUNING_PRAGMAS = BATCH_RULES_2,       /* PRAGMAs that succeed without effect */
 };
