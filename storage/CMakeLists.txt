@@ -1,10 +1,12 @@
-# The stores' SQL: stores/queue.sql becomes stores_queue_sql.
-quorate_constants(stores stores
-    stores/audit.sql stores/queue.sql stores/log.sql stores/task.sql stores/usage.sql stores/kv.sql stores/job.sql
-    stores/blob.sql stores/rules_1.sql)
+# The stores' SQL: stores/queue.sql becomes stores_queue_sql, and stores/rules_1/queue.sql rules_1_queue_sql.
+set(files audit.sql blob.sql changes.sql job.sql kv.sql log.sql queue.sql task.sql usage.sql)
+list(TRANSFORM files PREPEND stores/ OUTPUT_VARIABLE newest)
+list(TRANSFORM files PREPEND stores/rules_1/ OUTPUT_VARIABLE older)
+quorate_constants(stores stores ${newest})
+quorate_constants(rules_1 rules_1 ${older})
 
 quorate_folder(storage
-    GENERATED ${stores}
+    GENERATED ${stores} ${rules_1}
     LINKS quorate_base PkgConfig::SQLITE
     PRIVATE PkgConfig::XXHASH PkgConfig::CRYPTO PkgConfig::PCRE2 Threads::Threads m)
 # Debian's SQLite has the hook; its header shows it only to who asks.

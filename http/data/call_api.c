@@ -736,8 +736,7 @@ void call_api_procedure(void *ctx, struct http_request *r)
         exchange_refuse(&c->x, &e);
         return;
     }
-    if (http_method(r) == HTTP_METHOD_PUT && stores_find(name, strlen(name), &one) &&
-        !stores_gives_way(name, strlen(name))) {
+    if (http_method(r) == HTTP_METHOD_PUT && stores_find(name, strlen(name), &one) && !one.is_new) {
         error_set(&e, Q_INVALID, "%s belongs to a store: choose another name", name);
         exchange_refuse(&c->x, &e);
         return;

@@ -176,8 +176,7 @@ static int put_calls(struct buf *command, const char *name, json_t *root, struct
 {
     size_t count = json_is_array(root) ? json_array_size(root) : 1;
     struct stores_procedure one;
-    bool writes =
-        stores_find(name, strlen(name), &one) && !stores_reads(&one); /* else a reader has to find out */
+    bool writes = stores_find(name, strlen(name), &one) && !one.reads; /* else a reader has to find out */
     int rc = 0;
 
     if (count == 0 || count > CALL_SQL_CALLS_MAX) {

@@ -40,7 +40,7 @@ enum ability {
 
     ABILITY_BODY_CHECKS = BATCH_RULES_2,          /* of a procedure: no CALL, no unlisted parameter */
     ABILITY_CALL_KEEPS_COUNTERS = BATCH_RULES_2,  /* last_insert_rowid() and changes() stay */
-    ABILITY_CORRECTED_STORES = BATCH_RULES_2,     /* the stores' procedures, and not rules_1.sql */
+    ABILITY_CORRECTED_STORES = BATCH_RULES_2,     /* the stores' procedures, and not rules_1/ */
     ABILITY_DEPLOYMENTS = BATCH_RULES_2,          /* procedures have versions, and jobs a time of day */
     ABILITY_DEPTH_LIMIT = BATCH_RULES_2,          /* a statement that is nested too deeply fails */
     ABILITY_FIRST_STATEMENT_LINE = BATCH_RULES_2, /* a script's first statement names its line, too */

@@ -240,8 +240,8 @@ static bool judge_call(sqlite3 *db, int sequence, const struct token_statement *
         return false;
     }
     bool of_store = stores_find(call.name, call.name_len, &one);
-    bool bounded = of_store && !stores_reads(&one) && !stores_adds_rule(call.name, call.name_len);
-    if (!of_store || stores_gives_way(call.name, call.name_len)) {
+    bool bounded = of_store && !one.reads && !stores_adds_rule(call.name, call.name_len);
+    if (!of_store || one.is_new) {
         bounded = judge_body(db, sequence, &call, bounded);
     }
     if (bounded && call.arguments_len > 0) {

@@ -155,7 +155,7 @@ static int read_arguments(struct run *run, const struct call_statement *call, st
     return rc;
 }
 
-/* Makes the store that has this procedure, if there is one. */
+/* Makes the store that has this procedure, or its additions, if there is one. */
 static int make_store(struct run *run, const struct call_statement *call, struct error *e)
 {
     const struct command_sql nothing = {.parameters = 0};
@@ -166,7 +166,7 @@ static int make_store(struct run *run, const struct call_statement *call, struct
     if (run->t == NULL || !stores_find_by_rules(call->name, call->name_len, run->s->rules, &one)) {
         return run_fail_with(run, e);
     }
-    struct stores_text tables = stores_tables(&one);
+    struct stores_text tables = procedures_lack(run->s->procedures, &one);
     char *sql = strndup(tables.p, tables.n);
     if (sql == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for the SQL of a store");
@@ -301,7 +301,7 @@ static bool writes_own(const struct call_statement *call)
     char names[2][STORES_NAME_MAX];
     struct stores_procedure one;
 
-    if (!stores_find(call->name, call->name_len, &one) || stores_reads(&one)) {
+    if (!stores_find(call->name, call->name_len, &one) || one.reads) {
         return false;
     }
     stores_ends(&one, names);

@@ -15,7 +15,7 @@ CREATE TABLE quorate_audit(
 SELECT assert(ms(:keep) = 0 OR ms(:keep) BETWEEN ms('1h') AND ms('36600d'), 'invalid', 'keep must be 1h to 36600d, or 0 for no audit');
 INSERT INTO quorate_audit_settings VALUES(1, ms(:keep)) ON CONFLICT DO UPDATE SET keep = excluded.keep RETURNING keep;
 
--- procedure audit.list(since=null, like=null, max=100)
+-- procedure audit.list(since=null, like=null, max=100) reads
 -- The newest rows, in their order. since: ms since 1970, ISO 8601, or how long ago, such as 2h.
 SELECT unix_ms(:since) WHERE :since GLOB '[0-9][0-9][0-9][0-9]-*'; -- refuses a wrong time also if there is no row
 SELECT * FROM (SELECT number, at, log_index, client, request, statement, result FROM quorate_audit

@@ -54,13 +54,13 @@ DELETE FROM blob_unnamed WHERE content = :content;
 INSERT INTO blob_names VALUES(:name, :content, :size, :sha256, :type, now_ms()) ON CONFLICT(name) DO UPDATE
   SET content = excluded.content, size = excluded.size, sha256 = excluded.sha256, type = excluded.type, at = excluded.at RETURNING size, sha256;
 
--- procedure blob.get(name)
+-- procedure blob.get(name) reads
 SELECT content, size, sha256, type, at FROM blob_names WHERE name = :name;
 
--- procedure blob.read(content number, number number)
+-- procedure blob.read(content number, number number) reads
 SELECT hash, (SELECT data FROM blob_pieces p WHERE p.hash = b.hash) AS data FROM blob_parts b WHERE content = :content AND number = :number;
 
--- procedure blob.list(prefix='', after='', max=100)
+-- procedure blob.list(prefix='', after='', max=100) reads
 SELECT name, size, sha256, type, at FROM blob_names WHERE name >= max(CAST(:prefix AS TEXT), CAST(:after AS TEXT)) AND name <> :after AND name < :prefix || CAST(x'ff' AS TEXT)
   ORDER BY name LIMIT max(0, min(:max, 10000));
 

@@ -29,6 +29,26 @@ CREATE TRIGGER stored_jobs_update BEFORE UPDATE OF every ON stored_jobs BEGIN
   SELECT ms(NEW.every);
 END;
 
+-- additions
+-- The figures of each rule.
+CREATE TABLE stored_rule_status(
+  name          TEXT PRIMARY KEY,
+  every         TEXT,    -- the interval that rule.confirm sets; NULL: 1h
+  change        TEXT,    -- the last result of rule.add other than unchanged
+  change_call   INTEGER, -- :call of that call
+  active_at     INTEGER, -- the last change, confirmation or step of a run, in ms since 1970
+  ran_at        INTEGER, -- the end of the last run; the next three are of that run
+  duration_ms   INTEGER,
+  deleted       INTEGER,
+  hidden        INTEGER,
+  runs          INTEGER NOT NULL DEFAULT 0,
+  total_deleted INTEGER NOT NULL DEFAULT 0,
+  total_hidden  INTEGER NOT NULL DEFAULT 0,
+  open_ms       INTEGER NOT NULL DEFAULT 0, -- these three: of the run that has not ended
+  open_deleted  INTEGER NOT NULL DEFAULT 0,
+  open_hidden   INTEGER NOT NULL DEFAULT 0
+) STRICT, WITHOUT ROWID;
+
 -- procedure job.set(name, every=null)
 -- 0 or nothing: it is no job any more. The first call comes at once.
 SELECT assert(ifnull(ms(:every), 0) = 0 OR ms(:every) BETWEEN 1000 AND ms('3660d'), 'invalid', 'every must be 1s to 3660d, or 0 for never');
@@ -46,12 +66,12 @@ INSERT INTO stored_jobs(name, ran_at, error) SELECT :name, iif(:unfinished, NULL
   WHERE :error IS NOT NULL OR EXISTS(SELECT 1 FROM stored_jobs WHERE name = :name)
   ON CONFLICT DO UPDATE SET ran_at = excluded.ran_at, error = excluded.error;
 
--- procedure job.list()
+-- procedure job.list() reads
 SELECT name, every, ran_at, error FROM stored_jobs ORDER BY name;
 
 -- procedure rule.add(name, source, time, unit, after, subject=null, changes=null, confirm=0, every=null)
 -- A new or changed rule does not run before it is confirmed; an equal one stays as it is. Without every, the interval stays.
--- The table stored_rule_status: storage/stores/retention.c. t is the row, and k what was found: [rowid, hash or 0 for each change].
+-- t is the row, and k what was found: [rowid, hash or 0 for each change].
 -- Columns of :source may have any name but _rowid_: what could be taken for one has an alias before it.
 SELECT assert(:unit IN ('s', 'ms', 'iso'), 'invalid', 'the unit of a time is s, ms or iso, not ' || :unit);
 SELECT assert(ms(:after) > 0, 'invalid', 'after must be more than 0');
@@ -153,7 +173,7 @@ UPDATE stored_rule_status SET ran_at = now_ms(), runs = runs + 1, duration_ms = 
 SELECT 'rule ' || name AS statement, printf('%s, %d rows deleted, %d rows hidden, %d ms', iif(:error IS NULL, 'done', 'failed'), deleted, hidden, duration_ms) AS result
   FROM stored_rule_status WHERE name = :name AND NOT :unfinished AND deleted + hidden > 0;
 
--- procedure rule.list(name=null)
+-- procedure rule.list(name=null) reads
 SELECT r.*, j.name IS NOT NULL AS confirmed, coalesce(j.ran_at, s.ran_at) AS ran_at, error, coalesce(j.every, s.every, '1h') AS every,
     CASE WHEN j.name IS NULL THEN 'unconfirmed' WHEN error IS NOT NULL THEN 'failed'
       WHEN now_ms() > coalesce(s.active_at, j.ran_at) + ms(j.every) + ms('10m') THEN 'overdue' ELSE 'ok' END AS state,

@@ -62,7 +62,7 @@ INSERT INTO quorate_kv(ns, key, version, value)
   ON CONFLICT DO UPDATE SET version = version + 1, value = excluded.value WHERE value <> excluded.value;
 SELECT version, CAST(key AS TEXT) AS key FROM quorate_kv WHERE ns = :ns AND key = CAST(content_id(:value) AS BLOB);
 
--- procedure kv.touch(ns, key, ttl, version number=null)
+-- procedure kv.touch(ns, key, ttl, version number=null) new
 -- The key expires after ttl from now. It keeps its value and version, so no client that waits for a change is answered.
 SELECT assert(ms(:ttl) > 0, 'invalid', 'ttl must be more than 0');
 SELECT assert(version IS NOT NULL, 'not_found', 'there is no such key'),
@@ -70,7 +70,7 @@ SELECT assert(version IS NOT NULL, 'not_found', 'there is no such key'),
   FROM (SELECT (SELECT version FROM quorate_kv WHERE ns = :ns AND key = CAST(:key AS BLOB)) AS version);
 INSERT INTO quorate_kv_expiry VALUES(:ns, CAST(:key AS BLOB), now_ms() + ms(:ttl)) ON CONFLICT DO UPDATE SET until = excluded.until RETURNING until;
 
--- procedure kv.get(ns, key)
+-- procedure kv.get(ns, key) reads
 SELECT version, value FROM quorate_kv WHERE ns = :ns AND key = CAST(:key AS BLOB);
 
 -- procedure kv.delete(ns, key, version=null)

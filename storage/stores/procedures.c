@@ -9,7 +9,7 @@
 #include "base/spelling.h"
 #include "storage/command/batch.h"
 #include "storage/sqlite/statement.h"
-#include "storage/stores/retention.h"
+#include "storage/stores/additions.h"
 #include "storage/stores/stores.h"
 
 static const char find_sql[] =
@@ -309,60 +309,78 @@ static bool has_table(sqlite3 *db, const char *name)
     return has;
 }
 
-/* The procedure NAME, which a store has. PREFACE, unless it is NULL, comes before its body. */
-static int load_of_store(const struct procedures *p, struct stores_text name, const char *preface,
-                         struct procedure **ret_procedure, struct error *e)
+static bool has_tables(sqlite3 *db, char names[2][STORES_NAME_MAX])
 {
+    return has_table(db, names[0]) && has_table(db, names[1]);
+}
+
+static struct stores_text additions_of(const struct procedures *p, const struct stores_procedure *one)
+{
+    return rules_have(p->rules, ABILITY_STORE_ADDITIONS) ? stores_additions(one)
+                                                         : (struct stores_text){.p = NULL};
+}
+
+struct stores_text procedures_lack(const struct procedures *p, const struct stores_procedure *one)
+{
+    struct stores_text tables = stores_tables(one), additions = additions_of(p, one);
+    char names[2][STORES_NAME_MAX];
+
+    stores_ends(one, names);
+    tables.n += additions.n;
+    return additions.p != NULL && has_tables(p->db, names) ? additions : tables;
+}
+
+/* Replaces what PLACE has by the procedure NAME, which a store has. */
+static int load_of_store(const struct procedures *p, struct stores_text name, bool lacks_additions,
+                         struct procedure **place, struct error *e)
+{
+    struct buf body = {.max = SIZE_MAX};
     struct stores_procedure one;
-    char *joined = NULL;
 
+    procedures_forget(*place);
+    *place = NULL;
     stores_find_by_rules(name.p, name.n, p->rules, &one);
-    if (preface != NULL) {
-        int n = asprintf(&joined, "%s%.*s", preface, (int)one.body.n, one.body.p);
-
-        if (n < 0) {
-            return out_of_memory(e);
-        }
-        one.body = (struct stores_text){joined, (size_t)n};
+    if (lacks_additions) {
+        additions_put_as_empty(additions_of(p, &one), one.body, &body);
+        one.body = (struct stores_text){(const char *)body.data, body.len};
     }
-    int rc = procedures_load(name.p, name.n, one.parameters, one.body, ret_procedure, e);
-    free(joined);
-    if (rc == 0) {
-        stores_ends(&one, (*ret_procedure)->tables);
-        (*ret_procedure)->null_is_default = rules_have(p->rules, ABILITY_CORRECTED_STORES);
-        (*ret_procedure)->preface = preface;
+    int rc = body.failed != Q_OK ? out_of_memory(e)
+                                 : procedures_load(name.p, name.n, one.parameters, one.body, place, e);
+    buf_close(&body);
+    if (*place != NULL) {
+        stores_ends(&one, (*place)->tables);
+        additions_last_table(additions_of(p, &one), (*place)->added);
+        (*place)->reads = one.reads;
+        (*place)->is_new = one.is_new;
+        (*place)->lacks_additions = lacks_additions;
+        (*place)->null_is_default = rules_have(p->rules, ABILITY_CORRECTED_STORES);
     }
     return rc;
 }
 
 /* Whether the tables are there is asked each time: what made them may have been taken back. */
-static int find_in_stores(struct procedures *p, const struct stores_procedure *one, struct procedure **place,
+static int find_in_stores(struct procedures *p, struct stores_text name, struct procedure **place,
                           struct error *e)
 {
-    const char *name = one->name.p;
-    const char *preface = retention_preface(name, one->name.n, p->rules);
+    bool is_there = is_kept(*place, name.p, name.n) && (*place)->tables[0][0] != '\0';
+    int rc = is_there ? 0 : load_of_store(p, name, false, place, e);
 
-    preface = preface != NULL && !has_table(p->db, RETENTION_STATUS_TABLE) ? preface : NULL;
-    if (!is_kept(*place, name, one->name.n) || (*place)->tables[0][0] == '\0' ||
-        (*place)->preface != preface) {
-        procedures_forget(*place);
-        *place = NULL;
-        int rc = load_of_store(p, one->name, preface, place, e);
-        if (rc != 0) {
-            return rc;
-        }
+    if (rc != 0) {
+        return rc;
     }
     struct procedure *found = *place;
-    bool made = has_table(p->db, found->tables[0]) && has_table(p->db, found->tables[1]);
-    if (!made && (stores_asks(name, one->name.n) /* about its tables */ ||
-                  !(stores_owns(found->tables[0]) && stores_reads(one)))) {
+    bool made = has_tables(p->db, found->tables);
+    bool lacks_additions = found->added[0] != '\0' && !has_table(p->db, found->added);
+    if ((lacks_additions && !found->reads) || (!made && (stores_asks(name.p, name.n) /* about its tables */ ||
+                                                         !(stores_owns(found->tables[0]) && found->reads)))) {
         return error_set(e, Q_NOT_FOUND, "not_found: the store of %s was never used", found->name);
     }
-    if (made != found->made) {
-        forget_statements(found);
-        found->made = made;
+    rc = lacks_additions != found->lacks_additions ? load_of_store(p, name, lacks_additions, place, e) : 0;
+    if (rc == 0 && made != (*place)->made) {
+        forget_statements(*place);
+        (*place)->made = made;
     }
-    return 0;
+    return rc;
 }
 
 /* Steps p->find to the row of NAME, and returns SQLite's code. end_find() follows. */
@@ -419,14 +437,12 @@ int procedures_find(struct procedures *p, const char *name, size_t n, struct pro
 {
     struct procedure **place = place_of(p, name, n);
     struct stores_procedure one;
-    bool of_store = (is_kept(*place, name, n) && (*place)->tables[0][0] != '\0') ||
-                    stores_find_by_rules(name, n, p->rules, &one);
+    bool is_there = is_kept(*place, name, n) && (*place)->tables[0][0] != '\0';
+    bool of_store = is_there || stores_find_by_rules(name, n, p->rules, &one);
 
-    if (is_kept(*place, name, n) && (*place)->tables[0][0] != '\0') {
-        one = (struct stores_procedure){.name = {name, n}};
-    }
-    of_store = of_store && !(stores_gives_way(name, n) && may_be_in_table(p, name, n));
-    int rc = of_store ? find_in_stores(p, &one, place, e) : find_in_table(p, name, n, place, e);
+    of_store = of_store && !((is_there ? (*place)->is_new : one.is_new) && may_be_in_table(p, name, n));
+    int rc = of_store ? find_in_stores(p, (struct stores_text){name, n}, place, e)
+                      : find_in_table(p, name, n, place, e);
     if (rc != 0) {
         return rc;
     }

@@ -53,7 +53,9 @@ struct procedure {
     const char *next; /* in BODY: behind the last statement that was compiled */
     uint64_t used;
     char tables[2][STORES_NAME_MAX]; /* of a store: it is made if both are there; "" for others */
-    const char *preface;             /* with which BODY begins (retention.h); NULL: none */
+    char added[STORES_NAME_MAX];     /* its additions are made if this table is there; "": it needs none */
+    bool reads, is_new;              /* of a store (stores.h) */
+    bool lacks_additions;            /* BODY sees their tables as empty */
     bool null_is_default;            /* of a parameter that has one */
     bool made;                       /* it was when the statements were compiled */
     bool guarded;                    /* they were compiled with a look at permissions */
@@ -77,10 +79,13 @@ void procedures_use_rules(struct procedures *p, uint8_t rules);
 void procedures_close(struct procedures *p);
 
 /* The procedure of this name, as the table has it now; borrowed until the next call. The authorizer must
- * trust the caller. Errors: Q_NOT_FOUND, with the nearest name, or the tables
- * of its store are still to be made; Q_SQL its parameters are wrong; SQLite's. */
+ * trust the caller. Errors: Q_NOT_FOUND, with the nearest name, or the tables of its store or their additions
+ * are still to be made; Q_SQL its parameters are wrong; SQLite's. */
 int procedures_find(struct procedures *p, const char *name, size_t n, struct procedure **ret_procedure,
                     struct error *e);
+/* The SQL that makes what the database lacks for a store's procedure: its tables with their additions, or
+ * only those. */
+struct stores_text procedures_lack(const struct procedures *p, const struct stores_procedure *one);
 /* The statements of P are to be compiled with a look at permissions, or without. */
 void procedures_guard(struct procedure *p, bool guarded);
 /* Keeps STATEMENT, the next one of BODY, which ends at NEXT. Errors: Q_NOMEM; then it is finalized. */

@@ -141,7 +141,7 @@ DELETE FROM queue_dedup WHERE (queue, dedup) IN (SELECT queue, dedup FROM queue_
 -- procedure queue.sweep.ready(max=1000)
 SELECT min(until) FROM queue_dedup;
 
--- procedure queue.stats(queue)
+-- procedure queue.stats(queue) reads
 SELECT (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND due_at <= now_ms()) AS ready,
   (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND lease IS NOT NULL AND due_at > now_ms()) AS running,
   (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 1) AS blocked,

@@ -36,44 +36,7 @@ char *retention_trial(struct cursor parameters, uint8_t rules)
     return sqlite3_str_finish(sql);
 }
 
-static const char make_status[] =
-    "CREATE TABLE " RETENTION_STATUS_TABLE "(\n"
-    "  name          TEXT PRIMARY KEY,\n"
-    "  every         TEXT,    -- the interval that rule.confirm sets; NULL: 1h\n"
-    "  change        TEXT,    -- the last result of rule.add other than unchanged\n"
-    "  change_call   INTEGER, -- :call of that call\n"
-    "  active_at     INTEGER, -- the last change, confirmation or step of a run, in ms since 1970\n"
-    "  ran_at        INTEGER, -- the end of the last run; the next three are of that run\n"
-    "  duration_ms   INTEGER,\n"
-    "  deleted       INTEGER,\n"
-    "  hidden        INTEGER,\n"
-    "  runs          INTEGER NOT NULL DEFAULT 0,\n"
-    "  total_deleted INTEGER NOT NULL DEFAULT 0,\n"
-    "  total_hidden  INTEGER NOT NULL DEFAULT 0,\n"
-    "  open_ms       INTEGER NOT NULL DEFAULT 0, -- these three: of the run that has not ended\n"
-    "  open_deleted  INTEGER NOT NULL DEFAULT 0,\n"
-    "  open_hidden   INTEGER NOT NULL DEFAULT 0\n"
-    ") STRICT, WITHOUT ROWID;\n";
-
-static const char empty_status[] =
-    "WITH " RETENTION_STATUS_TABLE
-    "(name, every, active_at, ran_at, duration_ms, deleted, hidden, runs, total_deleted, total_hidden)"
-    " AS (SELECT 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 WHERE 0)\n";
-
-static bool begins_with(const char *name, size_t n, const char *prefix)
-{
-    return n >= strlen(prefix) && memcmp(name, prefix, strlen(prefix)) == 0;
-}
-
-const char *retention_preface(const char *name, size_t n, uint8_t rules)
-{
-    if (!rules_have(rules, ABILITY_CORRECTED_STORES) || !begins_with(name, n, "rule.")) {
-        return NULL;
-    }
-    return begins_with(name, n, "rule.list") ? empty_status : make_status;
-}
-
 bool retention_has_procedure(const char *name, size_t n)
 {
-    return begins_with(name, n, RETENTION_PREFIX);
+    return n >= strlen(RETENTION_PREFIX) && memcmp(name, RETENTION_PREFIX, strlen(RETENTION_PREFIX)) == 0;
 }

@@ -1,18 +1,13 @@
 /* retention: the SQL of rules for how long rows stay that stores/job.sql cannot hold: the trial of a rule
- * that is added, so that a mistake refuses the rule and not its first call, and the table of their status. */
+ * that is added, so that a mistake refuses the rule and not its first call. */
 #ifndef QUORATE_STORAGE_STORES_RETENTION_H
 #define QUORATE_STORAGE_STORES_RETENTION_H
 
 #include "base/buf.h"
 
-#define RETENTION_STATUS_TABLE "stored_rule_status"
-#define RETENTION_PREFIX       "rule:" /* of the procedures and the job of a rule */
-#define RETENTION_RAN          "CALL rule.ran("
+#define RETENTION_PREFIX "rule:" /* of the procedures and the job of a rule */
+#define RETENTION_RAN    "CALL rule.ran("
 
-/* The table of the status is younger than its store, whose SQL never changes. While a database lacks it, the
- * store's procedure NAME begins with this text, which makes the table, or stands in for it in a read. NULL:
- * by these RULES (batch.h) the procedure does not use the table. */
-const char *retention_preface(const char *name, size_t n, uint8_t rules);
 /* Whether NAME is that of a procedure that rule.add has made. */
 bool retention_has_procedure(const char *name, size_t n);
 

@@ -6,24 +6,47 @@
 
 #include "storage/command/batch.h"
 #include "storage/sql/authorizer.h"
-#include "storage/stores/retention.h"
 
-extern const char stores_audit_sql[], stores_queue_sql[], stores_log_sql[], stores_task_sql[],
-    stores_usage_sql[], stores_kv_sql[], stores_job_sql[], stores_blob_sql[], stores_rules_1_sql[];
+extern const char stores_audit_sql[], stores_queue_sql[], stores_log_sql[], stores_changes_sql[],
+    stores_task_sql[], stores_usage_sql[], stores_kv_sql[], stores_job_sql[], stores_blob_sql[];
+extern const char rules_1_audit_sql[], rules_1_queue_sql[], rules_1_log_sql[], rules_1_changes_sql[],
+    rules_1_task_sql[], rules_1_usage_sql[], rules_1_kv_sql[], rules_1_job_sql[], rules_1_blob_sql[];
 
-static const char *const stores[] = {stores_audit_sql, stores_queue_sql, stores_log_sql, stores_task_sql,
-                                     stores_usage_sql, stores_kv_sql,    stores_job_sql, stores_blob_sql};
+static const struct {
+    const char *tables, *procedures, *rules_1;
+} stores[] = {
+    {stores_audit_sql, stores_audit_sql, rules_1_audit_sql},
+    {stores_queue_sql, stores_queue_sql, rules_1_queue_sql},
+    {stores_log_sql, stores_log_sql, rules_1_log_sql},
+    {stores_log_sql, stores_changes_sql, rules_1_changes_sql},
+    {stores_task_sql, stores_task_sql, rules_1_task_sql},
+    {stores_usage_sql, stores_usage_sql, rules_1_usage_sql},
+    {stores_kv_sql, stores_kv_sql, rules_1_kv_sql},
+    {stores_job_sql, stores_job_sql, rules_1_job_sql},
+    {stores_blob_sql, stores_blob_sql, rules_1_blob_sql},
+};
 
-static const char begins[] = "\n-- procedure ";
+enum { STORES = sizeof stores / sizeof stores[0] };
 
-/* "every 10s" between AT and END, if it is there. */
-static void read_every(const char *at, const char *end, struct stores_procedure *p)
+static const char begins[] = "\n-- procedure ", additions_begin[] = "\n-- additions\n";
+
+/* Moves AT behind WORD, if that comes next. */
+static bool take_word(const char **at, const char *word)
 {
-    static const char every[] = " every ";
+    bool is_next = strncmp(*at, word, strlen(word)) == 0;
+
+    *at += is_next ? strlen(word) : 0;
+    return is_next;
+}
+
+/* The words of a heading behind its parameters, from AT to END. */
+static void read_words(const char *at, const char *end, struct stores_procedure *p)
+{
     char *unit;
 
-    if ((size_t)(end - at) >= sizeof every && memcmp(at, every, sizeof every - 1) == 0) {
-        at += sizeof every - 1;
+    p->reads = take_word(&at, " reads") || stores_asks(p->name.p, p->name.n);
+    p->is_new = take_word(&at, " new");
+    if (take_word(&at, " every ")) {
         p->every = (struct stores_text){at, (size_t)(end - at)};
         p->every_ms = strtoull(at, &unit, 10) * 1000;
         p->every_ms *= *unit == 'h' ? 3600 : *unit == 'm' ? 60 : 1;
@@ -47,7 +70,7 @@ static bool next_procedure(const char **at, struct stores_procedure *ret_procedu
         .parameters = {open + 1, (size_t)(close - open) - 1},
         .body = {line + 1, (size_t)(end - line) - 1},
     };
-    read_every(close + 1, line, ret_procedure);
+    read_words(close + 1, line, ret_procedure);
     *at = end;
     return true;
 }
@@ -57,84 +80,53 @@ static bool is_named(const struct stores_procedure *p, const char *name, size_t 
     return p->name.n == n && memcmp(p->name.p, name, n) == 0;
 }
 
-/* The procedure NAME, or, if that is NULL, number I of all. */
-static bool find_stores(const char *name, size_t n, unsigned i, struct stores_procedure *ret_procedure)
+/* The procedure NAME, or, if that is NULL, number I of all. Returns the index of its file; STORES: none. */
+static size_t find_stores(const char *name, size_t n, unsigned i, struct stores_procedure *ret_procedure)
 {
-    for (size_t k = 0; k < sizeof stores / sizeof stores[0]; k++) {
-        const char *at = stores[k];
+    for (size_t k = 0; k < STORES; k++) {
+        const char *at = stores[k].procedures;
 
         while (next_procedure(&at, ret_procedure)) {
             if (name != NULL ? is_named(ret_procedure, name, n) : i-- == 0) {
-                ret_procedure->store = stores[k];
-                return true;
+                ret_procedure->store = stores[k].tables;
+                return k;
             }
         }
     }
-    return false;
+    return STORES;
 }
 
 bool stores_procedure(unsigned i, struct stores_procedure *ret_procedure)
 {
-    return find_stores(NULL, 0, i, ret_procedure);
+    return find_stores(NULL, 0, i, ret_procedure) < STORES;
 }
 
 bool stores_find(const char *name, size_t n, struct stores_procedure *ret_procedure)
 {
-    return find_stores(name, n, 0, ret_procedure);
+    return find_stores(name, n, 0, ret_procedure) < STORES;
 }
 
 bool stores_find_by_rules(const char *name, size_t n, uint8_t rules, struct stores_procedure *ret_procedure)
 {
-    const char *at = stores_rules_1_sql;
+    size_t k = find_stores(name, n, 0, ret_procedure);
     struct stores_procedure old;
 
-    if (!stores_find(name, n, ret_procedure)) {
-        return false;
+    if (k == STORES || rules_have(rules, ABILITY_CORRECTED_STORES)) {
+        return k < STORES;
     }
-    while (!rules_have(rules, ABILITY_CORRECTED_STORES) && next_procedure(&at, &old)) {
+    for (const char *at = stores[k].rules_1; next_procedure(&at, &old);) {
         if (is_named(&old, name, n)) {
             ret_procedure->parameters = old.parameters;
             ret_procedure->body = old.body;
             break;
         }
     }
-    return ret_procedure->body.n > 0;
+    return !ret_procedure->is_new && ret_procedure->body.n > 0;
 }
 
 bool stores_asks(const char *name, size_t n)
 {
     return n > strlen(".ready") && memcmp(name + n - strlen(".ready"), ".ready", strlen(".ready")) == 0;
-}
-
-bool stores_gives_way(const char *name, size_t n)
-{
-    static const char *const names[] = {"kv.touch", "task.forget", "task.put", "task.versions",
-                                        "usage.summary"};
-
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (strlen(names[i]) == n && memcmp(name, names[i], n) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-bool stores_reads(const struct stores_procedure *p)
-{
-    static const char *const readers[] = {"audit.list", "changes.read",  "queue.stats",  "log.read",
-                                          "task.load",  "usage.query",   "usage.total",  "kv.get",
-                                          "job.list",   "task.lost",     "blob.get",     "blob.read",
-                                          "blob.list",  "task.versions", "usage.summary"};
-
-    if (stores_asks(p->name.p, p->name.n)) {
-        return true;
-    }
-    for (size_t i = 0; i < sizeof readers / sizeof readers[0]; i++) {
-        if (is_named(p, readers[i], strlen(readers[i]))) {
-            return true;
-        }
-    }
-    return false;
 }
 
 bool stores_adds_rule(const char *name, size_t n)
@@ -147,10 +139,10 @@ bool stores_adds_rule(const char *name, size_t n)
 void stores_ends(const struct stores_procedure *p, char ret_names[2][STORES_NAME_MAX])
 {
     static const char create[] = "CREATE TABLE ";
-    const char *at = p->store;
+    const char *at = p->store, *end = at + stores_tables(p).n;
 
     ret_names[0][0] = '\0';
-    while ((at = strstr(at, create)) != NULL) {
+    while ((at = memmem(at, (size_t)(end - at), create, sizeof create - 1)) != NULL) {
         at += sizeof create - 1;
         if (strncmp(at, "IF ", 3) == 0) {
             continue; /* others make it, too */
@@ -169,7 +161,17 @@ bool stores_owns(const char *table)
 
 struct stores_text stores_tables(const struct stores_procedure *p)
 {
-    return (struct stores_text){p->store, (size_t)(strstr(p->store, begins) - p->store)};
+    const char *end = strstr(p->store, additions_begin);
+
+    end = end != NULL ? end : strstr(p->store, begins);
+    return (struct stores_text){p->store, (size_t)(end - p->store)};
+}
+
+struct stores_text stores_additions(const struct stores_procedure *p)
+{
+    const char *at = strstr(p->store, additions_begin);
+
+    return (struct stores_text){at, at != NULL ? (size_t)(strstr(at, begins) - at) : 0};
 }
 
 bool stores_has_table(const char *name)
@@ -177,8 +179,8 @@ bool stores_has_table(const char *name)
     char create[200];
 
     snprintf(create, sizeof create, "CREATE TABLE %s(", name);
-    for (size_t i = 0; i < sizeof stores / sizeof stores[0]; i++) {
-        if (strstr(stores[i], create) != NULL) {
+    for (size_t i = 0; i < STORES; i++) {
+        if (strstr(stores[i].tables, create) != NULL) {
             return true;
         }
     }
@@ -193,7 +195,6 @@ bool stores_has_name(const char *name)
     for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++) {
         may = may || strncmp(name, prefixes[i], strlen(prefixes[i])) == 0;
     }
-    return stores_owns(name) ||
-           (may && (stores_has_table(name) || strcmp(name, "stored_procedures") == 0 ||
-                    strcmp(name, "log_surplus") == 0 || strcmp(name, RETENTION_STATUS_TABLE) == 0));
+    return stores_owns(name) || (may && (stores_has_table(name) || strcmp(name, "stored_procedures") == 0 ||
+                                         strcmp(name, "log_surplus") == 0));
 }

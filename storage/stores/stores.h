@@ -2,11 +2,16 @@
  * database when one of their procedures is first called. It does not run SQL.
  *
  * A file begins with the tables. A line "-- procedure NAME(PARAMETERS)" begins a procedure, as procedures.h
- * has it. With "every 10s" behind it the leader calls the procedure at that interval (in s, m or h), if
- * NAME.ready, which it must have, names a time that has come: see cluster/requests/jobs.h.
+ * has it. These words may follow, in this order:
+ *
+ * - "reads": it only reads, as each NAME.ready does. All others surely take little, whatever the tables hold.
+ * - "new": rules 1 had no such procedure, and clients could choose the name: theirs is called in its place.
+ * - "every 10s": the leader calls it at that interval (in s, m or h), if NAME.ready, which it must have,
+ *   names a time that has come: see cluster/requests/jobs.h.
  *
  * Every node must make the same of them, so a change of a procedure needs new rules (batch.h), and its old
- * text stays for entries of the older ones: see stores/rules_1.sql. The SQL of the tables never changes. */
+ * text stays for entries of the older ones, in stores/rules_1/. A heading without a body there: those rules
+ * have no such procedure. The SQL of the tables never changes; what came later follows it (additions.h). */
 #ifndef QUORATE_STORAGE_STORES_STORES_H
 #define QUORATE_STORAGE_STORES_STORES_H
 
@@ -23,7 +28,8 @@ struct stores_procedure {
     struct stores_text name, parameters, body;
     struct stores_text every; /* such as 10s; NULL: only clients call it */
     uint64_t every_ms;
-    const char *store; /* the whole file */
+    bool reads, is_new;
+    const char *store; /* the whole file that has its tables */
 };
 
 /* Procedure I of all stores, as their files have it. False: there are no more. */
@@ -34,11 +40,6 @@ bool stores_find(const char *name, size_t n, struct stores_procedure *ret_proced
 bool stores_find_by_rules(const char *name, size_t n, uint8_t rules, struct stores_procedure *ret_procedure);
 /* Whether NAME is that of a procedure that says when to call another one: NAME.ready. */
 bool stores_asks(const char *name, size_t n);
-/* Whether it only reads, as each NAME.ready does. All others surely take little, whatever the tables hold. */
-bool stores_reads(const struct stores_procedure *p);
-/* Whether a client's procedure with this NAME is called in place of the store's: the stores got it after a
- * release in which clients could choose the name. */
-bool stores_gives_way(const char *name, size_t n);
 /* Whether the procedure NAME is rule.add, whose call also tries the rule with rows of a client's table. */
 bool stores_adds_rule(const char *name, size_t n);
 
@@ -50,6 +51,8 @@ bool stores_owns(const char *table);
 void stores_ends(const struct stores_procedure *p, char ret_names[2][STORES_NAME_MAX]);
 /* The SQL that makes the tables of its store. */
 struct stores_text stores_tables(const struct stores_procedure *p);
+/* The SQL behind the line "-- additions" of its store; NULL: there is none. */
+struct stores_text stores_additions(const struct stores_procedure *p);
 /* Whether a store has a table of this name. ANALYZE leaves them out: with statistics of a short queue, SQLite
  * would read all of a long one for each message. */
 bool stores_has_table(const char *name);

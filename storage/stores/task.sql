@@ -33,7 +33,7 @@ INSERT INTO task_states SELECT task, version, agent, now_ms(), :data FROM task_o
 DELETE FROM task_states WHERE task = :task AND version <= (SELECT version FROM task_owners WHERE task = :task) - :keep;
 SELECT version, until FROM task_owners WHERE task = :task;
 
--- procedure task.put(task, version number, data, token number=null)
+-- procedure task.put(task, version number, data, token number=null) new
 -- The caller numbers the versions. A task needs no owner, but while it has one, others cannot write. task_owners has the highest version.
 SELECT assert(:version BETWEEN 0 AND 9e15 AND :version = CAST(:version AS INTEGER), 'invalid', 'version must be a whole number from 0 to 9000000000000000');
 SELECT assert(iif(:token IS NULL, agent IS NULL OR until <= now_ms(), token = :token AND agent IS NOT NULL), 'conflict',
@@ -44,10 +44,10 @@ INSERT INTO task_states SELECT task, :version, iif(:token IS NULL, NULL, agent),
   ON CONFLICT DO UPDATE SET agent = excluded.agent, at = excluded.at, data = excluded.data;
 SELECT CAST(:version AS INTEGER) AS version;
 
--- procedure task.versions(task)
+-- procedure task.versions(task) reads new
 SELECT version, agent, at FROM task_states WHERE task = :task ORDER BY version;
 
--- procedure task.forget(task, version number=null, token number=null)
+-- procedure task.forget(task, version number=null, token number=null) new
 -- The highest version that is left becomes the newest. Nothing stays of a task without versions and owner.
 SELECT assert(iif(:token IS NULL, agent IS NULL OR until <= now_ms(), token = :token AND agent IS NOT NULL), 'conflict',
     CASE WHEN agent IS NULL THEN 'the task has no owner' WHEN :token IS NULL THEN 'held by ' || agent || ' for ' || (until - now_ms()) || ' ms: give its token'
@@ -59,7 +59,7 @@ DELETE FROM task_owners WHERE task = :task AND agent IS NULL
 DELETE FROM task_states WHERE task = :task AND version BETWEEN coalesce(:version, 0) AND coalesce(:version, 9223372036854775807);
 SELECT changes() AS removed;
 
--- procedure task.load(task, version number=null)
+-- procedure task.load(task, version number=null) reads
 SELECT version, agent, at, data FROM task_states WHERE task = :task AND version = coalesce(:version, (SELECT version FROM task_owners WHERE task = :task));
 
 -- procedure task.release(task, token number)
@@ -72,7 +72,7 @@ SELECT assert(token = :token, 'conflict', 'the task has ' || iif(agent IS NULL, 
 DELETE FROM task_states WHERE task = :task;
 DELETE FROM task_owners WHERE task = :task RETURNING task;
 
--- procedure task.lost(max=100)
+-- procedure task.lost(max=100) reads
 -- Tasks whose agent has not renewed its lease, those that wait for longest first.
 SELECT task, agent, until, version FROM task_owners WHERE agent IS NOT NULL AND until <= now_ms() ORDER BY until LIMIT max(0, min(:max, 1000));
 

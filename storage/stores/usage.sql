@@ -30,14 +30,14 @@ INSERT INTO usage_values SELECT :call, key, whole * 1000000 + CAST(round(1000000
   WHERE EXISTS(SELECT 1 FROM usage_records WHERE number = :call);
 SELECT :id AS id, EXISTS(SELECT 1 FROM usage_records WHERE number = :call) AS counted;
 
--- procedure usage.query(agent_id, from=null, to=null, max=1000)
+-- procedure usage.query(agent_id, from=null, to=null, max=1000) reads
 -- A time that is wrong is refused also where no record is found.
 SELECT unix_ms(:from), unix_ms(:to);
 SELECT id, task_id, consumer_id, at,
     (SELECT json_group_object(metric, CASE WHEN millionths % 1000000 = 0 THEN millionths / 1000000 ELSE millionths / 1e6 END) FROM usage_values WHERE record = number) AS metrics
   FROM usage_records WHERE agent_id = :agent_id AND at >= coalesce(unix_ms(:from), 0) AND at < coalesce(unix_ms(:to), 9e15) ORDER BY at, number LIMIT max(0, min(:max, 10000));
 
--- procedure usage.total(agent_id=null, consumer_id=null, period=null, from=null, to=null, by=null)
+-- procedure usage.total(agent_id=null, consumer_id=null, period=null, from=null, to=null, by=null) reads
 -- period: hour, day or month, in UTC; by: agent_id, consumer_id or task_id; without them one total for each metric.
 SELECT assert(:period IS NULL OR :period IN ('hour', 'day', 'month'), 'invalid', 'period must be hour, day or month'),
   assert(:by IS NULL OR :by IN ('agent_id', 'consumer_id', 'task_id'), 'invalid', 'by must be agent_id, consumer_id or task_id'), unix_ms(:from), unix_ms(:to);
@@ -57,7 +57,7 @@ WITH RECURSIVE agents(id) AS (SELECT coalesce(CAST(:agent_id AS TEXT), (SELECT m
 SELECT period, metric, iif(fraction % 1000000 = 0, whole + fraction / 1000000, (whole * 1000000 + fraction) / 1e6) AS total, records, "by", tasks
   FROM sums ORDER BY period, "by", metric;
 
--- procedure usage.summary(agent_id, period=null, from=null, to=null)
+-- procedure usage.summary(agent_id, period=null, from=null, to=null) reads new
 -- The usual metrics side by side, a row for each period. The metric tokens counts in records that have neither tokens_in nor tokens_out.
 SELECT assert(:period IS NULL OR :period IN ('hour', 'day', 'month'), 'invalid', 'period must be hour, day or month'), unix_ms(:from), unix_ms(:to);
 WITH chosen AS (SELECT CASE :period WHEN 'hour' THEN strftime('%Y-%m-%dT%H', at / 1000, 'unixepoch') WHEN 'day' THEN date(at / 1000, 'unixepoch')

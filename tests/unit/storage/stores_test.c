@@ -367,7 +367,7 @@ KIT_TEST(what_runs_at_intervals_says_when_it_has_work, set_up)
         }
         snprintf(name, sizeof name, "%.*s.ready", (int)one.name.n, one.name.p);
         assert_true(stores_find(name, strlen(name), &ready));
-        assert_true(stores_reads(&ready) && !stores_reads(&one));
+        assert_true(ready.reads && !one.reads);
         count++;
     }
     assert_true(count > 0);

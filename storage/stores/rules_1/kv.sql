@@ -1,0 +1,1 @@
+-- The procedures of kv.sql as entries of rules 0 and 1 call them, where they differ. These texts never change (storage/stores/stores.h).
