@@ -1,5 +1,6 @@
 #include "cli/import/source.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -107,15 +108,28 @@ static int list_folder(const char *folder, struct buf *names, struct buf *databa
     return rv;
 }
 
+/* mongodump writes the name of a collection as the query of a URL has it: order+items%2F2024.bson. */
+static void add_unescaped(struct buf *names, const char *stem)
+{
+    for (const char *p = stem; *p != 0; p++) {
+        bool is_escape = *p == '%' && isxdigit((unsigned char)p[1]) && isxdigit((unsigned char)p[2]);
+        uint8_t byte = is_escape ? (uint8_t)strtoul((char[]){p[1], p[2], 0}, NULL, 16) : 0;
+
+        buf_put_u8(names, byte != 0 ? byte : *p == '+' ? ' ' : (uint8_t)*p);
+        p += byte != 0 ? 2 : 0;
+    }
+    add_name(names, "", 0);
+}
+
 /* mongodump writes a folder for each database, and beside them at most its oplog. */
 static int list_collections(struct source *s, struct error *e)
 {
     struct buf databases = {.max = SIZE_MAX};
-    int rv = list_folder(s->path, &s->names, &databases, e);
+    int rv = list_folder(s->path, &s->stems, &databases, e);
     const char *first = (const char *)databases.data;
-    bool has_oplog = s->names.len == sizeof "oplog" && strcmp((const char *)s->names.data, "oplog") == 0;
+    bool has_oplog = s->stems.len == sizeof "oplog" && strcmp((const char *)s->stems.data, "oplog") == 0;
 
-    if (rv != 0 || databases.len == 0 || (s->names.len > 0 && !has_oplog)) {
+    if (rv != 0 || databases.len == 0 || (s->stems.len > 0 && !has_oplog)) {
         s->folder = memory_or_end(strdup(s->path));
     } else if (databases.len > strlen(first) + 1) {
         rv = error_set(e, Q_INVALID, "%s has several databases: import each by its folder, such as %s/%s",
@@ -125,11 +139,14 @@ static int list_collections(struct source *s, struct error *e)
             progress_note("the oplog is not read: writes that ran during the dump may be missing");
         }
         s->folder = path_of(s->path, first, "");
-        buf_clear(&s->names);
-        rv = list_folder(s->folder, &s->names, NULL, e);
+        buf_clear(&s->stems);
+        rv = list_folder(s->folder, &s->stems, NULL, e);
     }
     buf_close(&databases);
-    return rv == 0 && s->names.len == 0
+    for (size_t at = 0; at < s->stems.len; at += strlen((const char *)s->stems.data + at) + 1) {
+        add_unescaped(&s->names, (const char *)s->stems.data + at);
+    }
+    return rv == 0 && s->stems.len == 0
                ? error_set(e, Q_INVALID,
                            "%s is a directory without .bson files: give a file, or a folder of mongodump",
                            s->path)
@@ -168,8 +185,11 @@ static int open_bson(struct source *s, const char *path, struct error *e)
         fclose(from);
     }
     if (rv == 0) {
+        struct records_json_options options = s->options->json;
+
+        options.is_bson = true;
         rewind(json);
-        rv = records_json_open(json, &s->options->json, &s->records, e);
+        rv = records_json_open(json, &options, &s->records, e);
     }
     if (rv == 0) {
         s->records->owns_from = true;
@@ -179,13 +199,18 @@ static int open_bson(struct source *s, const char *path, struct error *e)
     return rv == 0 ? 0 : error_wrap(e, "%s", is_stdin ? "standard input" : path);
 }
 
+/* NAME is in s->names. */
 static int open_collection(struct source *s, const char *name, struct error *e)
 {
-    char *path = path_of(s->folder, name, bson_endings[0]);
+    const char *stem = (const char *)s->stems.data;
 
+    for (const char *other = (const char *)s->names.data; other != name; other += strlen(other) + 1) {
+        stem += strlen(stem) + 1;
+    }
+    char *path = path_of(s->folder, stem, bson_endings[0]);
     if (access(path, F_OK) != 0) {
         free(path);
-        path = path_of(s->folder, name, bson_endings[1]);
+        path = path_of(s->folder, stem, bson_endings[1]);
     }
     int rv = open_bson(s, path, e);
     free(path);
@@ -338,6 +363,7 @@ int source_open(struct source *s, const char *chosen, struct error *e)
     int rv = s->kind == SOURCE_SQLITE || s->kind == SOURCE_KEYS ? input_check_alone(s->path, e) : 0;
 
     buf_init(&s->names, SIZE_MAX);
+    buf_init(&s->stems, SIZE_MAX);
     s->count = 1;
     switch (s->kind) {
     case SOURCE_TEXT:
@@ -375,6 +401,7 @@ void source_close(struct source *s)
         fclose(s->tinydb);
     }
     buf_close(&s->names);
+    buf_close(&s->stems);
     free(s->parts);
     free(s->folder);
 }

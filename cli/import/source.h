@@ -24,6 +24,7 @@ struct source {
     const char *key; /* the field that is the key in each part; NULL: the source does not say */
     /* Private. */
     struct buf names;   /* of all tables or collections, each with a zero byte */
+    struct buf stems;   /* the same for the files of the collections, without their endings */
     const char **parts; /* those that are chosen */
     char *folder;       /* of the collections */
     FILE *tinydb;

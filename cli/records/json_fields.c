@@ -335,7 +335,7 @@ int json_fields_read(struct json_fields *f, const char *text, size_t n, const st
         return rv;
     }
     set_pointers(f);
-    if (f->unwrapped && is_first(f, NOTE_MONGO)) {
+    if (f->unwrapped && !f->options.is_bson && is_first(f, NOTE_MONGO)) {
         progress_note("the file is an export of MongoDB: $oid and $date become text, $numberLong and the "
                       "like numbers, $binary a BLOB "
                       "(--plain-json%s keeps them as JSON)",

@@ -104,6 +104,19 @@ static bool put_date(struct buf *to, struct span x)
     return true;
 }
 
+/* X: a time as text. mongoexport writes .5Z for what put_date() writes as .500Z, and they must be equal. */
+static void put_date_text(struct buf *to, struct span x)
+{
+    const char *point = memchr(x.p, '.', x.len);
+    size_t digits = point != NULL ? (size_t)(x.p + x.len - point) - strlen(".Z") : 0;
+
+    if ((digits == 1 || digits == 2) && x.p[x.len - 1] == 'Z' && strspn(point + 1, "0123456789") == digits) {
+        buf_printf(to, "\"%.*s%sZ\"", (int)x.len - 1, x.p, digits == 1 ? "00" : "0");
+    } else {
+        put_string(to, x);
+    }
+}
+
 /* Puts the content of a $binary into BYTES, which is to be closed in any case. */
 static bool read_binary(struct match *m, struct buf *bytes, bool *ret_is_uuid)
 {
@@ -145,9 +158,12 @@ static bool put_binary(struct buf *to, struct match *m)
 /* False: nothing was appended. */
 static bool put_value(struct buf *to, struct match *m)
 {
-    if (matches(m, "{'$oid':'0'}") || matches(m, "{'$date':'0'}") || matches(m, "{'$uuid':'0'}") ||
-        matches(m, "{'$symbol':'0'}")) {
+    if (matches(m, "{'$oid':'0'}") || matches(m, "{'$uuid':'0'}") || matches(m, "{'$symbol':'0'}")) {
         put_string(to, m->part[0]);
+        return true;
+    }
+    if (matches(m, "{'$date':'0'}")) {
+        put_date_text(to, m->part[0]);
         return true;
     }
     if (matches(m, "{'$undefined':true}")) {

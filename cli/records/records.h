@@ -57,6 +57,7 @@ struct records_json_options {
     const char *rows;  /* the field of the file's object that has the rows; NULL: found (json_tables.h) */
     const char *table; /* that will be filled; may be NULL */
     bool is_plain;     /* files of MongoDB and TinyDB are JSON like any other */
+    bool is_bson;      /* the file was BSON: no note tells that it is of MongoDB */
     bool wants_text;   /* the text of a record has the values of MongoDB unwrapped, too */
     const char *again; /* notes put it behind an option that they propose */
 };
