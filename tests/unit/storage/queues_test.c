@@ -108,6 +108,22 @@ KIT_TEST(a_take_returns_the_highest_priority_that_is_due_and_then_the_oldest, se
     assert_string_equal(take(k, 3), "eba");
     k->time_ms += 1000;
     assert_string_equal(take(k, 9), "cf");
+
+    put(k, "'g', priority => 1");
+    put(k, "'h'");
+    assert_string_equal(take(k, 2), "gh");
+}
+
+/* A take marks only 100 of them. */
+KIT_TEST(messages_with_a_priority_are_not_delivered_after_their_last_lease, set_up)
+{
+    for (int i = 0; i < 101; i++) {
+        put(k, "'a', priority => 1, attempts => 1");
+        take(k, 1);
+    }
+    k->time_ms += 30000;
+
+    assert_string_equal(take(k, 1), "");
 }
 
 KIT_TEST(a_priority_does_not_overtake_within_a_key, set_up)
