@@ -47,6 +47,11 @@ enum action {
     FETCH,
     KEEP,
     LOOK,
+    PUT_KEPT, /* from here on they need rules 2 */
+    ACK_KEPT,
+    ACK_EACH,
+    RESULT,
+    LIST,
     STEPS
 };
 
@@ -73,6 +78,14 @@ static const struct {
     [KEEP] = {"keep", "CALL kv.put('short', 'key', ?1, NULL, ?2)", 2, false},
     [LOOK] = {"look", "", 0, false}, /* a command of its own */
     [RECORD] = {"record", "CALL usage.record(?1, 'agent', '{\"cost\":0.1}')", 1, true},
+    [PUT_KEPT] = {"put_kept", "CALL queue.put('work', ?1, 'k' || ?2, 0, ?1, '3650d', 3, ?1 % 10, '36500d')",
+                  2, true},
+    [ACK_KEPT] = {"ack_kept", "CALL queue.ack(?1, ?2, -?1)", 2, true},
+    [ACK_EACH] = {"ack_each",
+                  "CALL queue.ack_each(json_array(json_object('id', ?1, 'lease', ?2, 'result', -?1)))", 2,
+                  true},
+    [RESULT] = {"result", "CALL queue.result(?1)", 1, false},
+    [LIST] = {"list", "CALL queue.list('work', 'failed', NULL, 5)", 0, false},
 };
 
 /* The table early has the rows of events that were deleted before their time. */
@@ -97,6 +110,7 @@ static const char *const set_up_rule[] = {
 
 struct message {
     bool begun, put;      /* it was sent; the put was answered */
+    bool kept;            /* it has a priority, and its outcome is kept: the negative of its id */
     bool acked;           /* somebody sent an ack */
     bool gives_up;        /* its newest consumer did, or gave it back */
     bool left;            /* it is there in the end */
@@ -138,6 +152,7 @@ struct worker {
     int64_t agent; /* its name; another one after a claim without an answer, which may come true late */
     int64_t message, lease; /* that it has taken; 0: none */
     int64_t token, from;    /* of the task; the next record that it reads */
+    int64_t awaited;        /* its message whose outcome it asks for; 0: none */
     int64_t content;        /* that it has uploaded, and not made the blob yet; 0: none */
 };
 
@@ -220,6 +235,11 @@ static bool is_held(const struct worker *k, const struct message *m, int64_t now
            now_ms < m->until_ms;
 }
 
+static bool was_finished(const struct worker *k, const struct message *m)
+{
+    return m->finished_us != 0 && m->finished_us < k->began_us;
+}
+
 static void took(struct worker *k, const struct row *row, int64_t now_ms)
 {
     struct workers *w = k->all;
@@ -231,7 +251,7 @@ static void took(struct worker *k, const struct row *row, int64_t now_ms)
         return;
     }
     bool older = m->taken_us != 0 && m->taken_us < k->began_us;
-    if (m->finished_us != 0 && m->finished_us < k->began_us) {
+    if (was_finished(k, m)) {
         wrong(k, "delivers %" PRId64 " again after its acknowledgement", body);
     } else if (attempts < 1 || attempts > ATTEMPTS || (older && attempts <= m->attempts)) {
         wrong(k, "delivers %" PRId64 " with attempt %" PRId64, body, attempts);
@@ -263,6 +283,28 @@ static void gave_up(struct worker *k)
     if (m->taken_us != 0 && m->taken_us < k->began_us && m->lease > k->argument[1]) {
         wrong(k, "is done with the lease %" PRId64 ", though another consumer has a newer one",
               k->argument[1]);
+    }
+}
+
+/* RESULT is 0 for a dead letter, and while the message waits. */
+static void got_result(const struct worker *k, int64_t result)
+{
+    const struct message *m = &k->all->message[k->awaited];
+
+    if (result != 0 ? result != -m->id || !m->acked : was_finished(k, m)) {
+        wrong(k, "finds the result %" PRId64, result);
+    }
+}
+
+static void listed(const struct worker *k, const struct row *row)
+{
+    int64_t body = row->column[2];
+    const struct message *m = body > 0 && body <= CALLS_MAX ? &k->all->message[body] : NULL;
+
+    if (m == NULL || !m->begun || was_finished(k, m) || row->column[3] != (m->kept ? body % 10 : 0) ||
+        row->column[4] != ATTEMPTS) {
+        wrong(k, "lists %" PRId64 " with priority %" PRId64 " and %" PRId64 " attempts as a dead letter",
+              body, row->column[3], row->column[4]);
     }
 }
 
@@ -401,7 +443,22 @@ static void take_row(struct worker *k, const struct row *row, int64_t now_ms)
 
     switch (k->step) {
     case TAKE: took(k, row, now_ms); break;
+    case PUT_KEPT:
+        k->all->message[k->argument[0]].id = row->column[0];
+        k->awaited = k->awaited == 0 ? k->argument[0] : k->awaited;
+        break;
+    case ACK_EACH:
+        if (row->column[1] != 0) {
+            k->all->message[k->message].finished_us = now_us(k->all);
+        }
+        break;
+    case RESULT:
+        got_result(k, row->column[2]);
+        k->awaited = 0;
+        break;
+    case LIST: listed(k, row); break;
     case ACK:
+    case ACK_KEPT:
     case RETRY: gave_up(k); break;
     case APPEND: appended(k, row->column[0]); break;
     case READ: read_record(k, row); break;
@@ -431,10 +488,12 @@ static void conclude(struct worker *k, unsigned rows)
 {
     struct workers *w = k->all;
 
-    if (k->step == PUT) {
+    if (k->step == PUT || k->step == PUT_KEPT) {
         w->message[k->argument[0]].put = true;
-    } else if (k->step == ACK) {
+    } else if (k->step == ACK || k->step == ACK_KEPT) {
         w->message[k->message].finished_us = now_us(w);
+    } else if (k->step == RESULT && rows == 0) {
+        got_result(k, 0);
     } else if (k->step == RECORD) {
         w->recorded++;
     } else if (k->step == UPLOAD) {
@@ -550,8 +609,22 @@ static void ended(struct replica_request *request, const struct replica_answer *
 
 /* ---- calls ---- */
 
+/* Some calls give way to those that rules 2 have added. */
+static enum action newer_step(const struct worker *k, enum action step, int64_t call, uint8_t rules)
+{
+    bool odd = call % 2 != 0;
+
+    if (step == ACK && k->all->message[k->message].kept) {
+        return odd ? ACK_KEPT : ACK_EACH;
+    }
+    if (!odd || !rules_have(rules, ABILITY_STORE_ADDITIONS)) {
+        return step;
+    }
+    return step == PUT ? PUT_KEPT : step == FETCH ? LIST : step == LOOK && k->awaited != 0 ? RESULT : step;
+}
+
 /* What a program does next, that has, or has not, a message and the task. */
-static void choose(struct worker *k)
+static void choose(struct worker *k, uint8_t rules)
 {
     static const enum action steps[] = {PUT,   PUT,  TAKE,   TAKE,   TAKE,  APPEND, APPEND, READ, COMMIT,
                                         CLAIM, LOAD, RECORD, UPLOAD, FETCH, KEEP,   LOOK,   LOOK};
@@ -566,18 +639,22 @@ static void choose(struct worker *k)
     } else if (k->content != 0) {
         step = STORE;
     }
+    step = newer_step(k, step, call, rules);
     k->step = step;
     k->argument[0] = call;
-    k->argument[1] = step == PUT ? call % KEYS : 0;
-    if (step == PUT) {
-        w->message[call] = (struct message){.begun = true, .key = call % KEYS};
-    } else if (step == ACK || step == RETRY) {
+    k->argument[1] = 0;
+    if (step == PUT || step == PUT_KEPT) {
+        k->argument[1] = call % KEYS;
+        w->message[call] = (struct message){.begun = true, .kept = step == PUT_KEPT, .key = call % KEYS};
+    } else if (step == RESULT) {
+        k->argument[0] = w->message[k->awaited].id;
+    } else if (step == ACK || step == ACK_KEPT || step == ACK_EACH || step == RETRY) {
         struct message *m = &w->message[k->message];
 
         k->argument[0] = m->id;
         k->argument[1] = k->lease;
         m->gives_up = true;
-        m->acked = m->acked || step == ACK;
+        m->acked = m->acked || step != RETRY;
     } else if (step == TAKE) {
         k->message = 0; /* what it had, it forgets, as if it had died */
     } else if (step == READ || step == COMMIT) {
@@ -626,12 +703,12 @@ static void send(struct worker *k, struct group_node *node)
     replica_submit(node->replica, &k->request);
 }
 
-static bool knows_calls(const struct group_node *node)
+static uint8_t rules_of(const struct group_node *node)
 {
     struct replica_role role;
 
     replica_role(node->replica, &role);
-    return role.rules >= BATCH_RULES_1;
+    return role.rules;
 }
 
 static void act(void *ctx)
@@ -646,12 +723,12 @@ static void act(void *ctx)
         has_no_answer(k); /* it went down */
     }
     if (k->node != NULL || now_us(w) < k->next_us || w->stopped || node->replica == NULL || node->broken ||
-        !knows_calls(node) || (!w->ready && k != w->worker) || w->calls == CALLS_MAX) {
+        rules_of(node) < BATCH_RULES_1 || (!w->ready && k != w->worker) || w->calls == CALLS_MAX) {
         return;
     }
     k->next_us = now_us(w) + rng_between(&k->rng, 1, 2 * (uint64_t)THINK_US);
     if (w->ready && (k->step == SET_UP || !k->again)) {
-        choose(k);
+        choose(k, rules_of(node));
     }
     send(k, node);
 }
@@ -800,6 +877,13 @@ static void on_message(struct workers *w, const struct row *row)
     }
 }
 
+static void on_strays(struct workers *w, const struct row *row)
+{
+    if (row->column[0] != 0) {
+        group_fail(w->group, "%" PRId64 " priorities do not agree with their messages", row->column[0]);
+    }
+}
+
 static void on_log(struct workers *w, const struct row *row)
 {
     int64_t first = row->column[0], last = row->column[1], count = row->column[2], group = row->column[3];
@@ -846,16 +930,24 @@ static bool compare(struct workers *w)
             "SELECT body, attempts, failed_at IS NOT NULL FROM queue_messages JOIN queue_bodies USING (id)"
             " WHERE queue = 'work'",
             on_message);
+    bool kept = false;
 
     for (int64_t i = 1; i <= w->calls && ok; i++) {
         const struct message *m = &w->message[i];
 
+        kept = kept || (m->put && m->kept);
         if (m->put && !m->acked && !m->left) {
             group_fail(w->group, "LOST: message %" PRId64 " was put and not acknowledged, and is gone", i);
             ok = false;
         }
     }
     return ok &&
+           (!kept ||
+            ask(w,
+                "SELECT count(*) FROM stored_queue_priorities p LEFT JOIN queue_messages m USING (id)"
+                " WHERE m.id IS NULL OR p.due_at IS NOT"
+                " iif(failed_at IS NULL AND NOT blocked AND attempts < attempts_max, m.due_at, NULL)",
+                on_strays)) &&
            ask(w,
                "SELECT first, last, (SELECT count(*) FROM log_records r WHERE r.log = e.log),"
                " (SELECT position FROM log_groups g WHERE g.log = e.log) FROM log_ends e WHERE log = "

@@ -3,7 +3,8 @@
  * Checked, by the time of the log and by what was answered before a call began:
  *   - queue: an acknowledged message stays until it is acknowledged by a consumer and does not return then;
  *     neither one message nor one key has two live leases; an old lease is refused; a message is delivered at
- *     most as often as its attempts allow, then it is a dead letter;
+ *     most as often as its attempts allow, then it is a dead letter; only those are listed as failed; the
+ *     sender finds the result from the acknowledgement on, and not before;
  *   - log: a position has one record, positions grow without gaps, a read says what was trimmed, and the
  *     position of a group never goes back;
  *   - task: one owner at a time, the token of an earlier owner is refused, no saved version is lost;
