@@ -28,3 +28,19 @@ INSERT INTO log_groups VALUES(:log, :group, :position) ON CONFLICT DO UPDATE SET
 SELECT assert(min(ifnull(ms(:age), 0), ifnull(:count, 0), ifnull(:bytes, 0)) >= 0, 'invalid', 'a limit must not be negative');
 DELETE FROM log_limits WHERE log = :log;
 INSERT INTO log_limits SELECT :log, ms(:age), :count, :bytes WHERE coalesce(:age, :count, :bytes) IS NOT NULL RETURNING *;
+
+-- procedure log.sweep() every 10s
+-- At most 1,000 records, of up to 10 logs.
+UPDATE log_ends SET (first, bytes) = (SELECT ifnull(max(position) + 1, log_ends.first), log_ends.bytes - ifnull(max(upto), 0)
+    FROM (SELECT position, at, sum(bytes) OVER (ORDER BY position) AS upto
+      FROM (SELECT position, at, bytes FROM log_records WHERE log = log_ends.log ORDER BY position
+        LIMIT 1000 / (SELECT max(1, min(10, count(*))) FROM log_surplus WHERE since <= now_ms()))) r
+    JOIN log_limits l ON l.log = log_ends.log
+    WHERE r.at <= now_ms() - l.age OR position <= log_ends.last - l.count OR log_ends.bytes - upto >= l.bytes)
+  WHERE log IN (SELECT log FROM log_surplus WHERE since <= now_ms() LIMIT 10);
+DELETE FROM log_records WHERE rowid IN
+  (SELECT r.rowid FROM log_limits l CROSS JOIN log_ends e ON e.log = l.log CROSS JOIN log_records r ON r.log = l.log AND r.position < e.first);
+SELECT changes() AS changed, EXISTS(SELECT 1 FROM log_surplus WHERE since <= now_ms()) AS more;
+
+-- procedure log.sweep.ready()
+SELECT min(since) FROM log_surplus;
