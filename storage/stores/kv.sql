@@ -62,13 +62,25 @@ INSERT INTO quorate_kv(ns, key, version, value)
   ON CONFLICT DO UPDATE SET version = version + 1, value = excluded.value WHERE value <> excluded.value;
 SELECT version, CAST(key AS TEXT) AS key FROM quorate_kv WHERE ns = :ns AND key = CAST(content_id(:value) AS BLOB);
 
--- procedure kv.touch(ns, key, ttl, version number=null) new
+-- procedure kv.touch(ns, key, ttl, version=null) new
 -- The key expires after ttl from now. It keeps its value and version, so no client that waits for a change is answered.
-SELECT assert(ms(:ttl) > 0, 'invalid', 'ttl must be more than 0');
+SELECT assert(ms(:ttl) > 0, 'invalid', 'ttl must be more than 0'),
+  assert(:version IS NULL OR :version = '*' OR :version = CAST(:version AS INTEGER), 'invalid', 'version must be a number, or * for any');
 SELECT assert(version IS NOT NULL, 'not_found', 'there is no such key'),
-    assert(:version IS NULL OR version = :version, 'conflict', 'the condition does not hold: the key has version ' || version)
+    assert(:version IS NULL OR :version = '*' OR version = CAST(:version AS INTEGER), 'conflict', 'the condition does not hold: the key has version ' || version)
   FROM (SELECT (SELECT version FROM quorate_kv WHERE ns = :ns AND key = CAST(:key AS BLOB)) AS version);
-INSERT INTO quorate_kv_expiry VALUES(:ns, CAST(:key AS BLOB), now_ms() + ms(:ttl)) ON CONFLICT DO UPDATE SET until = excluded.until RETURNING until;
+INSERT INTO quorate_kv_expiry VALUES(:ns, CAST(:key AS BLOB), now_ms() + ms(:ttl)) ON CONFLICT DO UPDATE SET until = excluded.until;
+SELECT now_ms() + ms(:ttl) AS until, version FROM quorate_kv WHERE ns = :ns AND key = CAST(:key AS BLOB);
+
+-- procedure kv.get_and_touch(ns, key, ttl, version=null) new
+-- The same, and it answers with the value.
+SELECT assert(ms(:ttl) > 0, 'invalid', 'ttl must be more than 0'),
+  assert(:version IS NULL OR :version = '*' OR :version = CAST(:version AS INTEGER), 'invalid', 'version must be a number, or * for any');
+SELECT assert(version IS NOT NULL, 'not_found', 'there is no such key'),
+    assert(:version IS NULL OR :version = '*' OR version = CAST(:version AS INTEGER), 'conflict', 'the condition does not hold: the key has version ' || version)
+  FROM (SELECT (SELECT version FROM quorate_kv WHERE ns = :ns AND key = CAST(:key AS BLOB)) AS version);
+INSERT INTO quorate_kv_expiry VALUES(:ns, CAST(:key AS BLOB), now_ms() + ms(:ttl)) ON CONFLICT DO UPDATE SET until = excluded.until;
+SELECT now_ms() + ms(:ttl) AS until, version, value FROM quorate_kv WHERE ns = :ns AND key = CAST(:key AS BLOB);
 
 -- procedure kv.get(ns, key) reads
 SELECT version, value FROM quorate_kv WHERE ns = :ns AND key = CAST(:key AS BLOB);

@@ -3,31 +3,39 @@ CREATE TABLE task_owners(task TEXT PRIMARY KEY, agent TEXT, token INTEGER NOT NU
 CREATE INDEX task_leases ON task_owners(until) WHERE agent IS NOT NULL;
 CREATE TABLE task_states(task TEXT NOT NULL, version INTEGER NOT NULL, agent TEXT, at INTEGER NOT NULL, data ANY NOT NULL, UNIQUE(task, version)) STRICT;
 
--- procedure task.claim(task, agent, lease=60s)
+-- additions
+-- For how many ms the newest claim has asked. A claim of rules 1 has no row, and counts as one for 60 s.
+CREATE TABLE stored_task_leases(task TEXT PRIMARY KEY, lease INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+CREATE TRIGGER stored_task_deleted AFTER DELETE ON task_owners BEGIN
+  DELETE FROM stored_task_leases WHERE task = OLD.task;
+END;
+
+-- procedure task.claim(task, agent, lease=60s, bytes=15000)
 -- The same agent may claim again at once: its answer was lost, or it has started anew. Its old token ends.
 SELECT assert(ms(:lease) > 0, 'invalid', 'lease must be more than 0');
 SELECT assert(0, 'conflict', 'held by ' || agent || ' for ' || (until - now_ms()) || ' ms') FROM task_owners WHERE task = :task AND agent <> :agent AND until > now_ms();
 INSERT INTO task_owners VALUES(:task, :agent, :call, now_ms() + ms(:lease), 0)
   ON CONFLICT DO UPDATE SET agent = excluded.agent, token = excluded.token, until = excluded.until;
--- Larger data is left to task.load: the answer must be short enough to be kept for a retry.
+INSERT INTO stored_task_leases VALUES(:task, ms(:lease)) ON CONFLICT DO UPDATE SET lease = excluded.lease;
+-- Data above bytes is left to task.load. With the default the answer is kept for a retry (IDEMPOTENCY_ANSWER_MAX), so its token is not lost.
 SELECT token, until, version,
-  (SELECT data FROM task_states s WHERE s.task = :task AND s.version = o.version AND length(CAST(data AS BLOB)) <= 15000) AS data FROM task_owners o WHERE task = :task;
+  (SELECT data FROM task_states s WHERE s.task = :task AND s.version = o.version AND length(CAST(data AS BLOB)) <= :bytes) AS data FROM task_owners o WHERE task = :task;
 
--- procedure task.claim.ready(task, agent, lease=60s)
+-- procedure task.claim.ready(task, agent, lease=60s, bytes=15000)
 -- From when on a call can find something.
 SELECT ifnull((SELECT until FROM task_owners WHERE task = :task AND agent <> :agent), 0);
 
--- procedure task.extend(task, token number, lease=60s)
-SELECT assert(ms(:lease) > 0, 'invalid', 'lease must be more than 0');
+-- procedure task.extend(task, token number, lease=null)
+SELECT assert(:lease IS NULL OR ms(:lease) > 0, 'invalid', 'lease must be more than 0');
 SELECT assert(token = :token AND agent IS NOT NULL, 'conflict', 'the task has ' || iif(agent IS NULL, 'no owner', 'another owner')) FROM (SELECT 1) LEFT JOIN task_owners ON task = :task;
-UPDATE task_owners SET until = now_ms() + ms(:lease) WHERE task = :task RETURNING until;
+UPDATE task_owners SET until = now_ms() + coalesce(ms(:lease), (SELECT lease FROM stored_task_leases WHERE task = :task), 60000) WHERE task = :task RETURNING until;
 
--- procedure task.save(task, token number, data, lease=60s, keep=10)
+-- procedure task.save(task, token number, data, lease=null, keep=10)
 -- Extends the lease, too. Data that equals the newest version makes no new one, so a repeated save is harmless.
 SELECT assert(:keep >= 1, 'invalid', 'keep must be at least 1: it counts the version that is saved'),
-  assert(ms(:lease) > 0, 'invalid', 'lease must be more than 0');
+  assert(:lease IS NULL OR ms(:lease) > 0, 'invalid', 'lease must be more than 0');
 SELECT assert(token = :token AND agent IS NOT NULL, 'conflict', 'the task has ' || iif(agent IS NULL, 'no owner', 'another owner')) FROM (SELECT 1) LEFT JOIN task_owners ON task = :task;
-UPDATE task_owners SET until = max(until, now_ms() + ms(:lease)), version = version +
+UPDATE task_owners SET until = max(until, now_ms() + coalesce(ms(:lease), (SELECT lease FROM stored_task_leases WHERE task = :task), 60000)), version = version +
   (:data IS NOT (SELECT data FROM task_states s WHERE s.task = :task AND s.version = task_owners.version)) WHERE task = :task;
 INSERT INTO task_states SELECT task, version, agent, now_ms(), :data FROM task_owners WHERE task = :task ON CONFLICT DO NOTHING;
 DELETE FROM task_states WHERE task = :task AND version <= (SELECT version FROM task_owners WHERE task = :task) - :keep;

@@ -585,8 +585,36 @@ KIT_TEST(a_claim_has_the_newest_data_if_it_is_short, set_up)
 {
     ask(k, "CALL task.save('t', %" PRId64 ", 'state')", ask(k, "CALL task.claim('t', 'a')"));
     expect_write(k, "CALL task.claim('t', 'a')", "...,1,'state'");
-    ask(k, "CALL task.save('t', (SELECT token FROM task_owners), zeroblob(15001))");
+    ask(k, "CALL task.save('t', (SELECT token FROM task_owners), printf('%%.15001c', 'x'))");
     expect_write(k, "CALL task.claim('t', 'a')", "...,2,NULL");
+    expect_write(k, "CALL task.claim('t', 'a', bytes => 15001)", "...,2,'xx...");
+}
+
+#define TOKEN "(SELECT token FROM task_owners)"
+
+KIT_TEST(a_lease_is_renewed_for_as_long_as_the_claim_has_asked, set_up)
+{
+    RUN(k, "CALL task.claim('t', 'a', '1h')", "CALL task.claim('t', 'a', '5s')");
+    k->time_ms += 1000;
+
+    expect_write(k, "CALL task.save('t', " TOKEN ", 'x')", "... | 1,1800000006000");
+    expect_write(k, "CALL task.extend('t', " TOKEN ", '9s')", "... | 1800000010000");
+    expect_write(k, "CALL task.extend('t', " TOKEN ")", "... | 1800000006000");
+    expect_write(k, "CALL task.save('t', " TOKEN ", 'x', '7s')", "... | 1,1800000008000");
+    RUN(k, "CALL task.delete('t', " TOKEN ")");
+    assert_int_equal(ask(k, "SELECT count(*) FROM stored_task_leases"), 0);
+}
+
+KIT_TEST(a_claim_of_rules_1_is_renewed_for_a_minute, set_up)
+{
+    k->rules = BATCH_RULES_1;
+    RUN(k, "CALL task.claim('t', 'a', '5s')");
+    expect_write(k, "CALL task.save('t', " TOKEN ", 'x')", "... | 1,1800000060000");
+    k->rules = BATCH_RULES_MAX;
+    k->time_ms += 1000;
+
+    expect_write(k, "CALL task.save('t', " TOKEN ", 'x')", "... | 1,1800000061000");
+    expect_write(k, "CALL task.extend('t', " TOKEN ")", "... | 1800000061000");
 }
 
 KIT_TEST(a_key_that_is_touched_stays_with_its_version, set_up)
@@ -598,6 +626,20 @@ KIT_TEST(a_key_that_is_touched_stays_with_its_version, set_up)
     assert_int_equal(ask(k, "CALL kv.get('n', 'k')"), 1);
     k->time_ms += 1000;
     expect_write(k, "CALL kv.touch('n', 'k', '1m')", "error not_found...");
+}
+
+KIT_TEST(a_key_is_read_and_touched_in_one_step, set_up)
+{
+    ask(k, "CALL kv.put('n', 'k', 'v', ttl => '10s')");
+
+    expect_write(k, "CALL kv.get_and_touch('n', 'k', '1m', '*')", "... | 1800000060000,1,x'76'");
+    assert_int_equal(ask(k, "CALL kv.get_and_touch('n', 'k', '1h', 2)"), CONFLICT);
+    assert_int_equal(ask(k, "CALL kv.get_and_touch('n', 'k', '1h', 'one')"), INVALID);
+    assert_int_equal(ask(k, "CALL kv.get_and_touch('n', 'k', '0s')"), INVALID);
+    k->time_ms += 59999;
+    assert_int_equal(ask(k, "CALL kv.get('n', 'k')"), 1);
+    k->time_ms += 1;
+    expect_write(k, "CALL kv.get_and_touch('n', 'k', '1m')", "error not_found...");
 }
 
 KIT_TEST(null_for_a_parameter_of_a_store_is_its_default, set_up)
