@@ -1,4 +1,4 @@
-/* kv get, put, patch, add, delete: one key at a time. */
+/* kv get, put, patch, add, touch, delete: one key at a time. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,13 +17,17 @@ static const struct args_option get_options[] = {
     {"wait", ARGS_TIME, "TIME", NULL, 1000, 86400000, "if there is no such key, wait for it this long"},
     {"newer-than", ARGS_NUMBER, "VERSION", NULL, 1, INT64_MAX,
      "with --wait: wait as long as the key has this version"},
+    {"ttl", ARGS_TEXT, "DURATION", .help = "in the same step, let the key expire after this time from now"},
 };
 
-/* Waits, if --wait is given. */
+/* Waits, if --wait is given. With --ttl it is a write that may be repeated. */
 static int read_key(const struct args *a, struct client *client, const char *target,
                     struct client_response *ret_response, struct error *e)
 {
-    struct client_request request = {.method = "GET", .target = target, .policy = CLIENT_REPEATABLE};
+    struct client_request request = {.method = args_given(a, "ttl") ? "POST" : "GET",
+                                     .target = target,
+                                     .body = args_given(a, "ttl") ? "" : NULL,
+                                     .policy = CLIENT_REPEATABLE};
     int64_t known = args_number(a, "newer-than");
     char tag[32];
 
@@ -75,10 +79,16 @@ static int get(const struct args *a, struct client *client, struct error *e)
         error_set(e, Q_INVALID, "--newer-than needs --wait");
         return OUTCOME_USAGE;
     }
+    if (args_given(a, "ttl") && (args_given(a, "wait") || args_given(a, "level"))) {
+        error_set(e, Q_INVALID, "--ttl makes the read a write: leave out --wait and --level");
+        return OUTCOME_USAGE;
+    }
     buf_init(&target, TARGET_MAX);
     percent_add(&target, "/v1/kv/", a->words[0]);
     percent_add(&target, "/", a->words[1]);
-    buf_printf(&target, "?level=%s%c", args_text(a, "level"), 0);
+    percent_add(&target, "?ttl=", args_text(a, "ttl"));
+    percent_add(&target, "?level=", args_given(a, "ttl") ? NULL : args_text(a, "level"));
+    buf_put_u8(&target, 0);
     int rv = buf_check(&target, "the key", e);
     rv = rv == 0 ? read_key(a, client, (const char *)target.data, &response, e) : rv;
     if (rv == 0) {
@@ -215,6 +225,47 @@ static int write_value(const struct args *a, struct client *client, struct error
     return rv;
 }
 
+/* ---- touch ---- */
+
+static const struct args_option touch_options[] = {
+    COMMAND_QUIET,
+    {"ttl", ARGS_TEXT, "DURATION",
+     .help = "the key expires after this time from now, such as 30m (required)"},
+    {"if-version", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "only if the key has this version"},
+};
+
+/* The version stays, so it may be repeated also under a condition. */
+static int touch(const struct args *a, struct client *client, struct error *e)
+{
+    struct client_response response;
+    struct buf target;
+    char condition[COMMAND_CONDITION_MAX];
+
+    if (!args_given(a, "ttl")) {
+        error_set(e, Q_INVALID, "--ttl is missing: give the time that the key is to stay, such as 30m");
+        return OUTCOME_USAGE;
+    }
+    snprintf(condition, sizeof condition, "If-Match: \"%" PRId64 "\"", args_number(a, "if-version"));
+    buf_init(&target, TARGET_MAX);
+    percent_add(&target, "/v1/kv/", a->words[0]);
+    percent_add(&target, "/", a->words[1]);
+    percent_add(&target, "?ttl=", args_text(a, "ttl"));
+    const struct client_request request = {
+        .method = "PATCH",
+        .path = &target,
+        .named = "the key",
+        .body = "",
+        .headers = {args_given(a, "if-version") ? condition : NULL},
+        .policy = CLIENT_REPEATABLE,
+    };
+    int rv = client_ask(client, &request, &response, e);
+    if (rv == 0) {
+        rv = print_version(a, &response, e);
+        client_response_close(&response);
+    }
+    return rv;
+}
+
 const struct command kv_commands[] = {
     {"kv get", "NAMESPACE KEY", "print the value of a key",
      "quorate kv get app greeting --wait 30s --newer-than 5\n", COMMAND_OPTIONS(get_options), .words_min = 2,
@@ -229,6 +280,10 @@ const struct command kv_commands[] = {
     {"kv add", "NAMESPACE VALUE|-", "store a value under its SHA-256",
      "VALUE - is standard input. Prints the key. The same value again changes nothing.\n",
      COMMAND_OPTIONS(add_options), .words_min = 1, .words_max = 2, .how = "POST", .ask = write_value},
+    {"kv touch", "NAMESPACE KEY", "renew the time to live of a key",
+     "quorate kv touch sessions ada --ttl 30m\n"
+     "The key keeps its value and version, so no client that waits for a change is answered.\n",
+     COMMAND_OPTIONS(touch_options), .words_min = 2, .ask = touch},
     {"kv delete", "NAMESPACE KEY", "delete a key", COMMAND_OPTIONS(delete_options), .words_min = 2,
      .how = "DELETE", .ask = write_value},
     {.name = NULL},

@@ -23,6 +23,7 @@ enum { KV_LIST_DEFAULT = 100, KV_ID_MAX = 65 };
 
 struct kv_exchange {
     struct exchange x;
+    bool touches; /* the request only renews the key's time to live */
     /* What render found; for finish. */
     bool done, found;
     uint64_t version, until_ms;
@@ -180,6 +181,9 @@ static void finish_write(struct exchange *x, const struct replica_answer *answer
         js_put_string(j, "key", k->id);
     }
     js_put_unsigned(j, "version", k->version);
+    if (k->until_ms != 0) {
+        js_put_unsigned(j, "expires", k->until_ms);
+    }
     if (k->done && k->tells) {
         js_put_bool(j, "deleted", k->existed);
     }
@@ -227,6 +231,58 @@ static void finish_get(struct exchange *x, UNUSED const struct replica_answer *a
         http_set_number(x->http, "X-Quorate-Expires", k->until_ms);
     }
     http_respond(x->http, 200, "application/octet-stream", &x->body);
+}
+
+/* A key that is missing is an answer. A procedure that is missing belongs to newer rules. */
+static int touch_refused(struct kv_exchange *k, struct error *e)
+{
+    k->found = e->reason != Q_NOT_FOUND;
+    if (!k->found && strcmp(e->text, "not_found: there is no such key") == 0) {
+        return 0;
+    }
+    e->reason = k->found ? e->reason : REASON_UNKNOWN_CALL;
+    return refused(k, e);
+}
+
+/* The procedures answer with one row: the time of expiry, the version, and kv.get_and_touch the value. */
+static int render_touch(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
+{
+    struct kv_exchange *k = (struct kv_exchange *)x;
+    bool gets = http_method(x->http) == HTTP_METHOD_POST;
+    struct result_sql item;
+    struct cursor body;
+    int rc = call_sql_open(result, n, &item, &body, e);
+
+    if (rc != 0) {
+        return item.item == RESULT_STATEMENT_ERROR ? touch_refused(k, e) : rc;
+    }
+    if (item.item != RESULT_ROWS || item.columns != (gets ? 3 : 2) || !result_next_row(&body)) {
+        return error_set(e, Q_CORRUPT, "the result is not one of this command");
+    }
+    k->done = k->found = true;
+    k->until_ms = (uint64_t)value_get(&body).integer;
+    k->version = (uint64_t)value_get(&body).integer;
+    if (gets) {
+        struct value value = value_get(&body);
+        buf_put_bytes(&x->body, value.bytes.p, cursor_left(&value.bytes));
+    }
+    return check_end(&body, e);
+}
+
+/* POST is answered as a GET is, and PATCH as a write. */
+static void finish_touch(struct exchange *x, const struct replica_answer *answer)
+{
+    struct kv_exchange *k = (struct kv_exchange *)x;
+
+    if (!k->found) {
+        finish_get(x, answer);
+    } else if (k->done && http_method(x->http) == HTTP_METHOD_POST) {
+        etag_of_version(k->version, x->tag);
+        http_set_header(x->http, "ETag", x->tag);
+        finish_get(x, answer);
+    } else {
+        finish_write(x, answer);
+    }
 }
 
 static void put_key(struct json *j, const char *name, const char *name_base64, const struct cursor *key)
@@ -438,12 +494,15 @@ static void put_call(struct exchange *x, const struct kv_path *path, enum kv_con
     static const char *const calls[] = {[HTTP_METHOD_PUT] = "CALL kv.put",
                                         [HTTP_METHOD_PATCH] = "CALL kv.patch",
                                         [HTTP_METHOD_POST] = "CALL kv.add"};
+    static const char *const touching_calls[] = {
+        [HTTP_METHOD_PATCH] = "CALL kv.touch", [HTTP_METHOD_POST] = "CALL kv.get_and_touch"};
+    bool touches = ((struct kv_exchange *)x)->touches;
     enum http_method method = http_method(x->http);
-    const char *ttl = http_param(x->http, "ttl");
+    const char *call = touches ? touching_calls[method] : calls[method], *ttl = http_param(x->http, "ttl");
     char wanted[24] = "*";
     uint32_t count = 0;
     size_t n;
-    const void *body = http_body(x->http, &n);
+    const void *body = http_body(x->http, &n), *value = n > 0 ? body : "";
 
     if (condition != KV_IF_PRESENT) { /* no key has version -1; 0 would stand for no key */
         snprintf(wanted, sizeof wanted, "%" PRId64,
@@ -457,7 +516,7 @@ static void put_call(struct exchange *x, const struct kv_path *path, enum kv_con
     } values[] = {
         {"ns", VALUE_TEXT, path->ns.p, cursor_left(&path->ns)},
         {"key", VALUE_BLOB, path->has_key ? path->key.p : NULL, cursor_left(&path->key)},
-        {method == HTTP_METHOD_PATCH ? "patch" : "value", VALUE_BLOB, n > 0 ? body : "", n},
+        {method == HTTP_METHOD_PATCH ? "patch" : "value", VALUE_BLOB, touches ? NULL : value, n},
         {"version", VALUE_TEXT, condition != KV_ALWAYS ? wanted : NULL, strlen(wanted)},
         {"ttl", VALUE_TEXT, ttl, ttl != NULL ? strlen(ttl) : 0},
     };
@@ -466,7 +525,7 @@ static void put_call(struct exchange *x, const struct kv_path *path, enum kv_con
         count += values[i].p != NULL;
     }
     command_put_sql(&x->command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, 1);
-    command_put_statement(&x->command, calls[method], strlen(calls[method]), count);
+    command_put_statement(&x->command, call, strlen(call), count);
     for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
         if (values[i].p != NULL) {
             command_put_parameter(
@@ -474,7 +533,7 @@ static void put_call(struct exchange *x, const struct kv_path *path, enum kv_con
                 &(struct value){.type = values[i].type, .bytes = cursor_of(values[i].p, values[i].n)});
         }
     }
-    x->render = render_call;
+    x->render = touches ? render_touch : render_call;
 }
 
 static int put_write(struct exchange *x, const struct kv_path *path, struct error *e)
@@ -483,13 +542,14 @@ static int put_write(struct exchange *x, const struct kv_path *path, struct erro
     uint64_t version;
     size_t n;
     const void *value = http_body(x->http, &n);
+    bool touches = ((struct kv_exchange *)x)->touches;
     enum http_method method = http_method(x->http);
     int rc = read_condition(x->http, &condition, &version, e);
 
     if (rc != 0) {
         return rc;
     }
-    if (method == HTTP_METHOD_POST && condition != KV_ALWAYS) {
+    if (method == HTTP_METHOD_POST && !touches && condition != KV_ALWAYS) {
         return error_set(e, Q_INVALID, "POST knows no conditions: it never changes the value of a key");
     }
     if (method != HTTP_METHOD_POST && !path->has_key) {
@@ -499,7 +559,7 @@ static int put_write(struct exchange *x, const struct kv_path *path, struct erro
         return error_set(e, Q_INVALID, "the patch is not JSON: it is not UTF-8");
     }
     x->render = render_write;
-    x->finish = finish_write;
+    x->finish = touches ? finish_touch : finish_write;
     if (method == HTTP_METHOD_POST || method == HTTP_METHOD_PATCH ||
         (method == HTTP_METHOD_PUT && http_param(x->http, "ttl") != NULL)) {
         put_call(x, path, condition, version);
@@ -533,16 +593,29 @@ static int put_command(struct exchange *x, struct error *e)
     return rc;
 }
 
+/* PATCH or POST of a key, with ttl and without a body. */
+static bool only_touches(struct http_request *r)
+{
+    size_t n;
+
+    http_body(r, &n);
+    return (http_method(r) == HTTP_METHOD_PATCH || http_method(r) == HTTP_METHOD_POST) && n == 0 &&
+           http_param(r, "ttl") != NULL && strchr(api_path_rest(r), '/') != NULL;
+}
+
 void kv_api_handle(void *ctx, struct http_request *r)
 {
+    bool touches = only_touches(r);
     struct kv_exchange *k;
 
-    if (http_method(r) == HTTP_METHOD_POST && strchr(api_path_rest(r), '/') != NULL) {
+    if (http_method(r) == HTTP_METHOD_POST && !touches && strchr(api_path_rest(r), '/') != NULL) {
         http_set_header(r, "Allow", "GET, HEAD, PUT, PATCH, DELETE");
-        refuse_json(r, 405, ERROR_OF(Q_INVALID, "POST chooses the key itself: /v1/kv/{namespace}"));
+        refuse_json(r, 405,
+                    ERROR_OF(Q_INVALID, "POST of a key needs ttl and no body; POST of a value chooses the "
+                                        "key itself: /v1/kv/{namespace}"));
         return;
     }
-    if (http_method(r) == HTTP_METHOD_PATCH && !is_merge_patch(r)) {
+    if (http_method(r) == HTTP_METHOD_PATCH && !touches && !is_merge_patch(r)) {
         http_set_header(r, "Accept-Patch", MERGE_PATCH);
         refuse_json(
             r, 415,
@@ -551,6 +624,7 @@ void kv_api_handle(void *ctx, struct http_request *r)
     }
     k = exchange_new(sizeof *k, ctx, r, EXCHANGE_JSON);
     if (k != NULL) {
+        k->touches = touches;
         exchange_understand(&k->x, put_command, exchange_submit_if);
     }
 }
