@@ -13,6 +13,7 @@
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/data/call_sql.h"
+#include "storage/command/abilities.h"
 #include "storage/command/result.h"
 #include "storage/command/utf8.h"
 #include "storage/stores/kv.h"
@@ -23,7 +24,8 @@ enum { KV_LIST_DEFAULT = 100, KV_ID_MAX = 65 };
 
 struct kv_exchange {
     struct exchange x;
-    bool touches; /* the request only renews the key's time to live */
+    bool touches;   /* the request only renews the key's time to live */
+    bool can_touch; /* the rules had its procedures when it came */
     /* What render found; for finish. */
     bool done, found;
     uint64_t version, until_ms;
@@ -233,11 +235,11 @@ static void finish_get(struct exchange *x, UNUSED const struct replica_answer *a
     http_respond(x->http, 200, "application/octet-stream", &x->body);
 }
 
-/* A key that is missing is an answer. A procedure that is missing belongs to newer rules. */
+/* Under older rules it is the procedure that is not found, and not the key. */
 static int touch_refused(struct kv_exchange *k, struct error *e)
 {
     k->found = e->reason != Q_NOT_FOUND;
-    if (!k->found && strcmp(e->text, "not_found: there is no such key") == 0) {
+    if (!k->found && k->can_touch) {
         return 0;
     }
     e->reason = k->found ? e->reason : REASON_UNKNOWN_CALL;
@@ -625,6 +627,8 @@ void kv_api_handle(void *ctx, struct http_request *r)
     k = exchange_new(sizeof *k, ctx, r, EXCHANGE_JSON);
     if (k != NULL) {
         k->touches = touches;
+        k->can_touch =
+            touches && rules_have(replica_next_rules(k->x.api->config.replica), ABILITY_CORRECTED_STORES);
         exchange_understand(&k->x, put_command, exchange_submit_if);
     }
 }
