@@ -46,6 +46,7 @@ static const struct {
     {"", ": no such ", REASON_NO_SUCH_OBJECT}, /* in a view, a trigger or an index */
     /* the store */
     {"not enough args", NULL, REASON_MISSING_PARAMETER},
+    {"permission denied", NULL, Q_DENIED},
     {"query timeout", "", Q_TIMEOUT},
     {"the transaction was rolled back", NULL, REASON_ROLLED_BACK},
 };

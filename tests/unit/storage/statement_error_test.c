@@ -20,6 +20,7 @@ TEST_CASE(words_have_a_reason_and_some_a_number)
         {"conflict: no such table: t", Q_CONFLICT, 0},
         {"gone: go on from position 12", REASON_GONE, 12},
         {"gone: 12 were deleted", REASON_GONE, 0},
+        {"permission denied: this procedure writes", Q_DENIED, 0},
         {"query timeout", Q_TIMEOUT, 0},
         {"query timeout of the shop is too short", Q_SQL, 0},
         {"error in view v: no such column: x", REASON_NO_SUCH_OBJECT, 0},
