@@ -1,6 +1,4 @@
-/* call, procedure list, show, put, delete: SQL with a name and parameters, which the cluster keeps. And
- * audit. */
-#include <errno.h>
+/* call: runs a procedure. And audit, which calls those of its store. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -84,106 +82,6 @@ static int call(const struct args *a, struct client *client, struct error *e)
     return rv == 0 ? answer_print_member(a, root, "rows", NULL, "NULL", e) : rv;
 }
 
-/* ---- procedure ... ---- */
-
-static int call_list(const struct args *a, struct client *client, struct error *e)
-{
-    json_t *root;
-    int rv = answer_manage(client, "GET", "/v1/procedures", NULL, NULL, &root, e);
-
-    return rv == 0 ? answer_print_member(a, root, "procedures", "ran_at", "", e) : rv;
-}
-
-static int show(const struct args *a, struct client *client, struct error *e)
-{
-    json_t *root;
-    int rv = answer_manage(client, "GET", "/v1/procedures/", a->words[0], NULL, &root, e);
-
-    if (rv != 0 || args_flag(a, "json")) {
-        return rv != 0 ? rv : answer_print_member(a, root, "procedures", NULL, "", e);
-    }
-    const json_t *procedure = json_array_get(json_object_get(root, "procedures"), 0);
-    if (json_object_get(procedure, "body") != NULL) {
-        puts(answer_text(procedure, "body"));
-    }
-    json_decref(root);
-    return 0;
-}
-
-/* Sends REQUEST with the condition that the options make. A second attempt under a condition would fail after
- * the first has succeeded, so it has an idempotency key. */
-static int change(const struct args *a, struct client *client, struct client_request request,
-                  json_t **ret_root, struct error *e)
-{
-    char condition[COMMAND_CONDITION_MAX];
-
-    if (command_condition(a, "if-etag", condition, e) != 0) {
-        buf_close(request.path);
-        return OUTCOME_USAGE;
-    }
-    request.named = "the name";
-    request.headers[0] = condition[0] != '\0' ? condition : NULL;
-    request.policy = condition[0] != '\0' ? CLIENT_KEYED : CLIENT_REPEATABLE;
-    return answer_fetch(client, &request, ret_root, e);
-}
-
-#define CONDITION_OPTIONS                                                                                    \
-    {"if-etag", ARGS_TEXT, "ETAG",                                                                           \
-     .help = "only if it is still as procedure show --json told with this etag"},                            \
-    {                                                                                                        \
-        "if-exists", .help = "only if there is such a procedure"                                             \
-    }
-
-static const struct args_option delete_options[] = {CONDITION_OPTIONS};
-
-static int delete_procedure(const struct args *a, struct client *client, struct error *e)
-{
-    struct buf target = {.max = TARGET_MAX};
-    json_t *root = NULL;
-
-    percent_add(&target, "/v1/procedures/", a->words[0]);
-    int rv = change(a, client, (struct client_request){.method = "DELETE", .path = &target}, &root, e);
-    if (rv == 0 && answer_number(root, "changed") == 0) {
-        rv = error_set(e, Q_NOT_FOUND, "there is no procedure \"%s\" (quorate procedure list shows them)",
-                       a->words[0]);
-    }
-    json_decref(root);
-    return rv;
-}
-
-static const struct args_option put_options[] = {
-    COMMAND_QUIET,
-    {"parameters", ARGS_TEXT, "LIST",
-     .help = "parameters with defaults, such as \"from, to, amount=1\"; \"\": those of the SQL, all required "
-             "(default: as before)"},
-    {"every", ARGS_TEXT, "DURATION", .help = "interval at which the leader calls it, such as 1h; 0: no more"},
-    CONDITION_OPTIONS,
-    {"if-absent", .help = "only if there is no such procedure"},
-};
-
-static int call_put(const struct args *a, struct client *client, struct error *e)
-{
-    struct buf target = {.max = TARGET_MAX}, body = {.max = BODY_MAX};
-    json_t *root = NULL;
-
-    int rv = input_read_file(a->words[1], &body, e);
-    rv = rv == 0 ? buf_check(&body, "the file", e) : rv;
-    if (rv == 0) {
-        percent_add(&target, "/v1/procedures/", a->words[0]);
-        percent_add(&target, "?parameters=", args_text(a, "parameters"));
-        percent_add(&target, args_given(a, "parameters") ? "&every=" : "?every=", args_text(a, "every"));
-        const struct client_request request = {
-            .method = "PUT", .path = &target, .body = body.data, .len = body.len};
-        rv = change(a, client, request, &root, e);
-    }
-    if (rv == 0 && args_flag(a, "json")) {
-        answer_print(json_incref(root));
-    }
-    json_decref(root);
-    buf_close(&body);
-    return rv;
-}
-
 static const struct args_option audit_options[] = {
     {"since", ARGS_TEXT, "TIME", .help = "only writes of the last TIME"},
     {"like", ARGS_TEXT, "PATTERN", .help = "only writes with a text like this, such as %DROP TABLE%"},
@@ -231,18 +129,6 @@ const struct command call_commands[] = {
      "quorate call queue.put queue=mail body=hello\n"
      "quorate call queue.take queue=mail max:=10\n",
      COMMAND_OPTIONS(call_options), .words_min = 1, .words_max = UINT32_MAX, .ask = call},
-    {.name = NULL},
-};
-
-const struct command procedure_commands[] = {
-    {"procedure list", "", "list the procedures, with parameters and intervals", .ask = call_list},
-    {"procedure show", "NAME", "print the SQL of a procedure", .words_min = 1, .ask = show},
-    {"procedure put", "NAME FILE", "make or replace a procedure from a file of SQL",
-     "FILE - is standard input. The SQL uses parameters as :name. It is one transaction, and its last\n"
-     "statement gives the answer.\n",
-     COMMAND_OPTIONS(put_options), .words_min = 2, .ask = call_put},
-    {"procedure delete", "NAME", "delete a procedure", COMMAND_OPTIONS(delete_options), .words_min = 1,
-     .ask = delete_procedure},
     {.name = NULL},
 };
 

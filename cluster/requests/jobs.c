@@ -6,6 +6,7 @@
 #include <xxhash.h>
 
 #include "cluster/context/rules.h"
+#include "cluster/requests/job_times.h"
 #include "cluster/requests/requests.h"
 #include "raft_glue/applier.h"
 #include "storage/command/result.h"
@@ -22,11 +23,13 @@ enum {
     COMMAND_MAX = 16 * 1024 * 1024,
 };
 
+static const uint64_t NEVER_MS = UINT64_C(1) << 53;
+
 enum counter { C_RUNS, C_ROWS, C_FAILED };
 
 static const struct metric counter_table[JOBS_COUNTERS] = {
     [C_RUNS] = {METRIC_COUNTER, "quorate_job_calls_total", NULL,
-                "Calls of procedures at intervals, by this node as leader."},
+                "Calls of procedures at intervals or times, by this node as leader."},
     [C_ROWS] = {METRIC_COUNTER, "quorate_job_rows_total", NULL, "Rows that these calls changed or deleted."},
     [C_FAILED] = {METRIC_COUNTER, "quorate_job_failures_total", NULL, "Those calls that failed."},
 };
@@ -42,6 +45,7 @@ static uint64_t now_ms(const struct jobs *j)
 
 static void begin_command(struct jobs *j, enum command_op op, uint32_t statements)
 {
+    j->checks_time = false;
     buf_clear(&j->command);
     command_put_sql(&j->command, op, COMMAND_TRANSACTION, statements);
 }
@@ -73,6 +77,22 @@ static bool is_rule(const struct job *job)
 static bool has_figures(const struct jobs *j, const struct job *job)
 {
     return is_rule(job) && rules_have(rules_next(j->context), ABILITY_CORRECTED_STORES);
+}
+
+/* Begins the command with a call of JOB. The first call of a run fails unless the time of the job is due. */
+static void begin_call(struct jobs *j, const struct job *job, uint32_t statements)
+{
+    static const char check[] =
+        "SELECT assert(EXISTS(SELECT 1 FROM stored_jobs j JOIN stored_job_times t ON " JOB_TIMES_JOIN
+        " WHERE j.name = ? AND " JOB_TIMES_DUE " <= now_ms()), 'conflict', 'the job is not due')";
+    const struct value name = text_value(job->name);
+    bool checks = job->has_times && !job->unfinished;
+
+    begin_command(j, COMMAND_SQL_EXECUTE, statements + checks);
+    j->checks_time = checks;
+    if (checks) {
+        put_statement(j, check, &name, 1);
+    }
 }
 
 /* What the table is to say of the call. ERROR NULL: it succeeded. */
@@ -124,6 +144,7 @@ struct outcome {
     int reason;                  /* of a statement that failed */
     bool first_failed;           /* that was the first one */
     bool is_nodes;               /* another node leads, this one stops, or is busy: no fault of the job */
+    bool not_due;                /* the check of the time has failed, and nothing was done */
     uint64_t ran_us;             /* that the statements took */
     /* Of the first statement: */
     uint64_t changed;
@@ -204,13 +225,18 @@ static struct outcome take_answer(struct jobs *j, const struct replica_answer *a
 
     j->busy = false;
     o.is_nodes = failed.code == Q_NOT_LEADER || failed.code == Q_NO_LEADER || failed.code == Q_CLOSED ||
-                 failed.code == Q_BUSY;
+                 failed.code == Q_BUSY ||
+                 (failed.code == Q_UNKNOWN && j->checks_time); /* the table will tell */
     if (failed.code == Q_OK && result_decode(&body, &kind, &failed, &e) != 0) {
         failed = e;
     }
     if (failed.code != Q_OK || kind != RESULT_SQL) {
         snprintf(o.failed, sizeof o.failed, "%s", failed.text);
         return o;
+    }
+    if (j->checks_time && result_next_item(&body, &item)) {
+        read_item(&body, &item, false, &o);
+        o.not_due = o.reason == Q_CONFLICT;
     }
     for (bool first = true; result_next_item(&body, &item); first = false) {
         o.ran_us += item.elapsed_ns / 1000;
@@ -247,13 +273,22 @@ static bool restarts(struct jobs *j, struct job *job, const struct outcome *outc
     return true;
 }
 
+/* Whether the job has not had its turn. One with times learns from the next look whether it is still due. */
+static bool has_missed(struct jobs *j, const struct outcome *outcome)
+{
+    bool missed = outcome->is_nodes || outcome->not_due;
+
+    j->looked_at = missed && j->running->has_times ? 0 : j->looked_at;
+    return missed;
+}
+
 static void on_recorded(struct replica_request *request, const struct replica_answer *answer)
 {
     struct jobs *j = CONTAINER_OF(request, struct jobs, request);
     struct outcome outcome = take_answer(j, answer);
 
     rest(j, &outcome);
-    if (outcome.failed[0] != '\0' && !outcome.is_nodes && !restarts(j, j->running, &outcome)) {
+    if (!has_missed(j, &outcome) && outcome.failed[0] != '\0' && !restarts(j, j->running, &outcome)) {
         log_failure(j, j->running, outcome.failed);
     }
 }
@@ -287,7 +322,7 @@ static void on_called(struct replica_request *request, const struct replica_answ
     struct job *job = j->running;
 
     rest(j, &outcome);
-    if (outcome.is_nodes || (!outcome.first_failed && restarts(j, job, &outcome))) {
+    if (has_missed(j, &outcome) || (!outcome.first_failed && restarts(j, job, &outcome))) {
         return;
     }
     metric_add(&j->counters[C_RUNS], 1);
@@ -328,7 +363,7 @@ static void call(struct jobs *j, struct job *job, const struct outcome *found)
     char sql[PROCEDURES_NAME_MAX + 20];
     int n = snprintf(sql, sizeof sql, "CALL \"%s\"", job->name);
 
-    begin_command(j, COMMAND_SQL_EXECUTE, job->of_store ? 1 : 2);
+    begin_call(j, job, job->of_store ? 1 : 2);
     command_put_statement(&j->command, sql, (size_t)n, put_found(j, found, true));
     put_found(j, found, false);
     if (has_figures(j, job)) {
@@ -350,7 +385,7 @@ static void on_asked(struct replica_request *request, const struct replica_answe
     job->knows_more = found.tells_more;
     job->walks = found.more;
     job->position = found.position;
-    if (found.is_nodes) {
+    if (has_missed(j, &found)) {
         return;
     }
     if (asked && found.failed[0] != '\0') {
@@ -362,7 +397,7 @@ static void on_asked(struct replica_request *request, const struct replica_answe
     } else if (job->walks) {
         job->due_ms = now_ms(j);
         rest(j, &found);
-    } else if (!job->of_store && (job->unfinished || job->has_error || is_rule(job))) {
+    } else if (!job->of_store && (job->unfinished || job->has_error || is_rule(job) || job->has_times)) {
         metric_add(&j->counters[C_RUNS], is_rule(job) && !job->unfinished); /* it has found nothing */
         job->unfinished = false;
         record(j, job, NULL);
@@ -408,8 +443,8 @@ static struct job *jobs_find(struct jobs *j, const struct value *name, bool of_s
     return job;
 }
 
-/* One row: name, interval in ms, the last call, whether it failed, and of a rule the SQL of its table and its
- * version. */
+/* One row: name, interval in ms or -1 for times, the last call, whether it failed, and of a rule the SQL of
+ * its table and its version. */
 static void take_row(struct jobs *j, struct cursor *body)
 {
     struct value name = value_get(body), every = value_get(body), ran = value_get(body),
@@ -421,6 +456,12 @@ static void take_row(struct jobs *j, struct cursor *body)
     }
     job->listed = true;
     job->has_error = failed.integer != 0;
+    job->has_times = every.type == VALUE_INTEGER && every.integer < 0;
+    if (job->has_times) {
+        job->every_ms = NEVER_MS;
+        job->due_ms = now_ms(j) + (job->unfinished || job->walks ? 0 : NEVER_MS); /* until take_time() */
+        return;
+    }
     int64_t ran_ms = ran.type == VALUE_INTEGER ? ran.integer : -1;
     uint64_t table = sql.type == VALUE_TEXT ? XXH3_64bits(sql.bytes.p, cursor_left(&sql.bytes)) | 1 : 0;
     bool altered = is_rule(job) && table != job->table;
@@ -442,6 +483,18 @@ static void take_row(struct jobs *j, struct cursor *body)
     job->due_ms = now_ms(j) + (is_due         ? 0
                                : since_ms < 0 ? job->every_ms
                                               : job->every_ms - (uint64_t)since_ms);
+}
+
+/* One row: the name of a job with times, and when it is due. */
+static void take_time(struct jobs *j, struct cursor *body)
+{
+    struct value name = value_get(body), due = value_get(body);
+    struct job *job = jobs_find(j, &name, false);
+    int64_t wall_ms = (int64_t)env_wall_ms(j->context->env);
+
+    if (job != NULL && job->has_times && !job->unfinished && !job->walks) {
+        job->due_ms = now_ms(j) + (due.integer > wall_ms ? (uint64_t)(due.integer - wall_ms) : 0);
+    }
 }
 
 static void forget_others(struct jobs *j)
@@ -474,28 +527,40 @@ static void on_listed(struct replica_request *request, const struct replica_answ
             take_row(j, &body);
         }
     }
-    forget_others(j);
     if (j->leads && result_next_item(&body, &item) && item.item == RESULT_ROWS) {
         rule_metrics_set(&j->rule_metrics, &item, body);
+        result_skip_rows(&body, &item);
     } else {
         rule_metrics_clear(&j->rule_metrics);
     }
+    if (j->leads && result_next_item(&body, &item) && item.item == RESULT_ROWS) {
+        while (result_next_row(&body)) {
+            take_time(j, &body);
+        }
+    }
+    forget_others(j);
 }
 
 static void jobs_look(struct jobs *j)
 {
     static const char sql[] =
-        "SELECT j.name, ms(every), ran_at, error IS NOT NULL,"
+        "SELECT j.name, iif(every = " JOB_TIMES_EVERY ", -1, ms(every)), ran_at, error IS NOT NULL,"
         " iif(r.name IS NULL, NULL, ifnull(t.sql, 'none')),"
         " (SELECT content_id(body) FROM stored_procedures p WHERE p.name = j.name AND r.name IS NOT NULL)"
         " FROM stored_jobs j LEFT JOIN stored_rules r ON j.name GLOB 'rule:*' AND r.name = substr(j.name, 6)"
         " LEFT JOIN sqlite_schema t ON t.name = r.source COLLATE NOCASE AND t.type = 'table'";
+    static const char times[] =
+        "SELECT j.name, " JOB_TIMES_DUE " FROM stored_jobs j JOIN stored_job_times t ON " JOB_TIMES_JOIN;
+    bool knows_times = rules_have(rules_next(j->context), ABILITY_DEPLOYMENTS);
 
     j->look_ms = now_ms(j) + LOOK_MS;
     j->looked_at = applier_position(j->context->applier)->index;
-    begin_command(j, COMMAND_SQL_QUERY, 2);
+    begin_command(j, COMMAND_SQL_QUERY, 2 + knows_times);
     put_statement(j, sql, NULL, 0);
     put_statement(j, "CALL rule.list", NULL, 0);
+    if (knows_times) {
+        put_statement(j, times, NULL, 0); /* last, as its table may be missing */
+    }
     jobs_submit(j, on_listed);
 }
 

@@ -1,6 +1,6 @@
-/* jobs: procedures that the leader runs at intervals: those of stores whose heading says so (stores.h), and
- * those of clients that the table stored_jobs names (stores/job.sql). It calls them as any client would,
- * without parameters.
+/* jobs: procedures that the leader runs at intervals or times: those of stores whose heading says so
+ * (stores.h), and those of clients that the table stored_jobs names (stores/job.sql). It calls them as any
+ * client would, without parameters.
  *
  *     due ── NAME.ready, read on this node ── the time has come ──> CALL NAME, through the log
  *       ^                 `── nothing to do ──.                        |
@@ -9,6 +9,10 @@
  *
  * So an idle cluster writes nothing for the stores. A client's procedure may have no NAME.ready: then it is
  * called each time. Its last call is in the table, so a new leader keeps to the interval.
+ *
+ * A job at times of the day has its next time in the table (job_times.h). Its entry in the log checks that
+ * the time is due, makes the call and sets the next time, all or nothing. So a time is used once, whatever a
+ * new leader or its clock believes, and all times that were missed give one call.
  *
  * A rule for how long rows stay (stores/job.sql) is such a procedure. It is recorded also when it finds
  * nothing, and is due at once when it is changed, or its table is altered or dropped, so that a rule which is
@@ -46,6 +50,7 @@ enum {
 struct job {
     char name[PROCEDURES_NAME_MAX + 1];
     bool of_store;
+    bool has_times;            /* it runs at times of the day, and not at its interval */
     uint64_t every_ms, due_ms; /* by env_now_ms() */
     int64_t ran_ms;            /* as the table has it; -1: nothing */
     bool unfinished;           /* the last call left some work */
@@ -72,6 +77,7 @@ struct jobs {
 
     bool busy;
     struct job *running;
+    bool checks_time; /* the first statement of COMMAND does */
     uint64_t since_us;
     struct replica_request request;
     struct buf command;

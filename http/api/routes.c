@@ -78,19 +78,31 @@ static const struct http_route routes[] = {
      "`element`, from 0, beside the error. "
      "Errors: 404 `not_found`, 409 `conflict`, 410 `gone`, 422 `invalid`",
      .group = "Procedures", .takes = HTTP_BODY_LARGE, .dry = true},
-    {"/v1/procedures", GET, RIGHT_QUERY, call_api_procedures, .help = "list the procedures",
-     "redirect" OF_ALL, NULL,
-     "`{\"procedures\":[{\"name\":NAME,\"parameters\":TEXT,\"every\":TEXT,\"ran_at\":MS,\"error\":"
-     "TEXT}]}`"},
-    {"/v1/procedures/{name}", GET, RIGHT_QUERY, call_api_procedure, .help = "show a procedure",
-     "redirect" OF_ALL, NULL,
+    {"/v1/procedures", GET, RIGHT_QUERY, procedure_api_list, .help = "list the procedures", "redirect" OF_ALL,
+     NULL,
+     "`{\"procedures\":[{\"name\":NAME,\"parameters\":TEXT,\"every\":TEXT,\"ran_at\":MS,\"error\":TEXT,"
+     "\"at\":TEXT,\"cron\":TEXT,\"next_at\":MS,\"version\":N}]}`"},
+    {"/v1/procedures/{name}", GET, RIGHT_QUERY, procedure_api_show, .help = "show a procedure",
+     "version versions redirect" OF_ALL, NULL,
      "the same with `body`, and for your own `etag`, which is also the header `ETag`"},
-    {"/v1/procedures/{name}", PUT, RIGHT_PROCEDURE, call_api_procedure, .help = "make or replace a procedure",
-     "parameters every redirect" OF_ALL, "its SQL statements, which use parameters as `:name`",
-     "`{\"rows\":[],\"changed\":1,\"etag\":TEXT,\"index\":N}`; 412 if `If-Match` or `If-None-Match: *` does "
-     "not hold"},
-    {"/v1/procedures/{name}", DELETE, RIGHT_PROCEDURE, call_api_procedure, .help = "delete a procedure",
-     "redirect" OF_ALL, NULL, "the same without `etag`; `changed` is 0 if there was none"},
+    {"/v1/procedures/{name}", PUT, RIGHT_PROCEDURE, deploy_api_put, .help = "make or replace a procedure",
+     "parameters every at cron dry_run redirect" OF_ALL,
+     "its SQL statements, which use parameters as `:name`",
+     "`{\"rows\":[],\"changed\":1,\"result\":\"added\",\"etag\":TEXT,\"version\":N,\"index\":N}` with "
+     "`every` "
+     "`at` `cron` `next_at`; 412 if `If-Match` or `If-None-Match: *` does not hold",
+     .dry = true},
+    {"/v1/procedures", POST, RIGHT_PROCEDURE, deploy_api_post,
+     .help = "make or replace [several procedures](../use/deploying.md), all or none",
+     "dry_run redirect" OF_ALL,
+     "`[{\"name\":NAME,\"body\":SQL}]`; each may have `parameters`, `every`, `at` or `cron`, and `etag` or "
+     "`exists`",
+     "`procedures` with `name` `result` `etag` `version` `every` `at` `cron` `next_at`, or `element`, from "
+     "0, "
+     "beside the error",
+     .takes = HTTP_BODY_LARGE, .dry = true},
+    {"/v1/procedures/{name}", DELETE, RIGHT_PROCEDURE, deploy_api_delete, .help = "delete a procedure",
+     "redirect" OF_ALL, NULL, "`{\"rows\":[],\"changed\":1,\"index\":N}`; `changed` is 0 if there was none"},
     {"/v1/rules", GET, RIGHT_PRIVACY, call_api_rules,
      .help = "list the [rules](../retention.md) for how long rows stay", "redirect" OF_ALL, NULL,
      "`rows` with `name` `source` `time` `unit` `after` `subject` `changes` `confirmed` `ran_at` "
@@ -118,7 +130,8 @@ static const struct http_route routes[] = {
      "from group max wait redirect" OF_READS OF_ALL, NULL,
      "`{\"changes\":[{\"position\":N,\"at\":MS,\"op\":\"put\",\"key\":{...},\"row\":{...}}],"
      "\"next\":N,\"index\":N}`, or with `Accept: text/event-stream` an event for each change; 404 "
-     "the table is not followed; 410 the changes were deleted. [Events](../use/changes.md#in-a-browser) have no "
+     "the table is not followed; 410 the changes were deleted. [Events](../use/changes.md#in-a-browser) have "
+     "no "
      "410 and no 5xx"},
     {"/v1/forget", POST, RIGHT_PRIVACY, forget_api_forget,
      .help = "apply all confirmed rules with a `subject` to the rows of this one now, and to the recorded "
@@ -275,10 +288,12 @@ static const struct route_parameter parameters[] = {
     {"after_base64", "the same, in base64"},
     {"all", "show removed members, too"},
     {"associative", "rows are objects, by column name"},
+    {"at", "time of each day at which the leader calls the procedure: `03:30` (UTC), `03:30+01:00`"},
     {"blob_array", "BLOBs are arrays of numbers, not base64"},
     {"compress", "as a gzip file"},
     {"content", "the disputed content of this node is wrong (`discard`) or right (`keep`)"},
     {"count", "`/v1/kv/{namespace}`: only the number of keys; `/v1/kv/`: the number of keys of each, too"},
+    {"cron", "times at which the leader calls the procedure, as in a crontab: `*/5 * * * 1-5`"},
     {"db_timeout", "time limit of each statement in a request that only reads; writes have "
                    "[other limits](../http.md#large-and-long-writes)"},
     {"dry_run", "the leader answers as if it had run this, and nothing is changed"},
@@ -324,6 +339,8 @@ static const struct route_parameter parameters[] = {
     {"vacuum", "leave out unused pages"},
     {"values", "the answer has the values, in base64"},
     {"ver", "`2`: the answer is `{\"nodes\":[...]}`"},
+    {"version", "this version of the procedure: `name` `version` `put_at` `parameters` `etag` `body`"},
+    {"versions", "all versions of the procedure that are kept, without `body`"},
     {"wait", "writes: answer when the change is done. Reads with `If-None-Match`: answer when the result is "
              "another one, or 304 after this time, at most `1h`. `/v1/call/` without `If-None-Match`: wait "
              "for so long until the call finds something"},

@@ -1,5 +1,5 @@
-/* call_api: procedures (storage/stores/procedures.h) over HTTP, and what is made of them: rules, changes, the
- * audit. */
+/* call_api: calls of procedures (storage/stores/procedures.h) over HTTP, and what is made of them: rules,
+ * changes, the audit. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,14 +9,11 @@
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/data/call_sql.h"
-#include "http/sql/result_json.h"
+#include "http/data/procedure_api.h"
 #include "storage/command/abilities.h"
 #include "storage/command/batch.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/stores.h"
-
-/* The ETag of a row of the table of procedures, without its quotes. */
-#define ETAG_SQL "content_id(quote(parameters) || body)"
 
 enum {
     EVENTS_RETRY_MS = 100,             /* until a client connects again */
@@ -25,18 +22,13 @@ enum {
 
 struct call_exchange {
     struct exchange x;
-    bool several;                        /* the answer has a result for each call */
-    bool changes;                        /* the rows are those of changes.read, from FROM on */
-    uint64_t from;                       /* 0: the procedure knows */
-    bool events;                         /* they are sent as server-sent events */
-    char asked[PROCEDURES_NAME_MAX + 1]; /* of render_list: the procedure whose text is asked for; "": all */
-    unsigned
-        answer; /* of an administrative command: which result is the answer; the others are only to succeed */
+    bool several;        /* the answer has a result for each call */
+    bool changes;        /* the rows are those of changes.read, from FROM on */
+    uint64_t from;       /* 0: the procedure knows */
+    bool events;         /* they are sent as server-sent events */
     struct error failed; /* a statement did, and nothing was done */
     unsigned failed_at;  /* which one, from 0 */
     bool adds_rule;      /* the call is of rule.add */
-    bool conditional;    /* a conflict is that of If-Match or If-None-Match */
-    char etag[ETAG_MAX]; /* of the procedure that was put or asked for; "": none was */
     uint64_t rows;       /* of the answer */
     /* With `wait`: a call that finds nothing is made again when NAME.ready says so. */
     char name[PROCEDURES_NAME_MAX + 1];
@@ -58,18 +50,9 @@ static uint64_t put_rows(struct json *j, struct cursor *body, const struct resul
 
     js_put_array(j, "rows");
     while (item->item == RESULT_ROWS && result_next_row(body)) {
-        struct cursor column = item->column;
-
         rows++;
         js_begin_object(j);
-        for (uint32_t i = 0; i < item->columns; i++) {
-            struct cursor name = cursor_blob(&column);
-            struct value v = value_get(body);
-
-            cursor_blob(&column); /* the declared type */
-            js_key_bytes(j, name.p, cursor_left(&name));
-            result_json_value(j, &v);
-        }
+        procedure_api_put_row(j, item, body);
         js_end_object(j);
     }
     js_end_array(j);
@@ -110,124 +93,6 @@ static uint64_t put_changes(struct json *j, struct cursor *body, const struct re
     js_end_array(j);
     js_put_unsigned(j, "next", next);
     return rows;
-}
-
-/* ---- the list of procedures ---- */
-
-enum { NAME, PARAMETERS, BODY, EVERY, RAN_AT, ERROR, KEYS };
-
-/* V: of a procedure, up to what is known of it. JOBS says the rest: rows of its name and what is behind BODY.
- * The object stays open. */
-static void put_procedure(struct json *j, struct value v[KEYS], bool with_body, struct cursor jobs)
-{
-    static const char *const keys[] = {"name", "parameters", "body", "every", "ran_at", "error"};
-    const struct cursor *name = &v[NAME].bytes;
-
-    for (bool found = false; !found && result_next_row(&jobs);) {
-        struct value of = value_get(&jobs);
-
-        found = cursor_left(&of.bytes) == cursor_left(name) &&
-                memcmp(of.bytes.p, name->p, cursor_left(name)) == 0;
-        for (unsigned i = EVERY; i < KEYS; i++) {
-            struct value one = value_get(&jobs);
-            v[i] = found && v[i].type == VALUE_NULL ? one : v[i];
-        }
-    }
-    js_begin_object(j);
-    for (unsigned i = 0; i < KEYS; i++) {
-        if (i != BODY || with_body) {
-            js_key(j, keys[i]);
-            result_json_value(j, &v[i]);
-        }
-    }
-}
-
-static struct value text_of(const struct stores_text *text)
-{
-    return (struct value){.type = VALUE_TEXT, .bytes = cursor_of(text->p, text->n)};
-}
-
-static unsigned put_stores(struct json *j, const char *asked, struct cursor jobs)
-{
-    struct stores_procedure one;
-    unsigned count = 0;
-
-    for (unsigned i = 0; stores_procedure(i, &one); i++) {
-        struct value v[KEYS] = {text_of(&one.name), text_of(&one.parameters)};
-
-        if (one.every.p != NULL) {
-            v[EVERY] = text_of(&one.every);
-        }
-        if (*asked == '\0' || (strlen(asked) == one.name.n && memcmp(asked, one.name.p, one.name.n) == 0)) {
-            put_procedure(j, v, false, jobs);
-            if (*asked != '\0') {
-                js_put_text(j, "body", one.body.p, one.body.n);
-            }
-            js_end_object(j);
-            count++;
-        }
-    }
-    return count;
-}
-
-static void skip_rows(struct cursor *body, uint32_t columns)
-{
-    while (result_next_row(body)) {
-        for (uint32_t i = 0; i < columns; i++) {
-            value_get(body);
-        }
-    }
-}
-
-/* Takes the value of ETAG_SQL out of ROW, for the answer and as a header. */
-static void put_etag(struct json *j, struct cursor *row, char ret_tag[ETAG_MAX])
-{
-    struct value tag = value_get(row);
-
-    js_put_text(j, "etag", tag.bytes.p, cursor_left(&tag.bytes));
-    snprintf(ret_tag, ETAG_MAX, "\"%.*s\"", (int)cursor_left(&tag.bytes), (const char *)tag.bytes.p);
-}
-
-/* First the jobs; then the procedures, whose columns are name, parameters and, for one that is asked for by
- * its name, body and ETag. */
-static int render_list(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
-{
-    struct call_exchange *c = (struct call_exchange *)x;
-    struct result_sql item;
-    struct json *j = exchange_begin_json(x);
-    struct cursor body;
-    unsigned count = 0;
-    int rc = result_open(result, n, RESULT_SQL, &body, e);
-
-    if (rc != 0) {
-        return rc;
-    }
-    js_put_array(j, "procedures");
-    /* A failure: there is no table, as no procedure was ever made, or given an interval. */
-    struct cursor jobs = cursor_of(NULL, 0);
-    if (result_next_item(&body, &item) && item.item == RESULT_ROWS) {
-        jobs = body;
-        skip_rows(&body, item.columns);
-    }
-    while (result_next_item(&body, &item) && item.item == RESULT_ROWS) {
-        for (; result_next_row(&body); count++) {
-            struct value v[KEYS] = {{.type = VALUE_NULL}};
-
-            for (uint32_t i = 0; i < item.columns && i <= BODY; i++) {
-                v[i] = value_get(&body);
-            }
-            put_procedure(j, v, item.columns > BODY, jobs);
-            if (item.columns > BODY) {
-                put_etag(j, &body, c->etag);
-            }
-            js_end_object(j);
-        }
-    }
-    count += put_stores(j, c->asked, jobs);
-    js_end_array(j);
-    return count > 0 || *c->asked == '\0'
-               ? 0
-               : error_set(e, Q_NOT_FOUND, "there is no procedure \"%s\"", c->asked);
 }
 
 /* ---- failures ---- */
@@ -334,16 +199,9 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
         if (c->several) {
             js_begin_object(j);
         }
-        if (c->several || i == c->answer) {
-            c->rows += c->changes ? put_changes(j, &body, &item, c->from) : put_rows(j, &body, &item);
-            if (c->adds_rule && item.item == RESULT_ROWS) {
-                js_put_unsigned(j, "changed", RULE_PROCEDURES);
-            }
-        } else if (item.item == RESULT_ROWS) {
-            if (i > c->answer && result_next_row(&body)) { /* of put_definition() */
-                put_etag(j, &body, c->etag);
-            }
-            skip_rows(&body, item.columns);
+        c->rows += c->changes ? put_changes(j, &body, &item, c->from) : put_rows(j, &body, &item);
+        if (c->adds_rule && item.item == RESULT_ROWS) {
+            js_put_unsigned(j, "changed", RULE_PROCEDURES);
         }
         if (c->several) {
             js_end_object(j);
@@ -361,9 +219,6 @@ static void respond_failed(struct call_exchange *c)
     struct json *j = exchange_begin_json(&c->x);
 
     call_sql_explain(&c->failed, "procedures");
-    if (c->conditional && c->failed.code == Q_CONFLICT) {
-        c->failed.reason = REASON_CONDITION_FAILED;
-    }
     refusal_put(c->x.http, j, &c->failed);
     if (refusal != NULL) {
         js_put_string(j, "code", refusal->name);
@@ -372,8 +227,7 @@ static void respond_failed(struct call_exchange *c)
         js_put_unsigned(j, "element", c->failed_at);
     }
     /* Without a refusal, reading changes fails only for what may pass, such as lack of time. */
-    int status = refusal != NULL ? refusal->status : c->events ? 503 : 400;
-    exchange_respond(&c->x, c->conditional && c->failed.code == Q_CONFLICT ? 412 : status);
+    exchange_respond(&c->x, refusal != NULL ? refusal->status : c->events ? 503 : 400);
 }
 
 static void call_api_finish(struct exchange *x, const struct replica_answer *answer)
@@ -392,12 +246,6 @@ static void call_api_finish(struct exchange *x, const struct replica_answer *ans
         http_set_header(x->http, "Cache-Control", "no-store");
         http_respond(x->http, 200, HTTP_EVENTS, &x->body);
         return;
-    }
-    if (exchange_fails_match(x, c->etag)) {
-        return;
-    }
-    if (c->etag[0] != '\0') {
-        http_set_header(x->http, "ETag", c->etag);
     }
     js_put_unsigned(&x->json, "index", answer->index);
     exchange_respond(x, 200);
@@ -526,14 +374,6 @@ static void read_events(struct call_exchange *c, uint64_t *from)
     }
 }
 
-static int read_name(struct http_request *r, char name[PROCEDURES_NAME_MAX + 1], struct error *e)
-{
-    return api_read_name(r, PROCEDURES_NAME_MAX, name) && strchr(name, '"') == NULL
-               ? 0
-               : error_set(e, Q_INVALID, "the name of a procedure has 1 to %d bytes of UTF-8, and no quotes",
-                           PROCEDURES_NAME_MAX);
-}
-
 static struct call_exchange *new_exchange(struct api *api, struct http_request *r)
 {
     struct call_exchange *c = exchange_new(sizeof *c, api, r, EXCHANGE_JSON);
@@ -553,7 +393,7 @@ void call_api_call(void *ctx, struct http_request *r)
     if (c == NULL) {
         return;
     }
-    int rc = read_name(r, c->name, &e);
+    int rc = procedure_api_read_name(r, c->name, &e);
     rc = rc == 0 ? exchange_read_level(&c->x, &c->level, &e) : rc;
     rc = rc == 0 ? read_wait(c, &e) : rc;
     if (rc != 0) {
@@ -578,7 +418,7 @@ void call_api_changes(void *ctx, struct http_request *r)
     }
     buf_init(&body, API_BODY_MAX);
     js_init(&j, &body, false);
-    int rc = read_name(r, table, &e);
+    int rc = procedure_api_read_name(r, table, &e);
     rc = rc == 0 ? exchange_read_level(&c->x, &c->level, &e) : rc;
     rc = rc == 0 ? params_number(r, "from", 0, INT64_MAX, 0, &from, &e) : rc;
     rc = rc == 0 ? params_number(r, "max", 1, CHANGES_MAX, CHANGES_DEFAULT, &max, &e) : rc;
@@ -607,157 +447,6 @@ void call_api_changes(void *ctx, struct http_request *r)
     c->from = from;
     http_set_body(r, &body, NULL, NULL);
     call_api_submit(c, false);
-}
-
-/* Begins the command that changes the procedure NAME, with room for MORE statements: the first is the answer.
- * Those before them make the table, and check If-Match, with strong ETags only, or If-None-Match. */
-static int begin_change(struct call_exchange *c, const char *name, unsigned more, struct error *e)
-{
-    static const char check[] =
-        "SELECT assert(CASE WHEN ?2 IS NULL THEN tag IS NULL WHEN ?2 = '*' THEN tag IS NOT NULL"
-        " ELSE instr(replace(?2, 'W/\"', ''), '\"' || tag || '\"') END, 'conflict', 'the condition does not "
-        "hold: '"
-        " || ifnull('the procedure has the ETag ' || tag, 'there is no such procedure'))"
-        " FROM (SELECT (SELECT " ETAG_SQL " FROM " PROCEDURES_TABLE " WHERE name = ?1) AS tag)";
-    const struct value values[] = {call_sql_text(name), call_sql_text(http_header(c->x.http, "If-Match"))};
-    enum kv_condition condition;
-
-    if (exchange_read_condition(c->x.http, &condition, e) != 0) {
-        return (int)e->code;
-    }
-    c->conditional = condition != KV_ALWAYS;
-    c->answer = c->conditional ? 2 : 1;
-    command_put_sql(&c->x.command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, c->answer + more);
-    call_sql_put_statement(&c->x.command, PROCEDURES_TABLE_SQL, NULL, 0);
-    if (c->conditional) {
-        call_sql_put_statement(&c->x.command, check, values, 2);
-    }
-    return 0;
-}
-
-/* Whether the body of R has a CALL. Rules without ABILITY_BODY_CHECKS cannot tell that from a member that
- * knows no procedures. */
-static bool has_call(const struct http_request *r)
-{
-    struct token_statement statement;
-    size_t n;
-    const char *at = (const char *)http_body(r, &n), *end = n > 0 ? at + n : at;
-    bool found = false;
-
-    while (!found && token_next_statement(&at, end, &statement)) {
-        found = call_statement_is(&statement);
-    }
-    return found;
-}
-
-/* EXPLAIN compiles the body, so that a mistake in it is told now. What runs at intervals gets no parameters:
- * with the brackets it needs none. A list of parameters that is not given stays, once the rules can tell
- * whether it fits the new body. */
-static int put_definition(struct call_exchange *c, const char *name, struct error *e)
-{
-    static const char put[] =
-        "INSERT INTO " PROCEDURES_TABLE
-        "(name, parameters, body) VALUES(?1, nullif(?2, ''), ?3) ON CONFLICT(name)"
-        " DO UPDATE SET parameters = iif(?4, parameters, excluded.parameters), body = excluded.body";
-    struct buf *command = &c->x.command;
-    const char *parameters = http_param(c->x.http, "parameters");
-    bool keeps = parameters == NULL &&
-                 rules_have(replica_next_rules(c->x.api->config.replica), ABILITY_KEPT_PARAMETERS);
-    char check[PROCEDURES_NAME_MAX + 20];
-    size_t n;
-    const void *body = http_body(c->x.http, &n);
-    const struct value values[] = {call_sql_text(name),
-                                   call_sql_text(parameters),
-                                   {.type = VALUE_TEXT, .bytes = cursor_of(body, n)},
-                                   call_sql_number(keeps)};
-    const struct value job[] = {values[0], call_sql_text(http_param(c->x.http, "every"))};
-    bool runs = job[1].type != VALUE_NULL;
-
-    if (begin_change(c, name, runs ? 4 : 3, e) != 0) {
-        return (int)e->code;
-    }
-    snprintf(check, sizeof check, "EXPLAIN CALL \"%s\"%s", name, runs ? "()" : "");
-    call_sql_put_statement(command, put, values, 4);
-    call_sql_put_statement(command, check, NULL, 0);
-    if (runs) {
-        call_sql_put_statement(command, "CALL job.set(?, ?)", job, 2);
-    }
-    call_sql_put_statement(command, "SELECT " ETAG_SQL " FROM " PROCEDURES_TABLE " WHERE name = ?", values,
-                           1);
-    return 0;
-}
-
-static int put_deletion(struct call_exchange *c, const char *name, struct error *e)
-{
-    const struct value value = call_sql_text(name);
-
-    if (begin_change(c, name, 1, e) != 0) {
-        return (int)e->code;
-    }
-    call_sql_put_statement(&c->x.command, "DELETE FROM " PROCEDURES_TABLE " WHERE name = ?", &value, 1);
-    return 0;
-}
-
-static void put_query(struct call_exchange *c, const char *name)
-{
-    const struct value value = call_sql_text(name);
-
-    command_put_sql(&c->x.command, COMMAND_SQL_REQUEST, 0, 2);
-    call_sql_put_statement(&c->x.command, "SELECT name, every, ran_at, error FROM stored_jobs", NULL, 0);
-    call_sql_put_statement(&c->x.command,
-                           name != NULL ? "SELECT name, parameters, body, " ETAG_SQL " FROM " PROCEDURES_TABLE
-                                          " WHERE name = ?"
-                                        : "SELECT name, parameters FROM " PROCEDURES_TABLE " ORDER BY name",
-                           &value, name != NULL);
-}
-
-void call_api_procedures(void *ctx, struct http_request *r)
-{
-    struct call_exchange *c = new_exchange(ctx, r);
-
-    if (c != NULL) {
-        put_query(c, NULL);
-        c->x.render = render_list;
-        exchange_submit(&c->x);
-    }
-}
-
-void call_api_procedure(void *ctx, struct http_request *r)
-{
-    struct call_exchange *c = new_exchange(ctx, r);
-    char name[PROCEDURES_NAME_MAX + 1] = "";
-    struct stores_procedure one;
-    struct error e;
-
-    if (c == NULL) {
-        return;
-    }
-    if (read_name(r, name, &e) != 0) {
-        exchange_refuse(&c->x, &e);
-        return;
-    }
-    if (http_method(r) == HTTP_METHOD_PUT && stores_find(name, strlen(name), &one) && !one.is_new) {
-        error_set(&e, Q_INVALID, "%s belongs to a store: choose another name", name);
-        exchange_refuse(&c->x, &e);
-        return;
-    }
-    if (http_method(r) == HTTP_METHOD_PUT && has_call(r)) {
-        statement_error_of(&c->failed, "invalid: " PROCEDURES_NO_CALL);
-        respond_failed(c);
-        exchange_free(&c->x);
-        return;
-    }
-    int rc = 0;
-    if (http_method(r) == HTTP_METHOD_PUT) {
-        rc = put_definition(c, name, &e);
-    } else if (http_method(r) == HTTP_METHOD_DELETE) {
-        rc = put_deletion(c, name, &e);
-    } else {
-        put_query(c, name);
-        memcpy(c->asked, name, sizeof name);
-        c->x.render = render_list;
-    }
-    exchange_submit_if(&c->x, rc, &e);
 }
 
 /* ---- rules ---- */
@@ -790,7 +479,7 @@ void call_api_rule(void *ctx, struct http_request *r)
     if (c == NULL) {
         return;
     }
-    int rc = read_name(r, c->name, &e);
+    int rc = procedure_api_read_name(r, c->name, &e);
     const void *body = http_body(r, &n);
     if (rc == 0 && http_method(r) == HTTP_METHOD_PUT) {
         c->adds_rule = true;

@@ -388,7 +388,8 @@ static int restore_functions(sqlite3 *db, struct error *e)
 static int add_newer_functions(sqlite3 *db, const struct authorizer *a, struct rng *rng, struct error *e)
 {
     return newer_functions_attach(db, e) || json_patch_attach(db, true, e) || django_dates_attach(db, a, e) ||
-                   django_functions_attach(db, rng, e) || regexp_attach(db, a, e) || unix_ms_attach(db, e)
+                   django_functions_attach(db, rng, e) || regexp_attach(db, a, e) || unix_ms_attach(db, e) ||
+                   next_time_attach(db, e)
                ? (int)e->code
                : 0;
 }

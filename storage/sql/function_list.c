@@ -35,7 +35,7 @@ static const char *const clients[] = {
     /* of time */
     "django_date_extract", "django_date_trunc", "django_datetime_cast_date", "django_datetime_cast_time",
     "django_datetime_extract", "django_datetime_trunc", "django_format_dtdelta", "django_time_diff",
-    "django_time_extract", "django_time_trunc", "django_timestamp_diff", "unix_ms",
+    "django_time_extract", "django_time_trunc", "django_timestamp_diff", "next_time", "unix_ms",
     /* of text and numbers */
     "bitxor", "cot", "lpad", "md5", "rand", "regexp", "repeat", "reverse", "rpad", "sha1", "sha224", "sha256",
     "sha384", "sha512",

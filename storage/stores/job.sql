@@ -1,4 +1,4 @@
--- Jobs: procedures of clients that the leader calls at intervals (cluster/requests/jobs.h). One ends with its procedure.
+-- Jobs: procedures of clients that the leader calls at intervals or at times of the day (cluster/requests/jobs.h). One ends with its procedure.
 CREATE TABLE IF NOT EXISTS stored_procedures(name TEXT PRIMARY KEY, parameters TEXT, body TEXT NOT NULL) WITHOUT ROWID;
 CREATE TABLE stored_jobs(
   name   TEXT PRIMARY KEY,
@@ -48,26 +48,88 @@ CREATE TABLE stored_rule_status(
   open_deleted  INTEGER NOT NULL DEFAULT 0,
   open_hidden   INTEGER NOT NULL DEFAULT 0
 ) STRICT, WITHOUT ROWID;
+-- Jobs at times of the day. A row counts while stored_jobs has the name with the interval '99999d'; job.set deletes the others.
+CREATE TABLE stored_job_times(
+  name    TEXT PRIMARY KEY,
+  at      TEXT,            -- such as '03:30'; or
+  cron    TEXT,            -- such as '30 3 * * 1-5'
+  next_at INTEGER NOT NULL -- in ms since 1970
+) STRICT, WITHOUT ROWID;
+CREATE TRIGGER stored_job_times_insert BEFORE INSERT ON stored_job_times BEGIN
+  SELECT next_time(coalesce(NEW.at, NEW.cron, ''), 0);
+END;
+CREATE TRIGGER stored_job_times_update BEFORE UPDATE OF at, cron ON stored_job_times BEGIN
+  SELECT next_time(coalesce(NEW.at, NEW.cron, ''), 0);
+END;
+-- The 20 newest versions of each procedure.
+CREATE TABLE stored_procedure_versions(
+  name           TEXT NOT NULL,
+  version        INTEGER NOT NULL,           -- from 1
+  put_at         INTEGER,                    -- in ms since 1970; NULL: not known
+  has_parameters INTEGER NOT NULL DEFAULT 0, -- the comments of the body have said them
+  has_schedule   INTEGER NOT NULL DEFAULT 0,
+  parameters     ANY,
+  body           ANY NOT NULL,
+  UNIQUE(name, version)
+) STRICT;
 
--- procedure job.set(name, every=null)
--- 0 or nothing: it is no job any more. The first call comes at once.
+-- procedure job.set(name, every=null, at=null, cron=null)
+-- One of the three; 0 or nothing: it is no job any more. With every the first call comes at once. The same times again keep one that is due.
+SELECT assert((:every IS NOT NULL) + (:at IS NOT NULL) + (:cron IS NOT NULL) <= 1, 'invalid', 'only one of every, at and cron can be given');
 SELECT assert(ifnull(ms(:every), 0) = 0 OR ms(:every) BETWEEN 1000 AND ms('3660d'), 'invalid', 'every must be 1s to 3660d, or 0 for never');
-SELECT assert(EXISTS(SELECT 1 FROM stored_procedures WHERE name = :name), 'not_found', 'there is no procedure ' || :name || ' of your own')
-  WHERE ifnull(ms(:every), 0) > 0;
-SELECT assert((SELECT count(*) FROM stored_jobs WHERE name <> :name) < 200, 'invalid', 'there are 200 procedures with an interval already')
-  WHERE ifnull(ms(:every), 0) > 0;
-DELETE FROM stored_jobs WHERE name = :name AND ifnull(ms(:every), 0) = 0;
-INSERT INTO stored_jobs(name, every) SELECT :name, :every || iif(typeof(:every) = 'text', '', 'ms') WHERE ms(:every) > 0 ON CONFLICT DO UPDATE SET every = excluded.every;
+SELECT assert(:at GLOB '[0-9]:*' OR :at GLOB '[0-9][0-9]:*', 'invalid', 'at must be a time such as 03:30 or 03:30+01:00, not ' || :at) WHERE :at IS NOT NULL;
+SELECT assert(0, 'invalid', 'cron must be five fields such as 30 3 * * *; give ' || :cron || ' as at') WHERE :cron GLOB '[0-9]:*' OR :cron GLOB '[0-9][0-9]:*';
+SELECT assert(0, 'invalid', 'a rule runs at an interval: give it every') WHERE :name GLOB 'rule:*' AND ifnull(:at, :cron) IS NOT NULL;
+SELECT assert(EXISTS(SELECT 1 FROM stored_procedures WHERE name = :name), 'not_found', 'there is no procedure ' || :name || ' of your own'),
+    assert((SELECT count(*) FROM stored_jobs WHERE name <> :name) < 200, 'invalid', 'there are 200 procedures with an interval or a time already')
+  WHERE ms(:every) > 0 OR ifnull(:at, :cron) IS NOT NULL;
+DELETE FROM stored_job_times WHERE name NOT IN (SELECT name FROM stored_jobs WHERE every = '99999d')
+  OR (name = :name AND NOT (at IS :at AND cron IS :cron));
+DELETE FROM stored_jobs WHERE name = :name AND ifnull(ms(:every), 0) = 0 AND ifnull(:at, :cron) IS NULL;
+INSERT INTO stored_jobs(name, every) SELECT :name, ifnull(:every || iif(typeof(:every) = 'text', '', 'ms'), '99999d')
+  WHERE ms(:every) > 0 OR ifnull(:at, :cron) IS NOT NULL ON CONFLICT DO UPDATE SET every = excluded.every;
+INSERT INTO stored_job_times(name, at, cron, next_at) SELECT :name, :at, :cron, next_time(ifnull(:at, :cron), now_ms())
+  WHERE ifnull(:at, :cron) IS NOT NULL ON CONFLICT DO NOTHING;
 
 -- procedure job.ran(name, error=null, unfinished=0)
--- For the leader. Of a store's procedure only a failure is kept.
+-- For the leader. Of a store's procedure only a failure is kept. A time stays due while work is left. One that is not due yet stays, unless a
+-- wrong clock has set it (cluster/requests/job_times.h).
 DELETE FROM stored_jobs WHERE name = :name AND every IS NULL;
+UPDATE stored_job_times SET next_at = iif(:unfinished, min(next_at, now_ms()), next_time(ifnull(at, cron), now_ms()))
+  WHERE name = :name AND (:unfinished OR next_at NOT BETWEEN now_ms() + 1 AND next_time(ifnull(at, cron), now_ms() + ms('1d')));
 INSERT INTO stored_jobs(name, ran_at, error) SELECT :name, iif(:unfinished, NULL, now_ms()), :error
   WHERE :error IS NOT NULL OR EXISTS(SELECT 1 FROM stored_jobs WHERE name = :name)
   ON CONFLICT DO UPDATE SET ran_at = excluded.ran_at, error = excluded.error;
 
 -- procedure job.list() reads
-SELECT name, every, ran_at, error FROM stored_jobs ORDER BY name;
+SELECT j.name, iif(t.name IS NULL, every, NULL) AS every, ran_at, error, at, cron, ifnull(next_at, ran_at + ms(every)) AS next_at
+  FROM stored_jobs j LEFT JOIN stored_job_times t ON t.name = j.name AND j.every = '99999d' ORDER BY j.name;
+
+-- procedure job.deploy(name, body, parameters=null, has_parameters=0, has_schedule=0, schedules=0) new
+-- For /v1/procedures, which then checks the body: stores a procedure, as a new version if it differs. parameters '': those of the body.
+-- has_...: the comments of the body say them. schedules: job.set follows. A list or a schedule that is not given stays, unless the body said it.
+-- A text that was stored in another way becomes a version first, so that one can go back to it.
+INSERT INTO stored_procedure_versions(name, version, parameters, body)
+  SELECT p.name, ifnull(v.version, 0) + 1, p.parameters, p.body FROM stored_procedures p
+    LEFT JOIN stored_procedure_versions v ON v.name = p.name AND v.version = (SELECT max(version) FROM stored_procedure_versions WHERE name = :name)
+    WHERE p.name = :name AND NOT (v.body IS p.body AND v.parameters IS p.parameters);
+DELETE FROM stored_jobs WHERE name = :name AND NOT :schedules
+  AND (SELECT has_schedule FROM stored_procedure_versions WHERE name = :name ORDER BY version DESC LIMIT 1);
+INSERT INTO stored_procedures(name, parameters, body) VALUES(:name, nullif(:parameters, ''), :body)
+  ON CONFLICT(name) DO UPDATE SET body = excluded.body, parameters = iif(:parameters IS NOT NULL
+    OR (SELECT has_parameters FROM stored_procedure_versions WHERE name = :name ORDER BY version DESC LIMIT 1), excluded.parameters, parameters);
+INSERT INTO stored_procedure_versions(name, version, put_at, has_parameters, has_schedule, parameters, body)
+  SELECT p.name, ifnull(v.version, 0) + (NOT (v.body IS p.body AND v.parameters IS p.parameters)), now_ms(), :has_parameters, :has_schedule, p.parameters, p.body
+    FROM stored_procedures p
+    LEFT JOIN stored_procedure_versions v ON v.name = p.name AND v.version = (SELECT max(version) FROM stored_procedure_versions WHERE name = :name)
+    WHERE p.name = :name
+  ON CONFLICT DO UPDATE SET has_parameters = excluded.has_parameters, has_schedule = excluded.has_schedule;
+DELETE FROM stored_procedure_versions WHERE name = :name AND version <= (SELECT max(version) FROM stored_procedure_versions WHERE name = :name) - 20;
+
+-- procedure job.prune() new
+-- For /v1/procedures: of procedures that were deleted, the 100 newest versions stay.
+DELETE FROM stored_procedure_versions WHERE rowid IN (SELECT rowid FROM stored_procedure_versions v
+  WHERE NOT EXISTS(SELECT 1 FROM stored_procedures WHERE name = v.name) ORDER BY +rowid DESC LIMIT 1000 OFFSET 100);
 
 -- procedure rule.add(name, source, time, unit, after, subject=null, changes=null, confirm=0, every=null)
 -- A new or changed rule does not run before it is confirmed; an equal one stays as it is. Without every, the interval stays.

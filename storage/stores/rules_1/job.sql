@@ -1,5 +1,25 @@
 -- The procedures of job.sql as entries of rules 0 and 1 call them, where they differ. These texts never change (storage/stores/stores.h).
 
+-- procedure job.set(name, every=null)
+-- 0 or nothing: it is no job any more. The first call comes at once.
+SELECT assert(ifnull(ms(:every), 0) = 0 OR ms(:every) BETWEEN 1000 AND ms('3660d'), 'invalid', 'every must be 1s to 3660d, or 0 for never');
+SELECT assert(EXISTS(SELECT 1 FROM stored_procedures WHERE name = :name), 'not_found', 'there is no procedure ' || :name || ' of your own')
+  WHERE ifnull(ms(:every), 0) > 0;
+SELECT assert((SELECT count(*) FROM stored_jobs WHERE name <> :name) < 200, 'invalid', 'there are 200 procedures with an interval already')
+  WHERE ifnull(ms(:every), 0) > 0;
+DELETE FROM stored_jobs WHERE name = :name AND ifnull(ms(:every), 0) = 0;
+INSERT INTO stored_jobs(name, every) SELECT :name, :every || iif(typeof(:every) = 'text', '', 'ms') WHERE ms(:every) > 0 ON CONFLICT DO UPDATE SET every = excluded.every;
+
+-- procedure job.ran(name, error=null, unfinished=0)
+-- For the leader. Of a store's procedure only a failure is kept.
+DELETE FROM stored_jobs WHERE name = :name AND every IS NULL;
+INSERT INTO stored_jobs(name, ran_at, error) SELECT :name, iif(:unfinished, NULL, now_ms()), :error
+  WHERE :error IS NOT NULL OR EXISTS(SELECT 1 FROM stored_jobs WHERE name = :name)
+  ON CONFLICT DO UPDATE SET ran_at = excluded.ran_at, error = excluded.error;
+
+-- procedure job.list()
+SELECT name, every, ran_at, error FROM stored_jobs ORDER BY name;
+
 -- procedure rule.add(name, source, time, unit, after, subject=null, changes=null)
 -- It does nothing before it is confirmed. t is the row, and k what was found: [rowid, hash or 0 for each change]. Columns of :source may have
 -- any name but _rowid_: what could be taken for one has an alias before it.

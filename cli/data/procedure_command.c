@@ -1,0 +1,319 @@
+/* procedure list, show, history, put, delete: SQL with a name and parameters, which the cluster keeps. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "cli/common/clock.h"
+#include "cli/common/command.h"
+#include "cli/common/input.h"
+#include "cli/net/answer.h"
+#include "env/text_file.h"
+#include "storage/command/utf8.h"
+
+enum { TARGET_MAX = 64 * 1024, BODY_MAX = 64 * 1024 * 1024 };
+
+static const char sql_ending[] = ".sql";
+/* Options that are also parameters of the URL, and members in JSON. */
+static const char *const settings[] = {"parameters", "every", "at", "cron"};
+
+/* ---- reading ---- */
+
+/* ROOT is taken. */
+static int print_procedures(const struct args *a, json_t *root, const char *time, struct error *e)
+{
+    char date[CLOCK_DATE_MAX];
+    json_t *row;
+    size_t i;
+
+    json_array_foreach(args_flag(a, "json") ? NULL : json_object_get(root, "procedures"), i, row)
+    {
+        clock_date(answer_number(row, "next_at"), date);
+        if (date[0] != '\0') {
+            json_object_set_new(row, "next_at", json_string(date));
+        }
+    }
+    return answer_print_member(a, root, "procedures", time, "", e);
+}
+
+static int list_procedures(const struct args *a, struct client *client, struct error *e)
+{
+    json_t *root;
+    int rv = answer_manage(client, "GET", "/v1/procedures", NULL, NULL, &root, e);
+
+    return rv == 0 ? print_procedures(a, root, "ran_at", e) : rv;
+}
+
+/* QUERY: "", or one that asks for versions, which release 0.2 ignores. */
+static int fetch_procedure(const struct args *a, struct client *client, const char *query, json_t **ret_root,
+                           struct error *e)
+{
+    struct buf target = {.max = TARGET_MAX};
+
+    percent_add(&target, "/v1/procedures/", a->words[0]);
+    buf_put_text(&target, query);
+    const struct client_request request = {
+        .method = "GET", .path = &target, .named = "the name", .policy = CLIENT_REPEATABLE};
+    int rv = answer_fetch(client, &request, ret_root, e);
+    if (rv == 0 && *query != '\0' &&
+        json_object_get(json_array_get(json_object_get(*ret_root, "procedures"), 0), "put_at") == NULL) {
+        json_decref(*ret_root);
+        return error_set(e, Q_MISMATCH, "the node keeps no versions of procedures: upgrade it");
+    }
+    return rv;
+}
+
+static const struct args_option show_options[] = {
+    {"version", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "an earlier version, as procedure history lists it"},
+};
+
+static int show_procedure(const struct args *a, struct client *client, struct error *e)
+{
+    char query[40] = "";
+    json_t *root;
+
+    if (args_given(a, "version")) {
+        snprintf(query, sizeof query, "?version=%" PRId64, args_number(a, "version"));
+    }
+    int rv = fetch_procedure(a, client, query, &root, e);
+    if (rv != 0 || args_flag(a, "json")) {
+        return rv != 0 ? rv : answer_print(root);
+    }
+    const char *body = answer_text(json_array_get(json_object_get(root, "procedures"), 0), "body");
+    printf("%s%s", body, *body == '\0' || body[strlen(body) - 1] == '\n' ? "" : "\n");
+    json_decref(root);
+    return 0;
+}
+
+static int list_versions(const struct args *a, struct client *client, struct error *e)
+{
+    json_t *root;
+    int rv = fetch_procedure(a, client, "?versions", &root, e);
+
+    return rv == 0 ? print_procedures(a, root, "put_at", e) : rv;
+}
+
+/* ---- one procedure by its name ---- */
+
+/* Sends REQUEST with the condition that the options make. A second attempt under a condition would fail after
+ * the first has succeeded, so it has an idempotency key. */
+static int change(const struct args *a, struct client *client, struct client_request request,
+                  json_t **ret_root, struct error *e)
+{
+    char condition[COMMAND_CONDITION_MAX];
+
+    if (command_condition(a, "if-etag", condition, e) != 0) {
+        buf_close(request.path);
+        json_decref(request.json);
+        return OUTCOME_USAGE;
+    }
+    request.named = "the name";
+    request.headers[0] = condition[0] != '\0' && request.json == NULL ? condition : NULL; /* JSON has it */
+    request.policy = condition[0] != '\0' ? CLIENT_KEYED : CLIENT_REPEATABLE;
+    return answer_fetch(client, &request, ret_root, e);
+}
+
+#define CONDITION_OPTIONS                                                                                    \
+    {"if-etag", ARGS_TEXT, "ETAG",                                                                           \
+     .help = "only if it is still as procedure show --json told with this etag"},                            \
+    {                                                                                                        \
+        "if-exists", .help = "only if there is such a procedure"                                             \
+    }
+
+static const struct args_option delete_options[] = {CONDITION_OPTIONS};
+
+static int delete_procedure(const struct args *a, struct client *client, struct error *e)
+{
+    struct buf target = {.max = TARGET_MAX};
+    json_t *root = NULL;
+
+    percent_add(&target, "/v1/procedures/", a->words[0]);
+    int rv = change(a, client, (struct client_request){.method = "DELETE", .path = &target}, &root, e);
+    if (rv == 0 && answer_number(root, "changed") == 0) {
+        rv = error_set(e, Q_NOT_FOUND, "there is no procedure \"%s\" (quorate procedure list shows them)",
+                       a->words[0]);
+    }
+    json_decref(root);
+    return rv;
+}
+
+static const struct args_option put_options[] = {
+    COMMAND_QUIET,
+    {"parameters", ARGS_TEXT, "LIST",
+     .help = "parameters with defaults, such as \"from, to, amount=1\"; \"\": those of the SQL, all required "
+             "(default: as in the file, or as before)"},
+    {"every", ARGS_TEXT, "DURATION", .help = "interval at which the leader calls it, such as 1h; 0: no more"},
+    {"at", ARGS_TEXT, "TIME",
+     .help = "time of each day at which the leader calls it: 03:30 (UTC), 03:30+01:00"},
+    {"cron", ARGS_TEXT, "FIELDS",
+     .help = "times as in a crontab, such as \"*/5 * * * 1-5\"; an offset such as +01:00 may follow"},
+    CONDITION_OPTIONS,
+    {"if-absent", .help = "only if there is no such procedure"},
+    {"dry-run", .help = "check the files, print what would change, and change nothing"},
+};
+
+/* Appends the text of the file PATH to TEXT. */
+static int read_sql(const char *path, struct buf *text, struct error *e)
+{
+    const char *what = strcmp(path, "-") == 0 ? "standard input" : path;
+    size_t skip;
+    int rv = input_read_file(path, text, e);
+
+    rv = rv == 0 ? buf_check(text, what, e) : rv;
+    rv = rv == 0 ? text_file_mark(text->data, text->len, what, &skip, e) : rv;
+    if (rv == 0 && text->len > 0 && memchr(text->data, '\0', text->len) != NULL) {
+        return error_set(e, Q_INVALID, "%s has zero bytes: if it is text in UTF-16, make it UTF-8", what);
+    }
+    return rv == 0 && !utf8_valid(text->data, text->len)
+               ? error_set(e, Q_INVALID, "%s is not UTF-8: convert it (iconv -t UTF-8)", what)
+               : rv;
+}
+
+/* The request that release 0.2 knows, too. */
+static int put_named(const struct args *a, struct client *client, json_t **ret_root, struct error *e)
+{
+    struct buf target = {.max = TARGET_MAX}, body = {.max = BODY_MAX};
+    int rv = read_sql(a->words[1], &body, e);
+
+    if (rv == 0) {
+        percent_add(&target, "/v1/procedures/", a->words[0]);
+        percent_add(&target, "?parameters=", args_text(a, "parameters"));
+        percent_add(&target, args_given(a, "parameters") ? "&every=" : "?every=", args_text(a, "every"));
+        const struct client_request request = {
+            .method = "PUT", .path = &target, .body = body.data, .len = body.len};
+        rv = change(a, client, request, ret_root, e);
+    }
+    buf_close(&body);
+    return rv;
+}
+
+/* ---- procedures in one transaction ---- */
+
+static bool is_sql_file(const char *path)
+{
+    size_t n = strlen(path);
+
+    return n >= sizeof sql_ending && strcasecmp(path + n - strlen(sql_ending), sql_ending) == 0;
+}
+
+static const char *file_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash != NULL ? slash + 1 : path;
+}
+
+/* Whether the words are NAME FILE. The name may be that of the file, with its ending. */
+static bool has_name(const struct args *a)
+{
+    return a->word_count == 2 && (!is_sql_file(a->words[0]) || !is_sql_file(a->words[1]) ||
+                                  strcmp(a->words[0], file_name(a->words[1])) == 0);
+}
+
+/* TEXT NULL sets nothing. False: it is not UTF-8. */
+static bool set_text(json_t *object, const char *key, const char *text)
+{
+    return text == NULL || json_object_set_new(object, key, json_string(text)) == 0;
+}
+
+/* Appends the procedure whose name is the N bytes at NAME to ARRAY. */
+static int add_procedure(const struct args *a, json_t *array, const char *name, size_t n, const char *path,
+                         struct error *e)
+{
+    struct buf text = {.max = BODY_MAX};
+    int rv = read_sql(path, &text, e);
+    json_t *one = rv == 0 ? json_pack("{s:s%, s:s%}", "name", name, n, "body",
+                                      text.len > 0 ? (const char *)text.data : "", text.len)
+                          : NULL;
+    bool good = json_array_append_new(array, one) == 0 && set_text(one, "etag", args_text(a, "if-etag"));
+
+    buf_close(&text);
+    for (size_t i = 0; good && i < sizeof settings / sizeof settings[0]; i++) {
+        good = set_text(one, settings[i], args_text(a, settings[i]));
+    }
+    if (good && (args_flag(a, "if-exists") || args_flag(a, "if-absent"))) {
+        good = json_object_set_new(one, "exists", json_boolean(args_flag(a, "if-exists"))) == 0;
+    }
+    return rv != 0 || good ? rv : error_set(e, Q_INVALID, "%s: the name or an option is not UTF-8", path);
+}
+
+static int check_files(const struct args *a, struct error *e)
+{
+    const char *option = args_given(a, "if-etag") ? "if-etag" : NULL;
+
+    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
+        option = args_given(a, settings[i]) ? settings[i] : option;
+    }
+    if (a->word_count > 1 && option != NULL) {
+        return error_set(e, Q_INVALID, "--%s is for one procedure, not for %u files", option, a->word_count);
+    }
+    for (unsigned i = 0; i < a->word_count; i++) {
+        if (!is_sql_file(a->words[i])) {
+            return error_set(e, Q_INVALID, "\"%s\" does not end in .sql: give NAME FILE, or files NAME.sql",
+                             a->words[i]);
+        }
+    }
+    return 0;
+}
+
+static int add_files(const struct args *a, json_t *array, struct error *e)
+{
+    int rv = check_files(a, e) != 0 ? OUTCOME_USAGE : 0;
+
+    for (unsigned i = 0; rv == 0 && i < a->word_count; i++) {
+        const char *name = file_name(a->words[i]);
+
+        rv = add_procedure(a, array, name, strlen(name) - strlen(sql_ending), a->words[i], e);
+    }
+    return rv;
+}
+
+static int put_together(const struct args *a, struct client *client, json_t **ret_root, struct error *e)
+{
+    struct buf target = {.max = TARGET_MAX};
+    json_t *array = json_array();
+    int rv = has_name(a) ? add_procedure(a, array, a->words[0], strlen(a->words[0]), a->words[1], e)
+                         : add_files(a, array, e);
+
+    if (rv != 0) {
+        json_decref(array);
+        return rv;
+    }
+    buf_printf(&target, "/v1/procedures%s", args_flag(a, "dry-run") ? "?dry_run" : "");
+    return change(a, client, (struct client_request){.method = "POST", .path = &target, .json = array},
+                  ret_root, e);
+}
+
+/* Release 0.2 would ignore the newer options in a PUT. It refuses the POST. */
+static int put_procedures(const struct args *a, struct client *client, struct error *e)
+{
+    bool named = has_name(a) && !args_given(a, "at") && !args_given(a, "cron") && !args_flag(a, "dry-run");
+    json_t *root = NULL, *row;
+    int rv = named ? put_named(a, client, &root, e) : put_together(a, client, &root, e);
+    size_t i;
+
+    if (rv != 0 || args_flag(a, "json")) {
+        return rv != 0 ? rv : answer_print(root);
+    }
+    json_array_foreach(json_object_get(root, "procedures"), i, row)
+    {
+        json_object_del(row, "etag"); /* too wide for a table */
+    }
+    return print_procedures(a, root, NULL, e);
+}
+
+const struct command procedure_commands[] = {
+    {"procedure list", "", "list the procedures, with parameters and schedules", .ask = list_procedures},
+    {"procedure show", "NAME", "print the SQL of a procedure", COMMAND_OPTIONS(show_options), .words_min = 1,
+     .ask = show_procedure},
+    {"procedure history", "NAME", "list the versions of a procedure", .words_min = 1, .ask = list_versions},
+    {"procedure put", "NAME.sql... | NAME FILE", "make or replace procedures from files of SQL, all or none",
+     "FILE - is standard input. The SQL uses parameters as :name. It is one transaction, and its last\n"
+     "statement gives the answer. Comments before its first statement may stand for options:\n"
+     "  -- parameters: sku, n=1\n"
+     "  -- every: 1h              (or -- at: 03:30, or -- cron: */5 * * * 1-5)\n",
+     COMMAND_OPTIONS(put_options), .words_min = 1, .words_max = UINT32_MAX, .ask = put_procedures},
+    {"procedure delete", "NAME", "delete a procedure", COMMAND_OPTIONS(delete_options), .words_min = 1,
+     .ask = delete_procedure},
+    {.name = NULL},
+};

@@ -1,0 +1,528 @@
+/* deploy_api: makes, replaces and deletes procedures (storage/stores/procedures.h). A request is one
+ * transaction. It stores all of its procedures before it compiles any, so they may name each other. */
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "http/api/exchange.h"
+#include "http/api/refusal.h"
+#include "http/api/routes.h"
+#include "http/data/call_sql.h"
+#include "http/data/procedure_api.h"
+#include "http/data/procedure_file.h"
+#include "http/sql/sql_json.h"
+#include "storage/command/abilities.h"
+#include "storage/stores/stores.h"
+
+enum {
+    DEPLOY_MAX = 1000, /* procedures in one request */
+    STEPS_EACH = 6,    /* statements for one of them, at most */
+    TAG_BYTES = 64,    /* of a content_id() */
+    NO_PROCEDURE = DEPLOY_MAX,
+};
+
+/* What the result of a statement means. */
+enum step_role { ROLE_NONE, ROLE_BEFORE, ROLE_AFTER, ROLE_DELETE };
+
+struct deploy_exchange {
+    struct exchange x;
+    uint8_t rules;
+    bool several;        /* the body is an array */
+    struct error failed; /* a statement did, or a file is wrong, and nothing was done */
+    unsigned failed_at;  /* which procedure, from 0; NO_PROCEDURE: none */
+    unsigned steps;
+    struct deployed {
+        char name[PROCEDURES_NAME_MAX + 1];
+        char before[TAG_BYTES + 1], after[TAG_BYTES + 1]; /* its ETags; "": none */
+    } procedure[DEPLOY_MAX];
+    struct {
+        uint16_t role, procedure;
+    } step[1 + STEPS_EACH * DEPLOY_MAX];
+};
+
+/* What a request says of one procedure. All is borrowed. */
+struct definition {
+    struct cursor text;
+    const char *setting[PROCEDURE_SETTINGS];
+    enum kv_condition condition;
+    const char *match; /* of KV_IF_VERSION: as If-Match has it */
+};
+
+/* ---- the command ---- */
+
+static void put_step(struct deploy_exchange *d, enum step_role role, unsigned procedure, const char *sql,
+                     const struct value *values, uint32_t count)
+{
+    d->step[d->steps].role = (uint16_t)role;
+    d->step[d->steps++].procedure = (uint16_t)procedure;
+    call_sql_put_statement(&d->x.command, sql, values, count);
+}
+
+static void begin_steps(struct deploy_exchange *d)
+{
+    command_put_sql(&d->x.command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, 0);
+    put_step(d, ROLE_NONE, NO_PROCEDURE, PROCEDURES_TABLE_SQL, NULL, 0);
+}
+
+static int end_steps(struct deploy_exchange *d, struct error *e)
+{
+    int rc = buf_check(&d->x.command, "the procedures", e);
+
+    if (rc == 0) {
+        command_set_statements(&d->x.command, 0, d->steps);
+    }
+    return rc;
+}
+
+static struct value value_of(struct cursor text)
+{
+    return (struct value){.type = text.p != NULL ? VALUE_TEXT : VALUE_NULL, .bytes = text};
+}
+
+/* Reads the ETag of procedure I, and checks the condition, with strong ETags only. */
+static void put_condition(struct deploy_exchange *d, unsigned i, const struct definition *def)
+{
+    static const char check[] =
+        "SELECT tag, assert(CASE ?2 WHEN '' THEN 1 WHEN 'absent' THEN tag IS NULL"
+        " WHEN 'present' THEN tag IS NOT NULL ELSE instr(replace(?3, 'W/\"', ''), '\"' || tag || '\"') END,"
+        " 'conflict', 'the condition does not hold: '"
+        " || ifnull('the procedure has the ETag ' || tag, 'there is no such procedure'))"
+        " FROM (SELECT (SELECT " PROCEDURE_API_ETAG " FROM " PROCEDURES_TABLE " p WHERE name = ?1) AS tag)";
+    static const char *const conditions[] = {
+        [KV_ALWAYS] = "", [KV_IF_ABSENT] = "absent", [KV_IF_PRESENT] = "present", [KV_IF_VERSION] = "etag"};
+    const struct value values[] = {call_sql_text(d->procedure[i].name),
+                                   call_sql_text(conditions[def->condition]), call_sql_text(def->match)};
+
+    put_step(d, ROLE_BEFORE, i, check, values, 3);
+}
+
+static void put_storing(struct deploy_exchange *d, unsigned i, const struct procedure_file *f)
+{
+    const struct value name = call_sql_text(d->procedure[i].name);
+    const struct value values[] = {name,
+                                   value_of(cursor_of(f->body.data, f->body.len)),
+                                   value_of(f->setting[PROCEDURE_PARAMETERS]),
+                                   call_sql_number(f->has_parameters),
+                                   call_sql_number(f->has_schedule),
+                                   call_sql_number(procedure_file_schedules(f))};
+    const struct value job[] = {name, value_of(f->setting[PROCEDURE_EVERY]),
+                                value_of(f->setting[PROCEDURE_AT]), value_of(f->setting[PROCEDURE_CRON])};
+    bool is_new = rules_have(d->rules, ABILITY_DEPLOYMENTS);
+
+    if (is_new) {
+        put_step(d, ROLE_NONE, i, "CALL job.deploy(?, ?, ?, ?, ?, ?)", values, 6);
+    } else { /* the list does not stay: these rules cannot tell whether it fits the new body */
+        put_step(d, ROLE_NONE, i,
+                 "INSERT INTO " PROCEDURES_TABLE "(name, body, parameters) VALUES(?, ?, nullif(?, ''))"
+                 " ON CONFLICT(name) DO UPDATE SET parameters = excluded.parameters, body = excluded.body",
+                 values, 3);
+    }
+    if (procedure_file_schedules(f)) {
+        put_step(d, ROLE_NONE, i, is_new ? "CALL job.set(?, ?, ?, ?)" : "CALL job.set(?, ?)", job,
+                 is_new ? 4 : 2);
+    }
+}
+
+/* EXPLAIN compiles the body, so that a mistake in it is told now. A job gets no parameters but those that
+ * NAME.ready finds. A list of parameters that stays has no new required one. */
+static void put_checks(struct deploy_exchange *d, unsigned i, const struct procedure_file *f)
+{
+    static const char can_run[] =
+        "SELECT assert(0, 'invalid', 'the leader calls a job without parameters: give \"' || ?2 ||"
+        " '\" a default, or end the job with every 0') FROM " PROCEDURES_TABLE
+        " p JOIN stored_jobs USING(name)"
+        " WHERE name = ?1 AND every IS NOT NULL AND (?3 OR p.parameters IS NULL)"
+        " AND NOT EXISTS(SELECT 1 FROM " PROCEDURES_TABLE " WHERE name = ?1 || '.ready')";
+    static const char after[] =
+        "SELECT " PROCEDURE_API_ETAG " AS etag, " PROCEDURE_API_VERSION
+        " AS version, every, at, cron, next_at"
+        " FROM " PROCEDURES_TABLE " p LEFT JOIN (" PROCEDURE_API_JOBS " WHERE j.name = ?1) WHERE p.name = ?1";
+    static const char old_after[] =
+        "SELECT " PROCEDURE_API_ETAG " AS etag, NULL AS version FROM " PROCEDURES_TABLE " p WHERE name = ?1";
+    const struct value values[] = {call_sql_text(d->procedure[i].name), value_of(procedure_file_required(f)),
+                                   call_sql_number(f->setting[PROCEDURE_PARAMETERS].p != NULL)};
+    bool is_new = rules_have(d->rules, ABILITY_DEPLOYMENTS);
+    char explain[PROCEDURES_NAME_MAX + 20];
+
+    snprintf(explain, sizeof explain, "EXPLAIN CALL \"%s\"", d->procedure[i].name);
+    put_step(d, ROLE_NONE, i, explain, NULL, 0);
+    if (values[1].type != VALUE_NULL && (is_new || procedure_file_schedules(f))) { /* the table is there */
+        put_step(d, ROLE_NONE, i, can_run, values, 3);
+    }
+    put_step(d, ROLE_AFTER, i, is_new ? after : old_after, values, 1);
+}
+
+static int refuse_for_old_member(const char *what, struct error *e)
+{
+    error_set(e, Q_BUSY, "a member does not know %s yet, or the cluster has just started: try again", what);
+    error_because(e, REASON_OLD_MEMBER, 0);
+    return Q_BUSY;
+}
+
+static int check_name(const struct deploy_exchange *d, unsigned i, struct error *e)
+{
+    const char *name = d->procedure[i].name;
+    struct stores_procedure one;
+
+    for (unsigned k = 0; k < i; k++) {
+        if (strcmp(d->procedure[k].name, name) == 0) {
+            return error_set(e, Q_INVALID, "the procedure %s is given twice", name);
+        }
+    }
+    return stores_find(name, strlen(name), &one) && !one.is_new
+               ? error_set(e, Q_INVALID, "%s belongs to a store: choose another name", name)
+               : 0;
+}
+
+/* Reads procedure I into F, which is to be closed, and appends the statements that store it. */
+static int put_definition(struct deploy_exchange *d, unsigned i, const struct definition *def,
+                          struct procedure_file *f, struct error *e)
+{
+    char words[ERROR_TEXT_MAX + 10];
+    int rc = check_name(d, i, e);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = procedure_file_read(f, def->text.p, cursor_left(&def->text), def->setting, e);
+    if (rc == Q_INVALID) { /* as a mistake that SQL finds */
+        snprintf(words, sizeof words, "invalid: %s", e->text);
+        statement_error_of(&d->failed, words);
+        d->failed_at = i;
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    if (!rules_have(d->rules, ABILITY_DEPLOYMENTS) &&
+        (f->setting[PROCEDURE_AT].p != NULL || f->setting[PROCEDURE_CRON].p != NULL)) {
+        return refuse_for_old_member("jobs with at or cron", e);
+    }
+    if (!rules_have(d->rules, ABILITY_NESTED_CALLS) && procedure_file_calls(f)) {
+        return refuse_for_old_member("CALL in a procedure", e);
+    }
+    put_condition(d, i, def);
+    put_storing(d, i, f);
+    return 0;
+}
+
+/* ---- the answer ---- */
+
+static void take_tag(struct cursor row, char ret_tag[TAG_BYTES + 1])
+{
+    struct value tag = value_get(&row);
+
+    snprintf(ret_tag, TAG_BYTES + 1, "%.*s", tag.type == VALUE_TEXT ? (int)cursor_left(&tag.bytes) : 0,
+             tag.type == VALUE_TEXT ? (const char *)tag.bytes.p : "");
+}
+
+/* The members that release 0.2 answers with. */
+static void put_changed(struct json *j, uint64_t changed)
+{
+    js_put_array(j, "rows");
+    js_end_array(j);
+    js_put_unsigned(j, "changed", changed);
+}
+
+static void put_deployed(struct deploy_exchange *d, struct deployed *p, const struct result_sql *item,
+                         struct cursor row)
+{
+    struct json *j = &d->x.json;
+
+    take_tag(row, p->after);
+    if (d->several) {
+        js_begin_object(j);
+        js_put_string(j, "name", p->name);
+    } else {
+        put_changed(j, 1);
+    }
+    js_put_string(j, "result",
+                  p->before[0] == '\0'               ? "added"
+                  : strcmp(p->before, p->after) != 0 ? "changed"
+                                                     : "unchanged");
+    procedure_api_put_row(j, item, &row);
+    if (d->several) {
+        js_end_object(j);
+    }
+}
+
+static int deploy_api_render(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
+{
+    struct deploy_exchange *d = (struct deploy_exchange *)x;
+    struct json *j = exchange_begin_json(x);
+    struct result_sql item;
+    struct cursor body;
+    int rc = result_open(result, n, RESULT_SQL, &body, e);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (d->several) {
+        js_put_array(j, "procedures");
+    }
+    for (unsigned i = 0; i < d->steps && result_next_item(&body, &item); i++) {
+        struct cursor row = body;
+        bool has_row = item.item == RESULT_ROWS && result_next_row(&row);
+
+        if (item.item == RESULT_STATEMENT_ERROR) {
+            statement_error(&d->failed, item.text);
+            d->failed_at = d->step[i].procedure;
+            *e = d->failed;
+            return call_sql_explain(e, "procedures") == Q_BUSY ? Q_BUSY : 0;
+        }
+        if (d->step[i].role == ROLE_DELETE) {
+            put_changed(j, item.rows_affected);
+        } else if (d->step[i].role == ROLE_BEFORE && has_row) {
+            take_tag(row, d->procedure[d->step[i].procedure].before);
+        } else if (d->step[i].role == ROLE_AFTER && has_row) {
+            put_deployed(d, &d->procedure[d->step[i].procedure], &item, row);
+        }
+        result_skip_rows(&body, &item);
+    }
+    if (d->several) {
+        js_end_array(j);
+    }
+    return body.bad ? error_set(e, Q_CORRUPT, "the result does not follow its format") : 0;
+}
+
+static void deploy_api_respond_failed(struct deploy_exchange *d)
+{
+    const struct call_refusal *refusal = call_sql_refusal(&d->failed);
+    bool names = d->several && d->failed_at != NO_PROCEDURE;
+    struct json *j = exchange_begin_json(&d->x);
+    struct error why = d->failed;
+
+    call_sql_explain(&why, "procedures");
+    if (names) {
+        error_wrap(&why, "%s", d->procedure[d->failed_at].name);
+    }
+    refusal_put(d->x.http, j, &why);
+    if (refusal != NULL) {
+        js_put_string(j, "code", refusal->name);
+    }
+    if (names) {
+        js_put_unsigned(j, "element", d->failed_at);
+    }
+    exchange_respond(&d->x, why.reason == REASON_CONDITION_FAILED ? 412
+                            : refusal != NULL                     ? refusal->status
+                                                                  : 400);
+}
+
+static void deploy_api_finish(struct exchange *x, const struct replica_answer *answer)
+{
+    struct deploy_exchange *d = (struct deploy_exchange *)x;
+    char etag[ETAG_MAX];
+
+    if (d->failed.code != Q_OK) {
+        deploy_api_respond_failed(d);
+        return;
+    }
+    if (!d->several && d->procedure[0].after[0] != '\0') {
+        snprintf(etag, sizeof etag, "\"%s\"", d->procedure[0].after);
+        http_set_header(x->http, "ETag", etag);
+    }
+    js_put_unsigned(&x->json, "index", answer->index);
+    exchange_respond(x, 200);
+}
+
+/* ---- requests ---- */
+
+static struct deploy_exchange *deploy_api_new(struct api *api, struct http_request *r)
+{
+    struct deploy_exchange *d = exchange_new(sizeof *d, api, r, EXCHANGE_JSON);
+
+    if (d != NULL) {
+        d->rules = replica_next_rules(api->config.replica);
+        d->x.render = deploy_api_render;
+        d->x.finish = deploy_api_finish;
+        begin_steps(d);
+    }
+    return d;
+}
+
+static void deploy_api_submit(struct exchange *x, int rv, const struct error *e)
+{
+    struct deploy_exchange *d = (struct deploy_exchange *)x;
+
+    if (d->failed.code != Q_OK) {
+        deploy_api_respond_failed(d);
+        exchange_free(x);
+    } else {
+        exchange_submit_if(x, rv, e);
+    }
+}
+
+/* The name in the path, and the condition in the headers. */
+static int read_target(struct deploy_exchange *d, struct definition *def, struct error *e)
+{
+    int rc = procedure_api_read_name(d->x.http, d->procedure[0].name, e);
+
+    def->match = http_header(d->x.http, "If-Match");
+    return rc == 0 ? exchange_read_condition(d->x.http, &def->condition, e) : rc;
+}
+
+static int put_one(struct exchange *x, struct error *e)
+{
+    struct deploy_exchange *d = (struct deploy_exchange *)x;
+    struct procedure_file file = {.has_schedule = false};
+    size_t n;
+    const void *body = http_body(x->http, &n);
+    struct definition def = {.text = cursor_of(body, n)};
+
+    for (unsigned i = 0; i < PROCEDURE_SETTINGS; i++) {
+        def.setting[i] = http_param(x->http, procedure_file_keys[i]);
+    }
+    int rc = read_target(d, &def, e);
+    rc = rc == 0 ? put_definition(d, 0, &def, &file, e) : rc;
+    if (rc == 0) {
+        put_checks(d, 0, &file);
+    }
+    procedure_file_close(&file);
+    return rc == 0 ? end_steps(d, e) : rc;
+}
+
+void deploy_api_put(void *ctx, struct http_request *r)
+{
+    struct deploy_exchange *d = deploy_api_new(ctx, r);
+
+    if (d != NULL) {
+        exchange_understand(&d->x, put_one, deploy_api_submit);
+    }
+}
+
+void deploy_api_delete(void *ctx, struct http_request *r)
+{
+    struct deploy_exchange *d = deploy_api_new(ctx, r);
+    struct definition def = {.condition = KV_ALWAYS};
+    struct error e;
+
+    if (d == NULL) {
+        return;
+    }
+    int rc = read_target(d, &def, &e);
+    if (rc == 0) {
+        const struct value name = call_sql_text(d->procedure[0].name);
+
+        put_condition(d, 0, &def);
+        put_step(d, ROLE_DELETE, 0, "DELETE FROM " PROCEDURES_TABLE " WHERE name = ?", &name, 1);
+        if (rules_have(d->rules, ABILITY_DEPLOYMENTS)) {
+            put_step(d, ROLE_NONE, 0, "CALL job.prune", NULL, 0);
+        }
+        rc = end_steps(d, &e);
+    }
+    exchange_submit_if(&d->x, rc, &e);
+}
+
+/* ---- several procedures in JSON ---- */
+
+/* Element I of the array. RET_MATCH is kept in RET_DEF. */
+static int read_element(struct deploy_exchange *d, unsigned i, json_t *element, struct definition *ret_def,
+                        char ret_match[ETAG_MAX], struct error *e)
+{
+    const char **setting = ret_def->setting, *name, *body, *etag = NULL;
+    json_error_t why;
+    int exists = -1;
+    size_t n;
+
+    if (json_unpack_ex(element, &why, JSON_STRICT, "{s:s, s:s%, s?s, s?s, s?s, s?s, s?s, s?b}", "name", &name,
+                       "body", &body, &n, "parameters", &setting[PROCEDURE_PARAMETERS], "every",
+                       &setting[PROCEDURE_EVERY], "at", &setting[PROCEDURE_AT], "cron",
+                       &setting[PROCEDURE_CRON], "etag", &etag, "exists", &exists) != 0) {
+        return error_set(e, json_error_code(&why) == json_error_out_of_memory ? Q_NOMEM : Q_INVALID,
+                         "element %u must be like {\"name\":NAME,\"body\":SQL}: %s", i, why.text);
+    }
+    if (*name == '\0' || strlen(name) > PROCEDURES_NAME_MAX || strchr(name, '"') != NULL) {
+        return error_set(e, Q_INVALID, "element %u: the name of a procedure has 1 to %d bytes, and no quotes",
+                         i, PROCEDURES_NAME_MAX);
+    }
+    if (etag != NULL && exists >= 0) {
+        return error_set(e, Q_INVALID, "element %u: only one of etag and exists can be given", i);
+    }
+    snprintf(d->procedure[i].name, sizeof d->procedure[i].name, "%s", name);
+    snprintf(ret_match, ETAG_MAX, "\"%s\"", etag != NULL ? etag : "");
+    ret_def->text = cursor_of(body, n);
+    ret_def->match = ret_match;
+    ret_def->condition = etag != NULL ? KV_IF_VERSION
+                         : exists < 0 ? KV_ALWAYS
+                         : exists > 0 ? KV_IF_PRESENT
+                                      : KV_IF_ABSENT;
+    return 0;
+}
+
+static int put_elements(struct deploy_exchange *d, json_t *array, struct error *e)
+{
+    size_t count = json_array_size(array);
+
+    if (count == 0 || count > DEPLOY_MAX) {
+        return error_set(e, Q_INVALID, "the body must be an array of 1 to %d procedures", DEPLOY_MAX);
+    }
+    struct procedure_file *files = calloc(count, sizeof *files);
+    if (files == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for the procedures");
+    }
+    int rc = 0;
+    for (unsigned i = 0; rc == 0 && i < count; i++) {
+        struct definition def = {.condition = KV_ALWAYS};
+        char match[ETAG_MAX];
+
+        rc = read_element(d, i, json_array_get(array, i), &def, match, e);
+        rc = rc == 0 ? put_definition(d, i, &def, &files[i], e) : rc;
+    }
+    for (unsigned i = 0; i < count; i++) {
+        if (rc == 0) {
+            put_checks(d, i, &files[i]);
+        }
+        procedure_file_close(&files[i]);
+    }
+    free(files);
+    return rc == 0 ? end_steps(d, e) : rc;
+}
+
+/* At least as many as a tree of the JSON in TEXT has. */
+static size_t count_values(struct cursor text)
+{
+    size_t count = 1;
+    bool quoted = false;
+
+    for (size_t i = 0; i < cursor_left(&text); i++) {
+        count += !quoted && (text.p[i] == ',' || text.p[i] == '[' || text.p[i] == '{');
+        quoted = quoted != (text.p[i] == '"');
+        i += text.p[i] == '\\';
+    }
+    return count;
+}
+
+static int put_several(struct exchange *x, struct error *e)
+{
+    size_t n;
+    const void *body = http_body(x->http, &n);
+    struct cursor text;
+    json_error_t why;
+
+    if (http_header(x->http, "If-Match") != NULL || http_header(x->http, "If-None-Match") != NULL) {
+        return error_set(e, Q_INVALID, "conditions stand in each element here, as etag or exists");
+    }
+    if (sql_json_text(n > 0 ? body : "", n, &text, e) != 0) {
+        return (int)e->code;
+    }
+    if (count_values(text) > SQL_JSON_VALUES_MAX) {
+        return error_set(e, Q_TOO_BIG, "the body holds more than %d values", SQL_JSON_VALUES_MAX);
+    }
+    json_t *root = json_loadb((const char *)text.p, cursor_left(&text), JSON_REJECT_DUPLICATES, &why);
+    int rc = root != NULL ? put_elements((struct deploy_exchange *)x, root, e)
+             : json_error_code(&why) == json_error_out_of_memory
+                 ? error_set(e, Q_NOMEM, "out of memory for the procedures")
+                 : error_set(e, Q_INVALID, "the body is no JSON: %s (line %d)", why.text, why.line);
+    json_decref(root);
+    return rc;
+}
+
+void deploy_api_post(void *ctx, struct http_request *r)
+{
+    struct deploy_exchange *d = deploy_api_new(ctx, r);
+
+    if (d != NULL) {
+        d->several = true;
+        exchange_understand(&d->x, put_several, deploy_api_submit);
+    }
+}

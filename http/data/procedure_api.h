@@ -1,0 +1,29 @@
+/* procedure_api: lists and shows procedures (storage/stores/procedures.h), their jobs and their versions.
+ * deploy_api changes them, and shares the following. */
+#ifndef QUORATE_HTTP_DATA_PROCEDURE_API_H
+#define QUORATE_HTTP_DATA_PROCEDURE_API_H
+
+#include "cluster/requests/job_times.h"
+#include "http/server/http.h"
+#include "storage/command/json.h"
+#include "storage/command/result.h"
+#include "storage/stores/procedures.h"
+
+/* Of the procedure p: its ETag without the quotes, and its version, which is NULL after a change in SQL. The
+ * version needs the additions of storage/stores/job.sql, as do the jobs. */
+#define PROCEDURE_API_ETAG "content_id(quote(p.parameters) || p.body)"
+#define PROCEDURE_API_VERSION                                                                                \
+    "(SELECT iif(v.body = p.body AND v.parameters IS p.parameters, v.version, NULL)"                         \
+    " FROM stored_procedure_versions v WHERE v.name = p.name ORDER BY v.version DESC LIMIT 1)"
+/* The rows of job.list, which needs a permission that reading the tables does not. */
+#define PROCEDURE_API_JOBS                                                                                   \
+    "SELECT j.name, iif(t.name IS NULL, every, NULL) AS every, ran_at, error, at, cron,"                     \
+    " ifnull(next_at, ran_at + ms(every)) AS next_at"                                                        \
+    " FROM stored_jobs j LEFT JOIN stored_job_times t ON " JOB_TIMES_JOIN
+
+/* The name in the path of R. Errors: Q_INVALID. */
+int procedure_api_read_name(struct http_request *r, char ret_name[PROCEDURES_NAME_MAX + 1], struct error *e);
+/* Takes the values of one row of ITEM out of ROW, and puts them into the open object of J. */
+void procedure_api_put_row(struct json *j, const struct result_sql *item, struct cursor *row);
+
+#endif

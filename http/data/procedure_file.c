@@ -1,0 +1,210 @@
+#include "http/data/procedure_file.h"
+
+#include <string.h>
+
+#include "env/text_file.h"
+#include "storage/command/token.h"
+#include "storage/command/utf8.h"
+#include "storage/stores/procedures.h"
+
+const char *const procedure_file_keys[PROCEDURE_SETTINGS] = {"parameters", "every", "at", "cron"};
+
+static const char *begin_of(const struct procedure_file *f)
+{
+    return (const char *)f->body.data;
+}
+
+static const char *end_of(const struct procedure_file *f)
+{
+    return begin_of(f) + f->body.len;
+}
+
+static size_t line_at(const struct procedure_file *f, const char *at)
+{
+    return token_line_ends(begin_of(f), at) + 1;
+}
+
+/* Leaves a NUL behind the body. */
+static int read_text(struct procedure_file *f, const char *text, size_t n, struct error *e)
+{
+    size_t skip = 0;
+
+    if (text_file_mark(text, n, "the SQL", &skip, e) != 0) {
+        return (int)e->code;
+    }
+    if (n > 0 && memchr(text, '\0', n) != NULL) {
+        return error_set(e, Q_INVALID, "the SQL has zero bytes: if it is text in UTF-16, make it UTF-8");
+    }
+    if (!utf8_valid(text, n)) {
+        return error_set(e, Q_INVALID, "the SQL is not UTF-8: convert it (iconv -t UTF-8)");
+    }
+    uint8_t *to = buf_reserve(&f->body, n + 1);
+    if (to == NULL) {
+        return buf_check(&f->body, "the SQL", e);
+    }
+    for (size_t i = skip; i < n; i++) {
+        if (text[i] != '\r' || i + 1 == n || text[i + 1] != '\n') {
+            to[f->body.len++] = (uint8_t)text[i];
+        }
+    }
+    to[f->body.len] = '\0';
+    return 0;
+}
+
+/* The comment from AT, behind its dashes, to END. One without a value is no setting: it begins a description.
+ */
+static int read_comment(struct procedure_file *f, const char *at, const char *end, struct error *e)
+{
+    at += strspn(at, " \t");
+    for (unsigned i = 0; i < PROCEDURE_SETTINGS; i++) {
+        size_t n = strlen(procedure_file_keys[i]);
+
+        if (strncmp(at, procedure_file_keys[i], n) != 0 || at[n] != ':') {
+            continue;
+        }
+        const char *value = at + n + 1 + strspn(at + n + 1, " \t");
+        while (end > value && (end[-1] == ' ' || end[-1] == '\t')) {
+            end--;
+        }
+        if (end > value && f->setting[i].p != NULL) {
+            return error_set(e, Q_INVALID, "line %zu: \"-- %s:\" stands twice", line_at(f, at),
+                             procedure_file_keys[i]);
+        }
+        f->setting[i] = end > value ? cursor_of(value, (size_t)(end - value)) : f->setting[i];
+    }
+    return 0;
+}
+
+static int read_comments(struct procedure_file *f, struct error *e)
+{
+    const char *at = begin_of(f);
+    int rc = 0;
+
+    while (rc == 0) {
+        at += strspn(at, " \t\r\n\f");
+        const char *close = strncmp(at, "/*", 2) == 0 ? strstr(at + 2, "*/") : NULL;
+
+        if (close != NULL) {
+            at = close + 2;
+        } else if (strncmp(at, "--", 2) == 0) {
+            const char *end = at + strcspn(at, "\n");
+
+            rc = read_comment(f, at + 2, end, e);
+            at = end;
+        } else {
+            break;
+        }
+    }
+    return rc;
+}
+
+/* What compiles, and fails in each call. */
+static int check_statements(const struct procedure_file *f, struct error *e)
+{
+    const char *at = begin_of(f);
+    struct token_statement statement;
+    bool has = false;
+
+    while (token_next_statement(&at, end_of(f), &statement)) {
+        if (token_is(&statement.word[0], "vacuum")) {
+            return error_set(e, Q_INVALID, "line %zu: a procedure is a transaction, and cannot run VACUUM",
+                             line_at(f, statement.from));
+        }
+        has = true;
+    }
+    return has ? 0 : error_set(e, Q_INVALID, "the SQL has no statement");
+}
+
+static unsigned count_schedules(const struct procedure_file *f)
+{
+    unsigned count = 0;
+
+    for (unsigned i = PROCEDURE_EVERY; i < PROCEDURE_SETTINGS; i++) {
+        count += f->setting[i].p != NULL;
+    }
+    return count;
+}
+
+/* A schedule of the request replaces that of the file, of whichever kind. */
+static void take_given(struct procedure_file *f, const char *const given[PROCEDURE_SETTINGS])
+{
+    bool schedules =
+        given[PROCEDURE_EVERY] != NULL || given[PROCEDURE_AT] != NULL || given[PROCEDURE_CRON] != NULL;
+
+    f->has_parameters = f->setting[PROCEDURE_PARAMETERS].p != NULL && given[PROCEDURE_PARAMETERS] == NULL;
+    f->has_schedule = count_schedules(f) > 0 && !schedules;
+    for (unsigned i = 0; i < PROCEDURE_SETTINGS; i++) {
+        if (given[i] != NULL) {
+            f->setting[i] = cursor_of(given[i], strlen(given[i]));
+        } else if (i >= PROCEDURE_EVERY && schedules) {
+            f->setting[i] = (struct cursor){.p = NULL};
+        }
+    }
+}
+
+int procedure_file_read(struct procedure_file *f, const void *text, size_t n,
+                        const char *const given[PROCEDURE_SETTINGS], struct error *e)
+{
+    *f = (struct procedure_file){.body = {.max = SIZE_MAX}};
+    if (read_text(f, text, n, e) != 0 || read_comments(f, e) != 0 || check_statements(f, e) != 0) {
+        return (int)e->code;
+    }
+    take_given(f, given);
+    return count_schedules(f) > 1 ? error_set(e, Q_INVALID, "only one of every, at and cron can be given")
+                                  : 0;
+}
+
+void procedure_file_close(struct procedure_file *f)
+{
+    buf_close(&f->body);
+}
+
+bool procedure_file_schedules(const struct procedure_file *f)
+{
+    return count_schedules(f) > 0;
+}
+
+bool procedure_file_calls(const struct procedure_file *f)
+{
+    const char *at = begin_of(f);
+    struct token_statement statement;
+    bool found = false;
+
+    while (!found && token_next_statement(&at, end_of(f), &statement)) {
+        found = call_statement_is(&statement);
+    }
+    return found;
+}
+
+/* Of a list as procedures.h has it. */
+static struct cursor required_of_list(struct cursor list)
+{
+    const char *at = (const char *)list.p, *end = at + cursor_left(&list);
+    struct cursor name = {.p = NULL};
+    bool begins = true;
+    struct token t;
+
+    while (token_next(&at, end, &t) && !(token_is_byte(&t, ',') && name.p != NULL)) {
+        name = begins ? cursor_of(t.p, t.n) : token_is_byte(&t, '=') ? (struct cursor){.p = NULL} : name;
+        begins = token_is_byte(&t, ',');
+    }
+    return name;
+}
+
+struct cursor procedure_file_required(const struct procedure_file *f)
+{
+    const struct cursor *list = &f->setting[PROCEDURE_PARAMETERS];
+    const char *at = begin_of(f);
+    struct token t;
+
+    if (list->p != NULL && cursor_left(list) > 0) {
+        return required_of_list(*list);
+    }
+    while (token_next(&at, end_of(f), &t)) {
+        if (t.kind == TOKEN_OTHER && t.n > 1 && *t.p == ':' &&
+            !(t.n == sizeof PROCEDURES_CALL && memcmp(t.p + 1, PROCEDURES_CALL, t.n - 1) == 0)) {
+            return cursor_of(t.p + 1, t.n - 1);
+        }
+    }
+    return (struct cursor){.p = NULL};
+}

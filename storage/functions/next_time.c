@@ -1,0 +1,279 @@
+/* next_time(SCHEDULE, AFTER): the first time of a schedule that is later than AFTER, both in ms since 1970.
+ *
+ *     03:30                       each day
+ *     0,30 8-18 * * mon-fri       minute, hour, day of the month, month, day of the week, as in crontab(5)
+ *     @daily                      also @hourly, @weekly, @monthly and @yearly
+ *
+ * Times are in UTC, unless an offset such as +01:00 follows. There are no named zones: their rules differ
+ * between machines. */
+#include "storage/functions/functions.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/object.h"
+#include "storage/functions/calendar.h"
+
+enum {
+    MINUTE_MS = 60 * 1000,
+    HOUR_MINUTES = 60,
+    DAY_MINUTES = 24 * HOUR_MINUTES,
+    OFFSET_HOURS_MAX = 14,
+    NAME_LENGTH = 3,
+    SCHEDULE_MAX = 500,     /* bytes */
+    SEARCH_DAYS = 41 * 366, /* 29 February falls on each day of the week within 40 years */
+};
+
+static const int64_t after_max_ms = INT64_C(253402300799999); /* the end of the year 9999 */
+
+enum { MINUTE, HOUR, DAY, MONTH, WEEKDAY, FIELDS };
+
+static const struct field {
+    const char *what;
+    int least, most;
+    const char *names; /* of the values from LEAST on, without blanks */
+} fields[FIELDS] = {
+    [MINUTE] = {"minute", 0, 59, ""},
+    [HOUR] = {"hour", 0, 23, ""},
+    [DAY] = {"day of the month", 1, 31, ""},
+    [MONTH] = {"month", 1, 12, "janfebmaraprmayjunjulaugsepoctnovdec"},
+    [WEEKDAY] = {"day of the week", 0, 7, "sunmontuewedthufrisat"}, /* 7 is Sunday, too */
+};
+
+struct schedule {
+    uint64_t values[FIELDS]; /* a bit for each */
+    bool either_day;         /* neither field of days begins with a star: it is enough that one fits */
+    int offset;              /* minutes ahead of UTC */
+};
+
+struct parser {
+    const char *at;
+    char wrong[160]; /* the first cause; "": none so far */
+};
+
+/* Returns HOLDS. */
+__attribute__((format(printf, 3, 4))) static bool next_time_check(struct parser *p, bool holds,
+                                                                  const char *format, ...)
+{
+    va_list values;
+
+    if (!holds && p->wrong[0] == '\0') {
+        va_start(values, format);
+        vsnprintf(p->wrong, sizeof p->wrong, format, values);
+        va_end(values);
+    }
+    return holds;
+}
+
+/* Moves over WORD, in any case, if it comes next. */
+static bool take_word(struct parser *p, const char *word, size_t n)
+{
+    bool found = sqlite3_strnicmp(p->at, word, (int)n) == 0;
+
+    p->at += found ? n : 0;
+    return found;
+}
+
+#define TAKE(p, word) take_word(p, word, strlen(word))
+
+static void take_blanks(struct parser *p)
+{
+    p->at += strspn(p->at, " \t");
+}
+
+/* One or two digits; -1: there are none, or more. */
+static int take_digits(struct parser *p)
+{
+    size_t n = strspn(p->at, "0123456789");
+    int number = n == 1 ? p->at[0] - '0' : n == 2 ? (p->at[0] - '0') * 10 + (p->at[1] - '0') : -1;
+
+    p->at += n;
+    return number;
+}
+
+/* The least value of F if it is wrong. */
+static int take_value(struct parser *p, const struct field *f)
+{
+    for (size_t i = 0; f->names[i * NAME_LENGTH] != '\0'; i++) {
+        if (take_word(p, f->names + i * NAME_LENGTH, NAME_LENGTH)) {
+            return f->least + (int)i;
+        }
+    }
+    int value = take_digits(p);
+    return next_time_check(p, value >= f->least && value <= f->most, "the %s must be %d to %d", f->what,
+                           f->least, f->most)
+               ? value
+               : f->least;
+}
+
+/* A star, a value or a range. A step may follow; behind a value it goes on to the last value. */
+static uint64_t take_range(struct parser *p, const struct field *f)
+{
+    bool all = TAKE(p, "*");
+    int first = all ? f->least : take_value(p, f);
+    int last = all || *p->at == '/' ? f->most : TAKE(p, "-") ? take_value(p, f) : first;
+    int step = TAKE(p, "/") ? take_digits(p) : 1;
+    uint64_t values = 0;
+
+    last = f == &fields[WEEKDAY] && last == 0 && first > 0 ? f->most : last; /* fri-sun */
+    next_time_check(p, first <= last, "the range %d-%d of the %s is empty", first, last, f->what);
+    if (next_time_check(p, step >= 1 && step <= f->most, "the step of the %s must be 1 to %d", f->what,
+                        f->most)) {
+        for (int value = first; value <= last; value += step) {
+            values |= UINT64_C(1) << value;
+        }
+    }
+    return values;
+}
+
+static void take_fields(struct parser *p, struct schedule *s)
+{
+    s->either_day = true;
+    for (unsigned i = 0; i < FIELDS; i++) {
+        take_blanks(p);
+        next_time_check(p, *p->at != '\0',
+                        "write five fields: minute, hour, day of the month, month, day of the week");
+        s->either_day = s->either_day && !((i == DAY || i == WEEKDAY) && *p->at == '*');
+        do {
+            s->values[i] |= take_range(p, &fields[i]);
+        } while (TAKE(p, ","));
+        next_time_check(p, strchr(" \t", *p->at) != NULL,
+                        "write the %s as *, 5, 1-5, 1,3 or */2, with a blank behind it", fields[i].what);
+    }
+    s->values[WEEKDAY] |= s->values[WEEKDAY] >> fields[WEEKDAY].most;
+}
+
+static void take_shorthand(struct parser *p, struct schedule *s)
+{
+    static const char *const known[][2] = {{"@hourly", "0 * * * *"},
+                                           {"@daily", "0 0 * * *"},
+                                           {"@weekly", "0 0 * * 0"},
+                                           {"@monthly", "0 0 1 * *"},
+                                           {"@yearly", "0 0 1 1 *"}};
+
+    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
+        if (TAKE(p, known[i][0])) {
+            take_fields(&(struct parser){.at = known[i][1]}, s);
+            return;
+        }
+    }
+    next_time_check(p, false, "write @hourly, @daily, @weekly, @monthly or @yearly");
+}
+
+/* Two digits behind a colon. */
+static int take_minute(struct parser *p)
+{
+    next_time_check(p, TAKE(p, ":") && strspn(p->at, "0123456789") == 2, "write a time as 03:30");
+    return take_value(p, &fields[MINUTE]);
+}
+
+static void take_time_of_day(struct parser *p, struct schedule *s)
+{
+    s->values[HOUR] = UINT64_C(1) << take_value(p, &fields[HOUR]);
+    s->values[MINUTE] = UINT64_C(1) << take_minute(p);
+    s->values[DAY] = s->values[MONTH] = s->values[WEEKDAY] = UINT64_MAX;
+    next_time_check(p, *p->at != ':', "a time has no seconds");
+}
+
+static void take_offset(struct parser *p, struct schedule *s)
+{
+    take_blanks(p);
+    int sign = TAKE(p, "+") ? 1 : TAKE(p, "-") ? -1 : 0;
+    if (sign != 0) {
+        int hours = take_digits(p);
+
+        next_time_check(p, hours >= 0 && hours <= OFFSET_HOURS_MAX && *p->at == ':',
+                        "the offset must be -14:00 to +14:00");
+        s->offset = sign * (hours * HOUR_MINUTES + take_minute(p));
+    } else if (!TAKE(p, "UTC")) {
+        TAKE(p, "Z");
+    }
+    take_blanks(p);
+    next_time_check(p, *p->at == '\0', "only UTC or an offset such as +01:00 may follow, not \"%.20s\"",
+                    p->at);
+}
+
+static void take_schedule(struct parser *p, struct schedule *s)
+{
+    take_blanks(p);
+    if (*p->at == '@') {
+        take_shorthand(p, s);
+    } else if (p->at[strspn(p->at, "0123456789")] == ':') {
+        take_time_of_day(p, s);
+    } else {
+        take_fields(p, s);
+    }
+    take_offset(p, s);
+}
+
+static bool has_value(const struct schedule *s, unsigned field, int value)
+{
+    return (s->values[field] >> value & 1) != 0;
+}
+
+/* The first minute of S at or behind FROM, both counted from 1970 in the time of S. False: there is none. */
+static bool find_minute(const struct schedule *s, int64_t from, int64_t *ret_minute)
+{
+    int64_t first = calendar_divide(from, DAY_MINUTES);
+
+    for (int64_t day = first; day < first + SEARCH_DAYS; day++) {
+        struct calendar_date date = calendar_date(day);
+        bool of_month = has_value(s, DAY, date.day);
+        bool of_week = has_value(s, WEEKDAY, (calendar_weekday(day) + 1) % 7);
+
+        if (!has_value(s, MONTH, date.month)) {
+            day = calendar_days((struct calendar_date){date.year, date.month + 1, 1}) - 1;
+            continue;
+        }
+        if (s->either_day ? !of_month && !of_week : !of_month || !of_week) {
+            continue;
+        }
+        for (int m = day == first ? (int)(from - day * DAY_MINUTES) : 0; m < DAY_MINUTES; m++) {
+            if (has_value(s, HOUR, m / HOUR_MINUTES) && has_value(s, MINUTE, m % HOUR_MINUTES)) {
+                *ret_minute = day * DAY_MINUTES + m;
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static void sql_next_time(sqlite3_context *context, int n, sqlite3_value **arguments)
+{
+    if (function_has_null(n, arguments)) {
+        return;
+    }
+    bool is_integer = sqlite3_value_type(arguments[1]) == SQLITE_INTEGER;
+    int64_t after = is_integer ? sqlite3_value_int64(arguments[1]) : -1, minute = 0;
+    const char *text = (const char *)sqlite3_value_text(arguments[0]);
+    size_t len = (size_t)sqlite3_value_bytes(arguments[0]);
+    struct parser p = {.at = text != NULL ? text : ""};
+    struct schedule s = {.offset = 0};
+
+    if (text == NULL && sqlite3_errcode(sqlite3_context_db_handle(context)) == SQLITE_NOMEM) {
+        sqlite3_result_error_nomem(context);
+        return;
+    }
+    if (after < 0 || after > after_max_ms) {
+        function_fail(context, "invalid: next_time() needs a whole number of ms from 1970 to the year 9999");
+        return;
+    }
+    if (next_time_check(&p, len <= SCHEDULE_MAX && strlen(p.at) == len, "it must be text of at most %d bytes",
+                        SCHEDULE_MAX)) {
+        take_schedule(&p, &s);
+    }
+    if (p.wrong[0] == '\0' && next_time_check(&p, find_minute(&s, after / MINUTE_MS + 1 + s.offset, &minute),
+                                              "its months have no such day, so it never comes")) {
+        sqlite3_result_int64(context, (minute - s.offset) * MINUTE_MS);
+    } else {
+        function_fail(context, "invalid: \"%.60s\" is no schedule: %s", text != NULL ? text : "", p.wrong);
+    }
+}
+
+int next_time_attach(sqlite3 *db, struct error *e)
+{
+    static const struct sql_function function = {"next_time", 2, sql_next_time, NULL, 0};
+
+    return function_list_add(db, &function, 1, FUNCTION_PURE, e);
+}
