@@ -11,7 +11,7 @@
 #include "env/text_file.h"
 #include "storage/command/utf8.h"
 
-enum { TARGET_MAX = 64 * 1024, BODY_MAX = 64 * 1024 * 1024 };
+enum { TARGET_MAX = 64 * 1024, BODY_MAX = 64 * 1024 * 1024, METHOD_NOT_ALLOWED = 405 };
 
 static const char sql_ending[] = ".sql";
 /* Options that are also parameters of the URL, and members in JSON. */
@@ -101,6 +101,7 @@ static int change(const struct args *a, struct client *client, struct client_req
                   json_t **ret_root, struct error *e)
 {
     char condition[COMMAND_CONDITION_MAX];
+    struct client_response response;
 
     if (command_condition(a, "if-etag", condition, e) != 0) {
         buf_close(request.path);
@@ -110,7 +111,22 @@ static int change(const struct args *a, struct client *client, struct client_req
     request.named = "the name";
     request.headers[0] = condition[0] != '\0' && request.json == NULL ? condition : NULL; /* JSON has it */
     request.policy = condition[0] != '\0' ? CLIENT_KEYED : CLIENT_REPEATABLE;
-    return answer_fetch(client, &request, ret_root, e);
+    int rv = client_call(client, &request, &response, e);
+    if (rv != 0) {
+        return rv;
+    }
+    rv = response.status == METHOD_NOT_ALLOWED
+             ? error_set(
+                   e, Q_MISMATCH,
+                   "%s knows only procedure put NAME FILE, without --at, --cron and --dry-run: upgrade it",
+                   response.endpoint)
+             : client_refusal(&response, e);
+    *ret_root = rv == 0 ? answer_read(&response) : NULL;
+    if (rv == 0 && *ret_root == NULL) {
+        rv = error_set(e, Q_CORRUPT, "%s: the answer is not JSON", response.endpoint);
+    }
+    client_response_close(&response);
+    return rv;
 }
 
 #define CONDITION_OPTIONS                                                                                    \
