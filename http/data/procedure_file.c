@@ -191,20 +191,44 @@ static struct cursor required_of_list(struct cursor list)
     return name;
 }
 
+static bool is_among(const struct token *t, const struct token *names, unsigned count)
+{
+    while (count > 0 && (names[count - 1].n != t->n || memcmp(names[count - 1].p, t->p, t->n) != 0)) {
+        count--;
+    }
+    return count > 0;
+}
+
+/* :call and the names behind INTO get their values in the procedure. */
+static struct cursor required_of_body(const struct procedure_file *f)
+{
+    enum { OWN_MAX = 1 + PROCEDURES_PARAMETERS_MAX };
+    struct token own[OWN_MAX] = {{TOKEN_OTHER, ":" PROCEDURES_CALL, sizeof PROCEDURES_CALL}}, t;
+    const char *at = begin_of(f);
+    unsigned count = 1;
+    bool is_into = false;
+
+    while (token_next(&at, end_of(f), &t)) {
+        bool named = t.kind == TOKEN_OTHER && t.n > 1 && *t.p == ':';
+
+        is_into = token_is(&t, "into") || (is_into && (named || token_is_byte(&t, ',')));
+        if (!named || is_among(&t, own, count)) {
+            continue;
+        }
+        if (!is_into) {
+            return cursor_of(t.p + 1, t.n - 1);
+        }
+        if (count == OWN_MAX) {
+            break;
+        }
+        own[count++] = t;
+    }
+    return (struct cursor){.p = NULL};
+}
+
 struct cursor procedure_file_required(const struct procedure_file *f)
 {
     const struct cursor *list = &f->setting[PROCEDURE_PARAMETERS];
-    const char *at = begin_of(f);
-    struct token t;
 
-    if (list->p != NULL && cursor_left(list) > 0) {
-        return required_of_list(*list);
-    }
-    while (token_next(&at, end_of(f), &t)) {
-        if (t.kind == TOKEN_OTHER && t.n > 1 && *t.p == ':' &&
-            !(t.n == sizeof PROCEDURES_CALL && memcmp(t.p + 1, PROCEDURES_CALL, t.n - 1) == 0)) {
-            return cursor_of(t.p + 1, t.n - 1);
-        }
-    }
-    return (struct cursor){.p = NULL};
+    return cursor_left(list) > 0 ? required_of_list(*list) : required_of_body(f);
 }

@@ -11,7 +11,7 @@ quorate_test(node_env_certificate_test LABEL unit
     SOURCES node/env_certificate_test.c node/tls_kit.c LINKS quorate_env)
 quorate_threaded(node_env_certificate_test)
 
-foreach(test accounts json pragma result_json sql_json)
+foreach(test accounts json pragma result_json sql_json procedure_file)
     quorate_test(node_http_${test}_test LABEL unit SOURCES node/http_${test}_test.c LINKS quorate_http PkgConfig::SODIUM m)
 endforeach()
 foreach(test server limits memory)
