@@ -24,6 +24,21 @@ static size_t line_at(const struct procedure_file *f, const char *at)
     return token_line_ends(begin_of(f), at) + 1;
 }
 
+/* Whether the lines of TEXT end with CRLF. If only strings have one, it is their content. */
+static bool has_crlf_lines(const char *text, size_t n)
+{
+    const char *at = text, *outside = text;
+    struct token t;
+
+    while (token_next(&at, text + n, &t)) {
+        if (memmem(outside, (size_t)(t.p - outside), "\r\n", 2) != NULL) {
+            return true;
+        }
+        outside = at;
+    }
+    return memmem(outside, (size_t)(text + n - outside), "\r\n", 2) != NULL;
+}
+
 /* Leaves a NUL behind the body. */
 static int read_text(struct procedure_file *f, const char *text, size_t n, struct error *e)
 {
@@ -42,8 +57,9 @@ static int read_text(struct procedure_file *f, const char *text, size_t n, struc
     if (to == NULL) {
         return buf_check(&f->body, "the SQL", e);
     }
+    bool converts = n > 0 && has_crlf_lines(text, n);
     for (size_t i = skip; i < n; i++) {
-        if (text[i] != '\r' || i + 1 == n || text[i + 1] != '\n') {
+        if (!converts || text[i] != '\r' || i + 1 == n || text[i + 1] != '\n') {
             to[f->body.len++] = (uint8_t)text[i];
         }
     }

@@ -4,8 +4,8 @@
  *     -- parameters: sku, n=1
  *     -- every: 1h                or "-- at: 03:30", or "-- cron: 0 3 * * 1-5"
  *
- * A byte order mark is dropped and CRLF becomes LF, so that a file gives the same procedure from every
- * editor. Any thread. */
+ * A byte order mark is dropped and line ends of CRLF become LF, so that a file gives the same procedure from
+ * every editor. Any thread. */
 #ifndef QUORATE_HTTP_DATA_PROCEDURE_FILE_H
 #define QUORATE_HTTP_DATA_PROCEDURE_FILE_H
 

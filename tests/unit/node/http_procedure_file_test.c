@@ -58,3 +58,21 @@ TEST_CASE(a_parameter_is_required_unless_it_has_a_default_or_the_procedure_sets_
         procedure_file_close(&f);
     }
 }
+
+TEST_CASE(crlf_in_a_string_stays_unless_the_lines_end_with_it)
+{
+    static const char *const cases[][2] = {
+        {"SELECT 'a\r\nb'", "SELECT 'a\r\nb'"},
+        {"SELECT 'a\r\nb'\n", "SELECT 'a\r\nb'\n"},
+        {"SELECT 'a\r\nb'\r\n", "SELECT 'a\nb'\n"},
+        {"-- c\r\nSELECT 'a\r\nb'", "-- c\nSELECT 'a\nb'"},
+    };
+    struct procedure_file f;
+    struct error e;
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        assert_int_equal(procedure_file_read(&f, cases[i][0], strlen(cases[i][0]), nothing, &e), 0);
+        assert_string_equal(shown(cursor_of(f.body.data, f.body.len)), cases[i][1]);
+        procedure_file_close(&f);
+    }
+}
