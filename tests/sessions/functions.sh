@@ -26,12 +26,12 @@ post() { curl -s -m 60 "$(url 1)$1" -H 'Content-Type: application/json' -d "$2";
 
 # eventually COMMAND: runs the text COMMAND until it succeeds, for at most a minute. Prints what the last run printed.
 eventually() {
-    local end=$((SECONDS + 60))
-    until (eval "$1") >"$HOME/.last" 2>&1; do
-        ((SECONDS < end)) || { cat "$HOME/.last"; return 1; }
+    local end=$((SECONDS + 60)) last_run=$HOME/../eventually.$BASHPID # COMMAND or a background job may call this function, too
+    until (eval "$1") >"$last_run" 2>&1; do
+        ((SECONDS < end)) || { cat "$last_run"; return 1; }
         sleep 0.1
     done
-    cat "$HOME/.last"
+    cat "$last_run"
 }
 
 # needs PROGRAM: skips the session on a machine without this program.
@@ -76,6 +76,16 @@ sent() {
 
 # requests [NODE]: how many it got, up to 100.
 requests() { find "$HOME/.fake$((earlier_fakes + ${1:-1}))" -type f | wc -l; }
+
+# bench_until REQUESTS START OPTION...: runs the text START, which starts a fake node, and quorate bench OPTION... A bench ends by the clock: if the node got
+# fewer than REQUESTS, a longer one follows. Prints the result of the last, whose duration is $bench_ms.
+bench_until() {
+    for bench_ms in 300 3000 30000; do
+        anew && eval "$2" && quorate bench --seconds "${bench_ms}ms" --warmup 0 "${@:3}" >"$HOME/.output" || return
+        (($(requests) < $1)) || break
+    done
+    cat "$HOME/.output"
+}
 
 # documented PAGE KIND N: code block N, from 1, of this kind (sh, ini) in docs/PAGE.
 documented() { awk -v kind="$2" -v n="$3" '$1 == "```" { on = 0 } on { print } $1 == "```" kind { on = ++seen == n }' "$SOURCE/docs/$1" | grep ''; }
