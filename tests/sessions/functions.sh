@@ -82,7 +82,7 @@ requests() { find "$HOME/.fake$((earlier_fakes + ${1:-1}))" -type f | wc -l; }
 bench_until() {
     for bench_ms in 300 3000 30000; do
         anew && eval "$2" && quorate bench --seconds "${bench_ms}ms" --warmup 0 "${@:3}" >"$HOME/.output" || return
-        (($(requests) < $1)) || break
+        (($(requests 1) < $1)) || break
     done
     cat "$HOME/.output"
 }
