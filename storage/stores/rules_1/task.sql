@@ -22,3 +22,7 @@ UPDATE task_owners SET until = max(until, now_ms() + ms(:lease)), version = vers
 INSERT INTO task_states SELECT task, version, agent, now_ms(), :data FROM task_owners WHERE task = :task ON CONFLICT DO NOTHING;
 DELETE FROM task_states WHERE task = :task AND version <= (SELECT version FROM task_owners WHERE task = :task) - :keep;
 SELECT version, until FROM task_owners WHERE task = :task;
+
+-- procedure task.claim.ready(task, agent, lease=60s)
+-- From when on a call can find something.
+SELECT ifnull((SELECT until FROM task_owners WHERE task = :task AND agent <> :agent), 0);
