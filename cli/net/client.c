@@ -683,13 +683,13 @@ static bool nobody_there(struct client *c, const struct client_request *request,
     return round->vacant >= SIGNS * count;
 }
 
-/* Learns whether the cluster has begun to use the rules that have idempotency keys. They never go back, so
- * what is sent from now on is done once by whichever node. Errors: Q_NO_LEADER ENDPOINT does not answer. */
-static int ask_for_keys(struct client *c, const struct client_request *request, const char *endpoint,
-                        uint64_t timeout_ms, struct error *e)
+/* Learns whether the rules that TARGET names have idempotency keys. Errors: Q_NO_LEADER ENDPOINT does not
+ * answer. */
+static int ask_rules(struct client *c, const struct client_request *request, const char *target,
+                     const char *endpoint, uint64_t timeout_ms, struct error *e)
 {
     const struct client_request question = {.method = "GET",
-                                            .target = "/status?key=quorate.rules",
+                                            .target = target,
                                             .policy = CLIENT_REPEATABLE,
                                             .own_time = true,
                                             .endpoint = request->endpoint};
@@ -708,6 +708,18 @@ static int ask_for_keys(struct client *c, const struct client_request *request, 
         e->code = Q_NO_LEADER; /* REQUEST has not left */
     }
     return rv != 0 ? Q_NO_LEADER : 0;
+}
+
+/* Learns whether the cluster uses the rules that have idempotency keys, or will for its next write, as a new
+ * cluster does. They never go back, so what is sent from now on is done once by whichever node. */
+static int ask_for_keys(struct client *c, const struct client_request *request, const char *endpoint,
+                        uint64_t timeout_ms, struct error *e)
+{
+    int rv = ask_rules(c, request, "/status?key=quorate.rules", endpoint, timeout_ms, e);
+
+    return rv == 0 && !c->knows_keys
+               ? ask_rules(c, request, "/status?key=quorate.rules_next", endpoint, timeout_ms, e)
+               : rv;
 }
 
 /* REQUEST as it is sent to ENDPOINT. KEY is a new one. What cannot be repeated goes only to a node that has

@@ -131,6 +131,7 @@ struct replica_status {
     uint64_t log_lost, log_lost_first, log_lost_last;
     char log_damage[ERROR_TEXT_MAX];
     uint8_t rules;                       /* by which commands are executed (storage/command/batch.h) */
+    uint8_t rules_next;                  /* as replica_next_rules() */
     uint64_t rules_waiting;              /* a member that does not know or use the newest ones; 0: none */
     char sqlite_differs[ERROR_TEXT_MAX]; /* which member has which SQLite; "" if all have the same */
     unsigned voters;                     /* as many as there are to be */

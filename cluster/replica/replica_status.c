@@ -356,6 +356,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
         s->taking_bytes = r->context.snapshots->progress.bytes_all;
     }
     s->rules = applier_position(r->context.applier)->rules;
+    s->rules_next = rules_next(&r->context);
     rules_common(&r->context, &s->rules_waiting);
     sqlite_versions_describe(&r->sqlite_versions, s->sqlite_differs);
     s->count = members_count(r->context.members);

@@ -226,6 +226,7 @@ static void put_quorate(struct json *j, const struct api *api, const struct repl
     js_put_unsigned(j, "snapshot_index", status->snapshot_index);
     put_finite(j, "last_leader_contact_ms", status->last_leader_contact_ms);
     js_put_unsigned(j, "rules", status->rules);
+    js_put_unsigned(j, "rules_next", status->rules_next);
     if (status->rules_waiting != 0) {
         js_put_unsigned(j, "rules_wait_for_member", status->rules_waiting);
     }

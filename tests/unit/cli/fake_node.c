@@ -73,7 +73,7 @@ static size_t request_length(const struct connection *c)
 
 static const struct fake_step *take(struct fake_node *f, const char *request, size_t n)
 {
-    static const char about_keys[] = "GET /status?key=quorate.rules ", alive[] = "GET /healthz ";
+    static const char about_keys[] = "GET /status?key=quorate.rules", alive[] = "GET /healthz ";
     static const struct fake_step yes = {.body = "1"}, no = {.body = "0"};
 
     if (n > sizeof alive && memcmp(request, alive, sizeof alive - 1) == 0) {
