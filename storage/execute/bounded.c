@@ -16,6 +16,7 @@ enum {
     CURSORS_MAX = 64,
     LOOPS_MAX = 4, /* of one program, one behind the other; each can have twice the rows of the one before */
     GROWING_MAX = 8,  /* functions and || of one statement whose value is longer than what they are given */
+    CALLS_MAX = 16,   /* that one call of a client makes, at all depths */
     SHAPED_MAX = 4096 /* bytes of a text whose values are left out: reading it takes time on the loop */
 };
 
@@ -209,11 +210,13 @@ static bool judge_text(sqlite3 *db, int sequence, const char *text)
     return bounded && rc == SQLITE_DONE;
 }
 
-static bool judge_string(sqlite3 *db, int sequence, struct cursor string);
+/* CALLS counts those that procedures make; NULL: STRING is no procedure's body. */
+static bool judge_string(sqlite3 *db, int sequence, struct cursor string, unsigned *calls);
 
 /* The SQL of a procedure that clients have made; the shape of a call is judged anew when one is changed.
  * OTHERWISE: the verdict if there is no such procedure. */
-static bool judge_body(sqlite3 *db, int sequence, const struct call_statement *call, bool otherwise)
+static bool judge_body(sqlite3 *db, int sequence, const struct call_statement *call, bool otherwise,
+                       unsigned *calls)
 {
     sqlite3_stmt *body = NULL;
     bool bounded = otherwise;
@@ -224,25 +227,27 @@ static bool judge_body(sqlite3 *db, int sequence, const struct call_statement *c
 
     if (found) {
         const char *text = (const char *)sqlite3_column_text(body, 0);
-        bounded = judge_string(db, sequence, cursor_of(text, (size_t)sqlite3_column_bytes(body, 0)));
+        bounded = judge_string(db, sequence, cursor_of(text, (size_t)sqlite3_column_bytes(body, 0)), calls);
     }
     sqlite3_finalize(body);
     return bounded;
 }
 
-static bool judge_call(sqlite3 *db, int sequence, const struct token_statement *s)
+static bool judge_call(sqlite3 *db, int sequence, const struct token_statement *s, unsigned *calls)
 {
     struct stores_procedure one;
     struct call_statement call;
     char *text = NULL;
+    unsigned own_calls = 0;
 
-    if (!call_statement_read(s, &call)) {
+    if (calls != NULL ? ++*calls > CALLS_MAX || !call_statement_read_nested(s, &call)
+                      : !call_statement_read(s, &call)) {
         return false;
     }
     bool of_store = stores_find(call.name, call.name_len, &one);
     bool bounded = of_store && !one.reads && !stores_adds_rule(call.name, call.name_len);
     if (!of_store || one.is_new) {
-        bounded = judge_body(db, sequence, &call, bounded);
+        bounded = judge_body(db, sequence, &call, bounded, calls != NULL ? calls : &own_calls);
     }
     if (bounded && call.arguments_len > 0) {
         struct cursor names[PROCEDURES_PARAMETERS_MAX];
@@ -256,7 +261,7 @@ static bool judge_call(sqlite3 *db, int sequence, const struct token_statement *
     return bounded;
 }
 
-static bool judge_string(sqlite3 *db, int sequence, struct cursor string)
+static bool judge_string(sqlite3 *db, int sequence, struct cursor string, unsigned *calls)
 {
     const char *at = (const char *)string.p, *end = at + cursor_left(&string);
     struct token_statement s;
@@ -266,7 +271,7 @@ static bool judge_string(sqlite3 *db, int sequence, struct cursor string)
         char *text = NULL;
 
         if (call_statement_is(&s)) {
-            bounded = judge_call(db, sequence, &s);
+            bounded = judge_call(db, sequence, &s, calls);
             continue;
         }
         bounded = s.to - s.from < INT_MAX / 2 &&
@@ -289,7 +294,7 @@ bool bounded_command(sqlite3 *db, const struct command *command, int sequence)
     for (uint32_t i = 0; i < command->statements; i++) {
         struct cursor text = command_statement(&next).sql;
 
-        if ((i == 0 || !same(&text, &before)) && !judge_string(db, sequence, text)) {
+        if ((i == 0 || !same(&text, &before)) && !judge_string(db, sequence, text, NULL)) {
             return false;
         }
         before = text;

@@ -16,25 +16,27 @@ struct run {
     struct transaction *t; /* NULL: nothing may be written */
     enum command_op op;
     struct buf *result;
-    struct result_spill *spill;     /* of RESULT; NULL: none */
-    uint64_t started_ns;            /* the string that is run */
-    uint64_t timeout_ns;            /* of that string; 0: none */
-    unsigned statement;             /* of the string, from 1 */
-    bool together;                  /* all statements or none */
-    bool qualified;                 /* columns have the name of their table before theirs */
-    bool last;                      /* no further string follows */
-    bool undone;                    /* it ended with ROLLBACK */
-    bool enforces;                  /* foreign keys, before and after the command */
-    bool unenforced;                /* and not during a part of it, which must be checked */
-    bool defers;                    /* defer_foreign_keys was set */
-    bool flagged;                   /* a PRAGMA of AUTHORIZER_FLAGS_OFF was turned on */
-    bool closed;                    /* a statement was stopped because the node stops */
-    bool lists_schema;              /* what is run may list the schema or keys: own_tables.h */
-    const struct procedure *called; /* its statements are run; NULL: those of the command */
-    const struct rights *rights;    /* of the command's sender; NULL: all */
-    bool may_only_read;             /* what is called */
-    bool skips_vacuum;              /* a dry run: VACUUM would work, and is not done */
-    char *why;                      /* of RUN_FAILED; ours */
+    struct result_spill *spill;  /* of RESULT; NULL: none */
+    uint64_t started_ns;         /* the string that is run */
+    uint64_t timeout_ns;         /* of that string; 0: none */
+    unsigned statement;          /* of the string, from 1 */
+    bool together;               /* all statements or none */
+    bool qualified;              /* columns have the name of their table before theirs */
+    bool last;                   /* no further string follows */
+    bool undone;                 /* it ended with ROLLBACK */
+    bool enforces;               /* foreign keys, before and after the command */
+    bool unenforced;             /* and not during a part of it, which must be checked */
+    bool defers;                 /* defer_foreign_keys was set */
+    bool flagged;                /* a PRAGMA of AUTHORIZER_FLAGS_OFF was turned on */
+    bool closed;                 /* a statement was stopped because the node stops */
+    bool lists_schema;           /* what is run may list the schema or keys: own_tables.h */
+    struct procedure *called;    /* its statements are run; NULL: those of the command */
+    unsigned nested_calls;       /* so far, of the outermost procedure */
+    const struct rights *rights; /* of the command's sender; NULL: all */
+    bool may_only_read;          /* what is called */
+    bool may_only_follow;        /* the call's first argument must be a table that the sender may follow */
+    bool skips_vacuum;           /* a dry run: VACUUM would work, and is not done */
+    char *why;                   /* of RUN_FAILED; ours */
 
     bool streams, describes;     /* COMMAND_STREAM or COMMAND_RECORDED; STREAM_DESCRIBES */
     int code;                    /* of RUN_FAILED: SQLite's */

@@ -1,5 +1,6 @@
 #include "storage/execute/run_call.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,46 +29,142 @@ static int step_kept(struct run *run, sqlite3_stmt *statement, struct sql_bind *
     return rc == 0 && wrote ? run_statement_follow(run, e) : rc;
 }
 
-int run_call_compile_next(struct run *run, struct procedure *p, struct error *e)
+/* The first statement at TEXT, if it is a CALL: then P keeps it. */
+static int keep_call(struct run *run, struct procedure *p, struct cursor text, struct error *e)
+{
+    const char *at = (const char *)text.p;
+    struct procedure_statement statement = {.compiled = NULL};
+    struct token_statement first;
+
+    if (!sql_can(run->s, ABILITY_NESTED_CALLS) || !token_next_statement(&at, p->body_end, &first) ||
+        !call_statement_is(&first)) {
+        return 0;
+    }
+    return call_statement_read_nested(&first, &statement.call)
+               ? procedures_keep(p, &statement, at, e)
+               : run_fail(run, e,
+                          "invalid: in %s, write CALL NAME(ARGUMENT, ...), or CALL NAME(ARGUMENT, ...) INTO "
+                          ":NAME, ...",
+                          p->name);
+}
+
+/* Compiles one more statement of P, if its body has one. */
+static int compile_next(struct run *run, struct procedure *p, struct error *e)
 {
     struct sql *s = run->s;
     struct cursor text = cursor_of(p->next, (size_t)(p->body_end - p->next));
     unsigned before = p->statements;
-    int rc = 0;
 
     /* It stays compiled: a later call may write. */
     if (run_statement_check_text(run, &text, s->transaction != NULL, e)) {
         return run_fail_with(run, e);
     }
     run->lists_schema = own_tables_may_show(p->body, (size_t)(p->body_end - p->body));
+    int rc = keep_call(run, p, text, e);
     while (rc == 0 && p->statements == before && cursor_left(&text) > 0) {
-        sqlite3_stmt *statement = NULL;
+        struct procedure_statement statement = {.compiled = NULL};
 
         rc = run_statement_check_size(run, (const char *)text.p, p->body_end, e);
         if (rc != 0) {
             return rc;
         }
         sql_trust(s, false);
-        int code = run_statement_compile(run, &text, &statement);
+        int code = run_statement_compile(run, &text, &statement.compiled);
         rc = code != SQLITE_OK ? run_fail_sqlite(run, code, e) : 0;
         sql_trust(s, true);
         if (rc == RUN_FAILED && sql_can(s, ABILITY_BODY_CHECKS) && statement_error_is_at_call(run->why)) {
-            rc = run_fail(run, e, "invalid: " PROCEDURES_NO_CALL);
+            rc = run_fail(run, e, "invalid: in %s, CALL must begin a statement, and not one of a trigger",
+                          p->name);
         }
-        if (statement != NULL) {
-            rc = procedures_keep(p, statement, (const char *)text.p, e);
+        if (statement.compiled != NULL) {
+            rc = procedures_keep(p, &statement, (const char *)text.p, e);
         }
     }
     return rc;
 }
 
+/* ---- procedures inside of each other ---- */
+
+/* From now on the statements are those of P. */
+static void enter_procedure(struct run *run, struct procedure *p)
+{
+    run->nested_calls = run->called != NULL ? run->nested_calls : 0;
+    p->runs = true;
+    p->caller = run->called;
+    run->called = p;
+    run_rights_guard_called(run);
+}
+
+static void leave_procedure(struct run *run)
+{
+    run->called->runs = false;
+    run->called = run->called->caller;
+    run_rights_guard_called(run);
+}
+
+/* Whether run.called, if there is one, may make one more CALL. Nothing here depends on what is kept. */
+static int check_nesting(struct run *run, const struct call_statement *call, struct error *e)
+{
+    const struct procedure *outermost = NULL;
+    unsigned depth = 0;
+
+    for (const struct procedure *p = run->called; p != NULL; outermost = p, p = p->caller, depth++) {
+        if (strlen(p->name) == call->name_len && memcmp(p->name, call->name, call->name_len) == 0) {
+            return run_fail(run, e, "invalid: the procedure %s calls itself%s%s", p->name,
+                            p != run->called ? " through " : "", p != run->called ? run->called->name : "");
+        }
+    }
+    if (outermost == NULL) {
+        return 0;
+    }
+    if (depth == PROCEDURES_DEPTH_MAX) {
+        return run_fail(
+            run, e,
+            "invalid: %s has more than %d procedures inside of each other: %s cannot call another one",
+            outermost->name, PROCEDURES_DEPTH_MAX, run->called->name);
+    }
+    if (++run->nested_calls > PROCEDURES_NESTED_MAX) {
+        return run_fail(run, e,
+                        "invalid: %s makes more than %d calls, with those of the procedures that it calls",
+                        outermost->name, PROCEDURES_NESTED_MAX);
+    }
+    /* SQLite looks at the clock only within a long statement. */
+    return run->s->transaction == NULL && sql_must_stop(run->s) ? run_fail_sqlite(run, SQLITE_INTERRUPT, e)
+                                                                : 0;
+}
+
+/* ---- running a body ---- */
+
+/* What the statements of a procedure can use as :NAME. Of two with one name the later one counts. */
+struct variables {
+    struct buf values; /* command_put_parameter() */
+    uint32_t count;
+    bool has_id; /* :call */
+};
+
+enum { VARIABLES_BYTES_MAX = 64 * 1024 * 1024 };
+
+static int add_variable(struct variables *all, struct cursor name, const struct value *v, struct error *e)
+{
+    command_put_parameter(&all->values, (const char *)name.p, cursor_left(&name), v);
+    all->count++;
+    return buf_check(&all->values, "the parameters of a call", e);
+}
+
+static bool uses_call_id(const struct procedure_statement *statement)
+{
+    return statement->compiled != NULL
+               ? sqlite3_bind_parameter_index(statement->compiled, ":" PROCEDURES_CALL) != 0
+               : token_holds(statement->call.arguments, statement->call.arguments_len, ":" PROCEDURES_CALL);
+}
+
 /* :call is drawn when the first statement uses it. */
-static int add_call_id(struct run *run, sqlite3_stmt *statement, struct buf *values, uint32_t *count,
-                       bool *has, struct error *e)
+static int add_call_id(struct run *run, const struct procedure_statement *statement, struct variables *all,
+                       struct error *e)
 {
     struct value id = {.type = VALUE_NULL};
 
-    if (*has || sqlite3_bind_parameter_index(statement, ":" PROCEDURES_CALL) == 0) {
+    if (all->has_id || !uses_call_id(statement)) {
         return 0;
     }
     if (run->t != NULL) {
@@ -77,33 +174,75 @@ static int add_call_id(struct run *run, sqlite3_stmt *statement, struct buf *val
             return run_fail_sqlite(run, rc, e);
         }
     }
-    command_put_parameter(values, PROCEDURES_CALL, strlen(PROCEDURES_CALL), &id);
-    *has = true;
-    (*count)++;
-    return buf_check(values, "the parameters of a call", e);
+    all->has_id = true;
+    return add_variable(all, cursor_of(PROCEDURES_CALL, strlen(PROCEDURES_CALL)), &id, e);
 }
 
-/* Runs the statements of P with COUNT VALUES; only the last one's answer stays. */
-static int step_procedure(struct run *run, struct procedure *p, struct buf *values, uint32_t count,
-                          struct error *e)
+/* The names behind INTO get the first row of CALL's answer, which begins at AT of the result; or NULL. */
+static int add_answer(struct run *run, const struct call_statement *call, size_t at, struct variables *all,
+                      struct error *e)
+{
+    bool is_whole = run->result->failed == Q_OK; /* else the command fails in the end */
+    struct cursor answer = cursor_of(run->result->data + at, is_whole ? run->result->len - at : 0);
+    struct cursor into = call->into, name;
+    struct result_sql item;
+    uint32_t columns =
+        is_whole && result_next_item(&answer, &item) && item.item == RESULT_ROWS ? item.columns : 0;
+    bool has_row = columns > 0 && result_next_row(&answer);
+    int rc = 0;
+
+    for (uint32_t i = 0; rc == 0 && call_statement_next_into(&into, &name); i++) {
+        if (is_whole && i == columns) {
+            return run_fail(run, e, "invalid: in %s, INTO has more names than %.*s has columns (%" PRIu32 ")",
+                            run->called->name, (int)call->name_len, call->name, columns);
+        }
+        struct value v = has_row ? value_get(&answer) : (struct value){.type = VALUE_NULL};
+        rc = add_variable(all, name, &v, e);
+    }
+    return rc == 0 && all->values.len > VARIABLES_BYTES_MAX
+               ? run_fail(run, e, "invalid: the values of INTO in %s have more than %d MiB",
+                          run->called->name, VARIABLES_BYTES_MAX >> 20)
+               : rc;
+}
+
+/* GIVEN has the values of ALL. */
+static int step_call(struct run *run, const struct call_statement *call, struct sql_bind *given,
+                     struct variables *all, struct error *e)
+{
+    struct result_spill *spill = run->spill;
+    size_t at = run->result->len;
+
+    run->lists_schema = false; /* compile_next() has set it only if the CALL was not kept */
+    if (cursor_left(&call->into) == 0) {
+        return run_call(run, call, given, e);
+    }
+    run->spill = NULL; /* the first row must stay in the result */
+    int rc = run_call(run, call, given, e);
+    run->spill = spill;
+    return rc == 0 ? add_answer(run, call, at, all, e) : rc;
+}
+
+/* Runs the statements of P; only the last one's answer stays. */
+static int step_procedure(struct run *run, struct procedure *p, struct variables *all, struct error *e)
 {
     size_t at = run->result->len;
-    bool has_id = false;
     int rc = 0;
 
     for (unsigned i = 0; rc == 0; i++) {
-        rc = i == p->statements ? run_call_compile_next(run, p, e) : 0;
+        rc = i == p->statements ? compile_next(run, p, e) : 0;
         if (rc != 0 || i == p->statements) {
             break;
         }
-        rc = add_call_id(run, p->statement[i], values, &count, &has_id, e);
+        const struct procedure_statement *statement = &p->statement[i];
+        rc = add_call_id(run, statement, all, e);
         if (rc == 0) {
-            const struct command_sql all = {.parameters = count,
-                                            .parameter = cursor_of(values->data, values->len)};
-            struct sql_bind given = sql_bind_of(&all);
+            const struct command_sql values = {.parameters = all->count,
+                                               .parameter = cursor_of(all->values.data, all->values.len)};
+            struct sql_bind given = sql_bind_of(&values);
 
             run_cut_result(run, at);
-            rc = step_kept(run, p->statement[i], &given, e);
+            rc = statement->compiled != NULL ? step_kept(run, statement->compiled, &given, e)
+                                             : step_call(run, &statement->call, &given, all, e);
         }
     }
     if (rc == 0 && run->result->len == at) {
@@ -112,60 +251,117 @@ static int step_procedure(struct run *run, struct procedure *p, struct buf *valu
     return rc;
 }
 
+/* ---- arguments ---- */
+
+/* The SELECT of the arguments in brackets, compiled for each call. It stays NULL if there are none. */
+struct arguments {
+    sqlite3_stmt *select;
+    struct cursor names[PROCEDURES_PARAMETERS_MAX];
+};
+
+static int compile_arguments(struct run *run, const struct call_statement *call, struct arguments *a,
+                             struct error *e)
+{
+    struct sql *s = run->s;
+
+    if (strspn(call->arguments, " \t\r\n") >= call->arguments_len) {
+        return 0;
+    }
+    char *text = call_statement_select(call, sql_can(s, ABILITY_NAMED_ARGUMENTS) ? a->names : NULL);
+    if (text == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory");
+    }
+    int rc =
+        sql_can(s, ABILITY_NESTED_CALLS) ? run_statement_check_size(run, text, text + strlen(text), e) : 0;
+    if (rc == 0) {
+        sql_trust(s, false);
+        int code = sqlite3_prepare_v2(s->db, text, -1, &a->select, NULL);
+        rc = code != SQLITE_OK ? run_fail_sqlite(run, code, e) : 0;
+        sql_trust(s, true);
+    }
+    free(text);
+    return rc;
+}
+
+static void put_argument(const struct arguments *a, int i, const struct value *v, struct buf *values)
+{
+    const struct cursor *name = i < PROCEDURES_PARAMETERS_MAX && a->names[i].p != NULL ? &a->names[i] : NULL;
+
+    command_put_parameter(values, name != NULL ? (const char *)name->p : "",
+                          name != NULL ? cursor_left(name) : 0, v);
+}
+
 /* The values of the arguments in brackets, as parameters. */
 static int read_arguments(struct run *run, const struct call_statement *call, struct sql_bind *given,
                           struct buf *values, uint32_t *ret_count, struct error *e)
 {
     struct sql *s = run->s;
-    sqlite3_stmt *statement = NULL;
-    struct cursor names[PROCEDURES_PARAMETERS_MAX] = {{.p = NULL}};
+    struct arguments a = {.select = NULL};
+    int rc = compile_arguments(run, call, &a, e);
 
-    if (strspn(call->arguments, " \t\r\n") >= call->arguments_len) {
-        return 0;
-    }
-    char *text = call_statement_select(call, sql_can(s, ABILITY_NAMED_ARGUMENTS) ? names : NULL);
-    if (text == NULL) {
-        return error_set(e, Q_NOMEM, "out of memory");
+    if (a.select == NULL) {
+        return rc;
     }
     sql_trust(s, false);
-    int rc = sqlite3_prepare_v2(s->db, text, -1, &statement, NULL);
-    free(text);
-    rc = rc != SQLITE_OK ? run_fail_sqlite(run, rc, e) : run_statement_bind(run, given, statement, e);
+    rc = run_statement_bind(run, given, a.select, e);
     if (rc == 0) {
-        int step = sql_step(s, statement);
+        int step = sql_step(s, a.select);
 
-        *ret_count = step == SQLITE_ROW ? (uint32_t)sqlite3_column_count(statement) : 0;
+        *ret_count = step == SQLITE_ROW ? (uint32_t)sqlite3_column_count(a.select) : 0;
         for (int i = 0; i < (int)*ret_count; i++) {
-            const struct cursor *name =
-                i < PROCEDURES_PARAMETERS_MAX && names[i].p != NULL ? &names[i] : NULL;
             struct value v;
 
-            if (!sql_bind_column(statement, i, &v)) {
+            if (!sql_bind_column(a.select, i, &v)) {
                 step = SQLITE_NOMEM;
             }
-            command_put_parameter(values, name != NULL ? (const char *)name->p : "",
-                                  name != NULL ? cursor_left(name) : 0, &v);
+            put_argument(&a, i, &v, values);
         }
         rc = step == SQLITE_ROW || step == SQLITE_DONE ? buf_check(values, "the arguments of a call", e)
                                                        : run_fail_sqlite(run, step, e);
-        budget_ended(s->budget, statement);
+        budget_ended(s->budget, a.select);
     }
-    sqlite3_finalize(statement);
+    sqlite3_finalize(a.select);
     sql_trust(s, true);
     return rc;
 }
+
+/* Whether the arguments of CALL, statement I of run.called, fit the parameters of CALLEE. None is computed.
+ */
+static int check_arguments(struct run *run, unsigned i, const struct call_statement *call,
+                           const struct procedure *callee, struct error *e)
+{
+    static const struct value any = {.type = VALUE_INTEGER};
+    struct buf given = {.max = SIZE_MAX}, values = {.max = SIZE_MAX};
+    struct arguments a = {.select = NULL};
+    int rc = compile_arguments(run, call, &a, e);
+    uint32_t count = (uint32_t)sqlite3_column_count(a.select);
+
+    for (int k = 0; k < (int)count; k++) {
+        put_argument(&a, k, &any, &given);
+    }
+    rc = rc == 0 ? buf_check(&given, "the arguments of a call", e) : rc;
+    rc = rc == 0 ? procedures_check_parameters(run->called, i, a.select, e) : rc;
+    rc = rc == 0 ? procedures_arguments(callee, cursor_of(given.data, given.len), count, &values, &count, e)
+                 : rc;
+    sqlite3_finalize(a.select);
+    buf_close(&given);
+    buf_close(&values);
+    return rc == Q_INVALID ? run_fail_with(run, e) : rc;
+}
+
+/* ---- finding ---- */
 
 /* Makes the store that has this procedure, or its additions, if there is one. */
 static int make_store(struct run *run, const struct call_statement *call, struct error *e)
 {
     const struct command_sql nothing = {.parameters = 0};
     struct sql_bind given = sql_bind_of(&nothing);
-    size_t at = run->result->len;
     struct stores_procedure one;
 
     if (run->t == NULL || !stores_find_by_rules(call->name, call->name_len, run->s->rules, &one)) {
         return run_fail_with(run, e);
     }
+    size_t at = run->result->len;
     struct stores_text tables = procedures_lack(run->s->procedures, &one);
     char *sql = strndup(tables.p, tables.n);
     if (sql == NULL) {
@@ -177,8 +373,7 @@ static int make_store(struct run *run, const struct call_statement *call, struct
     run_rights_allow_own(run->s, stores_owns(names[0]));
     authorizer_guard(run->s->authorizer, run->rights != NULL ? &all : NULL);
     int rc = run->run_text(run, cursor_of(sql, tables.n), &given, e);
-    run_rights_guard_command(run);
-    run_rights_allow_own(run->s, false);
+    run_rights_guard_called(run);
     free(sql);
     if (rc == RUN_FAILED) {
         char text[300];
@@ -191,13 +386,17 @@ static int make_store(struct run *run, const struct call_statement *call, struct
     return rc;
 }
 
-/* RUN_FAILED: there is none, or its parameters are wrong. */
+/* RUN_FAILED: there is none, its parameters are wrong, or run.called cannot call it. */
 static int find_procedure(struct run *run, const struct call_statement *call,
                           struct procedure **ret_procedure, struct error *e)
 {
     struct procedures *all = run->s->procedures;
-    int rc = procedures_find(all, call->name, call->name_len, ret_procedure, e);
+    int rc = check_nesting(run, call, e);
 
+    if (rc != 0) {
+        return rc;
+    }
+    rc = procedures_find(all, call->name, call->name_len, ret_procedure, e);
     if (rc == Q_NOT_FOUND) {
         rc = make_store(run, call, e);
         rc = rc == 0 ? procedures_find(all, call->name, call->name_len, ret_procedure, e) : rc;
@@ -205,19 +404,88 @@ static int find_procedure(struct run *run, const struct call_statement *call,
     return rc == Q_NOT_FOUND || rc == Q_SQL ? run_fail_with(run, e) : rc;
 }
 
-/* EXPLAIN CALL: only compiles it. */
-static int compile_all(struct run *run, struct procedure *p, struct error *e)
+/* ---- compiling without running ---- */
+
+/* Asks something of statement I of run.called. */
+typedef int statement_check(struct run *run, unsigned i, struct error *e);
+
+/* Compiles the statements of P, until one fails CHECK. */
+static int check_body(struct run *run, struct procedure *p, statement_check *check, struct error *e)
 {
     int rc = 0;
 
-    for (unsigned before = UINT32_MAX; rc == 0 && p->statements != before;) {
-        before = p->statements;
-        rc = run_call_compile_next(run, p, e);
+    enter_procedure(run, p);
+    for (unsigned i = 0; rc == 0; i++) {
+        rc = i == p->statements ? compile_next(run, p, e) : 0;
+        if (rc != 0 || i == p->statements) {
+            break;
+        }
+        rc = check(run, i, e);
     }
-    return rc == 0 && sql_can(run->s, ABILITY_BODY_CHECKS) && procedures_check_parameters(p, e)
-               ? run_fail_with(run, e)
-               : rc;
+    leave_procedure(run);
+    return rc;
 }
+
+static int explain_procedure(struct run *run, struct procedure *p, struct error *e);
+
+static int explain_statement(struct run *run, unsigned i, struct error *e)
+{
+    const struct procedure_statement *statement = &run->called->statement[i];
+    struct procedure *callee;
+
+    if (statement->compiled != NULL) {
+        return sql_can(run->s, ABILITY_BODY_CHECKS) &&
+                       procedures_check_parameters(run->called, i, statement->compiled, e)
+                   ? run_fail_with(run, e)
+                   : 0;
+    }
+    int rc = run_rights_check_call(run, &statement->call, e);
+    rc = rc == 0 ? find_procedure(run, &statement->call, &callee, e) : rc;
+    rc = rc == 0 ? check_arguments(run, i, &statement->call, callee, e) : rc;
+    return rc == 0 && callee->tables[0][0] == '\0' ? explain_procedure(run, callee, e) : rc;
+}
+
+/* EXPLAIN CALL: compiles P, and the clients' procedures that it calls. A kept statement may name a table that
+ * is gone: a node that had not kept it would answer differently. */
+static int explain_procedure(struct run *run, struct procedure *p, struct error *e)
+{
+    if (sql_can(run->s, ABILITY_BODY_CHECKS)) {
+        procedures_forget_statements(p);
+    }
+    return check_body(run, p, explain_statement, e);
+}
+
+static int check_statement_reads(struct run *run, unsigned i, struct error *e);
+
+static int check_call_reads(struct run *run, const struct call_statement *call, struct error *e)
+{
+    struct procedure *p;
+    int rc = find_procedure(run, call, &p, e);
+
+    return rc == 0 ? check_body(run, p, check_statement_reads, e) : rc;
+}
+
+static int check_statement_reads(struct run *run, unsigned i, struct error *e)
+{
+    const struct procedure_statement *statement = &run->called->statement[i];
+
+    if (statement->compiled == NULL) {
+        return check_call_reads(run, &statement->call, e);
+    }
+    return run_statement_reads(statement->compiled) ? 0 : run_refuse_write(run, e);
+}
+
+bool run_call_reads(struct sql *s, const struct call_statement *call, const struct rights *rights)
+{
+    struct run run = {.s = s, .rights = rights};
+    struct error e;
+    bool reads = check_call_reads(&run, call, &e) == 0;
+
+    free(run.why);
+    return reads;
+}
+
+/* ---- a call ---- */
 
 /* A rule that was added with these VALUES is tried, and that is taken back. */
 static int try_rule(struct run *run, const struct buf *values, struct error *e)
@@ -246,7 +514,8 @@ static int try_rule(struct run *run, const struct buf *values, struct error *e)
 static int call_procedure(struct run *run, const struct call_statement *call, struct sql_bind *given,
                           struct error *e)
 {
-    struct buf arguments = {.max = SIZE_MAX}, values = {.max = SIZE_MAX};
+    struct buf arguments = {.max = SIZE_MAX};
+    struct variables all = {.values = {.max = SIZE_MAX}};
     struct procedure *p;
     uint32_t count = given->given.parameters;
 
@@ -254,13 +523,8 @@ static int call_procedure(struct run *run, const struct call_statement *call, st
     if (rc != 0) {
         return rc;
     }
-    bool owns = stores_owns(p->tables[0]);
     if (call->explains) {
-        run_rights_allow_own(run->s, owns);
-        run_rights_guard_body(run, p);
-        rc = compile_all(run, p, e);
-        run_rights_guard_command(run);
-        run_rights_allow_own(run->s, false);
+        rc = explain_procedure(run, p, e);
         result_put_empty(run->result, run_elapsed_ns(run));
         if (rc != 0 || call->arguments == NULL) {
             return rc;
@@ -273,25 +537,20 @@ static int call_procedure(struct run *run, const struct call_statement *call, st
     if (rc == 0) {
         struct cursor from =
             call->arguments != NULL ? cursor_of(arguments.data, arguments.len) : given->given.parameter;
-        rc = procedures_arguments(p, from, count, &values, &count, e);
+        rc = procedures_arguments(p, from, count, &all.values, &all.count, e);
         rc = rc == Q_INVALID ? run_fail_with(run, e) : rc;
     }
+    rc = rc == 0 ? run_rights_check_values(run, p, cursor_of(all.values.data, all.values.len), e) : rc;
     if (rc == 0 && !call->explains) {
-        const struct procedure *outer = run->called;
-
-        run->called = p;
-        run_rights_allow_own(run->s, owns);
-        run_rights_guard_body(run, p);
-        rc = step_procedure(run, p, &values, count, e);
-        run_rights_guard_command(run);
-        run_rights_allow_own(run->s, false);
-        run->called = outer;
+        enter_procedure(run, p);
+        rc = step_procedure(run, p, &all, e);
+        leave_procedure(run);
         if (rc == 0 && run->t != NULL && stores_adds_rule(call->name, call->name_len)) {
-            rc = try_rule(run, &values, e);
+            rc = try_rule(run, &all.values, e);
         }
     }
     buf_close(&arguments);
-    buf_close(&values);
+    buf_close(&all.values);
     return rc;
 }
 
@@ -328,7 +587,7 @@ static int call_keeping_counters(struct run *run, const struct call_statement *c
 
 int run_call(struct run *run, const struct call_statement *call, struct sql_bind *given, struct error *e)
 {
-    bool before = run->may_only_read;
+    bool only_read = run->may_only_read, only_follow = run->may_only_follow;
     int rc = run_rights_check_call(run, call, e);
 
     if (run->t != NULL && run->result->max > STORE_CALL_RESULT_MAX) {
@@ -338,6 +597,7 @@ int run_call(struct run *run, const struct call_statement *call, struct sql_bind
         rc = call_keeping_counters(run, call, given, e);
         rc = rc == RUN_FAILED && run->t == NULL && writes_own(call) ? run_refuse_write(run, e) : rc;
     }
-    run->may_only_read = before;
+    run->may_only_read = only_read;
+    run->may_only_follow = only_follow;
     return rc;
 }

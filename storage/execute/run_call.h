@@ -1,13 +1,15 @@
-/* run_call: the statement CALL: finds the procedure, creates its store at the first use, reads the
- * arguments, and runs the body. */
+/* run_call: runs CALL of a procedure (procedures.h), with the calls in its body, and creates the tables of
+ * its store at the first call. A call inside of a procedure has no savepoint: its failure is that of the
+ * caller. */
 #ifndef QUORATE_STORAGE_EXECUTE_RUN_CALL_H
 #define QUORATE_STORAGE_EXECUTE_RUN_CALL_H
 
 #include "storage/execute/run.h"
 
-/* Compiles the next statement of P that is not compiled yet, if there is one: then P has it. */
-int run_call_compile_next(struct run *run, struct procedure *p, struct error *e);
-/* Runs CALL as one statement; its item is that of the procedure's last statement. */
+/* Runs CALL as one statement, and appends its item to the result. GIVEN: the parameters of its string. */
 int run_call(struct run *run, const struct call_statement *call, struct sql_bind *given, struct error *e);
+/* Whether the procedure of CALL, and each that it calls, is there, compiles and only reads. RIGHTS: of the
+ * sender; the authorizer may guard by them afterwards. Between commands. */
+bool run_call_reads(struct sql *s, const struct call_statement *call, const struct rights *rights);
 
 #endif

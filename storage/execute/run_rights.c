@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "storage/command/follow_rights.h"
 #include "storage/command/token.h"
 #include "storage/stores/stores.h"
 
@@ -18,17 +19,28 @@ void run_rights_allow_own(const struct sql *s, bool owns)
     }
 }
 
-void run_rights_guard_body(const struct run *run, struct procedure *p)
-{
-    uint32_t held = p->tables[0][0] != '\0' ? RIGHT_ALL : RIGHT_QUERY | RIGHT_EXECUTE;
-
-    procedures_guard(p, run->rights != NULL);
-    authorizer_guard(run->s->authorizer, run->rights != NULL ? &held : NULL);
-}
-
 void run_rights_guard_command(const struct run *run)
 {
     authorizer_guard(run->s->authorizer, run->rights != NULL ? &run->rights->bits : NULL);
+}
+
+static uint32_t rights_of_body(const struct procedure *p)
+{
+    return p->tables[0][0] != '\0' ? RIGHT_ALL : RIGHT_QUERY | RIGHT_EXECUTE;
+}
+
+void run_rights_guard_called(const struct run *run)
+{
+    struct procedure *p = run->called;
+
+    run_rights_allow_own(run->s, p != NULL && stores_owns(p->tables[0]));
+    if (p == NULL) {
+        run_rights_guard_command(run);
+        return;
+    }
+    uint32_t held = rights_of_body(p);
+    procedures_guard(p, run->rights != NULL);
+    authorizer_guard(run->s->authorizer, run->rights != NULL ? &held : NULL);
 }
 
 int run_rights_check_names(const struct run *run, const char *p, size_t n, struct error *e)
@@ -79,12 +91,23 @@ static bool names_call(const struct rights *rights, const char *name, size_t n)
            (stores_asks(name, n) && rights_name_call(rights, name, n - strlen(".ready")));
 }
 
+static int deny_call(struct run *run, const char *name, size_t n, const char *why, struct error *e)
+{
+    return run_fail(run_coded(run, SQLITE_AUTH), e, "permission denied for procedure %.*s%s",
+                    (int)(n < PROCEDURES_NAME_MAX ? n : PROCEDURES_NAME_MAX), name, why);
+}
+
 int run_rights_check_call(struct run *run, const struct call_statement *call, struct error *e)
 {
     const struct rights *rights = run->rights;
     uint32_t special = special_right(call->name, call->name_len);
 
-    if (rights == NULL || run->called != NULL || (rights->bits & (RIGHT_ALL | special)) != 0) {
+    if (rights != NULL && run->called != NULL) {
+        return special == 0 || rights_of_body(run->called) == RIGHT_ALL
+                   ? 0
+                   : deny_call(run, call->name, call->name_len, ": a procedure cannot call it", e);
+    }
+    if (rights == NULL || (rights->bits & (RIGHT_ALL | special)) != 0) {
         return 0;
     }
     if (special == 0) {
@@ -95,8 +118,25 @@ int run_rights_check_call(struct run *run, const struct call_statement *call, st
         if (may || (rights->bits & RIGHT_QUERY) != 0) {
             return 0;
         }
+        if (sql_can(run->s, ABILITY_NAMED_RIGHTS) &&
+            follow_rights_name_call(rights, call->name, call->name_len)) {
+            run->may_only_follow = true;
+            return 0;
+        }
     }
-    return run_fail(run_coded(run, SQLITE_AUTH), e, "permission denied for procedure %.*s",
-                    (int)(call->name_len < PROCEDURES_NAME_MAX ? call->name_len : PROCEDURES_NAME_MAX),
-                    call->name);
+    return deny_call(run, call->name, call->name_len, "", e);
+}
+
+int run_rights_check_values(struct run *run, const struct procedure *p, struct cursor values, struct error *e)
+{
+    struct cursor name;
+
+    if (!run->may_only_follow || run->called != NULL) {
+        return 0;
+    }
+    struct value table = command_parameter(&values, &name);
+    return table.type == VALUE_TEXT &&
+                   follow_rights_allow(run->rights, FOLLOW_TABLE, table.bytes, cursor_of(NULL, 0))
+               ? 0
+               : deny_call(run, p->name, strlen(p->name), ": the account may not follow this table", e);
 }

@@ -16,27 +16,15 @@ enum { COMPILE_NS = 1000 * 1000000 };
 
 /* ---- permissions, and whether it writes ---- */
 
-/* Whether CALL can run on this reader: its procedure is here and only reads. */
+/* Whether CALL can run on a reader: its procedure, and all that this calls, is here and only reads. */
 static bool call_reads(struct sql *s, const struct token_statement *statement, const struct rights *rights)
 {
-    struct run run = {.s = s, .rights = rights};
     struct call_statement call;
-    struct procedure *p = NULL;
-    struct error e;
-    bool reads = call_statement_read(statement, &call) &&
-                 procedures_find(s->procedures, call.name, call.name_len, &p, &e) == 0;
 
-    if (reads) {
-        run_rights_guard_body(&run, p);
-    }
-    for (unsigned i = 0;
-         reads && (i < p->statements || (run_call_compile_next(&run, p, &e) == 0 && i < p->statements));
-         i++) {
-        reads = run_statement_reads(p->statement[i]);
-    }
+    sql_trust(s, true);
+    bool reads = call_statement_read(statement, &call) && run_call_reads(s, &call, rights);
     authorizer_guard(s->authorizer, NULL);
-    reads = reads && p->statements > 0 && run.why == NULL;
-    free(run.why);
+    sql_trust(s, false);
     return reads;
 }
 
@@ -45,9 +33,9 @@ static bool permits_call(struct run *run, const struct token_statement *statemen
     struct call_statement call;
     struct error e;
 
-    run->may_only_read = false;
+    run->may_only_read = run->may_only_follow = false;
     return call_statement_read(statement, &call) && run_rights_check_call(run, &call, &e) == 0 &&
-           (!run->may_only_read || call_reads(run->s, statement, run->rights));
+           !run->may_only_follow && (!run->may_only_read || call_reads(run->s, statement, run->rights));
 }
 
 /* Whether the sender of the command may do all that TEXT does, which has a NUL behind its end; or, if READS,
@@ -132,16 +120,39 @@ bool sql_only_reads(struct sql *s, const struct command *command)
 
 /* ---- tables ---- */
 
-/* Compiles the statements of SQL, which has a NUL behind its end: the authorizer tells of their tables.
- * Virtual ones keep their rows elsewhere. */
-static void add_tables(struct sql *s, const char *sql, const char *end, struct touched_tables *tables)
-{
-    while (sql < end && !tables->any) {
-        sqlite3_stmt *statement = NULL;
+enum { CALLS_FOLLOWED_MAX = 64 }; /* of one string; with more, any table counts */
 
-        int rc = expansion_check(s->db, sql, end, true, NULL) != 0
+struct search {
+    struct sql *s;
+    struct touched_tables *tables;
+    unsigned calls;
+};
+
+static void add_tables_of_call(struct search *search, const struct token_statement *statement);
+
+/* Compiles the N bytes of statements at TEXT: the authorizer tells of their tables. Virtual ones keep their
+ * rows elsewhere. */
+static void add_tables(struct search *search, const char *text, size_t n)
+{
+    struct touched_tables *tables = search->tables;
+    sqlite3 *db = search->s->db;
+    char *copy = n < INT_MAX ? strndup(text, n) : NULL;
+    const char *sql = copy, *end = copy != NULL ? copy + strlen(copy) : NULL;
+
+    tables->any = tables->any || copy == NULL;
+    while (!tables->any && sql < end) {
+        sqlite3_stmt *statement = NULL;
+        struct token_statement first;
+        const char *behind = sql;
+
+        if (token_next_statement(&behind, end, &first) && call_statement_is(&first)) {
+            add_tables_of_call(search, &first);
+            sql = behind;
+            continue;
+        }
+        int rc = expansion_check(db, sql, end, true, NULL) != 0
                      ? SQLITE_TOOBIG
-                     : sqlite3_prepare_v2(s->db, sql, (int)(end - sql) + 1, &statement, &sql);
+                     : sqlite3_prepare_v2(db, sql, (int)(end - sql) + 1, &statement, &sql);
 
         if (rc != SQLITE_OK) { /* an ordinary error stays until the schema is another one */
             tables->any = tables->any || rc != SQLITE_ERROR;
@@ -150,26 +161,34 @@ static void add_tables(struct sql *s, const char *sql, const char *end, struct t
         tables->any = tables->any || (statement != NULL && bounded_not_by_time(statement));
         sqlite3_finalize(statement);
     }
-    authorizer_reason(s->authorizer); /* forgotten: it must not explain another failure */
+    authorizer_reason(search->s->authorizer); /* forgotten: it must not explain another failure */
+    free(copy);
 }
 
-static void add_tables_of_call(struct sql *s, const struct token_statement *statement,
-                               struct touched_tables *tables)
+static void add_tables_of_call(struct search *search, const struct token_statement *statement)
 {
+    struct touched_tables *tables = search->tables;
     struct call_statement call;
     struct procedure *p = NULL;
     struct error e;
 
     touched_add_table(tables, PROCEDURES_TABLE);
-    if (call_statement_read(statement, &call) &&
-        procedures_find(s->procedures, call.name, call.name_len, &p, &e) == 0) {
-        char *body = strndup(p->body, (size_t)(p->body_end - p->body));
+    if (++search->calls > CALLS_FOLLOWED_MAX || !call_statement_read_nested(statement, &call)) {
+        tables->any = true;
+        return;
+    }
+    if (procedures_find(search->s->procedures, call.name, call.name_len, &p, &e) == 0) {
+        add_tables(search, p->body, (size_t)(p->body_end - p->body));
+    }
+    if (call.arguments_len > 0) {
+        struct cursor names[PROCEDURES_PARAMETERS_MAX];
+        char *select = call_statement_select(&call, names);
 
-        tables->any = tables->any || body == NULL || call.arguments_len > 0;
-        if (body != NULL) {
-            add_tables(s, body, body + strlen(body), tables);
+        if (select != NULL) {
+            add_tables(search, select, strlen(select));
         }
-        free(body);
+        tables->any = tables->any || select == NULL;
+        free(select);
     }
 }
 
@@ -181,20 +200,9 @@ void sql_tables(struct sql *s, const struct command *command, struct touched_tab
     s->authorizer->reads = tables;
     for (uint32_t i = 0; i < command->statements && !tables->any; i++) {
         struct cursor text = command_statement(&next).sql;
-        size_t n = cursor_left(&text);
-        char *sql = n < INT_MAX ? strndup((const char *)text.p, n) : NULL;
-        const char *at = sql;
-        struct token_statement first;
+        struct search search = {.s = s, .tables = tables};
 
-        if (sql == NULL) {
-            tables->any = true;
-        } else if (token_next_statement(&at, sql + n, &first) && call_statement_is(&first)) {
-            add_tables_of_call(s, &first, tables);
-            tables->any = tables->any || token_next_statement(&at, sql + n, &first);
-        } else {
-            add_tables(s, sql, sql + n, tables);
-        }
-        free(sql);
+        add_tables(&search, (const char *)text.p, cursor_left(&text));
     }
     s->authorizer->reads = NULL;
     s->deadline_ns = 0;

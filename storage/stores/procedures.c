@@ -1,5 +1,6 @@
 #include "storage/stores/procedures.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,11 +16,10 @@
 static const char find_sql[] =
     "SELECT parameters, body FROM main." PROCEDURES_TABLE " WHERE name = ?1 COLLATE BINARY";
 
-/* They are compiled again by the next call. */
-static void forget_statements(struct procedure *p)
+void procedures_forget_statements(struct procedure *p)
 {
     for (unsigned i = 0; i < p->statements; i++) {
-        sqlite3_finalize(p->statement[i]);
+        sqlite3_finalize(p->statement[i].compiled);
     }
     p->statements = 0;
     p->next = p->body;
@@ -30,7 +30,8 @@ static void procedures_forget(struct procedure *p)
     if (p == NULL) {
         return;
     }
-    forget_statements(p);
+    assert(!p->runs);
+    procedures_forget_statements(p);
     free(p->statement);
     free(p->name);
     free(p->source);
@@ -164,30 +165,45 @@ static int read_parameters(struct procedure *p, struct error *e)
     return 0;
 }
 
-/* Where the table has no list: the names that the body uses. */
-static char *list_used(const char *body, size_t n)
+/* Appends ITEM, N bytes with a comma at each end, unless LIST has it. Returns whether it was new. */
+static bool add_to_list(struct buf *list, const char *item, size_t n)
+{
+    bool is_new = list->failed == Q_OK && memmem(list->data, list->len, item, n) == NULL;
+
+    if (is_new) {
+        buf_put_bytes(list, item + 1, n - 1);
+    }
+    return is_new;
+}
+
+/* Where the table has no list: the names that the body uses. KNOWS_INTO: but for those that begin at INTO. */
+static char *list_used(const char *body, size_t n, bool knows_into)
 {
     const char *at = body, *end = body + n;
     struct token t;
-    struct buf list = {.max = SIZE_MAX};
+    struct buf list = {.max = SIZE_MAX}, seen = {.max = SIZE_MAX};
+    bool is_into = false;
 
     buf_put_u8(&list, ',');
+    buf_put_u8(&seen, ',');
     while (token_next(&at, end, &t)) {
         bool named = t.kind == TOKEN_OTHER && t.n > 1 && *t.p == ':' &&
                      !(t.n == sizeof PROCEDURES_CALL && memcmp(t.p + 1, PROCEDURES_CALL, t.n - 1) == 0);
         char quoted[PROCEDURES_NAME_MAX + 3];
 
+        is_into = knows_into && (token_is(&t, "into") || (is_into && (named || token_is_byte(&t, ','))));
         if (!named || t.n > PROCEDURES_NAME_MAX) {
             continue;
         }
-        int len = snprintf(quoted, sizeof quoted, ",%.*s,", (int)t.n - 1, t.p + 1);
-        if (list.failed == Q_OK && memmem(list.data, list.len, quoted, (size_t)len) == NULL) {
-            buf_put_bytes(&list, quoted + 1, (size_t)len - 1);
+        size_t len = (size_t)snprintf(quoted, sizeof quoted, ",%.*s,", (int)t.n - 1, t.p + 1);
+        if (add_to_list(&seen, quoted, len) && !is_into) {
+            add_to_list(&list, quoted, len);
         }
     }
     buf_put_u8(&list, 0);
-    char *names = list.failed == Q_OK ? strdup((const char *)list.data + 1) : NULL;
+    char *names = list.failed == Q_OK && seen.failed == Q_OK ? strdup((const char *)list.data + 1) : NULL;
     buf_close(&list);
+    buf_close(&seen);
     return names;
 }
 
@@ -199,14 +215,17 @@ static int out_of_memory(struct error *e)
 }
 
 /* PARAMETERS.p NULL: those that the body uses. */
-static int procedures_load(const char *name, size_t n, struct stores_text parameters, struct stores_text body,
+static int procedures_load(const struct procedures *all, const char *name, size_t n,
+                           struct stores_text parameters, struct stores_text body,
                            struct procedure **ret_procedure, struct error *e)
 {
     struct procedure *p = calloc(1, sizeof *p);
 
     if (p != NULL) {
         p->name = strndup(name, n);
-        p->words = parameters.p != NULL ? strndup(parameters.p, parameters.n) : list_used(body.p, body.n);
+        p->words = parameters.p != NULL
+                       ? strndup(parameters.p, parameters.n)
+                       : list_used(body.p, body.n, rules_have(all->rules, ABILITY_NESTED_CALLS));
         p->source = calloc(1, parameters.n + body.n + 2);
     }
     if (p == NULL || p->name == NULL || p->words == NULL || p->source == NULL) {
@@ -250,6 +269,14 @@ static bool is_kept(const struct procedure *one, const char *name, size_t n)
     return one != NULL && strlen(one->name) == n && memcmp(one->name, name, n) == 0;
 }
 
+static_assert(PROCEDURES_DEPTH_MAX < PROCEDURES_KEPT, "one place has no procedure that runs");
+
+/* The lowest one gives up its place. */
+static uint64_t worth_of(const struct procedure *one)
+{
+    return one == NULL ? 0 : one->runs ? UINT64_MAX : one->used + 1;
+}
+
 /* Where a procedure of this name is kept, or may be: in place of the one that was not called for longest. */
 static struct procedure **place_of(struct procedures *p, const char *name, size_t n)
 {
@@ -261,7 +288,7 @@ static struct procedure **place_of(struct procedures *p, const char *name, size_
         if (is_kept(*one, name, n)) {
             return one;
         }
-        if (*place != NULL && (*one == NULL || (*one)->used < (*place)->used)) {
+        if (worth_of(*one) < worth_of(*place)) {
             place = one;
         }
     }
@@ -345,7 +372,7 @@ static int load_of_store(const struct procedures *p, struct stores_text name, bo
         one.body = (struct stores_text){(const char *)body.data, body.len};
     }
     int rc = body.failed != Q_OK ? out_of_memory(e)
-                                 : procedures_load(name.p, name.n, one.parameters, one.body, place, e);
+                                 : procedures_load(p, name.p, name.n, one.parameters, one.body, place, e);
     buf_close(&body);
     if (*place != NULL) {
         stores_ends(&one, (*place)->tables);
@@ -377,7 +404,7 @@ static int find_in_stores(struct procedures *p, struct stores_text name, struct 
     }
     rc = lacks_additions != found->lacks_additions ? load_of_store(p, name, lacks_additions, place, e) : 0;
     if (rc == 0 && made != (*place)->made) {
-        forget_statements(*place);
+        procedures_forget_statements(*place);
         (*place)->made = made;
     }
     return rc;
@@ -424,7 +451,7 @@ static int find_in_table(struct procedures *p, const char *name, size_t n, struc
     if (step == SQLITE_ROW && (!is_kept(*place, name, n) || !is_as_before(*place, p->find))) {
         procedures_forget(*place);
         *place = NULL;
-        rc = procedures_load(name, n, text_of(p->find, 0, false), text_of(p->find, 1, true), place, e);
+        rc = procedures_load(p, name, n, text_of(p->find, 0, false), text_of(p->find, 1, true), place, e);
     } else if (step != SQLITE_ROW && step != SQLITE_DONE && step != SQLITE_ERROR) {
         rc = sql_error(p->db, step, "reading a procedure", e);
     }
@@ -454,18 +481,19 @@ int procedures_find(struct procedures *p, const char *name, size_t n, struct pro
 void procedures_guard(struct procedure *p, bool guarded)
 {
     if (p->guarded != guarded) {
-        forget_statements(p);
+        procedures_forget_statements(p);
         p->guarded = guarded;
     }
 }
 
-int procedures_keep(struct procedure *p, sqlite3_stmt *statement, const char *next, struct error *e)
+int procedures_keep(struct procedure *p, const struct procedure_statement *statement, const char *next,
+                    struct error *e)
 {
-    if (!array_grow(&p->statement, p->statements, &p->cap, sizeof(void *))) {
-        sqlite3_finalize(statement);
+    if (!array_grow(&p->statement, p->statements, &p->cap, sizeof *p->statement)) {
+        sqlite3_finalize(statement->compiled);
         return out_of_memory(e);
     }
-    p->statement[p->statements++] = statement;
+    p->statement[p->statements++] = *statement;
     p->next = next;
     return 0;
 }
@@ -495,25 +523,39 @@ static unsigned index_of(const struct procedure *p, const struct cursor *name)
     return i;
 }
 
-int procedures_check_parameters(const struct procedure *p, struct error *e)
+/* Whether INTO gives NAME a value before statement I. */
+static bool is_set_before(const struct procedure *p, unsigned i, const struct cursor *name)
 {
-    for (unsigned i = 0; i < p->statements; i++) {
-        for (int k = 1; k <= sqlite3_bind_parameter_count(p->statement[i]); k++) {
-            const char *used = sqlite3_bind_parameter_name(p->statement[i], k);
-            bool named = used != NULL && *used != '?';
-            const struct cursor name = named ? cursor_of(used + 1, strlen(used + 1)) : cursor_of(NULL, 0);
+    for (unsigned k = 0; k < i; k++) {
+        struct cursor into = p->statement[k].call.into, one;
 
-            if (!named || (p->infers && index_of(p, &name) == p->parameters && *used != ':')) {
-                return error_set(e, Q_INVALID, "invalid: %s uses the parameter %.100s: write it as :NAME",
-                                 p->name, used != NULL ? used : "?");
+        while (call_statement_next_into(&into, &one)) {
+            if (cursor_left(&one) == cursor_left(name) && memcmp(one.p, name->p, cursor_left(name)) == 0) {
+                return true;
             }
-            if (index_of(p, &name) == p->parameters && strcmp(used, ":" PROCEDURES_CALL) != 0) {
-                return error_set(
-                    e, Q_INVALID,
-                    "invalid: %s uses %.100s, which is not in its list of parameters \"%.100s\": "
-                    "give a new list with --parameters",
-                    p->name, used, p->source);
-            }
+        }
+    }
+    return false;
+}
+
+int procedures_check_parameters(const struct procedure *p, unsigned i, sqlite3_stmt *compiled,
+                                struct error *e)
+{
+    for (int k = 1; k <= sqlite3_bind_parameter_count(compiled); k++) {
+        const char *used = sqlite3_bind_parameter_name(compiled, k);
+        bool named = used != NULL && *used != '?';
+        const struct cursor name = named ? cursor_of(used + 1, strlen(used + 1)) : cursor_of(NULL, 0);
+        bool is_known = named && (index_of(p, &name) < p->parameters || is_set_before(p, i, &name));
+
+        if (!named || (p->infers && !is_known && *used != ':')) {
+            return error_set(e, Q_INVALID, "invalid: %s uses the parameter %.100s: write it as :NAME",
+                             p->name, used != NULL ? used : "?");
+        }
+        if (!is_known && strcmp(used, ":" PROCEDURES_CALL) != 0) {
+            return error_set(e, Q_INVALID,
+                             "invalid: %s uses %.100s, which is not in its list of parameters \"%.100s\": "
+                             "give a new list with --parameters",
+                             p->name, used, p->source);
         }
     }
     return 0;
@@ -626,6 +668,62 @@ bool call_statement_read(const struct token_statement *s, struct call_statement 
     } else if (call.name_len == 0 || (at != behind && !token_is_byte(&t, ';'))) {
         return false;
     }
+    *ret_call = call;
+    return true;
+}
+
+bool call_statement_next_into(struct cursor *into, struct cursor *ret_name)
+{
+    const char *at = (const char *)into->p;
+    struct token t;
+
+    while (cursor_left(into) > 0 && token_next(&at, (const char *)into->end, &t)) {
+        if (*t.p == ':') {
+            into->p = (const uint8_t *)at;
+            *ret_name = cursor_of(t.p + 1, t.n - 1);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether ":NAME, ..." is all that stands from AT to the END of a statement. */
+static bool is_list_of_names(const char *at, const char *end)
+{
+    unsigned tokens = 0;
+    struct token t;
+
+    for (; token_next(&at, end, &t) && !token_is_byte(&t, ';'); tokens++) {
+        const struct token word = {TOKEN_WORD, t.p + 1, t.n - 1};
+        bool is_name = t.kind == TOKEN_OTHER && *t.p == ':' && t.n > 1 && !token_is(&word, PROCEDURES_CALL);
+
+        if (tokens % 2 == 0 ? !is_name : !token_is_byte(&t, ',')) {
+            return false;
+        }
+    }
+    return tokens % 2 == 1 && tokens < 2 * PROCEDURES_PARAMETERS_MAX;
+}
+
+bool call_statement_read_nested(const struct token_statement *s, struct call_statement *ret_call)
+{
+    struct token_statement head = *s;
+    struct cursor into = cursor_of(NULL, 0);
+    struct call_statement call;
+    const char *at = s->from;
+    struct token t;
+
+    while (token_next(&at, s->to, &t)) {
+        if (token_is(&t, "into") && is_list_of_names(at, s->to)) {
+            into = cursor_of(at, (size_t)(s->to - at));
+            break;
+        }
+        head.to = at;
+    }
+    if (!call_statement_read(&head, &call) || call.explains) {
+        return false;
+    }
+    call.arguments = call.arguments != NULL ? call.arguments : "";
+    call.into = into;
     *ret_call = call;
     return true;
 }

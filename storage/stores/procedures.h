@@ -10,7 +10,8 @@
  * value, takes numbers, also as text, and NULL. PARAMETERS NULL: those that BODY uses, all of them required.
  * BODY is statements, which use them as :queue, :max, ...; :call stands for a number that is drawn for each
  * call (call_functions.h). The statements are compiled when they first run, and kept as long as the table
- * says the same. */
+ * says the same. From ABILITY_NESTED_CALLS on a statement may be "CALL NAME(ARGUMENT, ...) INTO :NAME, ...":
+ * the statements behind it have the first row of the answer under these names. */
 #ifndef QUORATE_STORAGE_STORES_PROCEDURES_H
 #define QUORATE_STORAGE_STORES_PROCEDURES_H
 
@@ -26,12 +27,31 @@
 #define PROCEDURES_TABLE_SQL                                                                                 \
     "CREATE TABLE IF NOT EXISTS " PROCEDURES_TABLE "(name TEXT PRIMARY KEY, parameters TEXT,"                \
     " body TEXT NOT NULL) WITHOUT ROWID"
-#define PROCEDURES_CALL "call" /* no parameter may have this name */
-#define PROCEDURES_NO_CALL                                                                                   \
-    "a procedure cannot contain CALL: send the calls in one transaction, or copy their SQL (quorate "        \
-    "procedure show NAME)"
+#define PROCEDURES_CALL    "call" /* no parameter may have this name */
+#define PROCEDURES_NO_CALL "a procedure cannot contain CALL until all members are upgraded"
 
-enum { PROCEDURES_KEPT = 64, PROCEDURES_PARAMETERS_MAX = 64, PROCEDURES_NAME_MAX = 128 };
+enum {
+    PROCEDURES_KEPT = 64,
+    PROCEDURES_PARAMETERS_MAX = 64,
+    PROCEDURES_NAME_MAX = 128,
+    PROCEDURES_DEPTH_MAX = 8,     /* that run inside of each other */
+    PROCEDURES_NESTED_MAX = 1000, /* calls that one call of a client makes, at all depths */
+};
+
+/* All is borrowed from the SQL. */
+struct call_statement {
+    const char *name;
+    size_t name_len;
+    const char *arguments; /* between the brackets; NULL: none, and the parameters are the request's */
+    size_t arguments_len;
+    bool explains;      /* EXPLAIN CALL: it is to be compiled only */
+    struct cursor into; /* behind INTO; for call_statement_next_into() */
+};
+
+struct procedure_statement {
+    sqlite3_stmt *compiled; /* NULL: it is CALL */
+    struct call_statement call;
+};
 
 struct procedure_parameter {
     const char *name;
@@ -47,7 +67,7 @@ struct procedure {
     struct procedure_parameter parameter[PROCEDURES_PARAMETERS_MAX];
     unsigned parameters;
     char *words; /* what PARAMETER points to */
-    sqlite3_stmt **statement;
+    struct procedure_statement *statement;
     unsigned statements;
     size_t cap;
     const char *next; /* in BODY: behind the last statement that was compiled */
@@ -59,6 +79,8 @@ struct procedure {
     bool null_is_default;            /* of a parameter that has one */
     bool made;                       /* it was when the statements were compiled */
     bool guarded;                    /* they were compiled with a look at permissions */
+    bool runs;                       /* set by the user of procedures_find(): it stays kept */
+    struct procedure *caller;        /* while it runs; NULL: a client */
 };
 
 /* Those of one connection; memory of the caller, its fields are private. Zeroed until init. */
@@ -78,9 +100,10 @@ void procedures_use_rules(struct procedures *p, uint8_t rules);
 /* A zeroed struct may be closed. */
 void procedures_close(struct procedures *p);
 
-/* The procedure of this name, as the table has it now; borrowed until the next call. The authorizer must
- * trust the caller. Errors: Q_NOT_FOUND, with the nearest name, or the tables of its store or their additions
- * are still to be made; Q_SQL its parameters are wrong; SQLite's. */
+/* The procedure of this name, as the table has it now; borrowed until the next call, or while it runs. None
+ * of this name may be running. The authorizer must trust the caller. Errors: Q_NOT_FOUND, with the nearest
+ * name, or the tables of its store or their additions are still to be made; Q_SQL its parameters are wrong;
+ * SQLite's. */
 int procedures_find(struct procedures *p, const char *name, size_t n, struct procedure **ret_procedure,
                     struct error *e);
 /* The SQL that makes what the database lacks for a store's procedure: its tables with their additions, or
@@ -88,11 +111,16 @@ int procedures_find(struct procedures *p, const char *name, size_t n, struct pro
 struct stores_text procedures_lack(const struct procedures *p, const struct stores_procedure *one);
 /* The statements of P are to be compiled with a look at permissions, or without. */
 void procedures_guard(struct procedure *p, bool guarded);
+/* The statements of P are to be compiled again. */
+void procedures_forget_statements(struct procedure *p);
 /* Keeps STATEMENT, the next one of BODY, which ends at NEXT. Errors: Q_NOMEM; then it is finalized. */
-int procedures_keep(struct procedure *p, sqlite3_stmt *statement, const char *next, struct error *e);
+int procedures_keep(struct procedure *p, const struct procedure_statement *statement, const char *next,
+                    struct error *e);
 
-/* Q_INVALID: a statement that P keeps uses a parameter that no call can give it; the text names it. */
-int procedures_check_parameters(const struct procedure *p, struct error *e);
+/* COMPILED is statement I of P, or the SELECT of its arguments. Q_INVALID: it uses a parameter that no call
+ * can give it; the text names it. */
+int procedures_check_parameters(const struct procedure *p, unsigned i, sqlite3_stmt *compiled,
+                                struct error *e);
 
 /* Appends the parameters of a call to VALUES (command_put_parameter()): those GIVEN, COUNT of them, by name
  * or in their order, and what the others are without. ret_count: how many there are. Errors: Q_INVALID: one
@@ -102,18 +130,15 @@ int procedures_arguments(const struct procedure *p, struct cursor given, uint32_
 
 /* ---- "CALL NAME(ARGUMENT, ...)", which SQLite does not know ---- */
 
-struct call_statement {
-    const char *name;
-    size_t name_len;
-    const char *arguments; /* between the brackets; NULL: none, and the parameters are the request's */
-    size_t arguments_len;
-    bool explains; /* EXPLAIN CALL: it is to be compiled only */
-};
-
 /* Whether the statement begins with CALL or EXPLAIN CALL. */
 bool call_statement_is(const struct token_statement *s);
 /* Only of such a statement. False: the rest is wrong. */
 bool call_statement_read(const struct token_statement *s, struct call_statement *ret_call);
+/* The same in a procedure: INTO may follow, EXPLAIN is wrong, and a call without brackets has no arguments.
+ */
+bool call_statement_read_nested(const struct token_statement *s, struct call_statement *ret_call);
+/* The next name of INTO, without its colon. False: there is none. */
+bool call_statement_next_into(struct cursor *into, struct cursor *ret_name);
 /* The SELECT of its arguments, to be freed; NULL: no memory. NAMES has PROCEDURES_PARAMETERS_MAX places: that
  * of an argument "NAME => VALUE" gets the name, borrowed from CALL. NAMES NULL: no argument has one. */
 char *call_statement_select(const struct call_statement *call, struct cursor *names);

@@ -1,6 +1,9 @@
 /* What statements may do whose sender may not do everything: on the writer and on a reader. */
 #include "storage/command/rights.h"
 
+#include "storage/command/batch.h"
+#include "storage/command/follow_rights.h"
+#include "storage/command/statement_rights.h"
 #include "tests/unit/storage/kit.h"
 
 enum { READ = RIGHT_QUERY, WRITE = RIGHT_QUERY | RIGHT_EXECUTE };
@@ -153,6 +156,142 @@ KIT_TEST(procedures_of_the_audit_and_of_rules_need_more_than_to_write, set_up)
         expect_denied(k, each[i].sql, WRITE, "*");
         expect_allowed(k, each[i].sql, each[i].right, "");
     }
+}
+
+KIT_TEST(a_call_needs_no_permission_for_what_its_procedure_calls, set_up)
+{
+    RUN(k, "INSERT INTO stored_procedures(name, body) VALUES ('inner', 'INSERT INTO t VALUES (2)'),"
+           " ('outer', 'CALL inner; CALL kv.put(''n'', ''k'', 1); CALL queue.put(''q'', 1)'),"
+           " ('reads', 'CALL y'), ('writes', 'CALL y; CALL inner')");
+
+    expect_allowed(k, "CALL outer", 0, "outer");
+    expect_denied(k, "CALL outer; CALL inner", 0, "outer");
+    expect_denied(k, "CALL outer", 0, "inner");
+    expect_allowed(k, "CALL reads", READ, "");
+    expect_denied(k, "CALL writes", READ, "");
+
+    expect_read(k, "SELECT count(*) AS n FROM t", "rows n | 2");
+}
+
+KIT_TEST(a_procedure_gains_no_permission_by_a_call, set_up)
+{
+    static const char *const bodies[] = {
+        "CALL audit.list()",
+        "CALL job.set(''y'', ''1h'')",
+        "CALL queue.put(''q'', (SELECT max(statement) FROM quorate_audit))",
+        "CALL queue.put(''q'', 1); SELECT * FROM quorate_audit",
+        "CALL y; DELETE FROM stored_procedures",
+    };
+    char sql[200];
+
+    for (size_t i = 0; i < sizeof bodies / sizeof bodies[0]; i++) {
+        snprintf(sql, sizeof sql, "REPLACE INTO stored_procedures VALUES ('p', NULL, '%s')", bodies[i]);
+        RUN(k, sql);
+        expect_denied(k, "CALL p", RIGHT_ALL, "");
+        expect_denied(k, "EXPLAIN CALL p", RIGHT_ALL, "");
+    }
+}
+
+TEST_CASE(only_a_call_with_values_needs_neither_query_nor_execute)
+{
+    static const struct {
+        const char *sql;
+        uint32_t needed;
+    } each[] = {
+        {"CALL a.b-c; call \"d(\" ( ) ; -- SELECT", 0},
+        {"CALL p(?, ?2, :a, @b, $c, -1.5e+3, 'it''s; FROM t', x'00', NULL, true, from => 1)", 0},
+        {"BEGIN IMMEDIATE; CALL p; COMMIT; ROLLBACK", 0},
+        {"CALL p((SELECT a FROM t))", RIGHT_QUERY},
+        {"CALL p(a FROM t)", RIGHT_QUERY},
+        {"CALL p(1 IN t)", RIGHT_QUERY},
+        {"CALL p(?1in e)", RIGHT_QUERY},
+        {"CALL p(0x1in e)", RIGHT_QUERY},
+        {"CALL p(1) FROM (t)", RIGHT_QUERY},
+        {"CALL p(zeroblob(9))", RIGHT_QUERY},
+        {"CALL p; SELECT count(*) FROM t; VALUES (1)", RIGHT_QUERY},
+        {"CALL p; DELETE FROM t", RIGHT_EXECUTE},
+        {"WITH x AS (SELECT 1) DELETE FROM t", RIGHT_EXECUTE},
+        {"PRAGMA foreign_keys = OFF; CALL p", RIGHT_EXECUTE},
+        {"SAVEPOINT s", RIGHT_EXECUTE},
+        {"SELECT $a('); DELETE FROM t; --')", RIGHT_EXECUTE},
+    };
+    for (size_t i = 0; i < sizeof each / sizeof each[0]; i++) {
+        if (statement_rights_needed(kit_cursor(each[i].sql)) != each[i].needed) {
+            fail_msg("%s", each[i].sql);
+        }
+    }
+}
+
+/* Static until the next call. */
+static struct rights following(const char *permission)
+{
+    static uint8_t bytes[200];
+    struct buf calls = {.max = sizeof bytes};
+
+    buf_put_bytes(&calls, "orders", sizeof "orders"); /* call:orders */
+    assert_int_equal(follow_rights_put(&calls, permission, NULL), 0);
+    memcpy(bytes, calls.data, calls.len);
+    struct rights rights = {.calls = cursor_of(bytes, calls.len)};
+    buf_close(&calls);
+    return rights;
+}
+
+TEST_CASE(a_permission_to_follow_covers_its_table_or_the_keys_below_its_prefix)
+{
+    static const struct {
+        const char *permission, *name, *prefix; /* PREFIX NULL: a table */
+        bool allows;
+    } each[] = {
+        {"follow:Users", "users", NULL, true},       {"follow:users", "users2", NULL, false},
+        {"follow:users", "orders", NULL, false},     {"follow:users", "users", "", false},
+        {"follow:shop_*", "shop_items", NULL, true}, {"follow:shop_*", "shop", NULL, false},
+        {"follow:*", "users", NULL, true},           {"follow:*", "Quorate_kv", NULL, false},
+        {"follow-keys:app", "app", "", true},        {"follow-keys:app/", "app", "a", true},
+        {"follow-keys:app", "app2", "", false},      {"follow-keys:app", "app", NULL, false},
+        {"follow-keys:app/a/", "app", "a/", true},   {"follow-keys:app/a/", "app", "a/b", true},
+        {"follow-keys:app/a/", "app", "a", false},   {"follow-keys:app/a/", "app", "A/", false},
+    };
+    for (size_t i = 0; i < sizeof each / sizeof each[0]; i++) {
+        const struct rights rights = following(each[i].permission);
+        const char *prefix = each[i].prefix;
+
+        if (follow_rights_allow(&rights, prefix != NULL ? FOLLOW_KEYS : FOLLOW_TABLE,
+                                kit_cursor(each[i].name),
+                                kit_cursor(prefix != NULL ? prefix : "")) != each[i].allows) {
+            fail_msg("row %zu: %s", i, each[i].permission);
+        }
+    }
+}
+
+static const char *answer_to_follower(struct kit *k, const char *sql)
+{
+    const struct rights rights = following("follow:t");
+    struct buf b = REQUEST(sql);
+
+    command_set_rights(&b, &rights);
+    return kit_answer(k, b);
+}
+
+static void set_up_feeds_by_rules_1(struct kit *k)
+{
+    kit_open_file(k);
+    k->rules = BATCH_RULES_1;
+    RUN(k, "CREATE TABLE t (a); CREATE TABLE u (a)", "CALL changes.enable('t'); CALL changes.enable('u')",
+        "INSERT INTO t VALUES ('mine')");
+}
+
+KIT_TEST(an_account_reads_the_changes_of_the_table_that_it_may_follow, set_up_feeds_by_rules_1)
+{
+    assert_true(denied(answer_to_follower(k, "CALL changes.read('t')")));
+
+    k->rules = BATCH_RULES_2;
+
+    assert_says(answer_to_follower(k, "CALL changes.read(max => 9, table => 'T')"), "mine");
+    assert_says(answer_to_follower(k, "CALL changes.read.ready('t')"), "rows");
+    assert_true(denied(answer_to_follower(k, "CALL changes.read('u')")));
+    assert_true(denied(answer_to_follower(k, "CALL changes.read(group => 't', table => 'u')")));
+    assert_true(denied(answer_to_follower(k, "CALL changes.disable('t')")));
+    assert_true(denied(answer_to_follower(k, "CALL log.read('changes.u')")));
 }
 
 TEST_CASE(rights_can_be_set_again_and_come_before_key_and_sender)

@@ -10,6 +10,9 @@ static void set_up(struct kit *k)
                    "CREATE VIEW v AS SELECT a FROM t; CREATE VIRTUAL TABLE f USING fts5(a);"
                    "CREATE TRIGGER copies AFTER INSERT ON u BEGIN INSERT INTO log VALUES(new.a); END");
     kit_execute(k, "CALL log.append('l', 1)");
+    RUN(k, "CREATE TABLE stored_procedures(name PRIMARY KEY, parameters, body)",
+        "INSERT INTO stored_procedures(name, body) VALUES('self', 'CALL self'),"
+        " ('outer', 'SELECT 1; CALL log.read((SELECT a FROM u)) INTO :at')");
 }
 
 static struct touched_tables tables_of(struct kit *k, const char *sql)
@@ -43,7 +46,12 @@ KIT_TEST(a_read_is_touched_by_changes_of_its_tables_alone, set_up)
         {"SELECT * FROM u", "ALTER TABLE u ADD COLUMN b", true},
         {"PRAGMA user_version", "PRAGMA user_version = 7", true},
         {"SELECT * FROM quorate_kv", "INSERT INTO t VALUES(1, 2)", false},
-        {"CALL log.read('l')", "INSERT INTO t VALUES(1, 2)", true}, /* its arguments may read anything */
+        {"CALL log.read('l')", "INSERT INTO t VALUES(1, 2)", false},
+        {"CALL log.read((SELECT a FROM t))", "INSERT INTO t VALUES(1, 2)", true},
+        {"CALL outer", "CALL log.append('l', 2)", true},
+        {"CALL outer", "INSERT INTO u(a) VALUES(1)", true},
+        {"CALL outer", "INSERT INTO t VALUES(1, 2)", false},
+        {"CALL self", "INSERT INTO t VALUES(1, 2)", true},
         {"CALL log.read", "INSERT INTO t VALUES(1, 2)", false},
         {"CALL log.read", "CALL log.append('l', 2)", true},
     };

@@ -285,6 +285,21 @@ SCENE_TEST(a_call_is_tried_if_its_procedure_may_take_long)
     expect_end(s, changed, TRIAL_PASSED);
 }
 
+SCENE_TEST(a_call_is_tried_if_one_inside_of_it_may_take_long_or_there_are_many)
+{
+    RUN(&s->k, "CREATE TABLE stored_procedures(name PRIMARY KEY, parameters, body)",
+        "INSERT INTO stored_procedures(name, body) VALUES('put', 'CALL queue.put(1, 2) INTO :id; SELECT "
+        ":id'),"
+        " ('four', 'CALL put; CALL put; CALL put; CALL put'), ('eight', 'CALL four; CALL four'),"
+        " ('clear', 'DELETE FROM t'), ('calls_clear', 'CALL put; CALL clear'), ('self', 'CALL self'),"
+        " ('counts', 'CALL queue.put(1, (SELECT count(*) FROM t))')");
+
+    static const char *const brief[] = {"CALL four", "CALL four; CALL four; CALL four", NULL};
+    static const char *const others[] = {"CALL eight", "CALL calls_clear", "CALL counts", "CALL self", NULL};
+    expect_end(s, brief, TRIAL_BOUNDED);
+    expect_end(s, others, TRIAL_PASSED);
+}
+
 static uint64_t shape(const char *sql)
 {
     struct buf b = EXECUTE(sql);
