@@ -1,6 +1,8 @@
 /* account hash, account token: values for the file of accounts. */
+#include <jansson.h>
 #include <sodium.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -8,6 +10,7 @@
 #include "cli/common/command.h"
 #include "cli/net/credentials.h"
 #include "cli/setup/setup_files.h"
+#include "http/access/accounts.h"
 
 enum { TOKEN_BYTES = 32 };
 
@@ -27,11 +30,42 @@ static int run_hash(const struct args *a, struct error *e)
     return rv;
 }
 
+static const struct args_option token_options[] = {
+    {"perm", ARGS_TEXT, "PERMISSION",
+     .help = "such as execute, call:NAME or follow:TABLE, in place of query; may be repeated"},
+};
+
+/* The values of --perm as a JSON array, to be freed. Errors: Q_INVALID: a node would refuse them; Q_NOMEM. */
+static int list_permissions(const struct args *a, char **ret_json, struct error *e)
+{
+    json_t *all = args_given(a, "perm") ? json_array() : json_pack("[s]", "query");
+    struct buf calls = {.max = ACCOUNTS_CALLS_MAX};
+    const char *name;
+    uint32_t bits = 0;
+    int rv = 0;
+
+    for (unsigned i = 0; rv == 0 && (name = args_value(a, "perm", i)) != NULL; i++) {
+        rv = accounts_take_permission(name, &bits, &calls, e);
+        if (rv == 0 && (calls.failed != Q_OK || json_array_append_new(all, json_string(name)) != 0)) {
+            rv = error_set(e, Q_INVALID,
+                           "the names in permissions must be UTF-8, and have at most %d bytes in all",
+                           ACCOUNTS_CALLS_MAX);
+        }
+    }
+    if (rv == 0 && (*ret_json = json_dumps(all, 0)) == NULL) {
+        rv = error_set(e, Q_NOMEM, "out of memory");
+    }
+    buf_close(&calls);
+    json_decref(all);
+    return rv;
+}
+
 static int run_token(const struct args *a, struct error *e)
 {
     const char *name = a->words[0];
     unsigned char bytes[TOKEN_BYTES], digest[crypto_hash_sha256_BYTES];
     char token[2 * sizeof bytes], hash[2 * sizeof digest + 1];
+    char *permissions = NULL;
     struct stat st;
 
     if (name[0] == '\0' || strpbrk(name, "\"\\:") != NULL) { /* it goes into a line of JSON as it is */
@@ -41,6 +75,9 @@ static int run_token(const struct args *a, struct error *e)
     if (sodium_init() < 0) {
         return error_set(e, Q_IO, "there are no random numbers");
     }
+    if (list_permissions(a, &permissions, e) != 0) {
+        return e->code == Q_INVALID ? OUTCOME_USAGE : (int)e->code;
+    }
     randombytes_buf(bytes, sizeof bytes);
     sodium_bin2base64(token, sizeof token, bytes, sizeof bytes, sodium_base64_VARIANT_URLSAFE_NO_PADDING);
     crypto_hash_sha256(digest, (const unsigned char *)token, strlen(token));
@@ -49,14 +86,15 @@ static int run_token(const struct args *a, struct error *e)
         fchmod(STDOUT_FILENO, SETUP_OWNER); /* as --token-file demands it; which says so if this fails */
     }
     if (args_flag(a, "json")) {
-        printf("{\"token\":\"%s\",\"token_sha256\":\"%s\"}\n", token, hash);
+        printf("{\"token\":\"%s\",\"token_sha256\":\"%s\",\"perms\":%s}\n", token, hash, permissions);
     } else {
         printf("%s\n", token);
         fprintf(stderr,
                 "for the file of accounts, with the permissions that it needs:\n"
-                "{\"username\": \"%s\", \"token_sha256\": \"%s\", \"perms\": [\"query\"]}\n",
-                name, hash);
+                "{\"username\": \"%s\", \"token_sha256\": \"%s\", \"perms\": %s}\n",
+                name, hash, permissions);
     }
+    free(permissions);
     return 0;
 }
 
@@ -69,6 +107,6 @@ const struct command account_commands[] = {
      "The token goes to standard output: > FILE, which only you can read then, and later\n"
      "--token-file FILE. The line for the file of accounts goes to standard error; the token\n"
      "cannot be read out of it.\n",
-     .words_min = 1, .offline = true, .run = run_token},
+     COMMAND_OPTIONS(token_options), .words_min = 1, .offline = true, .run = run_token},
     {.name = NULL},
 };

@@ -182,7 +182,8 @@ static void send_steps(struct runner *r, struct cursor steps, uint32_t count, bo
         only_reads = only_reads && (step.kind == STEP_READ || (step.options & STEP_DESCRIBES) != 0);
         surely_writes = surely_writes || step.kind == STEP_WRITE;
     }
-    r->writes = !reads && !only_reads && stream_run_may_write(&a->run);
+    r->writes = !reads && !only_reads &&
+                (stream_run_may_write(&a->run) || stream_run_may_call(&a->run, steps, count));
     buf_clear(&a->command);
     command_put_sql(&a->command, r->writes ? COMMAND_SQL_REQUEST : COMMAND_SQL_QUERY,
                     r->batch > 0 ? COMMAND_TRANSACTION : 0, count);

@@ -14,6 +14,7 @@
 #include "base/spelling.h"
 #include "env/text_file.h"
 #include "env/tls.h"
+#include "storage/command/follow_rights.h"
 
 enum {
     ACCOUNTS_MAX = 10000,
@@ -111,8 +112,7 @@ static bool is_of_rqlite(const char *name)
     return false;
 }
 
-static int take_permission(struct reader *r, const char *at, struct account *a, struct buf *calls,
-                           const char *name)
+int accounts_take_permission(const char *name, uint32_t *bits, struct buf *calls, struct error *e)
 {
     struct spelling meant = {.word = name, .n = strlen(name)};
     const struct right_row *rows = rights_table();
@@ -121,9 +121,12 @@ static int take_permission(struct reader *r, const char *at, struct account *a, 
         buf_put_bytes(calls, name + strlen(RIGHTS_CALL), strlen(name + strlen(RIGHTS_CALL)) + 1);
         return 0;
     }
+    if (follow_rights_is(name)) {
+        return follow_rights_put(calls, name, e);
+    }
     for (unsigned i = 0; i < RIGHTS_COUNT; i++) {
         if (strcmp(rows[i].name, name) == 0) {
-            a->rights.bits |= 1U << i;
+            *bits |= 1U << i;
             return 0;
         }
         spelling_try(&meant, rows[i].name);
@@ -131,7 +134,7 @@ static int take_permission(struct reader *r, const char *at, struct account *a, 
     if (is_of_rqlite(name)) {
         return 0;
     }
-    return refuse_at(r, at, "unknown permission \"%.40s\"%s%s%s", name,
+    return error_set(e, Q_INVALID, "unknown permission \"%.40s\"%s%s%s", name,
                      meant.best != NULL ? "; did you mean \"" : "", meant.best != NULL ? meant.best : "",
                      meant.best != NULL ? "\"?" : "");
 }
@@ -141,15 +144,20 @@ static int take_permissions(struct reader *r, const char *at, struct account *a,
     struct buf calls;
     int rc = json_is_array(perms) ? 0 : refuse_at(r, at, "\"perms\" is not an array of permissions");
 
-    buf_init(&calls, RIGHTS_CALLS_MAX / 2); /* as many can come from everybody */
+    buf_init(&calls, ACCOUNTS_CALLS_MAX);
     for (size_t i = 0; rc == 0 && i < json_array_size(perms); i++) {
         const char *name = json_string_value(json_array_get(perms, i));
+        struct error why;
 
-        rc = name != NULL ? take_permission(r, at, a, &calls, name)
-                          : refuse_at(r, at, "\"perms\" has a value that is not a text");
+        if (name == NULL) {
+            rc = refuse_at(r, at, "\"perms\" has a value that is not a text");
+        } else if (accounts_take_permission(name, &a->rights.bits, &calls, &why) != 0) {
+            rc = refuse_at(r, at, "%s", why.text);
+        }
     }
     if (rc == 0 && calls.failed != Q_OK) {
-        rc = refuse_at(r, at, "the names of procedures have more than %d bytes", RIGHTS_CALLS_MAX / 2);
+        rc = refuse_at(r, at, "the names of procedures, tables and keys have more than %d bytes",
+                       ACCOUNTS_CALLS_MAX);
     }
     if (rc == 0) {
         size_t n;

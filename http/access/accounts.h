@@ -15,6 +15,7 @@ enum {
     ACCOUNTS_DIGEST_BYTES = 16,
     ACCOUNTS_TOKEN_BYTES = 32,
     ACCOUNTS_NAME_MAX = 128,
+    ACCOUNTS_CALLS_MAX = RIGHTS_CALLS_MAX / 2, /* bytes; as many can come from everybody */
     ACCOUNTS_FILE_MAX = 4 * 1024 * 1024
 };
 
@@ -63,6 +64,8 @@ int accounts_read(const char *path, struct accounts **ret_accounts, struct error
 /* The same for N bytes; WHERE is for errors. */
 int accounts_parse(const char *text, size_t n, const char *where, struct accounts **ret_accounts,
                    struct error *e);
+/* Adds the permission NAME to the BITS or the CALLS of a struct rights. Errors: Q_INVALID. */
+int accounts_take_permission(const char *name, uint32_t *bits, struct buf *calls, struct error *e);
 /* Threads: loop only, as are the next ones. */
 struct accounts *accounts_hold(struct accounts *a);
 void accounts_release(struct accounts *a); /* NULL is fine */

@@ -10,6 +10,8 @@
 #include "http/api/params.h"
 #include "http/api/path_form.h"
 #include "http/api/refusal.h"
+#include "storage/command/follow_rights.h"
+#include "storage/command/statement_rights.h"
 #include "storage/stores/procedures.h"
 
 /* As rqlite's clients see it. */
@@ -26,7 +28,7 @@ struct undecided {
 
 enum { CALLED_MAX = PROCEDURES_NAME_MAX * 3 + 1 };
 
-/* The procedure that R's path names. Returns the length of its name; 0: the path names none. */
+/* The procedure or table that R's path names. Returns the length of its name; 0: the path names none. */
 static size_t read_called(struct http_request *r, char ret_name[CALLED_MAX])
 {
     const char *path = api_path_rest(r);
@@ -43,13 +45,48 @@ static bool may_call(const struct rights *rights, struct http_request *r)
     size_t n = read_called(r, name);
 
     return (rights->bits & (RIGHT_ALL | RIGHT_QUERY | RIGHT_EXECUTE)) != 0 ||
-           (n > 0 && rights_name_call(rights, name, n));
+           (n > 0 && (rights_name_call(rights, name, n) || follow_rights_name_call(rights, name, n)));
+}
+
+static bool may_follow_table(const struct rights *rights, struct http_request *r)
+{
+    char name[CALLED_MAX];
+    size_t n = read_called(r, name);
+
+    return n > 0 && follow_rights_allow(rights, FOLLOW_TABLE, cursor_of(name, n), cursor_of(NULL, 0));
+}
+
+/* The handler then asks admission_covers(). */
+static bool may_send_calls(const struct rights *rights, UNUSED struct http_request *r)
+{
+    return cursor_left(&rights->calls) > 0;
+}
+
+/* Routes for which a permission with a name can replace those of the table of routes. */
+static const struct {
+    const char *path;
+    bool (*allows)(const struct rights *rights, struct http_request *r);
+} named_routes[] = {
+    {"/db/request", may_send_calls},           {"/v2/pipeline", may_send_calls},
+    {"/v3/pipeline", may_send_calls},          {"/v3/cursor", may_send_calls},
+    {"/v1/changes/{table}", may_follow_table},
+};
+
+static bool may_by_name(const struct rights *rights, const struct http_route *route, struct http_request *r)
+{
+    for (size_t i = 0; i < sizeof named_routes / sizeof named_routes[0]; i++) {
+        if (strcmp(named_routes[i].path, route->path) == 0) {
+            return named_routes[i].allows(rights, r);
+        }
+    }
+    return false;
 }
 
 static bool may(const struct rights *rights, const struct http_route *route, struct http_request *r)
 {
     return route->needs == NEEDS_NOTHING ||
-           (route->needs == NEEDS_CALL ? may_call(rights, r) : rights_have(rights, route->needs));
+           (route->needs == NEEDS_CALL ? may_call(rights, r)
+                                       : rights_have(rights, route->needs) || may_by_name(rights, route, r));
 }
 
 static void admission_release(void *account)
@@ -82,6 +119,22 @@ bool admission_lasts(struct api *api, struct http_request *r)
         now = login_accounts(api->login)->everybody;
     }
     return admission_judge(r, now) == HTTP_ADMITTED;
+}
+
+bool admission_is_by_name(struct http_request *r)
+{
+    const struct account *account = http_client(r);
+
+    return account != NULL && !rights_have(&account->rights, http_route_of(r)->needs);
+}
+
+bool admission_covers(struct api *api, struct http_request *r, uint32_t needed)
+{
+    if (!admission_lasts(api, r)) {
+        return false;
+    }
+    const struct account *account = http_client(r);
+    return !admission_is_by_name(r) || statement_rights_suffice(&account->rights, needed);
 }
 
 /* ---- what a connection has shown ---- */

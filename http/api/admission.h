@@ -1,6 +1,7 @@
 /* admission: whether a client may send what it sends: its account (login.h) has the permissions that the
- * table of routes asks for. It is decided when the head of a request is whole, and again when one that waits
- * goes on. What statements need beyond that, storage/ checks. Without accounts everybody may do everything.
+ * table of routes asks for, or one that names the procedure or table. It is decided when the head of a
+ * request is whole, and again when one that waits goes on. What statements need beyond that, storage/ checks.
+ * Without accounts everybody may do everything.
  *
  *     head --> nothing needed, or everybody may --> admitted
  *       `----> login --> permission there? --> admitted, or 401
@@ -21,5 +22,10 @@ void admission_deny(void *ctx, struct http_request *r, enum http_admission why);
 void admission_name_client(const struct http_request *r, char *ret_text, size_t size);
 /* Whether R, which was admitted, still would be: other accounts may count now. */
 bool admission_lasts(struct api *api, struct http_request *r);
+/* Whether R, of a route for SQL, was admitted only because its account may call some procedures. Its handler
+ * must then find out what its statements need (storage/command/statement_rights.h). */
+bool admission_is_by_name(struct http_request *r);
+/* admission_lasts(), and the account has the permissions of the route, or those NEEDED by R's statements. */
+bool admission_covers(struct api *api, struct http_request *r, uint32_t needed);
 
 #endif

@@ -15,6 +15,7 @@
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/hrana/pipeline_json.h"
+#include "storage/command/statement_rights.h"
 
 /* Bytes of a body, and of it and its outcomes together, that the loop handles itself. An outcome may have 16
  * times as many in JSON. */
@@ -28,6 +29,8 @@ struct hrana_request {
     struct cursor outcomes;
     struct buf kept_outcomes; /* for a thread */
     bool may_have_written;
+    bool by_name;               /* admission_is_by_name() */
+    uint32_t needed;            /* permissions of the steps, if BY_NAME; else both */
     struct error first_failure; /* of a statement; as under /db/, the headers tell of it */
     struct overflow overflow;
     struct buf body;
@@ -216,13 +219,30 @@ static void hrana_api_submit(struct hrana_request *h)
     replica_submit_stream(api->config.replica, &h->request);
 }
 
+/* An open transaction can have no CALL, so an account that may only call has no use for one. */
+static uint32_t needed_by(struct cursor steps)
+{
+    struct steps_summary summary;
+    uint32_t needed = steps_check(steps, &summary, NULL) != 0 || summary.opens ? RIGHT_QUERY : 0;
+    struct step step;
+
+    while (steps_next(&steps, &step)) {
+        needed |= step_is_statement(step.kind) ? statement_rights_needed(step.statement.sql) : 0;
+    }
+    return needed;
+}
+
 static int hrana_api_parse(void *x, struct error *e)
 {
     struct hrana_request *h = deferred_of(x);
     size_t n;
     const void *body = http_body(h->x.http, &n);
+    int rv = pipeline_parse(&h->pipeline, body, n, e);
 
-    return pipeline_parse(&h->pipeline, body, n, e);
+    if (rv == 0 && h->by_name) {
+        h->needed = needed_by(cursor_of(h->pipeline.steps.bytes.data, h->pipeline.steps.bytes.len));
+    }
+    return rv;
 }
 
 static void on_parsed(void *x, const struct error *failed)
@@ -231,7 +251,7 @@ static void on_parsed(void *x, const struct error *failed)
 
     if (failed != NULL) {
         hrana_api_refuse(h, refusal_status(failed->code), failed);
-    } else if (!admission_lasts(h->x.api, h->x.http)) {
+    } else if (!admission_covers(h->x.api, h->x.http, h->needed)) {
         admission_deny(h->x.api, h->x.http, HTTP_DENIED);
         hrana_api_release(h);
     } else {
@@ -271,6 +291,8 @@ static void hrana_api_run(struct api *api, struct http_request *r, bool is_curso
     metric_add(&api->metrics[is_cursor ? API_HRANA_CURSORS : API_HRANA_PIPELINES], 1);
     h->x.thread = ENV_REQUEST;
     h->pipeline.is_cursor = is_cursor;
+    h->by_name = admission_is_by_name(r);
+    h->needed = RIGHT_QUERY | RIGHT_EXECUTE;
     buf_init(&h->pipeline.steps.bytes, api->config.command_max);
     buf_init(&h->kept_outcomes, SIZE_MAX);
     buf_init(&h->body, api->config.reply_max);

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "http/api/admission.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"
 #include "http/api/refusal.h"
@@ -12,6 +13,7 @@
 #include "http/sql/sql_json.h"
 #include "storage/command/abilities.h"
 #include "storage/command/result.h"
+#include "storage/command/statement_rights.h"
 #include "storage/command/transaction_control.h"
 
 struct sql_exchange {
@@ -22,8 +24,10 @@ struct sql_exchange {
     int64_t sequence;    /* of a queued request; 0 for others */
     enum command_op op;
     bool qualifies; /* columns are called "table.column" */
+    bool by_name;   /* admission_is_by_name() */
     /* What understand() found. */
     uint32_t statements;
+    uint32_t needed; /* permissions, if BY_NAME; else both */
     bool disallowed, refused;
 };
 
@@ -197,6 +201,17 @@ static int64_t next_sequence(struct api *api)
     return ++api->sequence_number;
 }
 
+static uint32_t needed_by(const struct command *command)
+{
+    struct cursor next = command->statement;
+    uint32_t needed = 0;
+
+    for (uint32_t i = 0; i < command->statements; i++) {
+        needed |= statement_rights_needed(command_statement(&next).sql);
+    }
+    return needed;
+}
+
 /* The request as a command, ready for the log. */
 static int understand(struct exchange *x, struct error *e)
 {
@@ -210,7 +225,11 @@ static int understand(struct exchange *x, struct error *e)
     if (rv != 0 || s->statements == 0) {
         return rv == Q_NOT_FOUND ? error_set(e, Q_INVALID, "no statements") : rv;
     }
-    if (command_decode(x->command.data, x->command.len, &command, e) == 0 && pragma_disallowed_in(&command)) {
+    bool is_decoded = command_decode(x->command.data, x->command.len, &command, e) == 0;
+    if (is_decoded && s->by_name) {
+        s->needed = needed_by(&command);
+    }
+    if (is_decoded && pragma_disallowed_in(&command)) {
         s->disallowed = true;
     } else {
         s->refused = transaction_control_settle(&x->command, e) != 0;
@@ -226,6 +245,9 @@ static void understood(struct exchange *x, int rv, const struct error *e)
         exchange_refuse(x, e);
     } else if (s->statements == 0) {
         answer_nothing(s, NULL);
+    } else if (!admission_covers(x->api, x->http, s->needed)) {
+        admission_deny(x->api, x->http, HTTP_DENIED);
+        exchange_free(x);
     } else if (s->disallowed || s->refused) {
         s->failed = s->disallowed ? *ERROR_OF(Q_DENIED, "disallowed pragma") : *e;
         answer_nothing(s, s->failed.text);
@@ -262,6 +284,8 @@ static void sql_api_run(struct api *api, struct http_request *r, enum command_op
         return;
     }
     s->op = op;
+    s->by_name = admission_is_by_name(r);
+    s->needed = RIGHT_QUERY | RIGHT_EXECUTE;
     if (op == COMMAND_SQL_QUERY && read_wait(s, &e) != 0) {
         exchange_refuse(&s->x, &e);
         return;

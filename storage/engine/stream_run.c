@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "storage/command/statement_rights.h"
 #include "storage/command/token.h"
 #include "storage/sql/stream_settings.h"
 #include "storage/sqlite/sql_error.h"
@@ -34,6 +35,19 @@ bool stream_run_may_write(const struct stream_run *run)
 {
     return (run->stream.settings.flags & STREAM_QUERY_ONLY) == 0 &&
            (run->rights == NULL || rights_have(run->rights, RIGHT_EXECUTE));
+}
+
+bool stream_run_may_call(const struct stream_run *run, struct cursor steps, uint32_t count)
+{
+    /* Other settings would change what a procedure does. */
+    bool may = run->rights != NULL && cursor_left(&run->rights->calls) > 0 &&
+               (run->stream.settings.flags & ~STREAM_FOREIGN_KEYS_ON) == 0;
+    struct step step;
+
+    for (uint32_t i = 0; may && i < count && steps_next(&steps, &step); i++) {
+        may = statement_rights_suffice(run->rights, statement_rights_needed(step.statement.sql));
+    }
+    return may;
 }
 
 struct command_stream stream_run_settings(const struct stream_run *run, const struct step *step)

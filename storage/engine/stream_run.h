@@ -32,6 +32,9 @@ int stream_run_check(const struct stream_run *run, struct error *e);
 bool stream_run_next(struct stream_run *run, struct step *ret_step);
 /* Whether statements may write: the account has the permission, and query_only is off. */
 bool stream_run_may_write(const struct stream_run *run);
+/* Whether the first COUNT of STEPS may write without that permission: only their calls of procedures can, and
+ * the account has a permission call:NAME. */
+bool stream_run_may_call(const struct stream_run *run, struct cursor steps, uint32_t count);
 /* The settings for the command of STEP. */
 struct command_stream stream_run_settings(const struct stream_run *run, const struct step *step);
 /* Bytes that the result of the next step may have. */
