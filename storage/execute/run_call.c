@@ -375,7 +375,8 @@ static int make_store(struct run *run, const struct call_statement *call, struct
     int rc = run->run_text(run, cursor_of(sql, tables.n), &given, e);
     run_rights_guard_called(run);
     free(sql);
-    if (rc == RUN_FAILED) {
+    /* An account that may only read is told that. Older entries keep their answer. */
+    if (rc == RUN_FAILED && !(run->may_only_read && sql_can(run->s, ABILITY_NAMED_RIGHTS))) {
         char text[300];
 
         snprintf(text, sizeof text, "conflict: the store of %.*s cannot be made: %s", (int)call->name_len,

@@ -370,12 +370,19 @@ static int judge_rows(struct authorizer *a, const char *table, const char *insid
 static const struct {
     const char *name;
     uint32_t to_read, to_write; /* 0: no more. A table that no client may write has none */
+    bool is_addition;           /* by older rules it is a client's table */
 } protected_tables[] = {
-    {"quorate_answers", RIGHT_ALL, 0}, /* those of others */
-    {"quorate_audit", RIGHT_AUDIT, 0},   {"quorate_load", RIGHT_ALL, 0},
-    {"quorate_new_", RIGHT_ALL, 0},      {"quorate_parts", RIGHT_ALL, 0},
-    {"stored_jobs", 0, RIGHT_PROCEDURE}, {"stored_procedures", 0, RIGHT_PROCEDURE},
-    {"stored_rules", 0, RIGHT_PRIVACY},  {"stored_rule_status", 0, RIGHT_PRIVACY},
+    {"quorate_answers", RIGHT_ALL, 0, false}, /* those of others */
+    {"quorate_audit", RIGHT_AUDIT, 0, false},
+    {"quorate_load", RIGHT_ALL, 0, false},
+    {"quorate_new_", RIGHT_ALL, 0, false},
+    {"quorate_parts", RIGHT_ALL, 0, false},
+    {"stored_job_times", 0, RIGHT_PROCEDURE, true},
+    {"stored_jobs", 0, RIGHT_PROCEDURE, false},
+    {"stored_procedure_versions", 0, RIGHT_PROCEDURE, true},
+    {"stored_procedures", 0, RIGHT_PROCEDURE, false},
+    {"stored_rule_status", 0, RIGHT_PRIVACY, true},
+    {"stored_rules", 0, RIGHT_PRIVACY, false},
 };
 
 static bool is_called(const char *table, const char *name)
@@ -391,13 +398,11 @@ static int guard_table(struct authorizer *a, const char *table, bool writes, con
 {
     static const char own_trigger[] = "stored_jobs_end"; /* of stores/job.sql */
 
-    if (table != NULL && !a->sets_flags && is_called(table, "stored_rule_status")) {
-        return SQLITE_OK; /* by older rules it is a client's table */
-    }
     for (size_t i = 0; table != NULL && i < COUNT(protected_tables); i++) {
         uint32_t needed = writes ? protected_tables[i].to_write : protected_tables[i].to_read;
 
-        if (needed == 0 || !is_called(table, protected_tables[i].name)) {
+        if (needed == 0 || (protected_tables[i].is_addition && !a->sets_flags) ||
+            !is_called(table, protected_tables[i].name)) {
             continue;
         }
         if (inside != NULL && sqlite3_stricmp(inside, own_trigger) != 0) {

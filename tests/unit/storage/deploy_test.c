@@ -49,6 +49,30 @@ KIT_TEST(times_that_are_refused_change_nothing, open_with_procedure)
     expect_read(k, NEXT, "... | '2026-01-30 03:30:00'");
 }
 
+static struct buf with_rights(const char *sql, uint32_t bits)
+{
+    struct buf command = REQUEST(sql);
+
+    command_set_rights(&command, &(struct rights){.bits = bits});
+    return command;
+}
+
+KIT_TEST(times_and_versions_are_changed_only_with_the_permission_procedure, open_with_procedure)
+{
+    static const char *const writes[] = {"UPDATE stored_job_times SET next_at = 0",
+                                         "DELETE FROM stored_procedure_versions"};
+
+    for (size_t i = 0; i < 2; i++) {
+        expect_answer(k, with_rights(writes[i], RIGHT_EXECUTE), "error permission denied...");
+        expect_answer(k, with_rights(writes[i], RIGHT_EXECUTE | RIGHT_PROCEDURE), "write ...");
+    }
+}
+
+KIT_TEST(a_reader_that_calls_a_store_which_was_never_used_is_denied, kit_open_memory)
+{
+    expect_answer(k, with_rights("CALL queue.put('q', 1)", RIGHT_QUERY), "error permission denied...");
+}
+
 KIT_TEST(a_time_is_due_until_the_job_has_done_its_work, open_with_procedure)
 {
     RUN(k, "CALL job.set('p', at => '03:30')");
