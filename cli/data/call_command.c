@@ -13,6 +13,7 @@ enum { TARGET_MAX = 64 * 1024, BODY_MAX = 64 * 1024 * 1024 };
 static const struct args_option call_options[] = {
     COMMAND_QUIET,
     {"level", ARGS_TEXT, "LEVEL", "linearizable", 0, 0, "read level: none, weak, linearizable or strong"},
+    {"wait", ARGS_TIME, "TIME", NULL, 1, 3600000, "if the call finds nothing, wait this long until it does"},
     {"dry-run", .help = "print what it would answer, and change nothing"},
     COMMAND_KEY,
 };
@@ -72,10 +73,15 @@ static int call(const struct args *a, struct client *client, struct error *e)
     buf_init(&target, TARGET_MAX);
     percent_add(&target, "/v1/call/", a->words[0]);
     buf_printf(&target, "?level=%s%s", args_text(a, "level"), args_flag(a, "dry-run") ? "&dry_run" : "");
+    int64_t wait_ms = args_given(a, "wait") ? args_number(a, "wait") : 0;
+    if (wait_ms > 0) {
+        buf_printf(&target, "&wait=%" PRId64 "ms", wait_ms);
+    }
     const struct client_request request = {.method = "POST",
                                            .path = &target,
                                            .named = "the name",
                                            .json = parameters,
+                                           .timeout_ms = client->timeout_ms + (uint64_t)wait_ms,
                                            .policy = CLIENT_KEYED,
                                            .key = args_text(a, "idempotency-key")};
     int rv = answer_fetch(client, &request, &root, e);
