@@ -388,6 +388,12 @@ int quorate_kv_create(struct quorate *node, const char *ns, const void *key, siz
 int quorate_kv_get(struct quorate *node, enum quorate_level level, const char *ns, const void *key,
                    size_t key_len, void **ret_value, size_t *ret_len, uint64_t *ret_version,
                    struct quorate_error *error);
+/* Lets the key expire TTL_MS from now. It keeps its version. Unless ret_value is NULL, it also reads the key
+ * in the same step, as quorate_kv_get() does. QUORATE_NOT_FOUND: there is no such key, or a member runs
+ * release 0.2. QUORATE_CONFLICT: it has another version than IF_VERSION. */
+int quorate_kv_touch(struct quorate *node, const char *ns, const void *key, size_t key_len, uint64_t ttl_ms,
+                     uint64_t if_version, void **ret_value, size_t *ret_len, uint64_t *ret_version,
+                     struct quorate_error *error);
 /* QUORATE_NOT_FOUND if there is no such key; QUORATE_CONFLICT as above. */
 int quorate_kv_delete(struct quorate *node, const char *ns, const void *key, size_t key_len,
                       uint64_t if_version, struct quorate_error *error);
@@ -436,6 +442,10 @@ int quorate_kv_get_with(struct quorate *node, const struct quorate_call_options 
                         enum quorate_level level, const char *ns, const void *key, size_t key_len,
                         void **ret_value, size_t *ret_len, uint64_t *ret_version,
                         struct quorate_error *error);
+int quorate_kv_touch_with(struct quorate *node, const struct quorate_call_options *options, const char *ns,
+                          const void *key, size_t key_len, uint64_t ttl_ms, uint64_t if_version,
+                          void **ret_value, size_t *ret_len, uint64_t *ret_version,
+                          struct quorate_error *error);
 int quorate_kv_delete_with(struct quorate *node, const struct quorate_call_options *options, const char *ns,
                            const void *key, size_t key_len, uint64_t if_version, struct quorate_error *error);
 int quorate_kv_list_with(struct quorate *node, const struct quorate_call_options *options,

@@ -154,8 +154,12 @@ static const struct http_route routes[] = {
      "ttl redirect" OF_ALL, "the value", "`{\"version\":N,\"index\":N}`", .takes = HTTP_BODY_LARGE},
     {"/v1/kv/{namespace}/{key}", PATCH, RIGHT_EXECUTE, kv_api_handle,
      .help = "change members of a JSON value, or make a new key", "ttl redirect" OF_ALL,
-     "a JSON merge patch, with `Content-Type: application/merge-patch+json`",
+     "a JSON merge patch, with `Content-Type: application/merge-patch+json`; or none, to renew only the time "
+     "to live",
      "`{\"version\":N,\"index\":N}`; 409 the value is not JSON; 415 another type", .takes = HTTP_BODY_LARGE},
+    {"/v1/kv/{namespace}/{key}", POST, RIGHT_EXECUTE, kv_api_handle,
+     .help = "renew the time to live of a key, and get its value", "ttl redirect" OF_ALL, NULL,
+     "as for GET; 405 without `ttl`, or with a body", .takes = HTTP_BODY_LARGE},
     {"/v1/kv/{namespace}/{key}", DELETE, RIGHT_EXECUTE, kv_api_handle, .help = "delete a key",
      "redirect" OF_ALL, NULL, "`{\"version\":0,\"deleted\":BOOL,\"index\":N}`"},
     {"/v1/kv/{namespace}", POST, RIGHT_EXECUTE, kv_api_handle,

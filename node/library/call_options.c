@@ -104,6 +104,16 @@ int quorate_kv_get_with(struct quorate *node, const struct quorate_call_options 
                    quorate_kv_get(node, level, ns, key, key_len, ret_value, ret_len, ret_version, error));
 }
 
+int quorate_kv_touch_with(struct quorate *node, const struct quorate_call_options *options, const char *ns,
+                          const void *key, size_t key_len, uint64_t ttl_ms, uint64_t if_version,
+                          void **ret_value, size_t *ret_len, uint64_t *ret_version,
+                          struct quorate_error *error)
+{
+    struct call_limits before = use(options);
+    return restore(&before, quorate_kv_touch(node, ns, key, key_len, ttl_ms, if_version, ret_value, ret_len,
+                                             ret_version, error));
+}
+
 int quorate_kv_delete_with(struct quorate *node, const struct quorate_call_options *options, const char *ns,
                            const void *key, size_t key_len, uint64_t if_version, struct quorate_error *error)
 {

@@ -941,6 +941,60 @@ int quorate_kv_get(struct quorate *node, enum quorate_level level, const char *n
     return library_report(error, rv, &e);
 }
 
+/* The row of kv.touch has the time of expiry and the version, and that of kv.get_and_touch the value, too. */
+static int read_touched(const struct quorate_result *r, void **ret_value, size_t *ret_len,
+                        uint64_t *ret_version, struct error *e)
+{
+    if (quorate_result_rows(r) != 1 || quorate_result_columns(r) != (ret_value != NULL ? 3 : 2)) {
+        return error_set(e, Q_CORRUPT, "the result is not one of this command");
+    }
+    if (ret_value != NULL) {
+        struct quorate_value value = quorate_result_value(r, 0, 2);
+
+        if ((*ret_value = calloc(1, value.len + 1)) == NULL) {
+            return error_set(e, Q_NOMEM, "out of memory for the value");
+        }
+        memcpy(*ret_value, value.len > 0 ? value.bytes : "", value.len);
+        *ret_len = value.len;
+    }
+    if (ret_version != NULL) {
+        *ret_version = (uint64_t)quorate_result_value(r, 0, 1).integer;
+    }
+    return 0;
+}
+
+int quorate_kv_touch(struct quorate *node, const char *ns, const void *key, size_t key_len, uint64_t ttl_ms,
+                     uint64_t if_version, void **ret_value, size_t *ret_len, uint64_t *ret_version,
+                     struct quorate_error *error)
+{
+    struct quorate_result *r = NULL;
+    struct error e;
+
+    if (ret_value != NULL) {
+        *ret_value = NULL;
+        *ret_len = 0;
+    }
+    if (ret_version != NULL) {
+        *ret_version = 0;
+    }
+    if (check_key(ns, key, key_len, &e) != 0) {
+        return end_keyed(library_report(error, (int)e.code, &e));
+    }
+    const struct quorate_value values[] = {
+        {.type = QUORATE_TEXT, .bytes = ns, .len = strlen(ns)},
+        {.type = QUORATE_BLOB, .bytes = key, .len = key_len},
+        {.type = QUORATE_REAL, .real = (double)ttl_ms},
+        {.type = if_version == QUORATE_ANY_VERSION ? QUORATE_NULL : QUORATE_INTEGER,
+         .integer = (int64_t)if_version},
+    };
+    int rv = quorate_execute(
+        node, ret_value != NULL ? "CALL kv.get_and_touch(?, ?, ?, ?)" : "CALL kv.touch(?, ?, ?, ?)", values,
+        4, &r, error);
+    rv = rv == 0 ? library_report(error, read_touched(r, ret_value, ret_len, ret_version, &e), &e) : rv;
+    quorate_result_free(r);
+    return rv;
+}
+
 int quorate_kv_delete(struct quorate *node, const char *ns, const void *key, size_t key_len,
                       uint64_t if_version, struct quorate_error *error)
 {

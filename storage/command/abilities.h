@@ -38,7 +38,7 @@ enum ability {
     ABILITY_STATISTICS = BATCH_RULES_1,        /* readers learn the results of ANALYZE */
     ABILITY_TOKENIZER_CHECK = BATCH_RULES_1,   /* only tokenizers that are equal on all nodes */
 
-    ABILITY_BODY_CHECKS = BATCH_RULES_2,          /* of a procedure: no CALL, no unlisted parameter */
+    ABILITY_BODY_CHECKS = BATCH_RULES_2,          /* of a procedure: no unlisted parameter */
     ABILITY_CALL_KEEPS_COUNTERS = BATCH_RULES_2,  /* last_insert_rowid() and changes() stay */
     ABILITY_CORRECTED_STORES = BATCH_RULES_2,     /* the stores' procedures, and not rules_1/ */
     ABILITY_DEPLOYMENTS = BATCH_RULES_2,          /* procedures have versions, and jobs a time of day */

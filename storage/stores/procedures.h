@@ -27,8 +27,7 @@
 #define PROCEDURES_TABLE_SQL                                                                                 \
     "CREATE TABLE IF NOT EXISTS " PROCEDURES_TABLE "(name TEXT PRIMARY KEY, parameters TEXT,"                \
     " body TEXT NOT NULL) WITHOUT ROWID"
-#define PROCEDURES_CALL    "call" /* no parameter may have this name */
-#define PROCEDURES_NO_CALL "a procedure cannot contain CALL until all members are upgraded"
+#define PROCEDURES_CALL "call" /* no parameter may have this name */
 
 enum {
     PROCEDURES_KEPT = 64,

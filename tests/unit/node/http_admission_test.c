@@ -22,11 +22,12 @@ static const struct {
               "GET /v1/procedures/{name}, GET /v1/changes/{table}, POST /v2/pipeline, POST /v3/pipeline, "
               "POST /v3/cursor"},
     {"execute", "POST /db/execute, PUT /v1/kv/{namespace}/{key}, PATCH /v1/kv/{namespace}/{key}, "
-                "DELETE /v1/kv/{namespace}/{key}, POST /v1/kv/{namespace}, PUT /v1/blobs/{name}, "
+                "POST /v1/kv/{namespace}/{key}, DELETE /v1/kv/{namespace}/{key}, POST /v1/kv/{namespace}, "
+                "PUT /v1/blobs/{name}, "
                 "DELETE /v1/blobs/{name}"},
     {"query execute", "POST /db/request"},
     {"call", "POST /v1/call/{name}"},
-    {"procedure", "PUT /v1/procedures/{name}, DELETE /v1/procedures/{name}"},
+    {"procedure", "PUT /v1/procedures/{name}, POST /v1/procedures, DELETE /v1/procedures/{name}"},
     {"privacy", "GET /v1/rules, GET /v1/rules/{name}, PUT /v1/rules/{name}, POST /v1/rules/{name}, "
                 "DELETE /v1/rules/{name}, POST /v1/forget"},
     {"audit", "GET /v1/audit"},

@@ -57,6 +57,32 @@ STARTED_TEST(keys_and_procedures_take_options)
     assert_int_equal(quorate_result_rows(n->result), 1);
 }
 
+STARTED_TEST(a_key_is_renewed_with_or_without_its_value)
+{
+    uint64_t version;
+    void *value;
+    size_t len;
+    expect_ok(n, quorate_kv_put(n->node, "ns", "k", 1, "a\0b", 3, 0, NULL, &n->e));
+
+    expect_ok(n, quorate_kv_touch(n->node, "ns", "k", 1, 3600000, 1, NULL, NULL, NULL, &n->e));
+    int64_t until = embedded_number(n, "SELECT until FROM quorate_kv_expiry");
+    expect_ok(n,
+              quorate_kv_touch_with(n->node, NULL, "ns", "k", 1, 7200000, 0, &value, &len, &version, &n->e));
+
+    assert_true(embedded_number(n, "SELECT until FROM quorate_kv_expiry") >= until + 3600000);
+    assert_true(version == 1 && len == 3);
+    assert_memory_equal(value, "a\0b", 4);
+    quorate_free(value);
+    expect_error(n, quorate_kv_touch(n->node, "ns", "k", 1, 1, 2, NULL, NULL, NULL, &n->e), QUORATE_CONFLICT,
+                 "version 1");
+    expect_error(n, quorate_kv_touch(n->node, "ns", "l", 1, 1, 0, &value, &len, NULL, &n->e),
+                 QUORATE_NOT_FOUND, "key");
+    expect_error(n, quorate_kv_touch(n->node, "ns", "k", 1, 0, 0, NULL, NULL, NULL, &n->e), QUORATE_INVALID,
+                 "ttl");
+    expect_error(n, quorate_kv_touch(n->node, NULL, "k", 1, 1, 0, NULL, NULL, NULL, &n->e), QUORATE_INVALID,
+                 "namespace");
+}
+
 LIBRARY_TEST(limits_in_the_options_end_their_call_alone)
 {
     static const char endless[] =

@@ -24,8 +24,9 @@ class Entry(NamedTuple):
         return json.loads(self.value)
 
 
-def _path(namespace: str, key: str) -> str:
-    return f"/v1/kv/{url_part('namespace', namespace)}/{url_part('key', key)}"
+def _path(namespace: str, key: str, ttl: Duration | None = None) -> str:
+    query = "" if ttl is None else f"?ttl={url_part('ttl', duration('ttl', ttl))}"
+    return f"/v1/kv/{url_part('namespace', namespace)}/{url_part('key', key)}{query}"
 
 
 def _entry(key: str, answer: Answer | None) -> Entry | None:
@@ -46,13 +47,17 @@ class Keys:
     def __init__(self, pool: Pool) -> None:
         self._pool = pool
 
-    def get(self, namespace: str, key: str) -> Entry | None:
-        return _entry(key, self._pool.find(Request("GET", _path(namespace, key))))
+    def get(self, namespace: str, key: str, *, ttl: Duration | None = None) -> Entry | None:
+        """With TTL the key expires after that time from now, and keeps its version."""
+        return _entry(key, self._pool.find(Request("GET" if ttl is None else "POST", _path(namespace, key, ttl))))
+
+    def touch(self, namespace: str, key: str, ttl: Duration) -> bool:
+        """As get() with TTL, but returns only whether there is such a key."""
+        return self._pool.find(Request("PATCH", _path(namespace, key, ttl), member="version")) is not None
 
     def put(self, namespace: str, key: str, value: Any, *, version: int | str | None = None, ttl: Duration | None = None) -> int:
         """Returns the new version. A value that is neither bytes nor text is stored as JSON."""
-        query = "" if ttl is None else f"?ttl={url_part('ttl', duration('ttl', ttl))}"
-        return int(self._pool.send(Request("PUT", _path(namespace, key) + query, condition(version), to_bytes(value), "version"), writes=True).json["version"])
+        return int(self._pool.send(Request("PUT", _path(namespace, key, ttl), condition(version), to_bytes(value), "version"), writes=True).json["version"])
 
     def delete(self, namespace: str, key: str, *, version: int | str | None = None) -> bool:
         """Returns whether there was such a key."""
