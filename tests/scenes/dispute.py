@@ -4,15 +4,13 @@ from kit import scene
 
 def change_one(nodes, option=""):
     """Changes a row in the file of a follower, stops the other follower, and writes to the row. Returns the leader and the changed node."""
-    nodes.start()
+    nodes.start_steady()  # the changed node must not become the leader
     nodes[0].execute("CREATE TABLE t (id INTEGER PRIMARY KEY, x)", "INSERT INTO t VALUES (1, 'right')")
     nodes.settle()
     changed = nodes.follower()
     changed.stop()  # its database is one file now
     assert nodes.shell(f"""change_rows {option} {changed.dir.name}/db.sqlite "UPDATE t SET x = 'wrong' WHERE id = 1" """) == "1\n"
     nodes.start()
-    if nodes.leader() is changed:
-        nodes.lead(nodes.other(changed))
     leader = nodes.leader()
     nodes.other(leader, changed).stop()
     leader.execute("UPDATE t SET x = x || '!' WHERE id = 1")

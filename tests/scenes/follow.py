@@ -44,9 +44,9 @@ def a_consumer_of_changes_goes_on_at_another_node_where_it_stopped(nodes):
     leader = nodes.leader()
     other = nodes.other(leader)
     leader.execute("CREATE TABLE t(id INTEGER PRIMARY KEY, a)")
-    assert '"position":1' in leader.must("POST", "/v1/call/changes.enable", {"table": "t"}).text
+    assert '"position":1' in leader.post("/v1/call/changes.enable", {"table": "t"}).text
     leader.execute("INSERT INTO t VALUES(1, 1)")
-    assert "2" in leader.must("POST", "/v1/call/changes.commit", {"table": "t", "group": "g", "position": 2}).text
+    assert "2" in leader.post("/v1/call/changes.commit", {"table": "t", "group": "g", "position": 2}).text
     leader.execute("INSERT INTO t VALUES(2, 1)")
 
     leader.kill()

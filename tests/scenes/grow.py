@@ -12,7 +12,7 @@ def wait_removed(node):
 
 
 def wait_log_dropped(nodes, index):
-    nodes.wait(lambda: nodes.leader().status()["log"]["first"] >= index)
+    nodes.wait(lambda: nodes.log_begins() >= index)
 
 
 @scene
@@ -178,7 +178,7 @@ def a_machine_that_is_killed_while_it_joins_is_one_member_in_the_end(nodes):
 
     for step in "join_asking", "joined id=", "log_opened", "start id=", "peer_up":
         fourth.start()
-        fourth.wait_said(step)
+        nodes.wait(lambda: fourth.said(step) or (step == "joined id=" and fourth.said("joined_already")), step)  # the last kill may have lost that line
         fourth.kill()
     fourth.member = True
     nodes.start()

@@ -1,5 +1,5 @@
 """A disk or a link damages data, or a disk has no room for it, and the other nodes repair that."""
-from kit import BadLink, SmallDisk, damage_all, damage_text, scene
+from kit import BadLink, HeldLink, SmallDisk, damage_all, damage_text, scene
 
 ROWS = 16
 
@@ -10,7 +10,7 @@ def start(nodes):
     nodes[0].execute("CREATE TABLE big (id INTEGER PRIMARY KEY, said TEXT, b BLOB)")
     for i in range(ROWS):
         nodes[0].execute(f"INSERT INTO big (said, b) VALUES ('this is row {i}', randomblob(500000))")
-    nodes.wait(lambda: nodes.leader().status()["log"]["first"] >= ROWS or nodes[0].put("n/key", "value"))
+    nodes.wait(lambda: nodes.log_begins() >= ROWS or nodes[0].put("n/key", "value"))
     nodes.settle()
 
 
@@ -78,9 +78,12 @@ def a_snapshot_that_meets_the_end_of_the_disk_waits_for_room(nodes):
     fourth = nodes.add()
     disk = SmallDisk(fourth.dir, "tmpfs", megabytes=48)
     start(nodes)
+    link = HeldLink(fourth.peer_port, after=1000000)  # the snapshot cannot be complete before the disk is full
 
-    fourth.start(f"--join={nodes[0].peer}")
+    fourth.start(f"--join={nodes[0].peer}", f"--advertise={link.address}")
     fourth.wait_said(" ship_started ")
+    disk.fill()
+    link.released.set()
     nodes.wait(lambda: fourth.said(" ship_waits ") or disk.fill())
     assert not fourth.said(" installed ")
     nodes[0].put("n/key", "meanwhile")

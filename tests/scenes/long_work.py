@@ -4,7 +4,7 @@ from kit import scene
 
 def start(nodes, rows):
     """With a table of rows of a kilobyte."""
-    nodes.start()
+    nodes.start_steady()
     nodes[0].execute("CREATE TABLE big (id INTEGER PRIMARY KEY, word TEXT, n INTEGER DEFAULT 0)",
                      f"INSERT INTO big (word) WITH RECURSIVE c (x) AS (VALUES (1) UNION ALL SELECT x + 1 FROM c LIMIT {rows}) SELECT hex(randomblob(500)) FROM c")
     nodes.settle()

@@ -1,14 +1,10 @@
 """One node of three is left: it must know that it cannot promise anything."""
 from kit import scene
 
-PROMPT = 4  # seconds for a refusal that waits for no deadline; that of a request is 10 s
-LATE = 20  # seconds for any answer
 
-
-def check_refused(node, seconds, *requests):
-    for request in requests:
-        answer = node.connect(seconds).ask(*request)
-        assert answer and answer.status == 503
+def check_refused(node, timeout, *requests):
+    for method, target, *body in requests:
+        node.expect(503, method, f"{target}{'&' if '?' in target else '?'}timeout={timeout}", *body)
 
 
 def leave_alone(nodes, choose):
@@ -21,9 +17,10 @@ def leave_alone(nodes, choose):
             node.kill()
 
     # At first it may still believe that there is a leader.
-    check_refused(left, LATE, ("PUT", "/v1/kv/m/at-once", "x"), ("GET", "/v1/kv/m/key?level=linearizable"))
+    check_refused(left, "10s", ("PUT", "/v1/kv/m/at-once", "x"), ("GET", "/v1/kv/m/key?level=linearizable"))
     left.status(lambda status: not status["ready"])
-    check_refused(left, PROMPT, ("PUT", "/v1/kv/m/late", "x"), ("DELETE", "/v1/kv/m/key"), ("POST", "/db/execute", ["CREATE TABLE late (a)"]),
+    # Now a refusal does not wait for the timeout, which is longer than a scene waits for an answer.
+    check_refused(left, "10m", ("PUT", "/v1/kv/m/late", "x"), ("DELETE", "/v1/kv/m/key"), ("POST", "/db/execute", ["CREATE TABLE late (a)"]),
                   *(("GET", f"/v1/kv/m/key?level={level}") for level in ("linearizable", "strong", "weak")), ("GET", "/readyz"))
     assert left.expect(200, "GET", "/v1/kv/m/key?level=none").text == "value"
     left.expect(200, "GET", "/healthz")

@@ -56,13 +56,14 @@ def the_node_with_the_latest_entries_is_taken(nodes):
 @scene
 def the_last_node_with_data_is_recovered_while_members_with_new_disks_run(nodes):
     first, second, third = nodes
-    nodes.start("--bootstrap-wait=1s")
+    nodes.start()
     first.put("settings/last", "here")
     nodes.settle()
     # Nodes 2 and 3 get new disks, and are started as before while node 1 is off: an empty cluster begins.
     first.kill()
     second.lose()
     third.lose()
+    nodes.configure("--bootstrap-wait=1s")
     second.start()
     third.start()
     second.wait_ready()

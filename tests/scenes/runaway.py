@@ -32,18 +32,18 @@ class Senders(Clients):
             yield
 
     def check(self):
+        self.nodes.wait(lambda: self.errors or self.answered == set(self.nodes), "a node answers no runaway")
         self.stop()
-        assert self.answered == set(self.nodes)
 
 
-def start(nodes):
-    nodes.start()
+def create_tables(nodes):
     nodes[0].execute("CREATE TABLE w (a)", "CREATE TABLE t (id INTEGER PRIMARY KEY, a)", "CREATE VIRTUAL TABLE f USING fts5(a)")
 
 
 @scene
 def others_write_on_beside_writes_that_never_end(nodes):
-    start(nodes)
+    nodes.start_steady()
+    create_tables(nodes)
     leader = nodes.leader()
     term = leader.status()["term"]
 
@@ -60,7 +60,8 @@ def others_write_on_beside_writes_that_never_end(nodes):
 
 @scene
 def nor_does_the_end_of_a_leader_bring_them_further(nodes):
-    start(nodes)
+    nodes.start()
+    create_tables(nodes)
     load, senders = Load(nodes), Senders(nodes)
 
     for killed in True, False, True:

@@ -28,12 +28,12 @@ COMMANDS = [  # and a word of their output
 ]
 
 
-def start_old(nodes, *options):
+def start_old(nodes, *options, steady=False):
     """Returns the folder of the old programs."""
     old = nodes.release("0ca60b5")
     for node in nodes:
         node.program = old / "quorated"
-    nodes.start(*options)
+    (nodes.start_steady if steady else nodes.start)(*options)
     return old
 
 
@@ -137,11 +137,10 @@ def old_and_new_nodes_do_the_same_with_every_statement(nodes):
 
 def miss_the_log(nodes, rows, node, programs):
     """The node is away until the others have dropped what it lacks. Then the rows pause: they fill so short a log faster than a snapshot is sent."""
-    last = node.status()["log"]["last"]
     node.stop()
+    last = max(other.status()["log"]["last"] for other in nodes.answering())
     rows.paused = False
-    for other in nodes.answering():
-        other.status(lambda status: status["log"]["first"] > last + 40)
+    nodes.wait(lambda: nodes.log_begins() > last + 40)
     rows.paused = True
     restart(nodes, node, programs)
     node.wait_said(" installed ")
@@ -186,7 +185,7 @@ def a_node_can_go_back_until_the_last_one_is_upgraded(nodes):
 
 @scene
 def commands_of_each_release_work_with_nodes_of_the_other(nodes):
-    old = start_old(nodes)
+    old = start_old(nodes, steady=True)  # with the first release, a command fails if the outcome of its write is unknown
     run_commands(nodes, nodes.programs)
 
     restart(nodes, nodes[0])

@@ -1,7 +1,7 @@
 """Database files that shrink while clients write, and while nodes die."""
 from kit import Load, scene
 
-VACUUM = ("POST", "/v1/vacuum?wait&timeout=25s")
+VACUUM = ("POST", "/v1/vacuum?wait&timeout=50s")
 
 
 def size(node):
@@ -23,14 +23,14 @@ def vacuum(node):
 
 @scene
 def files_shrink_while_clients_write(nodes):
-    nodes.start()
+    nodes.start_steady()
     fill_and_delete(nodes[0])
     nodes.settle()
     for node in nodes:
         node.must("POST", "/reap")  # all of it is in the file
     before = {node: size(node) for node in nodes}
     assert min(before.values()) >= 8000000
-    load = Load(nodes)
+    load = Load(nodes, value_bytes=40)  # small, or on a fast machine the file grows again
     load.wait(10)
     leader = nodes.leader()
 

@@ -1,7 +1,8 @@
-"""Flipped bits in files and on connections, and disks that can be filled."""
+"""Flipped bits in files and on connections, connections that stall, and disks that can be filled."""
 
 from __future__ import annotations
 
+import abc
 import contextlib
 import ctypes
 import errno
@@ -39,12 +40,12 @@ def damage_all(directory: Path) -> int:
     return count
 
 
-class BadLink:
-    """An address that leads to PORT. On the way there, one bit is flipped in EVERY bytes."""
+class Link(abc.ABC):
+    """An address that leads to PORT. Data on the way there goes through spoil()."""
 
-    def __init__(self, port: int, every: int) -> None:
-        self.port, self.every = port, every
-        self.passed = self.flips = 0
+    def __init__(self, port: int) -> None:
+        self.port = port
+        self.passed = 0
         self.lock = threading.Lock()
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
@@ -69,12 +70,39 @@ class BadLink:
             with contextlib.suppress(OSError):
                 end.shutdown(socket.SHUT_RDWR)
 
+    @abc.abstractmethod
+    def spoil(self, data: bytearray) -> bytearray:
+        """Returns what arrives. Any thread."""
+
+
+class BadLink(Link):
+    """One bit is flipped in EVERY bytes."""
+
+    def __init__(self, port: int, every: int) -> None:
+        self.every, self.flips = every, 0
+        super().__init__(port)
+
     def spoil(self, data: bytearray) -> bytearray:
         with self.lock:
             if (left := self.every - self.passed % self.every) <= len(data):
                 data[left - 1] ^= 16
                 self.flips += 1
             self.passed += len(data)
+        return data
+
+
+class HeldLink(Link):
+    """It carries AFTER bytes, and the rest when the scene sets released."""
+
+    def __init__(self, port: int, after: int) -> None:
+        self.after, self.released = after, threading.Event()
+        super().__init__(port)
+
+    def spoil(self, data: bytearray) -> bytearray:
+        with self.lock:
+            self.passed += len(data)
+        if self.passed > self.after:
+            self.released.wait()
         return data
 
 

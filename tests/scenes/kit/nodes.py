@@ -7,6 +7,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import uuid
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -15,6 +16,7 @@ from .connection import Answer, Body, Connection
 from .process import WAIT_SECONDS, Process, Skipped, clean_environment, end_with_parent, within
 
 SECRET = "a secret of the cluster tests 0123456789"
+STEADY = "--election-timeout=10s"
 
 
 class Node(Process):
@@ -109,9 +111,15 @@ class Node(Process):
     def get(self, key: str, level: str = "linearizable") -> str:
         return self.must("GET", f"/v1/kv/{key}?level={level}").text
 
+    def post(self, target: str, body: Body) -> Answer:
+        """A write with an idempotency key, so it is repeated after an unknown outcome. The first release ignores the key, and may do it twice."""
+        answer = self.must("POST", target, body, {"Idempotency-Key": uuid.uuid4().hex})
+        assert not answer.outcome_unknown, answer
+        return answer
+
     def execute(self, *statements: str) -> list[dict[str, Any]]:
         """One transaction, which must succeed. Returns the results."""
-        results: list[dict[str, Any]] = self.must("POST", "/db/execute?transaction&timeout=50s", list(statements)).json["results"]
+        results: list[dict[str, Any]] = self.post("/db/execute?transaction&timeout=50s", list(statements)).json["results"]
         assert not any("error" in result for result in results), results
         return results
 
@@ -194,6 +202,18 @@ class Nodes:
         for node in self:
             node.wait_ready()
 
+    def start_steady(self, *options: str) -> None:
+        """As the first start(), for a scene in which no election may come by chance: it would take a silence of 10 s.
+
+        The first election does not wait so long: node 1 wins it with the default timeout, and transfers leadership when it stops."""
+        first, *others = self
+        for node in others:
+            node.arguments.append(STEADY)
+        self.start(*options)
+        first.stop()
+        first.arguments.append(STEADY)
+        self.start()
+
     def finish(self) -> None:
         """The end of each scene: all nodes that run must stop with exit status 0, which a leak prevents."""
         running = [node for node in self.all if node.up]
@@ -254,6 +274,10 @@ class Nodes:
         self.wait(settled, statuses)
         digests = [status["digest"] for status in statuses]
         assert len(set(digests)) == 1
+
+    def log_begins(self) -> int:
+        """The lowest index that a running member has in its log. Any of them may become the leader, which sends a snapshot only in place of entries."""
+        return min(int(node.status()["log"]["first"]) for node in self.answering())
 
     def members(self) -> dict[int, dict[str, Any]]:
         """The leader's list, by id. Empty if it has none at the moment."""

@@ -24,8 +24,8 @@ class Rows(Clients):
         self.paused = False  # the clients begin no further row
         self.outcomes: dict[tuple[int, int], Outcome] = {}
         self.acknowledged: list[tuple[int, int]] = []
-        nodes[0].execute("CREATE TABLE entry (client INTEGER, number INTEGER, together INTEGER, chance INTEGER, at TEXT, text TEXT)",
-                         "CREATE TABLE total (client INTEGER PRIMARY KEY, amount INTEGER)", "INSERT INTO total VALUES (0, 0), (1, 0), (2, 0)")
+        nodes[0].execute("CREATE TABLE IF NOT EXISTS entry (client INTEGER, number INTEGER, together INTEGER, chance INTEGER, at TEXT, text TEXT)",
+                         "CREATE TABLE IF NOT EXISTS total (client INTEGER PRIMARY KEY, amount INTEGER)", "REPLACE INTO total VALUES (0, 0), (1, 0), (2, 0)")
         for client in range(CLIENTS):
             self.add(self.writer(client))
 
