@@ -40,13 +40,10 @@ class Node(Process):
         self.connection.close()
         super().start(*arguments)
 
-    def ask_to_stop(self) -> None:
-        self.status()  # SIGTERM kills a process that has hardly begun
-        self.signal(signal.SIGTERM)
-
     def stop(self) -> None:
         """SIGTERM. The exit status must be 0."""
-        self.ask_to_stop()
+        self.status()  # SIGTERM kills a process that has hardly begun
+        self.signal(signal.SIGTERM)
         status = self.wait_exit()
         assert status == 0
 
@@ -218,7 +215,9 @@ class Nodes:
         """The end of each scene: all nodes that run must stop with exit status 0, which a leak prevents."""
         running = [node for node in self.all if node.up]
         for node in running:
-            node.ask_to_stop()
+            node.status()  # before the first signal: a wait fails when any node has ended
+        for node in running:
+            node.signal(signal.SIGTERM)
         statuses = {node: node.wait_exit() for node in running}
         assert not any(statuses.values())
 
