@@ -1,4 +1,6 @@
-"""What a program sees when answers get lost and nodes die. Needs the local cluster of three nodes in ./c, with its URLs in NODES."""
+"""What a program sees when answers get lost and nodes die. Needs the local cluster of three nodes in ./c, with its URLs in NODES.
+
+Tests that need no second node use a cluster of one in ./single: no election can end their transactions or add to their requests."""
 
 import concurrent.futures
 import contextlib
@@ -9,6 +11,7 @@ import os
 import socket
 import subprocess
 import threading
+import time
 import unittest
 import unittest.mock
 import urllib.request
@@ -16,17 +19,27 @@ import urllib.request
 import quorate
 
 NODES = os.environ["NODES"].split(",")
+SINGLE = []
+
+
+def setUpModule():
+    """The session stops the node."""
+    started = subprocess.check_output(["quorate", "local", "start", "--dir", "single", "--nodes", "1", "--http-port", "0", "--json", "--",
+                                       "--ballast-bytes", "0", "--transaction-turn", "1h", "--transaction-timeout", "1h"])
+    SINGLE.extend(json.loads(started)["endpoints"])
 
 
 def local(action, node):
     subprocess.run(["quorate", "local", action, str(node), "--dir", "c"], check=True, stdout=subprocess.DEVNULL)
 
 
-def leader():
-    with contextlib.closing(quorate.connect(NODES)) as db:
-        db.execute("SELECT * FROM t")  # waits for one
-    statuses = (json.load(urllib.request.urlopen(f"{node}/status"))["quorate"] for node in NODES)
-    return next(status["id"] for status in statuses if status["state"] == "leader")
+def leader(nodes):
+    """Waits until all name the same one."""
+    deadline = time.monotonic() + 60
+    while len(named := {json.load(urllib.request.urlopen(f"{node}/status?key=quorate.leader")) for node in nodes}) > 1 or not all(named):
+        assert time.monotonic() < deadline, f"the nodes name the leaders {named}"
+        time.sleep(0.01)
+    return named.pop()
 
 
 class Proxy(http.server.ThreadingHTTPServer):
@@ -63,12 +76,14 @@ class Relay(http.server.BaseHTTPRequestHandler):
 
 
 class Cluster(unittest.TestCase):
+    nodes = NODES
+
     def setUp(self):
-        self.other = self.connect(NODES, isolation_level=None)
+        self.other = self.connect(self.nodes, isolation_level=None)
         self.other.executescript("CREATE TABLE IF NOT EXISTS t (x); DELETE FROM t")
-        self.leader = leader()
-        self.followers = [node for node in NODES if node != NODES[self.leader - 1]]
-        self.proxy = Proxy(NODES[self.leader - 1])
+        self.leader = leader(self.nodes)
+        self.followers = [node for node in self.nodes if node != self.nodes[self.leader - 1]]
+        self.proxy = Proxy(self.nodes[self.leader - 1])
         self.addCleanup(self.proxy.server_close)
         self.addCleanup(self.proxy.shutdown)
 
@@ -81,13 +96,20 @@ class Cluster(unittest.TestCase):
         return [x for x, in self.other.execute("SELECT x FROM t ORDER BY rowid")]
 
     def kill_leader(self):
-        local("kill", self.leader)
-        self.addCleanup(local, "restart", self.leader)
+        node = leader(NODES)
+        local("kill", node)
+        self.addCleanup(local, "restart", node)
 
     def kill_leader_in_place_of_the_next_answer(self):
+        """The driver leaves a silent proxy, so the test may end before the proxy's thread has killed the node."""
+        killed = threading.Event()
+
         def once():
             self.proxy.lose = lambda: None
-            self.kill_leader()
+            local("kill", self.leader)
+            killed.set()
+        self.addCleanup(local, "restart", self.leader)
+        self.addCleanup(lambda: self.assertTrue(killed.wait(60)))
         self.proxy.lose = once
         self.proxy.handle_error = lambda *_: None
 
@@ -99,6 +121,10 @@ class Driver(Cluster):
         self.assertEqual(caught.exception.sqlite_errorname, name, caught.exception)
         return caught.exception
 
+
+class DriverWithOneNode(Driver):
+    nodes = SINGLE
+
     def test_a_transaction_of_one_statement_takes_two_requests_and_an_empty_one_none(self):
         db = self.connect(self.proxy.url, isolation_level=None)
         self.proxy.requests = 0
@@ -108,6 +134,59 @@ class Driver(Cluster):
         db.commit()
         self.assertEqual((self.proxy.requests, self.committed()), (2, [1, 2]))
 
+    def test_without_any_answer_only_a_commit_has_an_unknown_outcome(self):
+        db = self.connect(self.proxy.url, foreign_keys=True)
+        db.execute("INSERT INTO t VALUES (1)")
+        with self.no_answers(db):
+            self.assertIsInstance(self.fails("SQLITE_IOERR", db.commit), quorate.OutcomeUnknown)
+            self.fails("SQLITE_CANTOPEN", db.execute, "SELECT 1")
+        self.assertEqual(db.execute("PRAGMA foreign_keys").fetchone(), (1,))
+        db.execute("BEGIN TRANSACTION READONLY")
+        with self.no_answers(db):
+            self.fails("SQLITE_CANTOPEN", db.execute, "SELECT 1")
+        self.fails("SQLITE_ABORT", db.execute, "INSERT INTO t VALUES (2)")
+        db.rollback()
+        self.assertEqual(db.execute("SELECT count(*) FROM t WHERE x = 2").fetchone(), (0,))
+
+    @contextlib.contextmanager
+    def no_answers(self, db):
+        """Only the requests that must fail get a short timeout."""
+        self.proxy.lose, db._stream._transport._timeout = lambda: None, 0.2
+        yield
+        self.proxy.lose, db._stream._transport._timeout = None, 30
+
+    def test_a_transaction_that_does_not_get_its_turn_stays_open(self):
+        db = self.connect(self.nodes, isolation_level=None)
+        self.other.execute("BEGIN IMMEDIATE")
+        db.execute("BEGIN")
+        with unittest.mock.patch("quorate.transport._NODE_SHARE", 0):
+            self.fails("SQLITE_BUSY", db.execute, "INSERT INTO t VALUES (1)")
+        self.other.commit()
+        db.execute("INSERT INTO t VALUES (2)")
+        db.rollback()
+        self.assertEqual(self.committed(), [])
+
+    def test_an_interrupted_transaction_frees_its_turn_and_cannot_commit(self):
+        db = self.connect(self.proxy.url)
+        db.execute("INSERT INTO t VALUES (1)")
+        with unittest.mock.patch("quorate.http.HttpConnection._read_answer", side_effect=[KeyboardInterrupt, (200, b"")]):
+            self.assertRaises(KeyboardInterrupt, db.execute, "INSERT INTO t VALUES (2)")
+        self.other.execute("INSERT INTO t VALUES (3)")
+        self.fails("SQLITE_ABORT", db.commit)
+        self.assertEqual(self.committed(), [3])
+
+    def test_a_node_that_hangs_is_left(self):
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            self.assertEqual(self.connect([f"127.0.0.1:{silent.getsockname()[1]}", *self.nodes]).execute("SELECT 1").fetchone(), (1,))
+
+    def test_connect_does_not_wait_if_no_endpoint_listens(self):
+        with socket.socket() as unused:
+            unused.bind(("127.0.0.1", 0))
+            failure = self.fails("SQLITE_CANTOPEN", quorate.connect, f"127.0.0.1:{unused.getsockname()[1]}", 3600)
+        self.assertIn("refused", str(failure))
+
+
+class DriverWithThreeNodes(Driver):
     def test_a_transaction_goes_on_at_another_node_after_a_lost_answer(self):
         db = self.connect([self.proxy.url, *self.followers])
         db.execute("INSERT INTO t VALUES (1)")
@@ -140,47 +219,6 @@ class Driver(Cluster):
             db.execute("INSERT INTO t VALUES (3)")
         self.assertEqual(self.committed(), [3])
 
-    def test_without_any_answer_only_a_commit_has_an_unknown_outcome(self):
-        db = self.connect(self.proxy.url, foreign_keys=True)
-        db.execute("INSERT INTO t VALUES (1)")
-        with self.no_answers(db):
-            self.assertIsInstance(self.fails("SQLITE_IOERR", db.commit), quorate.OutcomeUnknown)
-            self.fails("SQLITE_CANTOPEN", db.execute, "SELECT 1")
-        self.assertEqual(db.execute("PRAGMA foreign_keys").fetchone(), (1,))
-        db.execute("BEGIN TRANSACTION READONLY")
-        with self.no_answers(db):
-            self.fails("SQLITE_CANTOPEN", db.execute, "SELECT 1")
-        self.fails("SQLITE_ABORT", db.execute, "INSERT INTO t VALUES (2)")
-        db.rollback()
-        self.assertEqual(db.execute("SELECT count(*) FROM t WHERE x = 2").fetchone(), (0,))
-
-    @contextlib.contextmanager
-    def no_answers(self, db):
-        """Only the requests that must fail get a short timeout."""
-        self.proxy.lose, db._stream._transport._timeout = lambda: None, 0.2
-        yield
-        self.proxy.lose, db._stream._transport._timeout = None, 30
-
-    def test_a_transaction_that_does_not_get_its_turn_stays_open(self):
-        db = self.connect(NODES, isolation_level=None)
-        self.other.execute("BEGIN IMMEDIATE")
-        db.execute("BEGIN")
-        with unittest.mock.patch("quorate.transport._NODE_SHARE", 0):
-            self.fails("SQLITE_BUSY", db.execute, "INSERT INTO t VALUES (1)")
-        self.other.commit()
-        db.execute("INSERT INTO t VALUES (2)")
-        db.rollback()
-        self.assertEqual(self.committed(), [])
-
-    def test_an_interrupted_transaction_frees_its_turn_and_cannot_commit(self):
-        db = self.connect(self.proxy.url)
-        db.execute("INSERT INTO t VALUES (1)")
-        with unittest.mock.patch("quorate.http.HttpConnection._read_answer", side_effect=[KeyboardInterrupt, (200, b"")]):
-            self.assertRaises(KeyboardInterrupt, db.execute, "INSERT INTO t VALUES (2)")
-        self.other.execute("INSERT INTO t VALUES (3)")
-        self.fails("SQLITE_ABORT", db.commit)
-        self.assertEqual(self.committed(), [3])
-
     def test_the_driver_moves_to_the_leader_if_that_is_one_of_its_endpoints(self):
         def node_in_use(endpoints):
             db = self.connect(endpoints)
@@ -206,16 +244,6 @@ class Driver(Cluster):
             db.commit()
         self.assertEqual((len(tries), self.committed()), (1, [1, 1, 1]))
 
-    def test_a_node_that_hangs_is_left(self):
-        with socket.create_server(("127.0.0.1", 0)) as silent:
-            self.assertEqual(self.connect([f"127.0.0.1:{silent.getsockname()[1]}", *NODES]).execute("SELECT 1").fetchone(), (1,))
-
-    def test_connect_does_not_wait_if_no_endpoint_listens(self):
-        with socket.socket() as unused:
-            unused.bind(("127.0.0.1", 0))
-            failure = self.fails("SQLITE_CANTOPEN", quorate.connect, f"127.0.0.1:{unused.getsockname()[1]}", 3600)
-        self.assertIn("refused", str(failure))
-
 
 def scripted(status, reason, body):
     head = f"HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Length: {len(body)}\r\n"
@@ -228,15 +256,19 @@ class Client(Cluster):
         self.addCleanup(db.close)
         return db
 
-    def hurry(self, db):
-        """Only the calls that must fail get a short timeout."""
-        db.close()
-        db._pool._timeout = 0.2
-
     def fails(self, call, *arguments):
         with self.assertRaises(quorate.Error) as caught:
             call(*arguments)
         return type(caught.exception), caught.exception.reason
+
+
+class ClientWithOneNode(Client):
+    nodes = SINGLE
+
+    def hurry(self, db):
+        """Only the calls that must fail get a short timeout."""
+        db.close()
+        db._pool._timeout = 0.2
 
     def test_each_kind_of_write_is_done_once_after_a_lost_answer(self):
         db = self.client(self.proxy.url)
@@ -281,6 +313,8 @@ class Client(Cluster):
         self.assertEqual(self.fails(db.kv.put, "lost", "k", "v"), (quorate.OutcomeUnknown, "unknown"))
         self.assertEqual(self.fails(db.query, "SELECT 1"), (quorate.ClientError, "unavailable"))
 
+
+class ClientWithThreeNodes(Client):
     def test_a_write_to_a_node_that_died_before_it_is_known_to_have_failed(self):
         db = self.client(self.followers[0])
         node = NODES.index(self.followers[0]) + 1
