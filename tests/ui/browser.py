@@ -122,15 +122,17 @@ class Browser:
             raise RuntimeError(result["exceptionDetails"]["exception"]["description"])
         return result["result"].get("value")
 
-    def wait(self, expression: str, seconds: float = 60) -> Any:
-        """Until EXPRESSION is true; what it reads may not be there yet."""
+    def holds(self, expression: str) -> bool:
+        """Whether EXPRESSION is true; what it reads may not be there yet."""
+        return bool(self.value(f"(() => {{ try {{ return !!({expression}); }} catch {{ return false; }} }})()"))
+
+    def wait(self, expression: str, seconds: float = 60) -> None:
         until = time.monotonic() + seconds
-        while not (value := self.value(f"(() => {{ try {{ return !!({expression}); }} catch {{ return false; }} }})()")):
+        while not self.holds(expression):
             if time.monotonic() > until:
                 text = self.value("document.body.innerText")
                 raise TimeoutError(f"never true: {expression}\n{text}")
             time.sleep(0.1)
-        return value
 
     def press(self, key: str, code: int = 0, text: str = "", control: bool = False) -> None:
         for kind in ("keyDown", "keyUp"):

@@ -80,21 +80,28 @@ class Cluster(unittest.TestCase):
 
 
 class StatusPage(Cluster):
+    def open_at_a_follower(self, page):
+        """Returns the leader when the page shows it. The start of a browser is enough load for an election."""
+        deadline, opened_for = time.monotonic() + 60, 0
+        while time.monotonic() < deadline:
+            if (leader := self.leader()) and leader != opened_for:
+                page.open(self.url[leader % 3 + 1] + "/ui")
+                opened_for = leader
+            if leader and page.holds(f"{STATE}.textContent == '3 of 3 nodes answer, node {leader} leads' && {STATE}.className == 'good' && "
+                                     f"{card(leader)}.innerText.includes('leader')"):
+                return leader
+            time.sleep(0.1)
+        self.fail(f"the page does not show that node {opened_for} leads: {page.value('document.body.innerText')}")
+
     def test_it_shows_who_leads_while_the_leader_dies_and_comes_back(self):
-        leader = self.leader()
-        follower = leader % 3 + 1
         with Browser(1280, 900) as page:
-            page.open(self.url[follower] + "/ui")
-            page.wait(f"{STATE}.textContent == '3 of 3 nodes answer, node {leader} leads'")
-            self.assertEqual(page.value(f"{STATE}.className"), "good")
-            self.assertIn("leader", page.value(f"{card(leader)}.innerText"))
+            leader = self.open_at_a_follower(page)
             self.picture(page, "all")
 
             self.run_quorate("local", "kill", str(leader), "--dir", self.directory)
             page.wait(f"{STATE}.textContent.startsWith('2 of 3 nodes answer, node') && "
-                      f"!{STATE}.textContent.includes('node {leader} leads')")
-            self.assertEqual(page.value(f"{STATE}.className"), "warn")
-            self.assertIn(f"Node {leader} does not answer", page.value("document.getElementById('findings').innerText"))
+                      f"!{STATE}.textContent.includes('node {leader} leads') && {STATE}.className == 'warn' && "
+                      f"document.getElementById('findings').innerText.includes('Node {leader} does not answer')")
             self.assertIn("away", page.value(f"{card(leader)}.innerText"))
             page.wait("[...document.querySelectorAll('#events li')].some((e) => e.innerText.includes('became leader'))")
             self.assert_fits(page)
@@ -127,6 +134,10 @@ class StatusPage(Cluster):
             findings = page.value("document.getElementById('findings').innerText")
             self.assertIn("quorate recover", findings)
             self.assertNotIn("replace the machine", findings)
+
+
+class Queries(Cluster):
+    nodes = 1  # no election can refuse a statement
 
     def test_a_query_by_keyboard_shows_values_as_they_are(self):
         self.sql("CREATE TABLE t(a, b)")
