@@ -24,7 +24,16 @@ API_TEST(a_call_that_never_finds_anything_does_not_fill_the_log)
     expect_part(call(w, "queue.put", "{\"queue\":\"q\",\"body\":1}"), 200, "id");
     unsigned before = w->replica.submitted;
     expect_part(call(w, "queue.take?wait=500ms", "{\"queue\":\"q\",\"max\":0}"), 200, "{\"rows\":[],");
-    assert_in_range(w->replica.submitted - before, 3, 20);
+    assert_in_range(w->replica.submitted - before, 1, 20);
+
+    /* It does try again, but on a busy machine not within a given time. */
+    before = w->replica.submitted;
+    int fd = world_dial(&w->http);
+    world_say(&w->http, fd,
+              "POST /v1/call/queue.take?wait=1m HTTP/1.1\r\nHost: h\r\nContent-Length: 21\r\n\r\n"
+              "{\"queue\":\"q\",\"max\":0}");
+    WORLD_UNTIL(&w->http, w->replica.submitted - before >= 3);
+    world_leave(fd);
 }
 
 API_TEST(forgetting_ends_when_its_client_has_left)
