@@ -245,6 +245,7 @@ static int writer_prepare(struct writer *w, uint8_t rules, bool saves, struct er
 
     w->sql.rules = rules;
     procedures_use_rules(&w->procedures, rules);
+    changes_use_rules(&w->changes, rules);
     if (saves != w->saving_room) {
         w->saving_room = saves;
         rc = statement_once(w->db, saves ? "PRAGMA secure_delete = FAST" : "PRAGMA secure_delete = ON", e);
@@ -379,6 +380,32 @@ static int run_sql(struct writer *w, const struct command *command, struct error
     return sql_run(&w->sql, command, 0, &w->result, e);
 }
 
+/* In a namespace that is followed, a write whose record cannot be made is refused. */
+static int write_key(struct writer *w, const struct command *command, struct error *e)
+{
+    bool followed = false;
+
+    if (changes_has_namespace(&w->changes, &command->kv.ns, &followed, e)) {
+        return (int)e->code;
+    }
+    if (!followed) {
+        return kv_run(&w->kv, command, &w->result, e);
+    }
+    int rc = changes_begin(&w->changes, e) || transaction_save(&w->transaction, e) ? (int)e->code : 0;
+    if (rc != 0) {
+        changes_forget(&w->changes);
+        return rc;
+    }
+    rc = kv_run(&w->kv, command, &w->result, e);
+    changes_forget(&w->changes);
+    rc = rc == 0 ? changes_end(&w->changes, e) : rc;
+    rc = rc == 0 ? digest_settle(w->digest, e) : rc;
+    if (rc != 0 && !sql_error_is_nodes((enum error_code)rc)) {
+        result_refuse(&w->result, e->code, "%s", e->text);
+    }
+    return transaction_settle(&w->transaction, rc, e);
+}
+
 static int run_op(struct writer *w, const struct command *command, struct error *e)
 {
     switch (command->op) {
@@ -386,8 +413,8 @@ static int run_op(struct writer *w, const struct command *command, struct error 
     case COMMAND_SQL_QUERY:
     case COMMAND_SQL_REQUEST: return run_sql(w, command, e);
     case COMMAND_KV_PUT:
+    case COMMAND_KV_DELETE: return write_key(w, command, e);
     case COMMAND_KV_GET:
-    case COMMAND_KV_DELETE:
     case COMMAND_KV_LIST: return kv_run(&w->kv, command, &w->result, e);
     case COMMAND_MEMBER: return member_table_run(&w->sql, command, &w->result, e);
     case COMMAND_LOAD: return run_load(w, &command->load, e);

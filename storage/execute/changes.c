@@ -5,11 +5,14 @@
 #include <string.h>
 
 #include "storage/command/json.h"
+#include "storage/command/utf8.h"
 #include "storage/sql/sql_bind.h"
 #include "storage/sqlite/statement.h"
 #include "storage/stores/stores.h"
 
-#define FOLLOWED "log_changes"
+#define FOLLOWED     "log_changes"
+#define KEYS_TABLE   "quorate_kv"
+#define OF_NAMESPACE KEYS_TABLE "/"
 
 struct changes_table {
     char *log;     /* changes.NAME */
@@ -32,6 +35,7 @@ struct changes_note {
     unsigned table;
     int64_t rowid;
     size_t key, key_len; /* in KEYS: the key that it had; no bytes: there was no row */
+    size_t ns_len;       /* not 0: KEY is a key of the key-value store, and its namespace is before it */
 };
 
 static int out_of_memory(struct error *e)
@@ -57,6 +61,27 @@ static struct changes_table *changes_find(const struct changes *c, const char *n
         }
     }
     return NULL;
+}
+
+/* TO gets two digits for each byte, as from SQL's hex(), and a NUL. */
+static void to_hex(const struct cursor *bytes, char *to)
+{
+    for (size_t i = 0; i < cursor_left(bytes); i++) {
+        *to++ = "0123456789ABCDEF"[bytes->p[i] >> 4];
+        *to++ = "0123456789ABCDEF"[bytes->p[i] & 15];
+    }
+    *to = '\0';
+}
+
+static struct changes_table *find_namespace(const struct changes *c, const struct cursor *ns)
+{
+    char name[sizeof OF_NAMESPACE + 2 * (size_t)KV_NAMESPACE_MAX] = OF_NAMESPACE;
+
+    if (c->tables == 0 || cursor_left(ns) == 0 || cursor_left(ns) > KV_NAMESPACE_MAX) {
+        return NULL;
+    }
+    to_hex(ns, name + strlen(OF_NAMESPACE));
+    return changes_find(c, name);
 }
 
 static int changes_add(struct changes *c, const char *name, struct changes_table **ret_table, struct error *e)
@@ -121,6 +146,19 @@ static void drop_tables(struct changes *c)
     c->tables = 0;
     c->version = 0;
     c->old = false;
+}
+
+static int refresh_tables(struct changes *c, struct error *e)
+{
+    if (digest_table_version(c->digest, FOLLOWED) == c->version && !c->old) {
+        return 0;
+    }
+    drop_tables(c);
+    int rc = read_tables(c, false, e);
+    if (rc != 0) {
+        drop_tables(c);
+    }
+    return rc;
 }
 
 /* ---- rows as JSON ---- */
@@ -244,6 +282,64 @@ static int note(struct changes *c, struct changes_table *t, int64_t rowid, bool 
     return 0;
 }
 
+/* Whether a further change of T gets a note. */
+static bool count_note(const struct changes *c, struct changes_table *t)
+{
+    if (t == NULL || c->failed.code != Q_OK) {
+        return false;
+    }
+    t->reset = t->reset || ++t->notes > CHANGES_ROWS_MAX;
+    return !t->reset;
+}
+
+/* Column I of the row that is about to change; no bytes unless it has this TYPE. False: no memory. */
+static bool read_changing(sqlite3 *db, int operation, int i, int type, struct cursor *ret_bytes)
+{
+    sqlite3_value *v;
+
+    if ((operation == SQLITE_INSERT ? sqlite3_preupdate_new(db, i, &v) : sqlite3_preupdate_old(db, i, &v)) !=
+        SQLITE_OK) {
+        return false;
+    }
+    size_t n = sqlite3_value_type(v) == type ? (size_t)sqlite3_value_bytes(v) : 0;
+    const void *p = n == 0 ? NULL : type == SQLITE_TEXT ? sqlite3_value_text(v) : sqlite3_value_blob(v);
+    *ret_bytes = cursor_of(p, p != NULL ? n : 0);
+    return n == 0 || p != NULL;
+}
+
+/* A put of a key that has expired deletes it first: that is one change. */
+static bool is_last_note(const struct changes *c, const struct changes_table *t, const struct cursor *key)
+{
+    const struct changes_note *last = c->count > 0 ? &c->note[c->count - 1] : NULL;
+
+    return last != NULL && &c->table[last->table] == t && last->key_len == cursor_left(key) &&
+           memcmp(c->keys.data + last->key, key->p, last->key_len) == 0;
+}
+
+/* No statement changes the namespace or the key of a row. */
+static int note_key(struct changes *c, int operation, struct error *e)
+{
+    struct cursor ns, key;
+
+    if (!read_changing(c->db, operation, 0, SQLITE_TEXT, &ns) ||
+        !read_changing(c->db, operation, 1, SQLITE_BLOB, &key)) {
+        return out_of_memory(e);
+    }
+    struct changes_table *t = find_namespace(c, &ns);
+    size_t n = cursor_left(&key);
+    if (n == 0 || n > KV_KEY_MAX || !count_note(c, t) || is_last_note(c, t, &key)) {
+        return 0;
+    }
+    buf_put_bytes(&c->keys, ns.p, cursor_left(&ns));
+    buf_put_bytes(&c->keys, key.p, n);
+    if (c->keys.failed != Q_OK || !array_grow(&c->note, c->count, &c->cap, sizeof *c->note)) {
+        return out_of_memory(e);
+    }
+    c->note[c->count++] = (struct changes_note){
+        .table = (unsigned)(t - c->table), .key = c->keys.len - n, .key_len = n, .ns_len = cursor_left(&ns)};
+    return 0;
+}
+
 /* Before the change. */
 static void on_change(void *ctx, const char *name, int operation, int64_t before, int64_t after)
 {
@@ -252,11 +348,13 @@ static void on_change(void *ctx, const char *name, int operation, int64_t before
     bool inserts = operation == SQLITE_INSERT;
     struct error e;
 
-    if (t == NULL || t->reset || c->failed.code != Q_OK) {
+    if (c->with_keys && strcmp(name, KEYS_TABLE) == 0) {
+        if (note_key(c, operation, &e)) {
+            c->failed = e;
+        }
         return;
     }
-    if (++t->notes > CHANGES_ROWS_MAX) {
-        t->reset = true;
+    if (!count_note(c, t)) {
         return;
     }
     if ((!inserts && note(c, t, before, true, &e)) ||
@@ -295,10 +393,12 @@ static int read_ends(struct changes *c, struct changes_table *t, struct error *e
     return rc;
 }
 
-static int append(struct changes *c, struct changes_table *t, const struct buf *record, struct error *e)
+/* KEY may be NULL. */
+static int append(struct changes *c, struct changes_table *t, const char *key, const struct buf *record,
+                  struct error *e)
 {
     static const char sql[] = "INSERT INTO main.log_records(log, position, at, bytes, key, body)"
-                              " VALUES(?, ?, now_ms(), ?, NULL, ?)";
+                              " VALUES(?, ?, now_ms(), ?, nullif(?, ''), ?)";
 
     if (buf_check(record, "a record of the change feed", e) ||
         (c->append == NULL && statement_new(c->db, sql, &c->append, e))) {
@@ -307,8 +407,8 @@ static int append(struct changes *c, struct changes_table *t, const struct buf *
     const struct cursor body = cursor_of(record->data, record->len);
     t->bytes += (int64_t)record->len;
     t->added++;
-    return statement_write(c->append, "writing the change feed", e, "siit", t->log, (int64_t)++t->last,
-                           (int64_t)record->len, &body);
+    return statement_write(c->append, "writing the change feed", e, "siist", t->log, (int64_t)++t->last,
+                           (int64_t)record->len, key != NULL ? key : "", &body);
 }
 
 static int save_ends(struct changes *c, const struct changes_table *t, struct error *e)
@@ -329,7 +429,7 @@ static int put_delete(struct changes *c, struct changes_table *t, const struct c
     buf_clear(record);
     buf_printf(record, "{\"op\":\"delete\",\"key\":%.*s}", (int)n->key_len,
                (const char *)c->keys.data + n->key);
-    return append(c, t, record, e);
+    return append(c, t, NULL, record, e);
 }
 
 static int put_note(struct changes *c, const struct changes_note *n, struct buf *record, struct error *e)
@@ -354,11 +454,68 @@ static int put_note(struct changes *c, const struct changes_note *n, struct buf 
             buf_printf(record, "\"row\":%.*s}", (int)row.len, (const char *)row.data);
             rc = buf_check(&row, "a row that changed", e);
         }
-        rc = rc == 0 ? append(c, t, record, e) : rc;
+        rc = rc == 0 ? append(c, t, NULL, record, e) : rc;
     }
     buf_close(&key);
     buf_close(&row);
     return rc;
+}
+
+/* ROW has the version and the value; NULL: there is no such key. False: SQLite had no memory. */
+static bool write_key_record(const struct cursor *key, sqlite3_stmt *row, struct buf *record)
+{
+    struct json j;
+    bool fine = true;
+
+    buf_clear(record);
+    js_init(&j, record, false);
+    js_begin_object(&j);
+    js_put_string(&j, "op", row != NULL ? "put" : "delete");
+    if (utf8_valid(key->p, cursor_left(key))) {
+        js_put_text(&j, "key", key->p, cursor_left(key));
+    } else {
+        js_key(&j, "key_base64");
+        js_base64(&j, key->p, cursor_left(key));
+    }
+    if (row != NULL) {
+        js_put_unsigned(&j, "version", (uint64_t)sqlite3_column_int64(row, 0));
+        if (sqlite3_column_int64(row, 1) > CHANGES_RECORD_MAX / 4 * 3) {
+            js_put_bool(&j, "large", true);
+        } else {
+            struct cursor value = statement_bytes(row, 2);
+
+            fine = cursor_left(&value) > 0 || sqlite3_column_int64(row, 1) == 0;
+            js_key(&j, "value");
+            js_base64(&j, value.p, cursor_left(&value));
+        }
+    }
+    js_end_object(&j);
+    return fine;
+}
+
+static int put_key_note(struct changes *c, const struct changes_note *n, struct buf *record, struct error *e)
+{
+    /* A large value is not read from the disk. */
+    static const char sql[] = "SELECT version, length(value), CASE WHEN length(value) <= ?3 THEN value END"
+                              " FROM main." KEYS_TABLE " WHERE ns = ?1 AND key = ?2";
+    const struct cursor key = cursor_of(c->keys.data + n->key, n->key_len);
+    const struct cursor ns = cursor_of(key.p - n->ns_len, n->ns_len);
+    char hex[2 * KV_KEY_MAX + 1];
+    int rc = 0;
+
+    if (c->value == NULL && statement_new(c->db, sql, &c->value, e)) {
+        return (int)e->code;
+    }
+    if (statement_bind(c->value, "tbi", &ns, &key, (int64_t)CHANGES_RECORD_MAX) != SQLITE_OK) {
+        rc = out_of_memory(e);
+    }
+    bool found = statement_next(c->value, "reading a key that changed", &rc, e);
+    if (rc == 0 && !write_key_record(&key, found ? c->value : NULL, record)) {
+        rc = out_of_memory(e);
+    }
+    statement_end(c->value);
+    to_hex(&key, hex);
+    return rc == 0 ? append(c, &c->table[n->table], hex, record, e) : rc;
 }
 
 static int write_records(struct changes *c, struct error *e)
@@ -375,7 +532,7 @@ static int write_records(struct changes *c, struct error *e)
             buf_clear(&record);
             buf_printf(&record, "{\"op\":\"reset\"}");
             rc = read_ends(c, t, e);
-            rc = rc == 0 ? append(c, t, &record, e) : rc;
+            rc = rc == 0 ? append(c, t, NULL, &record, e) : rc;
         }
     }
     for (size_t i = 0; rc == 0 && i < c->count; i++) {
@@ -383,7 +540,7 @@ static int write_records(struct changes *c, struct error *e)
 
         if (t->followed && !t->reset) {
             rc = t->added < 0 ? read_ends(c, t, e) : 0;
-            rc = rc == 0 ? put_note(c, &c->note[i], &record, e) : rc;
+            rc = rc == 0 ? (c->note[i].ns_len > 0 ? put_key_note : put_note)(c, &c->note[i], &record, e) : rc;
         }
     }
     for (unsigned i = 0; rc == 0 && i < c->tables; i++) {
@@ -409,22 +566,31 @@ void changes_close(struct changes *c)
     sqlite3_finalize(c->append);
     sqlite3_finalize(c->end);
     sqlite3_finalize(c->save);
+    sqlite3_finalize(c->value);
     memset(c, 0, sizeof *c);
+}
+
+void changes_use_rules(struct changes *c, uint8_t rules)
+{
+    c->with_keys = rules_have(rules, ABILITY_KEY_CHANGES);
+}
+
+int changes_has_namespace(struct changes *c, const struct cursor *ns, bool *ret_has, struct error *e)
+{
+    if (c->with_keys && refresh_tables(c, e)) {
+        return (int)e->code;
+    }
+    *ret_has = c->with_keys && find_namespace(c, ns) != NULL;
+    return 0;
 }
 
 int changes_begin(struct changes *c, struct error *e)
 {
-    uint64_t version = digest_table_version(c->digest, FOLLOWED);
-
     c->count = 0;
     buf_clear(&c->keys);
     c->failed.code = Q_OK;
-    if (version != c->version || c->old) {
-        drop_tables(c);
-        if (read_tables(c, false, e)) {
-            drop_tables(c);
-            return (int)e->code;
-        }
+    if (refresh_tables(c, e)) {
+        return (int)e->code;
     }
     for (unsigned i = 0; i < c->tables; i++) {
         c->table[i].made = digest_table_made(c->digest, c->table[i].name);

@@ -11,7 +11,14 @@
  *
  * The digest's hook says which rows change; they are read when the command is over. So a row that changed
  * several times has its last values in each of its records, and a reader that applies all records of a
- * command has the rows of the table. Tables WITHOUT ROWID cannot be followed. */
+ * command has the rows of the table. Tables WITHOUT ROWID cannot be followed.
+ *
+ * With ABILITY_KEY_CHANGES, a namespace of keys is followed like a table with the name "quorate_kv/HEX". HEX
+ * is the namespace in upper case hexadecimal digits, because log_changes ignores the case of names. The
+ * column key of a record has the key in the same form, and its body is a reset or one of these:
+ *     {"op":"put","key":"a","version":1,"value":BASE64}
+ *     {"op":"delete","key":"a"}
+ * A key that is not UTF-8 is "key_base64". */
 #ifndef QUORATE_STORAGE_EXECUTE_CHANGES_H
 #define QUORATE_STORAGE_EXECUTE_CHANGES_H
 
@@ -19,7 +26,7 @@
 
 enum {
     CHANGES_ROWS_MAX = 100000,
-    CHANGES_RECORD_MAX = 1024 * 1024, /* a larger one has no ROW: {"op":"put","key":{...},"large":true} */
+    CHANGES_RECORD_MAX = 1024 * 1024, /* a larger one has "large":true in place of its row or value */
     CHANGES_DEPTH = 5,                /* savepoints at once */
 };
 
@@ -33,18 +40,24 @@ struct changes {
     unsigned tables;
     uint64_t version; /* of log_changes, when TABLE was read; 0: none is followed */
     bool old;         /* TABLE is to be read again */
+    bool with_keys;   /* the rules have ABILITY_KEY_CHANGES */
     struct changes_note *note;
     size_t count, cap;
     struct buf keys;            /* of the notes */
     size_t mark[CHANGES_DEPTH]; /* how many notes there were at each savepoint */
     struct error failed;        /* of the hook, which cannot return one */
-    sqlite3_stmt *append, *end, *save;
+    sqlite3_stmt *append, *end, *save, *value;
 };
 
 /* DB and DIGEST are kept until close. */
 void changes_init(struct changes *c, sqlite3 *db, struct digest *digest);
 /* A zeroed struct may be closed. */
 void changes_close(struct changes *c);
+
+/* Commands are executed by these RULES (batch.h) from now on. */
+void changes_use_rules(struct changes *c, uint8_t rules);
+/* Whether writes in the namespace NS are recorded. Not during a command. Errors: this node's. */
+int changes_has_namespace(struct changes *c, const struct cursor *ns, bool *ret_has, struct error *e);
 
 /* A command begins that may change rows. Errors: this node's. */
 int changes_begin(struct changes *c, struct error *e);

@@ -1,4 +1,5 @@
--- The change feed. It is part of the store of log.sql, and has its tables.
+-- The change feed. It is part of the store of log.sql, and has its tables. A namespace of keys is followed under the name quorate_kv/HEX
+-- (storage/execute/changes.h).
 
 -- procedure changes.enable(table, bytes=67108864, age=7d)
 SELECT assert(EXISTS (SELECT 1 FROM pragma_table_list WHERE schema = 'main' AND type = 'table' AND NOT wr AND name = :table COLLATE NOCASE AND name NOT LIKE 'quorate^_%' ESCAPE '^'),
@@ -10,6 +11,55 @@ SELECT ifnull((SELECT last FROM log_ends WHERE log = 'changes.' || name), 0) + 1
 
 -- procedure changes.disable(table)
 DELETE FROM log_changes WHERE name = :table RETURNING name;
+
+-- procedure changes.enable_keys(ns, bytes=67108864, age=7d) new
+SELECT assert(typeof(:ns) <> 'blob' AND length(CAST(:ns AS BLOB)) BETWEEN 1 AND 128 AND length(:ns) = length(CAST(:ns AS BLOB)) AND :ns NOT GLOB '*[^A-Za-z0-9_.-]*',
+  'invalid', 'a namespace has 1 to 128 letters, digits, ''_'', ''.'' and ''-''');
+SELECT assert(:bytes >= 1048576, 'invalid', 'bytes must be at least 1048576'), assert(ms(:age) >= 60000, 'invalid', 'age must be at least 1m');
+INSERT OR IGNORE INTO log_changes VALUES('quorate_kv/' || hex(:ns));
+REPLACE INTO log_limits VALUES('changes.quorate_kv/' || hex(:ns), ms(:age), NULL, :bytes);
+SELECT ifnull((SELECT last FROM log_ends WHERE log = 'changes.quorate_kv/' || hex(:ns)), 0) + 1 AS position;
+
+-- procedure changes.disable_keys(ns) new
+DELETE FROM log_changes WHERE name = 'quorate_kv/' || hex(:ns) RETURNING :ns AS ns;
+
+-- procedure changes.position(table=null, ns=null, log=null) reads new
+-- The position of the next change. In the transaction of a read, it is the first change that the read does not reflect.
+SELECT assert((:table IS NOT NULL) + (:ns IS NOT NULL) + (:log IS NOT NULL) = 1, 'invalid', 'name one of table, ns and log'),
+  assert(:table IS NULL OR EXISTS(SELECT 1 FROM log_changes WHERE name = :table AND name NOT GLOB 'quorate_*'),
+    'not_found', 'the table ' || :table || ' is not followed: call changes.enable'),
+  assert(:ns IS NULL OR EXISTS(SELECT 1 FROM log_changes WHERE name = 'quorate_kv/' || hex(:ns)),
+    'not_found', 'the namespace ' || :ns || ' is not followed: call changes.enable_keys');
+SELECT ifnull((SELECT last FROM log_ends
+  WHERE log = coalesce(:log, (SELECT 'changes.' || name FROM log_changes WHERE name = coalesce(:table, 'quorate_kv/' || hex(:ns))))), 0) + 1 AS position;
+
+-- procedure changes.follow(table=null, ns=null, log=null, from=null, prefix=null, max=100, bytes=1000000) reads new
+-- Rows of position, at, op, key and body. from: a position, or latest. If the log does not have it, the first row is a reset without a body; a log then goes on at its
+-- first record, and changes go on at their end. The last row is no change: its op is more or end, and the next call asks for the position behind it.
+SELECT assert((:table IS NOT NULL) + (:ns IS NOT NULL) + (:log IS NOT NULL) = 1, 'invalid', 'name one of table, ns and log'),
+  assert(:prefix IS NULL OR :ns IS NOT NULL, 'invalid', 'prefix needs ns'),
+  assert(:from IS NULL OR :from = 'latest' OR (:from = CAST(:from AS INTEGER) AND CAST(:from AS INTEGER) >= 0), 'invalid', 'from must be a position, or latest'),
+  assert(:max >= 1, 'invalid', 'max must be at least 1'),
+  assert(:table IS NULL OR EXISTS(SELECT 1 FROM log_changes WHERE name = :table AND name NOT GLOB 'quorate_*'),
+    'not_found', 'the table ' || :table || ' is not followed: call changes.enable'),
+  assert(:ns IS NULL OR EXISTS(SELECT 1 FROM log_changes WHERE name = 'quorate_kv/' || hex(:ns)),
+    'not_found', 'the namespace ' || :ns || ' is not followed: call changes.enable_keys');
+WITH source(log) AS (SELECT coalesce(:log, (SELECT 'changes.' || name FROM log_changes WHERE name = coalesce(:table, 'quorate_kv/' || hex(:ns))))),
+  ends AS (SELECT s.log, ifnull(first, 1) AS first, ifnull(last, 0) AS last FROM source s LEFT JOIN log_ends e ON e.log = s.log),
+  asked AS (SELECT *, CASE WHEN :from = 'latest' THEN last + 1 WHEN CAST(:from AS INTEGER) > 0 THEN CAST(:from AS INTEGER) WHEN :log IS NULL THEN 1 ELSE first END AS wanted
+    FROM ends),
+  span AS MATERIALIZED (SELECT log, last, wanted,
+    CASE WHEN wanted BETWEEN first AND last + 1 THEN wanted WHEN wanted < first AND :log IS NOT NULL THEN first ELSE last + 1 END AS start FROM asked),
+  page AS MATERIALIZED (SELECT id, position FROM (SELECT *, sum(bytes) OVER (ORDER BY position) AS upto
+    FROM (SELECT rowid AS id, position, bytes + ifnull(length(key), 0) AS bytes FROM log_records
+      WHERE log = (SELECT log FROM span) AND position >= (SELECT start FROM span) ORDER BY position LIMIT :max)) WHERE upto <= :bytes OR upto = bytes)
+SELECT position, at, op, key, body FROM (
+  SELECT 0 AS part, start - 1 AS position, NULL AS at, 'reset' AS op, NULL AS key, NULL AS body FROM span WHERE start <> wanted
+  UNION ALL SELECT 1, r.position, at,
+      CASE WHEN :log IS NOT NULL THEN 'append' ELSE CASE substr(body, 1, 11) WHEN '{"op":"put"' THEN 'put' WHEN '{"op":"dele' THEN 'delete' ELSE 'reset' END END, key, body
+    FROM page CROSS JOIN log_records r ON r.rowid = page.id WHERE :prefix IS NULL OR key IS NULL OR substr(key, 1, length(hex(:prefix))) = hex(:prefix)
+  UNION ALL SELECT 2, reached, NULL, iif(reached < last, 'more', 'end'), NULL, NULL FROM (SELECT last, ifnull((SELECT max(position) FROM page), last) AS reached FROM span))
+ORDER BY part, position;
 
 -- procedure changes.commit(table, group, position number)
 -- Repeating it is no error: it goes forward only.
