@@ -57,7 +57,8 @@ struct waiting {
 
 /* ---- groups ---- */
 
-static struct waiting_group *find_group(struct waiting *w, uint64_t same)
+/* NULL: there is none. */
+static struct waiting_group *group_of(struct waiting *w, uint64_t same)
 {
     LIST_EACH (&w->groups, link) {
         struct waiting_group *g = CONTAINER_OF(link, struct waiting_group, link);
@@ -65,8 +66,14 @@ static struct waiting_group *find_group(struct waiting *w, uint64_t same)
             return g;
         }
     }
-    struct waiting_group *g = calloc(1, sizeof *g);
-    if (g != NULL) {
+    return NULL;
+}
+
+static struct waiting_group *find_group(struct waiting *w, uint64_t same)
+{
+    struct waiting_group *g = group_of(w, same);
+
+    if (g == NULL && (g = calloc(1, sizeof *g)) != NULL) {
         g->same = same;
         list_init(&g->requests);
         list_push(&w->groups, &g->link);
@@ -310,8 +317,20 @@ int waiting_begin(struct waiting *w, struct waiting_request *r, struct error *e)
         w->seen = g->index;
         w->state = PAUSING;
         env_timer_start(w->env, w->timer, 0);
+    } else if (w->seen > g->index) {
+        w->seen = g->index; /* the last look has missed it: another follows the pause */
     }
     return 0;
+}
+
+/* R, which another request has woken, has found something, too: the next ones need not wait for a look. */
+static void pass_on(const struct waiting_request *r)
+{
+    struct waiting_group *g = group_of(r->all, r->same);
+
+    if (g != NULL && !g->held) {
+        wake_some(g, r->wakes, WAITING_CHANGED);
+    }
 }
 
 void waiting_end(struct waiting_request *r, bool changed)
@@ -324,6 +343,8 @@ void waiting_end(struct waiting_request *r, bool changed)
     assert(!r->waits);
     if (changed && g != NULL && g->reads == r) {
         wake_some(g, r->wakes, WAITING_CHANGED);
+    } else if (changed && g == NULL && r->look != 0 && r->wakes != 0) {
+        pass_on(r);
     }
     leave_group(r);
     count_out(r);
