@@ -16,6 +16,7 @@
 #include "http/api/refusal.h"
 #include "http/api/waiting.h"
 #include "http/data/blob_api.h"
+#include "http/data/subscribers.h"
 #include "http/transfer/spool.h"
 
 #define ALLOW_METHODS "Access-Control-Allow-Methods"
@@ -31,6 +32,11 @@ static const struct metric counters[API_METRICS] = {
     [API_HRANA_FAILED] = {.name = "quorate_hrana_requests_failed_total",
                           .help = "Requests in the protocol of libSQL that failed as a whole, which ends the "
                                   "stream in most clients."},
+    [API_SUBSCRIBERS] = {.kind = METRIC_GAUGE,
+                         .name = "quorate_http_subscribers",
+                         .help = "Open streams and waiting requests of /v1/follow."},
+    [API_FOLLOW_READS] = {.name = "quorate_http_follow_reads_total",
+                          .help = "Reads for /v1/follow; one serves all clients at the same position."},
 };
 
 static uint64_t value_or(uint64_t given, uint64_t otherwise)
@@ -53,6 +59,7 @@ int service_new(const struct api_config *config, struct api **ret_api, struct er
         api->config.body_max = value_or(config->body_max, API_BODY_MAX);
         api->config.reply_max = value_or(config->reply_max, API_REPLY_MAX);
         list_init(&api->deferred);
+        list_init(&api->followed);
         api->holders = 1;
         api->started_ms = env_now_ms(config->env);
         api->started_wall_ms = env_wall_ms(config->env);
@@ -88,6 +95,7 @@ void service_set_accounts(struct api *api, struct accounts *accounts)
 void service_stop(struct api *api)
 {
     waiting_stop(api->waiting);
+    subscribers_stop(api);
 }
 
 void service_free(struct api *api)

@@ -49,7 +49,14 @@ struct api_config {
     unsigned waiting_max;      /* reads that wait for a change; 0: WAITING_MAX (waiting.h) */
 };
 
-enum api_metric { API_HRANA_PIPELINES, API_HRANA_CURSORS, API_HRANA_FAILED, API_METRICS };
+enum api_metric {
+    API_HRANA_PIPELINES,
+    API_HRANA_CURSORS,
+    API_HRANA_FAILED,
+    API_SUBSCRIBERS,
+    API_FOLLOW_READS,
+    API_METRICS
+};
 
 /* For the endpoints of this folder; others only pass it on. */
 struct api {
@@ -69,6 +76,7 @@ struct api {
     bool large_body;          /* one has the turn */
     char why[200];            /* of the last refusal in service_sink() */
     struct waiting *waiting;  /* reads that wait for a change */
+    struct list followed;     /* the sources of subscribers.h */
     struct login *login;      /* NULL: there are no accounts */
     struct metric metrics[API_METRICS];
     /* Of overflow.h: */

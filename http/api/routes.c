@@ -130,7 +130,7 @@ static const struct http_route routes[] = {
      "from group max wait redirect" OF_READS OF_ALL, NULL,
      "`{\"changes\":[{\"position\":N,\"at\":MS,\"op\":\"put\",\"key\":{...},\"row\":{...}}],"
      "\"next\":N,\"index\":N}`, or with `Accept: text/event-stream` an event for each change; 404 "
-     "the table is not followed; 410 the changes were deleted. [Events](../use/changes.md#in-a-browser) have "
+     "the table is not followed; 410 the changes were deleted. [Events](../use/changes.md#procedures) have "
      "no "
      "410 and no 5xx"},
     {"/v1/forget", POST, RIGHT_PRIVACY, forget_api_forget,
@@ -144,6 +144,22 @@ static const struct http_route routes[] = {
      .help = "list the newest writes of the [audit](../audit.md)", "since like limit redirect" OF_ALL, NULL,
      "`{\"rows\":[{\"number\":N,\"at\":MS,\"log_index\":N,\"client\":ADDRESS,\"request\":TEXT,"
      "\"statement\":SQL,\"result\":TEXT}]}`"},
+
+    {"/v1/follow/tables/{table}", GET, RIGHT_QUERY, follow_api_table, .events = true,
+     .help = "follow the [changes](../use/changes.md) of a table, since `changes.enable` was called",
+     "from max wait heartbeat" OF_ALL, NULL,
+     "`{\"changes\":[{\"position\":N,\"at\":MS,\"op\":OP,...}],\"next\":N,\"more\":BOOL}`, or with "
+     "`Accept: text/event-stream` a stream that stays open, with an event for each change; 404 the table is "
+     "not followed",
+     .group = "Following changes"},
+    {"/v1/follow/keys/{namespace}", GET, RIGHT_QUERY, follow_api_keys, .events = true,
+     .help = "follow the keys of a namespace, since `changes.enable_keys` was called",
+     "prefix from max wait heartbeat" OF_ALL, NULL, "the same"},
+    {"/v1/follow/logs/{log}", GET, RIGHT_QUERY, follow_api_log, .events = true,
+     .help = "follow the records of a log", "from max wait heartbeat" OF_ALL, NULL, "the same, but no 404"},
+    {"/v1/follow/queues/{queue}", GET, RIGHT_QUERY, follow_api_queue, .events = true,
+     .help = "hear when a queue has a message to take", "wait heartbeat" OF_ALL, NULL,
+     "`{\"changes\":[{\"op\":\"ready\"}],\"more\":false}`, or such events"},
 
     {"/v1/kv/{namespace}/{key}", GET, RIGHT_QUERY, kv_api_handle,
      .help = "get the value of a key; a key may contain slashes", "redirect" OF_WAITING OF_READS OF_ALL, NULL,
@@ -311,8 +327,11 @@ static const struct route_parameter parameters[] = {
     {"freshness_strict", "with `freshness`: also compare how old the node's data is"},
     {"index", "the snapshot has at least the log up to this index"},
     {"from",
-     "position of the first change. Default, or with `0`: behind what `group` has committed, or the first"},
+     "position of the first change. Default, or with `0`: behind what `group` has committed, or the first. "
+     "`/v1/follow/` also takes `latest`: only changes from now on"},
     {"group", "name of a group of consumers, which commits positions with `changes.commit`"},
+    {"heartbeat",
+     "interval at which a stream of events gets a comment, from `100ms` to `1h`. Default: `15s`"},
     {"key", "only this part of the answer, such as `store.leader`"},
     {"level", "[read level](../glossary.md#read-levels): `none`, `weak`, `linearizable`, `strong`, or `auto` "
               "(`none` on a standby, else `weak`). Default: `weak` for SQL, `linearizable` for keys"},
@@ -347,7 +366,7 @@ static const struct route_parameter parameters[] = {
     {"versions", "all versions of the procedure that are kept, without `body`"},
     {"wait", "writes: answer when the change is done. Reads with `If-None-Match`: answer when the result is "
              "another one, or 304 after this time, at most `1h`. `/v1/call/` without `If-None-Match`: wait "
-             "for so long until the call finds something"},
+             "for so long until the call finds something. `/v1/follow/`: wait for so long for a change"},
 };
 
 const struct http_route *api_routes(unsigned *ret_count)

@@ -737,6 +737,11 @@ void http_keep(struct http_request *r, void *kept, void (*release)(void *kept))
     c->kept_release = release;
 }
 
+unsigned http_connections_max(const struct http_request *r)
+{
+    return r->config->connections_max;
+}
+
 bool http_is_local(const struct http_request *r)
 {
     return r->connection != NULL && r->connection->local;

@@ -61,6 +61,9 @@ bool http_connections_make_place(struct connections *all);
 /* No further requests: each closes once those under way are answered, or NOW. */
 void http_connections_end(struct connections *all, bool now);
 
+/* How many connections the server of R takes. Its client must not have left. */
+unsigned http_connections_max(const struct http_request *r);
+
 /* ADMIT left it open: R goes on now, or not. Not inside ADMIT. What happened to R meanwhile does not matter,
  * as long as its client (http_set_client()) was not released. */
 void http_decide(struct http_request *r, enum http_admission admission);

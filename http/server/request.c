@@ -110,7 +110,9 @@ bool http_request_turn(struct http_request *r, const struct buf *body)
     /* Headers are held twice; what the server adds to them is within the rest of HTTP_REQUEST_ANSWER_MIN. */
     size_t size = 2 * r->answer_headers.cap + (body != NULL ? body->cap : 0);
 
-    http_request_drop_input(r);
+    if (!r->streams || !r->wants_events) { /* the client's permission for events is checked again and again */
+        http_request_drop_input(r);
+    }
     return size <= HTTP_REQUEST_ANSWER_MIN / 2 || request_take(r, size);
 }
 
@@ -448,7 +450,7 @@ void http_request_left(struct http_request *r)
 {
     void (*left)(void *) = r->left;
 
-    if (r->state == HTTP_UNDER_WAY && left != NULL) {
+    if ((r->state == HTTP_UNDER_WAY || (r->stream != NULL && r->wants_events)) && left != NULL) {
         r->left = NULL;
         left(r->left_ctx);
     }

@@ -117,7 +117,8 @@ bool http_request_turn_piece(struct http_request *r, size_t n);
 bool http_method_is_among(unsigned methods, enum http_method method);
 /* 405, with the methods that its path has. */
 void http_request_refuse_method(struct http_request *r);
-/* The client has closed its end: calls what http_when_left() was given, if R is under way. */
+/* The client has closed its end: calls what http_when_left() was given, if R is under way or streams
+ * events. */
 void http_request_left(struct http_request *r);
 
 #endif

@@ -32,7 +32,7 @@ foreach(test cluster call hrana kv status sql)
         LINKS quorate_http)
     quorate_threaded(node_http_${test}_api_test)
 endforeach()
-foreach(test admission routes waiting)
+foreach(test admission follow routes waiting)
     quorate_test(node_http_${test}_test LABEL unit
         SOURCES node/http_${test}_test.c node/api_world.c node/fake_replica.c ${http_world} LINKS quorate_http PkgConfig::SODIUM)
 endforeach()

@@ -1,0 +1,415 @@
+#include "http/data/subscribers.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/requests/origin.h"
+#include "http/api/waiting.h"
+
+enum { LINEARIZABLE_TIMEOUT_MS = 10000 };
+
+struct feed_read {
+    struct feed *feed;
+    struct replica_request request;
+    bool runs;
+    uint64_t from, now_ms;
+    struct buf command;
+    struct follow_page page;
+    struct error failed;
+};
+
+/* The subscribers of one source. */
+struct feed {
+    struct list link; /* in the api */
+    struct api *api;
+    struct follow_source source;
+    unsigned count; /* of subscribers, in any list */
+    bool busy;      /* callbacks are being made: settle() follows */
+    uint64_t index; /* the highest that a read has reflected */
+    struct list parked;
+
+    struct list behind, catching_up; /* the second: they were behind when CATCH_UP began */
+    struct feed_read catch_up;
+    bool overtaken; /* the current subscribers got a page since CATCH_UP began */
+
+    struct list current; /* none has a position before NEXT */
+    struct feed_read news;
+    uint64_t next;
+    bool stale; /* NEWS must run, whether a table changes or not */
+    bool waits;
+    struct waiting_request waiting;
+};
+
+static void settle(struct feed *feed);
+
+static struct subscriber *subscriber_of(struct list *link)
+{
+    return link != NULL ? CONTAINER_OF(link, struct subscriber, link) : NULL;
+}
+
+static void move_all(struct list *to, struct list *from)
+{
+    for (struct list *link; (link = list_pop(from)) != NULL;) {
+        list_push(to, link);
+    }
+}
+
+static void fail_all(struct list *subscribers, const struct error *why)
+{
+    struct list mine;
+
+    list_take(&mine, subscribers);
+    for (struct subscriber *f; (f = subscriber_of(list_pop(&mine))) != NULL;) {
+        subscribers_leave(f);
+        f->failed(f, why);
+    }
+}
+
+/* ---- pages ---- */
+
+/* F goes to the list TO, and may be gone at the return. */
+static void deliver(struct subscriber *f, const struct follow_page *page, struct list *to)
+{
+    uint64_t from = f->from;
+
+    f->parked = f->paused;
+    list_push(f->parked ? &f->feed->parked : to, &f->link);
+    if (!f->parked) {
+        f->from = page->next;
+        f->checked = true;
+        f->deliver(f, page, from);
+    }
+}
+
+/* The current subscribers have PAGE, which reflects INDEX, or get it now. */
+static void advance(struct feed *feed, const struct follow_page *page, uint64_t index, uint64_t read_ms)
+{
+    struct env *env = feed->api->config.env;
+    uint64_t now_ms = env_wall_ms(env), left_ms = page->ready_ms > now_ms ? page->ready_ms - now_ms : 1;
+
+    feed->next = page->next;
+    feed->stale = page->more;
+    feed->waiting.index = index;
+    feed->waiting.due_us =
+        page->ready_ms > read_ms && left_ms < INT32_MAX ? env_now_us(env) + left_ms * 1000 : 0;
+}
+
+static void deliver_news(struct feed *feed, uint64_t index)
+{
+    const struct follow_page *page = &feed->news.page;
+    struct list mine;
+
+    advance(feed, page, index, feed->news.now_ms);
+    feed->overtaken = true;
+    list_take(&mine, &feed->current);
+    for (struct subscriber *f; (f = subscriber_of(list_pop(&mine))) != NULL;) {
+        if (follow_page_covers(page, f->from)) {
+            deliver(f, page, &feed->current);
+        } else { /* it came from a later read */
+            list_push(page->lost ? &feed->behind : &feed->current, &f->link);
+        }
+    }
+}
+
+/* Whether the reads for the current subscribers will find all that comes behind PAGE. */
+static bool has_caught_up(const struct feed *feed, const struct follow_page *page)
+{
+    return !page->more && (feed->source.kind == SOURCE_QUEUE ? !feed->overtaken : page->next >= feed->next);
+}
+
+static void deliver_catch_up(struct feed *feed, uint64_t index)
+{
+    const struct follow_page *page = &feed->catch_up.page;
+    bool are_first = list_empty(&feed->current) && !feed->news.runs && !feed->waits && !page->more;
+    struct list *to = are_first || has_caught_up(feed, page) ? &feed->current : &feed->behind, others;
+
+    if (are_first) {
+        advance(feed, page, index, feed->catch_up.now_ms);
+    }
+    list_init(&others);
+    for (struct subscriber *f; (f = subscriber_of(list_pop(&feed->catching_up))) != NULL;) {
+        if (follow_page_covers(page, f->from)) {
+            deliver(f, page, to);
+        } else {
+            list_push(&others, &f->link);
+        }
+    }
+    move_all(&others, &feed->behind); /* they have waited longest */
+    move_all(&feed->behind, &others);
+}
+
+/* ---- reads ---- */
+
+static void on_result(struct replica_request *request, const uint8_t *result, size_t n)
+{
+    struct feed_read *read = CONTAINER_OF(request, struct feed_read, request);
+    struct error e;
+
+    int rc = follow_page_read(&read->page, &read->feed->source, read->from, read->now_ms, result, n, &e);
+    read->failed = rc != 0 ? e : (struct error){.code = Q_OK};
+}
+
+static struct list *subscribers_of(struct feed_read *read)
+{
+    return read == &read->feed->news ? &read->feed->current : &read->feed->catching_up;
+}
+
+static void on_done(struct replica_request *request, const struct replica_answer *answer)
+{
+    struct feed_read *read = CONTAINER_OF(request, struct feed_read, request);
+    struct feed *feed = read->feed;
+
+    if (answer->error.code != Q_OK) {
+        read->failed = answer->error;
+    } else if (answer->result != NULL) {
+        on_result(request, answer->result, answer->len);
+    }
+    feed->busy = true;
+    feed->index = answer->index > feed->index ? answer->index : feed->index;
+    if (read->failed.code != Q_OK) {
+        feed->stale = feed->stale || read == &feed->news;
+        fail_all(subscribers_of(read), &read->failed);
+    } else if (read == &feed->news) {
+        deliver_news(feed, answer->index);
+    } else {
+        deliver_catch_up(feed, answer->index);
+    }
+    follow_page_close(&read->page);
+    read->runs = feed->busy = false;
+    settle(feed);
+}
+
+/* A position that a client brings may be from a node that is ahead of this one, and so may be one that the
+ * leader has read for this node. A read of what is here would take it for lost. */
+static enum read_level level_for(struct feed *feed, const struct list *subscribers)
+{
+    struct replica_role role;
+
+    LIST_EACH (subscribers, link) {
+        if (!subscriber_of(link)->checked) {
+            return READ_LINEARIZABLE;
+        }
+    }
+    replica_role(feed->api->config.replica, &role);
+    return role.applied < feed->index ? READ_LINEARIZABLE : READ_NONE;
+}
+
+static int begin_read(struct feed_read *read, uint64_t from, struct error *e)
+{
+    static const struct rights reader = {.bits = RIGHT_QUERY};
+    struct api *api = read->feed->api;
+    const struct origin origin = {.rights = api->login != NULL ? &reader : NULL};
+    enum command_op op;
+
+    read->from = from;
+    read->now_ms = env_wall_ms(api->config.env);
+    read->request = (struct replica_request){.level = level_for(read->feed, subscribers_of(read)),
+                                             .timeout_ms = api->config.request_timeout_ms,
+                                             .index_timeout_ms = LINEARIZABLE_TIMEOUT_MS,
+                                             .format = on_result,
+                                             .done = on_done};
+    buf_clear(&read->command);
+    follow_page_put_command(&read->feed->source, from, &read->command);
+    if (buf_check(&read->command, "the read of changes", e) ||
+        origin_apply(&origin, replica_next_rules(api->config.replica), &read->command, &read->request, &op,
+                     e)) {
+        return (int)e->code;
+    }
+    read->runs = true;
+    metric_add(&api->metrics[API_FOLLOW_READS], 1);
+    replica_submit(api->config.replica, &read->request);
+    return 0;
+}
+
+static void on_woken(struct waiting_request *waiting, enum waiting_why why)
+{
+    struct feed *feed = CONTAINER_OF(waiting, struct feed, waiting);
+
+    feed->waits = false;
+    feed->stale = true;
+    if (why == WAITING_CLOSED || why == WAITING_LEADERLESS) {
+        feed->busy = true;
+        fail_all(&feed->current,
+                 why == WAITING_CLOSED
+                     ? ERROR_OF(Q_CLOSED, "this node is stopping")
+                     : ERROR_OF(Q_NO_LEADER, "leader not found, or this node must not answer reads"));
+        feed->busy = false;
+    }
+    settle(feed);
+}
+
+/* ---- what happens next ---- */
+
+static int serve_behind(struct feed *feed, struct error *e)
+{
+    if (feed->catch_up.runs || list_empty(&feed->behind)) {
+        return 0;
+    }
+    move_all(&feed->catching_up, &feed->behind);
+    feed->overtaken = false;
+    return begin_read(&feed->catch_up, subscriber_of(feed->catching_up.next)->from, e);
+}
+
+static int serve_current(struct feed *feed, struct error *e)
+{
+    if (feed->news.runs || feed->waits || list_empty(&feed->current)) {
+        return 0;
+    }
+    if (feed->stale) {
+        return begin_read(&feed->news, feed->next, e);
+    }
+    int rc = waiting_begin(feed->api->waiting, &feed->waiting, e);
+    feed->waits = rc == 0;
+    return rc;
+}
+
+static void feed_free(struct feed *feed)
+{
+    list_remove(&feed->link);
+    buf_close(&feed->news.command);
+    buf_close(&feed->catch_up.command);
+    api_release(feed->api);
+    free(feed);
+}
+
+/* Begins the reads that are due. FEED may be gone at the return. */
+static void settle(struct feed *feed)
+{
+    struct error e;
+
+    if (feed->busy) {
+        return;
+    }
+    feed->busy = true;
+    for (bool failed = true; failed;) {
+        struct list *refused = serve_behind(feed, &e) != 0    ? &feed->catching_up
+                               : serve_current(feed, &e) != 0 ? &feed->current
+                                                              : NULL;
+        failed = refused != NULL;
+        if (failed) {
+            fail_all(refused, &e);
+        }
+    }
+    feed->busy = false;
+    if (list_empty(&feed->current) && feed->waits) {
+        waiting_hurry(&feed->waiting);
+    } else if (list_empty(&feed->current) && !feed->news.runs) {
+        waiting_end(&feed->waiting, false);
+    }
+    if (feed->count == 0 && !feed->waits && !feed->news.runs && !feed->catch_up.runs) {
+        feed_free(feed);
+    }
+}
+
+/* ---- subscribers ---- */
+
+static struct feed *find_feed(struct api *api, const struct follow_source *source)
+{
+    LIST_EACH (&api->followed, link) {
+        struct feed *feed = CONTAINER_OF(link, struct feed, link);
+
+        if (feed->source.kind == source->kind && strcmp(feed->source.name, source->name) == 0) {
+            return feed;
+        }
+    }
+    return NULL;
+}
+
+static struct feed *feed_new(struct api *api, const struct follow_source *source)
+{
+    struct feed *feed = calloc(1, sizeof *feed);
+
+    if (feed == NULL) {
+        return NULL;
+    }
+    feed->api = api_hold(api);
+    feed->source = *source;
+    feed->news = feed->catch_up = (struct feed_read){.feed = feed, .command = {.max = SIZE_MAX}};
+    feed->waiting =
+        (struct waiting_request){.same = (uintptr_t)feed, .until_us = INT64_MAX, .woken = on_woken};
+    follow_page_tables(source, &feed->waiting.tables);
+    list_init(&feed->parked);
+    list_init(&feed->behind);
+    list_init(&feed->catching_up);
+    list_init(&feed->current);
+    list_push(&api->followed, &feed->link);
+    return feed;
+}
+
+bool subscribers_are_at(struct api *api, const struct follow_source *source, uint64_t from)
+{
+    const struct feed *feed = find_feed(api, source);
+
+    return feed != NULL && source->kind != SOURCE_QUEUE && !list_empty(&feed->current) && from == feed->next;
+}
+
+void subscribers_join(struct api *api, const struct follow_source *source, struct subscriber *f)
+{
+    struct feed *feed = find_feed(api, source);
+
+    feed = feed != NULL ? feed : feed_new(api, source);
+    if (feed == NULL) {
+        f->failed(f, ERROR_OF(Q_NOMEM, "out of memory for a client that follows changes"));
+        return;
+    }
+    f->feed = feed;
+    list_push(f->checked ? &feed->current : &feed->behind, &f->link);
+    feed->count++;
+    metric_add(&api->metrics[API_SUBSCRIBERS], 1);
+    settle(feed);
+}
+
+void subscribers_leave(struct subscriber *f)
+{
+    struct feed *feed = f->feed;
+
+    if (feed != NULL) {
+        f->feed = NULL;
+        list_remove(&f->link);
+        feed->count--;
+        metric_add(&feed->api->metrics[API_SUBSCRIBERS], -1);
+        settle(feed);
+    }
+}
+
+void subscribers_pause(struct subscriber *f)
+{
+    f->paused = true;
+}
+
+void subscribers_resume(struct subscriber *f)
+{
+    f->paused = false;
+    if (f->parked && f->feed != NULL) {
+        f->parked = false;
+        list_remove(&f->link);
+        list_push(&f->feed->behind, &f->link);
+        settle(f->feed);
+    }
+}
+
+static struct feed *find_followed(struct api *api)
+{
+    LIST_EACH (&api->followed, link) {
+        struct feed *feed = CONTAINER_OF(link, struct feed, link);
+
+        if (feed->count > 0) {
+            return feed;
+        }
+    }
+    return NULL;
+}
+
+/* The end of one client's connection can end subscribers of other sources. */
+void subscribers_stop(struct api *api)
+{
+    for (struct feed *feed; (feed = find_followed(api)) != NULL;) {
+        feed->busy = true;
+        move_all(&feed->parked, &feed->behind);
+        move_all(&feed->parked, &feed->catching_up);
+        move_all(&feed->parked, &feed->current);
+        fail_all(&feed->parked, ERROR_OF(Q_CLOSED, "this node is stopping"));
+        feed->busy = false;
+        settle(feed);
+    }
+}
