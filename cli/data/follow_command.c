@@ -1,8 +1,11 @@
-/* follow: prints the changes of a table as they happen. */
+/* follow: prints the changes of a table, of keys or of a log as they happen, or waits for a queue. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/wait.h>
+#include <time.h>
 
 #include "cli/common/command.h"
 #include "cli/common/json_text.h"
@@ -11,21 +14,39 @@
 enum { TARGET_MAX = 64 * 1024, WAIT_S = 20, AT_ONCE = 1000 };
 
 static const struct args_option options[] = {
-    {"enable", .help = "begin to record the changes of the table"},
+    {"enable", .help = "begin to record the changes of the table, or of the namespace"},
     {"exec", ARGS_TEXT, "COMMAND",
      .help = "give the changes to this shell command, some at a time, in place of printing them"},
-    {"from", ARGS_NUMBER, "POSITION", NULL, 1, INT64_MAX,
-     "first change to print (default: behind what the group has committed, or the first)"},
+    {"from", ARGS_TEXT, "POSITION",
+     .help = "first change to print, or latest for those from now on (default: behind what the group has "
+             "committed, or the first)"},
     {"group", ARGS_TEXT, "NAME",
-     .help = "commit each printed position, or that after which COMMAND succeeded, and continue there the "
-             "next time"},
+     .help = "of a table: commit each printed position, or that after which COMMAND succeeded, and continue "
+             "there the next time"},
+    {"keys", .help = "NAME is a namespace of keys"},
+    {"log", .help = "NAME is a log"},
     {"no-wait", .help = "end when there are no more changes"},
+    {"prefix", ARGS_TEXT, "TEXT", .help = "with --keys: only keys that begin with this"},
+    {"queue", .help = "NAME is a queue: wait until it has a message to take; without --exec, end then"},
+};
+
+enum kind { TABLE, KEYS, LOG, QUEUE, KINDS };
+
+static const struct {
+    const char *flag, *path;
+} kinds[KINDS] = {
+    [TABLE] = {NULL, "/v1/follow/tables/"},
+    [KEYS] = {"keys", "/v1/follow/keys/"},
+    [LOG] = {"log", "/v1/follow/logs/"},
+    [QUEUE] = {"queue", "/v1/follow/queues/"},
 };
 
 struct follow {
     const struct args *args;
     struct client *client;
-    const char *table, *group;
+    enum kind kind;
+    const char *name, *group;
+    bool latest;  /* FROM is still to be found */
     int64_t from; /* 0: the node knows */
 };
 
@@ -37,28 +58,48 @@ static int call(struct follow *f, const char *target, json_t *parameters, struct
     return answer_fetch(f->client, &request, NULL, e);
 }
 
+/* What /v1/follow answers in place of the error GONE, whose number is the position to go on from. */
+static json_t *reset_of(const struct error *gone)
+{
+    json_int_t next = (json_int_t)error_number(gone);
+    struct timespec now;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    return json_pack("{s:[{s:I, s:I, s:s}], s:I}", "changes", "position", next - 1, "at",
+                     (json_int_t)now.tv_sec * 1000 + now.tv_nsec / 1000000, "op", "reset", "next", next);
+}
+
+/* Tables are read from /v1/changes, which knows groups, and which nodes of earlier releases have. */
 static int read_changes(struct follow *f, json_t **ret_root, struct error *e)
 {
     struct buf target;
-    bool waits = !args_flag(f->args, "no-wait");
+    bool waits = !args_flag(f->args, "no-wait") && !f->latest;
 
     buf_init(&target, TARGET_MAX);
-    percent_add(&target, "/v1/changes/", f->table);
+    percent_add(&target, f->kind == TABLE && !f->latest ? "/v1/changes/" : kinds[f->kind].path, f->name);
     buf_printf(&target, "?max=%d", AT_ONCE);
     if (waits) {
         buf_printf(&target, "&wait=%ds", WAIT_S);
     }
-    if (f->from != 0) {
+    if (f->latest) {
+        buf_printf(&target, "&from=latest");
+    } else if (f->from != 0) {
         buf_printf(&target, "&from=%lld", (long long)f->from);
     }
     percent_add(&target, "&group=", f->group);
+    percent_add(&target, "&prefix=", args_text(f->args, "prefix"));
     const struct client_request request = {.method = "GET",
                                            .path = &target,
-                                           .named = "the name of the table",
+                                           .named = f->kind == TABLE ? "the name of the table" : "the name",
                                            .policy = CLIENT_REPEATABLE,
                                            .timeout_ms = (uint64_t)args_number(f->args, "timeout") +
                                                          (waits ? WAIT_S * 1000 : 0)};
-    return answer_fetch(f->client, &request, ret_root, e);
+    int rv = answer_fetch(f->client, &request, ret_root, e);
+    if (rv != 0 && error_reason(e) == REASON_GONE && error_number(e) != 0) {
+        *ret_root = reset_of(e);
+        return *ret_root != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory");
+    }
+    return rv;
 }
 
 /* One line for each. */
@@ -101,6 +142,8 @@ static int hand_over(struct follow *f, const json_t *root, struct error *e)
     const json_t *changes = json_object_get(root, "changes");
     const char *command = args_text(f->args, "exec");
 
+    f->latest = false;
+    f->from = json_integer_value(json_object_get(root, "next"));
     if (json_array_size(changes) == 0) {
         return 0;
     }
@@ -108,43 +151,98 @@ static int hand_over(struct follow *f, const json_t *root, struct error *e)
     if (rv != 0) {
         return rv;
     }
-    f->from = json_integer_value(json_object_get(root, "next"));
     return f->group != NULL ? call(f, "/v1/call/changes.commit",
-                                   json_pack("{s:s, s:s, s:I}", "table", f->table, "group", f->group,
+                                   json_pack("{s:s, s:s, s:I}", "table", f->name, "group", f->group,
                                              "position", (json_int_t)f->from - 1),
                                    e)
                             : 0;
 }
 
+static int read_from(struct follow *f, struct error *e)
+{
+    const char *from = args_text(f->args, "from");
+    char *end;
+
+    f->latest = from != NULL && strcmp(from, "latest") == 0;
+    if (from == NULL || f->latest) {
+        return 0;
+    }
+    errno = 0;
+    f->from = strtoll(from, &end, 10);
+    return *end == '\0' && errno == 0 && f->from >= 1
+               ? 0
+               : error_set(e, Q_INVALID, "--from: \"%s\" is not a number from 1, or latest", from);
+}
+
+static int read_options(struct follow *f, struct error *e)
+{
+    static const struct {
+        const char *option, *needs;
+        unsigned kinds;
+    } limited[] = {
+        {"enable", "a table or --keys", 1U << TABLE | 1U << KEYS},
+        {"from", "a table, --keys or --log", ~(1U << QUEUE)},
+        {"group", "a table", 1U << TABLE},
+        {"prefix", "--keys", 1U << KEYS},
+    };
+
+    for (enum kind kind = KEYS; kind < KINDS; kind++) {
+        if (args_flag(f->args, kinds[kind].flag)) {
+            if (f->kind != TABLE) {
+                return error_set(e, Q_INVALID, "give only one of --keys, --log and --queue");
+            }
+            f->kind = kind;
+        }
+    }
+    for (size_t i = 0; i < sizeof limited / sizeof limited[0]; i++) {
+        if (args_given(f->args, limited[i].option) && (limited[i].kinds & 1U << f->kind) == 0) {
+            return error_set(e, Q_INVALID, "--%s is only for %s", limited[i].option, limited[i].needs);
+        }
+    }
+    return read_from(f, e);
+}
+
+/* A queue stays ready until a command takes its messages. */
+static bool goes_on(const struct follow *f, const json_t *root)
+{
+    bool found = json_array_size(json_object_get(root, "changes")) > 0;
+
+    if (found) {
+        return f->kind != QUEUE || args_given(f->args, "exec");
+    }
+    return !args_flag(f->args, "no-wait") || answer_flag(root, "more");
+}
+
 static int follow(const struct args *a, struct client *client, struct error *e)
 {
-    struct follow f = {.args = a,
-                       .client = client,
-                       .table = a->words[0],
-                       .group = args_text(a, "group"),
-                       .from = args_number(a, "from")};
+    struct follow f = {.args = a, .client = client, .name = a->words[0], .group = args_text(a, "group")};
     bool more = true;
     int rv = 0;
 
+    if (read_options(&f, e) != 0) {
+        return OUTCOME_USAGE;
+    }
     if (args_flag(a, "enable")) {
-        rv = call(&f, "/v1/call/changes.enable", json_pack("{s:s}", "table", f.table), e);
+        rv = f.kind == KEYS ? call(&f, "/v1/call/changes.enable_keys", json_pack("{s:s}", "ns", f.name), e)
+                            : call(&f, "/v1/call/changes.enable", json_pack("{s:s}", "table", f.name), e);
     }
     while (rv == 0 && more) {
         json_t *root = NULL;
 
         rv = read_changes(&f, &root, e);
         rv = rv == 0 ? hand_over(&f, root, e) : rv;
-        more = !args_flag(a, "no-wait") || json_array_size(json_object_get(root, "changes")) > 0;
+        more = goes_on(&f, root);
         json_decref(root);
     }
     return rv;
 }
 
 const struct command follow_commands[] = {
-    {"follow", "TABLE", "print the changes of a table as they happen, as lines of JSON",
+    {"follow", "NAME", "print the changes of a table, of keys or of a log as they happen, as lines of JSON",
      "quorate follow users --enable\n"
      "quorate follow users --group search --exec 'curl -sf --data-binary @- http://127.0.0.1:9200/'\n"
-     "A change {\"op\":\"reset\"} says: read the whole table again.\n",
+     "quorate follow app --keys --prefix flags/ --from latest\n"
+     "A change {\"op\":\"reset\"} says: read the whole table, or all keys, again.\n",
      COMMAND_OPTIONS(options), .words_min = 1, .ask = follow},
     {.name = NULL},
 };
