@@ -9,6 +9,7 @@ from sqlite3 import (PARSE_COLNAMES, PARSE_DECLTYPES, Binary, DatabaseError, Dat
                      complete_statement, register_adapter, register_converter)
 
 from .client.client import Client
+from .client.follow import Subscription
 from .client.keys import Entry
 from .client.sql import Result
 from .connection import LEGACY_TRANSACTION_CONTROL, Connection, connect
@@ -27,7 +28,7 @@ sqlite_version_info = (3, 40, 0)
 
 __all__ = [
     "LEGACY_TRANSACTION_CONTROL", "PARSE_COLNAMES", "PARSE_DECLTYPES", "Binary", "Client", "ClientError", "Connection", "Cursor", "DataError", "DatabaseError",
-    "Date", "DateFromTicks", "Entry", "Error", "IntegrityError", "InterfaceError", "InternalError", "NotSupportedError", "OperationalError", "OutcomeUnknown",
-    "PrepareProtocol", "ProgrammingError", "Result", "Row", "Time", "TimeFromTicks", "Timestamp", "TimestampFromTicks", "Warning", "apilevel", "complete_statement",
-    "connect", "paramstyle", "register_adapter", "register_converter", "sqlite_version", "sqlite_version_info", "threadsafety",
+    "Date", "DateFromTicks", "Entry", "Error", "IntegrityError", "InterfaceError", "InternalError", "NotSupportedError", "OperationalError",
+    "OutcomeUnknown", "PrepareProtocol", "ProgrammingError", "Result", "Row", "Subscription", "Time", "TimeFromTicks", "Timestamp", "TimestampFromTicks", "Warning",
+    "apilevel", "complete_statement", "connect", "paramstyle", "register_adapter", "register_converter", "sqlite_version", "sqlite_version_info", "threadsafety",
 ]

@@ -13,6 +13,7 @@ from ..transport import Request
 from . import sql
 from .blobs import Blobs
 from .encoding import Duration, invalid, to_bytes, to_json, url_part, wait_seconds
+from .follow import Subscription
 from .keys import Keys
 from .pool import Pool
 
@@ -83,6 +84,14 @@ class Client:
     def call(self, procedure: str, /, *, wait: Duration | None = None, **parameters: Any) -> Rows:
         """With WAIT, a call that finds nothing waits until it does. An underscore at the end of a name is left out, as in from_."""
         return _call(self._pool, procedure, wait=wait, **parameters)
+
+    def follow(self, *, table: str | None = None, keys: str | None = None, log: str | None = None, queue: str | None = None, prefix: str | None = None,
+               from_: int | str | None = None) -> Subscription:
+        """Name one of TABLE, KEYS (a namespace), LOG and QUEUE. With from_="latest", it gets each change after this call."""
+        named = [(route, name) for route, name in (("tables", table), ("keys", keys), ("logs", log), ("queues", queue)) if name is not None]
+        if len(named) != 1:
+            raise invalid("name one of table, keys, log and queue")
+        return Subscription(self._pool, *named[0], prefix, from_)
 
     def forget(self, subject: str | int, *, dry_run: bool = False) -> dict[str, Any]:
         """Applies all confirmed rules with a subject to the rows of this one."""
