@@ -479,7 +479,7 @@ static bool write_key_record(const struct cursor *key, sqlite3_stmt *row, struct
     }
     if (row != NULL) {
         js_put_unsigned(&j, "version", (uint64_t)sqlite3_column_int64(row, 0));
-        if (sqlite3_column_int64(row, 1) > CHANGES_RECORD_MAX / 4 * 3) {
+        if (sqlite3_column_int64(row, 1) > (int64_t)CHANGES_RECORD_MAX / 4 * 3) {
             js_put_bool(&j, "large", true);
         } else {
             struct cursor value = statement_bytes(row, 2);
