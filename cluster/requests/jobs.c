@@ -261,11 +261,12 @@ static void rest(struct jobs *j, const struct outcome *outcome)
     j->rests_until_ms = now_ms(j) + (took_us + 999) / 1000 * JOBS_REST;
 }
 
-/* Whether rule.ran has refused the step, because the rule is no longer the one for which the rows were found.
- * The run begins again after a look into the table. */
-static bool restarts(struct jobs *j, struct job *job, const struct outcome *outcome)
+/* Whether the step of a rule failed for this REASON: Q_NOT_FOUND of NAME.ready, as the rule was deleted, or
+ * Q_CONFLICT of rule.ran, as it is no longer the one for which the rows were found. The run begins again
+ * after a look into the table. */
+static bool restarts(struct jobs *j, struct job *job, const struct outcome *outcome, int reason)
 {
-    if (!is_rule(job) || outcome->reason != Q_CONFLICT) {
+    if (!is_rule(job) || outcome->reason != reason) {
         return false;
     }
     job->unfinished = job->walks = false;
@@ -288,7 +289,8 @@ static void on_recorded(struct replica_request *request, const struct replica_an
     struct outcome outcome = take_answer(j, answer);
 
     rest(j, &outcome);
-    if (!has_missed(j, &outcome) && outcome.failed[0] != '\0' && !restarts(j, j->running, &outcome)) {
+    if (!has_missed(j, &outcome) && outcome.failed[0] != '\0' &&
+        !restarts(j, j->running, &outcome, Q_CONFLICT)) {
         log_failure(j, j->running, outcome.failed);
     }
 }
@@ -322,7 +324,7 @@ static void on_called(struct replica_request *request, const struct replica_answ
     struct job *job = j->running;
 
     rest(j, &outcome);
-    if (has_missed(j, &outcome) || (!outcome.first_failed && restarts(j, job, &outcome))) {
+    if (has_missed(j, &outcome) || (!outcome.first_failed && restarts(j, job, &outcome, Q_CONFLICT))) {
         return;
     }
     metric_add(&j->counters[C_RUNS], 1);
@@ -385,7 +387,7 @@ static void on_asked(struct replica_request *request, const struct replica_answe
     job->knows_more = found.tells_more;
     job->walks = found.more;
     job->position = found.position;
-    if (has_missed(j, &found)) {
+    if (has_missed(j, &found) || restarts(j, job, &found, Q_NOT_FOUND)) {
         return;
     }
     if (asked && found.failed[0] != '\0') {

@@ -3,10 +3,10 @@
 
 old() { "$OLD/quorate" "$@"; }
 
-# calls PROCEDURE JSON...: calls each procedure with its parameters.
+# calls PROCEDURE JSON...: calls each procedure with its parameters. The key makes it safe to ask again after an election.
 calls() {
     while [ $# -gt 0 ]; do
-        [ "$(http "/v1/call/$1" -d "$2")" = 200 ] || { cat answer; return 1; }
+        answers 1 200 "/v1/call/$1" -d "$2" -H "Idempotency-Key: $EPOCHREALTIME" >answer || return
         shift 2
     done
 }
@@ -36,7 +36,7 @@ fill() (
     printf 'code,price\n007,1.5\n010,2\n' >prices.csv
     old import prices.csv --table prices
     echo '{"id":7,"tags":["a"]}' | old import --jsonl - --table documents --key id
-    [ "$(http /db/execute -H 'Idempotency-Key: once' -d "[\"INSERT INTO word VALUES ('once', 0)\"]")" = 200 ]
+    answers 1 200 /db/execute -H 'Idempotency-Key: once' -d "[\"INSERT INTO word VALUES ('once', 0)\"]"
     old rule add visits --time at:iso --after 30d --replace note:removed --subject person
     old rule confirm visits
     eventually "old sql 'SELECT note FROM visits' | grep removed"

@@ -291,6 +291,18 @@ CLUSTER_TEST(a_rule_that_is_changed_during_its_run_begins_again, set_up)
     assert_int_equal(cluster_said(NULL, "job_failed", NULL), 0);
 }
 
+CLUSTER_TEST(a_rule_that_is_deleted_during_its_run_is_no_failure, set_up)
+{
+    add_events();
+    execute_at_once("CALL rule.add('old', 'events', 'at', 'ms', '30d', confirm => 1)");
+    wait_for_first_step();
+
+    execute_at_once("CALL rule.delete('old')");
+    cluster_run_ms(interval_ms);
+
+    assert_int_equal(cluster_said(NULL, "job_failed", NULL), 0);
+}
+
 CLUSTER_TEST(a_rule_that_is_off_since_its_last_step_changes_no_further_row, set_up)
 {
     add_events();
