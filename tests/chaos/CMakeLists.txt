@@ -21,7 +21,7 @@ add_dependencies(quorate-chaos quorated fault_shim)
 quorate_test(chaos_parts_test LABEL unit SOURCES parts_test.c bank.c packets.c wire.c
     LINKS quorate_base PkgConfig::JANSSON)
 
-add_test(NAME chaos_one_minute COMMAND quorate-chaos --seconds 45)
+add_test(NAME chaos_one_minute COMMAND quorate-chaos --seconds 45 --seed 1) # the long run has new seeds
 set_tests_properties(chaos_one_minute PROPERTIES LABELS chaos TIMEOUT 300 COST 300 SKIP_RETURN_CODE 77)
 quorate_nightly_test(chaos_five_minutes quorate-chaos --seconds 280)
 

@@ -76,6 +76,6 @@ class Rows(Clients):
         assert not (extra := held - permitted), f"rows that were refused or never sent are there: {extra}"
         for node in self.nodes:
             torn = node.query("SELECT client FROM total WHERE amount <> (SELECT count(*) FROM entry WHERE entry.client = total.client AND together)", "none")
-            damaged = node.query("SELECT client, number FROM entry WHERE trim(text, char(97 + number % 26)) <> ''"
-                                 f" OR length(text) <> iif(number % 10 = 9, {LARGE}, {SMALL})", "none")
+            damaged = node.query("SELECT client, number FROM entry WHERE"
+                                 f" text <> printf('%.*c', iif(number % 10 = 9, {LARGE}, {SMALL}), char(97 + number % 26))", "none")
             assert not torn and not damaged
