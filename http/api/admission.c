@@ -28,7 +28,8 @@ struct undecided {
 
 enum { CALLED_MAX = PROCEDURES_NAME_MAX * 3 + 1 };
 
-/* The procedure or table that R's path names. Returns the length of its name; 0: the path names none. */
+/* The procedure, table or namespace that R's path names. Returns the length of its name; 0: the path names
+ * none. */
 static size_t read_called(struct http_request *r, char ret_name[CALLED_MAX])
 {
     const char *path = api_path_rest(r);
@@ -56,6 +57,16 @@ static bool may_follow_table(const struct rights *rights, struct http_request *r
     return n > 0 && follow_rights_allow(rights, FOLLOW_TABLE, cursor_of(name, n), cursor_of(NULL, 0));
 }
 
+static bool may_follow_keys(const struct rights *rights, struct http_request *r)
+{
+    char name[CALLED_MAX];
+    size_t n = read_called(r, name), len = 0;
+    const char *prefix = http_param_bytes(r, "prefix", &len);
+
+    return n > 0 && follow_rights_allow(rights, FOLLOW_KEYS, cursor_of(name, n),
+                                        cursor_of(prefix, prefix != NULL ? len : 0));
+}
+
 /* The handler then asks admission_covers(). */
 static bool may_send_calls(const struct rights *rights, UNUSED struct http_request *r)
 {
@@ -67,9 +78,13 @@ static const struct {
     const char *path;
     bool (*allows)(const struct rights *rights, struct http_request *r);
 } named_routes[] = {
-    {"/db/request", may_send_calls},           {"/v2/pipeline", may_send_calls},
-    {"/v3/pipeline", may_send_calls},          {"/v3/cursor", may_send_calls},
+    {"/db/request", may_send_calls},
+    {"/v2/pipeline", may_send_calls},
+    {"/v3/pipeline", may_send_calls},
+    {"/v3/cursor", may_send_calls},
     {"/v1/changes/{table}", may_follow_table},
+    {"/v1/follow/tables/{table}", may_follow_table},
+    {"/v1/follow/keys/{namespace}", may_follow_keys},
 };
 
 static bool may_by_name(const struct rights *rights, const struct http_route *route, struct http_request *r)

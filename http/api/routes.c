@@ -88,18 +88,16 @@ static const struct http_route routes[] = {
     {"/v1/procedures/{name}", PUT, RIGHT_PROCEDURE, deploy_api_put, .help = "make or replace a procedure",
      "parameters every at cron dry_run redirect" OF_ALL,
      "its SQL statements, which use parameters as `:name`",
-     "`{\"rows\":[],\"changed\":1,\"result\":\"added\",\"etag\":TEXT,\"version\":N,\"index\":N}` with "
-     "`every` "
-     "`at` `cron` `next_at`; 412 if `If-Match` or `If-None-Match: *` does not hold",
+     "`{\"rows\":[],\"changed\":1,\"result\":\"added\",\"etag\":TEXT,\"version\":N,\"index\":N}` "
+     "with `every` `at` `cron` `next_at`; 412 if `If-Match` or `If-None-Match: *` does not hold",
      .dry = true},
     {"/v1/procedures", POST, RIGHT_PROCEDURE, deploy_api_post,
      .help = "make or replace [several procedures](../use/deploying.md), all or none",
      "dry_run redirect" OF_ALL,
      "`[{\"name\":NAME,\"body\":SQL}]`; each may have `parameters`, `every`, `at` or `cron`, and `etag` or "
      "`exists`",
-     "`procedures` with `name` `result` `etag` `version` `every` `at` `cron` `next_at`, or `element`, from "
-     "0, "
-     "beside the error",
+     "`procedures` with `name` `result` `etag` `version` `every` `at` `cron` `next_at`, or `element`, "
+     "from 0, beside the error",
      .takes = HTTP_BODY_LARGE, .dry = true},
     {"/v1/procedures/{name}", DELETE, RIGHT_PROCEDURE, deploy_api_delete, .help = "delete a procedure",
      "redirect" OF_ALL, NULL, "`{\"rows\":[],\"changed\":1,\"index\":N}`; `changed` is 0 if there was none"},
@@ -130,9 +128,8 @@ static const struct http_route routes[] = {
      "from group max wait redirect" OF_READS OF_ALL, NULL,
      "`{\"changes\":[{\"position\":N,\"at\":MS,\"op\":\"put\",\"key\":{...},\"row\":{...}}],"
      "\"next\":N,\"index\":N}`, or with `Accept: text/event-stream` an event for each change; 404 "
-     "the table is not followed; 410 the changes were deleted. [Events](../use/changes.md#procedures) have "
-     "no "
-     "410 and no 5xx"},
+     "the table is not followed; 410 the changes were deleted. "
+     "[Events](../use/changes.md#procedures) have no 410 and no 5xx"},
     {"/v1/forget", POST, RIGHT_PRIVACY, forget_api_forget,
      .help = "apply all confirmed rules with a `subject` to the rows of this one now, and to the recorded "
              "changes; may be repeated",

@@ -19,7 +19,9 @@ static const struct {
                "GET /v1/cluster/overview, GET /v1/events"},
     {"query", "GET /db/query, POST /db/query, GET /db/sql, POST /db/sql, GET /v1/kv/{namespace}/{key}, "
               "GET /v1/kv/{namespace}, GET /v1/kv/, GET /v1/blobs/{name}, GET /v1/blobs, GET /v1/procedures, "
-              "GET /v1/procedures/{name}, GET /v1/changes/{table}, POST /v2/pipeline, POST /v3/pipeline, "
+              "GET /v1/procedures/{name}, GET /v1/changes/{table}, GET /v1/follow/tables/{table}, GET "
+              "/v1/follow/keys/{namespace}, GET /v1/follow/logs/{log}, GET /v1/follow/queues/{queue}, POST "
+              "/v2/pipeline, POST /v3/pipeline, "
               "POST /v3/cursor"},
     {"execute", "POST /db/execute, PUT /v1/kv/{namespace}/{key}, PATCH /v1/kv/{namespace}/{key}, "
                 "POST /v1/kv/{namespace}/{key}, DELETE /v1/kv/{namespace}/{key}, POST /v1/kv/{namespace}, "
