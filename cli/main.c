@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "base/spelling.h"
-#include "cli/backup/local_files.h"
 #include "cli/common/command.h"
 #include "cli/common/input.h"
+#include "cli/common/local_files.h"
 #include "cli/common/progress.h"
 #include "cli/net/client.h"
 #include "cli/net/credentials.h"

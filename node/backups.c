@@ -86,7 +86,8 @@ struct dir {
     uint32_t next_chunk;
     bool exists, complete;
     bool source_bad; /* chunk NEXT_CHUNK of the snapshot, or before that its manifest, is damaged in SOURCE */
-    uint64_t newest_ms; /* the newest backup was made then; 0: there is none */
+    uint64_t newest_ms;    /* the newest backup was made then; 0: there is none */
+    uint64_t oldest_index; /* of the backups; 0: there is none */
     struct backup_prune prune;
     int rc; /* of the last step */
     struct error failed;
@@ -105,11 +106,16 @@ struct backups {
     struct dir *dir;
     /* What is told. */
     struct metric counters[COUNTERS];
-    uint64_t last_index, last_bytes_new;
+    uint64_t last_index, last_bytes_new, oldest_index;
     char error[ERROR_TEXT_MAX];
 };
 
 /* ---- on the thread ---- */
+
+static void find_oldest(struct dir *d)
+{
+    d->oldest_index = d->backup->catalog->count > 0 ? d->backup->catalog->entry[0].index : 0;
+}
 
 static int open_and_find_newest(struct dir *d, enum backup_use use)
 {
@@ -120,6 +126,7 @@ static int open_and_find_newest(struct dir *d, enum backup_use use)
         backup_check_cluster(d->backup, d->cluster_id, &d->failed) != 0) {
         return (int)d->failed.code;
     }
+    find_oldest(d);
     catalog = d->backup->catalog;
     for (unsigned i = 0; i < catalog->count; i++) {
         uint64_t made_ms = catalog->entry[i].made_ms;
@@ -185,7 +192,12 @@ static int copy_backups(struct dir *d)
 static int prune(struct dir *d)
 {
     d->prune = (struct backup_prune){.keep = d->prune.keep};
-    return backup_prune(d->backup, &d->prune, &d->failed);
+    find_oldest(d);
+    int rv = backup_prune(d->backup, &d->prune, &d->failed);
+    if (rv == 0) {
+        find_oldest(d);
+    }
+    return rv;
 }
 
 static int close_all(struct dir *d)
@@ -433,6 +445,7 @@ static void on_step_done(struct backups *b)
 {
     const struct dir *d = b->dir;
 
+    b->oldest_index = d->oldest_index;
     if (b->hangs) {
         b->hangs = false;
         b->error[0] = 0;
@@ -572,6 +585,7 @@ void backups_put_status(const struct backups *b, struct json *j)
     put_counter(b, j, "made", C_MADE);
     put_counter(b, j, "failures", C_FAILURES);
     put_counter(b, j, "last_success_ms", G_LAST_MS);
+    js_put_unsigned(j, "oldest_index", b->oldest_index);
     js_put_unsigned(j, "last_index", b->last_index);
     js_put_unsigned(j, "last_bytes_new", b->last_bytes_new);
     js_put_string(j, "error", b->error);

@@ -5,10 +5,10 @@
 #include <unistd.h>
 
 #include "base/pace.h"
-#include "cli/backup/local_files.h"
 #include "cli/backup/pruning.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
+#include "cli/common/local_files.h"
 #include "cli/common/progress.h"
 #include "cli/net/answer.h"
 #include "cli/net/client.h"

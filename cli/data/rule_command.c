@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "cli/common/command.h"
+#include "cli/common/progress.h"
+#include "cli/data/purge.h"
 #include "cli/net/answer.h"
 
 static const struct args_option add_options[] = {
@@ -177,14 +179,18 @@ static const struct args_option forget_options[] = {
     COMMAND_QUIET,
     {"dry-run", .help = "only say how many rows each rule would change"},
     {"missing-ok", .help = "succeed also if no row has this subject"},
+    {"purge",
+     .help = "then remove the copies from the files of each node, and name the backups that have some"},
+    {"backups", ARGS_TEXT, "DIR",
+     .help = "with --purge: also look at this directory of backups; may be repeated"},
     {"timeout", ARGS_TIME, "TIME", "5m", 1, INT64_C(86400000),
-     "give up after this long; the command may be repeated"},
+     "give up if a step takes this long; the command may be repeated"},
 };
 
-/* How many rows the answer ROOT tells of. Nodes of older releases do not say "found". */
-static uint64_t count_rows(const json_t *root)
+/* Whether the answer ROOT tells of a row. Nodes of older releases do not say "found". */
+static bool has_found(const json_t *root)
 {
-    uint64_t rows = answer_number(root, "changes");
+    uint64_t rows = answer_number(root, "changes") + answer_flag(root, "found");
     const json_t *rule;
     size_t i;
 
@@ -192,38 +198,54 @@ static uint64_t count_rows(const json_t *root)
     {
         rows += answer_number(rule, "rows");
     }
-    return rows;
+    return rows > 0;
 }
 
-static void print_forgotten(const json_t *root, bool dry)
+static void print_each(const json_t *rules, const char *would)
 {
-    const char *would = dry ? " would change" : "";
     const json_t *rule;
     size_t i;
 
-    json_array_foreach(json_object_get(root, "rules"), i, rule)
+    json_array_foreach(rules, i, rule)
     {
         const char *failed = answer_text(rule, "error");
 
         printf("%s: %" PRIu64 " rows%s%s%s\n", answer_text(rule, "name"), answer_number(rule, "rows"), would,
                *failed != '\0' ? ", then it failed: " : "", failed);
     }
+}
+
+static void print_forgotten(const struct args *a, const json_t *root)
+{
+    bool dry = args_flag(a, "dry-run");
+    const char *would = dry ? " would change" : "";
+
+    print_each(json_object_get(root, "rules"), would);
+    print_each(json_object_get(root, "stores"), would);
     if (!dry || answer_number(root, "changes") > 0) {
         printf("recorded changes: %" PRIu64 " rows%s\n", answer_number(root, "changes"), would);
     }
-    if (!dry && count_rows(root) > 0) {
-        puts("Logs, backups and answers kept for retries have copies for a while: see docs/PRIVACY.md");
+    if (!dry && !args_flag(a, "purge") && has_found(root)) {
+        puts("Files of the nodes and backups still have copies: see --purge and docs/PRIVACY.md");
     }
+    fflush(stdout);
 }
 
-/* A refusal has the rules, too, if some of them were applied. */
-static int rule_forget(const struct args *a, struct client *client, struct error *e)
+static bool has_rules(const json_t *root)
 {
-    bool dry = args_flag(a, "dry-run");
+    return json_array_size(json_object_get(root, "rules")) +
+               json_array_size(json_object_get(root, "stores")) >
+           0;
+}
+
+/* A refusal has the rules, too, if some of them were applied. RET_ROOT is to be released in any case. */
+static int ask_to_forget(const struct args *a, struct client *client, json_t **ret_root, struct error *e)
+{
     const struct client_request request = {.method = "POST",
                                            .target = "/v1/forget",
-                                           .json =
-                                               json_pack("{s:s,s:b}", "subject", a->words[0], "dry_run", dry),
+                                           .json = json_pack("{s:s,s:b,s:b}", "subject", a->words[0],
+                                                             "dry_run", args_flag(a, "dry-run"), "answers",
+                                                             args_flag(a, "purge")),
                                            .policy = CLIENT_REPEATABLE};
     struct client_response response;
 
@@ -234,26 +256,63 @@ static int rule_forget(const struct args *a, struct client *client, struct error
     if (client_call(client, &request, &response, e) != 0) {
         return (int)e->code;
     }
-    json_t *root = answer_read(&response);
-    bool has_rules = json_array_size(json_object_get(root, "rules")) > 0;
-    if (has_rules && args_flag(a, "json")) {
-        answer_print(json_incref(root));
-    } else if (has_rules) {
-        print_forgotten(root, dry);
-    }
+    *ret_root = answer_read(&response);
     int rv = client_refusal(&response, e);
-    if (rv == 0 && root == NULL) {
+    if (rv == 0 && *ret_root == NULL) {
         rv = error_set(e, Q_CORRUPT, "%s: the answer is not JSON", response.endpoint);
-    } else if (rv == 0 && !has_rules) {
-        rv = error_set(e, Q_NOT_FOUND,
-                       "no confirmed rule says whose rows they are (quorate rule add ... --subject COLUMN)");
-    } else if (rv == 0 && count_rows(root) == 0 && !dry && !args_flag(a, "missing-ok")) {
-        rv = error_set(e, Q_NOT_FOUND,
-                       "no row of \"%.100s\" was found: the subject is misspelt, or was forgotten before "
-                       "(--missing-ok accepts that)",
-                       a->words[0]);
     }
     client_response_close(&response);
+    return rv;
+}
+
+static int check_found(const struct args *a, const json_t *root, struct error *e)
+{
+    if (!has_rules(root)) {
+        return error_set(
+            e, Q_NOT_FOUND,
+            "no confirmed rule says whose rows they are (quorate rule add ... --subject COLUMN)");
+    }
+    if (!has_found(root) && !args_flag(a, "dry-run") && !args_flag(a, "missing-ok")) {
+        return error_set(e, Q_NOT_FOUND,
+                         "no row of \"%.100s\" was found: the subject is misspelt, or was forgotten before "
+                         "(--missing-ok accepts that)",
+                         a->words[0]);
+    }
+    return 0;
+}
+
+/* A purge follows also after a rule has failed, and for a subject that is gone already. */
+static int rule_forget(const struct args *a, struct client *client, struct error *e)
+{
+    bool purges = args_flag(a, "purge");
+    json_t *root = NULL;
+    struct error later;
+
+    if (purges ? args_flag(a, "dry-run") : args_given(a, "backups")) {
+        error_set(e, Q_INVALID, "%s", purges ? "--purge has no --dry-run" : "--backups needs --purge");
+        return OUTCOME_USAGE;
+    }
+    int rv = purges ? purge_check(a, e) : 0;
+    rv = rv == 0 ? ask_to_forget(a, client, &root, e) : rv;
+    if (has_rules(root) && !args_flag(a, "json")) {
+        print_forgotten(a, root);
+    }
+    purges = purges && (rv == 0 || has_rules(root));
+    if (purges) {
+        if (rv == 0 && check_found(a, root, &later) != 0) {
+            progress_note("nothing of this subject was found now; the purge removes what was deleted before");
+        }
+        int failed = purge_run(a, client, root, rv == 0 ? e : &later);
+        if (rv != 0 && failed != 0) {
+            error_wrap(e, "%s", later.text);
+        }
+        rv = rv == 0 ? failed : rv;
+    } else if (rv == 0) {
+        rv = check_found(a, root, e);
+    }
+    if ((purges || has_rules(root)) && args_flag(a, "json")) {
+        answer_print(json_incref(root));
+    }
     json_decref(root);
     return rv;
 }
@@ -272,7 +331,10 @@ const struct command rule_commands[] = {
     {"rule delete", "NAME", "delete a rule", .words_min = 1, .ask = delete_rule},
     {"forget", "SUBJECT", "apply all rules with a subject to the rows of SUBJECT now, however new they are",
      "Only confirmed rules count. It fails if no row has this subject, or after all other rules if one is\n"
-     "broken. Where copies stay for a while: docs/PRIVACY.md.\n",
+     "broken. `quorate call rule.subject` says whose keys, messages and records are.\n"
+     "\n"
+     "--purge writes about 10 segments of log to overwrite the old ones, vacuums each node, and deletes\n"
+     "snapshots and kept answers. It needs all members, and may be repeated. See docs/PRIVACY.md.\n",
      COMMAND_OPTIONS(forget_options), .words_min = 1, .ask = rule_forget},
     {.name = NULL},
 };

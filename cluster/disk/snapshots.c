@@ -122,6 +122,14 @@ void snapshots_damaged(struct snapshots *s, uint64_t index, uint64_t term, const
     context_log(s->context, "image_damaged error=\"%s\" action=dropped", why->text);
 }
 
+bool snapshots_drop(struct snapshots *s)
+{
+    while (s->kept.count > 0) {
+        let_go(s, s->kept.of);
+    }
+    return !s->unswept && s->phase != SNAPSHOTS_SWEEPING;
+}
+
 uint64_t snapshots_log_limit(const struct snapshots *s)
 {
     uint64_t lowest = UINT64_MAX, now = env_now_ms(s->context->env);

@@ -149,6 +149,8 @@ void snapshots_damaged(struct snapshots *s, uint64_t index, uint64_t term, const
 /* The database is not what it should be, or is about to be replaced: calls off the take under way. With
  * EVERYTHING nothing that was taken of it is kept either. */
 void snapshots_cancel(struct snapshots *s, bool everything);
+/* Lets go of all that are kept; a take under way goes on. True: no file of them is left. */
+bool snapshots_drop(struct snapshots *s);
 /* Up to where shipments let the log go; UINT64_MAX: none is under way. */
 uint64_t snapshots_log_limit(const struct snapshots *s);
 

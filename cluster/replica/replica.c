@@ -917,6 +917,11 @@ bool replica_touch_snapshot(struct replica *r, uint64_t index, uint64_t term)
     return r->context.snapshots != NULL && snapshots_keep(r->context.snapshots, index, term, 0);
 }
 
+bool replica_drop_snapshots(struct replica *r)
+{
+    return r->context.snapshots == NULL || snapshots_drop(r->context.snapshots);
+}
+
 void replica_snapshot_damaged(struct replica *r, uint64_t index, uint64_t term,
                               const struct chunk_name *chunk, const struct error *why)
 {

@@ -133,8 +133,12 @@ static const struct http_route routes[] = {
     {"/v1/forget", POST, RIGHT_PRIVACY, forget_api_forget,
      .help = "apply all confirmed rules with a `subject` to the rows of this one now, and to the recorded "
              "changes; may be repeated",
-     "redirect" OF_ALL, "`{\"subject\":TEXT}`, or a number; with `\"dry_run\":true` rows are only counted",
-     "`{\"rules\":[{\"name\":NAME,\"rows\":N}],\"changes\":N,\"found\":BOOLEAN,\"index\":N}`; if rules fail, "
+     "redirect" OF_ALL,
+     "`{\"subject\":TEXT}`, or a number; with `\"dry_run\":true` rows are only counted; with "
+     "`\"answers\":true` the answers kept for retries that contain the subject are dropped, too",
+     "`{\"rules\":[{\"name\":NAME,\"rows\":N}],\"changes\":N,\"found\":BOOLEAN,\"index\":N}`, and `stores` "
+     "in the form of `rules` for [keys, messages and records](../retention.md#keys-messages-and-records); if "
+     "rules fail, "
      "the others are applied, and it is 400 with `error`, also beside the `name` of each",
      .dry = true},
     {"/v1/audit", GET, RIGHT_AUDIT, call_api_audit,
@@ -291,6 +295,9 @@ static const struct http_route routes[] = {
      .group = "Snapshots, for backups"},
     {"/v1/snapshots", GET, RIGHT_BACKUP, snapshot_api_collection, .help = "list the snapshots of the node",
      "pretty", NULL, "`{\"snapshots\":[...]}`"},
+    {"/v1/snapshots", DELETE, RIGHT_SNAPSHOT, snapshot_api_collection,
+     .help = "delete the snapshots of the node; a backup that reads one fails", "pretty", NULL,
+     "`{\"deleted\":true}`; 202 and `false` while files are left: ask again"},
     {"/v1/snapshots/{index}-{term}/manifest", GET, RIGHT_BACKUP, snapshot_api_manifest,
      .help = "get the manifest of a snapshot: its chunks", NULL, NULL, "[its bytes](../formats.md)"},
     {"/v1/chunks/{hash}", GET, RIGHT_BACKUP, snapshot_api_chunk, .help = "get a chunk", "snapshot", NULL,

@@ -1,4 +1,5 @@
-/* forget_api: applies the retention rules of one subject to all of its rows now. */
+/* forget_api: applies the retention rules of one subject to all of its rows, keys, messages and records now.
+ */
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,8 +14,24 @@
 enum { RULES_MAX = 200, SUBJECT_MAX = 1000, FORMS_MAX = 3, FAILURE_MAX = 200 };
 
 /* Of each rule in turn: FINDING rows on a reader, some at a time, and CHANGING those, unless it is a dry run.
- * Then the same with the recorded changes of followed tables. */
+ * Then the same with each of the places. */
 enum forget_step { LISTING, FINDING, CHANGING };
+
+/* What has copies besides the tables of rules, in the order of the work: a deletion is a recorded change. */
+enum place { KEYS, MESSAGES, RESULTS, RECORDS, CHANGES, CHANGED_KEYS, ANSWERS, PLACES };
+
+static const struct {
+    const char *name, *procedure;
+    const char *store; /* as rule.subject calls it; NULL: it needs no subject of its own */
+} places[PLACES] = {
+    [KEYS] = {"keys", "rule.forget_keys", "kv"},
+    [MESSAGES] = {"messages", "rule.forget_messages", "queue"},
+    [RESULTS] = {"results", "rule.forget_results", "result"},
+    [RECORDS] = {"records", "rule.forget_records", "log"},
+    [CHANGES] = {"recorded changes", "changes.forget", NULL},
+    [CHANGED_KEYS] = {"keys in recorded changes", "rule.forget_changed_keys", NULL},
+    [ANSWERS] = {"kept answers", "rule.forget_answers", NULL},
+};
 
 struct forget_rule {
     char name[PROCEDURES_NAME_MAX + 1];
@@ -30,8 +47,9 @@ struct forget_exchange {
     struct value form[FORMS_MAX];
     unsigned forms;
     bool dry;
-    struct forget_rule rule[RULES_MAX + 1]; /* behind the last: the recorded changes */
-    unsigned count, at;                     /* AT is COUNT: at those changes */
+    struct forget_rule rule[RULES_MAX + PLACES]; /* COUNT rules, then the places */
+    unsigned count, at;
+    bool searches[PLACES];
     /* What the last answer has found, besides the rows that x.body names in JSON, if there are some. */
     bool more;
     int64_t position;
@@ -50,9 +68,10 @@ static void put_step(struct forget_exchange *f, enum forget_step step)
     struct buf *command = &f->x.command;
     char sql[PROCEDURES_NAME_MAX + 40];
     bool is_rule = f->at < f->count;
-    unsigned forms = is_rule ? f->forms : 1; /* recorded changes are compared as text */
-    size_t n = (size_t)snprintf(sql, sizeof sql, "CALL \"%s%s%s\"", is_rule ? "rule:" : "changes.forget",
-                                f->rule[f->at].name, step == FINDING ? ".ready" : "");
+    unsigned forms = is_rule ? f->forms : 1; /* places are compared as text */
+    size_t n = (size_t)snprintf(sql, sizeof sql, "CALL \"%s%s%s\"", is_rule ? "rule:" : "",
+                                is_rule ? f->rule[f->at].name : places[f->at - f->count].procedure,
+                                step == FINDING ? ".ready" : "");
 
     f->step = step;
     buf_clear(command);
@@ -88,7 +107,25 @@ static int take_names(struct forget_exchange *f, struct cursor *body, struct err
         snprintf(f->rule[f->count++].name, sizeof f->rule[0].name, "%.*s", (int)cursor_left(&name.bytes),
                  (const char *)name.bytes.p);
     }
+    f->searches[CHANGES] = f->count > 0;
     return 0;
+}
+
+/* The rows of rule.subjects. Older rules have no such procedure, and none for CHANGED_KEYS either. */
+static void take_stores(struct forget_exchange *f, struct cursor *body, uint32_t columns)
+{
+    while (result_next_row(body)) {
+        for (uint32_t i = 0; i < columns; i++) {
+            struct value v = value_get(body);
+
+            for (unsigned k = 0; i == 0 && v.type == VALUE_TEXT && places[k].store != NULL; k++) {
+                f->searches[k] =
+                    f->searches[k] || (cursor_left(&v.bytes) == strlen(places[k].store) &&
+                                       memcmp(v.bytes.p, places[k].store, strlen(places[k].store)) == 0);
+            }
+        }
+    }
+    f->searches[CHANGED_KEYS] = f->searches[CHANGES] || f->searches[KEYS];
 }
 
 /* The columns of the one row of rule:NAME.ready. */
@@ -152,15 +189,17 @@ static bool choose_rows(struct forget_exchange *f, const json_t *all)
 }
 
 /* The rule ends here, and the next one follows. It is no failure that there is no table, as no rule was ever
- * made, or no table followed. */
+ * made, or the store of a place is not used. */
 static void take_failure(struct forget_exchange *f, const struct cursor *why)
 {
+    static const char no_table[] = "no such table";
     char *failed = f->rule[f->at].failed;
     struct error e;
 
     statement_error(&e, *why);
     snprintf(failed, FAILURE_MAX, "%.*s", (int)cursor_left(why), (const char *)why->p);
-    if (f->step == LISTING || (f->at == f->count && e.reason == Q_NOT_FOUND)) {
+    bool is_unused = e.reason == Q_NOT_FOUND || strncmp(failed, no_table, strlen(no_table)) == 0;
+    if (f->step == LISTING || (f->at >= f->count && f->step == FINDING && is_unused)) {
         failed[0] = '\0';
     }
     f->more = false;
@@ -185,8 +224,10 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
         }
         if (item.item == RESULT_WRITE) {
             f->rule[f->at].rows += item.rows_affected;
-        } else if (item.item == RESULT_ROWS && f->step == LISTING) {
+        } else if (item.item == RESULT_ROWS && f->step == LISTING && item.columns == 1) {
             rc = take_names(f, &body, e);
+        } else if (item.item == RESULT_ROWS && f->step == LISTING) {
+            take_stores(f, &body, item.columns);
         } else if (item.item == RESULT_ROWS) {
             has_memory = take_found(f, &body, item.columns, found) && has_memory;
         }
@@ -209,8 +250,14 @@ static bool goes_on(struct exchange *x)
         put_step(f, CHANGING);
     } else {
         f->at += f->step != LISTING && !f->more;
-        if (f->at > f->count || f->count == 0) {
+        while (f->at >= f->count && f->at < f->count + PLACES && !f->searches[f->at - f->count]) {
+            f->at++;
+        }
+        if (f->at == f->count + PLACES) {
             return false;
+        }
+        if (f->at == f->count + KEYS && !f->dry) {
+            f->position = 0; /* it counts the keys that were found, and those are gone */
         }
         put_step(f, FINDING);
     }
@@ -221,12 +268,12 @@ static bool goes_on(struct exchange *x)
 /* Appends which rules failed and why; nothing if none did. */
 static void tell_failures(const struct forget_exchange *f, struct buf *text)
 {
-    for (unsigned i = 0; i <= f->count; i++) {
+    for (unsigned i = 0; i < f->count + PLACES; i++) {
         const struct forget_rule *rule = &f->rule[i];
 
         if (rule->failed[0] != '\0') {
-            buf_printf(text, "%s%s: %s; ", i < f->count ? "rule " : "recorded changes", rule->name,
-                       rule->failed);
+            buf_printf(text, "%s%s: %s; ", i < f->count ? "rule " : "",
+                       i < f->count ? rule->name : places[i - f->count].name, rule->failed);
         }
     }
     if (text->len > 0) {
@@ -235,12 +282,45 @@ static void tell_failures(const struct forget_exchange *f, struct buf *text)
     }
 }
 
+static void put_outcome(struct json *j, const char *name, const struct forget_rule *rule)
+{
+    js_begin_object(j);
+    js_put_string(j, "name", name);
+    js_put_unsigned(j, "rows", rule->rows);
+    if (rule->failed[0] != '\0') {
+        js_put_string(j, "error", rule->failed);
+    }
+    js_end_object(j);
+}
+
+/* The places that have a subject of their own, and others if there is something to say. */
+static void put_stores(struct json *j, const struct forget_exchange *f)
+{
+    bool begun = false;
+
+    for (unsigned k = 0; k < PLACES; k++) {
+        const struct forget_rule *rule = &f->rule[f->count + k];
+
+        if (k != CHANGES && f->searches[k] &&
+            (places[k].store != NULL || rule->rows > 0 || rule->failed[0] != '\0')) {
+            if (!begun) {
+                js_put_array(j, "stores");
+            }
+            begun = true;
+            put_outcome(j, places[k].name, rule);
+        }
+    }
+    if (begun) {
+        js_end_array(j);
+    }
+}
+
 static void forget_api_finish(struct exchange *x, const struct replica_answer *answer)
 {
     struct forget_exchange *f = (struct forget_exchange *)x;
     struct json *j = exchange_begin_json(x);
     struct buf failures = {.max = SIZE_MAX};
-    uint64_t rows = f->rule[f->count].rows;
+    uint64_t rows = 0;
 
     tell_failures(f, &failures);
     bool failed = failures.len > 0 || failures.failed != Q_OK;
@@ -251,17 +331,14 @@ static void forget_api_finish(struct exchange *x, const struct replica_answer *a
     buf_close(&failures);
     js_put_array(j, "rules");
     for (unsigned i = 0; i < f->count; i++) {
-        js_begin_object(j);
-        js_put_string(j, "name", f->rule[i].name);
-        js_put_unsigned(j, "rows", f->rule[i].rows);
-        if (f->rule[i].failed[0] != '\0') {
-            js_put_string(j, "error", f->rule[i].failed);
-        }
-        js_end_object(j);
-        rows += f->rule[i].rows;
+        put_outcome(j, f->rule[i].name, &f->rule[i]);
     }
     js_end_array(j);
-    js_put_unsigned(j, "changes", f->rule[f->count].rows);
+    put_stores(j, f);
+    js_put_unsigned(j, "changes", f->rule[f->count + CHANGES].rows);
+    for (unsigned i = 0; i < f->count + ANSWERS; i++) { /* an answer may have the same bytes by chance */
+        rows += f->rule[i].rows;
+    }
     js_put_bool(j, "found", rows > 0);
     js_put_unsigned(j, "index", answer->index);
     exchange_respond(x, failed ? 400 : 200);
@@ -300,17 +377,19 @@ static void set_subject(struct forget_exchange *f, const struct buf *subject)
     json_decref(number);
 }
 
-/* {"subject":TEXT or NUMBER, "dry_run":BOOLEAN} */
+/* {"subject":TEXT or NUMBER, "dry_run":BOOLEAN, "answers":BOOLEAN} */
 static int read_body(struct forget_exchange *f, struct error *e)
 {
     size_t n;
     const void *body = http_body(f->x.http, &n);
     json_t *root = n > 0 ? json_loadb(body, n, JSON_REJECT_DUPLICATES, NULL) : NULL;
     const json_t *given = json_object_get(root, "subject"), *dry = json_object_get(root, "dry_run");
+    const json_t *answers = json_object_get(root, "answers");
     struct buf subject = {.max = SUBJECT_MAX};
     int rc = 0;
 
     f->dry = json_is_true(dry);
+    f->searches[ANSWERS] = json_is_true(answers);
     buf_put_bytes(&subject, json_string_value(given), json_string_length(given));
     put_number(&subject, given);
     if (subject.len == 0 || subject.failed != Q_OK || (dry != NULL && !json_is_boolean(dry))) {
@@ -318,6 +397,8 @@ static int read_body(struct forget_exchange *f, struct error *e)
                        "the body must be {\"subject\":TEXT}, with 1 to %d bytes of text or a number, and "
                        "\"dry_run\":true to count only",
                        SUBJECT_MAX);
+    } else if (answers != NULL && !json_is_boolean(answers)) {
+        rc = error_set(e, Q_INVALID, "answers must be true or false");
     } else {
         set_subject(f, &subject);
     }
@@ -331,6 +412,7 @@ void forget_api_forget(void *ctx, struct http_request *r)
     static const char rules[] =
         "SELECT r.name FROM stored_rules r JOIN stored_jobs j ON j.name = 'rule:' || r.name"
         " WHERE r.subject IS NOT NULL ORDER BY r.name";
+    static const char subjects[] = "CALL rule.subjects()";
     struct forget_exchange *f = exchange_new(sizeof *f, ctx, r, EXCHANGE_JSON);
     struct error e;
 
@@ -345,6 +427,8 @@ void forget_api_forget(void *ctx, struct http_request *r)
     f->x.finish = forget_api_finish;
     f->x.goes_on = goes_on;
     f->x.unkeyed = true; /* repeating it is harmless */
-    call_sql_put(&f->x.command, COMMAND_SQL_QUERY, rules, NULL, 0);
+    command_put_sql(&f->x.command, COMMAND_SQL_QUERY, 0, 2);
+    command_put_statement(&f->x.command, rules, strlen(rules), 0);
+    command_put_statement(&f->x.command, subjects, strlen(subjects), 0);
     exchange_submit(&f->x);
 }

@@ -234,12 +234,27 @@ static int read_entries(void *x, struct error *e)
     return buf_check(&l->body, "the answer", e);
 }
 
+static void drop_all(struct api *api, struct http_request *r)
+{
+    bool dropped = replica_drop_snapshots(api->config.replica);
+    struct buf body;
+    struct json j;
+
+    api_begin_json(r, &body, &j);
+    js_put_bool(&j, "deleted", dropped);
+    api_respond_json(r, dropped ? 200 : 202, &j);
+}
+
 void snapshot_api_collection(void *ctx, struct http_request *r)
 {
     struct look *l;
 
     if (http_method(r) == HTTP_METHOD_POST) {
         begin_take(ctx, r);
+        return;
+    }
+    if (http_method(r) == HTTP_METHOD_DELETE) {
+        drop_all(ctx, r);
         return;
     }
     l = look_new(ctx, r, ENTRIES_MAX, API_JSON);

@@ -72,6 +72,13 @@ CREATE TABLE stored_procedure_versions(
   body           ANY NOT NULL,
   UNIQUE(name, version)
 ) STRICT;
+-- Where keys, messages and records say whose they are (rule.subject).
+CREATE TABLE stored_rule_subjects(
+  store   TEXT, -- kv, queue, result or log
+  name    TEXT, -- of the namespace, queue or log; '' for result
+  subject TEXT, -- of kv: a pattern of keys; else 'key' or a JSON path
+  PRIMARY KEY(store, name, subject)
+) STRICT, WITHOUT ROWID;
 
 -- procedure job.set(name, every=null, at=null, cron=null)
 -- One of the three; 0 or nothing: it is no job any more. With every the first call comes at once. The same times again keep one that is due.
@@ -242,3 +249,102 @@ SELECT r.*, j.name IS NOT NULL AS confirmed, coalesce(j.ran_at, s.ran_at) AS ran
     ifnull(runs, 0) AS runs, duration_ms, deleted, hidden, ifnull(total_deleted, 0) AS total_deleted, ifnull(total_hidden, 0) AS total_hidden
   FROM stored_rules r LEFT JOIN stored_jobs j ON j.name = 'rule:' || r.name LEFT JOIN stored_rule_status s ON s.name = r.name
   WHERE :name IS NULL OR r.name = :name ORDER BY r.name;
+
+-- procedure rule.subject(store, subject, name=null, delete=0) new
+-- Says whose the keys of a namespace, the messages of a queue, the results of all queues or the records of a log are.
+SELECT assert(:store IN ('kv', 'queue', 'result', 'log'), 'invalid', 'store must be kv, queue, result or log, not ' || :store),
+  assert(:delete IN (0, 1), 'invalid', 'delete must be 0 or 1, not ' || :delete),
+  assert(:store = 'result' OR length(:name) > 0, 'invalid', 'name must be that of the namespace, queue or log'),
+  assert(:store <> 'result' OR :name IS NULL, 'invalid', 'a result does not know its queue: leave name out'),
+  assert(:store <> 'log' OR :name NOT GLOB 'changes.*', 'invalid', 'recorded changes follow the rules of their table or namespace');
+SELECT assert(instr(:subject, '{}') > 0 AND instr(before, '*') = 0 AND instr(behind, '{}') = 0 AND behind NOT GLOB '*[*]?*', 'invalid',
+    'a pattern of keys has {} once, for the subject, and * only at its end, such as user/{} or user/{}/*'),
+  assert(behind NOT GLOB '*[*]' OR behind GLOB '[^A-Za-z0-9*]*', 'invalid',
+    'a separator such as / must follow {} in a pattern with *: else it matches the keys of other subjects')
+  FROM (SELECT substr(:subject, 1, instr(:subject, '{}')) AS before, substr(:subject, instr(:subject, '{}') + 2) AS behind) WHERE :store = 'kv';
+SELECT assert(:subject GLOB '$*' OR (:subject = 'key' AND :store <> 'result'), 'invalid',
+  'subject must be a JSON path such as $.customer' || iif(:store = 'result', '', ', or key')) WHERE :store <> 'kv';
+-- SQLite reads a path only as far as the document has it, so the form is checked with one that it makes itself.
+SELECT json_set('{}', replace(:subject, '$[', '$.a['), 0) WHERE :store <> 'kv' AND :subject <> 'key';
+SELECT assert(EXISTS(SELECT 1 FROM stored_rule_subjects WHERE store = :store AND name = ifnull(:name, '') AND subject = :subject), 'not_found',
+  'there is no such subject: rule.subjects lists them') WHERE :delete;
+DELETE FROM stored_rule_subjects WHERE :delete AND store = :store AND name = ifnull(:name, '') AND subject = :subject;
+INSERT INTO stored_rule_subjects SELECT :store, ifnull(:name, ''), :subject WHERE NOT :delete ON CONFLICT DO NOTHING;
+
+-- procedure rule.subjects() reads new
+SELECT store, nullif(name, '') AS name, subject FROM stored_rule_subjects ORDER BY 1, 2, 3;
+
+-- procedure rule.fill(bytes) new
+-- For quorate forget --purge: an entry of the log that has these bytes and changes nothing.
+DELETE FROM stored_rules WHERE :bytes IS NULL;
+
+-- procedure rule.forget_keys.ready(subject, position=0) reads new
+-- The procedures rule.forget_* are for POST /v1/forget, and have the form of a rule's. Those that change keys, answers and messages are in kv.sql and queue.sql.
+-- Keys have no rowid, so position counts those that were found. A subject that contains the separator would match the keys of a shorter one.
+SELECT assert(instr(:subject, substr(subject, instr(subject, '{}') + 2, 1)) = 0, 'invalid', 'the subject contains the separator of ' || subject)
+  FROM stored_rule_subjects WHERE store = 'kv' AND subject GLOB '*[*]';
+WITH found(ns, key) AS (SELECT DISTINCT k.ns, hex(k.key)
+  FROM (SELECT name, CAST(replace(rtrim(subject, '*'), '{}', :subject) AS BLOB) AS begins, subject GLOB '*[*]' AS is_prefix FROM stored_rule_subjects WHERE store = 'kv') s
+  CROSS JOIN quorate_kv k ON k.ns = s.name AND k.key BETWEEN begins AND iif(is_prefix, unhex(hex(begins) || printf('%.*c', 8192, 'F')), begins) ORDER BY 1, 2 LIMIT 1000 OFFSET :position)
+SELECT iif(count(*) > 0, 0, NULL) AS at, json_group_array(json_array(id, ns, key)) AS keys, 1 AS forget, :position + count(*) AS position, count(*) = 1000 AS more
+  FROM (SELECT :position + row_number() OVER () AS id, ns, key FROM found);
+
+-- procedure rule.forget_messages.ready(subject, position=0) reads new
+WITH seen(last) AS (SELECT max(id) FROM (SELECT id AS id FROM queue_messages WHERE id > :position ORDER BY id LIMIT 20000)),
+  found(id) AS (SELECT t.id FROM queue_messages t WHERE t.id > :position AND t.id <= (SELECT last FROM seen)
+    AND EXISTS(SELECT 1 FROM stored_rule_subjects s CROSS JOIN queue_bodies b ON b.id = t.id WHERE s.store = 'queue' AND s.name = t.queue
+    AND iif(s.subject = 'key', t.key = :subject, (SELECT CAST(atom AS TEXT) = :subject
+      FROM json_each(iif(json_valid(CAST(b.body AS TEXT)), CAST(b.body AS TEXT), '{}'), s.subject) WHERE (key IS NULL OR typeof(key) = 'integer') AND type IN ('text', 'integer', 'real')))) ORDER BY t.id LIMIT 1000)
+SELECT iif(n > 0, 0, NULL) AS at, keys, 1 AS forget, position, EXISTS(SELECT 1 FROM queue_messages WHERE id > f.position) AS more
+  FROM (SELECT count(*) AS n, json_group_array(id) AS keys, iif(count(*) = 1000, max(id), (SELECT last FROM seen)) AS position FROM found) AS f;
+
+-- procedure rule.forget_results.ready(subject, position=0) reads new
+WITH seen(last) AS (SELECT max(id) FROM (SELECT id AS id FROM stored_queue_results WHERE id > :position ORDER BY id LIMIT 20000)),
+  found(id) AS (SELECT t.id FROM stored_queue_results t WHERE t.id > :position AND t.id <= (SELECT last FROM seen)
+    AND EXISTS(SELECT 1 FROM stored_rule_subjects s WHERE s.store = 'result' AND (SELECT CAST(atom AS TEXT) = :subject
+      FROM json_each(iif(json_valid(CAST(t.result AS TEXT)), CAST(t.result AS TEXT), '{}'), s.subject) WHERE (key IS NULL OR typeof(key) = 'integer') AND type IN ('text', 'integer', 'real'))) ORDER BY t.id LIMIT 1000)
+SELECT iif(n > 0, 0, NULL) AS at, keys, 1 AS forget, position, EXISTS(SELECT 1 FROM stored_queue_results WHERE id > f.position) AS more
+  FROM (SELECT count(*) AS n, json_group_array(id) AS keys, iif(count(*) = 1000, max(id), (SELECT last FROM seen)) AS position FROM found) AS f;
+
+-- procedure rule.forget_records(keys, forget=1) new
+-- A record keeps its position, and its bytes count as before. log.sweep makes the additions of the logs.
+CALL log.sweep();
+DELETE FROM stored_log_open WHERE (log, position) IN (SELECT value ->> 1, value ->> 2 FROM json_each(:keys));
+UPDATE log_records SET key = NULL, body = 'null' WHERE (log, position) IN (SELECT value ->> 1, value ->> 2 FROM json_each(:keys));
+
+-- procedure rule.forget_records.ready(subject, position=0) reads new
+WITH seen(last) AS (SELECT max(id) FROM (SELECT rowid AS id FROM log_records WHERE rowid > :position ORDER BY rowid LIMIT 20000)),
+  found(id, log, place) AS (SELECT t.rowid, t.log, t.position FROM log_records t WHERE t.rowid > :position AND t.rowid <= (SELECT last FROM seen)
+    AND EXISTS(SELECT 1 FROM stored_rule_subjects s WHERE s.store = 'log' AND s.name = t.log
+    AND iif(s.subject = 'key', t.key = :subject, (SELECT CAST(atom AS TEXT) = :subject
+      FROM json_each(iif(json_valid(CAST(t.body AS TEXT)), CAST(t.body AS TEXT), '{}'), s.subject) WHERE (key IS NULL OR typeof(key) = 'integer') AND type IN ('text', 'integer', 'real')))) ORDER BY t.rowid LIMIT 1000)
+SELECT iif(n > 0, 0, NULL) AS at, keys, 1 AS forget, position, EXISTS(SELECT 1 FROM log_records WHERE rowid > f.position) AS more
+  FROM (SELECT count(*) AS n, json_group_array(json_array(id, log, place)) AS keys, iif(count(*) = 1000, max(id), (SELECT last FROM seen)) AS position FROM found) AS f;
+
+-- procedure rule.forget_changed_keys(keys, forget=1) new
+-- A change without its key says nothing, so it becomes a reset: a client that follows reads everything again.
+UPDATE log_records SET key = NULL, body = '{"op":"reset"}'
+  WHERE (log, position) IN (SELECT value ->> 1, value ->> 2 FROM json_each(:keys)) AND log GLOB 'changes.*';
+
+-- procedure rule.forget_changed_keys.ready(subject, position=0) reads new
+-- Recorded changes of the subject's keys, and of rows whose primary key has the subject (storage/execute/changes.h).
+WITH seen(last) AS (SELECT max(id) FROM (SELECT rowid AS id FROM log_records WHERE rowid > :position ORDER BY rowid LIMIT 20000)),
+  found(id, log, place) AS (SELECT t.rowid, t.log, t.position FROM log_records t WHERE t.rowid > :position AND t.rowid <= (SELECT last FROM seen)
+    AND t.log GLOB 'changes.*'
+    AND (EXISTS(SELECT 1 FROM stored_rule_subjects s WHERE s.store = 'kv' AND t.log = 'changes.quorate_kv/' || hex(s.name)
+        AND t.key GLOB hex(replace(rtrim(s.subject, '*'), '{}', :subject)) || iif(s.subject GLOB '*[*]', '*', '')
+        AND (s.subject NOT GLOB '*[*]' OR instr(:subject, substr(s.subject, instr(s.subject, '{}') + 2, 1)) = 0))
+      OR EXISTS(SELECT 1 FROM stored_rules r JOIN stored_jobs j ON j.name = 'rule:' || r.name
+        JOIN json_each(iif(json_valid(t.body), t.body, '{}'), '$.key') c ON c.key = r.subject COLLATE NOCASE
+        WHERE 'changes.' || r.source = t.log AND CAST(c.atom AS TEXT) = :subject)) ORDER BY t.rowid LIMIT 1000)
+SELECT iif(n > 0, 0, NULL) AS at, keys, 1 AS forget, position, EXISTS(SELECT 1 FROM log_records WHERE rowid > f.position) AS more
+  FROM (SELECT count(*) AS n, json_group_array(json_array(id, log, place)) AS keys, iif(count(*) = 1000, max(id), (SELECT last FROM seen)) AS position FROM found) AS f;
+
+-- procedure rule.forget_answers.ready(subject, position=0) reads new
+-- Kept answers with the bytes of the subject (storage/execute/idempotency.h). Not one that begins with an error (storage/command/result.h): without its
+-- answer, the row of a stream's failed statement would say that it was done.
+WITH seen(last) AS (SELECT max(id) FROM (SELECT number AS id FROM quorate_answers WHERE number > :position ORDER BY number LIMIT 20000)),
+  found(id) AS (SELECT t.number FROM quorate_answers t WHERE t.number > :position AND t.number <= (SELECT last FROM seen)
+    AND instr(t.answer, CAST(:subject AS BLOB)) > 0 AND substr(t.answer, 2, 2) <> x'0203' ORDER BY t.number LIMIT 1000)
+SELECT iif(n > 0, 0, NULL) AS at, keys, 1 AS forget, position, EXISTS(SELECT 1 FROM quorate_answers WHERE number > f.position) AS more
+  FROM (SELECT count(*) AS n, json_group_array(id) AS keys, iif(count(*) = 1000, max(id), (SELECT last FROM seen)) AS position FROM found) AS f;

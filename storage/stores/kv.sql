@@ -99,3 +99,11 @@ DELETE FROM quorate_kv WHERE (ns, key) IN (SELECT ns, key FROM quorate_kv_expiry
 
 -- procedure kv.sweep.ready(max=1000)
 SELECT min(until) FROM quorate_kv_expiry;
+
+-- procedure rule.forget_keys(keys, forget=1) new
+-- Those that rule.forget_keys.ready (job.sql) has found.
+DELETE FROM quorate_kv WHERE (ns, key) IN (SELECT value ->> 1, unhex(value ->> 2) FROM json_each(:keys));
+
+-- procedure rule.forget_answers(keys, forget=1) new
+-- The rows stay, so that a retry is not done a second time.
+UPDATE quorate_answers SET answer = NULL WHERE number IN (SELECT value FROM json_each(:keys));

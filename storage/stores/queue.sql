@@ -309,3 +309,12 @@ SELECT (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at I
     + (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND attempts >= attempts_max AND due_at <= now_ms()) AS failed,
   now_ms() - (SELECT min(due_at) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND due_at <= now_ms()) AS oldest,
   (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND due_at > now_ms() AND lease IS NULL) AS delayed;
+
+-- procedure rule.forget_messages(keys, forget=1) new
+-- Those that rule.forget_messages.ready (job.sql) has found, with all that is kept of them.
+DELETE FROM queue_dedup WHERE id IN (SELECT value FROM json_each(:keys));
+DELETE FROM stored_queue_results WHERE id IN (SELECT value FROM json_each(:keys));
+DELETE FROM queue_messages WHERE id IN (SELECT value FROM json_each(:keys));
+
+-- procedure rule.forget_results(keys, forget=1) new
+DELETE FROM stored_queue_results WHERE id IN (SELECT value FROM json_each(:keys));

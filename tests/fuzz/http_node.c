@@ -218,6 +218,11 @@ int replica_dump(struct replica *r, struct replica_dump *dump, struct error *e)
     return error_set(e, Q_CLOSED, "there is no disk");
 }
 
+bool replica_drop_snapshots(struct replica *r)
+{
+    return true;
+}
+
 bool replica_touch_snapshot(struct replica *r, uint64_t index, uint64_t term)
 {
     return false;

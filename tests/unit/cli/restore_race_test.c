@@ -1,8 +1,8 @@
 /* Two restores into one directory. */
 #include <sqlite3.h>
 
-#include "cli/backup/local_files.h"
 #include "cli/backup/restore.h"
+#include "cli/common/local_files.h"
 #include "tests/unit/node/scratch.h"
 
 struct scene {

@@ -653,6 +653,11 @@ void fake_replica_end_takes(struct replica *r)
     }
 }
 
+bool replica_drop_snapshots(UNUSED struct replica *r)
+{
+    return true;
+}
+
 bool replica_touch_snapshot(struct replica *r, uint64_t index, uint64_t term)
 {
     r->touched++;

@@ -1,4 +1,4 @@
-#include "cli/backup/local_files.h"
+#include "cli/common/local_files.h"
 
 #include <uv.h>
 

@@ -1,7 +1,7 @@
 /* local_files: the files of this machine as an env, for commands that work on a directory by themselves,
  * without a node. Only the blocking file operations of base/env.h may be used: nothing runs its loop. */
-#ifndef QUORATE_CLI_BACKUP_LOCAL_FILES_H
-#define QUORATE_CLI_BACKUP_LOCAL_FILES_H
+#ifndef QUORATE_CLI_COMMON_LOCAL_FILES_H
+#define QUORATE_CLI_COMMON_LOCAL_FILES_H
 
 #include "base/env.h"
 
