@@ -192,13 +192,12 @@ static bool choose_rows(struct forget_exchange *f, const json_t *all)
  * made, or the store of a place is not used. */
 static void take_failure(struct forget_exchange *f, const struct cursor *why)
 {
-    static const char no_table[] = "no such table";
     char *failed = f->rule[f->at].failed;
     struct error e;
 
     statement_error(&e, *why);
     snprintf(failed, FAILURE_MAX, "%.*s", (int)cursor_left(why), (const char *)why->p);
-    bool is_unused = e.reason == Q_NOT_FOUND || strncmp(failed, no_table, strlen(no_table)) == 0;
+    bool is_unused = e.reason == Q_NOT_FOUND || e.reason == REASON_NO_SUCH_TABLE;
     if (f->step == LISTING || (f->at >= f->count && f->step == FINDING && is_unused)) {
         failed[0] = '\0';
     }

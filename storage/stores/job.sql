@@ -343,8 +343,7 @@ SELECT iif(n > 0, 0, NULL) AS at, keys, 1 AS forget, position, EXISTS(SELECT 1 F
 -- procedure rule.forget_answers.ready(subject, position=0) reads new
 -- Kept answers with the bytes of the subject (storage/execute/idempotency.h). Not one that begins with an error (storage/command/result.h): without its
 -- answer, the row of a stream's failed statement would say that it was done.
-WITH seen(last) AS (SELECT max(id) FROM (SELECT number AS id FROM quorate_answers WHERE number > :position ORDER BY number LIMIT 20000)),
-  found(id) AS (SELECT t.number FROM quorate_answers t WHERE t.number > :position AND t.number <= (SELECT last FROM seen)
-    AND instr(t.answer, CAST(:subject AS BLOB)) > 0 AND substr(t.answer, 2, 2) <> x'0203' ORDER BY t.number LIMIT 1000)
-SELECT iif(n > 0, 0, NULL) AS at, keys, 1 AS forget, position, EXISTS(SELECT 1 FROM quorate_answers WHERE number > f.position) AS more
-  FROM (SELECT count(*) AS n, json_group_array(id) AS keys, iif(count(*) = 1000, max(id), (SELECT last FROM seen)) AS position FROM found) AS f;
+-- With accounts, this table cannot be used in WITH.
+SELECT iif(count(*) > 0, 0, NULL) AS at, json_group_array(number) AS keys, 1 AS forget, max(number) AS position, count(*) = 1000 AS more
+  FROM (SELECT number FROM quorate_answers WHERE number > :position AND instr(answer, CAST(:subject AS BLOB)) > 0 AND substr(answer, 2, 2) <> x'0203'
+    ORDER BY number LIMIT 1000);
