@@ -10,6 +10,7 @@
 #include "cli/data/log_filler.h"
 #include "cli/net/answer.h"
 #include "snapshots/backup.h"
+#include "storage/command/batch.h"
 
 enum { PROBE_MS = 10000, LOOK_MS = 100 };
 
@@ -27,9 +28,10 @@ static int check_members(struct cluster_view *view, struct error *e)
         if (node->id == 0 || node->removed) {
             continue;
         }
-        if (!node->answered || answer_number(node->own, "segment_bytes") == 0) {
+        if (!node->answered || answer_number(node->own, "segment_bytes") == 0 ||
+            answer_number(node->own, "rules_next") < BATCH_RULES_2) {
             buf_printf(&text, "node %" PRIu64 " %s; ", node->id,
-                       node->answered ? "runs an older release, or in memory" : "is away");
+                       node->answered ? "runs in memory, or with an older release or its rules" : "is away");
         }
         view->nodes[count++] = *node;
     }

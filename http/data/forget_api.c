@@ -111,7 +111,7 @@ static int take_names(struct forget_exchange *f, struct cursor *body, struct err
     return 0;
 }
 
-/* The rows of rule.subjects. Older rules have no such procedure, and none for CHANGED_KEYS either. */
+/* The rows of rule.subjects. */
 static void take_stores(struct forget_exchange *f, struct cursor *body, uint32_t columns)
 {
     while (result_next_row(body)) {
@@ -189,7 +189,7 @@ static bool choose_rows(struct forget_exchange *f, const json_t *all)
 }
 
 /* The rule ends here, and the next one follows. It is no failure that there is no table, as no rule was ever
- * made, or the store of a place is not used. */
+ * made, or the store of a place is not used, or older rules lack its procedure. */
 static void take_failure(struct forget_exchange *f, const struct cursor *why)
 {
     char *failed = f->rule[f->at].failed;
@@ -197,8 +197,8 @@ static void take_failure(struct forget_exchange *f, const struct cursor *why)
 
     statement_error(&e, *why);
     snprintf(failed, FAILURE_MAX, "%.*s", (int)cursor_left(why), (const char *)why->p);
-    bool is_unused = e.reason == Q_NOT_FOUND || e.reason == REASON_NO_SUCH_TABLE;
-    if (f->step == LISTING || (f->at >= f->count && f->step == FINDING && is_unused)) {
+    bool is_unused = e.reason == Q_NOT_FOUND || (f->step == FINDING && e.reason == REASON_NO_SUCH_TABLE);
+    if (f->step == LISTING || (f->at >= f->count && is_unused)) {
         failed[0] = '\0';
     }
     f->more = false;
