@@ -111,7 +111,7 @@ static int vacuum_nodes(struct client *client, const struct node_view *node, str
 static int purge_nodes(struct client *client, const struct cluster_view *view, uint64_t index,
                        uint64_t patience_ms, struct error *e)
 {
-    progress_note("overwriting the logs");
+    progress_note("replacing the log files");
     int rv = log_filler_run(client, view, index, patience_ms, e);
 
     if (rv == 0) {

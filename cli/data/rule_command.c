@@ -333,7 +333,7 @@ const struct command rule_commands[] = {
      "Only confirmed rules count. It fails if no row has this subject, or after all other rules if one is\n"
      "broken. `quorate call rule.subject` says whose keys, messages and records are.\n"
      "\n"
-     "--purge writes about 10 segments of log to overwrite the old ones, vacuums each node, and deletes\n"
+     "--purge writes up to 5 segments of log to replace the old ones, vacuums each node, and deletes\n"
      "snapshots and kept answers. It needs all members, and may be repeated. See docs/PRIVACY.md.\n",
      COMMAND_OPTIONS(forget_options), .words_min = 1, .ask = rule_forget},
     {.name = NULL},

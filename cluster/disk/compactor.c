@@ -78,21 +78,10 @@ static void checkpoint_done(struct env_work *work)
     }
 }
 
-/* The log tells it only until a compaction reaches that segment. */
-static void note_segment(struct compactor *c)
-{
-    uint64_t first = before_last(c, 0) + 1;
-
-    if (first > consensus_first(c->context->consensus) && first <= consensus_durable(c->context->consensus)) {
-        c->segment_first = first;
-    }
-}
-
 void compactor_poll(struct compactor *c, uint64_t applied, uint64_t floor)
 {
     uint64_t bytes = consensus_log_bytes(c->context->consensus), wal = store_wal_bytes(c->context->store);
 
-    note_segment(c);
     c->last_bytes = bytes < c->last_bytes ? bytes : c->last_bytes;
     c->last_wal = wal < c->last_wal ? wal : c->last_wal;
     uint64_t half = c->last_wal / 2;

@@ -34,8 +34,6 @@ struct compactor {
     bool busy;    /* to be read: a compaction is under way */
     bool no_room; /* to be read: a checkpoint waits for room, and what is in the WAL stays there */
     bool held;    /* to be set: checkpoints would do nothing, so none is started */
-    /* To be read: the first entry in the newest segment of the log, as of the last poll; 0: not known. */
-    uint64_t segment_first;
 
     /* Private. */
     struct env_work work;

@@ -917,6 +917,11 @@ bool replica_touch_snapshot(struct replica *r, uint64_t index, uint64_t term)
     return r->context.snapshots != NULL && snapshots_keep(r->context.snapshots, index, term, 0);
 }
 
+enum log_wipe replica_wipe_log(struct replica *r, uint64_t index)
+{
+    return consensus_wipe(r->context.consensus, index);
+}
+
 bool replica_drop_snapshots(struct replica *r)
 {
     return r->context.snapshots == NULL || snapshots_drop(r->context.snapshots);

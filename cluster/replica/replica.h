@@ -26,6 +26,7 @@
 #include "cluster/streams/stream_request.h"
 #include "cluster/transport/peers.h"
 #include "cluster/vacuum/vacuum.h"
+#include "raft_glue/log/log_wipe.h"
 #include "storage/engine/store.h"
 
 struct replica;
@@ -115,7 +116,6 @@ struct replica_status {
     uint64_t incarnation;
     uint64_t log_first, log_last, log_durable, commit, applied;
     uint64_t segment_bytes;          /* of a new file of the log; 0: the log is never compacted */
-    uint64_t segment_first;          /* as in struct compactor */
     uint8_t digest[DIGEST_BYTES];    /* of the database at APPLIED */
     uint64_t snapshot_index;         /* compacted up to here */
     uint64_t last_leader_contact_ms; /* ago; on the leader 0; UINT64_MAX: never */
@@ -246,6 +246,8 @@ int replica_lend_file(struct replica *r, struct file_loan *loan, struct error *e
 void replica_return_file(struct replica *r, struct file_loan *loan);
 /* Keeps a snapshot for as long again. False: it is gone. */
 bool replica_touch_snapshot(struct replica *r, uint64_t index, uint64_t term);
+/* As log_wipe() of raft_glue/log/log.h. */
+enum log_wipe replica_wipe_log(struct replica *r, uint64_t index);
 /* Lets go of all snapshots. False: their files are still being deleted; call it again. */
 bool replica_drop_snapshots(struct replica *r);
 /* A reader of a snapshot found CHUNK of it (NULL: its manifest) damaged or lost, or cannot read it: the

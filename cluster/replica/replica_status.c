@@ -314,7 +314,6 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->log_last = consensus_last(r->context.consensus);
     s->log_durable = consensus_durable(r->context.consensus);
     s->segment_bytes = r->config.in_memory ? 0 : r->config.segment_bytes;
-    s->segment_first = r->compactor.segment_first;
     s->commit = consensus_commit(r->context.consensus);
     s->applied = at->index;
     memcpy(s->digest, at->digest, DIGEST_BYTES);

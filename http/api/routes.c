@@ -137,9 +137,8 @@ static const struct http_route routes[] = {
      "`{\"subject\":TEXT}`, or a number; with `\"dry_run\":true` rows are only counted; with "
      "`\"answers\":true` the answers kept for retries that contain the subject are dropped, too",
      "`{\"rules\":[{\"name\":NAME,\"rows\":N}],\"changes\":N,\"found\":BOOLEAN,\"index\":N}`, and `stores` "
-     "in the form of `rules` for [keys, messages and records](../retention.md#keys-messages-and-records); if "
-     "rules fail, "
-     "the others are applied, and it is 400 with `error`, also beside the `name` of each",
+     "in the form of `rules` for [keys, messages and records](../retention.md#keys-messages-and-records); "
+     "if rules fail, the others are applied, and it is 400 with `error`, also beside the `name` of each",
      .dry = true},
     {"/v1/audit", GET, RIGHT_AUDIT, call_api_audit,
      .help = "list the newest writes of the [audit](../audit.md)", "since like limit redirect" OF_ALL, NULL,
@@ -285,6 +284,10 @@ static const struct http_route routes[] = {
      .help = "remove log entries that no member needs", NULL, NULL, "204 if there were none"},
     {"/reap", POST, RIGHT_SNAPSHOT, compact_api_reap, .help = "the same, as rqlite's shell asks for it", NULL,
      NULL, "`{\"snapshots_reaped\":N,\"wals_checkpointed\":N}`"},
+    {"/v1/wipe", POST, RIGHT_SNAPSHOT, compact_api_wipe,
+     .help = "replace the node's log files by new ones, for a [purge](../PRIVACY.md#purge); ask until it "
+             "needs nothing",
+     "index pretty", NULL, "`{\"needs\":WHAT}`: `entries`, `compaction`, `time` or `nothing`"},
 
     {"/v1/snapshots", POST, RIGHT_BACKUP, snapshot_api_collection,
      .help = "take a snapshot of the node's database, or find a recent one, which is kept for 10 minutes "
@@ -329,7 +332,8 @@ static const struct route_parameter parameters[] = {
     {"fmt", "`binary` (default), `delete` (an SQLite file without WAL mode) or `sql`"},
     {"freshness", "with `level=none`: refuse if the node has not heard of the leader for this long"},
     {"freshness_strict", "with `freshness`: also compare how old the node's data is"},
-    {"index", "the snapshot has at least the log up to this index"},
+    {"index",
+     "the snapshot has at least the log up to this index; `/v1/wipe`: no byte of the log up to it stays"},
     {"from",
      "position of the first change. Default, or with `0`: behind what `group` has committed, or the first. "
      "`/v1/follow/` also takes `latest`: only changes from now on"},

@@ -1,6 +1,7 @@
 /* compact_api: the node's WAL is copied into its database, and log entries go that no member lacks, now and
- * not when they have become many. */
+ * not when they have become many. For a purge, the files of the log are wiped, too. */
 #include "http/api/deferred.h"
+#include "http/api/params.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
 
@@ -86,4 +87,27 @@ void compact_api_snapshot(void *ctx, struct http_request *r)
 void compact_api_reap(void *ctx, struct http_request *r)
 {
     compact(ctx, r, true);
+}
+
+void compact_api_wipe(void *ctx, struct http_request *r)
+{
+    static const char *const needs[] = {[LOG_WIPE_NEEDS_TIME] = "time",
+                                        [LOG_WIPE_NEEDS_ENTRIES] = "entries",
+                                        [LOG_WIPE_NEEDS_COMPACTION] = "compaction",
+                                        [LOG_WIPED] = "nothing"};
+    struct replica *replica = ((struct api *)ctx)->config.replica;
+    uint64_t index = 0;
+    struct error e;
+    struct buf body;
+    struct json j;
+
+    if (params_number(r, "index", 1, INT64_MAX, 0, &index, &e) != 0 || index == 0) {
+        refuse_request(r, ERROR_OF(Q_INVALID, "index must be that of the last entry to wipe"));
+    } else if (replica_snapshot_dir(replica) == NULL) {
+        refuse_request(r, ERROR_OF(Q_INVALID, "a database in memory is rebuilt from its log, which stays"));
+    } else {
+        api_begin_json(r, &body, &j);
+        js_put_string(&j, "needs", needs[replica_wipe_log(replica, index)]);
+        api_respond_json(r, 200, &j);
+    }
 }

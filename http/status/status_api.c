@@ -208,7 +208,6 @@ static void put_quorate(struct json *j, const struct api *api, const struct repl
     js_put_unsigned(j, "durable", status->log_durable);
     js_end_object(j);
     js_put_unsigned(j, "segment_bytes", status->segment_bytes);
-    js_put_unsigned(j, "segment_first", status->segment_first);
     if (status->log_damage[0] != 0) {
         js_put_object(j, "recovery");
         js_put_unsigned(j, "lost", status->log_lost);

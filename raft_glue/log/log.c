@@ -53,6 +53,7 @@ struct log {
 
     struct log_table table;
     struct segment_pool pool; /* its `stopped` is the log's, too */
+    uint64_t wiped_index;     /* the highest that log_wipe() has begun for */
     struct mark mark;
 
     struct list segments; /* in use, oldest first; groups are appended to the last */
@@ -1041,6 +1042,26 @@ bool log_lacks_room(const struct log *l)
 void log_retry(struct log *l)
 {
     segment_pool_retry(&l->pool);
+}
+
+enum log_wipe log_wipe(struct log *l, uint64_t index)
+{
+    if (l->frozen || list_empty(&l->segments) || l->durable < index) {
+        return LOG_WIPE_NEEDS_TIME;
+    }
+    if (index > l->wiped_index) {
+        l->wiped_index = index;
+        segment_pool_wipe(&l->pool);
+    }
+    const struct segment *oldest = CONTAINER_OF(l->segments.next, struct segment, link);
+    const struct segment *newest = CONTAINER_OF(l->segments.prev, struct segment, link);
+    if (newest->head.sequence < l->pool.clean_sequence || segment_pool_has_dirty_spare(&l->pool)) {
+        return LOG_WIPE_NEEDS_ENTRIES;
+    }
+    if (oldest->head.sequence < l->pool.clean_sequence) {
+        return LOG_WIPE_NEEDS_COMPACTION;
+    }
+    return segment_pool_is_wiping(&l->pool) ? LOG_WIPE_NEEDS_TIME : LOG_WIPED;
 }
 
 bool log_idle(const struct log *l)

@@ -22,6 +22,7 @@
 
 #include "base/env.h"
 #include "raft_glue/log/log_format.h"
+#include "raft_glue/log/log_wipe.h"
 
 struct log;
 
@@ -142,6 +143,9 @@ int log_reset(struct log *l, uint64_t next, uint64_t before_term, struct error *
 bool log_lacks_room(const struct log *l);
 /* Tries again to make a segment: call now and then while the log lacks room. */
 void log_retry(struct log *l);
+/* Begins to remove each file that may have bytes of the entries up to INDEX, unless it has begun that for
+ * INDEX already, and says what that needs next. A log that is opened again begins again. */
+enum log_wipe log_wipe(struct log *l, uint64_t index);
 /* Nothing is under way, and everything is durable. */
 bool log_idle(const struct log *l);
 /* Blocking, on an idle log: both slots of the mark say how far it goes. */

@@ -105,9 +105,9 @@ static struct segment *segment_new(const struct format_segment *head, struct err
     return s;
 }
 
-/* Gives a spare, which has to be made first if ZERO, the header HEAD and the name of its segment, durably,
- * and opens it. */
-static int segment_pool_prepare(struct segment_pool *p, uint64_t spare, bool zero,
+/* Gives a spare, which has to be made first if ZERO (RENEW: in place of one), the header HEAD and the name of
+ * its segment, durably, and opens it. */
+static int segment_pool_prepare(struct segment_pool *p, uint64_t spare, bool zero, bool renew,
                                 const struct format_segment *head, struct segment **ret_segment,
                                 struct error *e)
 {
@@ -118,7 +118,8 @@ static int segment_pool_prepare(struct segment_pool *p, uint64_t spare, bool zer
     }
     spare_path(p->dir, spare, from);
     segment_path(p->dir, head->sequence, path);
-    int rc = zero ? write_zeros(p->env, from, p->bytes, e) : 0;
+    int rc = renew ? env_unlink(p->env, from, e) : 0;
+    rc = rc == 0 && zero ? write_zeros(p->env, from, p->bytes, e) : rc;
     rc = rc == 0 ? write_header(p->env, from, head, e) : rc;
     rc = rc == 0 ? env_rename(p->env, from, path, e) : rc;
     rc = rc == 0 ? env_sync_dir(p->env, p->dir, e) : rc;
@@ -245,6 +246,7 @@ static int take_spare(struct segment_pool *p, uint64_t number, struct error *e)
 static int back_to_spare(struct segment_pool *p, struct segment *s, struct error *e)
 {
     uint64_t number = p->next_spare++;
+    p->clean_spare = s->head.sequence < p->clean_sequence ? p->next_spare : p->clean_spare;
     list_remove(&s->link);
     p->ready_count--;
     int rc = to_spare(p, s, number, e);
@@ -386,10 +388,11 @@ static void fill_head(struct segment_pool *p, struct format_segment *head)
 }
 
 /* The one that has waited longest: each still holds what it had, until it is written anew. */
-static void choose_spare(struct segment_pool *p, uint64_t *ret_spare, bool *ret_zero)
+static void choose_spare(struct segment_pool *p, uint64_t *ret_spare, bool *ret_zero, bool *ret_renew)
 {
-    *ret_zero = p->spare_count == 0;
-    if (*ret_zero) {
+    *ret_renew = segment_pool_has_dirty_spare(p);
+    *ret_zero = p->spare_count == 0 || *ret_renew;
+    if (p->spare_count == 0) {
         *ret_spare = p->next_spare++;
     } else {
         *ret_spare = p->spares[0];
@@ -411,15 +414,15 @@ int segment_pool_begin(struct segment_pool *p, struct format_segment *head, stru
                        struct error *e)
 {
     uint64_t spare;
-    bool zero;
+    bool zero, renew;
     fill_head(p, head);
     head->begins = true;
     int rc = ready_to_spare(p, e);
     if (rc != 0) {
         return rc;
     }
-    choose_spare(p, &spare, &zero);
-    rc = segment_pool_prepare(p, spare, zero, head, ret_segment, e);
+    choose_spare(p, &spare, &zero, &renew);
+    rc = segment_pool_prepare(p, spare, zero, renew, head, ret_segment, e);
     if (rc != 0) {
         return rc;
     }
@@ -466,7 +469,7 @@ static void segment_pool_run(struct env_work *work)
     struct segment_pool *p =
         CAST(struct segment_pool, CONTAINER_OF(work, struct segment_pool, work), POOL_MAGIC);
     if (p->job == POOL_PREPARE) {
-        p->rc = segment_pool_prepare(p, p->spare, p->zero, &p->head, &p->segment, &p->error);
+        p->rc = segment_pool_prepare(p, p->spare, p->zero, p->renew, &p->head, &p->segment, &p->error);
         return;
     }
     p->rc = to_spare(p, p->segment, p->spare, &p->error);
@@ -550,15 +553,37 @@ void segment_pool_work(struct segment_pool *p)
         p->again = false;
         p->head = (struct format_segment){.begins = false};
         fill_head(p, &p->head);
-        choose_spare(p, &p->spare, &p->zero);
+        choose_spare(p, &p->spare, &p->zero, &p->renew);
         segment_pool_start(p, POOL_PREPARE);
     } else if (old != NULL) {
         list_remove(&old->link);
         p->segment = old;
         p->spare = p->next_spare++;
-        p->drop = p->spare_count == POOL_SPARES || old->head.bytes != p->bytes;
+        p->drop = p->spare_count == POOL_SPARES || old->head.bytes != p->bytes ||
+                  old->head.sequence < p->clean_sequence;
         segment_pool_start(p, POOL_RETIRE);
     }
+}
+
+void segment_pool_wipe(struct segment_pool *p)
+{
+    p->clean_sequence = p->next_sequence;
+    p->clean_spare = p->next_spare;
+}
+
+bool segment_pool_has_dirty_spare(const struct segment_pool *p)
+{
+    return p->spare_count > 0 && p->spares[0] < p->clean_spare; /* they are in the order of their numbers */
+}
+
+bool segment_pool_is_wiping(const struct segment_pool *p)
+{
+    LIST_EACH (&p->old, item) {
+        if (CONTAINER_OF(item, struct segment, link)->head.sequence < p->clean_sequence) {
+            return true;
+        }
+    }
+    return p->job != POOL_IDLE;
 }
 
 void segment_pool_retry(struct segment_pool *p)

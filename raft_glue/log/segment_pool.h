@@ -14,6 +14,9 @@
  * One piece of work is under way at a time. Old segments go in the order of their sequence numbers, each
  * durably before the next, so that a crash never leaves a hole.
  *
+ * A recycled file keeps its old bytes wherever no new entry takes their place. From segment_pool_wipe() on,
+ * each file that was there is unlinked when its turn comes, in place of being recycled.
+ *
  * Threads: loop only; RUN of the embedded work is on the worker thread. */
 #ifndef QUORATE_RAFT_GLUE_LOG_SEGMENT_POOL_H
 #define QUORATE_RAFT_GLUE_LOG_SEGMENT_POOL_H
@@ -63,7 +66,8 @@ struct segment_pool {
     uint64_t spares[POOL_SPARES]; /* their numbers */
     unsigned spare_count;
     uint64_t next_spare;
-    uint64_t covered; /* the mark has reached this group in both slots; set by the log */
+    uint64_t clean_sequence, clean_spare; /* files with lower numbers are to be wiped */
+    uint64_t covered;                     /* the mark has reached this group in both slots; set by the log */
 
     enum pool_job job;
     struct env_work work;
@@ -71,6 +75,7 @@ struct segment_pool {
     struct format_segment head;
     uint64_t spare; /* number of the file that the job begins or ends with */
     bool zero;      /* the job has to make that file */
+    bool renew;     /* it unlinks the file of that name first */
     bool drop;      /* the job unlinks it */
     int rc;
     struct error error;
@@ -113,6 +118,12 @@ void segment_pool_retire(struct segment_pool *p, struct segment *s);
 bool segment_pool_waits_for_mark(const struct segment_pool *p);
 /* Starts the next job, if there is one to do and none under way. Call when something changed. */
 void segment_pool_work(struct segment_pool *p);
+/* Begins to wipe all files that exist now. */
+void segment_pool_wipe(struct segment_pool *p);
+/* Whether a spare is still to be wiped. That takes one more segment for each. */
+bool segment_pool_has_dirty_spare(const struct segment_pool *p);
+/* Whether an old segment is still to be wiped, or a job is under way. */
+bool segment_pool_is_wiping(const struct segment_pool *p);
 /* After NO_ROOM: there may be room now. */
 void segment_pool_retry(struct segment_pool *p);
 

@@ -1426,6 +1426,11 @@ void consensus_retry(struct consensus *c)
     }
 }
 
+enum log_wipe consensus_wipe(struct consensus *c, uint64_t index)
+{
+    return has_failed(c) || c->recovery.repair != NULL ? LOG_WIPE_NEEDS_TIME : log_wipe(c->files.log, index);
+}
+
 void consensus_metrics(struct consensus *c, struct metrics *metrics)
 {
     metrics_register(metrics, c->counters, CONSENSUS_COUNTERS);

@@ -33,6 +33,7 @@
 #define QUORATE_RAFT_GLUE_MEMBER_CONSENSUS_H
 
 #include "base/metrics.h"
+#include "raft_glue/log/log_wipe.h"
 #include "raft_glue/member/bootstrap.h"
 #include "raft_glue/member/consensus_types.h"
 #include "raft_glue/repair/log_repair.h"
@@ -221,6 +222,8 @@ bool consensus_removed(const struct consensus *c);
 bool consensus_lacks_room(const struct consensus *c);
 /* There may be room now: call about every second while the log lacks it. */
 void consensus_retry(struct consensus *c);
+/* As log_wipe(). */
+enum log_wipe consensus_wipe(struct consensus *c, uint64_t index);
 
 /* Makes durable that member ID exists as INCARNATION. Q_CONFLICT: it was another incarnation before. */
 int consensus_admit(struct consensus *c, uint64_t id, uint64_t incarnation, struct error *e);

@@ -382,6 +382,7 @@ static const struct {
     {"stored_procedure_versions", 0, RIGHT_PROCEDURE, true},
     {"stored_procedures", 0, RIGHT_PROCEDURE, false},
     {"stored_rule_status", 0, RIGHT_PRIVACY, true},
+    {"stored_rule_subjects", 0, RIGHT_PRIVACY, true},
     {"stored_rules", 0, RIGHT_PRIVACY, false},
 };
 

@@ -290,19 +290,19 @@ SELECT iif(count(*) > 0, 0, NULL) AS at, json_group_array(json_array(id, ns, key
   FROM (SELECT :position + row_number() OVER () AS id, ns, key FROM found);
 
 -- procedure rule.forget_messages.ready(subject, position=0) reads new
-WITH seen(last) AS (SELECT max(id) FROM (SELECT id AS id FROM queue_messages WHERE id > :position ORDER BY id LIMIT 20000)),
+WITH seen(last) AS (SELECT max(id) FROM (SELECT id FROM queue_messages WHERE id > :position ORDER BY id LIMIT 20000)),
   found(id) AS (SELECT t.id FROM queue_messages t WHERE t.id > :position AND t.id <= (SELECT last FROM seen)
     AND EXISTS(SELECT 1 FROM stored_rule_subjects s CROSS JOIN queue_bodies b ON b.id = t.id WHERE s.store = 'queue' AND s.name = t.queue
-    AND iif(s.subject = 'key', t.key = :subject, (SELECT CAST(atom AS TEXT) = :subject
-      FROM json_each(iif(json_valid(CAST(b.body AS TEXT)), CAST(b.body AS TEXT), '{}'), s.subject) WHERE (key IS NULL OR typeof(key) = 'integer') AND type IN ('text', 'integer', 'real')))) ORDER BY t.id LIMIT 1000)
+    AND iif(s.subject = 'key', t.key = :subject, iif(json_valid(CAST(b.body AS TEXT)),
+      json_type(CAST(b.body AS TEXT), s.subject) IN ('text', 'integer', 'real') AND CAST(CAST(b.body AS TEXT) ->> s.subject AS TEXT) = :subject, 0))) ORDER BY t.id LIMIT 1000)
 SELECT iif(n > 0, 0, NULL) AS at, keys, 1 AS forget, position, EXISTS(SELECT 1 FROM queue_messages WHERE id > f.position) AS more
   FROM (SELECT count(*) AS n, json_group_array(id) AS keys, iif(count(*) = 1000, max(id), (SELECT last FROM seen)) AS position FROM found) AS f;
 
 -- procedure rule.forget_results.ready(subject, position=0) reads new
-WITH seen(last) AS (SELECT max(id) FROM (SELECT id AS id FROM stored_queue_results WHERE id > :position ORDER BY id LIMIT 20000)),
+WITH seen(last) AS (SELECT max(id) FROM (SELECT id FROM stored_queue_results WHERE id > :position ORDER BY id LIMIT 20000)),
   found(id) AS (SELECT t.id FROM stored_queue_results t WHERE t.id > :position AND t.id <= (SELECT last FROM seen)
-    AND EXISTS(SELECT 1 FROM stored_rule_subjects s WHERE s.store = 'result' AND (SELECT CAST(atom AS TEXT) = :subject
-      FROM json_each(iif(json_valid(CAST(t.result AS TEXT)), CAST(t.result AS TEXT), '{}'), s.subject) WHERE (key IS NULL OR typeof(key) = 'integer') AND type IN ('text', 'integer', 'real'))) ORDER BY t.id LIMIT 1000)
+    AND EXISTS(SELECT 1 FROM stored_rule_subjects s WHERE s.store = 'result' AND iif(json_valid(CAST(t.result AS TEXT)),
+      json_type(CAST(t.result AS TEXT), s.subject) IN ('text', 'integer', 'real') AND CAST(CAST(t.result AS TEXT) ->> s.subject AS TEXT) = :subject, 0)) ORDER BY t.id LIMIT 1000)
 SELECT iif(n > 0, 0, NULL) AS at, keys, 1 AS forget, position, EXISTS(SELECT 1 FROM stored_queue_results WHERE id > f.position) AS more
   FROM (SELECT count(*) AS n, json_group_array(id) AS keys, iif(count(*) = 1000, max(id), (SELECT last FROM seen)) AS position FROM found) AS f;
 
@@ -316,8 +316,8 @@ UPDATE log_records SET key = NULL, body = 'null' WHERE (log, position) IN (SELEC
 WITH seen(last) AS (SELECT max(id) FROM (SELECT rowid AS id FROM log_records WHERE rowid > :position ORDER BY rowid LIMIT 20000)),
   found(id, log, place) AS (SELECT t.rowid, t.log, t.position FROM log_records t WHERE t.rowid > :position AND t.rowid <= (SELECT last FROM seen)
     AND EXISTS(SELECT 1 FROM stored_rule_subjects s WHERE s.store = 'log' AND s.name = t.log
-    AND iif(s.subject = 'key', t.key = :subject, (SELECT CAST(atom AS TEXT) = :subject
-      FROM json_each(iif(json_valid(CAST(t.body AS TEXT)), CAST(t.body AS TEXT), '{}'), s.subject) WHERE (key IS NULL OR typeof(key) = 'integer') AND type IN ('text', 'integer', 'real')))) ORDER BY t.rowid LIMIT 1000)
+    AND iif(s.subject = 'key', t.key = :subject, iif(json_valid(CAST(t.body AS TEXT)),
+      json_type(CAST(t.body AS TEXT), s.subject) IN ('text', 'integer', 'real') AND CAST(CAST(t.body AS TEXT) ->> s.subject AS TEXT) = :subject, 0))) ORDER BY t.rowid LIMIT 1000)
 SELECT iif(n > 0, 0, NULL) AS at, keys, 1 AS forget, position, EXISTS(SELECT 1 FROM log_records WHERE rowid > f.position) AS more
   FROM (SELECT count(*) AS n, json_group_array(json_array(id, log, place)) AS keys, iif(count(*) = 1000, max(id), (SELECT last FROM seen)) AS position FROM found) AS f;
 

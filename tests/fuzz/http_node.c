@@ -218,6 +218,11 @@ int replica_dump(struct replica *r, struct replica_dump *dump, struct error *e)
     return error_set(e, Q_CLOSED, "there is no disk");
 }
 
+enum log_wipe replica_wipe_log(struct replica *r, uint64_t index)
+{
+    return LOG_WIPED;
+}
+
 bool replica_drop_snapshots(struct replica *r)
 {
     return true;

@@ -653,6 +653,11 @@ void fake_replica_end_takes(struct replica *r)
     }
 }
 
+enum log_wipe replica_wipe_log(UNUSED struct replica *r, UNUSED uint64_t index)
+{
+    return LOG_WIPED;
+}
+
 bool replica_drop_snapshots(UNUSED struct replica *r)
 {
     return true;

@@ -262,3 +262,31 @@ TEST_CASE(a_trimmed_log_survives_the_loss_of_either_slot_of_the_mark)
         rig_close(&r);
     }
 }
+
+LOG_TEST(a_wipe_leaves_no_byte_of_earlier_entries_though_later_ones_leave_room_in_their_segments)
+{
+    enum { ENTRIES = 100, LEN = 5000, LARGE = 35000 }; /* a large one is alone in its segment */
+    unsigned written = 0, rounds = 0;
+
+    rig_append_durable(r, 1, ENTRIES - 10, LEN);
+    log_trim(r->log, log_last(r->log)); /* now there are spares, and ready segments, with old bytes */
+    rig_append_settled(r, 1, 10, LEN);
+    assert_int_equal(log_wipe(r->log, ENTRIES + 1), LOG_WIPE_NEEDS_TIME);
+
+    for (enum log_wipe next; (next = log_wipe(r->log, ENTRIES)) != LOG_WIPED; rig_settle(r)) {
+        assert_in_range(rounds++, 0, 20);
+        if (next == LOG_WIPE_NEEDS_ENTRIES) {
+            rig_append_durable(r, 2, 1, LARGE);
+            written++;
+        } else if (next == LOG_WIPE_NEEDS_COMPACTION) {
+            log_trim(r->log, log_last(r->log));
+        }
+    }
+
+    assert_int_equal(count_on_disk(r, ENTRIES, LEN), 0);
+    assert_in_range(written, 1, 5);
+    rig_begin_at(r, log_first(r->log), 2);
+    rig_reopen_ok(r);
+    rig_expect_entry(r, ENTRIES + written, 2, LARGE);
+    assert_int_equal(log_wipe(r->log, ENTRIES), LOG_WIPE_NEEDS_ENTRIES);
+}
