@@ -10,7 +10,7 @@
 #include "cli/data/log_filler.h"
 #include "cli/net/answer.h"
 #include "snapshots/backup.h"
-#include "storage/command/batch.h"
+#include "storage/command/abilities.h"
 
 enum { PROBE_MS = 10000, LOOK_MS = 100 };
 
@@ -29,7 +29,7 @@ static int check_members(struct cluster_view *view, struct error *e)
             continue;
         }
         if (!node->answered || answer_number(node->own, "segment_bytes") == 0 ||
-            answer_number(node->own, "rules_next") < BATCH_RULES_2) {
+            !rules_have((unsigned)answer_number(node->own, "rules_next"), ABILITY_STORE_ADDITIONS)) {
             buf_printf(&text, "node %" PRIu64 " %s; ", node->id,
                        node->answered ? "runs in memory, or with an older release or its rules" : "is away");
         }
