@@ -11,7 +11,7 @@
  *
  * Every node must make the same of them, so a change of a procedure needs new rules (batch.h), and its old
  * text stays for entries of the older ones, in stores/rules_1/. A heading without a body there: those rules
- * have no such procedure. The SQL of the tables never changes; what came later follows it (additions.h). */
+ * have no such procedure. The SQL of the tables never changes. additions.h describes later tables. */
 #ifndef QUORATE_STORAGE_STORES_STORES_H
 #define QUORATE_STORAGE_STORES_STORES_H
 
