@@ -225,9 +225,6 @@ bool backup_base_sums(struct backup *b, uint32_t chunk, uint8_t ret_sums[DELTA_S
 int backup_put(struct backup *b, uint32_t chunk, bool is_delta, const void *p, size_t n, struct error *e)
 {
     const struct chunk_name *name = &b->manifest.chunk[chunk];
-    /* Rows that change all over a table touch nearly every chunk, but little of each. */
-    const struct chunk_name *base = chunk < b->before.chunks ? &b->before.chunk[chunk] : NULL;
-    uint64_t before = b->chunks->written;
     size_t base_n, plain = 0;
     int rv = 0;
 
@@ -250,10 +247,10 @@ int backup_put(struct backup *b, uint32_t chunk, bool is_delta, const void *p, s
         p = b->encoded.data;
         n = b->encoded.len;
     }
-    rv = rv == 0 ? chunk_store_put(b->chunks, name, p, n, base, e) : rv;
+    rv = rv == 0 ? chunk_store_put(b->chunks, name, p, n, e) : rv;
     if (rv == 0) {
         b->totals.chunks_new++;
-        b->totals.bytes_new += b->chunks->written - before;
+        b->totals.bytes_new += n;
     }
     return rv;
 }

@@ -83,6 +83,10 @@ bool backup_make_room(struct backup *b);
 struct backup_prune {
     unsigned keep;      /* 0: no limit */
     uint64_t before_ms; /* 0: no limit */
+    /* Without locks, the chunks of an unfinished backup stay for a day. With this they go at once, unless
+     * that backup is newer than all others; a process that still makes it gets Q_BUSY from backup_commit().
+     */
+    bool purge;
     void (*progress)(void *ctx, uint64_t chunks_done,
                      uint64_t chunks_all); /* of those that are rewritten; may be NULL */
     void *ctx;

@@ -65,8 +65,7 @@ static int store_chunk(struct take *t, const struct chunk_name *name, size_t n, 
     }
     buf_clear(&t->encoded);
     int rc = chunk_encode(t->plain, n, &t->encoded, e);
-    if (rc == 0 &&
-        (rc = chunk_store_put(t->config.store, name, t->encoded.data, t->encoded.len, NULL, e)) == 0) {
+    if (rc == 0 && (rc = chunk_store_put(t->config.store, name, t->encoded.data, t->encoded.len, e)) == 0) {
         t->progress.chunks_new++;
         t->progress.bytes_new += t->encoded.len;
     }

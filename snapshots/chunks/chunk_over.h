@@ -1,6 +1,5 @@
-/* chunk_over: a chunk as its difference to another one, the base, that the reader has, too. For stores that
- * keep many snapshots: rows that change all over a table touch nearly every chunk, but little of each. It
- * does not know where chunks are kept. (A delta, delta.h, is made by a node that does not have the base.)
+/* chunk_over: reads a chunk that is stored as its difference to another one, the base. Earlier releases wrote
+ * such chunks into backups. (A delta, delta.h, is made by a node that does not have the base.)
  *
  * Format, little-endian:
  *    4 bytes  "QCO1"
@@ -23,9 +22,6 @@ enum {
     CHUNK_OVER_MAX = CHUNK_OVER_HEADER_BYTES + CHUNK_BYTES + 2 * CHUNK_PAGES
 };
 
-/* Appends to OUT. N and BASE_N are 1 to CHUNK_BYTES. Errors: what OUT refuses. */
-int chunk_over_encode(const uint8_t *plain, size_t n, const struct chunk_name *base_name, const uint8_t *base,
-                      size_t base_n, struct buf *out, struct error *e);
 /* Whether the bytes begin as such a difference, and then what its base is. */
 bool chunk_over_base(const void *p, size_t len, struct chunk_name *ret_base_name);
 /* RET_PLAIN has room for CHUNK_BYTES and does not overlap BASE. Nothing is hashed. Q_CORRUPT. */

@@ -5,8 +5,7 @@
 
 #include "snapshots/chunks/chunk_over.h"
 
-/* What a chunk is a difference to is whole when the difference is made. It may become one itself only when it
- * was damaged, removed, and put again: that does not happen often to the same few. */
+/* Earlier releases made a base a difference itself only when it was damaged, removed, and put again. */
 enum { DEPTH_MAX = 4 };
 
 static bool see(void *ctx, const char *text)
@@ -117,7 +116,6 @@ static int put_chunk_store(struct chunk_store *s, const struct chunk_name *name,
     }
     s->waiting[s->waiting_count++].file = file;
     s->unsynced = true;
-    s->written += n;
     return s->waiting_count == CHUNK_STORE_WAITING ? chunk_store_settle(s, e) : 0;
 }
 
@@ -307,77 +305,22 @@ bool chunk_store_is_broken(struct chunk_store *s, const struct chunk_name *name)
     return is_over;
 }
 
-/* p->base becomes what a difference may be made to: the chunk BASE, or what that is a difference to, which
- * *BASE becomes then. */
-static int load_base(struct chunk_store *s, struct chunk_name *base, struct pair *p, struct error *e)
+int chunk_store_put(struct chunk_store *s, const struct chunk_name *name, const void *encoded, size_t n,
+                    struct error *e)
 {
-    struct chunk_name other;
-    int rc = read_file(s->env, s->dir, base, &p->bytes, e);
-    if (rc == Q_NOT_FOUND && s->waiting_count > 0 && (rc = chunk_store_settle(s, e)) == 0) {
-        rc = read_file(s->env, s->dir, base, &p->bytes, e);
-    }
-    if (rc == 0 && chunk_over_base(p->bytes.data, p->bytes.len, &other)) {
-        *base = other;
-        rc = read_file(s->env, s->dir, base, &p->bytes, e);
-    }
-    return rc != 0 ? rc : chunk_decode(p->bytes.data, p->bytes.len, base, p->base, &p->base_n, e);
+    return chunk_store_has(s, name) ? 0 : put_chunk_store(s, name, encoded, n, e);
 }
 
-static int put_over(struct chunk_store *s, const struct chunk_name *name, const void *encoded, size_t n,
-                    const struct chunk_name *base, struct error *e)
+int chunk_store_make_whole(struct chunk_store *s, const struct chunk_name *name, struct error *e)
 {
-    struct error no_base;
     struct pair *p = NULL;
-    if (base == NULL || !chunk_store_has(s, base)) {
-        return put_chunk_store(s, name, encoded, n, e);
-    }
     int rc = pair_new(&p, e);
     if (rc != 0) {
         return rc;
     }
-    struct chunk_name of = *base;
-    rc = chunk_unpack(encoded, n, p->plain, &p->n, e);
-    if (rc == 0 && load_base(s, &of, p, &no_base) == 0) {
-        buf_clear(&p->bytes);
-        rc = chunk_over_encode(p->plain, p->n, &of, p->base, p->base_n, &p->bytes, e);
-        if (p->bytes.len < n / 2) {
-            encoded = p->bytes.data;
-            n = p->bytes.len;
-        }
-    }
-    rc = rc == 0 ? put_chunk_store(s, name, encoded, n, e) : rc;
-    pair_free(p);
-    return rc;
-}
-
-int chunk_store_put(struct chunk_store *s, const struct chunk_name *name, const void *encoded, size_t n,
-                    const struct chunk_name *base, struct error *e)
-{
-    return chunk_store_has(s, name) ? 0 : put_over(s, name, encoded, n, base, e);
-}
-
-static bool is_waiting(const struct chunk_store *s, const struct chunk_name *name)
-{
-    for (unsigned i = 0; i < s->waiting_count; i++) {
-        if (chunk_name_equal(&s->waiting[i].name, name)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-int chunk_store_rewrite(struct chunk_store *s, const struct chunk_name *name, const struct chunk_name *base,
-                        struct error *e)
-{
-    struct pair *p = NULL;
-    int rc = base != NULL && is_waiting(s, base) ? chunk_store_settle(s, e)
-                                                 : 0; /* else its old file would be read */
-    if (rc != 0 || (rc = pair_new(&p, e)) != 0) {
-        return rc;
-    }
     rc = chunk_store_get(s, name, &p->bytes, e);
     rc = rc == 0 ? chunk_decode(p->bytes.data, p->bytes.len, name, p->plain, &p->n, e) : rc;
-    rc = rc == 0 ? put_over(s, name, p->bytes.data, p->bytes.len, base, e) : rc;
+    rc = rc == 0 ? put_chunk_store(s, name, p->bytes.data, p->bytes.len, e) : rc;
     pair_free(p);
     return rc;
 }

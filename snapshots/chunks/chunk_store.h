@@ -1,6 +1,6 @@
-/* chunk_store: chunks as files DIR/chunks/<64 hexadecimal digits>, encoded (chunk.h), or as the difference to
- * another one that is there and encoded (chunk_over.h). It knows which ones it has from memory; it does not
- * know which ones are needed.
+/* chunk_store: chunks as files DIR/chunks/<64 hexadecimal digits>, encoded (chunk.h). It also reads those
+ * that earlier releases stored as the difference to another one (chunk_over.h). It knows which ones it has
+ * from memory; it does not know which ones are needed.
  *
  * A chunk's content is durable before its name is there; its name is after chunk_store_sync(). So power loss
  * leaves of each chunk all or nothing. What the disk did to one later is found when it is decoded: the reader
@@ -19,7 +19,6 @@ enum { CHUNK_STORE_WAITING = 32 };
 struct chunk_store {
     /* To be read. */
     struct name_set names;
-    uint64_t written; /* bytes of the files of all chunks that were put since the store was opened */
     /* Private. */
     struct env *env;
     char dir[WHOLE_FILE_PATH_MAX];
@@ -45,18 +44,12 @@ void chunk_store_close(struct chunk_store *s); /* NULL is fine */
 bool chunk_store_has(const struct chunk_store *s, const struct chunk_name *name);
 /* ENCODED was made by chunk_encode(), or has passed chunk_decode(). Does nothing if the name is there. Files
  * are synced some at a time: after a failure any of those that were put since the last chunk_store_sync() may
- * be missing, and the store says so. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM.
- *
- * BASE, if not NULL: the chunk is stored as the difference to it if that takes less than half, for a store
- * that keeps what it is told for long. What BASE is a difference to becomes the base instead of it. A base
- * that is not there, or damaged, is no error: the chunk is stored whole. */
+ * be missing, and the store says so. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM. */
 int chunk_store_put(struct chunk_store *s, const struct chunk_name *name, const void *encoded, size_t n,
-                    const struct chunk_name *base, struct error *e);
-/* Stores a chunk that is there again, whole or over BASE as above. BASE is whole, or was just rewritten so.
- * Until the next chunk_store_sync(), and after a failure, the old file may count, and needs its base. Errors:
- * as chunk_store_get() and chunk_store_put(). */
-int chunk_store_rewrite(struct chunk_store *s, const struct chunk_name *name, const struct chunk_name *base,
-                        struct error *e);
+                    struct error *e);
+/* Stores a chunk that is a difference again, whole. Until the next chunk_store_sync(), and after a failure,
+ * the old file may count, and needs its base. Errors: as chunk_store_get() and chunk_store_put(). */
+int chunk_store_make_whole(struct chunk_store *s, const struct chunk_name *name, struct error *e);
 /* All that was put is durable. Q_NO_SPACE; Q_IO: final, as after any failed sync. */
 int chunk_store_sync(struct chunk_store *s, struct error *e);
 /* RET_ENCODED is emptied first and gets the encoded chunk, whichever way it is stored. It is anything until

@@ -5,12 +5,11 @@
 
 struct rebase_link {
     struct chunk_name chunk, base;
-    size_t age; /* 0: the newest */
 };
 
 static int keep_chunk(struct rebase *r, const struct chunk_name *name, struct error *e)
 {
-    struct rebase_link link = {.chunk = *name, .age = r->count};
+    struct rebase_link link = {.chunk = *name};
     bool is_over = false;
     int rc = name_set_add(&r->named, name, e);
 
@@ -37,15 +36,14 @@ int rebase_keep(struct rebase *r, const struct manifest *m, struct error *e)
     return rc;
 }
 
-static int by_base_and_age(const void *a, const void *b)
+static int by_base(const void *a, const void *b)
 {
     const struct rebase_link *x = a, *y = b;
-    int order = memcmp(&x->base, &y->base, sizeof x->base);
 
-    return order != 0 ? order : (x->age > y->age) - (x->age < y->age);
+    return memcmp(&x->base, &y->base, sizeof x->base);
 }
 
-/* Leaves the links whose base is to go, those of one base together. */
+/* Leaves the links whose base is to go, those of one base together: on a full disk it can go soon. */
 static void select_links(struct rebase *r)
 {
     size_t n = 0;
@@ -57,24 +55,18 @@ static void select_links(struct rebase *r)
     }
     r->count = n;
     if (n > 0) {
-        qsort(r->link, n, sizeof *r->link, by_base_and_age);
+        qsort(r->link, n, sizeof *r->link, by_base);
     }
 }
 
 static int rewrite_all(struct rebase *r, struct error *e)
 {
-    const struct rebase_link *whole = NULL;
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < r->count; i++) {
-        const struct rebase_link *link = &r->link[i];
-        bool follows = whole != NULL && chunk_name_equal(&whole->base, &link->base);
-
-        rc = chunk_store_rewrite(r->store, &link->chunk, follows ? &whole->chunk : NULL, e);
-        if (rc == 0 && !follows) {
-            whole = link;
-        } else if (rc == Q_CORRUPT || rc == Q_NOT_FOUND) {
-            rc = chunk_store_remove(r->store, &link->chunk, e);
+        rc = chunk_store_make_whole(r->store, &r->link[i].chunk, e);
+        if (rc == Q_CORRUPT || rc == Q_NOT_FOUND) {
+            rc = chunk_store_remove(r->store, &r->link[i].chunk, e);
         }
         if (r->progress != NULL) {
             r->progress(r->ctx, i + 1, r->count);

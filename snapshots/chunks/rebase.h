@@ -1,8 +1,6 @@
-/* rebase: makes the chunks that kept manifests name independent of all others. A chunk that is stored as a
- * difference to one of a removed snapshot would keep that one, and the deleted data in it, from being swept.
- *
- * Of the chunks that share such a base, the newest is stored whole, and becomes the base of the others. It is
- * the last of them to be removed, so each chunk is written again about once.
+/* rebase: makes the chunks that kept manifests name independent of all others. A chunk that an earlier
+ * release stored as a difference to one of a removed snapshot would keep that one, and the deleted data in
+ * it, from being swept. It is stored whole.
  *
  * Each file is replaced in one step, and no base is removed here: after a crash every chunk can be read.
  *
@@ -25,7 +23,7 @@ struct rebase {
     size_t count, room;
 };
 
-/* The chunks of M stay. The newest manifest comes first. Errors: Q_IO, Q_NOMEM. */
+/* The chunks of M stay. Errors: Q_IO, Q_NOMEM. */
 int rebase_keep(struct rebase *r, const struct manifest *m, struct error *e);
 /* RC 0: writes the chunks again; chunk_store_sync() must follow before a base is removed. One that is damaged
  * is removed. Another RC is returned, and nothing is written. Errors, after which some are done: Q_NO_SPACE,

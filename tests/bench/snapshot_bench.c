@@ -264,7 +264,7 @@ static void stage(struct bench *b, const char *what, const struct manifest *m)
            100.0 * (double)sent / (double)m->snapshot_bytes);
 }
 
-/* What a store takes that keeps all of these snapshots, each as its difference to the one before. */
+/* What a store takes that keeps all of these snapshots. */
 static void keep(struct bench *b, const struct manifest *m, unsigned count)
 {
     char dir[600];
@@ -284,8 +284,7 @@ static void keep(struct bench *b, const struct manifest *m, unsigned count)
                 continue;
             }
             must(chunk_store_read(b->env, b->source, name, &encoded, &e), &e);
-            const struct chunk_name *base = i == 0 || c >= m[i - 1].chunks ? NULL : &m[i - 1].chunk[c];
-            must(chunk_store_put(store, name, encoded.data, encoded.len, base, &e), &e);
+            must(chunk_store_put(store, name, encoded.data, encoded.len, &e), &e);
             must(chunk_store_bytes(store, name, &bytes, &e), &e);
             stored += bytes;
         }

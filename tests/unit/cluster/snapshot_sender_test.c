@@ -123,7 +123,7 @@ static void keep_snapshot(void)
     chunk_name_of(plain, sizeof plain, &scene.name);
     must(chunk_encode(plain, sizeof plain, &encoded, &e), &e);
     must(chunk_store_open(scene.env, "/n", false, &store, &e), &e);
-    must(chunk_store_put(store, &scene.name, encoded.data, encoded.len, NULL, &e), &e);
+    must(chunk_store_put(store, &scene.name, encoded.data, encoded.len, &e), &e);
     must(chunk_store_sync(store, &e), &e);
     must(catalog_open(scene.env, "/n", false, &catalog, &e), &e);
     must(catalog_save(catalog, &m, &e), &e);

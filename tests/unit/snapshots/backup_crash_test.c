@@ -79,7 +79,7 @@ TEST_CASE(power_fails_anywhere_in_pruning)
         for (unsigned i = 1; i <= 4; i++) {
             snapshot_change(&snapshot, 1, i);
             snapshot_change(&snapshot, CHUNK_PAGES + 1, i / 2);
-            backups_make(&r, &snapshot, 10 * i);
+            backups_make_with_differences(&r, &snapshot, 10 * i);
         }
         sim_node_crash_in(r.node, at);
         died = prune(&r, 2) != 0;
@@ -141,11 +141,11 @@ static void make_differences(struct rig *r, struct snapshot *snapshot, unsigned 
         for (unsigned k = 0; k < chunks; k++) {
             snapshot_change(snapshot, k * CHUNK_PAGES + 1, i);
         }
-        backups_make(r, snapshot, 10 * i);
+        backups_make_with_differences(r, snapshot, 10 * i);
     }
 }
 
-TEST_CASE(a_prune_needs_room_for_a_few_chunks_only_and_loses_nothing_without)
+TEST_CASE(a_prune_of_differences_needs_room_for_the_growth_only_and_loses_nothing_without)
 {
     struct snapshot snapshot = snapshot_make(10 * CHUNK_PAGES, 1);
     struct rig r;
@@ -153,11 +153,12 @@ TEST_CASE(a_prune_needs_room_for_a_few_chunks_only_and_loses_nothing_without)
 
     rig_init(&r, 5);
     make_differences(&r, &snapshot, 10);
+    uint64_t one_backup = 10 * CHUNK_BYTES * 3 / 4;
 
     sim_disk_capacity(r.node, sim_disk_used(sim_node_disk(r.node)));
     assert_int_equal(prune(&r, 2), Q_NO_SPACE);
     expect_whole(&r, 0, &backups);
-    sim_disk_capacity(r.node, sim_disk_used(sim_node_disk(r.node)) + 2 * CHUNK_BYTES);
+    sim_disk_capacity(r.node, sim_disk_used(sim_node_disk(r.node)) + one_backup + 2 * CHUNK_BYTES);
     assert_int_equal(prune(&r, 2), 0);
 
     sim_disk_capacity(r.node, 0);
@@ -165,22 +166,6 @@ TEST_CASE(a_prune_needs_room_for_a_few_chunks_only_and_loses_nothing_without)
     assert_int_equal(backups, 2);
     assert_int_equal(backups_count(&r, "chunks"), 20);
     assert_true(backups_restore(&r, 30, &snapshot));
-    snapshot_close(&snapshot);
-    rig_done(&r);
-}
-
-TEST_CASE(backups_that_stay_are_still_stored_as_differences)
-{
-    struct snapshot snapshot = snapshot_make(10 * CHUNK_PAGES, 1);
-    struct rig r;
-
-    rig_init(&r, 5);
-    make_differences(&r, &snapshot, 10);
-    uint64_t before = sim_disk_used(sim_node_disk(r.node));
-
-    assert_int_equal(prune(&r, 2), 0);
-
-    assert_true(sim_disk_used(sim_node_disk(r.node)) < before);
     snapshot_close(&snapshot);
     rig_done(&r);
 }

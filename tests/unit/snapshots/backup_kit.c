@@ -60,6 +60,25 @@ struct backup_totals backups_make(struct rig *r, const struct snapshot *snapshot
     return totals;
 }
 
+void backups_make_with_differences(struct rig *r, const struct snapshot *snapshot, uint64_t index)
+{
+    struct manifest oldest, m;
+    struct error e;
+
+    backups_make(r, snapshot, index);
+    struct backup *b = backups_open(r);
+    must(catalog_load(b->catalog, b->catalog->entry[0].index, 1, &oldest, &e), &e);
+    must(catalog_load(b->catalog, index, 1, &m, &e), &e);
+    backup_close(b);
+    for (uint32_t i = 0; i < m.chunks; i++) {
+        if (!chunk_name_equal(&m.chunk[i], &oldest.chunk[i])) {
+            rig_make_difference(r, "backups", &m.chunk[i], &oldest.chunk[i]);
+        }
+    }
+    manifest_close(&oldest);
+    manifest_close(&m);
+}
+
 void backups_on_damage(void *ctx, const struct error *what)
 {
     char *text = ctx;

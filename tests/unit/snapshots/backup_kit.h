@@ -14,6 +14,8 @@ struct backup *backups_open(struct rig *r);
 int backups_copy(struct rig *r, struct backup *backup, const struct manifest *m, unsigned max);
 /* Takes SNAPSHOT as of INDEX and backs it up, from beginning to end. */
 struct backup_totals backups_make(struct rig *r, const struct snapshot *snapshot, uint64_t index);
+/* The same as earlier releases did it: new chunks are differences to those of the oldest backup. */
+void backups_make_with_differences(struct rig *r, const struct snapshot *snapshot, uint64_t index);
 /* The same, of a manifest that is there; 0, or the code of what the disk refused. */
 int backups_try(struct rig *r, const struct manifest *m, struct backup_totals *ret_totals);
 

@@ -112,29 +112,29 @@ RIG_TEST(each_further_backup_costs_what_has_changed)
     assert_true(backups_restore(r, 10, &before));
 }
 
-RIG_TEST(a_little_change_in_each_chunk_costs_little)
+RIG_TEST(a_chunk_with_a_little_change_is_stored_whole)
 {
-    struct snapshot second;
-    struct backup_totals whole, totals;
+    backups_make(r, &snapshot, 10);
+    take(r, &snapshot, 10);
+    snapshot_change(&snapshot, 3, 2);
+    backups_make(r, &snapshot, 20);
 
-    whole = backups_make(r, &snapshot, 10);
-    for (size_t i = 0; i < PAGES; i += CHUNK_PAGES) {
-        snapshot_change(&snapshot, i + 3, 2);
-    }
-    totals = backups_make(r, &snapshot, 20);
-    assert_int_equal(totals.chunks_new, totals.chunks_all);
-    assert_true(totals.bytes_new < whole.bytes_new / 20);
-    second = snapshot_make(PAGES, 1);
-    memcpy(second.p, snapshot.p, snapshot_bytes(&snapshot));
-    snapshot_change(&snapshot, 7, 3);
-    totals = backups_make(r, &snapshot, 30);
-    assert_int_equal(totals.chunks_new, 1);
-    assert_true(totals.bytes_new < whole.bytes_new / 100);
+    rig_unlink(r, rig_chunk_path("backups", &m.chunk[0]));
 
+    assert_true(backups_restore(r, 20, &snapshot));
+}
+
+RIG_TEST(backups_with_differences_are_verified_and_restored)
+{
+    struct backup_verify verify = {.backups = 0};
+
+    backups_make(r, &snapshot, 10);
+    snapshot_change(&snapshot, 3, 2);
+    backups_make_with_differences(r, &snapshot, 20);
+
+    assert_string_equal(backups_verify(r, &verify), "");
     assert_true(backups_restore(r, 10, &before));
-    assert_true(backups_restore(r, 20, &second));
-    assert_true(backups_restore(r, 30, &snapshot));
-    snapshot_close(&second);
+    assert_true(backups_restore(r, 20, &snapshot));
 }
 
 /* CHUNK of the snapshot as its difference to what the backup before has there. */
@@ -343,7 +343,7 @@ RIG_TEST(all_but_the_newest_few_go)
 
     assert_int_equal(p.backups, 3);
     assert_int_equal(p.kept, 2);
-    assert_int_equal(p.chunks, 3); /* also what the others were differences to */
+    assert_int_equal(p.chunks, 3);
     assert_true(p.bytes > 0);
     assert_int_equal(backups_count(r, "chunks"), 21);
     assert_string_equal(backups_verify(r, &verify), "");
@@ -434,7 +434,7 @@ static const char *make_two(struct rig *r)
     snprintf(path, sizeof path, "%s", rig_chunk_path("backups", &m.chunk[0]));
     backups_make(r, &snapshot, 10);
     snapshot_change(&snapshot, 1, 2);
-    backups_make(r, &snapshot, 20);
+    backups_make_with_differences(r, &snapshot, 20);
     return path;
 }
 

@@ -49,7 +49,7 @@ static void tear_down(struct scene *s)
 
 static int put_unsynced(struct scene *s, unsigned i)
 {
-    return chunk_store_put(s->store, &s->name[i], s->encoded[i].data, s->encoded[i].len, NULL, &s->r.error);
+    return chunk_store_put(s->store, &s->name[i], s->encoded[i].data, s->encoded[i].len, &s->r.error);
 }
 
 static int try_to_put(struct scene *s, unsigned i)
@@ -63,16 +63,10 @@ static void put(struct scene *s, unsigned i)
     must(try_to_put(s, i), &s->r.error);
 }
 
-static int try_to_put_over(struct scene *s, unsigned i, unsigned base)
-{
-    int rc = chunk_store_put(s->store, &s->name[i], s->encoded[i].data, s->encoded[i].len, &s->name[base],
-                             &s->r.error);
-    return rc != 0 ? rc : chunk_store_sync(s->store, &s->r.error);
-}
-
 static void put_over(struct scene *s, unsigned i, unsigned base)
 {
-    must(try_to_put_over(s, i, base), &s->r.error);
+    put(s, i);
+    rig_make_difference(&s->r, "a", &s->name[i], &s->name[base]);
 }
 
 static int get(struct scene *s, unsigned i)
@@ -220,7 +214,7 @@ SCENE_TEST(a_chunk_is_read_beside_the_object_that_another_uses)
     buf_close(&back);
 }
 
-/* ---- chunks that are kept as differences to others ---- */
+/* ---- chunks that earlier releases stored as differences to others ---- */
 
 /* Whether it is stored as a difference, and to which one. */
 static bool is_over(struct scene *s, unsigned i, unsigned base)
@@ -238,40 +232,20 @@ static uint64_t bytes_of(struct scene *s, unsigned i)
     return bytes;
 }
 
-SCENE_TEST(a_chunk_that_differs_little_takes_little_and_is_given_whole)
+SCENE_TEST(a_difference_is_given_whole_and_can_be_stored_whole)
 {
     put(s, 0);
     put_over(s, 1, 0);
     assert_true(is_over(s, 1, 0));
-    assert_true(bytes_of(s, 1) < 2 * PAGE_BYTES);
     must(get(s, 1), &s->r.error);
-    assert_false(is_over(s, 0, 0));
 
-    put_over(s, 1, 0); /* it is there */
-    assert_int_equal(s->store->names.count, 2);
+    must(chunk_store_make_whole(s->store, &s->name[1], &s->r.error), &s->r.error);
+
+    assert_int_equal(bytes_of(s, 1), s->encoded[1].len);
+    must(get(s, 1), &s->r.error);
 }
 
-SCENE_TEST(a_difference_to_a_difference_is_made_to_what_that_one_is_of)
-{
-    put(s, 0);
-    put_over(s, 1, 0);
-    put_over(s, 2, 1);
-    assert_true(is_over(s, 2, 0));
-    must(get(s, 2), &s->r.error);
-}
-
-SCENE_TEST(one_that_differs_much_or_has_no_base_is_stored_whole)
-{
-    put(s, 0);
-    put_over(s, 4, 0);
-    assert_int_equal(bytes_of(s, 4), s->encoded[4].len);
-    put_over(s, 2, 1);
-    assert_int_equal(bytes_of(s, 2), s->encoded[2].len);
-    must(get(s, 4), &s->r.error);
-    must(get(s, 2), &s->r.error);
-}
-
-SCENE_TEST(a_damaged_base_is_no_base_and_what_was_made_with_it_is_named)
+SCENE_TEST(a_difference_to_a_damaged_base_names_both_chunks)
 {
     char text[CHUNK_HEX];
     put(s, 0);
@@ -283,8 +257,6 @@ SCENE_TEST(a_damaged_base_is_no_base_and_what_was_made_with_it_is_named)
     assert_non_null(strstr(s->r.error.text, text));
     chunk_name_text(&s->name[0], text);
     assert_non_null(strstr(s->r.error.text, text));
-    put_over(s, 2, 0);
-    assert_int_equal(bytes_of(s, 2), s->encoded[2].len);
 
     must(chunk_store_remove(s->store, &s->name[0], &s->r.error), &s->r.error);
     assert_int_equal(get(s, 1), Q_CORRUPT);
@@ -341,16 +313,5 @@ SCENE_TEST(a_flipped_bit_in_a_difference_is_found_or_harmless)
         assert_true(rc == 0 || rc == Q_CORRUPT);
         rig_flip(&s->r, path, at, at % 8);
     }
-    must(get(s, 1), &s->r.error);
-}
-
-SCENE_TEST(a_difference_that_finds_no_room_leaves_all_as_it_was)
-{
-    put(s, 0);
-    rig_fill_disk(&s->r);
-    assert_int_equal(try_to_put_over(s, 1, 0), Q_NO_SPACE);
-    assert_false(has(s, 1));
-    sim_disk_capacity(s->r.node, 0);
-    put_over(s, 1, 0);
     must(get(s, 1), &s->r.error);
 }

@@ -1,5 +1,7 @@
 #include "tests/unit/snapshots/kit.h"
 
+#include "tests/unit/snapshots/difference.h"
+
 void rig_init(struct rig *r, uint64_t seed)
 {
     struct error e;
@@ -140,6 +142,31 @@ const char *rig_chunk_path(const char *dir, const struct chunk_name *name)
     chunk_name_text(name, text);
     snprintf(path, sizeof paths[0], "%s/chunks/%s", dir, text);
     return path;
+}
+
+static size_t read_plain(struct rig *r, const char *dir, const struct chunk_name *name, uint8_t *ret_plain)
+{
+    struct buf encoded;
+    struct error e;
+    size_t n;
+    buf_init(&encoded, CHUNK_OVER_MAX);
+    must(chunk_store_read(r->env, dir, name, &encoded, &e), &e);
+    must(chunk_decode(encoded.data, encoded.len, name, ret_plain, &n, &e), &e);
+    buf_close(&encoded);
+    return n;
+}
+
+void rig_make_difference(struct rig *r, const char *dir, const struct chunk_name *name,
+                         const struct chunk_name *base)
+{
+    static uint8_t plain[CHUNK_BYTES], of_base[CHUNK_BYTES];
+    size_t n = read_plain(r, dir, name, plain), base_n = read_plain(r, dir, base, of_base);
+    struct buf difference;
+    struct error e;
+    buf_init(&difference, CHUNK_OVER_MAX);
+    must(difference_encode(plain, n, base, of_base, base_n, &difference, &e), &e);
+    rig_put(r, rig_chunk_path(dir, name), difference.data, difference.len);
+    buf_close(&difference);
 }
 
 bool rig_exists(struct rig *r, const char *path)

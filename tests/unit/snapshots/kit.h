@@ -48,6 +48,9 @@ void rig_flip(struct rig *r, const char *path, uint64_t at, unsigned bit);
 void rig_fill_disk(struct rig *r);
 /* Where the node's directory DIR has a chunk. Static until the call after the next. */
 const char *rig_chunk_path(const char *dir, const struct chunk_name *name);
+/* The chunk NAME in DIR becomes a difference to the chunk BASE there, as earlier releases stored it. */
+void rig_make_difference(struct rig *r, const char *dir, const struct chunk_name *name,
+                         const struct chunk_name *base);
 bool rig_exists(struct rig *r, const char *path);
 /* Whether the file is the snapshot and nothing else. */
 bool rig_holds(struct rig *r, const char *path, const struct snapshot *snapshot);

@@ -128,8 +128,7 @@ SCENE_TEST(chunks_of_the_own_store_are_reused_and_a_damaged_or_lost_one_is_forgo
     must(chunk_store_open(s->r.env, "b", false, &store, &s->r.error), &s->r.error);
     for (uint32_t i = 0; i < 3; i++) {
         get_chunk(s, i);
-        must(chunk_store_put(store, &s->m.chunk[i], s->bytes.data, s->bytes.len, NULL, &s->r.error),
-             &s->r.error);
+        must(chunk_store_put(store, &s->m.chunk[i], s->bytes.data, s->bytes.len, &s->r.error), &s->r.error);
     }
     must(chunk_store_sync(store, &s->r.error), &s->r.error);
     rig_flip(&s->r, rig_chunk_path("b", &s->m.chunk[1]), 10, 1);
