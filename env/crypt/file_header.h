@@ -1,0 +1,59 @@
+/* file_header: the first bytes of each encrypted file. They name its data key, so no registry is needed, and
+ * give it keys of its own.
+ *
+ *      0  "QRTCRYP1"
+ *      8  u8 shape, 3 zero bytes
+ *     12  u32 number of the data key
+ *     16  salt: 32 random bytes
+ *     48  check: the first 16 bytes of HMAC-SHA256(check key, bytes 0 to 47)
+ *
+ * HKDF-SHA256(data key, salt, "quorate file 1") gives the cipher's key (32 bytes for FILE_SEALED, else 64 for
+ * AES-256-XTS), then the check key (32).
+ *
+ * Threads: any thread. */
+#ifndef QUORATE_ENV_CRYPT_FILE_HEADER_H
+#define QUORATE_ENV_CRYPT_FILE_HEADER_H
+
+#include "base/env.h"
+#include "env/crypt/primitives.h"
+
+enum { FILE_HEADER_BYTES = 64, FILE_KEY_BYTES = 64 };
+
+/* How the bytes behind the header are laid out. Stored. */
+enum file_shape {
+    FILE_BLOCKS = 1, /* whole blocks that change in place */
+    FILE_WAL,        /* the frames of SQLite's WAL */
+    FILE_SEALED,     /* written once: sealed_file.h */
+    FILE_LOOSE,      /* blocks that change at any offset */
+};
+
+/* A key that is never stored, as for temporary files, has random bytes and the number 0. */
+struct data_key {
+    uint32_t number;
+    uint8_t bytes[CRYPT_KEY_BYTES];
+};
+
+struct file_header {
+    enum file_shape shape;
+    uint32_t key_number;
+};
+
+/* The key of one file's cipher. Its owner wipes it. */
+struct file_key {
+    uint8_t bytes[FILE_KEY_BYTES];
+};
+
+/* Whether the first N bytes of a file begin as a header of any version does. */
+bool file_header_has_magic(const void *p, size_t n);
+/* Reads the first N bytes of a file without a key, so the result is not authenticated. Errors: Q_CORRUPT they
+ * are no header. */
+int file_header_decode(const void *p, size_t n, struct file_header *ret_header, struct error *e);
+/* Checks a header that file_header_decode() accepts, with the data key that it names. Errors: Q_CORRUPT,
+ * Q_NOMEM. */
+int file_header_open(const uint8_t header[FILE_HEADER_BYTES], const struct data_key *key,
+                     struct file_key *ret_key, struct error *e);
+/* The header of a new file, with a salt from ENV. Errors: Q_NOMEM. */
+int file_header_make(struct env *env, enum file_shape shape, const struct data_key *key,
+                     uint8_t ret_header[FILE_HEADER_BYTES], struct file_key *ret_key, struct error *e);
+
+#endif

@@ -1,0 +1,29 @@
+/* hidden_names: the file names of chunks in an encrypted directory. A chunk's name is the SHA-256 of its
+ * content, and would show that a directory has some known content. Its hidden name is these 32 bytes as one
+ * unit of AES-256-XTS with tweak 0, again in lower-case hexadecimal. The key is HKDF-SHA256(name key, no
+ * salt, "quorate names 1").
+ *
+ * Threads: any thread, several at once. */
+#ifndef QUORATE_ENV_CRYPT_HIDDEN_NAMES_H
+#define QUORATE_ENV_CRYPT_HIDDEN_NAMES_H
+
+#include "env/crypt/keyring.h"
+
+enum { HIDDEN_NAME_MAX = 69 }; /* 64 digits, ".new" and a NUL */
+
+struct hidden_names;
+
+/* RING is borrowed until the call returns. Errors: Q_NOMEM. */
+int hidden_names_new(struct keyring *ring, struct hidden_names **ret_names, struct error *e);
+void hidden_names_free(struct hidden_names *h); /* NULL is fine */
+
+/* Whether NAME, without a directory, is 64 lower-case digits, with or without ".new" behind them. Plain and
+ * hidden names look the same. */
+bool hidden_names_applies(const char *name);
+/* NAME is one for which hidden_names_applies(); ".new" stays. Errors: Q_NOMEM. */
+int hidden_names_hide(const struct hidden_names *h, const char *name, char ret_name[HIDDEN_NAME_MAX],
+                      struct error *e);
+int hidden_names_reveal(const struct hidden_names *h, const char *name, char ret_name[HIDDEN_NAME_MAX],
+                        struct error *e);
+
+#endif

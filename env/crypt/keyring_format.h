@@ -1,0 +1,67 @@
+/* keyring_format: the bytes of a keyring's file.
+ *
+ *     "QRTKEYS1", u64 generation, u8 state, u8 master keys, u8 data keys
+ *     for each master key: id (8), nonce (12), the ring key sealed by it (32 + 16)
+ *     for each data key: u32 number, u64 time
+ *     nonce (12), then sealed by the ring key: the name key (32), each data key (32), tag (16)
+ *     SHA-256 of all before it, which tells damage from a wrong key
+ *
+ * Sealing is AES-256-GCM. A master key seals with HKDF-SHA256(key, no salt, "quorate keyring 1"). The ring
+ * key is random, and also authenticates all bytes before its nonce. With it, the holder of one master key
+ * changes the data keys for both.
+ *
+ * Threads: any thread. */
+#ifndef QUORATE_ENV_CRYPT_KEYRING_FORMAT_H
+#define QUORATE_ENV_CRYPT_KEYRING_FORMAT_H
+
+#include "base/buf.h"
+#include "env/crypt/master_key.h"
+
+enum {
+    KEYRING_MASTERS_MAX = 2,
+    KEYRING_KEYS_MAX = 64,
+    KEYRING_FILE_MAX = 4096, /* bytes */
+    KEYRING_SLOT_BYTES = GCM_NONCE_BYTES + CRYPT_KEY_BYTES + GCM_TAG_BYTES,
+};
+
+/* Stored. */
+enum keyring_state {
+    KEYRING_ENCRYPTING = 1, /* new files are encrypted; a file without a header is plain */
+    KEYRING_ENCRYPTED,      /* a file without a header is refused */
+    KEYRING_DECRYPTING,     /* new files are plain */
+};
+
+/* The part of a keyring that is no secret. */
+struct keyring_summary {
+    uint64_t generation; /* grows with each change */
+    enum keyring_state state;
+    unsigned masters, keys; /* at least 1 */
+    struct key_id master[KEYRING_MASTERS_MAX];
+    struct {
+        uint32_t number;     /* never 0 */
+        uint64_t made_ms;    /* Unix time */
+    } key[KEYRING_KEYS_MAX]; /* oldest first; new files use the last one */
+    bool needs_repair;       /* not stored: one copy is missing, damaged or older */
+};
+
+/* Belongs into key_memory_new(). */
+struct keyring_content {
+    struct keyring_summary summary;
+    uint8_t slot[KEYRING_MASTERS_MAX][KEYRING_SLOT_BYTES]; /* the ring key, sealed by each master key */
+    uint8_t ring_key[CRYPT_KEY_BYTES];
+    uint8_t secret[1 + KEYRING_KEYS_MAX][CRYPT_KEY_BYTES]; /* the name key, then the data keys */
+};
+
+/* Needs no key. Errors: Q_CORRUPT; Q_MISMATCH a newer release wrote it; Q_NOMEM. */
+int keyring_format_summary(const void *p, size_t n, struct keyring_summary *ret_summary, struct error *e);
+/* Errors, after which RET_CONTENT is undefined: those above; Q_DENIED it is not sealed for MASTER. */
+int keyring_format_decode(const void *p, size_t n, const struct master_key *master,
+                          struct keyring_content *ret_content, struct error *e);
+/* Appends to RET_BYTES, which is empty. Errors: Q_NOMEM. */
+int keyring_format_encode(struct env *env, const struct keyring_content *content, struct buf *ret_bytes,
+                          struct error *e);
+/* Seals the ring key for one more master key, for which there is room. Errors: Q_NOMEM. */
+int keyring_format_add_master(struct env *env, struct keyring_content *content,
+                              const struct master_key *master, struct error *e);
+
+#endif

@@ -1,0 +1,260 @@
+#include "env/crypt/master_key.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/base64.h"
+#include "env/text_file.h"
+
+enum { KEY_TEXT_MAX = 1024 }; /* bytes that are read; a longer text is no key */
+
+static bool is_white_space(char c)
+{
+    return c == ' ' || c == '\t' || c == '\r' || c == '\n';
+}
+
+static int refuse_key(const char *origin, const char *cause, struct error *e)
+{
+    return error_set(e, Q_INVALID, "%s %s: a key is %d random bytes in base64 (quorate key new)", origin,
+                     cause, CRYPT_KEY_BYTES);
+}
+
+static int decode_key(const char *p, size_t n, struct master_key *key, struct error *e)
+{
+    struct buf bytes;
+    char cause[64];
+    int rv = 0;
+
+    buf_init(&bytes, KEY_TEXT_MAX);
+    /* All at once: a buffer that grows leaves copies behind. */
+    if (buf_reserve(&bytes, KEY_TEXT_MAX) == NULL) {
+        rv = buf_check(&bytes, "a key", e);
+    } else if (n == 0) {
+        rv = refuse_key(key->origin, "is empty", e);
+    } else if (memchr(p, '\n', n) != NULL) {
+        rv = refuse_key(key->origin, "has more than one line", e);
+    } else if (n >= KEY_TEXT_MAX || !base64_put_decoded_unpadded(&bytes, p, n)) {
+        snprintf(cause, sizeof cause, "has %zu characters that are not valid base64", n);
+        rv = refuse_key(key->origin, cause, e);
+    } else if (bytes.len != CRYPT_KEY_BYTES) {
+        snprintf(cause, sizeof cause, "is too %s (%zu bytes)", bytes.len < CRYPT_KEY_BYTES ? "short" : "long",
+                 bytes.len);
+        rv = refuse_key(key->origin, cause, e);
+    } else {
+        memcpy(key->bytes, bytes.data, CRYPT_KEY_BYTES);
+    }
+    buf_wipe(&bytes);
+    return rv;
+}
+
+int master_key_parse(const void *text, size_t n, const char *origin, struct master_key **ret_key,
+                     struct error *e)
+{
+    const char *p = text;
+    size_t from = 0;
+    int rv = text_file_mark(p, n, origin, &from, e);
+
+    if (rv != 0) {
+        return rv;
+    }
+    while (from < n && is_white_space(p[from])) {
+        from++;
+    }
+    while (n > from && is_white_space(p[n - 1])) {
+        n--;
+    }
+    struct master_key *key = key_memory_new(sizeof *key);
+    if (key == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for a key");
+    }
+    snprintf(key->origin, sizeof key->origin, "%s", origin);
+    rv = decode_key(n > from ? p + from : "", n - from, key, e);
+    rv = rv == 0 ? crypt_derive(key->bytes, NULL, "quorate key id 1", key->id.bytes, KEY_ID_BYTES, e) : rv;
+    if (rv != 0) {
+        master_key_free(key);
+        return rv;
+    }
+    *ret_key = key;
+    return 0;
+}
+
+void master_key_free(struct master_key *key)
+{
+    key_memory_free(key, sizeof *key);
+}
+
+/* ---- key-command ---- */
+
+/* In a process group of its own, so that a kill reaches its children. Returns errno. */
+static int spawn_shell(const char *command, int output, pid_t *ret_pid)
+{
+    const char *argv[] = {"sh", "-c", command, NULL};
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t how;
+    sigset_t none, all;
+
+    sigemptyset(&none);
+    sigfillset(&all);
+    posix_spawn_file_actions_init(&files);
+    posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
+    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    posix_spawnattr_init(&how);
+    posix_spawnattr_setsigmask(&how, &none);
+    posix_spawnattr_setsigdefault(&how, &all);
+    posix_spawnattr_setflags(&how, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+    int failure = posix_spawn(ret_pid, "/bin/sh", &files, &how, (char *const *)(uintptr_t)argv, environ);
+    posix_spawnattr_destroy(&how);
+    posix_spawn_file_actions_destroy(&files);
+    return failure;
+}
+
+static time_t monotonic_seconds(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec;
+}
+
+/* Reads FD, which does not block, until the process PID ends. A child of it may keep the pipe open, so the
+ * end of the output does not tell. False: the time is over, or TEXT is full. */
+static bool collect_output(pid_t pid, int fd, struct buf *text, int *ret_status)
+{
+    time_t deadline = monotonic_seconds() + KEY_COMMAND_SECONDS;
+    struct pollfd output = {.fd = fd, .events = POLLIN};
+    bool ended = false;
+
+    while (!ended && text->len < text->max && monotonic_seconds() < deadline) {
+        poll(&output, 1, 10);
+        /* -1: the program that embeds the node has collected the status. */
+        ended = waitpid(pid, ret_status, WNOHANG) != 0;
+        ssize_t n = read(fd, text->data + text->len, text->max - text->len);
+        text->len += n > 0 ? (size_t)n : 0;
+        output.fd = n == 0 ? -1 : fd;
+    }
+    return ended;
+}
+
+/* Errors do not show COMMAND: it may contain a token. */
+static int run_key_command(const char *command, struct buf *ret_text, struct error *e)
+{
+    int ends[2], status = 0;
+    pid_t pid;
+
+    if (buf_reserve(ret_text, ret_text->max) == NULL) {
+        return buf_check(ret_text, "a key", e);
+    }
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        return error_errno(e, errno, "cannot run key-command");
+    }
+    fcntl(ends[0], F_SETFL, O_NONBLOCK);
+    int failure = spawn_shell(command, ends[1], &pid);
+    close(ends[1]);
+    bool ended = failure == 0 && collect_output(pid, ends[0], ret_text, &status);
+    close(ends[0]);
+    if (failure != 0) {
+        return error_set(e, Q_INVALID, "cannot run key-command with /bin/sh: %s", strerror(failure));
+    }
+    if (!ended) {
+        kill(-pid, SIGKILL);
+        waitpid(pid, NULL, 0);
+        return ret_text->len == ret_text->max
+                   ? refuse_key("the output of key-command", "is too long", e)
+                   : error_set(e, Q_INVALID, "key-command did not end within %d s", KEY_COMMAND_SECONDS);
+    }
+    if (WIFSIGNALED(status)) {
+        return error_set(e, Q_INVALID, "key-command was ended by signal %d", WTERMSIG(status));
+    }
+    return WEXITSTATUS(status) == 0
+               ? 0
+               : error_set(e, Q_INVALID, "key-command failed with exit status %d", WEXITSTATUS(status));
+}
+
+/* ---- sources ---- */
+
+static bool is_given(const char *value)
+{
+    return value != NULL && value[0] != '\0';
+}
+
+/* Whether PATH is the key itself, given in the wrong option. An error must not print it then. */
+static bool looks_like_key(const char *path)
+{
+    struct master_key *key = NULL;
+    bool parses = path[strlen(path) - 1] == '=' && master_key_parse(path, strlen(path), "", &key, NULL) == 0;
+
+    master_key_free(key);
+    return parses;
+}
+
+int master_key_read(const struct master_key_source *source, struct master_key **ret_key, struct error *e)
+{
+    char origin[MASTER_KEY_ORIGIN] = "the output of key-command";
+    int sources = is_given(source->file) + is_given(source->text) + is_given(source->command);
+    struct buf text;
+    int rv;
+
+    if (sources == 0) {
+        *ret_key = NULL;
+        return 0;
+    }
+    if (sources > 1) {
+        return error_set(e, Q_INVALID, "more than one of key-file, key and key-command is set: keep one");
+    }
+    if (is_given(source->text)) {
+        return master_key_parse(source->text, strlen(source->text), "option key (QUORATE_KEY)", ret_key, e);
+    }
+    buf_init(&text, KEY_TEXT_MAX);
+    if (is_given(source->command)) {
+        rv = run_key_command(source->command, &text, e);
+    } else if (looks_like_key(source->file)) {
+        rv = error_set(e, Q_INVALID, "a key was given in place of the path of a key file");
+    } else {
+        snprintf(origin, sizeof origin, "key file %s", source->file);
+        rv = text_file_read(source->file, "key file ", TEXT_FILE_TRUSTED, &text, e);
+    }
+    if (rv == 0) {
+        rv = text.len == text.max ? refuse_key(origin, "is too long", e)
+                                  : master_key_parse(text.data, text.len, origin, ret_key, e);
+    }
+    buf_wipe(&text);
+    return rv;
+}
+
+int master_key_generate(struct env *env, char ret_text[MASTER_KEY_TEXT], struct error *e)
+{
+    uint8_t bytes[CRYPT_KEY_BYTES];
+    struct buf text;
+
+    env_random(env, bytes, sizeof bytes);
+    buf_init(&text, MASTER_KEY_TEXT);
+    base64_put(&text, bytes, sizeof bytes);
+    int rv = buf_check(&text, "a key", e);
+    if (rv == 0) {
+        memcpy(ret_text, text.data, text.len);
+        ret_text[text.len] = '\0';
+    }
+    explicit_bzero(bytes, sizeof bytes);
+    buf_wipe(&text);
+    return rv;
+}
+
+bool key_id_equal(const struct key_id *a, const struct key_id *b)
+{
+    return memcmp(a->bytes, b->bytes, KEY_ID_BYTES) == 0;
+}
+
+const char *key_id_text(const struct key_id *id, char ret_text[KEY_ID_TEXT])
+{
+    snprintf(ret_text, KEY_ID_TEXT, "%02x%02x%02x%02x", id->bytes[0], id->bytes[1], id->bytes[2],
+             id->bytes[3]);
+    return ret_text;
+}

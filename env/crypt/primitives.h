@@ -1,0 +1,43 @@
+/* primitives: the functions of libcrypto that the formats of env/crypt/ are made of, and memory for keys.
+ *
+ * Errors: Q_NOMEM if libcrypto fails, which needs memory for each call. Threads: any thread. */
+#ifndef QUORATE_ENV_CRYPT_PRIMITIVES_H
+#define QUORATE_ENV_CRYPT_PRIMITIVES_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/error.h"
+
+enum { CRYPT_KEY_BYTES = 32, CRYPT_HASH_BYTES = 32, GCM_NONCE_BYTES = 12, GCM_TAG_BYTES = 16 };
+
+/* N zero bytes that stay out of core dumps, and out of swap as far as RLIMIT_MEMLOCK allows. They take whole
+ * pages. NULL when out of memory. */
+void *key_memory_new(size_t n);
+void key_memory_free(void *p, size_t n); /* wipes them; NULL is fine */
+
+int crypt_sha256(const void *p, size_t n, uint8_t ret_hash[CRYPT_HASH_BYTES], struct error *e);
+int crypt_hmac(const uint8_t key[CRYPT_KEY_BYTES], const void *p, size_t n,
+               uint8_t ret_hash[CRYPT_HASH_BYTES], struct error *e);
+/* N bytes of HKDF-SHA256 (RFC 5869). SALT has CRYPT_KEY_BYTES; NULL: zeros. */
+int crypt_derive(const uint8_t key[CRYPT_KEY_BYTES], const uint8_t *salt, const char *info, void *ret_bytes,
+                 size_t n, struct error *e);
+
+/* AES-256-GCM with one key. One thread at a time for each object. */
+struct gcm;
+int gcm_new(const uint8_t key[CRYPT_KEY_BYTES], struct gcm **ret_gcm, struct error *e);
+void gcm_free(struct gcm *g); /* NULL is fine */
+
+struct gcm_message {
+    const uint8_t *nonce; /* GCM_NONCE_BYTES; never the same for two messages with one key */
+    const void *context;  /* authenticated, but not encrypted or stored */
+    size_t context_len;
+    size_t len; /* of the plain bytes; the sealed ones have the tag behind them */
+};
+int gcm_seal(struct gcm *g, const struct gcm_message *m, const void *plain, uint8_t *ret_sealed,
+             struct error *e);
+/* Errors: Q_CORRUPT the tag is wrong; RET_PLAIN is then zeros. */
+int gcm_open(struct gcm *g, const struct gcm_message *m, const uint8_t *sealed, void *ret_plain,
+             struct error *e);
+
+#endif

@@ -1,0 +1,4 @@
+quorate_test(crypt_master_key_test LABEL unit SOURCES crypt/master_key_test.c LINKS quorate_env)
+foreach(test keyring sealed_file)
+    quorate_test(crypt_${test}_test LABEL unit SOURCES crypt/${test}_test.c LINKS quorate_env snapshots_kit)
+endforeach()
