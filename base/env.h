@@ -30,9 +30,16 @@ enum env_thread {
     ENV_WORKER,  /* one thread, first in first out: checkpoints, segments, hashing; may take seconds */
     ENV_SCAN,    /* one thread, first in first out: reads of a whole database; may take minutes */
     ENV_BACKUP,  /* one thread, first in first out: a directory that may never answer; see LEFT */
+    ENV_ARCHIVE, /* as ENV_BACKUP, for the archive of the log, which must not wait for a backup */
     ENV_TRANSACTION, /* one thread, first in first out: the statements of the open transaction that writes */
     ENV_THREADS
 };
+
+/* Whether the env may end without waiting for this thread. */
+static inline bool env_may_leave(unsigned thread)
+{
+    return thread == ENV_BACKUP || thread == ENV_ARCHIVE;
+}
 
 /* A piece of work for another thread. The caller embeds it, fills RUN and DONE, and leaves it alone until
  * DONE.
@@ -40,8 +47,9 @@ enum env_thread {
 struct env_work {
     void (*run)(struct env_work *);  /* on the thread */
     void (*done)(struct env_work *); /* on the loop, in submission order for the threads of one thread */
-    /* ENV_BACKUP only, and a must there: instead of DONE, on the thread, when the env has ended before RUN
-     * has, as it does not wait for this thread. Until LEFT returns the env can be used for files. */
+    /* Only where env_may_leave(), and a must there: instead of DONE, on the thread, when the env has ended
+     * before RUN has, as it does not wait for this thread. Until LEFT returns the env can be used for files.
+     */
     void (*left)(struct env_work *);
     enum env_thread thread;
     /* ENV_READER: a part of the pool is kept for short work. There BRIEF_MS is more than 0 when RUN is
@@ -75,6 +83,8 @@ enum env_open_flags {
     ENV_DIRECT = 8,  /* past the page cache where the file system can; a hint that may be ignored */
     /* SQLite may have the file open as well, and keeps its locks when this is closed. Read only. */
     ENV_DATABASE = 16,
+    /* With ENV_CREATE: the file is written once, from its beginning, then synced, and never changed. */
+    ENV_WHOLE = 32,
 };
 
 struct env_conn_callbacks {
@@ -142,6 +152,10 @@ struct env_ops {
     /* How many bytes the file system that holds PATH still takes from this process; UINT64_MAX if nothing
      * limits it. Others may take them before the next write does. */
     int (*space)(struct env *, const char *path, uint64_t *ret_free, struct error *);
+    /* A hint that the file is read soon. May be NULL. */
+    void (*expect)(struct env *, const char *path);
+    /* The files are in an object store: lock() succeeds, and excludes nobody. */
+    bool lockless;
 
     void (*submit_write)(struct env *, struct env_write *);
 
@@ -282,6 +296,13 @@ static inline int env_lock(struct env *env, const char *path, struct env_file **
 static inline int env_space(struct env *env, const char *path, uint64_t *ret_free, struct error *e)
 {
     return env->ops->space(env, path, ret_free, e);
+}
+
+static inline void env_expect(struct env *env, const char *path)
+{
+    if (env->ops->expect != NULL) {
+        env->ops->expect(env, path);
+    }
 }
 
 static inline void env_submit_write(struct env *env, struct env_write *w)

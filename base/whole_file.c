@@ -54,9 +54,9 @@ int whole_file_read(struct env *env, const char *path, struct buf *ret_bytes, st
 /* One that a crash left is in the way. */
 static int whole_file_create(struct env *env, const char *path, struct env_file **ret_file, struct error *e)
 {
-    int rc = env_open(env, path, ENV_CREATE | ENV_WRITE, ret_file, e);
+    int rc = env_open(env, path, ENV_CREATE | ENV_WRITE | ENV_WHOLE, ret_file, e);
     if (rc == Q_CONFLICT && (rc = env_unlink(env, path, e)) == 0) {
-        rc = env_open(env, path, ENV_CREATE | ENV_WRITE, ret_file, e);
+        rc = env_open(env, path, ENV_CREATE | ENV_WRITE | ENV_WHOLE, ret_file, e);
     }
     return rc;
 }

@@ -41,7 +41,7 @@ struct env_uv {
     struct env_net net;
     struct list timers, listeners;
     bool firing;                /* within a timer's callback */
-    bool leaves;                /* it has waited long enough for ENV_BACKUP */
+    bool leaves;                /* it has waited long enough for the threads that it may leave */
     atomic_uint uses;           /* the loop, and a thread that was left: the last one frees it */
     unsigned closing;           /* handles in here whose close has not come yet */
     void (*quiet)(void *owner); /* NULL: not wanted, or done */
@@ -380,7 +380,7 @@ static void submit_write(struct env *env, struct env_write *write)
 
 static void env_uv_run(struct env *env, struct env_work *work)
 {
-    assert((unsigned)work->thread < WRITER && (work->thread != ENV_BACKUP || work->left != NULL));
+    assert((unsigned)work->thread < WRITER && (!env_may_leave(work->thread) || work->left != NULL));
     thread_submit(&usable(env)->threads[work->thread], &work->link);
 }
 
@@ -502,9 +502,11 @@ static void on_before_wait(uv_prepare_t *before_wait)
 static int start_threads(struct env_uv *u, unsigned readers, struct error *e)
 {
     static const char *const names[THREADS] = {
-        [ENV_APPLY] = "quorate-apply", [ENV_READER] = "quorate-reader",   [ENV_WORKER] = "quorate-worker",
-        [ENV_SCAN] = "quorate-scan",   [ENV_BACKUP] = "quorate-backup",   [NET_TLS_THREAD] = "quorate-tls",
-        [WRITER] = "quorate-writer",   [ENV_REQUEST] = "quorate-request", [ENV_TRANSACTION] = "quorate-begin",
+        [ENV_APPLY] = "quorate-apply",       [ENV_READER] = "quorate-reader",
+        [ENV_WORKER] = "quorate-worker",     [ENV_SCAN] = "quorate-scan",
+        [ENV_BACKUP] = "quorate-backup",     [NET_TLS_THREAD] = "quorate-tls",
+        [WRITER] = "quorate-writer",         [ENV_REQUEST] = "quorate-request",
+        [ENV_TRANSACTION] = "quorate-begin", [ENV_ARCHIVE] = "quorate-archive",
     };
     int rv = 0;
 
@@ -516,7 +518,7 @@ static int start_threads(struct env_uv *u, unsigned readers, struct error *e)
             .serve = i == WRITER ? serve_writes : serve,
             .done = i == WRITER ? on_written : on_work_done,
             .settled = on_settled,
-            .left = i == ENV_BACKUP ? on_work_left : NULL,
+            .left = env_may_leave(i) ? on_work_left : NULL,
             .gone = env_uv_release,
             .owner = u,
         };
@@ -554,10 +556,10 @@ static void close_parts(struct env_uv *u)
     while (!list_empty(&u->listeners)) {
         env_listener_free(CONTAINER_OF(u->listeners.next, struct env_listener, link));
     }
-    if (u->threads[ENV_BACKUP].in_flight > 0) {
-        atomic_fetch_add(&u->uses, 1); /* that thread is left */
-    }
     for (unsigned i = 0; i < THREADS; i++) {
+        if (u->threads[i].in_flight > 0) {
+            atomic_fetch_add(&u->uses, 1); /* that thread is left */
+        }
         if (u->threads[i].started > 0) {
             u->closing++;
             thread_close(&u->threads[i], on_handle_closed);
@@ -575,7 +577,7 @@ static void close_parts(struct env_uv *u)
 static bool is_quiet(const struct env_uv *u)
 {
     for (unsigned i = 0; i < THREADS; i++) {
-        if (u->threads[i].in_flight > 0 && (i != ENV_BACKUP || !u->leaves)) {
+        if (u->threads[i].in_flight > 0 && (!env_may_leave(i) || !u->leaves)) {
             return false;
         }
     }

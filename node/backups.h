@@ -36,9 +36,10 @@ struct backups;
 
 struct backups_config {
     struct env *env;
+    struct env *files_env;   /* for DIR: ENV without the encryption of the node's files */
     struct replica *replica; /* kept */
-    const char *dir;         /* kept */
-    uint64_t every_ms;
+    const char *dir, *credentials_file, *key_file; /* kept; the files may be NULL */
+    uint64_t every_ms, log_every_ms;
     unsigned keep;
     /* One line for the operator: `event key=value ...`. */
     void (*log)(void *ctx, const char *line);

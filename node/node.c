@@ -831,8 +831,12 @@ static int open_backups(struct quorate *node, struct error *e)
     const struct options *o = &node->options;
     struct backups_config config = {
         .env = env_uv_env(node->env),
+        .files_env = env_uv_env(node->env),
         .replica = node->replica,
         .dir = options_text(o, OPTION_backup_dir),
+        .credentials_file = options_text(o, OPTION_backup_credentials),
+        .key_file = options_text(o, OPTION_backup_key_file),
+        .log_every_ms = (uint64_t)options_number(o, OPTION_backup_log_every),
         .every_ms = (uint64_t)options_number(o, OPTION_backup_every),
         .keep = (unsigned)options_number(o, OPTION_backup_keep),
         .log = on_log,

@@ -25,7 +25,7 @@ static const char *const groups[OPTION_COUNT] = {
     [OPTION_config] = "This node",     [OPTION_members] = "Cluster",
     [OPTION_http] = "Clients",         [OPTION_foreign_keys] = "SQL",
     [OPTION_election] = "Replication", [OPTION_segment_bytes] = "Log and disk",
-    [OPTION_backup_dir] = "Backups",
+    [OPTION_key_file] = "Encryption",  [OPTION_backup_dir] = "Backups",
 };
 
 struct unit {
@@ -120,9 +120,14 @@ static int check_text(const struct option_row *row, const char *value, struct er
     return row == &rows[OPTION_peer_security] ? check_choice(row, value, securities, e) : 0;
 }
 
+bool options_is_secret(enum option option)
+{
+    return option == OPTION_secret || option == OPTION_key;
+}
+
 static void forget_text(struct options *o, enum option option)
 {
-    if (option == OPTION_secret && o->text[option] != NULL) {
+    if (options_is_secret(option) && o->text[option] != NULL) {
         explicit_bzero(o->text[option], strlen(o->text[option]));
     }
     free(o->text[option]);
@@ -299,7 +304,7 @@ static int on_pair(void *ctx, const struct ini_pair *pair, struct error *e)
     }
     note_repeated(r, option, pair);
     r->o->cut[option] = continues_list(option, pair->comment) ? pair->line : 0;
-    return assign(r->o, option, option == OPTION_secret ? pair->plain : pair->value, FROM_FILE, e);
+    return assign(r->o, option, options_is_secret(option) ? pair->plain : pair->value, FROM_FILE, e);
 }
 
 int options_file(struct options *o, const char *path, struct error *e)
@@ -308,13 +313,14 @@ int options_file(struct options *o, const char *path, struct error *e)
     struct reading reading = {.o = o};
     int rv = ini_read(path, on_pair, &reading, e);
 
-    if (rv == 0 && o->source[OPTION_secret] == FROM_FILE && stat(path, &st) == 0 &&
+    bool has_secret = o->source[OPTION_secret] == FROM_FILE;
+
+    if (rv == 0 && (has_secret || o->source[OPTION_key] == FROM_FILE) && stat(path, &st) == 0 &&
         !text_file_is_private(&st)) {
-        return error_set(
-            e, Q_DENIED,
-            "configuration file %s holds the secret and can be read by others (mode %03o): chmod "
-            "600 it",
-            path, (unsigned)(st.st_mode & 0777));
+        return error_set(e, Q_DENIED,
+                         "configuration file %s holds the %s and can be read by others (mode %03o): chmod "
+                         "600 it",
+                         path, has_secret ? "secret" : "key", (unsigned)(st.st_mode & 0777));
     }
     return rv;
 }
@@ -354,10 +360,11 @@ static int take_flag(struct options *o, int left, char **words, int *ret_taken, 
     if (!options_find(name, n, &option)) {
         return refuse_name(name, n, "--", "", e);
     }
-    if (option == OPTION_secret) {
+    if (options_is_secret(option)) {
         return error_set(e, Q_INVALID,
-                         "the secret is not taken from the command line, where others can read it: "
-                         "use --secret-file or the environment variable QUORATE_SECRET");
+                         "the %s is not taken from the command line, where others can read it: "
+                         "use --%s-file or the environment variable QUORATE_%s",
+                         rows[option].name, rows[option].name, option == OPTION_key ? "KEY" : "SECRET");
     }
     if (value == NULL && rows[option].kind == OPTION_FLAG && (left < 2 || !read_flag(words[1], &ignored))) {
         value = "true";
@@ -435,7 +442,7 @@ void options_help(FILE *to)
         if (groups[i] != NULL) {
             fprintf(to, "%s%s:\n", i > 0 ? "\n" : "", groups[i]);
         }
-        if (i == OPTION_secret) {
+        if (options_is_secret(i)) {
             continue; /* not a flag */
         }
         snprintf(flag, sizeof flag, "--%s %s", rows[i].name, kinds[rows[i].kind]);

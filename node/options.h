@@ -3,8 +3,8 @@
  *
  * Precedence: flags, then environment (QUORATE_ and the name in capitals, '-' as '_'), then the INI file (its
  * keys are the names; sections are ignored), then the default. Sizes take K, M, G; times take ms, s, m, h, d,
- * and are milliseconds without. The secret never comes from the command line: everybody on the machine can
- * read that. */
+ * and are milliseconds without. The secret and the key never come from the command line: everybody on the
+ * machine can read that. */
 #ifndef QUORATE_NODE_OPTIONS_H
 #define QUORATE_NODE_OPTIONS_H
 
@@ -166,13 +166,28 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "Lower it on a small disk.")                                                                           \
     X(io_uring, "io-uring", OPTION_FLAG, "true", 0, 1, "write the log with io_uring if the kernel has it",   \
       "")                                                                                                    \
+    X(key_file, "key-file", OPTION_TEXT, "", 0, 4000,                                                        \
+      "file with the master key that encrypts the files of this node (or set QUORATE_KEY)", "")              \
+    X(key_file_2, "key-file-2", OPTION_TEXT, "", 0, 4000,                                                    \
+      "file with another master key, if it is there; with this option both are read again", "")              \
+    X(key, "key", OPTION_TEXT, "", 0, 1024,                                                                  \
+      "the master key itself; only in the environment or the INI file", "")                                  \
+    X(key_command, "key-command", OPTION_TEXT, "", 0, 4000, "shell command that prints the master key", "")  \
+    X(encrypt, "encrypt", OPTION_FLAG, "true", 0, 1,                                                         \
+      "with a master key: encrypt new files; false goes back to plain files", "")                            \
     X(backup_dir, "backup-dir", OPTION_TEXT, "", 0, 4000, "directory for the backups that this node makes",  \
       "")                                                                                                    \
     X(backup_every, "backup-every", OPTION_TIME, "0", 0, INT64_C(31) * 86400000,                             \
       "interval between backups; 0: none", "")                                                               \
     X(backup_keep, "backup-keep", OPTION_NUMBER, "24", 1, 100000, "number of backups to keep", "")           \
     X(backup_leader, "backup-leader", OPTION_FLAG, "false", 0, 1,                                            \
-      "make the backups on the leader, not on a follower", "")
+      "make the backups on the leader, not on a follower", "")                                               \
+    X(backup_log_every, "backup-log-every", OPTION_TIME, "10s", 0, 86400000,                                 \
+      "interval at which new log entries are archived beside the backups; 0: never", "")                     \
+    X(backup_key_file, "backup-key-file", OPTION_TEXT, "", 0, 4000,                                          \
+      "file with the master key that encrypts the backups", "")                                              \
+    X(backup_credentials, "backup-credentials", OPTION_TEXT, "", 0, 4000,                                    \
+      "file with the keys for an object store (default: AWS_ACCESS_KEY_ID and so on)", "")
 
 #define OPTIONS_FIELD(field, name, kind, default_, min, max, help, change) OPTION_##field,
 enum option { OPTIONS(OPTIONS_FIELD) OPTION_COUNT };
@@ -216,6 +231,8 @@ int options_arguments(struct options *o, int argc, char **argv, bool *ret_help, 
 const char *options_text(const struct options *o, enum option option);
 int64_t options_number(const struct options *o, enum option option);
 const char *options_name(enum option option);
+/* Whether its value must not be shown, and is no flag. */
+bool options_is_secret(enum option option);
 
 struct option_row {
     const char *name;

@@ -90,8 +90,8 @@ void sim_threads_init(struct sim_world *w)
 void sim_thread_run(struct env *env, struct env_work *work)
 {
     struct sim_world *w = sim_world_of(env);
-    assert((unsigned)work->thread < ENV_THREADS && (work->thread != ENV_BACKUP || work->left != NULL));
-    if (w->dead && work->thread != ENV_BACKUP) {
+    assert((unsigned)work->thread < ENV_THREADS && (!env_may_leave(work->thread) || work->left != NULL));
+    if (w->dead && !env_may_leave(work->thread)) {
         return;
     }
     struct sim_thread *thread = &w->threads[work->thread];
@@ -119,7 +119,7 @@ void sim_threads_die(struct sim_world *w)
 {
     LIST_EACH_SAFE (&w->works, l) {
         struct sim_work *sw = CONTAINER_OF(l, struct sim_work, link);
-        if (sw->work->thread == ENV_BACKUP) {
+        if (env_may_leave(sw->work->thread)) {
             sched_cancel(w->sched, &sw->event);
         } else {
             work_free(sw);

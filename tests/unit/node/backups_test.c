@@ -131,6 +131,7 @@ static int set_up(void **state)
     }
     s->replica.timer = env_timer_new(s->rig.env, on_taken, &s->replica);
     s->config = (struct backups_config){.env = s->rig.env,
+                                        .files_env = s->rig.env,
                                         .replica = &s->replica,
                                         .dir = "backups",
                                         .every_ms = EVERY_MS,

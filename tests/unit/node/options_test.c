@@ -186,7 +186,7 @@ SCENE_TEST(the_help_lists_every_flag_and_no_other)
     for (enum option i = 0; i < OPTION_COUNT; i++) {
         char flag[80];
         snprintf(flag, sizeof flag, "  --%s ", options_name(i));
-        assert_int_equal(strstr(text, flag) != NULL, i != OPTION_secret);
+        assert_int_equal(strstr(text, flag) != NULL, i != OPTION_secret && i != OPTION_key);
     }
     free(text);
 }

@@ -1,0 +1,21 @@
+/* place: opens the backups that a command names, with the key and the credentials of its options. */
+#ifndef QUORATE_CLI_BACKUP_PLACE_H
+#define QUORATE_CLI_BACKUP_PLACE_H
+
+#include "cli/common/args.h"
+#include "node/backup_place.h"
+
+/* For the table of each command that calls place_open(). */
+#define PLACE_OPTIONS                                                                                        \
+    {"backup-key-file", ARGS_TEXT, "FILE",                                                                   \
+     .help = "master key of encrypted backups (or set QUORATE_BACKUP_KEY_FILE)"},                            \
+    {                                                                                                        \
+        "backup-credentials", ARGS_TEXT, "FILE",                                                             \
+            .help = "keys for an object store (or set AWS_ACCESS_KEY_ID and so on)"                          \
+    }
+
+/* Errors: as backup_place_open(). */
+int place_open(const struct args *a, struct env *env, const char *dir, enum backup_use use,
+               struct backup_place **ret_place, struct error *e);
+
+#endif
