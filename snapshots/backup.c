@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "snapshots/archive/archive.h"
 #include "snapshots/chunks/rebase.h"
 #include "snapshots/chunks/sweep.h"
 #include "storage/sqlite/page_sum.h"
@@ -367,13 +368,22 @@ bool backup_make_room(struct backup *b)
     return count_damaged(b) == 0 && sweep(b, &prune, NULL) == 0 && prune.chunks > 0;
 }
 
+static int prune_archive(struct backup *b, struct backup_prune *prune, struct error *e)
+{
+    if (b->catalog->count == 0) {
+        return 0;
+    }
+    int rv = archive_prune(b->env, b->dir, b->catalog->entry[0].index, 0, &prune->log_objects, e);
+    return rv == 0 ? 0 : error_wrap(e, "old entries of the log are left until a prune succeeds");
+}
+
 int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e)
 {
     unsigned old = count_old(b, prune);
     int rv = 0;
 
     prune->backups = prune->kept = 0;
-    prune->chunks = prune->bytes = 0;
+    prune->chunks = prune->bytes = prune->log_objects = 0;
     for (; rv == 0 && old > 0; old--) {
         const struct catalog_entry *entry = &b->catalog->entry[0];
         bool damaged = entry->damaged;
@@ -385,7 +395,11 @@ int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e)
     }
     prune->damaged = count_damaged(b);
     prune->kept = b->catalog->count - prune->damaged;
-    return prune->damaged == 0 ? remove_unnamed(b, prune, e) : 0;
+    rv = prune->damaged == 0 ? remove_unnamed(b, prune, e) : 0;
+    /* Also after a failure: on a full disk it makes room for the next attempt. */
+    struct error unreported;
+    int archive_rv = prune_archive(b, prune, rv == 0 ? e : &unreported);
+    return rv != 0 ? rv : archive_rv;
 }
 
 /* ---- verifying all ---- */

@@ -4,6 +4,7 @@
  *     DIR/lock        held by the process that may change something, so that two do not meet
  *     DIR/chunks      chunk_store.h
  *     DIR/manifests   catalog.h
+ *     DIR/log         archive/archive.h
  *
  * A backup is there when its manifest is, which is written last, when all its chunks are durable; it goes
  * when its manifest goes, first of all. What lies between is chunks that no manifest names: the next backup
@@ -95,8 +96,10 @@ struct backup_prune {
     unsigned kept;          /* that are left */
     unsigned damaged;       /* manifests among them: chunks were not looked at */
     uint64_t chunks, bytes; /* that were removed */
+    uint64_t log_objects;   /* of the archive, that were removed */
 };
-/* Afterwards the directory durably has only the chunks that the remaining backups name (chunks/rebase.h).
+/* Afterwards the directory durably has only the chunks that the remaining backups name (chunks/rebase.h),
+ * and only the log entries behind the oldest one.
  * After an error some may have gone: the same again goes on. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM, Q_CORRUPT. */
 int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e);
 

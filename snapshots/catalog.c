@@ -10,7 +10,7 @@ static void file_name(uint64_t index, uint64_t term, char ret_name[CATALOG_FILE_
     snprintf(ret_name, CATALOG_FILE_MAX, "%" PRIu64 "-%" PRIu64 ".manifest", index, term);
 }
 
-static bool parse_name(const char *text, uint64_t *ret_index, uint64_t *ret_term)
+bool catalog_parse_name(const char *text, uint64_t *ret_index, uint64_t *ret_term)
 {
     char again[CATALOG_FILE_MAX];
     uint64_t index, term;
@@ -97,7 +97,7 @@ static bool see(void *ctx, const char *name)
 {
     struct catalog *c = ctx;
     struct catalog_entry entry = {0};
-    if (c->failed == 0 && parse_name(name, &entry.index, &entry.term)) {
+    if (c->failed == 0 && catalog_parse_name(name, &entry.index, &entry.term)) {
         c->failed = reserve(c, c->e);
         if (c->failed == 0) {
             c->entry[c->count++] = entry;

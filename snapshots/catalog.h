@@ -31,6 +31,8 @@ struct catalog {
     int failed;
 };
 
+/* False: TEXT is not the name of a manifest's file. */
+bool catalog_parse_name(const char *text, uint64_t *ret_index, uint64_t *ret_term);
 /* As M would be listed. */
 struct catalog_entry catalog_entry_of(const struct manifest *m);
 
