@@ -7,6 +7,7 @@
 
 #include "base/whole_file.h"
 #include "cluster/directory/members.h"
+#include "cluster/directory/replay.h"
 #include "cluster/directory/seed.h"
 #include "raft_glue/repair/offline.h"
 #include "storage/transfer/adopt.h"
@@ -331,21 +332,17 @@ static int copy_file(struct copying *c, const char *name, struct error *e)
 static int apply_log(const struct recovery *r, struct store *s, struct error *e)
 {
     struct log_entry entry;
-    struct buf results;
-    int rv = 0;
+    struct replayer *replay = NULL;
+    int rv = replay_new(s, false, &replay, e); /* no other copy is left, whatever the leader's digest was */
 
-    buf_init(&results, SIZE_MAX / 2);
     for (uint64_t i = r->applied + 1; rv == 0 && i <= r->index; i++) {
-        rv = log_get(r->log->log, i, &entry, e);
-        if (rv == 0) {
-            bool commands = entry.type == LOG_COMMANDS;
-            rv = store_apply(s, i, entry.term, commands ? entry.data : NULL, commands ? entry.len : 0,
-                             &results, e);
-        }
-        rv = rv == 0 ? 0 : error_wrap(e, "entry %" PRIu64, i);
-        buf_clear(&results);
+        rv =
+            log_get(r->log->log, i, &entry, e) == 0
+                ? replay_add(replay, i, entry.term, entry.data, entry.type == LOG_COMMANDS ? entry.len : 0, e)
+                : error_wrap(e, "entry %" PRIu64, i);
     }
-    buf_close(&results);
+    rv = rv == 0 ? replay_finish(replay, e) : rv;
+    replay_free(replay);
     return rv;
 }
 

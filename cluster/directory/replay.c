@@ -1,0 +1,133 @@
+#include "cluster/directory/replay.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    RUN_ENTRIES = 64, /* that wait at most */
+    RUN_BYTES = 1024 * 1024,
+    POSITIONS = 1024, /* how far back the leader's digest may lie */
+    WAL_BYTES = 32 * 1024 * 1024,
+};
+
+struct replayer {
+    struct store *store;
+    bool compares;
+    struct store_entry run[RUN_ENTRIES]; /* the entries that wait */
+    unsigned count;
+    struct buf payloads; /* theirs, one behind the other */
+    struct buf results;
+    struct store_position confirmed;
+    struct store_position own[POSITIONS]; /* by index modulo POSITIONS */
+};
+
+int replay_new(struct store *store, bool compares, struct replayer **ret_replay, struct error *e)
+{
+    struct replayer *r = calloc(1, sizeof *r);
+
+    if (r == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory to apply log entries");
+    }
+    r->store = store;
+    r->compares = compares;
+    buf_init(&r->payloads, SIZE_MAX / 2);
+    buf_init(&r->results, SIZE_MAX / 2);
+    store_position(store, &r->confirmed);
+    r->own[r->confirmed.index % POSITIONS] = r->confirmed;
+    *ret_replay = r;
+    return 0;
+}
+
+void replay_free(struct replayer *r)
+{
+    if (r != NULL) {
+        buf_close(&r->payloads);
+        buf_close(&r->results);
+        free(r);
+    }
+}
+
+int replay_compare(struct replayer *r, const struct batch *batch, struct error *e)
+{
+    const struct store_position *own = &r->own[batch->digest_index % POSITIONS];
+
+    if (!r->compares || batch->digest_index == 0 || own->index != batch->digest_index) {
+        return 0;
+    }
+    if (memcmp(own->digest, batch->digest, DIGEST_BYTES) != 0) {
+        return error_set(e, Q_MISMATCH,
+                         "at index %" PRIu64 " the digest differs from the one that the leader had",
+                         own->index);
+    }
+    if (own->index > r->confirmed.index) {
+        r->confirmed = *own;
+    }
+    return 0;
+}
+
+const struct store_position *replay_confirmed(const struct replayer *r)
+{
+    return &r->confirmed;
+}
+
+static int note_applied(struct replayer *r, const struct store_entry *entry, struct error *e)
+{
+    struct batch batch;
+    int rv = 0;
+
+    if (entry->n > 0) {
+        rv = batch_decode(entry->p, entry->n, &batch, e);
+        rv = rv == 0 ? replay_compare(r, &batch, e) : rv;
+    }
+    r->own[entry->index % POSITIONS] = entry->after;
+    return rv;
+}
+
+/* The entry at *NEXT, and those that can share its transaction. */
+static int apply_some(struct replayer *r, unsigned *next, struct error *e)
+{
+    struct store_entry *first = &r->run[*next];
+    unsigned applied = 0;
+    int rv = 0;
+
+    buf_clear(&r->results);
+    if (store_apply_some(r->store, first, r->count - *next, &r->results, &applied, e) != 0) {
+        return error_wrap(e, "entry %" PRIu64, first->index);
+    }
+    for (unsigned i = 0; rv == 0 && i < applied; i++) {
+        rv = note_applied(r, &first[i], e);
+    }
+    *next += applied;
+    return rv;
+}
+
+int replay_finish(struct replayer *r, struct error *e)
+{
+    size_t at = 0;
+    uint64_t durable;
+    int rv = 0;
+
+    for (unsigned i = 0; i < r->count; i++) {
+        r->run[i].p = r->run[i].n > 0 ? r->payloads.data + at : NULL;
+        at += r->run[i].n;
+    }
+    for (unsigned next = 0; rv == 0 && next < r->count;) {
+        rv = apply_some(r, &next, e);
+    }
+    r->count = 0;
+    buf_clear(&r->payloads);
+    return rv == 0 && store_wal_bytes(r->store) >= WAL_BYTES ? store_checkpoint(r->store, &durable, e) : rv;
+}
+
+int replay_add(struct replayer *r, uint64_t index, uint64_t term, const void *p, size_t n, struct error *e)
+{
+    if (n > 0) {
+        buf_put_bytes(&r->payloads, p, n);
+    }
+    if (buf_check(&r->payloads, "a log entry", e) != 0) {
+        return (int)e->code;
+    }
+    r->run[r->count++] = (struct store_entry){.index = index, .term = term, .n = n};
+    return r->count == RUN_ENTRIES || r->payloads.len >= RUN_BYTES ? replay_finish(r, e) : 0;
+}
