@@ -4,7 +4,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/object.h"
+#include "cli/backup/place.h"
 #include "cli/backup/pruning.h"
+#include "cli/backup/restore_point.h"
+#include "cli/backup/time_option.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
 #include "cli/common/progress.h"
@@ -31,35 +35,84 @@ static int list_table(const struct catalog *catalog, struct error *e)
     return table_end(&t, e);
 }
 
-static void list_json(const struct catalog *catalog)
+/* Between two backups that no log ever joined, nothing counts as a hole. */
+static bool has_hole(const struct restore_source *s, const struct restore_reach *reach)
 {
+    return s->log.ranges > 0 && reach->hole_last != 0 && reach->hole_last + 1 >= s->log.range[0].first;
+}
+
+/* Each stretch of the log once, from the oldest backup that it follows. */
+static void list_moments(const struct restore_source *s)
+{
+    const struct catalog *catalog = s->backup->catalog;
+    uint64_t told = 0;
+
+    for (const struct catalog_entry *b = catalog->entry; b < catalog->entry + catalog->count; b++) {
+        if (b->damaged || b->index <= told) {
+            continue;
+        }
+        const struct restore_reach reach = restore_source_reach(s, b);
+        if (reach.index > b->index) {
+            printf("any moment from %s to %s can be restored (--before %" PRIu64 " to %" PRIu64 ")\n",
+                   time_text(b->made_ms).text,
+                   time_text(reach.time_ms > b->made_ms ? reach.time_ms : b->made_ms).text, b->index + 1,
+                   reach.index + 1);
+        }
+        if (has_hole(s, &reach)) {
+            printf("hole: the entries %" PRIu64 " to %" PRIu64
+                   " are not in the archived log; later moments need a later backup\n",
+                   reach.index + 1, reach.hole_last);
+        }
+        told = reach.index;
+    }
+}
+
+static void put_reach(const struct restore_source *s, const struct catalog_entry *entry, json_t *row)
+{
+    const struct restore_reach reach = restore_source_reach(s, entry);
+
+    json_object_set_new(row, "until_index", json_integer((json_int_t)reach.index));
+    json_object_set_new(row, "until_ms", json_integer((json_int_t)reach.time_ms));
+    json_object_set_new(row, "hole",
+                        has_hole(s, &reach) ? json_pack("{s:I,s:I}", "first", (json_int_t)reach.index + 1,
+                                                        "last", (json_int_t)reach.hole_last)
+                                            : json_null());
+}
+
+static void list_json(const struct restore_source *s)
+{
+    const struct catalog *catalog = s->backup->catalog;
     json_t *all = json_array();
 
     for (unsigned i = 0; i < catalog->count; i++) {
         const struct catalog_entry *entry = &catalog->entry[i];
-        json_array_append_new(
-            all, json_pack("{s:I,s:I,s:b,s:I,s:I,s:I,s:I}", "index", (json_int_t)entry->index, "term",
-                           (json_int_t)entry->term, "damaged", entry->damaged, "made_ms",
-                           (json_int_t)entry->made_ms, "node", (json_int_t)entry->node, "bytes",
-                           (json_int_t)entry->snapshot_bytes, "chunks", (json_int_t)entry->chunks));
+        json_t *row = json_pack("{s:I,s:I,s:b,s:I,s:I,s:I,s:I}", "index", (json_int_t)entry->index, "term",
+                                (json_int_t)entry->term, "damaged", entry->damaged, "made_ms",
+                                (json_int_t)entry->made_ms, "node", (json_int_t)entry->node, "bytes",
+                                (json_int_t)entry->snapshot_bytes, "chunks", (json_int_t)entry->chunks);
+
+        if (!entry->damaged) {
+            put_reach(s, entry, row);
+        }
+        json_array_append_new(all, row);
     }
     answer_print(all);
 }
 
 static int run_list(const struct args *a, struct env *env, struct error *e)
 {
-    struct backup *backup;
-    int rv = backup_open(env, a->words[0], BACKUP_READ, &backup, e);
+    struct restore_source source = {.backup = NULL};
+    struct backup_place *place = NULL;
+    int rv = place_open(a, env, a->words[0], BACKUP_READ, &place, e);
 
-    if (rv != 0) {
-        return rv;
+    rv = rv == 0 ? restore_source_open(place, BACKUP_READ, &source, e) : rv;
+    if (rv == 0 && args_flag(a, "json")) {
+        list_json(&source);
+    } else if (rv == 0 && (rv = list_table(source.backup->catalog, e)) == 0) {
+        list_moments(&source);
     }
-    if (args_flag(a, "json")) {
-        list_json(backup->catalog);
-    } else {
-        rv = list_table(backup->catalog, e);
-    }
-    backup_close(backup);
+    restore_source_close(&source);
+    backup_place_close(place);
     return rv;
 }
 
@@ -67,6 +120,7 @@ struct findings {
     json_t *damages, *each; /* NULL: they are printed as they come */
     unsigned told;          /* damages */
     struct progress progress;
+    struct archive_verify log;
 };
 
 static void on_damage(void *ctx, const struct error *what)
@@ -103,6 +157,34 @@ static void on_progress(void *ctx, uint64_t bytes_done, uint64_t bytes_all)
     progress_step(&f->progress, f->progress.facts.rows + 1, bytes_done, bytes_all);
 }
 
+static void on_log_progress(void *ctx, uint64_t objects_done, UNUSED uint64_t objects_all)
+{
+    struct findings *f = ctx;
+
+    progress_step(&f->progress, objects_done, 0, 0);
+}
+
+/* Its objects must be of the cluster of the newest backup. */
+static int verify_log(const struct backup_place *place, struct catalog *catalog, struct findings *f,
+                      struct error *e)
+{
+    const struct catalog_entry *newest = catalog->count > 0 ? &catalog->entry[catalog->count - 1] : NULL;
+    struct manifest m = {.chunks = 0};
+    struct error told_before;
+    bool known = newest != NULL && catalog_load(catalog, newest->index, newest->term, &m, &told_before) == 0;
+    struct archive_verify log = {.cluster_id = known ? m.cluster_id : NULL,
+                                 .damage = on_damage,
+                                 .progress = on_log_progress,
+                                 .ctx = f};
+
+    progress_begin(&f->progress, "files of the log", "verified");
+    int rv = archive_verify(place->env, place->dir, &log, e);
+    f->log = (struct archive_verify){.objects = log.objects, .damaged = log.damaged, .entries = log.entries};
+    progress_end(&f->progress);
+    manifest_close(&m);
+    return rv;
+}
+
 static void tell_verified(const struct findings *f, const struct backup_verify *v)
 {
     if (f->damages == NULL && v->being_made) {
@@ -112,6 +194,10 @@ static void tell_verified(const struct findings *f, const struct backup_verify *
     if (f->damages == NULL) {
         printf("%u backups, %u of them damaged; read %" PRIu64 " chunks, %.1f MB\n", v->backups,
                v->damaged_backups, v->chunks_read, (double)v->bytes_read / 1e6);
+        if (f->log.objects > 0) {
+            printf("archived log: %" PRIu64 " files, %" PRIu64 " damaged; read %" PRIu64 " entries\n",
+                   f->log.objects, f->log.damaged, f->log.entries);
+        }
         if (v->chunks_damaged > 0 && v->remove_damaged) {
             printf("removed %" PRIu64
                    " damaged chunks: the next quorate backup create fetches again what is missing and "
@@ -120,11 +206,13 @@ static void tell_verified(const struct findings *f, const struct backup_verify *
         }
         return;
     }
-    answer_print(json_pack("{s:i,s:i,s:I,s:I,s:I,s:I,s:O,s:O}", "backups", (int)v->backups, "damaged_backups",
-                           (int)v->damaged_backups, "chunks_read", (json_int_t)v->chunks_read, "bytes_read",
-                           (json_int_t)v->bytes_read, "chunks_damaged", (json_int_t)v->chunks_damaged,
-                           "chunks_removed", (json_int_t)v->chunks_removed, "damages", f->damages, "each",
-                           f->each));
+    answer_print(json_pack("{s:i,s:i,s:I,s:I,s:I,s:I,s:O,s:O,s:I,s:I,s:I}", "backups", (int)v->backups,
+                           "damaged_backups", (int)v->damaged_backups, "chunks_read",
+                           (json_int_t)v->chunks_read, "bytes_read", (json_int_t)v->bytes_read,
+                           "chunks_damaged", (json_int_t)v->chunks_damaged, "chunks_removed",
+                           (json_int_t)v->chunks_removed, "damages", f->damages, "each", f->each, "log_files",
+                           (json_int_t)f->log.objects, "log_files_damaged", (json_int_t)f->log.damaged,
+                           "log_entries", (json_int_t)f->log.entries));
 }
 
 static int run_verify(const struct args *a, struct env *env, struct error *e)
@@ -136,18 +224,26 @@ static int run_verify(const struct args *a, struct env *env, struct error *e)
                               .progress = on_progress,
                               .ctx = &f,
                               .remove_damaged = args_flag(a, "remove-damaged")};
-    struct backup *backup;
-    int rv = backup_open(env, a->words[0], v.remove_damaged ? BACKUP_WRITE : BACKUP_READ, &backup, e);
+    enum backup_use use = v.remove_damaged ? BACKUP_WRITE : BACKUP_READ;
+    struct restore_source source = {.backup = NULL};
+    struct backup_place *place = NULL;
+    int rv = place_open(a, env, a->words[0], use, &place, e);
 
+    rv = rv == 0 ? restore_source_open(place, use, &source, e) : rv;
     if (rv == 0) {
         progress_begin(&f.progress, "chunks", "verified");
-        rv = backup_verify(backup, &v, e);
+        rv = backup_verify(source.backup, &v, e);
         progress_end(&f.progress);
-        backup_close(backup);
     }
+    rv = rv == 0 ? verify_log(place, source.backup->catalog, &f, e) : rv;
     if (rv == 0) {
         tell_verified(&f, &v);
     }
+    if (rv == 0 && f.told == 0 && !args_flag(a, "json")) {
+        list_moments(&source);
+    }
+    restore_source_close(&source);
+    backup_place_close(place);
     json_decref(f.damages);
     json_decref(f.each);
     return rv == 0 && (v.damaged_backups > 0 || f.told > 0) ? OUTCOME_SILENT : rv;
@@ -156,7 +252,8 @@ static int run_verify(const struct args *a, struct env *env, struct error *e)
 static int run_prune(const struct args *a, struct env *env, struct error *e)
 {
     struct backup_prune prune = {.keep = (unsigned)args_number(a, "keep")};
-    struct backup *backup;
+    struct backup_place *place = NULL;
+    struct backup *backup = NULL;
 
     if (!args_given(a, "keep") && !args_given(a, "older-than")) {
         error_set(e, Q_INVALID,
@@ -167,12 +264,11 @@ static int run_prune(const struct args *a, struct env *env, struct error *e)
         uint64_t now = env_wall_ms(env), age = (uint64_t)args_number(a, "older-than");
         prune.before_ms = now > age ? now - age : 1;
     }
-    int rv = backup_open(env, a->words[0], BACKUP_WRITE, &backup, e);
-    if (rv != 0) {
-        return rv;
-    }
-    rv = pruning_run(backup, &prune, e);
+    int rv = place_open(a, env, a->words[0], BACKUP_WRITE, &place, e);
+    rv = rv == 0 ? backup_open(place->env, place->dir, BACKUP_WRITE, &backup, e) : rv;
+    rv = rv == 0 ? pruning_run(backup, &prune, e) : rv;
     backup_close(backup);
+    backup_place_close(place);
     if (rv != 0) {
         return rv;
     }
@@ -180,15 +276,21 @@ static int run_prune(const struct args *a, struct env *env, struct error *e)
         printf("{\"removed\":%u,\"kept\":%u,\"chunks\":%" PRIu64 ",\"bytes\":%" PRIu64 ",\"damaged\":%u}\n",
                prune.backups, prune.kept, prune.chunks, prune.bytes, prune.damaged);
     } else {
-        printf("removed %u backups and %" PRIu64 " chunks, %.1f MB; %u backups are left\n", prune.backups,
-               prune.chunks, (double)prune.bytes / 1e6, prune.kept);
+        printf("removed %u backups and %" PRIu64 " chunks", prune.backups, prune.chunks);
+        if (prune.bytes > 0 || prune.chunks == 0) { /* an object store does not say how many */
+            printf(", %.1f MB", (double)prune.bytes / 1e6);
+        }
+        printf("; %u backups are left\n", prune.kept);
     }
     return 0;
 }
 
+static const struct args_option list_options[] = {PLACE_OPTIONS};
+
 static const struct args_option verify_options[] = {
     COMMAND_QUIET,
     {"remove-damaged", .help = "remove damaged chunks; the next backup copies what it needs of them"},
+    PLACE_OPTIONS,
 };
 
 static const struct args_option prune_options[] = {
@@ -196,11 +298,13 @@ static const struct args_option prune_options[] = {
     {"keep", ARGS_NUMBER, "N", NULL, 1, 1000000, "keep the newest N backups, remove the others"},
     {"older-than", ARGS_TIME, "TIME", NULL, 0, INT64_C(3650) * 86400000,
      "remove backups that are older than this, but never the newest"},
+    PLACE_OPTIONS,
 };
 
 const struct command backup_commands[] = {
-    {"backup list", "DIR", "list the backups in a directory", .words_min = 1, .files = run_list},
-    {"backup verify", "DIR", "read all backups in a directory and report damage",
+    {"backup list", "DIR", "list the backups in a directory, and the moments that can be restored",
+     COMMAND_OPTIONS(list_options), .words_min = 1, .files = run_list},
+    {"backup verify", "DIR", "read all backups and the archived log in a directory, and report damage",
      "Says for each backup whether it is whole. Exits with 1 if something is damaged. Damage that\n"
      "several backups share is reported once.\n",
      COMMAND_OPTIONS(verify_options), .words_min = 1, .files = run_verify},

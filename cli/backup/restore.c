@@ -11,18 +11,13 @@
 #include <sys/stat.h>
 
 #include "base/whole_file.h"
-#include "cli/common/clock.h"
 #include "cli/common/input.h"
 #include "cli/common/memory.h"
 #include "cluster/directory/restoring.h"
 #include "cluster/directory/seed.h"
-#include "snapshots/backup.h"
-#include "snapshots/stage.h"
 #include "storage/transfer/adopt.h"
 
 enum {
-    STEP_CHUNKS = 16,
-    RESULT_MAX = 64 * 1024 * 1024, /* as quorated has it */
     PATH_BYTES = 4096,
     READ_BYTES = 256 * 1024,
     DIRS_OPEN = 8,
@@ -94,86 +89,43 @@ static void remove_made(const struct restore *r)
 
 /* ---- out of a backup ---- */
 
-static const struct catalog_entry *restore_choose(const struct restore *r, const struct catalog *catalog,
-                                                  struct error *e)
+bool restore_is_of_one_backup(const struct restore_database *d)
 {
-    uint64_t index = r->index;
-
-    for (unsigned i = catalog->count; i > 0; i--) {
-        const struct catalog_entry *entry = &catalog->entry[i - 1];
-        if (index == 0 ? !entry->damaged
-                       : entry->index == index && (r->term == 0 || entry->term == r->term)) {
-            return entry;
-        }
-    }
-    error_set(e, Q_NOT_FOUND,
-              index == 0 ? "%s holds no backup"
-                         : "%s holds no backup of index %" PRIu64 "%s (quorate backup list says which)",
-              r->from, index, r->term != 0 ? " and this term" : "");
-    return NULL;
+    return d->at.index == d->manifest.index && d->target.before == 0 && d->target.at_ms == 0;
 }
 
-/* Out of the chunks that are there: each is verified, and each page. */
-static int assemble(struct restore *r, struct backup *backup, const struct manifest *m, struct error *e)
+/* The same content gives the same origin, whichever backup the replay began with. */
+static void name_origin(const struct restore_database *d, uint8_t ret_origin[CLUSTER_ORIGIN_BYTES])
 {
-    struct stage_config config = {.env = r->env, .dir = r->dir, .store = backup->chunks};
-    struct stage *stage;
-    bool scanned = false;
-    uint32_t chunk;
-    int rv = stage_open(&config, m, &stage, e);
+    const struct manifest *m = &d->manifest;
+    struct buf text;
 
-    if (rv != 0) {
-        return rv;
+    if (restore_is_of_one_backup(d)) {
+        memcpy(ret_origin, m->hash, CLUSTER_ORIGIN_BYTES);
+        return;
     }
-    while (rv == 0 && !scanned) {
-        rv = stage_step(stage, STEP_CHUNKS, &scanned, e);
-        progress_step(r->progress, stage->progress.chunks_reused,
-                      (uint64_t)stage->progress.chunks_reused * CHUNK_BYTES, m->snapshot_bytes);
-    }
-    progress_end(r->progress);
-    if (rv == 0 && stage_missing(stage, 0, &chunk) && !catalog_is_there(backup->catalog, m->index, m->term)) {
-        rv = error_set(e, Q_NOT_FOUND, "it was pruned meanwhile: restore a newer one");
-    } else if (rv == 0 && stage_missing(stage, 0, &chunk)) {
-        char hex[CHUNK_HEX];
-        chunk_name_text(&m->chunk[chunk], hex);
-        rv = error_set(e, Q_CORRUPT,
-                       "chunk %" PRIu32 " (chunks/%s) is missing or damaged: quorate backup verify says "
-                       "more, and an older backup may be whole",
-                       chunk, hex);
-    }
-    rv = rv == 0 ? stage_finish(stage, e) : rv;
-    stage_close(stage);
-    rv = rv == 0 ? stage_swap(r->env, r->dir, m->index, m->term, e) : rv;
-    return rv == 0 ? stage_clear(r->env, r->dir, e) : rv;
+    buf_init(&text, PATH_BYTES);
+    buf_put_bytes(&text, m->cluster_id, sizeof m->cluster_id);
+    buf_put_u64(&text, d->at.index);
+    buf_put_u64(&text, d->at.term);
+    buf_put_bytes(&text, d->at.digest, DIGEST_BYTES);
+    done_or_end(text.failed == Q_OK &&
+                EVP_Digest(text.data, text.len, ret_origin, NULL, EVP_sha256(), NULL) == 1);
+    buf_close(&text);
 }
 
-/* RET_DIGEST: which the backup names. */
-static int from_backup(struct restore *r, struct found_config *config, uint8_t ret_digest[DIGEST_BYTES],
-                       struct error *e)
+static int from_backup(struct restore *r, struct found_config *config, struct error *e)
 {
-    const struct catalog_entry *entry;
-    struct manifest m = {.chunks = 0};
-    struct backup *backup;
-    int rv = backup_open(r->env, r->from, BACKUP_READ, &backup, e);
+    struct restore_database *d = r->database;
+    int rv = make_empty_dir(r, e);
 
-    if (rv != 0) {
-        return rv;
-    }
-    entry = restore_choose(r, backup->catalog, e);
-    rv = entry == NULL ? (int)e->code : catalog_load(backup->catalog, entry->index, entry->term, &m, e);
-    rv = rv == 0 ? make_empty_dir(r, e) : rv;
+    rv = rv == 0 ? restore_database_make(d, r->env, r->vfs, r->dir, e) : rv;
     if (rv == 0) {
-        rv = assemble(r, backup, &m, e);
-        rv = rv == 0 ? 0 : error_wrap(e, "backup %" PRIu64 "-%" PRIu64, m.index, m.term);
+        config->digest = d->at.digest;
+        name_origin(d, config->origin);
+        cluster_semantics_read(d->manifest.semantics, &r->foreign_keys, &r->instructions_max);
+        snprintf(r->name, sizeof r->name, "%s", d->manifest.cluster_name);
     }
-    if (rv == 0) {
-        memcpy(ret_digest, m.digest, DIGEST_BYTES);
-        config->digest = ret_digest;
-        memcpy(config->origin, m.hash, sizeof config->origin);
-        snprintf(r->name, sizeof r->name, "%s", m.cluster_name);
-    }
-    manifest_close(&m);
-    backup_close(backup);
     return rv;
 }
 
@@ -216,10 +168,11 @@ static void note_pages(struct restore *r, const struct adopt_notes *notes)
         snprintf(flipped, sizeof flipped, "; one bit of page %" PRIu64 " has flipped", notes->pages.flipped);
     }
     if (notes->differing[0] != '\0' || flipped[0] != '\0') {
-        snprintf(r->note, sizeof r->note,
-                 "%s was changed after a node wrote it, by another program or by damage%s. SQLite finds it "
-                 "sound, and it was taken as it is. Look at these tables: %s",
-                 r->from, flipped, notes->differing[0] != '\0' ? notes->differing : "(none)");
+        restore_note(
+            r->notes,
+            "%s was changed after a node wrote it, by another program or by damage%s. SQLite finds it "
+            "sound, and it was taken as it is. Look at these tables: %s",
+            r->from, flipped, notes->differing[0] != '\0' ? notes->differing : "(none)");
     }
 }
 
@@ -232,11 +185,11 @@ static int from_file(struct restore *r, struct found_config *config, struct erro
                                          : error_errno(e, errno, "cannot read %s", r->from);
 
     rv = rv == 0 ? hash_file(r, config->origin, e) : rv;
-    if (rv == 0 && (size_t)snprintf(to, sizeof to, "%s/db.sqlite", r->dir) >= sizeof to) {
+    if (rv == 0 && (size_t)snprintf(to, sizeof to, "%s/" RESTORE_DATABASE_NAME, r->dir) >= sizeof to) {
         rv = error_set(e, Q_INVALID, "the directory's name is too long");
     }
     rv = rv == 0 ? make_empty_dir(r, e) : rv;
-    rv = rv == 0 ? store_adopt(r->from, to, NULL, r->foreign_keys, &notes, e) : rv;
+    rv = rv == 0 ? store_adopt(r->from, to, r->vfs, r->wants_foreign_keys == RESTORE_ON, &notes, e) : rv;
     if (rv == 0 && notes.pages.count > 0) {
         note_pages(r, &notes);
     }
@@ -248,49 +201,61 @@ static int from_file(struct restore *r, struct found_config *config, struct erro
     return rv;
 }
 
+/* What the operator names counts more than what the backup says. */
+static void take_options(struct restore *r)
+{
+    if (r->cluster_name != NULL) {
+        snprintf(r->name, sizeof r->name, "%s", r->cluster_name);
+    }
+    if (r->wants_foreign_keys != RESTORE_AS_BEFORE) {
+        r->foreign_keys = r->wants_foreign_keys == RESTORE_ON;
+    }
+    if (r->wanted_instructions != 0) {
+        r->instructions_max = r->wanted_instructions;
+    }
+}
+
+static void note_digests(struct restore *r, const struct seed_notes *notes)
+{
+    if (notes->differing[0] != '\0' && r->database != NULL) {
+        restore_note(
+            r->notes,
+            "the digest in the backup did not name the rows of %s; the rows are those of the backup, "
+            "whose chunks are sound, and the digest is right now",
+            notes->differing);
+    } else if (notes->other_digest) {
+        restore_note(r->notes, "the backup names another digest than its database; the chunks are sound");
+    }
+}
+
 static int make_node(struct restore *r, struct error *e)
 {
-    uint8_t digest[DIGEST_BYTES];
     struct seed_notes notes = {.other_digest = false};
     struct store_position at;
     struct found_config config = {
         .notes = &notes,
         .env = r->env,
+        .vfs = r->vfs,
         .dir = r->dir,
         .id = r->id,
         .members = r->members,
         .count = r->count,
-        .foreign_keys = r->foreign_keys,
-        .instructions_max = r->instructions_max,
-        .result_max = RESULT_MAX,
+        .cluster_name = r->name,
+        .result_max = RESTORE_RESULT_MAX,
         .scan = r->scan,
     };
-    struct stat st;
+    int rv = r->database != NULL ? from_backup(r, &config, e) : from_file(r, &config, e);
 
-    if (stat(r->from, &st) != 0) {
-        return error_set(e, Q_NOT_FOUND, "%s does not exist", r->from);
-    }
-    r->of_backup = S_ISDIR(st.st_mode);
-    int rv = r->of_backup ? from_backup(r, &config, digest, e) : from_file(r, &config, e);
-    if (r->cluster_name != NULL) {
-        snprintf(r->name, sizeof r->name, "%s", r->cluster_name);
-    }
-    config.cluster_name = r->name;
+    take_options(r);
+    config.foreign_keys = r->foreign_keys;
+    config.instructions_max = r->instructions_max;
     rv = rv == 0 ? seed_make(&config, &at, e) : rv;
     if (rv != 0) {
         return rv;
     }
     r->at_index = at.index;
     r->at_term = at.term;
-    if (notes.differing[0] != '\0' && config.digest != NULL) {
-        snprintf(r->note, sizeof r->note,
-                 "the digest in the backup did not name the rows of %s; the rows are those of the backup, "
-                 "whose chunks are sound, and the digest is right now",
-                 notes.differing);
-    } else if (notes.other_digest) {
-        snprintf(r->note, sizeof r->note,
-                 "the backup names another digest than its database; the chunks are sound");
-    }
+    note_digests(r, &notes);
     return restoring_end(r->env, r->dir, e);
 }
 

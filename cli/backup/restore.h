@@ -6,38 +6,44 @@
 #ifndef QUORATE_CLI_BACKUP_RESTORE_H
 #define QUORATE_CLI_BACKUP_RESTORE_H
 
-#include "cli/common/progress.h"
+#include "cli/backup/restore_database.h"
 #include "cluster/transport/peers.h"
 
-enum { RESTORE_NAME_MAX = 256, RESTORE_NOTE_MAX = 1024 };
+enum { RESTORE_NAME_MAX = 256 };
+
+/* An option that decides results. */
+enum restore_choice { RESTORE_AS_BEFORE, RESTORE_OFF, RESTORE_ON };
 
 struct restore {
     struct env *env;
-    const char *from; /* a directory of backups, or an SQLite file */
-    uint64_t index;   /* of the backup; 0: the newest that is not damaged */
-    uint64_t term;    /* of the backup; 0: any */
-    const char *dir;  /* must be empty, or is made */
+    const char *vfs;                   /* of ENV; NULL: SQLite's default */
+    struct restore_database *database; /* open; NULL: FROM counts */
+    const char *from;                  /* an SQLite file */
+    const char *dir;                   /* must be empty, or is made */
     uint64_t id;
     const struct peers_member *members;
     unsigned count;
     const char *cluster_name; /* NULL: that of the backup, or "quorate" */
-    bool foreign_keys;
-    uint64_t instructions_max;
-    bool scan; /* read all of the content once more and compare it with its digest */
-    struct progress *progress;
+    enum restore_choice wants_foreign_keys;
+    uint64_t wanted_instructions; /* 0: as in the backup */
+    bool scan;                    /* read all of the content once more and compare it with its digest */
+    struct restore_notes *notes;  /* what did not match on the way, though the content is sound */
     /* What was made. */
     uint64_t at_index, at_term;
-    bool of_backup;              /* else of an SQLite file */
     char name[RESTORE_NAME_MAX]; /* of the new cluster */
-    /* What did not match on the way, though the content is sound: one sentence, or "". */
-    char note[RESTORE_NOTE_MAX];
+    bool foreign_keys;
+    uint64_t instructions_max; /* 0: the default */
     /* Private: */
     bool made; /* DIR was empty: what is in it now was made here */
 };
 
-/* Blocking. Errors: Q_NOT_FOUND there is no FROM, or no such backup; Q_CONFLICT DIR is not empty, or an
- * SQLite file is in use or lacks what is in its WAL; Q_INVALID it is empty; Q_CORRUPT what is damaged; as
- * backup_open(), store_adopt() and seed_make(). */
+/* Blocking. Errors: Q_NOT_FOUND there is no FROM; Q_CONFLICT DIR is not empty, or an SQLite file is in use or
+ * lacks what is in its WAL; Q_INVALID it is empty; as restore_database_make(), store_adopt() and seed_make().
+ */
 int restore_run(struct restore *r, struct error *e);
+
+/* After a run from backups: whether the new cluster is named after the backup, as --index names it, and not
+ * after the content, as --at and --before name it. All members must be restored in the same way. */
+bool restore_is_of_one_backup(const struct restore_database *d);
 
 #endif

@@ -1,144 +1,362 @@
-/* restore: the directory of a node of a new cluster, out of a backup or of an SQLite file. */
+/* restore: the database of a backup, of any moment behind it, or of an SQLite file, as a file, as one table
+ * of the running cluster, or as the directory of a node of a new cluster. */
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/backup/place.h"
 #include "cli/backup/restore.h"
-#include "cli/common/clock.h"
+#include "cli/backup/restore_file.h"
+#include "cli/backup/scratch.h"
+#include "cli/backup/time_option.h"
 #include "cli/common/command.h"
+#include "cli/common/memory.h"
 #include "cli/net/answer.h"
+#include "cli/net/credentials.h"
+#include "cli/net/trust.h"
 #include "cluster/directory/members.h"
 #include "env/address.h"
 
 static const struct args_option options[] = {
     {"from", ARGS_TEXT, "DIR|FILE", .help = "a directory of backups, or an SQLite file"},
+    {"at", ARGS_TEXT, "TIME",
+     .help = "the state at this time: \"2026-03-05 14:03:09\" (UTC), \"yesterday 18:00\", \"2h ago\""},
+    {"before", ARGS_NUMBER, "INDEX", NULL, 2, INT64_MAX,
+     "the state before this entry, as quorate backup log shows it"},
     {"index", ARGS_TEXT, "BACKUP",
-     .help =
-         "the backup as quorate backup list names it, such as 1938-3, or its index (default: the newest)"},
-    {"dir", ARGS_TEXT, "DIR", .help = "directory for the node's data, empty or new"},
+     .help = "exactly this backup, as quorate backup list names it, such as 1938-3, or its index"},
+    {"file", ARGS_TEXT, "FILE", .help = "write a new SQLite file"},
+    {"dir", ARGS_TEXT, "DIR", .help = "directory for the data of a node of a new cluster, empty or new"},
     {"id", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "id of this node in --members"},
     {"members", ARGS_TEXT, "LIST",
      .help = "all nodes of the new cluster: 1=host:port,2=host:port,3=host:port"},
     {"cluster-name", ARGS_TEXT, "NAME", .help = "name of the new cluster (default: the name in the backup)"},
-    {"foreign-keys", .help = "the new cluster enforces foreign keys, as quorated --foreign-keys"},
-    {"sql-instructions", ARGS_NUMBER, "N", NULL, 100000, INT64_C(1) << 50, "the same option of quorated"},
+    {"foreign-keys", .help = "the new cluster enforces foreign keys (default: as the old one)"},
+    {"no-foreign-keys", .help = "the new cluster does not enforce them"},
+    {"sql-instructions", ARGS_NUMBER, "N", NULL, 100000, INT64_C(1) << 50,
+     "the same option of quorated (default: as the old cluster)"},
     {"no-scan", .help = "do not read the new database again to compare it with its digest"},
+    {"ignore-digests", .help = "go on where the applied log gives other data than the leader had"},
+    PLACE_OPTIONS,
 };
 
+/* One run of the command. */
+struct job {
+    const struct args *args;
+    struct env *env;
+    const char *from;
+    bool of_backups; /* else FROM is an SQLite file */
+    struct backup_place *place;
+    struct restore_database database;
+    struct restore_notes notes;
+    uint64_t started_us;
+};
+
+/* ---- the arguments ---- */
+
+static const char *const moments[] = {"at", "before", "index", NULL};
+static const char *const results[] = {"file", "dir", NULL};
+static const char *const of_dir[] = {"id",      "members",          "cluster-name",    "foreign-keys",
+                                     "no-scan", "sql-instructions", "no-foreign-keys", NULL};
+static const char *const foreign_keys[] = {"foreign-keys", "no-foreign-keys", NULL};
+
+/* The first of NAMES that is given; the NULL at their end if none is. */
+static const char *const *first_given(const struct args *a, const char *const *names)
+{
+    while (*names != NULL && !args_given(a, *names)) {
+        names++;
+    }
+    return names;
+}
+
+static int check_only_one(const struct args *a, const char *const *names, struct error *e)
+{
+    const char *const *one = first_given(a, names);
+    const char *other = *one != NULL ? *first_given(a, one + 1) : NULL;
+
+    return other == NULL ? 0 : error_set(e, Q_INVALID, "use only one of --%s and --%s", *one, other);
+}
+
+static int check_belong(const struct args *a, const char *const *names, const char *owner, struct error *e)
+{
+    const char *given = *first_given(a, names);
+
+    return given == NULL || args_given(a, owner) ? 0
+                                                 : error_set(e, Q_INVALID, "--%s needs --%s", given, owner);
+}
+
+static int check_options(const struct args *a, struct error *e)
+{
+    if (!args_given(a, "from")) {
+        return error_set(e, Q_INVALID, "--from is missing");
+    }
+    if (*first_given(a, results) == NULL) {
+        return error_set(e, Q_INVALID,
+                         "--dir is missing (a node of a new cluster), or --file (an SQLite file), or --table "
+                         "(into the running cluster)");
+    }
+    int rv = check_only_one(a, results, e);
+    rv = rv == 0 ? check_only_one(a, moments, e) : rv;
+    rv = rv == 0 ? check_only_one(a, foreign_keys, e) : rv;
+    return rv == 0 ? check_belong(a, of_dir, "dir", e) : rv;
+}
+
 /* INDEX or INDEX-TERM. */
-static int take_backup_name(const char *name, struct restore *r, struct error *e)
+static int take_backup_name(const char *name, struct restore_target *t, struct error *e)
 {
     char *end = NULL;
 
     errno = 0;
-    r->index = isdigit((unsigned char)name[0]) ? strtoull(name, &end, 10) : 0;
-    if (r->index != 0 && end[0] == '-' && end[1] >= '1' && end[1] <= '9') {
-        r->term = strtoull(end + 1, &end, 10);
+    t->index = isdigit((unsigned char)name[0]) ? strtoull(name, &end, 10) : 0;
+    if (t->index != 0 && end[0] == '-' && end[1] >= '1' && end[1] <= '9') {
+        t->term = strtoull(end + 1, &end, 10);
     }
-    return r->index != 0 && *end == '\0' && errno == 0
+    return t->index != 0 && *end == '\0' && errno == 0
                ? 0
                : error_set(e, Q_INVALID,
                            "--index: \"%s\" is no name of a backup, such as 1938-3 in quorate backup list",
                            name);
 }
 
-static int take_arguments(const struct args *a, struct peers_member members[PEERS_MAX],
-                          struct restore *ret_restore, struct error *e)
+static int take_target(struct job *job, struct error *e)
 {
-    static const char *const needed[] = {"from", "dir", "id", "members"};
-    struct restore r = {
-        .from = args_text(a, "from"),
-        .dir = args_text(a, "dir"),
-        .id = (uint64_t)args_number(a, "id"),
-        .members = members,
-        .cluster_name = args_text(a, "cluster-name"),
-        .foreign_keys = args_flag(a, "foreign-keys"),
-        .instructions_max = (uint64_t)args_number(a, "sql-instructions"),
-        .scan = !args_flag(a, "no-scan"),
-    };
+    const struct args *a = job->args;
+    struct restore_target *t = &job->database.target;
 
-    for (unsigned i = 0; i < sizeof needed / sizeof needed[0]; i++) {
-        if (!args_given(a, needed[i])) {
-            return error_set(e, Q_INVALID, "--%s is missing", needed[i]);
+    t->before = (uint64_t)args_number(a, "before");
+    return args_given(a, "index") ? take_backup_name(args_text(a, "index"), t, e)
+                                  : time_option(a, "at", env_wall_ms(job->env), &t->at_ms, e);
+}
+
+/* ---- where from ---- */
+
+static bool is_object_store(const struct job *job)
+{
+    return job->place != NULL && job->place->env->ops->lockless;
+}
+
+static int open_backups(struct job *job, struct error *e)
+{
+    int rv = place_open(job->args, job->env, job->from, BACKUP_READ, &job->place, e);
+
+    rv = rv == 0 ? restore_database_open(&job->database, job->place, e) : rv;
+    return rv == Q_NOT_FOUND && job->place != NULL && !is_object_store(job) && access(job->from, F_OK) != 0
+               ? error_set(e, Q_NOT_FOUND, "%s does not exist", job->from)
+               : rv;
+}
+
+static int open_source(struct job *job, struct error *e)
+{
+    const struct args *a = job->args;
+    struct stat st;
+
+    job->of_backups = stat(job->from, &st) != 0 || S_ISDIR(st.st_mode);
+    if (job->of_backups) {
+        return open_backups(job, e);
+    }
+    if (args_given(a, "file") || args_given(a, "at") || args_given(a, "before")) {
+        error_set(e, Q_INVALID, "%s is a file, and --%s needs a directory of backups", job->from,
+                  args_given(a, "file") ? "file" : *first_given(a, moments));
+        return OUTCOME_USAGE;
+    }
+    return 0;
+}
+
+/* ---- what is told ---- */
+
+static double seconds_of(const struct job *job)
+{
+    return (double)(clock_us() - job->started_us) / 1e6;
+}
+
+/* OBJECT is taken. */
+static int tell_json(const struct job *job, json_t *object)
+{
+    const struct restore_database *d = &job->database;
+    char digest[2 * sizeof d->at.digest + 1];
+
+    if (job->of_backups) {
+        sodium_bin2hex(digest, sizeof digest, d->at.digest, sizeof d->at.digest);
+        json_object_set_new(object, "digest", json_string(digest));
+        json_object_update_missing_new(
+            object,
+            json_pack("{s:I,s:I,s:I,s:s,s:I,s:I,s:I,s:b}", "index", (json_int_t)d->at.index, "term",
+                      (json_int_t)d->at.term, "time_ms", (json_int_t)d->at.time_ms, "time",
+                      time_text(d->at.time_ms).text, "before", (json_int_t)d->at.index + 1, "backup_index",
+                      (json_int_t)d->manifest.index, "entries", (json_int_t)(d->at.index - d->manifest.index),
+                      "exact", d->point.fit == RESTORE_EXACT));
+    }
+    json_object_set_new(object, "seconds", json_real(seconds_of(job)));
+    json_object_set_new(object, "note", json_string(job->notes.text));
+    return answer_print(object);
+}
+
+static void tell_moment(const struct job *job)
+{
+    const struct restore_database *d = &job->database;
+
+    if (job->of_backups) {
+        if (d->target.at_ms != 0 && d->point.fit == RESTORE_EXACT) {
+            printf("It is the state of %s. ", time_text(d->target.at_ms).text);
         }
+        printf("It has the writes up to %s: backup %" PRIu64 "-%" PRIu64 " and %" PRIu64
+               " entries of the archived log.\n",
+               time_text(d->at.time_ms).text, d->manifest.index, d->manifest.term,
+               d->at.index - d->manifest.index);
     }
-    if (args_given(a, "index") && take_backup_name(args_text(a, "index"), &r, e) != 0) {
-        return (int)e->code;
+    fflush(stdout);
+    for (const char *line = job->notes.text; *line != '\0';) {
+        int n = (int)strcspn(line, "\n");
+
+        fprintf(stderr, "note: %.*s\n", n, line);
+        line += n + (line[n] != '\0');
     }
-    if (members_parse(args_text(a, "members"), address_with_port, members, &r.count, e) != 0) {
+}
+
+/* ---- a file ---- */
+
+static int to_file(struct job *job, struct error *e)
+{
+    const char *path = args_text(job->args, "file");
+    uint64_t bytes = 0;
+    int rv = restore_file_check(path, e);
+
+    rv = rv == 0 ? open_source(job, e) : rv == Q_INVALID ? OUTCOME_USAGE : rv;
+    rv = rv == 0 ? restore_file(&job->database, job->env, path, &bytes, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    if (args_flag(job->args, "json")) {
+        return tell_json(job, json_pack("{s:s,s:I}", "file", path, "bytes", (json_int_t)bytes));
+    }
+    printf("restored %s at index %" PRIu64 " of term %" PRIu64 ", %.1f MB, in %.1f s\n", path,
+           job->database.at.index, job->database.at.term, (double)bytes / 1e6, seconds_of(job));
+    tell_moment(job);
+    return 0;
+}
+
+/* ---- a node ---- */
+
+static int take_members(const struct args *a, struct peers_member members[PEERS_MAX], struct restore *r,
+                        struct error *e)
+{
+    if (!args_given(a, "id") || !args_given(a, "members")) {
+        return error_set(e, Q_INVALID, "--%s is missing", args_given(a, "id") ? "members" : "id");
+    }
+    if (members_parse(args_text(a, "members"), address_with_port, members, &r->count, e) != 0) {
         return error_wrap(e, "--members");
     }
-    for (unsigned i = 0; i < r.count; i++) {
-        if (members[i].id == r.id) {
-            *ret_restore = r;
+    for (unsigned i = 0; i < r->count; i++) {
+        if (members[i].id == r->id) {
             return 0;
         }
     }
-    return error_set(e, Q_INVALID, "--members does not name node %" PRIu64, r.id);
+    return error_set(e, Q_INVALID, "--members does not name node %" PRIu64, r->id);
 }
 
-static void restore_tell(const struct args *a, const struct restore *r, uint64_t us)
+static void tell_other_members(const struct job *job)
 {
-    if (args_flag(a, "json")) {
-        answer_print(json_pack("{s:s,s:I,s:I,s:I,s:s,s:f,s:s}", "dir", r->dir, "id", (json_int_t)r->id,
-                               "index", (json_int_t)r->at_index, "term", (json_int_t)r->at_term,
-                               "cluster_name", r->name, "seconds", (double)us / 1e6, "note", r->note));
-        return;
+    const struct restore_database *d = &job->database;
+
+    printf("The other members are restored in the same way, from the same backup with the same --members");
+    if (job->of_backups && restore_is_of_one_backup(d)) {
+        printf(" and --index %" PRIu64 "-%" PRIu64, d->manifest.index, d->manifest.term);
+    } else if (job->of_backups) {
+        printf(" and --before %" PRIu64, d->at.index + 1);
     }
-    if (r->note[0] != '\0') {
-        fprintf(stderr, "note: %s\n", r->note);
-    }
+    printf("\n");
+}
+
+static void tell_node(const struct job *job, const struct restore *r)
+{
     printf("restored node %" PRIu64 " into %s at index %" PRIu64 " of term %" PRIu64 ", in %.1f s\n", r->id,
-           r->dir, r->at_index, r->at_term, (double)us / 1e6);
+           r->dir, r->at_index, r->at_term, seconds_of(job));
+    tell_moment(job);
     /* Quorated has to be told at each start what decides results. */
     printf("Start it with: quorated --dir %s%s", r->dir, r->foreign_keys ? " --foreign-keys" : "");
     if (r->instructions_max != 0) {
         printf(" --sql-instructions %" PRIu64, r->instructions_max);
     }
     printf(" ... (the directory knows id, members and name)\n");
-    if (r->of_backup) {
-        printf("The new cluster needs a new backup-dir, such as %s/restored-%" PRIu64 ".\n", r->from,
+    if (job->of_backups && !is_object_store(job)) {
+        printf("The new cluster needs a new backup-dir, such as %s/restored-%" PRIu64 ".\n", job->from,
                r->at_index);
     }
     if (r->count > 1) {
-        printf("The other members are restored in the same way, from the same backup with the same "
-               "--members.\n");
+        tell_other_members(job);
     }
 }
 
-static int restore_command_run(const struct args *a, struct env *env, struct error *e)
+static int to_node(struct job *job, struct error *e)
 {
+    const struct args *a = job->args;
     struct peers_member members[PEERS_MAX];
-    struct progress progress;
-    struct restore r;
-    uint64_t started_us = clock_us();
+    struct restore r = {
+        .env = job->env,
+        .from = job->from,
+        .dir = args_text(a, "dir"),
+        .id = (uint64_t)args_number(a, "id"),
+        .members = members,
+        .cluster_name = args_text(a, "cluster-name"),
+        .wants_foreign_keys = args_flag(a, "foreign-keys")      ? RESTORE_ON
+                              : args_flag(a, "no-foreign-keys") ? RESTORE_OFF
+                                                                : RESTORE_AS_BEFORE,
+        .wanted_instructions = (uint64_t)args_number(a, "sql-instructions"),
+        .scan = !args_flag(a, "no-scan"),
+        .notes = &job->notes,
+    };
+    int rv = take_members(a, members, &r, e) == 0 ? open_source(job, e) : OUTCOME_USAGE;
 
-    if (take_arguments(a, members, &r, e) != 0) {
-        return OUTCOME_USAGE;
-    }
-    progress_begin(&progress, "chunks", "restored");
-    r.progress = &progress;
-    r.env = env;
-    int rv = restore_run(&r, e);
-    if (rv == 0) {
-        restore_tell(a, &r, clock_us() - started_us);
+    r.database = job->of_backups ? &job->database : NULL;
+    rv = rv == 0 ? restore_run(&r, e) : rv;
+    if (rv == 0 && args_flag(a, "json")) {
+        tell_json(job, json_pack("{s:s,s:I,s:I,s:I,s:s,s:b,s:I}", "dir", r.dir, "id", (json_int_t)r.id,
+                                 "index", (json_int_t)r.at_index, "term", (json_int_t)r.at_term,
+                                 "cluster_name", r.name, "foreign_keys", r.foreign_keys, "sql_instructions",
+                                 (json_int_t)r.instructions_max));
+    } else if (rv == 0) {
+        tell_node(job, &r);
     }
     return rv;
 }
 
+static int restore_command_run(const struct args *a, struct env *env, struct error *e)
+{
+    struct job job = {
+        .args = a,
+        .env = env,
+        .from = args_text(a, "from"),
+        .database = {.ignores_digests = args_flag(a, "ignore-digests"), .notes = &job.notes},
+        .started_us = clock_us(),
+    };
+
+    if (check_options(a, e) != 0 || take_target(&job, e) != 0) {
+        return OUTCOME_USAGE;
+    }
+    int rv = args_given(a, "file") ? to_file(&job, e) : to_node(&job, e);
+    restore_database_close(&job.database);
+    backup_place_close(job.place);
+    return rv;
+}
+
 const struct command restore_commands[] = {
-    {"restore", "--from DIR|FILE --dir DIR --id N --members LIST",
-     "create a node of a new cluster from a backup or an SQLite file",
-     "Run it on each machine of the new cluster with the same --members, --from and --index, then\n"
-     "start quorated there. Or restore one machine, and let the others join it. Nodes of the old\n"
-     "cluster and of the new one refuse each other. For a cluster that runs, restore into a spare\n"
-     "directory, and load its db.sqlite: quorate load --replace DIR/db.sqlite\n"
+    {"restore", "--from DIR|FILE [--at TIME] --file FILE | --table TABLE | --dir DIR --id N --members LIST",
+     "restore any moment as an SQLite file, one table, or a node of a new cluster",
+     "Without --at, --before or --index it restores the newest state: the last backup and the\n"
+     "archived log behind it. What is read is verified, and stays unchanged.\n"
      "\n"
-     "What is read is verified, and stays unchanged. If the command is killed, remove the\n"
-     "directory and run it again.\n",
+     "--file replaces no file. For all tables of a running cluster: quorate load --replace FILE\n"
+     "\n"
+     "--dir: run it on each machine of the new cluster with the same --members and --from, and the\n"
+     "--before or --index that the first one prints; then start quorated there. Or restore one\n"
+     "machine, and let the others join it. Nodes of the old cluster and of the new one refuse each\n"
+     "other. If the command is killed, remove the directory and run it again.\n",
      COMMAND_OPTIONS(options), .files = restore_command_run},
     {.name = NULL},
 };

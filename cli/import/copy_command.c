@@ -174,8 +174,8 @@ static int refuse_directory(const char *path, struct error *e)
 
     return fits && access(manifests, F_OK) == 0
                ? error_set(e, Q_INVALID,
-                           "%.100s is a directory of backups: run quorate restore --from %.100s --dir SPARE "
-                           "--id 1 --members 1=localhost:7001, then quorate load --replace SPARE/db.sqlite",
+                           "%.100s is a directory of backups: run quorate restore --from %.100s --file "
+                           "old.db, then quorate load --replace old.db",
                            path, path)
                : error_set(e, Q_INVALID, "%.200s is a directory: give an SQLite file or a file of SQL", path);
 }

@@ -1,4 +1,4 @@
-foreach(test args fields latencies progress process records reply text)
+foreach(test args fields latencies progress process records reply text time_option)
     quorate_test(cli_${test}_test LABEL unit SOURCES cli/${test}_test.c LINKS quorate_cli)
 endforeach()
 quorate_test(cli_splitter_test LABEL unit SOURCES cli/splitter_test.c LINKS quorate_cli quorate_storage)
@@ -8,3 +8,5 @@ endforeach()
 quorate_test(cli_loader_test LABEL unit SOURCES cli/loader_test.c cli/fake_node.c LINKS quorate_cli PkgConfig::JANSSON Threads::Threads)
 quorate_test(cli_restore_race_test LABEL unit SOURCES cli/restore_race_test.c
     LINKS quorate_cli quorate_cluster PkgConfig::SQLITE)
+quorate_test(cli_restore_database_test LABEL unit SOURCES cli/restore_database_test.c
+    LINKS quorate_cli quorate_node quorate_cluster storage_kit)

@@ -1,0 +1,296 @@
+/* backup log: the writes in the archived log, with the index and time that quorate restore takes. */
+#include <ctype.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cli/backup/backup_log_text.h"
+#include "cli/backup/place.h"
+#include "cli/backup/restore_point.h"
+#include "cli/backup/time_option.h"
+#include "cli/common/command.h"
+#include "cli/common/memory.h"
+#include "cli/common/progress.h"
+#include "snapshots/archive/archive_reader.h"
+#include "storage/command/utf8.h"
+
+enum {
+    SHOWN_BYTES = 200, /* of a text, without --full */
+    BEFORE_MATCH_BYTES = 60,
+};
+
+static const struct args_option options[] = {
+    {"find", ARGS_TEXT, "TEXT", .help = "only writes with this text, in any case and with any spacing"},
+    {"since", ARGS_TEXT, "TIME", .help = "only from this time on: \"2026-03-05 14:00\" (UTC), \"2h ago\""},
+    {"until", ARGS_TEXT, "TIME", .help = "only up to this time"},
+    {"full", .help = "do not shorten long statements"},
+    PLACE_OPTIONS,
+};
+
+struct listing {
+    const char *find; /* NULL: all */
+    uint64_t since_ms, until_ms;
+    bool json, full;
+    struct archive_entry entry; /* the one that is being told */
+    uint64_t printed, bytes;
+    bool damaged;
+    struct buf line;
+    struct progress progress;
+};
+
+/* ---- one write ---- */
+
+static bool begins_with(const uint8_t *p, const uint8_t *end, const char *wanted)
+{
+    while (*wanted != '\0') {
+        if (p < end && isspace(*p) && isspace((unsigned char)*wanted)) {
+            while (p < end && isspace(*p)) {
+                p++;
+            }
+            wanted += strspn(wanted, " \t\n\v\f\r");
+        } else if (p == end || tolower(*p++) != tolower((unsigned char)*wanted++)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Where WANTED begins in TEXT; NULL: nowhere. */
+static const uint8_t *find_text(struct cursor text, const char *wanted)
+{
+    for (const uint8_t *p = text.p; p < text.end; p++) {
+        if (begins_with(p, text.end, wanted)) {
+            return p;
+        }
+    }
+    return NULL;
+}
+
+/* The bytes of the character at P; 0: it is not UTF-8. */
+static size_t character_bytes(const uint8_t *p, const uint8_t *end)
+{
+    size_t n = *p < 0x80 ? 1 : *p < 0xe0 ? 2 : *p < 0xf0 ? 3 : 4;
+
+    return n <= (size_t)(end - p) && (n == 1 || utf8_valid(p, n)) ? n : 0;
+}
+
+/* Valid UTF-8, and unless it KEEPS_CONTROLS one line that cannot command a terminal. */
+static void put_printable(struct buf *b, const uint8_t *p, const uint8_t *end, bool keeps_controls)
+{
+    while (p < end) {
+        size_t n = character_bytes(p, end);
+        bool is_control = *p < ' ' || *p == 0x7f || (n == 2 && p[0] == 0xc2 && p[1] < 0xa0);
+
+        if (n > 0 && (!is_control || keeps_controls)) {
+            buf_put_bytes(b, p, n);
+            p += n;
+        } else if (*p == '\n' || *p == '\t') {
+            buf_put_text(b, *p++ == '\n' ? "\\n" : "\\t");
+        } else {
+            buf_printf(b, "\\x%02x", *p++);
+        }
+    }
+}
+
+static const uint8_t *next_character(const uint8_t *p, const uint8_t *end)
+{
+    while (p < end && (*p & 0xc0) == 0x80) {
+        p++;
+    }
+    return p;
+}
+
+/* The beginning of a long TEXT, or the part around MATCH if that lies further behind. */
+static void put_short(struct listing *l, struct cursor text, const uint8_t *match)
+{
+    const uint8_t *from = text.p, *to = text.end;
+
+    if (!l->full && cursor_left(&text) > SHOWN_BYTES) {
+        if (match != NULL && match - from > SHOWN_BYTES / 2) {
+            from = next_character(match - BEFORE_MATCH_BYTES, match);
+        }
+        to = to - from > SHOWN_BYTES ? next_character(from + SHOWN_BYTES, to) : to;
+    }
+    buf_put_text(&l->line, from != text.p ? "..." : "");
+    put_printable(&l->line, from, to, l->json);
+    buf_put_text(&l->line, to != text.end ? "..." : "");
+}
+
+static void print_json(struct listing *l, const struct logged_write *write)
+{
+    json_t *row = memory_or_end(json_pack("{s:I,s:I,s:s,s:s,s:s%}", "index", (json_int_t)l->entry.index,
+                                          "time_ms", (json_int_t)l->entry.time_ms, "time",
+                                          time_text(l->entry.time_ms).text, "kind", write->kind, "text",
+                                          l->line.len > 0 ? (const char *)l->line.data : "", l->line.len));
+
+    if (cursor_left(&write->sender) > 0) {
+        buf_clear(&l->line);
+        put_printable(&l->line, write->sender.p, write->sender.end, true);
+        json_object_set_new(row, "sender", json_stringn((const char *)l->line.data, l->line.len));
+    }
+    putchar(l->printed == 0 ? '[' : ',');
+    json_dumpf(row, stdout, JSON_COMPACT);
+    json_decref(row);
+}
+
+static void on_write(void *ctx, const struct logged_write *write)
+{
+    struct listing *l = ctx;
+    const uint8_t *match = NULL;
+
+    if (l->entry.time_ms < l->since_ms || l->entry.time_ms > l->until_ms ||
+        (l->find != NULL && (match = find_text(write->text, l->find)) == NULL)) {
+        return;
+    }
+    buf_clear(&l->line);
+    put_short(l, write->text, match);
+    done_or_end(l->line.failed == Q_OK);
+    progress_end(&l->progress);
+    if (l->json) {
+        print_json(l, write);
+    } else {
+        buf_put_u8(&l->line, '\n');
+        printf("%" PRIu64 "  %s  %s", l->entry.index, time_text(l->entry.time_ms).text,
+               strcmp(write->kind, "transaction") == 0 ? "[transaction] " : "");
+        fwrite(l->line.data, 1, l->line.len, stdout);
+    }
+    l->printed++;
+}
+
+/* ---- all entries ---- */
+
+/* The entries that may lie between the times, by the names of the objects: from *RET_FIRST to *RET_LAST. An
+ * object's name has its latest time, so the first one behind UNTIL counts, too. */
+static void bound_entries(const struct listing *l, const struct archive_list *log, uint64_t *ret_first,
+                          uint64_t *ret_last)
+{
+    uint64_t early_last = 0; /* of the objects up to UNTIL */
+
+    *ret_first = UINT64_MAX;
+    for (const struct archive_name *o = log->object; o < log->object + log->objects; o++) {
+        if (o->time_ms >= l->since_ms && o->first < *ret_first) {
+            *ret_first = o->first;
+        }
+        if (o->time_ms <= l->until_ms && o->last > early_last) {
+            early_last = o->last;
+        }
+    }
+    *ret_last = early_last;
+    for (const struct archive_name *o = log->object; o < log->object + log->objects; o++) {
+        if (o->last > early_last) {
+            *ret_last = o->last;
+            break;
+        }
+    }
+}
+
+/* A hole or damage is told, and the listing goes on behind it. ENTRY.index is 0 at the end. */
+static int next_entry(struct listing *l, struct archive_reader *reader, struct error *e)
+{
+    int rv;
+
+    while ((rv = archive_reader_next(reader, &l->entry, e)) == Q_NOT_FOUND || rv == Q_CORRUPT ||
+           rv == Q_MISMATCH) {
+        progress_end(&l->progress);
+        fflush(stdout);
+        progress_note("%s", e->text);
+        l->damaged = l->damaged || rv != Q_NOT_FOUND;
+        if (!archive_reader_skip(reader)) {
+            l->entry.index = 0;
+            return 0;
+        }
+    }
+    return rv;
+}
+
+static int list_entries(struct listing *l, const struct restore_source *s, uint64_t first, uint64_t last,
+                        struct error *e)
+{
+    const struct archive_reader_config config = {.env = s->env, .dir = s->dir, .after = first - 1};
+    struct log_text *text = log_text_new(on_write, l);
+    struct archive_reader *reader = NULL;
+    bool shows_progress = progress_is_shown(l->find != NULL && !l->json ? NULL : stdout);
+    int rv = archive_reader_open(&config, &reader, e);
+
+    progress_begin(&l->progress, "entries", "read");
+    while (rv == 0 && l->entry.index < last && !ferror(stdout) && (rv = next_entry(l, reader, e)) == 0 &&
+           l->entry.index != 0) {
+        uint64_t done = l->entry.index - first + 1;
+
+        if (l->entry.type == ARCHIVE_COMMANDS) {
+            log_text_add(text, l->entry.data, l->entry.len);
+        }
+        l->bytes += l->entry.len;
+        if (shows_progress) {
+            progress_step(&l->progress, done, l->bytes,
+                          (uint64_t)((double)l->bytes / (double)done * (double)(last - first + 1)));
+        }
+    }
+    progress_end(&l->progress);
+    archive_reader_close(reader);
+    log_text_free(text);
+    return rv;
+}
+
+static int list_source(struct listing *l, const struct restore_source *s, struct error *e)
+{
+    uint64_t first, last;
+
+    if (s->log.objects == 0) {
+        return error_set(e, Q_NOT_FOUND,
+                         "%s has no archived log behind its oldest backup: nodes write one into their "
+                         "backup-dir (see backup-log-every)",
+                         s->dir);
+    }
+    bound_entries(l, &s->log, &first, &last);
+    int rv = first <= last ? list_entries(l, s, first, last, e) : 0;
+    if (rv == 0 && l->json) {
+        puts(l->printed == 0 ? "[]" : "]");
+    } else if (rv == 0 && l->printed == 0) {
+        progress_note("no such write; the archived log ends at %s",
+                      time_text(s->log.range[s->log.ranges - 1].time_ms).text);
+    }
+    return rv;
+}
+
+static int take_options(const struct args *a, uint64_t now_ms, struct listing *l, struct error *e)
+{
+    if (time_option(a, "since", now_ms, &l->since_ms, e) != 0 ||
+        time_option(a, "until", now_ms, &l->until_ms, e) != 0) {
+        return (int)e->code;
+    }
+    l->until_ms = l->until_ms != 0 ? l->until_ms : UINT64_MAX;
+    return l->since_ms <= l->until_ms ? 0
+                                      : error_set(e, Q_INVALID, "--since %s is later than --until %s",
+                                                  time_text(l->since_ms).text, time_text(l->until_ms).text);
+}
+
+static int run_backup_log(const struct args *a, struct env *env, struct error *e)
+{
+    struct listing l = {
+        .find = args_text(a, "find"), .json = args_flag(a, "json"), .full = args_flag(a, "full")};
+    struct restore_source source = {.backup = NULL};
+    struct backup_place *place = NULL;
+
+    if (take_options(a, env_wall_ms(env), &l, e) != 0) {
+        return OUTCOME_USAGE;
+    }
+    buf_init(&l.line, SIZE_MAX / 2);
+    int rv = place_open(a, env, a->words[0], BACKUP_READ, &place, e);
+    rv = rv == 0 ? restore_source_open(place, BACKUP_READ, &source, e) : rv;
+    rv = rv == 0 ? list_source(&l, &source, e) : rv;
+    restore_source_close(&source);
+    backup_place_close(place);
+    buf_close(&l.line);
+    return rv == 0 && l.damaged ? OUTCOME_SILENT : rv;
+}
+
+const struct command backup_log_commands[] = {
+    {"backup log", "DIR", "show the writes in the archived log, each with its index and time",
+     "quorate restore --before INDEX gives the state before a line. Lines with the same index were\n"
+     "committed together. Statements that failed are shown, too. Exits with 1 if a part of the log\n"
+     "is damaged.\n",
+     COMMAND_OPTIONS(options), .words_min = 1, .files = run_backup_log},
+    {.name = NULL},
+};

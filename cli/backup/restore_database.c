@@ -1,0 +1,309 @@
+#include "cli/backup/restore_database.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include "cli/backup/time_option.h"
+#include "cluster/directory/replay.h"
+#include "cluster/directory/seed.h"
+#include "snapshots/archive/archive_reader.h"
+#include "snapshots/stage.h"
+#include "storage/transfer/adopt.h"
+
+enum { STEP_CHUNKS = 16 };
+
+void restore_note(struct restore_notes *notes, const char *format, ...)
+{
+    size_t n = strlen(notes->text);
+    va_list args;
+
+    if (n > 0 && n + 1 < sizeof notes->text) {
+        notes->text[n++] = '\n';
+    }
+    va_start(args, format);
+    vsnprintf(notes->text + n, sizeof notes->text - n, format, args);
+    va_end(args);
+}
+
+int restore_database_open(struct restore_database *d, const struct backup_place *place, struct error *e)
+{
+    int rv = restore_source_open(place, BACKUP_READ, &d->source, e);
+
+    return rv == 0 ? restore_point_find(&d->source, &d->target, &d->point, e) : rv;
+}
+
+void restore_database_close(struct restore_database *d)
+{
+    manifest_close(&d->manifest);
+    restore_source_close(&d->source);
+}
+
+/* ---- the backup ---- */
+
+static int check_complete(const struct restore_database *d, const struct stage *stage, struct error *e)
+{
+    const struct manifest *m = &d->manifest;
+    char hex[CHUNK_HEX];
+    uint32_t chunk;
+
+    if (!stage_missing(stage, 0, &chunk)) {
+        return 0;
+    }
+    if (!catalog_is_there(d->source.backup->catalog, m->index, m->term)) {
+        return error_set(e, Q_NOT_FOUND, "it was pruned meanwhile: restore a newer one");
+    }
+    chunk_name_text(&m->chunk[chunk], hex);
+    return error_set(e, Q_CORRUPT,
+                     "chunk %" PRIu32 " (chunks/%s) is missing or damaged: quorate backup verify says "
+                     "more, and an older backup may be whole",
+                     chunk, hex);
+}
+
+/* Out of the chunks that are there: each is verified, and each page. */
+static int assemble(struct restore_database *d, struct env *env, const char *dir, struct error *e)
+{
+    const struct stage_config config = {.env = env, .dir = dir, .store = d->source.backup->chunks};
+    const struct manifest *m = &d->manifest;
+    struct stage *stage;
+    bool scanned = false;
+    int rv = stage_open(&config, m, &stage, e);
+
+    if (rv != 0) {
+        return rv;
+    }
+    progress_begin(&d->progress, "chunks", "restored");
+    while (rv == 0 && !scanned) {
+        rv = stage_step(stage, STEP_CHUNKS, &scanned, e);
+        progress_step(&d->progress, stage->progress.chunks_reused,
+                      (uint64_t)stage->progress.chunks_reused * CHUNK_BYTES, m->snapshot_bytes);
+    }
+    progress_end(&d->progress);
+    rv = rv == 0 ? check_complete(d, stage, e) : rv;
+    rv = rv == 0 ? stage_finish(stage, e) : rv;
+    stage_close(stage);
+    rv = rv == 0 ? stage_swap(env, dir, m->index, m->term, e) : rv;
+    return rv == 0 ? stage_clear(env, dir, e) : rv;
+}
+
+static int put_backup(struct restore_database *d, struct env *env, const char *dir, struct error *e)
+{
+    struct catalog *catalog = d->source.backup->catalog;
+    const struct catalog_entry *entry = &catalog->entry[d->point.backup];
+
+    manifest_close(&d->manifest);
+    if (catalog_load(catalog, entry->index, entry->term, &d->manifest, e) != 0) {
+        return (int)e->code;
+    }
+    return assemble(d, env, dir, e) == 0
+               ? 0
+               : error_wrap(e, "backup %" PRIu64 "-%" PRIu64, entry->index, entry->term);
+}
+
+static int put_whole_backup(struct restore_database *d, struct env *env, const char *dir, struct error *e)
+{
+    int rv = put_backup(d, env, dir, e);
+
+    while ((rv == Q_CORRUPT || rv == Q_MISMATCH) && d->target.index == 0 &&
+           restore_point_older(&d->source, &d->point)) {
+        restore_note(d->notes, "used an older backup and more of the log, because of %s", e->text);
+        rv = put_backup(d, env, dir, e);
+    }
+    return rv;
+}
+
+/* ---- the log ---- */
+
+struct replaying {
+    struct restore_database *database;
+    struct archive_reader *reader;
+    struct replayer *replay;
+    uint64_t index, time_ms; /* of the last entry that was read */
+    uint64_t bytes;
+};
+
+static void show_progress(struct replaying *r)
+{
+    struct restore_database *d = r->database;
+    uint64_t done = r->index - d->manifest.index, all = d->point.index - d->manifest.index;
+
+    progress_step(&d->progress, done, r->bytes, (uint64_t)((double)r->bytes / (double)done * (double)all));
+}
+
+/* A later entry has a time up to the wanted one again. */
+static int refuse_ambiguous(const struct restore_database *d, const struct archive_entry *entry,
+                            struct error *e)
+{
+    return error_set(e, Q_CONFLICT,
+                     "%s is ambiguous, because a leader's clock went back: entry %" PRIu64
+                     " has the time %s, and later entries have earlier times; use --before %" PRIu64
+                     " or --before %" PRIu64 " (quorate backup log shows the entries)",
+                     time_text(d->target.at_ms).text, entry->index, time_text(entry->time_ms).text,
+                     entry->index, d->point.index + 1);
+}
+
+static int read_entry(struct replaying *r, struct archive_entry *ret_entry, struct error *e)
+{
+    const struct restore_database *d = r->database;
+    int rv = archive_reader_next(r->reader, ret_entry, e);
+
+    if (rv == 0 && ret_entry->index == 0) {
+        return error_set(e, Q_NOT_FOUND, "entry %" PRIu64 " was pruned meanwhile: try again", r->index + 1);
+    }
+    if (rv != 0) {
+        return rv == Q_IO || rv == Q_NOMEM ? rv : restore_point_advise(r->index, r->time_ms, e);
+    }
+    if (d->target.at_ms != 0 && ret_entry->time_ms > d->target.at_ms) {
+        return refuse_ambiguous(d, ret_entry, e);
+    }
+    r->index = ret_entry->index;
+    r->time_ms = ret_entry->time_ms != 0 ? ret_entry->time_ms : r->time_ms;
+    r->bytes += ret_entry->len;
+    return 0;
+}
+
+/* The digests of the last applied entries are in those behind them, as far as these can be read. */
+static int confirm_end(struct replaying *r, struct error *e)
+{
+    struct batch batch = {.digest_index = 0};
+    struct archive_entry entry;
+    struct error unreadable;
+    int rv = 0;
+
+    while (rv == 0 && batch.digest_index < r->index &&
+           archive_reader_next(r->reader, &entry, &unreadable) == 0 && entry.index != 0) {
+        if (entry.type == ARCHIVE_COMMANDS && batch_decode(entry.data, entry.len, &batch, &unreadable) == 0) {
+            rv = replay_compare(r->replay, &batch, e);
+        }
+    }
+    return rv;
+}
+
+static int explain_replay(const struct replaying *r, struct error *e)
+{
+    const struct store_position *confirmed = replay_confirmed(r->replay);
+    struct error other;
+
+    if (e->code != Q_MISMATCH && e->code != Q_CORRUPT) {
+        return (int)e->code;
+    }
+    if (build_check(r->database->manifest.sqlite, &other) == Q_MISMATCH) {
+        error_append(e, "; the cluster had another SQLite than this program (%.*s, not %s)",
+                     (int)strcspn(r->database->manifest.sqlite, " "), r->database->manifest.sqlite,
+                     build_sqlite());
+    }
+    return restore_point_advise(confirmed->index, confirmed->time_ms, e);
+}
+
+static int apply_entries(struct replaying *r, struct error *e)
+{
+    struct archive_entry entry;
+    int rv = 0;
+
+    while (rv == 0 && r->index < r->database->point.index) {
+        if (read_entry(r, &entry, e) != 0) {
+            return (int)e->code;
+        }
+        rv = replay_add(r->replay, entry.index, entry.term, entry.data,
+                        entry.type == ARCHIVE_COMMANDS ? entry.len : 0, e);
+        show_progress(r);
+    }
+    rv = rv == 0 ? replay_finish(r->replay, e) : rv;
+    rv = rv == 0 ? confirm_end(r, e) : rv;
+    return rv == 0 ? 0 : explain_replay(r, e);
+}
+
+static void take_position(struct restore_database *d, struct store *store)
+{
+    struct store_position at;
+
+    store_position(store, &at);
+    d->at.index = at.index;
+    d->at.term = at.term;
+    d->at.time_ms = at.time_ms != 0 ? at.time_ms : d->at.time_ms;
+    memcpy(d->at.digest, at.digest, sizeof d->at.digest);
+}
+
+/* By the options of the cluster that wrote the log, whatever those of a new one are. */
+static int apply_archive(struct restore_database *d, const char *vfs, const char *dir, struct error *e)
+{
+    const struct archive_reader_config from = {
+        .env = d->source.env, .dir = d->source.dir, .backup = &d->manifest};
+    struct found_config config = {.dir = dir, .vfs = vfs, .result_max = RESTORE_RESULT_MAX};
+    struct replaying r = {.database = d, .index = d->at.index, .time_ms = d->at.time_ms};
+    struct store *store = NULL;
+    uint64_t durable;
+
+    cluster_semantics_read(d->manifest.semantics, &config.foreign_keys, &config.instructions_max);
+    progress_begin(&d->progress, "entries", "applied");
+    int rv = archive_reader_open(&from, &r.reader, e);
+    rv = rv == 0 ? seed_open_store(&config, false, &store, e) : rv;
+    rv = rv == 0 ? replay_new(store, !d->ignores_digests, &r.replay, e) : rv;
+    rv = rv == 0 ? apply_entries(&r, e) : rv;
+    rv = rv == 0 ? store_checkpoint(store, &durable, e) : rv;
+    if (rv == 0) {
+        take_position(d, store);
+    }
+    progress_end(&d->progress);
+    replay_free(r.replay);
+    store_close(store);
+    archive_reader_close(r.reader);
+    return rv;
+}
+
+/* ---- both ---- */
+
+static void note_fit(struct restore_database *d)
+{
+    const struct catalog *catalog = d->source.backup->catalog;
+    const struct catalog_entry *newest = &catalog->entry[catalog->count - 1];
+    const struct restore_target *target = &d->target;
+
+    if (d->point.fit == RESTORE_LOG_ENDS) {
+        restore_note(d->notes,
+                     "the archived log ends at %s, before %s: the cluster wrote nothing in between, or those "
+                     "writes are not archived and are missing here",
+                     time_text(d->at.time_ms).text, time_text(target->at_ms).text);
+    } else if (d->point.fit == RESTORE_BACKUP_ONLY) {
+        restore_note(d->notes,
+                     "no archived log reaches %s, so this is the newest backup before that time, made at %s: "
+                     "later writes are missing",
+                     time_text(target->at_ms).text, time_text(d->manifest.made_ms).text);
+    }
+    if (target->index == 0 && target->before == 0 && target->at_ms == 0 && newest->index > d->at.index) {
+        restore_note(d->notes, "the newer backup %" PRIu64 "-%" PRIu64 " is damaged: its writes are missing",
+                     newest->index, newest->term);
+    }
+}
+
+/* Of its last write, which only the database knows; else when it was made. */
+static uint64_t time_of_backup(const struct restore_database *d, const char *vfs, const char *dir)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    struct store_position at;
+    struct error unknown;
+    bool known = whole_file_path(dir, RESTORE_DATABASE_NAME, path, &unknown) == 0 &&
+                 store_peek(path, vfs, false, &at, NULL, &unknown) == 0 && at.time_ms != 0;
+
+    return known ? at.time_ms : d->manifest.made_ms;
+}
+
+int restore_database_make(struct restore_database *d, struct env *env, const char *vfs, const char *dir,
+                          struct error *e)
+{
+    const struct manifest *m = &d->manifest;
+    int rv = put_whole_backup(d, env, dir, e);
+
+    if (rv != 0) {
+        return rv;
+    }
+    d->at.index = m->index;
+    d->at.term = m->term;
+    d->at.time_ms = time_of_backup(d, vfs, dir);
+    memcpy(d->at.digest, m->digest, sizeof d->at.digest);
+    rv = d->point.index > m->index ? apply_archive(d, vfs, dir, e) : 0;
+    if (rv == 0) {
+        note_fit(d);
+    }
+    return rv;
+}

@@ -1,0 +1,81 @@
+#include "cli/backup/restore_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/whole_file.h"
+#include "cli/backup/scratch.h"
+
+static int refuse_existing(const char *path, struct error *e)
+{
+    return error_set(e, Q_CONFLICT, "%s exists, and a restore replaces no file: choose another name", path);
+}
+
+int restore_file_check(const char *path, struct error *e)
+{
+    static const char *const endings[] = {"", "-wal", "-journal"};
+    char name[PATH_MAX];
+    struct stat st;
+
+    if (path[0] == '\0' || strcmp(path, "-") == 0 || path[strlen(path) - 1] == '/') {
+        return error_set(e, Q_INVALID, "--file needs the name of a new file, not \"%s\"", path);
+    }
+    for (unsigned i = 0; i < sizeof endings / sizeof endings[0]; i++) {
+        if (snprintf(name, sizeof name, "%s%s", path, endings[i]) >= (int)sizeof name) {
+            return error_set(e, Q_INVALID, "the name of the file is too long");
+        }
+        if (lstat(name, &st) == 0) {
+            return refuse_existing(name, e);
+        }
+    }
+    return 0;
+}
+
+static int make_private_and_durable(const char *path, uint64_t *ret_bytes, struct error *e)
+{
+    struct stat st;
+    int fd = open(path, O_RDWR | O_CLOEXEC), rv = 0;
+
+    if (fd < 0 || fstat(fd, &st) != 0 || fsync(fd) != 0) {
+        rv = error_errno(e, errno, "cannot write %s", path);
+    } else {
+        fchmod(fd, S_IRUSR | S_IWUSR); /* not every file system has modes */
+        *ret_bytes = (uint64_t)st.st_size;
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
+    return rv;
+}
+
+/* Some file systems, such as NFS, do not know the flag. */
+static int rename_to_new(const char *from, const char *to, struct error *e)
+{
+    if (renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0 ||
+        (errno == EINVAL && link(from, to) == 0)) {
+        return 0;
+    }
+    return errno == EEXIST ? refuse_existing(to, e) : error_errno(e, errno, "cannot create %s", to);
+}
+
+int restore_file(struct restore_database *d, struct env *env, const char *path, uint64_t *ret_bytes,
+                 struct error *e)
+{
+    char copy[PATH_MAX], dir[PATH_MAX], made[WHOLE_FILE_PATH_MAX];
+
+    snprintf(copy, sizeof copy, "%s", path);
+    const char *parent = dirname(copy);
+    int rv = restore_file_check(path, e);
+    rv = rv == 0 ? scratch_make(parent, dir, e) : rv;
+    rv = rv == 0 ? whole_file_path(dir, RESTORE_DATABASE_NAME, made, e) : rv;
+    rv = rv == 0 ? restore_database_make(d, env, NULL, dir, e) : rv;
+    rv = rv == 0 ? make_private_and_durable(made, ret_bytes, e) : rv;
+    rv = rv == 0 ? rename_to_new(made, path, e) : rv;
+    scratch_remove();
+    return rv == 0 ? env_sync_dir(env, parent, e) : rv;
+}

@@ -1,0 +1,317 @@
+#include "cli/backup/restore_point.h"
+
+#include <inttypes.h>
+
+#include "cli/backup/time_option.h"
+#include "snapshots/archive/archive_reader.h"
+
+/* ---- what a directory has ---- */
+
+int restore_source_open(const struct backup_place *place, enum backup_use use,
+                        struct restore_source *ret_source, struct error *e)
+{
+    struct restore_source s = {.env = place->env, .dir = place->dir};
+    int rv = backup_open(s.env, s.dir, use, &s.backup, e);
+
+    rv = rv == 0 ? archive_list_read(s.env, s.dir, &s.log, e) : rv;
+    if (rv != 0) {
+        restore_source_close(&s);
+        return rv;
+    }
+    *ret_source = s;
+    return 0;
+}
+
+void restore_source_close(struct restore_source *s)
+{
+    archive_list_close(&s->log);
+    backup_close(s->backup);
+    s->backup = NULL;
+}
+
+/* The newest one up to INDEX whose manifest can be read; NULL: there is none. */
+static const struct catalog_entry *backup_up_to(const struct restore_source *s, uint64_t index)
+{
+    const struct catalog *catalog = s->backup->catalog;
+
+    for (unsigned i = catalog->count; i > 0; i--) {
+        if (!catalog->entry[i - 1].damaged && catalog->entry[i - 1].index <= index) {
+            return &catalog->entry[i - 1];
+        }
+    }
+    return NULL;
+}
+
+/* The oldest one behind INDEX; NULL: there is none. */
+static const struct catalog_entry *backup_behind(const struct restore_source *s, uint64_t index)
+{
+    const struct catalog *catalog = s->backup->catalog;
+
+    for (unsigned i = 0; i < catalog->count; i++) {
+        if (!catalog->entry[i].damaged && catalog->entry[i].index > index) {
+            return &catalog->entry[i];
+        }
+    }
+    return NULL;
+}
+
+/* The log ends at INDEX: the last entry that is missing before more log, or before a backup. 0: none is. */
+static uint64_t end_of_hole(const struct restore_source *s, uint64_t index)
+{
+    const struct catalog_entry *next = backup_behind(s, index);
+
+    for (size_t i = 0; i < s->log.ranges; i++) {
+        if (s->log.range[i].first > index && (next == NULL || s->log.range[i].first <= next->index)) {
+            return s->log.range[i].first - 1;
+        }
+    }
+    return next != NULL ? next->index : 0;
+}
+
+static uint64_t last_reached(const struct restore_source *s, const struct catalog_entry *backup)
+{
+    const struct archive_range *range = archive_list_behind(&s->log, backup->index);
+
+    return range != NULL ? range->last : backup->index;
+}
+
+struct restore_reach restore_source_reach(const struct restore_source *s, const struct catalog_entry *backup)
+{
+    const struct archive_range *range = archive_list_behind(&s->log, backup->index);
+    uint64_t index = last_reached(s, backup);
+
+    return (struct restore_reach){
+        .index = index,
+        .time_ms = range != NULL && range->time_ms != 0 ? range->time_ms : backup->made_ms,
+        .hole_last = end_of_hole(s, index),
+    };
+}
+
+/* ---- the index of a time ---- */
+
+/* The last index of the longest object with the entry INDEX; INDEX if there is none. */
+static uint64_t end_of_object(const struct archive_list *log, uint64_t index)
+{
+    uint64_t last = index;
+
+    for (size_t i = 0; i < log->objects && log->object[i].first <= index; i++) {
+        last = log->object[i].last > last ? log->object[i].last : last;
+    }
+    return last;
+}
+
+struct search {
+    uint64_t at_ms;
+    uint64_t index, time_ms; /* the last entry that is known not to be later than AT_MS; 0: none */
+    bool is_followed;        /* the next entry is known, and is later */
+};
+
+/* By the names of the objects and by when the backups were made. */
+static void search_names(const struct restore_source *s, struct search *found)
+{
+    const struct catalog *catalog = s->backup->catalog;
+
+    for (size_t i = 0; i < s->log.objects; i++) {
+        const struct archive_name *object = &s->log.object[i];
+
+        if (object->time_ms != 0 && object->time_ms <= found->at_ms && object->last > found->index) {
+            found->index = object->last;
+            found->time_ms = object->time_ms;
+        }
+    }
+    for (unsigned i = catalog->count; i > 0 && catalog->entry[i - 1].index > found->index; i--) {
+        const struct catalog_entry *backup = &catalog->entry[i - 1];
+
+        if (!backup->damaged && backup->made_ms <= found->at_ms) {
+            found->index = backup->index;
+            found->time_ms = backup->made_ms;
+        }
+    }
+}
+
+/* Goes on through the entries. The clock of the next leader may be behind, so the search does not end at the
+ * first later entry, but with the object behind that entry's. */
+static int search_entries(const struct restore_source *s, struct search *found, struct error *e)
+{
+    const struct archive_reader_config config = {.env = s->env, .dir = s->dir, .after = found->index};
+    struct archive_reader *reader = NULL;
+    struct archive_entry entry = {.index = found->index};
+    uint64_t limit = UINT64_MAX;
+    int rv = archive_reader_open(&config, &reader, e);
+
+    while (rv == 0 && entry.index < limit && (rv = archive_reader_next(reader, &entry, e)) == 0 &&
+           entry.index != 0) {
+        if (entry.time_ms > found->at_ms && !found->is_followed) {
+            found->is_followed = true;
+            limit = end_of_object(&s->log, end_of_object(&s->log, entry.index) + 1);
+        } else if (entry.time_ms <= found->at_ms && (entry.time_ms != 0 || !found->is_followed)) {
+            found->index = entry.index;
+            found->time_ms = entry.time_ms != 0 ? entry.time_ms : found->time_ms;
+            found->is_followed = false;
+            limit = UINT64_MAX;
+        }
+    }
+    archive_reader_close(reader);
+    return found->is_followed || rv == Q_NOT_FOUND ? 0 : rv; /* a hole is judged by the caller */
+}
+
+int restore_point_advise(uint64_t index, uint64_t time_ms, struct error *e)
+{
+    return error_append(e, "; the last moment before it that can be restored is %s: use --before %" PRIu64,
+                        time_text(time_ms).text, index + 1);
+}
+
+static int refuse_hole(const struct restore_source *s, const struct restore_reach *reach, struct error *e)
+{
+    const struct catalog_entry *next = backup_behind(s, reach->index);
+
+    error_set(e, Q_NOT_FOUND,
+              "the archived log has a hole: the entries %" PRIu64 " to %" PRIu64 " are missing",
+              reach->index + 1, reach->hole_last);
+    restore_point_advise(reach->index, reach->time_ms, e);
+    return next == NULL ? Q_NOT_FOUND
+                        : error_append(e, "; the next is %s: use --index %" PRIu64 "-%" PRIu64,
+                                       time_text(next->made_ms).text, next->index, next->term);
+}
+
+static int refuse_too_early(const struct restore_source *s, struct error *e)
+{
+    const struct catalog_entry *oldest = backup_behind(s, 0);
+
+    return error_set(
+        e, Q_NOT_FOUND,
+        "no backup is that old; the first moment that can be restored is %s: use --index %" PRIu64
+        "-%" PRIu64,
+        time_text(oldest->made_ms).text, oldest->index, oldest->term);
+}
+
+/* No entry is known to follow the one that was found. BACKUP is the newest up to it. */
+static int judge_end(const struct restore_source *s, const struct search *found,
+                     const struct catalog_entry *backup, enum restore_fit *ret_fit, struct error *e)
+{
+    const struct restore_reach reach = restore_source_reach(s, backup);
+    bool is_backup = backup->index == found->index;
+    bool has_log = archive_list_behind(&s->log, found->index - 1) != NULL;
+    bool log_follows = reach.hole_last != 0 && backup_up_to(s, reach.hole_last) == backup;
+
+    if (is_backup && backup->made_ms >= found->at_ms) {
+        *ret_fit = RESTORE_EXACT;
+    } else if (found->at_ms > env_wall_ms(s->env)) {
+        return error_set(
+            e, Q_INVALID,
+            "this time is in the future: it is %s now (without --at, the newest state is restored)",
+            time_text(env_wall_ms(s->env)).text);
+    } else if (is_backup && !log_follows && (!has_log || reach.hole_last == 0)) {
+        *ret_fit = has_log ? RESTORE_LOG_ENDS : RESTORE_BACKUP_ONLY;
+    } else if (reach.hole_last != 0) {
+        return refuse_hole(s, &reach, e);
+    } else {
+        *ret_fit = RESTORE_LOG_ENDS;
+    }
+    return 0;
+}
+
+static int find_time(const struct restore_source *s, uint64_t at_ms, struct restore_point *point,
+                     struct error *e)
+{
+    struct search found = {.at_ms = at_ms};
+
+    search_names(s, &found);
+    if (found.index == 0) {
+        return refuse_too_early(s, e);
+    }
+    if (search_entries(s, &found, e) != 0) {
+        return restore_point_advise(found.index, found.time_ms, e);
+    }
+    const struct catalog_entry *backup = backup_up_to(s, found.index);
+    point->index = found.index;
+    return backup == NULL || found.is_followed ? 0 : judge_end(s, &found, backup, &point->fit, e);
+}
+
+/* ---- the point ---- */
+
+static int find_backup(const struct restore_source *s, const struct restore_target *target,
+                       struct restore_point *ret_point, struct error *e)
+{
+    const struct catalog *catalog = s->backup->catalog;
+
+    for (unsigned i = catalog->count; i > 0; i--) {
+        const struct catalog_entry *entry = &catalog->entry[i - 1];
+
+        if (entry->index == target->index && (target->term == 0 || entry->term == target->term)) {
+            *ret_point = (struct restore_point){.index = entry->index, .backup = i - 1};
+            return 0;
+        }
+    }
+    return error_set(e, Q_NOT_FOUND,
+                     "%s holds no backup of index %" PRIu64 "%s (quorate backup list says which%s)", s->dir,
+                     target->index, target->term != 0 ? " and this term" : "",
+                     s->log.objects > 0 ? "; --before takes any index of the archived log" : "");
+}
+
+static uint64_t newest_index(const struct restore_source *s)
+{
+    uint64_t of_backups = backup_up_to(s, UINT64_MAX)->index;
+    uint64_t of_log = s->log.ranges > 0 ? s->log.range[s->log.ranges - 1].last : 0;
+
+    return of_log > of_backups ? of_log : of_backups;
+}
+
+/* If the newest backup up to the point does not lead there, no older one does. */
+static int choose_backup(const struct restore_source *s, struct restore_point *point, struct error *e)
+{
+    const struct catalog_entry *backup = backup_up_to(s, point->index);
+
+    if (backup == NULL) {
+        return refuse_too_early(s, e);
+    }
+    if (last_reached(s, backup) >= point->index) {
+        point->backup = (unsigned)(backup - s->backup->catalog->entry);
+        return 0;
+    }
+    const struct restore_reach reach = restore_source_reach(s, backup);
+    if (reach.hole_last != 0) {
+        return refuse_hole(s, &reach, e);
+    }
+    error_set(e, Q_NOT_FOUND, "backups and archived log end at index %" PRIu64, reach.index);
+    return restore_point_advise(reach.index, reach.time_ms, e);
+}
+
+int restore_point_find(const struct restore_source *s, const struct restore_target *target,
+                       struct restore_point *ret_point, struct error *e)
+{
+    struct restore_point point = {.fit = RESTORE_EXACT};
+    int rv = 0;
+
+    if (target->index != 0) {
+        return find_backup(s, target, ret_point, e);
+    }
+    if (backup_behind(s, 0) == NULL) {
+        return error_set(e, Q_NOT_FOUND, "%s holds no backup", s->dir);
+    }
+    if (target->at_ms != 0) {
+        rv = find_time(s, target->at_ms, &point, e);
+    } else {
+        point.index = target->before != 0 ? target->before - 1 : newest_index(s);
+    }
+    rv = rv == 0 ? choose_backup(s, &point, e) : rv;
+    if (rv == 0) {
+        *ret_point = point;
+    } else if (target->at_ms != 0) {
+        error_wrap(e, "cannot restore %s", time_text(target->at_ms).text);
+    }
+    return rv;
+}
+
+bool restore_point_older(const struct restore_source *s, struct restore_point *point)
+{
+    for (unsigned i = point->backup; i > 0; i--) {
+        const struct catalog_entry *backup = &s->backup->catalog->entry[i - 1];
+
+        if (!backup->damaged && last_reached(s, backup) >= point->index) {
+            point->backup = i - 1;
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,62 @@
+/* restore_point: the log index that a restore ends at, and how far each backup can be brought. It reads a
+ * directory of backups, and writes nothing. */
+#ifndef QUORATE_CLI_BACKUP_RESTORE_POINT_H
+#define QUORATE_CLI_BACKUP_RESTORE_POINT_H
+
+#include "node/backup_place.h"
+#include "snapshots/archive/archive.h"
+#include "snapshots/backup.h"
+
+/* A directory of backups, with the names of its archived log. */
+struct restore_source {
+    struct env *env;
+    const char *dir;
+    struct backup *backup;
+    struct archive_list log;
+};
+
+/* PLACE is kept. Errors: those of backup_open() and archive_list_read(). */
+int restore_source_open(const struct backup_place *place, enum backup_use use,
+                        struct restore_source *ret_source, struct error *e);
+void restore_source_close(struct restore_source *s); /* a zeroed one is fine */
+
+/* How far the archived log leads from a backup. */
+struct restore_reach {
+    uint64_t index, time_ms; /* of the last entry; the backup's own, if no log follows it */
+    uint64_t
+        hole_last; /* the entries from INDEX + 1 to this one are missing; 0: nothing is newer than INDEX */
+};
+/* BACKUP is of the source's catalog, and not damaged. */
+struct restore_reach restore_source_reach(const struct restore_source *s, const struct catalog_entry *backup);
+
+/* At most one of INDEX, BEFORE and AT_MS is not 0. None: the newest state. */
+struct restore_target {
+    uint64_t index, term; /* exactly this backup; TERM 0: any */
+    uint64_t before;      /* all entries before this index */
+    uint64_t at_ms;       /* all entries up to this Unix time */
+};
+
+/* How a point fits the time that was asked for. */
+enum restore_fit {
+    RESTORE_EXACT,
+    RESTORE_LOG_ENDS,    /* the archive ends before: nothing was written since, or it was not archived */
+    RESTORE_BACKUP_ONLY, /* the newest backup before that time, which no archived log follows */
+};
+
+struct restore_point {
+    uint64_t index;
+    enum restore_fit fit;
+    unsigned backup; /* the place in the catalog of the newest one that leads there */
+};
+
+/* Errors, with the nearest moment that can be restored: Q_NOT_FOUND no such backup, a target before the
+ * oldest backup, in a hole or behind the end; Q_INVALID a time in the future; those of
+ * archive_reader_next(). */
+int restore_point_find(const struct restore_source *s, const struct restore_target *target,
+                       struct restore_point *ret_point, struct error *e);
+/* Moves on to the next older backup that leads to the same index. False: there is none. */
+bool restore_point_older(const struct restore_source *s, struct restore_point *point);
+/* Adds to E that the entry INDEX of this time is the last that can be restored. Returns the code of E. */
+int restore_point_advise(uint64_t index, uint64_t time_ms, struct error *e);
+
+#endif

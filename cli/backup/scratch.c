@@ -1,0 +1,129 @@
+#include "cli/backup/scratch.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/object.h"
+#include "cli/common/args.h"
+
+enum { DIRS_OPEN = 8 };
+
+static const int endings[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
+enum { ENDINGS = sizeof endings / sizeof endings[0] };
+
+static volatile sig_atomic_t remover;       /* the id of the child; 0: there is none */
+static volatile sig_atomic_t remover_waits; /* until this end of a pipe is closed */
+
+static int remove_one(const char *path, UNUSED const struct stat *st, UNUSED int type, UNUSED struct FTW *at)
+{
+    remove(path);
+    return 0;
+}
+
+/* In a session of its own: a signal for the command's process group does not reach it. */
+static void run_remover(const char *dir, const int ends[2])
+{
+    char nothing;
+
+    setsid();
+    close(ends[1]);
+    while (read(ends[0], &nothing, 1) < 0 && errno == EINTR) {
+    }
+    nftw(dir, remove_one, DIRS_OPEN, FTW_DEPTH | FTW_PHYS);
+    _exit(0);
+}
+
+/* Safe in a signal handler. */
+void scratch_remove(void)
+{
+    if (remover != 0) {
+        close(remover_waits);
+        while (waitpid(remover, NULL, 0) < 0 && errno == EINTR) {
+        }
+        remover = 0;
+    }
+}
+
+static void on_ending(int number)
+{
+    scratch_remove();
+    raise(number);
+}
+
+/* So that the directory is gone when the shell goes on. A signal that is ignored stays so. */
+static void catch_endings(void)
+{
+    const struct sigaction once = {.sa_handler = on_ending, .sa_flags = (int)SA_RESETHAND};
+    struct sigaction now;
+
+    for (unsigned i = 0; i < ENDINGS; i++) {
+        if (sigaction(endings[i], NULL, &now) == 0 && now.sa_handler == SIG_DFL) {
+            sigaction(endings[i], &once, NULL);
+        }
+    }
+}
+
+static int start_remover(const char *dir, struct error *e)
+{
+    int ends[2];
+
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        return error_errno(e, errno, "cannot create a pipe");
+    }
+    pid_t child = fork();
+    if (child == 0) {
+        run_remover(dir, ends);
+    }
+    int rv = child > 0 ? 0 : error_errno(e, errno, "cannot start a process");
+    close(ends[0]);
+    if (rv != 0) {
+        close(ends[1]);
+        return rv;
+    }
+    remover_waits = ends[1];
+    remover = child;
+    catch_endings();
+    return 0;
+}
+
+static int make_in(const char *parent, char ret_dir[PATH_MAX], struct error *e)
+{
+    if (snprintf(ret_dir, PATH_MAX, "%s/quorate-restore-XXXXXX", parent) >= PATH_MAX) {
+        return error_set(e, Q_INVALID, "the directory's name is too long");
+    }
+    if (mkdtemp(ret_dir) == NULL) {
+        return error_errno(e, errno, "cannot write in %s", parent);
+    }
+    int rv = start_remover(ret_dir, e);
+    if (rv != 0) {
+        rmdir(ret_dir);
+    }
+    return rv;
+}
+
+static const char *temporary_dir(void)
+{
+    const char *set = args_variable("TMPDIR");
+
+    return set != NULL ? set : access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp"; /* often in memory */
+}
+
+int scratch_make(const char *parent, char ret_dir[PATH_MAX], struct error *e)
+{
+    sigset_t held, before;
+
+    sigemptyset(&held);
+    for (unsigned i = 0; i < ENDINGS; i++) {
+        sigaddset(&held, endings[i]);
+    }
+    pthread_sigmask(SIG_BLOCK, &held, &before); /* for the child, for ever */
+    int rv = make_in(parent != NULL ? parent : temporary_dir(), ret_dir, e);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return rv;
+}

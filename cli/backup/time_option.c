@@ -1,0 +1,184 @@
+#include "cli/backup/time_option.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <time.h>
+
+#include "cli/common/memory.h"
+#include "cli/common/progress.h"
+#include "cli/import/moment.h"
+
+enum { TEXT_MAX = 80, DATE_BYTES = sizeof "2026-03-05" - 1, DAY_MS = 86400 * 1000 };
+
+/* The year 10000. */
+static const double end_of_time_ms = 253402300800000.0;
+
+static const struct {
+    const char *names; /* each between blanks */
+    double ms;
+} units[] = {
+    {" ms ", 1},
+    {" s sec secs second seconds ", 1000},
+    {" m min mins minute minutes ", 60 * 1000},
+    {" h hour hours ", 3600 * 1000},
+    {" d day days ", DAY_MS},
+    {" w week weeks ", 7.0 * DAY_MS},
+};
+
+/* Digits, with or without a fraction. False: there are none. */
+static bool read_number(const char **p, double *ret_number)
+{
+    char *end;
+
+    if (!isdigit((unsigned char)**p)) {
+        return false;
+    }
+    *ret_number = strtod(*p, &end);
+    bool plain = (size_t)(end - *p) == strspn(*p, "0123456789.");
+    *p = end;
+    return plain;
+}
+
+/* "2h ago", "1 hour 30 minutes ago". */
+static bool read_ago(const char *p, uint64_t now_ms, double *ret_ms)
+{
+    char name[TEXT_MAX + 3];
+    double count;
+
+    *ret_ms = (double)now_ms;
+    while (read_number(&p, &count)) {
+        unsigned i = 0;
+        int n = 0;
+
+        p += strspn(p, " ");
+        while (isalpha((unsigned char)p[n])) {
+            n++;
+        }
+        snprintf(name, sizeof name, " %.*s ", n, p);
+        while (strcasestr(units[i].names, name) == NULL) {
+            if (++i == sizeof units / sizeof units[0]) {
+                return false;
+            }
+        }
+        *ret_ms -= count * units[i].ms;
+        p += n + (int)strspn(p + n, " ");
+        if (strcasecmp(p, "ago") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* TEXT as moment_read() takes it: a date for "today" and "yesterday", a time of day, and Z for UTC. */
+static void spell_out(const char *text, uint64_t now_ms, char ret_text[2 * TEXT_MAX])
+{
+    size_t day = strcspn(text, " "), n = strlen(text);
+    bool today = day == strlen("today") && strncasecmp(text, "today", day) == 0;
+    bool yesterday = day == strlen("yesterday") && strncasecmp(text, "yesterday", day) == 0;
+    struct time_text date = time_text(now_ms - (yesterday ? DAY_MS : 0));
+
+    if (!today && !yesterday) {
+        day = n < DATE_BYTES ? n : DATE_BYTES;
+        snprintf(date.text, sizeof date.text, "%.*s", (int)day, text);
+    }
+    const char *rest = text + day;
+    bool has_clock = rest[0] != '\0' && strchr("Tt ", rest[0]) != NULL && isdigit((unsigned char)rest[1]);
+    bool utc = n >= day + 3 && strcasecmp(text + n - 3, "UTC") == 0;
+    snprintf(ret_text, 2 * (size_t)TEXT_MAX, "%.*s%s%.*s%s", DATE_BYTES, date.text, has_clock ? "" : " 00:00",
+             (int)(n - day - (utc ? 3 : 0)), rest, utc ? "Z" : "");
+}
+
+static bool read_date(const char *text, uint64_t now_ms, double *ret_ms, bool *ret_has_zone)
+{
+    char whole[2 * TEXT_MAX];
+    struct moment m;
+
+    spell_out(text, now_ms, whole);
+    json_t *value = memory_or_end(json_string_nocheck(whole));
+    bool valid = moment_read(value, &m) && m.kind == MOMENT_TIME;
+    json_decref(value);
+    if (valid) {
+        *ret_ms = (double)m.whole * 1000 + (double)(int)(m.fraction * 1000 + 1e-7);
+        *ret_has_zone = strpbrk(whole + DATE_BYTES, "Zz+-") != NULL;
+    }
+    return valid;
+}
+
+static bool read_any(const char *text, uint64_t now_ms, double *ret_ms, bool *ret_has_zone)
+{
+    const char *p = text + 1;
+
+    *ret_has_zone = true;
+    if (strcasecmp(text, "now") == 0) {
+        *ret_ms = (double)now_ms;
+        return true;
+    }
+    if (text[0] == '@' && read_number(&p, ret_ms)) {
+        *ret_ms = *ret_ms * 1000 + 0.0005; /* 0.001 has no exact double */
+        return *p == '\0';
+    }
+    return read_ago(text, now_ms, ret_ms) || read_date(text, now_ms, ret_ms, ret_has_zone);
+}
+
+static const char *advice_for(const char *text)
+{
+    size_t digits = strspn(text, "0123456789");
+
+    if (digits > 0 && digits <= 2 && text[digits] == ':') {
+        return "it has no day: write \"today 14:03:10\" or \"2026-03-05 14:03:10\" (UTC)";
+    }
+    if (digits > 0 && text[digits] == '\0') {
+        return "a number is ambiguous: write @SECONDS for a Unix time, or a date such as 2026-03-05";
+    }
+    return "write \"2026-03-05 14:03:10\" (UTC), \"2026-03-05T15:03:10+01:00\", \"yesterday 18:00\" or \"2h "
+           "ago\"";
+}
+
+int time_option_read(const char *text, uint64_t now_ms, uint64_t *ret_ms, bool *ret_has_zone, struct error *e)
+{
+    double ms;
+
+    if (strlen(text) >= TEXT_MAX || !read_any(text, now_ms, &ms, ret_has_zone)) {
+        return error_set(e, Q_INVALID, "invalid time \"%.*s\": %s", TEXT_MAX, text, advice_for(text));
+    }
+    if (ms < 1 || ms >= end_of_time_ms) {
+        return error_set(e, Q_INVALID, "invalid time \"%s\": must be between the years 1970 and 9999", text);
+    }
+    *ret_ms = (uint64_t)ms;
+    return 0;
+}
+
+int time_option(const struct args *a, const char *name, uint64_t now_ms, uint64_t *ret_ms, struct error *e)
+{
+    bool has_zone = true;
+    struct tm local;
+    char zone[16];
+
+    *ret_ms = 0;
+    if (args_given(a, name) && time_option_read(args_text(a, name), now_ms, ret_ms, &has_zone, e) != 0) {
+        return error_wrap(e, "--%s", name);
+    }
+    time_t seconds = (time_t)(*ret_ms / 1000);
+    if (!has_zone && localtime_r(&seconds, &local) != NULL && local.tm_gmtoff != 0) {
+        strftime(zone, sizeof zone, "%z", &local);
+        progress_note("--%s has no time zone and means %s; for this machine's time add %s", name,
+                      time_text(*ret_ms).text, zone);
+    }
+    return 0;
+}
+
+struct time_text time_text(uint64_t unix_ms)
+{
+    struct time_text t;
+
+    clock_date(unix_ms, t.text);
+    size_t n = strlen(t.text);
+    if (n == 0) {
+        return (struct time_text){"an unknown time"};
+    }
+    snprintf(t.text + n - 1, sizeof t.text - n + 1, ".%03uZ", (unsigned)(unix_ms % 1000));
+    return t;
+}

@@ -1,0 +1,29 @@
+/* time_option: a point in time as an operator types it, and as commands print it back.
+ *
+ *     2026-03-05[ 14:03[:10[.25]]][Z | UTC | +01 | +0100 | +01:00]     T may stand for the blank
+ *     today, yesterday, each with or without [ 14:03[:10[.25]]][zone]
+ *     now, 90s ago, 10 minutes ago, 2h ago, 1 day ago
+ *     @1772719390[.25]                                                 Unix time
+ *
+ * A time without a zone is UTC, and a day without a time is its beginning. */
+#ifndef QUORATE_CLI_BACKUP_TIME_OPTION_H
+#define QUORATE_CLI_BACKUP_TIME_OPTION_H
+
+#include "cli/common/args.h"
+#include "cli/common/clock.h"
+
+/* RET_MS is Unix time, above 0. RET_HAS_ZONE: TEXT means the same in every time zone. Errors: Q_INVALID. */
+int time_option_read(const char *text, uint64_t now_ms, uint64_t *ret_ms, bool *ret_has_zone,
+                     struct error *e);
+/* The same for the option NAME; 0 if it is not given. Prints a note if the time has no zone and this
+ * machine's zone is not UTC. */
+int time_option(const struct args *a, const char *name, uint64_t now_ms, uint64_t *ret_ms, struct error *e);
+
+struct time_text {
+    char text[CLOCK_DATE_MAX];
+};
+
+/* "2026-03-05T14:03:10.250Z"; "an unknown time" for 0. */
+struct time_text time_text(uint64_t unix_ms);
+
+#endif
