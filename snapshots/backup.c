@@ -11,6 +11,39 @@
 #include "snapshots/chunks/sweep.h"
 #include "storage/sqlite/page_sum.h"
 
+static bool is_lockless(const struct backup *b)
+{
+    return b->env->ops->lockless;
+}
+
+/* A prune of an object store reads no chunk, and so would remove the bases of differences. A directory of an
+ * earlier release that was copied there has such chunks. */
+static int ensure_whole_chunks(struct backup *b, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    struct env_file *mark = NULL;
+    int rv = whole_file_path(b->dir, "whole", path, e);
+
+    rv = rv == 0 ? env_open(b->env, path, 0, &mark, e) : rv;
+    env_close(b->env, mark);
+    if (rv != Q_NOT_FOUND) {
+        return rv;
+    }
+    rv = rebase_all(b->chunks, e);
+    rv = rv == 0 ? whole_file_write(b->env, b->dir, "whole", NULL, 0, e) : rv;
+    return rv == 0 ? env_sync_dir(b->env, b->dir, e) : rv;
+}
+
+static int open_lockless(struct backup *b, bool reads, struct error *e)
+{
+    int rv = reads ? 0 : env_make_dir(b->env, b->dir, e);
+
+    rv = rv == 0 ? catalog_open(b->env, b->dir, reads, &b->catalog, e) : rv;
+    rv = rv == 0 ? chunk_store_open(b->env, b->dir, reads, &b->chunks, e) : rv;
+    b->claims = (struct claims){.env = b->env, .dir = b->dir, .store = b->chunks};
+    return rv == 0 && !reads ? ensure_whole_chunks(b, e) : rv;
+}
+
 static int open_dir(struct backup *b, const char *dir, bool reads, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
@@ -51,11 +84,12 @@ int backup_open(struct env *env, const char *dir, enum backup_use use, struct ba
     }
     b->env = env;
     buf_init(&b->encoded, CHUNK_ENCODED_MAX);
-    if (open_dir(b, dir, use == BACKUP_READ, e) != 0) {
+    snprintf(b->dir, sizeof b->dir, "%s", dir);
+    if ((is_lockless(b) ? open_lockless(b, use == BACKUP_READ, e)
+                        : open_dir(b, dir, use == BACKUP_READ, e)) != 0) {
         backup_close(b);
         return error_wrap(e, "backup directory %s", dir);
     }
-    snprintf(b->dir, sizeof b->dir, "%s", dir);
     *ret_backup = b;
     return 0;
 }
@@ -73,6 +107,7 @@ void backup_close(struct backup *b)
         /* If this one was broken off, the next need not get again what is here. */
         chunk_store_sync(b->chunks, NULL);
     }
+    claims_drop(&b->claims);
     chunk_store_close(b->chunks);
     env_close(b->env, b->lock);
     free(b);
@@ -89,9 +124,14 @@ static int load_before(struct backup *b, struct error *e)
     while (i > 0 && b->catalog->entry[i - 1].damaged) {
         i--;
     }
-    return i == 0 ? 0
-                  : catalog_load(b->catalog, b->catalog->entry[i - 1].index, b->catalog->entry[i - 1].term,
-                                 &b->before, e);
+    if (i == 0) {
+        return 0;
+    }
+    const struct catalog_entry *newest = &b->catalog->entry[i - 1];
+    int rv = catalog_load(b->catalog, newest->index, newest->term, &b->before, e);
+    /* Another process has made a newer one since this one opened the directory, and has pruned. */
+    rv = rv == Q_NOT_FOUND ? catalog_read_newest(b->env, b->dir, &b->before, e) : rv;
+    return rv == Q_NOT_FOUND ? 0 : rv;
 }
 
 /* E says that the backups are those of another cluster. The directory that is proposed needs no new rights.
@@ -160,7 +200,7 @@ static int check_new(struct backup *b, const struct manifest *m, struct error *e
         return 0;
     }
     if (catalog_load(b->catalog, m->index, m->term, &there, e) != 0) {
-        return (int)e->code;
+        return e->code == Q_NOT_FOUND ? 0 : (int)e->code;
     }
     bool same = memcmp(there.digest, m->digest, sizeof m->digest) == 0;
     uint32_t first = 0;
@@ -182,7 +222,12 @@ int backup_begin(struct backup *b, const struct manifest *m, struct error *e)
 {
     int rv = backup_check_cluster(b, m->cluster_id, e);
 
-    rv = rv == 0 ? drop_broken(b, m, e) : rv;
+    if (rv == 0 && is_lockless(b)) {
+        rv = chunk_store_sync(b->chunks, e); /* what an earlier attempt has put */
+        rv = rv == 0 ? claims_keep(&b->claims, m, e) : rv;
+    } else if (rv == 0) {
+        rv = drop_broken(b, m, e);
+    }
     rv = rv == 0 ? check_new(b, m, e) : rv;
     if (rv != 0) {
         return rv;
@@ -216,7 +261,8 @@ bool backup_base_sums(struct backup *b, uint32_t chunk, uint8_t ret_sums[DELTA_S
 {
     size_t n;
 
-    if (chunk >= b->manifest.chunks || load_base(b, chunk, &n, NULL) != 0) {
+    /* A base from an object store costs more than the whole chunk from a node. */
+    if (is_lockless(b) || chunk >= b->manifest.chunks || load_base(b, chunk, &n, NULL) != 0) {
         return false;
     }
     delta_sums(b->base, n, &b->manifest.chunk[chunk], ret_sums);
@@ -256,6 +302,28 @@ int backup_put(struct backup *b, uint32_t chunk, bool is_delta, const void *p, s
     return rv;
 }
 
+/* The listing also finds what the store's own rules, or an operator, have removed. If the claim is gone after
+ * the manifest was written, a prune may have missed both. */
+static int commit_lockless(struct backup *b, struct error *e)
+{
+    uint32_t chunk;
+    int rv = chunk_store_list(b->chunks, e);
+
+    rv = rv == 0 ? claims_check(&b->claims, e) : rv;
+    if (rv == 0 && backup_missing(b, 0, &chunk)) {
+        return error_set(e, Q_BUSY, "chunk %" PRIu32 " was removed from the object store meanwhile", chunk);
+    }
+    if (rv != 0 || (rv = catalog_save(b->catalog, &b->manifest, e)) != 0) {
+        return rv;
+    }
+    rv = claims_check(&b->claims, e);
+    if (rv == Q_BUSY && catalog_remove(b->catalog, b->manifest.index, b->manifest.term, e) != 0) {
+        return (int)e->code;
+    }
+    claims_drop(&b->claims);
+    return rv;
+}
+
 int backup_commit(struct backup *b, struct error *e)
 {
     uint32_t chunk;
@@ -265,7 +333,10 @@ int backup_commit(struct backup *b, struct error *e)
                          chunk, b->manifest.index, b->manifest.term);
     }
     int rv = chunk_store_sync(b->chunks, e);
-    return rv == 0 ? catalog_save(b->catalog, &b->manifest, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return is_lockless(b) ? commit_lockless(b, e) : catalog_save(b->catalog, &b->manifest, e);
 }
 
 /* ---- removing some ---- */
@@ -333,8 +404,8 @@ static int rebase(struct backup *b, const struct backup_prune *prune, struct err
     return rebase_end(&rebase, rv, e);
 }
 
-/* Leaves only the chunks that backups name. On a full disk it takes turns: each sweep makes room for more. */
-static int remove_unnamed(struct backup *b, struct backup_prune *prune, struct error *e)
+/* On a full disk it takes turns: each sweep makes room for more. */
+static int rebase_and_sweep(struct backup *b, struct backup_prune *prune, struct error *e)
 {
     uint64_t removed;
     int rv;
@@ -347,7 +418,17 @@ static int remove_unnamed(struct backup *b, struct backup_prune *prune, struct e
             rv = swept != 0 ? swept : rv;
         }
     } while (rv == Q_NO_SPACE && prune->chunks > removed);
-    rv = rv == 0 ? chunk_store_sync(b->chunks, e) : rv;
+    return rv == 0 ? chunk_store_sync(b->chunks, e) : rv;
+}
+
+/* Leaves only the chunks that backups name. */
+static int remove_unnamed(struct backup *b, struct backup_prune *prune, struct error *e)
+{
+    const struct catalog *catalog = b->catalog;
+    uint64_t newest = catalog->count > 0 ? catalog->entry[catalog->count - 1].index : 0;
+    int rv = is_lockless(b) ? claims_sweep(&b->claims, prune->purge ? newest : 0, &prune->chunks, e)
+                            : rebase_and_sweep(b, prune, e);
+
     return rv == 0 ? 0 : error_wrap(e, "data of removed backups is left until a prune succeeds");
 }
 
@@ -365,6 +446,9 @@ bool backup_make_room(struct backup *b)
 {
     struct backup_prune prune = {.chunks = 0};
 
+    if (is_lockless(b)) {
+        return false;
+    }
     return count_damaged(b) == 0 && sweep(b, &prune, NULL) == 0 && prune.chunks > 0;
 }
 
@@ -470,6 +554,9 @@ static bool is_unreadable(struct run *r, const struct chunk_name *name)
 
 static bool is_damage(struct run *r, const struct chunk_name *name, int rv)
 {
+    if (chunk_store_is_away(r->backup->chunks, rv)) {
+        return false;
+    }
     return rv == Q_CORRUPT || rv == Q_NOT_FOUND || rv == Q_TOO_BIG || (rv == Q_IO && is_unreadable(r, name));
 }
 
@@ -497,8 +584,26 @@ static int remove_chunk(struct run *r, const struct chunk_name *name, struct err
     bool there = chunk_store_bytes(chunks, name, &bytes, NULL) != Q_NOT_FOUND;
     int rv = chunk_store_remove(chunks, name, e);
 
+    rv = rv == 0 ? chunk_store_sync(chunks, e) : rv;
     r->verify->chunks_removed += rv == 0 && there;
     return rv;
+}
+
+static bool was_seen(const struct run *r, const struct manifest *m, uint32_t i)
+{
+    return i < r->last.manifest.chunks && chunk_name_equal(&r->last.manifest.chunk[i], &m->chunk[i]);
+}
+
+/* Expects the next chunk at or behind FROM that has to be read. Returns the place behind it. */
+static uint32_t expect_next(const struct run *r, const struct manifest *m, uint32_t from)
+{
+    while (from < m->chunks && was_seen(r, m, from)) {
+        from++;
+    }
+    if (from < m->chunks) {
+        chunk_store_expect(r->backup->chunks, &m->chunk[from++]);
+    }
+    return from;
 }
 
 /* *RET_BAD: it is damaged, and that has been told. */
@@ -508,7 +613,7 @@ static int look_at_chunk(struct run *r, const struct catalog_entry *entry, const
     struct error what;
     char name[CHUNK_HEX];
 
-    if (i < r->last.manifest.chunks && chunk_name_equal(&r->last.manifest.chunk[i], &m->chunk[i])) {
+    if (was_seen(r, m, i)) {
         *ret_bad = r->last.bad[i];
         return 0;
     }
@@ -532,9 +637,14 @@ static int look_at(struct run *r, const struct catalog_entry *entry, const struc
                    struct error *e)
 {
     unsigned damaged = 0;
+    uint32_t expected = 0;
     int rv = 0;
 
+    for (unsigned i = 0; i < CHUNK_STORE_AHEAD; i++) {
+        expected = expect_next(r, m, expected);
+    }
     for (uint32_t i = 0; rv == 0 && !r->pruned && i < m->chunks; i++) {
+        expected = was_seen(r, m, i) ? expected : expect_next(r, m, expected);
         rv = look_at_chunk(r, entry, m, i, &bad[i], e);
         damaged += bad[i];
         r->bytes_done += manifest_chunk_bytes(m, i);
@@ -558,7 +668,7 @@ static int verify_one(struct run *r, const struct catalog_entry *entry, struct e
     if (rv == Q_NOT_FOUND && was_pruned(r, entry)) {
         return 0;
     }
-    if (rv == Q_CORRUPT || rv == Q_MISMATCH || rv == Q_TOO_BIG || rv == Q_IO) {
+    if (rv == Q_CORRUPT || rv == Q_MISMATCH || rv == Q_TOO_BIG || (rv == Q_IO && !is_lockless(r->backup))) {
         backup_tell(r, entry, &what);
         backup_judge(r, entry, false);
         return 0;

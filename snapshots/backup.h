@@ -5,6 +5,8 @@
  *     DIR/chunks      chunk_store.h
  *     DIR/manifests   catalog.h
  *     DIR/log         archive/archive.h
+ *     DIR/claims      claims.h: in an object store (env_ops.lockless), in place of the lock
+ *     DIR/whole       in an object store: an empty file, which says that no chunk is a difference
  *
  * A backup is there when its manifest is, which is written last, when all its chunks are durable; it goes
  * when its manifest goes, first of all. What lies between is chunks that no manifest names: the next backup
@@ -20,6 +22,7 @@
 #include "snapshots/catalog.h"
 #include "snapshots/chunks/chunk_store.h"
 #include "snapshots/chunks/delta.h"
+#include "snapshots/claims.h"
 
 struct backup_totals {
     uint32_t chunks_all, chunks_new; /* of the manifest; put since backup_begin() */
@@ -34,7 +37,8 @@ struct backup {
     /* Private. */
     struct env *env;
     char dir[WHOLE_FILE_PATH_MAX];
-    struct env_file *lock;    /* NULL: it only reads */
+    struct env_file *lock; /* NULL: it only reads, or there are no locks */
+    struct claims claims;
     struct manifest manifest; /* of the backup that is being made */
     struct manifest before;   /* the newest whole one when it was begun; no chunks: there is none */
     struct buf encoded;
@@ -61,7 +65,7 @@ int backup_check_cluster(struct backup *b, const uint8_t cluster_id[MANIFEST_CLU
  * counts. Opens each chunk of M that is here: one that is a difference to a lost one is removed, and missing
  * again. Errors: Q_MISMATCH the backups that are there are of another cluster; Q_CONFLICT this one is there
  * already, with all its chunks (one that lacks some is completed); Q_CORRUPT, Q_IO what is there cannot be
- * read; Q_NOMEM. */
+ * read; Q_BUSY as claims_keep(); Q_NOMEM. */
 int backup_begin(struct backup *b, const struct manifest *m, struct error *e);
 /* The first chunk at or behind FROM that is not here; false when there is none. */
 bool backup_missing(const struct backup *b, uint32_t from, uint32_t *ret_chunk);
@@ -72,7 +76,8 @@ int backup_put(struct backup *b, uint32_t chunk, bool is_delta, const void *p, s
 /* What a delta of CHUNK (delta.h) may be made against: the sums of the one that the backup before has in its
  * place. False: there is none, or it is damaged; the whole chunk is wanted. */
 bool backup_base_sums(struct backup *b, uint32_t chunk, uint8_t ret_sums[DELTA_SUMS_BYTES]);
-/* The backup is there, and durable. Errors: Q_CONFLICT a chunk is missing; Q_NO_SPACE, Q_IO. */
+/* The backup is there, and durable. Errors: Q_CONFLICT a chunk is missing; Q_BUSY without locks, another
+ * process has removed one: begin again; Q_NO_SPACE, Q_IO. */
 int backup_commit(struct backup *b, struct error *e);
 /* After Q_NO_SPACE: removes the chunks that neither a backup nor the one that was begun names, as attempts
  * leave that were broken off. True: some have gone; go on with what is missing now, from chunk 0 on. */
@@ -95,7 +100,7 @@ struct backup_prune {
     unsigned backups;       /* that were removed */
     unsigned kept;          /* that are left */
     unsigned damaged;       /* manifests among them: chunks were not looked at */
-    uint64_t chunks, bytes; /* that were removed */
+    uint64_t chunks, bytes; /* that were removed; BYTES stays 0 in an object store */
     uint64_t log_objects;   /* of the archive, that were removed */
 };
 /* Afterwards the directory durably has only the chunks that the remaining backups name (chunks/rebase.h),

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { READ_AHEAD = 16 };
+
 static void file_name(uint64_t index, uint64_t term, char ret_name[CATALOG_FILE_MAX])
 {
     snprintf(ret_name, CATALOG_FILE_MAX, "%" PRIu64 "-%" PRIu64 ".manifest", index, term);
@@ -106,8 +108,43 @@ static bool see(void *ctx, const char *name)
     return true;
 }
 
-/* Lists first, reads then. Only what has nothing to do with the one manifest ends it. */
-static int read_all(struct catalog *c, bool reads, struct error *e)
+static void expect_manifest(const struct catalog *c, const struct catalog_entry *entry)
+{
+    char name[CATALOG_FILE_MAX], path[WHOLE_FILE_PATH_MAX];
+    file_name(entry->index, entry->term, name);
+    if (whole_file_path(c->dir, name, path, NULL) == 0) {
+        env_expect(c->env, path);
+    }
+}
+
+/* Whether RC, of loading a manifest, has nothing to do with that manifest. */
+static bool is_general(const struct catalog *c, int rc)
+{
+    return rc == Q_NOMEM || rc == Q_CLOSED || (rc == Q_IO && c->env->ops->lockless);
+}
+
+/* Fills ENTRY. Errors: a general one; Q_NOT_FOUND: it is gone. */
+static int read_entry(struct catalog *c, struct catalog_entry *entry, struct error *e)
+{
+    struct manifest m;
+    struct error why;
+    int rc = catalog_load(c, entry->index, entry->term, &m, &why);
+    if (is_general(c, rc)) {
+        return error_copy(e, &why);
+    }
+    if (rc != 0) {
+        entry->damaged = true;
+        return rc == Q_NOT_FOUND ? rc : 0;
+    }
+    *entry = catalog_entry_of(&m);
+    if (c->each != NULL) {
+        c->each(c->ctx, &m);
+    }
+    manifest_close(&m);
+    return 0;
+}
+
+static int list_names(struct catalog *c, bool reads, struct error *e)
 {
     c->e = e;
     int rc = dir_list(c->env, c->dir, reads, see, c, e);
@@ -116,21 +153,56 @@ static int read_all(struct catalog *c, bool reads, struct error *e)
     if (rc == 0 && c->count > 0) {
         qsort(c->entry, c->count, sizeof *c->entry, by_index);
     }
+    return rc;
+}
+
+static int read_all(struct catalog *c, bool reads, struct error *e)
+{
+    unsigned expected = 0, kept = 0;
+    int rc = list_names(c, reads, e);
     for (unsigned i = 0; rc == 0 && i < c->count; i++) {
-        struct catalog_entry *entry = &c->entry[i];
-        struct manifest m;
-        struct error why;
-        int loaded = catalog_load(c, entry->index, entry->term, &m, &why);
-        if (loaded == 0) {
-            *entry = catalog_entry_of(&m);
-            manifest_close(&m);
-        } else if (loaded == Q_NOMEM || loaded == Q_CLOSED) {
-            rc = error_copy(e, &why);
-        } else {
-            entry->damaged = true;
+        for (; expected < c->count && expected < i + READ_AHEAD; expected++) {
+            expect_manifest(c, &c->entry[expected]);
+        }
+        rc = read_entry(c, &c->entry[i], e);
+        c->entry[kept] = c->entry[i];
+        kept += rc == 0;
+        rc = rc == Q_NOT_FOUND ? 0 : rc;
+    }
+    c->count = kept;
+    return rc;
+}
+
+int catalog_each(struct env *env, const char *dir, void (*each)(void *ctx, const struct manifest *m),
+                 void *ctx, struct error *e)
+{
+    struct catalog c = {.env = env, .each = each, .ctx = ctx};
+    int rc = whole_file_path(dir, "manifests", c.dir, e);
+    rc = rc == 0 ? read_all(&c, true, e) : rc;
+    for (unsigned i = 0; rc == 0 && i < c.count; i++) {
+        if (c.entry[i].damaged) {
+            rc = error_set(e, Q_CORRUPT, "the manifest of backup %" PRIu64 "-%" PRIu64 " is damaged",
+                           c.entry[i].index, c.entry[i].term);
         }
     }
+    free(c.entry);
     return rc;
+}
+
+int catalog_read_newest(struct env *env, const char *dir, struct manifest *ret_m, struct error *e)
+{
+    struct catalog c = {.env = env};
+    bool found = false;
+    int rc = whole_file_path(dir, "manifests", c.dir, e);
+    rc = rc == 0 ? list_names(&c, true, e) : rc;
+    for (unsigned i = c.count; rc == 0 && !found && i > 0; i--) {
+        struct error why;
+        int loaded = catalog_load(&c, c.entry[i - 1].index, c.entry[i - 1].term, ret_m, &why);
+        found = loaded == 0;
+        rc = is_general(&c, loaded) ? error_copy(e, &why) : 0;
+    }
+    free(c.entry);
+    return rc == 0 && !found ? error_set(e, Q_NOT_FOUND, "%s holds no backups", dir) : rc;
 }
 
 int catalog_open(struct env *env, const char *dir, bool reads, struct catalog **ret_catalog, struct error *e)
@@ -165,9 +237,13 @@ const struct catalog_entry *catalog_find(const struct catalog *c, uint64_t index
 
 bool catalog_is_there(const struct catalog *c, uint64_t index, uint64_t term)
 {
-    char name[CATALOG_FILE_MAX];
+    char name[CATALOG_FILE_MAX], path[WHOLE_FILE_PATH_MAX];
+    struct env_file *file = NULL;
     file_name(index, term, name);
-    return whole_file_is_there(c->env, c->dir, name);
+    int rc = whole_file_path(c->dir, name, path, NULL);
+    rc = rc == 0 ? env_open(c->env, path, 0, &file, NULL) : rc;
+    env_close(c->env, file);
+    return rc != Q_NOT_FOUND;
 }
 
 int catalog_read(struct env *env, const char *dir, uint64_t index, uint64_t term, struct buf *ret_bytes,

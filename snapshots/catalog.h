@@ -29,6 +29,8 @@ struct catalog {
     size_t room;
     struct error *e; /* of the open that is running: the first failure of a listed name */
     int failed;
+    void (*each)(void *ctx, const struct manifest *m); /* of catalog_each(); else NULL */
+    void *ctx;
 };
 
 /* False: TEXT is not the name of a manifest's file. */
@@ -37,16 +39,20 @@ bool catalog_parse_name(const char *text, uint64_t *ret_index, uint64_t *ret_ter
 struct catalog_entry catalog_entry_of(const struct manifest *m);
 
 /* Makes DIR/manifests if need be (DIR exists), removes what a crash left half written, and reads all
- * manifests once. A damaged one is listed as such. READS: only reads, while another process may write:
- * nothing is made or removed. Errors: Q_NOT_FOUND READS, and there is no DIR/manifests; Q_IO, Q_NOMEM,
- * Q_NO_SPACE. */
+ * manifests once. A damaged one is listed as such, one that another process has removed meanwhile is not.
+ * READS: only reads, while another process may write: nothing is made or removed. Errors: Q_NOT_FOUND READS,
+ * and there is no DIR/manifests; Q_IO, Q_NOMEM, Q_NO_SPACE. */
 int catalog_open(struct env *env, const char *dir, bool reads, struct catalog **ret_catalog, struct error *e);
 void catalog_close(struct catalog *c); /* NULL is fine */
+/* Calls EACH for every manifest that DIR has now; M is borrowed. Errors: Q_CORRUPT one is damaged; as
+ * catalog_open(). */
+int catalog_each(struct env *env, const char *dir, void (*each)(void *ctx, const struct manifest *m),
+                 void *ctx, struct error *e);
 
 /* NULL if there is none. Borrowed until the next save or remove. */
 const struct catalog_entry *catalog_find(const struct catalog *c, uint64_t index, uint64_t term);
 
-/* Whether its file is there now: another process may have removed it since it was listed. */
+/* False if its file is known to be gone: another process may have removed it since it was listed. */
 bool catalog_is_there(const struct catalog *c, uint64_t index, uint64_t term);
 
 /* RET_M is the caller's to manifest_close(). Errors: Q_NOT_FOUND; Q_CORRUPT, Q_MISMATCH, Q_TOO_BIG as
@@ -56,6 +62,9 @@ int catalog_load(struct catalog *c, uint64_t index, uint64_t term, struct manife
  * gets the file's bytes. */
 int catalog_read(struct env *env, const char *dir, uint64_t index, uint64_t term, struct buf *ret_bytes,
                  struct manifest *ret_m, struct error *e);
+/* The newest manifest of DIR that is not damaged; reads no older one. Errors: Q_NOT_FOUND there is none;
+ * Q_IO, Q_NOMEM. */
+int catalog_read_newest(struct env *env, const char *dir, struct manifest *ret_m, struct error *e);
 /* Durable when it returns; fills M's hash. Replaces one of the same index and term. Its chunks were made
  * durable before. Errors: as manifest_encode(); Q_NO_SPACE, Q_IO. */
 int catalog_save(struct catalog *c, struct manifest *m, struct error *e);

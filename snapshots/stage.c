@@ -176,23 +176,29 @@ static bool holds(struct stage *s, struct env_file *file, uint32_t chunk)
     return chunk_name_equal(&name, &s->manifest.chunk[chunk]);
 }
 
-/* Whether the store has the chunk, in PLAIN then. One that is damaged or lost goes: it is written anew when
- * it is taken or put again. */
-static bool is_stored(struct stage *s, uint32_t chunk, size_t *ret_n)
+/* The store's chunk, into PLAIN. Q_NOT_FOUND: it has none. One that is damaged or lost goes: it is written
+ * anew when it is taken or put again. */
+static int read_stored(struct stage *s, uint32_t chunk, size_t *ret_n, struct error *e)
 {
     const struct chunk_name *name = &s->manifest.chunk[chunk];
-    struct error damage;
+    struct error why;
     if (s->store == NULL || !chunk_store_has(s->store, name)) {
-        return false;
+        return Q_NOT_FOUND;
     }
-    int rc = chunk_store_get(s->store, name, &s->encoded, &damage);
+    for (; s->expected < s->manifest.chunks && s->expected < chunk + CHUNK_STORE_AHEAD; s->expected++) {
+        chunk_store_expect(s->store, &s->manifest.chunk[s->expected]);
+    }
+    int rc = chunk_store_get(s->store, name, &s->encoded, &why);
+    if (rc == Q_CLOSED || chunk_store_is_away(s->store, rc)) {
+        return error_copy(e, &why);
+    }
     if (rc == 0) {
-        rc = chunk_decode(s->encoded.data, s->encoded.len, name, s->plain, ret_n, &damage);
+        rc = chunk_decode(s->encoded.data, s->encoded.len, name, s->plain, ret_n, &why);
     }
     if (rc == Q_CORRUPT || rc == Q_NOT_FOUND || rc == Q_IO) {
-        chunk_store_remove(s->store, name, &damage);
+        chunk_store_remove(s->store, name, &why);
     }
-    return rc == 0;
+    return rc == 0 ? 0 : Q_NOT_FOUND;
 }
 
 static int scan(struct stage *s, uint32_t chunk, struct error *e)
@@ -202,8 +208,9 @@ static int scan(struct stage *s, uint32_t chunk, struct error *e)
         return 0;
     }
     bool staged = holds(s, s->file, chunk);
-    if (!staged && (s->own == NULL || !holds(s, s->own, chunk)) && !is_stored(s, chunk, &n)) {
-        return 0;
+    int rc = staged || (s->own != NULL && holds(s, s->own, chunk)) ? 0 : read_stored(s, chunk, &n, e);
+    if (rc != 0) {
+        return rc == Q_NOT_FOUND ? 0 : rc;
     }
     return accept(s, chunk, n, false, e);
 }

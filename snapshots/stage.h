@@ -58,7 +58,7 @@ struct stage {
     char stage[WHOLE_FILE_PATH_MAX], path[WHOLE_FILE_PATH_MAX]; /* the directory, and the file in it */
     struct env_file *file, *own;                                /* OWN may be NULL */
     uint8_t *state;                                             /* of each chunk */
-    uint32_t scanned, verified;                                 /* chunks before this one are */
+    uint32_t scanned, expected, verified;                       /* chunks before this one are */
     uint32_t unsynced[STAGE_SYNC_CHUNKS];                       /* written since the last sync */
     unsigned unsynced_count;
     struct buf encoded;

@@ -18,12 +18,15 @@ static bool see(void *ctx, const char *text)
     return true;
 }
 
-static int chunk_store_list(struct chunk_store *s, struct error *e)
+int chunk_store_list(struct chunk_store *s, struct error *e)
 {
+    name_set_close(&s->names);
     s->e = e;
+    s->failed = 0;
     int rc = dir_list(s->env, s->dir, s->reads, see, s, e);
     s->e = NULL;
     rc = s->reads && rc == Q_NOT_FOUND ? 0 : rc;
+    s->listed = rc == 0 && s->failed == 0;
     return rc != 0 ? rc : s->failed;
 }
 
@@ -38,7 +41,9 @@ int chunk_store_open(struct env *env, const char *dir, bool reads, struct chunk_
     s->reads = reads;
     s->unsynced = !reads;
     int rc = whole_file_path(dir, "chunks", s->dir, e);
-    if (rc != 0 || (!reads && (rc = dir_make(env, s->dir, e)) != 0) || (rc = chunk_store_list(s, e)) != 0) {
+    rc = rc == 0 && !reads ? dir_make(env, s->dir, e) : rc;
+    rc = rc == 0 && !env->ops->lockless ? chunk_store_list(s, e) : rc;
+    if (rc != 0) {
         chunk_store_close(s);
         return rc;
     }
@@ -94,7 +99,7 @@ void chunk_store_close(struct chunk_store *s)
 
 bool chunk_store_has(const struct chunk_store *s, const struct chunk_name *name)
 {
-    return name_set_has(&s->names, name);
+    return !s->listed || name_set_has(&s->names, name);
 }
 
 static int put_chunk_store(struct chunk_store *s, const struct chunk_name *name, const void *bytes, size_t n,
@@ -257,6 +262,20 @@ int chunk_store_get(struct chunk_store *s, const struct chunk_name *name, struct
         rc = rc == 0 ? read_chunk(s->env, s->dir, name, 0, ret_encoded, e) : rc;
     }
     return rc;
+}
+
+void chunk_store_expect(const struct chunk_store *s, const struct chunk_name *name)
+{
+    char text[CHUNK_HEX], path[WHOLE_FILE_PATH_MAX];
+    chunk_name_text(name, text);
+    if (whole_file_path(s->dir, text, path, NULL) == 0) {
+        env_expect(s->env, path);
+    }
+}
+
+bool chunk_store_is_away(const struct chunk_store *s, int rc)
+{
+    return rc == Q_IO && s->env->ops->lockless;
 }
 
 int chunk_store_read(struct env *env, const char *dir, const struct chunk_name *name, struct buf *ret_encoded,

@@ -14,11 +14,12 @@
 #include "base/whole_file.h"
 #include "snapshots/chunks/name_set.h"
 
-enum { CHUNK_STORE_WAITING = 32 };
+enum { CHUNK_STORE_WAITING = 32, CHUNK_STORE_AHEAD = 32 };
 
 struct chunk_store {
     /* To be read. */
     struct name_set names;
+    bool listed; /* else NAMES is empty, and the store is taken to have every chunk */
     /* Private. */
     struct env *env;
     char dir[WHOLE_FILE_PATH_MAX];
@@ -36,10 +37,13 @@ struct chunk_store {
 
 /* Makes DIR/chunks if need be (DIR exists), removes what a crash left half written, lists the names. READS:
  * only reads, while another process may write: nothing is made, removed or synced, and nothing may be put;
- * without DIR/chunks there are no chunks. Errors: Q_IO, Q_NOMEM, Q_NO_SPACE, Q_TOO_BIG. */
+ * without DIR/chunks there are no chunks. An object store (env_ops.lockless) is not listed yet. Errors: Q_IO,
+ * Q_NOMEM, Q_NO_SPACE, Q_TOO_BIG. */
 int chunk_store_open(struct env *env, const char *dir, bool reads, struct chunk_store **ret_store,
                      struct error *e);
 void chunk_store_close(struct chunk_store *s); /* NULL is fine */
+/* Lists the names again; no chunk waits for chunk_store_sync(). Errors: as chunk_store_open(). */
+int chunk_store_list(struct chunk_store *s, struct error *e);
 
 bool chunk_store_has(const struct chunk_store *s, const struct chunk_name *name);
 /* ENCODED was made by chunk_encode(), or has passed chunk_decode(). Does nothing if the name is there. Files
@@ -57,7 +61,11 @@ int chunk_store_sync(struct chunk_store *s, struct error *e);
  * is a difference to is damaged or gone; Q_IO, Q_NOMEM. */
 int chunk_store_get(struct chunk_store *s, const struct chunk_name *name, struct buf *ret_encoded,
                     struct error *e);
-/* The same from DIR without an object, beside one that another thread uses. */
+/* The chunk is read soon, after those that were expected before it; CHUNK_STORE_AHEAD of them are enough. */
+void chunk_store_expect(const struct chunk_store *s, const struct chunk_name *name);
+/* Whether RC, of reading a chunk, says that an object store did not serve the request: that is no damage. */
+bool chunk_store_is_away(const struct chunk_store *s, int rc);
+/* As chunk_store_get(), from DIR without an object, beside one that another thread uses. */
 int chunk_store_read(struct env *env, const char *dir, const struct chunk_name *name, struct buf *ret_encoded,
                      struct error *e);
 /* Whether RC, of reading a chunk or a manifest that is kept, says that it is damaged, lost or unreadable: the

@@ -75,6 +75,19 @@ int name_set_add(struct name_set *s, const struct chunk_name *name, struct error
     return 0;
 }
 
+int name_set_copy(const struct name_set *s, struct name_set *ret_copy, struct error *e)
+{
+    struct name_set copy = *s;
+    if (s->slots > 0) {
+        if ((copy.slot = malloc(s->slots * sizeof *s->slot)) == NULL) {
+            return error_set(e, Q_NOMEM, "out of memory for a set of %zu chunk names", s->count);
+        }
+        memcpy(copy.slot, s->slot, s->slots * sizeof *s->slot);
+    }
+    *ret_copy = copy;
+    return 0;
+}
+
 /* Those behind it that would not be found any more across the gap move up. */
 void name_set_remove(struct name_set *s, const struct chunk_name *name)
 {

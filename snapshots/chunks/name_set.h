@@ -15,6 +15,8 @@ void name_set_close(struct name_set *s);
 bool name_set_has(const struct name_set *s, const struct chunk_name *name);
 /* Adding one that is there does nothing. Errors: Q_NOMEM; Q_INVALID the name of zeros, which nothing has. */
 int name_set_add(struct name_set *s, const struct chunk_name *name, struct error *e);
+/* RET_COPY is the caller's to close. Q_NOMEM. */
+int name_set_copy(const struct name_set *s, struct name_set *ret_copy, struct error *e);
 void name_set_remove(struct name_set *s, const struct chunk_name *name);
 /* Calls EACH for every name, in no order. EACH does not change the set. */
 void name_set_each(const struct name_set *s, void (*each)(void *ctx, const struct chunk_name *name),

@@ -17,7 +17,7 @@ static int keep_chunk(struct rebase *r, const struct chunk_name *name, struct er
         rc = chunk_store_base(r->store, name, &is_over, &link.base, e);
     }
     if (rc != 0 || !is_over) {
-        return rc == Q_NOT_FOUND ? 0 : rc;
+        return rc == Q_NOT_FOUND || rc == Q_CORRUPT ? 0 : rc;
     }
     if (!array_grow(&r->link, r->count, &r->room, sizeof *r->link)) {
         return error_set(e, Q_NOMEM, "out of memory for a list of chunks");
@@ -59,15 +59,20 @@ static void select_links(struct rebase *r)
     }
 }
 
+/* One that cannot be read any more goes. */
+static int make_whole(struct chunk_store *store, const struct chunk_name *name, struct error *e)
+{
+    int rc = chunk_store_make_whole(store, name, e);
+
+    return rc == Q_CORRUPT || rc == Q_NOT_FOUND ? chunk_store_remove(store, name, e) : rc;
+}
+
 static int rewrite_all(struct rebase *r, struct error *e)
 {
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < r->count; i++) {
-        rc = chunk_store_make_whole(r->store, &r->link[i].chunk, e);
-        if (rc == Q_CORRUPT || rc == Q_NOT_FOUND) {
-            rc = chunk_store_remove(r->store, &r->link[i].chunk, e);
-        }
+        rc = make_whole(r->store, &r->link[i].chunk, e);
         if (r->progress != NULL) {
             r->progress(r->ctx, i + 1, r->count);
         }
@@ -84,4 +89,34 @@ int rebase_end(struct rebase *r, int rc, struct error *e)
     name_set_close(&r->named);
     free(r->link);
     return rc;
+}
+
+static void collect_name(void *ctx, const struct chunk_name *name)
+{
+    buf_put_bytes(ctx, name, sizeof *name);
+}
+
+int rebase_all(struct chunk_store *store, struct error *e)
+{
+    struct buf all;
+    int rc = chunk_store_list(store, e);
+    size_t count = store->names.count, expected = 0;
+
+    buf_init(&all, count * sizeof(struct chunk_name));
+    name_set_each(&store->names, collect_name, &all);
+    rc = rc == 0 ? buf_check(&all, "the list of chunks", e) : rc;
+    const struct chunk_name *names = (const struct chunk_name *)all.data;
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        struct chunk_name base;
+        bool is_over = false;
+
+        for (; expected < count && expected < i + CHUNK_STORE_AHEAD; expected++) {
+            chunk_store_expect(store, &names[expected]);
+        }
+        rc = chunk_store_base(store, &names[i], &is_over, &base, e);
+        rc = rc == Q_NOT_FOUND || rc == Q_CORRUPT ? 0 : rc;
+        rc = rc == 0 && is_over ? make_whole(store, &names[i], e) : rc;
+    }
+    buf_close(&all);
+    return rc == 0 ? chunk_store_sync(store, e) : rc;
 }

@@ -29,5 +29,7 @@ int rebase_keep(struct rebase *r, const struct manifest *m, struct error *e);
  * is removed. Another RC is returned, and nothing is written. Errors, after which some are done: Q_NO_SPACE,
  * Q_IO, Q_NOMEM. */
 int rebase_end(struct rebase *r, int rc, struct error *e);
+/* Stores every difference of STORE whole, durably. Reads each chunk. Errors: as rebase_end(). */
+int rebase_all(struct chunk_store *store, struct error *e);
 
 #endif

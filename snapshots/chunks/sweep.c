@@ -20,7 +20,7 @@ static int keep_chunk(struct sweep *w, struct chunk_name name, struct error *e)
             rc = chunk_store_base(w->store, &name, &is_over, &name, e);
         }
     }
-    return rc == Q_NOT_FOUND ? 0 : rc;
+    return rc == Q_NOT_FOUND || rc == Q_CORRUPT ? 0 : rc;
 }
 
 int sweep_keep(struct sweep *w, const struct manifest *m, struct error *e)
@@ -44,7 +44,7 @@ int sweep_end(struct sweep *w, int rc, uint64_t *ret_chunks, uint64_t *ret_bytes
         const struct chunk_name *name = (const struct chunk_name *)(w->doomed.data + at);
         uint64_t n = 0;
         rc = chunk_store_bytes(w->store, name, &n, e);
-        rc = rc == 0 || rc == Q_NOT_FOUND ? chunk_store_remove(w->store, name, e) : rc;
+        rc = rc == 0 || rc == Q_NOT_FOUND || rc == Q_CORRUPT ? chunk_store_remove(w->store, name, e) : rc;
         *ret_chunks += rc == 0;
         *ret_bytes += rc == 0 ? n : 0;
     }

@@ -3,7 +3,7 @@ target_include_directories(snapshots_kit PUBLIC ${CMAKE_SOURCE_DIR})
 target_compile_definitions(snapshots_kit PRIVATE _GNU_SOURCE)
 target_link_libraries(snapshots_kit PUBLIC quorate_snapshots quorate_testlib PRIVATE PkgConfig::CMOCKA PkgConfig::LZ4 quorate_warnings)
 
-foreach(test backup backup_crash backup_verify)
+foreach(test backup backup_crash backup_verify claims)
     quorate_test(snapshots_${test}_test LABEL unit
         SOURCES snapshots/${test}_test.c snapshots/backup_kit.c LINKS snapshots_kit)
 endforeach()

@@ -1,0 +1,354 @@
+/* Backups and prunes that share a directory without a lock, as in an object store. */
+#include <stdio.h>
+#include <ucontext.h>
+
+#include "base/env_layer.h"
+#include "tests/unit/snapshots/backup_kit.h"
+
+enum { CHUNKS = 3, CONTENTS = 7, PROCESSES = 4, ROUNDS = 1000, STACK_BYTES = 256 * 1024, PATH_BYTES = 200 };
+
+/* ---- a process, and the directory as an object store shows it ---- */
+
+struct process {
+    struct env_layer layer;
+    unsigned id;
+    unsigned chunks_opened;
+    const char *refused; /* paths with this text cannot be opened or unlinked */
+    void (*run)(struct process *);
+    bool runs; /* beside others: each request lets another one go on */
+    ucontext_t context;
+    uint64_t index;
+    int rv;
+    struct error e;
+};
+
+static struct rig *rig;
+static struct process processes[PROCESSES], *const first = &processes[0], *const second = &processes[1];
+static ucontext_t scheduler;
+
+static struct process *request(struct env *env)
+{
+    struct process *p = (struct process *)env;
+
+    if (p->runs) {
+        swapcontext(&p->context, &scheduler);
+    }
+    return p;
+}
+
+/* No other process sees a file before it is renamed. */
+static const char *own_path(const struct process *p, const char *path, char ret_path[PATH_BYTES])
+{
+    if (strstr(path, ".new") == NULL) {
+        return path;
+    }
+    snprintf(ret_path, PATH_BYTES, "b/%u-%s", p->id, strrchr(path, '/') + 1);
+    return ret_path;
+}
+
+static int check_served(const struct process *p, const char *path, struct error *e)
+{
+    return p->refused != NULL && strstr(path, p->refused) != NULL ? error_set(e, Q_IO, "the store is away")
+                                                                  : 0;
+}
+
+static int on_open(struct env *env, const char *path, unsigned flags, struct env_file **ret_file,
+                   struct error *e)
+{
+    struct process *p = (flags & ENV_CREATE) != 0 ? (struct process *)env : request(env);
+    char own[PATH_BYTES];
+
+    p->chunks_opened += (flags & ENV_CREATE) == 0 && strstr(path, "chunks/") != NULL;
+    return check_served(p, path, e) != 0 ? Q_IO
+                                         : env_open(rig->env, own_path(p, path, own), flags, ret_file, e);
+}
+
+static int on_rename(struct env *env, const char *from, const char *to, struct error *e)
+{
+    char own[PATH_BYTES];
+
+    return env_rename(rig->env, own_path(request(env), from, own), to, e);
+}
+
+static int on_unlink(struct env *env, const char *path, struct error *e)
+{
+    struct process *p = request(env);
+    char own[PATH_BYTES];
+
+    return check_served(p, path, e) != 0 ? Q_IO : env_unlink(rig->env, own_path(p, path, own), e);
+}
+
+static int on_list(struct env *env, const char *path, void (*each)(void *ctx, const char *name), void *ctx,
+                   struct error *e)
+{
+    request(env);
+    return env_list_dir(rig->env, path, each, ctx, e);
+}
+
+static void set_up(struct rig *r)
+{
+    rig = r;
+    rig_init(r, 3);
+    for (unsigned i = 0; i < PROCESSES; i++) {
+        struct process *p = &processes[i];
+
+        *p = (struct process){.id = i};
+        env_layer_init(&p->layer, r->env);
+        p->layer.ops.open = on_open;
+        p->layer.ops.rename = on_rename;
+        p->layer.ops.unlink = on_unlink;
+        p->layer.ops.list_dir = on_list;
+        p->layer.ops.lockless = true;
+    }
+}
+
+#define RIG_TEST(name) TEST_CASE_OPENED(name, struct rig, r, set_up(r), rig_done(r))
+
+/* ---- backups of chunks that are one byte ---- */
+
+static struct backup *open_as(struct process *p, enum backup_use use)
+{
+    struct backup *b;
+
+    must(backup_open(&p->layer.env, "backups", use, &b, &p->e), &p->e);
+    return b;
+}
+
+/* Begins backup INDEX of the chunks FROM, FROM + 1 and so on, and puts those that are missing. */
+static int begin(struct process *p, struct backup *b, uint64_t index, uint64_t from)
+{
+    struct chunk_name names[CHUNKS];
+    struct manifest m = {.index = index,
+                         .term = 1,
+                         .page_bytes = PAGE_BYTES,
+                         .snapshot_bytes = CHUNKS * CHUNK_BYTES,
+                         .chunks = CHUNKS,
+                         .chunk = names};
+
+    for (unsigned i = 0; i < CHUNKS; i++) {
+        chunk_name_of(&(uint8_t){(uint8_t)((from + i) % CONTENTS)}, 1, &names[i]);
+    }
+    int rv = backup_begin(b, &m, &p->e);
+    for (uint32_t i = 0; rv == 0 && backup_missing(b, i, &i); i++) {
+        rv = chunk_store_put(b->chunks, &names[i], "x", 1, &p->e);
+    }
+    return rv == 0 ? chunk_store_sync(b->chunks, &p->e) : rv;
+}
+
+static int create(struct process *p, uint64_t index, uint64_t from)
+{
+    struct backup *b = open_as(p, BACKUP_CREATE);
+    int rv = begin(p, b, index, from);
+
+    rv = rv == 0 ? backup_commit(b, &p->e) : rv;
+    backup_close(b);
+    return rv;
+}
+
+static int prune(struct process *p, bool purge)
+{
+    struct backup *b = open_as(p, BACKUP_CREATE);
+    int rv = backup_prune(b, &(struct backup_prune){.keep = 1, .purge = purge}, &p->e);
+
+    backup_close(b);
+    return rv;
+}
+
+static void expect_chunks(UNUSED void *ctx, const struct manifest *m)
+{
+    for (uint32_t i = 0; i < m->chunks; i++) {
+        if (!rig_exists(rig, rig_chunk_path("backups", &m->chunk[i]))) {
+            fail_msg("backup %d lacks chunk %u", (int)m->index, i);
+        }
+    }
+}
+
+static void expect_whole_backups(void)
+{
+    must(catalog_each(rig->env, "backups", expect_chunks, NULL, &rig->error), &rig->error);
+}
+
+/* ---- one after the other ---- */
+
+RIG_TEST(a_backup_and_a_prune_read_no_chunk_and_leave_no_claim)
+{
+    must(create(first, 10, 0), &first->e);
+    must(create(first, 20, 1), &first->e);
+    must(prune(first, false), &first->e);
+
+    assert_int_equal(first->chunks_opened, 0);
+    assert_int_equal(backups_count(r, "chunks"), CHUNKS);
+    assert_int_equal(backups_count(r, "claims"), 0);
+    expect_whole_backups();
+}
+
+RIG_TEST(the_chunks_of_an_unfinished_backup_stay_for_a_day)
+{
+    struct backup *unfinished = open_as(second, BACKUP_CREATE);
+
+    must(begin(second, unfinished, 10, CHUNKS), &second->e);
+    must(create(first, 20, 0), &first->e);
+
+    must(prune(first, false), &first->e);
+    assert_int_equal(backups_count(r, "chunks"), 2 * CHUNKS);
+    sim_node_wall_jump(r->node, CLAIMS_KEEP_MS + 1000);
+    must(prune(first, false), &first->e);
+    assert_int_equal(backups_count(r, "chunks"), CHUNKS);
+    assert_int_equal(backup_commit(unfinished, &second->e), Q_BUSY);
+    backup_close(unfinished);
+}
+
+RIG_TEST(a_purge_removes_the_chunks_of_an_older_unfinished_backup_at_once)
+{
+    struct backup *unfinished = open_as(second, BACKUP_CREATE);
+
+    must(begin(second, unfinished, 10, CHUNKS), &second->e);
+    must(create(first, 20, 0), &first->e);
+
+    must(prune(first, true), &first->e);
+
+    assert_int_equal(backups_count(r, "chunks"), CHUNKS);
+    assert_int_equal(backup_commit(unfinished, &second->e), Q_BUSY);
+    assert_int_equal(backups_count(r, "manifests"), 1);
+    backup_close(unfinished);
+}
+
+RIG_TEST(a_prune_that_broke_off_holds_up_only_backups_of_its_chunks_and_only_for_an_hour)
+{
+    must(create(first, 10, 0), &first->e);
+    must(create(first, 20, CHUNKS), &first->e);
+    second->refused = "chunks/";
+    assert_int_equal(prune(second, false), Q_IO);
+
+    assert_int_equal(create(first, 30, CHUNKS + 1), 0);
+    must_fail(create(first, 40, 0), &first->e, Q_BUSY, ".remove");
+    sim_node_wall_jump(r->node, CLAIMS_REMOVE_MS + 1000);
+    assert_int_equal(create(first, 40, 0), 0);
+    must(prune(first, false), &first->e);
+    assert_int_equal(backups_count(r, "claims"), 0);
+}
+
+RIG_TEST(a_chunk_that_is_lost_before_the_commit_makes_no_backup)
+{
+    struct backup *b = open_as(first, BACKUP_CREATE);
+
+    must(begin(first, b, 10, 0), &first->e);
+    rig_unlink(r, rig_chunk_path("backups", &b->manifest.chunk[1]));
+
+    assert_int_equal(backup_commit(b, &first->e), Q_BUSY);
+    assert_int_equal(backups_count(r, "manifests"), 0);
+    backup_close(b);
+}
+
+RIG_TEST(a_damaged_claim_stops_a_prune)
+{
+    struct backup *unfinished = open_as(second, BACKUP_CREATE);
+    char path[PATH_BYTES];
+
+    must(begin(second, unfinished, 10, 0), &second->e);
+    snprintf(path, sizeof path, "backups/claims/%s", unfinished->claims.own);
+    rig_put(r, path, "QRTCLAI1 cut", 12);
+
+    must_fail(prune(first, false), &first->e, Q_CORRUPT, path);
+    assert_int_equal(backups_count(r, "chunks"), CHUNKS);
+    backup_close(unfinished);
+}
+
+RIG_TEST(a_store_that_is_away_damages_neither_manifest_nor_chunk)
+{
+    struct backup_verify verify = {.remove_damaged = true};
+    struct backup *b;
+
+    must(create(first, 10, 0), &first->e);
+
+    second->refused = "manifests/";
+    assert_int_equal(backup_open(&second->layer.env, "backups", BACKUP_READ, &b, &second->e), Q_IO);
+    second->refused = "chunks/";
+    b = open_as(second, BACKUP_WRITE);
+    assert_int_equal(backup_verify(b, &verify, &second->e), Q_IO);
+    assert_int_equal(verify.chunks_damaged, 0);
+    backup_close(b);
+}
+
+RIG_TEST(a_copied_directory_with_differences_survives_a_prune)
+{
+    struct snapshot snapshot = snapshot_make(2 * CHUNK_PAGES, 1);
+
+    backups_make(r, &snapshot, 10);
+    snapshot_change(&snapshot, 1, 2);
+    backups_make_with_differences(r, &snapshot, 20);
+
+    must(prune(first, false), &first->e);
+
+    assert_int_equal(backups_count(r, "chunks"), 2);
+    assert_true(backups_restore(r, 20, &snapshot));
+    snapshot_close(&snapshot);
+}
+
+/* ---- side by side ---- */
+
+static void run_create(struct process *p)
+{
+    p->rv = create(p, p->index, sim_random(rig->sim, 0, CONTENTS));
+}
+
+static void run_prune(struct process *p)
+{
+    p->rv = prune(p, sim_random(rig->sim, 0, 3) == 0);
+}
+
+static void enter(int id)
+{
+    processes[id].run(&processes[id]);
+    processes[id].runs = false;
+}
+
+static void start(struct process *p, void (*run)(struct process *), uint64_t index)
+{
+    static char stacks[PROCESSES][STACK_BYTES];
+
+    getcontext(&p->context);
+    p->context.uc_stack = (stack_t){.ss_sp = stacks[p->id], .ss_size = STACK_BYTES};
+    p->context.uc_link = &scheduler;
+    makecontext(&p->context, (void (*)(void))enter, 1, (int)p->id);
+    p->run = run;
+    p->index = index;
+    p->runs = true;
+}
+
+/* A random process makes some requests, until all have ended. */
+static void interleave(void)
+{
+    while (processes[0].runs || processes[1].runs || processes[2].runs || processes[3].runs) {
+        struct process *p = &processes[sim_random(rig->sim, 0, PROCESSES - 1)];
+
+        for (uint64_t n = sim_random(rig->sim, 1, 12); n > 0 && p->runs; n--) {
+            swapcontext(&scheduler, &p->context);
+        }
+    }
+}
+
+/* The contents are few, so that a backup often needs a chunk that a prune has found unnamed. */
+RIG_TEST(two_prunes_beside_two_backups_damage_none_in_a_thousand_rounds)
+{
+    unsigned made = 0, refused = 0;
+
+    for (uint64_t round = 1; round <= ROUNDS; round++) {
+        for (unsigned i = 0; i < PROCESSES; i++) {
+            start(&processes[i], i < 2 ? run_create : run_prune, round * PROCESSES + i);
+        }
+        interleave();
+
+        expect_whole_backups();
+        for (const struct process *p = processes; p < processes + PROCESSES; p++) {
+            must(p->run == run_create && p->rv == Q_BUSY ? 0 : p->rv, &p->e);
+            made += p->run == run_create && p->rv == 0;
+            refused += p->rv == Q_BUSY;
+        }
+    }
+    must(prune(first, false), &first->e);
+
+    assert_true(made > ROUNDS && refused > 0);
+    assert_int_equal(backups_count(r, "chunks"), CHUNKS);
+    assert_int_equal(backups_count(r, "claims"), 0);
+}
