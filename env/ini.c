@@ -62,16 +62,22 @@ char *ini_value(char *value, const char **ret_comment)
 struct reading {
     int (*pair)(void *ctx, const struct ini_pair *pair, struct error *e);
     void *ctx;
+    const char *section;
 };
 
-static int read_line(char *line, unsigned number, const struct reading *r, struct error *e)
+static int read_line(char *line, unsigned number, struct reading *r, struct error *e)
 {
-    struct ini_pair pair = {.line = number};
+    struct ini_pair pair = {.section = r->section, .line = number};
     char *separator, *plain;
     int rv;
 
     line = trim(line);
-    if (*line == 0 || *line == ';' || *line == '#' || (*line == '[' && strchr(line, ']') != NULL)) {
+    if (*line == 0 || *line == ';' || *line == '#') {
+        return 0;
+    }
+    if (*line == '[' && strchr(line, ']') != NULL) {
+        line[strcspn(line, "]")] = 0;
+        r->section = trim(line + 1);
         return 0;
     }
     separator = line + strcspn(line, "=:");
@@ -94,7 +100,7 @@ static int read_line(char *line, unsigned number, const struct reading *r, struc
     return rv;
 }
 
-static int read_lines(char *text, size_t n, const struct reading *r, const char *path, struct error *e)
+static int read_lines(char *text, size_t n, struct reading *r, const char *path, struct error *e)
 {
     unsigned number = 1;
     int rv = 0;
@@ -113,13 +119,24 @@ static int read_lines(char *text, size_t n, const struct reading *r, const char 
     return rv;
 }
 
+int ini_parse(struct buf *text, const char *path,
+              int (*pair)(void *ctx, const struct ini_pair *pair, struct error *e), void *ctx,
+              struct error *e)
+{
+    struct reading reading = {pair, ctx, ""};
+    size_t skip = 0;
+
+    buf_put_u8(text, 0);
+    int rv = buf_check(text, path, e);
+    rv = rv == 0 ? text_file_mark(text->data, text->len - 1, path, &skip, e) : rv;
+    return rv == 0 ? read_lines((char *)text->data + skip, text->len - 1 - skip, &reading, path, e) : rv;
+}
+
 int ini_read(const char *path, int (*pair)(void *ctx, const struct ini_pair *pair, struct error *e),
              void *ctx, struct error *e)
 {
-    const struct reading reading = {pair, ctx};
     FILE *file = fopen(path, "re");
     struct buf b;
-    size_t skip = 0;
     int rv, failed;
 
     if (file == NULL) {
@@ -128,12 +145,8 @@ int ini_read(const char *path, int (*pair)(void *ctx, const struct ini_pair *pai
     buf_init(&b, INI_BYTES_MAX + 1);
     failed = text_file_rest(file, &b);
     fclose(file);
-    buf_put_u8(&b, 0);
-    rv = failed != 0 ? error_errno(e, failed, "configuration file %s", path) : buf_check(&b, path, e);
-    rv = rv == 0 ? text_file_mark(b.data, b.len - 1, path, &skip, e) : rv;
-    if (rv == 0) {
-        rv = read_lines((char *)b.data + skip, b.len - 1 - skip, &reading, path, e);
-    }
+    rv = failed != 0 ? error_errno(e, failed, "configuration file %s", path)
+                     : ini_parse(&b, path, pair, ctx, e);
     buf_wipe(&b); /* there may be a secret in it */
     return rv;
 }

@@ -17,7 +17,7 @@ set(CPACK_DEBIAN_SERVER_PACKAGE_NAME quorate-server)
 set(CPACK_DEBIAN_SERVER_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "adduser, debconf (>= 0.5) | debconf-2.0, tzdata")
-set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS quorate-client)
+set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS "quorate-client, libcurl4, ca-certificates")
 set(CPACK_DEBIAN_SERVER_DESCRIPTION "node of a replicated SQLite database
 Quorate keeps one SQLite database identical on several machines through a Raft
 log. This package has the daemon quorated and its systemd unit.")
@@ -28,6 +28,7 @@ endforeach()
 set(CPACK_DEBIAN_CLIENT_PACKAGE_NAME quorate-client)
 set(CPACK_DEBIAN_CLIENT_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_CLIENT_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_CLIENT_PACKAGE_RECOMMENDS ca-certificates)
 set(CPACK_DEBIAN_CLIENT_DESCRIPTION "command line of a replicated SQLite database
 Quorate keeps one SQLite database identical on several machines through a Raft
 log. This package has the command quorate: SQL shell, import and export,
@@ -36,6 +37,7 @@ backups, members, and clusters for tests on one machine.")
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_NAME libquorate0)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_SUGGESTS libcurl4)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/triggers)
 set(CPACK_DEBIAN_LIBRARY_DESCRIPTION "replicated SQLite database inside a program (shared library)
 Quorate keeps one SQLite database identical on several machines through a Raft

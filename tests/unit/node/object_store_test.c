@@ -1,0 +1,158 @@
+/* Names of buckets, credentials and listings. No request is sent: tests/sessions/object_store.session does
+ * that. */
+#include <stdio.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "env/objects/bucket.h"
+#include "env/objects/s3_xml.h"
+#include "tests/unit/errors.h"
+
+static struct error e;
+static struct credentials credentials;
+
+static int parse(const char *name, const char *endpoint, const char *region, struct bucket *ret_bucket)
+{
+    credentials = (struct credentials){.timeout_s = 1};
+    snprintf(credentials.endpoint, sizeof credentials.endpoint, "%s", endpoint);
+    snprintf(credentials.region, sizeof credentials.region, "%s", region);
+    return bucket_parse(name, &credentials, ret_bucket, &e);
+}
+
+TEST_CASE(a_name_gives_host_bucket_prefix_and_region)
+{
+    static const char *const cases[][4] = {
+        {"s3://b/p/q/", "", "", "https b.s3.us-east-1.amazonaws.com - p/q/ us-east-1"},
+        {"s3://a.b", "", "eu-west-1", "https s3.eu-west-1.amazonaws.com a.b  eu-west-1"},
+        {"s3://b/p", "http://[::1]:9000/", "auto", "http [::1]:9000 b p/ auto"},
+        {"s3:https://store.example/b/p q", "http://other.example", "",
+         "https store.example b p q/ us-east-1"},
+        {"s3:https://s3.eu-west-3.amazonaws.com/b/", "", "", "https s3.eu-west-3.amazonaws.com b  eu-west-3"},
+        {"s3:https://s3.amazonaws.com/b", "", "", "https s3.amazonaws.com b  us-east-1"},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct bucket b;
+        char text[2000];
+
+        must(parse(cases[i][0], cases[i][1], cases[i][2], &b), &e);
+        snprintf(text, sizeof text, "%s %s %s %s %s", b.tls ? "https" : "http", b.host,
+                 b.in_host ? "-" : b.name, b.prefix, b.region);
+        assert_string_equal(text, cases[i][3]);
+    }
+}
+
+TEST_CASE(a_malformed_name_is_refused_with_its_cause)
+{
+    static const char *const cases[][4] = {
+        {"s3:", "", "", "https://"},
+        {"s3:/b/p", "", "", "s3://BUCKET"},
+        {"s3:ftp://h/b", "", "", "https://"},
+        {"s3://", "", "", "bucket"},
+        {"s3://../p", "", "", "bucket"},
+        {"s3:https://h", "", "", "bucket"},
+        {"s3:https:///b", "", "", "host"},
+        {"s3:https://id:hidden@h/b", "", "", "--backup-credentials"},
+        {"s3://b/p//q", "", "", "//"},
+        {"s3://b/p/../q", "", "", ".."},
+        {"s3://b/p?region=x", "", "", "region"},
+        {"s3://b", "h:9000", "", "AWS_ENDPOINT_URL"},
+        {"s3://b", "https://h/b", "", "path"},
+        {"s3://b", "", "x.example/", "region"},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct bucket b;
+
+        must_fail(parse(cases[i][0], cases[i][1], cases[i][2], &b), &e, Q_INVALID, cases[i][3]);
+        assert_null(strstr(e.text, "hidden"));
+    }
+}
+
+/* With only the variables NAME=VALUE of VARIABLES, and a file with TEXT unless that is NULL. */
+static int read_credentials(const char *text, char **variables)
+{
+    char path[40], **before = environ;
+    int fd = memfd_create("credentials", 0);
+
+    snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+    assert_int_equal(fchmod(fd, 0600), 0);
+    dprintf(fd, "%s", text != NULL ? text : "");
+    environ = variables;
+    int rv = credentials_read(text != NULL ? path : NULL, &credentials, &e);
+    environ = before;
+    close(fd);
+    return rv;
+}
+
+TEST_CASE(the_profile_selects_a_section_and_variables_fill_in_settings_but_no_token)
+{
+    static const char text[] =
+        "timeout = 5\r\n[default]\naws_access_key_id = a\naws_secret_access_key = b\n"
+        "region = r\n[profile other]\naws_access_key_id=c\naws_secret_access_key=d/+=\n";
+
+    must(read_credentials(text, (char *[]){"AWS_REGION=x", NULL}), &e);
+    assert_string_equal(credentials.key_id, "a");
+    assert_string_equal(credentials.region, "r");
+    assert_int_equal(credentials.timeout_s, 5);
+
+    must(read_credentials(
+             text, (char *[]){"AWS_PROFILE=other", "AWS_DEFAULT_REGION=x", "AWS_SESSION_TOKEN=t", NULL}),
+         &e);
+    assert_string_equal(credentials.secret, "d/+=");
+    assert_string_equal(credentials.region, "x");
+    assert_string_equal(credentials.token, "");
+
+    must_fail(read_credentials(text, (char *[]){"AWS_PROFILE=third", NULL}), &e, Q_INVALID, "[third]");
+}
+
+TEST_CASE(missing_or_malformed_credentials_are_named_and_not_shown)
+{
+    must_fail(read_credentials(NULL, (char *[]){"AWS_ACCESS_KEY_ID=a", NULL}), &e, Q_INVALID,
+              "AWS_SECRET_ACCESS_KEY");
+    must_fail(read_credentials("aws_access_key_id = a", (char *[]){NULL}), &e, Q_INVALID,
+              "aws_secret_access_key");
+    must_fail(read_credentials("timeout = 0", (char *[]){NULL}), &e, Q_INVALID, "timeout");
+    must_fail(read_credentials("hidden", (char *[]){NULL}), &e, Q_INVALID, "line 1");
+    assert_null(strstr(e.text, "hidden"));
+    must_fail(read_credentials(NULL, (char *[]){"AWS_SESSION_TOKEN=hidden\r\nx: y", NULL}), &e, Q_INVALID,
+              "AWS_SESSION_TOKEN");
+    assert_null(strstr(e.text, "hidden"));
+}
+
+static char names[200], token[S3_TOKEN_MAX];
+
+static void add_name(void *ctx, const char *name)
+{
+    (void)ctx;
+    snprintf(names + strlen(names), sizeof names - strlen(names), "%s,", name);
+}
+
+static int list(const char *xml)
+{
+    names[0] = '\0';
+    return s3_xml_listing(xml, strlen(xml), "p/", add_name, NULL, token, &e);
+}
+
+#define LISTING(content) "<ListBucketResult xmlns=\"s3\"><Prefix>p/</Prefix>" content "</ListBucketResult>"
+#define OBJECT(key)      "<Contents><Key>" key "</Key><Size>1</Size></Contents>"
+
+TEST_CASE(a_listing_gives_the_names_of_objects_and_folders_and_the_next_token)
+{
+    must(list(LISTING(
+             "<IsTruncated>true</IsTruncated><NextContinuationToken>a&amp;b</NextContinuationToken>" OBJECT(
+                 "p/") OBJECT("p/..") OBJECT("p/x/y")
+                 OBJECT("p/&#228;&#x3c;&quot;") "<CommonPrefixes><Prefix>p/d/</Prefix></CommonPrefixes>")),
+         &e);
+
+    assert_string_equal(names, "\xc3\xa4<\",d,");
+    assert_string_equal(token, "a&b");
+}
+
+TEST_CASE(a_listing_that_may_lack_names_is_refused)
+{
+    must_fail(list("<ListBucketResult>" OBJECT("p/a")), &e, Q_IO, "no listing");
+    must_fail(list(LISTING("<IsTruncated>true</IsTruncated>" OBJECT("p/a"))), &e, Q_IO, "ListObjectsV2");
+    must_fail(list(LISTING(OBJECT("q/a"))), &e, Q_IO, "outside");
+}
