@@ -1,4 +1,6 @@
-/* backup_place: where backups and the archive of the log are, as an env and a directory in it.
+/* backup_place: where backups and the archive of the log are, as an env and a directory in it: a directory of
+ * this machine, or an object store (env/objects/bucket.h). If an object store has the backups of another
+ * cluster under its prefix, as after a restore, a cluster gets the folder PREFIX/<beginning of its id>.
  *
  * Threads: any thread, one at a time per object; calls block. */
 #ifndef QUORATE_NODE_BACKUP_PLACE_H
@@ -19,12 +21,24 @@ struct backup_place {
     /* For backup_open() and the archive. Only the blocking file operations, clock and random may be used. */
     struct env *env;
     char dir[WHOLE_FILE_PATH_MAX];
+    /* Private. */
+    struct env *objects; /* NULL: it is a directory */
 };
 
-/* Errors: Q_TOO_BIG, Q_NOMEM. */
+bool backup_place_is_object_store(const char *dir);
+/* Touches nothing. Errors: Q_INVALID DIR is the malformed name of an object store. */
+int backup_place_check_name(const char *dir, struct error *e);
+
+/* Errors: Q_INVALID, Q_DENIED the name or the credentials; Q_TOO_BIG, Q_IO, Q_NOMEM. */
 int backup_place_open(const struct backup_place_config *config, enum backup_use use,
                       struct backup_place **ret_place, struct error *e);
 /* All that was opened there is closed. NULL is fine. */
 void backup_place_close(struct backup_place *place);
+
+/* Calls EACH for the folders of other clusters below the prefix of an object store, with the time of their
+ * newest backup; 0: it cannot be read. CLUSTER_ID is NULL. Errors: as backup_place_open(). */
+int backup_place_list_clusters(const struct backup_place_config *config,
+                               void (*each)(void *ctx, const char *dir, uint64_t newest_ms), void *ctx,
+                               struct error *e);
 
 #endif

@@ -28,6 +28,7 @@
 #include "http/server/server.h"
 #include "http/service.h"
 #include "http/status/status_api.h"
+#include "node/backup_place.h"
 #include "node/backups.h"
 #include "node/call_limits.h"
 #include "node/certificates.h"
@@ -1091,7 +1092,8 @@ static int fix_path(struct options *o, enum option option, struct error *e)
     const char *path = options_text(o, option);
     char here[PATH_MAX], whole[2 * PATH_MAX];
 
-    if (path[0] == '\0' || path[0] == '/') {
+    if (path[0] == '\0' || path[0] == '/' ||
+        (option == OPTION_backup_dir && backup_place_is_object_store(path))) {
         return 0;
     }
     if (getcwd(here, sizeof here) == NULL) {
@@ -1106,7 +1108,7 @@ static int fix_path(struct options *o, enum option option, struct error *e)
 static const enum option paths[] = {OPTION_dir,           OPTION_backup_dir,   OPTION_http_cert,
                                     OPTION_http_key,      OPTION_http_ca_cert, OPTION_secret_file,
                                     OPTION_secret_file_2, OPTION_node_cert,    OPTION_node_key,
-                                    OPTION_node_ca_cert,  OPTION_auth};
+                                    OPTION_node_ca_cert,  OPTION_auth,         OPTION_backup_credentials};
 
 /* The start has failed, perhaps at a path. The last ones first: a file can lie in the directory. */
 static void advise_on_paths(const struct quorate *node, struct error *e)

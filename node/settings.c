@@ -9,6 +9,7 @@
 #include "cluster/directory/members.h"
 #include "cluster/directory/restoring.h"
 #include "env/address.h"
+#include "node/backup_place.h"
 
 enum {
     HEARTBEATS_PER_ELECTION_MIN = 2,
@@ -270,6 +271,9 @@ static int settings_check(const struct options *o, struct settings *s, struct er
     }
     if (options_number(o, OPTION_backup_every) != 0 && !is_given(o, OPTION_backup_dir)) {
         return error_set(e, Q_INVALID, "option backup-every needs backup-dir, where the backups go");
+    }
+    if (backup_place_check_name(options_text(o, OPTION_backup_dir), e) != 0) {
+        return error_wrap(e, "option backup-dir");
     }
     if (heartbeat * HEARTBEATS_PER_ELECTION_MIN > election) {
         return error_set(e, Q_INVALID,

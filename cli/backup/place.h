@@ -14,7 +14,7 @@
             .help = "keys for an object store (or set AWS_ACCESS_KEY_ID and so on)"                          \
     }
 
-/* Errors: as backup_place_open(). */
+/* Names the folders of later clusters on standard error. Errors: as backup_place_open(). */
 int place_open(const struct args *a, struct env *env, const char *dir, enum backup_use use,
                struct backup_place **ret_place, struct error *e);
 
