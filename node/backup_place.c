@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "env/crypt/sealed_backups.h"
 #include "env/objects/bucket.h"
 #include "env/objects/object_store.h"
 
@@ -104,12 +105,29 @@ static int open_storage(const struct backup_place_config *config, struct backup_
     return bucket_is_named(config->dir) ? open_object_store(config, place, e) : 0;
 }
 
-int backup_place_open(const struct backup_place_config *config, UNUSED enum backup_use use,
+static int open_sealing(const struct backup_place_config *config, enum backup_use use,
+                        struct backup_place *place, struct error *e)
+{
+    const struct sealed_backups_config sealing = {.below = place->env,
+                                                  .dir = place->dir,
+                                                  .key_file = config->key_file,
+                                                  .creates = use == BACKUP_CREATE,
+                                                  .writes = use != BACKUP_READ};
+    int rv = sealed_backups_open(&sealing, &place->sealed, e);
+
+    if (place->sealed != NULL) {
+        place->env = place->sealed;
+    }
+    return rv;
+}
+
+int backup_place_open(const struct backup_place_config *config, enum backup_use use,
                       struct backup_place **ret_place, struct error *e)
 {
     struct backup_place *place = NULL;
     int rv = open_storage(config, &place, e);
 
+    rv = rv == 0 && !config->as_stored ? open_sealing(config, use, place, e) : rv;
     if (rv != 0) {
         backup_place_close(place);
         return rv;
@@ -121,6 +139,7 @@ int backup_place_open(const struct backup_place_config *config, UNUSED enum back
 void backup_place_close(struct backup_place *place)
 {
     if (place != NULL) {
+        sealed_backups_close(place->sealed);
         object_store_close(place->objects);
         free(place);
     }

@@ -15,6 +15,7 @@ struct backup_place_config {
     const char *credentials_file; /* NULL or "": none */
     const char *key_file;         /* NULL or "": none */
     const uint8_t *cluster_id;    /* of the cluster that writes there; NULL: unknown */
+    bool as_stored; /* for work on the keyrings: no key is checked, and nothing is encrypted or decrypted */
 };
 
 struct backup_place {
@@ -23,13 +24,15 @@ struct backup_place {
     char dir[WHOLE_FILE_PATH_MAX];
     /* Private. */
     struct env *objects; /* NULL: it is a directory */
+    struct env *sealed;  /* NULL: it is not encrypted */
 };
 
 bool backup_place_is_object_store(const char *dir);
 /* Touches nothing. Errors: Q_INVALID DIR is the malformed name of an object store. */
 int backup_place_check_name(const char *dir, struct error *e);
 
-/* Errors: Q_INVALID, Q_DENIED the name or the credentials; Q_TOO_BIG, Q_IO, Q_NOMEM. */
+/* Errors: Q_INVALID, Q_DENIED the name or the credentials; Q_TOO_BIG, Q_IO, Q_NOMEM; those of
+ * sealed_backups_open(). */
 int backup_place_open(const struct backup_place_config *config, enum backup_use use,
                       struct backup_place **ret_place, struct error *e);
 /* All that was opened there is closed. NULL is fine. */

@@ -71,6 +71,18 @@ int file_header_open(const uint8_t header[FILE_HEADER_BYTES], const struct data_
     return rv;
 }
 
+bool file_header_was_made_with(const uint8_t header[FILE_HEADER_BYTES], const struct data_key *key)
+{
+    uint8_t corrected[FILE_HEADER_BYTES];
+    struct file_key file_key;
+
+    memcpy(corrected, header, sizeof corrected);
+    put_le32(corrected + AT_KEY_NUMBER, key->number);
+    bool fits = file_header_open(corrected, key, &file_key, NULL) == 0;
+    explicit_bzero(&file_key, sizeof file_key);
+    return fits;
+}
+
 int file_header_make(struct env *env, enum file_shape shape, const struct data_key *key,
                      uint8_t ret_header[FILE_HEADER_BYTES], struct file_key *ret_key, struct error *e)
 {

@@ -52,6 +52,8 @@ int file_header_decode(const void *p, size_t n, struct file_header *ret_header, 
  * Q_NOMEM. */
 int file_header_open(const uint8_t header[FILE_HEADER_BYTES], const struct data_key *key,
                      struct file_key *ret_key, struct error *e);
+/* Whether HEADER is intact but for the number that it names, and KEY is the right one. */
+bool file_header_was_made_with(const uint8_t header[FILE_HEADER_BYTES], const struct data_key *key);
 /* The header of a new file, with a salt from ENV. Errors: Q_NOMEM. */
 int file_header_make(struct env *env, enum file_shape shape, const struct data_key *key,
                      uint8_t ret_header[FILE_HEADER_BYTES], struct file_key *ret_key, struct error *e);

@@ -1,0 +1,294 @@
+/* quorate key new, show and change: master keys, and the keyrings of directories. They ask no node. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <libgen.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/backup/place.h"
+#include "cli/common/clock.h"
+#include "cli/common/command.h"
+#include "cli/common/memory.h"
+#include "cli/net/answer.h"
+#include "env/crypt/backup_keys.h"
+#include "env/crypt/sealed_backups.h"
+
+/* ---- key new ---- */
+
+/* For its user alone, and durable. It never replaces a file, which may be the only copy of a key. */
+static int write_key_file(struct env *env, const char *path, const char *text, struct error *e)
+{
+    char parent[WHOLE_FILE_PATH_MAX];
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+    if (fd < 0) {
+        return errno == EEXIST
+                   ? error_set(e, Q_CONFLICT, "%.300s exists: a key is not overwritten; choose another name",
+                               path)
+                   : error_errno(e, errno, "cannot create %.300s", path);
+    }
+    int rv = dprintf(fd, "%s\n", text) == MASTER_KEY_TEXT && fsync(fd) == 0
+                 ? 0
+                 : error_errno(e, errno, "cannot write %.300s", path);
+    close(fd);
+    snprintf(parent, sizeof parent, "%s", path);
+    rv = rv == 0 ? env_sync_dir(env, dirname(parent), e) : rv;
+    if (rv != 0) {
+        unlink(path);
+    }
+    return rv;
+}
+
+static int key_new(const struct args *a, struct env *env, struct error *e)
+{
+    const char *path = a->word_count > 0 && strcmp(a->words[0], "-") != 0 ? a->words[0] : NULL;
+    char text[MASTER_KEY_TEXT], id[KEY_ID_TEXT];
+    struct master_key *key = NULL;
+    int rv = master_key_generate(env, text, e);
+
+    rv = rv == 0 ? master_key_parse(text, strlen(text), "the new key", &key, e) : rv;
+    rv = rv == 0 && path != NULL ? write_key_file(env, path, text, e) : rv;
+    if (rv == 0 && path != NULL) {
+        key_id_text(&key->id, id);
+        answer_tell(a, json_pack("{s:s}", "id", id),
+                    "%s: key %s. Keep a copy in another place: without the key, encrypted data is lost.",
+                    path, id);
+    } else if (rv == 0) {
+        answer_tell(a, json_pack("{s:s,s:s}", "id", key_id_text(&key->id, id), "key", text), "%s", text);
+    }
+    explicit_bzero(text, sizeof text);
+    master_key_free(key);
+    return rv;
+}
+
+/* ---- key show ---- */
+
+static const char *state_name(enum keyring_state state)
+{
+    return state == KEYRING_ENCRYPTING  ? "encrypting"
+           : state == KEYRING_ENCRYPTED ? "encrypted"
+                                        : "decrypting";
+}
+
+static json_t *new_report(const char *kind)
+{
+    return memory_or_end(json_pack("{s:s,s:s,s:[],s:[],s:b}", "kind", kind, "state", "plain", "master_keys",
+                                   "data_keys", "needs_repair", false));
+}
+
+static bool has_string(const json_t *strings, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(strings); i++) {
+        if (strcmp(json_string_value(json_array_get(strings, i)), text) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void report_keyring(json_t *report, const struct keyring_summary *s)
+{
+    json_t *masters = json_object_get(report, "master_keys");
+    char id[KEY_ID_TEXT];
+
+    json_object_set_new(report, "state", json_string(state_name(s->state)));
+    if (s->needs_repair) {
+        json_object_set_new(report, "needs_repair", json_true());
+    }
+    for (unsigned i = 0; i < s->masters; i++) {
+        if (!has_string(masters, key_id_text(&s->master[i], id))) {
+            json_array_append_new(masters, json_string(id));
+        }
+    }
+    for (unsigned i = 0; i < s->keys; i++) {
+        json_array_append_new(json_object_get(report, "data_keys"),
+                              json_pack("{s:I,s:I}", "number", (json_int_t)s->key[i].number, "made_ms",
+                                        (json_int_t)s->key[i].made_ms));
+    }
+}
+
+/* REPORT is taken. */
+static int print_key_report(const struct args *a, json_t *report)
+{
+    const json_t *masters = json_object_get(report, "master_keys");
+    const json_t *keys = json_object_get(report, "data_keys");
+    char date[CLOCK_DATE_MAX];
+
+    if (args_flag(a, "json")) {
+        return answer_print(report);
+    }
+    printf("%s: %s, %s\n", a->words[0], answer_text(report, "kind"), answer_text(report, "state"));
+    for (size_t i = 0; i < json_array_size(masters); i++) {
+        printf("master key %s\n", json_string_value(json_array_get(masters, i)));
+    }
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        clock_date(answer_number(json_array_get(keys, i), "made_ms"), date);
+        printf("data key %" PRIu64 ", made %s\n", answer_number(json_array_get(keys, i), "number"), date);
+    }
+    if (answer_flag(report, "needs_repair")) {
+        printf("one copy of a keyring is missing, damaged or older; the next %s repairs it\n",
+               strcmp(answer_text(report, "kind"), "node") == 0 ? "start" : "quorate key change");
+    }
+    json_decref(report);
+    return 0;
+}
+
+static int show_key_file(const struct args *a, struct error *e)
+{
+    struct master_key *key = NULL;
+    char id[KEY_ID_TEXT];
+    int rv = master_key_read(&(struct master_key_source){.file = a->words[0]}, &key, e);
+
+    if (rv == 0) {
+        key_id_text(&key->id, id);
+        answer_tell(a, json_pack("{s:s,s:[s]}", "kind", "key file", "master_keys", id), "%s: master key %s",
+                    a->words[0], id);
+    }
+    master_key_free(key);
+    return rv;
+}
+
+static int show_backup_keys(const struct args *a, const struct backup_keys *keys, struct error *e)
+{
+    json_t *report = new_report("backups");
+    struct keyring_summary summary;
+
+    for (unsigned i = 0; i < keys->count; i++) {
+        if (backup_keys_inspect(keys, keys->entry[i].number, &summary, e) != 0) {
+            json_decref(report);
+            return (int)e->code;
+        }
+        report_keyring(report, &summary);
+    }
+    return print_key_report(a, report);
+}
+
+/* The directory has no keyrings of backups. */
+static int show_other_directory(const struct args *a, const struct backup_place *place, struct error *e)
+{
+    struct keyring_summary summary;
+    enum directory_kind kind;
+    int rv = keyring_inspect(&(struct keyring_path){.env = place->env, .dir = place->dir}, &summary, e);
+
+    if (rv == 0) {
+        json_t *report = new_report("node");
+
+        report_keyring(report, &summary);
+        return print_key_report(a, report);
+    }
+    if (rv == Q_CORRUPT || rv == Q_MISMATCH || (rv = directory_kind(place->env, place->dir, &kind, e)) != 0) {
+        return rv;
+    }
+    switch (kind) {
+    case DIRECTORY_PLAIN_BACKUPS: return print_key_report(a, new_report("backups"));
+    case DIRECTORY_PLAIN_NODE: return print_key_report(a, new_report("node"));
+    case DIRECTORY_SEALED_BACKUPS:
+    case DIRECTORY_ENCRYPTED_NODE:
+        return error_set(e, Q_CORRUPT, "%.150s is encrypted, but %.150s/keys cannot be read: put it back",
+                         place->dir, place->dir);
+    default: return error_set(e, Q_NOT_FOUND, "%.300s holds neither a node nor backups", place->dir);
+    }
+}
+
+static const char *given_or_set(const struct args *a, const char *option, const char *variable)
+{
+    return args_given(a, option) ? args_text(a, option) : args_variable(variable);
+}
+
+/* Calls USE with the keyrings of backups in the directory that A names; there may be none. */
+static int with_backup_keys(const struct args *a, struct env *env,
+                            int (*use)(const struct args *a, const struct backup_place *place,
+                                       struct backup_keys *keys, struct error *e),
+                            struct error *e)
+{
+    struct backup_keys *keys = memory_or_end(calloc(1, sizeof *keys));
+    struct backup_place *place = NULL;
+    const struct backup_place_config config = {
+        .env = env,
+        .dir = a->words[0],
+        .credentials_file = given_or_set(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS"),
+        .as_stored = true};
+    int rv = backup_place_open(&config, BACKUP_READ, &place, e);
+
+    rv = rv == 0 ? backup_keys_init(keys, place->env, place->dir, e) : rv;
+    rv = rv == 0 ? backup_keys_list(keys, e) : rv;
+    rv = rv == 0 ? use(a, place, keys, e) : rv;
+    backup_keys_close(keys);
+    free(keys);
+    backup_place_close(place);
+    return rv;
+}
+
+static int show_directory(const struct args *a, const struct backup_place *place, struct backup_keys *keys,
+                          struct error *e)
+{
+    return keys->count > 0 ? show_backup_keys(a, keys, e) : show_other_directory(a, place, e);
+}
+
+static int key_show(const struct args *a, struct env *env, struct error *e)
+{
+    struct stat st;
+
+    return stat(a->words[0], &st) == 0 && !S_ISDIR(st.st_mode) ? show_key_file(a, e)
+                                                               : with_backup_keys(a, env, show_directory, e);
+}
+
+/* ---- key change ---- */
+
+static const char *old_key_file(const struct args *a)
+{
+    return given_or_set(a, "backup-key-file", "QUORATE_BACKUP_KEY_FILE");
+}
+
+static int change_backup_keys(const struct args *a, const struct backup_place *place,
+                              struct backup_keys *keys, struct error *e)
+{
+    struct master_key *old = NULL, *fresh = NULL;
+
+    if (keys->count == 0) {
+        return error_set(e, Q_NOT_FOUND,
+                         "%.300s holds no encrypted backups; the key of a node is changed with key-file-2",
+                         place->dir);
+    }
+    int rv = master_key_read(&(struct master_key_source){.file = old_key_file(a)}, &old, e);
+    rv = rv == 0 ? master_key_read(&(struct master_key_source){.file = args_text(a, "to")}, &fresh, e) : rv;
+    rv = rv == 0 ? backup_keys_change(keys, old, fresh, args_flag(a, "keep-old"), e) : rv;
+    master_key_free(old);
+    master_key_free(fresh);
+    return rv == 0 ? show_backup_keys(a, keys, e) : rv;
+}
+
+static int key_change(const struct args *a, struct env *env, struct error *e)
+{
+    const char *old = old_key_file(a), *fresh = args_text(a, "to");
+
+    if (old == NULL || old[0] == '\0' || fresh == NULL || fresh[0] == '\0') {
+        error_set(e, Q_INVALID, "name both keys: --backup-key-file OLD --to NEW");
+        return OUTCOME_USAGE;
+    }
+    return with_backup_keys(a, env, change_backup_keys, e);
+}
+
+static const struct args_option show_options[] = {PLACE_OPTIONS};
+static const struct args_option change_options[] = {
+    PLACE_OPTIONS,
+    {"to", ARGS_TEXT, "FILE", .help = "the new master key"},
+    {"keep-old", .help = "both keys open the backups, until the command is run without this option"},
+};
+
+const struct command key_commands[] = {
+    {"key new", "[FILE]", "make a master key for encryption",
+     "Writes 32 random bytes in base64 to FILE, which must not exist, or to standard output.\n",
+     .words_max = 1, .files = key_new},
+    {"key show", "DIR|FILE", "show which master keys open a node's directory or backups, or a key's id",
+     "Needs no key, and shows no secret.\n", COMMAND_OPTIONS(show_options), .words_min = 1,
+     .files = key_show},
+    {"key change", "DIR --backup-key-file OLD --to NEW", "change the master key of encrypted backups",
+     "Writes only the keyrings in DIR/keys anew. Later backups get a new data key. If the command is\n"
+     "interrupted, run it again.\n",
+     COMMAND_OPTIONS(change_options), .words_min = 1, .files = key_change},
+    {.name = NULL},
+};
