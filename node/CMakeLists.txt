@@ -13,7 +13,7 @@ endif()
 set(public ${PROJECT_BINARY_DIR}/include)
 file(MAKE_DIRECTORY ${public})
 file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/quorate.h ${public}/quorate.h SYMBOLIC)
-set(public_sources library/library.c library/call_options.c library/transaction.c)
+file(GLOB public_sources CONFIGURE_DEPENDS library/*.c)
 add_library(libquorate SHARED ${public_sources})
 set_target_properties(libquorate PROPERTIES OUTPUT_NAME quorate VERSION ${PROJECT_VERSION} SOVERSION 0
     LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)

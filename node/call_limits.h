@@ -15,6 +15,7 @@ struct call_limits {
     const volatile int *cancel;        /* not 0 any more: soon; NULL: nothing */
     char key[IDEMPOTENCY_KEY_MAX + 1]; /* "": none */
     const char *invalid; /* why a command fails with Q_INVALID before it begins; NULL: it does not */
+    bool in_callback;    /* of a queue: the thread must not wait for a node */
 };
 
 enum { CALL_LOOK_MS = 20 /* between two looks at CANCEL */ };

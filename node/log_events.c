@@ -189,6 +189,8 @@ static const struct log_event events[] = {
     {"steward", "info", LOG_ALWAYS, "the leader takes a step of a change of members", NULL},
     {"steward_failed", "warn", LOG_BY_REASON, "a step of a change of members failed; the leader tries again",
      NULL},
+    {"stop_refused", "error", LOG_ALWAYS, "a program called `quorate_stop()` in a callback; the node goes on",
+     "Call it after the callback has returned"},
     {"stopped", "info", LOG_ALWAYS, "the node has stopped", NULL},
     {"stopping", "info", LOG_HISTORY, "the node was asked to stop", NULL},
     {"superseded", "warn", LOG_ALWAYS, "the directory of the node is empty, but its cluster has data",

@@ -41,6 +41,7 @@
 #include "node/quorate.h"
 #include "node/reload.h"
 #include "node/settings.h"
+#include "node/small.h"
 #include "node/temporary.h"
 #include "node/version.h"
 #include "storage/engine/gate.h"
@@ -179,6 +180,7 @@ void node_explain(const struct quorate *node, struct error *e)
                   node->why.text);
     } else if (node->ended && was.code == Q_CLOSED) {
         error_set(e, Q_CLOSED, "this node has stopped: %s", node->why.text);
+        error_because(e, QUORATE_NODE_FAILED, 0);
     }
 }
 
@@ -1132,6 +1134,7 @@ static int node_prepare(struct quorate *node, struct error *e)
         rv = fix_path(&node->options, paths[i], e);
     }
     rv = rv == 0 ? temporary_new(&node->options, &node->temporary, e) : rv;
+    rv = rv == 0 ? small_set_options(&node->options, e) : rv;
     rv = rv == 0 ? settings_make(&node->options, &node->settings, e) : rv;
     rv = rv == 0 ? events_new(&node->events, e) : rv;
     log.events = node->events;
@@ -1296,10 +1299,12 @@ int node_start(const struct options *options, const struct node_hooks *hooks, st
     return rv;
 }
 
-static int explain_fork(struct error *e)
+int node_explain_fork(struct error *e)
 {
-    return error_set(e, Q_CLOSED,
-                     "this process was forked from the one that has the node: start one of its own here");
+    error_set(e, Q_CLOSED,
+              "this process was forked from the one that has the node: start one of its own here");
+    error_because(e, QUORATE_FORKED, 0);
+    return Q_CLOSED;
 }
 
 void node_stop(struct quorate *node)
@@ -1309,6 +1314,10 @@ void node_stop(struct quorate *node)
 
     if (!is_ours(node)) {
         return; /* the threads are not here, and the files are the other process's */
+    }
+    if (call_limits()->in_callback) {
+        say(node, "stop_refused why=\"quorate_stop() is not allowed in a callback of a queue\"");
+        return;
     }
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
     pthread_mutex_lock(&node->lock);
@@ -1347,7 +1356,7 @@ int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_w
     int rv = Q_TIMEOUT, before;
 
     if (!is_ours(node)) {
-        return explain_fork(e);
+        return node_explain_fork(e);
     }
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
     pthread_mutex_lock(&node->lock);
@@ -1397,7 +1406,7 @@ uint64_t node_request_timeout_ms(const struct quorate *node)
 bool node_visit(struct quorate *node, struct loop_queue_item *visit, struct error *e)
 {
     if (!is_ours(node)) {
-        explain_fork(e);
+        node_explain_fork(e);
         return false;
     }
     if (loop_queue_push(&node->loop_queue, visit)) {

@@ -24,7 +24,8 @@ struct node_hooks {
  * (Q_TIMEOUT). */
 int node_start(const struct options *options, const struct node_hooks *hooks, struct quorate **ret_node,
                struct error *e);
-/* Also of a node that has ended by itself. In a process that was forked it does nothing. */
+/* Also of a node that has ended by itself. In a process that was forked, and in a callback of a queue, it
+ * does nothing. */
 void node_stop(struct quorate *node);
 /* Between these, node_visit() and node_request_timeout_ms() may be called also after node_stop(). Any thread.
  */
@@ -58,5 +59,7 @@ struct replica *node_replica(struct quorate *node);
 const struct start_figures *node_start_figures(struct quorate *node);
 /* On the loop: if E was caused by the end of the node, gives it that reason. */
 void node_explain(const struct quorate *node, struct error *e);
+/* Sets and returns the error of a call in a process that was forked. E may be NULL. */
+int node_explain_fork(struct error *e);
 
 #endif

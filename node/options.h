@@ -26,6 +26,9 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(temporary, "temporary", OPTION_FLAG, "false", 0, 1,                                                    \
       "for tests: a single node in a directory of its own, which is deleted when the node stops",            \
       "See [for your tests](../http.md#for-your-tests).")                                                    \
+    X(small, "small", OPTION_FLAG, "false", 0, 1,                                                            \
+      "for small hosts: defaults that need less disk, memory and threads; the same on each node",            \
+      "See [small hosts](../run/small-hosts.md).")                                                           \
     X(members, "members", OPTION_TEXT, "", 1, 16384,                                                         \
       "first members of a new cluster, the same list on each: 1=host:port,2=host:port,3=host:port",          \
       "Ignored after the first start: use `quorate member`.")                                                \

@@ -1,26 +1,46 @@
-/* libquorate: a replicated SQLite database and key-value store inside your own process. docs/embedding.md
- * says what that means for signals, children, threads and files of the process.
+/* libquorate: a replicated SQLite database and key-value store inside your own process. C99 or C++.
  *
+ *     struct quorate_error e;
+ *     struct quorate *node;
  *     struct quorate_options *o = quorate_options_new();
  *     quorate_options_set(o, "dir", "/var/lib/app/node1", &e);
  *     quorate_options_set(o, "id", "1", &e);
  *     quorate_options_set(o, "members", "1=10.0.0.1:7001,2=10.0.0.2:7001,3=10.0.0.3:7001", &e);
  *     quorate_options_set(o, "secret-file", "/etc/app/secret", &e);
- *     struct quorate *node;
  *     quorate_start(o, &node, &e);
- *     quorate_execute(node, "INSERT INTO t VALUES (?)", &value, 1, &result, &e);
+ *     quorate_options_free(o);
+ *     quorate_wait_ready(node, 30000, &e);
+ *     quorate_execute(node, "INSERT INTO t VALUES (?)", &value, 1, NULL, &e);
  *     quorate_stop(node);
  *
- * Every function may be called from any thread, also at the same time, but for the functions on one result,
- * one transaction and one set of options, and quorate_stop(), which must be the last call on a node. Calls
- * block until they are done or their time is over (struct quorate_call_options). They need 64 KiB of the
- * caller's stack, and neither depend on its locale and floating-point mode nor change them.
+ * Every member takes reads and writes; a follower sends them to the leader. A write that returns 0 is on the
+ * disks of a majority.
  *
- * Errors: functions that can fail return 0 or an enum quorate_code, and explain themselves in *ERROR (which
- * may be NULL). Then what they return by pointer is NULL or 0, unless a function says otherwise. Texts name
- * options as quorated's flags (--dir is the option dir). QUORATE_UNKNOWN means that a write may or may not
- * have been done: it is safe to try again with the same idempotency key, or what may be done twice.
- * quorate_may_retry() knows the other codes.
+ * Threads: every function may be called from any thread, also at the same time, but for the functions on one
+ * transaction and one set of options, and those that stop or free something, which are the last call on it.
+ * Calls block until they are done or their time is over: 10 s, or as the option request-timeout or struct
+ * quorate_call_options says. Those of a struct quorate_queue do not block. A call needs 64 KiB of the
+ * caller's stack, and neither depends on its locale and floating-point mode nor changes them.
+ * pthread_cancel() takes effect after it.
+ *
+ * The process: a node has threads of its own, which block all signals. It changes no signal handler, and
+ * never ends the process. A child of fork() has no node: its calls fail with QUORATE_CLOSED. Change the user
+ * before quorate_start(), because a node creates files while it runs.
+ *
+ * Memory: texts are UTF-8 and terminated. Arguments are only read, and not needed after the call returns,
+ * unless a function says otherwise. What comes back through a ret_ pointer is yours, and has a function that
+ * frees it. Pointers must not be NULL, unless a function allows it.
+ *
+ * Errors: functions that can fail return 0 or an enum quorate_code. They fill *ERROR, which may be NULL, only
+ * if they fail. What they return by pointer is then NULL or 0, unless a function says otherwise. A failed
+ * write has changed nothing, with these exceptions:
+ *
+ *   - QUORATE_UNKNOWN: it may be done, now or later. Repeat it with the same idempotency key, or only if it
+ *     may be done twice.
+ *   - QUORATE_NOMEM, if the text says "was done": only its result is lost.
+ *   - The reason QUORATE_ALREADY_DONE: an earlier call with this idempotency key did it.
+ *
+ * quorate_may_retry() says which calls are worth repeating, and quorate_reason() tells causes apart.
  */
 #ifndef QUORATE_H
 #define QUORATE_H
@@ -88,12 +108,24 @@ struct quorate_error {
     char text[512]; /* a sentence for a person; terminated. The bytes behind its end are private */
 };
 
-/* Why a call failed, for programs: an enum quorate_reason, or else an enum quorate_code. ERROR is one that a
- * call has filled, or a copy of the whole struct. */
+/* Reasons that only the library has, each with its code. */
+enum quorate_library_reason {
+    QUORATE_CANCELLED = 64,   /* TIMEOUT: the cancel flag of the call was set */
+    QUORATE_QUEUE_FULL = 65,  /* BUSY: a struct quorate_queue is full; number: its capacity */
+    QUORATE_IN_CALLBACK = 66, /* INVALID: a callback of a queue made a call that waits */
+    QUORATE_LIMIT_EXCEEDED =
+        67,                   /* SQL: it needs more time, memory or disk than it may; the text says which */
+    QUORATE_NODE_FAILED = 68, /* CLOSED: the node has ended by itself */
+    QUORATE_FORKED = 69       /* CLOSED: the node belongs to the parent of this process */
+};
+
+/* Why a call failed, for programs, like SQLite's extended codes: an enum quorate_reason or
+ * quorate_library_reason, or else an enum quorate_code. The reason of QUORATE_UNKNOWN is always that code.
+ * ERROR is one that a call has filled, or a copy of the whole struct. */
 int quorate_reason(const struct quorate_error *error);
 /* The number of that reason; 0: none. */
 uint64_t quorate_reason_number(const struct quorate_error *error);
-/* The name of a code or a reason, as in answers over HTTP: "not_found" for QUORATE_NOT_FOUND. Static, never
+/* The name of a code or a reason: "not_found" for QUORATE_NOT_FOUND. Static, never
  * NULL. */
 const char *quorate_errstr(int code);
 /* Whether a call that failed with CODE has done nothing, and may succeed later as it is: NO_LEADER,
@@ -106,22 +138,39 @@ int quorate_sqlite_code(const struct quorate_error *error);
 /* free(), for languages that have another one: what quorate_kv_get() returned. */
 void quorate_free(void *memory);
 
-/* Options: the same names, values and defaults as quorated's flags (docs/reference/options.md), without the
- * dashes; and "secret", the secret itself. The environment is not read. Each start needs "dir", and "secret"
- * or "secret-file". The first start also needs "id" and "members" (ID=HOST:PORT of each member, with commas),
- * or "join" and "listen". "config" reads a file at once, as quorate_options_file(). http is on by
- * default: set it to "" if only this program is to reach the database. Relative paths are those of the
- * moment of quorate_start(). A node that is the sole member needs no port: set listen to "127.0.0.1:0"; the
- * port in "members" is not used then. For tests, set only "temporary" to "true": a single node makes a
- * directory in TMPDIR, which quorate_stop() deletes. */
+/* The options of a node, each a name and a text. The environment is not read. Sizes are written "65536",
+ * "64K", "32M" or "1G"; times "300ms", "10s", "5m", "12h" or "7d"; booleans "true" or "false". Relative paths
+ * are those of the moment of quorate_start(). quorate_options_list() has them all; these matter first:
+ *
+ *   dir          always: the directory of this node alone; it is created
+ *   secret       always, or secret-file, a file with it: 16 to 1024 bytes, the same on each member
+ *   id, members  the first start of a new cluster: "2" and "1=db1:7001,2=db2:7001,3=db3:7001", the same list
+ *                on each. Later starts ignore members
+ *   join, listen in their place, the first start of a node that joins a cluster: "db1:7001,db2:7001", and its
+ *                own "db4:7001"
+ *   http         "127.0.0.1:4001" by default. Set it to "" if only this program is to reach the database
+ *   small        "true" on small hosts: 2 MB of disk in place of 110 MB, and less memory. An open transaction
+ *                then writes less than 256 KB. The same on each member
+ *   temporary    "true", for tests, in place of dir, secret, id and members: a single node in a directory in
+ *                TMPDIR, which quorate_stop() deletes
+ *
+ * The sole member of a cluster needs no fixed port: set members to "1=127.0.0.1:1", and listen to
+ * "127.0.0.1:0". */
 struct quorate_options;
-struct quorate_options *quorate_options_new(void); /* NULL: out of memory */
-void quorate_options_free(struct quorate_options *options);
-/* VALUE is copied. QUORATE_INVALID: unknown name or bad value; the text names the limit. */
+struct quorate_options *quorate_options_new(void);          /* NULL: out of memory */
+void quorate_options_free(struct quorate_options *options); /* NULL is fine */
+/* The last value counts. "config" reads a file at once, as quorate_options_file(). QUORATE_INVALID: unknown
+ * name or bad value, and the option stays as it was; the text names the limit. */
 int quorate_options_set(struct quorate_options *options, const char *name, const char *value,
                         struct quorate_error *error);
-/* Reads an INI file of name = value lines. */
+/* Reads an INI file of name = value lines; quorate_options_set() wins over them. After an error, the lines
+ * before it count. */
 int quorate_options_file(struct quorate_options *options, const char *path, struct quorate_error *error);
+/* All options of the library that runs, a row for each, with the columns name, kind ("text", "number",
+ * "size", "time" or "boolean"), default, min, max and help. The limits are bytes of a text or a size, and
+ * milliseconds of a time. Free the result with quorate_result_free(). */
+struct quorate_result;
+int quorate_options_list(struct quorate_result **ret_result, struct quorate_error *error);
 
 /* Where the node's log lines go, in place of stderr: `event key=value ...`, without time and end of line. LOG
  * is called on a thread of the node, one line at a time; if it blocks, the node goes on, and lines that find
@@ -140,14 +189,16 @@ struct quorate;
 /* Opens the directory, listens, joins the cluster; returns when the node runs (there need not be a leader
  * yet). OPTIONS stay the caller's and may be freed. With the option join, a new directory is made only when a
  * member of the cluster has let this node in: that is asked for until it is answered, or for join-timeout
- * (QUORATE_TIMEOUT), and a refusal is the leader's own sentence. QUORATE_MISMATCH: among others, the program
- * has a copy of SQLite that the library cannot use (docs/dependencies.md says how to build in another one).
- */
+ * (QUORATE_TIMEOUT), and a refusal is the leader's own sentence. After an error nothing runs, and the call
+ * may be repeated. QUORATE_INVALID: options are missing or do not go together. QUORATE_CONFLICT: another node
+ * has the directory or the port for members. QUORATE_MISMATCH: the directory is of another cluster or
+ * version, or the program exports its own copy of SQLite (hide the symbols sqlite3*). */
 int quorate_start(const struct quorate_options *options, struct quorate **ret_node,
                   struct quorate_error *error);
 /* Transfers leadership, makes everything durable, ends the threads and frees NODE. Calls that other threads
- * are in end first, with their result or with QUORATE_CLOSED. A thread that hangs in the backup directory is
- * not waited for: it and what it uses go when the directory answers. NULL is fine.
+ * are in end first, with their result, QUORATE_CLOSED or QUORATE_UNKNOWN, and so do the calls of queues.
+ * Results, transactions and queues stay valid, and are still to be freed. A thread that hangs in the backup
+ * directory is not waited for: it and what it uses go when the directory answers. NULL is fine.
  *
  * A program may exit() without this call: for the data that is like a kill. If the program itself uses
  * OpenSSL before quorate_start(), it must first call OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL), or
@@ -209,18 +260,20 @@ struct quorate_status {
     int start_after_crash;           /* the run before ended without quorate_stop() */
 };
 
+/* A copy, with all that it points to. It needs no leader. */
 int quorate_get_status(struct quorate *node, struct quorate_status **ret_status, struct quorate_error *error);
 void quorate_status_free(struct quorate_status *status); /* NULL is fine */
 
-/* The members of the cluster: see `quorate member --help`, which does the same. Each is decided by the log
+/* Changes of the members of the cluster. Each is decided by the log
  * and done by the leader, whichever node is asked. A repeated change succeeds. */
 enum quorate_member_verb {
-    QUORATE_MEMBER_ADD,     /* ID at ADDRESS may join */
-    QUORATE_MEMBER_REMOVE,  /* ID goes for good; a leader transfers leadership before */
-    QUORATE_MEMBER_PROMOTE, /* ID, a standby, is to vote */
-    QUORATE_MEMBER_DEMOTE,  /* ID is not to vote */
-    QUORATE_MEMBER_MOVE,    /* ID, which does not answer where it was, is reached at ADDRESS */
-    QUORATE_MEMBER_REPLACE  /* ID makes room for WITH, a standby; 0, if ID is dead: for the next that joins */
+    QUORATE_MEMBER_ADD = 0,     /* ID at ADDRESS may join */
+    QUORATE_MEMBER_REMOVE = 1,  /* ID goes for good; a leader transfers leadership before */
+    QUORATE_MEMBER_PROMOTE = 2, /* ID, a standby, is to vote */
+    QUORATE_MEMBER_DEMOTE = 3,  /* ID is not to vote */
+    QUORATE_MEMBER_MOVE = 4,    /* ID, which does not answer where it was, is reached at ADDRESS */
+    QUORATE_MEMBER_REPLACE =
+        5 /* ID makes room for WITH, a standby; 0, if ID is dead: for the next that joins */
 };
 
 struct quorate_member_change {
@@ -241,7 +294,6 @@ int quorate_transfer(struct quorate *node, uint64_t to, struct quorate_error *er
  * returns when all have, or with QUORATE_TIMEOUT after WAIT_MS: then it goes on, and a repeated call waits
  * for its end. The result has a row for each member: node, bytes_before, bytes_after, and error, "" if it
  * went well; RET_RESULT may be NULL. QUORATE_BUSY: another node runs one. */
-struct quorate_result;
 int quorate_vacuum(struct quorate *node, uint64_t wait_ms, struct quorate_result **ret_result,
                    struct quorate_error *error);
 
@@ -266,7 +318,9 @@ struct quorate_value {
     size_t len;
 };
 
-/* What a read sees. QUORATE_NONE is by far the fastest with the option caller-reads (docs/embedding.md). */
+/* What a read sees. Take QUORATE_LINEARIZABLE for the behaviour of SQLite. With QUORATE_NONE, a follower may
+ * not have your own last write yet; it is by far the fastest with the option caller-reads, which runs short
+ * reads on the calling thread. The other levels fail with QUORATE_NO_LEADER while there is no leader. */
 enum quorate_level {
     QUORATE_NONE = 0,         /* what this node has applied, however old; it needs no leader */
     QUORATE_WEAK = 1,         /* what the leader has; stale if that was just replaced and does not know it */
@@ -285,11 +339,12 @@ struct quorate_result;
  *
  * SELECT assert(CONDITION, 'conflict', TEXT) undoes the whole call unless CONDITION holds, and it fails with
  * QUORATE_CONFLICT; likewise 'not_found' and 'invalid'. QUORATE_INVALID: too few or too many parameters.
- * QUORATE_TOO_BIG: a parameter of 64 MiB or more. QUORATE_SQL: among others, a write that needs more than
- * half of the call's time, which would be refused again. */
+ * QUORATE_TOO_BIG: a parameter of 64 MiB or more. QUORATE_SQL: a statement failed, and quorate_reason() says
+ * why; QUORATE_LIMIT_EXCEEDED, among others, for a write that needs more than half of the call's time. */
 int quorate_execute(struct quorate *node, const char *sql, const struct quorate_value *parameters,
                     size_t count, struct quorate_result **ret_result, struct quorate_error *error);
-/* Runs one SQL string that only reads. QUORATE_TIMEOUT: it took longer than the call may. */
+/* Runs one SQL string that only reads, with parameters and result as above. QUORATE_TIMEOUT: it took longer
+ * than the call may. QUORATE_TOO_BIG: the result has more than 64 MiB. */
 int quorate_query(struct quorate *node, enum quorate_level level, const char *sql,
                   const struct quorate_value *parameters, size_t count, struct quorate_result **ret_result,
                   struct quorate_error *error);
@@ -308,10 +363,15 @@ size_t quorate_result_rows(const struct quorate_result *result);
 /* COLUMN below quorate_result_columns(), ROW below quorate_result_rows(). The name is terminated. */
 const char *quorate_result_name(const struct quorate_result *result, size_t column);
 struct quorate_value quorate_result_value(const struct quorate_result *result, size_t row, size_t column);
+/* Of the last statement that wrote, as sqlite3_last_insert_rowid() and sqlite3_changes(). */
 int64_t quorate_result_last_insert_id(const struct quorate_result *result);
 uint64_t quorate_result_rows_affected(const struct quorate_result *result);
 /* The log index that the result reflects. */
 uint64_t quorate_result_index(const struct quorate_result *result);
+/* Of a submitted put, create, get or touch of a key: its version, and its value if that was read. Of any
+ * other result: 0, and a value of the type QUORATE_NULL. */
+uint64_t quorate_result_key_version(const struct quorate_result *result);
+struct quorate_value quorate_result_key_value(const struct quorate_result *result);
 
 /* An open transaction: several calls with your own logic between them, at any node. It sees its own writes
  * and no later ones of others. The cluster runs one writing transaction at a time, and other SQL writes wait
@@ -460,6 +520,106 @@ int quorate_transaction_execute_with(struct quorate_transaction *transaction,
                                      struct quorate_result **ret_result, struct quorate_error *error);
 int quorate_commit_with(struct quorate_transaction *transaction, const struct quorate_call_options *options,
                         struct quorate_error *error);
+
+/* Calls that do not block. One thread submits many to a queue; each ends later with a callback.
+ *
+ *     static void done(void *ctx, struct quorate_result *result, const struct quorate_error *error) { ... }
+ *
+ *     quorate_queue_new(node, 0, 0, &queue, &e);
+ *     for (int i = 0; i < 1000; i++)
+ *         quorate_submit_execute(queue, NULL, "INSERT INTO t VALUES (?)", &values[i], 1, done, NULL, &e);
+ *     while (quorate_queue_pending(queue) > 0)
+ *         quorate_queue_run(queue, 1000, NULL);
+ *     quorate_queue_free(queue);
+ *
+ * Once: if a submit returns 0, its callback comes exactly once, never inside the submit, also if the node
+ * stops or fails. If it returns an error, nothing was done, and no callback comes.
+ *
+ * Order: calls that are pending together run as if different threads had made them, and end in any order. A
+ * call that is submitted in or after the callback of another one comes after that. For an order among many
+ * writes, put them into one SQL string, or use QUORATE_QUEUE_ORDERED. A write that ends with QUORATE_UNKNOWN
+ * may be done after later ones in any case.
+ *
+ * Back pressure: a submit never waits. It fails with QUORATE_BUSY (QUORATE_QUEUE_FULL) while CAPACITY calls
+ * are pending; a callback has the place of its own call for the next. Beyond the options queue-bytes and
+ * queue-commands, the node ends writes with QUORATE_BUSY in their callbacks.
+ *
+ * Callbacks run where you call quorate_queue_run() or quorate_queue_free(), or on the queue's own thread. A
+ * slow one holds up the next callbacks, and never the node. A callback may submit to any queue, and use and
+ * free results; it must return (no longjmp(), no exception). Calls that wait fail there with QUORATE_INVALID
+ * (QUORATE_IN_CALLBACK), also quorate_queue_run() and quorate_queue_free(); quorate_stop() does nothing there
+ * but log stop_refused. */
+struct quorate_queue;
+
+enum quorate_queue_flags {
+    /* A thread of the queue runs the callbacks, one at a time, with all signals blocked. */
+    QUORATE_QUEUE_THREAD = 1,
+    /* A call, and its time, begins when the one before it has ended, with or without an error. That is as
+     * slow as one thread with blocking calls. */
+    QUORATE_QUEUE_ORDERED = 2
+};
+
+/* After success ERROR is NULL, and RESULT is yours: quorate_result_free(). Else RESULT is NULL, and ERROR,
+ * valid until the callback returns, is the one that the blocking function would give. */
+typedef void quorate_callback(void *ctx, struct quorate_result *result, const struct quorate_error *error);
+
+/* FLAGS: 0, or of enum quorate_queue_flags. CAPACITY: at most 65536; 0: 4096. A pending call needs 3 KiB and
+ * a copy of its arguments. A node may have many queues, and many threads may submit to one. */
+int quorate_queue_new(struct quorate *node, unsigned flags, size_t capacity, struct quorate_queue **ret_queue,
+                      struct quorate_error *error);
+/* Waits until all calls have ended and their callbacks have run, and frees QUEUE; before or after
+ * quorate_stop(). Submits of these callbacks fail with QUORATE_CLOSED. NULL is fine. Returns 0, or in a
+ * callback QUORATE_INVALID. */
+int quorate_queue_free(struct quorate_queue *queue);
+/* Runs the callbacks of all calls that have ended, on this thread. If there is none, it waits for one for
+ * TIMEOUT_MS (0: not at all), and then fails with QUORATE_TIMEOUT. QUORATE_INVALID: the queue has a thread.
+ */
+int quorate_queue_run(struct quorate_queue *queue, uint64_t timeout_ms, struct quorate_error *error);
+/* For poll(), epoll or an event loop: it is readable while callbacks wait for quorate_queue_run(). Do not
+ * read or close it. -1: the queue has a thread. */
+int quorate_queue_fd(const struct quorate_queue *queue);
+/* How many submitted calls have a callback that has not returned yet. */
+size_t quorate_queue_pending(const struct quorate_queue *queue);
+
+/* The functions above, with DONE and CTX in place of their outputs. The arguments are copied. Only OPTIONS
+ * count (NULL: the defaults), not the limits and the key of the thread; their cancel flag must live until the
+ * callback. Soon after that flag is set, a call that still waits ends with QUORATE_TIMEOUT
+ * (QUORATE_CANCELLED). A write that is in the log, and a read that runs, go on to their result or their time
+ * limit.
+ *
+ * A submit fails with QUORATE_INVALID or QUORATE_TOO_BIG for an argument, with QUORATE_BUSY, QUORATE_NOMEM,
+ * or with QUORATE_CLOSED if the node has stopped. After QUORATE_CONFLICT in a callback,
+ * quorate_reason_number() is the version that the key has. */
+int quorate_submit_execute(struct quorate_queue *queue, const struct quorate_call_options *options,
+                           const char *sql, const struct quorate_value *parameters, size_t count,
+                           quorate_callback *done, void *ctx, struct quorate_error *error);
+int quorate_submit_query(struct quorate_queue *queue, const struct quorate_call_options *options,
+                         enum quorate_level level, const char *sql, const struct quorate_value *parameters,
+                         size_t count, quorate_callback *done, void *ctx, struct quorate_error *error);
+int quorate_submit_call(struct quorate_queue *queue, const struct quorate_call_options *options,
+                        const char *procedure, const char *parameters, quorate_callback *done, void *ctx,
+                        struct quorate_error *error);
+int quorate_submit_kv_put(struct quorate_queue *queue, const struct quorate_call_options *options,
+                          const char *ns, const void *key, size_t key_len, const void *value, size_t len,
+                          uint64_t if_version, quorate_callback *done, void *ctx,
+                          struct quorate_error *error);
+int quorate_submit_kv_create(struct quorate_queue *queue, const struct quorate_call_options *options,
+                             const char *ns, const void *key, size_t key_len, const void *value, size_t len,
+                             quorate_callback *done, void *ctx, struct quorate_error *error);
+int quorate_submit_kv_get(struct quorate_queue *queue, const struct quorate_call_options *options,
+                          enum quorate_level level, const char *ns, const void *key, size_t key_len,
+                          quorate_callback *done, void *ctx, struct quorate_error *error);
+int quorate_submit_kv_touch(struct quorate_queue *queue, const struct quorate_call_options *options,
+                            const char *ns, const void *key, size_t key_len, uint64_t ttl_ms,
+                            uint64_t if_version, int with_value, quorate_callback *done, void *ctx,
+                            struct quorate_error *error);
+int quorate_submit_kv_delete(struct quorate_queue *queue, const struct quorate_call_options *options,
+                             const char *ns, const void *key, size_t key_len, uint64_t if_version,
+                             quorate_callback *done, void *ctx, struct quorate_error *error);
+int quorate_submit_kv_list(struct quorate_queue *queue, const struct quorate_call_options *options,
+                           enum quorate_level level, const char *ns, const void *prefix, size_t prefix_len,
+                           const void *after, size_t after_len, size_t limit, quorate_callback *done,
+                           void *ctx, struct quorate_error *error);
 
 #ifdef __cplusplus
 }

@@ -37,8 +37,6 @@ static const struct {
     {OPTION_id, "1"},
     {OPTION_members, "1=127.0.0.1:1"},
     {OPTION_listen, "127.0.0.1:0"},
-    {OPTION_ballast_bytes, "0"},
-    {OPTION_compact_bytes, "64K"},
 };
 
 /* What a node makes in its directory, as patterns. Its directories hold only files. */
@@ -217,11 +215,6 @@ static int set_options(struct options *o, const char *dir, struct error *e)
 
     for (size_t i = 0; rv == 0 && i < COUNT(defaults); i++) {
         rv = set_default(o, defaults[i].option, defaults[i].value, e);
-    }
-    /* An open transaction must fit into a file of the log. */
-    if (rv == 0 && o->source[OPTION_segment_bytes] == FROM_DEFAULT &&
-        o->source[OPTION_transaction_bytes] == FROM_DEFAULT) {
-        rv = set_default(o, OPTION_segment_bytes, "256K", e);
     }
     rv = rv == 0 ? set_default(o, OPTION_dir, dir, e) : rv;
     return rv == 0

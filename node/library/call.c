@@ -1,8 +1,6 @@
 #include "node/library/call.h"
 
 #include <inttypes.h>
-#include <pthread.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -32,24 +30,29 @@ static uint64_t later(uint64_t at_ms, uint64_t by_ms)
     return by_ms < UINT64_MAX - at_ms ? at_ms + by_ms : UINT64_MAX;
 }
 
-/* The first member of what both sides use. */
-struct call {
-    struct loop_queue_item visit;
-    struct quorate *node;
-    atomic_uint uses;                 /* by the caller and by the loop: the last one frees it */
-    void (*close)(struct call *call); /* before that; NULL: it holds nothing */
-    uint64_t leave_ms;
-    bool changes;     /* something, perhaps after the caller has left */
-    atomic_bool left; /* by the caller: what has not begun need not begin */
-    pthread_mutex_t lock;
-    pthread_cond_t over;
-    bool done;
-    struct error error;
-};
+void call_prolong(struct call *call, uint64_t timeout_ms)
+{
+    atomic_store(&call->leave_ms, later(call_now_ms(), later(timeout_ms, LEAVE_MS)));
+}
 
-/* SIZE bytes, zeroed, with a call of ENTER at their beginning. NULL: Q_NOMEM. */
-static void *call_new(size_t size, struct quorate *node, void (*enter)(struct loop_queue_item *),
-                      uint64_t timeout_ms, struct error *e)
+bool call_is_left(const struct call *call)
+{
+    return __atomic_load_n(&call->left, __ATOMIC_ACQUIRE) != 0;
+}
+
+int call_check(struct error *e)
+{
+    if (call_limits()->in_callback) {
+        error_set(e, Q_INVALID,
+                  "this call waits, which is not allowed in a callback: submit it, or make it afterwards");
+        error_because(e, QUORATE_IN_CALLBACK, 0);
+        return Q_INVALID;
+    }
+    return call_limits()->invalid != NULL ? error_set(e, Q_INVALID, "%s", call_limits()->invalid) : 0;
+}
+
+void *call_new(size_t size, struct quorate *node, void (*enter)(struct loop_queue_item *),
+               uint64_t timeout_ms, struct error *e)
 {
     struct call *call = calloc(1, size);
 
@@ -59,15 +62,14 @@ static void *call_new(size_t size, struct quorate *node, void (*enter)(struct lo
     }
     call->visit.enter = enter;
     call->node = node;
-    call->leave_ms = later(call_now_ms(), later(timeout_ms, LEAVE_MS));
+    call_prolong(call, timeout_ms);
     atomic_init(&call->uses, 2);
-    atomic_init(&call->left, false);
     pthread_mutex_init(&call->lock, NULL);
     thread_cond_init(&call->over);
     return call;
 }
 
-static void call_release(struct call *call)
+void call_release(struct call *call)
 {
     if (atomic_fetch_sub(&call->uses, 1) == 1) {
         pthread_mutex_destroy(&call->lock);
@@ -79,8 +81,7 @@ static void call_release(struct call *call)
     }
 }
 
-/* The loop's last touch. */
-static void call_end(struct call *call)
+void call_end(struct call *call)
 {
     node_explain(call->node, &call->error);
     pthread_mutex_lock(&call->lock);
@@ -92,96 +93,87 @@ static void call_end(struct call *call)
 
 static int call_leave(struct call *call, bool cancelled, struct error *e)
 {
-    atomic_store(&call->left, true);
-    return error_set(e, call->changes ? Q_UNKNOWN : Q_TIMEOUT, "the call %s%s",
-                     cancelled ? "was cancelled" : "had no answer in time",
-                     call->changes ? ": the outcome is unknown, it may still be done" : "");
+    __atomic_store_n(&call->left, 1, __ATOMIC_RELEASE);
+    int rv = error_set(e, call->changes ? Q_UNKNOWN : Q_TIMEOUT, "the call %s%s",
+                       cancelled ? "was cancelled" : "had no answer in time",
+                       call->changes ? ": the outcome is unknown, it may still be done" : "");
+
+    error_because(e, cancelled ? QUORATE_CANCELLED : 0, 0);
+    return rv;
+}
+
+static int call_submit(struct call *call, struct error *e)
+{
+    if (call_check(e) != 0) {
+        return Q_INVALID;
+    }
+    if (call_is_cancelled()) {
+        error_set(e, Q_TIMEOUT, "the call was cancelled before it began");
+        error_because(e, QUORATE_CANCELLED, 0);
+        return Q_TIMEOUT;
+    }
+    return node_visit(call->node, &call->visit, e) ? 0 : Q_CLOSED;
+}
+
+static int wait_for_end(struct call *call, struct error *e)
+{
+    bool cancelled = false;
+
+    pthread_mutex_lock(&call->lock);
+    while (!call->done && !cancelled && call_now_ms() < atomic_load(&call->leave_ms)) {
+        struct timespec look = call_next_look(atomic_load(&call->leave_ms));
+        pthread_cond_timedwait(&call->over, &call->lock, &look);
+        cancelled = !call->done && call_is_cancelled();
+    }
+    int rv = !call->done                ? call_leave(call, cancelled, e)
+             : call->error.code != Q_OK ? error_copy(e, &call->error)
+                                        : 0;
+    pthread_mutex_unlock(&call->lock);
+    return rv;
 }
 
 /* A thread that is cancelled in here would leave its locks. */
-static int call_wait(struct call *call, struct error *e)
+int call_wait(struct call *call, struct error *e)
 {
-    int rv, before;
+    int before;
 
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
-    if (call_is_cancelled()) {
-        call_release(call);
-        rv = error_set(e, Q_TIMEOUT, "the call was cancelled before it began");
-    } else if (!node_visit(call->node, &call->visit, e)) {
-        call_release(call);
-        rv = Q_CLOSED;
+    int rv = call_submit(call, e);
+    if (rv == 0) {
+        rv = wait_for_end(call, e);
     } else {
-        bool cancelled = false;
-
-        pthread_mutex_lock(&call->lock);
-        while (!call->done && !cancelled && call_now_ms() < call->leave_ms) {
-            struct timespec look = call_next_look(call->leave_ms);
-            pthread_cond_timedwait(&call->over, &call->lock, &look);
-            cancelled = !call->done && call_is_cancelled();
-        }
-        if (!call->done) {
-            rv = call_leave(call, cancelled, e);
-        } else {
-            rv = call->error.code == Q_OK ? 0 : error_copy(e, &call->error);
-        }
-        pthread_mutex_unlock(&call->lock);
+        atomic_store(&call->uses, 1); /* the loop never had it */
     }
     pthread_setcancelstate(before, NULL);
     return rv;
 }
 
-/* The thread's limit, or what the node has. */
-static uint64_t timeout_ms(const struct quorate *node)
+uint64_t call_timeout_ms(const struct quorate *node)
 {
     return call_limits()->timeout_ms != 0 ? call_limits()->timeout_ms : node_request_timeout_ms(node);
 }
 
 struct command_call {
     struct call call;
-    struct buf command;
-    struct replica_request request;
-    struct call_result result;
+    struct submission submission;
 };
 
 static void command_close(struct call *call)
 {
-    struct command_call *c = CONTAINER_OF(call, struct command_call, call);
-
-    buf_close(&c->command);
-    free(c->result.bytes);
+    submission_close(&CONTAINER_OF(call, struct command_call, call)->submission);
 }
 
-/* False: out of memory. */
-static bool copy_result(struct call_result *to, const uint8_t *bytes, size_t len, uint64_t index)
+static void command_ended(struct submission *s)
 {
-    /* The last text in it is terminated in the additional byte. */
-    *to = (struct call_result){.bytes = malloc(len + 1), .len = len, .index = index};
-    if (to->bytes != NULL && len > 0) {
-        memcpy(to->bytes, bytes, len);
-    }
-    return to->bytes != NULL;
-}
+    struct call *call = &CONTAINER_OF(s, struct command_call, submission)->call;
 
-static void command_done(struct replica_request *request, const struct replica_answer *answer)
-{
-    struct command_call *c = CONTAINER_OF(request, struct command_call, request);
-
-    c->call.error = answer->error;
-    if (answer->error.code == Q_OK && !copy_result(&c->result, answer->result, answer->len, answer->index)) {
-        error_set(&c->call.error, Q_NOMEM, "out of memory for the result; the command was done");
-    }
-    call_end(&c->call);
-}
-
-static bool command_is_left(const struct replica_request *request)
-{
-    return atomic_load(&CONTAINER_OF(request, struct command_call, request)->call.left);
+    call->error = s->error;
+    call_end(call);
 }
 
 static void command_enter(struct loop_queue_item *visit)
 {
-    struct command_call *c = CONTAINER_OF(visit, struct command_call, call.visit);
-    replica_submit(node_replica(c->call.node), &c->request);
+    submission_begin(&CONTAINER_OF(visit, struct command_call, call.visit)->submission);
 }
 
 int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct error *e)
@@ -258,32 +250,27 @@ static bool read_apart(struct quorate *node, const struct buf *command, uint64_t
 static int run(struct quorate *node, struct buf *command, enum read_level level, bool only_index,
                struct call_result *ret_result, struct error *e)
 {
-    struct command_call *c = call_new(sizeof *c, node, command_enter, timeout_ms(node), e);
+    struct command_call *c = call_new(sizeof *c, node, command_enter, call_timeout_ms(node), e);
     int rv;
 
     if (c == NULL) {
         return Q_NOMEM;
     }
+    struct submission *s = &c->submission;
+    submission_init(s, node, command, level, call_timeout_ms(node));
+    s->request.only_index = only_index;
+    s->cancel = &c->call.left;
+    s->ended = command_ended;
     c->call.close = command_close;
-    c->command = *command;
-    buf_init(command, 0);
-    c->request = (struct replica_request){.command = c->command.data,
-                                          .len = c->command.len,
-                                          .level = level,
-                                          .only_index = only_index,
-                                          .timeout_ms = timeout_ms(node),
-                                          .sql_timeout_ms = timeout_ms(node),
-                                          .done = command_done,
-                                          .abandoned = command_is_left};
     c->call.changes = level == READ_STRONG;
     rv = call_wait(&c->call, e);
     if (rv == 0) {
-        *ret_result = c->result;
-        c->result.bytes = NULL;
+        *ret_result = s->result;
+        s->result.bytes = NULL;
     }
     if (rv == 0 && only_index) {
-        *command = c->command;
-        buf_init(&c->command, 0);
+        *command = s->command;
+        buf_init(&s->command, 0);
     }
     call_release(&c->call);
     return rv;
@@ -304,27 +291,12 @@ static int read_or_run(struct quorate *node, struct buf *command, enum read_leve
                                                            : run(node, command, level, false, ret_result, e);
 }
 
-static void add_key(struct buf *command)
-{
-    if (call_limits()->key[0] != 0 && command->failed == Q_OK && command_takes_key(command)) {
-        command_add_key(command, "library", call_limits()->key, strlen(call_limits()->key), false);
-    }
-}
-
-int call_check(struct error *e)
-{
-    return call_limits()->invalid != NULL ? error_set(e, Q_INVALID, "%s", call_limits()->invalid) : 0;
-}
-
 int call_run(struct quorate *node, struct buf *command, enum read_level level, struct call_result *ret_result,
              struct error *e)
 {
-    if (call_check(e) != 0) {
-        return Q_INVALID;
-    }
-    add_key(command);
-    int rv = buf_check(command, "the command", e);
+    int rv = call_check(e);
 
+    rv = rv == 0 ? submission_prepare(command, call_limits(), e) : rv;
     if (rv != 0) {
         return rv;
     }
@@ -355,7 +327,7 @@ static void stream_call_close(struct call *call)
 
 static bool stream_call_is_left(const struct stream_request *request)
 {
-    return atomic_load(&CONTAINER_OF(request, struct stream_call, request)->call.left);
+    return call_is_left(&CONTAINER_OF(request, struct stream_call, request)->call);
 }
 
 static void stream_call_enter(struct loop_queue_item *visit)
@@ -391,8 +363,8 @@ static void stream_call_done(struct stream_request *request, const struct stream
         stream_call_is_left(request) && roll_back(c)) {
         return;
     }
-    if (answered &&
-        !copy_result(&c->result, answer->outcomes.p, cursor_left(&answer->outcomes), answer->index)) {
+    if (answered && !submission_copy_result(&c->result, answer->outcomes.p, cursor_left(&answer->outcomes),
+                                            answer->index)) {
         error_set(&c->call.error, c->call.changes ? Q_UNKNOWN : Q_NOMEM, "out of memory for the result");
     }
     call_end(&c->call);
@@ -402,7 +374,7 @@ int call_stream(struct quorate *node, struct stream *stream, struct steps *steps
                 struct call_result *ret_result, struct error *e)
 {
     struct stream_call *c = buf_check(&steps->bytes, "the request", e) == 0
-                                ? call_new(sizeof *c, node, stream_call_enter, timeout_ms(node), e)
+                                ? call_new(sizeof *c, node, stream_call_enter, call_timeout_ms(node), e)
                                 : NULL;
 
     if (c == NULL) {
@@ -414,7 +386,7 @@ int call_stream(struct quorate *node, struct stream *stream, struct steps *steps
     c->steps = *steps;
     buf_init(&steps->bytes, 0);
     c->request = (struct stream_request){
-        .order = {.stream = *stream, .level = READ_LINEARIZABLE, .timeout_ms = timeout_ms(node)},
+        .order = {.stream = *stream, .level = READ_LINEARIZABLE, .timeout_ms = call_timeout_ms(node)},
         .done = stream_call_done,
         .abandoned = stream_call_is_left};
     int rv = call_wait(&c->call, e);
@@ -510,7 +482,7 @@ static void on_decided(struct replica_change *change, const struct error *failed
 
 static bool change_is_left(const struct replica_change *change)
 {
-    return atomic_load(&CONTAINER_OF(change, struct progress_call, change)->call.left);
+    return call_is_left(&CONTAINER_OF(change, struct progress_call, change)->call);
 }
 
 static void progress_enter(struct loop_queue_item *visit)
@@ -526,7 +498,8 @@ static void progress_enter(struct loop_queue_item *visit)
 
 int call_change(struct quorate *node, const struct replica_change *change, uint64_t wait_ms, struct error *e)
 {
-    struct progress_call *c = call_new(sizeof *c, node, progress_enter, later(wait_ms, timeout_ms(node)), e);
+    struct progress_call *c =
+        call_new(sizeof *c, node, progress_enter, later(wait_ms, call_timeout_ms(node)), e);
 
     if (c == NULL) {
         return Q_NOMEM;
@@ -534,7 +507,7 @@ int call_change(struct quorate *node, const struct replica_change *change, uint6
     c->change = *change;
     c->wait_ms = wait_ms;
     c->deadline_ms = later(call_now_ms(), wait_ms);
-    c->change.timeout_ms = timeout_ms(node);
+    c->change.timeout_ms = call_timeout_ms(node);
     c->change.done = on_decided;
     c->change.abandoned = change_is_left;
     c->call.changes = true;
@@ -578,13 +551,13 @@ static void transfer_enter(struct loop_queue_item *visit)
 
 int call_transfer(struct quorate *node, uint64_t to, struct error *e)
 {
-    struct transfer_call *c = call_new(sizeof *c, node, transfer_enter, timeout_ms(node), e);
+    struct transfer_call *c = call_new(sizeof *c, node, transfer_enter, call_timeout_ms(node), e);
 
     if (c == NULL) {
         return Q_NOMEM;
     }
     c->to = to;
-    c->asked = (struct peer_call){.timeout_ms = timeout_ms(node), .done = on_transferred};
+    c->asked = (struct peer_call){.timeout_ms = call_timeout_ms(node), .done = on_transferred};
     c->call.changes = true;
     return call_finish(&c->call, NULL, NULL, 0, e);
 }
@@ -623,7 +596,7 @@ int call_vacuum(struct quorate *node, uint64_t wait_ms, struct vacuum_view *ret_
     int rv = call_wait(&c->call, e);
     if (rv == 0) {
         *ret_view = c->view;
-    } else if (atomic_load(&c->call.left)) {
+    } else if (call_is_left(&c->call)) {
         rv = error_set(e, Q_TIMEOUT, "the vacuum is not over yet: it goes on");
     }
     call_release(&c->call);
@@ -646,7 +619,7 @@ static void status_enter(struct loop_queue_item *visit)
 
 int call_status(struct quorate *node, struct node_status *ret_status, struct error *e)
 {
-    struct status_call *c = call_new(sizeof *c, node, status_enter, timeout_ms(node), e);
+    struct status_call *c = call_new(sizeof *c, node, status_enter, call_timeout_ms(node), e);
 
     return c != NULL ? call_finish(&c->call, &c->status, ret_status, sizeof *ret_status, e) : Q_NOMEM;
 }

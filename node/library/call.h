@@ -6,20 +6,47 @@
 #ifndef QUORATE_NODE_LIBRARY_CALL_H
 #define QUORATE_NODE_LIBRARY_CALL_H
 
-#include "base/buf.h"
-#include "cluster/requests/request.h"
-#include "cluster/streams/stream_request.h"
-#include "node/call_limits.h"
-#include "node/node.h"
+#include <pthread.h>
+#include <stdatomic.h>
 
-struct call_result {
-    uint8_t *bytes; /* storage/command/result.h; returned: free() */
-    size_t len;
-    uint64_t index;
+#include "cluster/streams/stream_request.h"
+#include "node/library/submission.h"
+
+/* The first member of what both sides use. */
+struct call {
+    struct loop_queue_item visit;
+    struct quorate *node;
+    void (*close)(struct call *call); /* before it is freed, on either thread; NULL: it holds nothing */
+    bool changes;                     /* something, perhaps after the caller has left */
+    struct error error;               /* the loop sets it before call_end() */
+
+    /* Private. */
+    atomic_uint uses; /* by the caller and by the loop: the last one frees it */
+    _Atomic uint64_t leave_ms;
+    int left;
+    pthread_mutex_t lock;
+    pthread_cond_t over;
+    bool done;
 };
 
-/* Errors: Q_INVALID, the options of the thread's call are wrong. */
+/* Errors: Q_INVALID, the options of the thread's call are wrong, or the thread is in a callback. */
 int call_check(struct error *e);
+/* The limit of the thread, or the node's. */
+uint64_t call_timeout_ms(const struct quorate *node);
+
+/* SIZE bytes, zeroed, with a call at their beginning. ENTER will run on the loop. NULL: Q_NOMEM. */
+void *call_new(size_t size, struct quorate *node, void (*enter)(struct loop_queue_item *),
+               uint64_t timeout_ms, struct error *e);
+/* Submits CALL and waits for call_end(). Errors: that of CALL; those of call_check(); Q_CLOSED; and if the
+ * caller leaves: Q_TIMEOUT, or Q_UNKNOWN if CALL changes something. call_release() follows in any case. */
+int call_wait(struct call *call, struct error *e);
+void call_release(struct call *call);
+/* The loop's last touch. */
+void call_end(struct call *call);
+/* Any thread: the caller waits for TIMEOUT_MS from now. */
+void call_prolong(struct call *call, uint64_t timeout_ms);
+/* Any thread: the caller has left, so what has not begun need not begin. */
+bool call_is_left(const struct call *call);
 
 /* Any thread but the loop. The bytes of COMMAND are taken. Errors: those of replica_answer; Q_CLOSED; and of
  * a call that was left: Q_TIMEOUT, or Q_UNKNOWN if it may change something. */

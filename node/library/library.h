@@ -1,8 +1,9 @@
-/* library: what the functions of quorate.h have in common: errors, parameters and results. */
+/* library: what the functions of quorate.h have in common: errors and parameters. */
 #ifndef QUORATE_NODE_LIBRARY_LIBRARY_H
 #define QUORATE_NODE_LIBRARY_LIBRARY_H
 
 #include "node/library/call.h"
+#include "node/library/library_result.h"
 #include "node/quorate.h"
 
 /* Returns RV. If that is not 0, E is copied to TO, which may be NULL. */
@@ -14,10 +15,5 @@ void library_put_parameter(struct buf *b, const struct quorate_value *v);
 /* E is the Q_SQL of a statement with COUNT parameters. Gives it the code of its assert(), or Q_INVALID if a
  * parameter is missing, and returns the code. */
 int library_explain_sql(const char *sql, size_t count, struct error *e);
-
-/* The result of a step that is done. OUTCOME points into RAW, whose bytes are taken, also after an error.
- * Errors: Q_NOMEM, Q_CORRUPT. */
-int library_result_of(struct call_result *raw, const struct outcome *outcome,
-                      struct quorate_result **ret_result, struct error *e);
 
 #endif

@@ -282,6 +282,9 @@ int quorate_rollback(struct quorate_transaction *t, struct quorate_error *error)
     struct error e;
 
     t->sqlite_code = 0;
+    if (call_check(&e) != 0) {
+        return library_report(error, Q_INVALID, &e);
+    }
     if (t->state == QUORATE_TRANSACTION_COMMITTED || t->state == QUORATE_TRANSACTION_UNKNOWN) {
         check_not_ended(t, &e);
         e.code = t->state == QUORATE_TRANSACTION_UNKNOWN ? Q_UNKNOWN : e.code;

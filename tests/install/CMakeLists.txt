@@ -13,3 +13,7 @@ add_test(NAME install_manual_pages
 set_tests_properties(install_manual_pages PROPERTIES LABELS api TIMEOUT 60)
 add_test(NAME install_packages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages ${PROJECT_BINARY_DIR})
 set_tests_properties(install_packages PROPERTIES LABELS api TIMEOUT 900 COST 300 SKIP_RETURN_CODE 77)
+add_test(NAME install_released_header
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/released_header ${PROJECT_SOURCE_DIR} $<TARGET_FILE:libquorate> ${CMAKE_C_COMPILER}
+        "${QUORATE_SANITIZE}")
+set_tests_properties(install_released_header PROPERTIES LABELS api TIMEOUT 120 SKIP_RETURN_CODE 77)

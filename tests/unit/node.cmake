@@ -58,12 +58,13 @@ quorate_test(node_certificates_test LABEL unit
 
 # The library, with threads of its own and of its callers.
 quorate_test(node_loop_queue_test LABEL unit SOURCES node/loop_queue_test.c LINKS quorate_node)
-foreach(test library library_calls library_end library_host library_inherit library_join library_life library_members library_threads library_transactions)
+foreach(test library library_calls library_end library_host library_inherit library_join library_life library_members library_queue library_threads library_transactions)
     quorate_test(node_${test}_test LABEL unit SOURCES node/${test}_test.c node/embedded.c LINKS quorate_node storage_kit m)
 endforeach()
-foreach(test loop_queue library library_calls library_end library_host library_inherit library_join library_life library_members library_threads library_transactions)
+foreach(test loop_queue library library_calls library_end library_host library_inherit library_join library_life library_members library_queue library_threads library_transactions)
     quorate_threaded(node_${test}_test)
 endforeach()
+quorate_nightly_test(node_library_200_starts ${CMAKE_COMMAND} -E env LIBRARY_STARTS=200 $<TARGET_FILE:node_library_queue_test> starts_and_stops*)
 # The same with reads on the callers' threads.
 foreach(test library library_end library_inherit library_life library_threads)
     add_test(NAME node_${test}_caller_reads COMMAND node_${test}_test)
@@ -77,7 +78,7 @@ if(TARGET quorate_sqlite)
     target_compile_definitions(node_host_sqlite_test PRIVATE QUORATE_OWN_SQLITE)
 endif()
 # The public header needs nothing but itself, in C as in C++.
-add_test(NAME node_header_c COMMAND ${CMAKE_C_COMPILER} -std=c11 -pedantic-errors -Wall -Wextra -Werror -fsyntax-only
+add_test(NAME node_header_c COMMAND ${CMAKE_C_COMPILER} -std=c99 -pedantic-errors -Wall -Wextra -Werror -fsyntax-only
     -x c -include ${CMAKE_SOURCE_DIR}/node/quorate.h /dev/null)
 set_tests_properties(node_header_c PROPERTIES LABELS unit)
 find_program(CXX_COMPILER NAMES c++ g++ clang++)

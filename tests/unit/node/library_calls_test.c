@@ -1,4 +1,5 @@
 /* Options of one call, the rows of quorate_execute(), and the codes of statements that fail. */
+#include "node/public_error.h"
 #include "tests/unit/node/embedded.h"
 
 #define INSERT "INSERT INTO t VALUES (1)"
@@ -96,6 +97,7 @@ LIBRARY_TEST(limits_in_the_options_end_their_call_alone)
     assert_int_equal(quorate_query_with(n->node, &brief, QUORATE_NONE, endless, NULL, 0, NULL, NULL),
                      QUORATE_TIMEOUT);
     expect_error(n, execute(n, &cancelled, "CREATE TABLE t (x)"), QUORATE_TIMEOUT, "cancelled");
+    assert_int_equal(quorate_reason(&n->e), QUORATE_CANCELLED);
 
     embedded_execute(n, "CREATE TABLE t (x)");
 }
@@ -167,7 +169,75 @@ TEST_CASE(codes_and_types_have_names)
 {
     assert_string_equal(quorate_errstr(QUORATE_OK), "ok");
     assert_string_equal(quorate_errstr(QUORATE_NOT_FOUND), "not_found");
+    assert_string_equal(quorate_errstr(QUORATE_UNIQUE), "unique");
+    assert_string_equal(quorate_errstr(QUORATE_FORKED), "forked");
     assert_non_null(quorate_errstr(-1));
     assert_string_equal(quorate_type_name(QUORATE_REAL), "real");
     assert_non_null(quorate_type_name(5));
+}
+
+LIBRARY_TEST(a_write_that_takes_too_long_has_a_reason)
+{
+    embedded_set(n, "write-time-max", "100ms");
+    embedded_set(n, "request-timeout", "60s");
+    embedded_start(n);
+
+    int rv = execute(n, NULL,
+                     "CREATE TABLE t AS WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x FROM c) SELECT "
+                     "count(*) FROM c");
+
+    expect_error(n, rv, QUORATE_SQL, "write-time-max");
+    assert_int_equal(quorate_reason(&n->e), QUORATE_LIMIT_EXCEEDED);
+}
+
+TEST_CASE(advice_on_a_timeout_names_no_other_interface)
+{
+    const struct error e = {.code = Q_SQL,
+                            .reason = QUORATE_LIMIT_EXCEEDED,
+                            .text =
+                                "a longer timeout: --timeout 10m on the command line, ?timeout=10m in HTTP"};
+    struct quorate_error error;
+
+    public_error_put(&error, &e);
+
+    assert_says(error.text, "timeout: timeout_ms");
+    assert_null(strstr(error.text, "HTTP"));
+}
+
+TEST_CASE(errors_name_options_and_leave_the_flags_of_commands)
+{
+    char text[ERROR_TEXT_MAX] =
+        "run quorate setup DIR --replace 3, or start with --replace 3 (--id), not --nonsense";
+
+    public_error_name_options(text);
+    assert_string_equal(
+        text,
+        "run quorate setup DIR --replace 3, or start with option replace 3 (option id), not --nonsense");
+
+    for (size_t i = 0; i + 5 < sizeof text; i += 5) {
+        memcpy(text + i, " --id", 6);
+    }
+    public_error_name_options(text);
+    assert_int_equal(strlen(text), sizeof text - 1);
+}
+
+TEST_CASE(each_option_is_listed_with_a_help_that_names_no_flag)
+{
+    struct quorate_result *list;
+    unsigned found = 0;
+
+    assert_int_equal(quorate_options_list(&list, NULL), 0);
+
+    assert_string_equal(quorate_result_name(list, 5), "help");
+    for (size_t row = 0; row < quorate_result_rows(list); row++) {
+        assert_null(strstr(quorate_result_value(list, row, 5).bytes, "--"));
+        if (strcmp(quorate_result_value(list, row, 0).bytes, "request-timeout") == 0) {
+            assert_string_equal(quorate_result_value(list, row, 1).bytes, "time");
+            assert_string_equal(quorate_result_value(list, row, 2).bytes, "10s");
+            assert_int_equal(quorate_result_value(list, row, 4).integer, 3600000);
+            found++;
+        }
+    }
+    assert_int_equal(found, 1);
+    quorate_result_free(list);
 }

@@ -2,6 +2,7 @@
 #include <arpa/inet.h>
 #include <sys/socket.h>
 
+#include "base/object.h"
 #include "tests/unit/node/embedded.h"
 #include "tests/unit/storage/behind.h"
 
@@ -63,6 +64,45 @@ LIBRARY_TEST(a_temporary_node_needs_no_other_option_and_leaves_no_files)
     free(before);
 
     assert_int_equal(rmdir(parent), 0);
+}
+
+static uint64_t disk_bytes;
+
+static int add_disk_bytes(UNUSED const char *path, const struct stat *st, UNUSED int type,
+                          UNUSED struct FTW *at)
+{
+    disk_bytes += (uint64_t)st->st_size;
+    return 0;
+}
+
+LIBRARY_TEST(a_small_node_keeps_its_data_in_few_megabytes)
+{
+    static char large[600 * 1000]; /* more than a file of its log */
+    const struct quorate_value value = {.type = QUORATE_BLOB, .bytes = large, .len = sizeof large};
+    const char *const options[][2] = {{"small", "true"},
+                                      {"dir", n->scratch.dir},
+                                      {"id", "1"},
+                                      {"members", "1=127.0.0.1:1"},
+                                      {"listen", "127.0.0.1:0"},
+                                      {"http", ""},
+                                      {"secret", "sixteen bytes or more"}};
+    quorate_options_free(n->options);
+    n->options = quorate_options_new();
+    for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {
+        embedded_set(n, options[i][0], options[i][1]);
+    }
+    embedded_start(n);
+    expect_ok(
+        n, quorate_execute(n->node, "CREATE TABLE t (x); INSERT INTO t VALUES (?)", &value, 1, NULL, &n->e));
+    embedded_stop(n);
+
+    assert_int_equal(nftw(n->scratch.dir, add_disk_bytes, 16, FTW_PHYS), 0);
+    assert_in_range(disk_bytes, sizeof large, 8 * 1000 * 1000);
+    embedded_set(n, "small", "false");
+    embedded_set(n, "ballast-bytes", "0");
+    embedded_set(n, "segment-bytes", "1M");
+    embedded_start(n);
+    assert_int_equal(embedded_number(n, "SELECT length(x) FROM t"), sizeof large);
 }
 
 STARTED_TEST(the_status_has_the_figures_of_the_start)
@@ -183,7 +223,7 @@ STARTED_TEST(a_database_of_another_sqlite_is_taken_over_when_it_is_said)
     snprintf(path, sizeof path, "%s/db.sqlite", n->scratch.dir);
     behind_run(NULL, path,
                "UPDATE quorate_state SET value = '3.39 ' || substr(value, 6) WHERE key = 'sqlite'");
-    expect_start_refused(n, QUORATE_MISMATCH, "--adopt-sqlite");
+    expect_start_refused(n, QUORATE_MISMATCH, "option adopt-sqlite");
     embedded_set(n, "adopt-sqlite", "on");
     embedded_start(n);
     embedded_execute(n, "INSERT INTO t VALUES (1)");
@@ -213,6 +253,7 @@ LIBRARY_TEST(a_node_on_a_full_disk_refuses_writes_and_still_reads)
 
     assert_int_equal(quorate_execute(n->node, "CREATE TABLE t (a)", NULL, 0, NULL, &n->e), QUORATE_NO_SPACE);
     assert_says(n->e.text, "the disk of node 1 is full: ");
+    assert_says(n->e.text, "option space-min-bytes");
     assert_int_equal(quorate_kv_put(n->node, "ns", "k", 1, "v", 1, QUORATE_ANY_VERSION, NULL, &n->e),
                      QUORATE_NO_SPACE);
     assert_int_equal(embedded_number(n, "SELECT 17"), 17);
