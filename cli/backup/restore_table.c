@@ -1,0 +1,671 @@
+#include "cli/backup/restore_table.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "cli/backup/table_definition.h"
+#include "cli/backup/table_source.h"
+#include "cli/common/progress.h"
+#include "cli/net/answer.h"
+#include "cli/records/insert.h"
+#include "cli/sql/sql_result.h"
+#include "storage/command/abilities.h"
+#include "storage/command/command.h"
+#include "storage/command/utf8.h"
+#include "storage/stores/stores.h"
+
+/* The staging table of table T is _restore_RUN_T. Each run has its own, so two runs never mix their rows. */
+#define STAGING_PREFIX "_restore_"
+
+enum {
+    RUN_DIGITS = 12,
+    STAGING_HEAD = sizeof STAGING_PREFIX + RUN_DIGITS, /* bytes before T */
+    BATCH_BYTES = 1024 * 1024,
+    BATCH_ROWS = 10000,
+    BATCH_MS = 60 * 1000,
+    LONG_WRITE_MS = 3600 * 1000, /* of a write whose time grows with the table */
+    STORE_NAME_MAX = 64,
+};
+
+/* The columns of a row of struct cluster_schema. */
+enum { OBJECT_TYPE, OBJECT_NAME, OBJECT_TABLE };
+
+struct cluster_schema {
+    json_t *objects;   /* rows of sqlite_schema; NULL: none */
+    bool foreign_keys; /* the cluster enforces them */
+};
+
+struct run {
+    struct restore_table *r;
+    struct table_source source;
+    struct cluster_schema cluster;
+    const char *name; /* of the table in the cluster */
+    bool is_copy;     /* NAME is another one than in the file */
+    char *staging;    /* sqlite3_free() it */
+    struct table_definition definition;
+    unsigned triggers_left_out;
+};
+
+/* ---- requests ---- */
+
+static struct buf new_request(void)
+{
+    struct buf body = {.max = SIZE_MAX};
+
+    insert_pack(&body);
+    return body;
+}
+
+/* Runs the statements of BODY, all or none. */
+static int execute(struct client *client, const struct buf *body, enum client_policy policy,
+                   uint64_t timeout_ms, struct error *e)
+{
+    const struct client_request request = {.method = "POST",
+                                           .target = "/db/request?transaction",
+                                           .body = body->data,
+                                           .len = body->len,
+                                           .headers = {"Content-Type: " COMMAND_MEDIA_TYPE},
+                                           .policy = policy,
+                                           .timeout_ms = timeout_ms};
+    struct client_response response;
+
+    if (buf_check(body, "a request", e) || client_call(client, &request, &response, e)) {
+        return (int)e->code;
+    }
+    int rv = response.reason == REASON_ALREADY_DONE ? 0
+             : client_refusal(&response, e) != 0    ? (int)e->code
+                                                    : sql_result_check(&response.body, e);
+    client_response_close(&response);
+    return rv;
+}
+
+/* RET_RESULTS, one for each statement of the JSON text BODY, is to be released. */
+static int query(struct client *client, const char *body, size_t len, json_t **ret_results, struct error *e)
+{
+    const struct client_request request = {.method = "POST",
+                                           .target = "/db/query?level=linearizable",
+                                           .body = body,
+                                           .len = len,
+                                           .policy = CLIENT_REPEATABLE,
+                                           .reads = true};
+    struct client_response response;
+    int rv = client_ask(client, &request, &response, e);
+
+    if (rv != 0) {
+        return rv;
+    }
+    rv = sql_result_check(&response.body, e);
+    if (rv == 0) {
+        json_t *root = answer_read(&response);
+
+        *ret_results = json_incref(json_object_get(root, "results"));
+        json_decref(root);
+    }
+    client_response_close(&response);
+    return rv;
+}
+
+static json_t *rows_of(const json_t *results, size_t statement)
+{
+    return json_object_get(json_array_get(results, statement), "values");
+}
+
+static json_int_t number_of(const json_t *results, size_t statement)
+{
+    return json_integer_value(json_array_get(json_array_get(rows_of(results, statement), 0), 0));
+}
+
+/* ---- the schema of the cluster ---- */
+
+static int read_schema(struct client *client, struct cluster_schema *ret_schema, struct error *e)
+{
+    static const char body[] =
+        "[\"SELECT type, name, tbl_name FROM sqlite_schema\", \"PRAGMA foreign_keys\"]";
+    json_t *results = NULL;
+    int rv = query(client, body, strlen(body), &results, e);
+
+    if (rv == 0) {
+        *ret_schema = (struct cluster_schema){.objects = json_incref(rows_of(results, 0)),
+                                              .foreign_keys = number_of(results, 1) != 0};
+    }
+    json_decref(results);
+    return rv;
+}
+
+static const char *text_of(const json_t *object, size_t column)
+{
+    const char *text = json_string_value(json_array_get(object, column));
+
+    return text != NULL ? text : "";
+}
+
+/* Triggers have names of their own; tables, views and indexes share theirs. NULL: there is none. */
+static const json_t *find_object(const struct cluster_schema *schema, const char *name, bool trigger)
+{
+    const json_t *object;
+    size_t i;
+
+    json_array_foreach(schema->objects, i, object)
+    {
+        if (sqlite3_stricmp(text_of(object, OBJECT_NAME), name) == 0 &&
+            (strcmp(text_of(object, OBJECT_TYPE), "trigger") == 0) == trigger) {
+            return object;
+        }
+    }
+    return NULL;
+}
+
+/* ---- checks ---- */
+
+static bool is_reserved(const char *name)
+{
+    return sqlite3_strnicmp(name, AUTHORIZER_OWN_PREFIX, sizeof AUTHORIZER_OWN_PREFIX - 1) == 0 ||
+           sqlite3_strnicmp(name, "sqlite_", sizeof "sqlite_" - 1) == 0;
+}
+
+static bool is_of_store(const char *name)
+{
+    char lower[STORE_NAME_MAX] = "";
+
+    for (size_t i = 0; name[i] != '\0' && i < sizeof lower - 1; i++) {
+        lower[i] = (char)tolower((unsigned char)name[i]);
+    }
+    return stores_has_name(lower);
+}
+
+static int check_names(const char *table, const char *name, struct error *e)
+{
+    if (name[0] == '\0' || !utf8_valid(name, strlen(name))) {
+        return error_set(e, Q_INVALID, "the name of the table is empty, or is not UTF-8");
+    }
+    if (is_reserved(table)) {
+        return error_set(e, Q_INVALID,
+                         "%s is an internal table and cannot be restored alone: read it in a file of "
+                         "quorate restore --file, or restore a new cluster",
+                         table);
+    }
+    if (is_reserved(name)) {
+        return error_set(e, Q_INVALID, "--as %s: names that begin with quorate_ or sqlite_ are reserved",
+                         name);
+    }
+    if (is_of_store(name)) {
+        return error_set(e, Q_INVALID,
+                         "%s is a table of a built-in store, and must match the store's other tables: "
+                         "restore it under another name with --as NAME",
+                         name);
+    }
+    return 0;
+}
+
+static int check_free(const struct cluster_schema *schema, const char *name, bool replace, struct error *e)
+{
+    const json_t *object = find_object(schema, name, false);
+
+    if (object != NULL && strcmp(text_of(object, OBJECT_TYPE), "table") != 0) {
+        return error_set(e, Q_CONFLICT, "%s %s exists in the cluster: drop it, or use --as with another name",
+                         text_of(object, OBJECT_TYPE), name);
+    }
+    if (object != NULL && !replace) {
+        return error_set(e, Q_CONFLICT,
+                         "table %s exists in the cluster: use --as NAME for a copy beside it, or --replace "
+                         "to delete its present rows",
+                         name);
+    }
+    return 0;
+}
+
+/* RET_OLD: TARGET of /status names rules without packed rows. An account may have no right to ask. */
+static int ask_rules(struct client *client, const char *target, bool *ret_old, struct error *e)
+{
+    const struct client_request request = {
+        .method = "GET", .target = target, .policy = CLIENT_REPEATABLE, .own_time = true};
+    struct client_response response;
+    int rv = client_call(client, &request, &response, e);
+
+    if (rv == 0) {
+        const char *text = response.status == 200 && response.body.len > 0 ? (char *)response.body.data : "0";
+
+        *ret_old = response.status != 401 && response.status != 403 &&
+                   !rules_have((unsigned)strtoul(text, NULL, 10), ABILITY_PACKED_ROWS);
+        client_response_close(&response);
+    }
+    return rv;
+}
+
+/* A new cluster takes the newest rules with its first write. */
+static int check_release(struct client *client, struct error *e)
+{
+    bool old = false;
+    int rv = ask_rules(client, "/status?key=quorate.rules", &old, e);
+
+    rv = rv == 0 && old ? ask_rules(client, "/status?key=quorate.rules_next", &old, e) : rv;
+    return rv == 0 && old ? error_set(e, Q_MISMATCH,
+                                      "--table needs this release on all members: finish the upgrade, or use "
+                                      "quorate restore --file and quorate import")
+                          : rv;
+}
+
+/* RET_SCHEMA is to be released also after an error. */
+static int check_cluster(const struct restore_table *r, struct cluster_schema *ret_schema, struct error *e)
+{
+    const char *name = r->as != NULL ? r->as : r->table;
+
+    return check_names(r->table, name, e) || read_schema(r->client, ret_schema, e) ||
+                   check_free(ret_schema, name, r->replace, e) || check_release(r->client, e)
+               ? (int)e->code
+               : 0;
+}
+
+int restore_table_check(const struct restore_table *r, struct error *e)
+{
+    struct cluster_schema schema = {.objects = NULL};
+    int rv = check_cluster(r, &schema, e);
+
+    json_decref(schema.objects);
+    return rv;
+}
+
+/* ---- the staging table ---- */
+
+static int drop_table(struct client *client, const char *name, struct error *e)
+{
+    struct buf body = new_request();
+    int rv = insert_statement(&body, e, "DROP TABLE IF EXISTS %w", name);
+
+    rv = rv == 0 ? execute(client, &body, CLIENT_REPEATABLE, LONG_WRITE_MS, e) : rv;
+    buf_close(&body);
+    return rv;
+}
+
+static bool is_staging(const char *name)
+{
+    size_t n = strlen(STAGING_PREFIX);
+
+    return strncmp(name, STAGING_PREFIX, n) == 0 && strspn(name + n, "0123456789abcdef") == RUN_DIGITS &&
+           name[n + RUN_DIGITS] == '_';
+}
+
+/* Of two runs for one table, the later one wins. A run for another table may still be at work. */
+static int drop_leftovers(const struct run *run, struct error *e)
+{
+    int rv = 0;
+
+    for (size_t i = 0; rv == 0 && i < json_array_size(run->cluster.objects); i++) {
+        const json_t *object = json_array_get(run->cluster.objects, i);
+        const char *name = text_of(object, OBJECT_NAME);
+
+        if (!is_staging(name) || strcmp(text_of(object, OBJECT_TYPE), "table") != 0) {
+            continue;
+        }
+        if (sqlite3_stricmp(name + STAGING_HEAD, run->name) == 0) {
+            progress_note("dropping %s, which an earlier restore has left", name);
+            rv = drop_table(run->r->client, name, e);
+        } else {
+            progress_note("table %s is from another restore: drop it if that one has ended", name);
+        }
+    }
+    return rv;
+}
+
+/* "c1,c2,c3", or with PLACES "?,?,?"; a NUL is behind it. */
+static struct buf staging_columns(const struct run *run, bool places)
+{
+    struct buf list = {.max = SIZE_MAX};
+
+    for (unsigned i = 1; i <= run->source.rows.columns; i++) {
+        buf_put_bytes(&list, ",", i > 1);
+        if (places) {
+            buf_put_u8(&list, '?');
+        } else {
+            buf_printf(&list, "c%u", i);
+        }
+    }
+    buf_put_u8(&list, 0);
+    return list;
+}
+
+/* Its columns have no type, so they change no value. */
+static int create_staging(const struct run *run, struct error *e)
+{
+    struct buf body = new_request(), columns = staging_columns(run, false);
+    int rv = buf_check(&columns, "the names of columns", e);
+
+    rv = rv == 0 ? insert_statement(&body, e, "CREATE TABLE IF NOT EXISTS %w(%s)", run->staging, columns.data)
+                 : rv;
+    rv = rv == 0 ? execute(run->r->client, &body, CLIENT_REPEATABLE, BATCH_MS, e) : rv;
+    buf_close(&columns);
+    buf_close(&body);
+    return rv;
+}
+
+/* Each row has its rowid, so a batch may be sent twice. */
+static int send_batch(const struct run *run, const struct buf *sql, const struct buf *values, struct error *e)
+{
+    const struct value rows = {.type = VALUE_BLOB, .bytes = cursor_of(values->data, values->len)};
+    struct buf body = {.max = SIZE_MAX};
+
+    command_put_sql(&body, COMMAND_SQL_REQUEST, 0, 1);
+    command_put_statement(&body, sql->data, sql->len, 1);
+    command_put_parameter(&body, COMMAND_ROWS_PARAMETER, strlen(COMMAND_ROWS_PARAMETER), &rows);
+    int rv = execute(run->r->client, &body, CLIENT_REPEATABLE, BATCH_MS, e);
+    buf_close(&body);
+    return rv;
+}
+
+static int read_batch(struct table_source *source, struct buf *values, bool *ret_end, struct error *e)
+{
+    int rv = 0;
+
+    buf_clear(values);
+    for (unsigned i = 0; rv == 0 && !*ret_end && i < BATCH_ROWS && values->len < BATCH_BYTES; i++) {
+        rv = table_source_next(source, values, ret_end, e);
+    }
+    return rv;
+}
+
+static int send_rows(struct run *run, const struct buf *sql, struct error *e)
+{
+    struct table_source *source = &run->source;
+    struct buf values = {.max = SIZE_MAX};
+    struct progress progress;
+    uint64_t bytes = 0;
+    bool end = false;
+    int rv;
+
+    progress_begin(&progress, NULL, "copied");
+    while ((rv = read_batch(source, &values, &end, e)) == 0 && values.len > 0 &&
+           (rv = send_batch(run, sql, &values, e)) == 0) {
+        bytes += values.len;
+        double expected = (double)bytes * (double)source->rows_all / (double)source->rows_read;
+        progress_step(&progress, source->rows_read, bytes, (uint64_t)expected);
+    }
+    progress_end(&progress);
+    buf_close(&values);
+    return rv;
+}
+
+static int fill_staging(struct run *run, struct error *e)
+{
+    struct buf sql = {.max = SIZE_MAX}, columns = staging_columns(run, false),
+               places = staging_columns(run, true);
+    int rv = buf_check(&columns, "a statement", e) || buf_check(&places, "a statement", e) ? (int)e->code : 0;
+
+    if (rv == 0) {
+        insert_format(&sql, "REPLACE INTO %w(rowid,%s) VALUES (?,%s)", run->staging, columns.data,
+                      places.data);
+        rv = buf_check(&sql, "a statement", e);
+    }
+    rv = rv == 0 ? send_rows(run, &sql, e) : rv;
+    buf_close(&places);
+    buf_close(&columns);
+    buf_close(&sql);
+    return rv;
+}
+
+/* ---- the last transaction ---- */
+
+static int put_definition(struct run *run, const struct schema_object *o, const char *name, struct buf *body,
+                          struct error *e)
+{
+    struct buf sql = {.max = SIZE_MAX};
+
+    run->definition.name = name;
+    table_definition_put(&sql, o, &run->definition);
+    int rv = buf_check(&sql, "a statement", e);
+    rv = rv == 0 ? insert_statement(body, e, "%s", sql.data) : rv;
+    buf_close(&sql);
+    return rv;
+}
+
+static int put_rows(const struct run *run, struct buf *body, struct error *e)
+{
+    const struct table_source *s = &run->source;
+    const char *name = run->name, *rowid = s->rows.rowid;
+    int rv = 0;
+
+    for (size_t at = 0; rv == 0 && at < s->settings.len; at += strlen((char *)s->settings.data + at) + 1) {
+        rv = insert_statement(body, e, "INSERT INTO %w(%w, rank) VALUES (%s)", name, name,
+                              s->settings.data + at);
+    }
+    if (rv != 0 || s->content == TABLE_IS_VIEW) {
+        return rv;
+    }
+    if (s->content == TABLE_IS_INDEX) {
+        return insert_statement(body, e, "INSERT INTO %w(%w) VALUES ('rebuild')", name, name);
+    }
+    /* OR ABORT: a conflict clause of the table must not drop rows silently. */
+    return insert_statement(body, e, "INSERT OR ABORT INTO %w(%s%s%s) SELECT %s* FROM %w ORDER BY rowid",
+                            name, rowid != NULL ? rowid : "", rowid != NULL ? "," : "", s->rows.columns_sql,
+                            rowid != NULL ? "rowid," : "", run->staging) ||
+                   insert_statement(body, e, "DROP TABLE %w", run->staging)
+               ? (int)e->code
+               : 0;
+}
+
+/* The counter of the old table waits under the name of the staging table while that is dropped. */
+static int put_drop(const struct run *run, struct buf *body, struct error *e)
+{
+    int rv = 0;
+
+    if (run->source.autoincrement && find_object(&run->cluster, "sqlite_sequence", false) != NULL) {
+        rv = insert_statement(body, e, "UPDATE sqlite_sequence SET name = %Q WHERE name = %Q COLLATE NOCASE",
+                              run->staging, run->name);
+    }
+    return rv == 0 ? insert_statement(body, e, "DROP TABLE IF EXISTS %w", run->name) : rv;
+}
+
+/* The larger of the two counters stays: AUTOINCREMENT never gives an id twice. */
+static int put_counter(const struct run *run, struct buf *body, struct error *e)
+{
+    const char *name = run->name, *staging = run->staging;
+
+    return (run->source.has_counter &&
+            insert_statement(body, e, "INSERT INTO sqlite_sequence VALUES (%Q, %d)", staging,
+                             run->source.counter)) ||
+                   insert_statement(body, e, "DELETE FROM sqlite_sequence WHERE name = %Q", name) ||
+                   insert_statement(body, e,
+                                    "INSERT INTO sqlite_sequence SELECT %Q, seq FROM sqlite_sequence WHERE "
+                                    "name = %Q ORDER BY seq DESC LIMIT 1",
+                                    name, staging) ||
+                   insert_statement(body, e, "DELETE FROM sqlite_sequence WHERE name = %Q", staging)
+               ? (int)e->code
+               : 0;
+}
+
+/* The objects of the replaced table go with it. */
+static bool is_taken(const struct run *run, const char *name, bool trigger)
+{
+    const json_t *object = find_object(&run->cluster, name, trigger);
+
+    return (!trigger && sqlite3_stricmp(name, run->name) == 0) ||
+           (object != NULL && sqlite3_stricmp(text_of(object, OBJECT_TABLE), run->name) != 0);
+}
+
+/* An index of a copy gets the copy's name as a suffix. A name that is taken gets a number. */
+static int put_dependent(struct run *run, const struct schema_object *o, bool trigger, struct buf *body,
+                         struct error *e)
+{
+    const char *joint = run->is_copy ? "_" : "", *suffix = run->is_copy ? run->name : "";
+    char *name = sqlite3_mprintf("%s%s%s", o->name, joint, suffix);
+    unsigned number = 1;
+
+    while (name != NULL && is_taken(run, name, trigger)) {
+        sqlite3_free(name);
+        name = sqlite3_mprintf("%s%s%s_%u", o->name, joint, suffix, ++number);
+    }
+    if (name == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for a name");
+    }
+    if (number > 1) {
+        progress_note("%s %s is named %s: its name is taken in the cluster", o->type, o->name, name);
+    }
+    int rv = put_definition(run, o, name, body, e);
+    sqlite3_free(name);
+    return rv;
+}
+
+/* They come behind the rows, so no trigger fires. */
+static int put_dependents(struct run *run, struct buf *body, struct error *e)
+{
+    const struct schema_list *list = &run->source.list;
+    int rv = 0;
+
+    for (const struct schema_object *o = list->object; rv == 0 && o < list->object + list->count; o++) {
+        bool trigger = strcmp(o->type, "trigger") == 0;
+
+        if (o->kind != SCHEMA_OTHER || sqlite3_stricmp(o->table, run->source.table->name) != 0) {
+            continue;
+        }
+        if (trigger && run->is_copy) {
+            run->triggers_left_out++;
+        } else {
+            rv = put_dependent(run, o, trigger, body, e);
+            run->r->triggers += trigger;
+            run->r->indexes += !trigger;
+        }
+    }
+    return rv;
+}
+
+/* With foreign_keys off, DROP TABLE cascades to no other table, and the node checks all keys at the end. */
+static int put_last_transaction(struct run *run, struct buf *body, struct error *e)
+{
+    return (run->cluster.foreign_keys && insert_statement(body, e, "PRAGMA foreign_keys = OFF")) ||
+                   (run->r->replace && put_drop(run, body, e)) ||
+                   put_definition(run, run->source.table, run->name, body, e) || put_rows(run, body, e) ||
+                   (run->source.autoincrement && put_counter(run, body, e)) || put_dependents(run, body, e)
+               ? (int)e->code
+               : 0;
+}
+
+/* ---- the run ---- */
+
+static void explain(const struct run *run, bool last_was_sent, struct error *e)
+{
+    if (e->code == Q_UNKNOWN && last_was_sent) {
+        error_wrap(e, "it is not known whether table %s was restored", run->name);
+        return;
+    }
+    if (e->reason == REASON_NO_SUCH_TABLE && run->source.content == TABLE_HAS_ROWS) {
+        error_append(e,
+                     "; a later restore of this table has begun, or a client has dropped the staging table");
+    } else if (e->reason == REASON_FOREIGN_KEY && !run->is_copy) {
+        error_append(e, "; restore the parent table first, or use --as NAME and copy the rows that you need");
+    }
+    error_wrap(e, "table %s was not restored", run->name);
+}
+
+/* If the cluster does not answer, the next run drops it. */
+static void abandon_staging(const struct run *run, int failure)
+{
+    struct error ignored;
+
+    if (failure == Q_NO_LEADER || failure == Q_UNKNOWN ||
+        (drop_table(run->r->client, run->staging, &ignored) != 0 && failure != Q_DENIED)) {
+        progress_note("table %s may be left: drop it, or repeat the command", run->staging);
+    }
+}
+
+static int copy_table(struct run *run, const struct buf *last, struct error *e)
+{
+    bool stages = run->source.content == TABLE_HAS_ROWS;
+    bool staged = !drop_leftovers(run, e) && !(stages && (create_staging(run, e) || fill_staging(run, e)));
+
+    if (staged && execute(run->r->client, last, CLIENT_KEYED, LONG_WRITE_MS, e) == 0) {
+        return 0;
+    }
+    if (stages) {
+        abandon_staging(run, (int)e->code);
+    }
+    explain(run, staged, e);
+    return (int)e->code;
+}
+
+/* A rule names its table, so it does not apply to a copy. The account may have no right to ask. */
+static void note_rules(const struct run *run)
+{
+    struct buf body = {.max = SIZE_MAX};
+    json_t *results = NULL;
+    struct error ignored;
+
+    if (find_object(&run->cluster, "stored_rules", false) != NULL &&
+        insert_statement(&body, &ignored,
+                         "SELECT count(*) FROM stored_rules WHERE source = %Q COLLATE NOCASE",
+                         run->source.table->name) == 0 &&
+        query(run->r->client, (const char *)body.data, body.len, &results, &ignored) == 0 &&
+        number_of(results, 0) > 0) {
+        progress_note(run->is_copy ? "the retention rules of %s and quorate forget do not apply to the copy"
+                                   : "the retention rules of %s apply again at their next run; repeat each "
+                                     "quorate forget since that moment",
+                      run->source.table->name);
+    }
+    json_decref(results);
+    buf_close(&body);
+}
+
+static void note_differences(const struct run *run)
+{
+    if (run->triggers_left_out > 0) {
+        progress_note("the copy has no triggers: %u left out", run->triggers_left_out);
+    }
+    if (run->definition.dropped > 0) {
+        progress_note("the copy has no foreign keys to other tables: %u left out", run->definition.dropped);
+    }
+    if (run->source.content == TABLE_IS_INDEX) {
+        progress_note("%s was rebuilt from the present rows of its content table", run->name);
+    }
+    note_rules(run);
+}
+
+static int choose_names(struct run *run, struct error *e)
+{
+    const char *as = run->r->as, *original = run->source.table->name;
+    char key[CLIENT_KEY_MAX];
+
+    run->is_copy = as != NULL && sqlite3_stricmp(as, original) != 0;
+    run->name = run->is_copy ? as : original;
+    run->definition = (struct table_definition){
+        .table = run->name, .drops_foreign_keys = run->is_copy && run->cluster.foreign_keys};
+    client_draw_key(key);
+    run->staging = sqlite3_mprintf(STAGING_PREFIX "%.*s_%s", RUN_DIGITS, key, run->name);
+    return run->staging != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a name");
+}
+
+int restore_table_run(struct restore_table *r, const char *path, struct error *e)
+{
+    struct run run = {.r = r};
+    struct buf last = new_request();
+
+    r->indexes = r->triggers = 0;
+    int rv = check_cluster(r, &run.cluster, e) || table_source_open(&run.source, path, r->table, e) ||
+                     choose_names(&run, e) || put_last_transaction(&run, &last, e) ||
+                     copy_table(&run, &last, e)
+                 ? (int)e->code
+                 : 0;
+    if (rv == 0) {
+        r->rows = run.source.rows_read;
+        r->replaced = find_object(&run.cluster, run.name, false) != NULL;
+        note_differences(&run);
+    }
+    buf_close(&last);
+    sqlite3_free(run.staging);
+    json_decref(run.cluster.objects);
+    table_source_close(&run.source);
+    return rv;
+}
+
+void restore_table_put_json(const struct restore_table *r, json_t *object)
+{
+    json_object_update_new(object,
+                           json_pack("{s:s,s:I,s:i,s:i,s:b}", "table", r->as != NULL ? r->as : r->table,
+                                     "rows", (json_int_t)r->rows, "indexes", (int)r->indexes, "triggers",
+                                     (int)r->triggers, "replaced", r->replaced));
+}
+
+void restore_table_print(const struct restore_table *r)
+{
+    printf("restored table %s%s%s%s: %" PRIu64 " rows, %u indexes, %u triggers\n", r->table,
+           r->as != NULL ? " as " : "", r->as != NULL ? r->as : "",
+           r->replaced ? " in place of the present one" : "", r->rows, r->indexes, r->triggers);
+}

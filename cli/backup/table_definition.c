@@ -1,0 +1,171 @@
+#include "cli/backup/table_definition.h"
+
+#include <ctype.h>
+
+#include "storage/command/token.h"
+
+/* Walks a statement token by token. The text before COPIED is in OUT already, or was left out. */
+struct rewriter {
+    struct buf *out;
+    const char *copied, *at, *end;
+};
+
+/* The next token, which is not taken. At the end it is empty. */
+static struct token peek(const struct rewriter *r)
+{
+    struct token t = {TOKEN_OTHER, r->end, 0};
+    const char *at = r->at;
+
+    token_next(&at, r->end, &t);
+    return t;
+}
+
+static struct token take(struct rewriter *r)
+{
+    struct token t = peek(r);
+
+    r->at = t.p + t.n;
+    return t;
+}
+
+static bool take_word(struct rewriter *r, const char *words)
+{
+    struct token t = peek(r);
+
+    return token_is_one_of(&t, words) && take(r).n > 0;
+}
+
+static bool take_byte(struct rewriter *r, char byte)
+{
+    struct token t = peek(r);
+
+    return token_is_byte(&t, byte) && take(r).n > 0;
+}
+
+/* Leaves out the text from FROM to the end of the last token that was taken. */
+static void leave_out(struct rewriter *r, const char *from)
+{
+    from = from > r->copied ? from : r->copied;
+    buf_put_bytes(r->out, r->copied, (size_t)(from - r->copied));
+    r->copied = r->at;
+}
+
+static void replace_name(struct rewriter *r, const char *name)
+{
+    leave_out(r, take(r).p);
+    schema_put_name(r->out, name, strlen(name));
+}
+
+/* Unlike token_names(), it knows doubled quotes, and takes no number for a name. */
+static bool is_name(const struct token *t, const char *name)
+{
+    const struct token word = token_unquoted(*t);
+    bool doubles = t->kind == TOKEN_QUOTED && t->p[0] != '[';
+
+    if (t->kind == TOKEN_OTHER || isdigit((unsigned char)t->p[0])) {
+        return false;
+    }
+    for (size_t i = 0; i < word.n; i++, name++) {
+        if (sqlite3_strnicmp(word.p + i, name, 1) != 0) {
+            return false;
+        }
+        i += doubles && word.p[i] == t->p[0];
+    }
+    return *name == '\0';
+}
+
+static void take_list(struct rewriter *r)
+{
+    if (take_byte(r, '(')) {
+        while (r->at < r->end && !take_byte(r, ')')) {
+            take(r);
+        }
+    }
+}
+
+/* Takes the rest of a foreign key, behind REFERENCES. */
+static void take_parent(struct rewriter *r)
+{
+    take(r);
+    take_list(r);
+    for (;;) {
+        if (take_word(r, "on")) {
+            take(r);
+            take_word(r, "set no");
+            take(r);
+        } else if (take_word(r, "match initially")) {
+            take(r);
+        } else {
+            struct rewriter before = *r;
+
+            take_word(r, "not");
+            if (!take_word(r, "deferrable")) {
+                *r = before;
+                return;
+            }
+        }
+    }
+}
+
+/* Behind REFERENCES. The foreign key began at FROM; COMMA is the one before it, or NULL. */
+static void rewrite_foreign_key(struct rewriter *r, const char *from, const char *comma, const char *table,
+                                struct table_definition *d)
+{
+    struct token next = peek(r);
+
+    if (is_name(&next, table)) {
+        replace_name(r, d->table);
+    } else if (d->drops_foreign_keys) {
+        take_parent(r);
+        next = peek(r);
+        leave_out(r, comma != NULL && next.kind == TOKEN_OTHER ? comma : from);
+        d->dropped++;
+    }
+}
+
+/* Columns and constraints, or the rest of an index. A column loses the TABLE before its name. */
+static void rewrite_body(struct rewriter *r, const char *table, struct table_definition *d)
+{
+    const char *comma = NULL, *schema = NULL;
+
+    while (r->at < r->end) {
+        struct token t = take(r);
+
+        if (token_is(&t, "foreign") && take_word(r, "key")) {
+            take_list(r);
+            take_word(r, "references");
+            rewrite_foreign_key(r, t.p, comma, table, d);
+        } else if (token_is(&t, "references")) {
+            rewrite_foreign_key(r, t.p, NULL, table, d);
+        } else if (is_name(&t, table) && take_byte(r, '.')) {
+            leave_out(r, schema != NULL ? schema : t.p);
+            buf_put_u8(r->out, ' ');
+        }
+        schema = is_name(&t, "main") && take_byte(r, '.') ? t.p : NULL;
+        comma = token_is_byte(&t, ',') ? t.p : NULL;
+    }
+}
+
+/* SQLite stores the statement without IF NOT EXISTS, and without a schema before the name. */
+void table_definition_put(struct buf *out, const struct schema_object *o, struct table_definition *d)
+{
+    struct rewriter r = {.out = out, .copied = o->sql, .at = o->sql, .end = o->sql + strlen(o->sql)};
+    bool moves = strcmp(o->table, d->table) != 0;
+
+    take(&r);
+    take_word(&r, "unique virtual");
+    take(&r);
+    if (strcmp(o->name, d->name) != 0) {
+        replace_name(&r, d->name);
+    } else {
+        take(&r);
+    }
+    if (moves && strcmp(o->type, "index") == 0 && take_word(&r, "on")) {
+        replace_name(&r, d->table);
+        rewrite_body(&r, o->table, d);
+    } else if (moves && o->kind == SCHEMA_TABLE) {
+        rewrite_body(&r, o->table, d);
+    }
+    buf_put_text(out, r.copied);
+    buf_put_u8(out, 0);
+}

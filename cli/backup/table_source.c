@@ -1,0 +1,201 @@
+#include "cli/backup/table_source.h"
+
+#include "base/spelling.h"
+#include "cli/common/input.h"
+#include "storage/command/token.h"
+#include "storage/functions/determinism.h"
+#include "storage/sql/sql_bind.h"
+#include "storage/sqlite/connection.h"
+#include "storage/sqlite/statement.h"
+#include "storage/stores/stores.h"
+
+enum { LISTED_BYTES = 250 }; /* of names in an error */
+
+static bool is_listed(const struct schema_object *o)
+{
+    return (o->kind == SCHEMA_TABLE || o->kind == SCHEMA_VIRTUAL) && !stores_has_name(o->name);
+}
+
+static int refuse_unknown(const struct schema_list *l, const char *name, struct error *e)
+{
+    struct spelling near = {.word = name, .n = strlen(name)};
+    size_t bytes = 0, tables = 0, listed = 0;
+
+    for (size_t i = 0; i < l->count; i++) {
+        if (is_listed(&l->object[i])) {
+            spelling_try(&near, l->object[i].name);
+        }
+    }
+    error_set(e, Q_NOT_FOUND, "no table \"%.80s\" to restore", name);
+    if (near.best != NULL) {
+        error_append(e, " (did you mean \"%s\"?)", near.best);
+    }
+    for (const struct schema_object *o = l->object; o != NULL && o < l->object + l->count; o++) {
+        tables += is_listed(o);
+        if (is_listed(o) && (bytes += strlen(o->name) + 2) <= LISTED_BYTES) {
+            error_append(e, "%s%s", listed++ == 0 ? "; the tables at that moment: " : ", ", o->name);
+        }
+    }
+    if (tables > listed) {
+        error_append(e, "; %zu more are not listed", tables - listed);
+    }
+    return tables == 0 ? error_append(e, "; there was none at that moment") : Q_NOT_FOUND;
+}
+
+static int find_table(struct table_source *s, const char *name, struct error *e)
+{
+    for (size_t i = 0; s->table == NULL && i < s->list.count; i++) {
+        const struct schema_object *o = &s->list.object[i];
+
+        if (sqlite3_stricmp(o->name, name) == 0 && strcmp(o->type, "trigger") != 0) {
+            s->table = o;
+        }
+    }
+    if (s->table == NULL) {
+        return refuse_unknown(&s->list, name, e);
+    }
+    if (s->table->kind == SCHEMA_SHADOW) {
+        return error_set(e, Q_INVALID, "%s is a part of a virtual table: restore %.*s", name,
+                         (int)(strrchr(name, '_') - name), name);
+    }
+    return s->table->kind == SCHEMA_TABLE || s->table->kind == SCHEMA_VIRTUAL
+               ? 0
+               : error_set(e, Q_INVALID, "%.80s is not a table; create it with: %s", name, s->table->sql);
+}
+
+/* Whether SQL has WORD, and BYTE behind it unless that is 0. RET_NEXT: the token behind these. */
+static bool find_word(const char *sql, const char *word, char byte, struct token *ret_next)
+{
+    const char *end = sql + strlen(sql);
+    struct token t;
+
+    while (token_next(&sql, end, &t)) {
+        const char *at = sql;
+
+        if (token_is(&t, word) && (byte == 0 || (token_next(&at, end, &t) && token_is_byte(&t, byte)))) {
+            return token_next(&at, end, ret_next);
+        }
+    }
+    return false;
+}
+
+/* FORMAT has the name of the table once. */
+static int prepare(const struct table_source *s, const char *format, sqlite3_stmt **ret_rows, struct error *e)
+{
+    char *sql = sqlite3_mprintf(format, s->table->name);
+    int rv = sql != NULL ? statement_new(s->db, sql, ret_rows, e)
+                         : error_set(e, Q_NOMEM, "out of memory for a statement");
+
+    sqlite3_free(sql);
+    return rv;
+}
+
+static int read_full_text(struct table_source *s, struct error *e)
+{
+    sqlite3_stmt *rows = NULL;
+    struct token content;
+
+    if (find_word(s->table->sql, "content", '=', &content)) {
+        if (content.kind == TOKEN_OTHER || token_unquoted(content).n == 0) {
+            return error_set(e, Q_INVALID,
+                             "the full text table %s does not keep its text (content=''), so it cannot be "
+                             "copied: create it and fill it anew",
+                             s->table->name);
+        }
+        s->content = TABLE_IS_INDEX;
+    }
+    int rv =
+        prepare(s, "SELECT quote(k) || ',' || quote(v) FROM \"%w_config\" WHERE k <> 'version'", &rows, e);
+    while (statement_next(rows, "reading the settings of a table", &rv, e)) {
+        struct cursor text = statement_bytes(rows, 0);
+
+        buf_put_bytes(&s->settings, text.p, cursor_left(&text));
+        buf_put_u8(&s->settings, 0);
+    }
+    sqlite3_finalize(rows);
+    return rv == 0 ? buf_check(&s->settings, "the settings of a table", e) : rv;
+}
+
+static int read_virtual(struct table_source *s, struct error *e)
+{
+    struct token module = {.kind = TOKEN_OTHER};
+
+    find_word(s->table->sql, "using", 0, &module);
+    s->content = token_names(&module, "fts5vocab") ? TABLE_IS_VIEW : TABLE_HAS_ROWS;
+    return token_names(&module, "fts5") ? read_full_text(s, e) : 0;
+}
+
+static int read_counter(struct table_source *s, struct error *e)
+{
+    sqlite3_stmt *row = NULL;
+    struct token next;
+
+    s->autoincrement = find_word(s->table->sql, "autoincrement", 0, &next);
+    int rv = s->autoincrement ? prepare(s, "SELECT seq FROM sqlite_sequence WHERE name = %Q", &row, e) : 0;
+    s->has_counter = s->autoincrement && statement_next(row, "reading sqlite_sequence", &rv, e);
+    s->counter = s->has_counter ? sqlite3_column_int64(row, 0) : 0;
+    sqlite3_finalize(row);
+    return rv;
+}
+
+static int open_rows(struct table_source *s, struct error *e)
+{
+    sqlite3_stmt *row = NULL;
+    int rv = prepare(s, "SELECT count(*) FROM \"%w\"", &row, e);
+
+    s->rows_all = statement_next(row, "counting rows", &rv, e) ? (uint64_t)sqlite3_column_int64(row, 0) : 0;
+    sqlite3_finalize(row);
+    return rv == 0 ? schema_rows_open(s->db, s->table, &s->rows, e) : rv;
+}
+
+int table_source_open(struct table_source *s, const char *path, const char *name, struct error *e)
+{
+    *s = (struct table_source){.settings = {.max = SIZE_MAX}};
+    if (input_check_alone(path, e) != 0) {
+        return (int)e->code;
+    }
+    if (connection_open_alone(path, NULL, &s->db, e) || determinism_attach_own(&s->authorizer, s->db, e) ||
+        schema_list_read(s->db, &s->list, e)) {
+        return error_wrap(e, "%s", path);
+    }
+    int rv = find_table(s, name, e);
+    if (rv == 0) {
+        rv = s->table->kind == SCHEMA_VIRTUAL ? read_virtual(s, e) : read_counter(s, e);
+    }
+    return rv == 0 && s->content == TABLE_HAS_ROWS ? open_rows(s, e) : rv;
+}
+
+void table_source_close(struct table_source *s)
+{
+    schema_rows_close(&s->rows);
+    schema_list_close(&s->list);
+    buf_close(&s->settings);
+    sqlite3_close(s->db);
+    s->db = NULL;
+}
+
+int table_source_next(struct table_source *s, struct buf *out, bool *ret_end, struct error *e)
+{
+    sqlite3_stmt *row = s->rows.select;
+    int rv = 0;
+
+    *ret_end = !statement_next(row, "reading rows", &rv, e);
+    if (*ret_end) {
+        return rv;
+    }
+    s->rows_read++;
+    if (s->rows.rowid == NULL) {
+        value_put(out, &(struct value){.type = VALUE_INTEGER, .integer = (int64_t)s->rows_read});
+    }
+    for (int i = 0; i < sqlite3_column_count(row); i++) {
+        struct value v;
+
+        /* sqlite3_column_text() makes UTF-8 of other encodings. */
+        if ((sqlite3_column_type(row, i) == SQLITE_TEXT && sqlite3_column_text(row, i) == NULL) ||
+            !sql_bind_column(row, i, &v)) {
+            return error_set(e, Q_NOMEM, "out of memory for a row");
+        }
+        value_put(out, &v);
+    }
+    return buf_check(out, "a row", e);
+}
