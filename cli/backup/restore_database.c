@@ -267,7 +267,7 @@ static void note_fit(struct restore_database *d)
     } else if (d->point.fit == RESTORE_BACKUP_ONLY) {
         restore_note(d->notes,
                      "no archived log reaches %s, so this is the newest backup before that time, made at %s: "
-                     "later writes are missing",
+                     "any later writes are missing",
                      time_text(target->at_ms).text, time_text(d->manifest.made_ms).text);
     }
     if (target->index == 0 && target->before == 0 && target->at_ms == 0 && newest->index > d->at.index) {

@@ -87,6 +87,15 @@ struct restore_reach restore_source_reach(const struct restore_source *s, const 
     };
 }
 
+/* There is a backup. */
+static uint64_t newest_index(const struct restore_source *s)
+{
+    uint64_t of_backups = backup_up_to(s, UINT64_MAX)->index;
+    uint64_t of_log = s->log.ranges > 0 ? s->log.range[s->log.ranges - 1].last : 0;
+
+    return of_log > of_backups ? of_log : of_backups;
+}
+
 /* ---- the index of a time ---- */
 
 /* The last index of the longest object with the entry INDEX; INDEX if there is none. */
@@ -136,7 +145,8 @@ static int search_entries(const struct restore_source *s, struct search *found, 
     const struct archive_reader_config config = {.env = s->env, .dir = s->dir, .after = found->index};
     struct archive_reader *reader = NULL;
     struct archive_entry entry = {.index = found->index};
-    uint64_t limit = UINT64_MAX;
+    const uint64_t listed = newest_index(s); /* a node may have archived more since */
+    uint64_t limit = listed;
     int rv = archive_reader_open(&config, &reader, e);
 
     while (rv == 0 && entry.index < limit && (rv = archive_reader_next(reader, &entry, e)) == 0 &&
@@ -144,11 +154,12 @@ static int search_entries(const struct restore_source *s, struct search *found, 
         if (entry.time_ms > found->at_ms && !found->is_followed) {
             found->is_followed = true;
             limit = end_of_object(&s->log, end_of_object(&s->log, entry.index) + 1);
+            limit = limit < listed ? limit : listed;
         } else if (entry.time_ms <= found->at_ms && (entry.time_ms != 0 || !found->is_followed)) {
             found->index = entry.index;
             found->time_ms = entry.time_ms != 0 ? entry.time_ms : found->time_ms;
             found->is_followed = false;
-            limit = UINT64_MAX;
+            limit = listed;
         }
     }
     archive_reader_close(reader);
@@ -247,14 +258,6 @@ static int find_backup(const struct restore_source *s, const struct restore_targ
                      "%s holds no backup of index %" PRIu64 "%s (quorate backup list says which%s)", s->dir,
                      target->index, target->term != 0 ? " and this term" : "",
                      s->log.objects > 0 ? "; --before takes any index of the archived log" : "");
-}
-
-static uint64_t newest_index(const struct restore_source *s)
-{
-    uint64_t of_backups = backup_up_to(s, UINT64_MAX)->index;
-    uint64_t of_log = s->log.ranges > 0 ? s->log.range[s->log.ranges - 1].last : 0;
-
-    return of_log > of_backups ? of_log : of_backups;
 }
 
 /* If the newest backup up to the point does not lead there, no older one does. */

@@ -243,6 +243,21 @@ SCENE(a_moment_outside_of_the_archive_is_not_given_silently)
     expect_refused(s, AT(env_wall_ms(s->place.env) + 3600000), Q_INVALID, "future");
 }
 
+SCENE(what_a_node_archives_during_a_restore_does_not_disturb_it)
+{
+    struct restore_source source;
+    struct restore_point point;
+
+    archive_up_to(s, 15);
+    assert_int_equal(restore_source_open(&s->place, BACKUP_READ, &source, &s->error), 0);
+    archive_up_to(s, 20);
+
+    assert_int_equal(restore_point_find(&source, &AT(18000), &point, &s->error), 0);
+    assert_int_equal(point.index, 15);
+    assert_int_equal(point.fit, RESTORE_LOG_ENDS);
+    restore_source_close(&source);
+}
+
 SCENE(without_a_log_a_time_gives_the_backup_before_it)
 {
     lose_up_to(s, 20);
