@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "cli/backup/place.h"
 #include "cli/backup/restore.h"
 #include "cli/backup/restore_file.h"
+#include "cli/backup/restore_table.h"
 #include "cli/backup/scratch.h"
 #include "cli/backup/time_option.h"
 #include "cli/common/command.h"
@@ -32,6 +32,9 @@ static const struct args_option options[] = {
     {"index", ARGS_TEXT, "BACKUP",
      .help = "exactly this backup, as quorate backup list names it, such as 1938-3, or its index"},
     {"file", ARGS_TEXT, "FILE", .help = "write a new SQLite file"},
+    {"table", ARGS_TEXT, "TABLE", .help = "copy this table into the running cluster"},
+    {"as", ARGS_TEXT, "NAME", .help = "with --table: its name in the cluster"},
+    {"replace", .help = "with --table: replace a table of that name"},
     {"dir", ARGS_TEXT, "DIR", .help = "directory for the data of a node of a new cluster, empty or new"},
     {"id", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "id of this node in --members"},
     {"members", ARGS_TEXT, "LIST",
@@ -61,7 +64,8 @@ struct job {
 /* ---- the arguments ---- */
 
 static const char *const moments[] = {"at", "before", "index", NULL};
-static const char *const results[] = {"file", "dir", NULL};
+static const char *const results[] = {"file", "table", "dir", NULL};
+static const char *const of_table[] = {"as", "replace", NULL};
 static const char *const of_dir[] = {"id",      "members",          "cluster-name",    "foreign-keys",
                                      "no-scan", "sql-instructions", "no-foreign-keys", NULL};
 static const char *const foreign_keys[] = {"foreign-keys", "no-foreign-keys", NULL};
@@ -104,6 +108,7 @@ static int check_options(const struct args *a, struct error *e)
     int rv = check_only_one(a, results, e);
     rv = rv == 0 ? check_only_one(a, moments, e) : rv;
     rv = rv == 0 ? check_only_one(a, foreign_keys, e) : rv;
+    rv = rv == 0 ? check_belong(a, of_table, "table", e) : rv;
     return rv == 0 ? check_belong(a, of_dir, "dir", e) : rv;
 }
 
@@ -136,29 +141,19 @@ static int take_target(struct job *job, struct error *e)
 
 /* ---- where from ---- */
 
-static bool is_object_store(const struct job *job)
-{
-    return job->place != NULL && job->place->env->ops->lockless;
-}
-
-static int open_backups(struct job *job, struct error *e)
-{
-    int rv = place_open(job->args, job->env, job->from, BACKUP_READ, &job->place, e);
-
-    rv = rv == 0 ? restore_database_open(&job->database, job->place, e) : rv;
-    return rv == Q_NOT_FOUND && job->place != NULL && !is_object_store(job) && access(job->from, F_OK) != 0
-               ? error_set(e, Q_NOT_FOUND, "%s does not exist", job->from)
-               : rv;
-}
-
 static int open_source(struct job *job, struct error *e)
 {
     const struct args *a = job->args;
-    struct stat st;
+    struct stat st = {.st_mode = S_IFDIR};
 
-    job->of_backups = stat(job->from, &st) != 0 || S_ISDIR(st.st_mode);
+    if (!backup_place_is_object_store(job->from) && stat(job->from, &st) != 0) {
+        return errno == ENOENT ? error_set(e, Q_NOT_FOUND, "%s does not exist", job->from)
+                               : error_errno(e, errno, "cannot read %s", job->from);
+    }
+    job->of_backups = S_ISDIR(st.st_mode);
     if (job->of_backups) {
-        return open_backups(job, e);
+        int rv = place_open(a, job->env, job->from, BACKUP_READ, &job->place, e);
+        return rv == 0 ? restore_database_open(&job->database, job->place, e) : rv;
     }
     if (args_given(a, "file") || args_given(a, "at") || args_given(a, "before")) {
         error_set(e, Q_INVALID, "%s is a file, and --%s needs a directory of backups", job->from,
@@ -241,6 +236,55 @@ static int to_file(struct job *job, struct error *e)
     return 0;
 }
 
+/* ---- a table ---- */
+
+static int copy_table(struct job *job, struct restore_table *table, struct error *e)
+{
+    char dir[PATH_MAX], path[WHOLE_FILE_PATH_MAX];
+
+    if (!job->of_backups) {
+        return restore_table_run(table, job->from, e);
+    }
+    int rv = scratch_make(NULL, dir, e);
+    rv = rv == 0 ? whole_file_path(dir, RESTORE_DATABASE_NAME, path, e) : rv;
+    rv = rv == 0 ? restore_database_make(&job->database, job->env, NULL, dir, e) : rv;
+    if (rv == Q_NO_SPACE) {
+        error_append(e, "; set TMPDIR to a directory with room for the whole database");
+    } else if (rv == 0 && (rv = restore_table_run(table, path, e)) == Q_NOT_FOUND) {
+        error_wrap(e, "at index %" PRIu64 " (%s)", job->database.at.index,
+                   time_text(job->database.at.time_ms).text);
+        error_append(e,
+                     "; for an earlier state use --at or --before (quorate backup log shows when it went)");
+    }
+    scratch_remove();
+    return rv;
+}
+
+static int to_table(struct job *job, struct error *e)
+{
+    const struct args *a = job->args;
+    struct restore_table table = {
+        .table = args_text(a, "table"), .as = args_text(a, "as"), .replace = args_flag(a, "replace")};
+
+    if (trust_take(a, e) != 0 || credentials_take(a, e) != 0 || command_client(a, &table.client, e) != 0) {
+        return OUTCOME_USAGE;
+    }
+    int rv = open_source(job, e);
+    rv = rv == 0 ? restore_table_check(&table, e) : rv;
+    rv = rv == 0 ? copy_table(job, &table, e) : rv;
+    if (rv == 0 && args_flag(a, "json")) {
+        json_t *object = memory_or_end(json_object());
+
+        restore_table_put_json(&table, object);
+        tell_json(job, object);
+    } else if (rv == 0) {
+        restore_table_print(&table);
+        tell_moment(job);
+    }
+    client_free(table.client);
+    return rv;
+}
+
 /* ---- a node ---- */
 
 static int take_members(const struct args *a, struct peers_member members[PEERS_MAX], struct restore *r,
@@ -284,7 +328,7 @@ static void tell_node(const struct job *job, const struct restore *r)
         printf(" --sql-instructions %" PRIu64, r->instructions_max);
     }
     printf(" ... (the directory knows id, members and name)\n");
-    if (job->of_backups && !is_object_store(job)) {
+    if (job->of_backups && !backup_place_is_object_store(job->from)) {
         printf("The new cluster needs a new backup-dir, such as %s/restored-%" PRIu64 ".\n", job->from,
                r->at_index);
     }
@@ -339,7 +383,9 @@ static int restore_command_run(const struct args *a, struct env *env, struct err
     if (check_options(a, e) != 0 || take_target(&job, e) != 0) {
         return OUTCOME_USAGE;
     }
-    int rv = args_given(a, "file") ? to_file(&job, e) : to_node(&job, e);
+    int rv = args_given(a, "file")    ? to_file(&job, e)
+             : args_given(a, "table") ? to_table(&job, e)
+                                      : to_node(&job, e);
     restore_database_close(&job.database);
     backup_place_close(job.place);
     return rv;
