@@ -44,6 +44,11 @@ void histogram_add(struct histogram *h, uint64_t us)
     atomic_fetch_add_explicit(&h->sum_us, us, memory_order_relaxed);
 }
 
+uint64_t histogram_limit_us(unsigned bucket)
+{
+    return bounds[bucket].us;
+}
+
 static const char *const kind_names[] = {
     [METRIC_COUNTER] = "counter",       [METRIC_GAUGE] = "gauge",       [METRIC_HISTOGRAM] = "histogram",
     [METRIC_COUNTER_MILLI] = "counter", [METRIC_GAUGE_MILLI] = "gauge",

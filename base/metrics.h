@@ -66,5 +66,7 @@ static inline int64_t metric_get(const struct metric *m)
 }
 
 void histogram_add(struct histogram *h, uint64_t us);
+/* The longest time that counts in this bucket; UINT64_MAX for the last one. */
+uint64_t histogram_limit_us(unsigned bucket);
 
 #endif

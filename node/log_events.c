@@ -205,6 +205,8 @@ static const struct log_event events[] = {
     {"transaction_failed", "warn", LOG_BY_REASON, "the leader has rolled back an open transaction",
      "[See its limits](../use/transactions.md#limits)"},
     {"transfer", "info", LOG_HISTORY, "the leader transfers leadership, because its disk is full", NULL},
+    {"transfer_begun", "info", LOG_HISTORY,
+     "the leader transfers leadership: on request, or for a stop or a vacuum", NULL},
     {"transfer_failed", "warn", LOG_BY_REASON, "no other member could take over leadership", NULL},
     {"vacuum_failed", "warn", LOG_ALWAYS, "the database file was not rewritten", NULL},
     {"vacuum_started", "info", LOG_ALWAYS, "the database file is being rewritten", NULL},

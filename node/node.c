@@ -32,6 +32,7 @@
 #include "node/backups.h"
 #include "node/call_limits.h"
 #include "node/certificates.h"
+#include "node/curves.h"
 #include "node/events.h"
 #include "node/joining.h"
 #include "node/last_start.h"
@@ -87,6 +88,7 @@ struct quorate {
     const struct options *given; /* while it starts */
     struct node_hooks hooks;
     struct log_lines *lines;
+    struct curves curves;
     struct events *events; /* those lines that are kept */
     struct env_timer *tick, *fall;
     bool falling, http_closing, lost_rights;
@@ -575,6 +577,7 @@ static void on_replica_stopped(void *ctx)
     struct quorate *node = node_of(ctx);
 
     events_save(node->events);
+    curves_save(&node->curves, env_uv_env(node->env), node->settings.replica.dir);
     free_replica(node);
     env_uv_close(node->env, NULL, node);
 }
@@ -708,6 +711,9 @@ static void on_tick(void *ctx)
 
     log_lines_tick(node->lines, node->settings.replica.id, call_now_ms(), false);
     events_tick(node->events);
+    if (node->replica != NULL) {
+        curves_tick(&node->curves, &node->metrics, env_wall_ms(env));
+    }
     if (atomic_exchange(&node->reload_asked, false) && node->reload != NULL) {
         reload_now(node->reload);
     }
@@ -765,6 +771,13 @@ static void put_status(void *ctx, struct json *j)
     }
     put_secrets(node, j);
     reload_put_status(node->reload, j);
+}
+
+static void put_curves(void *ctx, struct json *j)
+{
+    const struct quorate *node = node_of(ctx);
+
+    curves_put(&node->curves, j, env_wall_ms(env_uv_env(node->env)));
 }
 
 static void put_events(void *ctx, struct json *j, uint64_t after)
@@ -962,6 +975,7 @@ static int open_events(struct quorate *node, UNUSED struct error *e)
 {
     uint64_t ended_ms;
 
+    curves_load(&node->curves, env_uv_env(node->env), node->settings.replica.dir);
     events_open(node->events, env_uv_env(node->env), node->settings.replica.dir, &ended_ms);
     node->last_start.figures.after_crash = ended_ms != 0;
     if (ended_ms != 0) {
@@ -1013,6 +1027,7 @@ static int open_api(struct quorate *node, struct error *e)
         .log = on_log,
         .put_status = put_status,
         .put_events = put_events,
+        .put_curves = put_curves,
         .ctx = node,
     };
 

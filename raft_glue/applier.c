@@ -15,10 +15,12 @@ enum {
     DIGESTS = 1024,              /* how far back the leader's digest may lie */
 };
 
-enum counter { C_ENTRIES, C_RUNS, C_DIGESTS_CHECKED, G_APPLIED, H_APPLY, APPLIER_COUNTERS };
+enum counter { C_ENTRIES, C_COMMANDS, C_RUNS, C_DIGESTS_CHECKED, G_APPLIED, H_APPLY, APPLIER_COUNTERS };
 
 static const struct metric counter_table[APPLIER_COUNTERS] = {
     [C_ENTRIES] = {METRIC_COUNTER, "quorate_apply_entries_total", NULL, "Log entries applied."},
+    [C_COMMANDS] = {METRIC_COUNTER, "quorate_apply_commands_total", NULL,
+                    "Commands in the log entries that were applied."},
     [C_RUNS] = {METRIC_COUNTER, "quorate_apply_runs_total", NULL,
                 "Pieces of work given to the apply thread."},
     [C_DIGESTS_CHECKED] = {METRIC_COUNTER, "quorate_apply_digests_checked_total", NULL,
@@ -30,6 +32,7 @@ static const struct metric counter_table[APPLIER_COUNTERS] = {
 
 struct run_entry {
     uint64_t digest_index, floor;
+    uint32_t commands;
     size_t payload;               /* in the run's payload buffer */
     uint8_t digest[DIGEST_BYTES]; /* the leader's, at digest_index */
 };
@@ -121,6 +124,7 @@ static void finish_entry(struct applier *a, struct run *run, unsigned i)
     struct cursor results =
         cursor_of(run->results.data + (run->results.data ? given->results : 0), given->results_len);
 
+    metric_add(&a->counters[C_COMMANDS], entry->commands);
     compare_digest(a, entry);
     note_digest(a, &given->after);
     a->position = given->after;
@@ -243,6 +247,7 @@ static bool add_entry(struct applier *a, struct run *run, uint64_t index)
         run->given[run->count].n = entry.len;
         if (batch_decode(entry.data, entry.len, &batch, &e) == 0) { /* if not, the store says so */
             to->digest_index = batch.digest_index;
+            to->commands = batch.commands;
             to->floor = batch.durable_index;
             memcpy(to->digest, batch.digest, DIGEST_BYTES);
         }

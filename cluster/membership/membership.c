@@ -166,7 +166,11 @@ int membership_transfer(struct membership *m, uint64_t to, struct error *e)
             return (int)e->code;
         }
     }
-    return consensus_transfer(consensus, to, e);
+    int rv = consensus_transfer(consensus, to, e);
+    if (rv == 0) {
+        context_log(m->context, "transfer_begun to=%" PRIu64, to);
+    }
+    return rv;
 }
 
 /* As in struct changes. */

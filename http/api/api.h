@@ -40,6 +40,8 @@ struct api_config {
     void (*put_status)(void *ctx, struct json *j);
     /* Adds the member "events": those with an id above AFTER. NULL: there are none. */
     void (*put_events)(void *ctx, struct json *j, uint64_t after);
+    /* Adds the member "curves" to a report that has events. NULL: there are none. */
+    void (*put_curves)(void *ctx, struct json *j);
     void *ctx; /* the owner's; see api_owner() */
     /* Web pages that may use the node: origin.h. Kept; NULL: none but its own. */
     const char *allow_origin;

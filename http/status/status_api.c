@@ -474,6 +474,9 @@ void status_api_report(const struct api *api, uint64_t after, struct buf *to)
     if (api->config.put_events != NULL && after != UINT64_MAX) {
         api->config.put_events(api->config.ctx, &j, after);
     }
+    if (api->config.put_curves != NULL && after != UINT64_MAX) {
+        api->config.put_curves(api->config.ctx, &j);
+    }
     js_end_object(&j);
 }
 

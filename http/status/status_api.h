@@ -10,8 +10,8 @@
 
 #include "http/api/api.h"
 
-/* {"status":{...},"metrics":{...},"events":[...]}: /status, /metrics by name, and the events with an id above
- * AFTER (UINT64_MAX: none), as other members get and show it. */
+/* {"status":{...},"metrics":{...},"events":[...],"curves":{...}}: /status, /metrics by name, the events with
+ * an id above AFTER, and the last hour (UINT64_MAX: neither), as other members get and show it. */
 void status_api_report(const struct api *api, uint64_t after, struct buf *to);
 
 #endif

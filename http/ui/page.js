@@ -1,9 +1,10 @@
 "use strict";
 // The status page of a node. Every two seconds it asks the node that served it for the reports of all members
-// (/v1/cluster/overview) and shows rates as the difference of two reports. Text of users is only ever set as
+// (/v1/cluster/overview) and shows current rates as the difference of two reports. Text of users is only ever set as
 // textContent.
 
-const POLL_MS = 2000, POINTS = 150, ROWS_MAX = 1000, EVENTS_KEPT = 1000, EVENTS_SHOWN = 40;
+const POLL_MS = 2000, HOUR_MS = 3600000, SPAN_MIN_MS = 300000, ROWS_MAX = 1000, EVENTS_KEPT = 1000, EVENTS_SHOWN = 40;
+const CAUSE_MS = 5000; // what happens so near an election belongs to it
 const $ = (id) => document.getElementById(id);
 
 function make(name, text, attributes = {}) {
@@ -84,49 +85,89 @@ function ratesOf(node, at) {
     };
 }
 
-/* ---- charts ---- */
+/* ---- charts: the last hour, from the points that the nodes keep ---- */
 
-const history = { writes: [], reads: [], write99: [] };
 const charts = [
     ["writes", "Writes a second", count],
     ["reads", "Reads a second", count],
     ["write99", "Write latency, 99 % within", (ms) => (ms === null ? "–" : ms === Infinity ? "over 5 s" : duration(ms))],
 ];
+const total = (values) => values.reduce((all, value) => all + value, 0);
+const highestOf = (values) => (values.length ? Math.max(...values) : null);
+const curves = new Map(); // of each node: what it has sent last, which stays when it dies
 
-function drawChart(figure, values, text) {
-    const highest = Math.max(1e-9, ...values.filter((v) => v !== null && v !== Infinity));
-    const points = values.map((v, i) =>
-        v === null ? null : `${((i + POINTS - values.length) * 100) / (POINTS - 1)},${44 - (Math.min(v, highest) / highest) * 42}`);
-    let line = "", pen = "M";
-    for (const point of points) {
-        line += point === null ? "" : `${pen}${point}`;
-        pen = point === null ? "M" : "L";
+// The cluster's values by time. Each node applies all writes, but one that catches up applies them later: so the median counts.
+function pointsOf(overview) {
+    const byTime = new Map();
+    let stepMs = 0;
+    for (const node of overview.nodes) {
+        if (node.report?.curves) curves.set(node.id, node.report.curves);
     }
-    figure.querySelector("strong").textContent = text(values.at(-1));
-    figure.querySelector("path").setAttribute("d", line);
+    for (const curve of curves.values()) {
+        stepMs = curve.step_ms;
+        for (const point of curve.points) byTime.set(point[0], [...(byTime.get(point[0]) ?? []), point]);
+    }
+    return [...byTime].sort((a, b) => a[0] - b[0]).map(([time, points]) => ({
+        time,
+        end: time + stepMs,
+        writes: (points.map((p) => p[1]).sort((a, b) => a - b)[(points.length - 1) >> 1] * 1000) / stepMs,
+        reads: (total(points.map((p) => p[2])) * 1000) / stepMs,
+        write99: highestOf(points.filter((p) => p[3] !== null).map((p) => (p[3] < 0 ? Infinity : p[3] / 1000))),
+    }));
 }
 
-function drawCharts(rates) {
-    const known = rates.filter((r) => r !== null);
-    const total = (name) => (known.length ? known.reduce((all, r) => all + r[name], 0) : null);
-    const slowest = known.map((r) => r.write99).filter((ms) => ms !== null);
-    const now = { writes: total("writes"), reads: total("reads"), write99: slowest.length ? Math.max(...slowest) : null };
-    for (const [name, title, text] of charts) {
-        let figure = $(`chart-${name}`);
-        if (!figure) {
-            figure = make("figure", null, { id: `chart-${name}` });
-            const svg = document.createElementNS("http://www.w3.org/2000/svg", "svg");
-            svg.setAttribute("viewBox", "0 0 100 46");
-            svg.setAttribute("preserveAspectRatio", "none");
-            svg.setAttribute("aria-hidden", "true");
-            svg.append(document.createElementNS("http://www.w3.org/2000/svg", "path"));
-            figure.append(make("figcaption", title), make("strong"), svg);
-            $("charts").append(figure);
-        }
-        history[name].push(now[name]);
-        history[name].splice(0, history[name].length - POINTS);
-        drawChart(figure, history[name], text);
+function chartOf(name, title) {
+    if (!$(`chart-${name}`)) {
+        const shape = (kind) => document.createElementNS("http://www.w3.org/2000/svg", kind);
+        const figure = make("figure", null, { id: `chart-${name}` }), svg = shape("svg"), marks = shape("path");
+        svg.setAttribute("viewBox", "0 0 100 46");
+        svg.setAttribute("preserveAspectRatio", "none");
+        svg.setAttribute("aria-hidden", "true");
+        marks.setAttribute("class", "elections");
+        svg.append(marks, shape("path"));
+        figure.append(make("figcaption", title), make("strong"), make("small", null, { class: "peak" }), svg, make("small", null, { class: "axis" }));
+        $("charts").append(figure);
     }
+    return $(`chart-${name}`);
+}
+
+// A step for each point, and a gap where no node has one. X gives the place of a time.
+function lineOf(points, name, x) {
+    const top = Math.max(1e-9, ...points.map((p) => p[name]).filter(Number.isFinite));
+    return points.map((p, i) => `${points[i - 1]?.end === p.time ? "L" : "M"}${x(p.time)},${44 - (Math.min(p[name], top) / top) * 42}H${x(p.end)}`).join("");
+}
+
+function drawCharts(overview, rates, elections, now) {
+    const known = rates.filter((r) => r !== null), points = pointsOf(overview).filter((p) => p.end > now - HOUR_MS);
+    const current = {
+        writes: known.length ? total(known.map((r) => r.writes)) : null,
+        reads: known.length ? total(known.map((r) => r.reads)) : null,
+        write99: highestOf(known.map((r) => r.write99).filter((ms) => ms !== null)),
+    };
+    const from = Math.max(now - HOUR_MS, Math.min(now - SPAN_MIN_MS, points[0]?.time ?? now));
+    const x = (time) => (((time - from) * 100) / (now - from)).toFixed(2);
+    for (const [name, title, text] of charts) {
+        const figure = chartOf(name, title), drawn = points.filter((p) => p[name] !== null);
+        const peak = drawn.reduce((best, p) => (p[name] > (best?.[name] ?? 0) ? p : best), null);
+        const [marks, line] = figure.querySelectorAll("path");
+        figure.querySelector("strong").textContent = text(current[name]);
+        figure.querySelector(".peak").textContent = peak ? `highest: ${text(peak[name])} at ${clockOf(peak.time)}` : "";
+        fill(figure.querySelector(".axis"), make("span", clockOf(from)), make("span", "now"));
+        marks.setAttribute("d", elections.filter((e) => e.time_ms >= from).map((e) => `M${x(e.time_ms)},0V46`).join(""));
+        line.setAttribute("d", lineOf(drawn, name, x));
+    }
+}
+
+/* ---- nodes that stand out ---- */
+
+let appliedBefore = 0; // the highest of all nodes, at the last refresh
+
+// Words for each way in which NODE is worse off than the others.
+function troublesOf(node, overview) {
+    const q = node.report?.status.quorate, all = overview.nodes.map((n) => n.report?.status.quorate).filter(Boolean);
+    if (!q) return node.reachable ? ["old"] : [];
+    const isNewer = (other) => other.version.localeCompare(q.version, "en", { numeric: true }) > 0 || other.rules_wait_for_member === node.id;
+    return [q.disk.full && "full", q.applied < appliedBefore && "late", all.some(isNewer) && "old"].filter(Boolean);
 }
 
 /* ---- what is wrong, and what to do ---- */
@@ -158,6 +199,7 @@ function findingsOf(overview) {
         if (q.files_missing) say("bad", `Files of node ${node.id} were deleted or moved: it loses its data when it stops. Move them back, or replace the node.`);
         if (q.recovery) say("warn", `The log of node ${node.id} is damaged: ${q.recovery.lost} entries are being repaired.`);
         if (q.transaction?.waiting > 0 && q.transaction.open_ms >= 1000) say("warn", `A transaction has been open for ${duration(q.transaction.open_ms)}. SQL writes that wait for it: ${q.transaction.waiting}. Keep transactions short.`);
+        if (q.applied < appliedBefore) say("warn", `Node ${node.id} is late: it has not applied ${entries(appliedBefore - q.applied)} that another node had at the last refresh.`);
         if (q.waits) say("warn", `Node ${node.id}: ${q.waits}`);
         if (q.backup?.error) say("warn", `Backup on node ${node.id}: ${q.backup.error}`);
     }
@@ -180,24 +222,26 @@ function showState(overview) {
 
 /* ---- nodes ---- */
 
-function nodeCard(node, rates, commit) {
+function nodeCard(node, rates, commit, troubles) {
     const card = make("article", null, { "data-node": node.id }), title = make("h3");
     const q = node.report?.status.quorate, metrics = node.report?.metrics;
     const voter = q?.members.find((m) => m.id === node.id)?.voter;
-    const role = !node.reachable ? "away" : !q ? "older release" : q.fenced ? "fenced" : q.state === "follower" && !voter ? "standby" : q.state;
+    const role = !node.reachable ? "away" : !q ? "member" : q.fenced ? "fenced" : q.state === "follower" && !voter ? "standby" : q.state;
     title.append(make("span", `Node ${node.id}`), make("span", role, { class: `role ${role}` }));
+    title.append(...troubles.map((word) => make("span", word, { class: `role ${word}` })));
+    if (!node.reachable || q?.fenced || troubles.length) card.className = !node.reachable || q?.fenced || troubles.includes("full") ? "bad" : "warn";
     const facts = make("dl"), fact = (name, value, attributes) => facts.append(make("dt", name), make("dd", value, attributes));
-    const address = make("dd");
+    const marked = (word) => (troubles.includes(word) ? { class: "warn" } : {}), address = make("dd");
     address.append(node.api_address ? make("a", node.api_address, { href: `${node.api_address}/ui` }) : "no HTTP");
     facts.append(make("dt", "Address"), address);
     if (q) {
-        fact("Behind the leader", commit > q.applied ? entries(commit - q.applied) : "nothing");
+        fact("Behind the leader", commit > q.applied ? entries(commit - q.applied) : "nothing", marked("late"));
         fact("Writes, reads a second", rates ? `${count(rates.writes)}, ${count(rates.reads)}` : "–");
         fact("Database, log", `${bytes(metrics.quorate_database_bytes ?? 0)}, ${bytes(metrics.quorate_log_bytes ?? 0)}`);
         fact("Disk free", `${bytes(q.disk.free_bytes)}${q.disk.full ? ", full" : ""}`, q.disk.full ? { class: "bad" } : {});
         fact("Memory", bytes(metrics.process_resident_memory_bytes ?? 0));
         fact("Runs for", duration(q.uptime_ms));
-        fact("Version", q.version);
+        fact("Version", q.version, marked("old"));
     } else if (!node.reachable) {
         fact("Last heard", `${duration(node.last_heard_ms)} ago`);
     }
@@ -228,6 +272,7 @@ function showTable(id, columns, rows) {
 
 // In UTC, as the logs have it.
 const timeOf = (ms) => `${new Date(ms).toISOString().slice(0, 19).replace("T", " ")} UTC`;
+const clockOf = (ms) => `${timeOf(ms).slice(11, 16)} UTC`;
 const shortTime = (ms) => timeOf(ms).replace(timeOf(Date.now()).slice(0, 11), "");
 
 function showBackups(overview) {
@@ -245,7 +290,7 @@ function showBackups(overview) {
 const events = new Map(); // by node and id
 let after = 0;            // the newest event that every node has sent
 
-function showEvents(overview) {
+function takeEvents(overview) {
     const newest = [];
     for (const node of overview.nodes) {
         const sent = node.report?.events ?? [];
@@ -254,14 +299,54 @@ function showEvents(overview) {
         if (node.report) newest.push(Math.max(0, ...ids));
     }
     after = newest.length ? Math.min(...newest) : after;
-    const sorted = [...events.entries()].sort((a, b) => b[1].time_ms - a[1].time_ms);
-    for (const [key] of sorted.slice(EVENTS_KEPT)) events.delete(key);
-    $("events").hidden = sorted.length === 0;
-    $("events").querySelector("ol").replaceChildren(...sorted.slice(0, EVENTS_SHOWN).map(([, event]) => {
+    const sorted = [...events.entries()].sort((a, b) => a[1].id - b[1].id);
+    for (const [key] of sorted.slice(0, -EVENTS_KEPT)) events.delete(key);
+    return sorted.slice(-EVENTS_KEPT).map(([, event]) => event);
+}
+
+// The reason that explains most: what the old leader did or saw, then its silence.
+function causeOf(election, losses, all) {
+    const before = (e) => e.time_ms <= election.time_ms && e.time_ms > election.time_ms - CAUSE_MS && e.node === election.replaces;
+    const acts = { stopping: "was stopped", transfer: "has a full disk", transfer_begun: "handed over", hand_over: "gives up its vote" };
+    const act = Object.keys(acts).find((name) => all.some((e) => before(e) && (e.event === name || e.evidence?.step === name)));
+    if (act) return `node ${election.replaces} ${acts[act]}`;
+    const loss = losses.find((e) => e.cause.startsWith("no message")) ?? losses.find((e) => e.node !== election.replaces) ?? losses[0];
+    return loss?.cause ?? (election.replaces ? `node ${election.replaces} no longer leads` : "there was no leader");
+}
+
+// Each node tells each change of its role. These become one row for each election, and one for a node that lost
+// its leader without an election.
+function joinRoles(all) {
+    const elections = new Map(), searches = new Map(), rows = all.filter((e) => e.event !== "role");
+    const lost = (e) => rows.push({ ...e, level: "warn", meaning: "knew no leader:", evidence: {} });
+    for (const event of all.filter((e) => e.event === "role")) {
+        const { term, leader } = event.evidence, search = searches.get(event.node);
+        if (!leader) {
+            searches.set(event.node, search ?? event);
+            continue;
+        }
+        if (!elections.has(term)) {
+            const replaces = [...elections.values()].at(-1)?.node;
+            elections.set(term, { time_ms: event.time_ms, node: leader, level: "info", meaning: "became leader:", evidence: { term }, replaces, losses: [] });
+        }
+        if (search?.time_ms < elections.get(term).time_ms + CAUSE_MS && search.evidence.term <= term) {
+            elections.get(term).losses.push(search);
+        } else if (search?.cause.startsWith("no message")) {
+            lost(search);
+        }
+        searches.delete(event.node);
+    }
+    searches.forEach(lost);
+    for (const election of elections.values()) election.cause = causeOf(election, election.losses, all);
+    return { elections: [...elections.values()], rows: [...rows, ...elections.values()].sort((a, b) => b.time_ms - a.time_ms) };
+}
+
+function showEvents(rows) {
+    $("events").hidden = rows.length === 0;
+    $("events").querySelector("ol").replaceChildren(...rows.slice(0, EVENTS_SHOWN).map((event) => {
         const item = make("li", null, { class: event.level === "error" ? "bad" : event.level }), text = make("span");
-        const what = event.event === "role" ? `became ${event.evidence.state}` : event.meaning || event.event;
         const facts = Object.entries(event.evidence ?? {}).map(([name, value]) => `${name} ${value}`).join(", ");
-        text.append(make("b", what), ` ${[event.cause, facts, event.advice].filter(Boolean).join(". ")}`);
+        text.append(make("b", event.meaning || event.event), ` ${[event.cause, facts, event.advice].filter(Boolean).join(". ")}`);
         item.append(make("time", shortTime(event.time_ms)), make("span", `Node ${event.node}`, { class: "node" }), text);
         return item;
     }));
@@ -301,17 +386,19 @@ function show(overview, at) {
     const rates = overview.nodes.map((node) => ratesOf(node, at));
     const commit = Math.max(0, ...overview.nodes.map((n) => n.report?.status.quorate.commit ?? 0));
     known = overview.nodes.filter((n) => n.id !== overview.id && n.api_address);
-    const name = overview.nodes.find((n) => n.id === overview.id)?.report?.status.quorate.cluster_name ?? "";
+    const own = overview.nodes.find((n) => n.id === overview.id)?.report?.status.quorate, name = own?.cluster_name ?? "";
+    const { elections, rows } = joinRoles(takeEvents(overview));
     $("cluster").textContent = name === "quorate" ? "" : name;
     document.title = `${overview.leader ? "" : "! "}Quorate ${name === "quorate" ? "" : name}`.trim();
     showState(overview);
-    drawCharts(rates);
+    drawCharts(overview, rates, elections, own?.time_ms ?? at); // the browser's clock may be wrong
     const focused = document.activeElement?.closest?.("[data-node]")?.dataset.node;
-    $("nodes").replaceChildren(...overview.nodes.map((node, i) => nodeCard(node, rates[i], commit)));
+    $("nodes").replaceChildren(...overview.nodes.map((node, i) => nodeCard(node, rates[i], commit, troublesOf(node, overview))));
+    appliedBefore = Math.max(0, ...overview.nodes.map((n) => n.report?.status.quorate.applied ?? 0));
     if (focused) $("nodes").querySelector(`[data-node="${focused}"] a`)?.focus({ preventScroll: true });
     showBackups(overview);
     showSlow(overview);
-    showEvents(overview);
+    showEvents(rows);
     $("updated").textContent = `served by node ${overview.id}, ${shortTime(at)}`;
 }
 
@@ -327,7 +414,7 @@ function showFailure(error) {
     $("state").className = "bad";
     if (last.size === 0) $("updated").textContent = "";
     fill($("findings"), item);
-    document.querySelectorAll("article").forEach((card) => card.classList.add("old"));
+    document.querySelectorAll("article").forEach((card) => card.classList.add("stale"));
 }
 
 async function refresh() {

@@ -4,6 +4,7 @@
 With PICTURES, a directory, it leaves pictures there of what a person would see.
 """
 
+import copy
 import json
 import os
 import pathlib
@@ -104,6 +105,10 @@ class StatusPage(Cluster):
                       f"document.getElementById('findings').innerText.includes('Node {leader} does not answer')")
             self.assertIn("away", page.value(f"{card(leader)}.innerText"))
             page.wait("[...document.querySelectorAll('#events li')].some((e) => e.innerText.includes('became leader'))")
+            page.wait(f"[...document.querySelectorAll('#events li')].some((e) => /became leader:.*node {leader}/.test(e.innerText))")
+            terms = page.value("[...document.querySelectorAll('#events li')].filter((e) => e.innerText.includes('became')).map((e) => e.innerText.match(/term \\d+/)[0])")
+            self.assertEqual(len(terms), len(set(terms)))
+            self.assertEqual(page.value(f"{card(leader)}.className"), "bad")
             self.assert_fits(page)
             self.picture(page, "leader-killed")
 
@@ -134,6 +139,45 @@ class StatusPage(Cluster):
             findings = page.value("document.getElementById('findings').innerText")
             self.assertIn("quorate recover", findings)
             self.assertNotIn("replace the machine", findings)
+
+
+class ThePast(Cluster):
+    nodes = 1
+
+    def overview(self):
+        with urllib.request.urlopen(self.url[1] + "/v1/cluster/overview?after=0", timeout=30) as answer:
+            return json.load(answer)
+
+    def test_a_new_page_shows_writes_from_before_a_restart(self):
+        deadline = time.monotonic() + 120
+        while not any(point[1] for point in self.overview()["nodes"][0]["report"]["curves"]["points"]):
+            self.assertLess(time.monotonic(), deadline)
+            self.sql("CREATE TABLE IF NOT EXISTS t(a)")
+            time.sleep(0.5)
+        self.run_quorate("local", "stop", "--dir", self.directory)
+        self.url[1] = json.loads(self.run_quorate("local", "start", "--dir", self.directory, "--json"))["endpoints"][0]
+        with Browser(1280, 900) as page:
+            page.open(self.url[1] + "/ui")
+            page.wait("/^highest: [0-9.]+ at [0-9:]+ UTC$/.test(document.querySelector('#chart-writes .peak')?.textContent)")
+            self.assertEqual(page.problems, [])
+
+    def test_the_full_the_late_and_the_old_node_stand_out(self):
+        overview = self.overview()
+        overview["nodes"] = [dict(copy.deepcopy(overview["nodes"][0]), id=node) for node in (1, 2, 3, 4)]
+        facts = [node["report"]["status"]["quorate"] for node in overview["nodes"]]
+        for own in facts:
+            own.update(commit=500, applied=500)
+        facts[1]["disk"]["full"] = True
+        facts[2]["applied"] = 499
+        facts[3]["version"] = "0.1.9"
+        with Browser(1280, 900) as page:
+            page.open(self.url[1] + "/ui")
+            page.wait(f"{STATE}.className == 'good'")
+            page.value(f"ask = async () => {json.dumps(json.dumps(overview))}")
+            page.wait(f"{card(3)}?.className == 'warn'")
+            self.assertEqual(page.value("[...document.querySelectorAll('article')].map((a) => [a.className, a.querySelector('.role + .role')?.textContent])"),
+                             [["", None], ["bad", "full"], ["warn", "late"], ["warn", "old"]])
+            self.picture(page, "stand-out")
 
 
 class Queries(Cluster):

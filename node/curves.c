@@ -1,0 +1,149 @@
+#include "node/curves.h"
+
+#include <string.h>
+
+#include "base/crc32c.h"
+#include "base/whole_file.h"
+#include "storage/command/json.h"
+
+enum { MAGIC_BYTES = 8, POINT_BYTES = 32, FILE_MAX = MAGIC_BYTES + CURVES_POINTS * POINT_BYTES + 4 };
+
+static const char magic[] = "QRTCURV1", file_name[] = "curves";
+
+static size_t slot_of(uint64_t time_ms)
+{
+    return (size_t)(time_ms / CURVES_STEP_MS % CURVES_POINTS);
+}
+
+static struct curves_counts read_counts(const struct metrics *metrics)
+{
+    struct curves_counts counts = {.writes = 0};
+
+    LIST_EACH (&metrics->all, item) {
+        const struct metric *m = CONTAINER_OF(item, struct metric, link);
+
+        if (strcmp(m->name, "quorate_apply_commands_total") == 0) {
+            counts.writes = (uint64_t)metric_get(m);
+        } else if (strcmp(m->name, "quorate_requests_total") == 0 && strstr(m->labels, "\"read") != NULL) {
+            counts.reads += (uint64_t)metric_get(m);
+        } else if (strcmp(m->name, "quorate_command_seconds") == 0) {
+            for (unsigned i = 0; i < HISTOGRAM_BUCKETS; i++) {
+                counts.latencies[i] = atomic_load_explicit(&m->histogram->buckets[i], memory_order_relaxed);
+            }
+        }
+    }
+    return counts;
+}
+
+static uint64_t write99_us(const struct curves_counts *from, const struct curves_counts *to)
+{
+    uint64_t all = 0, seen = 0;
+
+    for (unsigned i = 0; i < HISTOGRAM_BUCKETS; i++) {
+        all += to->latencies[i] - from->latencies[i];
+    }
+    for (unsigned i = 0; all > 0 && i < HISTOGRAM_BUCKETS; i++) {
+        seen += to->latencies[i] - from->latencies[i];
+        if (seen * 100 >= all * 99) {
+            return histogram_limit_us(i);
+        }
+    }
+    return 0;
+}
+
+void curves_tick(struct curves *c, const struct metrics *metrics, uint64_t wall_ms)
+{
+    uint64_t begin_ms = wall_ms - wall_ms % CURVES_STEP_MS;
+
+    if (begin_ms == c->open_ms) {
+        return;
+    }
+    struct curves_counts now = read_counts(metrics);
+    if (begin_ms == c->open_ms + CURVES_STEP_MS) { /* else the node was paused, or its clock has jumped */
+        c->point[slot_of(c->open_ms)] = (struct curves_point){.time_ms = c->open_ms,
+                                                              .writes = now.writes - c->at_open.writes,
+                                                              .reads = now.reads - c->at_open.reads,
+                                                              .write99_us = write99_us(&c->at_open, &now)};
+    }
+    c->open_ms = begin_ms;
+    c->at_open = now;
+}
+
+static void put_point(struct json *j, const struct curves_point *p)
+{
+    js_begin_array(j);
+    js_unsigned(j, p->time_ms);
+    js_unsigned(j, p->writes);
+    js_unsigned(j, p->reads);
+    if (p->write99_us == 0) {
+        js_null(j);
+    } else {
+        js_integer(j, p->write99_us == UINT64_MAX ? -1 : (int64_t)p->write99_us);
+    }
+    js_end_array(j);
+}
+
+void curves_put(const struct curves *c, struct json *j, uint64_t wall_ms)
+{
+    uint64_t begin_ms = wall_ms - wall_ms % CURVES_STEP_MS;
+
+    js_put_object(j, "curves");
+    js_put_unsigned(j, "step_ms", CURVES_STEP_MS);
+    js_put_array(j, "points");
+    for (uint64_t back = CURVES_POINTS; back > 0; back--) {
+        uint64_t time_ms = begin_ms - back * CURVES_STEP_MS;
+
+        if (time_ms != 0 && c->point[slot_of(time_ms)].time_ms == time_ms) {
+            put_point(j, &c->point[slot_of(time_ms)]);
+        }
+    }
+    js_end_array(j);
+    js_end_object(j);
+}
+
+static bool is_whole(const struct buf *file)
+{
+    return file->len == FILE_MAX && memcmp(file->data, magic, MAGIC_BYTES) == 0 &&
+           get_le32(file->data + FILE_MAX - 4) == crc32c(0, file->data, FILE_MAX - 4);
+}
+
+void curves_load(struct curves *c, struct env *env, const char *dir)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    struct buf file;
+
+    buf_init(&file, FILE_MAX);
+    if (whole_file_path(dir, file_name, path, NULL) == 0 && whole_file_read(env, path, &file, NULL) == 0 &&
+        is_whole(&file)) {
+        struct cursor in = cursor_of(file.data + MAGIC_BYTES, file.len - MAGIC_BYTES);
+
+        for (struct curves_point *p = c->point; p < c->point + CURVES_POINTS; p++) {
+            p->time_ms = cursor_u64(&in);
+            p->writes = cursor_u64(&in);
+            p->reads = cursor_u64(&in);
+            p->write99_us = cursor_u64(&in);
+        }
+    }
+    buf_close(&file);
+}
+
+void curves_save(const struct curves *c, struct env *env, const char *dir)
+{
+    struct buf file;
+    bool any = false;
+
+    buf_init(&file, FILE_MAX);
+    buf_put_text(&file, magic);
+    for (const struct curves_point *p = c->point; p < c->point + CURVES_POINTS; p++) {
+        any = any || p->time_ms != 0;
+        buf_put_u64(&file, p->time_ms);
+        buf_put_u64(&file, p->writes);
+        buf_put_u64(&file, p->reads);
+        buf_put_u64(&file, p->write99_us);
+    }
+    buf_put_u32(&file, crc32c(0, file.data, file.len));
+    if (any && file.failed == Q_OK) {
+        whole_file_write(env, dir, file_name, file.data, file.len, NULL);
+    }
+    buf_close(&file);
+}

@@ -1,0 +1,46 @@
+/* curves: the last hour of a node's rates and latency, for the status page. A point covers CURVES_STEP_MS and
+ * begins at a multiple of that in Unix time, so that the points of all nodes fit together.
+ *
+ * File DIR/curves, written at a stop: "QRTCURV1"; for each point u64 time, u64 writes, u64 reads, u64
+ * latency; u32 CRC32C of all before it. A damaged file is ignored.
+ *
+ * Threads: the loop. */
+#ifndef QUORATE_NODE_CURVES_H
+#define QUORATE_NODE_CURVES_H
+
+#include "base/env.h"
+#include "base/metrics.h"
+
+struct json;
+
+enum { CURVES_STEP_MS = 10000, CURVES_POINTS = 360 };
+
+struct curves_point {
+    uint64_t time_ms;    /* when it begins; 0: there is no point */
+    uint64_t writes;     /* commands that this node has applied */
+    uint64_t reads;      /* requests to this node */
+    uint64_t write99_us; /* 99 % of the writes that it led took at most so long; 0: none */
+};
+
+struct curves_counts {
+    uint64_t writes, reads, latencies[HISTOGRAM_BUCKETS];
+};
+
+/* A zeroed struct has no points. */
+struct curves {
+    struct curves_point point[CURVES_POINTS]; /* a ring, by time */
+    uint64_t open_ms;                         /* the time of the point that is not complete yet */
+    struct curves_counts at_open;
+};
+
+/* Call it several times in each step. */
+void curves_tick(struct curves *c, const struct metrics *metrics, uint64_t wall_ms);
+/* Appends "curves":{"step_ms":N,"points":[[TIME_MS,WRITES,READS,WRITE99_US],...]} to the open object of J,
+ * the oldest point first. WRITE99_US is null without writes, and -1 above the histogram's last limit. */
+void curves_put(const struct curves *c, struct json *j, uint64_t wall_ms);
+
+/* Both block, and ignore a failure. */
+void curves_load(struct curves *c, struct env *env, const char *dir);
+void curves_save(const struct curves *c, struct env *env, const char *dir);
+
+#endif
