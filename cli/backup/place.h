@@ -17,5 +17,9 @@
 /* Names the folders of later clusters on standard error. Errors: as backup_place_open(). */
 int place_open(const struct args *a, struct env *env, const char *dir, enum backup_use use,
                struct backup_place **ret_place, struct error *e);
+/* For a command that writes the backups of this cluster: in an object store it gets the folder that the nodes
+ * use, and no other is named. NULL: as place_open(). */
+int place_open_for(const struct args *a, struct env *env, const char *dir, const uint8_t *cluster_id,
+                   enum backup_use use, struct backup_place **ret_place, struct error *e);
 
 #endif
