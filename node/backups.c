@@ -7,6 +7,8 @@
 
 #include "base/object.h"
 #include "base/whole_file.h"
+#include "node/archiver.h"
+#include "node/backup_turn.h"
 #include "node/log_lines.h"
 #include "node/path_advice.h"
 #include "snapshots/backup.h"
@@ -75,8 +77,9 @@ struct dir {
     uint64_t began_ms;     /* monotonic: when the step began */
     struct backups *owner; /* NULL: it has left */
     /* While BUSY the thread's. */
-    char path[WHOLE_FILE_PATH_MAX];
-    struct backup *backup; /* NULL: it is not open */
+    struct backup_target target;
+    struct backup_place *place; /* NULL, as the next one: it is not open */
+    struct backup *backup;
     uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES];
     /* What is to become a backup, and what has become of it. */
     char source[WHOLE_FILE_PATH_MAX];
@@ -86,8 +89,8 @@ struct dir {
     uint32_t next_chunk;
     bool exists, complete;
     bool source_bad; /* chunk NEXT_CHUNK of the snapshot, or before that its manifest, is damaged in SOURCE */
-    uint64_t newest_ms;    /* the newest backup was made then; 0: there is none */
-    uint64_t oldest_index; /* of the backups; 0: there is none */
+    uint64_t newest_ms;                  /* the newest backup was made then; 0: there is none */
+    uint64_t oldest_index, newest_index; /* of the backups; 0: there is none */
     struct backup_prune prune;
     int rc; /* of the last step */
     struct error failed;
@@ -102,6 +105,10 @@ struct backups {
     uint64_t peek_ms;  /* the same for PEEK */
     uint64_t began_ms; /* monotonic: when the backup under way began */
     bool hangs;        /* so it was told of this step */
+    bool waits;        /* after a failure: until NEXT_MS, whatever the archive wants */
+    bool fails;        /* in this turn, for a reason that another node may not have */
+    struct backup_turn turn;
+    struct archiver *archiver; /* NULL: none */
     struct replica_take take;
     struct dir *dir;
     /* What is told. */
@@ -117,13 +124,31 @@ static void find_oldest(struct dir *d)
     d->oldest_index = d->backup->catalog->count > 0 ? d->backup->catalog->entry[0].index : 0;
 }
 
+static void close_backup_dir(struct dir *d)
+{
+    backup_close(d->backup);
+    backup_place_close(d->place);
+    d->backup = NULL;
+    d->place = NULL;
+}
+
+static int open_backup_dir(struct dir *d, enum backup_use use)
+{
+    int rv = backup_target_open(&d->target, d->cluster_id, use, &d->place, &d->failed);
+
+    rv = rv == 0 ? backup_open(d->place->env, d->place->dir, use, &d->backup, &d->failed) : rv;
+    if (rv != 0) {
+        close_backup_dir(d);
+    }
+    return rv;
+}
+
 static int open_and_find_newest(struct dir *d, enum backup_use use)
 {
     struct catalog *catalog;
 
-    d->newest_ms = 0;
-    if (backup_open(d->env, d->path, use, &d->backup, &d->failed) != 0 ||
-        backup_check_cluster(d->backup, d->cluster_id, &d->failed) != 0) {
+    d->newest_ms = d->newest_index = 0;
+    if (open_backup_dir(d, use) != 0 || backup_check_cluster(d->backup, d->cluster_id, &d->failed) != 0) {
         return (int)d->failed.code;
     }
     find_oldest(d);
@@ -131,6 +156,7 @@ static int open_and_find_newest(struct dir *d, enum backup_use use)
     for (unsigned i = 0; i < catalog->count; i++) {
         uint64_t made_ms = catalog->entry[i].made_ms;
         d->newest_ms = made_ms > d->newest_ms ? made_ms : d->newest_ms;
+        d->newest_index = catalog->entry[i].damaged ? d->newest_index : catalog->entry[i].index;
     }
     return 0;
 }
@@ -144,8 +170,7 @@ static int backups_look(struct dir *d)
 static int peek(struct dir *d)
 {
     open_and_find_newest(d, BACKUP_READ);
-    backup_close(d->backup);
-    d->backup = NULL;
+    close_backup_dir(d);
     return 0;
 }
 
@@ -202,8 +227,7 @@ static int prune(struct dir *d)
 
 static int close_all(struct dir *d)
 {
-    backup_close(d->backup);
-    d->backup = NULL;
+    close_backup_dir(d);
     manifest_close(&d->manifest);
     buf_close(&d->encoded);
     d->next_chunk = 0;
@@ -273,39 +297,6 @@ static void on_done(struct env_work *work)
     }
 }
 
-/* The member with the lowest rank makes the backups. */
-enum rank { CHOSEN_LEADER, FOLLOWER, LEADER, STANDBY, UNABLE };
-
-static enum rank rank_of(const struct replica_status *status, const struct replica_member *m)
-{
-    if (m->backup_role == BACKUP_ROLE_NONE || !m->reachable || m->disk_full) {
-        return UNABLE;
-    }
-    if (m->id == status->leader) {
-        return m->backup_role == BACKUP_ROLE_LEADER ? CHOSEN_LEADER : LEADER;
-    }
-    return m->voter ? FOLLOWER : STANDBY;
-}
-
-bool backups_is_turn(const struct replica_status *status)
-{
-    enum rank lowest = UNABLE;
-    uint64_t chosen = 0;
-
-    if (!status->ready || status->removed || status->fenced || status->disk_full || status->leader == 0) {
-        return false;
-    }
-    for (const struct replica_member *m = status->members; m < status->members + status->count; m++) {
-        enum rank rank = rank_of(status, m);
-
-        if (rank < lowest || (rank == lowest && m->id < chosen)) {
-            lowest = rank;
-            chosen = m->id;
-        }
-    }
-    return chosen == status->id;
-}
-
 /* AT is the gauge in ms; that in seconds follows it. */
 static void set_time(struct backups *b, enum counter at, uint64_t ms)
 {
@@ -341,6 +332,8 @@ static void backups_fail(struct backups *b, const struct error *why)
 
     path_advice_add(&advised, b->config.dir, true);
     snprintf(b->error, sizeof b->error, "%s", advised.text);
+    b->waits = true;
+    b->fails = why->code != Q_CONFLICT; /* the lock would be as busy for another node */
     metric_add(&b->counters[C_FAILURES], 1);
     say(b, "backup_failed error=\"%s\" retry_ms=%" PRIu64, b->error, retry_ms(b));
     rest(b, retry_ms(b));
@@ -358,6 +351,29 @@ static void on_taken(struct replica_take *take, const struct error *failed)
     b->dir->term = take->term;
     snprintf(b->dir->source, sizeof b->dir->source, "%s", replica_snapshot_dir(b->config.replica));
     backups_run(b->dir, BEGIN);
+}
+
+static void clear_failure(struct backups *b)
+{
+    b->error[0] = 0;
+    b->fails = false;
+}
+
+static void note_backup_at(struct backups *b, uint64_t index)
+{
+    if (b->archiver != NULL) {
+        archiver_note_backup(b->archiver, index);
+    }
+}
+
+/* A snapshot that is taken now must reach the index that it wants. */
+static bool archive_needs_backup(const struct backups *b)
+{
+    uint64_t wanted = b->archiver != NULL ? archiver_wanted_backup(b->archiver) : 0;
+    struct replica_role role;
+
+    replica_role(b->config.replica, &role);
+    return wanted != 0 && role.applied >= wanted;
 }
 
 /* A backup of an unchanged database counts, though the directory does not show it. */
@@ -382,8 +398,9 @@ static void after_look(struct backups *b)
     struct error e;
 
     set_time(b, G_LAST_MS, newest);
-    if (newest != 0 && apart < b->config.every_ms) {
-        b->error[0] = 0;
+    note_backup_at(b, b->dir->newest_index);
+    if (newest != 0 && apart < b->config.every_ms && !archive_needs_backup(b)) {
+        clear_failure(b);
         rest(b, b->config.every_ms - (now > newest ? apart : 0));
         return;
     }
@@ -403,7 +420,8 @@ static void made(struct backups *b)
     }
     b->last_index = d->index;
     b->last_bytes_new = totals.bytes_new;
-    b->error[0] = 0;
+    clear_failure(b);
+    note_backup_at(b, d->index);
     metric_add(&b->counters[C_MADE], d->exists ? 0 : 1);
     metric_add(&b->counters[C_BYTES_NEW], (int64_t)totals.bytes_new);
     metric_add(&b->counters[C_CHUNKS_NEW], totals.chunks_new);
@@ -492,6 +510,7 @@ static void start_peek(struct backups *b, const struct replica_status *status)
 static void start_backup(struct backups *b, const struct replica_status *status, uint64_t now)
 {
     b->began_ms = now;
+    b->waits = false;
     set_running(b, true);
     if (!b->dir->busy) { /* else after_peek() goes on */
         memcpy(b->dir->cluster_id, status->cluster_id, sizeof b->dir->cluster_id);
@@ -507,16 +526,40 @@ static void on_tick(void *owner)
 
     env_timer_start(b->config.env, b->timer, env_now_us(b->config.env) + TICK_MS * UINT64_C(1000));
     look_for_hanging(b, now);
+    replica_status(b->config.replica, &status);
+    bool turn = backups_is_turn(&status);
+    b->fails = b->fails && (turn || !status.ready);
+    backup_turn_tick(&b->turn, b->config.replica, &status,
+                     b->fails || b->hangs || (b->archiver != NULL && archiver_fails(b->archiver)));
     if (b->running) {
         return;
     }
-    replica_status(b->config.replica, &status);
-    bool turn = backups_is_turn(&status);
-    if (turn && now >= b->next_ms) {
+    if (turn && (now >= b->next_ms || (!b->waits && archive_needs_backup(b)))) {
         start_backup(b, &status, now);
     } else if (!turn && now >= b->peek_ms && !b->dir->busy) {
         start_peek(b, &status);
     }
+}
+
+static int open_target_and_archiver(struct backups *b, struct backup_target *target, struct error *e)
+{
+    const struct backups_config *config = &b->config;
+    const struct backup_place_config place = {.env = config->files_env,
+                                              .dir = config->dir,
+                                              .credentials_file = config->credentials_file,
+                                              .key_file = config->key_file};
+    int rv = backup_target_init(target, &place, e);
+
+    if (rv != 0 || config->log_every_ms == 0) {
+        return rv;
+    }
+    const struct archiver_config archiver = {.env = config->env,
+                                             .replica = config->replica,
+                                             .target = *target,
+                                             .every_ms = config->log_every_ms,
+                                             .log = config->log,
+                                             .ctx = config->ctx};
+    return archiver_new(&archiver, &b->archiver, e);
 }
 
 int backups_new(const struct backups_config *config, struct backups **ret_backups, struct error *e)
@@ -525,23 +568,25 @@ int backups_new(const struct backups_config *config, struct backups **ret_backup
     struct dir *d = calloc(1, sizeof *d);
     struct replica_status status;
 
-    if (b == NULL || d == NULL || strlen(config->dir) >= sizeof d->path ||
-        (b->timer = env_timer_new(config->env, on_tick, b)) == NULL) {
+    if (b == NULL || d == NULL || (b->timer = env_timer_new(config->env, on_tick, b)) == NULL) {
         free(b);
         free(d);
-        return strlen(config->dir) >= sizeof d->path
-                   ? error_set(e, Q_TOO_BIG, "the name of the backup directory is longer than %zu bytes",
-                               sizeof d->path - 1)
-                   : error_set(e, Q_NOMEM, "out of memory for backups");
+        return error_set(e, Q_NOMEM, "out of memory for backups");
+    }
+    b->config = *config;
+    int rv = open_target_and_archiver(b, &d->target, e);
+    if (rv != 0) {
+        env_timer_free(config->env, b->timer);
+        free(b);
+        free(d);
+        return rv;
     }
     d->magic = DIR_MAGIC;
     d->env = config->env;
     d->work = (struct env_work){.run = on_thread, .done = on_done, .left = on_left, .thread = ENV_BACKUP};
     d->owner = b;
-    memcpy(d->path, config->dir, strlen(config->dir));
     buf_init(&d->encoded, MANIFEST_BYTES_MAX);
     b->magic = BACKUPS_MAGIC;
-    b->config = *config;
     b->dir = d;
     memcpy(b->counters, counter_table, sizeof counter_table);
     env_timer_start(config->env, b->timer, env_now_us(config->env) + TICK_MS * UINT64_C(1000));
@@ -558,6 +603,10 @@ void backups_free(struct backups *b)
     }
     if (b->running && !b->dir->busy) {
         replica_forget_take(&b->take);
+    }
+    if (b->archiver != NULL) {
+        archiver_finish(b->archiver);
+        archiver_free(b->archiver);
     }
     env_timer_free(b->config.env, b->timer);
     backups_leave(b->dir);
@@ -580,7 +629,9 @@ void backups_put_status(const struct backups *b, struct json *j)
     js_put_bool(j, "turn", backups_is_turn(&status));
     js_put_bool(j, "running", b->running);
     js_put_unsigned(j, "every_ms", b->config.every_ms);
+    js_put_unsigned(j, "log_every_ms", b->config.log_every_ms);
     js_put_unsigned(j, "keep", b->config.keep);
+    js_put_bool(j, "encrypted", b->config.key_file != NULL && b->config.key_file[0] != 0);
     put_counter(b, j, "running_since_ms", G_SINCE_MS);
     put_counter(b, j, "made", C_MADE);
     put_counter(b, j, "failures", C_FAILURES);
@@ -589,10 +640,16 @@ void backups_put_status(const struct backups *b, struct json *j)
     js_put_unsigned(j, "last_index", b->last_index);
     js_put_unsigned(j, "last_bytes_new", b->last_bytes_new);
     js_put_string(j, "error", b->error);
+    if (b->archiver != NULL) {
+        archiver_put_status(b->archiver, j);
+    }
     js_end_object(j);
 }
 
 void backups_metrics(struct backups *b, struct metrics *metrics)
 {
     metrics_register(metrics, b->counters, COUNTERS);
+    if (b->archiver != NULL) {
+        archiver_metrics(b->archiver, metrics);
+    }
 }

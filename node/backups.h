@@ -16,12 +16,11 @@
  *                                          v
  *     IDLE <--------------------------- CLOSING   DIR, at whatever point it ends: not yet due, or it failed
  *
- * Every member that has a directory asks itself whether it is its turn. Of the members that make backups, are
- * connected and have room, it is the voting follower with the lowest id, else the leader, else a standby; a
- * leader with BACKUP_ROLE_LEADER comes first. The others read the time of the newest backup at their start
- * and once an interval. Two that see this differently for a moment make one backup too many, which costs
- * little. What fails is said, counted and tried again; it never stops the node. Neither does a DIR that does
- * not answer any more: that is said after some minutes, and the node works, and stops, without it.
+ * The node whose turn it is (backup_turn.h) makes them, and archives the log in between (archiver.h). It
+ * makes one at once when the archive needs it. The others read the time of the newest backup at their start
+ * and once an interval. What fails is said, counted and tried again; it never stops the node. Neither does a
+ * DIR that does not answer any more: that is said after some minutes, and the node works, and stops, without
+ * it.
  *
  * The directory may be a remote disk that never answers any more: it is touched one step at a time on
  * a thread of its own, ENV_BACKUP. All functions are for the loop. */
@@ -39,7 +38,7 @@ struct backups_config {
     struct env *files_env;   /* for DIR: ENV without the encryption of the node's files */
     struct replica *replica; /* kept */
     const char *dir, *credentials_file, *key_file; /* kept; the files may be NULL */
-    uint64_t every_ms, log_every_ms;
+    uint64_t every_ms, log_every_ms;               /* the second may be 0: no archive */
     unsigned keep;
     /* One line for the operator: `event key=value ...`. */
     void (*log)(void *ctx, const char *line);
@@ -55,8 +54,5 @@ void backups_free(struct backups *b);
  */
 void backups_put_status(const struct backups *b, struct json *j);
 void backups_metrics(struct backups *b, struct metrics *metrics);
-
-/* Whether it is the turn of the node that says STATUS of itself. */
-bool backups_is_turn(const struct replica_status *status);
 
 #endif

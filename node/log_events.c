@@ -5,6 +5,13 @@
 static const struct log_event events[] = {
     {"apply_stopped", "error", LOG_ALWAYS,
      "a node with wrong data cannot apply further log entries, but still votes", NULL},
+    {"archive_failed", "warn", LOG_BY_EVENT,
+     "the log cannot be archived; the node tries again, and so does the next one",
+     "Repair `backup-dir` before the log outgrows twice `log-keep-bytes`"},
+    {"archive_hole", "warn", LOG_ALWAYS,
+     "log entries were dropped before they were archived; a backup follows",
+     "No moment between the first of them and that backup [can be restored](../backup.md#holes)"},
+    {"archive_resumed", "info", LOG_HISTORY, "the log is archived again", NULL},
     {"backup_failed", "warn", LOG_ALWAYS, "a backup failed; the node tries again", NULL},
     {"backup_goes_on", "info", LOG_HISTORY, "the backup directory answers again", NULL},
     {"backup_hangs", "warn", LOG_ALWAYS, "the backup directory does not answer",

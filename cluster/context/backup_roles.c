@@ -1,5 +1,7 @@
 #include "cluster/context/backup_roles.h"
 
+#include "cluster/directory/members.h"
+
 static unsigned place_of(const struct backup_roles *r, uint64_t id)
 {
     unsigned i = 0;
@@ -10,12 +12,23 @@ static unsigned place_of(const struct backup_roles *r, uint64_t id)
     return i;
 }
 
-void backup_roles_announce(struct context *c, uint64_t id)
+void backup_roles_announce(const struct backup_roles *r, struct context *c, uint64_t id)
 {
-    uint8_t role = (uint8_t)c->config->backup_role;
+    uint8_t role = r->passes ? BACKUP_ROLE_NONE : (uint8_t)c->config->backup_role;
 
-    if (role != BACKUP_ROLE_NONE) {
+    if (c->config->backup_role != BACKUP_ROLE_NONE) {
         context_send(c, id, PEERS_URGENT, FRAME_BACKUPS, &role, sizeof role);
+    }
+}
+
+void backup_roles_pass(struct backup_roles *r, struct context *c, bool passes)
+{
+    if (passes == r->passes) {
+        return;
+    }
+    r->passes = passes;
+    for (unsigned i = 0; i < members_count(c->members); i++) {
+        backup_roles_announce(r, c, members_at(c->members, i)->id);
     }
 }
 

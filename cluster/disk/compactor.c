@@ -91,6 +91,7 @@ void compactor_poll(struct compactor *c, uint64_t applied, uint64_t floor)
 
     if (!c->busy && !c->held && !c->no_room && c->finished == NULL && due && applied > 0) {
         c->floor = floor;
+        c->makes_room = false;
         compactor_start(c);
     }
 }
@@ -99,6 +100,7 @@ void compactor_make_room(struct compactor *c, uint64_t floor)
 {
     if (!c->busy && !c->held && c->finished == NULL && c->log_bytes != UINT64_MAX) {
         c->floor = floor;
+        c->makes_room = true;
         compactor_start(c);
     }
 }

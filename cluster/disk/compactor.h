@@ -23,17 +23,18 @@ struct compactor {
     uint64_t wal_bytes;
     /* Of log that is kept, at most, for members that lack it: beyond that a snapshot has to help them. */
     uint64_t keep_bytes;
-    /* Up to where the log may go for the sake of snapshots that are under way; UINT64_MAX: anywhere. Behind
-     * LIMIT twice KEEP_BYTES may be kept, then it gives way, as its snapshot can be replaced by a newer one;
-     * LAST does not: this node itself needs what follows. */
+    /* Up to where the log may go for the sake of snapshots that are under way, and of the archive;
+     * UINT64_MAX: anywhere. Behind LIMIT twice KEEP_BYTES may be kept, then it gives way, as a newer snapshot
+     * can take the place of the entries; LAST does not: this node itself needs what follows. */
     uint64_t (*limit)(void *ctx);
     uint64_t (*last)(void *ctx);
     /* After each compaction; FAILED: the disk failed and the process must stop. */
     void (*done)(void *ctx, uint64_t index, const struct error *failed);
 
-    bool busy;    /* to be read: a compaction is under way */
-    bool no_room; /* to be read: a checkpoint waits for room, and what is in the WAL stays there */
-    bool held;    /* to be set: checkpoints would do nothing, so none is started */
+    bool busy;       /* to be read: a compaction is under way */
+    bool no_room;    /* to be read: a checkpoint waits for room, and what is in the WAL stays there */
+    bool makes_room; /* to be read: compactor_make_room() has started it */
+    bool held;       /* to be set: checkpoints would do nothing, so none is started */
 
     /* Private. */
     struct env_work work;

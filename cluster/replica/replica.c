@@ -287,7 +287,7 @@ static void replica_on_up(void *ctx, uint64_t id)
         sqlite_versions_up(&r->sqlite_versions, id);
     }
     capacity_up(&r->capacity, id);
-    backup_roles_announce(&r->context, id);
+    backup_roles_announce(&r->backup_roles, &r->context, id);
     repair_up(&r->repair);
     if (r->installer.receiver != NULL) {
         snapshot_receiver_up(r->installer.receiver);

@@ -50,6 +50,10 @@ struct replica {
     struct sqlite_versions sqlite_versions;
     struct confirmations confirmations;
     struct backup_roles backup_roles;
+    struct archive_limit {
+        uint64_t wanted, needed;
+        bool gave_way; /* to the full disk */
+    } archive_limit;   /* replica_keep_log() */
     struct repair repair;
     struct compactor compactor;
     struct wal_flush wal_flush;

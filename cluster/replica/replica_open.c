@@ -517,12 +517,22 @@ static uint64_t keep_last(void *ctx)
     return coming != 0 ? coming : consensus_first(r->context.consensus) - 1;
 }
 
+/* The archive never keeps a disk full, and delays a purge only until it has read the entries. */
+static uint64_t keep_for_archive(const struct replica *r)
+{
+    if (r->space.full) {
+        return UINT64_MAX;
+    }
+    return r->compactor.makes_room ? r->archive_limit.needed : r->archive_limit.wanted;
+}
+
 static uint64_t keep_limit(void *ctx)
 {
     struct replica *r = replica_of(ctx);
     uint64_t limit = r->context.snapshots != NULL ? snapshots_log_limit(r->context.snapshots) : UINT64_MAX;
     uint64_t floor = applier_floor(r->context.applier);
 
+    limit = keep_for_archive(r) < limit ? keep_for_archive(r) : limit;
     /* A member that is away has to come back by its log: only so is it a witness. */
     return r->divergence.disputed && floor < limit ? floor : limit;
 }
@@ -566,6 +576,7 @@ static int make_parts(struct replica *r, struct error *e)
                                     .leader_reads = fence_leader_reads,
                                     .vacuum = vacuum_ask};
 
+    r->archive_limit = (struct archive_limit){.wanted = UINT64_MAX, .needed = UINT64_MAX};
     r->compactor = (struct compactor){
         .context = &r->context,
         /* A database in memory is rebuilt from the log: nothing of it may go. */

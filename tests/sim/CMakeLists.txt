@@ -1,5 +1,5 @@
 # A cluster of replicas on simulated machines; the unit tests of cluster/ use it too.
-add_library(quorate_group STATIC group.c newcomer.c)
+add_library(quorate_group STATIC group.c newcomer.c shared_store.c)
 target_include_directories(quorate_group PUBLIC ${CMAKE_SOURCE_DIR})
 target_compile_definitions(quorate_group PRIVATE _GNU_SOURCE)
 target_link_libraries(quorate_group PUBLIC quorate_testlib quorate_cluster PRIVATE quorate_warnings)
@@ -16,7 +16,7 @@ add_executable(quorate-sim
     transaction.c transaction_oracle.c vacuums.c vault.c workers.c)
 target_include_directories(quorate-sim PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(quorate-sim PRIVATE _GNU_SOURCE)
-target_link_libraries(quorate-sim PRIVATE quorate_group quorate_judges quorate_warnings PkgConfig::RAFT
+target_link_libraries(quorate-sim PRIVATE quorate_group quorate_judges quorate_node quorate_warnings PkgConfig::RAFT
     PkgConfig::SQLITE)
 
 # Some seeds twice with the same end, and some never seen before. The long run is scripts/test's own step, optimized.

@@ -4,6 +4,8 @@
 
 #include <jansson.h>
 
+#include "cluster/replica/replica_backups.h"
+#include "node/backup_turn.h"
 #include "tests/unit/snapshots/backup_kit.h"
 
 enum { PAGES = 40 * CHUNK_PAGES, EVERY_MS = 60000 };
@@ -15,7 +17,7 @@ struct replica {
     uint64_t applied;
     unsigned taken, damaged;
     struct error take_fails; /* code not Q_OK */
-    bool hangs, gone;
+    bool hangs, gone, passes;
     bool keeps; /* the snapshot that is there, instead of taking one */
     struct replica_take *take;
     struct env_timer *timer;
@@ -38,6 +40,36 @@ static struct scene scene;
 void replica_status(struct replica *r, struct replica_status *ret_status)
 {
     *ret_status = r->status;
+}
+
+void replica_role(struct replica *r, struct replica_role *ret_role)
+{
+    *ret_role = (struct replica_role){.applied = r->applied};
+}
+
+void replica_pass_backups(struct replica *r, bool passes)
+{
+    r->passes = passes;
+}
+
+/* It has no log: archiver_test.c has the archive. */
+struct replica_committed replica_committed(const struct replica *r)
+{
+    return (struct replica_committed){.last = r->applied, .leader_commit = r->status.commit};
+}
+
+uint64_t replica_entry_term(const struct replica *r, uint64_t index)
+{
+    return 0;
+}
+
+int replica_entry(struct replica *r, uint64_t index, struct log_entry *ret_entry, struct error *e)
+{
+    return error_set(e, Q_NOT_FOUND, "no log");
+}
+
+void replica_keep_log(struct replica *r, uint64_t wanted, uint64_t needed)
+{
 }
 
 const char *replica_snapshot_dir(const struct replica *r)
@@ -307,6 +339,29 @@ TEST_CASE(the_lowest_follower_that_can_makes_them)
     }
 }
 
+SCENE_TEST(a_node_passes_the_turn_on_while_it_fails_and_keeps_trying)
+{
+    error_set(&s->replica.take_fails, Q_NO_SPACE, "no space on this disk");
+    run_ms(s, 5000);
+    assert_true(s->replica.passes);
+
+    s->replica.take_fails.code = Q_OK;
+    run_ms(s, EVERY_MS);
+    assert_int_equal(status_of(s).made, 1);
+    assert_false(s->replica.passes);
+}
+
+SCENE_TEST(a_node_passes_the_turn_on_while_it_is_behind_but_not_in_an_election)
+{
+    s->replica.status.commit = s->replica.applied + 1;
+    run_ms(s, 10000);
+    assert_true(s->replica.passes);
+
+    s->replica.status.leader = 0;
+    run_ms(s, 10000);
+    assert_false(s->replica.passes);
+}
+
 /* ---- making them ---- */
 
 SCENE_TEST(one_is_made_each_interval_and_the_oldest_go)
@@ -467,6 +522,7 @@ SCENE_TEST(a_directory_that_is_in_use_is_waited_for)
 
     run_ms(s, EVERY_MS);
     expect_logged(s, "another process works on it");
+    assert_false(s->replica.passes);
     backup_close(other);
     run_ms(s, EVERY_MS);
 

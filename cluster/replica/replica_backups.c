@@ -1,0 +1,44 @@
+#include "cluster/replica/replica_backups.h"
+
+#include "cluster/replica/replica_impl.h"
+
+struct replica_committed replica_committed(const struct replica *r)
+{
+    const struct consensus *c = r->context.consensus;
+    struct replica_committed committed = {.before = 0};
+
+    if (r->context.dead || consensus_recovering(c) || consensus_installing(c)) {
+        return committed;
+    }
+    committed.leader_commit = consensus_leader_commit(c);
+    if (consensus_applicable(c) + 1 >= consensus_first(c)) {
+        committed.before = consensus_first(c) - 1;
+        committed.last = consensus_applicable(c);
+    }
+    return committed;
+}
+
+uint64_t replica_entry_term(const struct replica *r, uint64_t index)
+{
+    return consensus_term_at(r->context.consensus, index);
+}
+
+int replica_entry(struct replica *r, uint64_t index, struct log_entry *ret_entry, struct error *e)
+{
+    return consensus_entry(r->context.consensus, index, ret_entry, e);
+}
+
+void replica_keep_log(struct replica *r, uint64_t wanted, uint64_t needed)
+{
+    struct archive_limit *limit = &r->archive_limit;
+
+    limit->wanted = wanted;
+    limit->needed = needed;
+    /* A full disk takes no writes that would start a compaction. */
+    limit->gave_way = r->space.full && (limit->gave_way || replica_compact(r));
+}
+
+void replica_pass_backups(struct replica *r, bool passes)
+{
+    backup_roles_pass(&r->backup_roles, &r->context, passes);
+}

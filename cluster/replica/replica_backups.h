@@ -1,0 +1,31 @@
+/* replica_backups: what a node that makes backups and archives the log needs of its replica, besides
+ * snapshots: the committed entries, a log that keeps them, and a way to pass its turn on.
+ *
+ * Threads: loop only. */
+#ifndef QUORATE_CLUSTER_REPLICA_REPLICA_BACKUPS_H
+#define QUORATE_CLUSTER_REPLICA_REPLICA_BACKUPS_H
+
+#include "raft_glue/log/log_format.h"
+
+struct replica;
+
+struct replica_committed {
+    /* The entries behind BEFORE, up to LAST, are committed and can be read. Both are 0 while the log is
+     * repaired or replaced. */
+    uint64_t before, last;
+    uint64_t leader_commit; /* as the leader said last; this node may lack those entries */
+};
+struct replica_committed replica_committed(const struct replica *r);
+/* The term of an entry from BEFORE to LAST. */
+uint64_t replica_entry_term(const struct replica *r, uint64_t index);
+/* As consensus_entry(): it blocks if the entry is not in memory any more. */
+int replica_entry(struct replica *r, uint64_t index, struct log_entry *ret_entry, struct error *e);
+
+/* Compactions keep the entries behind WANTED, up to twice log-keep-bytes. One that an operator or a purge
+ * asks for keeps only those behind NEEDED, and one on a full disk none. UINT64_MAX, as at first: none. */
+void replica_keep_log(struct replica *r, uint64_t wanted, uint64_t needed);
+
+/* While this node PASSES, the other members take it for one that makes no backups. */
+void replica_pass_backups(struct replica *r, bool passes);
+
+#endif

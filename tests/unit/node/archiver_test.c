@@ -1,0 +1,499 @@
+/* The nodes of a whole cluster archive their log beside their backups, in virtual time: while they are
+ * killed, while the directory is away, and while old backups are purged. */
+#include "node/backup_turn.h"
+#include "node/backups.h"
+#include "snapshots/archive/archive_reader.h"
+#include "snapshots/backup.h"
+#include "tests/sim/shared_store.h"
+#include "tests/unit/cluster/cluster.h"
+#include "tests/unit/errors.h"
+
+enum { NODES = 3, LOG_EVERY_MS = 10000, DAY_MS = 86400000, KEEP_BYTES = 256 * 1024, VALUE_BYTES = 2000 };
+
+static struct scene {
+    struct shared_store store;
+    struct env *env; /* of the store */
+    struct shared_mount mounts[NODES];
+    struct backups *backups[NODES];
+    const char *dirs[NODES];
+    uint64_t keep_bytes;
+    uint8_t rules_held_back;
+    struct error e;
+} scene;
+
+static void tune(struct group_node *node, struct replica_config *config)
+{
+    config->backup_role = BACKUP_ROLE_FOLLOWER;
+    config->log_keep_bytes = scene.keep_bytes;
+    config->rules_held_back = scene.rules_held_back;
+    /* Fewer events in ten minutes. */
+    config->heartbeat_ms = 250;
+    config->election_ms = 1000;
+}
+
+static void on_log(void *ctx, const char *line)
+{
+    group_say(&cluster, "backups: %s", line);
+    cluster.watch.said(cluster.watch.ctx, ctx, line);
+}
+
+static void start_backups(struct group_node *node)
+{
+    unsigned i = group_number(node);
+    const struct backups_config config = {
+        .env = sim_node_env(node->machine),
+        .files_env = shared_store_mount(&scene.mounts[i], &scene.store, node->machine),
+        .replica = node->replica,
+        .dir = scene.dirs[i],
+        .every_ms = DAY_MS,
+        .log_every_ms = LOG_EVERY_MS,
+        .keep = 7,
+        .log = on_log,
+        .ctx = node,
+    };
+    must(backups_new(&config, &scene.backups[i], &scene.e), &scene.e);
+}
+
+static void end_backups(const struct group_node *node)
+{
+    backups_free(scene.backups[group_number(node)]);
+    scene.backups[group_number(node)] = NULL;
+}
+
+/* No time passes in between, so no last object is written. */
+static void crash(struct group_node *node)
+{
+    end_backups(node);
+    group_crash(node);
+}
+
+static void boot(struct group_node *node)
+{
+    group_boot(node);
+    start_backups(node);
+}
+
+static void crash_all(void)
+{
+    for (unsigned i = 0; i < NODES; i++) {
+        crash(&cluster.nodes[i]);
+    }
+}
+
+static void boot_all(void)
+{
+    for (unsigned i = 0; i < NODES; i++) {
+        boot(&cluster.nodes[i]);
+    }
+    cluster_settled();
+}
+
+static int set_up(void **state)
+{
+    cluster_new(5);
+    scene = (struct scene){.store = {.machine = sim_node_new(cluster.sim, "store")},
+                           .dirs = {"/b", "/b", "/b"},
+                           .keep_bytes = KEEP_BYTES};
+    scene.env = sim_node_boot(scene.store.machine);
+    cluster.on_disk = cluster.undisturbed = true;
+    cluster.tune = tune;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    for (unsigned i = 0; i < cluster.count; i++) {
+        end_backups(&cluster.nodes[i]);
+    }
+    sim_node_kill(scene.store.machine);
+    return cluster_tear_down(state);
+}
+
+#define ARCHIVER_TEST(name) TEST_CASE_WITH(name, set_up, tear_down)
+
+static void begin_cluster(void)
+{
+    group_init(&cluster, cluster.sim, NODES);
+    for (unsigned i = 0; i < NODES; i++) {
+        start_backups(&cluster.nodes[i]);
+    }
+    cluster_settled();
+}
+
+static void begin_with_backup(void)
+{
+    begin_cluster();
+    CLUSTER_UNTIL(cluster_said(NULL, "backup_made", NULL) > 0);
+}
+
+/* The first one whose turn it is, as it sees it. */
+static struct group_node *writer(void)
+{
+    for (unsigned i = 0; i < NODES; i++) {
+        struct group_node *node = &cluster.nodes[i];
+        struct replica_status status;
+
+        if (group_alive(node) && (status = status_of(node), backups_is_turn(&status))) {
+            return node;
+        }
+    }
+    fail_msg("no node has the turn");
+    return NULL;
+}
+
+/* Returns its index. */
+static uint64_t put(size_t bytes)
+{
+    char value[VALUE_BYTES + 1] = "";
+
+    memset(value, 'v', bytes);
+    CLUSTER_UNTIL(cluster_leader() != NULL);
+    expect_done(ask_put(&client.a, cluster_leader(), "key", value));
+    return client.a.index;
+}
+
+static uint64_t write_for_seconds(unsigned seconds, size_t bytes)
+{
+    uint64_t index = 0;
+
+    for (unsigned i = 0; i < seconds; i++) {
+        index = put(bytes);
+        cluster_run_ms(1000);
+    }
+    return index;
+}
+
+struct contents {
+    unsigned backups;
+    uint64_t oldest, newest; /* backups */
+    uint64_t reach;          /* the last entry that follows the newest backup without a hole */
+    size_t objects, ranges;
+    struct archive_range first, last;
+};
+
+static uint64_t read_behind(const char *dir, const struct manifest *m)
+{
+    const struct archive_reader_config config = {.env = scene.env, .dir = dir, .backup = m};
+    struct archive_reader *reader;
+    struct archive_entry entry = {.index = m->index};
+    uint64_t last = 0;
+
+    must(archive_reader_open(&config, &reader, &scene.e), &scene.e);
+    while (entry.index != 0) {
+        last = entry.index;
+        must(archive_reader_next(reader, &entry, &scene.e), &scene.e);
+    }
+    archive_reader_close(reader);
+    return last;
+}
+
+static struct contents contents_of(const char *dir)
+{
+    struct archive_list list;
+    struct backup *b;
+    struct manifest m;
+
+    must(backup_open(scene.env, dir, BACKUP_READ, &b, &scene.e), &scene.e);
+    must(archive_list_read(scene.env, dir, &list, &scene.e), &scene.e);
+    assert_true(b->catalog->count > 0);
+    const struct catalog_entry *newest = &b->catalog->entry[b->catalog->count - 1];
+    must(catalog_load(b->catalog, newest->index, newest->term, &m, &scene.e), &scene.e);
+    struct contents c = {.backups = b->catalog->count,
+                         .oldest = b->catalog->entry[0].index,
+                         .newest = m.index,
+                         .reach = read_behind(dir, &m),
+                         .objects = list.objects,
+                         .ranges = list.ranges};
+    if (list.ranges > 0) {
+        c.first = list.range[0];
+        c.last = list.range[list.ranges - 1];
+    }
+    manifest_close(&m);
+    archive_list_close(&list);
+    backup_close(b);
+    return c;
+}
+
+/* As quorate backup purge does it: a new backup, and a prune. */
+static uint64_t purge(void)
+{
+    struct backup_prune prune = {.keep = 1};
+    struct backup *b;
+    struct manifest m;
+    struct replica_status status = status_of(cluster_settled());
+
+    must(backup_open(scene.env, "/b", BACKUP_WRITE, &b, &scene.e), &scene.e);
+    must(catalog_load(b->catalog, b->catalog->entry[0].index, b->catalog->entry[0].term, &m, &scene.e),
+         &scene.e);
+    m.index = status.applied;
+    m.term = status.term;
+    memcpy(m.digest, status.digest, sizeof m.digest);
+    must(catalog_save(b->catalog, &m, &scene.e), &scene.e);
+    must(backup_prune(b, &prune, &scene.e), &scene.e);
+    manifest_close(&m);
+    backup_close(b);
+    return status.applied;
+}
+
+ARCHIVER_TEST(writes_become_one_object_an_interval_and_none_while_nobody_writes)
+{
+    begin_with_backup();
+    uint64_t last = write_for_seconds(30, 10);
+    cluster_run_ms(LOG_EVERY_MS + 1000);
+    struct contents c = contents_of("/b");
+    assert_int_equal(c.reach, last);
+    assert_in_range(c.objects, 3, 5);
+
+    cluster_run_ms(3 * LOG_EVERY_MS);
+    assert_int_equal(contents_of("/b").objects, c.objects);
+    assert_int_equal(contents_of("/b").backups, 1);
+}
+
+ARCHIVER_TEST(power_losses_of_leader_and_writer_leave_no_hole_and_cost_15_seconds_at_most)
+{
+    enum { SECONDS = 85 };
+    struct {
+        uint64_t index, at_us;
+    } acknowledged[SECONDS];
+    struct group_node *down = NULL;
+
+    scene.keep_bytes = 4 * KEEP_BYTES;
+    begin_with_backup();
+    for (unsigned i = 0; i < SECONDS; i++) {
+        acknowledged[i].index = put(VALUE_BYTES);
+        acknowledged[i].at_us = sim_now_us(cluster.sim);
+        if (i % 10 == 9) {
+            down = i % 20 == 9 ? writer() : cluster_leader();
+            crash(down);
+        } else if (i % 10 == 2 && down != NULL) {
+            boot(down);
+        }
+        cluster_run_ms(1000);
+        uint64_t reach = contents_of("/b").reach;
+        for (unsigned k = 0; k <= i && acknowledged[k].at_us + 15 * SECOND < sim_now_us(cluster.sim); k++) {
+            assert_true(acknowledged[k].index <= reach);
+        }
+    }
+    assert_int_equal(contents_of("/b").ranges, 1);
+    assert_int_equal(contents_of("/b").backups, 1);
+}
+
+ARCHIVER_TEST(the_next_writer_still_has_the_entries_that_a_lost_one_had_not_archived)
+{
+    begin_with_backup();
+    write_for_seconds(1, 10);
+    uint64_t archived = contents_of("/b").reach, last = 0;
+    for (unsigned i = 0; i < 80; i++) { /* more than two segments, so there are compactions */
+        last = put(VALUE_BYTES);
+    }
+    cluster_run_ms(500);
+    assert_int_equal(contents_of("/b").reach, archived);
+
+    crash(writer());
+    cluster_run_ms(4000);
+    assert_int_equal(contents_of("/b").reach, last);
+    assert_int_equal(contents_of("/b").backups, 1);
+}
+
+ARCHIVER_TEST(a_node_that_stops_writes_a_last_object)
+{
+    begin_with_backup();
+    write_for_seconds(2, 10);
+    uint64_t last = put(10);
+    cluster_settled();
+    assert_true(contents_of("/b").reach < last);
+
+    end_backups(writer());
+    cluster_run_ms(100);
+    assert_int_equal(contents_of("/b").reach, last);
+}
+
+ARCHIVER_TEST(a_directory_that_is_away_for_a_while_gets_all_entries_later)
+{
+    begin_with_backup();
+    scene.store.away = true;
+    uint64_t last = write_for_seconds(100, VALUE_BYTES);
+    assert_true(cluster_said(NULL, "archive_failed", NULL) > 0);
+
+    scene.store.away = false;
+    cluster_run_ms(5000);
+    assert_int_equal(contents_of("/b").reach, last);
+    assert_int_equal(contents_of("/b").backups, 1);
+    assert_true(cluster_said(NULL, "archive_resumed", NULL) > 0);
+}
+
+ARCHIVER_TEST(after_ten_minutes_without_the_directory_the_hole_is_named_and_a_backup_follows)
+{
+    char hole[100];
+    const char *line;
+
+    scene.keep_bytes = KEEP_BYTES / 4;
+    begin_with_backup();
+    write_for_seconds(LOG_EVERY_MS / 1000 + 1, 10);
+    scene.store.away = true;
+    for (unsigned i = 0; i < 200; i++) {
+        put(VALUE_BYTES);
+        cluster_run_ms(3000);
+    }
+    assert_true(status_of(cluster_leader()).log_first > client.a.index / 3);
+
+    scene.store.away = false;
+    write_for_seconds(35, 10); /* a backup that met the lock of another node is tried again */
+    cluster_run_ms(LOG_EVERY_MS);
+    struct contents c = contents_of("/b");
+    assert_int_equal(c.ranges, 2);
+    assert_int_equal(c.reach, client.a.index);
+    assert_true(c.newest + 1 >= c.last.first);
+    snprintf(hole, sizeof hole, "first=%llu ", (unsigned long long)c.first.last + 1);
+    assert_true(cluster_said(NULL, "archive_hole", &line) > 0);
+    assert_says(line, hole);
+}
+
+ARCHIVER_TEST(a_node_without_the_directory_passes_the_turn_on)
+{
+    scene.dirs[0] = scene.dirs[1] = "/not/mounted";
+    begin_cluster();
+    if (cluster_leader()->id != 3) {
+        assert_int_equal(cluster_transfer(cluster_leader(), 3).code, Q_OK);
+        CLUSTER_UNTIL(cluster_leader() == &cluster.nodes[2]);
+        cluster_settled();
+    }
+
+    uint64_t last = write_for_seconds(10, 10);
+    cluster_run_ms(LOG_EVERY_MS);
+    assert_int_equal(contents_of("/b").reach, last);
+    assert_true(cluster_said(NULL, "backup_failed", NULL) > 0);
+}
+
+ARCHIVER_TEST(with_a_directory_for_each_machine_each_turn_begins_with_a_backup)
+{
+    scene.dirs[0] = "/1";
+    scene.dirs[1] = "/2";
+    scene.dirs[2] = "/3";
+    begin_with_backup();
+    write_for_seconds(5, 10);
+    crash(writer());
+
+    uint64_t last = write_for_seconds(5, 10);
+    cluster_run_ms(LOG_EVERY_MS);
+    assert_int_equal(contents_of(scene.dirs[group_number(writer())]).reach, last);
+    assert_int_equal(cluster_said(NULL, "archive_hole", NULL), 0);
+}
+
+ARCHIVER_TEST(entries_from_before_a_purge_are_not_archived_after_it)
+{
+    begin_with_backup();
+    write_for_seconds(15, 10);
+
+    uint64_t index = purge();
+    uint64_t last = write_for_seconds(1, 10);
+    for (unsigned i = 0; i <= LOG_EVERY_MS / 100; i++) {
+        cluster_run_ms(100);
+        assert_true(contents_of("/b").objects == 0 || contents_of("/b").first.first == index + 1);
+    }
+    assert_int_equal(contents_of("/b").reach, last);
+
+    index = purge();
+    crash_all();
+    boot_all();
+    cluster_run_ms(LOG_EVERY_MS);
+    assert_int_equal(contents_of("/b").first.first, index + 1);
+    assert_int_equal(contents_of("/b").backups, 1);
+    assert_int_equal(cluster_said(NULL, "archive_hole", NULL), 0);
+}
+
+ARCHIVER_TEST(an_object_that_arrives_just_after_a_purge_is_cut_by_its_writer)
+{
+    char name[ARCHIVE_NAME_MAX], path[100];
+    struct archive_list list;
+
+    begin_with_backup();
+    write_for_seconds(1, 10);
+    uint64_t last = put(10);
+    for (unsigned i = 0; i < 60 && contents_of("/b").reach < last; i++) {
+        cluster_run_ms(1000);
+    }
+    must(archive_list_read(scene.env, "/b", &list, &scene.e), &scene.e);
+    archive_name_text(&list.object[list.objects - 1], name);
+    archive_list_close(&list);
+    snprintf(path, sizeof path, "/b/log/%s", name);
+    must(env_rename(scene.env, path, "/on-its-way", &scene.e), &scene.e);
+    purge();
+    must(env_rename(scene.env, "/on-its-way", path, &scene.e), &scene.e);
+
+    cluster_run_ms(LOG_EVERY_MS + 1000);
+    assert_int_equal(contents_of("/b").objects, 0);
+}
+
+ARCHIVER_TEST(a_compaction_that_is_asked_for_does_not_wait_for_the_archive)
+{
+    begin_with_backup();
+    write_for_seconds(1, 10);
+    uint64_t first = put(10);
+    write_for_seconds(3, 10);
+
+    for (unsigned i = 0; i < NODES; i++) {
+        replica_compact(cluster.nodes[i].replica);
+        CLUSTER_UNTIL(!replica_is_compacting(cluster.nodes[i].replica));
+        assert_true(status_of(&cluster.nodes[i]).log_first > first);
+    }
+    cluster_run_ms(LOG_EVERY_MS);
+    assert_int_equal(contents_of("/b").reach, client.a.index);
+    assert_int_equal(contents_of("/b").backups, 1);
+}
+
+ARCHIVER_TEST(new_rules_are_followed_by_a_backup)
+{
+    scene.rules_held_back = 1;
+    begin_with_backup();
+    put(10);
+    scene.rules_held_back = 0;
+    crash_all();
+    boot_all();
+    uint8_t old_rules = status_of(cluster_leader()).rules;
+
+    write_for_seconds(10, 10);
+    assert_true(status_of(cluster_leader()).rules > old_rules);
+    assert_int_equal(contents_of("/b").backups, 2);
+}
+
+ARCHIVER_TEST(a_backup_of_another_sqlite_is_followed_by_a_new_one)
+{
+    struct backup *b;
+    struct manifest m;
+
+    begin_with_backup();
+    cluster_run_ms(1000);
+    crash_all();
+    must(backup_open(scene.env, "/b", BACKUP_WRITE, &b, &scene.e), &scene.e);
+    must(catalog_load(b->catalog, b->catalog->entry[0].index, b->catalog->entry[0].term, &m, &scene.e),
+         &scene.e);
+    m.sqlite[0] = '2';
+    must(catalog_save(b->catalog, &m, &scene.e), &scene.e);
+    manifest_close(&m);
+    backup_close(b);
+
+    boot_all();
+    write_for_seconds(10, 10);
+    assert_int_equal(contents_of("/b").backups, 2);
+}
+
+ARCHIVER_TEST(a_cluster_that_was_begun_anew_adds_nothing_to_the_archive_of_the_old_one)
+{
+    const char *line;
+
+    begin_with_backup();
+    uint64_t last = write_for_seconds(20, 10);
+    cluster_run_ms(LOG_EVERY_MS);
+    crash_all();
+    for (unsigned i = 0; i < NODES; i++) {
+        sim_disk_wipe(sim_node_disk(cluster.nodes[i].machine));
+    }
+    boot_all();
+
+    cluster_run_ms(15000);
+    assert_true(cluster_said(NULL, "archive_failed", &line) > 0);
+    assert_says(line, "another cluster");
+    assert_true(write_for_seconds(40, 10) > last);
+    assert_int_equal(contents_of("/b").last.last, last);
+}
