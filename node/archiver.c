@@ -11,6 +11,7 @@
 #include "node/backup_turn.h"
 #include "node/log_lines.h"
 #include "node/path_advice.h"
+#include "storage/command/batch.h"
 
 static_assert((int)ARCHIVE_COMMANDS == (int)LOG_COMMANDS, "an entry keeps its type");
 
@@ -61,6 +62,7 @@ struct archiver {
     /* While ARCHIVING. */
     struct archive_object collected; /* behind what the job has got */
     struct archive_mark expected;    /* the archive's last entry, until the log has shown the same */
+    uint64_t ahead_ms;               /* for so long the archive has had more than the cluster has committed */
     bool has_entries;                /* the archive has had some: missing ones are a hole */
     bool puts_again;                 /* as archive_writer_put() demands after an object */
     uint64_t collected_ms, put_ms;   /* Unix time at which COLLECTED, and the job's object, had all */
@@ -78,6 +80,11 @@ struct archiver {
     uint64_t hole_first, hole_last;
     char error[ERROR_TEXT_MAX];
 };
+
+static uint64_t tick_ms_of(const struct archiver *a)
+{
+    return a->config.every_ms < ARCHIVER_TICK_MS ? a->config.every_ms : ARCHIVER_TICK_MS;
+}
 
 /* ---- failures ---- */
 
@@ -132,13 +139,31 @@ static void want_backup(struct archiver *a, uint64_t index)
     a->wanted_backup = index > a->wanted_backup ? index : a->wanted_backup;
 }
 
+/* After a crash the node applies its log again: the rules in it are not new. */
+static uint8_t rules_at_start(struct replica *r, const struct replica_status *status)
+{
+    struct log_entry entry;
+    struct batch batch;
+    struct error ignored;
+
+    for (uint64_t index = status->log_last; index > status->applied; index--) {
+        if (replica_entry(r, index, &entry, &ignored) != 0) {
+            break;
+        }
+        if (entry.type == LOG_COMMANDS && batch_decode(entry.data, entry.len, &batch, &ignored) == 0) {
+            return batch.rules;
+        }
+    }
+    return status->rules;
+}
+
 /* So that a restore of a later moment needs neither the old rules nor the old SQLite. */
 static void notice_upgrade(struct archiver *a, const struct replica_status *status)
 {
-    if (status->rules != a->rules && env_now_ms(a->env) >= a->new_until_ms) {
+    if (status->rules > a->rules && env_now_ms(a->env) >= a->new_until_ms) {
         want_backup(a, status->applied);
     }
-    a->rules = status->rules;
+    a->rules = status->rules > a->rules ? status->rules : a->rules;
     if (a->other_sqlite_backup != 0 && status->sqlite_differs[0] == '\0') {
         want_backup(a, a->other_sqlite_backup + 1);
     }
@@ -191,8 +216,9 @@ static int check_history(struct archiver *a, const struct replica_committed *log
     struct archive_entry entry = {.index = 0};
 
     if (a->collected.last > log->last) {
-        bool is_ahead = a->collected.last > log->leader_commit && log->leader_commit > 0;
-        return is_ahead && env_now_ms(a->env) - a->step_ms >= AHEAD_MS ? refuse_other_history(a, e) : 0;
+        /* By ticks, not by the clock: the process may have been paused. */
+        a->ahead_ms += a->collected.last > log->leader_commit ? tick_ms_of(a) : 0;
+        return a->ahead_ms >= AHEAD_MS ? refuse_other_history(a, e) : 0;
     }
     if (expected->index > log->before && expected->index != a->unreadable) {
         if (read_entry(a, expected->index, &entry, e) != 0) {
@@ -204,6 +230,7 @@ static int check_history(struct archiver *a, const struct replica_committed *log
         }
     }
     a->expected.index = 0;
+    a->ahead_ms = 0;
     return 0;
 }
 
@@ -302,6 +329,7 @@ static void after_archive_look(struct archiver *a)
     a->state = ARCHIVER_ARCHIVING;
     a->due_ms = 0;
     a->puts_again = false;
+    a->ahead_ms = 0;
     a->expected = has_range ? w->last_entry : (struct archive_mark){.index = 0};
     a->has_entries = a->has_entries || has_range;
     a->other_sqlite_backup = w->other_sqlite ? w->newest_backup : 0;
@@ -390,12 +418,11 @@ static void keep_entries(struct archiver *a)
 
 static void go_on_archiving(struct archiver *a)
 {
-    uint64_t tick_ms = a->config.every_ms < ARCHIVER_TICK_MS ? a->config.every_ms : ARCHIVER_TICK_MS;
     bool more = a->state == ARCHIVER_ARCHIVING && archive_some(a);
 
     keep_entries(a);
     /* A millisecond, so that the loop looks at its sockets in between. */
-    env_timer_start(a->env, a->timer, env_now_us(a->env) + (more ? 1 : tick_ms) * 1000);
+    env_timer_start(a->env, a->timer, env_now_us(a->env) + (more ? 1 : tick_ms_of(a)) * 1000);
 }
 
 static void on_archiver_tick(void *owner)
@@ -450,8 +477,8 @@ int archiver_new(const struct archiver_config *config, struct archiver **ret_arc
     a->magic = ARCHIVER_MAGIC;
     a->config = *config;
     a->env = env;
-    a->rules = status.rules;
-    a->new_until_ms = status.applied == 0 ? env_now_ms(env) + NEW_NODE_MS : 0;
+    a->rules = rules_at_start(config->replica, &status);
+    a->new_until_ms = status.log_last <= 1 ? env_now_ms(env) + NEW_NODE_MS : 0;
     memcpy(a->metrics, archiver_metric_table, sizeof archiver_metric_table);
     go_on_archiving(a);
     *ret_archiver = a;

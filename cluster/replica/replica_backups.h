@@ -18,7 +18,7 @@ struct replica_committed {
 struct replica_committed replica_committed(const struct replica *r);
 /* The term of an entry from BEFORE to LAST. */
 uint64_t replica_entry_term(const struct replica *r, uint64_t index);
-/* As consensus_entry(): it blocks if the entry is not in memory any more. */
+/* As consensus_entry(), of any entry of the log: it blocks if the entry is not in memory any more. */
 int replica_entry(struct replica *r, uint64_t index, struct log_entry *ret_entry, struct error *e);
 
 /* Compactions keep the entries behind WANTED, up to twice log-keep-bytes. One that an operator or a purge

@@ -50,6 +50,7 @@
     X(REMOVED_ALONE, "removed member taken away before it learned of it")                                    \
     X(BACKED_UP, "image carried into a directory of backups")                                                \
     X(RESTORED, "cluster made of a backup")                                                                  \
+    X(ARCHIVED, "archive of the log read after a power loss of its machine")                                 \
     X(SCRUBBED, "database read as a whole and found good")                                                   \
     X(VACUUMED, "database file rewritten")                                                                   \
     X(VACUUM_DOWN, "node down while it rewrote its database file")                                           \

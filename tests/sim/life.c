@@ -226,6 +226,7 @@ static void tune(struct group_node *node, struct replica_config *config)
     config->transaction_bytes = life->swarm.transaction_bytes;
     config->first_release = life->swarm.upgrade && node->founder && node->boots < 1 + node->id % 3;
     config->sqlite_later = life->swarm.other_sqlite && life->ledger.commit > 1 && node->boots > node->id % 3;
+    config->backup_role = life->swarm.ruthless ? BACKUP_ROLE_NONE : BACKUP_ROLE_FOLLOWER;
     config->voters = life->swarm.member_request_us > 0 ? life->swarm.voters : life->swarm.nodes;
 }
 

@@ -14,6 +14,7 @@ enum {
     LOOK_US = 200000,
     EVERY_US = 20000000, /* between two backups, on average */
     KEEP_MS = 20000,
+    WANTED_US = 5000000, /* at most, if an archiver wants one */
     KEPT = 3,
     LEADS_US = 10000000, /* within which a restored node must lead */
     RESULT_MAX = 64 * 1024,
@@ -201,6 +202,27 @@ static int get_chunks(struct vault *v, const struct manifest *m, struct error *e
     return rv;
 }
 
+static void open_backups(struct vault *v)
+{
+    struct error e;
+
+    v->env = sim_node_boot(v->machine);
+    if (backup_open(v->env, BACKUPS, BACKUP_CREATE, &v->backup, &e) != 0) {
+        group_fail(v->config.group, "no backups: %s", e.text);
+    }
+}
+
+static void check_archive_after_power_loss(struct vault *v)
+{
+    sim_node_crash(v->machine);
+    backup_close(v->backup);
+    v->backup = NULL;
+    open_backups(v);
+    if (archivers_check(&v->archivers) > 0) {
+        coverage_path(v->config.coverage, PATH_ARCHIVED);
+    }
+}
+
 static void keep(struct vault *v, const struct manifest *m)
 {
     struct backup_prune prune = {.keep = KEPT};
@@ -218,6 +240,7 @@ static void keep(struct vault *v, const struct manifest *m)
         group_fail(v->config.group, "an image of node %" PRIu64 " %s", v->asked->id, text);
     } else {
         coverage_path(v->config.coverage, PATH_BACKED_UP);
+        archivers_note_backup(&v->archivers, m->index);
         if (m->index > 1 && m->index >= v->newest) { /* no log can begin behind its first entry */
             v->newest = m->index;
             restore(v, m);
@@ -282,26 +305,31 @@ static void look(void *ctx)
     if (v->asked != NULL && (v->asked->replica == NULL || v->asked->boots != v->asked_boots)) {
         v->asked = NULL;
     }
+    archivers_poll(&v->archivers);
+    if (archivers_want_backup(&v->archivers) && v->next_us > now_of(v) + WANTED_US) {
+        v->next_us = now_of(v) + WANTED_US;
+    }
     if (v->restored != NULL) {
         look_at_restored(v);
     } else if (v->asked == NULL && !v->over && now_of(v) >= v->next_us) {
         v->next_us = now_of(v) + rng_between(&v->rng, 1, EVERY_US * 2);
+        check_archive_after_power_loss(v);
         ask(v);
     }
 }
 
 void vault_start(struct vault *v, const struct vault_config *config)
 {
-    struct error e;
-
     *v = (struct vault){.config = *config};
     rng_init(&v->rng, config->seed ^ UINT64_C(0x5641554c54));
     v->machine = sim_node_new(config->group->sim, "vault");
     v->lab = sim_node_new(config->group->sim, "lab");
-    v->env = sim_node_boot(v->machine);
-    if (backup_open(v->env, BACKUPS, BACKUP_CREATE, &v->backup, &e) != 0) {
-        group_fail(config->group, "no backups: %s", e.text);
-    }
+    v->archivers = (struct archivers){.group = config->group,
+                                      .ledger = config->ledger,
+                                      .rng = &v->rng,
+                                      .store = {.machine = v->machine},
+                                      .dir = BACKUPS};
+    open_backups(v);
     v->next_us = now_of(v) + rng_between(&v->rng, 1, EVERY_US * 2);
     look(v);
 }
@@ -309,6 +337,9 @@ void vault_start(struct vault *v, const struct vault_config *config)
 void vault_end(struct vault *v)
 {
     v->over = true;
+    if (v->lab != NULL) {
+        archivers_check(&v->archivers);
+    }
 }
 
 bool vault_idle(const struct vault *v)
@@ -322,6 +353,7 @@ void vault_close(struct vault *v)
         if (v->restored != NULL) {
             clear_lab(v);
         }
+        archivers_close(&v->archivers);
         sim_node_kill(v->machine);
         backup_close(v->backup);
     }

@@ -1,10 +1,12 @@
 /* vault: now and then a snapshot of the database of some node is taken and carried into a directory of
  * backups on a machine of its own, and of what lies there another cluster of one node is made, which has to
- * lead with exactly what the history says. It breaks nothing. */
+ * lead with exactly what the history says. In between, the nodes archive their log there (archivers.h),
+ * and that machine loses power. It breaks no node. */
 #ifndef QUORATE_TESTS_SIM_VAULT_H
 #define QUORATE_TESTS_SIM_VAULT_H
 
 #include "snapshots/backup.h"
+#include "tests/sim/archivers.h"
 #include "tests/sim/coverage.h"
 #include "tests/sim/group.h"
 #include "tests/sim/ledger.h"
@@ -24,6 +26,7 @@ struct vault {
     struct sim_node *machine; /* with the backups */
     struct env *env;
     struct backup *backup;
+    struct archivers archivers;
     struct replica_take take;
     struct group_node *asked; /* that takes a snapshot; NULL: none does */
     uint64_t asked_boots, at_least, next_us;

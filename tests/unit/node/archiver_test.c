@@ -331,9 +331,9 @@ ARCHIVER_TEST(after_ten_minutes_without_the_directory_the_hole_is_named_and_a_ba
     begin_with_backup();
     write_for_seconds(LOG_EVERY_MS / 1000 + 1, 10);
     scene.store.away = true;
-    for (unsigned i = 0; i < 200; i++) {
+    for (unsigned i = 0; i < 150; i++) {
         put(VALUE_BYTES);
-        cluster_run_ms(3000);
+        cluster_run_ms(4000);
     }
     assert_true(status_of(cluster_leader()).log_first > client.a.index / 3);
 
