@@ -35,6 +35,11 @@ groups:
       - alert: QuorateNoBackupForADay
         expr: time() - max by (job) (quorate_backup_last_success_timestamp_seconds) > 86400
         for: 1h
+      - alert: QuorateArchiveBehind
+        expr: time() - max by (job) (quorate_archive_complete_timestamp_seconds) > 300
+        for: 5m
+      - alert: QuorateArchiveHasHole
+        expr: increase(quorate_archive_holes_total[1h]) > 0
       - alert: QuorateRuleNotApplied
         expr: max by (job, rule, state) (quorate_rule_state{state!="ok"}) == 1
         for: 15m
