@@ -6,7 +6,7 @@
 #define QUORATE_NODE_ARCHIVE_JOB_H
 
 #include "node/backup_target.h"
-#include "snapshots/archive/archive_writer.h"
+#include "snapshots/archive_writer.h"
 
 enum archive_step {
     ARCHIVE_LOOK,  /* opens the place anew: archive_writer_begin() */

@@ -1,4 +1,4 @@
-#include "snapshots/archive/archive_writer.h"
+#include "snapshots/archive_writer.h"
 
 #include <inttypes.h>
 #include <sqlite3.h>

@@ -5,8 +5,8 @@
  * lists the backups first, and also cuts the object before it, which may have arrived just after the purge.
  *
  * Threads: any thread, one at a time per writer; calls block. */
-#ifndef QUORATE_SNAPSHOTS_ARCHIVE_ARCHIVE_WRITER_H
-#define QUORATE_SNAPSHOTS_ARCHIVE_ARCHIVE_WRITER_H
+#ifndef QUORATE_SNAPSHOTS_ARCHIVE_WRITER_H
+#define QUORATE_SNAPSHOTS_ARCHIVE_WRITER_H
 
 #include "snapshots/archive/archive.h"
 
