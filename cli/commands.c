@@ -12,7 +12,8 @@ static const struct command *const tables[] = {
     doctor_commands,        verify_commands,  vacuum_commands,     member_commands,
     backup_create_commands, backup_commands,  backup_log_commands, restore_commands,
     key_commands,           recover_commands, copy_commands,       import_commands,
-    bench_commands,         setup_commands,   local_commands,      log_commands};
+    bench_commands,         setup_commands,   local_commands,      log_commands,
+    key_rotate_commands};
 
 const struct command *command_at(unsigned i)
 {

@@ -534,6 +534,9 @@ int env_disk_open_vfs(struct env_disk *d, struct error *e)
 
 void env_disk_end(struct env_disk *d)
 {
+    if (d->ended != NULL) {
+        d->ended(d->ended_ctx);
+    }
     vfs_layer_free(d->vfs);
     descriptors_close(&d->descriptors);
 }

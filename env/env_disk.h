@@ -31,6 +31,9 @@ struct env_disk {
     struct descriptors descriptors;
     struct vfs_layer *vfs; /* NULL: not open */
     char writes_by[128];   /* how durable writes are made: "io_uring", or "thread (io_uring: <why not>)" */
+    /* Frees a layer above, in env_disk_end(): no thread uses a file any more. May be NULL. */
+    void (*ended)(void *ctx);
+    void *ended_ctx;
 };
 
 struct env_file {

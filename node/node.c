@@ -33,6 +33,7 @@
 #include "node/call_limits.h"
 #include "node/certificates.h"
 #include "node/curves.h"
+#include "node/encryption.h"
 #include "node/events.h"
 #include "node/joining.h"
 #include "node/last_start.h"
@@ -97,6 +98,7 @@ struct quorate {
     bool files_missing;
     uid_t user; /* that opened the files */
     struct env_uv *env;
+    struct encryption *encryption; /* has the env and the VFS for the node's files */
     struct replica *replica;
     struct http_server *http;
     struct api *api;
@@ -369,7 +371,7 @@ static int join_cluster(struct quorate *node, struct error *e)
 {
     const struct joining_config config = {
         .loop = &node->loop,
-        .env = env_uv_env(node->env),
+        .env = encryption_env(node->encryption),
         .settings = &node->settings,
         .timeout_ms = (uint64_t)options_number(&node->options, OPTION_join_timeout),
         .say_ms = JOIN_SAY_MS,
@@ -428,14 +430,28 @@ static void node_report(void *ctx, uint64_t after, struct buf *to)
     }
 }
 
+/* A restore that works in the directory has its lock, and a better message. */
+static int open_encryption(struct quorate *node, struct error *e)
+{
+    const struct encryption_config config = {
+        .disk = env_uv_disk(node->env),
+        .options = &node->options,
+        .dir = node->settings.replica.dir,
+        .log = on_log,
+        .ctx = node,
+    };
+    int rv = restoring_check(env_uv_env(node->env), config.dir, e);
+
+    return rv == 0 ? encryption_open(&config, &node->encryption, e) : rv;
+}
+
 static int open_replica(struct quorate *node, struct error *e)
 {
     const struct settings *settings = &node->settings;
     char api[PEERS_ADDRESS_MAX + 1];
     struct replica_config config;
-    int rv = restoring_check(env_uv_env(node->env), settings->replica.dir, e);
+    int rv = recovery_check(env_uv_env(node->env), settings->replica.dir, e);
 
-    rv = rv == 0 ? recovery_check(env_uv_env(node->env), settings->replica.dir, e) : rv;
     if (rv == 0 && settings->joins + settings->replica.elsewhere_count > 0) {
         rv = join_cluster(node, e);
     }
@@ -445,8 +461,8 @@ static int open_replica(struct quorate *node, struct error *e)
     put_api_address(&node->options, 0, api);
     config = settings->replica;
     config.guards = options_text(&node->options, OPTION_auth)[0] != '\0';
-    config.env = env_uv_env(node->env);
-    config.vfs = env_uv_disk(node->env)->vfs->name;
+    config.env = encryption_env(node->encryption);
+    config.vfs = encryption_vfs(node->encryption);
     config.api_address = api;
     config.log = on_log;
     config.fatal = on_fatal;
@@ -577,7 +593,7 @@ static void on_replica_stopped(void *ctx)
     struct quorate *node = node_of(ctx);
 
     events_save(node->events);
-    curves_save(&node->curves, env_uv_env(node->env), node->settings.replica.dir);
+    curves_save(&node->curves, encryption_env(node->encryption), node->settings.replica.dir);
     free_replica(node);
     env_uv_close(node->env, NULL, node);
 }
@@ -586,6 +602,7 @@ static void close_interfaces(struct quorate *node)
 {
     end_start_watch(node);
     close_reading(node);
+    encryption_stop(node->encryption);
     backups_free(node->backups);
     node->backups = NULL;
     reload_free(node->reload);
@@ -770,6 +787,7 @@ static void put_status(void *ctx, struct json *j)
         }
     }
     put_secrets(node, j);
+    encryption_put_status(node->encryption, j);
     reload_put_status(node->reload, j);
 }
 
@@ -778,6 +796,11 @@ static void put_curves(void *ctx, struct json *j)
     const struct quorate *node = node_of(ctx);
 
     curves_put(&node->curves, j, env_wall_ms(env_uv_env(node->env)));
+}
+
+static int rotate_key(void *ctx, struct error *e)
+{
+    return encryption_rotate(node_of(ctx)->encryption, e);
 }
 
 static void put_events(void *ctx, struct json *j, uint64_t after)
@@ -846,7 +869,7 @@ static int open_backups(struct quorate *node, struct error *e)
 {
     const struct options *o = &node->options;
     struct backups_config config = {
-        .env = env_uv_env(node->env),
+        .env = encryption_env(node->encryption),
         .files_env = env_uv_env(node->env),
         .replica = node->replica,
         .dir = options_text(o, OPTION_backup_dir),
@@ -975,8 +998,8 @@ static int open_events(struct quorate *node, UNUSED struct error *e)
 {
     uint64_t ended_ms;
 
-    curves_load(&node->curves, env_uv_env(node->env), node->settings.replica.dir);
-    events_open(node->events, env_uv_env(node->env), node->settings.replica.dir, &ended_ms);
+    curves_load(&node->curves, encryption_env(node->encryption), node->settings.replica.dir);
+    events_open(node->events, encryption_env(node->encryption), node->settings.replica.dir, &ended_ms);
     node->last_start.figures.after_crash = ended_ms != 0;
     if (ended_ms != 0) {
         say(node,
@@ -1015,7 +1038,8 @@ static int open_api(struct quorate *node, struct error *e)
 {
     struct api_config api = {
         .replica = node->replica,
-        .env = env_uv_env(node->env),
+        .env = encryption_env(node->encryption),
+        .vfs = encryption_vfs(node->encryption),
         .metrics = &node->metrics,
         .request_timeout_ms = node_request_timeout_ms(node),
         .command_max = (uint64_t)options_number(&node->options, OPTION_request_max),
@@ -1028,6 +1052,7 @@ static int open_api(struct quorate *node, struct error *e)
         .put_status = put_status,
         .put_events = put_events,
         .put_curves = put_curves,
+        .rotate_key = rotate_key,
         .ctx = node,
     };
 
@@ -1043,6 +1068,7 @@ static int start_replica(struct quorate *node, struct error *e)
         return rv;
     }
     replica_metrics(node->replica, &node->metrics);
+    node->reloads |= encryption_start(node->encryption, node->replica, node->reload, &node->metrics);
     return node_metrics_new(node->settings.replica.dir, node->replica, &node->metrics, &node->own_metrics, e);
 }
 
@@ -1051,8 +1077,8 @@ static int start_replica(struct quorate *node, struct error *e)
 static int make_parts(struct quorate *node, struct error *e)
 {
     static int (*const steps[])(struct quorate *, struct error *) = {
-        look_at_limits, open_env,  open_accounts, open_certificates, open_replica,  open_events,
-        open_api,       open_http, start_replica, open_backups,      watch_secrets,
+        look_at_limits, open_env, open_accounts, open_certificates, open_encryption, open_replica,
+        open_events,    open_api, open_http,     start_replica,     open_backups,    watch_secrets,
     };
     int rv = 0;
 
@@ -1122,10 +1148,10 @@ static int fix_path(struct options *o, enum option option, struct error *e)
     return options_set(o, options_name(option), whole, FROM_FLAG, e);
 }
 
-static const enum option paths[] = {OPTION_dir,           OPTION_backup_dir,   OPTION_http_cert,
-                                    OPTION_http_key,      OPTION_http_ca_cert, OPTION_secret_file,
-                                    OPTION_secret_file_2, OPTION_node_cert,    OPTION_node_key,
-                                    OPTION_node_ca_cert,  OPTION_auth,         OPTION_backup_credentials};
+static const enum option paths[] = {
+    OPTION_dir,         OPTION_backup_dir,         OPTION_http_cert, OPTION_http_key,  OPTION_http_ca_cert,
+    OPTION_secret_file, OPTION_secret_file_2,      OPTION_node_cert, OPTION_node_key,  OPTION_node_ca_cert,
+    OPTION_auth,        OPTION_backup_credentials, OPTION_key_file,  OPTION_key_file_2};
 
 /* The start has failed, perhaps at a path. The last ones first: a file can lie in the directory. */
 static void advise_on_paths(const struct quorate *node, struct error *e)

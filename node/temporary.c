@@ -40,10 +40,25 @@ static const struct {
 };
 
 /* What a node makes in its directory, as patterns. Its directories hold only files. */
-static const char *const own_files[] = {"ballast",    "charter",   "charter.new",     "curves",
-                                        "curves.new", "db.sqlite", "db.sqlite-*",     "events",
-                                        "events.new", "lock",      "members",         "members.new",
-                                        "meta",       "meta.new",  "sqlite-versions", "sqlite-versions.new"};
+static const char *const own_files[] = {"ballast",
+                                        "charter",
+                                        "charter.new",
+                                        "curves",
+                                        "curves.new",
+                                        "db.sqlite",
+                                        "db.sqlite-*",
+                                        "events",
+                                        "events.new",
+                                        "keys",
+                                        "keys.*",
+                                        "*.new.new",
+                                        "lock",
+                                        "members",
+                                        "members.new",
+                                        "meta",
+                                        "meta.new",
+                                        "sqlite-versions",
+                                        "sqlite-versions.new"};
 static const char *const own_dirs[] = {"chunks",    "log",   "log.new", "log.mended",
                                        "manifests", "spool", "stage"};
 

@@ -3,11 +3,13 @@
 #include <stdio.h>
 
 #include "cli/common/command.h"
+#include "cli/common/node_directory.h"
 #include "cli/net/answer.h"
 #include "raft_glue/repair/offline.h"
 
 static const struct args_option options[] = {
     {"dir", ARGS_TEXT, "DIR", .help = "directory of the node"},
+    NODE_KEY_OPTION,
 };
 
 /* What was found, printed as it comes; or kept for the one document. */
@@ -72,12 +74,14 @@ static int log_run(const struct args *a, struct env *env, struct error *e)
 {
     struct findings f = {.json = args_flag(a, "json"), .damages = json_array(), .lost = json_array()};
     const char *dir = args_text(a, "dir");
+    struct crypt_dir files = {.env = NULL};
     struct log_report report;
     int rv = OUTCOME_USAGE;
 
     if (dir == NULL) {
         error_set(e, Q_INVALID, "--dir DIR is missing: the directory of a node");
-    } else if ((rv = log_verify(env, dir, on_damage, on_hole, &f, &report, e)) == 0) {
+    } else if ((rv = node_directory_open(a, env, dir, CRYPT_DIR_AS_IT_IS, &files, e)) == 0 &&
+               (rv = log_verify(files.env, dir, on_damage, on_hole, &f, &report, e)) == 0) {
         if (f.json) {
             print_json(&f, dir, &report);
         } else {
@@ -85,6 +89,7 @@ static int log_run(const struct args *a, struct env *env, struct error *e)
         }
         rv = report.damaged ? OUTCOME_SILENT : 0;
     }
+    crypt_dir_close(&files);
     json_decref(f.damages);
     json_decref(f.lost);
     return rv;

@@ -11,6 +11,7 @@
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
 #include "cli/common/memory.h"
+#include "cli/common/node_directory.h"
 #include "cli/common/progress.h"
 #include "cli/common/table.h"
 #include "cli/net/answer.h"
@@ -31,6 +32,7 @@ static const struct args_option options[] = {
      "as the nodes were started; only for a directory that version 0.1 has used last"},
     {"foreign-keys", .help = "as --cluster-name"},
     {"sql-instructions", ARGS_NUMBER, "N", NULL, 100000, INT64_C(1) << 50, "as --cluster-name"},
+    NODE_KEY_OPTION,
 };
 
 /* A voter of the old cluster. */
@@ -43,6 +45,7 @@ struct voter {
 
 struct run {
     const struct args *args;
+    struct crypt_dir files[DIRS_MAX];
     struct recovery at[DIRS_MAX];
     unsigned count;
     struct recovery *best; /* NULL: none can be recovered */
@@ -450,7 +453,10 @@ static int open_directories(struct run *r, struct env *env, struct error *e)
     int rv = 0;
 
     for (unsigned i = 0; rv == 0 && i < r->args->word_count; i++) {
-        rv = recovery_open(env, r->args->words[i], NULL, &r->at[i], e);
+        const char *dir = r->args->words[i];
+
+        rv = node_directory_open(r->args, env, dir, CRYPT_DIR_AS_IT_IS, &r->files[i], e);
+        rv = rv == 0 ? recovery_open(r->files[i].env, dir, r->files[i].vfs, &r->at[i], e) : rv;
         r->count += rv == 0;
     }
     return rv;
@@ -463,8 +469,9 @@ static int recover_run(const struct args *a, struct env *env, struct error *e)
     r->args = a;
     int rv = open_directories(r, env, e);
     rv = rv == 0 ? work(r, e) : rv;
-    for (unsigned i = 0; i < r->count; i++) {
+    for (unsigned i = 0; i < DIRS_MAX; i++) {
         recovery_close(&r->at[i]);
+        crypt_dir_close(&r->files[i]);
     }
     free(r);
     return rv;
@@ -474,7 +481,8 @@ const struct command recover_commands[] = {
     {"recover", "DIR...", "make a new cluster of a node that is left, after a majority was lost for good",
      "DIR is the directory of a stopped node. Of several, the most advanced one is taken. The command\n"
      "shows what each has, and asks before it changes anything. It refuses if a majority of the\n"
-     "members is among the directories or runs: then nothing is lost.\n"
+     "members is among the directories or runs: then nothing is lost. Repeat --key-file if the\n"
+     "directories are encrypted with different keys.\n"
      "\n"
      "If it is interrupted, run it again.\n",
      COMMAND_OPTIONS(options), .words_min = 1, .words_max = DIRS_MAX, .files = recover_run},

@@ -44,6 +44,31 @@ static void print_snapshot_transfer(const struct node_view *n)
     puts("");
 }
 
+/* While a master key or a data key is changed: how far the node is. */
+static void print_key_changes(const struct node_view *n)
+{
+    const json_t *disk = json_object_get(n->own, "disk_encryption");
+    const json_t *masters = json_object_get(disk, "master_keys");
+    uint64_t stale = answer_number(disk, "stale_files");
+
+    if (json_array_size(masters) > 1) {
+        printf("node %" PRIu64 " accepts the master keys: %s, %s\n", n->id,
+               json_string_value(json_array_get(masters, 0)), json_string_value(json_array_get(masters, 1)));
+    }
+    if (answer_flag(disk, "rotating")) {
+        printf("node %" PRIu64 " rotates its data key; files to go: %" PRIu64 "\n", n->id, stale);
+    } else if (stale > 0) {
+        printf("node %" PRIu64 " has files that are %s (%" PRIu64 "): run quorate key rotate\n", n->id,
+               !answer_flag(disk, "encrypts")                      ? "still encrypted"
+               : strcmp(answer_text(disk, "state"), "partly") == 0 ? "not encrypted"
+                                                                   : "encrypted with an old data key",
+               stale);
+    }
+    if (answer_text(disk, "error")[0] != '\0') {
+        printf("node %" PRIu64 " could not rotate its data key: %s\n", n->id, answer_text(disk, "error"));
+    }
+}
+
 /* While the secret is changed: how far each node is. */
 static void print_secrets(const struct cluster_view *view)
 {
@@ -137,6 +162,7 @@ static void add_row(struct table *t, const struct node_view *n)
     add_or_dash(t, answer_text(n->own, "version"));
     add_or_dash(t, answer_text(n->own, "sqlite"));
     add_or_dash(t, n->encryption);
+    add_or_dash(t, cluster_view_disk(n->own));
 }
 
 /* What is wrong with a node, or on its way. */
@@ -178,6 +204,7 @@ static void print_notes(const struct node_view *n)
     if (n->refusal[0] != '\0') {
         printf("node %" PRIu64 ": %s\n", n->id, n->refusal);
     }
+    print_key_changes(n);
     print_snapshot_transfer(n);
 }
 
@@ -187,7 +214,8 @@ static int print_table(const struct cluster_view *view, struct error *e)
     struct table t;
 
     table_begin(
-        &t, ">id|role|>term|>commit|>applied|digest|ready|reachable|http|peers|version|sqlite|encryption");
+        &t,
+        ">id|role|>term|>commit|>applied|digest|ready|reachable|http|peers|version|sqlite|encryption|disk");
     for (unsigned i = 0; i < view->count; i++) {
         add_row(&t, &view->nodes[i]);
     }
@@ -233,7 +261,7 @@ static void print_json(const struct cluster_view *view)
         json_array_append_new(
             nodes,
             json_pack(
-                "{s:I,s:s,s:s,s:b,s:b,s:b,s:b,s:b,s:b,s:I,s:I,s:I,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:O*}",
+                "{s:I,s:s,s:s,s:b,s:b,s:b,s:b,s:b,s:b,s:I,s:I,s:I,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:O*}",
                 "id", (json_int_t)n->id, "role", n->answered ? answer_text(own, "state") : "unreachable",
                 "membership", n->role, "removed", n->removed, "reachable", n->answered, "ready",
                 answer_flag(own, "ready"), "fenced", answer_flag(own, "fenced"), "disputed",
@@ -242,8 +270,9 @@ static void print_json(const struct cluster_view *view)
                 (json_int_t)answer_number(own, "commit"), "applied",
                 (json_int_t)answer_number(own, "applied"), "digest", answer_text(own, "digest"), "http",
                 n->url, "peers", n->address, "version", answer_text(own, "version"), "sqlite",
-                answer_text(own, "sqlite"), "encryption", n->encryption, "accounts",
-                answer_text(own, "accounts"), "refusal", n->refusal, "start", json_object_get(own, "start")));
+                answer_text(own, "sqlite"), "encryption", n->encryption, "disk", cluster_view_disk(own),
+                "accounts", answer_text(own, "accounts"), "refusal", n->refusal, "start",
+                json_object_get(own, "start")));
     }
     answer_print(json_pack("{s:I,s:I,s:o,s:O*}", "leader", (json_int_t)view->leader, "term",
                            (json_int_t)view->term, "nodes", nodes, "transaction", transaction));

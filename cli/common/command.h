@@ -65,9 +65,9 @@ const struct command *command_at(unsigned i);
 extern const struct command sql_commands[], kv_commands[], kv_list_commands[], blob_commands[],
     call_commands[], follow_commands[], procedure_commands[], rule_commands[], audit_commands[],
     account_commands[], status_commands[], events_commands[], doctor_commands[], verify_commands[],
-    vacuum_commands[], member_commands[], backup_create_commands[], backup_commands[], backup_log_commands[],
-    restore_commands[], key_commands[], recover_commands[], copy_commands[], import_commands[],
-    bench_commands[], setup_commands[], local_commands[], log_commands[];
+    vacuum_commands[], key_rotate_commands[], member_commands[], backup_create_commands[], backup_commands[],
+    backup_log_commands[], restore_commands[], key_commands[], recover_commands[], copy_commands[],
+    import_commands[], bench_commands[], setup_commands[], local_commands[], log_commands[];
 
 enum { COMMAND_DEFAULT_PORT = 4001 };
 

@@ -318,3 +318,15 @@ int roster_fetch(struct client *c, bool removed_too, uint64_t timeout_ms, json_t
     return fetch_newest(c, removed_too ? "/v1/cluster/members?all" : "/v1/cluster/members", part, ret_roster,
                         e);
 }
+
+const char *cluster_view_disk(const json_t *own)
+{
+    const json_t *disk = json_object_get(own, "disk_encryption");
+    const char *key = json_string_value(json_array_get(json_object_get(disk, "master_keys"), 0));
+
+    if (disk == NULL) {
+        return own != NULL ? "plain" : ""; /* releases that do not say it cannot encrypt */
+    }
+    return strcmp(answer_text(disk, "state"), "encrypted") == 0 && key != NULL ? key
+                                                                               : answer_text(disk, "state");
+}

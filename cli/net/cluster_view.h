@@ -46,6 +46,9 @@ int cluster_view_ask(struct client *c, const char *url, uint64_t probe_ms, struc
 void cluster_view_close(struct cluster_view *view);
 /* Why a node did not answer, without the advice for the case that none does. */
 void cluster_view_reason(const struct error *e, char *ret_why, size_t max);
+/* What OWN, of struct node_view, says of the node's files: "plain", "partly", or the id of the master key if
+ * all are encrypted; "" if OWN is NULL. Borrowed from it. */
+const char *cluster_view_disk(const json_t *own);
 /* The node that leads, as far as VIEW knows; NULL if it does not. Borrowed. */
 const struct node_view *cluster_view_leader(const struct cluster_view *view);
 /* Its URL, or "". */

@@ -430,8 +430,8 @@ static void collect(void *ctx, const char *name)
 /* Stays where it is: `lock` is held, the others are as good for the new state, and `meta` goes last. */
 static bool stays(const char *name)
 {
-    static const char *const names[] = {"lock",       "ballast",     "events",    "meta",
-                                        RECOVERY_NEW, RECOVERY_DONE, RECOVERY_OLD};
+    static const char *const names[] = {"lock",   "ballast",    "events",      "meta",      "keys",
+                                        "keys.2", RECOVERY_NEW, RECOVERY_DONE, RECOVERY_OLD};
 
     for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (strcmp(name, names[i]) == 0) {

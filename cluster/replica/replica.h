@@ -246,6 +246,9 @@ int replica_lend_file(struct replica *r, struct file_loan *loan, struct error *e
 void replica_return_file(struct replica *r, struct file_loan *loan);
 /* Keeps a snapshot for as long again. False: it is gone. */
 bool replica_touch_snapshot(struct replica *r, uint64_t index, uint64_t term);
+/* Writes the database file of this node anew, once for each RUN (not 0). Call it again until it is done.
+ * Errors: Q_BUSY it is under way, or another vacuum is; why it has failed. */
+int replica_rewrite(struct replica *r, uint64_t run, struct error *e);
 /* As log_wipe() of raft_glue/log/log.h. */
 enum log_wipe replica_wipe_log(struct replica *r, uint64_t index);
 /* Lets go of all snapshots. False: their files are still being deleted; call it again. */

@@ -30,6 +30,7 @@ struct api_config {
     struct replica *replica; /* kept, as are the next two */
     struct metrics *metrics; /* what /metrics shows */
     struct env *env;
+    const char *vfs;             /* of SQLite's files in the node's directory; NULL: the default one */
     uint64_t request_timeout_ms; /* of requests without `timeout`; 0: API_REQUEST_TIMEOUT_MS */
     uint64_t command_max;        /* bytes of one request's body; 0: API_COMMAND_MAX */
     uint64_t body_max;           /* bytes of one body that waits in memory; 0: API_BODY_MAX */
@@ -42,6 +43,8 @@ struct api_config {
     void (*put_events)(void *ctx, struct json *j, uint64_t after);
     /* Adds the member "curves" to a report that has events. NULL: there are none. */
     void (*put_curves)(void *ctx, struct json *j);
+    /* Begins the rotation of the node's data key. NULL: it has none. */
+    int (*rotate_key)(void *ctx, struct error *e);
     void *ctx; /* the owner's; see api_owner() */
     /* Web pages that may use the node: origin.h. Kept; NULL: none but its own. */
     const char *allow_origin;

@@ -309,14 +309,15 @@ static int read_spool(void *ctx, uint64_t offset, void *p, size_t n, size_t *ret
 static int open_script(void *x, struct error *e)
 {
     struct load *r = x;
+    const char *vfs = r->x.api->config.vfs;
     bool is_dump = false;
     int rv = buf_check(&r->taken, "the names of the tables", e);
 
-    rv = rv == 0 ? script_file_make(&r->reader, r->made, &r->taken, &r->stopped, &is_dump, e) : rv;
+    rv = rv == 0 ? script_file_make(&r->reader, r->made, vfs, &r->taken, &r->stopped, &is_dump, e) : rv;
     script_reader_reset(&r->reader);
     if (rv == 0 && is_dump) {
         r->kind = KIND_DUMP;
-        rv = load_source_open(r->made, NULL, &r->stopped, &r->source, e);
+        rv = load_source_open(r->made, vfs, &r->stopped, &r->source, e);
     }
     env_unlink(r->x.api->config.env, r->made, NULL);
     return rv;
@@ -325,7 +326,7 @@ static int open_script(void *x, struct error *e)
 static int open_file(void *x, struct error *e)
 {
     struct load *r = x;
-    return load_source_open(r->spool->path, NULL, &r->stopped, &r->source, e);
+    return load_source_open(r->spool->path, r->x.api->config.vfs, &r->stopped, &r->source, e);
 }
 
 static int read_source(void *x, struct error *e)

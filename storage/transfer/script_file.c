@@ -152,12 +152,12 @@ static int run_all(struct making *m, struct script_reader *script, struct error 
     return rc == 0 && m->is_dump ? statement_once(m->db, "COMMIT", e) : rc;
 }
 
-int script_file_make(struct script_reader *script, const char *path, const struct buf *taken,
+int script_file_make(struct script_reader *script, const char *path, const char *vfs, const struct buf *taken,
                      atomic_bool *gives_up, bool *ret_is_dump, struct error *e)
 {
     struct making m = {.taken = taken, .is_dump = true};
     struct vfs_layer *temps = NULL;
-    int rc = temp_vfs_new(NULL, path, &temps, e);
+    int rc = temp_vfs_new(vfs, path, &temps, e);
 
     rc = rc == 0 ? connection_open_file(path, temps->name, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
                                         "a file for the script", &m.db, e)

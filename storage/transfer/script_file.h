@@ -10,11 +10,11 @@
 
 #include "storage/transfer/script.h"
 
-/* Makes the file PATH, which the caller removes, whatever is returned. TAKEN: the names in the cluster's
- * schema, each with a NUL behind it. RET_IS_DUMP false: the file is of no use. Gives up (Q_TIMEOUT) when
- * *GIVES_UP becomes true. Errors: Q_SQL names the line of a statement that would fail in the cluster, too;
- * those of SCRIPT; Q_NO_SPACE, Q_IO, Q_NOMEM. */
-int script_file_make(struct script_reader *script, const char *path, const struct buf *taken,
+/* Makes the file PATH on VFS (NULL: the default one), which the caller removes, whatever is returned. TAKEN:
+ * the names in the cluster's schema, each with a NUL behind it. RET_IS_DUMP false: the file is of no use.
+ * Gives up (Q_TIMEOUT) when *GIVES_UP becomes true. Errors: Q_SQL names the line of a statement that would
+ * fail in the cluster, too; those of SCRIPT; Q_NO_SPACE, Q_IO, Q_NOMEM. */
+int script_file_make(struct script_reader *script, const char *path, const char *vfs, const struct buf *taken,
                      atomic_bool *gives_up, bool *ret_is_dump, struct error *e);
 
 #endif

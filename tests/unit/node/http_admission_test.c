@@ -36,8 +36,9 @@ static const struct {
     {"backup", "GET /db/backup, POST /v1/snapshots, GET /v1/snapshots, "
                "GET /v1/snapshots/{index}-{term}/manifest, GET /v1/chunks/{hash}, POST /v1/chunks/{hash}"},
     {"load", "POST /db/load, POST /boot"},
-    {"snapshot", "POST /snapshot, POST /reap, POST /v1/wipe, POST /v1/verify, POST /v1/vacuum, GET "
-                 "/v1/vacuum, DELETE /v1/snapshots"},
+    {"snapshot",
+     "POST /snapshot, POST /reap, POST /v1/wipe, POST /v1/key/rotate, POST /v1/verify, POST /v1/vacuum, GET "
+     "/v1/vacuum, DELETE /v1/snapshots"},
     {"join", "POST /v1/cluster/members"},
     {"remove", "DELETE /v1/cluster/members/{id}, DELETE /remove"},
     {"join remove", "POST /v1/cluster/members/{id}/promote, POST /v1/cluster/members/{id}/demote, "

@@ -1,0 +1,152 @@
+/* key rotate: one node after the other gets a new data key, and writes its files anew. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/common/clock.h"
+#include "cli/common/command.h"
+#include "cli/common/progress.h"
+#include "cli/common/table.h"
+#include "cli/net/answer.h"
+#include "cli/net/cluster_view.h"
+
+enum { LOOK_MS = 200 };
+
+static const struct args_option options[] = {
+    {"node", ARGS_NUMBER, "ID", NULL, 1, INT64_MAX, "only this node"},
+    COMMAND_QUIET,
+};
+
+struct rotation {
+    struct client *client;
+    json_t *nodes; /* node, disk, state and reason of each that had its turn */
+    unsigned done, failed;
+};
+
+static const json_t *encryption_of(const json_t *own)
+{
+    return json_object_get(own, "disk_encryption");
+}
+
+/* Asks URL until its rotation is over. *RET_STATUS, its last /status, is the caller's also after an error. */
+static int wait_for_node(struct client *client, const char *url, json_t **ret_status, struct error *e)
+{
+    const json_t *disk;
+
+    do {
+        clock_pause(LOOK_MS);
+        json_decref(*ret_status);
+        *ret_status = NULL;
+        if (answer_probe(client, url, "GET", "/status", 0, ret_status, e) != 0) {
+            return (int)e->code;
+        }
+        disk = encryption_of(json_object_get(*ret_status, "quorate"));
+    } while (answer_flag(disk, "rotating"));
+    if (answer_text(disk, "error")[0] != '\0') {
+        return error_set(e, Q_IO, "%s", answer_text(disk, "error"));
+    }
+    return answer_number(disk, "stale_files") == 0
+               ? 0
+               : error_set(e, Q_CLOSED, "the node was restarted meanwhile: repeat the command");
+}
+
+static void add_result(struct rotation *r, const struct node_view *node, const json_t *own, const char *state,
+                       const char *reason)
+{
+    json_array_append_new(r->nodes, json_pack("{s:I,s:s,s:s,s:s}", "node", (json_int_t)node->id, "disk",
+                                              cluster_view_disk(own), "state", state, "reason", reason));
+}
+
+/* Q_DENIED: the account may not, and no other node is asked. */
+static int rotate_node(struct rotation *r, const struct node_view *node, struct error *e)
+{
+    json_t *status = NULL;
+
+    if (!node->answered) {
+        r->failed++;
+        add_result(r, node, NULL, "failed", "it does not answer");
+        return 0;
+    }
+    if (json_array_size(json_object_get(encryption_of(node->own), "master_keys")) == 0) {
+        add_result(r, node, node->own, "skipped", "it has no key");
+        return 0;
+    }
+    progress_note("node %" PRIu64 " rewrites its files", node->id);
+    int rv = answer_probe(r->client, node->url, "POST", "/v1/key/rotate", 0, &status, e);
+    rv = rv == 0 ? wait_for_node(r->client, node->url, &status, e) : rv;
+    add_result(r, node, json_object_get(status, "quorate"), rv == 0 ? "done" : "failed",
+               rv == 0 ? "" : e->text);
+    *(rv == 0 ? &r->done : &r->failed) += 1;
+    json_decref(status);
+    return rv == Q_DENIED ? rv : 0;
+}
+
+/* The leader is last. */
+static int rotate_nodes(struct rotation *r, const struct cluster_view *view, uint64_t only, struct error *e)
+{
+    int rv = 0;
+
+    for (unsigned i = 0; rv == 0 && i < 2 * view->count; i++) {
+        const struct node_view *node = &view->nodes[i % view->count];
+        bool has_turn = (node->id == view->leader) == (i >= view->count);
+
+        if (has_turn && (only != 0 ? node->id == only : !node->removed)) {
+            rv = rotate_node(r, node, e);
+        }
+    }
+    if (rv == 0 && json_array_size(r->nodes) == 0) {
+        return error_set(e, Q_NOT_FOUND, "there is no node %" PRIu64, only);
+    }
+    if (rv == 0 && r->done + r->failed == 0) {
+        return error_set(e, Q_CONFLICT, "the files of %s are plain: restart with the option key-file first",
+                         only != 0 ? "this node" : "all nodes");
+    }
+    return rv;
+}
+
+static int print_results(const json_t *nodes, struct error *e)
+{
+    struct table t;
+    json_t *node;
+    size_t i;
+
+    table_begin(&t, ">node|disk|result");
+    json_array_foreach(nodes, i, node)
+    {
+        table_addf(&t, "%" PRIu64, answer_number(node, "node"));
+        table_add(&t, answer_text(node, "disk")[0] != '\0' ? answer_text(node, "disk") : "-");
+        if (strcmp(answer_text(node, "state"), "done") == 0) {
+            table_add(&t, "ok");
+        } else {
+            table_addf(&t, "%s: %s", answer_text(node, "state"), answer_text(node, "reason"));
+        }
+    }
+    return table_end(&t, e);
+}
+
+static int key_rotate_run(const struct args *a, struct client *client, struct error *e)
+{
+    struct rotation r = {.client = client, .nodes = json_array()};
+    struct cluster_view view;
+    int rv = cluster_view_fetch(client, (uint64_t)args_number(a, "timeout"), &view, e);
+
+    rv = rv == 0 ? rotate_nodes(&r, &view, (uint64_t)args_number(a, "node"), e) : rv;
+    if (rv == 0) {
+        rv = args_flag(a, "json") ? answer_print(json_pack("{s:O}", "nodes", r.nodes))
+                                  : print_results(r.nodes, e);
+    }
+    json_decref(r.nodes);
+    cluster_view_close(&view);
+    return rv == 0 && r.failed > 0 ? OUTCOME_SILENT : rv;
+}
+
+const struct command key_rotate_commands[] = {
+    {"key rotate", "", "encrypt the files of each node with a new data key, one node after the other",
+     "Also completes the encryption of a node that has got its first key, and the way back of a node\n"
+     "with encrypt = false. Reads and writes go on. The disk needs room for a second database file.\n"
+     "\n"
+     "If this command is interrupted, the node at work goes on; run it again for the others. Nodes\n"
+     "without a key are skipped. Exits with 1 if a node failed or does not answer.\n",
+     COMMAND_OPTIONS(options), .ask = key_rotate_run},
+    {.name = NULL},
+};

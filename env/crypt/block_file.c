@@ -1,0 +1,396 @@
+#include "env/crypt/block_file.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "env/crypt/block_layout.h"
+
+enum {
+    SPAN_BYTES = 31 * 4120, /* of one raw call: SQLite's own VFS writes less than 128 KiB at once */
+    PLAIN_WAL_KEPT = 4,     /* bytes of SQLite's magic number */
+};
+
+static size_t least(uint64_t a, uint64_t b)
+{
+    return (size_t)(a < b ? a : b);
+}
+
+/* ---- the header ---- */
+
+static int take_key(struct block_file *f, struct file_key *key, uint64_t header_bytes, struct error *e)
+{
+    int rv = xts_new(key, &f->xts, e);
+
+    explicit_bzero(key, sizeof *key);
+    f->header_bytes = header_bytes;
+    return rv;
+}
+
+int block_file_make_temporary(struct block_file *f, struct error *e)
+{
+    struct file_key key;
+
+    env_random(f->env, &key, sizeof key);
+    f->shape = FILE_LOOSE;
+    return take_key(f, &key, 0, e);
+}
+
+void block_file_close(struct block_file *f)
+{
+    xts_free(f->xts);
+    free(f->buffer);
+    f->xts = NULL;
+    f->buffer = NULL;
+    f->buffer_bytes = 0;
+    f->plain = false;
+}
+
+static bool is_known(const struct block_file *f)
+{
+    return f->plain || f->xts != NULL;
+}
+
+/* *RET_STORED is the raw size, if the file is not known afterwards. The size is read first: another object
+ * may be writing the header. */
+static int read_header(struct block_file *f, uint64_t *ret_stored, struct error *e)
+{
+    uint8_t bytes[BLOCK_HEADER_BYTES] = {0};
+    struct block_header_reading found;
+    size_t n = 0;
+    int rv = f->ops->size(f->raw, ret_stored, e);
+
+    if (rv != 0 || *ret_stored == 0) {
+        return rv;
+    }
+    rv = f->ops->read(f->raw, 0, bytes, least(*ret_stored, sizeof bytes), &n, e);
+    rv = rv == 0 ? block_header_read(f->ring, bytes, n, &found, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    f->plain = found.identity.kind == FILE_PLAIN && keyring_state(f->ring) != KEYRING_ENCRYPTED;
+    if (found.identity.kind != FILE_ENCRYPTED || found.identity.header.shape == FILE_SEALED) {
+        explicit_bzero(&found, sizeof found);
+        return 0;
+    }
+    if (found.repaired && f->writable) {
+        f->ops->write(f->raw, 0, bytes, sizeof bytes, NULL); /* after a failure one copy is still intact */
+    }
+    f->shape = found.identity.header.shape;
+    return take_key(f, &found.key, BLOCK_HEADER_BYTES, e);
+}
+
+static int identify(struct block_file *f, uint64_t *ret_stored, struct error *e)
+{
+    return is_known(f) ? 0 : read_header(f, ret_stored, e);
+}
+
+static int write_header(struct block_file *f, struct error *e)
+{
+    uint8_t bytes[BLOCK_HEADER_BYTES];
+    struct file_key key;
+    int rv = block_header_make(f->env, f->ring, f->shape, bytes, &key, e);
+
+    rv = rv == 0 ? f->ops->write(f->raw, 0, bytes, sizeof bytes, e) : rv;
+    rv = rv == 0 && f->shape != FILE_LOOSE ? f->ops->sync(f->raw, e) : rv;
+    rv = rv == 0 ? take_key(f, &key, BLOCK_HEADER_BYTES, e) : rv;
+    explicit_bzero(&key, sizeof key);
+    return rv;
+}
+
+/* Afterwards the file is known. */
+static int prepare_write(struct block_file *f, struct error *e)
+{
+    uint64_t stored = 0;
+    int rv = identify(f, &stored, e);
+
+    if (rv != 0 || is_known(f)) {
+        return rv;
+    }
+    f->plain = stored == 0 && keyring_state(f->ring) == KEYRING_DECRYPTING;
+    return f->plain ? 0 : write_header(f, e);
+}
+
+/* ---- sizes ---- */
+
+static uint64_t plain_size(const struct block_file *f, uint64_t stored)
+{
+    uint64_t header = f->xts != NULL ? f->header_bytes : BLOCK_HEADER_BYTES;
+
+    if (f->plain) {
+        return stored;
+    }
+    return stored > header ? block_layout_plain_size(f->shape, stored - header) : 0;
+}
+
+int block_file_size(struct block_file *f, uint64_t *ret_size, struct error *e)
+{
+    uint64_t stored = 0;
+    int rv = identify(f, &stored, e);
+
+    rv = rv == 0 && is_known(f) ? f->ops->size(f->raw, &stored, e) : rv;
+    if (rv == 0) {
+        *ret_size = plain_size(f, stored);
+    }
+    return rv;
+}
+
+/* An encrypted file keeps its header, and a plain WAL its first bytes: other objects have the file open, and
+ * rely on what they have found. Other plain files have one user when they become empty. */
+int block_file_truncation(struct block_file *f, uint64_t size, uint64_t *ret_stored, struct error *e)
+{
+    uint64_t stored = 0;
+    int rv = size > 0 ? prepare_write(f, e) : identify(f, &stored, e);
+
+    if (rv != 0) {
+        return rv;
+    }
+    if (f->xts != NULL) {
+        *ret_stored = f->header_bytes + block_layout_stored_size(f->shape, size);
+    } else if (f->plain && f->shape == FILE_WAL && size < PLAIN_WAL_KEPT) {
+        *ret_stored = PLAIN_WAL_KEPT;
+    } else {
+        *ret_stored = size;
+        f->plain = size > 0;
+    }
+    return 0;
+}
+
+/* ---- spans: what one raw call reads or writes ---- */
+
+struct span {
+    uint64_t offset, end; /* plain */
+    uint64_t from, to;    /* stored, behind the header */
+};
+
+/* The plain bytes of a span that lie in one unit. */
+struct part {
+    uint64_t tweak;
+    size_t skip, n;     /* plain bytes of the unit before them, and their number */
+    size_t first, last; /* the same range, widened to multiples of XTS_BYTES */
+    uint8_t *stored;    /* of FIRST, in the buffer */
+};
+
+/* The first span of N bytes at OFFSET, with room for it in the buffer. */
+static int begin_span(struct block_file *f, uint64_t offset, size_t n, struct span *s, struct error *e)
+{
+    struct block_unit unit = block_layout_unit(f->shape, offset);
+
+    s->offset = offset;
+    s->end = n <= SPAN_BYTES ? offset + n : block_layout_unit(f->shape, offset + SPAN_BYTES).plain_at;
+    s->from = unit.stored_at + xts_floor(offset - unit.plain_at);
+    s->to = block_layout_stored_size(f->shape, s->end);
+    size_t bytes = (size_t)(s->to - s->from);
+    if (bytes > f->buffer_bytes) {
+        free(f->buffer);
+        f->buffer = malloc(bytes);
+        f->buffer_bytes = f->buffer != NULL ? bytes : 0;
+    }
+    return f->buffer != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for %zu encrypted bytes", bytes);
+}
+
+static struct part part_at(const struct block_file *f, const struct span *s, uint64_t offset)
+{
+    struct block_unit unit = block_layout_unit(f->shape, offset);
+    struct part part = {.tweak = unit.tweak, .skip = (size_t)(offset - unit.plain_at)};
+
+    part.n = least(unit.plain_bytes - part.skip, s->end - offset);
+    part.first = (size_t)xts_floor(part.skip);
+    part.last = (size_t)xts_ceiling(part.skip + part.n);
+    part.stored = f->buffer + (unit.stored_at + part.first - s->from);
+    return part;
+}
+
+/* ---- reading ---- */
+
+static int decrypt_part(struct block_file *f, const struct part *part, uint8_t *p, struct error *e)
+{
+    uint8_t stored[ENV_BLOCK], plain[ENV_BLOCK];
+
+    if (part->n == part->last) {
+        return xts_decrypt(f->xts, part->tweak, part->stored, part->n, p, e);
+    }
+    memset(stored, 0, part->first);
+    memcpy(stored + part->first, part->stored, part->last - part->first);
+    int rv = xts_decrypt(f->xts, part->tweak, stored, part->last, plain, e);
+    if (rv == 0) {
+        memcpy(p, plain + part->skip, part->n);
+    }
+    return rv;
+}
+
+/* At the end of the file S becomes shorter. */
+static int read_span(struct block_file *f, struct span *s, uint8_t *p, struct error *e)
+{
+    size_t got = 0;
+    int rv = f->ops->read(f->raw, f->header_bytes + s->from, f->buffer, (size_t)(s->to - s->from), &got, e);
+    uint64_t size = block_layout_plain_size(f->shape, s->from + got);
+
+    if (size < s->end) {
+        s->end = size > s->offset ? size : s->offset;
+    }
+    for (uint64_t at = s->offset; rv == 0 && at < s->end;) {
+        struct part part = part_at(f, s, at);
+
+        rv = decrypt_part(f, &part, p + (at - s->offset), e);
+        at += part.n;
+    }
+    return rv;
+}
+
+static int read_encrypted(struct block_file *f, uint64_t offset, uint8_t *p, size_t n, size_t *ret_n,
+                          struct error *e)
+{
+    size_t done = 0;
+
+    for (bool more = n > 0; more;) {
+        struct span s;
+        int rv = begin_span(f, offset + done, n - done, &s, e);
+        uint64_t wanted = s.end;
+
+        if (rv != 0 || (rv = read_span(f, &s, p + done, e)) != 0) {
+            return rv;
+        }
+        done = (size_t)(s.end - offset);
+        more = s.end == wanted && done < n;
+    }
+    *ret_n = done;
+    return 0;
+}
+
+int block_file_read(struct block_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e)
+{
+    uint64_t stored = 0;
+    int rv = identify(f, &stored, e);
+
+    if (rv != 0) {
+        return rv;
+    }
+    if (is_known(f)) {
+        return f->plain ? f->ops->read(f->raw, offset, p, n, ret_n, e)
+                        : read_encrypted(f, offset, p, n, ret_n, e);
+    }
+    uint64_t size = plain_size(f, stored);
+    *ret_n = offset < size ? least(n, size - offset) : 0;
+    memset(p, UNREADABLE_BYTE, *ret_n);
+    return 0;
+}
+
+/* ---- writing ---- */
+
+/* The old bytes that share XTS_BYTES with the first and the last byte of a write. */
+struct edges {
+    uint8_t before[XTS_BYTES], after[XTS_BYTES];
+    uint64_t end; /* of the write */
+};
+
+static int read_edges(struct block_file *f, uint64_t offset, uint64_t end, struct edges *edges,
+                      struct error *e)
+{
+    struct block_unit last = block_layout_unit(f->shape, end - 1);
+    size_t before = (size_t)(offset - block_layout_unit(f->shape, offset).plain_at) % XTS_BYTES;
+    size_t used = (size_t)(end - last.plain_at), n;
+    size_t after = least(xts_ceiling(used), last.plain_bytes) - used;
+
+    *edges = (struct edges){.end = end};
+    int rv = read_encrypted(f, offset - before, edges->before, before, &n, e);
+    return rv == 0 ? read_encrypted(f, end, edges->after, after, &n, e) : rv;
+}
+
+/* AFTER is NULL unless the write ends with PART. */
+static int encrypt_part(struct block_file *f, const struct part *part, const uint8_t *p,
+                        const uint8_t *before, const uint8_t *after, struct error *e)
+{
+    uint8_t stored[ENV_BLOCK], plain[ENV_BLOCK];
+    size_t end = part->skip + part->n;
+
+    if (part->n == part->last) {
+        return xts_encrypt(f->xts, part->tweak, p, part->n, part->stored, e);
+    }
+    memset(plain, 0, part->last);
+    memcpy(plain + part->first, before, part->skip - part->first);
+    memcpy(plain + part->skip, p, part->n);
+    if (after != NULL) {
+        memcpy(plain + end, after, part->last - end);
+    }
+    int rv = xts_encrypt(f->xts, part->tweak, plain, part->last, stored, e);
+    if (rv == 0) {
+        memcpy(part->stored, stored + part->first, part->last - part->first);
+    }
+    return rv;
+}
+
+/* The zeros that end a FILE_LOOSE are written only where the file grows. */
+static int end_loose_span(struct block_file *f, struct span *s, struct error *e)
+{
+    uint64_t encrypted = xts_ceiling(s->end), stored = 0;
+    int rv = f->ops->size(f->raw, &stored, e);
+
+    if (stored < f->header_bytes + s->to) {
+        memset(f->buffer + (encrypted - s->from), 0, (size_t)(s->to - encrypted));
+    } else {
+        s->to = encrypted;
+    }
+    return rv;
+}
+
+static int write_span(struct block_file *f, struct span *s, const uint8_t *p, const struct edges *edges,
+                      struct error *e)
+{
+    int rv = f->shape == FILE_LOOSE ? end_loose_span(f, s, e) : 0;
+
+    for (uint64_t at = s->offset; rv == 0 && at < s->end;) {
+        struct part part = part_at(f, s, at);
+        const uint8_t *after = at + part.n == edges->end ? edges->after : NULL;
+
+        rv = encrypt_part(f, &part, p + (at - s->offset), edges->before, after, e);
+        at += part.n;
+    }
+    return rv == 0 ? f->ops->write(f->raw, f->header_bytes + s->from, f->buffer, (size_t)(s->to - s->from), e)
+                   : rv;
+}
+
+int block_file_write(struct block_file *f, uint64_t offset, const void *p, size_t n, struct error *e)
+{
+    struct edges edges;
+    int rv = n > 0 ? prepare_write(f, e) : 0;
+
+    if (rv != 0 || n == 0) {
+        return rv;
+    }
+    if (f->plain) {
+        return f->ops->write(f->raw, offset, p, n, e);
+    }
+    rv = read_edges(f, offset, offset + n, &edges, e);
+    for (size_t done = 0; rv == 0 && done < n;) {
+        struct span s;
+
+        rv = begin_span(f, offset + done, n - done, &s, e);
+        rv = rv == 0 ? write_span(f, &s, (const uint8_t *)p + done, &edges, e) : rv;
+        done = (size_t)(s.end - offset);
+    }
+    return rv;
+}
+
+int block_file_encrypt(struct block_file *f, uint64_t offset, const void *p, size_t n, void **ret_bytes,
+                       uint64_t *ret_offset, struct error *e)
+{
+    void *bytes = NULL;
+    int rv = prepare_write(f, e);
+
+    assert(offset % ENV_BLOCK == 0 && n % ENV_BLOCK == 0);
+    if (rv == 0 && !f->plain && posix_memalign(&bytes, ENV_BLOCK, n) != 0) {
+        return error_set(e, Q_NOMEM, "out of memory for %zu encrypted bytes", n);
+    }
+    for (size_t at = 0; rv == 0 && bytes != NULL && at < n; at += ENV_BLOCK) {
+        rv = xts_encrypt(f->xts, block_layout_unit(FILE_BLOCKS, offset + at).tweak, (const uint8_t *)p + at,
+                         ENV_BLOCK, (uint8_t *)bytes + at, e);
+    }
+    if (rv != 0) {
+        free(bytes);
+        return rv;
+    }
+    *ret_bytes = bytes;
+    *ret_offset = f->plain ? offset : f->header_bytes + offset;
+    return 0;
+}

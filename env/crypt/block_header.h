@@ -1,0 +1,44 @@
+/* block_header: the first two blocks of an encrypted file that changes in place.
+ *
+ *        0  file_header.h, then zeros
+ *     4096  the same again: one damaged block does not lose the file
+ *     8188  u32 CRC32C of all before it. Only releases without encryption check it: they take the header of
+ *           `meta` for an intact slot of a newer format, and refuse the directory
+ *
+ * Threads: any thread. */
+#ifndef QUORATE_ENV_CRYPT_BLOCK_HEADER_H
+#define QUORATE_ENV_CRYPT_BLOCK_HEADER_H
+
+#include "env/crypt/keyring.h"
+
+enum { BLOCK_HEADER_BYTES = 2 * ENV_BLOCK };
+
+/* What the beginning of a file says. */
+enum file_kind {
+    FILE_EMPTY,
+    FILE_PLAIN, /* it has no header */
+    FILE_ENCRYPTED,
+    FILE_DAMAGED, /* no copy of its header is intact */
+    FILE_FOREIGN, /* both copies are the same, and the keyring has no key that fits */
+};
+
+struct file_identity {
+    enum file_kind kind;
+    struct file_header header; /* of FILE_ENCRYPTED */
+};
+
+/* A new header, with the newest key of RING. The caller wipes RET_KEY. Errors: Q_NOMEM. */
+int block_header_make(struct env *env, struct keyring *ring, enum file_shape shape,
+                      uint8_t ret_header[BLOCK_HEADER_BYTES], struct file_key *ret_key, struct error *e);
+
+struct block_header_reading {
+    struct file_identity identity;
+    struct file_key key; /* of FILE_ENCRYPTED; the caller wipes it */
+    bool repaired;       /* one copy was damaged, and BYTES now holds the header as it was written */
+};
+/* BYTES holds the first N bytes of a file, and zeros. Of a sealed file N is at most FILE_HEADER_BYTES. RING
+ * may be NULL. Errors: Q_NOMEM. */
+int block_header_read(struct keyring *ring, uint8_t bytes[BLOCK_HEADER_BYTES], size_t n,
+                      struct block_header_reading *ret_reading, struct error *e);
+
+#endif

@@ -1,0 +1,38 @@
+/* block_layout: where the bytes of a file that changes in place are stored, and which XTS unit they belong
+ * to. Stored offsets count from the end of the header (block_header.h).
+ *
+ *     FILE_BLOCKS  block i of 4096 bytes is at 4096 i, with tweak i. The size is a multiple of 16
+ *     FILE_LOOSE   the same, with any size: the last unit is padded to 16 bytes, and zeros follow until the
+ *                  file has 16 bytes more than its content
+ *     FILE_WAL     SQLite's header of 32 bytes, with tweak 0. Then for frame k its header of 24 bytes, padded
+ *                  to 32, with tweak 2k + 1, and its page, with tweak 2k + 2. No two writes of SQLite share
+ *                  16 bytes, so readers need no lock */
+#ifndef QUORATE_ENV_CRYPT_BLOCK_LAYOUT_H
+#define QUORATE_ENV_CRYPT_BLOCK_LAYOUT_H
+
+#include "env/crypt/xts.h"
+
+struct block_unit {
+    uint64_t tweak;
+    uint64_t plain_at, stored_at;
+    size_t plain_bytes; /* at most ENV_BLOCK */
+};
+
+/* The unit that holds the plain byte at OFFSET. */
+struct block_unit block_layout_unit(enum file_shape shape, uint64_t offset);
+/* The stored size of a file with PLAIN bytes. */
+uint64_t block_layout_stored_size(enum file_shape shape, uint64_t plain);
+/* How many plain bytes can be read from STORED bytes. */
+uint64_t block_layout_plain_size(enum file_shape shape, uint64_t stored);
+
+static inline uint64_t xts_floor(uint64_t n)
+{
+    return n / XTS_BYTES * XTS_BYTES;
+}
+
+static inline uint64_t xts_ceiling(uint64_t n)
+{
+    return xts_floor(n + XTS_BYTES - 1);
+}
+
+#endif

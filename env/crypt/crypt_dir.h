@@ -1,0 +1,47 @@
+/* crypt_dir: opens the directory of a node with its master key, and gives the env and the SQLite VFS with
+ * which its files are used. For a plain directory these are the ones below: no layer is there.
+ *
+ * The key is checked under the directory's lock, before any file changes. The layer keeps that lock for the
+ * first env_lock() of DIR/lock.
+ *
+ * Threads: one at a time for each object; calls block. */
+#ifndef QUORATE_ENV_CRYPT_CRYPT_DIR_H
+#define QUORATE_ENV_CRYPT_CRYPT_DIR_H
+
+#include "env/crypt/keyring.h"
+
+enum crypt_dir_use {
+    CRYPT_DIR_AS_IT_IS, /* for a command on a stopped node. A plain directory ignores the key */
+    /* For a node. With a key, DIR and its keyring are made if need be, and exactly MASTERS open it. */
+    CRYPT_DIR_ENCRYPT,
+    CRYPT_DIR_DECRYPT, /* for a node whose new files are to be plain */
+    /* For a restore, which has made and locked DIR. Plain files can be read, also outside of DIR. */
+    CRYPT_DIR_NEW,
+};
+
+struct crypt_dir_config {
+    struct env *env; /* kept */
+    const char *vfs; /* NULL: the default one; kept */
+    const char *dir; /* kept */
+    struct master_keys masters;
+    enum crypt_dir_use use;
+};
+
+/* Memory of the caller, to be read. All zeros can be closed. */
+struct crypt_dir {
+    struct env *env;
+    const char *vfs;
+    const char *dir;
+    struct env *below;
+    struct keyring *ring; /* NULL: the directory is plain, and has no layer */
+    struct vfs_layer *layer;
+};
+
+/* Errors, before any change: Q_DENIED the key is missing or wrong; Q_MISMATCH the keyring is lost, damaged or
+ * another directory's, or a plain database was put there; Q_CONFLICT the directory is in use. Also
+ * Q_NO_SPACE, Q_IO, Q_NOMEM. */
+int crypt_dir_open(const struct crypt_dir_config *config, struct crypt_dir *ret_dir, struct error *e);
+/* Its files and connections are closed. */
+void crypt_dir_close(struct crypt_dir *d);
+
+#endif

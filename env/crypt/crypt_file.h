@@ -1,0 +1,36 @@
+/* crypt_file: the plain content of an open file of an env, in any shape. Bytes that cannot be decrypted or
+ * authenticated read as UNREADABLE_BYTE, so the layers above deal with them as with any other damage.
+ *
+ * Errors: those of the env; Q_NOMEM; Q_INVALID a second write to a sealed file. Threads: any thread, one at a
+ * time for each object; calls block. */
+#ifndef QUORATE_ENV_CRYPT_CRYPT_FILE_H
+#define QUORATE_ENV_CRYPT_CRYPT_FILE_H
+
+#include "env/crypt/block_file.h"
+#include "env/crypt/sealed_file.h"
+
+/* Memory of the owner, which sets the first part; the rest begins as zeros. It does not move. */
+struct crypt_file {
+    struct env *env; /* one that does not encrypt */
+    struct env_file *below;
+    struct keyring *ring;
+    enum file_shape shape; /* 0: never encrypted */
+    unsigned flags;        /* with which BELOW was opened */
+
+    /* Private, but for block_file_encrypt(). */
+    struct block_file blocks;
+    enum { CRYPT_UNKNOWN, CRYPT_PLAIN, CRYPT_BLOCKS, CRYPT_SEALED, CRYPT_UNREADABLE } kind;
+    struct sealed_file *sealed;
+};
+
+int crypt_file_init(struct crypt_file *f, struct error *e);
+void crypt_file_close(struct crypt_file *f); /* also BELOW */
+/* F, which is not sealed, goes on with BELOW, another file of the same content. Closes the old one. */
+void crypt_file_switch(struct crypt_file *f, struct env_file *below);
+
+int crypt_file_size(struct crypt_file *f, uint64_t *ret_size, struct error *e);
+int crypt_file_read(struct crypt_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e);
+int crypt_file_write(struct crypt_file *f, uint64_t offset, const void *p, size_t n, struct error *e);
+int crypt_file_sync(struct crypt_file *f, struct error *e);
+
+#endif

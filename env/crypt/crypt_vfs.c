@@ -1,0 +1,198 @@
+#include "env/crypt/crypt_vfs.h"
+
+#include <string.h>
+
+#include "base/object.h"
+#include "env/crypt/block_file.h"
+#include "env/crypt/node_files.h"
+
+struct crypt_vfs {
+    struct vfs_layer layer;
+    struct env *env;
+    struct keyring *ring;
+};
+
+struct crypt_vfs_file {
+    struct vfs_layer_file file;
+    struct block_file blocks;
+    int rc; /* of the last call of the file below */
+};
+
+static struct crypt_vfs_file *self(void *file)
+{
+    return file;
+}
+
+/* ---- the file below ---- */
+
+static int keep_code(struct crypt_vfs_file *f, int rc)
+{
+    f->rc = rc;
+    return rc == SQLITE_OK ? 0 : Q_IO;
+}
+
+/* SQLite's code for what block_file has returned. */
+static int code_for(const struct crypt_vfs_file *f, int rv)
+{
+    return rv == 0 ? SQLITE_OK : rv == Q_IO ? f->rc : SQLITE_IOERR_NOMEM;
+}
+
+static int raw_size(void *raw, uint64_t *ret_size, UNUSED struct error *e)
+{
+    sqlite3_file *b = self(raw)->file.below;
+    sqlite3_int64 size = 0;
+    int rc = b->pMethods->xFileSize(b, &size);
+
+    *ret_size = (uint64_t)size;
+    return keep_code(raw, rc);
+}
+
+/* A short read does not tell how much it has read, and the file may have grown since: read again. */
+static int raw_read(void *raw, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e)
+{
+    sqlite3_file *b = self(raw)->file.below;
+    int rc = b->pMethods->xRead(b, p, (int)n, (sqlite3_int64)offset);
+    uint64_t size;
+
+    if (rc == SQLITE_IOERR_SHORT_READ) {
+        if (raw_size(raw, &size, e) != 0) {
+            return Q_IO;
+        }
+        n = size >= offset + n ? n : size > offset ? (size_t)(size - offset) : 0;
+        rc = n > 0 ? b->pMethods->xRead(b, p, (int)n, (sqlite3_int64)offset) : SQLITE_OK;
+    }
+    *ret_n = rc == SQLITE_OK ? n : 0;
+    return keep_code(raw, rc == SQLITE_IOERR_SHORT_READ ? SQLITE_OK : rc);
+}
+
+static int raw_write(void *raw, uint64_t offset, const void *p, size_t n, UNUSED struct error *e)
+{
+    sqlite3_file *b = self(raw)->file.below;
+
+    return keep_code(raw, b->pMethods->xWrite(b, p, (int)n, (sqlite3_int64)offset));
+}
+
+static int raw_sync(void *raw, UNUSED struct error *e)
+{
+    sqlite3_file *b = self(raw)->file.below;
+
+    return keep_code(raw, b->pMethods->xSync(b, SQLITE_SYNC_NORMAL));
+}
+
+static const struct raw_file_ops raw_ops = {raw_size, raw_read, raw_write, raw_sync};
+
+/* ---- the file that SQLite sees ---- */
+
+static int crypt_vfs_close(sqlite3_file *file)
+{
+    struct crypt_vfs_file *f = self(file);
+
+    block_file_close(&f->blocks);
+    return f->file.below->pMethods->xClose(f->file.below);
+}
+
+static int crypt_vfs_read(sqlite3_file *file, void *p, int n, sqlite3_int64 offset)
+{
+    struct crypt_vfs_file *f = self(file);
+    size_t got = 0;
+    int rv = block_file_read(&f->blocks, (uint64_t)offset, p, (size_t)n, &got, NULL);
+
+    if (rv != 0 || got == (size_t)n) {
+        return code_for(f, rv);
+    }
+    memset((uint8_t *)p + got, 0, (size_t)n - got);
+    return SQLITE_IOERR_SHORT_READ;
+}
+
+static int crypt_vfs_write(sqlite3_file *file, const void *p, int n, sqlite3_int64 offset)
+{
+    struct crypt_vfs_file *f = self(file);
+
+    return code_for(f, block_file_write(&f->blocks, (uint64_t)offset, p, (size_t)n, NULL));
+}
+
+static int crypt_vfs_truncate(sqlite3_file *file, sqlite3_int64 size)
+{
+    struct crypt_vfs_file *f = self(file);
+    uint64_t stored = 0;
+    int rv = block_file_truncation(&f->blocks, (uint64_t)size, &stored, NULL);
+
+    return rv == 0 ? f->file.below->pMethods->xTruncate(f->file.below, (sqlite3_int64)stored)
+                   : code_for(f, rv);
+}
+
+static int crypt_vfs_size(sqlite3_file *file, sqlite3_int64 *ret_size)
+{
+    struct crypt_vfs_file *f = self(file);
+    uint64_t size = 0;
+    int rv = block_file_size(&f->blocks, &size, NULL);
+
+    *ret_size = (sqlite3_int64)size;
+    return code_for(f, rv);
+}
+
+/* The file below must not grow by itself: its size says how much it holds. */
+static int crypt_vfs_control(sqlite3_file *file, int op, void *p)
+{
+    sqlite3_file *b = self(file)->file.below;
+
+    return op == SQLITE_FCNTL_SIZE_HINT || op == SQLITE_FCNTL_CHUNK_SIZE
+               ? SQLITE_OK
+               : b->pMethods->xFileControl(b, op, p);
+}
+
+static const sqlite3_io_methods methods = {
+    .xClose = crypt_vfs_close,
+    .xRead = crypt_vfs_read,
+    .xWrite = crypt_vfs_write,
+    .xTruncate = crypt_vfs_truncate,
+    .xFileSize = crypt_vfs_size,
+    .xFileControl = crypt_vfs_control,
+};
+
+static enum file_shape shape_of(const char *name, int flags)
+{
+    if ((flags & SQLITE_OPEN_WAL) != 0) {
+        return FILE_WAL;
+    }
+    return name != NULL && node_files_find(name)->shape == FILE_BLOCKS ? FILE_BLOCKS : FILE_LOOSE;
+}
+
+static int crypt_vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags, int *ret_flags)
+{
+    struct crypt_vfs *v = (struct crypt_vfs *)(void *)vfs;
+    struct crypt_vfs_file *f = self(file);
+
+    f->file.base.pMethods = NULL;
+    f->blocks = (struct block_file){
+        .ops = &raw_ops,
+        .raw = f,
+        .env = v->env,
+        .ring = v->ring,
+        .shape = shape_of(name, flags),
+        .writable = (flags & SQLITE_OPEN_READWRITE) != 0,
+    };
+    if ((flags & SQLITE_OPEN_DELETEONCLOSE) != 0 && block_file_make_temporary(&f->blocks, NULL) != 0) {
+        return SQLITE_NOMEM;
+    }
+    int rc = vfs_layer_open(&v->layer, name, &f->file, flags, ret_flags);
+    if (f->file.base.pMethods == NULL) {
+        block_file_close(&f->blocks);
+    }
+    return rc;
+}
+
+int crypt_vfs_new(const char *under, struct env *env, struct keyring *ring, struct vfs_layer **ret_vfs,
+                  struct error *e)
+{
+    int rv = vfs_layer_new(sizeof(struct crypt_vfs), under, "crypt", crypt_vfs_open,
+                           sizeof(struct crypt_vfs_file), &methods, ret_vfs, e);
+
+    if (rv == 0) {
+        struct crypt_vfs *v = (struct crypt_vfs *)(void *)*ret_vfs;
+
+        v->env = env;
+        v->ring = ring;
+    }
+    return rv;
+}

@@ -1,0 +1,16 @@
+/* crypt_vfs: an SQLite VFS over any other that encrypts each file (block_file.h), so that crypt_env reads the
+ * same files. The WAL's index in shared memory stays plain: it holds page numbers and checksums.
+ *
+ * Threads: any number of connections, each used by one thread at a time. */
+#ifndef QUORATE_ENV_CRYPT_CRYPT_VFS_H
+#define QUORATE_ENV_CRYPT_CRYPT_VFS_H
+
+#include "env/crypt/keyring.h"
+#include "storage/sqlite/vfs_layer.h"
+
+/* ENV gives random numbers; it and RING are kept. vfs_layer_free() it. UNDER and errors: as
+ * vfs_layer_new(). */
+int crypt_vfs_new(const char *under, struct env *env, struct keyring *ring, struct vfs_layer **ret_vfs,
+                  struct error *e);
+
+#endif

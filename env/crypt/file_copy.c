@@ -1,0 +1,114 @@
+#include "env/crypt/file_copy.h"
+
+#include <inttypes.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "env/crypt/crypt_env.h"
+#include "env/crypt/node_files.h"
+
+enum {
+    PIECE_BYTES = 1024 * 1024,      /* each is synced: the log's writes would wait behind one large sync */
+    CATCH_UP_MAX = 4 * 1024 * 1024, /* bytes that the loop copies */
+};
+
+/* Not the name that whole_file.h uses for the same file. */
+static const char fresh_end[] = ".new.new";
+
+static int copy_range(struct file_copy *c, uint64_t from, uint64_t to, size_t piece, struct error *e)
+{
+    uint8_t *p = malloc(piece);
+    int rv = p != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory to copy %s", c->path);
+
+    for (uint64_t at = from; rv == 0 && at < to; at += piece) {
+        size_t n = 0;
+
+        if (c->gives_up != NULL && atomic_load(c->gives_up)) {
+            rv = error_set(e, Q_CLOSED, "this node is stopping");
+        }
+        rv = rv == 0 ? env_read(c->env, c->source, at, p, to - at < piece ? (size_t)(to - at) : piece, &n, e)
+                     : rv;
+        rv = rv == 0 ? env_write(c->env, c->target, at, p, n, e) : rv;
+        rv = rv == 0 ? env_sync(c->env, c->target, e) : rv;
+    }
+    free(p);
+    return rv;
+}
+
+static int check_space(const struct file_copy *c, uint64_t size, struct error *e)
+{
+    uint64_t free_bytes = 0;
+    int rv = env_space(c->env, c->path, &free_bytes, e);
+
+    return rv != 0 || size <= free_bytes / 2
+               ? rv
+               : error_set(e, Q_NO_SPACE,
+                           "a copy of %s needs %" PRIu64 " free bytes, and the disk has %" PRIu64, c->path,
+                           2 * size, free_bytes);
+}
+
+int file_copy_write(struct file_copy *c, const char *path, struct error *e)
+{
+    uint64_t size = 0;
+
+    snprintf(c->path, sizeof c->path, "%s", path);
+    if ((size_t)snprintf(c->fresh, sizeof c->fresh, "%s%s", path, fresh_end) >= sizeof c->fresh) {
+        return error_set(e, Q_TOO_BIG, "the path %.100s... is too long", path);
+    }
+    int rv = env_open(c->env, path, 0, &c->source, e);
+    if (rv != 0) {
+        return rv;
+    }
+    crypt_env_watch(c->env, c->source);
+    env_unlink(c->env, c->fresh, NULL);
+    rv = env_size(c->env, c->source, &size, e);
+    rv = rv == 0 ? check_space(c, size, e) : rv;
+    rv = rv == 0 ? env_open(c->env, c->fresh, ENV_CREATE | ENV_WRITE, &c->target, e) : rv;
+    if (rv != 0 || size == 0) {
+        return rv == 0 ? env_sync(c->env, c->target, e) : rv;
+    }
+    /* A sealed file takes one write. */
+    return copy_range(c, 0, size, node_files_find(path)->shape == FILE_SEALED ? (size_t)size : PIECE_BYTES,
+                      e);
+}
+
+static int catch_up(void *ctx, uint64_t from, uint64_t to, struct error *e)
+{
+    struct file_copy *c = ctx;
+
+    if (to - from > CATCH_UP_MAX) {
+        return error_set(e, Q_BUSY, "%s changes too fast", c->path);
+    }
+    return from < to ? copy_range(c, from, to, (size_t)(to - from), e) : 0;
+}
+
+int file_copy_finish(struct file_copy *c, struct error *e)
+{
+    char dir[WHOLE_FILE_PATH_MAX];
+
+    memcpy(dir, c->path, sizeof dir);
+    const struct crypt_replacement replacement = {
+        .source = c->source,
+        .path = c->path,
+        .dir = dirname(dir),
+        .copy = c->fresh,
+        .catch_up = catch_up,
+        .ctx = c,
+    };
+    int rv = crypt_env_replace(c->env, &replacement, e);
+    c->finished = rv == 0;
+    return rv;
+}
+
+void file_copy_close(struct file_copy *c)
+{
+    if (c->target != NULL && !c->finished) {
+        env_unlink(c->env, c->fresh, NULL); /* a start finds what is left */
+    }
+    env_close(c->env, c->target);
+    env_close(c->env, c->source);
+    c->source = c->target = NULL;
+    c->finished = false;
+}

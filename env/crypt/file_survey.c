@@ -1,0 +1,126 @@
+#include "env/crypt/file_survey.h"
+
+#include <string.h>
+
+enum { PATHS_MAX = 64 * 1024 * 1024 };
+
+int file_identify(struct env *env, struct keyring *ring, const char *path, struct file_identity *ret_identity,
+                  struct error *e)
+{
+    const struct node_file *known = node_files_find(path);
+    bool of_sqlite = known->renewal == RENEW_DATABASE || known->renewal == RENEW_TEMPORARY;
+    uint8_t bytes[BLOCK_HEADER_BYTES] = {0};
+    struct block_header_reading found;
+    struct env_file *file;
+    size_t n = 0;
+    int rv = env_open(env, path, of_sqlite ? ENV_DATABASE : 0, &file, e);
+
+    if (rv != 0) {
+        return rv;
+    }
+    rv = env_read(env, file, 0, bytes, known->shape == FILE_SEALED ? FILE_HEADER_BYTES : sizeof bytes, &n, e);
+    env_close(env, file);
+    rv = rv == 0 ? block_header_read(ring, bytes, n, &found, e) : rv;
+    if (rv == 0) {
+        *ret_identity = found.identity;
+    }
+    explicit_bzero(&found, sizeof found);
+    return rv;
+}
+
+/* A power loss has come between the first write of a file and the sync of its header. */
+static bool is_unfinished(const struct file_survey *s, const char *path)
+{
+    uint8_t bytes[BLOCK_HEADER_BYTES + 1];
+    struct env_file *file;
+    size_t n = 0;
+
+    if (node_files_find(path)->shape == FILE_SEALED ||
+        env_open(s->env, path, ENV_DATABASE, &file, NULL) != 0) {
+        return false;
+    }
+    int rv = env_read(s->env, file, 0, bytes, sizeof bytes, &n, NULL);
+    env_close(s->env, file);
+    return rv == 0 && n > 0 && n <= BLOCK_HEADER_BYTES && bytes[0] == 0;
+}
+
+static bool is_stale(const struct file_survey *s, const struct file_identity *file)
+{
+    bool encrypted = file->kind == FILE_ENCRYPTED;
+
+    if (s->keys.state == KEYRING_DECRYPTING) {
+        return encrypted;
+    }
+    return file->kind == FILE_PLAIN ||
+           (encrypted && file->header.key_number != s->keys.key[s->keys.keys - 1].number);
+}
+
+static void count_file(struct file_survey *s, const struct file_identity *file)
+{
+    s->plain += file->kind == FILE_PLAIN;
+    for (unsigned i = 0; file->kind == FILE_ENCRYPTED && i < s->keys.keys; i++) {
+        s->named[i] = s->named[i] || s->keys.key[i].number == file->header.key_number;
+    }
+}
+
+static void note_stale(struct file_survey *s, const char *path, enum file_renewal renewal, bool is_plain)
+{
+    s->stale++;
+    if (renewal == RENEW_SNAPSHOT) {
+        s->stale_snapshots = true;
+    } else if (renewal == RENEW_TEMPORARY) {
+        return;
+    } else if (is_plain && s->keys.state == KEYRING_ENCRYPTED) {
+        error_set(&s->obstacle, Q_CORRUPT,
+                  "%.300s is not encrypted, and the node has not written it so: move it out of the directory",
+                  path);
+    } else if (renewal == RENEW_DATABASE) {
+        s->stale_database = true;
+    } else if (!s->at_start || strstr(strrchr(path, '/'), "/db.sqlite") == NULL) {
+        buf_put_bytes(&s->to_copy, path, strlen(path) + 1);
+    }
+}
+
+static int survey_file(void *ctx, const char *path, enum file_renewal renewal, bool in_use, struct error *e)
+{
+    struct file_survey *s = ctx;
+    struct file_identity file;
+    struct error why;
+    int rv = file_identify(s->env, s->ring, path, &file, &why);
+
+    if (rv != 0) {
+        return rv == Q_NOT_FOUND ? 0 : error_copy(e, &why);
+    }
+    if (file.kind == FILE_PLAIN && s->keys.state == KEYRING_ENCRYPTED && is_unfinished(s, path)) {
+        return 0;
+    }
+    bool stale = is_stale(s, &file), needless = renewal == RENEW_SNAPSHOT || renewal == RENEW_TEMPORARY;
+    if (stale && needless && (s->at_start || !in_use)) {
+        return env_unlink(s->env, path, e);
+    }
+    count_file(s, &file);
+    if (stale) {
+        note_stale(s, path, renewal, file.kind == FILE_PLAIN);
+    }
+    return 0;
+}
+
+int file_survey_add(struct file_survey *s, bool chunks, struct error *e)
+{
+    const struct node_files_walk walk = {
+        .env = s->env, .chunks = chunks, .syncs = s->syncs, .each = survey_file, .ctx = s};
+
+    if (s->keys.keys == 0) {
+        keyring_summary(s->ring, &s->keys);
+        buf_init(&s->to_copy, PATHS_MAX);
+    }
+    int rv = node_files_walk(&walk, s->dir, e);
+    return rv == 0 ? buf_check(&s->to_copy, "the list of files that get a new key", e) : rv;
+}
+
+void file_survey_reset(struct file_survey *s)
+{
+    buf_close(&s->to_copy);
+    *s = (struct file_survey){
+        .env = s->env, .ring = s->ring, .dir = s->dir, .at_start = s->at_start, .syncs = s->syncs};
+}

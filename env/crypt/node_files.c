@@ -1,0 +1,163 @@
+#include "env/crypt/node_files.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+#include "base/whole_file.h"
+
+enum { NAMES_MAX = 256 * 1024 * 1024 };
+
+/* The first that fits counts. NAME.new, which becomes NAME, has the shape of NAME. */
+static const struct node_file files[] = {
+    {"lock", 0, RENEW_NEVER},
+    {"ballast", 0, RENEW_NEVER},
+    {"db.sqlite*-shm", 0, RENEW_NEVER},
+    {"db.sqlite-temp-*", FILE_LOOSE, RENEW_NEVER}, /* unlinked once it is open; its key is not stored */
+    {"meta", FILE_BLOCKS, RENEW_COPY},
+    {"log*/durable", FILE_BLOCKS, RENEW_COPY},
+    {"log*/segment-*", FILE_BLOCKS, RENEW_COPY},
+    {"log*/spare-*", FILE_BLOCKS, RENEW_COPY},
+    {"members", FILE_SEALED, RENEW_COPY},
+    {"charter", FILE_SEALED, RENEW_COPY},
+    {"sqlite-versions", FILE_SEALED, RENEW_COPY},
+    {"joining", FILE_SEALED, RENEW_COPY},
+    {"events", FILE_SEALED, RENEW_COPY},
+    {"curves", FILE_SEALED, RENEW_COPY},
+    {"stage/*.ready", FILE_SEALED, RENEW_COPY},
+    {"stage/*.done", FILE_SEALED, RENEW_COPY},
+    {"stage/db.sqlite", FILE_BLOCKS, RENEW_COPY},
+    {"db.sqlite", FILE_BLOCKS, RENEW_DATABASE},
+    {"db.sqlite-wal", FILE_WAL, RENEW_DATABASE},
+    {"db.sqlite-journal", FILE_LOOSE, RENEW_DATABASE},
+    {"db.sqlite-*-wal", FILE_WAL, RENEW_TEMPORARY},
+    {"db.sqlite-*-journal", FILE_LOOSE, RENEW_TEMPORARY},
+    {"db.sqlite-vacuum", FILE_BLOCKS, RENEW_TEMPORARY},
+    {"db.sqlite-converted", FILE_BLOCKS, RENEW_TEMPORARY},
+    {"chunks/*", FILE_SEALED, RENEW_SNAPSHOT},
+    {"manifests/*", FILE_SEALED, RENEW_SNAPSHOT},
+    {"spool/*-shm", 0, RENEW_NEVER},
+    {"spool/*-temp-*", FILE_LOOSE, RENEW_NEVER},
+    {"spool/*-wal", FILE_WAL, RENEW_TEMPORARY},
+    {"spool/*", FILE_LOOSE, RENEW_TEMPORARY},
+};
+
+static const char chunks[] = "chunks";
+static const char *const directories[] = {chunks,       "manifests",   "log",   "log.new",
+                                          "log.mended", "log.damaged", "stage", "spool"};
+/* Each has the files of a node again. */
+static const char *const recoveries[] = {"recovery", "recovered", "before-recovery"};
+
+static const char fresh_end[] = ".new";
+
+/* The last PARTS names of PATH. */
+static const char *end_of(const char *path, unsigned parts)
+{
+    const char *p = path + strlen(path);
+
+    while (p > path && (p[-1] != '/' || --parts > 0)) {
+        p--;
+    }
+    return p;
+}
+
+static bool is_fresh(const char *path)
+{
+    size_t n = strlen(path), end = sizeof fresh_end - 1;
+
+    return n > end && strcmp(path + n - end, fresh_end) == 0;
+}
+
+const struct node_file *node_files_find(const char *path)
+{
+    static const struct node_file unknown = {"*", FILE_LOOSE, RENEW_NEVER};
+    char both[2 * 256] = "";
+
+    strncat(both, end_of(path, 2), sizeof both - 1);
+    while (is_fresh(both)) {
+        both[strlen(both) - (sizeof fresh_end - 1)] = '\0';
+    }
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        const char *pattern = files[i].pattern;
+
+        if (fnmatch(pattern, strchr(pattern, '/') != NULL ? both : end_of(both, 1), 0) == 0) {
+            return &files[i];
+        }
+    }
+    return &unknown;
+}
+
+bool node_files_is_chunk(const char *path)
+{
+    return fnmatch("chunks/*", end_of(path, 2), 0) == 0;
+}
+
+/* ---- the walk ---- */
+
+static void collect_name(void *ctx, const char *name)
+{
+    buf_put_bytes(ctx, name, strlen(name) + 1);
+}
+
+static int visit_file(const struct node_files_walk *w, const char *path, bool in_use, struct error *e)
+{
+    enum file_renewal renewal = node_files_find(path)->renewal;
+
+    if (renewal == RENEW_NEVER) {
+        return 0;
+    }
+    if (is_fresh(path) && renewal != RENEW_SNAPSHOT) {
+        renewal = RENEW_TEMPORARY;
+    }
+    return w->each(w->ctx, path, renewal == RENEW_DATABASE && !in_use ? RENEW_COPY : renewal, in_use, e);
+}
+
+/* At the top only names count: the node's directory may itself be called `spool`. */
+static int walk_directory(const struct node_files_walk *w, const char *dir, bool is_top, bool in_use,
+                          struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    struct buf names = {.max = NAMES_MAX};
+    int rv = env_list_dir(w->env, dir, collect_name, &names, e);
+
+    if (rv == Q_NOT_FOUND) {
+        buf_close(&names);
+        return 0;
+    }
+    rv = rv == 0 ? buf_check(&names, "the names of a node's files", e) : rv;
+    for (size_t at = 0; rv == 0 && at < names.len; at += strlen((const char *)names.data + at) + 1) {
+        const char *name = (const char *)names.data + at;
+
+        if (!is_top || node_files_find(name)->renewal != RENEW_NEVER) {
+            rv = whole_file_path(dir, name, path, e);
+            rv = rv == 0 ? visit_file(w, path, in_use, e) : rv;
+        }
+    }
+    buf_close(&names);
+    return rv == 0 && w->syncs ? env_sync_dir(w->env, dir, e) : rv;
+}
+
+static int walk_node(const struct node_files_walk *w, const char *dir, bool in_use, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    int rv = w->chunks ? 0 : walk_directory(w, dir, true, in_use, e);
+
+    for (size_t i = 0; rv == 0 && i < sizeof directories / sizeof directories[0]; i++) {
+        if (w->chunks == (directories[i] == chunks)) {
+            rv = whole_file_path(dir, directories[i], path, e);
+            rv = rv == 0 ? walk_directory(w, path, false, in_use, e) : rv;
+        }
+    }
+    return rv;
+}
+
+int node_files_walk(const struct node_files_walk *walk, const char *dir, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    int rv = walk_node(walk, dir, true, e);
+
+    for (size_t i = 0; rv == 0 && i < sizeof recoveries / sizeof recoveries[0]; i++) {
+        rv = whole_file_path(dir, recoveries[i], path, e);
+        rv = rv == 0 ? walk_node(walk, path, false, e) : rv;
+    }
+    return rv;
+}

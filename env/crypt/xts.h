@@ -1,0 +1,25 @@
+/* xts: AES-256-XTS with one key. A unit has a number, its tweak, and a length that is a multiple of
+ * XTS_BYTES. Each XTS_BYTES of it are encrypted independently of the others, so a disk tears encrypted bytes
+ * as it tears plain ones, and the beginning of a unit can be encrypted alone.
+ *
+ * Errors: Q_NOMEM. Threads: any thread, one at a time for each object. */
+#ifndef QUORATE_ENV_CRYPT_XTS_H
+#define QUORATE_ENV_CRYPT_XTS_H
+
+#include "env/crypt/file_header.h"
+
+enum { XTS_BYTES = 16 };
+
+struct xts;
+
+int xts_new(const struct file_key *key, struct xts **ret_xts, struct error *e);
+void xts_free(struct xts *x); /* NULL is fine */
+
+/* The first N bytes of a unit. Input and output do not overlap. */
+int xts_encrypt(struct xts *x, uint64_t tweak, const uint8_t *plain, size_t n, uint8_t *ret_stored,
+                struct error *e);
+/* XTS_BYTES zeros stay zeros: they are a hole of the file, or a sector that a power loss has dropped. */
+int xts_decrypt(struct xts *x, uint64_t tweak, const uint8_t *stored, size_t n, uint8_t *ret_plain,
+                struct error *e);
+
+#endif

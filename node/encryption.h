@@ -1,0 +1,48 @@
+/* encryption: the encryption of a node's files, as its options ask for it: reads the master keys, opens the
+ * directory with them (env/crypt/crypt_dir.h), and shows in status, metrics and log what the files are.
+ *
+ * Threads: loop only. */
+#ifndef QUORATE_NODE_ENCRYPTION_H
+#define QUORATE_NODE_ENCRYPTION_H
+
+#include "base/metrics.h"
+#include "env/crypt/key_rotation.h"
+#include "env/env_disk.h"
+#include "node/options.h"
+#include "node/reload.h"
+
+struct encryption;
+struct replica;
+
+struct encryption_config {
+    struct env_disk
+        *disk; /* the object is freed when this ends: a thread that was left may still read files */
+    const struct options *options; /* kept until encryption_stop() and the end of the reload's work */
+    const char *dir;               /* kept until encryption_stop() and the end of the env's work */
+    /* One line for the operator: `event key=value ...`. */
+    void (*log)(void *ctx, const char *line);
+    void *ctx;
+};
+
+/* Blocks. Before any other file of the directory is opened. Errors: those of master_key_read(),
+ * crypt_dir_open() and key_rotation_new(). */
+int encryption_open(const struct encryption_config *config, struct encryption **ret_encryption,
+                    struct error *e);
+/* For all files of the node. Without a keyring they are those of the disk itself. */
+struct env *encryption_env(const struct encryption *c);
+const char *encryption_vfs(const struct encryption *c);
+
+/* REPLICA is kept until encryption_stop(). True: RELOAD now watches the key files. */
+bool encryption_start(struct encryption *c, struct replica *replica, struct reload *reload,
+                      struct metrics *metrics);
+/* Before the replica stops. NULL is fine. */
+void encryption_stop(struct encryption *c);
+
+/* Begins a rotation, unless one is running. Errors: Q_CONFLICT the node has no key. */
+int encryption_rotate(struct encryption *c, struct error *e);
+/* Borrowed. */
+const struct key_rotation_view *encryption_view(const struct encryption *c);
+/* Appends the member "disk_encryption" to the open object of J. */
+void encryption_put_status(const struct encryption *c, struct json *j);
+
+#endif
