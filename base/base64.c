@@ -4,6 +4,14 @@
 
 static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
+static void put_four(uint8_t *to, uint32_t three_bytes)
+{
+    to[0] = (uint8_t)letters[three_bytes >> 18];
+    to[1] = (uint8_t)letters[three_bytes >> 12 & 63];
+    to[2] = (uint8_t)letters[three_bytes >> 6 & 63];
+    to[3] = (uint8_t)letters[three_bytes & 63];
+}
+
 void base64_put(struct buf *b, const void *bytes, size_t n)
 {
     const uint8_t *p = bytes;
@@ -13,43 +21,58 @@ void base64_put(struct buf *b, const void *bytes, size_t n)
     if (to == NULL) {
         return;
     }
-    for (size_t i = 0; i < n; i += 3) {
-        uint32_t three = (uint32_t)p[i] << 16 | (uint32_t)(i + 1 < n ? p[i + 1] : 0) << 8 |
-                         (uint32_t)(i + 2 < n ? p[i + 2] : 0);
-        *to++ = (uint8_t)letters[three >> 18];
-        *to++ = (uint8_t)letters[three >> 12 & 63];
-        *to++ = i + 1 < n ? (uint8_t)letters[three >> 6 & 63] : '=';
-        *to++ = i + 2 < n ? (uint8_t)letters[three & 63] : '=';
+    size_t i = 0;
+    for (; n - i >= 3; i += 3, to += 4) {
+        put_four(to, (uint32_t)p[i] << 16 | (uint32_t)p[i + 1] << 8 | p[i + 2]);
+    }
+    if (i < n) {
+        put_four(to, (uint32_t)p[i] << 16 | (uint32_t)(i + 1 < n ? p[i + 1] : 0) << 8);
+        memset(to + 1 + (n - i), '=', 3 - (n - i));
     }
     b->len += len;
 }
 
-bool base64_put_decoded(struct buf *b, const char *p, size_t n)
+/* Above 24 bits if one of the four characters is no letter. */
+static uint32_t bits_of(const int8_t places[256], const uint8_t *four)
 {
-    uint8_t places[256] = {0}; /* in LETTERS, from 1 */
+    return (uint32_t)places[four[0]] << 18 | (uint32_t)places[four[1]] << 12 |
+           (uint32_t)places[four[2]] << 6 | (uint32_t)places[four[3]];
+}
 
-    for (size_t i = 0; i < sizeof letters - 1; i++) {
-        places[(uint8_t)letters[i]] = (uint8_t)(i + 1);
+bool base64_put_decoded(struct buf *b, const char *text, size_t n)
+{
+    const uint8_t *p = (const uint8_t *)text;
+    int8_t places[256]; /* in LETTERS; -1: none */
+    uint8_t last[4];
+    uint32_t bits = 0, seen = 0;
+
+    if (n == 0 || n % 4 != 0) {
+        return n == 0;
     }
-    for (size_t i = 0; i < n; i += 4) {
-        unsigned bits = 0, pads = 0;
-        if (n - i < 4) {
-            return false;
+    memset(places, -1, sizeof places);
+    for (size_t i = 0; i < sizeof letters - 1; i++) {
+        places[(uint8_t)letters[i]] = (int8_t)i;
+    }
+    size_t pads = p[n - 1] != '=' ? 0 : p[n - 2] != '=' ? 1 : 2, len = n / 4 * 3 - pads;
+    uint8_t *to = buf_reserve(b, len); /* NULL: B tells its owner, and the text is still checked */
+
+    for (size_t i = 0; i < n - 4; i += 4) {
+        seen |= bits = bits_of(places, p + i);
+        if (to != NULL) {
+            *to++ = (uint8_t)(bits >> 16);
+            *to++ = (uint8_t)(bits >> 8);
+            *to++ = (uint8_t)bits;
         }
-        for (size_t k = 0; k < 4; k++) {
-            int d = places[(uint8_t)p[i + k]] - 1;
-            bool pad = p[i + k] == '=' && i + 4 == n && k >= 2;
-            if ((d < 0 && !pad) || (d >= 0 && pads > 0)) {
-                return false;
-            }
-            pads += pad;
-            bits = bits << 6 | (pad ? 0 : (unsigned)d);
-        }
-        if ((bits & ((1u << 8 * pads) - 1)) != 0) {
-            return false; /* another spelling of the same bytes */
-        }
-        buf_put_bytes(b, (const uint8_t[]){(uint8_t)(bits >> 16), (uint8_t)(bits >> 8), (uint8_t)bits},
-                      3 - pads);
+    }
+    memset(last, letters[0], sizeof last);
+    memcpy(last, p + n - 4, 4 - pads);
+    bits = bits_of(places, last);
+    if ((seen | bits) >> 24 != 0 || (bits & ((1u << 8 * pads) - 1)) != 0) {
+        return false; /* the second: another spelling of the same bytes */
+    }
+    if (to != NULL) {
+        memcpy(to, (const uint8_t[]){(uint8_t)(bits >> 16), (uint8_t)(bits >> 8), (uint8_t)bits}, 3 - pads);
+        b->len += len;
     }
     return true;
 }

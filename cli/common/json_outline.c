@@ -3,7 +3,10 @@
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
 
+#include "cli/common/memory.h"
 #include "cli/common/wide_numbers.h"
 
 enum { NAME_BYTES = 64 };
@@ -18,18 +21,32 @@ static void keep(struct buf *to, int c)
     }
 }
 
+static bool ends_escaped(const char *piece, size_t n)
+{
+    size_t backslashes = 0;
+
+    while (backslashes + 1 < n && piece[n - 2 - backslashes] == '\\') {
+        backslashes++;
+    }
+    return backslashes % 2 == 1;
+}
+
 /* Behind the opening quote. */
 static void read_string(FILE *from, struct buf *to)
 {
-    bool escaped = false;
+    char *piece = NULL;
+    size_t room = 0;
+    ssize_t n;
 
-    for (int c; (c = getc_unlocked(from)) != EOF;) {
-        keep(to, c);
-        if (c == '"' && !escaped) {
-            return;
+    while ((n = getdelim(&piece, &room, '"', from)) > 0) {
+        if (to != NULL) {
+            buf_put_bytes(to, piece, (size_t)n);
         }
-        escaped = c == '\\' && !escaped;
+        if (!ends_escaped(piece, (size_t)n)) {
+            break;
+        }
     }
+    free(piece);
 }
 
 /* Returns what ends the element: ',', ']' or EOF. */
@@ -75,6 +92,10 @@ static json_t *json_outline_parse(const struct buf *text, struct error *e)
 
     if (buf_check(text, "the answer", e) != 0) {
         return NULL;
+    }
+    if (text->len >= 2 && p[0] == '"' && p[text->len - 1] == '"' && memchr(p, '\\', text->len) == NULL) {
+        return memory_or_end(
+            json_stringn_nocheck(p + 1, text->len - 2)); /* base64: too long for the parser */
     }
     json_t *value = json_loadb(p, text->len, flags, &where);
     /* An older node writes large REALs, and -0, as integers. */

@@ -1,19 +1,19 @@
 #include "cli/sql/sql_result.h"
 
 #include <jansson.h>
-#include <math.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/base64.h"
 #include "cli/common/json_outline.h"
-#include "cli/common/json_text.h"
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/common/table.h"
 #include "cli/net/node_words.h"
 #include "cli/records/csv.h"
+#include "cli/sql/cell.h"
 #include "cli/sql/spreadsheet.h"
-#include "storage/command/json.h"
 #include "storage/command/statement_error.h"
 
 /* ---- rows ---- */
@@ -38,75 +38,24 @@ int sql_mode_parse(const char *name, enum sql_mode *ret_mode, struct error *e)
                      name);
 }
 
-enum { NUMBER_MAX = 40, SPREADSHEET_DIGITS = 15, PROGRESS_ROWS = 4096 };
+enum { SPREADSHEET_DIGITS = 15, PROGRESS_ROWS = 4096 };
 
 struct rows {
     const struct sql_format *format;
     const json_t *columns;
-    size_t count;  /* of columns */
-    uint64_t done; /* rows that were printed */
+    size_t count;      /* of columns */
+    struct cell *cell; /* of the row at hand, or the names of the columns */
+    uint64_t done;     /* rows that were printed */
     bool header;
     size_t name_width;  /* of lines */
     struct table table; /* of that mode */
     FILE *to;
 };
 
-/* One value as text. BYTES may point into NUMBER. */
-struct cell {
-    const char *bytes;
-    size_t n;
-    bool is_text, is_integer;
-    char number[NUMBER_MAX];
-};
-
-/* Every real has a point or an exponent. One that could be an INTEGER has no exponent. */
-static void write_real(double v, char to[NUMBER_MAX])
-{
-    json_text_real(v, to);
-    if (strstr(to, "e+") != NULL && fabs(v) < 0x1p63) {
-        struct buf digits = {.max = NUMBER_MAX};
-        struct json j;
-
-        js_init(&j, &digits, false);
-        js_real(&j, v);
-        done_or_end(digits.failed == Q_OK);
-        snprintf(to, NUMBER_MAX, "%.*s", (int)digits.len, (const char *)digits.data);
-        buf_close(&digits);
-    }
-    if (strpbrk(to, ".e") == NULL) {
-        memcpy(to + strlen(to), ".0", sizeof ".0");
-    }
-}
-
-static void read_cell(const struct rows *r, const json_t *v, struct cell *ret_cell)
-{
-    const struct sql_format *f = r->format;
-    struct cell *c = ret_cell;
-
-    *c = (struct cell){.bytes = c->number, .is_integer = json_is_integer(v)};
-    switch (json_typeof(v)) {
-    case JSON_NULL:
-        c->bytes = f->has_null_text ? f->null_text : f->mode == SQL_MODE_TABLE ? "NULL" : "";
-        break;
-    case JSON_TRUE: c->bytes = "true"; break;
-    case JSON_FALSE: c->bytes = "false"; break;
-    case JSON_INTEGER: snprintf(c->number, NUMBER_MAX, "%" JSON_INTEGER_FORMAT, json_integer_value(v)); break;
-    case JSON_REAL: write_real(json_real_value(v), c->number); break;
-    case JSON_STRING:
-        c->bytes = json_string_value(v);
-        c->n = json_string_length(v);
-        c->is_text = true;
-        return;
-    case JSON_ARRAY:
-    case JSON_OBJECT: c->bytes = "?"; break; /* not asked for, so not sent */
-    }
-    c->n = strlen(c->bytes);
-}
-
 static void sql_result_put(const struct rows *r, const char *p, size_t n)
 {
     if (!r->format->terminal) {
-        fwrite(p, 1, n, r->to);
+        fwrite_unlocked(p, 1, n, r->to);
         return;
     }
     for (size_t i = 0; i < n; i++) {
@@ -140,19 +89,24 @@ static bool put_code(const struct rows *r, const struct cell *c)
     return true;
 }
 
+static bool needs_quotes(const struct cell *c, const char *separator)
+{
+    if (c->n == 0) {
+        return c->is_text;
+    }
+    return c->bytes[0] == ' ' || c->bytes[c->n - 1] == ' ' || memchr(c->bytes, '"', c->n) != NULL ||
+           memchr(c->bytes, '\n', c->n) != NULL || memchr(c->bytes, '\r', c->n) != NULL ||
+           (separator[1] == '\0' ? memchr(c->bytes, separator[0], c->n)
+                                 : memmem(c->bytes, c->n, separator, strlen(separator))) != NULL;
+}
+
 /* Spreadsheet programs compute a field that begins as a formula; a ' before it prevents that. What has such a
  * ' already gets another one, so that import can take one away. */
 static void put_csv(const struct rows *r, const struct cell *c)
 {
-    const char *separator = separator_of(r->format);
     bool formula = r->format->mode == SQL_MODE_SPREADSHEET && c->is_text && csv_is_formula(c->bytes, c->n);
-    bool quoted = formula || (c->is_text && c->n == 0) ||
-                  (c->n > 0 &&
-                   (memchr(c->bytes, '"', c->n) != NULL || memchr(c->bytes, '\n', c->n) != NULL ||
-                    memchr(c->bytes, '\r', c->n) != NULL || c->bytes[0] == ' ' || c->bytes[c->n - 1] == ' ' ||
-                    memmem(c->bytes, c->n, separator, strlen(separator)) != NULL));
 
-    if (!quoted) {
+    if (!formula && !needs_quotes(c, separator_of(r->format))) {
         sql_result_put(r, c->bytes, c->n);
         return;
     }
@@ -169,58 +123,65 @@ static void put_csv(const struct rows *r, const struct cell *c)
     fputc('"', r->to);
 }
 
-static void put_fields(const struct rows *r, const json_t *row)
+static void put_text(const struct rows *r, const char *text)
 {
-    for (size_t i = 0; i < r->count; i++) {
-        struct cell c;
-        read_cell(r, json_array_get(row, i), &c);
-        fputs(i > 0 ? separator_of(r->format) : "", r->to);
+    while (*text != '\0') {
+        putc_unlocked(*text++, r->to);
+    }
+}
+
+static void put_fields(const struct rows *r)
+{
+    for (const struct cell *c = r->cell; c < r->cell + r->count; c++) {
+        put_text(r, c > r->cell ? separator_of(r->format) : "");
         if (r->format->mode == SQL_MODE_LIST) {
-            sql_result_put(r, c.bytes, c.n);
-        } else if (r->format->mode != SQL_MODE_SPREADSHEET || !put_code(r, &c)) {
-            put_csv(r, &c);
+            sql_result_put(r, c->bytes, c->n);
+        } else if (r->format->mode != SQL_MODE_SPREADSHEET || !put_code(r, c)) {
+            put_csv(r, c);
         }
     }
-    fputs(r->format->mode == SQL_MODE_SPREADSHEET ? "\r\n" : "\n", r->to);
+    put_text(r, r->format->mode == SQL_MODE_SPREADSHEET ? "\r\n" : "\n");
 }
 
 /* ---- JSON, lines ---- */
 
-static void put_json(const struct rows *r, const json_t *v)
+static void put_json_text(const struct rows *r, const char *p, size_t n)
 {
-    struct cell c;
+    json_t *text = memory_or_end(json_stringn_nocheck(p, n));
 
-    if (json_is_number(v)) {
-        read_cell(r, v, &c);
-        sql_result_put(r, c.bytes, c.n);
-    } else {
-        done_or_end(json_dumpf(v, r->to, JSON_ENCODE_ANY) == 0 || ferror(r->to));
-    }
+    done_or_end(json_dumpf(text, r->to, JSON_ENCODE_ANY) == 0 || ferror(r->to));
+    json_decref(text);
 }
 
-static void put_object(const struct rows *r, const json_t *row)
+static void put_object(const struct rows *r)
 {
     fputs(r->done > 0 ? ",\n{" : "{", r->to);
     for (size_t k = 0; k < r->count; k++) {
+        const json_t *name = json_array_get(r->columns, k);
+        const struct cell *c = &r->cell[k];
+
         fputs(k > 0 ? "," : "", r->to);
-        put_json(r, json_array_get(r->columns, k));
+        put_json_text(r, json_string_value(name), json_string_length(name));
         fputc(':', r->to);
-        put_json(r, json_array_get(row, k));
+        if (c->is_text) {
+            put_json_text(r, c->bytes, c->n);
+        } else {
+            sql_result_put(r, c->bytes, c->n);
+        }
     }
     fputc('}', r->to);
 }
 
-static void put_lines(const struct rows *r, const json_t *row)
+static void put_lines(const struct rows *r)
 {
     fputs(r->done > 0 ? "\n" : "", r->to);
     for (size_t k = 0; k < r->count; k++) {
         const json_t *name = json_array_get(r->columns, k);
-        struct cell c;
+
         fprintf(r->to, "%*s", (int)(r->name_width - json_string_length(name)), "");
         sql_result_put(r, json_string_value(name), json_string_length(name));
         fputs(" = ", r->to);
-        read_cell(r, json_array_get(row, k), &c);
-        sql_result_put(r, c.bytes, c.n);
+        sql_result_put(r, r->cell[k].bytes, r->cell[k].n);
         fputc('\n', r->to);
     }
 }
@@ -229,22 +190,35 @@ static void put_lines(const struct rows *r, const json_t *row)
 
 /* The heading, too. A column with a width of its own is aligned as that says; any other as its first value.
  */
-static void add_cells(struct rows *r, const json_t *row)
+static void add_cells(struct rows *r)
 {
     for (size_t k = 0; k < r->count; k++) {
         int width = k < SQL_FORMAT_WIDTHS ? r->format->width[k] : 0;
-        struct cell c;
 
-        read_cell(r, json_array_get(row, k), &c);
         if (r->done == 0) {
-            r->table.right[k] = width != 0 ? width < 0 : json_is_number(json_array_get(row, k));
+            r->table.right[k] = width != 0 ? width < 0 : r->cell[k].is_number;
             r->table.width[k] = (size_t)abs(width);
         }
-        table_add_bytes(&r->table, c.bytes, c.n);
+        table_add_bytes(&r->table, r->cell[k].bytes, r->cell[k].n);
     }
 }
 
 /* ---- all modes ---- */
+
+static const char *null_text_of(const struct sql_format *f)
+{
+    return f->mode == SQL_MODE_JSON    ? "null"
+           : f->has_null_text          ? f->null_text
+           : f->mode == SQL_MODE_TABLE ? "NULL"
+                                       : "";
+}
+
+static void read_cells(const struct rows *r, const json_t *row)
+{
+    for (size_t k = 0; k < r->count; k++) {
+        cell_of_json(&r->cell[k], json_array_get(row, k), null_text_of(r->format));
+    }
+}
 
 static void begin_rows(struct rows *r)
 {
@@ -258,11 +232,30 @@ static void begin_rows(struct rows *r)
     r->table.headless = !r->header;
     /* Without the byte-order mark some take UTF-8 for another encoding. */
     fputs(mode == SQL_MODE_SPREADSHEET ? "\xef\xbb\xbf" : mode == SQL_MODE_JSON ? "[" : "", r->to);
+    read_cells(r, r->columns);
     if (r->header && mode == SQL_MODE_TABLE) {
-        add_cells(r, r->columns);
+        add_cells(r);
     } else if (r->header && mode != SQL_MODE_JSON && mode != SQL_MODE_LINE) {
-        put_fields(r, r->columns);
+        put_fields(r);
     }
+}
+
+static int put_cells(struct rows *r, struct error *e)
+{
+    if (r->format->cancel != NULL && *r->format->cancel != 0) {
+        return error_set(e, Q_CLOSED, "cancelled: the output is incomplete");
+    }
+    switch (r->format->mode) {
+    case SQL_MODE_CSV:
+    case SQL_MODE_SPREADSHEET:
+    case SQL_MODE_LIST: put_fields(r); break;
+    case SQL_MODE_JSON: put_object(r); break;
+    case SQL_MODE_LINE: put_lines(r); break;
+    case SQL_MODE_TABLE:
+    case SQL_MODE_COUNT: add_cells(r); break;
+    }
+    r->done++;
+    return 0;
 }
 
 static int put_row(struct rows *r, const json_t *row, struct error *e)
@@ -271,20 +264,30 @@ static int put_row(struct rows *r, const json_t *row, struct error *e)
         return error_set(e, Q_CORRUPT, "a row of the answer has %zu values for %zu columns",
                          json_array_size(row), r->count);
     }
-    if (r->format->cancel != NULL && *r->format->cancel != 0) {
-        return error_set(e, Q_CLOSED, "cancelled: the output is incomplete");
+    read_cells(r, row);
+    return put_cells(r, e);
+}
+
+/* Several rows in one string: http/sql/result_json.h. */
+static int put_packed(struct rows *r, const json_t *packed, struct error *e)
+{
+    struct buf bytes = {.max = SIZE_MAX};
+    bool sound = base64_put_decoded(&bytes, json_string_value(packed), json_string_length(packed));
+    struct cursor values = cursor_of(bytes.data, bytes.len);
+    const char *null_text = null_text_of(r->format);
+    int rv = 0;
+
+    done_or_end(bytes.failed == Q_OK);
+    while (rv == 0 && sound && cursor_left(&values) > 0) {
+        for (size_t k = 0; sound && k < r->count; k++) {
+            struct value v = value_get(&values);
+
+            sound = !values.bad && cell_of_value(&r->cell[k], &v, null_text);
+        }
+        rv = sound ? put_cells(r, e) : 0;
     }
-    switch (r->format->mode) {
-    case SQL_MODE_CSV:
-    case SQL_MODE_SPREADSHEET:
-    case SQL_MODE_LIST: put_fields(r, row); break;
-    case SQL_MODE_JSON: put_object(r, row); break;
-    case SQL_MODE_LINE: put_lines(r, row); break;
-    case SQL_MODE_TABLE:
-    case SQL_MODE_COUNT: add_cells(r, row); break;
-    }
-    r->done++;
-    return 0;
+    buf_close(&bytes);
+    return sound ? rv : error_set(e, Q_CORRUPT, "the packed rows of the answer do not fit its columns");
 }
 
 static int check_columns(const struct rows *r, struct error *e)
@@ -313,8 +316,8 @@ static int put_rows(struct rows *r, FILE *body, const json_t *values, struct err
     progress_begin(&progress, "rows", "written");
     json_elements_init(&rows, body, values);
     while ((rv = json_elements_next(&rows, &row, e)) == 0 && row != NULL && !ferror(r->to) &&
-           (rv = put_row(r, row, e)) == 0) {
-        if (shows && r->done % PROGRESS_ROWS == 0) {
+           (rv = json_is_string(row) ? put_packed(r, row, e) : put_row(r, row, e)) == 0) {
+        if (shows && (json_is_string(row) || r->done % PROGRESS_ROWS == 0)) {
             progress_step(&progress, r->done, (uint64_t)ftello(body), (uint64_t)st.st_size);
         }
     }
@@ -339,11 +342,13 @@ static int print_rows(FILE *body, const json_t *result, const struct sql_format 
     if (rv != 0) {
         return rv;
     }
+    r.cell = memory_or_end(calloc(r.count, sizeof *r.cell));
     begin_rows(&r);
     rv = put_rows(&r, body, json_object_get(result, "values"), e);
     fputs(rv == 0 && format->mode == SQL_MODE_JSON ? "]\n" : "", to);
     rv = rv == 0 && format->mode == SQL_MODE_TABLE ? table_print(&r.table, to, e) : rv;
     table_close(&r.table);
+    free(r.cell);
     return rv;
 }
 

@@ -457,7 +457,7 @@ static void put_target(const struct sql_session *s, const struct nature *nature,
 
     snprintf(to, TARGET_MAX, "/db/%s?level=%s%s%s%s%s%s", reads ? "query" : "request", s->level,
              together ? "&transaction" : "", s->format.times ? "&timings" : "", s->dry ? "&dry_run" : "",
-             s->json ? "" : "&exact", exports ? "&export" : "");
+             s->json ? "" : "&exact&packed", exports ? "&export" : "");
 }
 
 /* BODY is that of /db/request. */

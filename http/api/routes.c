@@ -19,7 +19,7 @@ enum {
 #define OF_READS   " level freshness freshness_strict linearizable_timeout"
 #define OF_WAITING " wait"
 #define OF_SQL                                                                                               \
-    " dry_run transaction db_timeout timings associative blob_array exact raft_index redirect" OF_ALL
+    " dry_run transaction db_timeout timings associative blob_array exact packed raft_index redirect" OF_ALL
 #define STATEMENTS "`[[SQL, VALUE, ...], SQL, ...]`"
 #define RESULTS    "`{\"results\":[...]}`"
 #define IN_COMMON  "wait" OF_ALL
@@ -331,6 +331,8 @@ static const struct route_parameter parameters[] = {
     {"dry_run", "the leader answers as if it had run this, and nothing is changed"},
     {"every",
      "interval at which the leader calls the procedure, such as `1h`; `0`: no more. Default: as before"},
+    {"packed",
+     "for `quorate sql`: an element of `values` can be base64 of several rows in the encoding of commands"},
     {"exact", "values look as in SQL, whatever the type of their column: a BLOB is `x'00ff'`"},
     {"export", "`timeout` begins again with each 4 MiB of rows, as it does if none is given: "
                "[large results](../http.md#large-results)"},

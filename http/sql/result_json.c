@@ -8,6 +8,8 @@
 #include "storage/command/statement_error.h"
 #include "storage/command/utf8.h"
 
+enum { PACKED_BYTES = 48 * 1024 };
+
 /* How the values of a column look, by its type. */
 enum look { LOOK_PLAIN, LOOK_TEXT, LOOK_BOOLEAN, LOOK_TIME };
 
@@ -27,6 +29,7 @@ struct table {
     uint32_t shown;    /* how many of them */
     struct value *row; /* associative: the row at hand */
     struct result_spill *spill;
+    struct buf packed; /* rows that are not written yet */
 };
 
 static bool is(const char *type, size_t n, const char *name)
@@ -58,6 +61,7 @@ static void table_close(struct table *t)
     free(t->types);
     free(t->order);
     free(t->row);
+    buf_close(&t->packed);
 }
 
 static int no_memory(struct error *e)
@@ -71,7 +75,7 @@ static int table_init(struct table *t, const struct result_sql *item, struct err
     struct cursor c = item->column;
     size_t at = 0, n = cursor_left(&c);
 
-    *t = (struct table){.count = item->columns};
+    *t = (struct table){.count = item->columns, .packed = {.max = SIZE_MAX}};
     t->columns = calloc(t->count + 1, sizeof *t->columns);
     t->types = malloc(n + 1);
     if (t->columns == NULL || t->types == NULL) {
@@ -299,6 +303,54 @@ static void put_associative(struct json *j, struct table *t, struct cursor *rows
     js_end_array(j);
 }
 
+/* Whether `packed` takes the row at ROW, which is moved behind it. */
+static bool can_pack(const struct table *t, struct cursor *row)
+{
+    bool can = true;
+
+    for (uint32_t i = 0; i < t->count; i++) {
+        struct value v = value_get(row);
+
+        can = can && v.type != VALUE_BLOB && (v.type != VALUE_REAL || isfinite(v.real)) &&
+              (v.type != VALUE_TEXT || is_text(&v.bytes));
+    }
+    return can && !row->bad;
+}
+
+static void put_packed(struct json *j, struct table *t, struct overflow *overflow)
+{
+    if (t->packed.failed != Q_OK) {
+        j->out->failed = t->packed.failed;
+    } else if (t->packed.len > 0) {
+        js_base64(j, t->packed.data, t->packed.len);
+        buf_clear(&t->packed);
+        overflow_flush(overflow, j->out);
+    }
+}
+
+static void put_row(struct json *j, struct table *t, struct cursor *row,
+                    const struct result_json_options *options)
+{
+    struct cursor behind = *row;
+
+    if (options->packed && can_pack(t, &behind)) {
+        buf_put_bytes(&t->packed, row->p, (size_t)(behind.p - row->p));
+        *row = behind;
+        if (t->packed.len >= PACKED_BYTES) {
+            put_packed(j, t, options->overflow);
+        }
+        return;
+    }
+    put_packed(j, t, options->overflow);
+    js_begin_array(j);
+    for (uint32_t i = 0; i < t->count; i++) {
+        struct value v = value_get(row);
+        put_value(j, &v, t->columns[i].look, options);
+    }
+    js_end_array(j);
+    overflow_flush(options->overflow, j->out);
+}
+
 static void put_positional(struct json *j, struct table *t, struct cursor *rows,
                            const struct result_json_options *options)
 {
@@ -319,15 +371,10 @@ static void put_positional(struct json *j, struct table *t, struct cursor *rows,
             js_put_array(j, "values");
             any = true;
         }
-        js_begin_array(j);
-        for (uint32_t i = 0; i < t->count; i++) {
-            struct value v = value_get(c);
-            put_value(j, &v, t->columns[i].look, options);
-        }
-        js_end_array(j);
-        overflow_flush(options->overflow, j->out);
+        put_row(j, t, c, options);
     }
     if (any) {
+        put_packed(j, t, options->overflow);
         js_end_array(j);
     }
 }

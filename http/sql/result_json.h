@@ -11,6 +11,9 @@
  * true or false; date, datetime and timestamp are RFC 3339 (timestamp.h); a blob is base64 (or with
  * `blob_array` an array of numbers), but in a text-like or untyped column a plain string. With `exact` values
  * look as in SQL, whatever their column: a blob is "x'00ff'", as parameters have it, and a real has a point.
+ *
+ * With `packed` an element of "values" can be a string in place of a row: base64 of whole rows, each value as
+ * value_put() writes it. Such rows have no blob, no infinity, and only valid UTF-8.
  */
 #ifndef QUORATE_HTTP_SQL_RESULT_JSON_H
 #define QUORATE_HTTP_SQL_RESULT_JSON_H
@@ -20,7 +23,7 @@
 #include "storage/command/result.h"
 
 struct result_json_options {
-    bool timings, associative, blob_array, exact;
+    bool timings, associative, blob_array, exact, packed;
     struct overflow *overflow; /* has rows of the result, and takes the beginning of the JSON; NULL: none */
     struct error *failed; /* gets the first error of a statement, if its code is Q_OK; NULL: nobody asks */
 };

@@ -1,0 +1,118 @@
+#include "cli/sql/cell.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "cli/common/json_text.h"
+#include "cli/common/memory.h"
+#include "storage/command/json.h"
+#include "storage/command/utf8.h"
+
+static void set_text(struct cell *c, const char *p, size_t n, bool is_text)
+{
+    c->bytes = p;
+    c->n = n;
+    c->is_text = is_text;
+    c->is_number = c->is_integer = false;
+}
+
+static void set_word(struct cell *c, const char *word)
+{
+    set_text(c, word, strlen(word), false);
+}
+
+/* DIGITS with a point before the last DECIMALS of them. */
+static void set_decimal(struct cell *c, bool negative, uint64_t digits, unsigned decimals)
+{
+    char *end = c->number + sizeof c->number, *p = end;
+
+    for (unsigned written = 0; digits > 0 || written <= decimals; written++, digits /= 10) {
+        if (written == decimals && decimals > 0) {
+            *--p = '.';
+        }
+        *--p = (char)('0' + digits % 10);
+    }
+    if (negative) {
+        *--p = '-';
+    }
+    set_text(c, p, (size_t)(end - p), false);
+    c->is_number = true;
+    c->is_integer = decimals == 0;
+}
+
+/* Most stored reals have few decimals, and printf() takes ten times as long for them. With at most 15 digits
+ * the division is exact enough to show that the text reads back as V. */
+static bool set_short_real(struct cell *c, double v)
+{
+    double size = fabs(v), scale = 10;
+
+    for (unsigned decimals = 1; size >= 1e-4 && size * scale < 1e15; decimals++, scale *= 10) {
+        uint64_t digits = (uint64_t)(size * scale + 0.5);
+
+        if ((double)digits / scale == size) {
+            set_decimal(c, v < 0, digits, decimals);
+            return true;
+        }
+    }
+    return false;
+}
+
+static void set_real(struct cell *c, double v)
+{
+    char *to = c->number;
+
+    if (set_short_real(c, v)) {
+        return;
+    }
+    json_text_real(v, to);
+    if (strstr(to, "e+") != NULL && fabs(v) < 0x1p63) {
+        struct buf digits = {.max = CELL_NUMBER_MAX};
+        struct json j;
+
+        js_init(&j, &digits, false);
+        js_real(&j, v);
+        done_or_end(digits.failed == Q_OK);
+        snprintf(to, CELL_NUMBER_MAX, "%.*s", (int)digits.len, (const char *)digits.data);
+        buf_close(&digits);
+    }
+    if (strpbrk(to, ".e") == NULL) {
+        memcpy(to + strlen(to), ".0", sizeof ".0");
+    }
+    set_word(c, to);
+    c->is_number = true;
+}
+
+static void set_integer(struct cell *c, int64_t v)
+{
+    set_decimal(c, v < 0, v < 0 ? 0 - (uint64_t)v : (uint64_t)v, 0);
+}
+
+void cell_of_json(struct cell *c, const json_t *v, const char *null_text)
+{
+    switch (json_typeof(v)) {
+    case JSON_NULL: set_word(c, null_text); break;
+    case JSON_TRUE: set_word(c, "true"); break;
+    case JSON_FALSE: set_word(c, "false"); break;
+    case JSON_INTEGER: set_integer(c, json_integer_value(v)); break;
+    case JSON_REAL: set_real(c, json_real_value(v)); break;
+    case JSON_STRING: set_text(c, json_string_value(v), json_string_length(v), true); break;
+    case JSON_ARRAY:
+    case JSON_OBJECT: set_text(c, "?", 1, true); break; /* not asked for, so not sent */
+    }
+}
+
+bool cell_of_value(struct cell *c, const struct value *v, const char *null_text)
+{
+    if (v->type == VALUE_NULL) {
+        set_word(c, null_text);
+    } else if (v->type == VALUE_INTEGER) {
+        set_integer(c, v->integer);
+    } else if (v->type == VALUE_REAL && isfinite(v->real)) {
+        set_real(c, v->real);
+    } else if (v->type == VALUE_TEXT && utf8_valid(v->bytes.p, cursor_left(&v->bytes))) {
+        set_text(c, (const char *)v->bytes.p, cursor_left(&v->bytes), true);
+    } else {
+        return false;
+    }
+    return true;
+}

@@ -1,0 +1,23 @@
+/* cell: one value of a result as text. */
+#ifndef QUORATE_CLI_SQL_CELL_H
+#define QUORATE_CLI_SQL_CELL_H
+
+#include <jansson.h>
+
+#include "storage/command/command.h"
+
+enum { CELL_NUMBER_MAX = 40 };
+
+/* Every real has a point or an exponent. One that could be an INTEGER has no exponent. */
+struct cell {
+    const char *bytes; /* borrowed from the value, or in NUMBER */
+    size_t n;
+    bool is_text, is_number, is_integer;
+    char number[CELL_NUMBER_MAX];
+};
+
+void cell_of_json(struct cell *c, const json_t *v, const char *null_text);
+/* False for a blob, an infinity, and a text that is not UTF-8. */
+bool cell_of_value(struct cell *c, const struct value *v, const char *null_text);
+
+#endif
