@@ -1,5 +1,6 @@
 #include "cli/backup/backup_log_text.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -96,6 +97,15 @@ static void put_value(struct buf *b, const struct value *v)
     }
 }
 
+/* Clients differ in the semicolons and blanks that they put behind a statement. */
+static struct cursor without_ending(struct cursor sql)
+{
+    while (cursor_left(&sql) > 0 && (isspace(sql.end[-1]) || sql.end[-1] == ';')) {
+        sql.end--;
+    }
+    return sql;
+}
+
 static void tell_statements(struct log_text *t, struct command *c)
 {
     bool is_transaction =
@@ -104,7 +114,7 @@ static void tell_statements(struct log_text *t, struct command *c)
     for (uint32_t i = 0; i < c->statements; i++) {
         struct command_sql s = command_statement(&c->statement);
 
-        put_cursor(&t->text, s.sql);
+        put_cursor(&t->text, without_ending(s.sql));
         for (uint32_t k = 0; k < s.parameters; k++) {
             struct cursor name;
             struct value value = command_parameter(&s.parameter, &name);

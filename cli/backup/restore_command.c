@@ -200,10 +200,12 @@ static void tell_moment(const struct job *job)
         if (d->target.at_ms != 0 && d->point.fit == RESTORE_EXACT) {
             printf("It is the state of %s. ", time_text(d->target.at_ms).text);
         }
-        printf("It has the writes up to %s: backup %" PRIu64 "-%" PRIu64 " and %" PRIu64
-               " entries of the archived log.\n",
-               time_text(d->at.time_ms).text, d->manifest.index, d->manifest.term,
-               d->at.index - d->manifest.index);
+        printf("It has the writes up to %s: backup %" PRIu64 "-%" PRIu64, time_text(d->at.time_ms).text,
+               d->manifest.index, d->manifest.term);
+        if (d->at.index > d->manifest.index) {
+            printf(" and the archived log up to index %" PRIu64, d->at.index);
+        }
+        printf(".\n");
     }
     fflush(stdout);
     for (const char *line = job->notes.text; *line != '\0';) {
