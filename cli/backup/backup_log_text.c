@@ -97,11 +97,14 @@ static void put_value(struct buf *b, const struct value *v)
     }
 }
 
-/* Clients differ in the semicolons and blanks that they put behind a statement. */
-static struct cursor without_ending(struct cursor sql)
+/* Clients differ in the semicolons and blanks that they put around a statement. */
+static struct cursor trimmed(struct cursor sql)
 {
     while (cursor_left(&sql) > 0 && (isspace(sql.end[-1]) || sql.end[-1] == ';')) {
         sql.end--;
+    }
+    while (cursor_left(&sql) > 0 && isspace(sql.p[0])) {
+        sql.p++;
     }
     return sql;
 }
@@ -114,7 +117,7 @@ static void tell_statements(struct log_text *t, struct command *c)
     for (uint32_t i = 0; i < c->statements; i++) {
         struct command_sql s = command_statement(&c->statement);
 
-        put_cursor(&t->text, without_ending(s.sql));
+        put_cursor(&t->text, trimmed(s.sql));
         for (uint32_t k = 0; k < s.parameters; k++) {
             struct cursor name;
             struct value value = command_parameter(&s.parameter, &name);

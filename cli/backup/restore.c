@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <ftw.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <limits.h>
 #include <openssl/evp.h>
 #include <stdio.h>
@@ -15,6 +16,7 @@
 #include "cli/common/memory.h"
 #include "cluster/directory/restoring.h"
 #include "cluster/directory/seed.h"
+#include "env/crypt/file_header.h"
 #include "storage/transfer/adopt.h"
 
 enum {
@@ -51,6 +53,22 @@ static int make_empty_dir(struct restore *r, struct error *e)
         rv = restoring_begin(r->env, r->dir, e);
         r->made = rv != Q_CONFLICT; /* else another restore has begun since */
     }
+    return rv;
+}
+
+/* With a key, no plain byte gets into DIR. */
+static int prepare_dir(struct restore *r, struct found_config *config, struct error *e)
+{
+    int rv = make_empty_dir(r, e);
+
+    if (r->open_dir == NULL) {
+        r->files = (struct crypt_dir){.env = r->env, .below = r->env};
+    } else if (rv == 0) {
+        rv = r->open_dir(r->ctx, r->dir, CRYPT_DIR_NEW, &r->files, e);
+    }
+    r->encrypted = r->files.ring != NULL;
+    config->env = r->files.env;
+    config->vfs = r->files.vfs;
     return rv;
 }
 
@@ -117,9 +135,9 @@ static void name_origin(const struct restore_database *d, uint8_t ret_origin[CLU
 static int from_backup(struct restore *r, struct found_config *config, struct error *e)
 {
     struct restore_database *d = r->database;
-    int rv = make_empty_dir(r, e);
+    int rv = prepare_dir(r, config, e);
 
-    rv = rv == 0 ? restore_database_make(d, r->env, r->vfs, r->dir, e) : rv;
+    rv = rv == 0 ? restore_database_make(d, r->files.env, r->files.vfs, r->dir, e) : rv;
     if (rv == 0) {
         config->digest = d->at.digest;
         name_origin(d, config->origin);
@@ -176,20 +194,79 @@ static void note_pages(struct restore *r, const struct adopt_notes *notes)
     }
 }
 
+bool restore_is_encrypted(const char *path)
+{
+    uint8_t head[FILE_HEADER_BYTES];
+    FILE *file = fopen(path, "rbe");
+    bool encrypted = file != NULL && file_header_has_magic(head, fread(head, 1, sizeof head, file));
+
+    if (file != NULL) {
+        fclose(file);
+    }
+    return encrypted;
+}
+
+static int copy_content(const struct restore *r, struct env *from_env, const char *to, struct error *e)
+{
+    uint8_t *p = memory_or_end(malloc(READ_BYTES));
+    struct env_file *source = NULL, *target = NULL;
+    size_t n = READ_BYTES;
+    int rv = env_open(from_env, r->from, ENV_DATABASE, &source, e);
+
+    rv = rv == 0 ? env_open(r->files.env, to, ENV_CREATE | ENV_WRITE, &target, e) : rv;
+    for (uint64_t at = 0; rv == 0 && n == READ_BYTES; at += n) {
+        rv = env_read(from_env, source, at, p, READ_BYTES, &n, e);
+        rv = rv == 0 && n > 0 ? env_write(r->files.env, target, at, p, n, e) : rv;
+    }
+    env_close(r->files.env, target);
+    env_close(from_env, source);
+    free(p);
+    return rv;
+}
+
+/* The data keys of an encrypted node's database are in its directory, and SQLite reads through those of DIR:
+ * so it gets a copy in DIR. */
+static int copy_encrypted(const struct restore *r, char ret_copy[WHOLE_FILE_PATH_MAX], struct error *e)
+{
+    char path[PATH_BYTES];
+    struct crypt_dir of_node = {.env = NULL};
+    int rv = whole_file_path(r->dir, RESTORE_DATABASE_NAME "-source", ret_copy, e);
+
+    snprintf(path, sizeof path, "%s", r->from);
+    rv = rv == 0 ? r->open_dir(r->ctx, dirname(path), CRYPT_DIR_AS_IT_IS, &of_node, e) : rv;
+    if (rv == 0 && of_node.ring == NULL) {
+        rv = error_set(e, Q_INVALID, "%s is encrypted, and needs the file keys of its node beside it",
+                       r->from);
+    }
+    rv = rv == 0 ? copy_content(r, of_node.env, ret_copy, e) : rv;
+    crypt_dir_close(&of_node);
+    return rv;
+}
+
+static int adopt_file(const struct restore *r, struct adopt_notes *ret_notes, struct error *e)
+{
+    char to[WHOLE_FILE_PATH_MAX], copy[WHOLE_FILE_PATH_MAX];
+    bool copies = r->open_dir != NULL && restore_is_encrypted(r->from);
+    int rv = whole_file_path(r->dir, RESTORE_DATABASE_NAME, to, e);
+
+    rv = rv == 0 && copies ? copy_encrypted(r, copy, e) : rv;
+    if (rv == 0) {
+        rv = store_adopt(copies ? copy : r->from, to, r->files.vfs, r->wants_foreign_keys == RESTORE_ON,
+                         ret_notes, e);
+    }
+    return rv == 0 && copies ? env_unlink(r->files.env, copy, e) : rv;
+}
+
 static int from_file(struct restore *r, struct found_config *config, struct error *e)
 {
-    char to[PATH_BYTES];
     struct adopt_notes notes = {.differing = ""};
     struct stat before, after;
     int rv = stat(r->from, &before) == 0 ? input_check_alone(r->from, e)
                                          : error_errno(e, errno, "cannot read %s", r->from);
 
     rv = rv == 0 ? hash_file(r, config->origin, e) : rv;
-    if (rv == 0 && (size_t)snprintf(to, sizeof to, "%s/" RESTORE_DATABASE_NAME, r->dir) >= sizeof to) {
-        rv = error_set(e, Q_INVALID, "the directory's name is too long");
-    }
-    rv = rv == 0 ? make_empty_dir(r, e) : rv;
-    rv = rv == 0 ? store_adopt(r->from, to, r->vfs, r->wants_foreign_keys == RESTORE_ON, &notes, e) : rv;
+    rv = rv == 0 ? prepare_dir(r, config, e) : rv;
+    rv = rv == 0 ? adopt_file(r, &notes, e) : rv;
     if (rv == 0 && notes.pages.count > 0) {
         note_pages(r, &notes);
     }
@@ -234,8 +311,6 @@ static int make_node(struct restore *r, struct error *e)
     struct store_position at;
     struct found_config config = {
         .notes = &notes,
-        .env = r->env,
-        .vfs = r->vfs,
         .dir = r->dir,
         .id = r->id,
         .members = r->members,
@@ -263,6 +338,7 @@ int restore_run(struct restore *r, struct error *e)
 {
     int rv = make_node(r, e);
 
+    crypt_dir_close(&r->files);
     if (rv != 0) {
         remove_made(r);
     }

@@ -8,6 +8,7 @@
 
 #include "cli/backup/restore_database.h"
 #include "cluster/transport/peers.h"
+#include "env/crypt/crypt_dir.h"
 
 enum { RESTORE_NAME_MAX = 256 };
 
@@ -16,7 +17,10 @@ enum restore_choice { RESTORE_AS_BEFORE, RESTORE_OFF, RESTORE_ON };
 
 struct restore {
     struct env *env;
-    const char *vfs;                   /* of ENV; NULL: SQLite's default */
+    /* As crypt_dir_open(), with the operator's key, if there is one. NULL: DIR is plain. */
+    int (*open_dir)(void *ctx, const char *dir, enum crypt_dir_use use, struct crypt_dir *ret_dir,
+                    struct error *e);
+    void *ctx;
     struct restore_database *database; /* open; NULL: FROM counts */
     const char *from;                  /* an SQLite file */
     const char *dir;                   /* must be empty, or is made */
@@ -33,14 +37,20 @@ struct restore {
     char name[RESTORE_NAME_MAX]; /* of the new cluster */
     bool foreign_keys;
     uint64_t instructions_max; /* 0: the default */
+    bool encrypted;
     /* Private: */
-    bool made; /* DIR was empty: what is in it now was made here */
+    struct crypt_dir files; /* for all files in DIR */
+    bool made;              /* DIR was empty: what is in it now was made here */
 };
 
 /* Blocking. Errors: Q_NOT_FOUND there is no FROM; Q_CONFLICT DIR is not empty, or an SQLite file is in use or
- * lacks what is in its WAL; Q_INVALID it is empty; as restore_database_make(), store_adopt() and seed_make().
+ * lacks what is in its WAL; Q_INVALID it is empty; as OPEN_DIR, restore_database_make(), store_adopt() and
+ * seed_make().
  */
 int restore_run(struct restore *r, struct error *e);
+
+/* Whether PATH is a file of an encrypted node. Only a restore into a directory can read it. */
+bool restore_is_encrypted(const char *path);
 
 /* After a run from backups: whether the new cluster is named after the backup, as --index names it, and not
  * after the content, as --at and --before name it. All members must be restored in the same way. */

@@ -17,6 +17,7 @@
 #include "cli/backup/time_option.h"
 #include "cli/common/command.h"
 #include "cli/common/memory.h"
+#include "cli/common/node_directory.h"
 #include "cli/net/answer.h"
 #include "cli/net/credentials.h"
 #include "cli/net/trust.h"
@@ -46,6 +47,7 @@ static const struct args_option options[] = {
      "the same option of quorated (default: as the old cluster)"},
     {"no-scan", .help = "do not read the new database again to compare it with its digest"},
     {"ignore-digests", .help = "go on where the applied log gives other data than the leader had"},
+    NODE_KEY_OPTION,
     PLACE_OPTIONS,
 };
 
@@ -97,6 +99,9 @@ static int check_belong(const struct args *a, const char *const *names, const ch
 
 static int check_options(const struct args *a, struct error *e)
 {
+    if (args_given(a, "key-file") && !args_given(a, "dir")) {
+        return error_set(e, Q_INVALID, "--key-file needs --dir; the key of backups is --backup-key-file");
+    }
     if (!args_given(a, "from")) {
         return error_set(e, Q_INVALID, "--from is missing");
     }
@@ -160,7 +165,9 @@ static int open_source(struct job *job, struct error *e)
                   args_given(a, "file") ? "file" : *first_given(a, moments));
         return OUTCOME_USAGE;
     }
-    return 0;
+    return args_given(a, "table") && restore_is_encrypted(job->from)
+               ? error_set(e, Q_INVALID, "%s is encrypted: take the table from a backup or a dump", job->from)
+               : 0;
 }
 
 /* ---- what is told ---- */
@@ -329,7 +336,7 @@ static void tell_node(const struct job *job, const struct restore *r)
     if (r->instructions_max != 0) {
         printf(" --sql-instructions %" PRIu64, r->instructions_max);
     }
-    printf(" ... (the directory knows id, members and name)\n");
+    printf("%s ... (the directory knows id, members and name)\n", r->encrypted ? " --key-file FILE" : "");
     if (job->of_backups && !backup_place_is_object_store(job->from)) {
         printf("The new cluster needs a new backup-dir, such as %s/restored-%" PRIu64 ".\n", job->from,
                r->at_index);
@@ -339,12 +346,22 @@ static void tell_node(const struct job *job, const struct restore *r)
     }
 }
 
+static int open_directory(void *ctx, const char *dir, enum crypt_dir_use use, struct crypt_dir *ret_dir,
+                          struct error *e)
+{
+    const struct job *job = ctx;
+
+    return node_directory_open(job->args, job->env, dir, use, ret_dir, e);
+}
+
 static int to_node(struct job *job, struct error *e)
 {
     const struct args *a = job->args;
     struct peers_member members[PEERS_MAX];
     struct restore r = {
         .env = job->env,
+        .open_dir = open_directory,
+        .ctx = job,
         .from = job->from,
         .dir = args_text(a, "dir"),
         .id = (uint64_t)args_number(a, "id"),
@@ -362,10 +379,10 @@ static int to_node(struct job *job, struct error *e)
     r.database = job->of_backups ? &job->database : NULL;
     rv = rv == 0 ? restore_run(&r, e) : rv;
     if (rv == 0 && args_flag(a, "json")) {
-        tell_json(job, json_pack("{s:s,s:I,s:I,s:I,s:s,s:b,s:I}", "dir", r.dir, "id", (json_int_t)r.id,
+        tell_json(job, json_pack("{s:s,s:I,s:I,s:I,s:s,s:b,s:I,s:b}", "dir", r.dir, "id", (json_int_t)r.id,
                                  "index", (json_int_t)r.at_index, "term", (json_int_t)r.at_term,
                                  "cluster_name", r.name, "foreign_keys", r.foreign_keys, "sql_instructions",
-                                 (json_int_t)r.instructions_max));
+                                 (json_int_t)r.instructions_max, "encrypted", r.encrypted));
     } else if (rv == 0) {
         tell_node(job, &r);
     }
