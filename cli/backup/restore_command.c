@@ -411,14 +411,14 @@ static int restore_command_run(const struct args *a, struct env *env, struct err
 }
 
 const struct command restore_commands[] = {
-    {"restore", "--from DIR|FILE [--at TIME] --file FILE | --table TABLE | --dir DIR --id N --members LIST",
+    {"restore", "--from DIR|FILE [--at TIME] --file FILE | --table TABLE | --dir DIR",
      "restore any moment as an SQLite file, one table, or a node of a new cluster",
      "Without --at, --before or --index it restores the newest state: the last backup and the\n"
      "archived log behind it. What is read is verified, and stays unchanged.\n"
      "\n"
      "--file replaces no file. For all tables of a running cluster: quorate load --replace FILE\n"
      "\n"
-     "--dir: run it on each machine of the new cluster with the same --members and --from, and the\n"
+     "--dir needs --id and --members. Run it on each machine with the same --members, and the\n"
      "--before or --index that the first one prints; then start quorated there. Or restore one\n"
      "machine, and let the others join it. Nodes of the old cluster and of the new one refuse each\n"
      "other. If the command is killed, remove the directory and run it again.\n",

@@ -13,11 +13,11 @@ struct scene {
     struct scratch scratch;
     struct kit kit;
     struct backup_place place;
-    const char *semantics;
-    int64_t clock_ms;             /* is added to the time of an entry */
-    uint64_t wrong_digest;        /* the leader names another one for this index */
-    struct archive_object object; /* the entries that are not archived yet */
-    struct archive_name name;     /* of the last object */
+    const char *semantics, *sqlite; /* of the next backup */
+    int64_t clock_ms;               /* is added to the time of an entry */
+    uint64_t wrong_digest;          /* the leader names another one for this index */
+    struct archive_object object;   /* the entries that are not archived yet */
+    struct archive_name name;       /* of the last object */
     struct manifest last_backup;
     /* Of the last restore. */
     unsigned restores;
@@ -98,6 +98,7 @@ static void back_up(struct scene *s)
                                  .manifest = {.index = at.index, .term = 1, .made_ms = at.time_ms + 1}};
     memcpy(config.manifest.digest, at.digest, sizeof at.digest);
     snprintf(config.manifest.semantics, sizeof config.manifest.semantics, "%s", s->semantics);
+    snprintf(config.manifest.sqlite, sizeof config.manifest.sqlite, "%s", s->sqlite);
     assert_int_equal(take_new(&config, &take, &e), 0);
     assert_int_equal(take_step(take, 100, &copied, &e), 0);
     assert_int_equal(take_finish(take, backup->catalog, &e), 0);
@@ -139,6 +140,7 @@ static void open_scene(struct scene *s, bool foreign_keys)
     struct error e;
 
     *s = (struct scene){.semantics = foreign_keys ? "foreign-keys=on" : "foreign-keys=off",
+                        .sqlite = "",
                         .wrong_digest = UINT64_MAX};
     scratch_open(&s->scratch);
     snprintf(s->place.dir, sizeof s->place.dir, "%s/backups", s->scratch.dir);
@@ -334,6 +336,18 @@ SCENE(a_digest_that_differs_ends_the_replay)
 
     s->ignores_digests = true;
     expect_restored(s, NEWEST, 20, RESTORE_EXACT);
+}
+
+SCENE(another_sqlite_is_named_only_if_it_gives_other_data)
+{
+    s->sqlite = "3.7 ENABLE_FTS5";
+    s->wrong_digest = 18;
+    archive_up_to(s, 12);
+    back_up(s);
+    archive_up_to(s, 20);
+
+    expect_restored(s, BEFORE(17), 16, RESTORE_EXACT);
+    expect_refused(s, NEWEST, Q_MISMATCH, "(3.7, not 3.");
 }
 
 SCENE(a_time_that_two_leaders_had_is_ambiguous)
