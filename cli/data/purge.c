@@ -1,15 +1,19 @@
 #include "cli/data/purge.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "cli/backup/backup_copy.h"
+#include "cli/backup/place.h"
 #include "cli/common/clock.h"
 #include "cli/common/local_files.h"
 #include "cli/common/progress.h"
 #include "cli/data/log_filler.h"
 #include "cli/net/answer.h"
-#include "snapshots/backup.h"
+#include "snapshots/archive/archive.h"
 #include "storage/command/abilities.h"
 
 enum { PROBE_MS = 10000, LOOK_MS = 100 };
@@ -134,59 +138,160 @@ static int purge_nodes(struct client *client, const struct cluster_view *view, u
 
 /* ---- the backups ---- */
 
-/* Appends to ALL what DIR has from before INDEX. */
-static int add_directory(struct env *env, const char *dir, uint64_t index, json_t *all, struct error *e)
-{
-    struct backup *backup;
-    int rv = backup_open(env, dir, BACKUP_READ, &backup, e);
+/* What is known of the directories of backups. */
+struct directories {
+    const struct args *args;
+    struct env *env;
+    uint64_t index; /* a copy from before this entry may have the data */
+    json_t *all;    /* an object for each */
+};
 
-    if (rv != 0) {
-        return rv;
-    }
+static json_t *older_backups(const struct catalog *catalog, uint64_t index)
+{
     json_t *names = json_array();
-    for (unsigned i = 0; i < backup->catalog->count && backup->catalog->entry[i].index < index; i++) {
-        const struct catalog_entry *entry = &backup->catalog->entry[i];
+
+    for (unsigned i = 0; i < catalog->count && catalog->entry[i].index < index; i++) {
+        const struct catalog_entry *entry = &catalog->entry[i];
 
         json_array_append_new(names, json_sprintf("%" PRIu64 "-%" PRIu64, entry->index, entry->term));
     }
-    backup_close(backup);
-    json_t *one =
-        json_pack("{s:s,s:b,s:O}", "dir", dir, "clean", json_array_size(names) == 0, "older", names);
-    json_decref(names);
-    return json_array_append_new(all, one) == 0 ? 0 : error_set(e, Q_INVALID, "--backups is not UTF-8");
+    return names;
 }
 
-static int add_directories(const struct args *a, uint64_t index, json_t *all, struct error *e)
+static int add_directory(struct directories *d, const char *dir, struct error *e)
 {
-    struct env *env = local_files_open(e);
-    const char *dir;
-    int rv = 0;
+    struct backup_place *place = NULL;
+    struct backup *backup = NULL;
+    struct archive_list log = {.objects = 0};
+    int rv = place_open(d->args, d->env, dir, BACKUP_READ, &place, e);
 
-    if (env == NULL) {
-        return (int)e->code;
+    rv = rv == 0 ? backup_open(place->env, place->dir, BACKUP_READ, &backup, e) : rv;
+    rv = rv == 0 ? archive_list_read(place->env, place->dir, &log, e) : rv;
+    if (rv == 0) {
+        json_t *names = older_backups(backup->catalog, d->index);
+        bool older_log = log.ranges > 0 && log.range[0].first <= d->index;
+        json_t *one =
+            json_pack("{s:s,s:b,s:O,s:b}", "dir", dir, "clean", json_array_size(names) == 0 && !older_log,
+                      "older", names, "older_log", older_log);
+
+        json_decref(names);
+        rv = json_array_append_new(d->all, one) == 0
+                 ? 0
+                 : error_set(e, Q_INVALID, "the name of a directory of backups is not UTF-8");
     }
-    for (unsigned i = 0; rv == 0 && (dir = args_value(a, "backups", i)) != NULL; i++) {
-        rv = add_directory(env, dir, index, all, e);
-    }
-    local_files_close();
+    archive_list_close(&log);
+    backup_close(backup);
+    backup_place_close(place);
     return rv;
 }
 
-/* A node knows its directory as of its last look, once in its interval. */
-static void add_node_directories(const struct cluster_view *view, uint64_t index, json_t *all)
+static int add_directories(struct directories *d, const char *option, struct error *e)
+{
+    const char *dir;
+    int rv = 0;
+
+    for (unsigned i = 0; rv == 0 && (dir = args_value(d->args, option, i)) != NULL; i++) {
+        rv = add_directory(d, dir, e);
+    }
+    return rv;
+}
+
+/* A vacuum changes no index. After this write, no backup that is there has the index of the new one. */
+static int write_marker(struct client *client, uint64_t *ret_index, struct error *e)
+{
+    const struct client_request request = {.method = "POST",
+                                           .target = "/v1/call/rule.fill",
+                                           .json = json_pack("{s:s}", "bytes", "."),
+                                           .policy = CLIENT_REPEATABLE};
+    struct client_response response;
+    int rv = client_ask(client, &request, &response, e);
+
+    if (rv == 0) {
+        *ret_index = response.index;
+        client_response_close(&response);
+    }
+    return rv;
+}
+
+static int purge_directory(struct directories *d, const struct backup_copy *copy, struct error *e)
+{
+    struct backup_made made;
+
+    progress_note("replacing the backups in %s", copy->dir);
+    if (backup_copy_run(copy, &made, e) != 0) {
+        return error_wrap(e, "%s is not purged, repeat the command", copy->dir);
+    }
+    json_array_append_new(d->all, json_pack("{s:s,s:b,s:[],s:o}", "dir", copy->dir, "clean", true, "older",
+                                            "backup", backup_made_json(&made)));
+    if (!args_flag(d->args, "json")) {
+        backup_made_print(&made);
+    }
+    return 0;
+}
+
+/* Behind the purge of the nodes: a backup copies unused pages, too. */
+static int purge_directories(struct directories *d, struct client *client, struct error *e)
+{
+    struct backup_copy copy = {.args = d->args,
+                               .client = client,
+                               .env = d->env,
+                               .from = "any",
+                               .timeout_ms = (uint64_t)args_number(d->args, "timeout"),
+                               .purges = true};
+    int rv = args_given(d->args, "purge-backups") ? write_marker(client, &copy.min_index, e) : 0;
+
+    for (unsigned i = 0; rv == 0 && (copy.dir = args_value(d->args, "purge-backups", i)) != NULL; i++) {
+        rv = purge_directory(d, &copy, e);
+    }
+    return rv;
+}
+
+/* Whether --purge-backups names the path that a node has for its backups. */
+static bool is_purged_path(const struct args *a, const char *path)
+{
+    char resolved[PATH_MAX];
+    const char *dir;
+
+    for (unsigned i = 0; (dir = args_value(a, "purge-backups", i)) != NULL; i++) {
+        if (strcmp(dir, path) == 0 || (realpath(dir, resolved) != NULL && strcmp(resolved, path) == 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The same path on another machine may be another directory. */
+static bool shares_directory(const struct node_view *node, const char *path)
+{
+    return backup_place_is_object_store(path) || strstr(node->url, "://127.") != NULL ||
+           strstr(node->url, "://localhost:") != NULL || strstr(node->url, "://[::1]") != NULL;
+}
+
+/* A node knows its directory as of its last look, once in its interval. An archive begins behind the oldest
+ * backup, if there is one. */
+static bool is_reported_clean(const json_t *backup, uint64_t index)
+{
+    uint64_t oldest = answer_number(backup, "oldest_index");
+    bool is_empty = oldest == 0 && !answer_flag(backup, "running") && json_object_get(backup, "log") == NULL;
+
+    return json_object_get(backup, "oldest_index") != NULL && answer_text(backup, "error")[0] == '\0' &&
+           (is_empty || oldest >= index);
+}
+
+static void add_node_directories(struct directories *d, const struct cluster_view *view)
 {
     for (const struct node_view *node = view->nodes; node < view->nodes + view->count; node++) {
         const json_t *backup = json_object_get(node->own, "backup");
-        uint64_t oldest = answer_number(backup, "oldest_index");
-        bool known = json_object_get(backup, "oldest_index") != NULL &&
-                     answer_text(backup, "error")[0] == '\0' &&
-                     (oldest != 0 || !answer_flag(backup, "running"));
+        const char *dir = answer_text(backup, "dir");
+        bool purged = is_purged_path(d->args, dir);
 
         if (backup != NULL) {
-            json_array_append_new(all, json_pack("{s:s,s:I,s:b,s:I}", "dir", answer_text(backup, "dir"),
-                                                 "node", (json_int_t)node->id, "clean",
-                                                 known && (oldest == 0 || oldest >= index), "oldest_index",
-                                                 (json_int_t)oldest));
+            json_array_append_new(
+                d->all,
+                json_pack("{s:s,s:I,s:b,s:I,s:b}", "dir", dir, "node", (json_int_t)node->id, "clean",
+                          (purged && shares_directory(node, dir)) || is_reported_clean(backup, d->index),
+                          "oldest_index", (json_int_t)answer_number(backup, "oldest_index"), "path_purged",
+                          purged));
         }
     }
 }
@@ -204,29 +309,79 @@ static void print_directory(const json_t *one, uint64_t index)
         puts(": none is older");
         return;
     }
-    printf(": those before index %" PRIu64 " may still have it", index);
+    if (answer_flag(one, "path_purged")) {
+        puts(": purged if the machines share this directory; else run quorate backup purge on that node");
+        return;
+    }
+    printf(": those before index %" PRIu64 " and the archived log may still have it", index);
     json_array_foreach(json_object_get(one, "older"), i, name)
     {
         printf("%s %s", i == 0 ? ":" : ",", json_string_value(name));
     }
-    puts("; make a new one, then: quorate backup prune DIR --keep 1");
+    printf("; remove them with: quorate backup purge %s\n", answer_text(one, "dir"));
 }
+
+static void print_directories(const struct directories *d)
+{
+    const json_t *one;
+    size_t i;
+
+    json_array_foreach(d->all, i, one)
+    {
+        if (json_object_get(one, "backup") == NULL) {
+            print_directory(one, d->index);
+        }
+    }
+    if (json_array_size(d->all) == 0) {
+        puts("backups that you have made still have it: quorate backup purge DIR");
+    }
+}
+
+/* FORGOTTEN gets "backups". */
+static int handle_backups(const struct args *a, struct client *client, const struct cluster_view *view,
+                          json_t *forgotten, struct error *e)
+{
+    struct directories d = {
+        .args = a, .env = local_files_open(e), .index = answer_number(forgotten, "index")};
+
+    if (d.env == NULL) {
+        return (int)e->code;
+    }
+    d.all = json_array();
+    int rv = purge_directories(&d, client, e);
+    if (rv == 0) {
+        add_node_directories(&d, view);
+        rv = add_directories(&d, "backups", e);
+    }
+    local_files_close();
+    if (rv == 0 && !args_flag(a, "json")) {
+        print_directories(&d);
+    }
+    json_object_set_new(forgotten, "backups", d.all);
+    return rv;
+}
+
+/* ---- all steps ---- */
 
 int purge_check(const struct args *a, struct error *e)
 {
-    json_t *all = json_array();
-    int rv = add_directories(a, 0, all, e);
+    struct directories d = {.args = a, .env = local_files_open(e)};
 
-    json_decref(all);
+    if (d.env == NULL) {
+        return (int)e->code;
+    }
+    d.all = json_array();
+    int rv = add_directories(&d, "backups", e);
+    rv = rv == 0 ? add_directories(&d, "purge-backups", e) : rv;
+    json_decref(d.all);
+    local_files_close();
     return rv;
 }
 
 int purge_run(const struct args *a, struct client *client, json_t *forgotten, struct error *e)
 {
     uint64_t index = answer_number(forgotten, "index");
-    json_t *backups = json_array(), *one;
     struct cluster_view view;
-    size_t i;
     int rv = cluster_view_fetch(client, PROBE_MS, &view, e);
 
     rv = rv == 0 ? check_members(&view, e) : rv;
@@ -234,20 +389,11 @@ int purge_run(const struct args *a, struct client *client, json_t *forgotten, st
     json_object_set_new(forgotten, "purged", json_boolean(rv == 0));
     if (rv != 0) {
         error_wrap(e, "not purged, repeat the command");
-    } else {
-        if (!args_flag(a, "json")) {
-            printf("purged: logs, database files and snapshots of %u node%s\n", view.count,
-                   view.count == 1 ? "" : "s");
-        }
-        add_node_directories(&view, index, backups);
-        rv = add_directories(a, index, backups, e);
-        json_object_set(forgotten, "backups", backups);
+    } else if (!args_flag(a, "json")) {
+        printf("purged: logs, database files and snapshots of %u node%s\n", view.count,
+               view.count == 1 ? "" : "s");
     }
-    json_array_foreach(args_flag(a, "json") ? NULL : backups, i, one)
-    {
-        print_directory(one, index);
-    }
-    json_decref(backups);
+    rv = rv == 0 ? handle_backups(a, client, &view, forgotten, e) : rv;
     cluster_view_close(&view);
     return rv;
 }

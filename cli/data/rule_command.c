@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/backup/place.h"
 #include "cli/common/command.h"
 #include "cli/common/progress.h"
 #include "cli/data/purge.h"
@@ -183,6 +184,9 @@ static const struct args_option forget_options[] = {
      .help = "then remove the copies from the files of each node, and name the backups that have some"},
     {"backups", ARGS_TEXT, "DIR",
      .help = "with --purge: also look at this directory of backups; may be repeated"},
+    {"purge-backups", ARGS_TEXT, "DIR",
+     .help = "with --purge: make a backup in DIR, and remove all older ones and their log; may be repeated"},
+    PLACE_OPTIONS,
     {"timeout", ARGS_TIME, "TIME", "5m", 1, INT64_C(86400000),
      "give up if a step takes this long; the command may be repeated"},
 };
@@ -226,7 +230,8 @@ static void print_forgotten(const struct args *a, const json_t *root)
         printf("recorded changes: %" PRIu64 " rows%s\n", answer_number(root, "changes"), would);
     }
     if (!dry && !args_flag(a, "purge") && has_found(root)) {
-        puts("Files of the nodes and backups still have copies: see --purge and docs/PRIVACY.md");
+        puts("Files of the nodes, backups and the archived log still have copies: see --purge and "
+             "docs/PRIVACY.md");
     }
     fflush(stdout);
 }
@@ -288,8 +293,11 @@ static int rule_forget(const struct args *a, struct client *client, struct error
     json_t *root = NULL;
     struct error later;
 
-    if (purges ? args_flag(a, "dry-run") : args_given(a, "backups")) {
-        error_set(e, Q_INVALID, "%s", purges ? "--purge has no --dry-run" : "--backups needs --purge");
+    if (purges ? args_flag(a, "dry-run") : args_given(a, "backups") || args_given(a, "purge-backups")) {
+        error_set(e, Q_INVALID, "%s",
+                  purges                     ? "--purge has no --dry-run"
+                  : args_given(a, "backups") ? "--backups needs --purge"
+                                             : "--purge-backups needs --purge");
         return OUTCOME_USAGE;
     }
     int rv = purges ? purge_check(a, e) : 0;
@@ -334,7 +342,8 @@ const struct command rule_commands[] = {
      "broken. `quorate call rule.subject` says whose keys, messages and records are.\n"
      "\n"
      "--purge writes up to 5 segments of log to replace the old ones, vacuums each node, and deletes\n"
-     "snapshots and kept answers. It needs all members, and may be repeated. See docs/PRIVACY.md.\n",
+     "snapshots and kept answers. It needs all members, and may be repeated. Backups and the archived\n"
+     "log keep the data unless --purge-backups names them. See docs/PRIVACY.md.\n",
      COMMAND_OPTIONS(forget_options), .words_min = 1, .ask = rule_forget},
     {.name = NULL},
 };

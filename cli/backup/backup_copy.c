@@ -1,0 +1,611 @@
+#include "cli/backup/backup_copy.h"
+
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/pace.h"
+#include "cli/backup/place.h"
+#include "cli/backup/pruning.h"
+#include "cli/common/clock.h"
+#include "cli/common/progress.h"
+#include "cli/net/answer.h"
+#include "cli/net/cluster_view.h"
+#include "cli/net/wire.h"
+
+enum {
+    LAG_MAX = 10000, /* entries by which a follower is not far behind */
+    ASK_AGAIN_MS = 200,
+    TAKE_TURN_MS = 20000, /* the node answers after so long that it is not done */
+    CONNECTIONS = 4,
+    DEPTH = 2,
+    FETCHES = CONNECTIONS * DEPTH,
+    CHUNK_TRIES = 4, /* of a chunk that comes damaged */
+    TURN_MS = 100,
+    RETRY_MS = 100,
+    SILENCE_MS = 10000,
+    GIVE_UP_MS = 30000, /* of a node that gives chunks, if no other one can */
+    TRIES = 4,
+    TRY_AGAIN_MS = 1000,
+};
+
+/* A chunk that is under way, or waits to be asked for again. */
+struct fetch {
+    bool used, waiting;
+    bool delta, whole; /* a delta was asked for; only the whole chunk will do */
+    uint32_t chunk;
+    unsigned tries;
+};
+
+struct copy {
+    const struct backup_copy *config;
+    struct backup_place *place;
+    struct backup *backup;
+    struct endpoints only; /* --from is a URL; none: it is a word */
+    /* The node that was chosen: */
+    char url[ENDPOINT_MAX];
+    uint64_t id, index;    /* index: what was committed then, and a backup holds */
+    bool leads, has_spare; /* has_spare: another node could give the backup */
+    uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES];
+    struct manifest manifest;
+    /* Its chunks: */
+    struct wire *wire;
+    struct fetch fetch[FETCHES];
+    uint32_t next; /* the first chunk that was not looked at yet */
+    uint64_t answered_ms, try_at_ms;
+    struct pace pace;
+    struct progress progress;
+    struct error failed; /* code Q_OK while it goes on */
+    /* What was made: */
+    struct backup_totals totals;
+    struct backup_prune prune;
+    uint64_t fetched; /* bytes of chunks and deltas, in all attempts */
+};
+
+/* ---- which node ---- */
+
+static int read_from(const char *from, struct endpoints *only, struct error *e)
+{
+    if (strcmp(from, "any") == 0 || strcmp(from, "follower") == 0 || strcmp(from, "leader") == 0) {
+        return 0;
+    }
+    return strchr(from, ':') != NULL
+               ? endpoints_add(only, from, e)
+               : error_set(e, Q_INVALID,
+                           "unknown --from \"%s\" (known: any, follower, leader, or the URL of a node)",
+                           from);
+}
+
+int backup_copy_check_from(const char *from, struct error *e)
+{
+    struct endpoints only = {0};
+
+    return read_from(from, &only, e);
+}
+
+static bool serves(const struct node_view *n)
+{
+    return answer_flag(n->own, "ready") && !answer_flag(n->own, "fenced");
+}
+
+static uint64_t applied(const struct node_view *n)
+{
+    return answer_number(n->own, "applied");
+}
+
+/* FROM "follower": one that is ready and not far behind, of several the one that is furthest; "leader": only
+ * that; "any": a follower, else the leader. NULL: none serves. */
+static const struct node_view *backup_create_choose(const struct cluster_view *view, const char *from)
+{
+    const struct node_view *leader = cluster_view_leader(view), *best = NULL;
+    uint64_t commit = leader != NULL ? answer_number(leader->own, "commit") : 0;
+
+    for (unsigned i = 0; i < view->count && from[0] != 'l'; i++) {
+        const struct node_view *n = &view->nodes[i];
+        if (serves(n) && n->id != view->leader && strcmp(answer_text(n->own, "state"), "follower") == 0 &&
+            commit <= applied(n) + LAG_MAX && (best == NULL || applied(n) > applied(best))) {
+            best = n;
+        }
+    }
+    return best == NULL && from[0] != 'f' && leader != NULL && serves(leader) ? leader : best;
+}
+
+static void note_node(struct copy *c, const struct cluster_view *view, const struct node_view *n)
+{
+    const char *id = answer_text(n->own, "cluster_id");
+    bool followers_only = c->config->from[0] == 'f';
+
+    c->id = n->id;
+    c->leads = n->id == view->leader;
+    snprintf(c->url, sizeof c->url, "%s", n->url);
+    sodium_hex2bin(c->cluster_id, sizeof c->cluster_id, id, strlen(id), NULL, NULL, NULL);
+    c->has_spare = false;
+    for (const struct node_view *other = view->nodes; other < view->nodes + view->count; other++) {
+        c->has_spare |= other != n && serves(other) && !(followers_only && other->id == view->leader);
+    }
+}
+
+/* Errors: Q_NO_LEADER nobody answers; Q_NOT_FOUND there is no such node, and why. */
+static int choose_node(struct copy *c, struct error *e)
+{
+    const char *from = c->config->from;
+    const struct node_view *n = NULL;
+    struct cluster_view view = {0};
+    int rv;
+
+    if (c->only.count == 0) {
+        rv = cluster_view_fetch(c->config->client, CLUSTER_VIEW_PROBE_MS, &view, e);
+        n = rv == 0 ? backup_create_choose(&view, from) : NULL;
+    } else {
+        rv = cluster_view_ask(c->config->client, c->only.url[0], CLUSTER_VIEW_PROBE_MS, &view, e);
+    }
+    c->index = c->config->min_index;
+    for (unsigned i = 0; i < view.count; i++) {
+        uint64_t commit = answer_number(view.nodes[i].own, "commit");
+        c->index = commit > c->index ? commit : c->index;
+        n = c->only.count > 0 && view.nodes[i].answered ? &view.nodes[i] : n;
+    }
+    if (rv == 0 && n == NULL) {
+        rv = error_set(e, Q_NOT_FOUND, "no %s is ready to give a backup (quorate status shows why)",
+                       from[0] == 'a' ? "node" : from);
+    }
+    /* Without the leader, the last deletions may be unknown. */
+    const struct node_view *leader = cluster_view_leader(&view);
+    if (rv == 0 && c->config->purges && (leader == NULL || !leader->answered)) {
+        rv = error_set(e, Q_NO_LEADER, "the leader does not answer (quorate status shows why)");
+    }
+    if (rv == 0) {
+        note_node(c, &view, n);
+    }
+    cluster_view_close(&view);
+    return rv;
+}
+
+/* ---- the snapshot ---- */
+
+/* One request to the node alone. */
+static int backup_create_ask(const struct copy *c, const char *method, const char *target,
+                             uint64_t timeout_ms, struct client_response *ret_response, struct error *e)
+{
+    const struct client_request request = {.method = method,
+                                           .target = target,
+                                           .policy = CLIENT_PROBE,
+                                           .endpoint = c->url,
+                                           .timeout_ms = timeout_ms};
+    return client_call(c->config->client, &request, ret_response, e);
+}
+
+/* RET_AGAIN: the snapshot is being taken, or cannot be now. */
+static int ask_to_take(struct copy *c, uint64_t timeout_ms, bool *ret_again, uint64_t *ret_index,
+                       uint64_t *ret_term, struct error *e)
+{
+    struct client_response response;
+    char target[80];
+
+    *ret_again = false;
+    snprintf(target, sizeof target, "/v1/snapshots?index=%" PRIu64 "&timeout=%" PRIu64 "ms", c->index,
+             timeout_ms);
+    int rv = backup_create_ask(c, "POST", target, timeout_ms + SILENCE_MS, &response, e);
+    if (rv != 0) {
+        return rv;
+    }
+    *ret_again = response.status == 202 || response.status == 503;
+    rv = response.status == 202 ? error_set(e, Q_TIMEOUT, "node %" PRIu64 " still takes the snapshot", c->id)
+                                : client_refusal(&response, e);
+    if (rv == 0) {
+        json_t *root = answer_read(&response);
+        *ret_index = answer_number(root, "index");
+        *ret_term = answer_number(root, "term");
+        json_decref(root);
+        rv = *ret_index != 0 && *ret_term != 0 ? 0 : error_set(e, Q_CORRUPT, "the answer names no snapshot");
+    }
+    client_response_close(&response);
+    return rv;
+}
+
+/* It is there: a node that does not give it at once has died since, and another one can be asked. */
+static int read_manifest(struct copy *c, uint64_t index, uint64_t term, struct error *e)
+{
+    struct client_response response;
+    char target[120];
+
+    snprintf(target, sizeof target, "/v1/snapshots/%" PRIu64 "-%" PRIu64 "/manifest", index, term);
+    int rv = backup_create_ask(c, "GET", target, SILENCE_MS, &response, e);
+    if (rv != 0) {
+        return rv;
+    }
+    rv = client_refusal(&response, e);
+    rv = rv == 0 ? manifest_decode(response.body.data, response.body.len, &c->manifest, e) : rv;
+    client_response_close(&response);
+    return rv == 0 && (c->manifest.index != index || c->manifest.term != term)
+               ? error_set(e, Q_CORRUPT, "the node sent the manifest of another snapshot")
+               : rv;
+}
+
+/* Has the node take a snapshot of all that it has applied, and reads its manifest. */
+static int take_snapshot(struct copy *c, struct error *e)
+{
+    uint64_t left = c->config->timeout_ms, end_ms = clock_ms() + left, now, index, term;
+    bool again;
+    int rv;
+
+    while ((rv = ask_to_take(c, left < TAKE_TURN_MS ? left : TAKE_TURN_MS, &again, &index, &term, e)) != 0 &&
+           again && (now = clock_ms()) + ASK_AGAIN_MS < end_ms) {
+        left = end_ms - now;
+        clock_pause(ASK_AGAIN_MS);
+    }
+    return rv == 0 ? read_manifest(c, index, term, e) : rv;
+}
+
+/* ---- the chunks ---- */
+
+/* It is tried again, unless it was in vain for too long. */
+static void try_again(struct copy *c, struct fetch *one, const struct error *why)
+{
+    uint64_t now = clock_ms();
+
+    one->waiting = true;
+    c->progress.facts.retried++;
+    c->try_at_ms = now + RETRY_MS;
+    if (now - c->answered_ms > GIVE_UP_MS) {
+        error_set(&c->failed, why->code, "nothing came for %.1f s (last: %s)",
+                  (double)(now - c->answered_ms) / 1e3, why->text);
+    }
+}
+
+static void backup_create_take(struct copy *c, struct fetch *one, const struct reply *reply)
+{
+    char hex[CHUNK_HEX];
+    struct error e;
+    int rv = backup_put(c->backup, one->chunk, one->delta, reply->body, reply->len, &e);
+
+    c->answered_ms = clock_ms();
+    c->fetched += reply->len;
+    pace_spend(&c->pace, reply->len);
+    if (rv == 0) {
+        c->progress.facts.rows++;
+        c->progress.facts.bytes += manifest_chunk_bytes(&c->manifest, one->chunk);
+        one->used = false;
+        return;
+    }
+    chunk_name_text(&c->manifest.chunk[one->chunk], hex);
+    error_wrap(&e, "chunk %" PRIu32 " (%s) from node %" PRIu64, one->chunk, hex, c->id);
+    if ((rv == Q_CORRUPT || rv == Q_CONFLICT) && ++one->tries < CHUNK_TRIES) {
+        one->whole = true;
+        try_again(c, one, &e);
+    } else {
+        c->failed = e;
+    }
+}
+
+/* The node refuses connections, or has been silent for as long as a request may take. */
+static bool is_dead(const struct copy *c, const struct error *why)
+{
+    return why->code == Q_NO_LEADER || clock_ms() - c->answered_ms >= SILENCE_MS - TURN_MS;
+}
+
+static void on_done(void *ctx, unsigned connection, void *tag, const struct reply *reply,
+                    const struct error *why)
+{
+    struct copy *c = ctx;
+    struct fetch *one = tag;
+    struct error e;
+
+    (void)connection;
+    if (reply == NULL && c->has_spare && is_dead(c, why)) {
+        c->failed = *why;
+        error_wrap(&c->failed, "node %" PRIu64 " is lost", c->id);
+    } else if (reply == NULL) {
+        try_again(c, one, why);
+    } else if (reply->status == 200) {
+        backup_create_take(c, one, reply);
+    } else {
+        int n = reply->len < 300 ? (int)reply->len : 300;
+        bool again = reply->status == 503 || reply->status == 429;
+        error_set(&e, reply->status == 404 ? Q_NOT_FOUND : Q_IO,
+                  "node %" PRIu64 " does not give chunk %" PRIu32 ": status %d: %.*s", c->id, one->chunk,
+                  reply->status, n, n > 0 ? reply->body : "");
+        if (again) {
+            try_again(c, one, &e);
+        } else {
+            c->failed = e;
+        }
+    }
+}
+
+/* A chunk to ask for: one that failed, or the next one that is missing. NULL: none now. */
+static struct fetch *next_fetch(struct copy *c)
+{
+    struct fetch *unused = NULL;
+    uint32_t chunk;
+
+    for (unsigned i = 0; i < FETCHES; i++) {
+        if (c->fetch[i].used && c->fetch[i].waiting) {
+            return &c->fetch[i];
+        }
+        unused = !c->fetch[i].used ? &c->fetch[i] : unused;
+    }
+    if (unused == NULL || !backup_missing(c->backup, c->next, &chunk)) {
+        return NULL;
+    }
+    c->next = chunk + 1;
+    *unused = (struct fetch){.used = true, .waiting = true, .chunk = chunk};
+    return unused;
+}
+
+/* As a delta, if the backup before has something in its place. */
+static int send_one(struct copy *c, unsigned connection, struct fetch *one, struct error *e)
+{
+    char target[160], hex[CHUNK_HEX];
+    uint8_t sums[DELTA_SUMS_BYTES];
+
+    chunk_name_text(&c->manifest.chunk[one->chunk], hex);
+    snprintf(target, sizeof target, "/v1/chunks/%s?snapshot=%" PRIu64 "-%" PRIu64, hex, c->manifest.index,
+             c->manifest.term);
+    one->waiting = false;
+    one->delta = !one->whole && backup_base_sums(c->backup, one->chunk, sums);
+    return one->delta ? wire_send(c->wire, connection, "POST", target, NULL, "application/octet-stream", sums,
+                                  sizeof sums, one, e)
+                      : wire_send(c->wire, connection, "GET", target, NULL, NULL, NULL, 0, one, e);
+}
+
+static int send_some(struct copy *c, struct error *e)
+{
+    struct fetch *one;
+    int rv = 0;
+
+    if (clock_ms() < c->try_at_ms) {
+        return 0;
+    }
+    if (!pace_allows(&c->pace, clock_us())) {
+        c->answered_ms = clock_ms(); /* nobody was asked */
+        return 0;
+    }
+    for (unsigned i = 0; rv == 0 && i < CONNECTIONS; i++) {
+        while (rv == 0 && wire_has_room(c->wire, i) && (one = next_fetch(c)) != NULL) {
+            rv = send_one(c, i, one, e);
+        }
+    }
+    return rv;
+}
+
+static bool is_done(const struct copy *c)
+{
+    uint32_t chunk;
+
+    for (unsigned i = 0; i < FETCHES; i++) {
+        if (c->fetch[i].used) {
+            return false;
+        }
+    }
+    return !backup_missing(c->backup, c->next, &chunk);
+}
+
+/* Fetches what the backup lacks of the manifest, several chunks at once. One that comes damaged is asked for
+ * again. Errors: Q_CORRUPT it stays so; Q_NOT_FOUND the node does not keep the snapshot any more;
+ * Q_NO_LEADER, Q_UNKNOWN the node does not answer; as backup_put(). */
+static int fetch_chunks(struct copy *c, struct error *e)
+{
+    struct endpoints one = {0};
+    const struct wire_config config = {.endpoints = &one,
+                                       .connections = CONNECTIONS,
+                                       .depth = DEPTH,
+                                       .timeout_ms = SILENCE_MS,
+                                       .done = on_done,
+                                       .ctx = c};
+    int rv = endpoints_add(&one, c->url, e);
+
+    memset(c->fetch, 0, sizeof c->fetch);
+    c->next = 0;
+    c->try_at_ms = 0;
+    c->answered_ms = clock_ms();
+    c->failed.code = Q_OK;
+    c->wire = NULL;
+    rv = rv == 0 ? wire_new(&config, &c->wire, e) : rv;
+    progress_begin(&c->progress, "chunks", "copied");
+    for (uint32_t i = 0; backup_missing(c->backup, i, &i); i++) {
+        c->progress.facts.bytes_total += manifest_chunk_bytes(&c->manifest, i);
+    }
+    pace_init(&c->pace, c->config->rate, clock_us());
+    while (rv == 0 && c->failed.code == Q_OK && !is_done(c)) {
+        rv = send_some(c, e);
+        rv = rv == 0 ? wire_poll(c->wire, TURN_MS, e) : rv;
+        progress_show(&c->progress, clock_us());
+    }
+    progress_end(&c->progress);
+    wire_free(c->wire);
+    if (rv == 0 && c->failed.code != Q_OK) {
+        *e = c->failed;
+        rv = (int)e->code;
+    }
+    return rv;
+}
+
+/* ---- the directory ---- */
+
+/* A purge waits for the backup of a node. The other conflict is the directory of a node. */
+static int open_backup(struct copy *c, enum backup_use use, struct error *e)
+{
+    uint64_t end_ms = clock_ms() + c->config->timeout_ms;
+    bool told = false;
+    int rv;
+
+    while ((rv = backup_open(c->place->env, c->place->dir, use, &c->backup, e)) == Q_CONFLICT &&
+           c->config->purges && clock_ms() < end_ms &&
+           !whole_file_is_there(c->place->env, c->place->dir, "meta")) {
+        if (!told) {
+            progress_note("waiting for another process that works on %s", c->place->dir);
+        }
+        told = true;
+        clock_pause(ASK_AGAIN_MS);
+    }
+    return rv;
+}
+
+/* A purge creates no directory: after a typing error it would report a success. */
+static int open_directory(struct copy *c, struct error *e)
+{
+    const struct backup_copy *config = c->config;
+    enum backup_use use = config->purges ? BACKUP_WRITE : BACKUP_CREATE;
+    int rv = place_open_for(config->args, config->env, config->dir, c->id != 0 ? c->cluster_id : NULL, use,
+                            &c->place, e);
+
+    return rv == 0 ? open_backup(c, use, e) : rv;
+}
+
+/* A prune keeps the backup with the highest index, which must not be an old one. */
+static int check_not_ahead(const struct copy *c, struct error *e)
+{
+    const struct catalog *catalog = c->backup->catalog;
+
+    for (unsigned i = 0; i < catalog->count; i++) {
+        if (!catalog->entry[i].damaged && catalog->entry[i].index > c->manifest.index) {
+            return error_set(e, Q_MISMATCH,
+                             "%s has a backup at index %" PRIu64 ", and this cluster is at %" PRIu64
+                             ": it is of another cluster; nothing was removed",
+                             c->place->dir, catalog->entry[i].index, c->manifest.index);
+        }
+    }
+    return 0;
+}
+
+static int remove_older(struct copy *c, struct error *e)
+{
+    c->prune =
+        (struct backup_prune){.keep = c->config->purges ? 1 : c->config->keep, .purge = c->config->purges};
+    int rv = c->prune.keep > 0 ? pruning_run(c->backup, &c->prune, e) : 0;
+
+    return rv == 0 && c->config->purges && c->prune.damaged > 0
+               ? error_set(e, Q_CORRUPT,
+                           "%s is not purged: delete the damaged manifests that quorate backup verify names, "
+                           "and repeat the command",
+                           c->place->dir)
+               : rv;
+}
+
+/* ---- all steps ---- */
+
+static int copy_snapshot(struct copy *c, struct error *e)
+{
+    int rv = choose_node(c, e);
+
+    manifest_close(&c->manifest);
+    rv = rv == 0 ? take_snapshot(c, e) : rv;
+    rv = rv == 0 && c->config->purges ? check_not_ahead(c, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    rv = backup_begin(c->backup, &c->manifest, e);
+    if (rv != 0) {
+        c->totals = (struct backup_totals){.chunks_all = c->manifest.chunks};
+        return rv == Q_CONFLICT ? 0 : rv; /* nothing has changed since the last one */
+    }
+    do {
+        rv = fetch_chunks(c, e);
+        rv = rv == 0 ? backup_commit(c->backup, e) : rv;
+    } while (rv == Q_NO_SPACE && backup_make_room(c->backup));
+    c->totals = c->backup->totals;
+    return rv;
+}
+
+/* Another node may do, or the same one later: what was fetched is kept. */
+static bool may_try_again(int rv)
+{
+    return rv == Q_NO_LEADER || rv == Q_UNKNOWN || rv == Q_NOT_FOUND || rv == Q_CORRUPT || rv == Q_BUSY;
+}
+
+static int try_often(struct copy *c, int (*step)(struct copy *c, struct error *e), struct error *e)
+{
+    int rv = step(c, e);
+
+    for (unsigned i = 1; i < TRIES && may_try_again(rv); i++) {
+        fprintf(stderr, "quorate: %s; once more\n", e->text);
+        clock_pause(TRY_AGAIN_MS);
+        rv = step(c, e);
+    }
+    return rv;
+}
+
+static void put_made(const struct copy *c, uint64_t started_us, struct backup_made *ret_made)
+{
+    *ret_made = (struct backup_made){.index = c->manifest.index,
+                                     .term = c->manifest.term,
+                                     .node = c->id,
+                                     .from_leader = c->leads,
+                                     .snapshot_bytes = c->manifest.snapshot_bytes,
+                                     .fetched_bytes = c->fetched,
+                                     .elapsed_us = clock_us() - started_us,
+                                     .totals = c->totals,
+                                     .prune = c->prune};
+    memcpy(ret_made->dir, c->place->dir, sizeof ret_made->dir);
+}
+
+/* The directory first: no node takes a snapshot for one that is in use. In an object store, the id of the
+ * cluster decides the folder. */
+int backup_copy_run(const struct backup_copy *config, struct backup_made *ret_made, struct error *e)
+{
+    struct copy c = {.config = config};
+    uint64_t started_us = clock_us();
+    int rv = read_from(config->from, &c.only, e);
+
+    rv = rv == 0 ? backup_place_check_name(config->dir, e) : rv;
+    rv = rv == 0 && backup_place_is_object_store(config->dir) ? try_often(&c, choose_node, e) : rv;
+    rv = rv == 0 ? open_directory(&c, e) : rv;
+    rv = rv == 0 ? try_often(&c, copy_snapshot, e) : rv;
+    rv = rv == 0 ? remove_older(&c, e) : rv;
+    if (rv == 0) {
+        put_made(&c, started_us, ret_made);
+    }
+    if (rv == 0 && config->purges && strlen(c.place->dir) > strlen(config->dir)) {
+        progress_note("%s also has the backups of an earlier cluster: they stay until you delete them",
+                      config->dir);
+    }
+    backup_close(c.backup);
+    backup_place_close(c.place);
+    manifest_close(&c.manifest);
+    return rv;
+}
+
+/* ---- the report ---- */
+
+void backup_made_print(const struct backup_made *made)
+{
+    const struct backup_totals *totals = &made->totals;
+    const struct backup_prune *prune = &made->prune;
+
+    printf("backup %" PRIu64 "-%" PRIu64 " from node %" PRIu64 "%s: %.1f MB in %" PRIu32 " chunks, %" PRIu32
+           " of them new (%.1f MB fetched, %.1f MB stored), %" PRIu32 " reused, in %.1f s\n",
+           made->index, made->term, made->node, made->from_leader ? " (the leader)" : "",
+           (double)made->snapshot_bytes / 1e6, totals->chunks_all, totals->chunks_new,
+           (double)made->fetched_bytes / 1e6, (double)totals->bytes_new / 1e6,
+           totals->chunks_all - totals->chunks_new, (double)made->elapsed_us / 1e6);
+    if (prune->backups > 0 || prune->purge) {
+        printf("removed %u older backups, %" PRIu64 " chunks", prune->backups, prune->chunks);
+        if (prune->bytes > 0) {
+            printf(", %.1f MB", (double)prune->bytes / 1e6);
+        }
+        if (prune->log_objects > 0) {
+            printf(", %" PRIu64 " objects of the archived log", prune->log_objects);
+        }
+        putchar('\n');
+    }
+    if (prune->purge) {
+        printf("purged: %s has nothing from before index %" PRIu64 "\n", made->dir, made->index);
+    }
+}
+
+json_t *backup_made_json(const struct backup_made *made)
+{
+    const struct backup_totals *totals = &made->totals;
+    uint64_t ms = made->elapsed_us / 1000;
+
+    return json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:f,s:I,s:o*}", "index",
+                     (json_int_t)made->index, "term", (json_int_t)made->term, "node", (json_int_t)made->node,
+                     "bytes", (json_int_t)made->snapshot_bytes, "chunks", (json_int_t)totals->chunks_all,
+                     "chunks_new", (json_int_t)totals->chunks_new, "bytes_new", (json_int_t)totals->bytes_new,
+                     "chunks_reused", (json_int_t)(totals->chunks_all - totals->chunks_new), "bytes_fetched",
+                     (json_int_t)made->fetched_bytes, "pruned", (json_int_t)made->prune.backups, "seconds",
+                     (double)ms / 1e3, "pruned_log_objects", (json_int_t)made->prune.log_objects, "dir",
+                     json_string(made->dir));
+}

@@ -1,0 +1,45 @@
+/* backup_copy: a directory or an object store gets what it lacks of the cluster's database as it is now.
+ * Blocking; progress and notes go to standard error. */
+#ifndef QUORATE_CLI_BACKUP_BACKUP_COPY_H
+#define QUORATE_CLI_BACKUP_BACKUP_COPY_H
+
+#include "cli/common/args.h"
+#include "cli/net/client.h"
+#include "snapshots/backup.h"
+
+struct backup_copy {
+    const struct args *args; /* has PLACE_OPTIONS */
+    struct client *client;
+    struct env *env; /* the files of this machine */
+    const char *dir;
+    const char *from;    /* "any", "follower", "leader", or the URL of a node */
+    uint64_t rate;       /* bytes a second; 0: no limit */
+    uint64_t timeout_ms; /* for the snapshot, and for the lock of a purge */
+    unsigned keep;       /* backups; 0: all */
+    /* All that is older goes, the archive of the log included. DIR must have backups already. */
+    bool purges;
+    uint64_t min_index; /* the backup has at least this entry, and all that was committed before the call */
+};
+
+struct backup_made {
+    char dir[WHOLE_FILE_PATH_MAX]; /* may be a folder below the DIR of an object store */
+    uint64_t index, term, node;
+    bool from_leader;
+    uint64_t snapshot_bytes, fetched_bytes, elapsed_us;
+    struct backup_totals totals;
+    struct backup_prune prune;
+};
+
+/* Errors: Q_INVALID. */
+int backup_copy_check_from(const char *from, struct error *e);
+/* Errors: those of place_open(), backup_open(), backup_begin() and backup_prune(); Q_NO_LEADER, Q_UNKNOWN,
+ * Q_NOT_FOUND no node gives a backup; Q_TIMEOUT. Of a purge also: Q_CORRUPT damaged manifests stay;
+ * Q_MISMATCH DIR has a backup that is ahead of the cluster. A purge removes nothing before the new backup is
+ * durable. */
+int backup_copy_run(const struct backup_copy *config, struct backup_made *ret_made, struct error *e);
+
+/* What was copied and removed, for people; and as an object, to be released by the caller. */
+void backup_made_print(const struct backup_made *made);
+json_t *backup_made_json(const struct backup_made *made);
+
+#endif
