@@ -443,24 +443,6 @@ static int open_backup(struct copy *c, enum backup_use use, struct error *e)
     return rv;
 }
 
-static const char *place_option(const struct args *a, const char *option, const char *variable)
-{
-    return args_given(a, option) ? args_text(a, option) : args_variable(variable);
-}
-
-static int place_open_for(const struct args *a, struct env *env, const char *dir, const uint8_t *cluster_id,
-                          enum backup_use use, struct backup_place **ret_place, struct error *e)
-{
-    const struct backup_place_config config = {
-        .env = env,
-        .dir = dir,
-        .credentials_file = place_option(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS"),
-        .key_file = place_option(a, "backup-key-file", "QUORATE_BACKUP_KEY_FILE"),
-        .cluster_id = cluster_id,
-    };
-    return backup_place_open(&config, use, ret_place, e);
-}
-
 /* A purge creates no directory: after a typing error it would report a success. */
 static int open_directory(struct copy *c, struct error *e)
 {
