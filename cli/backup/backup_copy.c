@@ -558,8 +558,9 @@ int backup_copy_run(const struct backup_copy *config, struct backup_made *ret_ma
         put_made(&c, started_us, ret_made);
     }
     if (rv == 0 && config->purges && strlen(c.place->dir) > strlen(config->dir)) {
-        progress_note("%s also has the backups of an earlier cluster: they stay until you delete them",
-                      config->dir);
+        progress_note(
+            "%s also has the backups of an earlier cluster: they keep their data until you delete them",
+            config->dir);
     }
     backup_close(c.backup);
     backup_place_close(c.place);

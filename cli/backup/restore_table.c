@@ -12,6 +12,7 @@
 #include "cli/sql/sql_result.h"
 #include "storage/command/abilities.h"
 #include "storage/command/command.h"
+#include "storage/command/statement_error.h"
 #include "storage/command/utf8.h"
 #include "storage/stores/stores.h"
 
@@ -76,6 +77,10 @@ static int execute(struct client *client, const struct buf *body, enum client_po
     int rv = response.reason == REASON_ALREADY_DONE ? 0
              : client_refusal(&response, e) != 0    ? (int)e->code
                                                     : sql_result_check(&response.body, e);
+    if (rv == Q_IO && response.status == 200) { /* the end of the transaction has failed */
+        const struct error whole = *e;
+        rv = statement_error_of(e, whole.text);
+    }
     client_response_close(&response);
     return rv;
 }

@@ -154,11 +154,14 @@ int table_source_open(struct table_source *s, const char *path, const char *name
     if (input_check_alone(path, e) != 0) {
         return (int)e->code;
     }
-    if (connection_open_alone(path, NULL, &s->db, e) || determinism_attach_own(&s->authorizer, s->db, e) ||
-        schema_list_read(s->db, &s->list, e)) {
+    if (connection_open_alone(path, NULL, &s->db, e) || determinism_attach_own(&s->authorizer, s->db, e)) {
         return error_wrap(e, "%s", path);
     }
-    int rv = find_table(s, name, e);
+    if (sqlite3_exec(s->db, "SELECT 1 FROM sqlite_schema LIMIT 1", NULL, NULL, NULL) != SQLITE_OK) {
+        return error_set(e, Q_INVALID, "cannot read %s as an SQLite file: %s", path, sqlite3_errmsg(s->db));
+    }
+    int rv = schema_list_read(s->db, &s->list, e);
+    rv = rv == 0 ? find_table(s, name, e) : rv;
     if (rv == 0) {
         rv = s->table->kind == SCHEMA_VIRTUAL ? read_virtual(s, e) : read_counter(s, e);
     }
