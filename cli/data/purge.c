@@ -196,7 +196,8 @@ static int add_directories(struct directories *d, const char *option, struct err
     return rv;
 }
 
-/* A vacuum changes no index. After this write, no backup that is there has the index of the new one. */
+/* A vacuum changes no index. After this write no older backup has the index of a new one, and so counts as
+ * that: also for a later quorate backup purge. */
 static int write_marker(struct client *client, uint64_t *ret_index, struct error *e)
 {
     const struct client_request request = {.method = "POST",
@@ -238,7 +239,7 @@ static int purge_directories(struct directories *d, struct client *client, struc
                                .from = "any",
                                .timeout_ms = (uint64_t)args_number(d->args, "timeout"),
                                .purges = true};
-    int rv = args_given(d->args, "purge-backups") ? write_marker(client, &copy.min_index, e) : 0;
+    int rv = write_marker(client, &copy.min_index, e);
 
     for (unsigned i = 0; rv == 0 && (copy.dir = args_value(d->args, "purge-backups", i)) != NULL; i++) {
         rv = purge_directory(d, &copy, e);
