@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cluster/replica/replica.h"
+#include "env/crypt/key_rotation.h"
 #include "node/log_lines.h"
 #include "storage/sqlite/vfs_layer.h"
 
@@ -27,12 +28,15 @@ static const struct metric metric_table[ENCRYPTION_METRICS] = {
 static const char *const state_names[] = {
     [DISK_PLAIN] = "plain", [DISK_PARTLY] = "partly", [DISK_ENCRYPTED] = "encrypted"};
 
+static const struct error stopping = {.code = Q_CLOSED, .text = "this node is stopping"};
+
 struct encryption {
     struct encryption_config config;
     struct master_key *fixed; /* of the options key and key-command, which are not read again */
     struct crypt_dir dir;
     struct key_rotation *rotation; /* NULL: the directory has no keyring */
-    struct replica *replica;
+    struct replica *replica;       /* NULL: the node does not run */
+    struct list waiting;           /* struct rotation_wait */
     struct key_rotation_view told;
     struct metric metrics[ENCRYPTION_METRICS];
 };
@@ -135,7 +139,7 @@ static bool watch_keys(struct encryption *c, struct reload *reload)
 
 /* ---- what is shown ---- */
 
-const struct key_rotation_view *encryption_view(const struct encryption *c)
+static const struct key_rotation_view *encryption_view(const struct encryption *c)
 {
     static const struct key_rotation_view plain = {.state = DISK_PLAIN};
 
@@ -152,6 +156,17 @@ static void set_metrics(struct encryption *c)
     metric_set(&c->metrics[G_ROTATING], view->running);
 }
 
+static void end_waits(struct encryption *c, const struct error *failed)
+{
+    struct list *item;
+
+    while ((item = list_pop(&c->waiting)) != NULL) {
+        struct rotation_wait *wait = CONTAINER_OF(item, struct rotation_wait, link);
+
+        wait->done(wait, failed);
+    }
+}
+
 static void on_changed(void *ctx)
 {
     struct encryption *c = ctx;
@@ -165,6 +180,9 @@ static void on_changed(void *ctx)
     }
     c->told = *view;
     set_metrics(c);
+    if (ended) {
+        end_waits(c, view->failure.code != Q_OK ? &view->failure : NULL);
+    }
 }
 
 void encryption_put_status(const struct encryption *c, struct json *j)
@@ -204,11 +222,17 @@ static void drop_snapshots(void *ctx)
     replica_drop_snapshots(((struct encryption *)ctx)->replica);
 }
 
-int encryption_rotate(struct encryption *c, struct error *e)
+int encryption_rotate(struct encryption *c, struct rotation_wait *wait, struct error *e)
 {
     if (c->rotation == NULL) {
         return error_set(e, Q_CONFLICT,
                          "the files of this node are plain: restart it with the option key-file");
+    }
+    if (c->replica == NULL) {
+        return error_copy(e, &stopping);
+    }
+    if (wait != NULL) {
+        list_push(&c->waiting, &wait->link);
     }
     if (!encryption_view(c)->running) {
         key_rotation_begin(c->rotation);
@@ -268,6 +292,7 @@ int encryption_open(const struct encryption_config *config, struct encryption **
         .ctx = c,
     };
     c->config = *config;
+    list_init(&c->waiting);
     memcpy(c->metrics, metric_table, sizeof metric_table);
     int rv = open_directory(c, e);
     rv = rv == 0 && c->dir.ring != NULL ? key_rotation_new(&rotation, &c->rotation, e) : rv;
@@ -312,5 +337,7 @@ void encryption_stop(struct encryption *c)
 {
     if (c != NULL) {
         key_rotation_stop(c->rotation);
+        c->replica = NULL;
+        end_waits(c, &stopping);
     }
 }

@@ -6,7 +6,6 @@
 #define QUORATE_NODE_ENCRYPTION_H
 
 #include "base/metrics.h"
-#include "env/crypt/key_rotation.h"
 #include "env/env_disk.h"
 #include "node/options.h"
 #include "node/reload.h"
@@ -38,10 +37,15 @@ bool encryption_start(struct encryption *c, struct replica *replica, struct relo
 /* Before the replica stops. NULL is fine. */
 void encryption_stop(struct encryption *c);
 
-/* Begins a rotation, unless one is running. Errors: Q_CONFLICT the node has no key. */
-int encryption_rotate(struct encryption *c, struct error *e);
-/* Borrowed. */
-const struct key_rotation_view *encryption_view(const struct encryption *c);
+struct rotation_wait {
+    /* Once, when the rotation is over or the node stops. FAILED is NULL on success; borrowed. */
+    void (*done)(struct rotation_wait *, const struct error *failed);
+    struct list link; /* private */
+};
+
+/* Begins a rotation, unless one is running. WAIT is kept until DONE, and may be NULL. Errors, without DONE:
+ * Q_CONFLICT the node has no key; Q_CLOSED. */
+int encryption_rotate(struct encryption *c, struct rotation_wait *wait, struct error *e);
 /* Appends the member "disk_encryption" to the open object of J. */
 void encryption_put_status(const struct encryption *c, struct json *j);
 

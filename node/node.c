@@ -800,7 +800,7 @@ static void put_curves(void *ctx, struct json *j)
 
 static int rotate_key(void *ctx, struct error *e)
 {
-    return encryption_rotate(node_of(ctx)->encryption, e);
+    return encryption_rotate(node_of(ctx)->encryption, NULL, e);
 }
 
 static void put_events(void *ctx, struct json *j, uint64_t after)

@@ -40,15 +40,21 @@ static bool has_encrypted_files(const struct crypt_dir *d)
     return false;
 }
 
-/* A plain directory may have a file `keys` of the operator. */
-static bool is_encrypted(const struct crypt_dir *d)
+static bool has_key(const struct crypt_dir_config *config)
+{
+    return config->masters.key[0] != NULL || config->masters.key[1] != NULL;
+}
+
+/* A plain directory may have a file `keys` of the operator. With a key, one that cannot be read counts. */
+static bool is_encrypted(const struct crypt_dir *d, const struct crypt_dir_config *config)
 {
     const struct keyring_path path = {.env = d->below, .dir = d->dir};
     struct keyring_summary summary;
     struct error ignored;
     int rv = keyring_inspect(&path, &summary, &ignored);
 
-    return rv == 0 || rv == Q_MISMATCH || has_encrypted_files(d);
+    return rv == 0 || rv == Q_MISMATCH || ((rv == Q_IO || rv == Q_NOMEM) && has_key(config)) ||
+           has_encrypted_files(d);
 }
 
 static bool begins_with(const struct crypt_dir *d, const char *name, const char *magic)
@@ -121,8 +127,7 @@ static int update_keyring(const struct crypt_dir *d, const struct crypt_dir_conf
 
 static bool creates_keyring(const struct crypt_dir_config *config)
 {
-    return (config->use == CRYPT_DIR_ENCRYPT || config->use == CRYPT_DIR_NEW) &&
-           (config->masters.key[0] != NULL || config->masters.key[1] != NULL);
+    return (config->use == CRYPT_DIR_ENCRYPT || config->use == CRYPT_DIR_NEW) && has_key(config);
 }
 
 /* Under the lock. */
@@ -130,7 +135,7 @@ static int find_keyring(struct crypt_dir *d, const struct crypt_dir_config *conf
 {
     const struct keyring_path path = {.env = d->below, .dir = d->dir};
 
-    if (!is_encrypted(d)) {
+    if (!is_encrypted(d, config)) {
         return creates_keyring(config)
                    ? keyring_create(&path, &config->masters, KEYRING_ENCRYPTING, FIRST_KEY, &d->ring, e)
                    : 0;
@@ -170,7 +175,7 @@ static int open_locked(struct crypt_dir *d, const struct crypt_dir_config *confi
 int crypt_dir_open(const struct crypt_dir_config *config, struct crypt_dir *ret_dir, struct error *e)
 {
     struct crypt_dir d = {.env = config->env, .vfs = config->vfs, .dir = config->dir, .below = config->env};
-    int rv = creates_keyring(config) || is_encrypted(&d) ? open_locked(&d, config, e) : 0;
+    int rv = creates_keyring(config) || is_encrypted(&d, config) ? open_locked(&d, config, e) : 0;
 
     if (rv != 0) {
         crypt_dir_close(&d);

@@ -11,7 +11,7 @@ target_compile_definitions(quorate_judges PRIVATE _GNU_SOURCE)
 target_link_libraries(quorate_judges PUBLIC quorate_cluster PRIVATE quorate_warnings)
 
 add_executable(quorate-sim
-    archivers.c fault_map.c clients.c coverage.c fault.c invariants.c keeper.c life.c mirror.c nemesis.c nemesis_disk.c nemesis_net.c
+    archivers.c fault_map.c clients.c coverage.c disk_keys.c fault.c invariants.c keeper.c life.c mirror.c nemesis.c nemesis_disk.c nemesis_net.c
     nemesis_power.c administrator.c peek.c pool.c quorate_sim.c shrink.c stream_clients.c survey.c swarm.c totals.c
     transaction.c transaction_oracle.c vacuums.c vault.c workers.c)
 target_include_directories(quorate-sim PRIVATE ${CMAKE_SOURCE_DIR})

@@ -54,6 +54,9 @@
     X(SCRUBBED, "database read as a whole and found good")                                                   \
     X(VACUUMED, "database file rewritten")                                                                   \
     X(VACUUM_DOWN, "node down while it rewrote its database file")                                           \
+    X(ROTATED, "all files encrypted with a new data key")                                                    \
+    X(DECRYPTED, "all files plain again")                                                                    \
+    X(ROTATION_DOWN, "node down while it rotated its key")                                                   \
     X(REFUSED_STALE, "stale disk refused")                                                                   \
     X(REFUSED_DAMAGE, "start refused because of damage, with the place")                                     \
     X(COMMITTED, "open transaction committed")                                                               \

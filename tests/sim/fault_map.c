@@ -8,6 +8,7 @@
 #include "raft_glue/log/log_format.h"
 #include "raft_glue/log/meta.h"
 #include "storage/sqlite/page_sum.h"
+#include "tests/sim/disk_keys.h"
 
 #define DATABASE  "/node/db.sqlite"
 #define CHUNKS    "/node/chunks/"
@@ -20,18 +21,11 @@ static bool page_is_good(const struct group_node *node, uint64_t page)
 {
     struct sim_disk *disk = sim_node_disk(node->machine);
     uint8_t bytes[PAGE_BYTES];
-    struct sim_inode *inode;
-    struct error e;
     size_t n = 0;
-    bool good;
 
-    if (sim_disk_faults(disk).read_eio > 0 || sim_disk_open(disk, DATABASE, 0, &inode, &e) != 0) {
-        return false;
-    }
-    good = sim_disk_read(disk, inode, (page - 1) * PAGE_BYTES, bytes, sizeof bytes, &n, &e) == 0 &&
+    return sim_disk_faults(disk).read_eio == 0 &&
+           disk_keys_read(node, DATABASE, (page - 1) * PAGE_BYTES, bytes, sizeof bytes, &n) &&
            (n < sizeof bytes || page_sum_ok(bytes, page));
-    sim_disk_close(disk, inode);
-    return good;
 }
 
 /* As all know it that run. */
@@ -171,6 +165,10 @@ static bool in_a_record(const struct fault_map *a, const struct group_node *node
     peek_group(node->replica, index, &first, &last);
     place->offset = record.offset + rng_between(rng, 0, record.len - 1);
     place->to = place->offset < record.offset + record.header ? last : index;
+    if (node->group->layer != NULL) { /* one encrypted bit changes 16 bytes */
+        place->from = first;
+        place->to = last;
+    }
     if (rng_between(rng, 0, 4) == 0 && peek_record(node->replica, first, &record)) {
         place->offset = record.offset - FORMAT_GROUP_BYTES + rng_between(rng, 0, FORMAT_GROUP_BYTES - 1);
         place->from = first;
@@ -195,12 +193,12 @@ static void in_a_slot(const struct fault_map *a, const struct group_node *node, 
 static bool in_the_database(const struct group_node *node, struct rng *rng, struct fault_map_place *place)
 {
     struct error e;
-    uint64_t size;
-    if (sim_disk_stat(sim_node_disk(node->machine), DATABASE, &size, &e) != 0 || size == 0) {
+    uint64_t size, header = disk_keys_header_bytes(node, DATABASE);
+    if (sim_disk_stat(sim_node_disk(node->machine), DATABASE, &size, &e) != 0 || size <= header) {
         return false;
     }
     *place = (struct fault_map_place){
-        .path = DATABASE, .offset = rng_between(rng, 0, size - 1), .from = 1, .to = UINT64_MAX};
+        .path = DATABASE, .offset = rng_between(rng, 0, size - header - 1), .from = 1, .to = UINT64_MAX};
     place->page = place->offset / PAGE_BYTES + 1;
     return true;
 }
@@ -246,11 +244,17 @@ static void mark_damage(struct fault_map *a, struct group_node *node, uint64_t f
 
 void fault_map_flip(struct fault_map *a, struct group_node *node, const struct fault_map_place *place)
 {
+    struct sim_disk *disk = sim_node_disk(node->machine);
+    uint64_t header = disk_keys_header_bytes(node, place->path);
     struct error e;
+    if (header > 0 && place->bit % 2 == 0) { /* and one copy of the header, always the same one of a node */
+        sim_disk_flip(disk, place->path, node->id % 2 * ENV_BLOCK + place->offset % FILE_HEADER_BYTES,
+                      place->bit, &e);
+    }
     if (!place->marked) {
         mark_damage(a, node, place->from, place->to, place->page);
     }
-    if (sim_disk_flip(sim_node_disk(node->machine), place->path, place->offset, place->bit, &e) != 0) {
+    if (sim_disk_flip(disk, place->path, header + place->offset, place->bit, &e) != 0) {
         group_say(a->group, "node %" PRIu64 ": nothing to flip: %s", node->id, e.text);
         return;
     }
@@ -330,12 +334,16 @@ static bool entries_in(const struct group_node *node, const struct sim_disk_plac
 {
     struct peek at;
     struct peek_record record;
-    uint64_t from = UINT64_MAX, to = 0;
+    uint64_t from = UINT64_MAX, to = 0, header = disk_keys_header_bytes(node, place->path);
+    uint64_t offset = place->offset - header;
 
+    if (place->offset < header) {
+        return false; /* all of the segment would be lost */
+    }
     peek(node->replica, &at);
     for (uint64_t i = at.first; i <= at.last; i++) {
         if (peek_record(node->replica, i, &record) && strcmp(record.path, place->path) == 0 &&
-            record.offset < place->offset + place->len && place->offset < record.offset + record.len) {
+            record.offset < offset + place->len && offset < record.offset + record.len) {
             if (i > at.marked) {
                 return false;
             }

@@ -105,6 +105,15 @@ static struct replica_config config_of(struct group_node *node)
     return config;
 }
 
+static void free_replica(struct group_node *node)
+{
+    replica_free(node->replica);
+    node->replica = NULL;
+    if (node->group->layer != NULL) {
+        node->group->layer->close(node);
+    }
+}
+
 static void run(struct group_node *node)
 {
     struct group *g = node->group;
@@ -116,7 +125,9 @@ static void run(struct group_node *node)
     node->broken = false;
     node->cut_short = false;
     g->boots++;
-    rv = replica_open(&config, &node->replica, &e);
+    rv = g->layer != NULL ? g->layer->open(node, &config, &e) : 0;
+    node->env = config.env;
+    rv = rv == 0 ? replica_open(&config, &node->replica, &e) : rv;
     if (rv == 0) {
         newcomer_free(node);
         rv = replica_start(node->replica, &e);
@@ -124,8 +135,7 @@ static void run(struct group_node *node)
     if (rv != 0 && g->watch.refused != NULL && g->watch.refused(g->watch.ctx, node, &e)) {
         group_say(g, "node %" PRIu64 " refuses to start: %s", node->id, e.text);
         sim_node_kill(node->machine);
-        replica_free(node->replica);
-        node->replica = NULL;
+        free_replica(node);
     } else if (rv != 0) {
         group_fail(g, "node %" PRIu64 " does not start: %s", node->id, e.text);
         node->broken = true;
@@ -151,8 +161,7 @@ static void vanish(struct group_node *node, void (*how)(struct sim_node *))
 {
     how(node->machine);
     newcomer_stop(node);
-    replica_free(node->replica);
-    node->replica = NULL;
+    free_replica(node);
     node->group->vanished(node->group->ctx, node);
 }
 
@@ -231,6 +240,7 @@ void group_init(struct group *g, struct sim *sim, unsigned count)
     *g = (struct group){.sim = sim,
                         .founders = count,
                         .vanished = nobody,
+                        .layer = g->layer,
                         .tune = g->tune,
                         .instructions_max = g->instructions_max,
                         .watch = g->watch,

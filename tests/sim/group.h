@@ -19,6 +19,7 @@ struct group_node {
     struct group *group;
     struct sim_node *machine;
     struct replica *replica;   /* NULL: switched off */
+    struct env *env;           /* with which the replica was opened */
     uint64_t id, boots;        /* id 0: it is no member yet, or no more */
     unsigned voters;           /* in the newest configuration that it had when it went off; 0: unknown */
     char address[32];          /* of its peers' port */
@@ -44,7 +45,15 @@ struct group_watch {
     void (*joined)(void *ctx, struct group_node *node, const struct error *failed);
 };
 
+/* What stands between each replica and its disk. */
+struct group_layer {
+    /* Before a replica is opened: may replace the env and the VFS of CONFIG. */
+    int (*open)(struct group_node *node, struct replica_config *config, struct error *e);
+    void (*close)(struct group_node *node); /* after the replica is freed, or did not open */
+};
+
 struct group {
+    struct group_layer *layer; /* optional, kept by group_init() */
     /* Optional, kept by group_init(): checkpoints find no reader in the way, from the next start of a node
      * on. */
     bool undisturbed;

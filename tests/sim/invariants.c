@@ -6,6 +6,7 @@
 
 #include "base/crc32c.h"
 #include "cluster/replica/replica_impl.h"
+#include "tests/sim/disk_keys.h"
 #include "tests/sim/mirror.h"
 
 struct invariants {
@@ -154,14 +155,11 @@ static bool cold_entry(struct invariants *v, const struct group_node *node, uint
 {
     struct sim_disk *disk = sim_node_disk(node->machine);
     struct peek_record record;
-    struct sim_inode *inode;
-    struct error e;
     size_t n = 0;
 
     if (ledger_has_content(v->ledger, index, peek_term(node->replica, index)) || node->damaged ||
         sim_disk_faults(disk).read_eio > 0 || !peek_record(node->replica, index, &record) ||
-        record.len - record.header > sizeof v->bytes ||
-        sim_disk_open(disk, record.path, 0, &inode, &e) != 0) {
+        record.len - record.header > sizeof v->bytes) {
         return false;
     }
     *ret_entry = (struct log_entry){.index = index,
@@ -169,11 +167,8 @@ static bool cold_entry(struct invariants *v, const struct group_node *node, uint
                                     .type = record.type,
                                     .data = v->bytes,
                                     .len = (uint32_t)(record.len - record.header)};
-    bool there =
-        sim_disk_read(disk, inode, record.offset + record.header, v->bytes, ret_entry->len, &n, &e) == 0 &&
-        n == ret_entry->len;
-    sim_disk_close(disk, inode);
-    return there;
+    return disk_keys_read(node, record.path, record.offset + record.header, v->bytes, ret_entry->len, &n) &&
+           n == ret_entry->len;
 }
 
 static bool note_entries(struct invariants *v, const struct group_node *node, uint64_t from, uint64_t last)

@@ -7,6 +7,7 @@
 
 #include "tests/sim/administrator.h"
 #include "tests/sim/clients.h"
+#include "tests/sim/disk_keys.h"
 #include "tests/sim/invariants.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/peek.h"
@@ -39,6 +40,7 @@ struct life {
     struct administrator administrator;
     struct vault vault;
     struct vacuums vacuums;
+    struct disk_keys disk_keys;
     struct history history;
     uint64_t elections;
     const char *trouble; /* of the operator */
@@ -196,6 +198,7 @@ static void live(struct life *life, const struct life_limits *limits)
         }
         vault_end(&life->vault);
         vacuums_end(&life->vacuums);
+        disk_keys_end(&life->disk_keys);
         if (life->administrator.group != NULL) {
             administrator_end(&life->administrator);
         }
@@ -259,7 +262,8 @@ static void apply_limits(struct swarm *s, const struct life_limits *limits)
 {
     s->nodes = limits->nodes ? limits->nodes : s->nodes;
     s->clients = limits->clients ? limits->clients : s->clients;
-    s->on_disk = (s->on_disk || limits->on_disk) && !limits->in_memory;
+    s->on_disk = (s->on_disk || limits->on_disk || limits->encrypted) && !limits->in_memory;
+    s->encrypted = (s->encrypted || limits->encrypted) && s->on_disk && !limits->plain;
     s->transactions = (s->transactions || limits->transactions) && !limits->no_transactions;
     if (limits->settled || s->ruthless) {
         s->member_request_us = 0;
@@ -285,6 +289,9 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
     life->group.instructions_max = INSTRUCTIONS_MAX;
     life->group.on_disk = life->swarm.on_disk;
     keeper_init(&life->keeper, &life->group, &life->coverage, seed, life->swarm.ruthless);
+    if (life->swarm.encrypted) {
+        disk_keys_start(&life->disk_keys, &life->group, life->sim, &life->coverage, seed);
+    }
     group_init(&life->group, life->sim, life->swarm.nodes);
     if (life->swarm.member_request_us > 0) {
         administrator_start(&life->administrator, &life->group, &life->keeper, &life->coverage, &life->swarm);
@@ -329,6 +336,7 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
     live(life, limits);
     sum_up(life, ret_result);
     group_close(&life->group);
+    disk_keys_close(&life->disk_keys);
     vault_close(&life->vault);
     clients_free(life->clients);
     workers_free(life->workers);

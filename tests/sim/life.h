@@ -12,6 +12,7 @@
 struct life_limits {
     unsigned nodes, clients;
     uint64_t until_us;       /* the faults end then */
+    bool encrypted, plain;   /* the files on disk, whatever the seed says */
     bool in_memory, on_disk; /* SQLite, whatever the seed says */
     bool settled, restless;  /* nobody comes or goes; somebody does, but in a ruthless run */
     bool transactions, no_transactions;

@@ -10,9 +10,9 @@
  *   --complete          fails if a way out of trouble was never taken
  * and what a run may not do, other than its seed says:
  *   --nodes 3|5, --clients N, --until MS (the faults end then), --without KIND (of faults; again and again),
- *   --only-acts N,N,... (of the nemesis; none), --in-memory, --on-disk (SQLite), --settled, --restless
- * (operator), --transactions, --no-transactions (clients with streams). The last line is `seeds N, simulated
- * H h, speed xS, violations V`; exit 1 if there was a violation. */
+ *   --only-acts N,N,... (of the nemesis; none), --in-memory, --on-disk (SQLite), --encrypted, --plain,
+ * --settled, --restless (operator), --transactions, --no-transactions (clients with streams). The last line
+ * is `seeds N, simulated H h, speed xS, violations V`; exit 1 if there was a violation. */
 #include <getopt.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -135,13 +135,14 @@ static bool without(struct nemesis_only *only, const char *name)
 
 static int usage(void)
 {
-    fprintf(stderr, "usage: quorate-sim [--seed S [--trace | --shrink] | --seeds N [--first S] | --seconds T "
-                    "[--hours H]]\n"
-                    "                   [--jobs N] [--twice] [--stop] [--coverage] [--complete]\n"
-                    "                   [--nodes 3|5] [--clients N] [--until MS] [--without KIND]... "
-                    "[--only-acts N,N...]\n"
-                    "                   [--in-memory | --on-disk] [--settled | --restless]\n"
-                    "                   [--transactions | --no-transactions]\n");
+    fprintf(stderr,
+            "usage: quorate-sim [--seed S [--trace | --shrink] | --seeds N [--first S] | --seconds T "
+            "[--hours H]]\n"
+            "                   [--jobs N] [--twice] [--stop] [--coverage] [--complete]\n"
+            "                   [--nodes 3|5] [--clients N] [--until MS] [--without KIND]... "
+            "[--only-acts N,N...]\n"
+            "                   [--in-memory | --on-disk] [--encrypted | --plain] [--settled | --restless]\n"
+            "                   [--transactions | --no-transactions]\n");
     return 2;
 }
 
@@ -170,6 +171,8 @@ static bool take_option(struct session *s, int option, const char *text)
     case 'm': s->limits.in_memory = true; return true;
     case 'R': s->limits.restless = true; return true;
     case 'S': s->limits.settled = true; return true;
+    case 'E': s->limits.encrypted = true; return true;
+    case 'P': s->limits.plain = true; return true;
     case 'D': s->limits.on_disk = true; return true;
     case 'T': s->limits.transactions = true; return true;
     case 'N': s->limits.no_transactions = true; return true;
@@ -191,6 +194,7 @@ static bool take_options(struct session *s, int argc, char **argv)
         {"trace", no_argument, NULL, 'v'},           {"shrink", no_argument, NULL, 'r'},
         {"twice", no_argument, NULL, '2'},           {"stop", no_argument, NULL, 'p'},
         {"coverage", no_argument, NULL, 'g'},        {"complete", no_argument, NULL, 'e'},
+        {"encrypted", no_argument, NULL, 'E'},       {"plain", no_argument, NULL, 'P'},
         {"in-memory", no_argument, NULL, 'm'},       {"on-disk", no_argument, NULL, 'D'},
         {"settled", no_argument, NULL, 'S'},         {"restless", no_argument, NULL, 'R'},
         {"nodes", required_argument, NULL, 'k'},     {"clients", required_argument, NULL, 'c'},

@@ -24,7 +24,8 @@ struct swarm {
     bool stores;        /* there are workers (workers.h) */
     bool transactions;  /* there are clients with streams (stream_clients.h) */
     uint64_t turn_ms, transaction_bytes;
-    bool on_disk; /* SQLite on the simulated disk, instead of in memory */
+    bool encrypted; /* on disk: see disk_keys.h */
+    bool on_disk;   /* SQLite on the simulated disk, instead of in memory */
     uint64_t keep_bytes,
         snapshot_rate; /* on disk: of log for who was away; bytes a second of snapshots, 0: any */
     uint64_t

@@ -179,8 +179,8 @@ static bool may_say(const struct vault *v, enum error_code code)
 
 static int get_manifest(struct vault *v, struct manifest *ret_m, struct error *e)
 {
-    return catalog_read(sim_node_env(v->asked->machine), replica_snapshot_dir(v->asked->replica),
-                        v->take.index, v->take.term, NULL, ret_m, e);
+    return catalog_read(v->asked->env, replica_snapshot_dir(v->asked->replica), v->take.index, v->take.term,
+                        NULL, ret_m, e);
 }
 
 static int get_chunks(struct vault *v, const struct manifest *m, struct error *e)
@@ -191,8 +191,8 @@ static int get_chunks(struct vault *v, const struct manifest *m, struct error *e
 
     buf_init(&bytes, SIZE_MAX);
     while (rv == 0 && backup_missing(v->backup, 0, &chunk)) {
-        rv = chunk_store_read(sim_node_env(v->asked->machine), replica_snapshot_dir(v->asked->replica),
-                              &m->chunk[chunk], &bytes, e);
+        rv = chunk_store_read(v->asked->env, replica_snapshot_dir(v->asked->replica), &m->chunk[chunk],
+                              &bytes, e);
         rv = rv == 0 ? backup_put(v->backup, chunk, false, bytes.data, bytes.len, e) : rv;
         if (rv == Q_CORRUPT) {
             replica_snapshot_damaged(v->asked->replica, m->index, m->term, &m->chunk[chunk], e);
