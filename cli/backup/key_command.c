@@ -225,7 +225,16 @@ static int with_backup_keys(const struct args *a, struct env *env,
 static int show_directory(const struct args *a, const struct backup_place *place, struct backup_keys *keys,
                           struct error *e)
 {
-    return keys->count > 0 ? show_backup_keys(a, keys, e) : show_other_directory(a, place, e);
+    const struct master_key_source source = {.file = args_text(a, "backup-key-file")};
+    struct master_key *key = NULL;
+
+    if (keys->count == 0) {
+        return show_other_directory(a, place, e);
+    }
+    int rv = master_key_read(&source, &key, e);
+    rv = rv == 0 && key != NULL ? backup_keys_open(keys, &(struct master_keys){{key}}, e) : rv;
+    master_key_free(key);
+    return rv == 0 ? show_backup_keys(a, keys, e) : rv;
 }
 
 static int key_show(const struct args *a, struct env *env, struct error *e)
@@ -284,8 +293,9 @@ const struct command key_commands[] = {
      "Writes 32 random bytes in base64 to FILE, which must not exist, or to standard output.\n",
      .words_max = 1, .files = key_new},
     {"key show", "DIR|FILE", "show which master keys open a node's directory or backups, or a key's id",
-     "Needs no key, and shows no secret.\n", COMMAND_OPTIONS(show_options), .words_min = 1,
-     .files = key_show},
+     "Needs no key, and shows no secret. With --backup-key-file it fails unless that key opens "
+     "the\nbackups.\n",
+     COMMAND_OPTIONS(show_options), .words_min = 1, .files = key_show},
     {"key change", "DIR --backup-key-file OLD --to NEW", "change the master key of encrypted backups",
      "Writes only the keyrings in DIR/keys anew. Later backups get a new data key. If the command is\n"
      "interrupted, run it again.\n",

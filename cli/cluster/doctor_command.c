@@ -25,6 +25,7 @@
 #include "cli/net/node_words.h"
 #include "cli/net/trust.h"
 #include "env/address.h"
+#include "env/crypt/master_key.h"
 #include "env/ini.h"
 #include "env/text_file.h"
 
@@ -36,7 +37,8 @@ enum {
     BACKUP_MS = 86400000,  /* age of the newest backup */
     CERTIFICATE_MS = 14 * 86400000,
 };
-#define FREE_BYTES UINT64_C(2000000000)
+#define DATA_KEY_MS (365 * UINT64_C(86400000))
+#define FREE_BYTES  UINT64_C(2000000000)
 
 /* A name for scripts, why it matters, and what to do if the finding does not say it better. */
 static const struct {
@@ -94,6 +96,14 @@ static const struct {
          "commit sooner in the program or shell that has it; begin those that only read with BEGIN READONLY"},
     [DOCTOR_RULE] = {"rule", "rows stay longer than the rule allows",
                      "quorate rule list shows its state and error"},
+    [DOCTOR_ENCRYPTION] = {"encryption", "one plain copy shows the data that the others encrypt",
+                           "set key-file on that node and restart it, then: quorate key rotate"},
+    [DOCTOR_KEY_AGE] = {"key-age", "a data key that was copied once opens all files that still use it",
+                        "quorate key rotate"},
+    [DOCTOR_KEY_FILE] = {"key-file", "the master key opens each copy of the encrypted files",
+                         "put the key there; without it, see docs/run/encryption.md"},
+    [DOCTOR_KEY_DISK] = {"key-disk", "a stolen disk has both the encrypted files and their key",
+                         "take the key from a TPM, a command or another disk: docs/run/encryption.md"},
 };
 
 static const char cure_in_reason[] = "do what the reason says";
@@ -490,6 +500,23 @@ static void compare_backups(const struct doctor_node *node, const struct doctor_
     }
 }
 
+static void look_at_archive(const struct doctor_node *node, const struct doctor_node *first, struct doctor *d)
+{
+    const json_t *its = json_object_get(backup_of(node), "log_every_ms");
+    const json_t *other = json_object_get(backup_of(first), "log_every_ms");
+    const char *error = answer_text(json_object_get(backup_of(node), "log"), "error");
+
+    /* One cause, such as a missing directory, is one finding. */
+    if (error[0] != '\0' && answer_text(backup_of(node), "error")[0] == '\0') {
+        add(d, DOCTOR_BACKUP, node->id, cure_in_reason, "cannot archive the log: %s", error);
+    }
+    if (its != NULL && other != NULL && !json_equal(its, other)) {
+        add(d, DOCTOR_BACKUP, node->id, "set the same backup-log-every on all nodes, and restart them",
+            "has backup-log-every = %lld, and node %" PRIu64 " has %lld", json_integer_value(its), first->id,
+            json_integer_value(other));
+    }
+}
+
 static void look_at_backups(uint64_t now_ms, struct doctor *d)
 {
     const struct doctor_node *first = NULL, *failing = NULL, *end = d->nodes + d->count;
@@ -517,6 +544,67 @@ static void look_at_backups(uint64_t now_ms, struct doctor *d)
     for (const struct doctor_node *node = d->nodes; first != NULL && node < end; node++) {
         if (own(node) != NULL) {
             compare_backups(node, first, d);
+            look_at_archive(node, first, d);
+        }
+    }
+}
+
+static const json_t *encryption_of(const struct doctor_node *node)
+{
+    return json_object_get(own(node), "disk_encryption");
+}
+
+/* Older releases have no such field, and no encryption. */
+static bool has_plain_disk(const struct doctor_node *node)
+{
+    const char *state = answer_text(encryption_of(node), "state");
+
+    return state[0] == '\0' || strcmp(state, "plain") == 0;
+}
+
+/* ENCRYPTING is a node with encrypted files, or NULL. Master keys may differ. */
+static void look_at_node_encryption(const struct doctor_node *node, const struct doctor_node *encrypting,
+                                    uint64_t now_ms, struct doctor *d)
+{
+    uint64_t key_ms = answer_number(encryption_of(node), "data_key_ms");
+    uint64_t stale = answer_number(encryption_of(node), "stale_files");
+    bool rotating = answer_flag(encryption_of(node), "rotating");
+
+    if (encrypting != NULL && has_plain_disk(node)) {
+        add(d, DOCTOR_ENCRYPTION, node->id, NULL, "has plain files, and node %" PRIu64 " has encrypted ones",
+            encrypting->id);
+    } else if (answer_text(encryption_of(node), "error")[0] != '\0') {
+        add(d, DOCTOR_ENCRYPTION, node->id, cure_in_reason, "cannot change its keys: %s",
+            answer_text(encryption_of(node), "error"));
+    } else if (stale > 0 && !rotating) {
+        add(d, DOCTOR_ENCRYPTION, node->id, "quorate key rotate",
+            "has %" PRIu64 " files that are not yet stored as its options say", stale);
+    } else if (key_ms != 0 && key_ms + DATA_KEY_MS < now_ms && !rotating) {
+        add(d, DOCTOR_KEY_AGE, node->id, NULL, "has a data key that is %" PRIu64 " days old",
+            (now_ms - key_ms) / 86400000);
+    }
+    if (encrypting != NULL && backup_of(node) != NULL && !answer_flag(backup_of(node), "encrypted")) {
+        add(d, DOCTOR_ENCRYPTION, node->id, "set backup-key-file and a new backup-dir, and restart the node",
+            "makes plain backups, and node %" PRIu64 " has encrypted files", encrypting->id);
+    }
+}
+
+static void look_at_encryption(uint64_t now_ms, struct doctor *d)
+{
+    const struct doctor_node *encrypting = NULL, *sealing = NULL, *end = d->nodes + d->count;
+
+    for (const struct doctor_node *node = d->nodes; node < end; node++) {
+        encrypting = encrypting == NULL && !has_plain_disk(node) ? node : encrypting;
+        sealing = sealing == NULL && answer_flag(backup_of(node), "encrypted") ? node : sealing;
+    }
+    for (const struct doctor_node *node = d->nodes; node < end; node++) {
+        if (own(node) != NULL) {
+            look_at_node_encryption(node, encrypting, now_ms, d);
+        }
+        if (encrypting == NULL && sealing != NULL && backup_of(node) != NULL &&
+            !answer_flag(backup_of(node), "encrypted")) {
+            add(d, DOCTOR_ENCRYPTION, node->id, "set the same backup-key-file on all nodes, and restart them",
+                "makes plain backups, and node %" PRIu64 " makes encrypted ones", sealing->id);
         }
     }
 }
@@ -559,6 +647,7 @@ void doctor_look(struct doctor *d, uint64_t now_ms)
     look_at_accounts(d);
     look_at_secrets(d);
     look_at_backups(now_ms, d);
+    look_at_encryption(now_ms, d);
 }
 
 /* ---- the machine ---- */
@@ -567,7 +656,9 @@ enum { SYNCS = 11, US_PER_MS = 1000 };
 
 static int on_pair(void *ctx, const struct ini_pair *pair, struct error *e)
 {
-    static const char *const paths[] = {"dir", "secret-file", "secret-file-2", "auth", "http-cert"};
+    static const char *const paths[] = {"dir",        "secret-file",     "secret-file-2",
+                                        "auth",       "http-cert",       "key-file",
+                                        "key-file-2", "backup-key-file", "backup-dir"};
     size_t max = strcmp(pair->name, "http") == 0 ? ENDPOINT_MAX : SIZE_MAX;
 
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
@@ -635,6 +726,35 @@ static void look_at_secret(const char *file, bool optional, struct doctor *d)
     }
 }
 
+/* The key in the file of OPTION encrypts the directory of DIR_OPTION. OPTIONAL: it need not be there. */
+static void look_at_key(const json_t *machine, const char *option, const char *dir_option, bool optional,
+                        struct doctor *d)
+{
+    const char *file = answer_text(machine, option), *dir = answer_text(machine, dir_option);
+    struct master_key *key = NULL;
+    char fix[DOCTOR_FIX_MAX];
+    struct stat st, of_dir;
+    struct error e;
+
+    if (file[0] == '\0' || (optional && access(file, F_OK) != 0)) {
+        return;
+    }
+    bool is_there = stat(file, &st) == 0;
+    if (is_there && !text_file_is_private(&st)) {
+        snprintf(fix, sizeof fix, "chmod 400 %.250s", file);
+        add(d, DOCTOR_KEY_FILE, 0, fix, "%.300s can be read by others (mode %03o)", file,
+            (unsigned)(st.st_mode & 0777));
+    } else if (master_key_read(&(struct master_key_source){.file = file}, &key, &e) != 0 &&
+               !(e.reason == REASON_ERRNO && e.number == EACCES)) { /* the node's user may read it */
+        add(d, DOCTOR_KEY_FILE, 0, NULL, "%s: %s", option, e.text);
+    }
+    master_key_free(key);
+    if (is_there && stat(dir, &of_dir) == 0 && of_dir.st_dev == st.st_dev) {
+        add(d, DOCTOR_KEY_DISK, 0, NULL, "%s = %.300s is on the same file system as %s = %.300s", option,
+            file, dir_option, dir);
+    }
+}
+
 static int by_time(const void *a, const void *b)
 {
     uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
@@ -692,6 +812,9 @@ void doctor_machine_look(const json_t *machine, struct doctor *d)
     look_at_port(machine, d);
     look_at_secret(answer_text(machine, "secret-file"), false, d);
     look_at_secret(answer_text(machine, "secret-file-2"), true, d);
+    look_at_key(machine, "key-file", "dir", false, d);
+    look_at_key(machine, "key-file-2", "dir", true, d);
+    look_at_key(machine, "backup-key-file", "backup-dir", false, d);
     look_at_own_disk(answer_text(machine, "dir"), d);
 }
 

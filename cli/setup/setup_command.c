@@ -2,6 +2,7 @@
  *
  *     DIR/nodes                                  a line for each node, see read_nodes()
  *     DIR/secret, accounts.json, ca.pem, ca.key  what all have, and what signs new certificates
+ *     DIR/key, backup.key                        with --encrypt: the master keys of nodes and backups
  *     DIR/admin/{env,ca.pem,password}            for the user of `quorate`
  *     DIR/trial                                  all nodes run on this machine, with their files in DIR/NAME
  *     DIR/NAME/                                  what goes to /etc/quorate of that machine
@@ -13,16 +14,20 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/object.h"
+#include "cli/backup/time_option.h"
 #include "cli/common/command.h"
 #include "cli/net/answer.h"
 #include "cli/setup/setup_files.h"
 #include "cluster/transport/node_identity.h"
 #include "env/address.h"
+#include "env/crypt/primitives.h"
 #include "env/ini.h"
 #include "env/tls_certificate.h"
+#include "node/backup_place.h"
 #include "node/options.h"
 
 #define ETC      "/etc/quorate"
@@ -45,6 +50,7 @@ struct setup_node {
     bool added;        /* by this run */
     bool renewed;      /* its certificate, by this run */
     bool moved;        /* to a new host, by this run */
+    bool got_keys;     /* its configuration, by this run */
 };
 
 struct setup {
@@ -55,6 +61,7 @@ struct setup {
     unsigned last_id;        /* of all nodes, also of removed ones: a cluster takes no id twice */
     bool trial;
     bool certified; /* the nodes prove their identity by certificates: not in directories of older releases */
+    char moment[64]; /* of --restore: the option for quorate restore; "": the newest */
 };
 
 /* ---- the nodes ---- */
@@ -474,6 +481,101 @@ static int put_node_certificate(struct setup *s, const struct setup_node *node, 
                                  (unsigned)args_number(s->args, "days"), e);
 }
 
+/* ---- master keys ---- */
+
+static const char *const key_files[] = {"key", "backup.key"};
+enum { KEY_FILES = sizeof key_files / sizeof key_files[0] };
+
+/* A key that was lost here must not be replaced by one that the machines lack. */
+static int put_key(struct setup *s, const char *file, struct error *e)
+{
+    char copy[NAME_BYTES + 32];
+
+    for (unsigned i = 0; i < s->count && !setup_files_has(&s->files, file); i++) {
+        snprintf(copy, sizeof copy, "%s/%s", s->node[i].name, file);
+        if (setup_files_has(&s->files, copy)) {
+            return error_set(e, Q_NOT_FOUND, "%.150s/%s is missing: copy it from %.150s/%s", s->files.dir,
+                             file, s->files.dir, copy);
+        }
+    }
+    return setup_put_random(&s->files, file, CRYPT_KEY_BYTES, e);
+}
+
+/* Unlike the secret, a key of a machine is never overwritten: it may be the only copy. */
+static int copy_keys(struct setup *s, const struct setup_node *node, struct error *e)
+{
+    char copy[NAME_BYTES + 32];
+    int rv = 0;
+
+    for (size_t i = 0; rv == 0 && !s->trial && i < KEY_FILES; i++) {
+        snprintf(copy, sizeof copy, "%s/%s", node->name, key_files[i]);
+        if (setup_files_has(&s->files, key_files[i]) && !setup_files_has(&s->files, copy)) {
+            rv = setup_copy(s, key_files[i], copy, SETUP_GROUP, e);
+        }
+    }
+    return rv;
+}
+
+static bool has_option(const struct options *o, enum option option)
+{
+    return options_text(o, option)[0] != '\0';
+}
+
+/* Appends the options that O lacks. The keys are in the directory KEYS. */
+static void put_key_options(const struct options *o, const char *keys, struct buf *text)
+{
+    if (!has_option(o, OPTION_key_file) && !has_option(o, OPTION_key) && !has_option(o, OPTION_key_command)) {
+        buf_printf(text, "\nkey-file = %s/key\n", keys);
+        if (!has_option(o, OPTION_key_file_2)) {
+            buf_printf(text, "key-file-2 = %s/key.new\n", keys);
+        }
+    }
+    if (!has_option(o, OPTION_backup_key_file)) {
+        buf_printf(text, "\nbackup-key-file = %s/backup.key\n", keys);
+    }
+}
+
+static int configure_keys(struct setup *s, struct setup_node *node, struct error *e)
+{
+    char name[NAME_BYTES + 32], keys[PATH_MAX] = ETC;
+    struct options o;
+    struct buf text;
+
+    if (s->trial && realpath(s->files.dir, keys) == NULL) {
+        return error_set(e, Q_IO, "cannot find %s", s->files.dir);
+    }
+    snprintf(name, sizeof name, "%s/quorated.ini", node->name);
+    int rv = setup_files_get(&s->files, name, &text, e);
+    size_t before = text.len;
+    if (rv == 0) {
+        rv = read_options(s, node, &o, e);
+        put_key_options(&o, keys, &text);
+        options_close(&o);
+    }
+    node->got_keys = rv == 0 && text.len > before;
+    rv = node->got_keys ? setup_files_put(&s->files, name, SETUP_GROUP, true, &text, e) : rv;
+    buf_wipe(&text);
+    return rv;
+}
+
+/* After the configurations are written. A machine that is added later inherits the options. */
+static int put_keys(struct setup *s, struct error *e)
+{
+    bool encrypts = args_flag(s->args, "encrypt");
+    int rv = 0;
+
+    for (size_t i = 0; rv == 0 && encrypts && i < KEY_FILES; i++) {
+        rv = put_key(s, key_files[i], e);
+    }
+    for (unsigned i = 0; rv == 0 && i < s->count; i++) {
+        rv = copy_keys(s, &s->node[i], e);
+        rv = rv == 0 && encrypts ? configure_keys(s, &s->node[i], e) : rv;
+    }
+    return rv;
+}
+
+/* ---- the files of a machine ---- */
+
 static int put_node(struct setup *s, const struct setup_node *node, struct error *e)
 {
     static const char *const shared[] = {"secret", "accounts.json", "ca.pem"};
@@ -496,8 +598,8 @@ static int put_node(struct setup *s, const struct setup_node *node, struct error
 
 static int delete_node(struct setup *s, const struct setup_node *node, struct error *e)
 {
-    static const char *const names[] = {"/quorated.ini", "/http.pem",      "/http.key", "/ca.pem",
-                                        "/secret",       "/accounts.json", ""};
+    static const char *const names[] = {"/quorated.ini",  "/http.pem", "/http.key",   "/ca.pem", "/secret",
+                                        "/accounts.json", "/key",      "/backup.key", ""};
     char name[NAME_BYTES + 32];
     int rv = 0;
 
@@ -621,6 +723,54 @@ static void print_account(const struct setup *s, const char *name)
     }
 }
 
+/* For machines that ran without encryption. */
+static void print_switch(const struct setup *s)
+{
+    const char *dir = s->files.dir;
+    bool any = false;
+
+    for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
+        if (!node->got_keys || node->added) {
+            continue;
+        }
+        if (!any) {
+            printf(
+                "\nEncrypted backups need a new directory: if quorated.ini has backup-dir, change it. Then "
+                "restart the nodes, one at a time%s\n",
+                s->trial ? "." : ":");
+        }
+        any = true;
+        if (!s->trial) {
+            printf("  scp %s/%s/key %s/%s/backup.key %s/%s/quorated.ini root@%s:" ETC "/\n", dir, node->name,
+                   dir, node->name, dir, node->name, node->host);
+            print_backup_rights(s, node);
+            print_ssh(node);
+            printf("chgrp quorate " ETC "/* && systemctl restart quorated'\n");
+        }
+    }
+    if (any) {
+        printf("Their present files stay plain until you run: quorate key rotate\n");
+    }
+}
+
+static void print_keys(const struct setup *s)
+{
+    printf(
+        "Keep a copy of %s/key and backup.key in another place: without them, the data and the backups are "
+        "lost.\n",
+        s->files.dir);
+    if (!s->trial) {
+        printf("A stolen disk also has " ETC "/key. To bind the key to a machine's TPM, run there (more: "
+               "docs/run/encryption.md):\n"
+               "    systemd-creds encrypt --with-key=tpm2 --name=quorate.key " ETC "/key " ETC "/key.cred\n"
+               "  and add with systemctl edit quorated:\n"
+               "    [Service]\n"
+               "    LoadCredentialEncrypted=quorate.key:" ETC "/key.cred\n"
+               "    Environment=QUORATE_KEY_FILE=%%d/quorate.key\n"
+               "  Then delete " ETC "/key, and the lines key-file and key-file-2 of quorated.ini.\n");
+    }
+}
+
 static void print_next(const struct setup *s)
 {
     const char *dir = s->files.dir;
@@ -639,6 +789,7 @@ static void print_next(const struct setup *s)
     if (args_given(s->args, "account")) {
         print_account(s, args_text(s->args, "account"));
     }
+    print_switch(s);
     printf("\nUse the cluster from this machine:\n  . %s/admin/env\n  quorate status\n", dir);
     for (unsigned i = s->count; i < s->count + s->removed; i++) {
         printf("  quorate member remove %u    # %s, if it is still a member\n", s->node[i].id,
@@ -648,6 +799,48 @@ static void print_next(const struct setup *s)
            "must trust %s/ca.pem.\n",
            s->node[0].host, s->node[0].http_port, dir, dir);
     printf("Keep %s/ca.key, secret and admin/ safe: who has them controls the cluster.\n", dir);
+    if (args_flag(s->args, "encrypt")) {
+        print_keys(s);
+    }
+}
+
+/* A time such as "2h ago" becomes one that is the same on each machine. */
+static int read_moment(struct setup *s, struct error *e)
+{
+    const struct args *a = s->args;
+    int given = args_given(a, "at") + args_given(a, "before") + args_given(a, "index");
+    const char *index = args_text(a, "index");
+    struct timespec now;
+    uint64_t at_ms = 0;
+
+    if (given > 1 || (given > 0 && !args_given(a, "restore"))) {
+        return error_set(e, Q_INVALID, "one of --at, --before and --index goes with --restore DIR");
+    }
+    if (index != NULL &&
+        (index[0] == '\0' || index[strspn(index, "0123456789-")] != '\0' || strlen(index) > 41)) {
+        return error_set(e, Q_INVALID, "invalid --index \"%.50s\": name a backup such as 1938-3", index);
+    }
+    clock_gettime(CLOCK_REALTIME, &now);
+    int rv = time_option(a, "at", (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000, &at_ms, e);
+    if (at_ms != 0) {
+        snprintf(s->moment, sizeof s->moment, " --at %s", time_text(at_ms).text);
+    } else if (args_given(a, "before")) {
+        snprintf(s->moment, sizeof s->moment, " --before %" PRId64, args_number(a, "before"));
+    } else if (index != NULL) {
+        snprintf(s->moment, sizeof s->moment, " --index %s", index);
+    }
+    return rv;
+}
+
+/* The option of this setup, or else that of the node. */
+static void print_file_option(const struct setup *s, const struct options *o, enum option option)
+{
+    const char *name = options_name(option);
+    const char *file = args_given(s->args, name) ? args_text(s->args, name) : options_text(o, option);
+
+    if (file[0] != '\0') {
+        printf(" --%s %s", name, file);
+    }
 }
 
 /* With the ids that the certificates have, and the options that decide results. The old directory stays in
@@ -668,12 +861,21 @@ static void print_restore_command(const struct setup *s, const struct setup_node
     if (o->source[OPTION_sql_instructions] == FROM_FILE) {
         printf(" --sql-instructions %" PRId64, options_number(o, OPTION_sql_instructions));
     }
+    printf("%s", s->moment);
+    if (has_option(o, OPTION_key_file) && options_number(o, OPTION_encrypt) != 0) {
+        printf(" --key-file %s", options_text(o, OPTION_key_file));
+    }
+    print_file_option(s, o, OPTION_backup_key_file);
+    if (backup_place_is_object_store(args_text(s->args, "restore"))) {
+        print_file_option(s, o, OPTION_backup_credentials);
+    }
     printf(" && mv -T %s %s.old && mv -T %s.new %s", data, data, data, data);
 }
 
 static int print_restore(const struct setup *s, struct error *e)
 {
     const struct setup_node *end = s->node + s->count;
+    const char *from = args_text(s->args, "restore");
     int rv = 0;
 
     printf("Stop all nodes%s\n", s->trial ? "." : ":");
@@ -681,9 +883,13 @@ static int print_restore(const struct setup *s, struct error *e)
         print_ssh(node);
         printf("systemctl stop quorated'\n");
     }
-    printf("\nEach machine needs the same %s. If its quorated.ini has backup-dir, set that to a new "
-           "directory. For an older backup, add --index. Then:\n",
-           args_text(s->args, "restore"));
+    printf("\n");
+    if (!backup_place_is_object_store(from)) {
+        printf("Each machine needs the same %s. If its quorated.ini has backup-dir, set that to a new "
+               "directory. ",
+               from);
+    }
+    printf("%sThen:\n", s->moment[0] == '\0' ? "For an earlier moment, add --at or --before. " : "");
     for (const struct setup_node *node = s->node; rv == 0 && node < end; node++) {
         struct options o;
 
@@ -747,6 +953,13 @@ static int check_request(const struct setup *s, bool exists, struct error *e)
     if (args_given(s->args, "perms") && !args_given(s->args, "account")) {
         return error_set(e, Q_INVALID, "--perms goes with --account NAME");
     }
+    if (args_given(s->args, "restore")
+            ? args_flag(s->args, "encrypt")
+            : args_given(s->args, "backup-key-file") || args_given(s->args, "backup-credentials")) {
+        return error_set(
+            e, Q_INVALID,
+            "--backup-key-file and --backup-credentials go with --restore, and --encrypt does not");
+    }
     if ((args_given(s->args, "restore") || args_given(s->args, "account")) &&
         (!exists || s->args->word_count > 1)) {
         return error_set(e, Q_INVALID,
@@ -788,6 +1001,7 @@ static int set_up(struct setup *s, struct error *e)
 
     s->trial = args_flag(s->args, "trial") || setup_files_has(&s->files, "trial");
     rv = rv == 0 ? check_request(s, joins, e) : rv;
+    rv = rv == 0 ? read_moment(s, e) : rv;
     if (rv != 0 || args_given(s->args, "restore")) {
         return rv;
     }
@@ -817,6 +1031,7 @@ static int set_up(struct setup *s, struct error *e)
     for (unsigned i = 0; rv == 0 && i < s->count; i++) {
         rv = put_node(s, &s->node[i], e);
     }
+    rv = rv == 0 ? put_keys(s, e) : rv;
     rv = rv == 0 && (replaces || renews) ? write_nodes(s, e) : rv;
     return rv == 0 ? put_admin(s, e) : rv;
 }
@@ -851,6 +1066,14 @@ static const struct args_option options[] = {
     {"remove", .help = "delete the files of the named machines"},
     {"restore", ARGS_TEXT, "DIR|FILE",
      .help = "change nothing; print the commands that restore all machines from this backup"},
+    {"at", ARGS_TEXT, "TIME", .help = "with --restore: the state at this time, as for quorate restore"},
+    {"before", ARGS_NUMBER, "INDEX", NULL, 2, INT64_MAX, "with --restore: the state before this entry"},
+    {"index", ARGS_TEXT, "BACKUP", .help = "with --restore: exactly this backup"},
+    {"backup-key-file", ARGS_TEXT, "FILE",
+     .help = "with --restore: this key in place of that in quorated.ini; \"\" for plain backups"},
+    {"backup-credentials", ARGS_TEXT, "FILE",
+     .help = "with --restore: these keys of an object store in place of those in quorated.ini"},
+    {"encrypt", .help = "write master keys, and the options that encrypt the nodes' files and the backups"},
     {"account", ARGS_TEXT, "NAME", .help = "add an account with a new password"},
     {"perms", ARGS_TEXT, "LIST", "query,status,ui",
      .help = "permissions of that account; by default it can only read"},

@@ -308,6 +308,61 @@ SCENE_TEST(different_settings_for_backups_are_found)
     expect_one(s, DOCTOR_BACKUP, 3, "makes no backups");
 }
 
+/* Node I, from 0, has FIELDS in its OBJECT as well. */
+static void add_fields(struct scene *s, unsigned i, const char *object, const char *fields)
+{
+    assert_int_equal(json_object_update_missing_new(s->own[i], json_pack("{s:{}}", object)), 0);
+    assert_int_equal(json_object_update_new(json_object_get(s->own[i], object), json_loads(fields, 0, NULL)),
+                     0);
+}
+
+SCENE_TEST(an_archive_that_fails_or_has_other_options_is_found)
+{
+    add_fields(s, 0, "backup", "{\"log_every_ms\":10000}");
+    add_fields(s, 1, "backup", "{\"log\":{\"error\":\"Read-only\"}}");
+    expect_one(s, DOCTOR_BACKUP, 2, "archive the log: Read-only");
+
+    add_fields(s, 1, "backup", "{\"log\":{\"error\":\"\"},\"log_every_ms\":0}");
+    expect_one(s, DOCTOR_BACKUP, 2, "backup-log-every = 0");
+}
+
+SCENE_TEST(plain_files_beside_encrypted_ones_are_found)
+{
+    add_fields(s, 0, "backup", "{\"encrypted\":true}");
+    add_fields(s, 1, "backup", "{\"encrypted\":true}");
+    expect_one(s, DOCTOR_ENCRYPTION, 3, "plain backups");
+
+    for (unsigned i = 0; i < NODES; i++) {
+        add_fields(s, i, "disk_encryption", "{\"state\":\"encrypted\"}");
+    }
+    expect_one(s, DOCTOR_ENCRYPTION, 3, "plain backups");
+    add_fields(s, 2, "backup", "{\"encrypted\":true}");
+    expect_none(s);
+
+    json_object_del(s->own[0], "disk_encryption");
+    expect_one(s, DOCTOR_ENCRYPTION, 1, "plain files");
+    add_fields(s, 0, "disk_encryption", "{\"state\":\"partly\",\"stale_files\":4}");
+    expect_one(s, DOCTOR_ENCRYPTION, 1, "4 files");
+    add_fields(s, 0, "disk_encryption", "{\"rotating\":true}");
+    expect_none(s);
+}
+
+SCENE_TEST(a_data_key_older_than_a_year_is_found)
+{
+    for (unsigned i = 0; i < NODES; i++) {
+        add_fields(s, i, "backup", "{\"encrypted\":true}");
+        add_fields(s, i, "disk_encryption", "{\"state\":\"encrypted\",\"data_key_ms\":1}");
+    }
+    s->d.ignored[DOCTOR_BACKUP] = true;
+    s->d.count = 1;
+
+    doctor_look(&s->d, UINT64_C(365) * DAY_MS);
+    assert_int_equal(s->d.found, 0);
+    doctor_look(&s->d, UINT64_C(366) * DAY_MS);
+    assert_int_equal(s->d.found, 1);
+    assert_int_equal(s->d.finding[0].check, DOCTOR_KEY_AGE);
+}
+
 SCENE_TEST(a_check_that_is_ignored_finds_nothing)
 {
     json_object_set_new(s->own[1], "time_ms", json_integer(1));
@@ -362,6 +417,35 @@ SCENE_TEST(a_secret_that_others_can_read_is_found)
     assert_int_equal(s->d.found, 1);
     assert_says(s->d.finding[0].fix, "chmod 400 /tmp/quorate-test-");
     json_decref(machine);
+    scratch_close(&scratch);
+}
+
+static void expect_of_key(struct scene *s, const char *dir, const char *file, unsigned found,
+                          enum doctor_check check)
+{
+    json_t *machine = json_pack("{s:s,s:s,s:s}", "dir", dir, "key-file", file, "key-file-2", "nowhere");
+
+    s->d.found = 0;
+    s->d.ignored[DOCTOR_DISK_SPACE] = s->d.ignored[DOCTOR_DISK_SYNC] = true;
+    doctor_machine_look(machine, &s->d);
+    json_decref(machine);
+    assert_int_equal(s->d.found, found);
+    assert_true(found == 0 || s->d.finding[0].check == check);
+}
+
+SCENE_TEST(a_key_file_that_is_open_short_missing_or_beside_the_data_is_found)
+{
+    struct scratch scratch;
+
+    scratch_open(&scratch);
+    const char *key = scratch_text(&scratch, "key", "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n");
+    expect_of_key(s, "/proc", key, 0, DOCTOR_CHECKS);
+    expect_of_key(s, "/tmp", key, 1, DOCTOR_KEY_DISK);
+
+    assert_int_equal(chmod(key, 0604), 0);
+    expect_of_key(s, "/proc", key, 1, DOCTOR_KEY_FILE);
+    expect_of_key(s, "/proc", scratch_text(&scratch, "short", "AAEC"), 1, DOCTOR_KEY_FILE);
+    expect_of_key(s, "/proc", "nowhere", 1, DOCTOR_KEY_FILE);
     scratch_close(&scratch);
 }
 
