@@ -498,12 +498,16 @@ void archiver_finish(struct archiver *a)
 
 void archiver_free(struct archiver *a)
 {
-    if (a != NULL) {
-        archive_job_leave(a->job, &a->collected);
-        env_timer_free(a->env, a->timer);
-        a->magic = 0;
-        free(a);
+    if (a == NULL) {
+        return;
     }
+    for (unsigned i = 0; i < ARCHIVER_METRICS && a->metrics[i].link.next != NULL; i++) {
+        list_remove(&a->metrics[i].link);
+    }
+    archive_job_leave(a->job, &a->collected);
+    env_timer_free(a->env, a->timer);
+    a->magic = 0;
+    free(a);
 }
 
 bool archiver_fails(const struct archiver *a)

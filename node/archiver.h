@@ -54,6 +54,7 @@ void archiver_note_backup(struct archiver *a, uint64_t index);
 /* A key "log" with an object. Its complete_ms, by this node's clock, is the last time at which the archive
  * had each entry that this node knew to be committed: it also advances while no client writes. */
 void archiver_put_status(const struct archiver *a, struct json *j);
+/* They leave METRICS again in archiver_free(). */
 void archiver_metrics(struct archiver *a, struct metrics *metrics);
 
 #endif

@@ -528,7 +528,9 @@ static void on_tick(void *owner)
     look_for_hanging(b, now);
     replica_status(b->config.replica, &status);
     bool turn = backups_is_turn(&status);
-    b->fails = b->fails && (turn || !status.ready);
+    if (b->fails && !turn && status.ready) {
+        clear_failure(b); /* it is the task of another node now */
+    }
     backup_turn_tick(&b->turn, b->config.replica, &status,
                      b->fails || b->hangs || (b->archiver != NULL && archiver_fails(b->archiver)));
     if (b->running) {
@@ -607,6 +609,9 @@ void backups_free(struct backups *b)
     if (b->archiver != NULL) {
         archiver_finish(b->archiver);
         archiver_free(b->archiver);
+    }
+    for (unsigned i = 0; i < COUNTERS && b->counters[i].link.next != NULL; i++) {
+        list_remove(&b->counters[i].link);
     }
     env_timer_free(b->config.env, b->timer);
     backups_leave(b->dir);

@@ -53,6 +53,7 @@ void backups_free(struct backups *b);
 /* A key "backup" with an object: whose turn it is, what this node has made since its start, the last error.
  */
 void backups_put_status(const struct backups *b, struct json *j);
+/* They leave METRICS again in backups_free(). */
 void backups_metrics(struct backups *b, struct metrics *metrics);
 
 #endif

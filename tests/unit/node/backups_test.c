@@ -599,6 +599,20 @@ SCENE_TEST(a_directory_that_does_not_answer_is_told_and_waited_for)
     assert_int_equal(status_of(s).running_since_ms, 0);
 }
 
+SCENE_TEST(its_metrics_end_with_it_as_the_replica_goes_on_changing_its_own)
+{
+    struct metrics metrics;
+
+    metrics_init(&metrics);
+    s->config.log_every_ms = EVERY_MS;
+    restart(s);
+    backups_metrics(s->backups, &metrics);
+    assert_false(list_empty(&metrics.all));
+
+    restart(s);
+    assert_true(list_empty(&metrics.all));
+}
+
 SCENE_TEST(it_stops_at_any_point)
 {
     unsigned made = 0, running = 0;
