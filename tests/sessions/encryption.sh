@@ -21,13 +21,13 @@ plant() {
 take_snapshot() { answers "$1" 200 '/v1/snapshots?timeout=1m' -X POST >/dev/null; }
 
 # planted_in DIR: the files with planted text, without DIR and their numbers.
-planted_in() { { grep -rlaF PLANTED "$1" || [ $? = 1 ]; } | sed -E "s|^$1/||; s|chunks/.*|chunks/|; s|-?[0-9a-f]*[0-9][0-9a-f]*||" | sort -u; }
+planted_in() { [ -d "$1" ] && { grep -rslaF PLANTED "$1" || true; } | sed -E "s|^$1/||; s|chunks/.*|chunks/|; s|-?[0-9a-f]*[0-9][0-9a-f]*||" | sort -u; }
 
 # not_encrypted DIR: the files that are not empty and have no header of encryption.
 not_encrypted() {
     local file
     find "$1" -type f ! -empty | sort | while read -r file; do
-        [ "$(head -c 8 "$file" | tr -d '\0')" = QRTCRYP1 ] || echo "${file#"$1"/}"
+        [ "$(head -c 8 "$file" | tr -d '\0')" = QRTCRYP1 ] || [ ! -s "$file" ] || echo "${file#"$1"/}"
     done
 }
 
@@ -52,5 +52,5 @@ refused() {
 
 # flip FILE OFFSET: changes one bit.
 flip() {
-    printf %b "\\x$(printf %x $(($(od -An -tu1 -j"$2" -N1 "$1") ^ 4)))" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
+    printf %b "\\x$(printf %x $(($(od -An -tu1 -j"$2" -N1 "$1") + 0 ^ 4)))" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
 }

@@ -112,6 +112,9 @@ static void print_command(uint64_t seed, const struct life_limits *limits)
 {
     const char *comma = " --only-acts ";
     printf("quorate-sim --seed %" PRIu64, seed);
+    if (limits->encrypted || limits->plain) {
+        printf(limits->plain ? " --plain" : " --encrypted");
+    }
     if (limits->nodes) {
         printf(" --nodes %u", limits->nodes);
     }
