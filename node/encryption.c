@@ -173,7 +173,7 @@ static void on_changed(void *ctx)
     const struct key_rotation_view *view = encryption_view(c);
     bool ended = c->told.running && !view->running;
 
-    if (view->failure.code != Q_OK && (ended || strcmp(view->failure.text, c->told.failure.text) != 0)) {
+    if (view->failure.code != Q_OK && (ended || view->failure.code != c->told.failure.code)) {
         say(c, "key_rotation_failed error=\"%s\"", view->failure.text);
     } else if (ended || (c->told.stale > 0 && view->stale == 0 && !view->running)) {
         say(c, "key_rotated disk=%s", state_names[view->state]);

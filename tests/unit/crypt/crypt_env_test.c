@@ -81,7 +81,8 @@ static void play_with(struct scene *s, const char *path, size_t first, size_t st
     open_file(s, path, ENV_CREATE | ENV_WRITE);
     for (unsigned turn = 1; turn <= 150; turn++) {
         size_t limit = (size_t)turn * (MODEL_BYTES - FRAME - first) / 150;
-        size_t at = sim_random(s->r.sim, 0, limit - 1), most = turn % 3 == 0 || limit - at < 40 ? limit - at : 40;
+        size_t at = sim_random(s->r.sim, 0, limit - 1),
+               most = turn % 3 == 0 || limit - at < 40 ? limit - at : 40;
         size_t end = at + sim_random(s->r.sim, 1, most);
         uint64_t found;
 
@@ -251,7 +252,8 @@ SCENE_TEST(a_plain_database_in_an_encrypted_directory_is_refused)
     rig_put(&s->r, "a/db.sqlite", "SQLite format 3", 16);
     close_dir(s);
 
-    must_fail(open_node_dir(&s->r, CRYPT_DIR_ENCRYPT, KEY_A, NULL, &s->dir), &s->r.error, Q_MISMATCH, "plain");
+    must_fail(open_node_dir(&s->r, CRYPT_DIR_ENCRYPT, KEY_A, NULL, &s->dir), &s->r.error, Q_MISMATCH,
+              "plain");
     rig_unlink(&s->r, "a/db.sqlite");
     open_dir(s);
 }
@@ -264,7 +266,8 @@ static sqlite3 *connect_to(const char *vfs)
     sqlite3 *db;
 
     assert_int_equal(sqlite3_open_v2("a/db.sqlite", &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, vfs), 0);
-    assert_int_equal(sqlite3_exec(db, "PRAGMA journal_mode = WAL; CREATE TABLE IF NOT EXISTS t(x)", 0, 0, 0), 0);
+    assert_int_equal(sqlite3_exec(db, "PRAGMA journal_mode = WAL; CREATE TABLE IF NOT EXISTS t(x)", 0, 0, 0),
+                     0);
     return db;
 }
 
