@@ -5,6 +5,7 @@
 #include <lz4.h>
 #include <stdio.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "storage/command/batch.h"
 
@@ -14,9 +15,10 @@ enum {
     HEADER_BYTES = 8 + MANIFEST_CLUSTER_ID_BYTES + 3 * 8 + 3 * 4,
     RECORD_HEADER_BYTES = 1 + 8 + 4,
     LZ4_RATIO_MAX = 255,
+    LZ4_SPEED = 4, /* its "acceleration": each write of a client pays for the compression */
 };
 
-static_assert(HEADER_BYTES + LZ4_COMPRESSBOUND(ARCHIVE_RECORDS_MAX) + CHUNK_NAME_BYTES <= ARCHIVE_FILE_MAX,
+static_assert(HEADER_BYTES + LZ4_COMPRESSBOUND(ARCHIVE_RECORDS_MAX) + ARCHIVE_SUM_BYTES <= ARCHIVE_FILE_MAX,
               "each object fits into a file");
 
 void archive_name_text(const struct archive_name *name, char ret_text[ARCHIVE_NAME_MAX])
@@ -98,11 +100,19 @@ int archive_object_add(struct archive_object *o, const struct archive_entry *ent
     return 0;
 }
 
+void archive_sum(const void *p, size_t n, uint8_t ret_sum[ARCHIVE_SUM_BYTES])
+{
+    XXH128_canonical_t sum;
+
+    XXH128_canonicalFromHash(&sum, XXH3_128bits(p, n));
+    memcpy(ret_sum, sum.digest, ARCHIVE_SUM_BYTES);
+}
+
 int archive_object_encode(const struct archive_object *o, struct buf *out, struct error *e)
 {
     size_t start = out->len;
     int room = LZ4_compressBound((int)o->records.len);
-    struct chunk_name hash;
+    uint8_t sum[ARCHIVE_SUM_BYTES];
 
     assert(!archive_object_is_empty(o));
     buf_put_bytes(out, archive_magic, sizeof archive_magic);
@@ -113,17 +123,17 @@ int archive_object_encode(const struct archive_object *o, struct buf *out, struc
     buf_put_u32(out, o->sqlite_version);
     buf_put_u32(out, (uint32_t)o->records.len);
     buf_put_u32(out, 0);
-    uint8_t *block = buf_reserve(out, (size_t)room + sizeof hash);
+    uint8_t *block = buf_reserve(out, (size_t)room + sizeof sum);
     if (block == NULL) {
         return buf_check(out, "an object of the archive", e);
     }
     int packed =
-        LZ4_compress_default((const char *)o->records.data, (char *)block, (int)o->records.len, room);
+        LZ4_compress_fast((const char *)o->records.data, (char *)block, (int)o->records.len, room, LZ4_SPEED);
     assert(packed > 0);
     buf_set_u32(out, out->len - 4, (uint32_t)packed);
     out->len += (size_t)packed;
-    chunk_name_of(out->data + start, out->len - start, &hash);
-    buf_put_bytes(out, &hash, sizeof hash);
+    archive_sum(out->data + start, out->len - start, sum);
+    buf_put_bytes(out, sum, sizeof sum);
     return 0;
 }
 
@@ -184,15 +194,15 @@ struct archive_name archive_object_name(const struct archive_object *o, uint64_t
     return (struct archive_name){.first = o->first, .last = o->last, .time_ms = o->time_ms, .node = node};
 }
 
-static int check_hash_and_version(const uint8_t *p, size_t n, struct error *e)
+static int check_sum_and_version(const uint8_t *p, size_t n, struct error *e)
 {
-    struct chunk_name hash;
+    uint8_t sum[ARCHIVE_SUM_BYTES];
 
-    if (n < sizeof archive_magic + sizeof hash || memcmp(p, archive_magic, sizeof archive_magic - 1) != 0) {
+    if (n < sizeof archive_magic + sizeof sum || memcmp(p, archive_magic, sizeof archive_magic - 1) != 0) {
         return error_set(e, Q_CORRUPT, "not an object of the archive");
     }
-    chunk_name_of(p, n - sizeof hash, &hash);
-    if (memcmp(&hash, p + n - sizeof hash, sizeof hash) != 0) {
+    archive_sum(p, n - sizeof sum, sum);
+    if (memcmp(sum, p + n - sizeof sum, sizeof sum) != 0) {
         return error_set(e, Q_CORRUPT, "its content fails its checksum");
     }
     if (memcmp(p, archive_magic, sizeof archive_magic) != 0) {
@@ -256,10 +266,10 @@ static int decode_fields(struct cursor *c, struct archive_object *o, struct erro
 
 int archive_object_decode(const void *p, size_t n, struct archive_object *o, struct error *e)
 {
-    int rv = check_hash_and_version(p, n, e);
+    int rv = check_sum_and_version(p, n, e);
 
     if (rv == 0) {
-        struct cursor fields = cursor_of(p, n - CHUNK_NAME_BYTES);
+        struct cursor fields = cursor_of(p, n - ARCHIVE_SUM_BYTES);
         cursor_bytes(&fields, sizeof archive_magic);
         rv = decode_fields(&fields, o, e);
     }

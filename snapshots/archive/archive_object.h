@@ -11,7 +11,7 @@
  *    u32      SQLite of the node that wrote it, as sqlite3_libversion_number()
  *    u32 u32  length of the records, and of the block that follows
  *             the records, as one LZ4 block. A record is: u8 type, u64 term, u32 length, payload
- *   32 bytes  SHA-256 of all before it, in every version
+ *   16 bytes  XXH3-128 of all before it, in its canonical form; in every version
  *
  * Threads: any thread; one at a time per object. */
 #ifndef QUORATE_SNAPSHOTS_ARCHIVE_ARCHIVE_OBJECT_H
@@ -24,6 +24,7 @@ enum {
     ARCHIVE_FULL_BYTES = 4 * 1024 * 1024,   /* an object with so many bytes of records gets no more */
     ARCHIVE_RECORDS_MAX = 32 * 1024 * 1024, /* the last entry may pass ARCHIVE_FULL_BYTES */
     ARCHIVE_FILE_MAX = ARCHIVE_RECORDS_MAX + ARCHIVE_RECORDS_MAX / 128,
+    ARCHIVE_SUM_BYTES = 16,
     ARCHIVE_COMMANDS = 1, /* the type of a batch (storage/command/batch.h); other entries change no data */
 };
 
@@ -67,6 +68,8 @@ int archive_object_add(struct archive_object *o, const struct archive_entry *ent
 void archive_object_cut(struct archive_object *o, uint64_t index);
 bool archive_object_is_empty(const struct archive_object *o);
 struct archive_name archive_object_name(const struct archive_object *o, uint64_t node);
+/* The checksum that follows N bytes of a file. */
+void archive_sum(const void *p, size_t n, uint8_t ret_sum[ARCHIVE_SUM_BYTES]);
 /* Appends the file's bytes to OUT. O is not empty. Errors: Q_TOO_BIG, Q_NOMEM. */
 int archive_object_encode(const struct archive_object *o, struct buf *out, struct error *e);
 /* Replaces the content of O; after an error O is empty. Errors: Q_CORRUPT; Q_MISMATCH an unknown version;

@@ -1,4 +1,4 @@
-/* archive: objects of the archive of any bytes, with their own hash put right or not, and their names: an
+/* archive: objects of the archive of any bytes, with their own sum put right or not, and their names: an
  * object that is taken has the entries of its header, and is the same after it was written again. */
 #include <string.h>
 
@@ -40,16 +40,14 @@ static void check(const uint8_t *p, size_t n)
     archive_object_close(&again);
 }
 
-static void check_with_hash(const uint8_t *p, size_t n)
+static void check_with_sum(const uint8_t *p, size_t n)
 {
-    uint8_t *bytes = malloc(n + CHUNK_NAME_BYTES);
-    struct chunk_name hash;
+    uint8_t *bytes = malloc(n + ARCHIVE_SUM_BYTES);
 
     FUZZ_CHECK(bytes != NULL, "there is memory");
     memcpy(bytes, p, n);
-    chunk_name_of(p, n, &hash);
-    memcpy(bytes + n, &hash, sizeof hash);
-    check(bytes, n + sizeof hash);
+    archive_sum(p, n, bytes + n);
+    check(bytes, n + ARCHIVE_SUM_BYTES);
     free(bytes);
 }
 
@@ -69,7 +67,7 @@ static void check_name(const uint8_t *p, size_t n)
 static void run(const uint8_t *p, size_t n)
 {
     check(p, n);
-    check_with_hash(p, n);
+    check_with_sum(p, n);
     check_name(p, n);
 }
 
@@ -89,7 +87,7 @@ static void seeds(struct seeds *s, struct buf *b)
     archive_object_encode(&o, b, &e);
     archive_object_close(&o);
     seeds_add(s, "whole", b->data, b->len);
-    seeds_add(s, "without_its_hash", b->data, b->len - CHUNK_NAME_BYTES);
+    seeds_add(s, "without_its_sum", b->data, b->len - ARCHIVE_SUM_BYTES);
     seeds_add(s, "name", name, sizeof name - 1);
 }
 

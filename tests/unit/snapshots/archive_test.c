@@ -207,6 +207,20 @@ SCENE_TEST(an_overlapping_object_stands_in_for_a_damaged_one_as_far_as_it_goes)
     expect_end(s);
 }
 
+SCENE_TEST(a_flipped_bit_in_any_byte_of_an_object_is_found)
+{
+    size_t n;
+
+    write_object(s, 1, 3, 1);
+    free(rig_get(&s->r, path_of(1, 3, 1, ""), &n));
+    for (size_t at = 0; at < n; at++) {
+        rig_flip(&s->r, path_of(1, 3, 1, ""), at, at % 8);
+        open_behind(s, 0);
+        expect_error(s, Q_CORRUPT, "log/");
+        rig_flip(&s->r, path_of(1, 3, 1, ""), at, at % 8);
+    }
+}
+
 SCENE_TEST(an_object_under_the_name_of_another_is_damaged)
 {
     char from[128];
