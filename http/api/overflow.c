@@ -1,6 +1,5 @@
 #include "http/api/overflow.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <xxhash.h>
@@ -8,87 +7,18 @@
 #include "base/object.h"
 
 enum {
-    PATH_BYTES = REPLICA_DIR_MAX + 40,
-    MARGIN_BYTES = 256 * 1024 * 1024, /* of the disk, beyond what writes need: no answer may stop them */
     STATUS_AGE_MS = 1000,
-    EXPORT_FACTOR = 8,                 /* rows ÷ database: a number has 9 bytes here, and 1 or more there */
     ROW_TEXT_MAX = 4 * RESULT_ROW_MAX, /* bytes of one row as JSON */
     SEND_BYTES = 256 * 1024,
 };
 
-/* ---- files, on any thread ---- */
-
-static void path_of(const struct api *api, const struct overflow_file *f, char ret_path[PATH_BYTES])
+static int append(struct overflow *o, struct spill_file *f, const void *p, size_t n, struct error *e)
 {
-    snprintf(ret_path, PATH_BYTES, "%s/spool/answer-%" PRIu64, api->dir, f->number);
-}
-
-static void remove_file(const struct api *api, struct overflow_file *f)
-{
-    char path[PATH_BYTES];
-
-    if (f->file != NULL) {
-        path_of(api, f, path);
-        env_close(api->config.env, f->file);
-        env_unlink(api->config.env, path, NULL);
-    }
-    *f = (struct overflow_file){.file = NULL};
-}
-
-static int append(struct overflow *o, struct overflow_file *f, const void *p, size_t n, struct error *e)
-{
-    struct env *env = o->api->config.env;
-    char path[PATH_BYTES];
-    uint64_t free_bytes;
-
-    if (atomic_load(&o->unwanted)) {
-        return error_set(e, Q_CLOSED, "the client has left");
-    }
-    int rv = env_space(env, o->api->dir, &free_bytes, e);
-    if (rv == 0 && free_bytes < o->spare + n) {
-        rv = error_set(e, Q_NO_SPACE,
-                       "the disk has %" PRIu64 " MiB free, and keeps %" PRIu64 " MiB for writes",
-                       free_bytes >> 20, o->spare >> 20);
-    }
-    if (rv == 0 && f->file == NULL) {
-        f->number = atomic_fetch_add(&o->api->overflows, 1);
-        path_of(o->api, f, path);
-        rv = env_open(env, path, ENV_CREATE | ENV_WRITE, &f->file, e);
-    }
-    rv = rv == 0 ? env_write(env, f->file, f->bytes, p, n, e) : rv;
-    f->bytes += rv == 0 ? n : 0;
-    return rv;
-}
-
-/* N bytes of F, in place of what TO holds. */
-static int read_piece(struct env *env, const struct overflow_file *f, uint64_t at, size_t n, struct buf *to,
-                      struct error *e)
-{
-    buf_clear(to);
-    if (buf_reserve(to, n) == NULL) {
-        return buf_check(to, "a piece of the answer", e);
-    }
-    int rv = env_read(env, f->file, at, to->data, n, &to->len, e);
-    return rv == 0 && to->len < n ? error_set(e, Q_IO, "a file in spool/ is shorter than it was") : rv;
+    return atomic_load(&o->unwanted) ? error_set(e, Q_CLOSED, "the client has left")
+                                     : spill_file_append(&o->dir, f, p, n, e);
 }
 
 /* ---- rows ---- */
-
-/* 0 if it is not known. */
-static uint64_t database_bytes(const struct api *api)
-{
-    struct env_file *file = NULL;
-    char path[PATH_BYTES];
-    struct error ignored;
-    uint64_t bytes = 0;
-
-    snprintf(path, sizeof path, "%s/db.sqlite", api->dir);
-    if (env_open(api->config.env, path, ENV_DATABASE, &file, &ignored) == 0) {
-        env_size(api->config.env, file, &bytes, &ignored);
-        env_close(api->config.env, file);
-    }
-    return bytes;
-}
 
 static bool put_rows(struct result_spill *spill, const void *p, size_t n, uint64_t *ret_at)
 {
@@ -98,10 +28,7 @@ static bool put_rows(struct result_spill *spill, const void *p, size_t n, uint64
     if (append(o, &o->rows, p, n, &o->failed) != 0) {
         return false;
     }
-    if (o->exports && *ret_at == 0) {
-        o->export_bytes = database_bytes(o->api) * EXPORT_FACTOR;
-    }
-    spill->renews = o->rows.bytes < o->export_bytes; /* a query without an end has none */
+    spill->renews = o->exports && spill_file_renews(&o->dir, &o->rows);
     return true;
 }
 
@@ -109,7 +36,7 @@ static bool get_rows(struct result_spill *spill, uint64_t at, size_t n, struct c
 {
     struct overflow *o = CONTAINER_OF(spill, struct overflow, spill);
 
-    if (read_piece(o->api->config.env, &o->rows, at, n, &o->piece, &o->failed) != 0) {
+    if (spill_file_read(&o->dir, &o->rows, at, n, &o->piece, &o->failed) != 0) {
         return false;
     }
     *ret_bytes = cursor_of(o->piece.data, o->piece.len);
@@ -136,7 +63,11 @@ bool overflow_open(struct overflow *o, struct api *api, bool exports)
     }
     o->spill = (struct result_spill){.put = put_rows, .get = get_rows};
     o->api = api;
-    o->spare = api->disk_needed + MARGIN_BYTES;
+    o->dir = (struct spill_dir){.env = api->config.env,
+                                .dir = api->dir,
+                                .prefix = "answer",
+                                .numbers = &api->overflows,
+                                .disk_needed = api->disk_needed};
     o->exports = exports;
     buf_init(&o->piece, SIZE_MAX);
     return true;
@@ -190,7 +121,7 @@ void overflow_end(struct overflow *o, struct buf *body)
     if (o->body_max == 0) {
         return;
     }
-    remove_file(o->api, &o->rows);
+    spill_file_remove(&o->dir, &o->rows);
     result_spill_rewind(&o->spill);
     buf_close(&o->piece);
     if (o->text.file != NULL && body->failed == Q_OK) {
@@ -221,7 +152,8 @@ struct sender {
     struct api *api; /* held */
     struct env_work work;
     bool busy, gone; /* a thread has it; the client has left meanwhile */
-    struct overflow_file rows, text;
+    struct spill_dir dir;
+    struct spill_file rows, text;
     struct http_stream stream;
     struct buf piece, tail;
     uint64_t sent;
@@ -240,8 +172,8 @@ static void remove_files(struct env_work *work)
 {
     struct sender *s = CONTAINER_OF(work, struct sender, work);
 
-    remove_file(s->api, &s->rows);
-    remove_file(s->api, &s->text);
+    spill_file_remove(&s->dir, &s->rows);
+    spill_file_remove(&s->dir, &s->text);
 }
 
 static void removed(struct env_work *work)
@@ -260,23 +192,26 @@ static struct sender *take_files(struct overflow *o)
     struct sender *s = malloc(sizeof *s);
 
     if (s != NULL) {
-        *s = (struct sender){
-            .api = api_hold(o->api), .rows = o->rows, .text = o->text, .piece = {.max = SIZE_MAX}};
-        o->rows = o->text = (struct overflow_file){.file = NULL};
+        *s = (struct sender){.api = api_hold(o->api),
+                             .dir = o->dir,
+                             .rows = o->rows,
+                             .text = o->text,
+                             .piece = {.max = SIZE_MAX}};
+        o->rows = o->text = (struct spill_file){.file = NULL};
     }
     return s;
 }
 
 void overflow_close(struct overflow *o)
 {
-    if (o->rows.file != NULL || o->text.file != NULL) {
+    if (o->rows.number != 0 || o->text.number != 0) {
         struct sender *s = take_files(o);
 
         if (s != NULL) {
             overflow_run(s, remove_files, removed);
         }
-        remove_file(o->api, &o->rows); /* without memory, the loop waits for the disk */
-        remove_file(o->api, &o->text);
+        spill_file_remove(&o->dir, &o->rows); /* without memory, the loop waits for the disk */
+        spill_file_remove(&o->dir, &o->text);
     }
     XXH3_freeState(o->hash);
     o->hash = NULL;
@@ -290,8 +225,8 @@ static void make_piece(struct env_work *work)
     struct sender *s = CONTAINER_OF(work, struct sender, work);
     uint64_t left = s->text.bytes - s->sent;
     struct error e;
-    int rv = read_piece(s->api->config.env, &s->text, s->sent, left < SEND_BYTES ? left : SEND_BYTES,
-                        &s->piece, &e);
+    int rv =
+        spill_file_read(&s->dir, &s->text, s->sent, left < SEND_BYTES ? left : SEND_BYTES, &s->piece, &e);
 
     s->sent += s->piece.len;
     if (s->sent == s->text.bytes) {

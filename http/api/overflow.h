@@ -14,13 +14,9 @@
 
 #include <stdatomic.h>
 
+#include "cluster/disk/spill_file.h"
 #include "http/api/api.h"
 #include "storage/command/result_spill.h"
-
-struct overflow_file {
-    struct env_file *file; /* NULL: there is none */
-    uint64_t number, bytes;
-};
 
 /* Begins as zeros: all stays in memory then. */
 struct overflow {
@@ -29,10 +25,9 @@ struct overflow {
     struct error failed;  /* why a file took or gave no more; Q_OK: none has failed */
     /* Private. */
     struct api *api;
-    uint64_t spare; /* bytes of the disk that stay free */
+    struct spill_dir dir;
     bool exports;
-    uint64_t export_bytes; /* of ROWS, up to which the time limit begins again */
-    struct overflow_file rows, text;
+    struct spill_file rows, text;
     struct buf piece;
     size_t body_max; /* while a body is written to the file: its own limit; else 0 */
     void *hash;      /* of TEXT */

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/whole_file.h"
+#include "cluster/disk/spill_file.h"
 
 static const char no_room[] =
     "the disk of this node has no room for the body of the request: free space on it";
@@ -11,14 +11,8 @@ static const char no_room[] =
 int spool_open(struct api *api, struct error *e)
 {
     const char *dir = replica_snapshot_dir(api->config.replica);
-    char path[SPOOL_PATH_MAX];
 
-    if (dir == NULL) {
-        return 0;
-    }
-    snprintf(path, sizeof path, "%s/spool", dir);
-    int rv = env_make_dir(api->config.env, path, e);
-    return rv == 0 ? dir_list(api->config.env, path, false, NULL, NULL, e) : rv;
+    return dir != NULL ? spill_dir_clear(api->config.env, dir, e) : 0;
 }
 
 void spool_path(struct api *api, char ret_path[SPOOL_PATH_MAX])

@@ -1,0 +1,99 @@
+#include "cluster/disk/spill_file.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum {
+    MARGIN_BYTES = 256 * 1024 * 1024, /* of the disk, beyond what writes need: no answer may stop them */
+    EXPORT_FACTOR = 8,                /* rows ÷ database: a number has 9 bytes here, and 1 or more there */
+};
+
+int spill_dir_clear(struct env *env, const char *dir, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    int rv = whole_file_path(dir, "spool", path, e);
+
+    rv = rv == 0 ? env_make_dir(env, path, e) : rv;
+    return rv == 0 ? dir_list(env, path, false, NULL, NULL, e) : rv;
+}
+
+void spill_file_name(const struct spill_dir *d, struct spill_file *f, char ret_path[WHOLE_FILE_PATH_MAX])
+{
+    f->number = f->number != 0 ? f->number : atomic_fetch_add(d->numbers, 1) + 1;
+    snprintf(ret_path, WHOLE_FILE_PATH_MAX, "%s/spool/%s-%" PRIu64, d->dir, d->prefix, f->number);
+}
+
+static int open_once(const struct spill_dir *d, struct spill_file *f, unsigned flags, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+
+    if (f->file != NULL) {
+        return 0;
+    }
+    spill_file_name(d, f, path);
+    return env_open(d->env, path, flags, &f->file, e);
+}
+
+int spill_file_append(const struct spill_dir *d, struct spill_file *f, const void *p, size_t n,
+                      struct error *e)
+{
+    uint64_t free_bytes, spare = d->disk_needed + MARGIN_BYTES;
+    int rv = env_space(d->env, d->dir, &free_bytes, e);
+
+    if (rv == 0 && free_bytes < spare + n) {
+        rv = error_set(e, Q_NO_SPACE,
+                       "the disk has %" PRIu64 " MiB free, and keeps %" PRIu64 " MiB for writes",
+                       free_bytes >> 20, spare >> 20);
+    }
+    rv = rv == 0 ? open_once(d, f, ENV_CREATE | ENV_WRITE, e) : rv;
+    rv = rv == 0 ? env_write(d->env, f->file, f->bytes, p, n, e) : rv;
+    f->bytes += rv == 0 ? n : 0;
+    return rv;
+}
+
+int spill_file_read(const struct spill_dir *d, struct spill_file *f, uint64_t at, size_t n, struct buf *to,
+                    struct error *e)
+{
+    buf_clear(to);
+    if (buf_reserve(to, n) == NULL) {
+        return buf_check(to, "a piece of the answer", e);
+    }
+    int rv = open_once(d, f, 0, e);
+
+    rv = rv == 0 ? env_read(d->env, f->file, at, to->data, n, &to->len, e) : rv;
+    return rv == 0 && to->len < n ? error_set(e, Q_IO, "a file in spool/ is shorter than it was") : rv;
+}
+
+/* 0 if it is not known. */
+static uint64_t database_bytes(const struct spill_dir *d)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    struct env_file *file = NULL;
+    struct error ignored;
+    uint64_t bytes = 0;
+
+    if (whole_file_path(d->dir, "db.sqlite", path, &ignored) == 0 &&
+        env_open(d->env, path, ENV_DATABASE, &file, &ignored) == 0) {
+        env_size(d->env, file, &bytes, &ignored);
+        env_close(d->env, file);
+    }
+    return bytes;
+}
+
+bool spill_file_renews(const struct spill_dir *d, struct spill_file *f)
+{
+    f->export_bytes = f->export_bytes != 0 ? f->export_bytes : database_bytes(d) * EXPORT_FACTOR;
+    return f->bytes < f->export_bytes;
+}
+
+void spill_file_remove(const struct spill_dir *d, struct spill_file *f)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+
+    if (f->number != 0) {
+        spill_file_name(d, f, path);
+        env_close(d->env, f->file);
+        env_unlink(d->env, path, NULL);
+    }
+    *f = (struct spill_file){.file = NULL};
+}
