@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 #include <openssl/evp.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,21 +15,14 @@
 #include "http/data/call_sql.h"
 #include "storage/command/utf8.h"
 
-static const char octets[] = "application/octet-stream";
-
-enum { TYPE_MAX = 200, LIST_MAX = 1000, LIST_DEFAULT = 100, COMMAND_BYTES = 256 };
-
-struct blob_content {
-    uint64_t number, bytes;
-    char sha256[BLOB_HASH_DIGITS + 1];
-};
+enum { LIST_MAX = 1000, LIST_DEFAULT = 100, COMMAND_BYTES = 256 };
 
 struct blob_exchange {
     struct exchange x;
     char name[BLOB_NAME_MAX + 1];
     bool found;
     struct blob_content content; /* of the blob, or of a list how many blobs it may have */
-    char type[TYPE_MAX + 1];
+    char type[BLOB_TYPE_MAX + 1];
     struct error refused; /* a condition does not hold, or pieces are missing */
 };
 
@@ -68,39 +60,16 @@ static int read_condition(const struct http_request *r, char match[ETAG_MAX], co
 
 /* ---- answers ---- */
 
-/* Leaves RET_ROWS at the first row of what a procedure of storage/stores/blob.sql has answered. Errors: those
- * of result_open() and call_sql_explain(); Q_CONFLICT also if the upload has ended; Q_NOT_FOUND also if there
- * was never a blob. */
-static int read_result(const uint8_t *result, size_t n, struct cursor *ret_rows, struct error *e)
-{
-    struct result_sql item;
-    int rc = call_sql_open(result, n, &item, ret_rows, e);
-
-    if (item.item != RESULT_STATEMENT_ERROR) {
-        return rc;
-    }
-    rc = call_sql_explain(e, "blobs");
-    return e->reason == REASON_GONE ? (int)(e->code = Q_CONFLICT) : rc;
-}
-
-/* The same; there are no rows if there was never a blob. */
+/* As blob_calls_open(); there are no rows if there was never a blob. */
 static int read_rows(const uint8_t *result, size_t n, struct cursor *ret_rows, struct error *e)
 {
-    int rc = read_result(result, n, ret_rows, e);
+    int rc = blob_calls_open(result, n, ret_rows, e);
 
     if (rc == Q_NOT_FOUND) {
         *ret_rows = cursor_of("", 1); /* the end of rows */
         return 0;
     }
     return rc;
-}
-
-static void copy_text(char *to, size_t size, const struct value *v)
-{
-    bool fine = v->type == VALUE_TEXT && cursor_left(&v->bytes) < size &&
-                http_is_plain((const char *)v->bytes.p, cursor_left(&v->bytes), true);
-
-    snprintf(to, size, "%.*s", fine ? (int)cursor_left(&v->bytes) : 0, fine ? (const char *)v->bytes.p : "");
 }
 
 static void set_tag(struct blob_exchange *b)
@@ -113,7 +82,7 @@ static int render_write(struct exchange *x, const uint8_t *result, size_t n, str
 {
     struct blob_exchange *b = (struct blob_exchange *)x;
     struct cursor rows;
-    int rc = read_result(result, n, &rows, e);
+    int rc = blob_calls_open(result, n, &rows, e);
 
     if (rc == Q_CONFLICT) {
         b->refused = *e;
@@ -124,7 +93,7 @@ static int render_write(struct exchange *x, const uint8_t *result, size_t n, str
 
         b->found = true;
         b->content.bytes = (uint64_t)size.integer;
-        copy_text(b->content.sha256, sizeof b->content.sha256, &sha256);
+        blob_calls_copy_text(b->content.sha256, sizeof b->content.sha256, &sha256);
     }
     return rc;
 }
@@ -158,15 +127,8 @@ static int render_get(struct exchange *x, const uint8_t *result, size_t n, struc
     struct cursor rows;
     int rc = read_rows(result, n, &rows, e);
 
-    b->found = rc == 0 && result_next_row(&rows);
+    b->found = rc == 0 && blob_calls_next_content(&rows, &b->content, b->type);
     if (b->found) {
-        struct value content = value_get(&rows), size = value_get(&rows), sha256 = value_get(&rows),
-                     type = value_get(&rows);
-
-        b->content.number = (uint64_t)content.integer;
-        b->content.bytes = (uint64_t)size.integer;
-        copy_text(b->content.sha256, sizeof b->content.sha256, &sha256);
-        copy_text(b->type, sizeof b->type, &type);
         set_tag(b);
     } else if (rc == 0 && x->wait_until_us != 0 && (none == NULL || strcmp(none, "*") != 0)) {
         etag_of_version(0, x->tag); /* that there is no such blob is something to wait for the end of, too */
@@ -194,38 +156,16 @@ static void blob_api_end(struct download *d)
     deferred_free(&d->x);
 }
 
-static bool has_hash(const struct cursor *data, const struct cursor *hash)
-{
-    unsigned char made[EVP_MAX_MD_SIZE];
-    char digits[2 * EVP_MAX_MD_SIZE + 1] = "";
-    unsigned n = 0;
-
-    if (EVP_Digest(data->p, cursor_left(data), made, &n, EVP_sha256(), NULL) != 1) {
-        return false;
-    }
-    sodium_bin2hex(digits, sizeof digits, made, n);
-    return cursor_left(hash) == BLOB_HASH_DIGITS && memcmp(hash->p, digits, BLOB_HASH_DIGITS) == 0;
-}
-
 /* Takes what is wanted of the piece. */
 static int read_piece(struct download *d, const uint8_t *result, size_t n, struct error *e)
 {
-    struct cursor rows;
-    int rc = read_result(result, n, &rows, e);
+    struct cursor data;
+    int rc = blob_calls_read_piece(result, n, d->at, &data, e);
 
     if (rc != 0) {
         return rc;
     }
-    if (!result_next_row(&rows)) {
-        return error_set(e, Q_NOT_FOUND, "the piece is not there");
-    }
-    struct value hash = value_get(&rows), data = value_get(&rows);
-    size_t skipped = d->at % BLOB_PIECE_BYTES, size = cursor_left(&data.bytes);
-    if (rows.bad || size <= skipped || !has_hash(&data.bytes, &hash.bytes)) {
-        return error_set(e, Q_CORRUPT, "the piece is damaged");
-    }
-    size -= skipped;
-    buf_put_bytes(&d->piece, data.bytes.p + skipped, size < d->left ? size : (size_t)d->left);
+    buf_put_bytes(&d->piece, data.p, cursor_left(&data) < d->left ? cursor_left(&data) : (size_t)d->left);
     return buf_check(&d->piece, "a piece of a blob", e);
 }
 
@@ -272,12 +212,10 @@ static void on_read(struct replica_request *request, const struct replica_answer
 
 static void blob_api_ask(struct download *d, enum read_level level)
 {
-    const struct value values[] = {call_sql_number(d->content), call_sql_number(d->at / BLOB_PIECE_BYTES)};
-
     d->failed = (struct error){.code = Q_OK};
     buf_clear(&d->piece);
     buf_clear(&d->command);
-    call_sql_put(&d->command, COMMAND_SQL_QUERY, "CALL blob.read", values, 2);
+    blob_calls_put_read(&d->command, d->content, d->at);
     d->request = (struct replica_request){.command = d->command.data,
                                           .len = d->command.len,
                                           .level = level,
@@ -387,7 +325,7 @@ static bool wants_part(const struct blob_exchange *b)
 static void finish_get(struct exchange *x, UNUSED const struct replica_answer *answer)
 {
     struct blob_exchange *b = (struct blob_exchange *)x;
-    const char *type = b->type[0] != '\0' ? b->type : octets;
+    const char *type = b->type[0] != '\0' ? b->type : BLOB_TYPE_DEFAULT;
     uint64_t from = 0, size = b->content.bytes, bytes = size;
     char text[80];
 
@@ -424,12 +362,10 @@ static void finish_get(struct exchange *x, UNUSED const struct replica_answer *a
 static void put_command(const struct blob_exchange *b, uint64_t content, const char *match,
                         struct buf *command)
 {
-    const struct value values[] = {
-        call_sql_text(b->name),           call_sql_number(content), call_sql_number(b->content.bytes),
-        call_sql_text(b->content.sha256), call_sql_text(b->type),   call_sql_text(match),
-    };
+    struct blob_content numbered = b->content;
 
-    call_sql_put(command, COMMAND_SQL_EXECUTE, "CALL blob.put", values, 6);
+    numbered.number = content;
+    blob_calls_put_name(command, b->name, &numbered, b->type, match);
 }
 
 /* All pieces are in the database, unless FAILED says why not: makes the blob of them. */
@@ -445,7 +381,7 @@ static void put_blob(struct api *api, struct http_request *r, const struct blob_
         return;
     }
     b->content = *content;
-    snprintf(b->type, sizeof b->type, "%s", type != NULL && *type != '\0' ? type : octets);
+    snprintf(b->type, sizeof b->type, "%s", type != NULL && *type != '\0' ? type : BLOB_TYPE_DEFAULT);
     int rc = failed != NULL ? error_copy(&e, failed) : read_name(r, b->name, &e);
     rc = rc == 0 ? read_condition(r, condition, &match, &e) : rc;
     if (rc == 0) {
@@ -523,7 +459,7 @@ static void on_answer(struct replica_request *request, const struct replica_answ
     struct error e = answer->error;
 
     if (e.code == Q_OK) {
-        read_result(answer->result, answer->len, &rows, &e);
+        blob_calls_open(answer->result, answer->len, &rows, &e);
     }
     bool in_time = now_ms(u) - s->since_ms < u->patience_ms;
     if (passes(e.code) && in_time && !u->gone && !u->x.api->closed && u->failed.code == Q_OK) {
@@ -564,16 +500,11 @@ static void on_timer(void *x)
 
 static void put_piece(struct blob_upload *u, struct slot *s, size_t n)
 {
-    const struct value values[] = {
-        call_sql_number(u->content.number),
-        call_sql_number(u->pieces),
-        {.type = VALUE_BLOB, .bytes = cursor_of(u->pending.data, n)},
-    };
     struct replica_role role;
     struct error e;
 
     buf_clear(&s->command);
-    call_sql_put(&s->command, COMMAND_SQL_EXECUTE, "CALL blob.add", values, 3);
+    blob_calls_put_add(&s->command, u->content.number, u->pieces, cursor_of(u->pending.data, n));
     replica_role(u->x.api->config.replica, &role);
     if (role.audits) {
         command_add_sender(&s->command, "", 0); /* the audit has the blob, not each piece */
@@ -638,14 +569,10 @@ static void upload_free(struct blob_upload *u)
 
 static void finish_hash(struct blob_upload *u)
 {
-    unsigned char hash[EVP_MAX_MD_SIZE];
-    unsigned n = 0;
+    struct error e;
 
-    if (EVP_DigestFinal_ex(u->hash, hash, &n) != 1 || 2 * n != BLOB_HASH_DIGITS) {
-        blob_api_fail(u, ERROR_OF(Q_NOMEM, "the SHA-256 of the blob cannot be computed"));
-    }
-    if (n <= BLOB_HASH_DIGITS / 2) {
-        sodium_bin2hex(u->content.sha256, sizeof u->content.sha256, hash, n);
+    if (blob_calls_end_hash(u->hash, &u->content, &e) != 0) {
+        blob_api_fail(u, &e);
     }
 }
 
@@ -784,8 +711,8 @@ struct http_sink *blob_api_sink(struct api *api, struct http_request *r, struct 
 
     rc = rc == 0 ? read_name(r, name, e) : rc;
     rc = rc == 0 ? read_condition(r, condition, &match, e) : rc;
-    if (rc == 0 && type != NULL && (strlen(type) > TYPE_MAX || !utf8_valid(type, strlen(type)))) {
-        rc = error_set(e, Q_INVALID, "Content-Type has at most %d bytes", TYPE_MAX);
+    if (rc == 0 && type != NULL && (strlen(type) > BLOB_TYPE_MAX || !utf8_valid(type, strlen(type)))) {
+        rc = error_set(e, Q_INVALID, "Content-Type has at most %d bytes", BLOB_TYPE_MAX);
     }
     return rc == 0 ? begin_upload(api, r, e) : NULL;
 }
@@ -822,9 +749,7 @@ void blob_api_handle(void *ctx, struct http_request *r)
     if (rc == 0 && http_method(r) == HTTP_METHOD_DELETE) {
         rc = begin_delete(b, &e);
     } else if (rc == 0) {
-        const struct value name = call_sql_text(b->name);
-
-        call_sql_put(&b->x.command, COMMAND_SQL_QUERY, "CALL blob.get", &name, 1);
+        blob_calls_put_get(&b->x.command, b->name);
         b->x.render = render_get;
         b->x.finish = finish_get;
         rc = exchange_begin_read(&b->x, &e);

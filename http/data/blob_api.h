@@ -11,12 +11,9 @@
 #define QUORATE_HTTP_DATA_BLOB_API_H
 
 #include "http/api/api.h"
+#include "http/data/blob_calls.h"
 
 enum {
-    BLOB_PIECE_BYTES = 256 * 1024, /* of each piece but the last one */
-    BLOB_BYTES_MAX = 1024 * 1024 * 1024,
-    BLOB_NAME_MAX = 1024,
-    BLOB_HASH_DIGITS = 64,  /* a SHA-256 in hexadecimal */
     BLOB_UPLOAD_WINDOW = 2, /* pieces on their way */
     BLOB_UPLOAD_AGAIN_MS = 100,
     BLOB_UPLOADS_MAX = 64, /* of a node, each with up to a MiB in memory */

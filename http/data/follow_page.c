@@ -71,8 +71,10 @@ static bool put_members(struct buf *text, const struct value *body)
     return true;
 }
 
-static void put_record(struct buf *text, const struct value row[COLUMNS], uint64_t now_ms)
+/* Returns whether it is a reset. */
+static bool put_record(struct buf *text, const struct value row[COLUMNS], uint64_t now_ms)
 {
+    bool reset = false;
     struct json j;
 
     js_init(&j, text, false);
@@ -87,15 +89,21 @@ static void put_record(struct buf *text, const struct value row[COLUMNS], uint64
         result_json_value(&j, &row[BODY]);
     } else if (is_text(&row[OP], "reset") || !put_members(text, &row[BODY])) {
         js_put_string(&j, "op", "reset");
+        reset = true;
     }
     js_end_object(&j);
+    return reset;
 }
 
 /* The event is what the text of PAGE has from JSON on. KEY may be NULL. */
-static void add_event(struct follow_page *page, uint64_t position, size_t json, const struct cursor *key)
+static void add_event(struct follow_page *page, uint64_t position, bool reset, size_t json,
+                      const struct cursor *key)
 {
-    struct follow_event event = {
-        .position = position, .json = json, .json_len = page->text.len - json, .key = page->text.len};
+    struct follow_event event = {.position = position,
+                                 .reset = reset,
+                                 .json = json,
+                                 .json_len = page->text.len - json,
+                                 .key = page->text.len};
 
     if (key != NULL) {
         event.key_len = cursor_left(key);
@@ -112,9 +120,9 @@ static void add_record(struct follow_page *page, enum follow_source_kind kind,
                        const struct value row[COLUMNS], uint64_t now_ms)
 {
     size_t json = page->text.len;
+    bool reset = put_record(&page->text, row, now_ms);
 
-    put_record(&page->text, row, now_ms);
-    add_event(page, (uint64_t)row[POSITION].integer, json,
+    add_event(page, (uint64_t)row[POSITION].integer, reset, json,
               kind == SOURCE_KEYS && row[KEY].type == VALUE_TEXT ? &row[KEY].bytes : NULL);
     page->lost = page->lost || row[BODY].type == VALUE_NULL;
 }
@@ -151,7 +159,7 @@ static void read_ready(struct follow_page *page, struct cursor *rows, uint64_t n
     }
     if (page->ready_ms <= now_ms) {
         buf_put_text(&page->text, "{\"op\":\"ready\"}");
-        add_event(page, 0, 0, NULL);
+        add_event(page, 0, false, 0, NULL);
     }
 }
 

@@ -26,6 +26,7 @@ struct follow_source {
 /* The offsets are in the TEXT of the page. */
 struct follow_event {
     uint64_t position; /* 0 for a queue */
+    bool reset;
     size_t json, json_len;
     size_t key, key_len; /* of SOURCE_KEYS, in hexadecimal digits; no bytes: the event is for each prefix */
 };
