@@ -12,7 +12,9 @@ endif()
 # What embedders link, as quorate::quorate: everything above in one library that shows only quorate.h.
 set(public ${PROJECT_BINARY_DIR}/include)
 file(MAKE_DIRECTORY ${public})
-file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/quorate.h ${public}/quorate.h SYMBOLIC)
+foreach(header quorate.h quorate_sqlite3.h)
+    file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/${header} ${public}/${header} SYMBOLIC)
+endforeach()
 file(GLOB public_sources CONFIGURE_DEPENDS library/*.c)
 add_library(libquorate SHARED ${public_sources})
 set_target_properties(libquorate PROPERTIES OUTPUT_NAME quorate VERSION ${PROJECT_VERSION} SOVERSION 0

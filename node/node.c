@@ -31,6 +31,7 @@
 #include "node/backup_place.h"
 #include "node/backups.h"
 #include "node/call_limits.h"
+#include "node/caller_files.h"
 #include "node/certificates.h"
 #include "node/curves.h"
 #include "node/encryption.h"
@@ -119,6 +120,7 @@ struct quorate {
     uv_prepare_t before_wait;
     struct gate reading;     /* shared by reads on other threads; alone: the end of what they read */
     struct replica *read_by; /* those threads; NULL: nothing to read */
+    struct caller_files caller_files;
     int http_port;
 
     pthread_mutex_t lock; /* guards what follows */
@@ -602,6 +604,7 @@ static void close_interfaces(struct quorate *node)
 {
     end_start_watch(node);
     close_reading(node);
+    caller_files_end(&node->caller_files);
     encryption_stop(node->encryption);
     backups_free(node->backups);
     node->backups = NULL;
@@ -1095,6 +1098,7 @@ static int make_parts(struct quorate *node, struct error *e)
         if (options_number(&node->options, OPTION_caller_reads) != 0) {
             open_reading(node);
         }
+        caller_files_begin(&node->caller_files, encryption_env(node->encryption), node->settings.replica.dir);
         tell_started(node);
         env_timer_start(env_uv_env(node->env), node->tick, 0);
     }
@@ -1249,7 +1253,7 @@ static struct quorate *node_new(void)
 {
     struct quorate *node = calloc(1, sizeof *node);
 
-    if (node != NULL && gate_init(&node->reading) != 0) {
+    if (node != NULL && (gate_init(&node->reading) != 0 || !caller_files_init(&node->caller_files))) {
         free(node);
         node = NULL;
     }
@@ -1288,6 +1292,7 @@ static void node_free(struct quorate *node)
     pthread_cond_destroy(&node->changed);
     pthread_mutex_destroy(&node->lock);
     gate_close(&node->reading);
+    caller_files_close(&node->caller_files);
     node->magic = 0;
     free(node);
 }
@@ -1458,6 +1463,16 @@ bool node_visit(struct quorate *node, struct loop_queue_item *visit, struct erro
     node_explain(node, e);
     pthread_mutex_unlock(&node->lock);
     return false;
+}
+
+struct caller_files *node_caller_files(struct quorate *node)
+{
+    return &node->caller_files;
+}
+
+const struct options *node_options(const struct quorate *node)
+{
+    return &node->options;
 }
 
 struct replica *node_replica(struct quorate *node)

@@ -9,6 +9,7 @@
 #include "node/log_lines.h"
 #include "node/options.h"
 
+struct caller_files;
 struct quorate;
 
 /* What the program wants to be told; all may be zero but CANCEL_FD. */
@@ -53,6 +54,9 @@ void node_leave(struct quorate *node);
 /* From any thread, on that thread: as replica_read_apart(). */
 int node_read_apart(struct quorate *node, struct cursor command, uint64_t min_index, unsigned brief_ms,
                     struct buf *result, uint64_t *ret_index);
+/* From any thread, while the node is held; borrowed. */
+struct caller_files *node_caller_files(struct quorate *node);
+const struct options *node_options(const struct quorate *node);
 /* On the loop. */
 struct replica *node_replica(struct quorate *node);
 /* On the loop; borrowed. */

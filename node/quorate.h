@@ -621,6 +621,306 @@ int quorate_submit_kv_list(struct quorate_queue *queue, const struct quorate_cal
                            const void *after, size_t after_len, size_t limit, quorate_callback *done,
                            void *ctx, struct quorate_error *error);
 
+/* ---- Connections and statements, as in sqlite3.h ----
+ *
+ * quorate_NAME() has the arguments and results of sqlite3_NAME(); quorate_sqlite3.h gives them SQLite's
+ * names.
+ *
+ *     quorate_db_open(node, &db);
+ *     quorate_prepare(db, "SELECT name FROM users WHERE age > ?", -1, &stmt, NULL);
+ *     quorate_bind_int(stmt, 1, 30);
+ *     while (quorate_step(stmt) == QUORATE_DB_ROW) {
+ *         puts((const char *)quorate_column_text(stmt, 0));
+ *     }
+ *     quorate_finalize(stmt);
+ *     quorate_db_close(db);
+ *
+ * Codes: the functions of this part return an enum quorate_db_code, which has SQLite's numbers, and not an
+ * enum quorate_code. A NULL connection or statement is QUORATE_DB_MISUSE, or gives 0 or NULL.
+ *
+ * Threads: a connection may be shared, and runs one call at a time; its transaction and its last error are
+ * shared then, too. A statement is for one thread at a time. The limits and the idempotency key of the
+ * calling thread do not count here. In a callback of a queue, a call that needs the node is
+ * QUORATE_DB_MISUSE.
+ *
+ * Transactions: BEGIN, COMMIT, ROLLBACK, SAVEPOINT and RELEASE are statements. Without them each statement is
+ * a transaction. Every BEGIN waits for its turn among the writers, as BEGIN IMMEDIATE does, and the limits of
+ * struct quorate_transaction hold. BEGIN READONLY does not wait, and reads one state. After a limit, a new
+ * leader or a call without an answer the transaction has failed: nothing of it is kept, and each statement is
+ * QUORATE_DB_ABORT until a ROLLBACK, or a COMMIT, which fails. Run it again from its BEGIN.
+ *
+ * Outside of a transaction a statement waits for a new leader, and is done once. QUORATE_DB_IOERR with
+ * quorate_db_error()->code == QUORATE_UNKNOWN: the time ended first, and the write or COMMIT may be done, now
+ * or later. If the next statement that the connection runs has the same SQL and values, it tells the outcome,
+ * and does nothing twice. A ROLLBACK after such a COMMIT ends the transaction, and fails in the same way.
+ *
+ * All members must run this release (else QUORATE_DB_BUSY). Writes refuse SQL whose result could differ
+ * between nodes; there is no ATTACH, TEMP table or function of your own. */
+enum quorate_db_code {
+    QUORATE_DB_OK = 0,
+    QUORATE_DB_ERROR = 1,       /* wrong SQL, or a missing table */
+    QUORATE_DB_ABORT = 4,       /* the transaction has failed, or a callback has asked for it */
+    QUORATE_DB_BUSY = 5,        /* no leader, no turn or no answer in time; nothing was done */
+    QUORATE_DB_NOMEM = 7,       /* out of memory */
+    QUORATE_DB_READONLY = 8,    /* a write after BEGIN READONLY or PRAGMA query_only */
+    QUORATE_DB_INTERRUPT = 9,   /* it was cancelled, or ran for too long; nothing was done */
+    QUORATE_DB_IOERR = 10,      /* the outcome is unknown, or a file of rows cannot be used */
+    QUORATE_DB_CORRUPT = 11,    /* stored bytes are damaged */
+    QUORATE_DB_FULL = 13,       /* the disk is full */
+    QUORATE_DB_CANTOPEN = 14,   /* the node has not started, or has stopped */
+    QUORATE_DB_TOOBIG = 18,     /* a limit is exceeded; the text names it */
+    QUORATE_DB_CONSTRAINT = 19, /* quorate_extended_errcode() says which */
+    QUORATE_DB_MISMATCH = 20,   /* a rowid is no integer */
+    QUORATE_DB_MISUSE = 21,     /* the call is wrong; nothing was done */
+    QUORATE_DB_AUTH = 23,       /* the cluster does not allow this SQL */
+    QUORATE_DB_RANGE = 25,      /* the statement has no such parameter */
+    QUORATE_DB_ROW = 100,       /* a row is there */
+    QUORATE_DB_DONE = 101       /* the statement has ended */
+};
+
+struct quorate_db;
+struct quorate_stmt;
+
+/* A connection costs a little memory, and no file or thread. After quorate_stop() its calls fail with
+ * QUORATE_DB_CANTOPEN; it is still to be closed, and its statements to be finalized. */
+int quorate_db_open(struct quorate *node, struct quorate_db **ret_db);
+/* In place of sqlite3_open(): starts a node with the options in the INI file CONFIG, waits for at most its
+ * request-timeout until it is ready, and opens a connection, whose quorate_db_close() stops the node. A node
+ * without a leader is no error. After QUORATE_DB_CANTOPEN, too, there is a connection: quorate_errmsg() names
+ * the cause, and it is to be closed. */
+int quorate_db_start(const char *config, struct quorate_db **ret_db);
+/* Borrowed; for more connections, and all other functions of this header. */
+struct quorate *quorate_db_node(struct quorate_db *db);
+/* Rolls an open transaction back, and always succeeds, as sqlite3_close_v2(). Statements that are left are
+ * still to be finalized; their steps are QUORATE_DB_MISUSE. NULL is fine. */
+int quorate_db_close(struct quorate_db *db);
+
+/* What reads outside of transactions see. At first QUORATE_LINEARIZABLE. */
+int quorate_db_level(struct quorate_db *db, enum quorate_level level);
+/* As quorate_limit_calls(), for each statement of this connection. At first 0 and NULL. */
+int quorate_db_limit(struct quorate_db *db, uint64_t timeout_ms, const volatile int *cancel);
+/* Sets that time to MS, but not below the option request-timeout, as it limits all of a statement. */
+int quorate_busy_timeout(struct quorate_db *db, int ms);
+
+/* Of the last call on DB or one of its statements that could fail. Steps to further rows, quorate_reset() and
+ * quorate_finalize() leave them as they are. Texts and errors are valid until the next such call. */
+int quorate_errcode(struct quorate_db *db);
+int quorate_extended_errcode(struct quorate_db *db); /* sqlite.org/rescode.html: 2067 for UNIQUE */
+const char *quorate_errmsg(struct quorate_db *db);   /* never NULL */
+const struct quorate_error *quorate_db_error(struct quorate_db *db); /* for quorate_reason(); never NULL */
+const char *quorate_db_errstr(int code);                             /* static */
+
+/* Of this connection alone. */
+long long quorate_last_insert_rowid(struct quorate_db *db);
+int quorate_changes(struct quorate_db *db);
+int quorate_total_changes(struct quorate_db *db);
+int quorate_get_autocommit(struct quorate_db *db); /* 0 in a transaction, also in one that has failed */
+
+/* Runs the statements of SQL one after the other, up to the first that fails; those before it stay. ROW,
+ * which may be NULL, gets each row as texts (NULL for NULL) that are valid until it returns. It may use DB,
+ * and ends the call with QUORATE_DB_ABORT by returning not 0. After an error *RET_MESSAGE is returned:
+ * quorate_free(); else it is NULL. RET_MESSAGE may be NULL. */
+int quorate_exec(struct quorate_db *db, const char *sql,
+                 int (*row)(void *ctx, int columns, char **values, char **names), void *ctx,
+                 char **ret_message);
+/* The same, with all texts in one array: the names of the columns, then the rows. */
+int quorate_get_table(struct quorate_db *db, const char *sql, char ***ret_table, int *ret_rows,
+                      int *ret_columns, char **ret_message);
+void quorate_free_table(char **table); /* NULL is fine */
+/* SQLite's printf(), with %q, %Q and %w. The text is returned: quorate_free(). NULL: out of memory, or FORMAT
+ * has SQLite's %z. */
+char *quorate_mprintf(const char *format, ...);
+
+/* Compiles the first statement in the LEN bytes of SQL (negative: up to its zero), which are copied. Wrong
+ * syntax and missing tables are errors here. *RET_TAIL is behind that statement; RET_TAIL may be NULL.
+ * *RET_STMT is returned: quorate_finalize(). It is NULL after an error, and for blanks and comments. A
+ * statement stays valid when tables change, and holds nothing in the node between its runs. */
+int quorate_prepare(struct quorate_db *db, const char *sql, int len, struct quorate_stmt **ret_stmt,
+                    const char **ret_tail);
+/* The first step runs the whole statement; it and each further one return QUORATE_DB_ROW for the next row,
+ * and QUORATE_DB_DONE behind the last. After QUORATE_DB_DONE or an error, the next step runs the statement
+ * again.
+ *
+ * So all rows are of one state, and hold no lock: write and commit between two steps as you like. The rows do
+ * not show that. A query without an end gives no row. Rows beyond 4 MiB wait in a file in the node's
+ * directory, so a read of any size takes about 16 MiB of memory and some copies of its largest row; its time
+ * begins again with each 4 MiB, up to 8 times the size of the database. But in a transaction the rows of one
+ * statement may have 20 MiB, and those of a write 64 MiB (QUORATE_DB_TOOBIG). After quorate_stop() the rows
+ * that are in memory can still be read. */
+int quorate_step(struct quorate_stmt *stmt);
+/* Both drop the remaining rows, and return the error of the last step, or 0. Bound values stay after a reset.
+ * NULL is fine. */
+int quorate_reset(struct quorate_stmt *stmt);
+int quorate_finalize(struct quorate_stmt *stmt);
+const char *quorate_sql(struct quorate_stmt *stmt);   /* valid until quorate_finalize() */
+int quorate_stmt_readonly(struct quorate_stmt *stmt); /* 0 for a CALL */
+struct quorate_db *quorate_db_handle(struct quorate_stmt *stmt);
+
+/* Resets COUNT statements of one connection, and runs them on one state of the database. Their next steps
+ * give the rows. Unlike BEGIN READONLY it has no limit of size, and survives a new leader. A CALL that only
+ * reads may be among them, such as "CALL changes.position('users')". QUORATE_DB_MISUSE: in a transaction, or
+ * one of them is no query. After an error none has rows. */
+int quorate_read_together(struct quorate_stmt *const *stmts, int count);
+/* Resets a query, and waits until it has other rows than at its last run; one that has not run has them at
+ * once. QUORATE_DB_OK: the next steps give these rows. QUORATE_DB_DONE: nothing has changed within TIMEOUT_MS
+ * (0: it looks once). QUORATE_DB_INTERRUPT: see quorate_db_limit(). QUORATE_DB_BUSY: there is no leader; call
+ * it again. QUORATE_DB_MISUSE: in a transaction, or it is no query. The query runs again only when one of its
+ * tables has changed, through any node, and may miss a state between two runs. Each run has the time of a
+ * statement, beyond TIMEOUT_MS. Between the runs other threads can use the connection. */
+int quorate_wait_change(struct quorate_stmt *stmt, uint64_t timeout_ms);
+
+/* Parameters (?, ?7, :name, @name, $name) count from 1, and are NULL until they are bound. QUORATE_DB_MISUSE:
+ * the statement was not reset after a step. QUORATE_DB_TOOBIG: 64 MiB or more.
+ *
+ * A text with a negative LEN ends at its zero; a NULL pointer binds NULL. RELEASE says how long the bytes
+ * live. QUORATE_TRANSIENT: they are copied. QUORATE_STATIC: they must stay until the parameter is bound again
+ * or cleared, or the statement is finalized. A function: the same, and it is called with them then, or at
+ * once after an error. */
+#define QUORATE_STATIC    ((void (*)(void *))0)
+#define QUORATE_TRANSIENT ((void (*)(void *)) - 1)
+int quorate_bind_null(struct quorate_stmt *stmt, int index);
+int quorate_bind_int(struct quorate_stmt *stmt, int index, int value);
+int quorate_bind_int64(struct quorate_stmt *stmt, int index, long long value);
+int quorate_bind_double(struct quorate_stmt *stmt, int index, double value);
+int quorate_bind_text(struct quorate_stmt *stmt, int index, const char *text, int len,
+                      void (*release)(void *));
+int quorate_bind_blob(struct quorate_stmt *stmt, int index, const void *bytes, int len,
+                      void (*release)(void *));
+int quorate_clear_bindings(struct quorate_stmt *stmt);
+int quorate_bind_parameter_count(struct quorate_stmt *stmt);
+/* Names have their first character: ":id". 0 and NULL: there is none. Parameters of a CALL have no names. */
+int quorate_bind_parameter_index(struct quorate_stmt *stmt, const char *name);
+const char *quorate_bind_parameter_name(struct quorate_stmt *stmt, int index);
+
+/* Columns count from 0. They are known after quorate_prepare(); those of a CALL and some PRAGMAs after the
+ * first step. Names are valid until a run finds other columns, or quorate_finalize(). NULL: there is no such
+ * column, or it has no declared type. */
+int quorate_column_count(struct quorate_stmt *stmt);
+const char *quorate_column_name(struct quorate_stmt *stmt, int column);
+const char *quorate_column_decltype(struct quorate_stmt *stmt, int column);
+int quorate_data_count(struct quorate_stmt *stmt); /* the same count while there is a row, else 0 */
+
+/* Values of the row of the last step, converted as SQLite does: "12 apples" is 12, and 1.5 is "1.5". Without
+ * a row or such a column the value is NULL, which gives 0 and NULL. Bytes have a zero behind them, and are
+ * valid until the next step, reset or finalize of this statement, whatever else is called. An empty blob is
+ * NULL. */
+enum quorate_column_type { /* SQLite's numbers; NULL has another one in enum quorate_type */
+                           QUORATE_COLUMN_INTEGER = 1,
+                           QUORATE_COLUMN_FLOAT = 2,
+                           QUORATE_COLUMN_TEXT = 3,
+                           QUORATE_COLUMN_BLOB = 4,
+                           QUORATE_COLUMN_NULL = 5
+};
+int quorate_column_type(struct quorate_stmt *stmt, int column);
+int quorate_column_int(struct quorate_stmt *stmt, int column);
+long long quorate_column_int64(struct quorate_stmt *stmt, int column);
+double quorate_column_double(struct quorate_stmt *stmt, int column);
+const unsigned char *quorate_column_text(struct quorate_stmt *stmt, int column);
+const void *quorate_column_blob(struct quorate_stmt *stmt, int column);
+int quorate_column_bytes(struct quorate_stmt *stmt, int column);
+
+/* ---- Blobs, changes, dumps and backups ----
+ *
+ * These return an enum quorate_code again. OPTIONS (NULL: the defaults) are copied, and hold for each later
+ * call on the same object; their idempotency key is ignored, and *CANCEL must live until the object is
+ * closed. Calls wait for a new leader within their time. An object is for one thread at a time. After
+ * quorate_stop() its calls fail with QUORATE_CLOSED, and it is still to be closed. A NULL argument is
+ * QUORATE_INVALID, unless it is allowed. */
+
+/* A file of up to 1 GiB beside the rows, as at /v1/blobs; no value of a column. Any size takes about 1 MiB of
+ * memory. The procedures blob.list and blob.delete list and delete them: quorate_call(). */
+struct quorate_blob;
+
+/* Opens the blob NAME to read. Its content stays the same, and can be read for an hour after it was replaced
+ * or deleted. QUORATE_NOT_FOUND. */
+int quorate_blob_open(struct quorate *node, const struct quorate_call_options *options,
+                      enum quorate_level level, const char *name, struct quorate_blob **ret_blob,
+                      struct quorate_error *error);
+/* Copies LEN bytes from OFFSET on; *RET_LEN is less only at the end of the blob. QUORATE_CORRUPT: a piece
+ * fails its SHA-256. QUORATE_NOT_FOUND: that hour is over. */
+int quorate_blob_read(struct quorate_blob *blob, uint64_t offset, void *bytes, size_t len, size_t *ret_len,
+                      struct quorate_error *error);
+/* Begins a new content for NAME, 1 to 1024 bytes of UTF-8. TYPE is its Content-Type, at most 200 bytes; NULL:
+ * application/octet-stream. */
+int quorate_blob_create(struct quorate *node, const struct quorate_call_options *options, const char *name,
+                        const char *type, struct quorate_blob **ret_blob, struct quorate_error *error);
+/* Appends LEN bytes; each 256 KiB are a write with its own time. After an error the blob can only be closed.
+ */
+int quorate_blob_write(struct quorate_blob *blob, const void *bytes, size_t len, struct quorate_error *error);
+/* Gives the content its name, at once and as a whole; nobody sees it before. MATCH: NULL always; "" only if
+ * there is no such blob; "*" only if there is one; else only if that has this SHA-256. QUORATE_CONFLICT:
+ * MATCH does not hold, or nothing was written for an hour. After QUORATE_UNKNOWN, or a code that
+ * quorate_may_retry() accepts, call it again with the same MATCH: it commits at most once. */
+int quorate_blob_commit(struct quorate_blob *blob, const char *match, struct quorate_error *error);
+uint64_t quorate_blob_bytes(const struct quorate_blob *blob); /* of a new one: so far */
+/* Valid until the close. The SHA-256 has 64 hexadecimal digits; of a new blob it is "" until the commit. */
+const char *quorate_blob_sha256(const struct quorate_blob *blob);
+const char *quorate_blob_type(const struct quorate_blob *blob);
+/* A content that was not committed is deleted after an hour. NULL is fine. */
+void quorate_blob_close(struct quorate_blob *blob);
+
+/* The changes of a table, of keys or of a log, in order and without a gap, as at /v1/follow. Positions are
+ * the same at all nodes: keep the last one that you have dealt with, and go on behind it after a restart. */
+struct quorate_follower;
+
+enum quorate_source {
+    QUORATE_SOURCE_TABLE = 0, /* after quorate_call(node, "changes.enable", "{\"table\":\"users\"}", ...) */
+    QUORATE_SOURCE_KEYS = 1,  /* a namespace, after changes.enable_keys with {"ns":"app"} */
+    QUORATE_SOURCE_LOG = 2
+};
+#define QUORATE_FROM_FIRST  UINT64_C(0)
+#define QUORATE_FROM_LATEST UINT64_MAX /* what happens after quorate_follow() */
+
+/* Later versions may add members at the end. */
+struct quorate_change {
+    uint64_t position;
+    /* Not 0: changes are missing here. Read all rows or keys again; later changes follow. This is also the
+     * first change after changes.enable, and the one for a position that is not kept any more. */
+    int reset;
+    /* One line, terminated:
+     * {"position":7,"at":UNIX_MS,"op":"put","key":{"id":1},"row":{"id":1,"name":"Ada"}}. op is put, delete,
+     * append or reset. Keys have "key", "version" and "value" in base64; a log has "key" and "body".
+     * "large":true stands in place of a row of more than 1 MiB, or a value of more than 768 KiB. */
+    const char *json;
+};
+
+/* FROM is the position of the first change that is wanted. PREFIX, only with QUORATE_SOURCE_KEYS, begins the
+ * keys that are wanted; NULL: all. QUORATE_NOT_FOUND: the changes of NAME are not recorded. */
+int quorate_follow(struct quorate *node, const struct quorate_call_options *options,
+                   enum quorate_source source, const char *name, const char *prefix, uint64_t from,
+                   struct quorate_follower **ret_follower, struct quorate_error *error);
+/* Waits for the next change, which is valid until the next call on FOLLOWER. 0 with *RET_CHANGE NULL: there
+ * was none within TIMEOUT_MS (0: it looks once); each read has the time of OPTIONS beyond that.
+ * QUORATE_TIMEOUT: it was cancelled. After any error the next call goes on at the same position. */
+int quorate_follow_next(struct quorate_follower *follower, uint64_t timeout_ms,
+                        const struct quorate_change **ret_change, struct quorate_error *error);
+/* FROM for a later quorate_follow() that goes on here. */
+uint64_t quorate_follow_position(const struct quorate_follower *follower);
+void quorate_follow_close(struct quorate_follower *follower); /* NULL is fine */
+
+/* The next two copy one state of the database, which has every write that was acknowledged before the call.
+ * Writes go on meanwhile. *RET_INDEX is the log index of that state; RET_INDEX may be NULL. The time of
+ * OPTIONS limits only the wait for a leader; CANCEL ends the call with QUORATE_TIMEOUT. After an error there
+ * is no new copy. */
+enum quorate_dump_format {
+    QUORATE_DUMP_SQL = 0, /* text for sqlite3 or `quorate load`, without keys and the library's own tables */
+    QUORATE_DUMP_SQLITE = 1 /* a file that any SQLite opens, with all tables and without unused pages */
+};
+
+/* Makes or replaces the file PATH, durably and as a whole, with the mode 0600. It is not encrypted.
+ * QUORATE_INVALID: PATH is there and is no regular file, or it is in the directory of the node. The node's
+ * own disk needs room for another copy meanwhile (QUORATE_NO_SPACE). TABLES, only for QUORATE_DUMP_SQL: names
+ * with commas between them (QUORATE_NOT_FOUND); NULL: all. */
+int quorate_dump(struct quorate *node, const struct quorate_call_options *options,
+                 enum quorate_dump_format format, const char *tables, const char *path, uint64_t *ret_index,
+                 struct quorate_error *error);
+/* Adds a backup for `quorate restore` to DIR, which is written like the option backup-dir, and is made if it
+ * is missing. Only chunks that DIR lacks are written, and no backup is removed. The node's options
+ * backup-key-file and backup-credentials count. QUORATE_CONFLICT: another backup is writing to DIR.
+ * QUORATE_MISMATCH: DIR has backups of another cluster. */
+int quorate_backup(struct quorate *node, const struct quorate_call_options *options, const char *dir,
+                   uint64_t *ret_index, struct quorate_error *error);
+
 #ifdef __cplusplus
 }
 #endif

@@ -9,7 +9,6 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "cluster/streams/stream_request.h"
 #include "node/library/submission.h"
 
 /* The first member of what both sides use. */
@@ -52,11 +51,6 @@ bool call_is_left(const struct call *call);
  * a call that was left: Q_TIMEOUT, or Q_UNKNOWN if it may change something. */
 int call_run(struct quorate *node, struct buf *command, enum read_level level, struct call_result *ret_result,
              struct error *e);
-/* One request of STREAM, which after success is ready for the next. The bytes of STEPS are taken. The result
- * has their outcomes (storage/command/outcome.h). Errors: those of stream_answer; Q_CLOSED; and of a call
- * that was left: Q_TIMEOUT, or Q_UNKNOWN if it COMMITS. */
-int call_stream(struct quorate *node, struct stream *stream, struct steps *steps, bool commits,
-                struct call_result *ret_result, struct error *e);
 /* Runs MAIN in the state of a node's thread (thread_state.h), and waits for it: on the calling thread if that
  * has STACK_BYTES left, else on a new one. Errors: Q_IO, Q_NOMEM if there is no thread. */
 int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct error *e);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/library/library.h"
+#include "node/library/stream_call.h"
 #include "storage/command/token.h"
 
 enum { ROLLBACK_MS = 1000, CODE_BUSY = 5 /* SQLITE_BUSY */ };
@@ -27,6 +28,19 @@ static struct steps one_step(const char *sql)
 
     steps_add(&steps, 0, cursor_of(NULL, 0), cursor_of(sql, strlen(sql)), 0);
     return steps;
+}
+
+/* One request. STEPS are closed. Errors: those of stream_call_run(). */
+static int send_steps(struct quorate_transaction *t, struct steps *steps, bool commits,
+                      struct call_result *ret_raw, struct error *e)
+{
+    const struct stream_call_order order = {.steps = steps, .level = READ_LINEARIZABLE, .changes = commits};
+    struct stream_reply reply = {.file = NULL};
+    int rv = stream_call_run(t->node, &t->stream, &order, &reply, e);
+
+    buf_close(&steps->bytes);
+    *ret_raw = reply.outcomes;
+    return rv;
 }
 
 /* Finds the last step that ran. Errors: Q_SQL it has failed; Q_CORRUPT. */
@@ -65,7 +79,7 @@ static int transaction_run(struct quorate_transaction *t, struct steps *steps,
 {
     struct call_result raw = {.bytes = NULL};
     struct outcome last;
-    int rv = call_stream(t->node, &t->stream, steps, false, &raw, e);
+    int rv = send_steps(t, steps, false, &raw, e);
 
     if (rv != 0) {
         return transaction_fail(t, e);
@@ -234,7 +248,7 @@ static int commit(struct quorate_transaction *t, struct error *e)
     struct steps steps = one_step("COMMIT");
     struct call_result raw = {.bytes = NULL};
     struct outcome outcome;
-    int rv = call_stream(t->node, &t->stream, &steps, true, &raw, e);
+    int rv = send_steps(t, &steps, true, &raw, e);
 
     if (rv != 0) {
         return commit_unanswered(t, e);
@@ -271,7 +285,7 @@ static void close_stream(struct quorate_transaction *t)
 
     steps_add_close(&steps);
     *call_limits() = (struct call_limits){.timeout_ms = ROLLBACK_MS};
-    call_stream(t->node, &t->stream, &steps, false, &raw, &ignored);
+    send_steps(t, &steps, false, &raw, &ignored);
     *call_limits() = before;
     free(raw.bytes);
     t->stream.phase = STREAM_AUTOCOMMIT;

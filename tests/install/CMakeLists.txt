@@ -2,6 +2,10 @@ add_test(NAME install_example
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_example ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR}/examples/embed.c
         ${CMAKE_C_COMPILER} "${QUORATE_SANITIZE}")
 set_tests_properties(install_example PROPERTIES LABELS api TIMEOUT 60)
+add_test(NAME install_ported_example
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ported_example ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/include $<TARGET_FILE_DIR:libquorate>
+        ${CMAKE_C_COMPILER} "${QUORATE_SANITIZE}")
+set_tests_properties(install_ported_example PROPERTIES LABELS api TIMEOUT 120)
 add_test(NAME install_subproject
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/subproject ${PROJECT_SOURCE_DIR} ${CMAKE_C_COMPILER})
 set_tests_properties(install_subproject PROPERTIES LABELS api TIMEOUT 600 COST 600)

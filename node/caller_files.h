@@ -1,0 +1,60 @@
+/* caller_files: the node's files, for threads of its program: large results and dumps in DIR/spool, and
+ * snapshots. The program may keep a file beyond the end of the node. That end removes all of them, and each
+ * later use fails with Q_CLOSED.
+ *
+ * Threads: any, unless a function says otherwise; calls block. */
+#ifndef QUORATE_NODE_CALLER_FILES_H
+#define QUORATE_NODE_CALLER_FILES_H
+
+#include <sys/types.h>
+
+#include "base/list.h"
+#include "cluster/disk/spill_file.h"
+#include "cluster/replica/replica.h"
+#include "storage/engine/gate.h"
+
+/* Private. */
+struct caller_files {
+    pid_t process;
+    struct gate gate;     /* shared by all who use files; alone: their end */
+    struct spill_dir dir; /* ENV NULL: the node does not run */
+    _Atomic uint64_t numbers;
+    uint64_t disk_needed, disk_needed_until_ms; /* the loop's */
+    pthread_mutex_t lock;                       /* guards FILES */
+    struct list files;
+};
+
+/* False: out of memory. */
+bool caller_files_init(struct caller_files *all);
+void caller_files_close(struct caller_files *all);
+/* On the loop, while the node starts. ENV and DIR are kept until caller_files_end(). */
+void caller_files_begin(struct caller_files *all, struct env *env, const char *dir);
+/* On the loop. Waits for the threads that are in a file operation. */
+void caller_files_end(struct caller_files *all);
+
+/* Runs USE with the env and the directory of the node, which does not end meanwhile. Errors: those of USE;
+ * Q_CLOSED. */
+int caller_files_use(struct caller_files *all,
+                     int (*use)(void *ctx, struct env *env, const char *dir, struct error *e), void *ctx,
+                     struct error *e);
+
+/* One file in DIR/spool, made by its first write. It is written by one thread, and then only read. */
+struct caller_file;
+
+/* On the loop. NULL: Q_NOMEM, Q_CLOSED. E may be NULL. */
+struct caller_file *caller_file_new(struct caller_files *all, struct replica *replica, struct error *e);
+struct caller_file *caller_file_hold(struct caller_file *f);
+/* The last one removes the file. Before caller_files_close(). NULL is fine. */
+void caller_file_release(struct caller_file *f);
+/* The same on the loop, which does not wait for the disk. */
+void caller_file_release_later(struct caller_file *f);
+
+/* On the loop: for another module that writes the file. */
+void caller_file_name(struct caller_file *f, char ret_path[WHOLE_FILE_PATH_MAX]);
+/* As spill_file_append() and spill_file_renews(); Q_CLOSED. */
+int caller_file_append(struct caller_file *f, const void *p, size_t n, uint64_t *ret_at, bool *ret_renews,
+                       struct error *e);
+/* As spill_file_read(); Q_CLOSED. */
+int caller_file_read(struct caller_file *f, uint64_t at, size_t n, struct buf *to, struct error *e);
+
+#endif

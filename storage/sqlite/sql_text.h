@@ -1,0 +1,17 @@
+/* sql_text: texts as SQLite writes them, for code that has no connection. Any thread that has the state of a
+ * node's thread (env/thread_state.h). */
+#ifndef QUORATE_STORAGE_SQLITE_SQL_TEXT_H
+#define QUORATE_STORAGE_SQLITE_SQL_TEXT_H
+
+#include <stdarg.h>
+
+enum { SQL_TEXT_NUMBER_MAX = 32 }; /* bytes of any number, with its zero */
+
+/* As CAST(REAL AS TEXT). */
+void sql_text_of_real(double real, char ret_text[SQL_TEXT_NUMBER_MAX]);
+/* SQLite's printf(). Returned: free(). NULL: out of memory, or FORMAT has %z. */
+char *sql_text_format(const char *format, va_list values);
+/* What a result code means. Static. Any thread. */
+const char *sql_text_of_code(int code);
+
+#endif
