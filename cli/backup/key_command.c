@@ -115,6 +115,7 @@ static int print_key_report(const struct args *a, json_t *report)
 {
     const json_t *masters = json_object_get(report, "master_keys");
     const json_t *keys = json_object_get(report, "data_keys");
+    bool is_node = strcmp(answer_text(report, "kind"), "node") == 0;
     char date[CLOCK_DATE_MAX];
 
     if (args_flag(a, "json")) {
@@ -126,11 +127,13 @@ static int print_key_report(const struct args *a, json_t *report)
     }
     for (size_t i = 0; i < json_array_size(keys); i++) {
         clock_date(answer_number(json_array_get(keys, i), "made_ms"), date);
-        printf("data key %" PRIu64 ", made %s\n", answer_number(json_array_get(keys, i), "number"), date);
+        /* That of backups as its file is called. */
+        printf(is_node ? "data key %" PRIu64 ", made %s\n" : "data key %08" PRIx64 ", made %s\n",
+               answer_number(json_array_get(keys, i), "number"), date);
     }
     if (answer_flag(report, "needs_repair")) {
         printf("one copy of a keyring is missing, damaged or older; the next %s repairs it\n",
-               strcmp(answer_text(report, "kind"), "node") == 0 ? "start" : "quorate key change");
+               is_node ? "start" : "quorate key change");
     }
     json_decref(report);
     return 0;
