@@ -422,12 +422,17 @@ static void say_unless_replaced(struct quorate *node)
     }
 }
 
-/* While it closes, the metrics of parts that are gone must not be read. */
+/* While the node closes, the registry has the metrics of parts that are gone. */
+static bool can_read_metrics(const struct quorate *node)
+{
+    return node->api != NULL && !node->http_closing && !node->loop_queue.closed && !node->falling;
+}
+
 static void node_report(void *ctx, uint64_t after, struct buf *to)
 {
     const struct quorate *node = node_of(ctx);
 
-    if (node->api != NULL && !node->http_closing && !node->loop_queue.closed && !node->falling) {
+    if (can_read_metrics(node)) {
         status_api_report(node->api, after, to);
     }
 }
@@ -731,7 +736,7 @@ static void on_tick(void *ctx)
 
     log_lines_tick(node->lines, node->settings.replica.id, call_now_ms(), false);
     events_tick(node->events);
-    if (node->replica != NULL) {
+    if (can_read_metrics(node)) {
         curves_tick(&node->curves, &node->metrics, env_wall_ms(env));
     }
     if (atomic_exchange(&node->reload_asked, false) && node->reload != NULL) {
