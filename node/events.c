@@ -281,7 +281,8 @@ void events_save(struct events *v)
 
 /* ---- as JSON ---- */
 
-/* Help texts are Markdown: without the marks, and a link as its text and the page, as in "(docs/https.md)".
+/* Help texts are Markdown: without the marks, and a link as its text and the page, as in
+ * "(docs/run/security.md)".
  */
 static void put_plain(struct json *j, const char *key, const char *markdown)
 {

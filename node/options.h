@@ -25,7 +25,7 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(dir, "dir", OPTION_TEXT, "", 1, 4000, "directory for the data of this node alone", "")                 \
     X(temporary, "temporary", OPTION_FLAG, "false", 0, 1,                                                    \
       "for tests: a single node in a directory of its own, which is deleted when the node stops",            \
-      "See [for your tests](../http.md#for-your-tests).")                                                    \
+      "See [for your tests](../use/http.md#for-your-tests).")                                                \
     X(small, "small", OPTION_FLAG, "false", 0, 1,                                                            \
       "for small hosts: defaults that need less disk, memory and threads; the same on each node",            \
       "See [small hosts](../run/small-hosts.md).")                                                           \
@@ -55,16 +55,16 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "file with the secret that all members share (or set QUORATE_SECRET)", "")                             \
     X(secret_file_2, "secret-file-2", OPTION_TEXT, "", 0, 4000,                                              \
       "file with another secret that is accepted, if it is there; with this option both are read again",     \
-      "Set it to be able to [change the secret](../secret.md) without a restart.")                           \
+      "Set it to be able to [change the secret](../run/node-security.md) without a restart.")                \
     X(secret, "secret", OPTION_TEXT, "", 16, 1024,                                                           \
       "the secret itself; only in the environment or the INI file", "")                                      \
     X(peer_security, "peer-security", OPTION_TEXT, "auto", 1, 16,                                            \
       "how connections between nodes are protected: auto, tls, or certificate",                              \
       "`auto` uses plain connections with nodes of older releases, which do not know TLS; `tls` never. "     \
-      "`certificate` also refuses nodes without a [certificate](../node-certificates.md).")                  \
+      "`certificate` also refuses nodes without a [certificate](../run/node-security.md).")                  \
     X(node_cert, "node-cert", OPTION_TEXT, "", 0, 4000,                                                      \
       "PEM file with the certificate that this node shows to other nodes, and those of its issuers",         \
-      "Needed with `node-key` and `node-ca-cert`. See [certificates of nodes](../node-certificates.md).")    \
+      "Needed with `node-key` and `node-ca-cert`. See [certificates of nodes](../run/node-security.md).")    \
     X(node_key, "node-key", OPTION_TEXT, "", 0, 4000, "PEM file with the key of --node-cert", "")            \
     X(node_ca_cert, "node-ca-cert", OPTION_TEXT, "", 0, 4000,                                                \
       "PEM file with the CA that signs the certificates of all nodes", "")                                   \
@@ -77,10 +77,10 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "origins of web pages that may send requests, such as https://app.example.com; *: all", "")            \
     X(auth, "auth", OPTION_TEXT, "", 0, 4000,                                                                \
       "file with the accounts of clients; empty: all may do everything",                                     \
-      "See [accounts](../accounts.md). Changes count within 10 s.")                                          \
+      "See [accounts](../run/security.md). Changes count within 10 s.")                                      \
     X(http_cert, "http-cert", OPTION_TEXT, "", 0, 4000,                                                      \
       "PEM file with the certificate for HTTPS, and those of its issuers; without it: plain HTTP",           \
-      "Needed with `http-key`. The files are [read again](../https.md#renew-certificates) when they "        \
+      "Needed with `http-key`. The files are [read again](../run/security.md#renew-certificates) when they " \
       "change.")                                                                                             \
     X(http_key, "http-key", OPTION_TEXT, "", 0, 4000, "PEM file with the key of --http-cert", "")            \
     X(http_ca_cert, "http-ca-cert", OPTION_TEXT, "", 0, 4000,                                                \
@@ -125,15 +125,15 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "Raise it if reads wait for each other and processors are idle.")                                      \
     X(wal_max, "wal-max", OPTION_SIZE, "1G", 1 << 20, INT64_C(1) << 40,                                      \
       "size of the WAL at which a long read that keeps it from being emptied is ended",                      \
-      "Raise it if `quorate_reads_ended_total` grows. See [long reads](../limits.md#long-reads).")           \
+      "Raise it if `quorate_reads_ended_total` grows. See [long reads](limits.md#long-reads).")              \
     X(caller_reads, "caller-reads", OPTION_FLAG, "false", 0, 1,                                              \
       "C library: run short reads on the calling thread", "")                                                \
     X(adopt_sqlite, "adopt-sqlite", OPTION_FLAG, "false", 0, 1,                                              \
       "accept a database that another version of SQLite has written",                                        \
-      "Set it only during an [upgrade](../upgrade.md#another-version-of-sqlite).")                           \
+      "Set it only during an [upgrade](../run/upgrade.md#another-version-of-sqlite).")                       \
     X(max_rules, "max-rules", OPTION_NUMBER, "255", 0, 255,                                                  \
       "keep the cluster at these rules for log entries, though all members know newer ones",                 \
-      "Set it during an [upgrade](../upgrade.md#go-back-to-the-older-version), to be able to go back.")      \
+      "Set it during an [upgrade](../run/upgrade.md#go-back-to-the-older-version), to be able to go back.")  \
     X(storage, "storage", OPTION_TEXT, "sqlite", 1, 16, "sqlite, or memory, which also writes files",        \
       "For a node that leaves no files, use `temporary`.")                                                   \
     X(election, "election-timeout", OPTION_TIME, "300ms", 50, 60000,                                         \

@@ -81,16 +81,17 @@ static const struct {
                          "copy the file of the option auth to all nodes"},
     [DOCTOR_SECRETS] = {"secrets", "nodes without a common secret refuse each other",
                         "copy the secret files of one node to all; while the secret is changed: "
-                        "docs/secret.md"},
+                        "docs/run/node-security.md"},
     [DOCTOR_OPEN_PORT] = {"open-port", "everybody who reaches the port can read and change all data",
                           "set auth and http-cert, or http = 127.0.0.1:4001"},
     [DOCTOR_SECRET_FILE] = {"secret-file", "who knows the secret can join the cluster and read all data",
                             "chmod 400 the file"},
     [DOCTOR_CONFIG] = {"config", "a node that is restarted with this file fails or does something else",
                        "correct what the reason names"},
-    [DOCTOR_FILES] = {"files", "the node loses its data when it stops",
-                      "move them back, or replace the node (docs/machines.md); if it is the only one, first "
-                      "run quorate dump FILE"},
+    [DOCTOR_FILES] =
+        {"files", "the node loses its data when it stops",
+         "move them back, or replace the node (docs/run/machines.md); if it is the only one, first "
+         "run quorate dump FILE"},
     [DOCTOR_TRANSACTION] =
         {"transaction", "SQL writes wait until it ends, or until transaction-turn is over",
          "commit sooner in the program or shell that has it; begin those that only read with BEGIN READONLY"},
@@ -114,7 +115,7 @@ static const char *cure_refusal(const char *refusal)
                ? cure_in_reason
                : "correct what the reason names; before you delete or "
                  "replace a directory, see which one has the data: "
-                 "docs/recovery.md";
+                 "docs/run/recovery.md";
 }
 
 /* FIX: NULL for that of the table. */
@@ -718,7 +719,7 @@ static void look_at_secret(const char *file, bool optional, struct doctor *d)
         if (optional && errno == ENOENT) {
             return;
         }
-        add(d, DOCTOR_SECRET_FILE, 0, "see docs/install.md", "%.300s: %s", file, strerror(errno));
+        add(d, DOCTOR_SECRET_FILE, 0, "see docs/run/install.md", "%.300s: %s", file, strerror(errno));
     } else if (!text_file_is_private(&st)) {
         snprintf(fix, sizeof fix, "chmod 400 %.250s", file);
         add(d, DOCTOR_SECRET_FILE, 0, fix, "%.300s can be read by others (mode %03o)", file,
@@ -1068,7 +1069,7 @@ static int read_ignored(struct doctor *d, struct error *e)
             }
         }
         if (!known) {
-            return error_set(e, Q_INVALID, "unknown check \"%s\": docs/monitoring.md lists them", name);
+            return error_set(e, Q_INVALID, "unknown check \"%s\": docs/run/monitoring.md lists them", name);
         }
     }
     return 0;

@@ -119,7 +119,7 @@ static void print_sqlite_versions(const struct cluster_view *view)
         const char *text = answer_text(view->nodes[i].own, "sqlite_differs");
 
         if (text[0] != '\0') {
-            printf("SQLite differs: %s. Finish the upgrade: docs/upgrade.md\n", text);
+            printf("SQLite differs: %s. Finish the upgrade: docs/run/upgrade.md\n", text);
             return;
         }
     }
@@ -232,7 +232,7 @@ static int print_table(const struct cluster_view *view, struct error *e)
     if (refused) {
         printf("A node that is refused can have the last copy of older data. Before you delete or replace a "
                "directory, stop its node, and see what it has: quorate recover --dry-run DIR "
-               "(docs/recovery.md)\n");
+               "(docs/run/recovery.md)\n");
     }
     print_sqlite_versions(view);
     print_secrets(view);
@@ -240,7 +240,7 @@ static int print_table(const struct cluster_view *view, struct error *e)
     if (last_copy) {
         printf(
             "A node has applied writes that the others have lost. It keeps them until you run quorate verify "
-            "--discard ID: see what they are first (docs/verify.md).\n");
+            "--discard ID: see what they are first (docs/run/repair.md).\n");
     } else if (disputed) {
         printf("Start the members that are away: a majority decides. Or say whose content is wrong: quorate "
                "verify --discard ID\n");

@@ -1,5 +1,5 @@
 /* node_words: the only module of the command line that searches what a node says. It is for texts that come
- * without a reason (docs/decisions/0025-reasons.md). */
+ * without a reason (docs/internals/decisions/0025-reasons.md). */
 #ifndef QUORATE_CLI_NET_NODE_WORDS_H
 #define QUORATE_CLI_NET_NODE_WORDS_H
 

@@ -303,7 +303,7 @@ int sqlite_versions_check_leader(const struct sqlite_versions *v, uint64_t id, s
                ? 0
                : error_set(e, Q_CONFLICT,
                            "node %" PRIu64 " has SQLite %s, and only nodes with %s lead until most voters "
-                           "have another version (docs/upgrade.md)",
+                           "have another version (docs/run/upgrade.md)",
                            id, name_of(v, version_of(v, id).build, its), name_of(v, leading, theirs));
 }
 

@@ -110,7 +110,7 @@ static void confirmations_release(struct confirmations *c, bool again)
         } else {
             batcher_doubt(batcher, entry->index,
                           "no majority got the same result, and members run different versions of SQLite or "
-                          "of Quorate (docs/upgrade.md)");
+                          "of Quorate (docs/run/upgrade.md)");
         }
         free(entry);
     }

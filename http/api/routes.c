@@ -102,9 +102,9 @@ static const struct http_route routes[] = {
     {"/v1/procedures/{name}", DELETE, RIGHT_PROCEDURE, deploy_api_delete, .help = "delete a procedure",
      "redirect" OF_ALL, NULL, "`{\"rows\":[],\"changed\":1,\"index\":N}`; `changed` is 0 if there was none"},
     {"/v1/rules", GET, RIGHT_PRIVACY, call_api_rules,
-     .help = "list the [rules](../retention.md) for how long rows stay", "redirect" OF_ALL, NULL,
+     .help = "list the [rules](../PRIVACY.md) for how long rows stay", "redirect" OF_ALL, NULL,
      "`rows` with `name` `source` `time` `unit` `after` `subject` `changes` `confirmed` `ran_at` "
-     "`error`, `every`, and the [figures](../retention.md#state-and-figures) `state` `runs` `duration_ms` "
+     "`error`, `every`, and the [figures](../PRIVACY.md#state-and-figures) `state` `runs` `duration_ms` "
      "`deleted` `hidden` `total_deleted` `total_hidden`"},
     {"/v1/rules/{name}", GET, RIGHT_PRIVACY, call_api_rule, .help = "say what a rule would do now",
      "redirect" OF_ALL, NULL,
@@ -116,7 +116,7 @@ static const struct http_route routes[] = {
      "the column that says whose rows they are; `changes`: `[[\"hash\",COLUMN],[\"remove\",COLUMN],"
      "[\"round\",COLUMN,DIGITS],[\"replace\",COLUMN,TEXT]]`. Without changes rows are deleted. `confirm`: "
      "`true`, or a new or changed rule is off until it is confirmed; `every`: the interval",
-     "`rows`: one, with `name`, [`result`](../retention.md#set-rules-at-each-start), `confirmed`, `every` "
+     "`rows`: one, with `name`, [`result`](../PRIVACY.md#set-rules-at-each-start), `confirmed`, `every` "
      "and `warning`; 400 or 422 if it cannot work on this table"},
     {"/v1/rules/{name}", POST, RIGHT_PRIVACY, call_api_rule,
      .help = "confirm a rule: the leader applies it at its interval", "redirect" OF_ALL, NULL,
@@ -137,11 +137,12 @@ static const struct http_route routes[] = {
      "`{\"subject\":TEXT}`, or a number; with `\"dry_run\":true` rows are only counted; with "
      "`\"answers\":true` the answers kept for retries that contain the subject are dropped, too",
      "`{\"rules\":[{\"name\":NAME,\"rows\":N}],\"changes\":N,\"found\":BOOLEAN,\"index\":N}`, and `stores` "
-     "in the form of `rules` for [keys, messages and records](../retention.md#keys-messages-and-records); "
+     "in the form of `rules` for [keys, messages and records](../PRIVACY.md#keys-messages-and-records); "
      "if rules fail, the others are applied, and it is 400 with `error`, also beside the `name` of each",
      .dry = true},
     {"/v1/audit", GET, RIGHT_AUDIT, call_api_audit,
-     .help = "list the newest writes of the [audit](../audit.md)", "since like limit redirect" OF_ALL, NULL,
+     .help = "list the newest writes of the [audit](../run/audit.md)", "since like limit redirect" OF_ALL,
+     NULL,
      "`{\"rows\":[{\"number\":N,\"at\":MS,\"log_index\":N,\"client\":ADDRESS,\"request\":TEXT,"
      "\"statement\":SQL,\"result\":TEXT}]}`"},
 
@@ -212,7 +213,7 @@ static const struct http_route routes[] = {
     {"/status", GET, RIGHT_STATUS, status_api_status, .help = "show the state of the node and the cluster",
      "key pretty", NULL, "JSON; `quorate` in it has what `quorate status` shows", .prefix = true},
     {"/v1/events", GET, RIGHT_STATUS, status_api_events,
-     .help = "list the recent [events](../monitoring.md#events) of the node", "after pretty", NULL,
+     .help = "list the recent [events](../run/monitoring.md#events) of the node", "after pretty", NULL,
      "`{\"node\":ID,\"events\":[...]}`"},
     {"/metrics", GET, RIGHT_STATUS, status_api_metrics,
      .help = "show the [metrics](metrics.md), for Prometheus", NULL, NULL, "text"},
@@ -250,7 +251,7 @@ static const struct http_route routes[] = {
      "\"report\":{\"status\":{...},\"metrics\":{NAME:N}}}]}`; `report` is null if the member does not "
      "answer, or runs release 0.1"},
     {"/ui", GET, RIGHT_UI, ui_api_handle,
-     .help = "[status page](../monitoring.md#the-status-page) for a browser", NULL, NULL, "HTML",
+     .help = "[status page](../run/monitoring.md#the-status-page) for a browser", NULL, NULL, "HTML",
      .prefix = true},
     {"/nodes", GET, RIGHT_STATUS, members_api_nodes,
      .help = "list the members as rqlite does, and ask each whether it is there", "nonvoters ver" OF_ALL,
@@ -307,12 +308,13 @@ static const struct http_route routes[] = {
      .help = "delete the snapshots of the node; a backup that reads one fails", "pretty", NULL,
      "`{\"deleted\":true}`; 202 and `false` while files are left: ask again"},
     {"/v1/snapshots/{index}-{term}/manifest", GET, RIGHT_BACKUP, snapshot_api_manifest,
-     .help = "get the manifest of a snapshot: its chunks", NULL, NULL, "[its bytes](../formats.md)"},
+     .help = "get the manifest of a snapshot: its chunks", NULL, NULL,
+     "[its bytes](../internals/formats.md)"},
     {"/v1/chunks/{hash}", GET, RIGHT_BACKUP, snapshot_api_chunk, .help = "get a chunk", "snapshot", NULL,
-     "[its bytes](../formats.md)"},
+     "[its bytes](../internals/formats.md)"},
     {"/v1/chunks/{hash}", POST, RIGHT_BACKUP, snapshot_api_chunk,
      .help = "get the difference between a chunk and one that the client has", "snapshot",
-     "the sums of the client's chunk, 2048 bytes", "[its bytes](../formats.md)"},
+     "the sums of the client's chunk, 2048 bytes", "[its bytes](../internals/formats.md)"},
 };
 
 static const struct route_parameter parameters[] = {
@@ -327,7 +329,7 @@ static const struct route_parameter parameters[] = {
     {"count", "`/v1/kv/{namespace}`: only the number of keys; `/v1/kv/`: the number of keys of each, too"},
     {"cron", "times at which the leader calls the procedure, as in a crontab: `*/5 * * * 1-5`"},
     {"db_timeout", "time limit of each statement in a request that only reads; writes have "
-                   "[other limits](../http.md#large-and-long-writes)"},
+                   "[other limits](../use/http.md#large-and-long-writes)"},
     {"dry_run", "the leader answers as if it had run this, and nothing is changed"},
     {"every",
      "interval at which the leader calls the procedure, such as `1h`; `0`: no more. Default: as before"},
@@ -335,7 +337,7 @@ static const struct route_parameter parameters[] = {
      "for `quorate sql`: an element of `values` can be base64 of several rows in the encoding of commands"},
     {"exact", "values look as in SQL, whatever the type of their column: a BLOB is `x'00ff'`"},
     {"export", "`timeout` begins again with each 4 MiB of rows, as it does if none is given: "
-               "[large results](../http.md#large-results)"},
+               "[large results](../use/http.md#large-results)"},
     {"fmt", "`binary` (default), `delete` (an SQLite file without WAL mode) or `sql`"},
     {"freshness", "with `level=none`: refuse if the node has not heard of the leader for this long"},
     {"freshness_strict", "with `freshness`: also compare how old the node's data is"},
@@ -348,7 +350,7 @@ static const struct route_parameter parameters[] = {
     {"heartbeat",
      "interval at which a stream of events gets a comment, from `100ms` to `1h`. Default: `15s`"},
     {"key", "only this part of the answer, such as `store.leader`"},
-    {"level", "[read level](../glossary.md#read-levels): `none`, `weak`, `linearizable`, `strong`, or `auto` "
+    {"level", "[read level](glossary.md#read-levels): `none`, `weak`, `linearizable`, `strong`, or `auto` "
               "(`none` on a standby, else `weak`). Default: `weak` for SQL, `linearizable` for keys"},
     {"like", "only writes with a text like this, such as `%DROP TABLE%`"},
     {"limit", "at most this many keys (100 without it, up to 10000), or rows"},

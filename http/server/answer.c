@@ -19,7 +19,7 @@ static const struct http_status statuses[] = {
     {200, "OK",
      "done; under `/db/`, unless there is an `error`: in the result of a statement that failed, or beside "
      "`results` if the whole request failed or its [outcome is "
-     "unknown](../http.md#timeouts-and-unknown-outcomes)"},
+     "unknown](../use/http.md#timeouts-and-unknown-outcomes)"},
     {201, "Created", NULL},
     {202, "Accepted",
      "a change of members (`{\"index\":N,\"done\":false}`) or a vacuum without `wait` is accepted, not done "

@@ -4,7 +4,7 @@
 
 enum { BODY_MAX = 16 * 1024 };
 
-/* The libraries of docs/dependencies.md that a node is linked with. */
+/* The libraries of docs/internals/dependencies.md that a node is linked with. */
 static const struct {
     const char *name, *licence, *home;
 } libraries[] = {

@@ -52,7 +52,7 @@ enum { CLUSTER_ID_BYTES = 16, META_ORIGIN_BYTES = 32 };
     "--replace " id ", or quorated --join HOST:PORT --replace " id " --dir NEW"
 #define META_REPLACE_IT META_REPLACE("ID")
 /* Where two directories claim one id. */
-#define META_KEEP_BOTH "Delete neither: one may be the last copy of older data (docs/recovery.md)"
+#define META_KEEP_BOTH "Delete neither: one may be the last copy of older data (docs/run/recovery.md)"
 /* The same where the node itself may be well, and this a copy that was started beside it. Takes its id twice.
  */
 #define META_OLD_COPY                                                                                        \

@@ -22,8 +22,8 @@
     X(LEADER_OPS, "leader-ops", "see the leader, and make another member the leader")                        \
     X(UI, "ui", "see the status page and the licences")                                                      \
     X(PROCEDURE, "procedure", "make and delete procedures")                                                  \
-    X(AUDIT, "audit", "read and configure the [audit](../audit.md)")                                         \
-    X(PRIVACY, "privacy", "set [rules for how long rows stay](../retention.md), and forget persons")
+    X(AUDIT, "audit", "read and configure the [audit](../run/audit.md)")                                     \
+    X(PRIVACY, "privacy", "set [rules for how long rows stay](../PRIVACY.md), and forget persons")
 
 #define RIGHTS_INDEX(name, text, help) RIGHT_INDEX_##name,
 enum { RIGHTS(RIGHTS_INDEX) RIGHTS_COUNT };

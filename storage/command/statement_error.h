@@ -2,7 +2,7 @@
  *
  * A result has only the words of such an error (result.h): results are stored, and members of earlier
  * releases send them. SQLite itself tells a missing table from wrong syntax only by words. So this module
- * reads them, and no other does (docs/decisions/0025-reasons.md). */
+ * reads them, and no other does (docs/internals/decisions/0025-reasons.md). */
 #ifndef QUORATE_STORAGE_COMMAND_STATEMENT_ERROR_H
 #define QUORATE_STORAGE_COMMAND_STATEMENT_ERROR_H
 

@@ -922,7 +922,7 @@ static int writer_judge(const struct watch *watch, int rc, bool over, struct tri
         error_set(why, Q_NO_SPACE,
                   "this write needs more than the %" PRIu64
                   " bytes that writes may take on the disk now (options space-min-bytes and write-disk-max, "
-                  "docs/disk-full.md): nothing was done",
+                  "docs/run/repair.md): nothing was done",
                   limits->bytes);
     } else if (rc == Q_CORRUPT || rc == Q_IO) {
         return rc;

@@ -18,8 +18,8 @@ int math_functions_restore(sqlite3 *db, struct error *e);
 
 /* Functions on text: instr(), replace(), trim(), upper(), lower(), and the next two. */
 int text_functions_attach(sqlite3 *db, struct error *e);
-/* LIKE and GLOB match by text_pattern, and SQLite still uses an index for them (docs/decisions/0015-like.md);
- * one that is not known keeps its own. */
+/* LIKE and GLOB match by text_pattern, and SQLite still uses an index for them
+ * (docs/internals/decisions/0015-like.md); one that is not known keeps its own. */
 int like_attach(sqlite3 *db, struct error *e);
 /* json_patch(), which is an error if it would take more than a few seconds. UNESCAPES: keys that differ only
  * in their escapes are the same key, and the result has no more escapes in its keys than they need. */

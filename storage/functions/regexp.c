@@ -2,7 +2,7 @@
  *
  * PCRE2's own limits count differently in each release, so they are off. It calls back before each item of
  * the pattern, and the work is counted there. In what is replicated its optimizations are off, too: then the
- * calls depend only on pattern and text (docs/decisions/0023-application-functions.md). */
+ * calls depend only on pattern and text (docs/internals/decisions/0023-application-functions.md). */
 #include "storage/functions/functions.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8

@@ -1,6 +1,6 @@
 /* regexp_dialect: translates a pattern of Python's module re into one of PCRE2. The translation uses only
  * what means the same in all releases of PCRE2 from 10.42 on, and stays below their limits: whether a pattern
- * is valid does not depend on the node (docs/decisions/0023-application-functions.md). */
+ * is valid does not depend on the node (docs/internals/decisions/0023-application-functions.md). */
 #ifndef QUORATE_STORAGE_FUNCTIONS_REGEXP_DIALECT_H
 #define QUORATE_STORAGE_FUNCTIONS_REGEXP_DIALECT_H
 

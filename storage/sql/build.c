@@ -124,7 +124,7 @@ int build_compare(const char *recorded, const char *mine, struct error *e)
     }
 #define CURE                                                                                                 \
     ". All members need the same SQLite. If you upgrade all of them now, start each with --adopt-sqlite: "   \
-    "docs/upgrade.md"
+    "docs/run/upgrade.md"
     if (build_id_of(recorded).number != build_id_of(mine).number) {
         return error_set(e, Q_MISMATCH, "the database was written by SQLite %.*s, and this node has %s" CURE,
                          (int)strcspn(recorded, " "), recorded, sqlite3_libversion());

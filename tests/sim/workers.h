@@ -1,4 +1,4 @@
-/* workers: programs that use the stores as docs/stores.md describes them: a queue, a log, a task, usage
+/* workers: programs that use the stores as docs/use/stores.md describes them: a queue, a log, a task, usage
  * records, a blob, a key that expires. Each sends one call at a time to any node and keeps what it was told.
  * Checked, by the time of the log and by what was answered before a call began:
  *   - queue: an acknowledged message stays until it is acknowledged by a consumer and does not return then;

@@ -30,7 +30,7 @@ def _unsupported(name: str, advice: str) -> Callable[..., NoReturn]:
     return method
 
 
-_IN_NODES = "statements run in the nodes; use their functions and collations (docs/SQL.md), or compute the value in Python"
+_IN_NODES = "statements run in the nodes; use their functions and collations (docs/use/sql.md), or compute the value in Python"
 
 
 class Connection:
@@ -174,15 +174,15 @@ class Connection:
     create_window_function = _unsupported("create_window_function", _IN_NODES)
     deserialize = _unsupported("deserialize", "run quorate load FILE")
     enable_load_extension = _unsupported("enable_load_extension", _IN_NODES)
-    getlimit = _unsupported("getlimit", "see docs/limits.md")
+    getlimit = _unsupported("getlimit", "see docs/reference/limits.md")
     interrupt = _unsupported("interrupt", "limit statements with the timeout of connect()")
     iterdump = _unsupported("iterdump", "run quorate dump --sql FILE")
     load_extension = _unsupported("load_extension", _IN_NODES)
     serialize = _unsupported("serialize", "run quorate dump FILE")
-    set_authorizer = _unsupported("set_authorizer", "give permissions to accounts (docs/accounts.md)")
+    set_authorizer = _unsupported("set_authorizer", "give permissions to accounts (docs/run/security.md)")
     set_progress_handler = _unsupported("set_progress_handler", "limit statements with the timeout of connect()")
     set_trace_callback = _unsupported("set_trace_callback", "override execute() in a subclass of Cursor")
-    setlimit = _unsupported("setlimit", "see docs/limits.md")
+    setlimit = _unsupported("setlimit", "see docs/reference/limits.md")
 
     def _check(self) -> None:
         if self._closed:

@@ -74,7 +74,7 @@ SCENE_TEST(an_event_has_cause_evidence_and_advice)
         "{\"events\":[{\"id\":5000000,\"time_ms\":5000,\"event\":\"disk_full\",\"level\":"
         "\"error\",\"times\":1,\"meaning\":\"less than space-min-bytes is free; writes need a "
         "majority with room\",\"evidence\":{\"free\":100,\"needed\":200},\"cause\":\"the disk of "
-        "\\\"node 2\\\" is full\",\"advice\":\"Free space (docs/disk-full.md)\"}]}");
+        "\\\"node 2\\\" is full\",\"advice\":\"Free space (docs/run/repair.md)\"}]}");
 }
 
 SCENE_TEST(a_link_within_the_reference_becomes_the_name_of_its_page)
