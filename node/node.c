@@ -1157,10 +1157,11 @@ static int fix_path(struct options *o, enum option option, struct error *e)
     return options_set(o, options_name(option), whole, FROM_FLAG, e);
 }
 
-static const enum option paths[] = {
-    OPTION_dir,         OPTION_backup_dir,         OPTION_http_cert, OPTION_http_key,  OPTION_http_ca_cert,
-    OPTION_secret_file, OPTION_secret_file_2,      OPTION_node_cert, OPTION_node_key,  OPTION_node_ca_cert,
-    OPTION_auth,        OPTION_backup_credentials, OPTION_key_file,  OPTION_key_file_2};
+static const enum option paths[] = {OPTION_dir,           OPTION_backup_dir,   OPTION_http_cert,
+                                    OPTION_http_key,      OPTION_http_ca_cert, OPTION_secret_file,
+                                    OPTION_secret_file_2, OPTION_node_cert,    OPTION_node_key,
+                                    OPTION_node_ca_cert,  OPTION_auth,         OPTION_backup_credentials,
+                                    OPTION_key_file,      OPTION_key_file_2,   OPTION_backup_key_file};
 
 /* The start has failed, perhaps at a path. The last ones first: a file can lie in the directory. */
 static void advise_on_paths(const struct quorate *node, struct error *e)
