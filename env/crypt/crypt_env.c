@@ -95,7 +95,7 @@ static int stored_path(const struct crypt_env *c, const char *path, char ret_pat
     }
     int rv = hidden_names_hide(c->hidden, name + 1, hidden, e);
     if (rv == 0) {
-        memcpy(name + 1, hidden, strlen(hidden));
+        memcpy(name + 1, hidden, strlen(hidden) + 1); /* it has the same length */
     }
     return rv;
 }
