@@ -91,16 +91,18 @@ static int subtract_claim(const struct claims *c, const struct claim *claim, str
     return rv == Q_NOT_FOUND ? 0 : rv;
 }
 
+/* A name counts if its numbers give the same name again. */
 static void on_claim_listed(void *ctx, const char *name)
 {
     struct claim claim = {.keeps = strstr(name, ".keep") != NULL};
+    char *end;
 
-    if (sscanf(name, "%20" SCNu64 "-%20" SCNu64 "-%16" SCNx64, &claim.made_ms, &claim.index, &claim.random) ==
-        3) {
-        name_claim(&claim);
-        if (strcmp(name, claim.name) == 0) {
-            buf_put_bytes(ctx, &claim, sizeof claim);
-        }
+    claim.made_ms = strtoull(name, &end, 10);
+    claim.index = strtoull(end + (*end == '-'), &end, 10);
+    claim.random = strtoull(end + (*end == '-'), &end, 16);
+    name_claim(&claim);
+    if (strcmp(name, claim.name) == 0) {
+        buf_put_bytes(ctx, &claim, sizeof claim);
     }
 }
 

@@ -15,6 +15,7 @@ enum {
     PAUSE_MAX_MS = 2000,
     AWAY_MS = 1000, /* after a request was given up, new ones fail at once */
     POLL_MS = 25,
+    UNATTENDED_MS = 1000,
     CREDENTIALS_MS = 5000,
     SILENCE_BYTES_PER_S = 100,
     TEXT_MAX = 32 * 1024,
@@ -24,6 +25,7 @@ enum {
 struct s3_attempt {
     CURL *easy;
     struct curl_slist *headers;
+    bool unattended; /* the caller did other work meanwhile: a timeout says nothing of the store */
     char error[CURL_ERROR_SIZE];
 };
 
@@ -36,7 +38,8 @@ struct s3_client {
     uint64_t credentials_ms; /* when they were read */
     struct list waiting, running;
     unsigned running_count;
-    bool answered; /* the store has sent a status */
+    uint64_t advanced_ms; /* when they were last moved on */
+    bool answered;        /* the store has sent a status */
     struct error away;
     uint64_t away_until_ms;
     struct rng rng;
@@ -316,7 +319,7 @@ static void judge_attempt(struct s3_client *c, struct s3_request *r, CURLcode co
     } else {
         const char *text = r->attempt->error[0] != '\0' ? r->attempt->error : c->curl->easy_strerror(code);
         again = s3_failure_of_transfer((int)code, text, &why);
-        r->silences += code == CURLE_OPERATION_TIMEDOUT;
+        r->silences += code == CURLE_OPERATION_TIMEDOUT && !r->attempt->unattended;
     }
     if (again) {
         retry_or_give_up(c, r, &why);
@@ -341,6 +344,16 @@ static void begin_due(struct s3_client *c)
     }
 }
 
+static void note_unattended(struct s3_client *c)
+{
+    uint64_t now = monotonic_ms();
+
+    LIST_EACH (&c->running, item) {
+        request_of(item)->attempt->unattended |= now - c->advanced_ms > UNATTENDED_MS;
+    }
+    c->advanced_ms = now;
+}
+
 /* Does not wait. Returns whether an attempt has ended. */
 static bool advance(struct s3_client *c)
 {
@@ -348,6 +361,7 @@ static bool advance(struct s3_client *c)
     bool ended = false;
     int count;
 
+    note_unattended(c);
     begin_due(c);
     if (c->curl->multi_perform(c->multi, &count) != CURLM_OK) {
         fail_all(c, ERROR_OF(Q_IO, "libcurl cannot go on"));
