@@ -17,7 +17,7 @@ static_assert((int)ARCHIVE_COMMANDS == (int)LOG_COMMANDS, "an entry keeps its ty
 
 enum {
     ARCHIVER_MAGIC = 0x41524331,
-    ARCHIVER_TICK_MS = 250,
+    ARCHIVER_TICK_MS = 500,
     ARCHIVER_RETRY_MS = 3000,
     ARCHIVER_HANGS_MS = 20000, /* then the turn passes on, well before the other nodes drop the entries */
     AHEAD_MS = 10000,          /* a follower hears of each commit much sooner */
