@@ -431,7 +431,7 @@ static void made(struct backups *b)
         " bytes_new=%" PRIu64 " ms=%" PRIu64 " dir=\"%s\"",
         d->exists ? "backup_unchanged" : "backup_made", d->index, d->term, d->manifest.snapshot_bytes,
         d->manifest.chunks, totals.chunks_new, totals.bytes_new, env_now_ms(b->config.env) - b->began_ms,
-        b->config.dir);
+        d->place->dir);
 }
 
 static void after_copy(struct backups *b)

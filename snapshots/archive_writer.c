@@ -1,7 +1,6 @@
 #include "snapshots/archive_writer.h"
 
 #include <inttypes.h>
-#include <sqlite3.h>
 #include <string.h>
 
 #include "base/crc32c.h"
@@ -167,7 +166,7 @@ int archive_writer_put(struct archive_writer *w, struct archive_object *o, uint6
         return rv;
     }
     memcpy(o->cluster_id, w->cluster_id, sizeof o->cluster_id);
-    o->sqlite_version = (uint32_t)sqlite3_libversion_number();
+    o->sqlite_version = build_id_of(build_sqlite()).number;
     w->last_object = archive_object_name(o, w->node);
     return archive_write(w->env, w->dir, o, w->node, ret_bytes, e);
 }

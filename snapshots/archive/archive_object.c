@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <lz4.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
 
@@ -32,16 +33,26 @@ static bool is_range(uint64_t first, uint64_t last)
     return first > 0 && first <= last && last < UINT64_MAX;
 }
 
+/* The number at *TEXT; it goes on behind the dash that follows. */
+static uint64_t take_number(const char **text, int base)
+{
+    char *end;
+    uint64_t number = strtoull(*text, &end, base);
+
+    *text = *end == '-' ? end + 1 : end;
+    return number;
+}
+
 bool archive_name_parse(const char *text, struct archive_name *ret_name)
 {
     char again[ARCHIVE_NAME_MAX];
     struct archive_name name;
-    int end = 0;
+    const char *at = text;
 
-    if (sscanf(text, "%16" SCNx64 "-%16" SCNx64 "-%20" SCNu64 "-%20" SCNu64 "%n", &name.first, &name.last,
-               &name.time_ms, &name.node, &end) != 4) {
-        return false;
-    }
+    name.first = take_number(&at, 16);
+    name.last = take_number(&at, 16);
+    name.time_ms = take_number(&at, 10);
+    name.node = take_number(&at, 10);
     archive_name_text(&name, again);
     if (strcmp(text, again) != 0 || !is_range(name.first, name.last)) {
         return false;

@@ -8,7 +8,7 @@
  *   16 bytes  cluster id
  *    u64 u64  indexes of the first and of the last entry
  *    u64      term of the entry before the first
- *    u32      SQLite of the node that wrote it, as sqlite3_libversion_number()
+ *    u32      SQLite of the node that wrote it: 3040 for 3.40
  *    u32 u32  length of the records, and of the block that follows
  *             the records, as one LZ4 block. A record is: u8 type, u64 term, u32 length, payload
  *   16 bytes  XXH3-128 of all before it, in its canonical form; in every version
