@@ -350,8 +350,9 @@ static const struct route_parameter parameters[] = {
     {"heartbeat",
      "interval at which a stream of events gets a comment, from `100ms` to `1h`. Default: `15s`"},
     {"key", "only this part of the answer, such as `store.leader`"},
-    {"level", "[read level](glossary.md#read-levels): `none`, `weak`, `linearizable`, `strong`, or `auto` "
-              "(`none` on a standby, else `weak`). Default: `weak` for SQL, `linearizable` for keys"},
+    {"level",
+     "[read level](../DURABILITY.md#read-levels): `none`, `weak`, `linearizable`, `strong`, or `auto` "
+     "(`none` on a standby, else `weak`). Default: `weak` for SQL, `linearizable` for keys"},
     {"like", "only writes with a text like this, such as `%DROP TABLE%`"},
     {"limit", "at most this many keys (100 without it, up to 10000), or rows"},
     {"linearizable_timeout", "time limit for asking the other members"},

@@ -50,7 +50,7 @@ show_table() {
     awk -v first="$1" -v markdown=$markdown -f scripts/lib/pairs.awk "$2"
     [ $document = 1 ] || return 0
     {
-        echo "$(cut -d ' ' -f 3 "$2" | sort -u | wc -l) rounds, $seconds seconds for each figure."
+        echo "$(cut -d ' ' -f 3 "$2" | sort -u | wc -l) rounds, $seconds seconds for each figure." | sed 's/^1 rounds/1 round/'
         echo
         awk -v first="$1" -v markdown=1 -f scripts/lib/pairs.awk "$2"
     } >"$page.table"
