@@ -35,10 +35,10 @@ static int list_table(const struct catalog *catalog, struct error *e)
     return table_end(&t, e);
 }
 
-/* Between two backups that no log ever joined, nothing counts as a hole. */
+/* A hole has archived entries behind it. A backup may be ahead of the log, or older than all of it. */
 static bool has_hole(const struct restore_source *s, const struct restore_reach *reach)
 {
-    return s->log.ranges > 0 && reach->hole_last != 0 && reach->hole_last + 1 >= s->log.range[0].first;
+    return reach->log_goes_on && reach->hole_last + 1 >= s->log.range[0].first;
 }
 
 /* Each stretch of the log once, from the oldest backup that it follows. */

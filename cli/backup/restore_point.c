@@ -84,6 +84,7 @@ struct restore_reach restore_source_reach(const struct restore_source *s, const 
         .index = index,
         .time_ms = range != NULL && range->time_ms != 0 ? range->time_ms : backup->made_ms,
         .hole_last = end_of_hole(s, index),
+        .log_goes_on = s->log.ranges > 0 && s->log.range[s->log.ranges - 1].first > index,
     };
 }
 
@@ -177,7 +178,9 @@ static int refuse_hole(const struct restore_source *s, const struct restore_reac
     const struct catalog_entry *next = backup_behind(s, reach->index);
 
     error_set(e, Q_NOT_FOUND,
-              "the archived log has a hole: the entries %" PRIu64 " to %" PRIu64 " are missing",
+              reach->log_goes_on ? "the archived log has a hole: the entries %" PRIu64 " to %" PRIu64
+                                   " are missing"
+                                 : "the entries %" PRIu64 " to %" PRIu64 " are not archived, or not yet",
               reach->index + 1, reach->hole_last);
     restore_point_advise(reach->index, reach->time_ms, e);
     return next == NULL ? Q_NOT_FOUND

@@ -24,7 +24,8 @@ void restore_source_close(struct restore_source *s); /* a zeroed one is fine */
 struct restore_reach {
     uint64_t index, time_ms; /* of the last entry; the backup's own, if no log follows it */
     uint64_t
-        hole_last; /* the entries from INDEX + 1 to this one are missing; 0: nothing is newer than INDEX */
+        hole_last;    /* the entries from INDEX + 1 to this one are missing; 0: nothing is newer than INDEX */
+    bool log_goes_on; /* behind the missing entries */
 };
 /* BACKUP is of the source's catalog, and not damaged. */
 struct restore_reach restore_source_reach(const struct restore_source *s, const struct catalog_entry *backup);
