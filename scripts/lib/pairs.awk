@@ -4,7 +4,7 @@
 #
 # Each line of input: WORK CLIENTS ROUND SYSTEM RATE P50_MS P99_MS CPU_US CLIENT_CPU_US ERRORS, CPU for each operation.
 # Prints for each WORK and number of CLIENTS the medians of each system. Then the ratios of FIRST to each other system: the
-# median of the ratios of each round, in brackets the least and the most.
+# median of the ratios of each round, in brackets the least and the most. Markdown has only the ratio of the rates, as a column.
 function sort_numbers(a, n,   i, j, x) {
     for (i = 2; i <= n; i++) { x = a[i]; for (j = i - 1; j > 0 && a[j] > x; j--) a[j + 1] = a[j]; a[j + 1] = x }
 }
@@ -24,10 +24,22 @@ function ratio(row, name, what,   i, n, a, mine, other) {
     return sprintf("%.2f (%.2f-%.2f)", median(a, n), a[1], a[n])
 }
 function print_row(a, b, c, d, e, f, g) {
-    if (markdown) printf "| %s | %s | %s | %s | %s | %s | %s |\n", a, b, c, d, e, f, g
-    else printf "%-" width "s %-21s %-18s %-18s %-18s %-18s %s\n", a, b, c, d, e, f, g
+    printf "%-" width "s %-21s %-18s %-18s %-18s %-18s %s\n", a, b, c, d, e, f, g
 }
-function milliseconds(x) { return sprintf(x < 10 ? "%.2f ms" : "%.1f ms", x) }
+function decimals(x) { return sprintf(x < 10 ? "%.2f" : "%.1f", x) }
+function print_head() {
+    if (!markdown) print_row("", "", "operations/s", "p50", "p99", "CPU of all nodes", "CPU of the client")
+    else if (system_count == 1) print "| work | operations/s | p50, ms | p99, ms | CPU of nodes, us | of client |\n|---|---|---|---|---|---|"
+    else print "| work | system | operations/s | ratio | p50, ms | p99, ms | CPU of nodes, us | of client |\n|---|---|---|---|---|---|---|---|"
+}
+function print_system(label, row, name,   rate, p50, p99, cpu, client) {
+    rate = sprintf("%.0f", middle(row, name, "rate"))
+    p50 = decimals(middle(row, name, "p50")); p99 = decimals(middle(row, name, "p99"))
+    cpu = sprintf("%.0f", middle(row, name, "cpu")); client = sprintf("%.0f", middle(row, name, "client"))
+    if (!markdown) { print_row(label, name, rate, p50 " ms", p99 " ms", cpu " us", client " us"); return }
+    if (system_count > 1) rate = name " | " rate " | " (name == first ? "" : ratio(row, name, "rate"))
+    printf "| %s | %s | %s | %s | %s | %s |\n", label, rate, p50, p99, cpu, client
+}
 NF == 10 {
     gsub(/_/, " ", $1)
     row = $2 == 1 ? $1 ", 1 client" : $1 ", " $2 " clients"
@@ -40,21 +52,18 @@ NF == 10 {
     errors[$4] += $10
 }
 END {
-    print_row("", "", "operations/s", "p50", "p99", "CPU of all nodes", "CPU of the client")
-    if (markdown) print "|---|---|---|---|---|---|---|"
+    print_head()
     for (i = 1; i <= row_count; i++) {
         row = rows[i]
         label = row
         for (j = 0; j <= system_count; j++) {
             name = j ? systems[j] : first
             if ((j && name == first) || middle(row, name, "rate") == 0) continue
-            print_row(label, name, sprintf("%.0f", middle(row, name, "rate")), milliseconds(middle(row, name, "p50")),
-                milliseconds(middle(row, name, "p99")), sprintf("%.0f us", middle(row, name, "cpu")),
-                sprintf("%.0f us", middle(row, name, "client")))
+            print_system(label, row, name)
             label = ""
         }
         for (j = 1; j <= system_count; j++) {
-            if (systems[j] == first || ratio(row, systems[j], "rate") == "-") continue
+            if (markdown || systems[j] == first || ratio(row, systems[j], "rate") == "-") continue
             print_row("", first " / " systems[j], ratio(row, systems[j], "rate"), ratio(row, systems[j], "p50"),
                 ratio(row, systems[j], "p99"), ratio(row, systems[j], "cpu"), ratio(row, systems[j], "client"))
         }
