@@ -149,7 +149,7 @@ void quorate_free(void *memory);
  *   join, listen in their place, the first start of a node that joins a cluster: "db1:7001,db2:7001", and its
  *                own "db4:7001"
  *   http         "127.0.0.1:4001" by default. Set it to "" if only this program is to reach the database
- *   small        "true" on small hosts: 2 MB of disk in place of 110 MB, and less memory. An open transaction
+ *   small        "true" on small hosts: 1 MB of disk in place of 112 MB, and less memory. An open transaction
  *                then writes less than 256 KB. The same on each member
  *   temporary    "true", for tests, in place of dir, secret, id and members: a single node in a directory in
  *                TMPDIR, which quorate_stop() deletes

@@ -167,7 +167,9 @@ static void command_ended(struct submission *s)
 {
     struct call *call = &CONTAINER_OF(s, struct command_call, submission)->call;
 
-    call->error = s->error;
+    if (s->error.code != Q_OK) {
+        call->error = s->error;
+    }
     call_end(call);
 }
 
