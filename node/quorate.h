@@ -541,8 +541,9 @@ int quorate_commit_with(struct quorate_transaction *transaction, const struct qu
  * may be done after later ones in any case.
  *
  * Back pressure: a submit never waits. It fails with QUORATE_BUSY (QUORATE_QUEUE_FULL) while CAPACITY calls
- * are pending; a callback has the place of its own call for the next. Beyond the options queue-bytes and
- * queue-commands, the node ends writes with QUORATE_BUSY in their callbacks.
+ * are pending; a callback has the place of its own call for the next. Only callbacks make room, also after
+ * the node has stopped. Beyond the options queue-bytes and queue-commands, the node ends writes with
+ * QUORATE_BUSY in their callbacks.
  *
  * Callbacks run where you call quorate_queue_run() or quorate_queue_free(), or on the queue's own thread. A
  * slow one holds up the next callbacks, and never the node. A callback may submit to any queue, and use and

@@ -432,7 +432,7 @@ static void *submit_until_closed(UNUSED void *arg)
         rv = quorate_submit_kv_put(queue, NULL, "ns", "k", 1, "v", 1, 0, count_answer, NULL, NULL);
         submitted += rv == 0;
         if (rv == QUORATE_BUSY) {
-            usleep(1000);
+            poll(NULL, 0, 1);
         }
     } while (rv != QUORATE_CLOSED);
     return NULL;
@@ -450,6 +450,7 @@ QUEUE_TEST(threads_submit_to_one_queue_until_the_node_stops)
     }
 
     embedded_stop(n);
+    run_all(n); /* a full queue would go on answering QUORATE_BUSY */
     for (unsigned i = 0; i < 3; i++) {
         pthread_join(threads[i], NULL);
     }
@@ -506,7 +507,7 @@ static void start_submit_and_stop(struct embedded *n, unsigned flags)
 static unsigned threads_above(unsigned count)
 {
     for (unsigned ms = 0; ms < WAIT_MS && count_names("/proc/self/task") > count; ms++) {
-        usleep(1000);
+        poll(NULL, 0, 1);
     }
     unsigned now = count_names("/proc/self/task");
     return now > count ? now - count : 0;
