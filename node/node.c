@@ -1481,6 +1481,11 @@ const struct options *node_options(const struct quorate *node)
     return &node->options;
 }
 
+struct encryption *node_encryption(struct quorate *node)
+{
+    return node->encryption;
+}
+
 struct replica *node_replica(struct quorate *node)
 {
     return node->replica;

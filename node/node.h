@@ -59,6 +59,8 @@ struct caller_files *node_caller_files(struct quorate *node);
 const struct options *node_options(const struct quorate *node);
 /* On the loop. */
 struct replica *node_replica(struct quorate *node);
+/* On the loop. */
+struct encryption *node_encryption(struct quorate *node);
 /* On the loop; borrowed. */
 const struct start_figures *node_start_figures(struct quorate *node);
 /* On the loop: if E was caused by the end of the node, gives it that reason. */

@@ -296,6 +296,10 @@ int quorate_transfer(struct quorate *node, uint64_t to, struct quorate_error *er
  * went well; RET_RESULT may be NULL. QUORATE_BUSY: another node runs one. */
 int quorate_vacuum(struct quorate *node, uint64_t wait_ms, struct quorate_result **ret_result,
                    struct quorate_error *error);
+/* Gives the files of this node a new data key, as `quorate key rotate` does for each node. Returns when all
+ * have it, or with QUORATE_TIMEOUT after WAIT_MS: then it goes on, and a repeated call waits for its end.
+ * QUORATE_CONFLICT: the node has no master key. */
+int quorate_rotate_key(struct quorate *node, uint64_t wait_ms, struct quorate_error *error);
 
 enum quorate_type {
     QUORATE_NULL = 0,

@@ -10,6 +10,7 @@
 #include "env/env_thread.h"
 #include "env/thread_state.h"
 #include "http/cluster/member_list.h"
+#include "node/encryption.h"
 #include "storage/sql/expansion.h"
 
 /* The loop ends calls at their deadline, with the better words, so their callers leave a moment later. */
@@ -510,6 +511,41 @@ int call_vacuum(struct quorate *node, uint64_t wait_ms, struct vacuum_view *ret_
         *ret_view = c->view;
     } else if (call_is_left(&c->call)) {
         rv = error_set(e, Q_TIMEOUT, "the vacuum is not over yet: it goes on");
+    }
+    call_release(&c->call);
+    return rv;
+}
+
+struct rotation_call {
+    struct call call;
+    struct rotation_wait wait;
+};
+
+static void on_rotated(struct rotation_wait *wait, const struct error *failed)
+{
+    end_with(&CONTAINER_OF(wait, struct rotation_call, wait)->call, failed);
+}
+
+static void rotation_enter(struct loop_queue_item *visit)
+{
+    struct rotation_call *c = CONTAINER_OF(visit, struct rotation_call, call.visit);
+
+    if (encryption_rotate(node_encryption(c->call.node), &c->wait, &c->call.error) != 0) {
+        call_end(&c->call);
+    }
+}
+
+int call_rotate_key(struct quorate *node, uint64_t wait_ms, struct error *e)
+{
+    struct rotation_call *c = call_new(sizeof *c, node, rotation_enter, wait_ms, e);
+
+    if (c == NULL) {
+        return Q_NOMEM;
+    }
+    c->wait.done = on_rotated;
+    int rv = call_wait(&c->call, e);
+    if (rv != 0 && call_is_left(&c->call)) {
+        rv = error_set(e, Q_TIMEOUT, "the rotation of the key is not over yet: it goes on");
     }
     call_release(&c->call);
     return rv;

@@ -63,6 +63,9 @@ int call_transfer(struct quorate *node, uint64_t to, struct error *e);
  * of replica_vacuum(); Q_TIMEOUT after WAIT_MS, while it goes on. */
 struct vacuum_view;
 int call_vacuum(struct quorate *node, uint64_t wait_ms, struct vacuum_view *ret_view, struct error *e);
+/* Rotates the data key of this node (node/encryption.h). Errors: why it has failed; Q_CONFLICT the node has
+ * no key; Q_TIMEOUT after WAIT_MS, while it goes on. */
+int call_rotate_key(struct quorate *node, uint64_t wait_ms, struct error *e);
 /* Waits until the node is ready. Q_TIMEOUT, Q_CLOSED. */
 int call_wait_ready(struct quorate *node, uint64_t timeout_ms, struct error *e);
 

@@ -419,6 +419,13 @@ int quorate_vacuum(struct quorate *node, uint64_t wait_ms, struct quorate_result
     return library_report(error, library_result_give(r, rv, ret_result), &e);
 }
 
+int quorate_rotate_key(struct quorate *node, uint64_t wait_ms, struct quorate_error *error)
+{
+    struct error e;
+
+    return library_report(error, call_rotate_key(node, wait_ms, &e), &e);
+}
+
 /* ---- SQL ---- */
 
 int library_check_sql(const char *sql, const struct quorate_value *parameters, size_t count, struct error *e)
