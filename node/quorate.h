@@ -31,9 +31,10 @@
  * unless a function says otherwise. What comes back through a ret_ pointer is yours, and has a function that
  * frees it. Pointers must not be NULL, unless a function allows it.
  *
- * Errors: functions that can fail return 0 or an enum quorate_code. They fill *ERROR, which may be NULL, only
- * if they fail. What they return by pointer is then NULL or 0, unless a function says otherwise. A failed
- * write has changed nothing, with these exceptions:
+ * Errors: functions with an ERROR return 0 or an enum quorate_code; those of connections and statements, at
+ * the end, have codes of their own. The former fill *ERROR, which may be NULL, only if they fail. What they
+ * return by pointer is then NULL or 0, unless a function says otherwise. A failed write has changed nothing,
+ * with these exceptions:
  *
  *   - QUORATE_UNKNOWN: it may be done, now or later. Repeat it with the same idempotency key, or only if it
  *     may be done twice.
@@ -361,10 +362,12 @@ int quorate_call(struct quorate *node, const char *procedure, const char *parame
                  struct quorate_result **ret_result, struct quorate_error *error);
 
 void quorate_result_free(struct quorate_result *result); /* NULL is fine */
-/* Of a result with rows: its columns and rows. Of any other: 0. */
+/* These functions take NULL for an empty result. Of a result with rows: its columns and rows. Of any other:
+ * 0. */
 size_t quorate_result_columns(const struct quorate_result *result);
 size_t quorate_result_rows(const struct quorate_result *result);
-/* COLUMN below quorate_result_columns(), ROW below quorate_result_rows(). The name is terminated. */
+/* Columns and rows count from 0. Beyond the last, the name is NULL, and the value has the type QUORATE_NULL.
+ */
 const char *quorate_result_name(const struct quorate_result *result, size_t column);
 struct quorate_value quorate_result_value(const struct quorate_result *result, size_t row, size_t column);
 /* Of the last statement that wrote, as sqlite3_last_insert_rowid() and sqlite3_changes(). */

@@ -52,6 +52,11 @@ int call_check(struct error *e)
     return call_limits()->invalid != NULL ? error_set(e, Q_INVALID, "%s", call_limits()->invalid) : 0;
 }
 
+int call_check_node(const struct quorate *node, struct error *e)
+{
+    return node != NULL ? 0 : error_set(e, Q_INVALID, "the node is NULL: quorate_start() has not succeeded");
+}
+
 void *call_new(size_t size, struct quorate *node, void (*enter)(struct loop_queue_item *),
                uint64_t timeout_ms, struct error *e)
 {
@@ -105,7 +110,7 @@ static int call_leave(struct call *call, bool cancelled, struct error *e)
 
 static int call_submit(struct call *call, struct error *e)
 {
-    if (call_check(e) != 0) {
+    if (call_check_node(call->node, e) != 0 || call_check(e) != 0) {
         return Q_INVALID;
     }
     if (call_is_cancelled()) {
@@ -151,7 +156,8 @@ int call_wait(struct call *call, struct error *e)
 
 uint64_t call_timeout_ms(const struct quorate *node)
 {
-    return call_limits()->timeout_ms != 0 ? call_limits()->timeout_ms : node_request_timeout_ms(node);
+    return call_limits()->timeout_ms != 0 || node == NULL ? call_limits()->timeout_ms
+                                                          : node_request_timeout_ms(node);
 }
 
 struct command_call {
@@ -299,6 +305,7 @@ int call_run(struct quorate *node, struct buf *command, enum read_level level, s
 {
     int rv = call_check(e);
 
+    rv = rv == 0 ? call_check_node(node, e) : rv;
     rv = rv == 0 ? submission_prepare(command, call_limits(), e) : rv;
     if (rv != 0) {
         return rv;

@@ -30,6 +30,8 @@ struct call {
 
 /* Errors: Q_INVALID, the options of the thread's call are wrong, or the thread is in a callback. */
 int call_check(struct error *e);
+/* Errors: Q_INVALID, it is the NULL of a start that has failed. */
+int call_check_node(const struct quorate *node, struct error *e);
 /* The limit of the thread, or the node's. */
 uint64_t call_timeout_ms(const struct quorate *node);
 

@@ -255,6 +255,7 @@ int quorate_wait_end(struct quorate *node, uint64_t timeout_ms, struct quorate_e
     struct error why = {.code = Q_OK}, e;
     int rv = call_check(&e);
 
+    rv = rv == 0 ? call_check_node(node, &e) : rv;
     rv = rv == 0 ? node_wait_end(node, timeout_ms, &why, &e) : rv;
     if (rv == 0 && ret_reason != NULL) {
         public_error_put(ret_reason, &why);
@@ -264,7 +265,7 @@ int quorate_wait_end(struct quorate *node, uint64_t timeout_ms, struct quorate_e
 
 int quorate_http_port(struct quorate *node)
 {
-    return node_http_port(node);
+    return node != NULL ? node_http_port(node) : 0;
 }
 
 /* The status and all that it points to, in one piece. */

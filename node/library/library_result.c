@@ -1,6 +1,5 @@
 #include "node/library/library_result.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -52,51 +51,60 @@ void quorate_result_free(struct quorate_result *result)
     }
 }
 
+/* A call that fails returns NULL. */
+static const struct quorate_result *or_empty(const struct quorate_result *result)
+{
+    static const struct quorate_result empty;
+
+    return result != NULL ? result : &empty;
+}
+
 size_t quorate_result_columns(const struct quorate_result *result)
 {
-    return result->columns;
+    return or_empty(result)->columns;
 }
 
 size_t quorate_result_rows(const struct quorate_result *result)
 {
-    return result->rows;
+    return or_empty(result)->rows;
 }
 
 const char *quorate_result_name(const struct quorate_result *result, size_t column)
 {
-    assert(column < result->columns);
-    return result->names[column];
+    return column < quorate_result_columns(result) ? result->names[column] : NULL;
 }
 
 struct quorate_value quorate_result_value(const struct quorate_result *result, size_t row, size_t column)
 {
-    assert(row < result->rows && column < result->columns);
-    return result->values[row * result->columns + column];
+    bool exists = row < quorate_result_rows(result) && column < quorate_result_columns(result);
+
+    return exists ? result->values[row * result->columns + column]
+                  : (struct quorate_value){.type = QUORATE_NULL};
 }
 
 int64_t quorate_result_last_insert_id(const struct quorate_result *result)
 {
-    return result->last_insert_id;
+    return or_empty(result)->last_insert_id;
 }
 
 uint64_t quorate_result_rows_affected(const struct quorate_result *result)
 {
-    return result->rows_affected;
+    return or_empty(result)->rows_affected;
 }
 
 uint64_t quorate_result_index(const struct quorate_result *result)
 {
-    return result->raw.index;
+    return or_empty(result)->raw.index;
 }
 
 uint64_t quorate_result_key_version(const struct quorate_result *result)
 {
-    return result->key_version;
+    return or_empty(result)->key_version;
 }
 
 struct quorate_value quorate_result_key_value(const struct quorate_result *result)
 {
-    return result->key_value;
+    return or_empty(result)->key_value;
 }
 
 /* What R's raw bytes have behind the N at P is read by now: a zero takes its place. Returns P. */

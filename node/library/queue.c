@@ -254,6 +254,9 @@ static int queue_new(struct quorate *node, unsigned flags, size_t capacity, stru
         return error_set(e, Q_INVALID,
                          "invalid flags %u: combine QUORATE_QUEUE_THREAD and QUORATE_QUEUE_ORDERED", flags);
     }
+    if (call_check_node(node, e) != 0) {
+        return Q_INVALID;
+    }
     if (capacity > CAPACITY_MAX) {
         return error_set(e, Q_INVALID, "invalid capacity %zu: must be at most %d", capacity, CAPACITY_MAX);
     }

@@ -141,6 +141,7 @@ int quorate_begin(struct quorate *node, unsigned flags, struct quorate_transacti
     int rv = check_flags(flags, &e);
 
     *ret_transaction = NULL;
+    rv = rv == 0 ? call_check_node(node, &e) : rv;
     rv = rv == 0 ? begin(node, flags, ret_transaction, &e) : rv;
     return library_report(error, rv, &e);
 }

@@ -241,3 +241,30 @@ TEST_CASE(each_option_is_listed_with_a_help_that_names_no_flag)
     assert_int_equal(found, 1);
     quorate_result_free(list);
 }
+
+STARTED_TEST(what_a_result_does_not_have_is_null)
+{
+    embedded_query(n, QUORATE_NONE, "SELECT 7");
+
+    assert_null(quorate_result_name(n->result, 1));
+    assert_int_equal(quorate_result_value(n->result, 1, 0).type, QUORATE_NULL);
+    assert_int_equal(quorate_result_value(n->result, 0, SIZE_MAX).type, QUORATE_NULL);
+    assert_int_equal(quorate_result_rows(NULL), 0);
+    assert_int_equal(quorate_result_index(NULL), 0);
+    assert_int_equal(quorate_result_value(NULL, 0, 0).type, QUORATE_NULL);
+}
+
+TEST_CASE(calls_refuse_the_null_of_a_start_that_has_failed)
+{
+    struct quorate_transaction *transaction;
+    struct quorate_status *status;
+    struct quorate_queue *queue;
+
+    assert_int_equal(quorate_wait_ready(NULL, 0, NULL), QUORATE_INVALID);
+    assert_int_equal(quorate_wait_end(NULL, 0, NULL), QUORATE_INVALID);
+    assert_int_equal(quorate_get_status(NULL, &status, NULL), QUORATE_INVALID);
+    assert_int_equal(quorate_query(NULL, QUORATE_NONE, "SELECT 1", NULL, 0, NULL, NULL), QUORATE_INVALID);
+    assert_int_equal(quorate_begin(NULL, 0, &transaction, NULL), QUORATE_INVALID);
+    assert_int_equal(quorate_queue_new(NULL, 0, 0, &queue, NULL), QUORATE_INVALID);
+    assert_int_equal(quorate_http_port(NULL), 0);
+}
