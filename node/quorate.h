@@ -134,7 +134,8 @@ const char *quorate_errstr(int code);
 int quorate_may_retry(int code);
 /* SQLite's extended result code (sqlite.org/rescode.html), as far as the text of a QUORATE_SQL error tells
  * it: 2067 a value that must be unique (or a primary key) is there, 1299 NOT NULL, 787 a foreign key, 275 a
- * CHECK, 3091 a type in a STRICT table, 1 any other. 0: it is no error of SQL. */
+ * CHECK, 3091 a type in a STRICT table, 19 another constraint, 20 a rowid, 18 a value that is too large, 1
+ * any other. 0: it is no error of SQL. */
 int quorate_sqlite_code(const struct quorate_error *error);
 /* free(), for languages that have another one: what quorate_kv_get() returned. */
 void quorate_free(void *memory);
@@ -153,7 +154,8 @@ void quorate_free(void *memory);
  *   small        "true" on small hosts: 1 MB of disk in place of 112 MB, and less memory. An open transaction
  *                then writes less than 256 KB. The same on each member
  *   temporary    "true", for tests, in place of dir, secret, id and members: a single node in a directory in
- *                TMPDIR, which quorate_stop() deletes
+ *                TMPDIR, which quorate_stop() deletes. It has that limit, too; set transaction-bytes to "8M"
+ *                for the usual one
  *
  * The sole member of a cluster needs no fixed port: set members to "1=127.0.0.1:1", and listen to
  * "127.0.0.1:0". */
@@ -164,8 +166,8 @@ void quorate_options_free(struct quorate_options *options); /* NULL is fine */
  * name or bad value, and the option stays as it was; the text names the limit. */
 int quorate_options_set(struct quorate_options *options, const char *name, const char *value,
                         struct quorate_error *error);
-/* Reads an INI file of name = value lines; quorate_options_set() wins over them. After an error, the lines
- * before it count. */
+/* Reads an INI file of name = value lines; quorate_options_set() wins over them. A file with the option
+ * secret must have the mode 0600. After an error, the lines before it count. */
 int quorate_options_file(struct quorate_options *options, const char *path, struct quorate_error *error);
 /* All options of the library that runs, a row for each, with the columns name, kind ("text", "number",
  * "size", "time" or "boolean"), default, min, max and help. The limits are bytes of a text or a size, and
@@ -220,12 +222,11 @@ int quorate_wait_end(struct quorate *node, uint64_t timeout_ms, struct quorate_e
  * change or share its thread between two calls, use struct quorate_call_options instead. */
 void quorate_limit_calls(uint64_t timeout_ms, const volatile int *cancel);
 /* Gives the next call that this thread makes to quorate_execute(), quorate_call(), quorate_kv_put(),
- * quorate_kv_create() or quorate_kv_delete() an idempotency key: the same call with the same KEY again, on
- * any node, after QUORATE_UNKNOWN or a restart, does nothing and returns the first result. KEY, 1 to 255
- * bytes, is copied; NULL: no key. A call that fails uses it up, too: give it again before each repetition.
- * Such a call fails with QUORATE_CONFLICT if another one had this key, or if
- * its result was too long to be kept, which the text says; with QUORATE_BUSY, until all members run this
- * release. */
+ * quorate_kv_create(), quorate_kv_touch() or quorate_kv_delete() an idempotency key: the same call with the
+ * same KEY again, on any node, after QUORATE_UNKNOWN or a restart, does nothing and returns the first result.
+ * KEY, 1 to 255 bytes, is copied; NULL: no key. A call that fails uses it up, too: give it again before each
+ * repetition. Such a call fails with QUORATE_CONFLICT if another one had this key, or if its result was too
+ * long to be kept, which the text says; with QUORATE_BUSY, until all members run this release. */
 int quorate_idempotency_key(const char *key, struct quorate_error *error);
 /* The port that the HTTP server listens on; 0 if it is switched off. */
 int quorate_http_port(struct quorate *node);
@@ -289,7 +290,8 @@ struct quorate_member_change {
 int quorate_member_change(struct quorate *node, const struct quorate_member_change *change, uint64_t wait_ms,
                           struct quorate_error *error);
 /* Hands leadership to member TO, 0: to the one that is furthest; returns when that has begun, or if TO leads.
- * QUORATE_CONFLICT: that member does not answer. */
+ * QUORATE_CONFLICT: that member does not answer. QUORATE_NOT_FOUND: there is no such member, or no other
+ * voter. */
 int quorate_transfer(struct quorate *node, uint64_t to, struct quorate_error *error);
 /* Lets one node after the other rewrite its database file without unused pages, as `quorate vacuum` does, and
  * returns when all have, or with QUORATE_TIMEOUT after WAIT_MS: then it goes on, and a repeated call waits
@@ -657,6 +659,10 @@ int quorate_submit_kv_list(struct quorate_queue *queue, const struct quorate_cal
  * leader or a call without an answer the transaction has failed: nothing of it is kept, and each statement is
  * QUORATE_DB_ABORT until a ROLLBACK, or a COMMIT, which fails. Run it again from its BEGIN.
  *
+ * Each statement of a transaction is a round trip to the leader, and counts with its SQL towards
+ * transaction-bytes: 8 MiB are about 70,000 short INSERTs. For a large load, insert many rows with each
+ * statement, and commit in parts.
+ *
  * Outside of a transaction a statement waits for a new leader, and is done once. QUORATE_DB_IOERR with
  * quorate_db_error()->code == QUORATE_UNKNOWN: the time ended first, and the write or COMMIT may be done, now
  * or later. If the next statement that the connection runs has the same SQL and values, it tells the outcome,
@@ -703,7 +709,8 @@ struct quorate *quorate_db_node(struct quorate_db *db);
  * still to be finalized; their steps are QUORATE_DB_MISUSE. NULL is fine. */
 int quorate_db_close(struct quorate_db *db);
 
-/* What reads outside of transactions see. At first QUORATE_LINEARIZABLE. */
+/* What reads outside of transactions see. At first QUORATE_LINEARIZABLE. They run on the node's threads, also
+ * with the option caller-reads. */
 int quorate_db_level(struct quorate_db *db, enum quorate_level level);
 /* As quorate_limit_calls(), for each statement of this connection. At first 0 and NULL. */
 int quorate_db_limit(struct quorate_db *db, uint64_t timeout_ms, const volatile int *cancel);
@@ -752,9 +759,10 @@ int quorate_prepare(struct quorate_db *db, const char *sql, int len, struct quor
  * So all rows are of one state, and hold no lock: write and commit between two steps as you like. The rows do
  * not show that. A query without an end gives no row. Rows beyond 4 MiB wait in a file in the node's
  * directory, so a read of any size takes about 16 MiB of memory and some copies of its largest row; its time
- * begins again with each 4 MiB, up to 8 times the size of the database. But in a transaction the rows of one
- * statement may have 20 MiB, and those of a write 64 MiB (QUORATE_DB_TOOBIG). After quorate_stop() the rows
- * that are in memory can still be read. */
+ * begins again with each 4 MiB, up to 8 times the size of the database. That file leaves 256 MiB of the disk
+ * free, beyond what writes need; else up to 64 MiB of rows wait in memory (QUORATE_DB_FULL). In a transaction
+ * the rows of one statement may have 20 MiB, and those of a write 64 MiB (QUORATE_DB_TOOBIG). After
+ * quorate_stop() the rows that are in memory can still be read. */
 int quorate_step(struct quorate_stmt *stmt);
 /* Both drop the remaining rows, and return the error of the last step, or 0. Bound values stay after a reset.
  * NULL is fine. */
@@ -868,13 +876,14 @@ const char *quorate_blob_type(const struct quorate_blob *blob);
 void quorate_blob_close(struct quorate_blob *blob);
 
 /* The changes of a table, of keys or of a log, in order and without a gap, as at /v1/follow. Positions are
- * the same at all nodes: keep the last one that you have dealt with, and go on behind it after a restart. */
+ * the same at all nodes: keep the last one that you have dealt with, and go on behind it after a restart.
+ * The queues of queue.put have no positions, and cannot be followed here: call queue.take at intervals. */
 struct quorate_follower;
 
 enum quorate_source {
     QUORATE_SOURCE_TABLE = 0, /* after quorate_call(node, "changes.enable", "{\"table\":\"users\"}", ...) */
     QUORATE_SOURCE_KEYS = 1,  /* a namespace, after changes.enable_keys with {"ns":"app"} */
-    QUORATE_SOURCE_LOG = 2
+    QUORATE_SOURCE_LOG = 2    /* of the procedure log.append; it need not exist yet */
 };
 #define QUORATE_FROM_FIRST  UINT64_C(0)
 #define QUORATE_FROM_LATEST UINT64_MAX /* what happens after quorate_follow() */
@@ -923,9 +932,9 @@ int quorate_dump(struct quorate *node, const struct quorate_call_options *option
                  enum quorate_dump_format format, const char *tables, const char *path, uint64_t *ret_index,
                  struct quorate_error *error);
 /* Adds a backup for `quorate restore` to DIR, which is written like the option backup-dir, and is made if it
- * is missing. Only chunks that DIR lacks are written, and no backup is removed. The node's options
- * backup-key-file and backup-credentials count. QUORATE_CONFLICT: another backup is writing to DIR.
- * QUORATE_MISMATCH: DIR has backups of another cluster. */
+ * is missing, but not the directory above it (QUORATE_NOT_FOUND). Only chunks that DIR lacks are written, and
+ * no backup is removed. The node's options backup-key-file and backup-credentials count. QUORATE_CONFLICT:
+ * another backup is writing to DIR. QUORATE_MISMATCH: DIR has backups of another cluster. */
 int quorate_backup(struct quorate *node, const struct quorate_call_options *options, const char *dir,
                    uint64_t *ret_index, struct quorate_error *error);
 

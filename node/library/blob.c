@@ -242,6 +242,9 @@ static int write_piece(struct quorate_blob *b, struct error *e)
 
     blob_calls_put_add(&command, b->content.number, b->piece_at / BLOB_PIECE_BYTES,
                        cursor_of(b->piece.data, b->piece.len));
+    if (command.failed == Q_OK) {
+        command_add_sender(&command, "", 0); /* the audit has the blob, not each piece */
+    }
     int rv = run_write(b, &command, e);
 
     if (rv != 0) {

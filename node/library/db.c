@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "node/library/descriptions.h"
 #include "node/library/repeat.h"
 #include "node/public_error.h"
 #include "storage/command/token.h"
@@ -28,6 +29,7 @@ struct quorate_db {
     bool own_schema;       /* the open transaction may have changed tables, which only the leader knows */
     int code;              /* SQLite's extended one */
     struct quorate_error error;
+    struct descriptions descriptions; /* of the open transaction */
 };
 
 /* ---- errors ---- */
@@ -307,6 +309,22 @@ static int describe(struct quorate_db *db, const struct steps *steps, struct str
                : describe_at(db, steps, db->level == READ_WEAK ? READ_WEAK : READ_LINEARIZABLE, ret_reply);
 }
 
+/* In a transaction only its own statements change tables. */
+static int describe_once(struct quorate_db *db, const struct steps *steps, struct stream_reply *ret_reply)
+{
+    const bool lasts = db->stream.phase == STREAM_OPEN && !db->own_schema && !db->unknown;
+
+    if (lasts && descriptions_find(&db->descriptions, steps, &ret_reply->outcomes)) {
+        return set_no_error(db);
+    }
+    int rv = describe(db, steps, ret_reply);
+
+    if (lasts && rv == 0) {
+        descriptions_keep(&db->descriptions, steps, &ret_reply->outcomes);
+    }
+    return rv;
+}
+
 static bool changes_schema(const struct steps *steps)
 {
     struct cursor c = cursor_of(steps->bytes.data, steps->bytes.failed == Q_OK ? steps->bytes.len : 0);
@@ -352,6 +370,9 @@ int db_run(struct quorate_db *db, const struct steps *steps, enum step_kind kind
 {
     int state = enter(db), rv = check_open(db, ret_reply);
 
+    if (db->stream.phase != STREAM_OPEN) {
+        descriptions_clear(&db->descriptions);
+    }
     if (rv == 0) {
         db->own_schema = db->stream.phase == STREAM_OPEN && (db->own_schema || changes_schema(steps));
         rv = kind == STEP_ROLLBACK && db->stream.phase != STREAM_AUTOCOMMIT ? roll_back(db)
@@ -364,7 +385,7 @@ int db_describe(struct quorate_db *db, const struct steps *steps, struct stream_
 {
     int state = enter(db), rv = check_open(db, ret_reply);
 
-    return leave(db, state, rv == 0 ? describe(db, steps, ret_reply) : rv);
+    return leave(db, state, rv == 0 ? describe_once(db, steps, ret_reply) : rv);
 }
 
 /* ---- open and close ---- */
@@ -448,6 +469,7 @@ void db_release(struct quorate_db *db)
         if (db->node != NULL) {
             node_release(db->node);
         }
+        descriptions_clear(&db->descriptions);
         pthread_mutex_destroy(&db->lock);
         free(db);
     }

@@ -265,6 +265,25 @@ CONNECTED_TEST(a_large_read_waits_in_a_file_and_lets_its_loop_write)
     assert_int_equal(count_files(c, "spool/*"), 0);
 }
 
+LIBRARY_TEST(on_a_full_disk_rows_wait_in_memory_up_to_its_limit)
+{
+    struct quorate_db *db;
+    embedded_start(n);
+    embedded_stop(n);
+    embedded_set(n, "space-min-bytes", "1000000G");
+    embedded_start(n);
+    assert_int_equal(quorate_db_open(n->node, &db), QUORATE_DB_OK);
+    quorate_db_limit(db, PATIENCE_MS, NULL);
+
+    expect_code(db, exec(db, "SELECT zeroblob(600000) FROM (" LARGE_READ ")"), QUORATE_DB_FULL);
+
+    assert_non_null(strstr(quorate_errmsg(db), "MiB free"));
+    struct quorate_stmt *s = prepare(db, LARGE_READ);
+    expect_large_rows(s, 1, 120);
+    quorate_finalize(s);
+    quorate_db_close(db);
+}
+
 CONNECTED_TEST(statements_that_are_read_together_have_one_state)
 {
     exec_ok(c->db, "CALL changes.enable('t'); " INSERT);
@@ -402,8 +421,8 @@ static void stall_loop(struct loop_queue_item *visit)
     }
 }
 
-/* Runs SQL while the node's loop stands still. STALL lives until the node stops. */
-static int exec_unanswered(struct connected *c, struct stall *stall, const char *sql)
+/* The node's loop stands still until stall_end(). STALL lives until the node stops. */
+static void stall_begin(struct connected *c, struct stall *stall)
 {
     struct error e;
 
@@ -411,10 +430,50 @@ static int exec_unanswered(struct connected *c, struct stall *stall, const char 
     sem_init(&stall->over, 0, 0);
     assert_true(node_visit(c->n.node, &stall->visit, &e));
     quorate_db_limit(c->db, 100, NULL);
-    int rv = exec(c->db, sql);
+}
+
+static void stall_end(struct connected *c, struct stall *stall)
+{
     sem_post(&stall->over);
     quorate_db_limit(c->db, 0, NULL);
+}
+
+static int exec_unanswered(struct connected *c, struct stall *stall, const char *sql)
+{
+    stall_begin(c, stall);
+    int rv = exec(c->db, sql);
+    stall_end(c, stall);
     return rv;
+}
+
+/* 0: it cannot be prepared. */
+static int columns_of(struct quorate_db *db, const char *sql)
+{
+    struct quorate_stmt *s;
+
+    quorate_prepare(db, sql, -1, &s, NULL);
+    int columns = quorate_column_count(s);
+    quorate_finalize(s);
+    return columns;
+}
+
+CONNECTED_TEST(a_transaction_prepares_a_statement_again_without_a_request_until_tables_change)
+{
+    static struct stall stall;
+    exec_ok(c->db, "BEGIN");
+    assert_int_equal(columns_of(c->db, "SELECT * FROM t"), 2);
+    assert_int_equal(columns_of(c->db, "SELECT x FROM t"), 1);
+
+    stall_begin(c, &stall);
+    int all = columns_of(c->db, "SELECT * FROM t"), one = columns_of(c->db, "SELECT x FROM t");
+    stall_end(c, &stall);
+
+    assert_int_equal(all, 2);
+    assert_int_equal(one, 1);
+    exec_ok(c->db, "ALTER TABLE t ADD y");
+    assert_int_equal(columns_of(c->db, "SELECT * FROM t"), 3);
+    exec_ok(c->db, "COMMIT; BEGIN");
+    assert_int_equal(columns_of(c->db, "SELECT * FROM t"), 3);
 }
 
 CONNECTED_TEST(a_commit_with_an_unknown_outcome_is_done_once_and_no_rollback_hides_it)

@@ -82,6 +82,19 @@ STARTED_TEST(a_blob_may_be_empty_and_one_that_lacks_bytes_is_not_committed)
     quorate_blob_close(empty);
 }
 
+STARTED_TEST(a_blob_of_several_pieces_has_one_row_in_the_audit)
+{
+    static const char bytes[3 * PIECE];
+    embedded_execute(n, "CALL audit.configure('1d')");
+    int64_t before = embedded_number(n, "SELECT count(*) FROM quorate_audit");
+    struct quorate_blob *blob = write_blob(n, bytes, sizeof bytes, PIECE);
+
+    expect_ok(n, quorate_blob_commit(blob, NULL, &n->e));
+
+    assert_int_equal(embedded_number(n, "SELECT count(*) FROM quorate_audit"), before + 1);
+    quorate_blob_close(blob);
+}
+
 /* ---- changes ---- */
 
 static struct quorate_follower *follow(struct embedded *n, enum quorate_source source, const char *name,
