@@ -14,3 +14,7 @@ foreach(session ${sessions})
         set_tests_properties(session_${name} PROPERTIES FIXTURES_REQUIRED releases)
     endif()
 endforeach()
+
+add_executable(library_backup library_backup.c)
+target_compile_definitions(library_backup PRIVATE _GNU_SOURCE)
+target_link_libraries(library_backup PRIVATE libquorate quorate_warnings)
