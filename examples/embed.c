@@ -2,7 +2,7 @@
  *
  *     cc examples/embed.c $(pkg-config --cflags --libs quorate) -o embed && ./embed /tmp/embedded-node
  *
- * For three nodes give each process its own id and directory and the same list of members. */
+ * For three nodes give each process its own id and directory, the same list of members, and no listen. */
 #include <inttypes.h>
 #include <quorate.h>
 #include <stdio.h>
@@ -61,6 +61,7 @@ int main(int argc, char **argv)
     check(quorate_options_set(options, "id", "1", &error), &error);
     check(quorate_options_set(options, "dir", argv[1], &error), &error);
     check(quorate_options_set(options, "members", "1=127.0.0.1:7700", &error), &error);
+    check(quorate_options_set(options, "listen", "127.0.0.1:0", &error), &error); /* any free port */
     check(quorate_options_set(options, "secret", "sixteen bytes or more", &error), &error);
     check(quorate_options_set(options, "http", "", &error), &error);
     check(quorate_start(options, &node, &error), &error);
