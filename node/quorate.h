@@ -152,7 +152,7 @@ void quorate_free(void *memory);
  *                own "db4:7001"
  *   http         "127.0.0.1:4001" by default. Set it to "" if only this program is to reach the database
  *   small        "true" on small hosts: 1 MB of disk in place of 112 MB, and less memory. An open transaction
- *                then writes less than 256 KB. The same on each member
+ *                then writes less than 256 KB. Members may differ
  *   temporary    "true", for tests, in place of dir, secret, id and members: a single node in a directory in
  *                TMPDIR, which quorate_stop() deletes. It has that limit, too; set transaction-bytes to "8M"
  *                for the usual one
