@@ -1,4 +1,4 @@
-# Alerts for Prometheus: name this file under rule_files. docs/run/monitoring.md says what to do about each.
+# Alerts for Prometheus: name this file under rule_files. /usr/share/doc/quorate-client/docs/run/monitoring.md says what to do about each.
 # Each cluster is a job whose name begins with "quorate":
 #
 #     scrape_configs:

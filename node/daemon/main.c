@@ -47,6 +47,8 @@ static void help(void)
           "\n"
           "Exit status: 0 stopped by a signal, 1 failed, 2 an option is missing or wrong. The reason is on\n"
           "standard error.\n"
+          "\n"
+          "Pages that messages name, such as docs/run/repair.md, are in /usr/share/doc/quorate-server.\n"
           "\n",
           stdout);
     options_help(stdout);

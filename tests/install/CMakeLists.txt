@@ -18,6 +18,8 @@ set_tests_properties(install_amalgamation PROPERTIES LABELS api TIMEOUT 600)
 add_test(NAME install_manual_pages
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual_pages ${PROJECT_BINARY_DIR}/packaging/generate $<TARGET_FILE_DIR:quorate>)
 set_tests_properties(install_manual_pages PROPERTIES LABELS api TIMEOUT 60)
+add_test(NAME install_pages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pages ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
+set_tests_properties(install_pages PROPERTIES LABELS api TIMEOUT 120)
 add_test(NAME install_packages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages ${PROJECT_BINARY_DIR})
 set_tests_properties(install_packages PROPERTIES LABELS api TIMEOUT 900 COST 300 SKIP_RETURN_CODE 77)
 add_test(NAME install_released_header

@@ -2,25 +2,28 @@
 # Functions for sessions that run the pages of docs/run on a cluster of `quorate setup`. Machine dbN is 127.0.0.N, and its /etc/quorate and
 # /var/lib/quorate are ./dbN/etc and ./dbN/data. ssh, scp and systemctl act on these, so a file that a page does not copy is missing.
 export QUORATE_BALLAST_BYTES=0
+machines='db1 db2 db3'
 
 # block PAGE TEXT: the first code block of docs/run/PAGE.md that has TEXT, with the addresses and ports of this session.
 block() {
     awk -v text="$2" '$1 ~ /^```/ { if (on && index(lines, text)) { printf "%s", lines; exit } on = !on; lines = ""; next } { lines = lines $0 "\n" }' \
         "$SOURCE/docs/run/$1.md" | grep '' |
         sed -E "s/\b(db|10\.0\.0\.)([0-9])([: ][47]001)/127.0.0.\2\3/g; s/10\.0\.0\./127.0.0./g; s|https://[$]m|https://127.0.0.\${m#db}|
-            s/\b4001\b/$PORT/g; s/\b7001\b/$((PORT + 1))/g; s|/backups/|$HOME/backups/|g; s/ -o quorate//"
+            s/\b4001\b/$PORT/g; s/\b7001\b/$((PORT + 1))/g; s|/backups/|$HOME/backups/|g; s/ -o quorate//
+            s/in db1 db2 db3/in $machines/; s|/usr/share/doc/quorate-client|$SOURCE|; s|root@mon:/etc/||; s|ssh root@mon (.*) /etc/|\1 |"
 }
 
 # page PAGE TEXT: runs that block. printed: runs the commands for the machines that quorate setup has printed in the last block.
 page() { local text && text=$(block "$@") && bash -e -o pipefail -c "$text" | tee "$HOME/.printed"; }
 printed() { bash -e -c "$(grep -E '^  (scp|ssh) ' "$HOME/.printed")"; }
 
-# install_cluster N...: step 2 of install.md for these machines.
+# install_cluster N...: step 2 of install.md for these machines, which the loops of later blocks then visit.
 install_cluster() {
     local addresses=()
+    machines=${*/#/db}
     for n; do addresses+=("db$n=127.0.0.$n"); done
     block install 'quorate setup cluster db1' |
-        sed "s/cluster db1=[^#]*/cluster ${addresses[*]} --http-port $PORT --peer-port $((PORT + 1)) /; s/in db1 db2 db3/in ${*/#/db}/" | bash -e >/dev/null || return
+        sed "s/cluster db1=[^#]*/cluster ${addresses[*]} --http-port $PORT --peer-port $((PORT + 1)) /" | bash -e >/dev/null || return
     # shellcheck source=/dev/null
     . cluster/admin/env
     eventually 'quorate sql "CREATE TABLE IF NOT EXISTS t(x)"'
@@ -28,7 +31,7 @@ install_cluster() {
 
 # machine HOST: the directory of a machine. on_machine HOST: a filter that gives a text the paths of that machine.
 machine() { mkdir -p "$HOME/db${1##*[!0-9]}/etc" && echo "$HOME/db${1##*[!0-9]}"; }
-on_machine() { sed "s|/etc/quorate|$(machine "$1")/etc|g; s|/var/lib/quorate|$(machine "$1")/data|g"; }
+on_machine() { sed "s|/etc/quorate|$(machine "$1")/etc|g; s|/var/lib/quorate|$(machine "$1")/data|g; s|/etc/systemd|$(machine "$1")/systemd|g"; }
 
 ssh() { MACHINE=$(machine "$1") bash -e -c "$(on_machine "$1" <<<"${*:2}")"; }
 
@@ -53,7 +56,7 @@ systemctl() {
         ;;
     'stop quorated') flock -n "$MACHINE/running" true || { kill "$(cat "$MACHINE/pid")" && flock "$MACHINE/running" true; } ;;
     'restart quorated') systemctl stop quorated && systemctl start quorated ;;
-    'enable quorated') ;;
+    'enable quorated' | daemon-reload) ;;
     *) return 1 ;;
     esac
 }
