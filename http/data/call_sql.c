@@ -216,7 +216,7 @@ static int call_sql_parse(const void *body, size_t n, json_t **ret_root, struct 
                  ? error_set(e, Q_NOMEM, "out of memory for the parameters")
              : json_error_code(&why) == json_error_numeric_overflow
                  ? error_set(e, Q_INVALID, "%s (line %d): write it as a string", why.text, why.line)
-                 : error_set(e, Q_INVALID, "the body is no JSON: %s (line %d)", why.text, why.line);
+                 : error_set(e, Q_INVALID, "the parameters are no JSON: %s (line %d)", why.text, why.line);
     }
     buf_close(&quoted);
     return rc;

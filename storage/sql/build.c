@@ -240,7 +240,8 @@ int build_check_linked(struct error *e)
     return is_one_copy() ? 0
                          : error_set(e, Q_MISMATCH,
                                      "this program has two copies of SQLite, and each would be called "
-                                     "with the other's objects" CURE);
+                                     "with the other's objects" CURE
+                                     ", or hide the symbols sqlite3* of the program (docs/use/embedding.md)");
 #undef CURE
 }
 

@@ -161,6 +161,7 @@ STARTED_TEST(a_statement_that_fails_has_the_code_of_its_cause)
     expect_error(n, quorate_execute(n->node, "INSERT INTO t VALUES (?)", &huge, 1, NULL, &n->e),
                  QUORATE_TOO_BIG, "parameter 1");
     expect_error(n, execute(n, NULL, "BEGIN"), QUORATE_SQL, "quorate_begin()");
+    expect_error(n, quorate_call(n->node, "kv.put", "{x", NULL, &n->e), QUORATE_INVALID, "parameters");
 
     assert_int_equal(embedded_number(n, "SELECT count(*) FROM t"), 0);
 }
