@@ -4,7 +4,7 @@
 export QUORATE_BALLAST_BYTES=0
 machines='db1 db2 db3'
 
-# block PAGE TEXT: the first code block of docs/run/PAGE.md that has TEXT, with the addresses and ports of this session.
+# block PAGE TEXT: the first code block of this page of docs/run that has TEXT, with the addresses and ports of this session.
 block() {
     awk -v text="$2" '$1 ~ /^```/ { if (on && index(lines, text)) { printf "%s", lines; exit } on = !on; lines = ""; next } { lines = lines $0 "\n" }' \
         "$SOURCE/docs/run/$1.md" | grep '' |
