@@ -132,6 +132,25 @@ static void name_origin(const struct restore_database *d, uint8_t ret_origin[CLU
     buf_close(&text);
 }
 
+/* They are not taken from the backup: each node that starts or joins later must be given them, too. */
+static void note_old_options(struct restore *r)
+{
+    uint64_t instructions;
+    bool foreign_keys;
+
+    cluster_semantics_read(r->database->manifest.semantics, &foreign_keys, &instructions);
+    if (foreign_keys && !r->foreign_keys) {
+        restore_note(r->notes, "the old cluster enforced foreign keys, and the new one does not: to keep "
+                               "them, restore again with --foreign-keys");
+    }
+    if (instructions != 0 && r->instructions_max == 0) {
+        restore_note(r->notes,
+                     "the new cluster has the default of sql-instructions: to keep the old limit, restore "
+                     "again with --sql-instructions %" PRIu64,
+                     instructions);
+    }
+}
+
 static int from_backup(struct restore *r, struct found_config *config, struct error *e)
 {
     struct restore_database *d = r->database;
@@ -141,7 +160,7 @@ static int from_backup(struct restore *r, struct found_config *config, struct er
     if (rv == 0) {
         config->digest = d->at.digest;
         name_origin(d, config->origin);
-        cluster_semantics_read(d->manifest.semantics, &r->foreign_keys, &r->instructions_max);
+        note_old_options(r);
         snprintf(r->name, sizeof r->name, "%s", d->manifest.cluster_name);
     }
     return rv;
@@ -251,8 +270,7 @@ static int adopt_file(const struct restore *r, struct adopt_notes *ret_notes, st
 
     rv = rv == 0 && copies ? copy_encrypted(r, copy, e) : rv;
     if (rv == 0) {
-        rv = store_adopt(copies ? copy : r->from, to, r->files.vfs, r->wants_foreign_keys == RESTORE_ON,
-                         ret_notes, e);
+        rv = store_adopt(copies ? copy : r->from, to, r->files.vfs, r->foreign_keys, ret_notes, e);
     }
     return rv == 0 && copies ? env_unlink(r->files.env, copy, e) : rv;
 }
@@ -276,20 +294,6 @@ static int from_file(struct restore *r, struct found_config *config, struct erro
     }
     snprintf(r->name, sizeof r->name, "quorate");
     return rv;
-}
-
-/* What the operator names counts more than what the backup says. */
-static void take_options(struct restore *r)
-{
-    if (r->cluster_name != NULL) {
-        snprintf(r->name, sizeof r->name, "%s", r->cluster_name);
-    }
-    if (r->wants_foreign_keys != RESTORE_AS_BEFORE) {
-        r->foreign_keys = r->wants_foreign_keys == RESTORE_ON;
-    }
-    if (r->wanted_instructions != 0) {
-        r->instructions_max = r->wanted_instructions;
-    }
 }
 
 static void note_digests(struct restore *r, const struct seed_notes *notes)
@@ -316,14 +320,16 @@ static int make_node(struct restore *r, struct error *e)
         .members = r->members,
         .count = r->count,
         .cluster_name = r->name,
+        .foreign_keys = r->foreign_keys,
+        .instructions_max = r->instructions_max,
         .result_max = RESTORE_RESULT_MAX,
         .scan = r->scan,
     };
     int rv = r->database != NULL ? from_backup(r, &config, e) : from_file(r, &config, e);
 
-    take_options(r);
-    config.foreign_keys = r->foreign_keys;
-    config.instructions_max = r->instructions_max;
+    if (r->cluster_name != NULL) {
+        snprintf(r->name, sizeof r->name, "%s", r->cluster_name);
+    }
     rv = rv == 0 ? seed_make(&config, &at, e) : rv;
     if (rv != 0) {
         return rv;

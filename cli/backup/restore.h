@@ -12,9 +12,6 @@
 
 enum { RESTORE_NAME_MAX = 256 };
 
-/* An option that decides results. */
-enum restore_choice { RESTORE_AS_BEFORE, RESTORE_OFF, RESTORE_ON };
-
 struct restore {
     struct env *env;
     /* As crypt_dir_open(), with the operator's key, if there is one. NULL: DIR is plain. */
@@ -27,16 +24,14 @@ struct restore {
     uint64_t id;
     const struct peers_member *members;
     unsigned count;
-    const char *cluster_name; /* NULL: that of the backup, or "quorate" */
-    enum restore_choice wants_foreign_keys;
-    uint64_t wanted_instructions; /* 0: as in the backup */
-    bool scan;                    /* read all of the content once more and compare it with its digest */
-    struct restore_notes *notes;  /* what did not match on the way, though the content is sound */
+    const char *cluster_name;  /* NULL: that of the backup, or "quorate" */
+    uint64_t instructions_max; /* 0: the default */
+    bool foreign_keys;
+    bool scan;                   /* read all of the content once more and compare it with its digest */
+    struct restore_notes *notes; /* what did not match on the way, though the content is sound */
     /* What was made. */
     uint64_t at_index, at_term;
     char name[RESTORE_NAME_MAX]; /* of the new cluster */
-    bool foreign_keys;
-    uint64_t instructions_max; /* 0: the default */
     bool encrypted;
     /* Private: */
     struct crypt_dir files; /* for all files in DIR */

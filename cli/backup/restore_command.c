@@ -41,10 +41,8 @@ static const struct args_option options[] = {
     {"members", ARGS_TEXT, "LIST",
      .help = "all nodes of the new cluster: 1=host:port,2=host:port,3=host:port"},
     {"cluster-name", ARGS_TEXT, "NAME", .help = "name of the new cluster (default: the name in the backup)"},
-    {"foreign-keys", .help = "the new cluster enforces foreign keys (default: as the old one)"},
-    {"no-foreign-keys", .help = "the new cluster does not enforce them"},
-    {"sql-instructions", ARGS_NUMBER, "N", NULL, 100000, INT64_C(1) << 50,
-     "the same option of quorated (default: as the old cluster)"},
+    {"foreign-keys", .help = "the new cluster enforces foreign keys, as quorated --foreign-keys"},
+    {"sql-instructions", ARGS_NUMBER, "N", NULL, 100000, INT64_C(1) << 50, "the same option of quorated"},
     {"no-scan", .help = "do not read the new database again to compare it with its digest"},
     {"ignore-digests", .help = "go on where the applied log gives other data than the leader had"},
     NODE_KEY_OPTION,
@@ -68,9 +66,8 @@ struct job {
 static const char *const moments[] = {"at", "before", "index", NULL};
 static const char *const results[] = {"file", "table", "dir", NULL};
 static const char *const of_table[] = {"as", "replace", NULL};
-static const char *const of_dir[] = {"id",      "members",          "cluster-name",    "foreign-keys",
-                                     "no-scan", "sql-instructions", "no-foreign-keys", NULL};
-static const char *const foreign_keys[] = {"foreign-keys", "no-foreign-keys", NULL};
+static const char *const of_dir[] = {
+    "id", "members", "cluster-name", "foreign-keys", "no-scan", "sql-instructions", NULL};
 
 /* The first of NAMES that is given; the NULL at their end if none is. */
 static const char *const *first_given(const struct args *a, const char *const *names)
@@ -112,7 +109,6 @@ static int check_options(const struct args *a, struct error *e)
     }
     int rv = check_only_one(a, results, e);
     rv = rv == 0 ? check_only_one(a, moments, e) : rv;
-    rv = rv == 0 ? check_only_one(a, foreign_keys, e) : rv;
     rv = rv == 0 ? check_belong(a, of_table, "table", e) : rv;
     return rv == 0 ? check_belong(a, of_dir, "dir", e) : rv;
 }
@@ -367,10 +363,8 @@ static int to_node(struct job *job, struct error *e)
         .id = (uint64_t)args_number(a, "id"),
         .members = members,
         .cluster_name = args_text(a, "cluster-name"),
-        .wants_foreign_keys = args_flag(a, "foreign-keys")      ? RESTORE_ON
-                              : args_flag(a, "no-foreign-keys") ? RESTORE_OFF
-                                                                : RESTORE_AS_BEFORE,
-        .wanted_instructions = (uint64_t)args_number(a, "sql-instructions"),
+        .foreign_keys = args_flag(a, "foreign-keys"),
+        .instructions_max = (uint64_t)args_number(a, "sql-instructions"),
         .scan = !args_flag(a, "no-scan"),
         .notes = &job->notes,
     };
