@@ -8,6 +8,7 @@
 
 #include "cluster/replica/replica.h"
 #include "env/crypt/key_rotation.h"
+#include "env/crypt/sealed_backups.h"
 #include "node/log_lines.h"
 #include "storage/sqlite/vfs_layer.h"
 
@@ -267,6 +268,7 @@ static int open_directory(struct encryption *c, struct error *e)
         .use = options_number(o, OPTION_encrypt) != 0 ? CRYPT_DIR_ENCRYPT : CRYPT_DIR_DECRYPT,
     };
 
+    rv = rv == 0 ? directory_refuse_backups(config.env, config.dir, e) : rv;
     rv = rv == 0 ? crypt_dir_open(&config, &c->dir, e) : rv;
     if (options_text(o, OPTION_key_file)[0] == '\0') {
         c->fixed = keys.first;

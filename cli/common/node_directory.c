@@ -1,5 +1,7 @@
 #include "cli/common/node_directory.h"
 
+#include "env/crypt/sealed_backups.h"
+
 static int open_with(const struct master_key_source *source, struct crypt_dir_config config,
                      struct crypt_dir *ret_dir, struct error *e)
 {
@@ -24,6 +26,9 @@ int node_directory_open(const struct args *a, struct env *env, const char *dir, 
                                        .command = args_variable("QUORATE_KEY_COMMAND")};
     int rv = Q_DENIED;
 
+    if (directory_refuse_backups(env, dir, e) != 0) {
+        return (int)e->code;
+    }
     if (!args_given(a, "key-file")) {
         return open_with(&source, config, ret_dir, e);
     }

@@ -78,6 +78,22 @@ int directory_kind(struct env *env, const char *dir, enum directory_kind *ret_ki
     return find_kind(env, dir, true, ret_kind, e);
 }
 
+int directory_refuse_backups(struct env *env, const char *dir, struct error *e)
+{
+    enum directory_kind kind;
+    struct error ignored; /* the part that needs DIR says what is wrong with it */
+
+    find_kind(env, dir, false, &kind, &ignored);
+    if ((kind != DIRECTORY_PLAIN_BACKUPS && kind != DIRECTORY_SEALED_BACKUPS) ||
+        whole_file_is_there(env, dir, "db.sqlite") || whole_file_is_there(env, dir, "members")) {
+        return 0;
+    }
+    return error_set(e, Q_MISMATCH,
+                     "%.150s holds backups, not the data of a node: nothing was changed; quorate restore "
+                     "--from %.150s --dir NEW makes a node's directory from them",
+                     dir, dir);
+}
+
 /* For a directory without keyrings: whether it may be used as it is, or with a key be begun. */
 static int check_kind(const struct sealed_backups_config *config, bool has_key, enum directory_kind kind,
                       struct error *e)

@@ -37,4 +37,8 @@ enum directory_kind {
 /* What DIR holds, by one of its files, and not by its keyrings. Errors: Q_IO, Q_TOO_BIG. */
 int directory_kind(struct env *env, const char *dir, enum directory_kind *ret_kind, struct error *e);
 
+/* Before DIR is used as a node's directory: a node would take backups for its snapshots, and delete them.
+ * Errors: Q_MISMATCH DIR holds backups, and nothing of a node. */
+int directory_refuse_backups(struct env *env, const char *dir, struct error *e);
+
 #endif
