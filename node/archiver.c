@@ -23,6 +23,7 @@ enum {
     AHEAD_MS = 10000,          /* a follower hears of each commit much sooner */
     TAKE_OVER_MS = 50000,      /* out of turn, the log keeps the entries of this time and of one interval */
     NEW_NODE_MS = 60000,       /* a new node gets the rules of its cluster within this time */
+    IDLE_INTERVALS = 30,       /* without a write; then the node looks whether the archive is still there */
     MARKS = 64,
     /* What the loop copies before it serves clients again: the log may have to read it from the disk. */
     STEP_ENTRIES = 256,
@@ -388,6 +389,9 @@ static bool archive_some(struct archiver *a)
     } else if (archive_object_is_empty(&a->collected) && a->collected.last == log.last) {
         metric_set(&a->metrics[M_COMPLETE], (int64_t)a->collected_ms);
         report_success(a);
+        if (env_now_ms(a->env) - a->step_ms >= IDLE_INTERVALS * a->config.every_ms) {
+            become_idle(a, 0);
+        }
     }
     return a->state == ARCHIVER_ARCHIVING && can_collect(a, &log);
 }

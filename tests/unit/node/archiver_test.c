@@ -249,6 +249,19 @@ ARCHIVER_TEST(writes_become_one_object_an_interval_and_none_while_nobody_writes)
     assert_int_equal(contents_of("/b").backups, 1);
 }
 
+ARCHIVER_TEST(an_idle_cluster_notices_that_its_backups_are_gone)
+{
+    begin_with_backup();
+    uint64_t last = put(10);
+    cluster_run_ms(3 * LOG_EVERY_MS);
+    must(env_rename(scene.env, "/b", "/gone", &scene.e), &scene.e);
+
+    cluster_run_ms(31 * LOG_EVERY_MS);
+    assert_int_equal(contents_of("/b").reach, last);
+    cluster_run_ms(31 * LOG_EVERY_MS);
+    assert_int_equal(cluster_said(NULL, "backup_made", NULL), 2);
+}
+
 ARCHIVER_TEST(power_losses_of_leader_and_writer_leave_no_hole_and_cost_15_seconds_at_most)
 {
     enum { SECONDS = 85 };
