@@ -869,7 +869,9 @@ static void print_restore_command(const struct setup *s, const struct setup_node
     if (backup_place_is_object_store(args_text(s->args, "restore"))) {
         print_file_option(s, o, OPTION_backup_credentials);
     }
-    printf(" && mv -T %s %s.old && mv -T %s.new %s", data, data, data, data);
+    /* The old directory may be lost, and an earlier restore may have left its own. */
+    printf(" && mkdir -p %s && mv -T --backup=numbered %s %s.old && mv -T %s.new %s", data, data, data, data,
+           data);
 }
 
 static int print_restore(const struct setup *s, struct error *e)
