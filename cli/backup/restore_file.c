@@ -36,12 +36,23 @@ int restore_file_check(const char *path, struct error *e)
     return 0;
 }
 
-static int make_private_and_durable(const char *path, uint64_t *ret_bytes, struct error *e)
+/* SQLite cannot read a file in WAL mode where it cannot create the -shm file, as on a read-only disk. The
+ * database is closed, so two bytes of its header are all that is left of that mode. */
+static bool leave_wal_mode(int fd)
+{
+    enum { FILE_FORMAT_OFFSET = 18 };
+    static const uint8_t rollback_journal[] = {1, 1};
+
+    return pwrite(fd, rollback_journal, sizeof rollback_journal, FILE_FORMAT_OFFSET) ==
+           (ssize_t)sizeof rollback_journal;
+}
+
+static int finish_file(const char *path, uint64_t *ret_bytes, struct error *e)
 {
     struct stat st;
     int fd = open(path, O_RDWR | O_CLOEXEC), rv = 0;
 
-    if (fd < 0 || fstat(fd, &st) != 0 || fsync(fd) != 0) {
+    if (fd < 0 || fstat(fd, &st) != 0 || !leave_wal_mode(fd) || fsync(fd) != 0) {
         rv = error_errno(e, errno, "cannot write %s", path);
     } else {
         fchmod(fd, S_IRUSR | S_IWUSR); /* not every file system has modes */
@@ -74,7 +85,7 @@ int restore_file(struct restore_database *d, struct env *env, const char *path, 
     rv = rv == 0 ? scratch_make(parent, dir, e) : rv;
     rv = rv == 0 ? whole_file_path(dir, RESTORE_DATABASE_NAME, made, e) : rv;
     rv = rv == 0 ? restore_database_make(d, env, NULL, dir, e) : rv;
-    rv = rv == 0 ? make_private_and_durable(made, ret_bytes, e) : rv;
+    rv = rv == 0 ? finish_file(made, ret_bytes, e) : rv;
     rv = rv == 0 ? rename_to_new(made, path, e) : rv;
     scratch_remove();
     return rv == 0 ? env_sync_dir(env, parent, e) : rv;
