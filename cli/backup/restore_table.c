@@ -26,6 +26,7 @@ enum {
     BATCH_ROWS = 10000,
     BATCH_MS = 60 * 1000,
     LONG_WRITE_MS = 3600 * 1000, /* of a write whose time grows with the table */
+    MANY_ROWS = 100000,          /* the last transaction takes a second or more */
     STORE_NAME_MAX = 64,
 };
 
@@ -575,6 +576,12 @@ static void abandon_staging(const struct run *run, int failure)
 static int copy_table(struct run *run, const struct buf *last, struct error *e)
 {
     bool stages = run->source.content == TABLE_HAS_ROWS;
+
+    if (run->source.rows_all >= MANY_ROWS) {
+        progress_note("when the %" PRIu64 " rows are copied, one transaction builds the table: other writes "
+                      "wait for it, and may time out",
+                      run->source.rows_all);
+    }
     bool staged = !drop_leftovers(run, e) && !(stages && (create_staging(run, e) || fill_staging(run, e)));
 
     if (staged && execute(run->r->client, last, CLIENT_KEYED, LONG_WRITE_MS, e) == 0) {

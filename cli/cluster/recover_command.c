@@ -210,7 +210,8 @@ static void print_age(const struct recovery *one)
     if (one->time_ms != 0) {
         printf("Its last write is of %s, %" PRIu64 " minutes ago. ", date, minutes);
     }
-    printf("Later writes that the lost members acknowledged are missing.\n");
+    printf("Later writes that the lost members acknowledged are missing. If the nodes archived their "
+           "log, quorate backup list shows whether quorate restore gives a later state.\n");
 }
 
 static void print_plan(const struct run *r)
