@@ -39,10 +39,12 @@ static int decode_key(const char *p, size_t n, struct master_key *key, struct er
         rv = buf_check(&bytes, "a key", e);
     } else if (n == 0) {
         rv = refuse_key(key->origin, "is empty", e);
+    } else if (memchr(p, '\0', n) != NULL) {
+        rv = refuse_key(key->origin, "is binary, or text in UTF-16", e);
     } else if (memchr(p, '\n', n) != NULL) {
         rv = refuse_key(key->origin, "has more than one line", e);
     } else if (n >= KEY_TEXT_MAX || !base64_put_decoded_unpadded(&bytes, p, n)) {
-        snprintf(cause, sizeof cause, "has %zu characters that are not valid base64", n);
+        snprintf(cause, sizeof cause, "is not valid base64 (%zu characters)", n);
         rv = refuse_key(key->origin, cause, e);
     } else if (bytes.len != CRYPT_KEY_BYTES) {
         snprintf(cause, sizeof cause, "is too %s (%zu bytes)", bytes.len < CRYPT_KEY_BYTES ? "short" : "long",
@@ -69,6 +71,10 @@ int master_key_parse(const void *text, size_t n, const char *origin, struct mast
         from++;
     }
     while (n > from && is_white_space(p[n - 1])) {
+        n--;
+    }
+    if (n - from >= 2 && (p[from] == '"' || p[from] == '\'') && p[n - 1] == p[from]) {
+        from++;
         n--;
     }
     struct master_key *key = key_memory_new(sizeof *key);

@@ -1,5 +1,6 @@
 #include "env/objects/credentials.h"
 
+#include <ctype.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -81,13 +82,38 @@ static bool is_wanted(const char *section)
     return section[0] == '\0' || strcmp(section, profile()) == 0;
 }
 
+/* In any case, and with - for _. WANTED may be NULL. */
+static bool is_spelling(const char *name, const char *wanted)
+{
+    while (wanted != NULL && (*name == '-' ? '_' : tolower((unsigned char)*name)) == tolower(*wanted)) {
+        if (*name == '\0') {
+            return true;
+        }
+        name++;
+        wanted++;
+    }
+    return false;
+}
+
+/* Unknown names are skipped, and without its endpoint a request goes to Amazon. So the names of a shell
+ * script count, too, and rclone's `endpoint`. */
+static bool names_field(const char *name, const struct field *field)
+{
+    static const char word[] = "export ";
+
+    name += strncmp(name, word, strlen(word)) == 0 ? strlen(word) : 0;
+    name = is_spelling(name, "endpoint") ? "endpoint_url" : name;
+    return is_spelling(name, field->name) || is_spelling(name, field->variables[0]) ||
+           is_spelling(name, field->variables[1]);
+}
+
 static int on_setting(void *ctx, const struct ini_pair *pair, struct error *e)
 {
     if (!is_wanted(pair->section)) {
         return 0;
     }
     for (const struct field *field = fields; field < fields + FIELDS; field++) {
-        if (strcasecmp(pair->name, field->name) == 0) {
+        if (names_field(pair->name, field)) {
             return set_field(ctx, field, field->name, pair->value, e);
         }
     }
@@ -103,7 +129,8 @@ static int read_credentials_file(const char *file, struct credentials *c, struct
     rv = rv == 0 ? ini_parse(&text, file, on_setting, c, e) : rv;
     buf_wipe(&text);
     if (rv == 0 && (c->key_id[0] == '\0' || c->secret[0] == '\0')) {
-        rv = error_set(e, Q_INVALID, "credentials file %s has no %s in its section [%s]", file,
+        rv = error_set(e, Q_INVALID,
+                       "credentials file %s has no %s in its section [%s] (AWS_PROFILE names another)", file,
                        fields[c->key_id[0] != '\0'].name, profile());
     }
     return rv;

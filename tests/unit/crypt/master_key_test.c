@@ -30,9 +30,14 @@ static void assert_refused(struct master_key_source source, enum error_code code
     assert_null(strstr(e.text, "AAECAwQF"));
 }
 
-TEST_CASE(line_ends_a_byte_order_mark_and_missing_padding_do_not_change_a_key)
+TEST_CASE(line_ends_quotes_a_byte_order_mark_and_missing_padding_do_not_change_a_key)
 {
-    static const char *const texts[] = {KEY_A, KEY_A "\n", "\xef\xbb\xbf" KEY_A "\r\n", " \t" KEY_A " \n\n",
+    static const char *const texts[] = {KEY_A,
+                                        KEY_A "\n",
+                                        "\xef\xbb\xbf" KEY_A "\r\n",
+                                        " \t" KEY_A " \n\n",
+                                        "\"" KEY_A "\"\r\n",
+                                        "'" KEY_A "'",
                                         "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8"};
 
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
@@ -44,6 +49,8 @@ TEST_CASE(a_text_that_is_no_key_is_refused_with_the_cause_and_is_not_shown)
 {
     static const char *const rows[][2] = {
         {"\n", "empty"},
+        {"\"\"", "empty"},
+        {"\"" KEY_A, "not valid base64"},
         {"AAECAwQFBgcICQoLDA0ODw==", "short (16 bytes)"},
         {"AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8gISIj", "long (36 bytes)"},
         {"AAECAwQF is my passphrase", "not valid base64"},

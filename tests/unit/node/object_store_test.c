@@ -86,6 +86,22 @@ static int read_credentials(const char *text, char **variables)
     return rv;
 }
 
+TEST_CASE(an_endpoint_counts_as_other_tools_and_scripts_spell_it)
+{
+    static const char *const names[] = {"endpoint", "Endpoint-URL", "export AWS_ENDPOINT_URL"};
+    char text[200], *no_variables[] = {NULL};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        snprintf(text, sizeof text,
+                 "export AWS_ACCESS_KEY_ID=id\naws-secret-access-key = s\nAWS_REGION=auto\n"
+                 "%s=https://store.example\nendpoint_discovery_enabled = true\n",
+                 names[i]);
+        must(read_credentials(text, no_variables), &e);
+        assert_string_equal(credentials.endpoint, "https://store.example");
+        assert_string_equal(credentials.region, "auto");
+    }
+}
+
 TEST_CASE(the_profile_selects_a_section_and_variables_fill_in_settings_but_no_token)
 {
     static const char text[] =
