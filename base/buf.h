@@ -1,4 +1,4 @@
-/* buf: a growing byte buffer with a maximum that it gets at birth, and a cursor that reads such bytes back.
+/* buf: a byte buffer that grows up to a fixed maximum, and a cursor that reads such bytes back.
  * Integers are little-endian. They do not know what the bytes mean.
  *
  * Errors are sticky: after the first put that would pass the maximum, or the first get past the end, every

@@ -8,10 +8,10 @@
  *     DIR/claims      claims.h: in an object store (env_ops.lockless), in place of the lock
  *     DIR/whole       in an object store: an empty file, which says that no chunk is a difference
  *
- * A backup is there when its manifest is, which is written last, when all its chunks are durable; it goes
- * when its manifest goes, first of all. What lies between is chunks that no manifest names: the next backup
- * finds and uses them, and backup_prune() or a full disk removes them. So whatever ends a run, and at
- * whatever point, each backup is whole or is none. A reader needs no lock: a backup whose manifest is
+ * A backup exists while its manifest exists. The manifest is written after all chunks are durable, and is
+ * deleted before them. An interrupted run leaves only chunks that no manifest names: the next backup uses
+ * them, and backup_prune() or a full disk removes them. So however a run ends, and at
+ * whatever point, a backup is whole or absent. A reader needs no lock: a backup whose manifest is
  * still there has lost nothing to a prune.
  *
  * Threads: any thread, one at a time per object; calls block. */

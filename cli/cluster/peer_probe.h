@@ -1,4 +1,4 @@
-/* peer_probe: which node answers at a peers' address, by the first message of the handshake, over TLS if
+/* peer_probe: which node answers at a peer address, by the first message of the handshake, over TLS if
  * the node knows it. It needs no secret, proves nothing, and changes nothing on either side. */
 #ifndef QUORATE_CLI_CLUSTER_PEER_PROBE_H
 #define QUORATE_CLI_CLUSTER_PEER_PROBE_H

@@ -620,7 +620,7 @@ static void last_words(const struct local_node *node, char *to, size_t max)
     snprintf(to, max, "%.*s", (int)max - 1, line != NULL ? line + 1 : tail);
 }
 
-/* Of a node that is not let in yet: it has no HTTP door, but says in its log why it waits. */
+/* A node that has not joined yet serves no HTTP, but its log says why it waits. */
 static void why_not_joined(const struct local_node *node, char why[LOCAL_WHY_MAX])
 {
     char line[LOG_TAIL];

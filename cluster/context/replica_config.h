@@ -23,7 +23,7 @@ struct replica_config {
     uint64_t id;                        /* 0: the one that the directory was made for */
     const struct peers_member *members; /* the first configuration; the same on all of them */
     unsigned count;                     /* 0: the directory knows, or JOINED */
-    const struct join_answer *joined;   /* what a new machine was answered; NULL: founder, or there already */
+    const struct join_answer *joined;   /* the answer to a join; NULL: a first member, or a restart */
     uint64_t incarnation;               /* of a directory that is made; 0: a random one */
     const char *advertise; /* where the others reach this node now; NULL: where they know it to be */
     const char (*elsewhere)[PEERS_ADDRESS_MAX + 1]; /* kept; as in struct peers_config */
@@ -32,7 +32,7 @@ struct replica_config {
     const char *cluster_name; /* with the member list, foreign_keys and instructions_max it makes the cluster
                                  id. NULL, for a directory that is there: the one that it keeps */
     bool any_name;            /* CLUSTER_NAME is a default: the one that the directory keeps counts */
-    const char *listen;       /* peers' address to listen on; NULL: the one in the member list */
+    const char *listen;       /* peer address to listen on; NULL: the one in the member list */
     bool listen_is_address;   /* the others can reach this node by it: no wildcard */
     const char *api_address;  /* URL of the HTTP port, for clients of any member; see api_address.h */
     bool certificates;        /* members prove their identity by certificates; as in struct peers_self */

@@ -1,31 +1,29 @@
-/* divergence: finds out whose database is the odd one when two members have different digests at one index.
+/* divergence: finds the node with wrong data when two members have different digests at one index.
  *
- * The digest in a batch header is a leader's. A node that has another one at that index cannot know which is
- * wrong, so it asks all members what they have there (ASK, which says what the asker has). A member that is
- * asked answers (SAY), and asks the others in turn if its own digest is different: so the leader learns of
- * it, too. Each node counts for itself, itself included:
+ * A batch header carries the leader's digest. A node with another digest at that index cannot know which is
+ * wrong, so it sends its own to all members (ASK). Each member answers with its digest (SAY). A member whose
+ * digest differs from the asker's asks all members, too; so the leader learns of the difference. Each node
+ * counts the digests, its own included, and all come to the same result:
  *
- *   A majority of the voters has one digest: a node with another is wrong, a standby too. A voter's own word
- *   counts as much as the others', so all come to the same result.
+ *   A majority of the voters has one digest: each node with another digest is wrong, also a standby.
  *
- *   All voters have spoken and there is none, or DIVERGENCE_PATIENCE_MS have passed: the content is disputed.
- *   No node counts as wrong, since the node that differs from the leader may have the only good copy. Each
- * node that has another content than a voter goes on asking, about ever newer indexes, until a majority has
- * one digest (a voter came back), a member vouches (below), or those that had another content have none any
- * more.
+ *   No digest has a majority when all voters have answered, or after DIVERGENCE_PATIENCE_MS: the content is
+ *   disputed. No node counts as wrong, because the node that differs from the leader may have the only good
+ *   copy. Each node that differs from a voter goes on asking, about newer indexes. That ends when a majority
+ *   has one digest (a voter came back), a member vouches (below), or the differing nodes have lost their
+ *   content.
  *
- * What is compared are kept digests. One can be wrong although the content is not, so no node is judged by a
- * scan of its own: an entry of the log makes all count the same tables anew (COMMAND_RECOUNT), and its
- * digests are compared. A node that found what its digest had named vouches for it, and is right whatever a
- * majority has: wrong content that was copied from node to node is no better for that. So all are heard
- * before a majority counts. While the content is disputed a node vouches only when it has also found all its
- * other tables right; until it knows, it says "not yet".
+ * Kept digests are compared. A digest can be wrong although the rows are right, so a log entry makes all
+ * nodes compute the digests of these tables again (COMMAND_RECOUNT). A node whose new digest equals its old
+ * one vouches for it. That node is right whatever the majority has, because wrong content can be copied from
+ * node to node. So a majority counts only after all members have answered. While the content is disputed, a
+ * node vouches only after it has also checked all its other tables; until then it answers "not yet".
  *
- * A fenced node keeps a digest that differs from the asker's to itself: it makes no other node doubt.
+ * A fenced node does not tell a digest that differs from the asker's, so that it causes no doubt.
  *
- * Digests are remembered for some time and not over a restart; a node that does not know any more says so.
- * That loses nothing: contents that differ go on to differ, and the next header asks again. Until it is
- * decided the node that differs from the leader does not answer out of its own content (SUSPECT).
+ * A node keeps digests for some time, and not over a restart; it answers "not known" for an older index. That
+ * loses nothing: different contents stay different, and the next header raises the question again. Until the
+ * decision, the node that differs from the leader answers no requests from its own content (SUSPECT).
  *
  * Frame body, little-endian: u8 version 1, u8 kind (1 ASK, 2 SAY), u8 state (0 not known, 1 known, 2 not
  * applied yet, 3 known and vouched for), u64 index, 16 bytes digest (of a known one; else zeros). A frame may
@@ -78,7 +76,7 @@ struct member_digest {
 struct divergence {
     struct context *context;
     enum divergence_count (*counted)(void *ctx, uint64_t index); /* by the entry INDEX, here */
-    /* This node is the odd one: it must be fenced. Nothing is asked any more after that. */
+    /* This node has wrong data and must be fenced. It asks nothing after that. */
     void (*odd)(void *ctx, const struct divergence_verdict *verdict);
     /* Another one is, or no node has another content any more. */
     void (*settled)(void *ctx, const struct divergence_verdict *verdict);

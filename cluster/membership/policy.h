@@ -109,8 +109,8 @@ void policy_next_step(const struct policy_view *view, struct policy_step *ret_st
  *     1. Its content agrees with the majority's.
  *     2. Its disk has room.
  *     3. Its log is the longest.
- *     4. Its id is the next one after the leader's: trouble that moves along with leadership does not come
- * back at once. */
+ *     4. Its id follows the leader's, so trouble that moves with leadership does not return at once.
+ */
 const struct policy_member *policy_next_leader(const struct policy_view *view);
 
 #endif

@@ -1,5 +1,5 @@
-/* handshake: two nodes make sure of each other before anything else is read.
- * It does not know connections, time, or what comes after it: frames in, frames out.
+/* handshake: two nodes authenticate each other before any other frame is read.
+ * It takes and gives frames; connections and timeouts are the caller's.
  *
  *     dialler                                  acceptor
  *        | HELLO {own id, the wanted id}  ------> |  version, cluster, own id checked
@@ -27,20 +27,20 @@
  * The fresh nonces of both sides make a recorded MAC useless later, the role makes a reflected one useless at
  * once, and all that a hello says is covered.
  *
- * A node that hears that it was further than it is stops before it says or hears more (check): its disk is an
- * old copy. What it says of its own life is remembered only when the handshake is done (met), that is, after
- * it could find that out.
+ * If the other side remembers this node in a later state, this node's disk is an old copy, and it stops at
+ * once (check). The other side records this node's state only after the handshake (met), so an old copy
+ * cannot overwrite that memory.
  *
- * A node that is reached in the place of another one is refused by the dialler, but only when it has proved
- * that it knows the secret: one that belongs to the cluster and is not in the dialler's list is introduced
- * that way. A node that was away for long may find no other member.
+ * If another node answers at the address, the dialler refuses it, but only after that node has proved the
+ * secret. So the dialler learns about members that are missing in its list. A node that was away for long may
+ * find no member in any other way.
  *
- * A removed member hears that it was only when it has proved that it knows the secret, and believes it only
- * with a MAC: it acts upon it for ever.
+ * A removed member gets REMOVED only after it has proved the secret. It accepts that message only with a
+ * valid MAC, because the removal is permanent.
  *
- * A GUEST is a node without a cluster that wants to join. Its hello is all zeros and empty but for magic,
- * version and nonce, and so is the one that answers it: a peer that has not proved anything learns nothing.
- * Both prove the secret as ever; admit, check and met are for members.
+ * A GUEST is a node without a cluster that wants to join. Its hello has only magic, version and nonce, and so
+ * has the answer: a peer that has proved nothing learns nothing. Both sides prove the secret; admit, check
+ * and met are called only for members.
  *
  * Two secrets. While the secret of a cluster is changed, a node knows the old one and the new one. It accepts
  * a proof with either. An acceptor proves its secret first, so it cannot know which one the dialler has: it

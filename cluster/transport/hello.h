@@ -13,7 +13,7 @@
  * A guest's, and the one that answers it, is all zeros and empty but for magic, version and nonce.
  *
  * Magic and version keep their place in all versions; a node that finds another version reads no further.
- * Version 1 had no lives, version 2 no peers' address and no guests. */
+ * Version 1 had no lives, version 2 no peer address and no guests. */
 #ifndef QUORATE_CLUSTER_TRANSPORT_HELLO_H
 #define QUORATE_CLUSTER_TRANSPORT_HELLO_H
 

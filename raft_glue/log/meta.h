@@ -3,15 +3,15 @@
  *
  * File DIR/meta, two slots of META_SLOT_BYTES at offsets 0 and META_SLOT_BYTES. A save overwrites both, one
  * after the other, each durably, and reads them back: so one slot that goes bad later never takes the last
- * vote with it. The valid slot with the higher version counts; the other one is healed first, so that one is
- * good at any time.
+ * vote with it. The valid slot with the higher version counts; the other one is repaired first, so that one
+ * is good at any time.
  *
  * Slot, little-endian:
  *    8 bytes  "QRTMETA3"
  *    u64      version: grows by one with each save
  *   16 bytes  cluster id
  *    u64      node id
- *    u64      incarnation: random, made with the directory: one that was lost and made anew is another one
+ *    u64      incarnation: random, made with the directory, so a new directory has another one
  *    u64 u64  term, vote; vote 0: none in this term
  *    u64 u64  snapshot index, snapshot term
  *    u64      configuration index; 0 before the first compaction
@@ -22,20 +22,20 @@
  *    u32      retired: 1 if this disk was found to be an old copy of its node's: it is not started any more
  *    u32      fence (enum meta_fence), u64 fence index: the database is not served
  *    for each peer, in the same order: u64 boots, u32 mark of that boot, u64 term, u64 index, u64 its term:
- *             the most that was seen of it. The entry is a committed one that it had durable, so its log
- *             holds it for ever, or has compacted it
- *    u32      flags. 1: founder, 2: begun, 4: removed, 8: superseded
+ *             the latest state seen of that peer. The entry is committed and was durable there, so the
+ *             peer's log always has it, or has compacted it
+ *    u32      flags. 1: first member, 2: begun, 4: removed, 8: superseded
  *   32 bytes  origin
  *    u64 u64  first index that the log keeps, term of the entry before it
  *    u32      installing (enum meta_installing), u64 u64 index and term of the snapshot
  *    u64 u64  minimum index and term for reads. Older releases ignore them, and write zeros
  *             zeros up to META_SLOT_BYTES - 4
  *    u32      CRC32C of all before it
- * "QRTMETA2" is the same without what stands behind what was seen of the peers, "QRTMETA1" without what
- * stands behind the peers. Both are read: what they lack is 0, but that their nodes are founders, and that
- * their logs keep nothing up to the snapshot's index. The next save writes the newest. A slot with a good
- * checksum that starts otherwise is of an unknown format, and is refused: so does a program that knows only
- * QRTMETA1, and does not lose a fence that it cannot see.
+ * "QRTMETA2" ends after the marks and entries seen of the peers, "QRTMETA1" after the peers' ids. Both are
+ * read. Missing fields are 0, with two exceptions: flag 1 is set, and the log keeps no entry up
+ * to the snapshot's index. The next save writes the newest format. A slot with a good checksum and another
+ * magic is refused. So a program that knows only QRTMETA1 refuses a newer file, and cannot lose a fence that
+ * it cannot see.
  *
  * Threads: loop only; meta_save() blocks for two small durable writes (terms change rarely). */
 #ifndef QUORATE_RAFT_GLUE_LOG_META_H
@@ -116,11 +116,11 @@ struct meta_state {
 
 struct meta;
 
-/* Blocking. Opens the file and reads the state. A slot that is damaged, or behind, is healed from the other.
- * Errors: Q_NOT_FOUND there is no file; Q_CORRUPT both slots are damaged (the node must not vote any more: it
- * has to be replaced as a new member); Q_MISMATCH unknown format; Q_IO. */
+/* Blocking. Opens the file and reads the state. A slot that is damaged, or behind, is repaired from the
+ * other. Errors: Q_NOT_FOUND there is no file; Q_CORRUPT both slots are damaged (the node must not vote any
+ * more: it has to be replaced as a new member); Q_MISMATCH unknown format; Q_IO. */
 int meta_open(struct env *env, const char *dir, struct meta **ret_meta, struct error *e);
-/* The same, but nothing is healed and the file is left alone. */
+/* The same, but nothing is repaired and the file is left alone. */
 int meta_read(struct env *env, const char *dir, struct meta_state *ret_state, struct error *e);
 /* Blocking. Makes the file, both slots and its directory entry durable. Errors: Q_CONFLICT it exists; Q_IO,
  * Q_NO_SPACE. */

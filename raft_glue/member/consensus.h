@@ -117,7 +117,7 @@ bool consensus_leads(const struct consensus *c); /* and takes writes: no transfe
 uint64_t consensus_term(const struct consensus *c);
 uint64_t consensus_leader(const struct consensus *c); /* 0: unknown */
 uint64_t consensus_commit(const struct consensus *c);
-/* The same, or what the leader has last called committed if that is more: this log may lack those entries. */
+/* The higher of that and the leader's last known commit index. This log may lack those entries. */
 uint64_t consensus_leader_commit(const struct consensus *c);
 uint64_t consensus_applicable(const struct consensus *c); /* committed and durable here */
 uint64_t consensus_first(const struct consensus *c);
@@ -137,22 +137,22 @@ const struct meta_state *consensus_meta(const struct consensus *c);
 int consensus_entry(struct consensus *c, uint64_t index, struct log_entry *ret_entry, struct error *e);
 /* Bytes of the segments in use: what a start has to read. */
 uint64_t consensus_log_bytes(const struct consensus *c);
-/* The database is durable at INDEX, an applicable one: the log stands for what comes behind it. It keeps its
- * entries from KEEP_FROM on, at most INDEX + 1, for members that lack them; members that lack older ones need
- * a snapshot. Nothing is done if INDEX is not above the last one. Q_BUSY (nothing done): INDEX is not known
- * to be committed yet (right after a start), or is 1, or a snapshot is being installed, or the end has come.
+/* Compacts the log: the database is durable at INDEX, which must be applicable. The log keeps its entries
+ * from KEEP_FROM (at most INDEX + 1) on; a member that lacks older ones needs a snapshot. Does nothing unless
+ * INDEX is above the last compacted index. Q_BUSY, and nothing is done: INDEX is 1 or not yet known to be
+ * committed (right after a start), a snapshot is being installed, or the node is stopping.
  */
 int consensus_compact(struct consensus *c, uint64_t index, uint64_t keep_from, struct error *e);
-/* The lowest index that the log can keep entries from, and take at most BYTES of segments (but the newest one
- * stays in any case). */
+/* The lowest index from which the log can keep its entries in at most BYTES of segments. The newest segment
+ * always stays. */
 uint64_t consensus_index_within(const struct consensus *c, uint64_t bytes);
 
 /* SNAPSHOTS. A database may come from another member as a whole: a snapshot at index J, which stands for all
  * entries up to J. Two ways lead there.
  *
- * The log has to be replaced with it (consensus_staged()): all logs have dropped the entries that this node
- * lacks, or no member has the entries that its damaged log has lost. That is saved in meta before INSTALL
- * (the commit point), and the log restarts after J.
+ * The snapshot replaces the log, too (consensus_staged()), if no member still has the entries that this node
+ * lacks or has lost by damage. That decision is saved in meta before INSTALL (the commit point), and the log
+ * restarts after J.
  *
  *      FETCH --> consensus_staged() --> INSTALL --> consensus_installed()
  *                                  \ (not wanted any more)

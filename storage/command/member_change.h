@@ -7,7 +7,7 @@
  *       u64 id            1 to 2^63 - 1
  *       u64 incarnation   of the node's directory; 0: not known
  *       u8  state         enum member_state; a reader refuses an unknown one with Q_MISMATCH
- *       blob address      host:port of the node's peers' port: 1 to MEMBER_ADDRESS_MAX of '!' to '~' */
+ *       blob address      host:port of the node's peer port: 1 to MEMBER_ADDRESS_MAX of '!' to '~' */
 #ifndef QUORATE_STORAGE_COMMAND_MEMBER_CHANGE_H
 #define QUORATE_STORAGE_COMMAND_MEMBER_CHANGE_H
 

@@ -34,9 +34,9 @@ enum { STORE_READERS_MAX = 19, STORE_READERS_APART = 4, STORE_RESULT_MIN = 64 * 
 int store_open(const struct store_config *config, struct store **ret_store, struct error *e);
 /* The database at PATH with the configuration of S, to apply entries to it. */
 int store_open_beside(const struct store *s, const char *path, struct store **ret_store, struct error *e);
-/* The same as store_open() for a database that is not there, or that nothing good is known of: touches no
- * file, and position is 0. Until store_swap() has put one in its place, whatever reads, applies, checks or
- * copies is Q_CORRUPT ("has no database yet"), and no command only reads. Not in memory (Q_INVALID). */
+/* As store_open(), for a database that is missing or cannot be trusted. Touches no file; the position is 0.
+ * Until store_swap() installs a database, each read, apply, check and copy gives Q_CORRUPT ("has no database
+ * yet"), and no command counts as read-only. Q_INVALID for a store in memory. */
 int store_open_absent(const struct store_config *config, struct store **ret_store, struct error *e);
 /* Nothing may be running. Copies the WAL back, so that the next start finds one file. NULL is fine. */
 void store_close(struct store *s);
@@ -45,13 +45,13 @@ void store_position(struct store *s, struct store_position *ret_position);
 
 /* Applies entry INDEX of TERM; INDEX must be the applied index + 1. P and N are its payload: a batch
  * (batch.h), or NULL and 0 for an entry that carries no commands (barrier, configuration). For each command,
- * one blob (buf_put_blob) is appended to RESULTS, in order: its result. What a client did wrong is a result,
- * the same on every replica; an error return means this node's disk, memory or database failed: the caller
- * stops the process, and after a restart the entry is applied again. After Q_NO_SPACE everything is as it
- * was, and the entry may also be applied again without one. Q_CORRUPT: the batch contradicts index or term or
- * does not decode; Q_MISMATCH: it, or one of its commands, is of a newer version than this. RESULTS is then
- * as it was. Its maximum must have room for all the results of a batch; to pass it is an error return, not a
- * result. */
+ * its result is appended to RESULTS as one blob (buf_put_blob), in order. A client's mistake is a result, the
+ * same on every replica. An error return means that this node's disk, memory or database failed: the caller
+ * stops the process, and the entry is applied again after the restart. RESULTS must have room for all results
+ * of a batch; a lack of room is an error return, too.
+ *   Q_NO_SPACE  nothing has changed; the entry may be applied again without a restart
+ *   Q_CORRUPT   the batch does not decode, or contradicts INDEX or TERM; RESULTS is unchanged
+ *   Q_MISMATCH  the batch or one of its commands has a newer version; RESULTS is unchanged */
 int store_apply(struct store *s, uint64_t index, uint64_t term, const void *p, size_t n, struct buf *results,
                 struct error *e);
 
@@ -61,12 +61,12 @@ int store_apply(struct store *s, uint64_t index, uint64_t term, const void *p, s
 int store_apply_some(struct store *s, struct store_entry *entries, unsigned count, struct buf *results,
                      unsigned *ret_applied, struct error *e);
 
-/* Runs a command as if it were the next entry, and takes everything back: whether it may go into the log,
- * which every node has to apply to its end. Only SQL commands, and LOAD_RUN; others are bounded. A lack of
- * memory or of room is a refusal, too. Errors: Q_CORRUPT, Q_IO. */
+/* Runs a command as if it were the next entry and rolls it back, to decide whether it may go into the log.
+ * Only for SQL commands and LOAD_RUN; the cost of the others is bounded. A lack of memory or of disk space is
+ * a refusal, too. Errors: Q_CORRUPT, Q_IO. */
 int store_try(struct store *s, const struct trial_limits *limits, const void *command, size_t n,
               struct trial *ret_trial, struct error *e);
-/* Another one after each change of the schema: verdicts of TRIAL_BOUNDED from before are void then. */
+/* Changes with each change of the schema; earlier verdicts of TRIAL_BOUNDED are then void. */
 uint64_t store_schema_version(const struct store *s);
 
 /* For open_transaction_new(). */

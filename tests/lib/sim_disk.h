@@ -7,8 +7,8 @@
  * name or the same file. A rename is kept or dropped as a whole. A file whose only name was dropped is gone.
  *
  * Paths are cut at '/'; empty parts and "." do not count, so "a", "/a" and "./a/" are the same. Errors carry
- * the codes that error_errno() gives for what Linux would say. Whatever is drawn comes from the RNG given at
- * birth. */
+ * the codes that error_errno() gives for what Linux would say. Whatever is drawn comes from the RNG that the
+ * disk was created with. */
 #ifndef QUORATE_TESTS_LIB_SIM_DISK_H
 #define QUORATE_TESTS_LIB_SIM_DISK_H
 

@@ -22,7 +22,7 @@ struct group_node {
     struct env *env;           /* with which the replica was opened */
     uint64_t id, boots;        /* id 0: it is no member yet, or no more */
     unsigned voters;           /* in the newest configuration that it had when it went off; 0: unknown */
-    char address[32];          /* of its peers' port */
+    char address[32];          /* of its peer port */
     bool founder, moved;       /* it is started with a list of members; it says where it is */
     unsigned lives;            /* how often it has become another one */
     struct newcomer *newcomer; /* it joins; NULL: it has, or is a founder, or a spare */

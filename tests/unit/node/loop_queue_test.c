@@ -14,7 +14,7 @@ struct guest {
     struct scene *scene;
     unsigned entered;
     struct guest *brings; /* pushed while this one enters */
-    bool closes;          /* the door, while it enters */
+    bool closes;          /* the queue, while it enters */
 };
 
 struct scene {
@@ -70,7 +70,7 @@ static void close_scene(struct scene *s)
 
 #define SCENE_TEST(name) TEST_CASE_OPENED(name, struct scene, s, open_scene(s), close_scene(s))
 
-/* Pushes a thread's guests until the door is closed. */
+/* Pushes a thread's guests until the queue is closed. */
 static void *push_all(void *arg)
 {
     struct guest *guests = arg;
@@ -134,8 +134,7 @@ SCENE_TEST(visits_of_one_thread_enter_in_order)
     assert_int_equal(s->entered, 0); /* never inside loop_queue_push() */
     s->guests[0][4].closes = true;
     uv_run(&s->loop, UV_RUN_ONCE);
-    assert_int_equal(s->entered,
-                     10); /* who came before the door was closed enters, also behind who closed it */
+    assert_int_equal(s->entered, 10); /* all that were pushed before the close run, also behind the closer */
     for (unsigned i = 0; i < 10; i++) {
         assert_int_equal(s->guests[0][i].entered, 1);
     }
