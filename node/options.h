@@ -27,7 +27,7 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "for tests: a single node in a directory of its own, which is deleted when the node stops",            \
       "See [for your tests](../use/http.md#for-your-tests).")                                                \
     X(small, "small", OPTION_FLAG, "false", 0, 1,                                                            \
-      "for small hosts: defaults that need less disk, memory and threads; the same on each node",            \
+      "for small hosts: defaults that need less disk, memory and threads",                                   \
       "See [small hosts](../run/small-hosts.md).")                                                           \
     X(members, "members", OPTION_TEXT, "", 1, 16384,                                                         \
       "first members of a new cluster, the same list on each: 1=host:port,2=host:port,3=host:port",          \
@@ -154,7 +154,7 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(verify_installs, "verify-installs", OPTION_FLAG, "false", 0, 1,                                        \
       "read the whole database after a snapshot was installed, before it is served", "")                     \
     X(segment_bytes, "segment-bytes", OPTION_SIZE, "16M", 65536, INT64_C(1) << 30,                           \
-      "size of a log file; a multiple of 4K", "")                                                            \
+      "size of a log file; a multiple of 4K", "Members may differ: a larger entry gets a larger file.")      \
     X(cache_bytes, "log-cache-bytes", OPTION_SIZE, "32M", 65536, INT64_C(1) << 34,                           \
       "log entries that are kept in memory", "Raise it if `quorate_log_cold_reads_total` grows fast.")       \
     X(compact_bytes, "compact-bytes", OPTION_SIZE, "32M", 65536, INT64_C(1) << 40,                           \

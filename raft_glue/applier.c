@@ -201,7 +201,7 @@ int applier_new(const struct applier_config *config, struct applier **ret_applie
         struct run *run = &a->runs[i];
         run->applier = a;
         run->work = (struct env_work){.run = run_on_thread, .done = run_done, .thread = ENV_APPLY};
-        buf_init(&run->payload, RUN_BYTES_MAX + (size_t)consensus_entry_max(config->consensus));
+        buf_init(&run->payload, SIZE_MAX / 2); /* RUN_BYTES_MAX, or one entry of any leader's size */
         buf_init(&run->results, SIZE_MAX / 2); /* each result has its own limit */
     }
     if (config->batcher != NULL) {

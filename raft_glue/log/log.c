@@ -13,6 +13,8 @@
 #include "raft_glue/log/segment_pool.h"
 
 enum { GROUP_BYTES_MAX = 1 << 20, MARK_SLOTS = 2, MARK_DELAY_US = 50 * 1000 };
+/* Of a segment with one entry: all but the payload and the padding. */
+enum { HEADERS_BYTES = ENV_BLOCK + FORMAT_GROUP_BYTES + FORMAT_RECORD_BYTES };
 
 #define LOG_MAGIC 0x6c6f6720u
 
@@ -302,7 +304,10 @@ void log_close(struct log *l)
  * A group is everything that waited when a place for a write was free (GROUP_BYTES_MAX at most, or one larger
  * entry, and what is left of the segment). Up to LOG_WRITES_MAX writes are in flight; they may end in any
  * order, and count in the order of their numbers. A group that does not fit goes to the next segment; when
- * none is ready, writing waits for log_flush() to be called again. */
+ * none is ready, writing waits for log_flush() to be called again.
+ *
+ * An entry that is too large for a usual segment gets a larger one. That comes behind the segments that are
+ * ready, and each of these gets a group without records: a reader does not look past an empty segment. */
 
 static void log_release(struct group *g)
 {
@@ -434,9 +439,14 @@ static bool find_room(struct log *l, uint32_t *ret_records, uint64_t *ret_bytes)
         *ret_records = log_choose(l, rest, ret_bytes);
         bool bare = l->truncated && l->next > l->table.last;
         if (*ret_bytes <= rest && (*ret_records > 0 || bare)) {
+            l->pool.needed_bytes = 0;
             return true;
         }
-        struct segment *s = segment_pool_take(&l->pool);
+        if (l->position == ENV_BLOCK && !active(l)->head.begins) {
+            return true; /* too small for the entry, and must not stay empty */
+        }
+        uint64_t len = bare ? 0 : log_table_at(&l->table, l->next)->len;
+        struct segment *s = segment_pool_take(&l->pool, whole_blocks(HEADERS_BYTES + len));
         if (s == NULL) {
             return false;
         }
@@ -792,7 +802,7 @@ int log_open(const struct log_config *config, struct log **ret_log, struct log_r
 
 uint32_t log_entry_max(const struct log *l)
 {
-    return (uint32_t)(l->pool.bytes - ENV_BLOCK - FORMAT_GROUP_BYTES - FORMAT_RECORD_BYTES);
+    return (uint32_t)(l->pool.bytes - HEADERS_BYTES);
 }
 
 uint64_t log_first(const struct log *l)
@@ -907,12 +917,9 @@ int log_append(struct log *l, uint64_t term, enum log_entry_type type, const voi
                struct error *e)
 {
     assert(!l->frozen && type >= LOG_COMMANDS && type <= LOG_CONFIGURATION);
-    if (len > log_entry_max(l)) {
-        return error_set(e, Q_TOO_BIG,
-                         "a log entry of %" PRIu32
-                         " bytes does not fit into a log file of this node (at most %" PRIu32
-                         "): set segment-bytes as on the leader",
-                         len, log_entry_max(l));
+    if (len > SEGMENT_BYTES_MAX - HEADERS_BYTES) {
+        return error_set(e, Q_TOO_BIG, "a log entry of %" PRIu32 " bytes is too large (at most %d)", len,
+                         SEGMENT_BYTES_MAX - HEADERS_BYTES);
     }
     struct log_entry entry = {.index = l->table.last + 1, .term = term, .type = type, .data = p, .len = len};
     return log_table_push(&l->table, &entry, e);
@@ -1091,12 +1098,22 @@ static uint64_t marked(const struct log *l)
     return least;
 }
 
+static uint64_t size_of_segments(const struct log *l)
+{
+    uint64_t bytes = 0;
+    LIST_EACH (&l->segments, item) {
+        bytes += CONTAINER_OF(item, struct segment, link)->head.bytes;
+    }
+    return bytes;
+}
+
 void log_stats(const struct log *l, struct log_stats *ret_stats)
 {
     *ret_stats = (struct log_stats){
         .writes = l->writes,
         .written_bytes = l->written_bytes,
         .segments = count_list(&l->segments),
+        .file_bytes = size_of_segments(l),
         .cached_bytes = l->table.cached_bytes,
         .cold_reads = l->cold_reads,
         .cached_from = l->table.cached_from,

@@ -31,7 +31,7 @@ struct log_config {
     const char *dir;        /* the node's directory; copied */
     const char *name;       /* of the log's own directory in it; NULL: "log" */
     uint64_t cluster;       /* of every segment header: another cluster's segment is Q_MISMATCH */
-    uint64_t segment_bytes; /* a multiple of ENV_BLOCK; an entry's record must fit into one segment */
+    uint64_t segment_bytes; /* a multiple of ENV_BLOCK; a larger entry gets a larger segment */
     uint64_t cache_bytes;   /* payload kept in memory; older entries are read back from their segment */
     uint64_t first_index;   /* from the snapshot metadata: entries below it are not wanted; 1 without */
     uint64_t before_term;   /* term of the entry at first_index - 1; 0 without */
@@ -100,7 +100,7 @@ int log_open(const struct log_config *config, struct log **ret_log, struct log_r
  * is fine. */
 void log_close(struct log *l);
 
-/* The largest payload that a segment takes. */
+/* The largest payload that a segment of segment_bytes takes. */
 uint32_t log_entry_max(const struct log *l);
 uint64_t log_first(const struct log *l); /* index of the first entry that is kept; may be last + 1 */
 uint64_t log_last(const struct log *l);
@@ -120,7 +120,8 @@ uint64_t log_bytes_from(const struct log *l, uint64_t index);
 uint64_t log_index_within(const struct log *l, uint64_t bytes);
 
 /* Appends an entry with the index last + 1 to what waits to be written. The bytes are copied. Errors:
- * Q_TOO_BIG: LEN is above log_entry_max(), which may be higher at the leader; Q_NOMEM. */
+ * Q_TOO_BIG: LEN is near 1 GiB or above; Q_NOMEM. LEN may pass log_entry_max(), as the leader's may be
+ * higher. */
 int log_append(struct log *l, uint64_t term, enum log_entry_type type, const void *p, uint32_t len,
                struct error *e);
 /* Drops the entries from INDEX to the last; they may be in flight. INDEX is above first - 1. */
@@ -153,6 +154,7 @@ int log_seal(struct log *l, struct error *e);
 
 struct log_stats {
     uint64_t writes, written_bytes, segments, cached_bytes;
+    uint64_t file_bytes;  /* of the segments in use */
     uint64_t cold_reads;  /* entries read back from disk */
     uint64_t cached_from; /* log_get() reads older entries from disk */
     uint64_t reported;    /* the highest index that DURABLE was called for */

@@ -119,7 +119,7 @@ static int segment_pool_prepare(struct segment_pool *p, uint64_t spare, bool zer
     spare_path(p->dir, spare, from);
     segment_path(p->dir, head->sequence, path);
     int rc = renew ? env_unlink(p->env, from, e) : 0;
-    rc = rc == 0 && zero ? write_zeros(p->env, from, p->bytes, e) : rc;
+    rc = rc == 0 && zero ? write_zeros(p->env, from, head->bytes, e) : rc;
     rc = rc == 0 ? write_header(p->env, from, head, e) : rc;
     rc = rc == 0 ? env_rename(p->env, from, path, e) : rc;
     rc = rc == 0 ? env_sync_dir(p->env, p->dir, e) : rc;
@@ -379,11 +379,11 @@ int segment_pool_keep_ready(struct segment_pool *p, struct list *in_use, const s
     return rc;
 }
 
-static void fill_head(struct segment_pool *p, struct format_segment *head)
+static void fill_head(struct segment_pool *p, uint64_t bytes, struct format_segment *head)
 {
     head->sequence = p->next_sequence++;
     head->cluster = p->cluster;
-    head->bytes = p->bytes;
+    head->bytes = bytes;
     env_random(p->env, &head->salt, sizeof head->salt);
 }
 
@@ -415,7 +415,7 @@ int segment_pool_begin(struct segment_pool *p, struct format_segment *head, stru
 {
     uint64_t spare;
     bool zero, renew;
-    fill_head(p, head);
+    fill_head(p, p->bytes, head);
     head->begins = true;
     int rc = ready_to_spare(p, e);
     if (rc != 0) {
@@ -433,19 +433,22 @@ int segment_pool_begin(struct segment_pool *p, struct format_segment *head, stru
     }
     p->ready_count = 0;
     p->wanted = false;
+    p->needed_bytes = 0;
     return 0;
 }
 
-struct segment *segment_pool_take(struct segment_pool *p)
+struct segment *segment_pool_take(struct segment_pool *p, uint64_t bytes)
 {
     struct list *item = list_pop(&p->ready);
+    struct segment *s = item != NULL ? CONTAINER_OF(item, struct segment, link) : NULL;
+    p->needed_bytes = s != NULL && s->head.bytes >= bytes ? 0 : bytes;
     p->again = p->again || (item == NULL && !p->wanted);
     p->wanted = item == NULL;
     if (item != NULL) {
         p->ready_count--;
     }
     segment_pool_work(p);
-    return item != NULL ? CONTAINER_OF(item, struct segment, link) : NULL;
+    return s;
 }
 
 void segment_pool_retire(struct segment_pool *p, struct segment *s)
@@ -541,6 +544,17 @@ static struct segment *next_to_retire(struct segment_pool *p)
     return s->writes == 0 && s->last_number <= p->covered ? s : NULL;
 }
 
+/* The size of the next segment to prepare. */
+static uint64_t next_bytes(const struct segment_pool *p)
+{
+    LIST_EACH (&p->ready, item) {
+        if (CONTAINER_OF(item, struct segment, link)->head.bytes >= p->needed_bytes) {
+            return p->bytes;
+        }
+    }
+    return p->needed_bytes > p->bytes ? p->needed_bytes : p->bytes;
+}
+
 void segment_pool_work(struct segment_pool *p)
 {
     if (p->job != POOL_IDLE || p->stopped) {
@@ -552,8 +566,11 @@ void segment_pool_work(struct segment_pool *p)
         p->segment = NULL;
         p->again = false;
         p->head = (struct format_segment){.begins = false};
-        fill_head(p, &p->head);
+        fill_head(p, next_bytes(p), &p->head);
         choose_spare(p, &p->spare, &p->zero, &p->renew);
+        if (p->head.bytes != p->bytes && !p->zero) {
+            p->zero = p->renew = true; /* the spare is too small */
+        }
         segment_pool_start(p, POOL_PREPARE);
     } else if (old != NULL) {
         list_remove(&old->link);

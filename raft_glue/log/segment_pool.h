@@ -14,6 +14,8 @@
  * One piece of work is under way at a time. Old segments go in the order of their sequence numbers, each
  * durably before the next, so that a crash never leaves a hole.
  *
+ * A segment has `bytes`, unless the log needs a larger one for one entry. Such a file is not recycled.
+ *
  * A recycled file keeps its old bytes wherever no new entry takes their place. From segment_pool_wipe() on,
  * each file that was there is unlinked when its turn comes, in place of being recycled.
  *
@@ -80,6 +82,9 @@ struct segment_pool {
     int rc;
     struct error error;
 
+    uint64_t
+        needed_bytes; /* of the segment that the log has asked for and not got; cleared by the log, too */
+
     bool wanted;  /* the log waits for a segment */
     bool no_room; /* the disk was full: a new file is made only on AGAIN */
     bool again;   /* one attempt is due in spite of it */
@@ -110,8 +115,9 @@ int segment_pool_keep_ready(struct segment_pool *p, struct list *in_use, const s
 int segment_pool_begin(struct segment_pool *p, struct format_segment *head, struct segment **ret_segment,
                        struct error *e);
 
-/* The next segment, or NULL: then ENDED is called when there is one. Given to the log. */
-struct segment *segment_pool_take(struct segment_pool *p);
+/* The next segment, or NULL: then ENDED is called when there is one. Given to the log. If it has less than
+ * BYTES, one of the following segments has that many. */
+struct segment *segment_pool_take(struct segment_pool *p, uint64_t bytes);
 /* S is given: it goes when the mark covers it and its writes are done. */
 void segment_pool_retire(struct segment_pool *p, struct segment *s);
 /* Whether an old segment waits for the mark. */

@@ -1407,7 +1407,7 @@ uint64_t consensus_log_bytes(const struct consensus *c)
 {
     struct log_stats stats;
     log_stats(c->files.log, &stats);
-    return stats.segments * c->config.segment_bytes;
+    return stats.file_bytes;
 }
 
 bool consensus_lacks_room(const struct consensus *c)

@@ -212,13 +212,6 @@ static int log_repair_check(const struct log_repair *m, enum log_proof proof, ui
             return error_set(e, Q_CORRUPT, "entry %" PRIu64 " (term %" PRIu64 ") is not what was asked for",
                              entry->index, entry->term);
         }
-        if (entry->len > log_entry_max(m->made)) {
-            return error_set(e, Q_TOO_BIG,
-                             "entry %" PRIu64
-                             " of %u bytes does not fit into a segment: segment-bytes is smaller "
-                             "here than elsewhere",
-                             entry->index, entry->len);
-        }
         if (proof == LOG_PROOF_MATCH &&
             (entry->term > m->want.term || (entry->index == m->want.to && entry->term != m->want.term))) {
             return error_set(e, Q_CORRUPT,

@@ -46,8 +46,8 @@ enum log_proof {
 };
 /* N entries from the wanted FROM on, at most to TO; copied. BEFORE_TERM: of the source's entry before them,
  * 0: unknown. Returns how many were taken: 0 also if the want has grown downwards since the terms before them
- * differ. Errors, nothing is taken: Q_CORRUPT they contradict each other or what is wanted; Q_TOO_BIG an
- * entry does not fit into a segment. Q_NOMEM: the process must stop. */
+ * differ. Errors, nothing is taken: Q_CORRUPT they contradict each other or what is wanted. Q_NOMEM: the
+ * process must stop. */
 int log_repair_add(struct log_repair *m, enum log_proof proof, uint64_t before_term,
                    const struct log_entry *entries, uint32_t n, uint32_t *ret_taken, struct error *e);
 

@@ -129,6 +129,7 @@ static uint32_t draw_len(struct run *run)
     case 0: return 0;
     case 1: return (uint32_t)draw(run, 3000, 20000);
     case 2: return (uint32_t)draw(run, 400, 5000);
+    case 3: return (uint32_t)(draw(run, 0, 4) == 0 ? draw(run, 25000, 140000) : 1); /* above a segment */
     default: return (uint32_t)draw(run, 1, 400);
     }
 }

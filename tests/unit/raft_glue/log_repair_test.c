@@ -173,16 +173,19 @@ TEST_CASE(a_repaired_log_tells_damage_from_a_torn_tail)
     }
 }
 
-REPAIR_TEST(an_entry_that_no_segment_takes_is_refused)
+REPAIR_TEST(an_entry_that_is_larger_than_a_segment_is_repaired)
 {
     uint32_t n = log_entry_max(r->log) + 1, taken;
-    uint8_t *payload = calloc(1, n);
+    uint8_t *payload = malloc(n);
     struct log_entry entry = {.index = HOLE, .term = 2, .type = LOG_COMMANDS, .data = payload, .len = n};
 
-    assert_int_equal(log_repair_add(repair, LOG_PROOF_MATCH, 2, &entry, 1, &taken, &r->error), Q_TOO_BIG);
-
+    rig_payload(HOLE, 2, payload, n);
+    assert_int_equal(log_repair_add(repair, LOG_PROOF_MATCH, 2, &entry, 1, &taken, &r->error), 0);
     free(payload);
-    give_up(r);
+
+    adopt(r);
+    assert_int_equal(log_last(r->log), LAST);
+    rig_expect_entry(r, HOLE, 2, n);
 }
 
 /* A life. What a damaged log reads back is right or known to be lost, and with what the leaders of those

@@ -299,6 +299,46 @@ LOG_TEST(the_largest_entry_fits_and_takes_a_segment)
     rig_expect_entry(r, 5, 1, 10);
 }
 
+LOG_TEST(an_entry_that_is_larger_than_a_segment_gets_a_larger_one)
+{
+    const uint32_t lens[] = {log_entry_max(r->log) + 1, 10, 300000, 1500000, 70000, 10};
+    const unsigned n = sizeof lens / sizeof lens[0];
+
+    for (unsigned i = 0; i < n; i++) {
+        rig_append_durable(r, 1, 1, lens[i]);
+    }
+    rig_settle(r);
+    rig_restart(r);
+
+    assert_false(r->report.damaged);
+    rig_expect_extent(r, 1, n);
+    for (unsigned i = 0; i < n; i++) {
+        rig_expect_entry(r, i + 1, 1, lens[i]);
+    }
+}
+
+LOG_TEST(a_larger_segment_counts_with_its_size_and_is_not_recycled)
+{
+    struct log_stats stats;
+
+    rig_settle(r);
+    rig_append_settled(r, 1, 1, 1000000);
+    log_stats(r->log, &stats);
+    assert_in_range(stats.file_bytes, 1000000, 1000000 + 4 * r->config.segment_bytes);
+
+    for (unsigned i = 0; i < 10; i++) {
+        rig_append_settled(r, 1, 1, log_entry_max(r->log));
+        log_trim(r->log, log_last(r->log));
+        rig_settle(r);
+        log_stats(r->log, &stats);
+        assert_int_equal(stats.file_bytes, r->config.segment_bytes);
+    }
+    rig_begin_at(r, 11, 1);
+    rig_restart(r);
+    assert_false(r->report.damaged);
+    rig_expect_extent(r, 11, 11);
+}
+
 LOG_TEST(bytes_from_counts_payload)
 {
     for (uint32_t len = 1; len <= 100; len++) {

@@ -229,6 +229,45 @@ LOG_TEST(trimming_makes_room_on_a_full_disk)
     assert_int_equal(log_durable(r->log), 300);
 }
 
+/* The log's last entry waits for a larger segment. */
+static void append_too_much_for_the_disk(struct rig *r)
+{
+    rig_append_settled(r, 1, 1, 100);
+    sim_node_disk_faults(
+        r->node, &(struct sim_disk_faults){.capacity = sim_disk_used(sim_node_disk(r->node)) + 500000});
+    rig_write(r, 1, 1, 1000000);
+    rig_settle(r);
+    assert_true(log_lacks_room(r->log));
+    assert_int_equal(log_durable(r->log), 1);
+}
+
+LOG_TEST(a_large_entry_waits_for_room_on_the_disk)
+{
+    append_too_much_for_the_disk(r);
+
+    sim_node_disk_faults(r->node, &(struct sim_disk_faults){0});
+    log_retry(r->log);
+    rig_wait_durable(r);
+
+    assert_int_equal(r->failures, 0);
+    rig_restart(r);
+    rig_expect_entry(r, 2, 1, 1000000);
+}
+
+LOG_TEST(a_large_entry_that_was_replaced_needs_no_room)
+{
+    append_too_much_for_the_disk(r);
+
+    log_truncate(r->log, 2);
+    rig_append_settled(r, 2, 1, 100);
+    log_retry(r->log);
+    rig_settle(r);
+
+    assert_false(log_lacks_room(r->log));
+    rig_restart(r);
+    rig_expect_entry(r, 2, 2, 100);
+}
+
 /* The slot of `durable` that counts. */
 static unsigned newest_slot(struct rig *r)
 {
