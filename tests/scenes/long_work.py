@@ -51,7 +51,7 @@ def a_client_that_gives_up_on_a_large_write_is_told_the_truth(nodes):
 
         node.execute("UPDATE big SET word = 'seen' WHERE id = 1")  # after a later write, the first one is done or never will be
         (found,) = node.query("SELECT min(n), max(n) FROM big")
-        done = answer.status == 200 and "error" not in answer.json["results"][0]
+        done = answer.status == 200 and "error" not in answer.json and "error" not in answer.json["results"][0]
         assert found in ([[0, 0], [1, 1]] if answer.outcome_unknown else [[1, 1]] if done else [[0, 0]])
         node.execute("UPDATE big SET n = 0")
     nodes.settle()
