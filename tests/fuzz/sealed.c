@@ -1,7 +1,9 @@
-/* sealed: master keys, keyrings and sealed files (env/crypt/) of any content. What was written is read back;
- * after any damage, also under a checksum that was put right, the result is the same or a refusal. */
+/* sealed: master keys, keyrings, headers and sealed files (env/crypt/) of any content. What was written is
+ * read back; after any damage, also under a checksum that was put right, the result is the same or a refusal.
+ */
 #include <string.h>
 
+#include "env/crypt/block_header.h"
 #include "env/crypt/keyring_format.h"
 #include "env/crypt/sealed_file.h"
 #include "tests/fuzz/machine.h"
@@ -46,6 +48,35 @@ static void check_keyring(struct machine *m, struct cursor *input)
                "a keyring is read as it was, or refused");
     master_key_free(key);
     buf_close(&bytes);
+}
+
+static void check_block_header(struct machine *m, struct cursor *input)
+{
+    uint8_t was[BLOCK_HEADER_BYTES], now[BLOCK_HEADER_BYTES];
+    struct block_header_reading read;
+    struct master_key *master;
+    struct keyring *ring = NULL;
+    struct file_key key;
+    struct error e;
+
+    FUZZ_CHECK(master_key_parse(KEY, strlen(KEY), "", &master, &e) == 0 &&
+                   keyring_create(&(struct keyring_path){.env = m->env, .dir = "data"},
+                                  &(struct master_keys){.key = {master}}, KEYRING_ENCRYPTED, 1, &ring,
+                                  &e) == 0 &&
+                   block_header_make(m->env, ring, FILE_BLOCKS, was, &key, &e) == 0,
+               "a header is made");
+    memcpy(now, was, sizeof now);
+    machine_damage(input, now, sizeof now);
+    bool one_is_intact =
+        memcmp(now, was, ENV_BLOCK) == 0 || memcmp(now + ENV_BLOCK, was + ENV_BLOCK, ENV_BLOCK) == 0;
+
+    FUZZ_CHECK(block_header_read(ring, now, sizeof now, &read, &e) == 0, "any header is classified");
+    FUZZ_CHECK(read.identity.kind == FILE_ENCRYPTED
+                   ? memcmp(&read.key, &key, sizeof key) == 0 && memcmp(now, was, FILE_HEADER_BYTES) == 0
+                   : !one_is_intact,
+               "a header gives the key that it was made with, if one copy is intact");
+    keyring_close(ring);
+    master_key_free(master);
 }
 
 /* Returns whether STORED is accepted. It must then have the content WAS. */
@@ -103,6 +134,8 @@ static void run(const uint8_t *p, size_t n)
     keyring_format_summary(p, n, &summary, NULL);
     check_keyring(&m, &input);
     check_sealed_file(&m, &input, p, n);
+    input = cursor_of(p, n);
+    check_block_header(&m, &input);
     machine_stop(&m);
     machine_close(&m);
 }

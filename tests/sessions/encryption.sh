@@ -14,7 +14,8 @@ disk() { eventually "at $1 status" | awk -v id="$1" '$1 == id { print $NF }'; }
 # plant: writes text to a table's name, a row, a key, a value, a blob and a procedure.
 plant() {
     quorate sql "CREATE TABLE IF NOT EXISTS PLANTED_table(x)" "INSERT INTO PLANTED_table VALUES ('PLANTED_row')" >/dev/null &&
-        quorate kv put app PLANTED_key PLANTED_value >/dev/null && echo PLANTED_blob | quorate blob put PLANTED_name -q
+        quorate kv put app PLANTED_key PLANTED_value >/dev/null && echo PLANTED_blob | quorate blob put PLANTED_name -q &&
+        echo "SELECT 'PLANTED_body'" | quorate procedure put PLANTED_procedure - >/dev/null
 }
 
 # take_snapshot N: node N writes chunks and a manifest.
