@@ -178,8 +178,8 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(key_command, "key-command", OPTION_TEXT, "", 0, 4000, "shell command that prints the master key", "")  \
     X(encrypt, "encrypt", OPTION_FLAG, "true", 0, 1,                                                         \
       "with a master key: encrypt new files; false goes back to plain files", "")                            \
-    X(backup_dir, "backup-dir", OPTION_TEXT, "", 0, 4000, "directory for the backups that this node makes",  \
-      "")                                                                                                    \
+    X(backup_dir, "backup-dir", OPTION_TEXT, "", 0, 4000,                                                    \
+      "directory, or s3://BUCKET/PREFIX, for the backups that this node makes", "")                          \
     X(backup_every, "backup-every", OPTION_TIME, "0", 0, INT64_C(31) * 86400000,                             \
       "interval between backups; 0: none", "")                                                               \
     X(backup_keep, "backup-keep", OPTION_NUMBER, "24", 1, 100000, "number of backups to keep", "")           \
