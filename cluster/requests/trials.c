@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "cluster/context/rules.h"
 #include "cluster/disk/capacity.h"
 #include "raft_glue/applier.h"
 #include "storage/execute/bounded.h"
@@ -72,6 +73,12 @@ struct trials {
     uint64_t term, from_index;         /* in which this node leads, and what it had to apply then */
     uint64_t next_long_us;             /* no long try before */
     struct env_timer *timer;
+    struct {
+        struct batcher_command writing;
+        struct buf bytes;
+        bool is_pending;
+        uint8_t rules; /* the last that it was sent for, in this term */
+    } raising;         /* see waits_for_rules() */
     struct trials_run run;
     uint64_t bounded[BOUNDED_MAX]; /* shapes, mixed with the version of the schema */
     struct histogram time;
@@ -540,8 +547,52 @@ static bool has_caught_up(struct trials *t)
     if (term != t->term) {
         t->term = term;
         t->from_index = consensus_last(t->context->consensus);
+        t->raising.rules = BATCH_RULES_0;
     }
     return applier_position(t->context->applier)->index >= t->from_index;
+}
+
+static void on_rules_raised(struct batcher_command *writing, const struct batcher_answer *answer)
+{
+    struct trials *t = CONTAINER_OF(writing, struct trials, raising.writing);
+
+    (void)answer; /* after a failure the dry run tells what the old rules lack */
+    t->raising.is_pending = false;
+    trials_poll(t);
+}
+
+static bool has_dry_run(const struct list *waiting)
+{
+    LIST_EACH (waiting, item) {
+        if (CONTAINER_OF(item, struct trials_command, link)->dry) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Newer rules begin with an entry, and a dry run makes none. So a write that does nothing goes first. */
+static bool waits_for_rules(struct trials *t)
+{
+    static const char nothing[] = "SELECT 1";
+    uint8_t next = rules_next(t->context);
+    struct buf *bytes = &t->raising.bytes;
+    struct error ignored;
+
+    if (t->raising.is_pending || next == applier_position(t->context->applier)->rules ||
+        next == t->raising.rules || !has_dry_run(&t->waiting)) {
+        return t->raising.is_pending;
+    }
+    buf_clear(bytes);
+    command_put_sql(bytes, COMMAND_SQL_EXECUTE, 0, 1);
+    command_put_statement(bytes, nothing, sizeof nothing - 1, 0);
+    command_add_sender(bytes, "", 0); /* no sender: it is not in the audit */
+    t->raising.rules = next;
+    t->raising.writing =
+        (struct batcher_command){.bytes = bytes->data, .len = bytes->len, .done = on_rules_raised};
+    t->raising.is_pending =
+        bytes->failed == Q_OK && batcher_push(t->context->batcher, &t->raising.writing, &ignored) == 0;
+    return t->raising.is_pending;
 }
 
 void trials_poll(struct trials *t)
@@ -554,7 +605,7 @@ void trials_poll(struct trials *t)
         fail_waiting(t, &t->waiting_long);
         return;
     }
-    bool free = !t->run.on_thread && has_caught_up(t);
+    bool free = !t->run.on_thread && has_caught_up(t) && !waits_for_rules(t);
     if (free && !list_empty(&t->waiting)) {
         start_run(t, &t->waiting);
     } else if (free && !list_empty(&t->waiting_long) && t->large == NULL) {
@@ -622,6 +673,7 @@ int trials_new(struct context *context, void (*fatal)(void *ctx, const struct er
     list_init(&t->waiting_long);
     buf_init(&t->run.bytes, SIZE_MAX);
     buf_init(&t->run.results, SIZE_MAX);
+    buf_init(&t->raising.bytes, RUN_BYTES);
     t->run.owner = t;
     t->run.work = (struct env_work){.run = run_on_thread, .done = run_done, .thread = ENV_APPLY};
     memcpy(t->counters, counter_table, sizeof counter_table);
@@ -636,6 +688,7 @@ void trials_free(struct trials *t)
         env_timer_free(t->context->env, t->timer);
         buf_close(&t->run.bytes);
         buf_close(&t->run.results);
+        buf_close(&t->raising.bytes);
         t->magic = 0;
         free(t);
     }
