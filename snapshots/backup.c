@@ -529,7 +529,7 @@ static int check_chunk(struct run *r, const struct manifest *m, uint32_t i, stru
         return error_set(e, Q_CORRUPT, "it has %zu bytes instead of %zu", n, manifest_chunk_bytes(m, i));
     }
     uint64_t bad = page_sum_find_bad(b->plain, n, (uint64_t)i * (CHUNK_BYTES / PAGE_BYTES) + 1);
-    return bad == 0 ? 0 : error_set(e, Q_CORRUPT, "page %" PRIu64 " of the image fails its checksum", bad);
+    return bad == 0 ? 0 : error_set(e, Q_CORRUPT, "page %" PRIu64 " of the snapshot fails its checksum", bad);
 }
 
 /* After Q_IO: whether the disk has lost something of the chunk, or of what it is stored as a difference to. A

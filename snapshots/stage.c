@@ -70,7 +70,7 @@ int stage_open(const struct stage_config *config, const struct manifest *m, stru
     struct stage *s = calloc(1, sizeof *s);
     if (s == NULL || (s->state = calloc(m->chunks, 1)) == NULL) {
         free(s);
-        return error_set(e, Q_NOMEM, "out of memory for staging an image of %u chunks", m->chunks);
+        return error_set(e, Q_NOMEM, "out of memory for staging a snapshot of %u chunks", m->chunks);
     }
     s->env = config->env;
     s->store = config->store;
@@ -112,7 +112,7 @@ static int check_pages(const struct stage *s, uint32_t chunk, size_t n, struct e
     uint64_t bad = page_sum_find_bad(s->plain, n, place_of(chunk) / PAGE_BYTES + 1);
 
     return bad == 0 ? 0
-                    : error_set(e, Q_MISMATCH, "page %llu of the image of index %llu fails its checksum",
+                    : error_set(e, Q_MISMATCH, "page %llu of the snapshot of index %llu fails its checksum",
                                 (unsigned long long)bad, (unsigned long long)s->manifest.index);
 }
 
@@ -149,7 +149,7 @@ static int sync_file(struct stage *s, struct error *e)
 static int accept(struct stage *s, uint32_t chunk, size_t n, bool came, struct error *e)
 {
     if (n != manifest_chunk_bytes(&s->manifest, chunk)) {
-        return error_set(e, Q_MISMATCH, "chunk %u of the image of index %llu has %zu bytes", chunk,
+        return error_set(e, Q_MISMATCH, "chunk %u of the snapshot of index %llu has %zu bytes", chunk,
                          (unsigned long long)s->manifest.index, n);
     }
     int rc = check_pages(s, chunk, n, e);
@@ -243,9 +243,9 @@ bool stage_missing(const struct stage *s, uint32_t from, uint32_t *ret_chunk)
 
 static int check_chunk(const struct stage *s, uint32_t chunk, struct error *e)
 {
-    return chunk < s->manifest.chunks
-               ? 0
-               : error_set(e, Q_INVALID, "there is no chunk %u in an image of %u", chunk, s->manifest.chunks);
+    return chunk < s->manifest.chunks ? 0
+                                      : error_set(e, Q_INVALID, "there is no chunk %u in a snapshot of %u",
+                                                  chunk, s->manifest.chunks);
 }
 
 /* Reads up to N bytes of the chunk's place in FILE; zeros where it ends or cannot be read. */
@@ -327,7 +327,7 @@ int stage_verify(struct stage *s, unsigned chunks_max, bool *ret_verified, struc
     unsigned missing = s->manifest.chunks - s->progress.chunks_fetched - s->progress.chunks_reused;
     int rc = 0;
     if (missing > 0) {
-        return error_set(e, Q_CONFLICT, "%u chunks of the image are missing", missing);
+        return error_set(e, Q_CONFLICT, "%u chunks of the snapshot are missing", missing);
     }
     for (unsigned i = 0; rc == 0 && i < chunks_max && s->verified < s->manifest.chunks; i++) {
         rc = verify(s, s->verified, e);
@@ -393,7 +393,7 @@ static int check_snapshot(struct env *env, const char *dir, uint64_t index, uint
     if (rc == 0 && (rc = env_open(env, path, 0, &file, e)) == 0) {
         env_close(env, file);
     }
-    return rc == 0 ? 0 : error_wrap(e, "the image of index %" PRIu64 ", term %" PRIu64, index, term);
+    return rc == 0 ? 0 : error_wrap(e, "the snapshot of index %" PRIu64 ", term %" PRIu64, index, term);
 }
 
 /* What the stage holds of the snapshot that is asked for. */
@@ -421,8 +421,8 @@ int stage_swap(struct env *env, const char *dir, uint64_t index, uint64_t term, 
     rc = rc == 0 ? whole_file_path(stage, database_name, snapshot, e) : rc;
     rc = rc == 0 ? env_list_dir(env, stage, see, &s, e) : rc;
     if (rc == 0 && !s.is_ready && !s.is_done) {
-        return error_set(e, Q_NOT_FOUND, "%.300s holds no image of index %" PRIu64 ", term %" PRIu64, stage,
-                         index, term);
+        return error_set(e, Q_NOT_FOUND, "%.300s holds no snapshot of index %" PRIu64 ", term %" PRIu64,
+                         stage, index, term);
     }
     rc = rc == 0 && !s.has_snapshot ? check_snapshot(env, dir, index, term, e) : rc;
     if (rc != 0 || !s.is_ready) {

@@ -21,7 +21,7 @@ int take_new(const struct take_config *config, struct take **ret_take, struct er
     if (t == NULL || names == NULL) {
         free(t);
         free(names);
-        return error_set(e, Q_NOMEM, "out of memory for an image of %u chunks", (unsigned)chunks);
+        return error_set(e, Q_NOMEM, "out of memory for a snapshot of %u chunks", (unsigned)chunks);
     }
     t->config = *config;
     t->config.manifest.page_bytes = PAGE_BYTES;

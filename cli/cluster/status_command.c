@@ -27,7 +27,7 @@ static void print_snapshot_transfer(const struct node_view *n)
     if (strcmp(answer_text(s, "role"), "target") != 0) {
         return;
     }
-    printf("node %" PRIu64 " gets an image of the database: %s", n->id, answer_text(s, "state"));
+    printf("node %" PRIu64 " gets a snapshot of the database: %s", n->id, answer_text(s, "state"));
     if (answer_text(s, "waits")[0] != '\0') {
         printf(", and waits: %s", answer_text(s, "waits"));
     }

@@ -542,7 +542,7 @@ int snapshots_open(const struct snapshots_config *config, struct snapshots **ret
     struct snapshots *s = calloc(1, sizeof *s);
 
     if (s == NULL) {
-        return error_set(e, Q_NOMEM, "out of memory for images");
+        return error_set(e, Q_NOMEM, "out of memory for snapshots");
     }
     s->magic = SNAPSHOTS_MAGIC;
     s->config = *config;

@@ -414,7 +414,7 @@ bool fence_may_answer(void *ctx, struct error *why)
     if (f->context->dead) {
         error_set(why, Q_CLOSED, "this node has stopped");
     } else if (f->installing) {
-        error_set(why, Q_BUSY, "node %" PRIu64 " installs an image of the database: try again",
+        error_set(why, Q_BUSY, "node %" PRIu64 " installs a snapshot of the database: try again",
                   f->context->id);
     } else if (f->raised) {
         error_set(why, Q_CORRUPT,
@@ -448,7 +448,7 @@ int fence_may_copy_at(void *ctx, uint64_t index, struct error *e)
                          "the content of node %" PRIu64 " is not the leader's: ask another node", id);
     }
     if (f->installing) {
-        return error_set(e, Q_CONFLICT, "node %" PRIu64 " is installing an image itself", id);
+        return error_set(e, Q_CONFLICT, "node %" PRIu64 " is installing a snapshot itself", id);
     }
     if (applied < index || applied == 0) {
         return error_set(e, Q_NOT_FOUND,
@@ -467,7 +467,7 @@ int fence_may_copy(struct context *c, struct error *e)
         return members_refuse_removed(c->id, e);
     }
     if (c->snapshots == NULL) {
-        return error_set(e, Q_INVALID, "a database in memory has no images");
+        return error_set(e, Q_INVALID, "a database in memory has no snapshots");
     }
     if (fence_may_copy_at(c, 1, e) != 0) {
         return (int)e->code;
@@ -491,7 +491,7 @@ int fence_may_give(void *ctx, uint64_t to, struct error *e)
                ? 0
                : error_set(e, Q_CONFLICT,
                            "node %" PRIu64
-                           " gives no image while its content is disputed: see quorate status",
+                           " gives no snapshot while its content is disputed: see quorate status",
                            c->id);
 }
 

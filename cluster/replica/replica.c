@@ -245,7 +245,7 @@ static void replica_on_received(void *ctx, uint64_t from, uint8_t type, const ui
     } else if (type == FRAME_SNAPSHOT_ANSWER && r->installer.receiver != NULL) {
         rv = snapshot_receiver_received(r->installer.receiver, from, body, n, &e);
     } else if (type == FRAME_SNAPSHOT_QUESTION || type == FRAME_SNAPSHOT_ANSWER) {
-        rv = error_set(&e, Q_MISMATCH, "a database in memory has no images");
+        rv = error_set(&e, Q_MISMATCH, "a database in memory has no snapshots");
     } else if (type == FRAME_DIGEST) {
         rv = divergence_received(&r->divergence, from, body, n, &e);
     } else {

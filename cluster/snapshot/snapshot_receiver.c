@@ -98,11 +98,11 @@ int snapshot_receiver_check(const struct context *c, const struct manifest *m, s
 {
     if (memcmp(m->cluster_id, c->cluster_id, sizeof c->cluster_id) != 0) {
         return error_set(e, Q_MISMATCH,
-                         "the image of index %" PRIu64 " is one of cluster \"%s\", and not of this one",
+                         "the snapshot of index %" PRIu64 " is one of cluster \"%s\", and not of this one",
                          m->index, m->cluster_name);
     }
     if (!c->config->adopt_sqlite && build_check(m->sqlite, e) != 0) {
-        return error_wrap(e, "the image of index %" PRIu64 " of member %" PRIu64 " is of no use here",
+        return error_wrap(e, "the snapshot of index %" PRIu64 " of member %" PRIu64 " is of no use here",
                           m->index, m->node);
     }
     return 0;
@@ -179,7 +179,7 @@ static void ask_poll(struct snapshot_receiver *t)
         const struct snapshot_source *source = snapshot_sources_find(&t->sources, id);
         if (source->avoid_until_ms > now) {
             error_set(&t->trouble, Q_CONFLICT,
-                      "the last image of member %" PRIu64 " was wrong: it is asked for another one later",
+                      "the last snapshot of member %" PRIu64 " was wrong: it is asked for another one later",
                       id);
         } else if (source->wait_until_ms <= now) {
             ask_manifest(t, id, 0);

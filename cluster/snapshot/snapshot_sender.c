@@ -234,7 +234,7 @@ static void wait_in_line(struct snapshot_sender *s, uint64_t from, const struct 
         same += w->from == from;
     }
     if (s->count == SNAPSHOT_SENDER_WAITING || same >= SNAPSHOT_SENDER_OF_ONE) {
-        error_set(&busy, Q_BUSY, "too many questions about images wait here");
+        error_set(&busy, Q_BUSY, "too many questions about snapshots wait here");
         snapshot_sender_refuse(s, from, q, &busy);
         return;
     }
@@ -276,7 +276,7 @@ static int snapshot_sender_choose(struct snapshot_sender *s, struct snapshot_que
         return (int)e->code;
     }
     snapshots_want(c->snapshots);
-    return error_set(e, Q_BUSY, "an image is being taken");
+    return error_set(e, Q_BUSY, "a snapshot is being taken");
 }
 
 int snapshot_sender_received(struct snapshot_sender *s, uint64_t from, const uint8_t *body, size_t n,
@@ -294,7 +294,7 @@ int snapshot_sender_received(struct snapshot_sender *s, uint64_t from, const uin
         rv = snapshot_sender_choose(s, &q, &why);
     }
     if (rv == 0 && !snapshots_send(s->context->snapshots, q.index, q.term) && q.kind == SNAPSHOT_MANIFEST) {
-        rv = error_set(&why, Q_NOT_FOUND, "the image of index %" PRIu64 " is not kept any more", q.index);
+        rv = error_set(&why, Q_NOT_FOUND, "the snapshot of index %" PRIu64 " is not kept any more", q.index);
     }
     if (rv != 0) {
         snapshot_sender_refuse(s, from, &q, &why);

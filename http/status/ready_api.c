@@ -65,10 +65,10 @@ static void put_rebuild(const struct replica_status *status, char *to, size_t ro
     } else if (strcmp(s->role, "target") != 0) {
         snprintf(to, room, "it will be rebuilt from the other members");
     } else if (s->index == 0) {
-        snprintf(to, room, "it is being rebuilt, and asks the other members for an image");
+        snprintf(to, room, "it is being rebuilt, and asks the other members for a snapshot");
     } else {
         snprintf(to, room,
-                 "it is being rebuilt from an image of index %" PRIu64 " (%s, %" PRIu32 " of %" PRIu32
+                 "it is being rebuilt from a snapshot of index %" PRIu64 " (%s, %" PRIu32 " of %" PRIu32
                  " chunks)",
                  s->index, s->state, s->chunks_reused + s->chunks_fetched, s->chunks_all);
     }

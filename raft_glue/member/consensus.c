@@ -578,7 +578,7 @@ int consensus_compact(struct consensus *c, uint64_t index, uint64_t keep_from, s
         return 0;
     }
     if (!takes_part(c) || consensus_installing(c)) {
-        return error_set(e, Q_BUSY, "not while an image is being installed, nor after the end");
+        return error_set(e, Q_BUSY, "not while a snapshot is being installed, nor after the end");
     }
     assert(index <= driver_applicable(c->driver) && keep_from > 0 && keep_from <= index + 1);
     if (index == 1) { /* the core cannot do it (driver_compacted()), and meta may not be ahead of the core */
@@ -682,7 +682,7 @@ int consensus_staged(struct consensus *c, const struct consensus_snapshot *snaps
         return 0;
     }
     if (consensus_installing(c)) {
-        return error_set(e, Q_BUSY, "an image is being installed");
+        return error_set(e, Q_BUSY, "a snapshot is being installed");
     }
     int rv = snapshot_meta_decode(snapshot, &metadata, &known_in, e);
     if (rv != 0) {
@@ -701,7 +701,7 @@ int consensus_rebuild(struct consensus *c, const struct consensus_snapshot *snap
 {
     if (has_failed(c) || consensus_installing(c) || log_damaged(c->files.log) ||
         snapshot->index > log_durable(c->files.log)) {
-        return error_set(e, Q_BUSY, "the log is not durable up to the image at index %" PRIu64 " now",
+        return error_set(e, Q_BUSY, "the log is not durable up to the snapshot at index %" PRIu64 " now",
                          snapshot->index);
     }
     int rv = snapshot_install_check_beside(&c->install, snapshot, e);
@@ -742,7 +742,7 @@ int consensus_installed(struct consensus *c, struct error *e)
              : c->driver == NULL ? snapshot_install_end_damaged(&c->install, e)
                                  : end_install_running(c, e);
     if (rv != 0) {
-        error_wrap(e, "%s", beside ? "the fence of a rebuilt database" : "the log of an installed image");
+        error_wrap(e, "%s", beside ? "the fence of a rebuilt database" : "the log of an installed snapshot");
         die(c, e);
         return rv;
     }

@@ -17,7 +17,7 @@ static int commit(struct snapshot_install *i, enum meta_installing kind,
     state->installing_index = metadata->index;
     state->installing_term = metadata->term;
     rv = rv == 0 ? meta_save(i->files->meta, state, e) : rv;
-    return rv == 0 ? 0 : error_wrap(e, "the image at index %" PRIu64, state->installing_index);
+    return rv == 0 ? 0 : error_wrap(e, "the snapshot at index %" PRIu64, state->installing_index);
 }
 
 int snapshot_install_begin(struct snapshot_install *i, const struct raft_snapshot_metadata *metadata,
@@ -42,7 +42,7 @@ int snapshot_install_begin_damaged(struct snapshot_install *i, const struct raft
 
     if (metadata->index < losses) {
         return error_set(e, Q_INVALID,
-                         "the image is of index %" PRIu64
+                         "the snapshot is of index %" PRIu64
                          ", but what is lost of the log reaches up to %" PRIu64,
                          (uint64_t)metadata->index, losses);
     }
@@ -64,7 +64,7 @@ int snapshot_install_check_beside(const struct snapshot_install *i, const struct
 
     if (!follows) {
         return error_set(e, Q_CONFLICT,
-                         "the log, from index %" PRIu64 " on, does not follow the image at index %" PRIu64
+                         "the log, from index %" PRIu64 " on, does not follow the snapshot at index %" PRIu64
                          " of term %" PRIu64,
                          log_first(log), snapshot->index, snapshot->term);
     }
@@ -145,7 +145,7 @@ int snapshot_install_resume(struct snapshot_install *i, const struct consensus_c
         return 0;
     }
     if (config->swap == NULL) {
-        return error_set(e, Q_CORRUPT, "%s: an image was being installed, and there is nobody to finish it",
+        return error_set(e, Q_CORRUPT, "%s: a snapshot was being installed, and there is nobody to finish it",
                          config->dir);
     }
     int rv = config->swap(config->ctx, &snapshot, e);

@@ -98,11 +98,11 @@ int snapshot_meta_decode(const struct consensus_snapshot *snapshot,
 
     if (snapshot->configuration_len <= TERM_BYTES || snapshot->index == 0 || snapshot->term == 0 ||
         snapshot->configuration_index == 0 || snapshot->configuration_index > snapshot->index) {
-        return error_set(e, Q_CORRUPT, "the image at index %" PRIu64 " does not say who the members are",
+        return error_set(e, Q_CORRUPT, "the snapshot at index %" PRIu64 " does not say who the members are",
                          snapshot->index);
     }
     if (snapshot->configuration_len - TERM_BYTES > META_CONFIGURATION_MAX) {
-        return error_set(e, Q_TOO_BIG, "the image's configuration is longer than %d bytes",
+        return error_set(e, Q_TOO_BIG, "the snapshot's configuration is longer than %d bytes",
                          META_CONFIGURATION_MAX);
     }
     *ret_metadata = (struct raft_snapshot_metadata){.index = snapshot->index,
@@ -111,7 +111,7 @@ int snapshot_meta_decode(const struct consensus_snapshot *snapshot,
     *ret_term = get_le64(bytes);
     if (configuration_decode(bytes + TERM_BYTES, snapshot->configuration_len - TERM_BYTES,
                              &ret_metadata->configuration, e) != 0) {
-        return error_wrap(e, "the image at index %" PRIu64, snapshot->index);
+        return error_wrap(e, "the snapshot at index %" PRIu64, snapshot->index);
     }
     return 0;
 }

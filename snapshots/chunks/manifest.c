@@ -62,7 +62,7 @@ int manifest_encode(struct manifest *m, struct buf *out, struct error *e)
 {
     size_t begin = out->len;
     if (m->chunks > MANIFEST_CHUNKS_MAX) {
-        return error_set(e, Q_TOO_BIG, "an image of %llu bytes is larger than a manifest can name",
+        return error_set(e, Q_TOO_BIG, "a snapshot of %llu bytes is larger than a manifest can name",
                          (unsigned long long)m->snapshot_bytes);
     }
     assert(m->chunks > 0 && m->chunks == manifest_chunks_of(m->snapshot_bytes));
@@ -169,11 +169,11 @@ static int check_magic(const uint8_t *begin, struct error *e)
 static int check_sizes(const struct manifest *m, size_t left, struct error *e)
 {
     if (m->page_bytes != PAGE_BYTES) {
-        return error_set(e, Q_MISMATCH, "the image has pages of %u bytes instead of %d", m->page_bytes,
+        return error_set(e, Q_MISMATCH, "the snapshot has pages of %u bytes instead of %d", m->page_bytes,
                          PAGE_BYTES);
     }
     if (manifest_chunks_of(m->snapshot_bytes) > MANIFEST_CHUNKS_MAX) {
-        return error_set(e, Q_TOO_BIG, "an image of %llu bytes is larger than a manifest can name",
+        return error_set(e, Q_TOO_BIG, "a snapshot of %llu bytes is larger than a manifest can name",
                          (unsigned long long)m->snapshot_bytes);
     }
     if (m->chunks == 0 || m->chunks != manifest_chunks_of(m->snapshot_bytes) ||

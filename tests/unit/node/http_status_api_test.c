@@ -209,7 +209,7 @@ API_TEST(readyz_says_what_is_missing)
     s->snapshot_transfer.chunks_all = 9;
     s->snapshot_transfer.chunks_reused = 4;
     s->snapshot_transfer.chunks_fetched = 1;
-    assert_says(get(w, "/readyz").body, "from an image of index 20 (fetching, 5 of 9 chunks)\n");
+    assert_says(get(w, "/readyz").body, "from a snapshot of index 20 (fetching, 5 of 9 chunks)\n");
     s->snapshot_transfer.role = "";
     unsigned members = s->count;
     s->count = 1;

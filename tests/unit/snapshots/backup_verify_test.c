@@ -132,7 +132,7 @@ RIG_TEST(a_page_that_was_bad_from_the_beginning_is_found)
     must(backup_commit(b, &e), &e);
     backup_close(b);
 
-    expect_damage(r, "backup 10-1: chunk 0", "page 6 of the image fails its checksum");
+    expect_damage(r, "backup 10-1: chunk 0", "page 6 of the snapshot fails its checksum");
     free(plain);
     buf_close(&encoded);
     manifest_close(&m);

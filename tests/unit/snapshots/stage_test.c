@@ -294,7 +294,7 @@ SCENE_TEST(a_snapshot_with_a_bad_page_is_refused_although_its_hashes_are_right)
 
     open_stage(s, NULL);
     assert_int_equal(put_chunk(s, 3), Q_MISMATCH);
-    assert_non_null(strstr(s->r.error.text, "page 201 of the image of index 100 "));
+    assert_non_null(strstr(s->r.error.text, "page 201 of the snapshot of index 100 "));
 }
 
 SCENE_TEST(a_full_disk_is_waited_out)
