@@ -102,11 +102,12 @@ static int read_line(char *line, unsigned number, struct reading *r, struct erro
 
 static int read_lines(char *text, size_t n, struct reading *r, const char *path, struct error *e)
 {
+    const char *line_end = memchr(text, '\n', n) != NULL ? "\n" : "\r";
     unsigned number = 1;
     int rv = 0;
 
     for (char *line = text, *end = text + n; rv == 0 && line < end; number++) {
-        size_t len = strcspn(line, "\n");
+        size_t len = strcspn(line, line_end);
         char *next = line + len + 1;
         bool cut = line + len < end && line[len] == 0; /* by a zero, which ends no line */
         line[len] = 0;

@@ -265,6 +265,13 @@ SCENE_TEST(a_file_has_comments_sections_and_blanks)
     expect_number(s, OPTION_readers, 3);
 }
 
+SCENE_TEST(the_lines_of_a_file_may_end_with_a_carriage_return_alone)
+{
+    use_text(s, "[node]\rid = 5\rreaders = 3\r");
+    expect_number(s, OPTION_id, 5);
+    expect_number(s, OPTION_readers, 3);
+}
+
 SCENE_TEST(a_value_may_stand_in_quotes_and_have_a_comment_behind)
 {
     use_text(s, "id = 1  # db1\n"
