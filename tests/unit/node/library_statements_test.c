@@ -171,13 +171,13 @@ CONNECTED_TEST(values_stay_bound_until_they_are_cleared_and_are_released_once)
     assert_string_equal(quorate_bind_parameter_name(s, 3), "@own");
     for (int run = 0; run < 2; run++) {
         next_number(s);
-        assert_string_equal(quorate_column_text(s, 0), "'in''one'X'41'0.5NULL");
+        assert_string_equal((const char *)quorate_column_text(s, 0), "'in''one'X'41'0.5NULL");
         assert_int_equal(quorate_bind_null(s, 1), QUORATE_DB_MISUSE);
         assert_int_equal(quorate_reset(s), 0);
     }
     quorate_clear_bindings(s);
     next_number(s);
-    assert_string_equal(quorate_column_text(s, 0), "NULLNULLNULLNULLNULL");
+    assert_string_equal((const char *)quorate_column_text(s, 0), "NULLNULLNULLNULLNULL");
     quorate_finalize(s);
 }
 
