@@ -193,7 +193,7 @@ static void expect_ada(sqlite3 *db)
 
     assert_int_equal(sqlite3_prepare_v2(db, "SELECT x FROM t", -1, &s, NULL), SQLITE_OK);
     assert_int_equal(sqlite3_step(s), SQLITE_ROW);
-    assert_string_equal(sqlite3_column_text(s, 0), "Ada");
+    assert_string_equal((const char *)sqlite3_column_text(s, 0), "Ada");
     sqlite3_finalize(s);
     sqlite3_close(db);
 }
