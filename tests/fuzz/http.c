@@ -123,9 +123,11 @@ static struct buf converse(struct cursor bytes, struct cursor sizes, struct curs
     return out;
 }
 
-static void compare_pieces(struct cursor bytes, struct cursor sizes, struct cursor choices)
+/* All calls of the node end alike here: pieces change the order in which concurrent requests make them. */
+static void compare_pieces(struct cursor bytes, struct cursor sizes, struct cursor all_choices)
 {
-    struct cursor none = cursor_of(NULL, 0);
+    struct cursor none = cursor_of(NULL, 0),
+                  choices = cursor_of(all_choices.p, cursor_left(&all_choices) > 0);
     struct buf whole = converse(bytes, none, choices), pieces = converse(bytes, sizes, choices);
 
     if (!contains(bytes.p, cursor_left(&bytes), "HEAD")) { /* its answer has a length, but no body */
