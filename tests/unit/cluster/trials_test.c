@@ -1,6 +1,7 @@
 /* Writes on their way into the log. Store, batcher, consensus and clock are played by the test. */
 #include "cluster/requests/trials.h"
 
+#include "cluster/context/rules.h"
 #include "cluster/disk/capacity.h"
 #include "raft_glue/applier.h"
 #include "tests/unit/test.h"
@@ -54,6 +55,7 @@ static struct scene {
     uint64_t room;
     bool full;
     unsigned hangs;
+    uint8_t next_rules;
     struct store_position at;
     struct context context;
 } scene;
@@ -157,6 +159,11 @@ uint64_t capacity_for_write(void *ctx, bool *ret_full)
 const struct store_position *applier_position(const struct applier *a)
 {
     return &scene.at;
+}
+
+uint8_t rules_next(const struct context *c)
+{
+    return scene.next_rules;
 }
 
 static void note_hang(void *ctx)
@@ -330,6 +337,22 @@ TEST_CASE_WITH(a_dry_run_ends_with_what_its_try_answered, set_up, tear_down)
     assert_int_equal(scene.batcher.count, 0);
     assert_int_equal(scene.write[0].said.code, Q_OK);
     assert_int_equal(scene.write[0].result_len, 5);
+}
+
+TEST_CASE_WITH(a_dry_run_waits_for_one_attempt_to_raise_the_rules, set_up, tear_down)
+{
+    scene.next_rules = BATCH_RULES_MAX;
+    scene.write[0].dry = true;
+    push(0, "UPDATE t SET a = 1");
+    fire();
+    assert_null(scene.work);
+    assert_int_equal(scene.batcher.count, 1);
+
+    scene.batcher.pushed[0]->done(scene.batcher.pushed[0],
+                                  &(struct batcher_answer){.error.code = Q_NO_SPACE});
+    finish_run();
+    assert_int_equal(scene.write[0].answers, 1);
+    assert_int_equal(scene.batcher.count, 1);
 }
 
 TEST_CASE_WITH(a_refused_write_is_not_in_the_log, set_up, tear_down)
