@@ -8,6 +8,7 @@
  *   - If no such node is elected, because another one has entries that they lack, that one campaigns after
  *     all. It takes no writes, and transfers leadership when its log is replicated.
  *   - A leader of an older release knows none of this. A node with the leading version asks it to hand over.
+ *     If it hands over to a node that may not lead, that node accepts, and transfers leadership on.
  *   - A write is answered when a majority has the same content after it (cluster/replica/confirmations.h).
  *   - A new cluster elects no leader.
  *

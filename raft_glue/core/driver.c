@@ -48,7 +48,7 @@ struct driver {
     bool failed;                  /* libraft has decided something that could not be done */
     bool taken;                   /* READY was given out */
     bool barrier_due;             /* this node just became leader */
-    bool no_campaign;             /* driver_let_campaign() */
+    enum driver_campaigns campaigns;
 };
 
 /* RV is a code of libraft, not 0. */
@@ -727,7 +727,7 @@ static int dispatch(struct driver *d, struct raft_message *message)
 
 int driver_receive(struct driver *d, uint64_t now_ms, struct raft_message *message, struct error *e)
 {
-    if (message->type == RAFT_TIMEOUT_NOW && d->no_campaign) {
+    if (message->type == RAFT_TIMEOUT_NOW && d->campaigns == DRIVER_CAMPAIGNS_NEVER) {
         return 0;
     }
     enter(d, now_ms);
@@ -843,7 +843,8 @@ int driver_timeout(struct driver *d, uint64_t now_ms, struct error *e)
 
     enter(d, now_ms);
     bool expired = d->raft.state == RAFT_FOLLOWER && raft_timeout(&d->raft) <= now_ms;
-    int rv = d->no_campaign ? timeout_without_campaign(d, &event) : driver_run(d, &event);
+    int rv =
+        d->campaigns == DRIVER_CAMPAIGNS_ALWAYS ? driver_run(d, &event) : timeout_without_campaign(d, &event);
     if (rv == 0 && expired) {
         guard_vote_expired(&d->guards, &d->raft);
     }
@@ -934,9 +935,9 @@ int driver_transfer(struct driver *d, uint64_t now_ms, uint64_t id, struct error
     return driver_leave(d, driver_run(d, &event), "transfer", e);
 }
 
-void driver_let_campaign(struct driver *d, bool may)
+void driver_let_campaign(struct driver *d, enum driver_campaigns when)
 {
-    d->no_campaign = !may;
+    d->campaigns = when;
 }
 
 /* A server follows a higher term in any message (Raft, figure 3.1), and no term is skipped. */

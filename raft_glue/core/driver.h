@@ -47,6 +47,12 @@ struct driver_ready {
     bool advanced;
 };
 
+enum driver_campaigns {
+    DRIVER_CAMPAIGNS_ALWAYS,   /* the setting at first */
+    DRIVER_CAMPAIGNS_IF_ASKED, /* only when the leader transfers leadership to this node */
+    DRIVER_CAMPAIGNS_NEVER,
+};
+
 struct driver_config {
     uint64_t id;
     const char *address;  /* a logical name for libraft; borrowed until return */
@@ -99,9 +105,8 @@ int driver_change(struct driver *d, uint64_t now_ms, const struct raft_configura
                   struct error *e);
 /* Transfers leadership to ID (0: the most advanced voter). Soft: Q_NOT_LEADER, Q_NOT_FOUND, Q_INVALID. */
 int driver_transfer(struct driver *d, uint64_t now_ms, uint64_t id, struct error *e);
-/* Whether this node may campaign; it may at first. One that may not still votes, follows and acknowledges. It
- * ignores TimeoutNow. */
-void driver_let_campaign(struct driver *d, bool may);
+/* A node that does not campaign still votes, follows and acknowledges. */
+void driver_let_campaign(struct driver *d, enum driver_campaigns when);
 /* A leader becomes a follower in a new term, and the others elect a new one. Soft:
  * Q_NOT_LEADER. */
 int driver_step_down(struct driver *d, uint64_t now_ms, struct error *e);

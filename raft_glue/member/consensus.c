@@ -107,7 +107,9 @@ static void permit_campaigns(struct consensus *c)
     bool trusted = meta_state(c->files.meta)->fence == META_NO_FENCE || c->campaigns_fenced;
 
     if (c->driver != NULL) {
-        driver_let_campaign(c->driver, trusted && c->claim != CONSENSUS_FOLLOWS_ONLY);
+        driver_let_campaign(c->driver, !trusted                             ? DRIVER_CAMPAIGNS_NEVER
+                                       : c->claim == CONSENSUS_FOLLOWS_ONLY ? DRIVER_CAMPAIGNS_IF_ASKED
+                                                                            : DRIVER_CAMPAIGNS_ALWAYS);
     }
 }
 

@@ -9,7 +9,7 @@
 enum consensus_claim {
     CONSENSUS_MAY_LEAD,
     CONSENSUS_REPLICATES_ONLY, /* it campaigns, but as a leader it takes no writes */
-    CONSENSUS_FOLLOWS_ONLY,    /* it does not campaign either */
+    CONSENSUS_FOLLOWS_ONLY,    /* the same, and it campaigns only when the leader transfers to it */
 };
 
 enum consensus_change {

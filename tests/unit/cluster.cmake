@@ -23,7 +23,7 @@ quorate_test(cluster_peers_trap_test LABEL unit
     SOURCES cluster/peers_trap_test.c cluster/intruder.c cluster/station.c LINKS quorate_cluster quorate_testlib)
 quorate_test(cluster_cluster_id_test LABEL unit SOURCES cluster/cluster_id_test.c LINKS quorate_cluster)
 # These stand on a whole cluster in the simulator.
-foreach(test bootstrap deadlines disk_error dispute divergence job_times jobs neighbours replica requests rules space sqlite_versions stale stop streams)
+foreach(test bootstrap deadlines disk_error dispute divergence job_times jobs neighbours replica requests rules space stale stop streams)
     quorate_test(cluster_${test}_test LABEL unit
         SOURCES cluster/${test}_test.c cluster/cluster.c LINKS quorate_group storage_kit)
 endforeach()
@@ -42,8 +42,8 @@ quorate_test(cluster_recovery_test LABEL unit
 quorate_test(cluster_repair_test LABEL unit
     SOURCES cluster/repair_test.c cluster/cluster.c cluster/log_damage.c LINKS quorate_group)
 quorate_test(cluster_policy_test LABEL unit SOURCES cluster/policy_test.c LINKS quorate_cluster)
-foreach(test clock membership membership_storm moving history)
+foreach(test clock membership membership_storm moving history sqlite_versions)
     quorate_test(cluster_${test}_test LABEL unit
-        SOURCES cluster/${test}_test.c cluster/newcomers.c cluster/cluster.c LINKS quorate_group)
+        SOURCES cluster/${test}_test.c cluster/newcomers.c cluster/cluster.c LINKS quorate_group storage_kit)
 endforeach()
 quorate_test(cluster_begin_test LABEL unit SOURCES cluster/begin_test.c cluster/cluster.c LINKS quorate_group)

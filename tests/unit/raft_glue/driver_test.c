@@ -355,12 +355,12 @@ TEST_CASE(a_configuration_that_cannot_be_read_does_not_start)
     server_close(&s);
 }
 
-DRIVER_TEST(who_may_not_campaign_votes_and_stays_follower)
+DRIVER_TEST(a_node_that_may_not_campaign_stays_follower_unless_it_may_be_asked)
 {
     struct raft_message now = {.type = RAFT_TIMEOUT_NOW, .server_id = 2, .server_address = "2"};
-    driver_let_campaign(s->driver, false);
 
-    for (int i = 0; i < 5; i++) {
+    for (int i = 0; i < 10; i++) {
+        driver_let_campaign(s->driver, i < 5 ? DRIVER_CAMPAIGNS_IF_ASKED : DRIVER_CAMPAIGNS_NEVER);
         server_timeout(s);
     }
     assert_int_equal(driver_state(s->driver), RAFT_FOLLOWER);
@@ -373,7 +373,7 @@ DRIVER_TEST(who_may_not_campaign_votes_and_stays_follower)
     server_hear(s, now);
     assert_int_equal(driver_state(s->driver), RAFT_FOLLOWER);
 
-    driver_let_campaign(s->driver, true);
+    driver_let_campaign(s->driver, DRIVER_CAMPAIGNS_IF_ASKED);
     server_hear(s, now);
     assert_int_equal(driver_state(s->driver), RAFT_CANDIDATE);
 }
