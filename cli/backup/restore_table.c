@@ -18,15 +18,15 @@
 
 /* The staging table of table T is _restore_RUN_T. Each run has its own, so two runs never mix their rows. */
 #define STAGING_PREFIX "_restore_"
+/* The name of AUTOINCREMENT counters during the last transaction. No table can have it. */
+#define PARKED "'sqlite_parked'"
 
 enum {
     RUN_DIGITS = 12,
     STAGING_HEAD = sizeof STAGING_PREFIX + RUN_DIGITS, /* bytes before T */
-    BATCH_BYTES = 1024 * 1024,
-    BATCH_ROWS = 10000,
     BATCH_MS = 60 * 1000,
     LONG_WRITE_MS = 3600 * 1000, /* of a write whose time grows with the table */
-    MANY_ROWS = 100000,          /* the last transaction takes a second or more */
+    MANY_ROWS = 100000,          /* copying or indexing them takes a second or more */
     STORE_NAME_MAX = 64,
 };
 
@@ -42,9 +42,12 @@ struct run {
     struct restore_table *r;
     struct table_source source;
     struct cluster_schema cluster;
-    const char *name; /* of the table in the cluster */
-    bool is_copy;     /* NAME is another one than in the file */
-    char *staging;    /* sqlite3_free() it */
+    const char *name;       /* of the table in the cluster */
+    bool is_copy;           /* NAME is another one than in the file */
+    char *staging;          /* sqlite3_free() it */
+    bool renames;           /* the staging table becomes the table; else its rows are copied */
+    struct buf first, last; /* the transactions before and behind the rows */
+    unsigned late_indexes;  /* that LAST builds */
     struct table_definition definition;
     unsigned triggers_left_out;
 };
@@ -124,7 +127,8 @@ static json_int_t number_of(const json_t *results, size_t statement)
 
 /* ---- the schema of the cluster ---- */
 
-static int read_schema(struct client *client, struct cluster_schema *ret_schema, struct error *e)
+/* Replaces what SCHEMA has. */
+static int read_schema(struct client *client, struct cluster_schema *schema, struct error *e)
 {
     static const char body[] =
         "[\"SELECT type, name, tbl_name FROM sqlite_schema\", \"PRAGMA foreign_keys\"]";
@@ -132,8 +136,9 @@ static int read_schema(struct client *client, struct cluster_schema *ret_schema,
     int rv = query(client, body, strlen(body), &results, e);
 
     if (rv == 0) {
-        *ret_schema = (struct cluster_schema){.objects = json_incref(rows_of(results, 0)),
-                                              .foreign_keys = number_of(results, 1) != 0};
+        json_decref(schema->objects);
+        *schema = (struct cluster_schema){.objects = json_incref(rows_of(results, 0)),
+                                          .foreign_keys = number_of(results, 1) != 0};
     }
     json_decref(results);
     return rv;
@@ -293,8 +298,9 @@ static bool is_staging(const char *name)
 }
 
 /* Of two runs for one table, the later one wins. A run for another table may still be at work. */
-static int drop_leftovers(const struct run *run, struct error *e)
+static int drop_leftovers(struct run *run, struct error *e)
 {
+    bool dropped = false;
     int rv = 0;
 
     for (size_t i = 0; rv == 0 && i < json_array_size(run->cluster.objects); i++) {
@@ -307,11 +313,12 @@ static int drop_leftovers(const struct run *run, struct error *e)
         if (sqlite3_stricmp(name + STAGING_HEAD, run->name) == 0) {
             progress_note("dropping %s, which an earlier restore has left", name);
             rv = drop_table(run->r->client, name, e);
+            dropped = true;
         } else {
             progress_note("table %s is from another restore: drop it if that one has ended", name);
         }
     }
-    return rv;
+    return rv == 0 && dropped ? read_schema(run->r->client, &run->cluster, e) : rv; /* without its indexes */
 }
 
 /* "c1,c2,c3", or with PLACES "?,?,?"; a NUL is behind it. */
@@ -331,85 +338,62 @@ static struct buf staging_columns(const struct run *run, bool places)
     return list;
 }
 
-/* Its columns have no type, so they change no value. */
-static int create_staging(const struct run *run, struct error *e)
+/* The statement for one row of the source, and a NUL. OR ABORT: a conflict clause of the table must not drop
+ * rows silently. */
+static int put_insert(const struct run *run, struct buf *sql, struct error *e)
 {
-    struct buf body = new_request(), columns = staging_columns(run, false);
-    int rv = buf_check(&columns, "the names of columns", e);
+    const struct schema_rows *rows = &run->source.rows;
+    struct buf columns = staging_columns(run, false), places = staging_columns(run, true);
+    const char *rowid = rows->rowid == NULL ? "" : run->renames ? rows->rowid : "rowid";
+    int rv = buf_check(&columns, "a statement", e) || buf_check(&places, "a statement", e) ? (int)e->code : 0;
 
-    rv = rv == 0 ? insert_statement(&body, e, "CREATE TABLE IF NOT EXISTS %w(%s)", run->staging, columns.data)
-                 : rv;
-    rv = rv == 0 ? execute(run->r->client, &body, CLIENT_REPEATABLE, BATCH_MS, e) : rv;
+    if (rv == 0) {
+        insert_format(sql, "INSERT OR ABORT INTO %w(%s%s%s) VALUES (%s%s)", run->staging, rowid,
+                      rows->rowid != NULL ? "," : "", run->renames ? rows->columns_sql : (char *)columns.data,
+                      rows->rowid != NULL ? "?," : "", places.data);
+        rv = buf_check(sql, "a statement", e);
+    }
+    buf_close(&places);
     buf_close(&columns);
-    buf_close(&body);
     return rv;
 }
 
-/* Each row has its rowid, so a batch may be sent twice. */
-static int send_batch(const struct run *run, const struct buf *sql, const struct buf *values, struct error *e)
+static int send_batch(const struct run *run, const struct buf *sql, struct error *e)
 {
+    const struct buf *values = &run->source.batch;
     const struct value rows = {.type = VALUE_BLOB, .bytes = cursor_of(values->data, values->len)};
     struct buf body = {.max = SIZE_MAX};
 
     command_put_sql(&body, COMMAND_SQL_REQUEST, 0, 1);
     command_put_statement(&body, sql->data, sql->len, 1);
     command_put_parameter(&body, COMMAND_ROWS_PARAMETER, strlen(COMMAND_ROWS_PARAMETER), &rows);
-    int rv = execute(run->r->client, &body, CLIENT_REPEATABLE, BATCH_MS, e);
+    int rv = execute(run->r->client, &body, CLIENT_KEYED, BATCH_MS, e);
     buf_close(&body);
     return rv;
 }
 
-static int read_batch(struct table_source *source, struct buf *values, bool *ret_end, struct error *e)
-{
-    int rv = 0;
-
-    buf_clear(values);
-    for (unsigned i = 0; rv == 0 && !*ret_end && i < BATCH_ROWS && values->len < BATCH_BYTES; i++) {
-        rv = table_source_next(source, values, ret_end, e);
-    }
-    return rv;
-}
-
-static int send_rows(struct run *run, const struct buf *sql, struct error *e)
-{
-    struct table_source *source = &run->source;
-    struct buf values = {.max = SIZE_MAX};
-    struct progress progress;
-    uint64_t bytes = 0;
-    bool end = false;
-    int rv;
-
-    progress_begin(&progress, NULL, "copied");
-    while ((rv = read_batch(source, &values, &end, e)) == 0 && values.len > 0 &&
-           (rv = send_batch(run, sql, &values, e)) == 0) {
-        bytes += values.len;
-        double expected = (double)bytes * (double)source->rows_all / (double)source->rows_read;
-        progress_step(&progress, source->rows_read, bytes, (uint64_t)expected);
-    }
-    progress_end(&progress);
-    buf_close(&values);
-    return rv;
-}
-
+/* The first batch has been read. */
 static int fill_staging(struct run *run, struct error *e)
 {
-    struct buf sql = {.max = SIZE_MAX}, columns = staging_columns(run, false),
-               places = staging_columns(run, true);
-    int rv = buf_check(&columns, "a statement", e) || buf_check(&places, "a statement", e) ? (int)e->code : 0;
+    struct table_source *source = &run->source;
+    struct buf sql = {.max = SIZE_MAX};
+    struct progress progress;
+    uint64_t bytes = 0;
+    int rv = put_insert(run, &sql, e);
 
-    if (rv == 0) {
-        insert_format(&sql, "REPLACE INTO %w(rowid,%s) VALUES (?,%s)", run->staging, columns.data,
-                      places.data);
-        rv = buf_check(&sql, "a statement", e);
+    progress_begin(&progress, NULL, "copied");
+    while (rv == 0 && source->batch.len > 0 && (rv = send_batch(run, &sql, e)) == 0) {
+        bytes += source->batch.len;
+        double expected = (double)bytes * (double)source->rows_all / (double)source->rows_read;
+        progress_step(&progress, source->rows_read, bytes, (uint64_t)expected);
+        rv = table_source_next(source, e);
     }
-    rv = rv == 0 ? send_rows(run, &sql, e) : rv;
-    buf_close(&places);
-    buf_close(&columns);
+    progress_end(&progress);
     buf_close(&sql);
     return rv;
 }
 
-/* ---- the last transaction ---- */
+/* ---- the first and the last transaction ---- */
 
 static int put_definition(struct run *run, const struct schema_object *o, const char *name, struct buf *body,
                           struct error *e)
@@ -417,11 +401,35 @@ static int put_definition(struct run *run, const struct schema_object *o, const 
     struct buf sql = {.max = SIZE_MAX};
 
     run->definition.name = name;
+    run->definition.table = body == &run->first ? run->staging : run->name;
     table_definition_put(&sql, o, &run->definition);
     int rv = buf_check(&sql, "a statement", e);
     rv = rv == 0 ? insert_statement(body, e, "%s", sql.data) : rv;
     buf_close(&sql);
     return rv;
+}
+
+/* The columns of a staging table that is copied have no type, so they change no value. */
+static int put_staging(struct run *run, struct error *e)
+{
+    if (run->renames) {
+        return put_definition(run, run->source.table, run->staging, &run->first, e);
+    }
+    struct buf columns = staging_columns(run, false);
+    int rv = buf_check(&columns, "the names of columns", e);
+
+    rv = rv == 0 ? insert_statement(&run->first, e, "CREATE TABLE %w(%s)", run->staging, columns.data) : rv;
+    buf_close(&columns);
+    return rv;
+}
+
+/* With legacy_alter_table, SQLite does not refuse the views and triggers that name the missing table. */
+static int put_rename(const struct run *run, struct buf *body, struct error *e)
+{
+    return insert_statement(body, e, "PRAGMA legacy_alter_table = ON") ||
+                   insert_statement(body, e, "ALTER TABLE %w RENAME TO %w", run->staging, run->name)
+               ? (int)e->code
+               : 0;
 }
 
 static int put_rows(const struct run *run, struct buf *body, struct error *e)
@@ -440,7 +448,6 @@ static int put_rows(const struct run *run, struct buf *body, struct error *e)
     if (s->content == TABLE_IS_INDEX) {
         return insert_statement(body, e, "INSERT INTO %w(%w) VALUES ('rebuild')", name, name);
     }
-    /* OR ABORT: a conflict clause of the table must not drop rows silently. */
     return insert_statement(body, e, "INSERT OR ABORT INTO %w(%s%s%s) SELECT %s* FROM %w ORDER BY rowid",
                             name, rowid != NULL ? rowid : "", rowid != NULL ? "," : "", s->rows.columns_sql,
                             rowid != NULL ? "rowid," : "", run->staging) ||
@@ -449,14 +456,15 @@ static int put_rows(const struct run *run, struct buf *body, struct error *e)
                : 0;
 }
 
-/* The counter of the old table waits under the name of the staging table while that is dropped. */
+/* The counter of the old table is kept. */
 static int put_drop(const struct run *run, struct buf *body, struct error *e)
 {
     int rv = 0;
 
     if (run->source.autoincrement && find_object(&run->cluster, "sqlite_sequence", false) != NULL) {
-        rv = insert_statement(body, e, "UPDATE sqlite_sequence SET name = %Q WHERE name = %Q COLLATE NOCASE",
-                              run->staging, run->name);
+        rv = insert_statement(body, e,
+                              "UPDATE sqlite_sequence SET name = " PARKED " WHERE name = %Q COLLATE NOCASE",
+                              run->name);
     }
     return rv == 0 ? insert_statement(body, e, "DROP TABLE IF EXISTS %w", run->name) : rv;
 }
@@ -464,17 +472,15 @@ static int put_drop(const struct run *run, struct buf *body, struct error *e)
 /* The larger of the two counters stays: AUTOINCREMENT never gives an id twice. */
 static int put_counter(const struct run *run, struct buf *body, struct error *e)
 {
-    const char *name = run->name, *staging = run->staging;
-
     return (run->source.has_counter &&
-            insert_statement(body, e, "INSERT INTO sqlite_sequence VALUES (%Q, %d)", staging,
+            insert_statement(body, e, "INSERT INTO sqlite_sequence VALUES (" PARKED ", %d)",
                              run->source.counter)) ||
-                   insert_statement(body, e, "DELETE FROM sqlite_sequence WHERE name = %Q", name) ||
+                   insert_statement(body, e, "DELETE FROM sqlite_sequence WHERE name = %Q", run->name) ||
                    insert_statement(body, e,
                                     "INSERT INTO sqlite_sequence SELECT %Q, seq FROM sqlite_sequence WHERE "
-                                    "name = %Q ORDER BY seq DESC LIMIT 1",
-                                    name, staging) ||
-                   insert_statement(body, e, "DELETE FROM sqlite_sequence WHERE name = %Q", staging)
+                                    "name = " PARKED " ORDER BY seq DESC LIMIT 1",
+                                    run->name) ||
+                   insert_statement(body, e, "DELETE FROM sqlite_sequence WHERE name = " PARKED)
                ? (int)e->code
                : 0;
 }
@@ -489,8 +495,7 @@ static bool is_taken(const struct run *run, const char *name, bool trigger)
 }
 
 /* An index of a copy gets the copy's name as a suffix. A name that is taken gets a number. */
-static int put_dependent(struct run *run, const struct schema_object *o, bool trigger, struct buf *body,
-                         struct error *e)
+static int put_dependent(struct run *run, const struct schema_object *o, bool trigger, struct error *e)
 {
     const char *joint = run->is_copy ? "_" : "", *suffix = run->is_copy ? run->name : "";
     char *name = sqlite3_mprintf("%s%s%s", o->name, joint, suffix);
@@ -506,13 +511,17 @@ static int put_dependent(struct run *run, const struct schema_object *o, bool tr
     if (number > 1) {
         progress_note("%s %s is named %s: its name is taken in the cluster", o->type, o->name, name);
     }
-    int rv = put_definition(run, o, name, body, e);
+    /* SQLite cannot rename an index, so one whose name the replaced table still has is built at the end. */
+    bool is_early = run->renames && !trigger && find_object(&run->cluster, name, false) == NULL;
+    int rv = put_definition(run, o, name, is_early ? &run->first : &run->last, e);
+
+    run->late_indexes += !trigger && !is_early;
     sqlite3_free(name);
     return rv;
 }
 
-/* They come behind the rows, so no trigger fires. */
-static int put_dependents(struct run *run, struct buf *body, struct error *e)
+/* Triggers come behind the rows, so none fires. */
+static int put_dependents(struct run *run, struct error *e)
 {
     const struct schema_list *list = &run->source.list;
     int rv = 0;
@@ -526,7 +535,7 @@ static int put_dependents(struct run *run, struct buf *body, struct error *e)
         if (trigger && run->is_copy) {
             run->triggers_left_out++;
         } else {
-            rv = put_dependent(run, o, trigger, body, e);
+            rv = put_dependent(run, o, trigger, e);
             run->r->triggers += trigger;
             run->r->indexes += !trigger;
         }
@@ -534,13 +543,19 @@ static int put_dependents(struct run *run, struct buf *body, struct error *e)
     return rv;
 }
 
-/* With foreign_keys off, DROP TABLE cascades to no other table, and the node checks all keys at the end. */
-static int put_last_transaction(struct run *run, struct buf *body, struct error *e)
+/* With foreign_keys off, DROP TABLE cascades to no other table, rows may come before their parents, and the
+ * node checks all keys at the end. A staging table that is renamed has been checked row by row. */
+static int put_transactions(struct run *run, struct error *e)
 {
-    return (run->cluster.foreign_keys && insert_statement(body, e, "PRAGMA foreign_keys = OFF")) ||
-                   (run->r->replace && put_drop(run, body, e)) ||
-                   put_definition(run, run->source.table, run->name, body, e) || put_rows(run, body, e) ||
-                   (run->source.autoincrement && put_counter(run, body, e)) || put_dependents(run, body, e)
+    struct buf *last = &run->last;
+    bool checks_at_end = run->cluster.foreign_keys && (run->r->replace || !run->renames);
+
+    return put_staging(run, e) || (checks_at_end && insert_statement(last, e, "PRAGMA foreign_keys = OFF")) ||
+                   (run->r->replace && put_drop(run, last, e)) ||
+                   (run->renames ? put_rename(run, last, e)
+                                 : put_definition(run, run->source.table, run->name, last, e) ||
+                                       put_rows(run, last, e)) ||
+                   (run->source.autoincrement && put_counter(run, last, e)) || put_dependents(run, e)
                ? (int)e->code
                : 0;
 }
@@ -573,18 +588,20 @@ static void abandon_staging(const struct run *run, int failure)
     }
 }
 
-static int copy_table(struct run *run, const struct buf *last, struct error *e)
+static int copy_table(struct run *run, struct error *e)
 {
+    struct client *client = run->r->client;
     bool stages = run->source.content == TABLE_HAS_ROWS;
 
-    if (run->source.rows_all >= MANY_ROWS) {
-        progress_note("when the %" PRIu64 " rows are copied, one transaction builds the table: other writes "
+    if (run->source.rows_all >= MANY_ROWS && (!run->renames || run->late_indexes > 0)) {
+        progress_note("when the %" PRIu64 " rows are copied, one transaction builds %s: other writes "
                       "wait for it, and may time out",
-                      run->source.rows_all);
+                      run->source.rows_all, run->renames ? "the indexes" : "the table");
     }
-    bool staged = !drop_leftovers(run, e) && !(stages && (create_staging(run, e) || fill_staging(run, e)));
+    bool staged =
+        !stages || !(execute(client, &run->first, CLIENT_KEYED, BATCH_MS, e) || fill_staging(run, e));
 
-    if (staged && execute(run->r->client, last, CLIENT_KEYED, LONG_WRITE_MS, e) == 0) {
+    if (staged && execute(client, &run->last, CLIENT_KEYED, LONG_WRITE_MS, e) == 0) {
         return 0;
     }
     if (stages) {
@@ -637,22 +654,46 @@ static int choose_names(struct run *run, struct error *e)
 
     run->is_copy = as != NULL && sqlite3_stricmp(as, original) != 0;
     run->name = run->is_copy ? as : original;
-    run->definition = (struct table_definition){
-        .table = run->name, .drops_foreign_keys = run->is_copy && run->cluster.foreign_keys};
+    run->definition.drops_foreign_keys = run->is_copy && run->cluster.foreign_keys;
     client_draw_key(key);
     run->staging = sqlite3_mprintf(STAGING_PREFIX "%.*s_%s", RUN_DIGITS, key, run->name);
     return run->staging != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a name");
 }
 
+/* Whether a row's foreign keys can be checked when it arrives: each names another table that exists. */
+static bool has_its_parents(const struct run *run)
+{
+    const struct buf *parents = &run->source.parents;
+
+    for (size_t at = 0; at < parents->len; at += strlen((char *)parents->data + at) + 1) {
+        const char *parent = (char *)parents->data + at;
+
+        if (sqlite3_stricmp(parent, run->source.table->name) == 0 ||
+            sqlite3_stricmp(parent, run->name) == 0 || find_object(&run->cluster, parent, false) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Reads the first batch. A table without a second one is copied, which keeps the text of its definition. */
+static int choose_method(struct run *run, struct error *e)
+{
+    struct table_source *s = &run->source;
+    int rv = s->content == TABLE_HAS_ROWS ? table_source_next(s, e) : 0;
+
+    run->renames = !s->at_end && s->table->kind == SCHEMA_TABLE && has_its_parents(run);
+    return rv;
+}
+
 int restore_table_run(struct restore_table *r, const char *path, struct error *e)
 {
-    struct run run = {.r = r};
-    struct buf last = new_request();
+    struct run run = {.r = r, .first = new_request(), .last = new_request()};
 
     r->indexes = r->triggers = 0;
     int rv = check_cluster(r, &run.cluster, e) || table_source_open(&run.source, path, r->table, e) ||
-                     choose_names(&run, e) || put_last_transaction(&run, &last, e) ||
-                     copy_table(&run, &last, e)
+                     choose_names(&run, e) || drop_leftovers(&run, e) || choose_method(&run, e) ||
+                     put_transactions(&run, e) || copy_table(&run, e)
                  ? (int)e->code
                  : 0;
     if (rv == 0) {
@@ -660,7 +701,8 @@ int restore_table_run(struct restore_table *r, const char *path, struct error *e
         r->replaced = find_object(&run.cluster, run.name, false) != NULL;
         note_differences(&run);
     }
-    buf_close(&last);
+    buf_close(&run.first);
+    buf_close(&run.last);
     sqlite3_free(run.staging);
     json_decref(run.cluster.objects);
     table_source_close(&run.source);

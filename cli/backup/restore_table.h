@@ -1,7 +1,13 @@
 /* restore_table: one table of an SQLite file into the running cluster, with its indexes and triggers.
  *
- * The rows go into a staging table without constraints. One transaction then drops the old
- * table, creates the new one and fills it. So the table appears at once or not at all. Blocking. */
+ * The rows go into a staging table, in many small transactions. The last one drops the old table and puts
+ * the new one in its place, so the table appears at once or not at all. Other writes wait for it:
+ *
+ *   - The staging table of a large table has that table's definition and indexes, and is only renamed.
+ *   - That of a small or a virtual table, or of one with a foreign key to itself or to a missing table, has
+ * no constraints. The last transaction creates the table, copies the rows and builds the indexes.
+ *
+ * Blocking. */
 #ifndef QUORATE_CLI_BACKUP_RESTORE_TABLE_H
 #define QUORATE_CLI_BACKUP_RESTORE_TABLE_H
 

@@ -9,7 +9,12 @@
 #include "storage/sqlite/statement.h"
 #include "storage/stores/stores.h"
 
-enum { LISTED_BYTES = 250 }; /* of names in an error */
+enum {
+    LISTED_BYTES = 250, /* of names in an error */
+    PARENT_COLUMN = 2,  /* of PRAGMA foreign_key_list */
+    BATCH_BYTES = 1024 * 1024,
+    BATCH_ROWS = 10000,
+};
 
 static bool is_listed(const struct schema_object *o)
 {
@@ -90,6 +95,12 @@ static int prepare(const struct table_source *s, const char *format, sqlite3_stm
     return rv;
 }
 
+static void put_string(struct buf *list, struct cursor text)
+{
+    buf_put_bytes(list, text.p, cursor_left(&text));
+    buf_put_u8(list, 0);
+}
+
 static int read_full_text(struct table_source *s, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
@@ -107,10 +118,7 @@ static int read_full_text(struct table_source *s, struct error *e)
     int rv =
         prepare(s, "SELECT quote(k) || ',' || quote(v) FROM \"%w_config\" WHERE k <> 'version'", &rows, e);
     while (statement_next(rows, "reading the settings of a table", &rv, e)) {
-        struct cursor text = statement_bytes(rows, 0);
-
-        buf_put_bytes(&s->settings, text.p, cursor_left(&text));
-        buf_put_u8(&s->settings, 0);
+        put_string(&s->settings, statement_bytes(rows, 0));
     }
     sqlite3_finalize(rows);
     return rv == 0 ? buf_check(&s->settings, "the settings of a table", e) : rv;
@@ -148,9 +156,22 @@ static int open_rows(struct table_source *s, struct error *e)
     return rv == 0 ? schema_rows_open(s->db, s->table, &s->rows, e) : rv;
 }
 
+static int read_parents(struct table_source *s, struct error *e)
+{
+    sqlite3_stmt *rows = NULL;
+    int rv = prepare(s, "PRAGMA foreign_key_list(%Q)", &rows, e);
+
+    while (statement_next(rows, "reading foreign keys", &rv, e)) {
+        put_string(&s->parents, statement_bytes(rows, PARENT_COLUMN));
+    }
+    sqlite3_finalize(rows);
+    return rv == 0 ? buf_check(&s->parents, "the foreign keys of a table", e) : rv;
+}
+
 int table_source_open(struct table_source *s, const char *path, const char *name, struct error *e)
 {
-    *s = (struct table_source){.settings = {.max = SIZE_MAX}};
+    *s = (struct table_source){
+        .settings = {.max = SIZE_MAX}, .parents = {.max = SIZE_MAX}, .batch = {.max = SIZE_MAX}};
     if (input_check_alone(path, e) != 0) {
         return (int)e->code;
     }
@@ -165,6 +186,7 @@ int table_source_open(struct table_source *s, const char *path, const char *name
     if (rv == 0) {
         rv = s->table->kind == SCHEMA_VIRTUAL ? read_virtual(s, e) : read_counter(s, e);
     }
+    rv = rv == 0 ? read_parents(s, e) : rv;
     return rv == 0 && s->content == TABLE_HAS_ROWS ? open_rows(s, e) : rv;
 }
 
@@ -173,23 +195,14 @@ void table_source_close(struct table_source *s)
     schema_rows_close(&s->rows);
     schema_list_close(&s->list);
     buf_close(&s->settings);
+    buf_close(&s->parents);
+    buf_close(&s->batch);
     sqlite3_close(s->db);
     s->db = NULL;
 }
 
-int table_source_next(struct table_source *s, struct buf *out, bool *ret_end, struct error *e)
+static int put_row(sqlite3_stmt *row, struct buf *out, struct error *e)
 {
-    sqlite3_stmt *row = s->rows.select;
-    int rv = 0;
-
-    *ret_end = !statement_next(row, "reading rows", &rv, e);
-    if (*ret_end) {
-        return rv;
-    }
-    s->rows_read++;
-    if (s->rows.rowid == NULL) {
-        value_put(out, &(struct value){.type = VALUE_INTEGER, .integer = (int64_t)s->rows_read});
-    }
     for (int i = 0; i < sqlite3_column_count(row); i++) {
         struct value v;
 
@@ -201,4 +214,19 @@ int table_source_next(struct table_source *s, struct buf *out, bool *ret_end, st
         value_put(out, &v);
     }
     return buf_check(out, "a row", e);
+}
+
+int table_source_next(struct table_source *s, struct error *e)
+{
+    int rv = 0;
+
+    buf_clear(&s->batch);
+    for (unsigned i = 0; rv == 0 && !s->at_end && i < BATCH_ROWS && s->batch.len < BATCH_BYTES; i++) {
+        s->at_end = !statement_next(s->rows.select, "reading rows", &rv, e);
+        if (!s->at_end) {
+            s->rows_read++;
+            rv = put_row(s->rows.select, &s->batch, e);
+        }
+    }
+    return rv;
 }

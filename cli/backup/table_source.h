@@ -19,9 +19,12 @@ struct table_source {
     enum table_content content;
     struct schema_rows rows; /* with TABLE_HAS_ROWS */
     uint64_t rows_all, rows_read;
+    bool at_end; /* no row follows BATCH */
     bool autoincrement, has_counter;
     int64_t counter;
     struct buf settings; /* of FTS5: "KEY,VALUE" as SQL, each with a NUL behind it */
+    struct buf parents;  /* the tables that its foreign keys name, each with a NUL behind it */
+    struct buf batch;    /* the rows that were read last */
     sqlite3 *db;
     struct authorizer authorizer;
 };
@@ -32,8 +35,8 @@ struct table_source {
 int table_source_open(struct table_source *s, const char *path, const char *name, struct error *e);
 void table_source_close(struct table_source *s);
 
-/* Appends the next row as values (command.h): a rising number, which is the rowid if rows.rowid names one,
- * and then the columns. RET_END: there is none. Errors: SQLite's; Q_NOMEM. */
-int table_source_next(struct table_source *s, struct buf *out, bool *ret_end, struct error *e);
+/* Reads the next rows, about 1 MiB, into BATCH, which is empty at the end. A row is values (command.h): the
+ * rowid if rows.rowid names one, and then the columns. Errors: SQLite's; Q_NOMEM. */
+int table_source_next(struct table_source *s, struct error *e);
 
 #endif
