@@ -300,7 +300,7 @@ const struct command key_commands[] = {
      "the\nbackups.\n",
      COMMAND_OPTIONS(show_options), .words_min = 1, .files = key_show},
     {"key change", "DIR --backup-key-file OLD --to NEW", "change the master key of encrypted backups",
-     "Writes only the keyrings in DIR/keys anew. Later backups get a new data key. If the command is\n"
+     "Rewrites only the keyrings in DIR/keys. Later backups get a new data key. If the command is\n"
      "interrupted, run it again.\n",
      COMMAND_OPTIONS(change_options), .words_min = 1, .files = key_change},
     {.name = NULL},

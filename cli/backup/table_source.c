@@ -110,7 +110,7 @@ static int read_full_text(struct table_source *s, struct error *e)
         if (content.kind == TOKEN_OTHER || token_unquoted(content).n == 0) {
             return error_set(e, Q_INVALID,
                              "the full text table %s does not keep its text (content=''), so it cannot be "
-                             "copied: create it and fill it anew",
+                             "copied: create it and fill it again",
                              s->table->name);
         }
         s->content = TABLE_IS_INDEX;

@@ -283,11 +283,12 @@ static const struct http_route routes[] = {
     {"/v1/vacuum", GET, RIGHT_SNAPSHOT, vacuum_api_handle,
      .help = "show the progress of the last vacuum that this node started", "pretty", NULL, "the same"},
     {"/v1/key/rotate", POST, RIGHT_SNAPSHOT, key_api_rotate,
-     .help = "give this node a [new data key](../run/key-changes.md), and write its files anew; "
+     .help = "give this node a [new data key](../run/key-changes.md), and encrypt its files again; "
              "`disk_encryption` in `/status` shows the progress",
      "pretty", NULL, "202 `{\"rotating\":true}`; 409 if the node has no key"},
     {"/snapshot", POST, RIGHT_SNAPSHOT, compact_api_snapshot,
-     .help = "remove log entries that no member needs", NULL, NULL, "204 if there were none"},
+     .help = "make a checkpoint, and remove log entries that no member needs", NULL, NULL,
+     "204 if there were none"},
     {"/reap", POST, RIGHT_SNAPSHOT, compact_api_reap, .help = "the same, as rqlite's shell asks for it", NULL,
      NULL, "`{\"snapshots_reaped\":N,\"wals_checkpointed\":N}`"},
     {"/v1/wipe", POST, RIGHT_SNAPSHOT, compact_api_wipe,

@@ -266,7 +266,7 @@ static int dump_virtual(struct dump *d, const struct schema_list *l, const struc
         return error_set(
             d->e, Q_INVALID,
             "the full text table %s does not keep its text (content=''), so it cannot be copied: "
-            "name the other tables, and fill it anew",
+            "name the other tables, and fill it again",
             o->name);
     }
     int rc = has_rows ? dump_rows(d, o) : 0;
