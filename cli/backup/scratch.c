@@ -26,12 +26,10 @@ static int remove_one(const char *path, UNUSED const struct stat *st, UNUSED int
     return 0;
 }
 
-/* In a session of its own: a signal for the command's process group does not reach it. */
 static void run_remover(const char *dir, const int ends[2])
 {
     char nothing;
 
-    setsid();
     close(ends[1]);
     while (read(ends[0], &nothing, 1) < 0 && errno == EINTR) {
     }
@@ -86,6 +84,8 @@ static int start_remover(const char *dir, struct error *e)
         close(ends[1]);
         return rv;
     }
+    /* A signal for the command's process group must not reach the child, which may not have run yet. */
+    setpgid(child, child);
     remover_waits = ends[1];
     remover = child;
     catch_endings();
