@@ -106,7 +106,7 @@ class StatusPage(Cluster):
             self.assertIn("away", page.value(f"{card(leader)}.innerText"))
             page.wait("[...document.querySelectorAll('#events li')].some((e) => e.innerText.includes('became leader'))")
             page.wait(f"[...document.querySelectorAll('#events li')].some((e) => /became leader:.*node {leader}/.test(e.innerText))")
-            terms = page.value("[...document.querySelectorAll('#events li')].filter((e) => e.innerText.includes('became')).map((e) => e.innerText.match(/term \\d+/)[0])")
+            terms = page.value("[...document.querySelectorAll('#events li')].filter((e) => e.innerText.includes('became leader')).map((e) => e.innerText.match(/term \\d+/)[0])")
             self.assertEqual(len(terms), len(set(terms)))
             self.assertEqual(page.value(f"{card(leader)}.className"), "bad")
             self.assert_fits(page)

@@ -1,5 +1,6 @@
 /* Calls that do not block: their answers, order, limits and ends. */
 #include <dirent.h>
+#include <glob.h>
 #include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
@@ -9,6 +10,7 @@
 #include <sys/wait.h>
 
 #include "base/object.h"
+#include "raft_glue/log/segment_pool.h"
 #include "tests/unit/node/embedded.h"
 
 enum { WAIT_MS = 60000, MANY = 300 };
@@ -386,6 +388,21 @@ QUEUE_TEST(each_call_of_an_ordered_queue_ends_once_when_the_node_stops)
     stop_among_calls(n, QUORATE_QUEUE_ORDERED);
 }
 
+/* After its start the node makes log files in the background. */
+static void wait_for_log_files(struct embedded *n)
+{
+    size_t count = 0;
+
+    for (unsigned ms = 0; count < 1 + POOL_READY; ms++) {
+        glob_t found;
+
+        assert_true(ms < WAIT_MS);
+        poll(NULL, 0, 1);
+        count = glob(scratch_path(&n->scratch, "log/segment-*"), 0, NULL, &found) == 0 ? found.gl_pathc : 0;
+        globfree(&found);
+    }
+}
+
 QUEUE_TEST(each_call_ends_once_when_the_node_fails)
 {
     static char large[1200 * 1000];
@@ -394,6 +411,7 @@ QUEUE_TEST(each_call_ends_once_when_the_node_fails)
     struct quorate_error reason;
     unsigned count = 0;
     start_with_queue(n, 0, 0);
+    wait_for_log_files(n); /* else the limit can end the node before the first call */
     getrlimit(RLIMIT_FSIZE, &before);
     none = (struct rlimit){.rlim_cur = 1000 * 1000, .rlim_max = before.rlim_max};
 
