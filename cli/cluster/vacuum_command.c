@@ -146,7 +146,7 @@ static int vacuum_run(const struct args *a, struct client *client, struct error 
     struct cluster_view view;
     json_t *state = NULL;
     const char *url = NULL;
-    int rv = cluster_view_fetch(client, CLUSTER_VIEW_PROBE_MS, &view, e);
+    int rv = cluster_view_await(client, &view, e);
 
     rv = rv == 0 ? vacuum_begin(client, &view, &url, &state, e) : rv;
     rv = rv == 0 ? wait_for_end(client, url, args_flag(a, "quiet"), &state, e) : rv;

@@ -191,7 +191,7 @@ static int verify_run(const struct args *a, struct client *client, struct error 
         error_set(e, Q_INVALID, "either --discard or --keep: one node at a time");
         return OUTCOME_USAGE;
     }
-    int rv = cluster_view_fetch(client, CLUSTER_VIEW_PROBE_MS, &view, e);
+    int rv = cluster_view_fetch(client, client->timeout_ms, &view, e); /* a slow node is no failure */
     if (rv == 0) {
         rv = content != NULL ? decide(client, &view, content, (uint64_t)args_number(a, content), e)
                              : verify_all(client, &view, args_flag(a, "json"), e);

@@ -208,12 +208,8 @@ static int find_nodes(struct client *client, struct endpoints *ret_nodes, struct
 {
     struct endpoints nodes = {0};
     struct cluster_view view;
-    int rv = cluster_view_fetch(client, CLUSTER_VIEW_PROBE_MS, &view, e);
+    int rv = cluster_view_await(client, &view, e);
 
-    if (rv == Q_NO_LEADER && client->timeout_ms > CLUSTER_VIEW_PROBE_MS) { /* all may only be slow */
-        cluster_view_close(&view);
-        rv = cluster_view_fetch(client, client->timeout_ms, &view, e);
-    }
     if (rv == 0 && cluster_view_leader_url(&view)[0] != 0) {
         rv = endpoints_add(&nodes, cluster_view_leader_url(&view), e);
     }

@@ -185,6 +185,17 @@ int cluster_view_fetch(struct client *c, uint64_t probe_ms, struct cluster_view 
     return 0;
 }
 
+int cluster_view_await(struct client *c, struct cluster_view *ret_view, struct error *e)
+{
+    int rv = cluster_view_fetch(c, CLUSTER_VIEW_PROBE_MS, ret_view, e);
+
+    if (rv == Q_NO_LEADER && c->timeout_ms > CLUSTER_VIEW_PROBE_MS) {
+        cluster_view_close(ret_view);
+        rv = cluster_view_fetch(c, c->timeout_ms, ret_view, e);
+    }
+    return rv;
+}
+
 int cluster_view_ask(struct client *c, const char *url, uint64_t probe_ms, struct cluster_view *ret_view,
                      struct error *e)
 {

@@ -39,6 +39,9 @@ struct cluster_view {
 /* Asks the client's endpoints and every node that they name, each once and for PROBE_MS at most. Errors:
  * Q_NO_LEADER if nobody answered, with the last reason. The view is to be closed also after an error. */
 int cluster_view_fetch(struct client *c, uint64_t probe_ms, struct cluster_view *ret_view, struct error *e);
+/* The same for CLUSTER_VIEW_PROBE_MS, and if no node answers, again for the client's timeout: all may only be
+ * slow. */
+int cluster_view_await(struct client *c, struct cluster_view *ret_view, struct error *e);
 /* Asks only the node at URL: what it says of itself, and where the others are. Errors: as client_call() for a
  * probe, Q_CORRUPT. */
 int cluster_view_ask(struct client *c, const char *url, uint64_t probe_ms, struct cluster_view *ret_view,
