@@ -54,6 +54,7 @@ target_link_libraries(quorate_static INTERFACE ${archive} ${SQLITE_LINK_LIBRARIE
     ${UV_LINK_LIBRARIES} ${URING_LINK_LIBRARIES} ${LZ4_LINK_LIBRARIES} ${XXHASH_LINK_LIBRARIES} ${PCRE2_LINK_LIBRARIES} ${SSL_LINK_LIBRARIES}
     ${CRYPTO_LINK_LIBRARIES} ${SODIUM_LINK_LIBRARIES} ${XCRYPT_LINK_LIBRARIES} ${ZLIB_LINK_LIBRARIES} ${JANSSON_LINK_LIBRARIES} ${parser} Threads::Threads m)
 
+add_library(quorate::static ALIAS quorate_static)
 if(DEFINED BUILD_SHARED_LIBS AND NOT BUILD_SHARED_LIBS)
     add_library(quorate::quorate ALIAS quorate_static)
 else()

@@ -4,15 +4,18 @@ include(CMakePackageConfigHelpers)
 
 # The package is found wherever it is put: its prefix is relative to its own place.
 file(RELATIVE_PATH QUORATE_PC_TO_PREFIX /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
-# What a static program links besides: each library by its name, as pkg-config passes it on.
+# What a static program links besides: each library by its name, for pkg-config and CMake.
 get_target_property(archive_libraries quorate_static INTERFACE_LINK_LIBRARIES)
-set(QUORATE_PC_PRIVATE "")
+set(QUORATE_STATIC_LIBRARIES "")
 foreach(library ${archive_libraries})
     if(library MATCHES "/lib([^/]+)\\.(so|a)$" AND NOT CMAKE_MATCH_1 STREQUAL quorate)
-        string(APPEND QUORATE_PC_PRIVATE " -l${CMAKE_MATCH_1}")
+        list(APPEND QUORATE_STATIC_LIBRARIES -l${CMAKE_MATCH_1})
     endif()
 endforeach()
+list(APPEND QUORATE_STATIC_LIBRARIES -lpthread -lm)
+list(JOIN QUORATE_STATIC_LIBRARIES " " QUORATE_PC_PRIVATE)
 configure_file(quorate.pc.in quorate.pc @ONLY)
+configure_file(quorateConfig.cmake.in quorateConfig.cmake @ONLY)
 write_basic_package_version_file(quorateConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 
 target_include_directories(libquorate INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
@@ -25,7 +28,7 @@ install(FILES ${PROJECT_BINARY_DIR}/lib/libquorate.a DESTINATION ${CMAKE_INSTALL
 install(FILES ../node/quorate.h ../node/quorate_sqlite3.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/quorate.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 install(EXPORT quorateTargets NAMESPACE quorate:: DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/quorate)
-install(FILES quorateConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/quorateConfigVersion.cmake
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/quorateConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/quorateConfigVersion.cmake
     DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/quorate)
 if(QUORATE_PROGRAMS)
     install(TARGETS quorated COMPONENT server)
