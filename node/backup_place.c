@@ -8,6 +8,7 @@
 #include "env/crypt/sealed_backups.h"
 #include "env/objects/bucket.h"
 #include "env/objects/object_store.h"
+#include "node/own_folders.h"
 
 enum { FOLDER_DIGITS = 8, FOLDERS_MAX = 1000 };
 
@@ -127,6 +128,9 @@ int backup_place_open(const struct backup_place_config *config, enum backup_use 
     struct backup_place *place = NULL;
     int rv = open_storage(config, &place, e);
 
+    if (rv == 0 && use == BACKUP_CREATE && place->objects == NULL) {
+        rv = own_folders_refuse(config->env, config->dir, Q_CONFLICT, e);
+    }
     rv = rv == 0 && !config->as_stored ? open_sealing(config, use, place, e) : rv;
     if (rv != 0) {
         backup_place_close(place);

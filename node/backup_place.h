@@ -31,8 +31,8 @@ bool backup_place_is_object_store(const char *dir);
 /* Touches nothing. Errors: Q_INVALID DIR is the malformed name of an object store. */
 int backup_place_check_name(const char *dir, struct error *e);
 
-/* Errors: Q_INVALID, Q_DENIED the name or the credentials; Q_TOO_BIG, Q_IO, Q_NOMEM; those of
- * sealed_backups_open(). */
+/* Errors: Q_INVALID, Q_DENIED the name or the credentials; Q_CONFLICT new backups would be in a folder that a
+ * node uses; Q_TOO_BIG, Q_IO, Q_NOMEM; those of sealed_backups_open(). */
 int backup_place_open(const struct backup_place_config *config, enum backup_use use,
                       struct backup_place **ret_place, struct error *e);
 /* All that was opened there is closed. NULL is fine. */

@@ -1371,8 +1371,12 @@ void node_stop(struct quorate *node)
         say(node, "stop_refused why=\"quorate_stop() is not allowed in a callback of a queue\"");
         return;
     }
-    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
     pthread_mutex_lock(&node->lock);
+    if (node->stopping) { /* a connection of quorate_db_start() has kept it in memory, and stops it, too */
+        pthread_mutex_unlock(&node->lock);
+        return;
+    }
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
     node->stopping = true;
     pthread_cond_broadcast(&node->changed);
     while (node->watchers > 0) {

@@ -216,7 +216,8 @@ int quorate_wait_end(struct quorate *node, uint64_t timeout_ms, struct quorate_e
  * TIMEOUT_MS (0: the option request-timeout), and soon after *CANCEL is not 0 any more (NULL: never), which a
  * signal handler or another thread may set. Functions with a time of their own, such as quorate_wait_end(),
  * use that in place of TIMEOUT_MS. A call that is left so fails with QUORATE_TIMEOUT, or with
- * QUORATE_UNKNOWN if it may still change something. *CANCEL must live until this thread sets other limits.
+ * QUORATE_UNKNOWN if it may still change something. SQL that runs goes on in the node, up to its time limit.
+ * *CANCEL must live until this thread sets other limits.
  *
  * This function and the next keep their values in the thread. In Go, asyncio and wherever else a task may
  * change or share its thread between two calls, use struct quorate_call_options instead. */
@@ -706,7 +707,9 @@ int quorate_db_start(const char *config, struct quorate_db **ret_db);
 /* Borrowed; for more connections, and all other functions of this header. */
 struct quorate *quorate_db_node(struct quorate_db *db);
 /* Rolls an open transaction back, and always succeeds, as sqlite3_close_v2(). Statements that are left are
- * still to be finalized; their steps are QUORATE_DB_MISUSE. NULL is fine. */
+ * still to be finalized; their steps are QUORATE_DB_MISUSE. NULL is fine. Only a connection of
+ * quorate_db_start() cannot be closed in a callback of a queue: that is QUORATE_DB_MISUSE, and it stays open.
+ */
 int quorate_db_close(struct quorate_db *db);
 
 /* What reads outside of transactions see. At first QUORATE_LINEARIZABLE. They run on the node's threads, also
@@ -840,8 +843,8 @@ int quorate_column_bytes(struct quorate_stmt *stmt, int column);
  * These return an enum quorate_code again. OPTIONS (NULL: the defaults) are copied, and hold for each later
  * call on the same object; their idempotency key is ignored, and *CANCEL must live until the object is
  * closed. Calls wait for a new leader within their time. An object is for one thread at a time. After
- * quorate_stop() its calls fail with QUORATE_CLOSED, and it is still to be closed. A NULL argument is
- * QUORATE_INVALID, unless it is allowed. */
+ * quorate_stop() its calls fail with QUORATE_CLOSED, unless what it has in memory is enough for them, and it
+ * is still to be closed. A NULL argument is QUORATE_INVALID, unless it is allowed. */
 
 /* A file of up to 1 GiB beside the rows, as at /v1/blobs; no value of a column. Any size takes about 1 MiB of
  * memory. The procedures blob.list and blob.delete list and delete them: quorate_call(). */
@@ -925,7 +928,7 @@ enum quorate_dump_format {
 };
 
 /* Makes or replaces the file PATH, durably and as a whole, with the mode 0600. It is not encrypted.
- * QUORATE_INVALID: PATH is there and is no regular file, or it is in the directory of the node. The node's
+ * QUORATE_INVALID: PATH is there and is no regular file, or it is among the files of the node. The node's
  * own disk needs room for another copy meanwhile (QUORATE_NO_SPACE). TABLES, only for QUORATE_DUMP_SQL: names
  * with commas between them (QUORATE_NOT_FOUND); NULL: all. */
 int quorate_dump(struct quorate *node, const struct quorate_call_options *options,
@@ -934,7 +937,8 @@ int quorate_dump(struct quorate *node, const struct quorate_call_options *option
 /* Adds a backup for `quorate restore` to DIR, which is written like the option backup-dir, and is made if it
  * is missing, but not the directory above it (QUORATE_NOT_FOUND). Only chunks that DIR lacks are written, and
  * no backup is removed. The node's options backup-key-file and backup-credentials count. QUORATE_CONFLICT:
- * another backup is writing to DIR. QUORATE_MISMATCH: DIR has backups of another cluster. */
+ * another backup is writing to DIR, or DIR is the directory of a node, or a folder that the node uses there,
+ * such as log or spool. QUORATE_MISMATCH: DIR has backups of another cluster. */
 int quorate_backup(struct quorate *node, const struct quorate_call_options *options, const char *dir,
                    uint64_t *ret_index, struct quorate_error *error);
 

@@ -14,6 +14,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/own_folders.h"
+
 #define PREFIX    "quorate-temporary-"
 #define MARK_NAME "temporary"
 #define COUNT(a)  (sizeof(a) / sizeof((a)[0]))
@@ -59,8 +61,6 @@ static const char *const own_files[] = {"ballast",
                                         "meta.new",
                                         "sqlite-versions",
                                         "sqlite-versions.new"};
-static const char *const own_dirs[] = {"chunks",    "log",   "log.new", "log.mended",
-                                       "manifests", "spool", "stage"};
 
 static int open_dir(int at, const char *name)
 {
@@ -146,9 +146,9 @@ static void remove_own_file(int dir, const char *name)
 /* DIR is NAME in AT. The mark goes last, so that the next node finishes an interrupted removal. */
 static void remove_dir(int at, const char *name, int dir)
 {
-    for (size_t i = 0; i < COUNT(own_dirs); i++) {
-        visit_names(dir, own_dirs[i], remove_file);
-        unlinkat(dir, own_dirs[i], AT_REMOVEDIR);
+    for (size_t i = 0; own_folders[i] != NULL; i++) {
+        visit_names(dir, own_folders[i], remove_file);
+        unlinkat(dir, own_folders[i], AT_REMOVEDIR);
     }
     visit_names(dir, ".", remove_own_file);
     remove_file(dir, MARK_NAME);

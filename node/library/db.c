@@ -179,7 +179,8 @@ static int check_outcomes(struct quorate_db *db, struct stream_reply *reply)
 }
 
 /* Tells the leader, so that the next writer need not wait. Nothing depends on the answer. A program rolls
- * back after it has cancelled a statement, so the limits of the connection do not count. */
+ * back after it has cancelled a statement, so the limits of the connection do not count. A callback may close
+ * a connection, so it may wait here. */
 static void end_transaction(struct quorate_db *db)
 {
     struct steps steps = {.bytes = {.max = SIZE_MAX}};
@@ -192,6 +193,7 @@ static void end_transaction(struct quorate_db *db)
     }
     steps_add_close(&steps);
     repeat_begin(&once, db->node, &(struct call_limits){.timeout_ms = ROLLBACK_MS});
+    call_limits()->in_callback = false;
     if (stream_call_run(db->node, &db->stream, &(struct stream_call_order){.steps = &steps}, &reply,
                         &ignored) == 0) {
         stream_reply_close(&reply);
@@ -484,6 +486,11 @@ int quorate_db_close(struct quorate_db *db)
 {
     if (db == NULL) {
         return QUORATE_DB_OK;
+    }
+    if (db->stops_node && db->node != NULL && call_limits()->in_callback) {
+        return db_refuse(
+            db, QUORATE_DB_MISUSE,
+            "this connection stops its node, which is not allowed in a callback: close it afterwards");
     }
     if (atomic_exchange(&db->closed, true)) {
         return QUORATE_DB_MISUSE; /* a statement has kept it in memory */

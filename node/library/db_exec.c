@@ -37,7 +37,10 @@ static int give_rows(struct quorate_stmt *s, row_callback row, void *ctx)
 static int exec_one(struct quorate_db *db, const struct token_statement *text, row_callback row, void *ctx)
 {
     struct quorate_stmt *s = NULL;
-    int rv = stmt_new(db, text->from, (size_t)(text->to - text->from), &s);
+    const size_t n = (size_t)(text->to - text->from);
+    /* Only SQLite can tell whether a WITH reads, and so has no unknown outcome. */
+    int rv = token_is(&text->word[0], "with") ? stmt_prepare(db, text->from, n, &s)
+                                              : stmt_new(db, text->from, n, &s);
 
     rv = rv == 0 ? quorate_step(s) : rv;
     if (rv == QUORATE_DB_ROW && row != NULL) {

@@ -9,6 +9,7 @@
 #include "node/caller_files.h"
 #include "node/library/export.h"
 #include "node/library/library.h"
+#include "node/own_folders.h"
 
 enum { PIECE_BYTES = 1024 * 1024, TABLES_MAX = 4096 };
 
@@ -106,7 +107,7 @@ static int fill(struct dump_job *job, struct env *files, struct env_file *to, st
 }
 
 /* The rename would replace a device, a link, or a file of the node. */
-static int check_path(const struct dump_job *job, struct error *e)
+static int check_path(const struct dump_job *job, struct env *files, struct error *e)
 {
     const char *dir = options_text(node_options(job->node), OPTION_dir);
     char copy[WHOLE_FILE_PATH_MAX];
@@ -121,7 +122,7 @@ static int check_path(const struct dump_job *job, struct error *e)
         return error_set(e, Q_INVALID, "cannot write a dump to %s: that is the directory of the node",
                          job->path);
     }
-    return 0;
+    return own_folders_refuse(files, job->path, Q_INVALID, e);
 }
 
 /* The file is opened first, so that a wrong path costs no dump. */
@@ -136,7 +137,7 @@ static int write_dump(void *ctx, struct env *files, struct error *e)
     if (snprintf(partial, sizeof partial, "%s.%08" PRIx32 ".tmp", job->path, number) >= (int)sizeof partial) {
         return error_set(e, Q_TOO_BIG, "the path of the dump is longer than %zu bytes", sizeof partial - 14);
     }
-    int rv = check_path(job, e);
+    int rv = check_path(job, files, e);
 
     rv = rv == 0 ? env_open(files, partial, ENV_CREATE | ENV_WRITE, &to, e) : rv;
     if (rv != 0) {

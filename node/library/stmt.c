@@ -113,7 +113,7 @@ static int describe(struct quorate_stmt *s)
 }
 
 /* BEGIN, COMMIT and the like need no request, so they can be prepared in a transaction that has failed. */
-static int prepare(struct quorate_db *db, const char *sql, size_t n, struct quorate_stmt **ret_stmt)
+int stmt_prepare(struct quorate_db *db, const char *sql, size_t n, struct quorate_stmt **ret_stmt)
 {
     struct quorate_stmt *s = allocate(db, sql, n);
 
@@ -150,7 +150,7 @@ int quorate_prepare(struct quorate_db *db, const char *sql, int len, struct quor
     if (ret_tail != NULL) {
         *ret_tail = found ? tail : end;
     }
-    return found ? prepare(db, first.from, (size_t)(first.to - first.from), ret_stmt) : db_succeed(db);
+    return found ? stmt_prepare(db, first.from, (size_t)(first.to - first.from), ret_stmt) : db_succeed(db);
 }
 
 /* ---- runs ---- */

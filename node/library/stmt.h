@@ -15,6 +15,8 @@
 /* The statement of the N bytes of SQL, without a request: it has no names of parameters, and no columns
  * before its first step. Returned: quorate_finalize(). */
 int stmt_new(struct quorate_db *db, const char *sql, size_t n, struct quorate_stmt **ret_stmt);
+/* The same with a request, which compiles it. */
+int stmt_prepare(struct quorate_db *db, const char *sql, size_t n, struct quorate_stmt **ret_stmt);
 
 struct rows *stmt_rows(struct quorate_stmt *s);
 struct bindings *stmt_bindings(struct quorate_stmt *s);
