@@ -117,13 +117,24 @@ static bool is_of_step(const struct runner *r, enum error_code code)
            (code == Q_BUSY && r->writes);
 }
 
+/* A read that a stop has ended has that error as its result. */
+static struct error error_of(const struct runner *r, const struct replica_answer *answer)
+{
+    struct cursor body;
+    struct error why;
+    bool stopped = answer->error.code == Q_OK && !r->writes &&
+                   result_open(answer->result, answer->len, RESULT_SQL, &body, &why) == Q_CLOSED;
+
+    return stopped ? why : answer->error;
+}
+
 static void runner_submit(struct runner *r);
 
 static void on_answer(struct replica_request *request, const struct replica_answer *answer)
 {
     struct attempt *a = CONTAINER_OF(request, struct attempt, request);
     struct runner *r = runner_of(a);
-    struct error e = answer->error;
+    struct error e = error_of(r, answer);
 
     attempt_saw(a, answer->index);
     r->unknown = e.code == Q_UNKNOWN || (r->unknown && e.code != Q_OK);

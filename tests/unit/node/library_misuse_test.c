@@ -109,6 +109,28 @@ LIBRARY_TEST(a_cancelled_exec_of_a_recursive_query_has_no_unknown_outcome)
     assert_true(code == QUORATE_DB_INTERRUPT || code == QUORATE_DB_BUSY); /* BUSY: the flag came too late */
 }
 
+static void *stop_running_query(void *node)
+{
+    int flag = 0;
+
+    cancel_running_query(&flag);
+    quorate_stop(node);
+    return NULL;
+}
+
+LIBRARY_TEST(a_read_that_a_stop_ends_says_that_the_node_has_stopped)
+{
+    struct quorate_db *db = start_connection(n);
+    pthread_t thread;
+    pthread_create(&thread, NULL, stop_running_query, quorate_db_node(db));
+
+    int code = exec(db, ENDLESS);
+
+    pthread_join(thread, NULL);
+    quorate_db_close(db);
+    assert_int_equal(code, QUORATE_DB_CANTOPEN);
+}
+
 CONNECTED_TEST(no_dump_or_backup_goes_into_a_folder_that_the_node_uses)
 {
     struct embedded *n = &c->n;
