@@ -156,18 +156,24 @@ static int tear_down(void **state)
     return 0;
 }
 
+static void receive(const struct snapshot_question *q)
+{
+    struct buf body;
+    struct error e;
+
+    buf_init(&body, SNAPSHOT_FRAME_MAX);
+    snapshot_put_question(&body, q);
+    must(snapshot_sender_received(scene.source, 2, body.data, body.len, &e), &e);
+    buf_close(&body);
+}
+
 /* What member 2 hears. */
 static enum error_code ask(struct snapshot_question q)
 {
     unsigned answers = scene.answers;
-    struct buf body;
-    struct error e;
 
     q.head = (struct rpc_head){1, ++scene.number};
-    buf_init(&body, SNAPSHOT_FRAME_MAX);
-    snapshot_put_question(&body, &q);
-    must(snapshot_sender_received(scene.source, 2, body.data, body.len, &e), &e);
-    buf_close(&body);
+    receive(&q);
     sim_run_until(scene.sim, sim_now_us(scene.sim) + 1000000);
     assert_int_equal(scene.answers, answers + 1);
     return scene.code;
@@ -198,6 +204,19 @@ TEST_CASE_WITH(what_is_kept_is_given, set_up, tear_down)
     assert_int_equal(ask_manifest(INDEX), Q_OK);
     assert_int_equal(ask_chunk(scene.name), Q_OK);
     assert_int_equal(scene.damaged, 0);
+}
+
+TEST_CASE_WITH(a_question_that_is_repeated_while_it_runs_or_waits_is_answered_once, set_up, tear_down)
+{
+    struct snapshot_question q = {.kind = SNAPSHOT_CHUNK, .index = INDEX, .term = TERM, .name = scene.name};
+
+    for (unsigned i = 0; i < 4; i++) {
+        q.head = (struct rpc_head){1, 1 + i % 2};
+        receive(&q);
+    }
+
+    sim_run_until(scene.sim, sim_now_us(scene.sim) + 1000000);
+    assert_int_equal(scene.answers, 2);
 }
 
 TEST_CASE_WITH(what_cannot_be_read_is_dropped_like_what_is_damaged, set_up, tear_down)
