@@ -377,6 +377,31 @@ KIT_TEST(a_full_disk_is_an_error, kit_open_faulty)
     assert_int_equal(index, 4711);
 }
 
+static bool file_has(const struct kit *k, const char *text)
+{
+    static char bytes[1024 * 1024];
+    FILE *file = fopen(k->path, "rb");
+
+    assert_non_null(file);
+    size_t n = fread(bytes, 1, sizeof bytes, file);
+    assert_true(feof(file));
+    fclose(file);
+    return memmem(bytes, n, text, strlen(text)) != NULL;
+}
+
+KIT_TEST(the_file_has_no_bytes_of_deleted_rows, kit_open_file)
+{
+    kit_execute(k, "CREATE TABLE t (x); INSERT INTO t VALUES (upper('short secret')), ('stays'),"
+                   " (hex(zeroblob(20000)) || upper('long secret') || hex(zeroblob(5000)))");
+    kit_checkpoint(k);
+    assert_true(file_has(k, "SHORT SECRET") && file_has(k, "LONG SECRET"));
+
+    kit_execute(k, "DELETE FROM t WHERE x <> 'stays'");
+    kit_checkpoint(k);
+
+    assert_false(file_has(k, "SECRET"));
+}
+
 KIT_TEST(a_store_in_memory_only_says_its_index, kit_open_memory)
 {
     put_some(k, 3);
