@@ -183,6 +183,26 @@ TABLE_TEST(a_call_with_arguments_in_sql_is_waited_for)
     expect_end(w, fd, "200", "second");
 }
 
+TABLE_TEST(a_query_of_more_tables_than_a_node_notes_is_woken_by_each)
+{
+    char target[600] = "/db/query?wait=60s&q=SELECT%20count(*)%20FROM%20t", sql[100];
+
+    for (unsigned i = 0; i < TOUCHED_TABLES_MAX + 2; i++) {
+        snprintf(sql, sizeof sql, "CREATE TABLE u%u AS SELECT 1 AS a", i);
+        execute(w, sql);
+        snprintf(target + strlen(target), sizeof target - strlen(target), ",u%u", i);
+    }
+    for (unsigned i = 0; i < TOUCHED_TABLES_MAX + 2; i++) {
+        int fd = begin(w, "GET", target, known(w, "GET", target, NULL), "", 0);
+
+        snprintf(sql, sizeof sql, "INSERT INTO u%u VALUES (2)", i);
+        execute(w, sql);
+        expect_end(w, fd, "200", "[[2]]");
+        snprintf(sql, sizeof sql, "DELETE FROM u%u WHERE a = 2", i);
+        execute(w, sql);
+    }
+}
+
 TABLE_TEST(a_blob_is_waited_for)
 {
     execute(w, "CALL blob.add(1, 0, 'first')");
