@@ -10,13 +10,19 @@ struct rewriter {
     const char *copied, *at, *end;
 };
 
-/* The next token, which is not taken. At the end it is empty. */
+/* The next token, which is not taken. At the end it is empty. A name with doubled quotes is one token. */
 static struct token peek(const struct rewriter *r)
 {
     struct token t = {TOKEN_OTHER, r->end, 0};
     const char *at = r->at;
 
     token_next(&at, r->end, &t);
+    while (t.kind == TOKEN_QUOTED && t.p[0] != '[' && at < r->end && *at == t.p[0]) {
+        struct token rest;
+
+        token_next(&at, r->end, &rest);
+        t.n += rest.n;
+    }
     return t;
 }
 

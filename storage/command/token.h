@@ -19,9 +19,9 @@ struct token {
 };
 
 /* The next token of the bytes from *SQL to END, which moves on; white space and comments are left out. False
- * at the end. */
+ * at the end. A doubled quote ends a token and begins the next: "a""b" is two. */
 bool token_next(const char **sql, const char *end, struct token *ret_token);
-/* T without its quotes, as a word. A doubled quote in it stays doubled. */
+/* T without its quotes, as a word. */
 struct token token_unquoted(struct token t);
 /* Whether it is this word, without quotes, in any case. */
 bool token_is(const struct token *t, const char *word);
