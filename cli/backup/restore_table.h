@@ -5,7 +5,7 @@
  *
  *   - The staging table of a large table has that table's definition and indexes, and is only renamed.
  *   - That of a small or a virtual table, or of one with a foreign key to itself or to a missing table, has
- * no constraints. The last transaction creates the table, copies the rows and builds the indexes.
+ *     no constraints. The last transaction creates the table, copies the rows and builds the indexes.
  *
  * Blocking. */
 #ifndef QUORATE_CLI_BACKUP_RESTORE_TABLE_H
