@@ -4,9 +4,11 @@ list(TRANSFORM files PREPEND stores/ OUTPUT_VARIABLE newest)
 list(TRANSFORM files PREPEND stores/rules_1/ OUTPUT_VARIABLE older)
 quorate_constants(stores stores ${newest})
 quorate_constants(rules_1 rules_1 ${older})
+file(GLOB older CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} stores/rules_2/*.sql)
+quorate_constants(rules_2 rules_2 ${older})
 
 quorate_folder(storage
-    GENERATED ${stores} ${rules_1}
+    GENERATED ${stores} ${rules_1} ${rules_2}
     LINKS quorate_base PkgConfig::SQLITE
     PRIVATE PkgConfig::XXHASH PkgConfig::CRYPTO PkgConfig::PCRE2 Threads::Threads m)
 # Debian's SQLite has the hook; its header shows it only to who asks.

@@ -11,8 +11,9 @@
 enum batch_rules {
     BATCH_RULES_0, /* the first release */
     BATCH_RULES_1, /* the second */
-    BATCH_RULES_2,
-    BATCH_RULES_MAX = BATCH_RULES_2,
+    BATCH_RULES_2, /* the third */
+    BATCH_RULES_3,
+    BATCH_RULES_MAX = BATCH_RULES_3,
 };
 
 /* The value of each is the first rules that have it. It never changes after a release. */
@@ -57,6 +58,16 @@ enum ability {
     ABILITY_STORE_ADDITIONS = BATCH_RULES_2,      /* the additions to the tables of stores */
     ABILITY_STREAMS = BATCH_RULES_2,              /* streams, open transactions and their base */
     ABILITY_TUNING_PRAGMAS = BATCH_RULES_2,       /* PRAGMAs that succeed without effect */
+
+    ABILITY_CHECKED_COMMIT = BATCH_RULES_3,     /* a COMMIT whose effect differs does nothing */
+    ABILITY_FOLLOWED_TABLES = BATCH_RULES_3,    /* a change of the schema cannot end a feed unnoticed */
+    ABILITY_HISTORY = BATCH_RULES_3,            /* the database has the random identity of its history */
+    ABILITY_KEPT_FAILURES = BATCH_RULES_3,      /* a repeated request gets its first failure or skip */
+    ABILITY_KEY_AGE = BATCH_RULES_3,            /* no wrong clock ends an idempotency key early */
+    ABILITY_PROTECTED_STORES = BATCH_RULES_3,   /* schema tools neither see nor drop the stores' tables */
+    ABILITY_REVISED_STORES = BATCH_RULES_3,     /* the stores' procedures, and not rules_2/ */
+    ABILITY_SETTLED_STATEMENTS = BATCH_RULES_3, /* no state of a connection outlives its statement */
+    ABILITY_STATE_SUM = BATCH_RULES_3,          /* quorate_state has a checksum of its own */
 };
 
 static inline bool rules_have(unsigned rules, enum ability ability)

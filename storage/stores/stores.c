@@ -11,19 +11,21 @@ extern const char stores_audit_sql[], stores_queue_sql[], stores_log_sql[], stor
     stores_task_sql[], stores_usage_sql[], stores_kv_sql[], stores_job_sql[], stores_blob_sql[];
 extern const char rules_1_audit_sql[], rules_1_queue_sql[], rules_1_log_sql[], rules_1_changes_sql[],
     rules_1_task_sql[], rules_1_usage_sql[], rules_1_kv_sql[], rules_1_job_sql[], rules_1_blob_sql[];
+extern const char rules_2_queue_sql[], rules_2_log_sql[], rules_2_changes_sql[], rules_2_usage_sql[],
+    rules_2_job_sql[];
 
 static const struct {
-    const char *tables, *procedures, *rules_1;
+    const char *tables, *procedures, *rules_1, *rules_2;
 } stores[] = {
-    {stores_audit_sql, stores_audit_sql, rules_1_audit_sql},
-    {stores_queue_sql, stores_queue_sql, rules_1_queue_sql},
-    {stores_log_sql, stores_log_sql, rules_1_log_sql},
-    {stores_log_sql, stores_changes_sql, rules_1_changes_sql},
-    {stores_task_sql, stores_task_sql, rules_1_task_sql},
-    {stores_usage_sql, stores_usage_sql, rules_1_usage_sql},
-    {stores_kv_sql, stores_kv_sql, rules_1_kv_sql},
-    {stores_job_sql, stores_job_sql, rules_1_job_sql},
-    {stores_blob_sql, stores_blob_sql, rules_1_blob_sql},
+    {stores_audit_sql, stores_audit_sql, rules_1_audit_sql, ""},
+    {stores_queue_sql, stores_queue_sql, rules_1_queue_sql, rules_2_queue_sql},
+    {stores_log_sql, stores_log_sql, rules_1_log_sql, rules_2_log_sql},
+    {stores_log_sql, stores_changes_sql, rules_1_changes_sql, rules_2_changes_sql},
+    {stores_task_sql, stores_task_sql, rules_1_task_sql, ""},
+    {stores_usage_sql, stores_usage_sql, rules_1_usage_sql, rules_2_usage_sql},
+    {stores_kv_sql, stores_kv_sql, rules_1_kv_sql, ""},
+    {stores_job_sql, stores_job_sql, rules_1_job_sql, rules_2_job_sql},
+    {stores_blob_sql, stores_blob_sql, rules_1_blob_sql, ""},
 };
 
 enum { STORES = sizeof stores / sizeof stores[0] };
@@ -106,21 +108,32 @@ bool stores_find(const char *name, size_t n, struct stores_procedure *ret_proced
     return find_stores(name, n, 0, ret_procedure) < STORES;
 }
 
+/* Gives P the text that FILE has for it, if any. */
+static void use_older_text(const char *file, struct stores_procedure *p)
+{
+    struct stores_procedure old;
+
+    for (const char *at = file; next_procedure(&at, &old);) {
+        if (is_named(&old, p->name.p, p->name.n)) {
+            p->parameters = old.parameters;
+            p->body = old.body;
+            return;
+        }
+    }
+}
+
 bool stores_find_by_rules(const char *name, size_t n, uint8_t rules, struct stores_procedure *ret_procedure)
 {
     size_t k = find_stores(name, n, 0, ret_procedure);
-    struct stores_procedure old;
 
-    if (k == STORES || rules_have(rules, ABILITY_CORRECTED_STORES)) {
+    if (k == STORES || rules_have(rules, ABILITY_REVISED_STORES)) {
         return k < STORES;
     }
-    for (const char *at = stores[k].rules_1; next_procedure(&at, &old);) {
-        if (is_named(&old, name, n)) {
-            ret_procedure->parameters = old.parameters;
-            ret_procedure->body = old.body;
-            break;
-        }
+    use_older_text(stores[k].rules_2, ret_procedure);
+    if (rules_have(rules, ABILITY_CORRECTED_STORES)) {
+        return ret_procedure->body.n > 0;
     }
+    use_older_text(stores[k].rules_1, ret_procedure);
     return !ret_procedure->is_new && ret_procedure->body.n > 0;
 }
 

@@ -10,8 +10,9 @@
  *   names a time that has come: see cluster/requests/jobs.h.
  *
  * Every node must make the same of them, so a change of a procedure needs new rules (batch.h), and its old
- * text stays for entries of the older ones, in stores/rules_1/. A heading without a body there: those rules
- * have no such procedure. The SQL of the tables never changes. additions.h describes later tables. */
+ * text stays for entries of the older ones: stores/rules_2/ has the texts that rules 3 changed, and
+ * stores/rules_1/ those that rules 2 changed. A heading without a body there: those rules have no such
+ * procedure. The SQL of the tables never changes. additions.h describes later tables. */
 #ifndef QUORATE_STORAGE_STORES_STORES_H
 #define QUORATE_STORAGE_STORES_STORES_H
 

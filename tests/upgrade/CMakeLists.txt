@@ -2,7 +2,8 @@
 if(QUORATE_SQLITE_AMALGAMATION)
     return() # members with different versions of SQLite do not work together
 endif()
-foreach(commit 0ca60b51559231400fdcd152a80d4e530777f56c fc6d3a225cae1c3bcb2836643dd7805224977398)
+foreach(commit 0ca60b51559231400fdcd152a80d4e530777f56c fc6d3a225cae1c3bcb2836643dd7805224977398
+        5aa4fa1019a9ef386931e38558b81b791cc595aa)
     string(SUBSTRING ${commit} 0 7 release)
     add_test(NAME upgrade_build_${release} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build_release
         ${commit} ${PROJECT_SOURCE_DIR} ${CMAKE_BINARY_DIR}/releases/${release} ${CMAKE_C_COMPILER})

@@ -1,0 +1,1 @@
+-- The procedures of log.sql as entries of rules 2 call them, where they differ. These texts never change (storage/stores/stores.h).
