@@ -9,7 +9,7 @@
 
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
-#include "cli/import/moment.h"
+#include "cli/records/moment.h"
 
 enum { TEXT_MAX = 80, DATE_BYTES = sizeof "2026-03-05" - 1, DAY_MS = 86400 * 1000 };
 

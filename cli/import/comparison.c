@@ -5,7 +5,7 @@
 
 #include "cli/common/memory.h"
 #include "cli/import/digest_set.h"
-#include "cli/import/moment.h"
+#include "cli/records/moment.h"
 #include "cli/records/quoting.h"
 
 enum { SHOWN_EVERY = 4096 }; /* records between two looks at the clock */

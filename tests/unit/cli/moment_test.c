@@ -1,4 +1,4 @@
-#include "cli/import/moment.h"
+#include "cli/records/moment.h"
 
 #include "tests/unit/test.h"
 

@@ -4,8 +4,8 @@
  * UTC 1709632800, 7, "1709632800.5"                                       numbers in any unit, such as
  * versions
  */
-#ifndef QUORATE_CLI_IMPORT_MOMENT_H
-#define QUORATE_CLI_IMPORT_MOMENT_H
+#ifndef QUORATE_CLI_RECORDS_MOMENT_H
+#define QUORATE_CLI_RECORDS_MOMENT_H
 
 #include <jansson.h>
 #include <stdbool.h>
