@@ -125,6 +125,19 @@ static void print_sqlite_versions(const struct cluster_view *view)
     }
 }
 
+/* As the first node that knows it says. */
+static void print_history(const struct cluster_view *view)
+{
+    for (unsigned i = 0; i < view->count; i++) {
+        const char *id = answer_text(view->nodes[i].own, "history");
+
+        if (id[0] != '\0') {
+            printf("history: %s\n", id);
+            return;
+        }
+    }
+}
+
 static void add_or_dash(struct table *t, const char *text)
 {
     table_add(t, text[0] != 0 ? text : "-");
@@ -223,6 +236,7 @@ static int print_table(const struct cluster_view *view, struct error *e)
     if (rv != 0) {
         return rv;
     }
+    print_history(view);
     for (unsigned i = 0; i < view->count; i++) {
         print_notes(&view->nodes[i]);
         disputed |= answer_flag(view->nodes[i].own, "disputed");
@@ -260,19 +274,20 @@ static void print_json(const struct cluster_view *view)
 
         json_array_append_new(
             nodes,
-            json_pack(
-                "{s:I,s:s,s:s,s:b,s:b,s:b,s:b,s:b,s:b,s:I,s:I,s:I,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:O*}",
-                "id", (json_int_t)n->id, "role", n->answered ? answer_text(own, "state") : "unreachable",
-                "membership", n->role, "removed", n->removed, "reachable", n->answered, "ready",
-                answer_flag(own, "ready"), "fenced", answer_flag(own, "fenced"), "disputed",
-                answer_flag(own, "disputed"), "disk_full", answer_flag(json_object_get(own, "disk"), "full"),
-                "term", (json_int_t)answer_number(own, "term"), "commit",
-                (json_int_t)answer_number(own, "commit"), "applied",
-                (json_int_t)answer_number(own, "applied"), "digest", answer_text(own, "digest"), "http",
-                n->url, "peers", n->address, "version", answer_text(own, "version"), "sqlite",
-                answer_text(own, "sqlite"), "encryption", n->encryption, "disk", cluster_view_disk(own),
-                "accounts", answer_text(own, "accounts"), "refusal", n->refusal, "start",
-                json_object_get(own, "start")));
+            json_pack("{s:I,s:s,s:s,s:b,s:b,s:b,s:b,s:b,s:b,s:I,s:I,s:I,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,"
+                      "s:O*,s:O*}",
+                      "id", (json_int_t)n->id, "role",
+                      n->answered ? answer_text(own, "state") : "unreachable", "membership", n->role,
+                      "removed", n->removed, "reachable", n->answered, "ready", answer_flag(own, "ready"),
+                      "fenced", answer_flag(own, "fenced"), "disputed", answer_flag(own, "disputed"),
+                      "disk_full", answer_flag(json_object_get(own, "disk"), "full"), "term",
+                      (json_int_t)answer_number(own, "term"), "commit",
+                      (json_int_t)answer_number(own, "commit"), "applied",
+                      (json_int_t)answer_number(own, "applied"), "digest", answer_text(own, "digest"), "http",
+                      n->url, "peers", n->address, "version", answer_text(own, "version"), "sqlite",
+                      answer_text(own, "sqlite"), "encryption", n->encryption, "disk", cluster_view_disk(own),
+                      "accounts", answer_text(own, "accounts"), "refusal", n->refusal, "start",
+                      json_object_get(own, "start"), "history", json_object_get(own, "history")));
     }
     answer_print(json_pack("{s:I,s:I,s:o,s:O*}", "leader", (json_int_t)view->leader, "term",
                            (json_int_t)view->term, "nodes", nodes, "transaction", transaction));

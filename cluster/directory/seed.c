@@ -23,7 +23,7 @@ static int check_list(const struct found_config *config, struct error *e)
     return error_set(e, Q_INVALID, "node id %" PRIu64 " is not in the list of members", config->id);
 }
 
-/* A store whose digest is that of its content, without members, and durable. */
+/* A store whose digest is that of its content, without members and history, and durable. */
 static int seed_settle(const struct found_config *config, struct store *s, struct store_position *ret_at,
                        struct error *e)
 {
@@ -41,7 +41,7 @@ static int seed_settle(const struct found_config *config, struct store *s, struc
             config->digest != NULL && memcmp(config->digest, at.digest, sizeof at.digest) != 0;
         memcpy(config->notes->differing, counted.tables, sizeof counted.tables);
     }
-    rv = rv == 0 ? store_forget_members(s, e) : rv;
+    rv = rv == 0 ? store_leave_cluster(s, e) : rv;
     rv = rv == 0 ? store_checkpoint(s, &durable, e) : rv;
     store_position(s, ret_at);
     return rv;

@@ -132,6 +132,7 @@ struct replica_status {
      * damage. */
     uint64_t log_lost, log_lost_first, log_lost_last;
     char log_damage[ERROR_TEXT_MAX];
+    struct history_id history;           /* as of the last applied entry */
     uint8_t rules;                       /* by which commands are executed (storage/command/batch.h) */
     uint8_t rules_next;                  /* as replica_next_rules() */
     uint64_t rules_waiting;              /* a member that does not know or use the newest ones; 0: none */

@@ -356,6 +356,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
         s->taken_bytes = r->context.snapshots->progress.bytes_done;
         s->taking_bytes = r->context.snapshots->progress.bytes_all;
     }
+    s->history = applier_position(r->context.applier)->history;
     s->rules = applier_position(r->context.applier)->rules;
     s->rules_next = rules_next(&r->context);
     rules_common(&r->context, &s->rules_waiting);

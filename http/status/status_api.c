@@ -226,6 +226,9 @@ static void put_quorate(struct json *j, const struct api *api, const struct repl
     }
     js_put_unsigned(j, "snapshot_index", status->snapshot_index);
     put_finite(j, "last_leader_contact_ms", status->last_leader_contact_ms);
+    if (history_id_is_drawn(&status->history)) {
+        js_put_hex(j, "history", status->history.bytes, sizeof status->history.bytes);
+    }
     js_put_unsigned(j, "rules", status->rules);
     js_put_unsigned(j, "rules_next", status->rules_next);
     if (status->rules_waiting != 0) {

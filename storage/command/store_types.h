@@ -7,6 +7,7 @@
 
 #include "storage/command/batch.h"
 #include "storage/command/command.h"
+#include "storage/command/history_id.h"
 #include "storage/command/touched.h"
 
 enum { KEYED_HASH_BYTES = 32 };
@@ -72,6 +73,7 @@ struct store_position {
     uint64_t index, term, time_ms;
     uint8_t rules; /* in force (batch.h) */
     uint8_t digest[DIGEST_BYTES];
+    struct history_id history;
 };
 /* An entry to be applied: the arguments of store_apply() and its outcome. */
 struct store_entry {

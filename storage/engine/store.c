@@ -1108,9 +1108,9 @@ int store_swap(struct store *s, unsigned patience_ms, int (*swap)(void *ctx, str
     return rc;
 }
 
-static int change_alone(struct store *s, const char *sql, struct error *e)
+int store_leave_cluster(struct store *s, struct error *e)
 {
-    int rc = writer_change_alone(s->writer, sql, e);
+    int rc = writer_leave_cluster(s->writer, e);
 
     if (rc == 0) {
         set_position(s);
@@ -1118,16 +1118,12 @@ static int change_alone(struct store *s, const char *sql, struct error *e)
     return rc;
 }
 
-int store_forget_members(struct store *s, struct error *e)
-{
-    return change_alone(s, "DROP TABLE IF EXISTS quorate_members", e);
-}
-
 int store_count_anew(struct store *s, struct store_recount *ret_recount, struct error *e)
 {
-    int rc = change_alone(s, NULL, e);
+    int rc = writer_change_alone(s->writer, NULL, e);
 
     if (rc == 0) {
+        set_position(s);
         store_last_recount(s, ret_recount);
     }
     return rc;

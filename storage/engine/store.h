@@ -167,9 +167,9 @@ int store_members(struct store *s, struct member *ret_members, unsigned max, uns
                   struct error *e);
 /* Grows with each entry that changed a row, and when the database is replaced; 0: there is none yet. */
 uint64_t store_members_version(const struct store *s);
-/* Forgets the members of the cluster, at the index that is applied: what a new cluster begins with
- * that is made of this content. Nothing else may run. */
-int store_forget_members(struct store *s, struct error *e);
+/* Forgets the members of the cluster and ends its history, at the index that is applied: a new cluster begins
+ * with this content. Nothing else may run. */
+int store_leave_cluster(struct store *s, struct error *e);
 
 /* How often a page of the file or the WAL failed its checksum since the store was opened; 0 in memory. */
 uint64_t store_bad_pages(const struct store *s);

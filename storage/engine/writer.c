@@ -663,11 +663,23 @@ static int begin_writer(struct writer *w, uint8_t rules, bool saves, struct erro
     return audit_refresh(&w->audit, e);
 }
 
+/* Whether ENTRY is the one that gives the history its id. */
+static bool draws_history(const struct entry *entry)
+{
+    return entry->state.history.since == entry->state.index;
+}
+
+/* Runs before the commands of that entry, in each attempt. */
+static int record_history(struct writer *w, const struct history_id *history, struct error *e)
+{
+    return state_save_history(w->db, history, e);
+}
+
 /* One attempt at the whole entry. ret_done: it is committed; else the transaction was lost on the way. */
 static int attempt(struct writer *w, struct entry *entry, bool *ret_done, struct error *e)
 {
     if (begin_writer(w, entry->state.rules, entry->batch.budget >= BATCH_SAVES, e) ||
-        run_commands(w, entry, e)) {
+        (draws_history(entry) && record_history(w, &entry->state.history, e)) || run_commands(w, entry, e)) {
         return (int)e->code;
     }
     if (transaction_lost(&w->transaction)) {
@@ -730,6 +742,16 @@ int writer_change_alone(struct writer *w, const char *sql, struct error *e)
     return 0;
 }
 
+int writer_leave_cluster(struct writer *w, struct error *e)
+{
+    int rc = writer_change_alone(w, "DROP TABLE IF EXISTS " MEMBER_TABLE ";" STATE_END_HISTORY_SQL, e);
+
+    if (rc == 0) {
+        w->state.history = (struct history_id){.began = true};
+    }
+    return rc;
+}
+
 /* What FROM holds, to be applied behind BEFORE. */
 static int read_entry(const struct writer *w, const struct store_position *before,
                       const struct store_entry *from, struct entry *entry, struct error *e)
@@ -757,10 +779,15 @@ static int read_entry(const struct writer *w, const struct store_position *befor
         .term = from->term,
         .time_ms = batch->time_ms,
         .rules = batch->rules > before->rules ? batch->rules : before->rules,
+        .history = before->history,
     };
     bool never_falls = !rules_have(entry->state.rules, ABILITY_FALLING_TIME);
     if (from->n == 0 || (never_falls && batch->time_ms < before->time_ms)) {
         entry->state.time_ms = before->time_ms;
+    }
+    if (!history_id_is_drawn(&before->history) && from->n > 0 &&
+        rules_have(entry->state.rules, ABILITY_HISTORY)) {
+        return history_id_draw(&entry->state.history, batch, before->time_ms, before->rules, e);
     }
     return 0;
 }
@@ -781,7 +808,7 @@ static bool shares(const struct writer *w, const struct entry *entry, bool *ret_
     struct cursor commands = entry->batch.command;
 
     *ret_sql = false;
-    if (entry->batch.commands == 0 || entry->state.rules != w->state.rules) {
+    if (entry->batch.commands == 0 || entry->state.rules != w->state.rules || draws_history(entry)) {
         return false;
     }
     for (uint32_t i = 0; i < entry->batch.commands; i++) {

@@ -2,7 +2,7 @@
  * that of the same name does for a store.
  *
  * An entry is applied so:
- *   1. Begin a transaction. If the entry has newer rules, record them.
+ *   1. Begin a transaction. If the entry has newer rules, or draws the id of the history, record that.
  *   2. For each command: set clock and random numbers from the entry, run it, and append its result. A
  * command that fails is undone, and its error is its result. One whose idempotency key is known does not run.
  *   3. If SQLite has ended the whole transaction for a command, note that command's result, roll back, and go
@@ -41,6 +41,7 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
                struct trial *ret_trial, struct error *e);
 /* Outside of entries: runs SQL of the store's own, or counts all tables anew if it is NULL. */
 int writer_change_alone(struct writer *w, const char *sql, struct error *e);
+int writer_leave_cluster(struct writer *w, struct error *e);
 /* As store_position() and store_last_recount(). */
 void writer_position(const struct writer *w, struct store_position *ret_position,
                      struct store_recount *ret_recount);

@@ -46,11 +46,27 @@ static int state_create(sqlite3 *db, struct error *e)
 enum number { FORMAT, INDEX, TERM, TIME_MS, NUMBERS };
 static const char *const numbers[NUMBERS] = {"format", "index", "term", "time_ms"};
 
+static int read_history(sqlite3_stmt *row, struct history_id *ret_history, struct error *e)
+{
+    if (sqlite3_column_type(row, 1) == SQLITE_NULL) {
+        *ret_history = (struct history_id){.began = true};
+        return 0;
+    }
+    const char *text = (const char *)sqlite3_column_text(row, 1);
+    if (text == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory to read quorate_state");
+    }
+    return history_id_parse(text, ret_history)
+               ? 0
+               : error_set(e, Q_CORRUPT, "quorate_state has an invalid history");
+}
+
 int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_digest, struct buf *ret_sqlite,
                struct error *e)
 {
     int64_t number[NUMBERS] = {0};
     unsigned seen = 0; /* one bit for each */
+    struct history_id history = {.since = 0};
     sqlite3_stmt *rows = NULL;
     int rc = statement_new(db, "SELECT key, value FROM quorate_state", &rows, e);
 
@@ -70,6 +86,8 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
         if (bytes != NULL) {
             buf_put_bytes(bytes, sqlite3_column_blob(rows, 1), (size_t)sqlite3_column_bytes(rows, 1));
             rc = buf_check(bytes, bytes == ret_digest ? "the saved digest" : "the recorded SQLite", e);
+        } else if (key != NULL && strcmp(key, "history") == 0) {
+            rc = read_history(rows, &history, e);
         }
     }
     sqlite3_finalize(rows);
@@ -86,7 +104,8 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
     *ret_state = (struct store_position){.index = (uint64_t)number[INDEX],
                                          .term = (uint64_t)number[TERM],
                                          .time_ms = (uint64_t)number[TIME_MS],
-                                         .rules = (uint8_t)(number[FORMAT] - 1)};
+                                         .rules = (uint8_t)(number[FORMAT] - 1),
+                                         .history = history};
     return 0;
 }
 
@@ -185,6 +204,15 @@ int state_adopt(sqlite3 *db, uint64_t index, uint64_t term, struct error *e)
              (unsigned long long)index, (unsigned long long)term);
     return all_or_nothing(
         db, (const char *const[]){mine == 0 ? schema : raise, mine == 0 ? raise : NULL, NULL}, e);
+}
+
+int state_save_history(sqlite3 *db, const struct history_id *history, struct error *e)
+{
+    char text[HISTORY_ID_TEXT_MAX];
+
+    history_id_format(history, text);
+    return statement_run_with(db, "REPLACE INTO quorate_state VALUES ('history', ?1)",
+                              "writing quorate_state", e, "s", text);
 }
 
 int state_save_rules(sqlite3 *db, uint8_t rules, struct error *e)

@@ -12,10 +12,11 @@
  *         sqlite     which SQLite wrote it (build.h)
  *         base       from BATCH_RULES_2 on: of the last entry that changed a table or the schema of clients.
  *                    An open transaction that has read an earlier index cannot commit. No row: 0
- *     quorate_kv (ns, key, version, value): the KV store
- *     quorate_kv_floor (ns, version): the highest version that a deleted key of the namespace had
- * and, since it was first used:
- *     quorate_kv_expiry (ns, key, until): when keys expire, Unix time in ms (stores/kv.sql) */
+ *         history    from BATCH_RULES_3 on: its identity, as text (history_id.h). NULL, by any rules: a
+ * restore or a recovery has begun a history that has no id yet quorate_kv (ns, key, version, value): the KV
+ * store quorate_kv_floor (ns, version): the highest version that a deleted key of the namespace had and,
+ * since it was first used: quorate_kv_expiry (ns, key, until): when keys expire, Unix time in ms
+ * (stores/kv.sql) */
 #ifndef QUORATE_STORAGE_INTEGRITY_STATE_H
 #define QUORATE_STORAGE_INTEGRITY_STATE_H
 
@@ -58,6 +59,10 @@ int state_check_content(sqlite3 *db, uint8_t ret_found[DIGEST_BYTES], struct buf
 int state_index(sqlite3_stmt *index, uint64_t *ret_index, struct error *e);
 
 #define STATE_BASE_SQL "SELECT ifnull((SELECT value FROM quorate_state WHERE key = 'base'), 0)"
+
+#define STATE_END_HISTORY_SQL "REPLACE INTO quorate_state VALUES ('history', NULL)"
+/* Records HISTORY, which has an id, in the open transaction. */
+int state_save_history(sqlite3 *db, const struct history_id *history, struct error *e);
 
 /* Records that RULES are in force from this entry on, in the open transaction. */
 int state_save_rules(sqlite3 *db, uint8_t rules, struct error *e);
