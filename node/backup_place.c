@@ -1,9 +1,11 @@
 #include "node/backup_place.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "env/crypt/sealed_backups.h"
 #include "env/objects/bucket.h"
@@ -17,11 +19,35 @@ bool backup_place_is_object_store(const char *dir)
     return bucket_is_named(dir);
 }
 
+/* Such as b2:bucket:path, remote:path or user@host:path. The colon of a time, as in backup-03:00, is none. */
+static bool is_remote_name(const char *dir)
+{
+    size_t n = strcspn(dir, ":/");
+    const unsigned char *colon = (const unsigned char *)dir + n;
+
+    return *colon == ':' &&
+           !(n >= 2 && isdigit(colon[-2]) && isdigit(colon[-1]) && isdigit(colon[1]) && isdigit(colon[2]));
+}
+
+static int check_directory_name(const char *dir, struct error *e)
+{
+    bool is_url = strstr(dir, "://") != NULL;
+
+    if (!is_url && (!is_remote_name(dir) || access(dir, F_OK) == 0)) {
+        return 0;
+    }
+    return error_set(e, Q_INVALID,
+                     "backups go to a directory, to s3://BUCKET/PREFIX or to s3:https://HOST/BUCKET/PREFIX, "
+                     "and to no other %s",
+                     is_url ? "URL" : "remote place; for a directory with a colon in its name, write ./NAME");
+}
+
 int backup_place_check_name(const char *dir, struct error *e)
 {
     struct bucket bucket;
 
-    return bucket_is_named(dir) ? bucket_parse(dir, &(struct credentials){.timeout_s = 0}, &bucket, e) : 0;
+    return bucket_is_named(dir) ? bucket_parse(dir, &(struct credentials){.timeout_s = 0}, &bucket, e)
+                                : check_directory_name(dir, e);
 }
 
 /* The manifest of the newest backup in DIR, whichever cluster has made it. */
@@ -90,11 +116,8 @@ static int open_storage(const struct backup_place_config *config, struct backup_
         return error_set(e, Q_TOO_BIG, "the name of the backup directory is longer than %d bytes",
                          WHOLE_FILE_PATH_MAX - 1);
     }
-    if (!bucket_is_named(config->dir) && strstr(config->dir, "://") != NULL) {
-        return error_set(
-            e, Q_INVALID,
-            "backups go to a directory, to s3://BUCKET/PREFIX or to s3:https://HOST/BUCKET/PREFIX, "
-            "and to no other URL");
+    if (!bucket_is_named(config->dir) && check_directory_name(config->dir, e) != 0) {
+        return Q_INVALID;
     }
     struct backup_place *place = calloc(1, sizeof *place);
     if (place == NULL) {
@@ -138,6 +161,11 @@ int backup_place_open(const struct backup_place_config *config, enum backup_use 
     }
     *ret_place = place;
     return 0;
+}
+
+bool backup_place_keeps_versions(const struct backup_place *place)
+{
+    return place->objects != NULL && object_store_keeps_versions(place->objects);
 }
 
 void backup_place_close(struct backup_place *place)

@@ -22,19 +22,22 @@ struct backup_place {
     /* For backup_open() and the archive. Only the blocking file operations, clock and random may be used. */
     struct env *env;
     char dir[WHOLE_FILE_PATH_MAX];
+    struct env *sealed; /* NULL: it is not encrypted */
     /* Private. */
     struct env *objects; /* NULL: it is a directory */
-    struct env *sealed;  /* NULL: it is not encrypted */
 };
 
 bool backup_place_is_object_store(const char *dir);
-/* Touches nothing. Errors: Q_INVALID DIR is the malformed name of an object store. */
+/* Changes nothing. Errors: Q_INVALID DIR is the malformed name of an object store, or it does not exist and
+ * is written as other tools name a remote place. */
 int backup_place_check_name(const char *dir, struct error *e);
 
 /* Errors: Q_INVALID, Q_DENIED the name or the credentials; Q_CONFLICT new backups would be in a folder that a
  * node uses; Q_TOO_BIG, Q_IO, Q_NOMEM; those of sealed_backups_open(). */
 int backup_place_open(const struct backup_place_config *config, enum backup_use use,
                       struct backup_place **ret_place, struct error *e);
+/* Whether an answer of the object store has shown that deleted objects stay as old versions. */
+bool backup_place_keeps_versions(const struct backup_place *place);
 /* All that was opened there is closed. NULL is fine. */
 void backup_place_close(struct backup_place *place);
 

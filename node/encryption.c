@@ -186,6 +186,18 @@ static void on_changed(void *ctx)
     }
 }
 
+static bool has_backup_key(const struct encryption *c)
+{
+    return options_text(c->config.options, OPTION_backup_key_file)[0] != '\0';
+}
+
+void encryption_check_backups(const struct encryption *c)
+{
+    if (encryption_view(c)->state != DISK_PLAIN && !has_backup_key(c)) {
+        say(c, "backup_not_encrypted missing=backup-key-file");
+    }
+}
+
 void encryption_put_status(const struct encryption *c, struct json *j)
 {
     const struct key_rotation_view *view = encryption_view(c);
@@ -208,6 +220,7 @@ void encryption_put_status(const struct encryption *c, struct json *j)
     js_put_unsigned(j, "stale_files", view->stale);
     js_put_bool(j, "rotating", view->running);
     js_put_string(j, "error", view->failure.text);
+    js_put_bool(j, "backup_key", has_backup_key(c));
     js_end_object(j);
 }
 
@@ -327,6 +340,9 @@ bool encryption_start(struct encryption *c, struct replica *replica, struct relo
     metrics_register(metrics, c->metrics, ENCRYPTION_METRICS);
     if (c->told.stale > 0) {
         say(c, "key_rotation_needed disk=%s stale_files=%" PRIu64, state_names[c->told.state], c->told.stale);
+    }
+    if (options_number(c->config.options, OPTION_backup_every) > 0) {
+        encryption_check_backups(c);
     }
     if (c->rotation == NULL) {
         return false;

@@ -46,6 +46,8 @@ struct rotation_wait {
 /* Begins a rotation, unless one is running. WAIT is kept until DONE, and may be NULL. Errors, without DONE:
  * Q_CONFLICT the node has no key; Q_CLOSED. */
 int encryption_rotate(struct encryption *c, struct rotation_wait *wait, struct error *e);
+/* The node makes backups: logs a warning if they are plain although its files are not. */
+void encryption_check_backups(const struct encryption *c);
 /* Appends the member "disk_encryption" to the open object of J. */
 void encryption_put_status(const struct encryption *c, struct json *j);
 

@@ -17,6 +17,8 @@ static const struct log_event events[] = {
     {"backup_hangs", "warn", LOG_ALWAYS, "the backup directory does not answer",
      "Repair its file system, or set another `backup-dir` and restart"},
     {"backup_made", "info", LOG_ALWAYS, "a backup is complete", NULL},
+    {"backup_not_encrypted", "warn", LOG_ALWAYS, "the node's files are encrypted, but its backups are plain",
+     "Set [`backup-key-file`](../run/encryption.md#backups) and a new `backup-dir`"},
     {"backup_unchanged", "info", LOG_ALWAYS, "a backup was due, but nothing had changed", NULL},
     {"backups_pruned", "info", LOG_ALWAYS, "old backups were removed", NULL},
     {"bootstrap_waiting", "warn", LOG_ALWAYS, "the new cluster waits for members",

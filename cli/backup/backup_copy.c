@@ -4,6 +4,7 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/pace.h"
 #include "cli/backup/place.h"
@@ -43,6 +44,7 @@ struct copy {
     struct backup_place *place;
     struct backup *backup;
     struct endpoints only; /* --from is a URL; none: it is a word */
+    bool lacks_key;        /* and no node was asked yet whether the cluster encrypts */
     /* The node that was chosen: */
     char url[ENDPOINT_MAX];
     uint64_t id, index;    /* index: what was committed then, and a backup holds */
@@ -126,7 +128,7 @@ static void note_node(struct copy *c, const struct cluster_view *view, const str
     }
 }
 
-/* Errors: Q_NO_LEADER nobody answers; Q_NOT_FOUND there is no such node, and why. */
+/* Errors: Q_NO_LEADER nobody answers; Q_NOT_FOUND there is no such node, and why; as place_check_plain(). */
 static int choose_node(struct copy *c, struct error *e)
 {
     const char *from = c->config->from;
@@ -154,6 +156,10 @@ static int choose_node(struct copy *c, struct error *e)
     const struct node_view *leader = cluster_view_leader(&view);
     if (rv == 0 && c->config->purges && (leader == NULL || !leader->answered)) {
         rv = error_set(e, Q_NO_LEADER, "the leader does not answer (quorate status shows why)");
+    }
+    if (rv == 0 && c->lacks_key) {
+        rv = place_check_plain(&view, c->config->dir, e);
+        c->lacks_key = false;
     }
     if (rv == 0) {
         note_node(c, &view, n);
@@ -533,6 +539,7 @@ static void put_made(const struct copy *c, uint64_t started_us, struct backup_ma
                                      .term = c->manifest.term,
                                      .node = c->id,
                                      .from_leader = c->leads,
+                                     .keeps_versions = backup_place_keeps_versions(c->place),
                                      .snapshot_bytes = c->manifest.snapshot_bytes,
                                      .fetched_bytes = c->fetched,
                                      .elapsed_us = clock_us() - started_us,
@@ -542,15 +549,17 @@ static void put_made(const struct copy *c, uint64_t started_us, struct backup_ma
 }
 
 /* The directory first: no node takes a snapshot for one that is in use. In an object store, the id of the
- * cluster decides the folder. */
+ * cluster decides the folder. No directory is created for a plain backup that is refused. */
 int backup_copy_run(const struct backup_copy *config, struct backup_made *ret_made, struct error *e)
 {
-    struct copy c = {.config = config};
+    struct copy c = {.config = config, .lacks_key = place_lacks_key(config->args)};
     uint64_t started_us = clock_us();
     int rv = read_from(config->from, &c.only, e);
 
     rv = rv == 0 ? backup_place_check_name(config->dir, e) : rv;
-    rv = rv == 0 && backup_place_is_object_store(config->dir) ? try_often(&c, choose_node, e) : rv;
+    bool asks_first = backup_place_is_object_store(config->dir) ||
+                      (c.lacks_key && !config->purges && access(config->dir, F_OK) != 0);
+    rv = rv == 0 && asks_first ? try_often(&c, choose_node, e) : rv;
     rv = rv == 0 ? open_directory(&c, e) : rv;
     rv = rv == 0 ? try_often(&c, copy_snapshot, e) : rv;
     rv = rv == 0 ? remove_older(&c, e) : rv;
@@ -591,7 +600,11 @@ void backup_made_print(const struct backup_made *made)
         }
         putchar('\n');
     }
-    if (prune->purge) {
+    if (prune->purge && made->keeps_versions) {
+        printf("not yet gone: the bucket of %s has versioning, so the removed objects stay as old versions "
+               "until you delete these or a rule of the bucket expires them\n",
+               made->dir);
+    } else if (prune->purge) {
         printf("purged: %s has nothing from before index %" PRIu64 "\n", made->dir, made->index);
     }
 }
@@ -601,12 +614,12 @@ json_t *backup_made_json(const struct backup_made *made)
     const struct backup_totals *totals = &made->totals;
     uint64_t ms = made->elapsed_us / 1000;
 
-    return json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:f,s:I,s:o*}", "index",
+    return json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:f,s:I,s:o*,s:b}", "index",
                      (json_int_t)made->index, "term", (json_int_t)made->term, "node", (json_int_t)made->node,
                      "bytes", (json_int_t)made->snapshot_bytes, "chunks", (json_int_t)totals->chunks_all,
                      "chunks_new", (json_int_t)totals->chunks_new, "bytes_new", (json_int_t)totals->bytes_new,
                      "chunks_reused", (json_int_t)(totals->chunks_all - totals->chunks_new), "bytes_fetched",
                      (json_int_t)made->fetched_bytes, "pruned", (json_int_t)made->prune.backups, "seconds",
                      (double)ms / 1e3, "pruned_log_objects", (json_int_t)made->prune.log_objects, "dir",
-                     json_string(made->dir));
+                     json_string(made->dir), "old_versions_stay", made->keeps_versions);
 }

@@ -8,7 +8,7 @@
 #include "snapshots/backup.h"
 
 struct backup_copy {
-    const struct args *args; /* has PLACE_OPTIONS */
+    const struct args *args; /* has PLACE_OPTIONS and PLACE_PLAIN_OPTION */
     struct client *client;
     struct env *env; /* the files of this machine */
     const char *dir;
@@ -25,6 +25,7 @@ struct backup_made {
     char dir[WHOLE_FILE_PATH_MAX]; /* may be a folder below the DIR of an object store */
     uint64_t index, term, node;
     bool from_leader;
+    bool keeps_versions; /* as backup_place_keeps_versions() */
     uint64_t snapshot_bytes, fetched_bytes, elapsed_us;
     struct backup_totals totals;
     struct backup_prune prune;
@@ -32,10 +33,10 @@ struct backup_made {
 
 /* Errors: Q_INVALID. */
 int backup_copy_check_from(const char *from, struct error *e);
-/* Errors: those of place_open(), backup_open(), backup_begin() and backup_prune(); Q_NO_LEADER, Q_UNKNOWN,
- * Q_NOT_FOUND no node gives a backup; Q_TIMEOUT. Of a purge also: Q_CORRUPT damaged manifests stay;
- * Q_MISMATCH DIR has a backup that is ahead of the cluster. A purge removes nothing before the new backup is
- * durable. */
+/* Errors: those of place_open(), place_check_plain(), backup_open(), backup_begin() and backup_prune();
+ * Q_NO_LEADER, Q_UNKNOWN, Q_NOT_FOUND no node gives a backup; Q_TIMEOUT. Of a purge also: Q_CORRUPT damaged
+ * manifests stay; Q_MISMATCH DIR has a backup that is ahead of the cluster. A purge removes nothing before
+ * the new backup is durable. */
 int backup_copy_run(const struct backup_copy *config, struct backup_made *ret_made, struct error *e);
 
 /* What was copied and removed, for people; and as an object, to be released by the caller. */

@@ -22,6 +22,7 @@ static const struct args_option create_options[] = {
     {"keep", ARGS_NUMBER, "N", NULL, 1, 1000000, "keep the newest N backups, remove the others"},
     {"timeout", ARGS_TIME, "TIME", "10m", 1, 86400000, "give up if the snapshot takes longer than this"},
     PLACE_OPTIONS,
+    PLACE_PLAIN_OPTION,
 };
 
 static const struct args_option purge_options[] = {
@@ -30,6 +31,7 @@ static const struct args_option purge_options[] = {
     {"timeout", ARGS_TIME, "TIME", "10m", 1, 86400000,
      "give up if the snapshot, or another process in DIR, takes longer than this"},
     PLACE_OPTIONS,
+    PLACE_PLAIN_OPTION,
 };
 
 /* COPY gets the options that both commands have. */

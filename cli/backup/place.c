@@ -1,12 +1,69 @@
 #include "cli/backup/place.h"
 
+#include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "cli/common/clock.h"
+#include "cli/net/answer.h"
 
 static const char *option_or_variable(const struct args *a, const char *option, const char *variable)
 {
     return args_given(a, option) ? args_text(a, option) : args_variable(variable);
+}
+
+static bool is_set(const char *text)
+{
+    return text != NULL && text[0] != '\0';
+}
+
+static const char *key_file(const struct args *a)
+{
+    return option_or_variable(a, "backup-key-file", "QUORATE_BACKUP_KEY_FILE");
+}
+
+/* An empty --backup-key-file asks for nothing: it may come from a variable that cron does not set. */
+bool place_lacks_key(const struct args *a)
+{
+    return !is_set(key_file(a)) && !args_flag(a, "plain");
+}
+
+static bool has_encrypted_files(const json_t *own)
+{
+    return own != NULL && strcmp(cluster_view_disk(own), "plain") != 0;
+}
+
+/* Older releases tell it only if they make backups themselves. Else encrypted files stand for both keys. */
+static bool has_backup_key(const json_t *own)
+{
+    const json_t *told = json_object_get(json_object_get(own, "disk_encryption"), "backup_key");
+
+    told = told != NULL ? told : json_object_get(json_object_get(own, "backup"), "encrypted");
+    return told != NULL ? json_is_true(told) : has_encrypted_files(own);
+}
+
+int place_check_plain(const struct cluster_view *view, const char *dir, struct error *e)
+{
+    const struct node_view *encrypting = NULL;
+
+    for (const struct node_view *node = view->nodes; node < view->nodes + view->count; node++) {
+        if (has_backup_key(node->own)) {
+            return error_set(
+                e, Q_DENIED,
+                "node %" PRIu64 " encrypts, but no key is given for the backup in %.200s: give "
+                "--backup-key-file FILE (or set QUORATE_BACKUP_KEY_FILE), or --plain for a backup "
+                "without encryption",
+                node->id, dir);
+        }
+        encrypting = encrypting == NULL && has_encrypted_files(node->own) ? node : encrypting;
+    }
+    if (encrypting != NULL) {
+        fprintf(stderr,
+                "warning: node %" PRIu64 " has encrypted files, but the backup in %s is not encrypted: give "
+                "--backup-key-file FILE and a new directory, or --plain\n",
+                encrypting->id, dir);
+    }
+    return 0;
 }
 
 static void note_cluster(UNUSED void *ctx, const char *dir, uint64_t newest_ms)
@@ -23,13 +80,18 @@ static void note_cluster(UNUSED void *ctx, const char *dir, uint64_t newest_ms)
 int place_open_for(const struct args *a, struct env *env, const char *dir, const uint8_t *cluster_id,
                    enum backup_use use, struct backup_place **ret_place, struct error *e)
 {
+    bool is_plain = args_knows(a, "plain") && args_flag(a, "plain");
     const struct backup_place_config config = {
         .env = env,
         .dir = dir,
         .credentials_file = option_or_variable(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS"),
-        .key_file = option_or_variable(a, "backup-key-file", "QUORATE_BACKUP_KEY_FILE"),
+        .key_file = is_plain ? NULL : key_file(a),
         .cluster_id = cluster_id,
     };
+
+    if (is_plain && is_set(args_text(a, "backup-key-file"))) {
+        return error_set(e, Q_INVALID, "use only one of --plain and --backup-key-file");
+    }
     int rv = cluster_id == NULL ? backup_place_list_clusters(&config, note_cluster, NULL, e) : 0;
 
     return rv == 0 ? backup_place_open(&config, use, ret_place, e) : rv;

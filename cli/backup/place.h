@@ -3,6 +3,7 @@
 #define QUORATE_CLI_BACKUP_PLACE_H
 
 #include "cli/common/args.h"
+#include "cli/net/cluster_view.h"
 #include "node/backup_place.h"
 
 /* For the table of each command that calls place_open(). */
@@ -13,6 +14,18 @@
         "backup-credentials", ARGS_TEXT, "FILE",                                                             \
             .help = "keys for an object store (or set AWS_ACCESS_KEY_ID and so on)"                          \
     }
+
+/* For the table of each command that calls place_check_plain(). */
+#define PLACE_PLAIN_OPTION                                                                                   \
+    {                                                                                                        \
+        "plain", .help = "write the backup without encryption, although the nodes encrypt"                   \
+    }
+
+/* Whether a backup would be plain although the options do not ask for that. */
+bool place_lacks_key(const struct args *a);
+/* Before such a backup of the cluster in VIEW goes to DIR. Warns on standard error if only the nodes' files
+ * are encrypted. Errors: Q_DENIED a node has a key for backups. */
+int place_check_plain(const struct cluster_view *view, const char *dir, struct error *e);
 
 /* Names the folders of later clusters on standard error. Errors: as backup_place_open(). */
 int place_open(const struct args *a, struct env *env, const char *dir, enum backup_use use,

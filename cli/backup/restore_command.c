@@ -18,6 +18,7 @@
 #include "cli/common/command.h"
 #include "cli/common/memory.h"
 #include "cli/common/node_directory.h"
+#include "cli/common/progress.h"
 #include "cli/net/answer.h"
 #include "cli/net/credentials.h"
 #include "cli/net/trust.h"
@@ -219,6 +220,14 @@ static void tell_moment(const struct job *job)
     }
 }
 
+/* PATH is plain. */
+static void note_decrypted(const struct job *job, const char *path, const char *advice)
+{
+    if (job->of_backups && job->place->sealed != NULL) {
+        progress_note("the backups are encrypted, but %s is not%s", path, advice);
+    }
+}
+
 /* ---- a file ---- */
 
 static int to_file(struct job *job, struct error *e)
@@ -232,6 +241,7 @@ static int to_file(struct job *job, struct error *e)
     if (rv != 0) {
         return rv;
     }
+    note_decrypted(job, path, "");
     if (args_flag(job->args, "json")) {
         return tell_json(job, json_pack("{s:s,s:I}", "file", path, "bytes", (json_int_t)bytes));
     }
@@ -372,6 +382,9 @@ static int to_node(struct job *job, struct error *e)
 
     r.database = job->of_backups ? &job->database : NULL;
     rv = rv == 0 ? restore_run(&r, e) : rv;
+    if (rv == 0 && !r.encrypted) {
+        note_decrypted(job, r.dir, ": --key-file encrypts a node's directory");
+    }
     if (rv == 0 && args_flag(a, "json")) {
         tell_json(job, json_pack("{s:s,s:I,s:I,s:I,s:s,s:b,s:I,s:b}", "dir", r.dir, "id", (json_int_t)r.id,
                                  "index", (json_int_t)r.at_index, "term", (json_int_t)r.at_term,

@@ -170,9 +170,10 @@ static int add_directory(struct directories *d, const char *dir, struct error *e
     if (rv == 0) {
         json_t *names = older_backups(backup->catalog, d->index);
         bool older_log = log.ranges > 0 && log.range[0].first <= d->index;
-        json_t *one =
-            json_pack("{s:s,s:b,s:O,s:b}", "dir", dir, "clean", json_array_size(names) == 0 && !older_log,
-                      "older", names, "older_log", older_log);
+        bool versions = backup_place_keeps_versions(place);
+        json_t *one = json_pack("{s:s,s:b,s:O,s:b,s:b}", "dir", dir, "clean",
+                                json_array_size(names) == 0 && !older_log && !versions, "older", names,
+                                "older_log", older_log, "old_versions_stay", versions);
 
         json_decref(names);
         rv = json_array_append_new(d->all, one) == 0
@@ -222,8 +223,9 @@ static int purge_directory(struct directories *d, const struct backup_copy *copy
     if (backup_copy_run(copy, &made, e) != 0) {
         return error_wrap(e, "%s is not purged, repeat the command", copy->dir);
     }
-    json_array_append_new(d->all, json_pack("{s:s,s:b,s:[],s:o}", "dir", copy->dir, "clean", true, "older",
-                                            "backup", backup_made_json(&made)));
+    json_array_append_new(d->all, json_pack("{s:s,s:b,s:[],s:o,s:b}", "dir", copy->dir, "clean",
+                                            !made.keeps_versions, "older", "backup", backup_made_json(&made),
+                                            "old_versions_stay", made.keeps_versions));
     if (!args_flag(d->args, "json")) {
         backup_made_print(&made);
     }
@@ -279,6 +281,20 @@ static bool is_reported_clean(const json_t *backup, uint64_t index)
            (is_empty || oldest >= index);
 }
 
+static bool keeps_versions(const struct directories *d, const char *dir)
+{
+    const json_t *one;
+    size_t i;
+
+    json_array_foreach(d->all, i, one)
+    {
+        if (answer_flag(one, "old_versions_stay") && strcmp(answer_text(one, "dir"), dir) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void add_node_directories(struct directories *d, const struct cluster_view *view)
 {
     for (const struct node_view *node = view->nodes; node < view->nodes + view->count; node++) {
@@ -286,7 +302,7 @@ static void add_node_directories(struct directories *d, const struct cluster_vie
         const char *dir = answer_text(backup, "dir");
         bool purged = is_purged_path(d->args, dir);
 
-        if (backup != NULL) {
+        if (backup != NULL && !keeps_versions(d, dir)) {
             json_array_append_new(
                 d->all,
                 json_pack("{s:s,s:I,s:b,s:I,s:b}", "dir", dir, "node", (json_int_t)node->id, "clean",
@@ -308,6 +324,11 @@ static void print_directory(const json_t *one, uint64_t index)
     }
     if (answer_flag(one, "clean")) {
         puts(": none is older");
+        return;
+    }
+    if (answer_flag(one, "old_versions_stay") && json_array_size(json_object_get(one, "older")) == 0 &&
+        !answer_flag(one, "older_log")) {
+        puts(": the bucket has versioning, so old versions of its objects may still have it");
         return;
     }
     if (answer_flag(one, "path_purged")) {

@@ -187,6 +187,7 @@ static const struct args_option forget_options[] = {
     {"purge-backups", ARGS_TEXT, "DIR",
      .help = "with --purge: make a backup in DIR, and remove all older ones and their log; may be repeated"},
     PLACE_OPTIONS,
+    PLACE_PLAIN_OPTION,
     {"timeout", ARGS_TIME, "TIME", "5m", 1, INT64_C(86400000),
      "give up if a step takes this long; the command may be repeated"},
 };
@@ -298,6 +299,10 @@ static int rule_forget(const struct args *a, struct client *client, struct error
                   purges                     ? "--purge has no --dry-run"
                   : args_given(a, "backups") ? "--backups needs --purge"
                                              : "--purge-backups needs --purge");
+        return OUTCOME_USAGE;
+    }
+    if (args_flag(a, "plain") && !args_given(a, "backups") && !args_given(a, "purge-backups")) {
+        error_set(e, Q_INVALID, "--plain needs --backups or --purge-backups");
         return OUTCOME_USAGE;
     }
     int rv = purges ? purge_check(a, e) : 0;

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/base64.h"
+#include "cli/setup/shell.h"
 #include "env/text_file.h"
 #include "http/access/accounts.h"
 
@@ -288,6 +289,14 @@ int setup_add_account(struct setup_files *f, const char *name, const char *perms
     return rv;
 }
 
+static void put_quoted_path(struct buf *text, const char *dir, const char *name)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    shell_put_quoted(text, path);
+}
+
 int setup_put_env(struct setup_files *f, const char *name, const char *endpoints, const char *ca,
                   struct error *e)
 {
@@ -298,11 +307,16 @@ int setup_put_env(struct setup_files *f, const char *name, const char *endpoints
         return error_set(e, Q_IO, "cannot find %s", f->dir);
     }
     buf_init(&text, SETUP_TEXT_MAX);
-    buf_printf(&text,
-               "# For a shell: . env\nexport QUORATE_ENDPOINT=%s\n"
-               "export QUORATE_CA_CERT='%s/%s'\nexport QUORATE_USER=admin\n"
-               "QUORATE_PASSWORD=$(cat '%s/admin/password')\nexport QUORATE_PASSWORD\n",
-               endpoints, path, ca, path);
+    buf_printf(&text, "# For a shell: . env\nexport QUORATE_ENDPOINT=%s\nexport QUORATE_CA_CERT=", endpoints);
+    put_quoted_path(&text, path, ca);
+    buf_put_text(&text, "\nexport QUORATE_USER=admin\nQUORATE_PASSWORD=$(cat ");
+    put_quoted_path(&text, path, "admin/password");
+    buf_put_text(&text, ")\nexport QUORATE_PASSWORD\n");
+    if (setup_files_has(f, "backup.key")) {
+        buf_put_text(&text, "export QUORATE_BACKUP_KEY_FILE=");
+        put_quoted_path(&text, path, "backup.key");
+        buf_put_u8(&text, '\n');
+    }
     /* It has nothing that people change, and must name new nodes. */
     int rv = setup_files_put(f, name, SETUP_OWNER, true, &text, e);
     buf_close(&text);

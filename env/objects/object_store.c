@@ -535,6 +535,11 @@ int object_store_open(struct env *below, const char *name, const char *credentia
     return 0;
 }
 
+bool object_store_keeps_versions(struct env *env)
+{
+    return s3_client_keeps_versions(store_of(env)->client);
+}
+
 void object_store_close(struct env *env)
 {
     struct object_store *s = store_of(env);

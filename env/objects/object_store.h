@@ -23,6 +23,8 @@
 /* Sends nothing yet. NAME is copied. Errors: as s3_client_new(). */
 int object_store_open(struct env *below, const char *name, const char *credentials_file, struct env **ret_env,
                       struct error *e);
+/* As s3_client_keeps_versions(). */
+bool object_store_keeps_versions(struct env *env);
 /* After its files were closed. Does not wait: a change that was not synced may be lost. NULL is fine. */
 void object_store_close(struct env *env);
 

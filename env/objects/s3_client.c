@@ -40,6 +40,7 @@ struct s3_client {
     unsigned running_count;
     uint64_t advanced_ms; /* when they were last moved on */
     bool answered;        /* the store has sent a status */
+    bool keeps_versions;
     struct error away;
     uint64_t away_until_ms;
     struct rng rng;
@@ -297,6 +298,15 @@ static const char *answer_header(const struct s3_client *c, const struct s3_requ
                : "";
 }
 
+/* Without versioning an object has no version, or the version "null". */
+static bool shows_versions(const struct s3_client *c, const struct s3_request *r)
+{
+    const char *version = answer_header(c, r, "x-amz-version-id");
+
+    return (version[0] != '\0' && strcmp(version, "null") != 0) ||
+           strcmp(answer_header(c, r, "x-amz-delete-marker"), "true") == 0;
+}
+
 static void judge_attempt(struct s3_client *c, struct s3_request *r, CURLcode code)
 {
     struct s3_answer answer = {.body = &r->answer, .now = wall_s()};
@@ -307,6 +317,7 @@ static void judge_attempt(struct s3_client *c, struct s3_request *r, CURLcode co
     c->answered = c->answered || answer.status != 0;
     bool accepted = answer.status == 200 || (answer.status == 204 && r->method == S3_DELETE);
     if (accepted && code == CURLE_OK) {
+        c->keeps_versions = c->keeps_versions || shows_versions(c, r);
         finish_request(c, r, NULL);
         return;
     }
@@ -482,4 +493,9 @@ void s3_client_free(struct s3_client *c)
 const struct bucket *s3_client_bucket(const struct s3_client *c)
 {
     return &c->bucket;
+}
+
+bool s3_client_keeps_versions(const struct s3_client *c)
+{
+    return c->keeps_versions;
 }

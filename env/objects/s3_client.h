@@ -48,6 +48,8 @@ int s3_client_new(const char *name, const char *credentials_file, struct s3_clie
 /* After its requests were freed. NULL is fine. */
 void s3_client_free(struct s3_client *c);
 const struct bucket *s3_client_bucket(const struct s3_client *c);
+/* Whether an answer has named a version or a delete marker: then a DELETE frees no data. */
+bool s3_client_keeps_versions(const struct s3_client *c);
 
 /* NULL when out of memory. A longer answer than ANSWER_MAX fails with Q_TOO_BIG. */
 struct s3_request *s3_request_new(enum s3_method method, const char *key, size_t answer_max);

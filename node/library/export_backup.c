@@ -4,6 +4,7 @@
 
 #include "node/backup_place.h"
 #include "node/caller_files.h"
+#include "node/encryption.h"
 #include "node/library/export.h"
 #include "node/library/library.h"
 
@@ -43,6 +44,7 @@ static void take_enter(struct loop_queue_item *visit)
 {
     struct snapshot_call *c = CONTAINER_OF(visit, struct snapshot_call, call.visit);
 
+    encryption_check_backups(node_encryption(c->call.node));
     c->take = (struct replica_take){.keep_ms = SNAPSHOT_KEEP_MS, .done = on_taken};
     if (replica_take(node_replica(c->call.node), &c->take, &c->call.error) != 0) {
         call_end(&c->call);
