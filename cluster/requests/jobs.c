@@ -103,7 +103,16 @@ static void put_record(struct jobs *j, const struct job *job, const char *error,
     put_statement(j, "CALL job.ran(?, ?, ?)", values, sizeof values / sizeof values[0]);
 }
 
-/* The same for a rule, with its figures: behind a call of it, or alone at the end of its run. */
+/* Answers with the number of rows that the command has changed. A SELECT among writes would give no row. */
+static void put_total(struct jobs *j, const struct job *job)
+{
+    const struct value name = text_value(job->name);
+
+    put_statement(j, "UPDATE stored_jobs SET error = error WHERE name = ? RETURNING total_changes()", &name,
+                  1);
+}
+
+/* put_record() for a rule, with its figures: behind a call of it, or alone at the end of its run. */
 static void put_figures(struct jobs *j, struct job *job, const char *error, bool behind_call)
 {
     uint64_t now = now_ms(j);
@@ -146,12 +155,14 @@ struct outcome {
     bool is_nodes;               /* another node leads, this one stops, or is busy: no fault of the job */
     bool not_due;                /* the check of the time has failed, and nothing was done */
     uint64_t ran_us;             /* that the statements took */
+    uint64_t total;              /* what put_total() has found */
     /* Of the first statement: */
     uint64_t changed;
+    bool is_full;          /* it is a write of JOB_BATCH rows or more */
     bool more, tells_more; /* it has a column of this name */
     struct value value;    /* the first of its first row; VALUE_NULL: none */
     int64_t position;
-    struct cursor row; /* the first one; borrowed from the answer, as is the next */
+    struct cursor rows, row; /* all, and the first one; borrowed from the answer, as is the next */
     struct result_sql item;
 };
 
@@ -202,14 +213,17 @@ static void read_item(struct cursor *body, const struct result_sql *item, bool f
                  (const char *)item->text.p);
     } else if (item->item == RESULT_WRITE && first) {
         o->changed = item->rows_affected;
-        o->more = o->changed >= JOBS_BATCH;
+        o->is_full = o->changed >= JOB_BATCH;
     }
+    o->rows = first ? *body : o->rows;
     for (bool row = true; item->item == RESULT_ROWS && result_next_row(body); row = false) {
         if (first && row) {
             read_row(*body, item, o);
         }
         for (uint32_t i = 0; i < item->columns; i++) {
-            value_get(body);
+            struct value v = value_get(body);
+
+            o->total = !first && v.type == VALUE_INTEGER ? (uint64_t)v.integer : o->total;
         }
     }
 }
@@ -317,6 +331,38 @@ static void jobs_fail(struct jobs *j, struct job *job, const char *why)
     }
 }
 
+static void go_on_or_end(struct jobs *j, struct job *job, bool more)
+{
+    if (job->walks || (more && !job->knows_more)) {
+        job->due_ms = now_ms(j);
+        job->unfinished = true;
+    } else if ((job->unfinished && !job->of_store) || job->has_error || has_figures(j, job)) {
+        job->unfinished = false;
+        record(j, job, NULL);
+    }
+}
+
+static void on_sql_read(struct replica_request *request, const struct replica_answer *answer)
+{
+    struct jobs *j = CONTAINER_OF(request, struct jobs, request);
+    struct outcome outcome = take_answer(j, answer);
+
+    if (!has_missed(j, &outcome)) {
+        go_on_or_end(j, j->running, outcome.row.p != NULL && job_batch_is(&j->called, outcome.rows));
+    }
+}
+
+static void read_sql(struct jobs *j, const struct job *job, const struct outcome *called)
+{
+    const struct value name = text_value(job->name);
+
+    j->called =
+        (struct job_batch_call){.name = job->name, .changed = called->changed, .total = called->total};
+    begin_command(j, COMMAND_SQL_QUERY, 1);
+    put_statement(j, JOB_BATCH_SQL, &name, 1);
+    jobs_submit(j, on_sql_read);
+}
+
 static void on_called(struct replica_request *request, const struct replica_answer *answer)
 {
     struct jobs *j = CONTAINER_OF(request, struct jobs, request);
@@ -332,12 +378,10 @@ static void on_called(struct replica_request *request, const struct replica_answ
     if (outcome.failed[0] != '\0') {
         job->unfinished = job->walks = false;
         jobs_fail(j, job, outcome.failed);
-    } else if (job->walks || (outcome.more && !job->knows_more)) {
-        job->due_ms = now_ms(j);
-        job->unfinished = true;
-    } else if ((job->unfinished && !job->of_store) || job->has_error || has_figures(j, job)) {
-        job->unfinished = false;
-        record(j, job, NULL);
+    } else if (outcome.is_full && !job->of_store && !job->knows_more) {
+        read_sql(j, job, &outcome);
+    } else {
+        go_on_or_end(j, job, outcome.more || outcome.is_full);
     }
 }
 
@@ -365,12 +409,13 @@ static void call(struct jobs *j, struct job *job, const struct outcome *found)
     char sql[PROCEDURES_NAME_MAX + 20];
     int n = snprintf(sql, sizeof sql, "CALL \"%s\"", job->name);
 
-    begin_call(j, job, job->of_store ? 1 : 2);
+    begin_call(j, job, job->of_store ? 1 : has_figures(j, job) ? 2 : 3);
     command_put_statement(&j->command, sql, (size_t)n, put_found(j, found, true));
     put_found(j, found, false);
     if (has_figures(j, job)) {
         put_figures(j, job, NULL, true);
     } else if (!job->of_store) {
+        put_total(j, job);
         put_record(j, job, NULL, job->unfinished || job->walks);
     }
     job->has_error = job->has_error && job->of_store;

@@ -19,8 +19,9 @@
  * broken now says so. Each call of a rule counts its rows in the same transaction (rule.ran), and one more
  * entry ends the run. So the figures are exact, also if another leader ends the run.
  *
- * A call has left some work if its last statement changed JOBS_BATCH rows, or answers with a column "more"
- * that is not 0.
+ * A call has left some work if its last statement answers with a column "more" that is not 0. Or if that
+ * statement changed JOB_BATCH rows, and the job works in batches, as those of the stores do. For a client's
+ * job, the leader then reads its SQL to find that out (job_batch.h).
  *
  * NAME.ready answers with one row. The first column is the time. If there are others, a column "more" that is
  * not 0 says that there may be more behind "position", which it gets as its only argument then; all others
@@ -35,12 +36,12 @@
 
 #include "base/metrics.h"
 #include "cluster/context/context.h"
+#include "cluster/requests/job_batch.h"
 #include "cluster/requests/request.h"
 #include "cluster/requests/rule_metrics.h"
 #include "storage/stores/procedures.h"
 
 enum {
-    JOBS_BATCH = 1000,
     JOBS_REST = 9,
     JOBS_MAX = 256,
     JOBS_COUNTERS = 3,
@@ -79,6 +80,7 @@ struct jobs {
     struct job *running;
     bool checks_time; /* the first statement of COMMAND does */
     uint64_t since_us;
+    struct job_batch_call called; /* of RUNNING, while its SQL is read */
     struct replica_request request;
     struct buf command;
     struct metric counters[JOBS_COUNTERS];

@@ -63,7 +63,7 @@ CLUSTER_TEST(the_leader_deletes_what_has_expired_and_an_idle_cluster_writes_noth
 
 CLUSTER_TEST(what_one_call_leaves_does_not_wait_for_the_next_interval, set_up)
 {
-    add_values(3 * JOBS_BATCH + 1, 0);
+    add_values(3 * JOB_BATCH + 1, 0);
     cluster_run_ms(interval_ms + interval_ms / 2);
 
     expect("SELECT count(*) FROM queue_dedup", "rows 0");
