@@ -88,10 +88,10 @@ static int put_wrapped(struct reader *r, const bson_iter_t *at, struct error *e)
     }
     const char *value = (const char *)r->wrapped.data + before;
     n = r->wrapped.len - before - 1;
-    if (r->keeps_wrappers || (r->depth == 1 && BSON_ITER_HOLDS_BINARY(at))) {
+    if (r->keeps_wrappers || (r->depth == 1 && (BSON_ITER_HOLDS_BINARY(at) || BSON_ITER_HOLDS_OID(at)))) {
         buf_put_bytes(&r->text, value, n);
     } else {
-        mongo_put_plain(&r->text, value, n);
+        mongo_put_plain(&r->text, value, n, MONGO_DATES);
     }
     return 0;
 }
@@ -125,6 +125,10 @@ static int put_value(struct reader *r, const bson_iter_t *at, struct error *e)
     }
     if (BSON_ITER_HOLDS_INT(at)) {
         buf_printf(&r->text, "%" PRId64, bson_iter_as_int64(at));
+        return 0;
+    }
+    if (BSON_ITER_HOLDS_DATE_TIME(at) && !r->keeps_wrappers) { /* its reader needs both forms (mongo.h) */
+        buf_printf(&r->text, "{\"$date\":%" PRId64 "}", bson_iter_date_time(at));
         return 0;
     }
     if (BSON_ITER_HOLDS_DOUBLE(at) && isfinite(bson_iter_double(at))) {

@@ -223,6 +223,7 @@ int comparison_run(const struct comparison *c, struct records *from, struct erro
     int rv = survey(&r, from, e);
 
     if (rv == 0) {
+        c->target->takes_former = c->rule != CONFLICT_REPLACE; /* which gives the dates their new form */
         c->target->put_selects(c->target, &r.before, &r.behind, &r.all_keys);
         rv = compare_records(&r, from, e);
     }

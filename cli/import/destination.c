@@ -30,7 +30,7 @@ static int take_columns(struct destination *t, const json_t *rows, struct error 
                  ? fields_add_column(&t->fields, import_text_at(row, 1), import_text_at(row, 2), e)
                  : error_set(e, Q_CORRUPT, "a column without a name");
         if (rv == 0) {
-            t->fields.has_default[i] = json_is_string(json_array_get(row, 4));
+            fields_set_default(&t->fields, import_text_at(row, 4));
         }
         if (import_integer_at(row, 5) > 0) {
             t->rowid = ++keys == 1 && strcasecmp(import_text_at(row, 2), "INTEGER") == 0 ? (int)i : -1;

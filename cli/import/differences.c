@@ -87,8 +87,14 @@ static void print_counts_as_json(const struct difference_counts *c)
 
 static void print_counts(const struct difference_counts *c)
 {
-    printf("%s%s ", c->is_new ? "new " : "", c->kind);
+    bool is_left_out = c->is_new && c->rows[ONLY_IN_FILE] == 0 && !c->has_schema;
+
+    printf("%s%s ", c->is_new && !is_left_out ? "new " : "", c->kind);
     put_name(stdout, c->name);
+    if (is_left_out) {
+        puts(": not created, since the file has no rows for it");
+        return;
+    }
     if (c->prefix != NULL) {
         fputs(", keys ", stdout);
         put_name(stdout, c->prefix);

@@ -14,7 +14,7 @@ enum difference_state { ONLY_IN_CLUSTER, ONLY_IN_FILE, DIFFERENT, EQUAL, DIFFERE
 /* Of one table or namespace. */
 struct difference_counts {
     const char *kind, *name, *prefix; /* as in struct target */
-    bool is_new;
+    bool is_new, has_schema; /* a new table without rows is created only if the file has its schema */
     uint64_t rows[DIFFERENCE_STATES];
     uint64_t replaced; /* of the different ones */
 };

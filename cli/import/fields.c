@@ -39,6 +39,11 @@ int fields_add_column(struct fields *f, const char *name, const char *type, stru
     return 0;
 }
 
+void fields_set_default(struct fields *f, const char *sql)
+{
+    f->has_default[f->column_count - 1] = sql[0] != 0 && strcasecmp(sql, "NULL") != 0;
+}
+
 struct insert_value fields_value(const struct fields *f, unsigned column, const struct insert_value *value)
 {
     struct insert_value v = *value;
@@ -202,8 +207,23 @@ const struct insert_value *fields_value_of(const struct record *record, const ch
     return NULL;
 }
 
-int fields_key(const struct record *record, const char *name, char number[FIELDS_NUMBER_MAX],
-               const char **ret_key, size_t *ret_len, struct error *e)
+const char *fields_text(const struct insert_value *value, char number[FIELDS_NUMBER_MAX], size_t *ret_len)
+{
+    if (value->text != NULL) {
+        *ret_len = value->len;
+        return value->text;
+    }
+    if (value->type == INSERT_INTEGER) {
+        snprintf(number, FIELDS_NUMBER_MAX, "%" PRId64, value->integer);
+    } else {
+        snprintf(number, FIELDS_NUMBER_MAX, "%.17g", value->real);
+    }
+    *ret_len = strlen(number);
+    return number;
+}
+
+int fields_key(const struct record *record, const char *name, const struct insert_value **ret_value,
+               struct error *e)
 {
     const struct insert_value *v = fields_value_of(record, name);
 
@@ -211,21 +231,11 @@ int fields_key(const struct record *record, const char *name, char number[FIELDS
         return error_set(e, Q_INVALID, "line %" PRIu64 " has no field %s, which is the key", record->line,
                          name);
     }
-    if (v->type == INSERT_NULL || (record->no_key != NULL && record->no_key[v - record->values])) {
-        return error_set(e, Q_INVALID, "line %" PRIu64 ": the field %s is neither text nor a number",
-                         record->line, name);
+    if (v->type == INSERT_NULL ||
+        (record->forms != NULL && record->forms[v - record->values] == RECORD_FORM_ARRAY)) {
+        return error_set(e, Q_INVALID, "line %" PRIu64 ": the field %s is neither text nor a number, but %s",
+                         record->line, name, v->type == INSERT_NULL ? "null" : "an array");
     }
-    if (v->text != NULL) {
-        *ret_key = v->text;
-        *ret_len = v->len;
-        return 0;
-    }
-    if (v->type == INSERT_INTEGER) {
-        snprintf(number, FIELDS_NUMBER_MAX, "%" PRId64, v->integer);
-    } else {
-        snprintf(number, FIELDS_NUMBER_MAX, "%.17g", v->real);
-    }
-    *ret_key = number;
-    *ret_len = strlen(number);
+    *ret_value = v;
     return 0;
 }

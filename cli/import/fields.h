@@ -33,6 +33,8 @@ void fields_close(struct fields *f);
 /* A column that the table has, with the TYPE that it was declared with. Errors: Q_TOO_BIG more than
  * FIELDS_COLUMNS_MAX. */
 int fields_add_column(struct fields *f, const char *name, const char *type, struct error *e);
+/* The column that was added last has this DEFAULT, as SQL; "": none. */
+void fields_set_default(struct fields *f, const char *sql);
 /* What VALUE is in the column: 1.50 stays that where it becomes text, and x'00' is a blob among blobs. */
 struct insert_value fields_value(const struct fields *f, unsigned column, const struct insert_value *value);
 /* The column with this name as SQL compares names, or -1. */
@@ -45,6 +47,17 @@ int fields_reserve(struct fields *f, int column, const char *name, struct error 
 int fields_match(struct fields *f, const char *const *names, const char *const *types, unsigned count,
                  struct error *e);
 
+/* Whether the last object of fields_match() has a field for the column; whether any has had one. */
+static inline bool fields_are_giving(const struct fields *f, unsigned column)
+{
+    return f->used_by[column] == f->object;
+}
+
+static inline bool fields_have_given(const struct fields *f, unsigned column)
+{
+    return f->used_by[column] != 0;
+}
+
 /* The column of a field that has one, else -1. */
 int fields_column(struct fields *f, const char *name);
 
@@ -52,8 +65,10 @@ int fields_column(struct fields *f, const char *name);
 const struct insert_value *fields_value_of(const struct record *record, const char *name);
 
 enum { FIELDS_NUMBER_MAX = 64 };
-/* That value as the text of a key: a string's own, or a number's digits in NUMBER. Errors: Q_INVALID. */
-int fields_key(const struct record *record, const char *name, char number[FIELDS_NUMBER_MAX],
-               const char **ret_key, size_t *ret_len, struct error *e);
+/* VALUE as the text of a key: its own, or a number's digits in NUMBER. */
+const char *fields_text(const struct insert_value *value, char number[FIELDS_NUMBER_MAX], size_t *ret_len);
+/* The value of the field NAME, as a key. Errors: Q_INVALID there is none, or it is null or an array. */
+int fields_key(const struct record *record, const char *name, const struct insert_value **ret_value,
+               struct error *e);
 
 #endif

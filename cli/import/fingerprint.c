@@ -108,6 +108,7 @@ uint64_t fingerprint_add(struct fingerprint *f, const struct record *record)
 {
     struct hashing h = {.digest = &f->digest};
 
+    record = record->former != NULL ? record->former : record;
     fingerprint_put(&h, 'r', "", 0);
     for (unsigned i = 0; i < record->count; i++) {
         fingerprint_put(&h, 'n', record->names[i], strlen(record->names[i]));

@@ -23,7 +23,7 @@ struct fingerprint_sample {
 struct fingerprint {
     uint64_t records;
     /* Over names and values. A number counts as it is written, so the type that a column gets from a later
-     * record changes nothing. */
+     * record changes nothing. A date of MongoDB counts in its former form (mongo.h). */
     crypto_hash_sha256_state digest;
     uint64_t types; /* over the types and numbers that the values were read as */
     struct fingerprint_sample sample;

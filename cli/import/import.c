@@ -59,9 +59,63 @@ static void explain_silence(struct import *im, uint64_t now)
     }
 }
 
+static unsigned parts_of(const struct loader_job *job)
+{
+    return INSERT_ROWS | (job->compares ? INSERT_COMPARISON : 0);
+}
+
+/* Writes RANGE of the job's rows in one transaction. */
+static int write_range(struct import *im, const struct loader_job *job, struct row_range range,
+                       struct error *e)
+{
+    struct buf body = {.max = LOADER_BODY_MAX};
+    json_t *results = NULL;
+    int rv = row_batch_put(&job->batch, range, parts_of(job), &body, e);
+
+    rv = rv == 0 ? import_ask(im, &body, &results, NULL, e) : rv;
+    if (rv == 0) {
+        im->replaced += job->compares ? loader_replaced_by(results) : 0;
+        loader_count(im->loader, range.end - range.first, job->bytes * (range.end - range.first) / job->rows);
+    }
+    json_decref(results);
+    buf_close(&body);
+    return rv;
+}
+
+/* Sends the rows again with a statement for each: the number of the one that fails names the row. */
+static int look_for_refused_rows(struct import *im, const struct loader_job *job, struct error *e)
+{
+    for (struct row_range rest = {.end = job->rows, .apart = true}; rest.first < rest.end;) {
+        int rv = write_range(im, job, rest, e);
+        uint64_t bad = rv == Q_SQL ? rest.first + (e->number - 1) / (job->compares ? 2 : 1) : rest.end;
+
+        if (bad >= rest.end) {
+            return rv;
+        }
+        error_wrap(e, "line %" PRIu64, row_batch_line(&job->batch, (unsigned)bad));
+        if (!im->skip_bad) {
+            return error_append(e, "; other rows may be in table %s: correct the line and repeat the command",
+                                im->table);
+        }
+        progress_note("left out: %s", e->text);
+        im->skipped++;
+        im->rows--;
+        if (bad > rest.first &&
+            write_range(im, job, (struct row_range){.first = rest.first, .end = (unsigned)bad}, e) != 0) {
+            return (int)e->code;
+        }
+        rest.first = (unsigned)bad + 1;
+    }
+    return 0;
+}
+
 static int turn(struct import *im, uint64_t timeout_ms, struct error *e)
 {
     int rv = loader_run(im->loader, timeout_ms, e);
+
+    for (const struct loader_job *job; rv == 0 && (job = loader_refused(im->loader)) != NULL;) {
+        rv = look_for_refused_rows(im, job, e);
+    }
     const struct loader_totals *t = loader_totals(im->loader);
     uint64_t now = clock_us();
 
@@ -114,9 +168,9 @@ static int take_job(struct import *im, struct loader_job **ret_job, struct error
 }
 
 /* Sends the packed INSERT of no rows, which older nodes refuse. */
-static void ask_for_packing(struct import *im)
+static void ask_for_packing(struct import *im, const struct insert *like)
 {
-    struct insert none = im->insert;
+    struct insert none = *like;
     struct buf body = {.max = INSERT_BODY_MAX};
     struct error refused;
 
@@ -131,7 +185,7 @@ static void ask_for_packing(struct import *im)
 int import_flush(struct import *im, struct error *e)
 {
     struct loader_job *job;
-    unsigned rows = im->insert.count;
+    unsigned rows = im->batch.count;
     int rv = rows > 0 ? take_job(im, &job, e) : 0;
 
     if (rv != 0 || rows == 0) {
@@ -140,11 +194,8 @@ int import_flush(struct import *im, struct error *e)
     job->method = "POST";
     job->sql = true;
     job->rows = rows;
-    job->bytes = im->insert_bytes;
-    job->compares = im->table_has_rows && im->key_is_unique;
-    if (rows == BATCH_ROWS && !job->compares && !im->asked_packs) {
-        ask_for_packing(im);
-    }
+    job->bytes = im->batch.input_bytes;
+    job->compares = import_compares(im);
     bool packed = im->packs && !job->compares;
     if (packed) {
         insert_pack(&job->body);
@@ -152,20 +203,31 @@ int import_flush(struct import *im, struct error *e)
     job->type = packed ? COMMAND_MEDIA_TYPE : "application/json";
     buf_printf(&job->target, job->compares || packed ? "/db/request?transaction" : "/db/execute?transaction");
     end_target(im, job, '&');
-    rv = insert_finish(&im->insert, INSERT_ROWS | (job->compares ? INSERT_COMPARISON : 0), &job->body, e);
-    im->insert_bytes = 0;
+    const struct row_batch empty = job->batch;
+    job->batch = im->batch;
+    im->batch = empty;
+    rv = row_batch_put(&job->batch, (struct row_range){.end = rows}, parts_of(job), &job->body, e);
     if (rv == 0) {
         loader_submit(im->loader, job);
     }
     return rv;
 }
 
-int import_row(struct import *im, const struct insert_value *values, size_t input_bytes, struct error *e)
+int import_row(struct import *im, const struct insert *like, const struct insert_value *values, uint64_t line,
+               size_t input_bytes, struct error *e)
 {
-    insert_add(&im->insert, values);
-    im->insert_bytes += input_bytes;
+    struct row_batch *b = &im->batch;
+
+    if (b->values + like->columns > INSERT_PARAMETERS_MAX && import_flush(im, e) != 0) {
+        return (int)e->code;
+    }
+    row_batch_add(b, like, values, line);
+    b->input_bytes += input_bytes;
     im->rows++;
-    return insert_is_full(&im->insert, BATCH_ROWS, BATCH_BYTES) ? import_flush(im, e) : keep_pace(im, e);
+    if (b->count == BATCH_ROWS && !import_compares(im) && !im->asked_packs) {
+        ask_for_packing(im, like);
+    }
+    return b->count == BATCH_ROWS || b->rows.len >= BATCH_BYTES ? import_flush(im, e) : keep_pace(im, e);
 }
 
 int import_entry(struct import *im, const void *key, size_t key_len, const void *value, size_t len,

@@ -1,7 +1,7 @@
 /* import: the way of rows and entries into the cluster, shared by all forms of input: batching, the load, the
  * search for the leader after a change, and what is told of it. It does not know the input.
  *
- *     a form of input -> import_row()   -> insert (batch) -> loader -> nodes
+ *     a form of input -> import_row()   -> row_batch      -> loader -> nodes
  *                     -> import_entry() -----------------> loader
  *
  * Every write may be repeated: a row of a key has the same values each time, entries are plain puts. What the
@@ -33,13 +33,12 @@ struct import {
     uint64_t bytes_total;   /* of input; 0: unknown */
     struct client *client;  /* for one request at a time; given */
     struct loader *loader;  /* given */
-    struct insert insert;
-    size_t insert_bytes; /* of input that the rows in INSERT stand for */
+    struct row_batch batch; /* the rows that wait for company */
     struct progress progress;
     uint64_t begin_us;
     uint64_t read, rows, entries; /* stanzas or lines; rows and entries made of them */
     uint64_t skipped;             /* rows that cannot be read, and were left out on request */
-    uint64_t replaced;            /* rows that were deleted for REPLACE */
+    uint64_t replaced;            /* rows that were deleted for REPLACE, or replaced without the loader */
     uint64_t present_bytes;       /* of input, for the lines that are counted in PRESENT */
     uint64_t present;             /* lines that were not sent, since an earlier import has written them */
     bool table_has_rows, ns_has_entries; /* so some may be replaced, and are counted */
@@ -50,8 +49,16 @@ struct import {
     uint64_t failures_seen, look_at_us; /* look_at_us 0: nobody looks for the leader */
 };
 
-/* For the form of input. Errors of all: those of loader_run(), Q_NOMEM, Q_TOO_BIG. */
-int import_row(struct import *im, const struct insert_value *values, size_t input_bytes, struct error *e);
+/* Whether rows may meet rows of their keys that were in the table before. Such rows are not packed. */
+static inline bool import_compares(const struct import *im)
+{
+    return im->table_has_rows && im->key_is_unique;
+}
+
+/* For the form of input. Errors of all: those of loader_run(), Q_NOMEM, Q_TOO_BIG; Q_SQL the table refuses a
+ * row, whose line is named. LIKE: as for row_batch_add(). */
+int import_row(struct import *im, const struct insert *like, const struct insert_value *values, uint64_t line,
+               size_t input_bytes, struct error *e);
 int import_entry(struct import *im, const void *key, size_t key_len, const void *value, size_t len,
                  size_t input_bytes, struct error *e);
 
@@ -65,7 +72,7 @@ struct import_put {
 /* import_entry() with more to say. */
 int import_put(struct import *im, const void *key, size_t key_len, const void *value, size_t len,
                const struct import_put *put, struct error *e);
-/* Submits the rows that wait for company. Before the columns change. */
+/* Submits the rows that wait for company. */
 int import_flush(struct import *im, struct error *e);
 /* Waits until everything is acknowledged. */
 int import_drain(struct import *im, struct error *e);

@@ -353,13 +353,12 @@ static int import_load(struct import *im, const struct args *a, struct request *
                                          .attempt_ms = ATTEMPT_MS};
     int rv = command_client(a, &im->client, e);
 
-    insert_init(&im->insert);
     rv = rv == 0 ? find_nodes(im->client, &nodes, e) : rv;
     rv = rv == 0 ? loader_new(&config, &im->loader, e) : rv;
     rv = rv == 0 ? write_records(im, a, r, records, e) : rv;
     loader_free(im->loader);
     client_free(im->client);
-    insert_close(&im->insert);
+    row_batch_close(&im->batch);
     return rv;
 }
 

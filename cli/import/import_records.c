@@ -2,13 +2,17 @@
  *
  * Each field has a column (fields.h). In JSON, numbers, texts and null are what
  * they are, true and false become 1 and 0, arrays and objects their JSON text. The primary key is the field
- * that --key names. The entry is the record as JSON. */
+ * that --key names. The entry is the record as JSON.
+ *
+ * A column is left to the table if the file has no field for it, or if the record has none and the column has
+ * a default: a new row gets the default, and a row that exists keeps its value. Else a missing field is NULL.
+ * A merge does the same (target_table.c). */
 #include <inttypes.h>
 #include <string.h>
 
 #include "cli/common/memory.h"
 #include "cli/import/destination.h"
-#include "cli/records/seen.h"
+#include "cli/import/key_forms.h"
 
 enum { SEEN_MAX = 1 << 19 };
 
@@ -21,7 +25,12 @@ struct rows {
     struct record now;
     struct destination table;
     bool begun; /* the table is there */
-    struct insert_value values[INSERT_COLUMNS_MAX];
+    struct insert_value by_column[INSERT_COLUMNS_MAX];
+    struct insert_value values[INSERT_COLUMNS_MAX]; /* of the INSERT */
+    const char *names[INSERT_COLUMNS_MAX];          /* the same */
+    bool told_null;
+    struct former_keys former_rows, former_entries;
+    struct key_forms forms;
     struct seen seen; /* the keys of rows and entries that may be on their way */
 };
 
@@ -102,26 +111,60 @@ static int begin_table(struct rows *r, struct error *e)
 
 /* ---- rows ---- */
 
-static void set_values(struct rows *r)
+/* KEY: NULL for the number of the line. */
+static void set_values(struct rows *r, const struct insert_value *key)
 {
     const struct record *record = &r->now;
     struct fields *f = &r->table.fields;
 
-    for (unsigned i = 0; i < f->column_count; i++) {
-        r->values[i] = (struct insert_value){.type = INSERT_NULL};
-    }
-    if (r->by_line) {
-        r->values[f->reserved] =
-            (struct insert_value){.type = INSERT_INTEGER, .integer = (int64_t)record->line};
-    }
     for (unsigned i = 0; i < record->count; i++) {
         unsigned column = (unsigned)fields_column(f, record->names[i]);
-        r->values[column] = fields_value(f, column, &record->values[i]);
+        r->by_column[column] = fields_value(f, column, &record->values[i]);
+    }
+    r->by_column[f->reserved] =
+        key != NULL ? fields_value(f, (unsigned)f->reserved, key)
+                    : (struct insert_value){.type = INSERT_INTEGER, .integer = (int64_t)record->line};
+}
+
+static void note_null(struct rows *r, const char *column)
+{
+    if (import_compares(r->im) && !r->told_null) {
+        r->told_null = true;
+        progress_note("line %" PRIu64 " lacks the field %s, which other lines have: such fields become NULL, "
+                      "also in rows that exist",
+                      r->now.line, column);
     }
 }
 
-/* Rows of a known key replace those of the table. A new column begins the batch anew. */
-static int take_row(struct rows *r, size_t bytes, struct error *e)
+/* Sets r->names and r->values, and returns their INSERT. */
+static struct insert choose_values(struct rows *r)
+{
+    const struct fields *f = &r->table.fields;
+    struct insert like = {.table = r->im->table,
+                          .names = r->names,
+                          .conflict = r->im->key_is_unique ? INSERT_UPDATE : INSERT_REPLACE};
+
+    for (unsigned i = 0; i < f->column_count; i++) {
+        if ((int)i == f->reserved || fields_are_giving(f, i)) {
+            like.key = (int)i == f->reserved ? like.columns : like.key;
+            r->values[like.columns] = r->by_column[i];
+            r->names[like.columns++] = f->columns[i];
+        } else if (fields_have_given(f, i) && !f->has_default[i]) {
+            note_null(r, f->columns[i]);
+            r->values[like.columns] = (struct insert_value){.type = INSERT_NULL};
+            r->names[like.columns++] = f->columns[i];
+        }
+    }
+    for (unsigned i = 0; import_compares(r->im) && i < f->column_count; i++) {
+        if ((int)i != f->reserved && !fields_have_given(f, i) && !f->has_default[i]) {
+            r->names[like.columns + like.kept++] = f->columns[i];
+        }
+    }
+    return like;
+}
+
+/* Rows of a known key replace those of the table. KEY: as for set_values(). */
+static int take_row(struct rows *r, const struct insert_value *key, size_t bytes, struct error *e)
 {
     const struct fields *f = &r->table.fields;
     struct import *im = r->im;
@@ -132,61 +175,88 @@ static int take_row(struct rows *r, size_t bytes, struct error *e)
         rv = rv == 0 ? begin_table(r, e) : rv;
     }
     rv = rv == 0 ? match(r, &r->now, e) : rv;
-    if (rv == 0 && (im->insert.count == 0 || im->insert.columns != f->column_count)) {
-        rv = import_flush(im, e);
-        rv = rv == 0 ? destination_create(&r->table, r->from, e) : rv;
-        insert_begin(&im->insert, im->table, (const char *const *)f->columns, f->column_count,
-                     (unsigned)f->reserved, im->key_is_unique ? INSERT_UPDATE : INSERT_REPLACE);
+    rv = rv == 0 ? destination_create(&r->table, r->from, e) : rv;
+    if (rv == 0 && key != NULL && im->table_has_rows) {
+        rv = former_keys_of_table(&r->former_rows, im, im->table, f->columns[f->reserved], &r->now, &key, e);
     }
     if (rv != 0) {
         return rv;
     }
-    set_values(r);
-    return import_row(im, r->values, bytes, e);
+    set_values(r, key);
+    const struct insert like = choose_values(r);
+    return import_row(im, &like, r->values, r->now.line, bytes, e);
+}
+
+/* After the last row. */
+static void note_kept(const struct rows *r)
+{
+    const struct fields *f = &r->table.fields;
+
+    for (unsigned i = 0; import_compares(r->im) && r->im->rows > 0 && i < f->column_count; i++) {
+        if ((int)i != f->reserved && (int)i != r->table.line && !fields_have_given(f, i)) {
+            progress_note("table %s: the file has no column %s, so rows that exist keep its value",
+                          r->im->table, f->columns[i]);
+        }
+    }
 }
 
 /* ---- records ---- */
 
-static int key_of(const struct rows *r, char number[FIELDS_NUMBER_MAX], const char **ret_key, size_t *ret_len,
-                  struct error *e)
+/* RET_KEY: NULL if the key is the number of the line. */
+static int key_of(struct rows *r, const struct insert_value **ret_key, struct error *e)
 {
+    *ret_key = NULL;
     if (r->by_line && fields_value_of(&r->now, r->key) == NULL) {
-        *ret_len = (size_t)snprintf(number, FIELDS_NUMBER_MAX, "%" PRIu64, r->now.line);
-        *ret_key = number;
         return 0;
     }
-    return fields_key(&r->now, r->key, number, ret_key, ret_len, e);
+    int rv = fields_key(&r->now, r->key, ret_key, e);
+    return rv == 0 ? key_forms_check(&r->forms, &r->now, r->key, r->im->ns != NULL, e) : rv;
+}
+
+/* Requests overtake each other, and the last record of a key must win. */
+static int await_same_key(struct rows *r, const struct insert_value *key, struct error *e)
+{
+    const struct insert_value line = {.type = INSERT_INTEGER, .integer = (int64_t)r->now.line};
+    char number[FIELDS_NUMBER_MAX];
+    size_t len;
+    const char *text = fields_text(key != NULL ? key : &line, number, &len);
+
+    if (r->seen.count < SEEN_MAX && seen_add(&r->seen, text, len)) {
+        return 0;
+    }
+    seen_close(&r->seen);
+    seen_add(&r->seen, text, len);
+    return import_drain(r->im, e);
+}
+
+static int take_entry(struct rows *r, const struct insert_value *key, size_t bytes, struct error *e)
+{
+    char number[FIELDS_NUMBER_MAX];
+    size_t len;
+
+    if (former_keys_of_namespace(&r->former_entries, r->im, NULL, &r->now, &key, e) != 0) {
+        return (int)e->code;
+    }
+    const char *text = fields_text(key, number, &len);
+    return import_entry(r->im, text, len, r->now.text, r->now.text_len, bytes, e);
 }
 
 static int take_record(struct rows *r, struct error *e)
 {
-    struct import *im = r->im;
-    char number[FIELDS_NUMBER_MAX];
-    const char *key = NULL;
-    size_t n = r->now.bytes, key_len = 0, entry_bytes = im->ns == NULL ? 0 : im->table == NULL ? n : n / 2;
-    int rv = key_of(r, number, &key, &key_len, e);
+    const struct import *im = r->im;
+    const struct insert_value *key;
+    size_t n = r->now.bytes, entry_bytes = im->ns == NULL ? 0 : im->table == NULL ? n : n / 2;
+    int rv = key_of(r, &key, e);
 
-    /* Requests overtake each other, and the last record of a key must win. */
-    if (rv == 0 && (r->seen.count == SEEN_MAX || !seen_add(&r->seen, key, key_len))) {
-        rv = import_drain(im, e);
-        seen_close(&r->seen);
-        seen_add(&r->seen, key, key_len);
-    }
-    if (rv == 0 && im->table != NULL) {
-        rv = take_row(r, n - entry_bytes, e);
-    }
-    if (rv == 0 && im->ns != NULL) {
-        rv = import_entry(im, key, key_len, r->now.text, r->now.text_len, entry_bytes, e);
-    }
-    return rv;
+    rv = rv == 0 ? await_same_key(r, key, e) : rv;
+    rv = rv == 0 && im->table != NULL ? take_row(r, key, n - entry_bytes, e) : rv;
+    return rv == 0 && im->ns != NULL && key != NULL ? take_entry(r, key, entry_bytes, e) : rv;
 }
 
 static int check_record(void *ctx, const struct record *record, struct error *e)
 {
     struct rows *r = ctx;
-    char number[FIELDS_NUMBER_MAX];
-    const char *key;
-    size_t len;
+    const struct insert_value *key;
 
     if (r->by_line && (r->from->place.in_array || record->line == r->last_line)) {
         return error_set(
@@ -197,7 +267,7 @@ static int check_record(void *ctx, const struct record *record, struct error *e)
     }
     r->now = *record;
     r->last_line = record->line;
-    return key_of(r, number, &key, &len, e);
+    return key_of(r, &key, e);
 }
 
 /* Collects the columns. A pipe is read once: its columns are added as they come. */
@@ -251,7 +321,11 @@ static int take_records(struct rows *r, struct error *e)
         rv =
             r->from->schema == NULL && r->from->columns.count > 0 ? begin_table(r, e) : import_nothing(im, e);
     }
-    return rv == 0 ? import_drain(im, e) : rv;
+    rv = rv == 0 ? import_drain(im, e) : rv;
+    if (rv == 0) {
+        note_kept(r);
+    }
+    return rv;
 }
 
 static int import_keyed(struct import *im, struct records *from, const char *key, bool by_line,
@@ -267,6 +341,7 @@ static int import_keyed(struct import *im, struct records *from, const char *key
     int rv = take_records(r, e);
     destination_close(&r->table);
     seen_close(&r->seen);
+    key_forms_close(&r->forms);
     free(r);
     return rv;
 }

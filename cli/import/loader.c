@@ -1,7 +1,6 @@
 #include "cli/import/loader.h"
 
 #include <assert.h>
-#include <jansson.h>
 #include <string.h>
 
 #include "cli/common/clock.h"
@@ -21,7 +20,7 @@ struct loader {
     struct loader_config config;
     struct wire *wire;
     struct loader_job *jobs;
-    struct list unused, waiting;
+    struct list unused, waiting, refused;
     unsigned under_way, next; /* next: the connection to try first */
     /* Since the last failure nothing was acknowledged: only TRYING is sent, from TRY_AT_US on. */
     bool failing;
@@ -40,6 +39,19 @@ static struct loader_job *job_of(struct list *link)
 
 /* ---- answers ---- */
 
+uint64_t loader_replaced_by(const json_t *results)
+{
+    uint64_t rows = 0;
+
+    for (size_t i = 0; i < json_array_size(results); i += 2) {
+        const json_t *compared = json_array_get(json_object_get(json_array_get(results, i), "values"), 0);
+
+        rows += (uint64_t)(json_integer_value(json_array_get(compared, 0)) -
+                           json_integer_value(json_array_get(compared, 1)));
+    }
+    return rows;
+}
+
 /* Why the load must end, or Q_OK. ret_again: the write may not have been done, and should be sent again. */
 static void judge_sql(const struct loader_job *job, const struct reply *reply, bool *ret_again,
                       uint64_t *ret_replaced, struct error *e)
@@ -47,7 +59,6 @@ static void judge_sql(const struct loader_job *job, const struct reply *reply, b
     json_t *root = json_loadb(reply->body, reply->len, 0, NULL);
     const json_t *results = json_object_get(root, "results");
     const char *whole = json_string_value(json_object_get(root, "error"));
-    const json_t *compared = json_array_get(json_object_get(json_array_get(results, 0), "values"), 0);
 
     *ret_again = false;
     if (whole != NULL) {
@@ -60,12 +71,10 @@ static void judge_sql(const struct loader_job *job, const struct reply *reply, b
         const char *one = json_string_value(json_object_get(json_array_get(results, i), "error"));
         if (one != NULL) {
             statement_error_of(e, one);
+            error_because(e, e->reason, i + 1);
         }
     }
-    if (job->compares) {
-        *ret_replaced = (uint64_t)(json_integer_value(json_array_get(compared, 0)) -
-                                   json_integer_value(json_array_get(compared, 1)));
-    }
+    *ret_replaced = job->compares ? loader_replaced_by(results) : 0;
     json_decref(root);
 }
 
@@ -169,6 +178,8 @@ static void on_done(void *ctx, unsigned connection, void *tag, const struct repl
         job->maybe = job->maybe || e.code == Q_UNKNOWN;
         wire_leave(l->wire, connection);
         send_again(l, job, &e);
+    } else if (e.code == Q_SQL && e.number > 0 && job->batch.count > 0) {
+        list_push(&l->refused, &job->link);
     } else {
         l->failed = e;
         list_push(&l->waiting, &job->link);
@@ -250,6 +261,7 @@ int loader_new(const struct loader_config *config, struct loader **ret_loader, s
     l->config = *config;
     list_init(&l->unused);
     list_init(&l->waiting);
+    list_init(&l->refused);
     l->jobs = memory_or_end(calloc(config->jobs, sizeof *l->jobs));
     for (unsigned i = 0; i < config->jobs; i++) {
         buf_init(&l->jobs[i].target, LOADER_TARGET_MAX);
@@ -269,6 +281,7 @@ void loader_free(struct loader *l)
     for (unsigned i = 0; i < l->config.jobs; i++) {
         buf_close(&l->jobs[i].target);
         buf_close(&l->jobs[i].body);
+        row_batch_close(&l->jobs[i].batch);
     }
     free(l->jobs);
     free(l);
@@ -285,7 +298,8 @@ struct loader_job *loader_take(struct loader *l)
     job = job_of(link);
     buf_clear(&job->target);
     buf_clear(&job->body);
-    *job = (struct loader_job){.target = job->target, .body = job->body};
+    row_batch_clear(&job->batch);
+    *job = (struct loader_job){.target = job->target, .body = job->body, .batch = job->batch};
     return job;
 }
 
@@ -311,9 +325,20 @@ int loader_run(struct loader *l, uint64_t timeout_ms, struct error *e)
     return rv;
 }
 
+const struct loader_job *loader_refused(struct loader *l)
+{
+    struct list *link = list_pop(&l->refused);
+
+    if (link == NULL) {
+        return NULL;
+    }
+    list_push(&l->unused, link);
+    return job_of(link);
+}
+
 bool loader_is_done(const struct loader *l)
 {
-    return l->under_way == 0 && list_empty(&l->waiting);
+    return l->under_way == 0 && list_empty(&l->waiting) && list_empty(&l->refused);
 }
 
 const struct loader_totals *loader_totals(const struct loader *l)

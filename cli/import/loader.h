@@ -9,12 +9,16 @@
  * then all the others follow at once. So a cluster that seeks a leader is asked often, and not flooded.
  *
  * A refusal (a bad statement, a wrong namespace, no space) ends the load: sending it again would not help. So
- * does a write that was not acknowledged for the whole timeout. */
+ * does a write that was not acknowledged for the whole timeout. Only a batch of rows that fails in one of its
+ * statements goes back to the caller. */
 #ifndef QUORATE_CLI_IMPORT_LOADER_H
 #define QUORATE_CLI_IMPORT_LOADER_H
 
+#include <jansson.h>
+
 #include "base/buf.h"
 #include "base/list.h"
+#include "cli/import/row_batch.h"
 #include "cli/net/endpoints.h"
 
 struct loader;
@@ -36,9 +40,10 @@ struct loader_job {
     unsigned rows;             /* how many rows or entries it stands for */
     uint64_t bytes;            /* of input that it stands for */
     bool sql;                  /* the answer is one of /db/: errors may stand in a 200 */
-    bool compares;             /* its first result is that of INSERT_COMPARISON */
+    bool compares;             /* each INSERT has its INSERT_COMPARISON before it */
     bool if_absent; /* a put that first tries to create the key: so it is seen if it replaces one */
     char condition[LOADER_CONDITION_MAX]; /* a header; the put is left out if it does not hold. "": none */
+    struct row_batch batch;               /* that the body is made of; may be empty */
     /* Private. */
     struct list link;
     uint64_t first_us;
@@ -71,9 +76,13 @@ void loader_submit(struct loader *l, struct loader_job *job);
 /* Sends, and waits up to TIMEOUT_MS for answers. Errors: Q_UNKNOWN or Q_NO_LEADER (a write timed out), or
  * what the node refused; the load cannot go on after one. */
 int loader_run(struct loader *l, uint64_t timeout_ms, struct error *e);
+/* A job whose batch has failed in a statement, or NULL. It is borrowed until loader_take(). */
+const struct loader_job *loader_refused(struct loader *l);
 /* Everything submitted has been acknowledged. */
 bool loader_is_done(const struct loader *l);
 const struct loader_totals *loader_totals(const struct loader *l);
+/* How many rows had other values, by the RESULTS of a job that compares. */
+uint64_t loader_replaced_by(const json_t *results);
 /* Adds a request to the totals that was acknowledged to somebody else. */
 void loader_count(struct loader *l, unsigned rows, uint64_t bytes);
 

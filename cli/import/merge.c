@@ -99,7 +99,7 @@ static int count_new_table(struct merge *m, unsigned part, struct error *e)
     int rv = dump_file(m->source->path, name, &(struct dump_out){.put = discard}, &facts, e);
 
     m->counts[m->count] = (struct difference_counts){
-        .kind = "table", .name = name, .is_new = true, .rows[ONLY_IN_FILE] = facts.rows};
+        .kind = "table", .name = name, .is_new = true, .has_schema = true, .rows[ONLY_IN_FILE] = facts.rows};
     m->steps[m->count++] = (struct step){.part = part};
     return rv;
 }

@@ -188,6 +188,7 @@ static int open_bson(struct source *s, const char *path, struct error *e)
         struct records_json_options options = s->options->json;
 
         options.is_bson = true;
+        options.told = &s->told;
         rewind(json);
         rv = records_json_open(json, &options, &s->records, e);
     }
@@ -296,7 +297,8 @@ static int list_tinydb_tables(struct source *s, struct error *e)
 static int open_tinydb_table(struct source *s, const char *name, struct error *e)
 {
     /* Plain: there is no note for each table. */
-    const struct records_json_options options = {.rows = name, .is_plain = true, .again = ""};
+    const struct records_json_options options = {
+        .rows = name, .is_plain = true, .again = "", .told = &s->told};
 
     rewind(s->tinydb);
     return records_json_open(s->tinydb, &options, &s->records, e);

@@ -28,6 +28,7 @@ struct source {
     const char **parts; /* those that are chosen */
     char *folder;       /* of the collections */
     FILE *tinydb;
+    unsigned told;           /* as in struct records_json_options: a merge opens each part twice */
     unsigned current;        /* the part that RECORDS are of */
     struct records *records; /* NULL: none yet */
     struct records_place begin;

@@ -26,6 +26,8 @@ struct target {
     const char *prefix;      /* of the keys in a namespace, before a slash; NULL: none */
     const char *time;        /* the column or member that tells which side is newer; NULL: none */
     unsigned key_count;
+    /* A date as release 0.2 wrote it (mongo.h) is equal to the date of the file. Set before put_selects(). */
+    bool takes_former;
     bool is_new;    /* the cluster does not have the table */
     uint64_t unmet; /* rows that were not written, since another client was first */
 

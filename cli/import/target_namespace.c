@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/common/memory.h"
+#include "cli/import/key_forms.h"
 #include "cli/import/target.h"
 #include "storage/command/command.h"
 
@@ -12,6 +13,7 @@ struct entries {
     const char *field;
     int ttl_at;
     struct buf key; /* of the last record */
+    struct former_keys former;
 };
 
 /* Sets x->key. */
@@ -19,12 +21,14 @@ static int survey(struct target *t, const struct record *record, struct error *e
 {
     struct entries *x = (struct entries *)t;
     char number[FIELDS_NUMBER_MAX];
-    const char *key;
+    const struct insert_value *value;
     size_t len;
 
-    if (fields_key(record, x->field, number, &key, &len, e) != 0) {
+    if (fields_key(record, x->field, &value, e) != 0 ||
+        former_keys_of_namespace(&x->former, t->im, t->prefix, record, &value, e) != 0) {
         return (int)e->code;
     }
+    const char *key = fields_text(value, number, &len);
     buf_clear(&x->key);
     if (t->prefix != NULL) {
         buf_printf(&x->key, "%s/", t->prefix);
@@ -39,23 +43,31 @@ static int survey(struct target *t, const struct record *record, struct error *e
 static int put_given(struct target *t, const struct record *record, struct value_rows *rows, struct error *e)
 {
     const struct entries *x = (const struct entries *)t;
+    struct insert_value former = {.type = INSERT_NULL};
     int rv = survey(t, record, e);
 
+    if (t->takes_former && record->former != NULL) {
+        former = (struct insert_value){
+            .type = INSERT_TEXT, .text = record->former->text, .len = record->former->text_len};
+    }
     if (rv == 0) {
         value_rows_put_text(rows, (const char *)x->key.data, x->key.len);
         value_rows_put_text(rows, record->text, record->text_len);
+        value_rows_put(rows, &former);
     }
     return rv;
 }
 
-/* The values come back only if their bytes differ. */
+/* The values come back only if their bytes differ, also from those with former dates. */
 static void put_selects(struct target *t, struct buf *before, struct buf *behind, struct buf *keys)
 {
-    buf_put_text(before,
-                 "SELECT hex(given.column2), given.column2, CAST(here.version AS TEXT), iif(CAST(here.value "
-                 "AS BLOB) <> "
-                 "CAST(given.column3 AS BLOB), given.column3, NULL), CAST(nullif(CAST(here.value AS BLOB), "
-                 "CAST(given.column3 AS BLOB)) AS TEXT) FROM (");
+    buf_put_text(
+        before,
+        "SELECT hex(given.column2), given.column2, CAST(here.version AS TEXT), iif(CAST(here.value "
+        "AS BLOB) <> "
+        "CAST(given.column3 AS BLOB) AND CAST(here.value AS BLOB) IS NOT CAST(given.column4 AS BLOB), "
+        "given.column3, NULL), CAST(nullif(CAST(here.value AS BLOB), "
+        "CAST(given.column3 AS BLOB)) AS TEXT) FROM (");
     insert_format(behind,
                   ") AS given LEFT JOIN quorate_kv AS here ON here.ns = %Q AND here.key = CAST(given.column2 "
                   "AS BLOB) ORDER BY given.column1",

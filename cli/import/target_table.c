@@ -1,16 +1,22 @@
 /* A table as the target of a merge (target.h). Only the columns that the file has are compared and written.
- */
+ * Where a record lacks the field of a column with a default, that column is left to the table, too.
+ *
+ * In the comparison and the UPDATE, remarks may follow the values of a record: a JSON object that has "lN" if
+ * the record leaves column N to the table, and "fN" with the former form of its dates (mongo.h). */
 #include <inttypes.h>
 #include <string.h>
 
+#include "cli/common/json_text.h"
 #include "cli/common/memory.h"
 #include "cli/import/destination.h"
+#include "cli/import/key_forms.h"
 #include "cli/import/target.h"
 
 enum {
     KEYS_MAX = 32,
     TERMS_TOGETHER = 50, /* in parentheses: SQLite limits the depth of an expression */
-    FIRST_GIVEN = 2,     /* column1 of VALUES is the row's number, or its guard */
+    INSERTS_BYTES = 512 * 1024,
+    FIRST_GIVEN = 2, /* column1 of VALUES is the row's number, or its guard */
 };
 
 struct table {
@@ -21,8 +27,19 @@ struct table {
     unsigned columns[INSERT_COLUMNS_MAX], count; /* those of the file, after the survey; first the keys */
     int time;                                    /* index in COLUMNS; -1: none */
     bool is_created;                             /* with all of them */
+    struct former_keys former_keys[KEYS_MAX];
+    bool has_remarks;
+    /* By column: */
+    bool is_left[INSERT_COLUMNS_MAX];                      /* to the table, by some record */
+    bool has_former[INSERT_COLUMNS_MAX];                   /* dates, in some record */
+    struct insert_value values[INSERT_COLUMNS_MAX];        /* of a record */
+    const struct insert_value *former[INSERT_COLUMNS_MAX]; /* the same; NULL: it has no former dates */
+    bool is_added[INSERT_COLUMNS_MAX];                     /* the rows in ADDED have a value for it */
+    /* What waits to be written: */
     struct value_rows added, replaced;
-    struct insert_value values[INSERT_COLUMNS_MAX]; /* of a record, by column */
+    struct buf inserts; /* a request with the rows before ADDED, which have other columns */
+    unsigned inserts_rows;
+    size_t inserts_bytes;
 };
 
 static const char *name_at(const struct table *x, unsigned i)
@@ -112,11 +129,15 @@ static int read_table(struct table *x, const char *key, struct error *e)
     const json_t *row;
     json_t *results = NULL;
     int rv = import_statement(t->im, &results, e,
-                              "SELECT name, type, pk FROM pragma_table_info(%Q) ORDER BY pk, cid", t->name);
+                              "SELECT name, type, pk, dflt_value FROM pragma_table_info(%Q) ORDER BY pk, cid",
+                              t->name);
 
     t->is_new = import_result_row(results, 0) == NULL;
     for (size_t i = 0; rv == 0 && (row = import_result_row(results, i)) != NULL; i++) {
         rv = fields_add_column(&x->cluster.fields, import_text_at(row, 0), import_text_at(row, 1), e);
+        if (rv == 0) {
+            fields_set_default(&x->cluster.fields, import_text_at(row, 3));
+        }
         rv = rv == 0 && key == NULL && import_integer_at(row, 2) > 0 ? add_key(x, import_text_at(row, 0), e)
                                                                      : rv;
     }
@@ -135,7 +156,32 @@ static int read_table(struct table *x, const char *key, struct error *e)
 
 /* ---- records ---- */
 
-/* Sets x->values. */
+/* Whether the last record leaves the column to the table. */
+static bool leaves(const struct table *x, unsigned column)
+{
+    return x->cluster.fields.has_default[column] && !fields_are_giving(&x->cluster.fields, column);
+}
+
+static int set_value(struct table *x, const struct record *record, unsigned field, struct error *e)
+{
+    struct fields *f = &x->cluster.fields;
+    unsigned column = (unsigned)fields_column(f, record->names[field]);
+    const struct insert_value *value = &record->values[field];
+    int rv = 0;
+
+    x->former[column] = record_former_value(record, field);
+    x->has_former[column] = x->has_former[column] || x->former[column] != NULL;
+    for (unsigned i = 0; rv == 0 && !x->target.is_new && i < x->target.key_count; i++) {
+        if (x->keys[i] == column) {
+            rv = former_keys_of_table(&x->former_keys[i], x->target.im, x->target.name, f->columns[column],
+                                      record, &value, e);
+        }
+    }
+    x->values[column] = fields_value(f, column, value);
+    return rv;
+}
+
+/* Sets x->values and x->former. */
 static int survey(struct target *t, const struct record *record, struct error *e)
 {
     struct table *x = (struct table *)t;
@@ -144,10 +190,11 @@ static int survey(struct target *t, const struct record *record, struct error *e
 
     for (unsigned i = 0; i < f->column_count; i++) {
         x->values[i] = (struct insert_value){.type = INSERT_NULL};
+        x->former[i] = NULL;
+        x->is_left[i] = x->is_left[i] || leaves(x, i);
     }
     for (unsigned i = 0; rv == 0 && i < record->count; i++) {
-        unsigned column = (unsigned)fields_column(f, record->names[i]);
-        x->values[column] = fields_value(f, column, &record->values[i]);
+        rv = set_value(x, record, i, e);
     }
     for (unsigned i = 0; rv == 0 && i < t->key_count; i++) {
         if (x->values[x->keys[i]].type == INSERT_NULL) {
@@ -158,6 +205,27 @@ static int survey(struct target *t, const struct record *record, struct error *e
     return rv;
 }
 
+static void put_remarks(const struct table *x, struct value_rows *rows)
+{
+    json_t *remarks = memory_or_end(json_object());
+
+    for (unsigned i = x->target.key_count; i < x->count; i++) {
+        const struct insert_value *former = x->former[x->columns[i]];
+        char name[FIELDS_NUMBER_MAX];
+
+        if (former != NULL || leaves(x, x->columns[i])) {
+            snprintf(name, sizeof name, "%c%u", former != NULL ? 'f' : 'l', i);
+            done_or_end(json_object_set_new(remarks, name,
+                                            former != NULL ? json_stringn(former->text, former->len)
+                                                           : json_true()) == 0);
+        }
+    }
+    char *text = json_text(remarks);
+    value_rows_put_text(rows, text, strlen(text));
+    free(text);
+    json_decref(remarks);
+}
+
 static int put_given(struct target *t, const struct record *record, struct value_rows *rows, struct error *e)
 {
     struct table *x = (struct table *)t;
@@ -165,6 +233,9 @@ static int put_given(struct target *t, const struct record *record, struct value
 
     for (unsigned i = 0; rv == 0 && i < x->count; i++) {
         value_rows_put(rows, &x->values[x->columns[i]]);
+    }
+    if (rv == 0 && x->has_remarks) {
+        put_remarks(x, rows);
     }
     return rv;
 }
@@ -185,6 +256,8 @@ static void choose_columns(struct table *x)
         if (in_file[i] && !x->is_key[i]) {
             x->time = t->time != NULL && strcasecmp(f->columns[i], t->time) == 0 ? (int)x->count : x->time;
             x->columns[x->count++] = i;
+            x->has_former[i] = x->has_former[i] && t->takes_former && i < x->cluster.existing;
+            x->has_remarks = x->has_remarks || x->is_left[i] || x->has_former[i];
         }
         if (!in_file[i] && f->count > 0 && strcmp(f->columns[i], IMPORT_LINE_COLUMN) != 0) {
             progress_note(
@@ -203,6 +276,13 @@ static void choose_columns(struct table *x)
 static void put_here(struct buf *sql, const struct table *x, unsigned i)
 {
     insert_format(sql, x->columns[i] < x->cluster.existing ? "here.%w" : "NULL", name_at(x, i));
+}
+
+/* The remark of this KIND on column I, or NULL. */
+static void put_remark(struct buf *sql, const struct table *x, const char *kind, unsigned i)
+{
+    insert_format(sql, "json_extract(given.column%d, '$.%s%d')", (int64_t)x->count + FIRST_GIVEN, kind,
+                  (int64_t)i);
 }
 
 /* The + takes the affinity from a value, so that it gets the one of the column. */
@@ -248,7 +328,17 @@ static void put_digits(struct buf *sql, const struct table *x)
     for (unsigned i = x->target.key_count; i < x->count; i++) {
         buf_put_text(sql, i % TERMS_TOGETHER == 0 ? ")||(''||(" : "||(");
         put_here(sql, x, i);
-        insert_format(sql, " IS NOT +given.column%d COLLATE BINARY)", (int64_t)i + FIRST_GIVEN);
+        insert_format(sql, " IS NOT +given.column%d COLLATE BINARY", (int64_t)i + FIRST_GIVEN);
+        if (x->is_left[x->columns[i]]) {
+            buf_put_text(sql, " AND NULL IS ");
+            put_remark(sql, x, "l", i);
+        }
+        if (x->has_former[x->columns[i]]) {
+            insert_format(sql, " AND ifnull(here.%w <> ", name_at(x, i));
+            put_remark(sql, x, "f", i);
+            buf_put_text(sql, " COLLATE BINARY, 1)");
+        }
+        buf_put_u8(sql, ')');
     }
     buf_put_u8(sql, ')');
 }
@@ -327,7 +417,9 @@ static void put_insert(struct buf *before, struct buf *behind, const struct tabl
 {
     insert_format(before, "INSERT INTO %w (", x->target.name);
     for (unsigned i = 0; i < x->count; i++) {
-        insert_format(before, i > 0 ? ",%w" : "%w", name_at(x, i));
+        if (x->is_added[x->columns[i]]) {
+            insert_format(before, i > 0 ? ",%w" : "%w", name_at(x, i));
+        }
     }
     buf_put_text(before, ") ");
     buf_put_text(behind, " ON CONFLICT (");
@@ -339,8 +431,14 @@ static void put_update(struct buf *before, struct buf *behind, const struct tabl
 {
     insert_format(before, "UPDATE %w AS here SET ", x->target.name);
     for (unsigned i = x->target.key_count; i < x->count; i++) {
-        insert_format(before, "%s%w = given.column%d", i > x->target.key_count ? ", " : "", name_at(x, i),
-                      (int64_t)i + FIRST_GIVEN);
+        insert_format(before, "%s%w = ", i > x->target.key_count ? ", " : "", name_at(x, i));
+        if (x->is_left[x->columns[i]]) {
+            buf_put_text(before, "iif(");
+            put_remark(before, x, "l", i);
+            insert_format(before, ", here.%w, given.column%d)", name_at(x, i), (int64_t)i + FIRST_GIVEN);
+        } else {
+            insert_format(before, "given.column%d", (int64_t)i + FIRST_GIVEN);
+        }
     }
     buf_put_text(before, " FROM (");
     buf_put_text(behind, ") AS given WHERE ");
@@ -349,28 +447,47 @@ static void put_update(struct buf *before, struct buf *behind, const struct tabl
     put_guard(behind, x);
 }
 
-static int send_rows(struct table *x, struct value_rows *rows, struct error *e)
+/* Appends the statement of ROWS to BODY, and drops them. */
+static int finish_rows(struct table *x, struct value_rows *rows, struct buf *body, struct error *e)
 {
-    struct buf before = {.max = SIZE_MAX}, behind = {.max = SIZE_MAX}, body = {.max = INSERT_BODY_MAX};
-    unsigned count = rows->count, attempts = 0;
-    size_t bytes = rows->bytes;
+    struct buf before = {.max = SIZE_MAX}, behind = {.max = SIZE_MAX};
+
+    if (rows->count == 0) {
+        return 0;
+    }
+    (rows == &x->added ? put_insert : put_update)(&before, &behind, x);
+    int rv = value_rows_finish(rows, &before, &behind, body, e);
+    buf_close(&before);
+    buf_close(&behind);
+    return rv;
+}
+
+static int finish_added(struct table *x, struct error *e)
+{
+    x->inserts_rows += x->added.count;
+    x->inserts_bytes += x->added.bytes;
+    return finish_rows(x, &x->added, &x->inserts, e);
+}
+
+/* BODY has COUNT rows. */
+static int send_rows(struct table *x, const struct buf *body, unsigned count, size_t bytes, struct error *e)
+{
+    unsigned attempts = 0;
     json_t *results = NULL;
+    json_int_t written = 0;
 
     if (count == 0) {
         return 0;
     }
-    (rows == &x->added ? put_insert : put_update)(&before, &behind, x);
-    int rv = value_rows_finish(rows, &before, &behind, &body, e);
-    rv = rv == 0 ? import_ask(x->target.im, &body, &results, &attempts, e) : rv;
-    json_int_t written = json_integer_value(json_object_get(json_array_get(results, 0), "rows_affected"));
+    int rv = import_ask(x->target.im, body, &results, &attempts, e);
+    for (size_t i = 0; i < json_array_size(results); i++) {
+        written += json_integer_value(json_object_get(json_array_get(results, i), "rows_affected"));
+    }
     if (rv == 0 && attempts == 1 &&
         written < count) { /* else an attempt without an answer may have written them */
         x->target.unmet += count - (uint64_t)written;
     }
     json_decref(results);
-    buf_close(&before);
-    buf_close(&behind);
-    buf_close(&body);
     return rv == 0 ? import_wrote(x->target.im, count, bytes, e) : rv;
 }
 
@@ -378,25 +495,56 @@ static int send_rows(struct table *x, struct value_rows *rows, struct error *e)
 static int target_table_flush(struct target *t, struct error *e)
 {
     struct table *x = (struct table *)t;
-    int rv = send_rows(x, &x->replaced, e);
+    struct buf update = {.max = INSERT_BODY_MAX};
+    unsigned count = x->replaced.count;
+    size_t bytes = x->replaced.bytes;
+    int rv = finish_rows(x, &x->replaced, &update, e);
 
-    return rv == 0 ? send_rows(x, &x->added, e) : rv;
+    rv = rv == 0 ? send_rows(x, &update, count, bytes, e) : rv;
+    rv = rv == 0 ? finish_added(x, e) : rv;
+    rv = rv == 0 ? send_rows(x, &x->inserts, x->inserts_rows, x->inserts_bytes, e) : rv;
+    buf_close(&update);
+    buf_clear(&x->inserts);
+    x->inserts_rows = 0;
+    x->inserts_bytes = 0;
+    return rv;
+}
+
+/* A record that leaves other columns to the table than the one before begins another INSERT. */
+static int add_record(struct table *x, const struct record *record, struct error *e)
+{
+    int rv = survey(&x->target, record, e);
+
+    for (unsigned i = 0; rv == 0 && i < x->count; i++) {
+        rv = x->is_added[x->columns[i]] == leaves(x, x->columns[i]) ? finish_added(x, e) : 0;
+    }
+    value_rows_begin(&x->added);
+    for (unsigned i = 0; rv == 0 && i < x->count; i++) {
+        x->is_added[x->columns[i]] = !leaves(x, x->columns[i]);
+        if (x->is_added[x->columns[i]]) {
+            value_rows_put(&x->added, &x->values[x->columns[i]]);
+        }
+    }
+    return rv;
 }
 
 static int write_row(struct target *t, const struct record *record, const char *guard, struct error *e)
 {
     struct table *x = (struct table *)t;
-    struct value_rows *rows = guard != NULL ? &x->replaced : &x->added;
     int rv = x->is_created ? 0 : target_table_create(x, e);
 
     x->cluster.existing = x->cluster.fields.column_count;
-    value_rows_begin(rows);
-    if (guard != NULL) {
-        value_rows_put_text(rows, guard, strlen(guard));
+    if (rv == 0 && guard != NULL) {
+        value_rows_begin(&x->replaced);
+        value_rows_put_text(&x->replaced, guard, strlen(guard));
+        rv = put_given(t, record, &x->replaced, e);
+    } else if (rv == 0) {
+        rv = add_record(x, record, e);
     }
-    rv = rv == 0 ? put_given(t, record, rows, e) : rv;
-    return rv == 0 && (value_rows_is_full(rows) || rows->count == t->im->rate) ? target_table_flush(t, e)
-                                                                               : rv;
+    const struct value_rows *rows = guard != NULL ? &x->replaced : &x->added;
+    unsigned count = rows->count + (guard != NULL ? 0 : x->inserts_rows);
+    bool is_full = value_rows_is_full(rows) || count >= VALUE_ROWS_MAX || x->inserts.len >= INSERTS_BYTES;
+    return rv == 0 && (is_full || count == t->im->rate) ? target_table_flush(t, e) : rv;
 }
 
 /* ---- from outside ---- */
@@ -408,6 +556,7 @@ static void table_free(struct target *t)
     destination_close(&x->cluster);
     value_rows_close(&x->added);
     value_rows_close(&x->replaced);
+    buf_close(&x->inserts);
     free(x);
 }
 
@@ -429,6 +578,7 @@ int target_open_table(struct import *im, const char *table, const char *key, con
                                 .free = table_free};
     x->cluster.im = im;
     x->time = -1;
+    buf_init(&x->inserts, INSERT_BODY_MAX);
     fields_init(&x->cluster.fields);
     if (read_table(x, key, e) != 0) {
         table_free(&x->target);

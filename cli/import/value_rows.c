@@ -39,7 +39,8 @@ void value_rows_put_integer(struct value_rows *r, int64_t integer)
     put_value_rows(r, "?", json_integer(integer));
 }
 
-/* A node takes a parameter such as x'00' for a blob, and JSON has only UTF-8: such texts go as blobs. */
+/* A node takes a parameter such as x'00' for a blob, and JSON has only UTF-8: such texts go as blobs. Without
+ * the +, the CAST would give its affinity to the other rows. */
 void value_rows_put_text(struct value_rows *r, const char *p, size_t n)
 {
     json_t *text = n > 0 && (memmem(p, n, "x'", 2) != NULL || memmem(p, n, "X'", 2) != NULL)
@@ -51,7 +52,7 @@ void value_rows_put_text(struct value_rows *r, const char *p, size_t n)
         return;
     }
     char *hex = memory_or_end(malloc(2 * n + 1));
-    put_value_rows(r, "CAST(? AS TEXT)",
+    put_value_rows(r, "+CAST(? AS TEXT)",
                    json_sprintf("x'%s'", sodium_bin2hex(hex, 2 * n + 1, (const uint8_t *)p, n)));
     free(hex);
 }
@@ -97,7 +98,8 @@ int value_rows_finish(struct value_rows *r, const struct buf *before, const stru
     int rv = json_array_set_new(r->parameters, 0, json_stringn((const char *)sql.data, sql.len)) == 0
                  ? 0
                  : error_set(e, Q_INVALID, "a name is not UTF-8");
-    buf_put_u8(body, '[');
+    body->len -= body->len > 0; /* the list goes on */
+    buf_put_u8(body, body->len > 0 ? ',' : '[');
     done_or_end(json_dump_callback(r->parameters, append, body, JSON_COMPACT) == 0);
     buf_put_u8(body, ']');
     buf_close(&sql);

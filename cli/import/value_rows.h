@@ -26,7 +26,7 @@ void value_rows_put_integer(struct value_rows *r, int64_t integer);
 void value_rows_put_text(struct value_rows *r, const char *p, size_t n);
 /* Whether the rows should be sent now. */
 bool value_rows_is_full(const struct value_rows *r);
-/* Appends to BODY a request of the statement BEFORE VALUES (...), (...) BEHIND, and drops the rows. Errors:
+/* Appends to the request BODY the statement BEFORE VALUES (...), (...) BEHIND, and drops the rows. Errors:
  * Q_INVALID the SQL is not UTF-8, Q_TOO_BIG. */
 int value_rows_finish(struct value_rows *r, const struct buf *before, const struct buf *behind,
                       struct buf *body, struct error *e);

@@ -37,6 +37,7 @@ void insert_begin(struct insert *in, const char *table, const char *const *names
     in->names = names;
     in->columns = count;
     in->key = key;
+    in->kept = 0;
     in->conflict = conflict;
 }
 
@@ -59,24 +60,28 @@ static void put_blob(struct buf *b, const char *text, size_t n)
     }
 }
 
-void insert_add(struct insert *in, const struct insert_value *values)
+void insert_put_values(struct buf *to, const struct insert_value *values, unsigned count)
 {
     static const enum value_type types[] = {[INSERT_NULL] = VALUE_NULL,
                                             [INSERT_INTEGER] = VALUE_INTEGER,
                                             [INSERT_REAL] = VALUE_REAL,
                                             [INSERT_TEXT] = VALUE_TEXT};
 
-    for (const struct insert_value *v = values; v < values + in->columns; v++) {
+    for (const struct insert_value *v = values; v < values + count; v++) {
         if (v->type == INSERT_BLOB) {
-            put_blob(&in->values, v->text, v->len);
+            put_blob(to, v->text, v->len);
         } else {
-            value_put(&in->values,
-                      &(struct value){.type = types[v->type],
-                                      .integer = v->integer,
-                                      .real = v->real,
-                                      .bytes = cursor_of(v->text, v->type == INSERT_TEXT ? v->len : 0)});
+            value_put(to, &(struct value){.type = types[v->type],
+                                          .integer = v->integer,
+                                          .real = v->real,
+                                          .bytes = cursor_of(v->text, v->type == INSERT_TEXT ? v->len : 0)});
         }
     }
+}
+
+void insert_add(struct insert *in, const struct insert_value *values)
+{
+    insert_put_values(&in->values, values, in->columns);
     in->count++;
 }
 
@@ -187,6 +192,8 @@ static void put_rows(struct buf *places, struct buf *parameters, const struct in
             struct value v = value_get(&values);
 
             buf_put_bytes(places, ",", i > 0);
+            /* In a subquery, a CAST would give its affinity to the other rows. */
+            buf_put_bytes(places, "+", in->kept > 0);
             buf_put_text(places, parameters != NULL ? put_parameter(parameters, &v) : "?");
         }
         buf_put_u8(places, ')');
@@ -246,12 +253,34 @@ static void put_names(struct buf *sql, const struct insert *in, unsigned but, co
     }
 }
 
+/* The rest of an INSERT with kept columns, behind the names of the others. */
+static void put_kept(struct buf *sql, const struct insert *in, const struct buf *places)
+{
+    const char *const *kept = in->names + in->columns;
+
+    for (unsigned i = 0; i < in->kept; i++) {
+        insert_format(sql, ",%w", kept[i]);
+    }
+    buf_put_text(sql, ") SELECT given.*");
+    for (unsigned i = 0; i < in->kept; i++) {
+        insert_format(sql, ",here.%w", kept[i]);
+    }
+    buf_put_text(sql, " FROM (VALUES ");
+    buf_put_bytes(sql, places->data, places->len);
+    insert_format(sql, ") AS given LEFT JOIN %w AS here ON here.%w=+given.column%d WHERE 1", in->table,
+                  in->names[in->key], (int64_t)in->key + 1);
+}
+
 static void put_insert(struct buf *sql, const struct insert *in, const struct buf *places)
 {
     insert_format(sql, "INSERT %sINTO %w(", in->conflict == INSERT_REPLACE ? "OR REPLACE " : "", in->table);
     put_names(sql, in, in->columns, "%w");
-    buf_put_text(sql, ") VALUES ");
-    buf_put_bytes(sql, places->data, places->len);
+    if (in->kept > 0) {
+        put_kept(sql, in, places);
+    } else {
+        buf_put_text(sql, ") VALUES ");
+        buf_put_bytes(sql, places->data, places->len);
+    }
     if (in->conflict == INSERT_UPDATE) {
         bool updates = in->columns > 1;
 

@@ -51,6 +51,10 @@ enum insert_part { INSERT_COMPARISON = 1, INSERT_ROWS = 2 };
 struct insert {
     const char *table, *const *names; /* of columns; borrowed until the last body is made */
     unsigned columns, key;            /* names[key] is unique in the table */
+    /* With INSERT_UPDATE, so many more names may follow those of the values: columns that keep their values,
+     * and are NULL in a new row. SQLite checks constraints before it looks for the key, so the INSERT has to
+     * give these values. It cannot be packed. */
+    unsigned kept;
     enum insert_conflict conflict;
     struct buf values; /* of all rows, as a command has them */
     unsigned count;    /* rows */
@@ -65,6 +69,8 @@ void insert_begin(struct insert *in, const char *table, const char *const *names
                   unsigned key, enum insert_conflict conflict);
 /* Adds a row of as many VALUES as there are columns. */
 void insert_add(struct insert *in, const struct insert_value *values);
+/* Appends COUNT VALUES as a command has them. */
+void insert_put_values(struct buf *to, const struct insert_value *values, unsigned count);
 /* Whether another row would pass the limits of one statement, or ROWS rows or BYTES bytes are reached. */
 bool insert_is_full(const struct insert *in, unsigned rows, size_t bytes);
 /* Appends the body with PARTS (enum insert_part) to TO and drops the rows. Errors: Q_NOMEM, Q_TOO_BIG, also

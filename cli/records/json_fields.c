@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <jansson.h>
+#include <limits.h>
 #include <math.h>
 #include <string.h>
 
@@ -22,9 +23,12 @@ enum note { NOTE_MONGO = 1, NOTE_NAN = 2, NOTE_TOO_LONG = 4, NOTE_ROUNDED = 8, N
 
 struct json_fields {
     struct records_json_options options;
-    unsigned told; /* enum note */
+    enum mongo_dates dates;
+    struct json_fields *former; /* reads an object again for its former dates; NULL: none had any */
+    struct record former_record;
+    unsigned told; /* enum note; unless the options have a place for them */
     uint64_t line;
-    bool unwrapped;                   /* the object had values of MongoDB */
+    bool unwrapped, has_former;       /* the object had values of MongoDB; as in struct mongo_found */
     struct buf finite;                /* the object without NaN and Infinity, if it has them */
     struct buf compact;               /* the object without white space */
     struct buf plain;                 /* a value, or the object, without the wrappers of MongoDB */
@@ -34,7 +38,7 @@ struct json_fields {
     size_t label_at[INSERT_COLUMNS_MAX];
     const char *names[INSERT_COLUMNS_MAX];
     struct insert_value values[INSERT_COLUMNS_MAX];
-    bool no_key[INSERT_COLUMNS_MAX];
+    uint32_t forms[INSERT_COLUMNS_MAX];
 };
 
 struct json_fields *json_fields_new(const struct records_json_options *options)
@@ -43,6 +47,7 @@ struct json_fields *json_fields_new(const struct records_json_options *options)
     struct buf *all[] = {&f->finite, &f->compact, &f->plain, &f->labels, &f->labels_before, &f->texts};
 
     f->options = *options;
+    f->options.told = options->told != NULL ? options->told : &f->told;
     for (unsigned i = 0; i < sizeof all / sizeof all[0]; i++) {
         buf_init(all[i], GROWN_MAX);
     }
@@ -56,14 +61,17 @@ void json_fields_free(struct json_fields *f)
     for (unsigned i = 0; i < sizeof all / sizeof all[0]; i++) {
         buf_close(all[i]);
     }
+    if (f->former != NULL) {
+        json_fields_free(f->former);
+    }
     free(f);
 }
 
 static bool is_first(struct json_fields *f, enum note note)
 {
-    bool first = (f->told & note) == 0;
+    bool first = (*f->options.told & note) == 0;
 
-    f->told |= note;
+    *f->options.told |= note;
     return first;
 }
 
@@ -187,24 +195,30 @@ static int read_value(struct json_fields *f, const char *p, size_t n, struct err
 {
     struct insert_value *v = &f->values[f->count];
     size_t begin = f->texts.len;
+    struct mongo_found found = {.form = 0};
     int rv = 0;
 
     *v = (struct insert_value){.type = INSERT_TEXT};
     if (!f->options.is_plain && (*p == '{' || *p == '[') && memmem(p, n, "{\"$", 3) != NULL) {
         buf_clear(&f->plain);
         if (mongo_put_blob(&f->texts, p, n)) {
-            f->unwrapped = f->no_key[f->count] = true;
+            f->unwrapped = true;
+            f->forms[f->count] = 'x';
             *v = (struct insert_value){.type = INSERT_BLOB, .len = f->texts.len - begin};
             return 0;
         }
-        f->unwrapped = mongo_put_plain(&f->plain, p, n) || f->unwrapped;
+        found = mongo_put_plain(&f->plain, p, n, f->dates);
+        f->unwrapped = f->unwrapped || found.any;
+        f->has_former = f->has_former || found.has_former;
         if (buf_check(&f->plain, "a value", e) != 0) {
             return (int)e->code;
         }
         p = text_of(&f->plain);
         n = f->plain.len;
     }
-    f->no_key[f->count] = *p == '{' || *p == '[' || *p == 't' || *p == 'f';
+    bool loses_type = *p == '{' || *p == 't' || *p == 'f';
+    f->forms[f->count] =
+        *p == '[' ? RECORD_FORM_ARRAY : found.form << CHAR_BIT | (loses_type ? (uint8_t)*p : 0U);
     if (*p == '"') {
         rv = put_string(f, &f->texts, p, n, e);
     } else if (*p == 'n' || *p == 't' || *p == 'f') {
@@ -310,19 +324,15 @@ static void set_pointers(struct json_fields *f)
     }
 }
 
-int json_fields_read(struct json_fields *f, const char *text, size_t n, const struct buf *id, uint64_t line,
-                     struct record *ret_record, struct error *e)
+static int read_fields(struct json_fields *f, const char *text, size_t n, const struct buf *id, uint64_t line,
+                       struct record *ret_record, struct error *e)
 {
-    struct record record = {.line = line,
-                            .text = text,
-                            .text_len = n,
-                            .names = f->names,
-                            .values = f->values,
-                            .no_key = f->no_key};
+    struct record record = {
+        .line = line, .text = text, .text_len = n, .names = f->names, .values = f->values, .forms = f->forms};
 
     f->line = line;
     f->count = 0;
-    f->unwrapped = false;
+    f->unwrapped = f->has_former = false;
     buf_clear(&f->labels);
     buf_clear(&f->texts);
     int rv = read_object(f, &record, e);
@@ -343,7 +353,7 @@ int json_fields_read(struct json_fields *f, const char *text, size_t n, const st
     }
     if (f->unwrapped && f->options.wants_text) {
         buf_clear(&f->plain);
-        mongo_put_plain(&f->plain, text_of(&f->compact), f->compact.len);
+        mongo_put_plain(&f->plain, text_of(&f->compact), f->compact.len, f->dates);
         record.text = text_of(&f->plain);
         record.text_len = f->plain.len;
         rv = buf_check(&f->plain, "an object", e);
@@ -351,4 +361,20 @@ int json_fields_read(struct json_fields *f, const char *text, size_t n, const st
     record.count = f->count;
     *ret_record = record;
     return rv == 0 ? check_names(f, e) : rv;
+}
+
+int json_fields_read(struct json_fields *f, const char *text, size_t n, const struct buf *id, uint64_t line,
+                     struct record *ret_record, struct error *e)
+{
+    int rv = read_fields(f, text, n, id, line, ret_record, e);
+
+    if (rv != 0 || !f->has_former) {
+        return rv;
+    }
+    if (f->former == NULL) {
+        f->former = json_fields_new(&f->options);
+        f->former->dates = MONGO_FORMER_DATES;
+    }
+    ret_record->former = &f->former_record;
+    return read_fields(f->former, text, n, id, line, &f->former_record, e);
 }

@@ -6,10 +6,11 @@
 
 #include "base/base64.h"
 #include "cli/records/json_stream.h"
+#include "cli/records/moment.h"
 #include "cli/records/numeral.h"
 #include "storage/command/json.h"
 
-enum { UUID_BYTES = 16, UUID_SUBTYPE = 4, YEAR_MAX = 9999 };
+enum { UUID_BYTES = 16, UUID_SUBTYPE = 4, YEAR_MAX = 9999, FORM_FACTOR = 131 };
 
 struct span {
     const char *p;
@@ -21,6 +22,8 @@ struct match {
     const char *json, *end;
     size_t len;          /* of the wrapped value */
     struct span part[2]; /* of what the pattern leaves open */
+    enum mongo_dates dates;
+    bool has_former; /* as in struct mongo_found */
 };
 
 /* In PATTERN, ' is a quote, and 0 and 1 are parts: the content of a string, or a number. */
@@ -81,31 +84,39 @@ static bool put_decimal(struct buf *to, struct span x)
     return put_number(to, x, false);
 }
 
-/* X: milliseconds since 1970. */
-static bool put_date(struct buf *to, struct span x)
+/* False: its year does not have four digits, and nothing was appended. */
+static bool put_time(struct buf *to, int64_t unix_ms, enum mongo_dates dates)
 {
-    struct numeral n;
+    int ms = (int)((unix_ms % 1000 + 1000) % 1000);
+    time_t seconds = (time_t)(unix_ms / 1000 - (unix_ms % 1000 < 0));
     struct tm t;
 
-    if (!numeral_read(x.p, x.len, 0, &n) || !n.is_integer) {
-        return false;
-    }
-    int ms = (int)((n.integer % 1000 + 1000) % 1000);
-    time_t seconds = (time_t)(n.integer / 1000 - (n.integer % 1000 < 0));
     if (gmtime_r(&seconds, &t) == NULL || t.tm_year < -1900 || t.tm_year > YEAR_MAX - 1900) {
         return false;
     }
     buf_printf(to, "\"%04d-%02d-%02dT%02d:%02d:%02d", t.tm_year + 1900, t.tm_mon + 1, t.tm_mday, t.tm_hour,
                t.tm_min, t.tm_sec);
-    if (ms != 0) {
+    if (ms != 0 || dates == MONGO_DATES) {
         buf_printf(to, ".%03d", ms);
     }
     buf_put_text(to, "Z\"");
     return true;
 }
 
-/* X: a time as text. mongoexport writes .5Z for what put_date() writes as .500Z, and they must be equal. */
-static void put_date_text(struct buf *to, struct span x)
+/* The part of M is milliseconds since 1970. */
+static bool put_date(struct buf *to, struct match *m)
+{
+    struct numeral n;
+
+    if (!numeral_read(m->part[0].p, m->part[0].len, 0, &n) || !n.is_integer) {
+        return false;
+    }
+    m->has_former = n.integer % 1000 == 0;
+    return put_time(to, n.integer, m->dates);
+}
+
+/* X: a time as text. Only a fraction of one or two digits before Z got its zeros. */
+static void put_former_text(struct buf *to, struct span x)
 {
     const char *point = memchr(x.p, '.', x.len);
     size_t digits = point != NULL ? (size_t)(x.p + x.len - point) - strlen(".Z") : 0;
@@ -114,6 +125,34 @@ static void put_date_text(struct buf *to, struct span x)
         buf_printf(to, "\"%.*s%sZ\"", (int)x.len - 1, x.p, digits == 1 ? "00" : "0");
     } else {
         put_string(to, x);
+    }
+}
+
+/* X: the content of a JSON string. MongoDB drops what is below a millisecond. */
+static bool read_time(struct span x, int64_t *ret_unix_ms)
+{
+    json_t *text = json_loadb(x.p - 1, x.len + 2, JSON_DECODE_ANY, NULL);
+    struct moment m;
+    bool is_time = moment_read(text, &m) && m.kind == MOMENT_TIME;
+
+    if (is_time) {
+        *ret_unix_ms = m.whole * 1000 + (int64_t)(m.fraction * 1000 + 1e-9); /* 0.3 is a little less */
+    }
+    json_decref(text);
+    return is_time;
+}
+
+/* The part of M is a text. One that is no time stays as it is. */
+static void put_date_text(struct buf *to, struct match *m)
+{
+    struct span x = m->part[0];
+    size_t at = to->len;
+    int64_t unix_ms;
+
+    if (m->dates == MONGO_DATES && read_time(x, &unix_ms) && put_time(to, unix_ms, MONGO_DATES)) {
+        m->has_former = to->len - at != x.len + 2 || memcmp(to->data + at, x.p - 1, x.len + 2) != 0;
+    } else {
+        put_former_text(to, x);
     }
 }
 
@@ -163,7 +202,7 @@ static bool put_value(struct buf *to, struct match *m)
         return true;
     }
     if (matches(m, "{'$date':'0'}")) {
-        put_date_text(to, m->part[0]);
+        put_date_text(to, m);
         return true;
     }
     if (matches(m, "{'$undefined':true}")) {
@@ -174,29 +213,42 @@ static bool put_value(struct buf *to, struct match *m)
         return put_number(to, m->part[0], false);
     }
     if (matches(m, "{'$date':{'$numberLong':'0'}}") || matches(m, "{'$date':0}")) {
-        return put_date(to, m->part[0]);
+        return put_date(to, m);
     }
     return matches(m, "{'$numberDouble':'0'}")    ? put_number(to, m->part[0], true)
            : matches(m, "{'$numberDecimal':'0'}") ? put_decimal(to, m->part[0])
                                                   : put_binary(to, m);
 }
 
-bool mongo_put_plain(struct buf *to, const char *json, size_t n)
+/* A letter for the type of a value that has become a text. $uuid is a $binary. */
+static uint32_t letter_of(const struct match *m)
+{
+    char first = m->json[strlen("{\"$")];
+
+    return (uint32_t)(first == 'u' ? 'b' : first);
+}
+
+struct mongo_found mongo_put_plain(struct buf *to, const char *json, size_t n, enum mongo_dates dates)
 {
     const char *end = json + n, *copied = json;
-    bool found = false;
+    struct mongo_found found = {.any = false};
 
     for (const char *p = json; p < end;) {
-        struct match m = {.json = p, .end = end};
+        struct match m = {.json = p, .end = end, .dates = dates};
         if (!matches(&m, "{'$")) {
             p = *p == '"' ? json_stream_end_of(p, end) : p + 1;
             continue;
         }
         buf_put_bytes(to, copied, (size_t)(p - copied));
+        size_t at = to->len;
         bool unwrapped = put_value(to, &m);
         copied = unwrapped ? p + m.len : p;
         p = unwrapped ? copied : p + 1;
-        found = found || unwrapped;
+        found.any = found.any || unwrapped;
+        found.has_former = found.has_former || (unwrapped && m.has_former);
+        if (to->len > at && to->data[at] == '"') {
+            found.form = found.form * FORM_FACTOR + letter_of(&m);
+        }
     }
     buf_put_bytes(to, copied, (size_t)(end - copied));
     return found;

@@ -1,11 +1,13 @@
 /* mongo: the values that MongoDB's Extended JSON wraps in objects, in its relaxed, canonical and older forms.
  *
  *     $oid, $uuid, $symbol                     text
- *     $date                                    text as 2024-03-05T10:00:00Z, with milliseconds if it has any
+ *     $date                                    text as 2024-03-05T10:00:00.000Z: in UTC, and of one length
  *     $numberInt, $numberLong, $numberDouble   a number; NaN is null
  *     $numberDecimal                           a number, or text if a double would lose digits
  *     $binary                                  base64 text; a UUID (subtype 4) in its usual form
  *     $undefined                               null
+ *
+ * Release 0.2 left out .000 and copied zones. Clusters have these former dates, and digests of them.
  *
  * Others, such as $timestamp and $regularExpression, stay objects. JSON is valid and has no white space, as
  * js_copy() writes it. Failures are the buffer's sticky ones. */
@@ -14,8 +16,16 @@
 
 #include "base/buf.h"
 
-/* Appends the N bytes of JSON with plain values for all wrapped ones. False: it has none. */
-bool mongo_put_plain(struct buf *to, const char *json, size_t n);
+enum mongo_dates { MONGO_DATES, MONGO_FORMER_DATES };
+
+struct mongo_found {
+    bool any;        /* wrapped value */
+    bool has_former; /* a date whose two forms differ */
+    uint32_t form;   /* a hash of the types that became text; 0: none did */
+};
+
+/* Appends the N bytes of JSON with plain values for all wrapped ones. */
+struct mongo_found mongo_put_plain(struct buf *to, const char *json, size_t n, enum mongo_dates dates);
 /* If all of JSON is a $binary other than a UUID, appends its bytes as x'00ff' and returns true. */
 bool mongo_put_blob(struct buf *to, const char *json, size_t n);
 

@@ -12,6 +12,17 @@
 
 enum { SAMPLE_BYTES = 32 * 1024, CONTEXT_BYTES = 12, PROGRESS_ROWS = 4096 };
 
+const struct insert_value *record_former_value(const struct record *record, unsigned i)
+{
+    const struct insert_value *now = &record->values[i];
+    const struct insert_value *then = record->former != NULL ? &record->former->values[i] : now;
+
+    return then != now && now->type == INSERT_TEXT &&
+                   (then->len != now->len || memcmp(then->text, now->text, now->len) != 0)
+               ? then
+               : NULL;
+}
+
 void records_free(struct records *r)
 {
     if (r == NULL) {

@@ -25,9 +25,16 @@ struct record {
     const char *const *names;
     const char *const *types; /* that a new column gets, such as "TEXT" or ""; NULL: none has one */
     const struct insert_value *values;
-    const bool
-        *no_key; /* the value cannot be a key: it was an array, an object, true or false; NULL: all can */
+    /* Of JSON, else NULL. For each value, a hash of the types that it has lost, such as $oid or true. */
+    const uint32_t *forms;
+    /* The record as release 0.2 read it, if its dates had another form there (mongo.h); else NULL. */
+    const struct record *former;
 };
+
+enum { RECORD_FORM_ARRAY = '[' }; /* the form of each array */
+
+/* Value I as release 0.2 read it; NULL: it is the same. */
+const struct insert_value *record_former_value(const struct record *record, unsigned i);
 
 /* Where a file is read. */
 struct records_place {
@@ -60,6 +67,7 @@ struct records_json_options {
     bool is_bson;      /* the file was BSON: no note tells that it is of MongoDB */
     bool wants_text;   /* the text of a record has the values of MongoDB unwrapped, too */
     const char *again; /* notes put it behind an option that they propose */
+    unsigned *told;    /* kept: the notes that readers of this file have given, at first 0; may be NULL */
 };
 
 /* JSON objects: one a line, on several lines, in an array, or in a table within the file's one object. FROM

@@ -20,12 +20,20 @@ static uint64_t hash_of(const uint8_t *p, size_t n)
     return h != 0 ? h : 1;
 }
 
-static bool seen_put(uint64_t *slots, size_t cap, uint64_t hash)
+/* The slot that has HASH, or is free for it. */
+static size_t slot_of(const uint64_t *slots, size_t cap, uint64_t hash)
 {
     size_t i = (size_t)(hash ^ (hash >> 32)) & (cap - 1);
     while (slots[i] != 0 && slots[i] != hash) {
         i = (i + 1) & (cap - 1);
     }
+    return i;
+}
+
+static bool seen_put(uint64_t *slots, size_t cap, uint64_t hash)
+{
+    size_t i = slot_of(slots, cap, hash);
+
     if (slots[i] == hash) {
         return false;
     }
@@ -56,4 +64,9 @@ bool seen_add(struct seen *s, const void *key, size_t n)
     bool is_new = seen_put(s->slots, s->cap, hash_of(key, n));
     s->count += is_new;
     return is_new;
+}
+
+bool seen_has(const struct seen *s, const void *key, size_t n)
+{
+    return s->cap > 0 && s->slots[slot_of(s->slots, s->cap, hash_of(key, n))] != 0;
 }

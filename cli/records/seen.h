@@ -16,5 +16,6 @@ struct seen {
 void seen_close(struct seen *s);
 /* Adds a key, and returns whether it was not there yet. */
 bool seen_add(struct seen *s, const void *key, size_t n);
+bool seen_has(const struct seen *s, const void *key, size_t n);
 
 #endif

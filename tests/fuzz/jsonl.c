@@ -137,13 +137,15 @@ static int64_t count_rows(void)
     return n;
 }
 
-int import_row(struct import *im, const struct insert_value *values, size_t input_bytes, struct error *e)
+int import_row(struct import *im, const struct insert *like, const struct insert_value *values, uint64_t line,
+               size_t input_bytes, struct error *e)
 {
     struct buf body;
 
     buf_init(&body, INSERT_BODY_MAX);
-    insert_add(&im->insert, values);
-    int rc = insert_finish(&im->insert, INSERT_ROWS, &body, e);
+    row_batch_clear(&im->batch);
+    row_batch_add(&im->batch, like, values, line);
+    int rc = row_batch_put(&im->batch, (struct row_range){.end = 1}, INSERT_ROWS, &body, e);
     rc = rc == 0 ? import_ask(im, &body, NULL, NULL, e) : rc;
     buf_close(&body);
     return rc;
@@ -224,7 +226,6 @@ static void run(const uint8_t *p, size_t n)
                    sqlite3_exec(db, "CREATE TABLE t (a UNIQUE, id TEXT CHECK (id <> 'x'))", NULL, NULL,
                                 NULL) == SQLITE_OK,
                "there is a table");
-    insert_init(&im.insert);
     if (run_import(&im, from, keyed ? "id" : NULL, choice, &e) == 0) {
         FUZZ_CHECK(im.table == NULL || keyed || count_rows() == (int64_t)(im.read - im.skipped),
                    "every line became a row");
@@ -245,7 +246,7 @@ static void run(const uint8_t *p, size_t n)
         FUZZ_CHECK(e.code == Q_INVALID || e.code == Q_TOO_BIG || e.code == Q_SQL || e.code == Q_CONFLICT,
                    "a refusal has one of the promised codes");
     }
-    insert_close(&im.insert);
+    row_batch_close(&im.batch);
     fclose(from);
     sqlite3_close(db);
 }

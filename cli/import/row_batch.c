@@ -1,0 +1,111 @@
+#include "cli/import/row_batch.h"
+
+#include "cli/common/memory.h"
+
+/* In b->rows each row has this head. Its names follow, unless the row before has the same, and then its
+ * values as a command has them. */
+struct row_head {
+    struct insert like; /* without names and values */
+    uint64_t line;
+    size_t names_at, names_len, values_at, values_len;
+};
+
+void row_batch_close(struct row_batch *b)
+{
+    buf_close(&b->rows);
+    *b = (struct row_batch){0};
+}
+
+void row_batch_clear(struct row_batch *b)
+{
+    buf_clear(&b->rows);
+    *b = (struct row_batch){.rows = b->rows};
+}
+
+static bool has_names(const struct row_batch *b, const struct insert *like)
+{
+    struct row_head last;
+
+    if (b->count == 0) {
+        return false;
+    }
+    memcpy(&last, b->rows.data + b->names_at - sizeof last, sizeof last);
+    return last.like.columns == like->columns && last.like.kept == like->kept &&
+           memcmp(b->rows.data + b->names_at, like->names, last.names_len) == 0;
+}
+
+void row_batch_add(struct row_batch *b, const struct insert *like, const struct insert_value *values,
+                   uint64_t line)
+{
+    bool is_like_last = has_names(b, like);
+    size_t at = b->rows.len;
+    struct row_head head = {
+        .like = *like, .line = line, .names_len = (like->columns + like->kept) * sizeof *like->names};
+
+    b->rows.max = SIZE_MAX;
+    buf_put_zeros(&b->rows, sizeof head);
+    if (!is_like_last) {
+        b->names_at = b->rows.len;
+        buf_put_bytes(&b->rows, like->names, head.names_len);
+    }
+    head.names_at = b->names_at;
+    head.values_at = b->rows.len;
+    insert_put_values(&b->rows, values, like->columns);
+    head.values_len = b->rows.len - head.values_at;
+    done_or_end(b->rows.failed == Q_OK);
+    memcpy(b->rows.data + at, &head, sizeof head);
+    b->values += like->columns;
+    b->count++;
+}
+
+/* Moves *AT to the next row. */
+static struct row_head take_head(const struct row_batch *b, size_t *at)
+{
+    struct row_head head;
+
+    memcpy(&head, b->rows.data + *at, sizeof head);
+    *at = head.values_at + head.values_len;
+    return head;
+}
+
+uint64_t row_batch_line(const struct row_batch *b, unsigned row)
+{
+    size_t at = 0;
+
+    for (unsigned i = 0; i < row; i++) {
+        take_head(b, &at);
+    }
+    return take_head(b, &at).line;
+}
+
+int row_batch_put(const struct row_batch *b, struct row_range range, unsigned parts, struct buf *to,
+                  struct error *e)
+{
+    const char *names[INSERT_COLUMNS_MAX];
+    struct insert in;
+    size_t at = 0, names_at = 0;
+    int rv = 0;
+
+    insert_init(&in);
+    for (unsigned i = 0; rv == 0 && i < range.end; i++) {
+        const struct row_head head = take_head(b, &at);
+
+        if (i < range.first) {
+            continue;
+        }
+        if (in.count > 0 && (range.apart || head.names_at != names_at)) {
+            rv = insert_finish(&in, parts, to, e);
+        }
+        if (head.names_at != names_at) {
+            names_at = head.names_at;
+            memcpy(names, b->rows.data + names_at, head.names_len);
+            insert_begin(&in, head.like.table, names, head.like.columns, head.like.key, head.like.conflict);
+            in.kept = head.like.kept;
+        }
+        buf_put_bytes(&in.values, b->rows.data + head.values_at, head.values_len);
+        in.count++;
+    }
+    rv = rv == 0 && in.count > 0 ? insert_finish(&in, parts, to, e) : rv;
+    insert_close(&in);
+    return rv;
+}
