@@ -78,9 +78,9 @@ def steady(answer: Any, folder: str, port: int, name: str = "") -> Any:
 
 
 def shape(answer: Any) -> Any:
-    """The names and types of ANSWER, without its values. Of a list, only the first element counts."""
+    """The names and types of ANSWER, without its values. Of a list, only the first element counts, and of a metric no version in its labels."""
     if isinstance(answer, dict):
-        return {key: shape(value) for key, value in answer.items()}
+        return {re.sub(r"(?<=build_info){.*", "", key): shape(value) for key, value in answer.items()}
     if isinstance(answer, list):
         return [shape(value) for value in answer[:1]]
     return {str: "<text>", bool: "<boolean>", int: ANY_NUMBER, float: ANY_NUMBER}.get(type(answer))

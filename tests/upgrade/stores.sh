@@ -42,10 +42,32 @@ fill() (
     eventually "old sql 'SELECT note FROM visits' | grep removed"
 ) >fill.log
 
-# content: the rows of all tables, as node 1 answers. The times at which the leader last ran its jobs are left out.
+# fill_third: behind fill, what the release 5aa4fa1 has added to the stores.
+fill_third() {
+    calls queue.put '[{"queue":"urgent","body":"low"},{"queue":"urgent","body":"high","priority":5},{"queue":"asked","body":"question","keep":"7d"}]' \
+        queue.take '{"queue":"asked","visible":"6h"}' || return
+    grep -oP '"id":\K[0-9]+' answer >asked
+    calls queue.ack "{\"id\":$(<asked),\"lease\":$(grep -oP '"lease":\K[0-9]+' answer),\"result\":\"the result\"}" \
+        changes.enable_keys '{"ns":"settings"}' kv.put '{"ns":"settings","key":"mode","value":"followed"}' &&
+        echo 'SELECT 1' | old procedure put -q yearly - --cron '0 3 29 2 *'
+}
+
+# goes_on_third: these parts continue where fill_third has left them.
+goes_on_third() {
+    quorate call queue.take queue=urgent | grep high && quorate call queue.result "id:=$(<asked)" | grep 'the result' &&
+        quorate follow settings --keys --no-wait | grep mode && quorate procedure list | grep -F '0 3 29 2 *'
+}
+
+# list_tables: writes the names of the tables to ./tables. Only nodes of the releases list those of the stores, too. The times at which the leader last ran
+# its jobs are left out.
+list_tables() {
+    old sql --list --no-header "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'quorate_*' AND name NOT IN ('stored_jobs', 'stored_rule_status') ORDER BY 1" >tables
+}
+
+# content: the keys, and the rows of these tables, as node 1 answers.
 content() {
     local table queries=('"SELECT ns, key, value, version FROM quorate_kv"')
-    for table in $(old sql --list --no-header "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'quorate_*' AND name NOT IN ('stored_jobs', 'stored_rule_status') ORDER BY 1"); do
+    for table in $(<tables); do
         queries+=("\"SELECT * FROM $table\"")
     done
     post '/db/query?level=linearizable' "[$(IFS=, && echo "${queries[*]}")]" | sed 's/{"columns"/\n&/g'
