@@ -4,6 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "env/address.h"
+
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
 static const char forms[] = "write s3://BUCKET/PREFIX or s3:https://HOST/BUCKET/PREFIX";
@@ -84,27 +86,87 @@ static void choose_region(const struct credentials *c, struct bucket *b)
     int end = 0;
     bool in_host = sscanf(b->host, "s3.%63[a-z0-9-].%*[a-z0-9].com%n", region, &end) == 1 && end > 0 &&
                    strchr(region, '-') != NULL;
-    const char *fallback = in_host ? region : "us-east-1";
+    const char *fallback = in_host                           ? region
+                           : c->configured_region[0] != '\0' ? c->configured_region
+                                                             : "us-east-1";
 
     snprintf(b->region, sizeof b->region, "%s", c->region[0] != '\0' ? c->region : fallback);
 }
 
 /* Amazon's certificate does not cover a host that begins with a bucket with a dot in its name. */
-static void choose_amazon(struct bucket *b)
+static void choose_amazon(const struct credentials *c, struct bucket *b)
 {
     b->tls = true;
-    b->in_host = strspn(b->name, "abcdefghijklmnopqrstuvwxyz0123456789-") == strlen(b->name);
+    b->in_host = strcmp(c->addressing, "path") != 0 &&
+                 strspn(b->name, "abcdefghijklmnopqrstuvwxyz0123456789-") == strlen(b->name);
     snprintf(b->host, sizeof b->host, "%s%ss3.%s.amazonaws.com%s", b->in_host ? b->name : "",
              b->in_host ? "." : "", b->region, strncmp(b->region, "cn-", 3) == 0 ? ".cn" : "");
+}
+
+static bool parse_host(const struct bucket *b, struct address *ret_address)
+{
+    char text[BUCKET_HOST_MAX + 2];
+    const char *colon = strrchr(b->host, ':');
+
+    snprintf(text, sizeof text, "%s%s", b->host, colon != NULL && strchr(colon, ']') == NULL ? "" : ":1");
+    return address_parse(text, ret_address, NULL) == 0;
+}
+
+/* An IP address has no name before it: AWS tools also put the bucket into the path then. */
+static int put_name_into_host(struct bucket *b, struct error *e)
+{
+    struct sockaddr_storage ignored;
+    struct address address;
+    char host[BUCKET_HOST_MAX];
+
+    if (parse_host(b, &address) && address_numeric(&address, &ignored)) {
+        return 0;
+    }
+    if (snprintf(host, sizeof host, "%s.%s", b->name, b->host) >= (int)sizeof host) {
+        return error_set(e, Q_INVALID,
+                         "the names of bucket and host are too long for addressing_style virtual");
+    }
+    memcpy(b->host, host, sizeof host);
+    b->in_host = true;
+    return 0;
+}
+
+static int take_base(const char *path, struct bucket *b, struct error *e)
+{
+    char part[BUCKET_BASE_MAX];
+
+    for (size_t n = 0; path[0] != '\0'; n = strlen(b->base)) {
+        if (!take_part(&path, ALPHANUMERIC ".-_~", part, sizeof part - 1 - n) ||
+            strspn(part, ".") == strlen(part)) {
+            return error_set(e, Q_INVALID,
+                             "the path of the object store's address may have only letters, digits and . - _ "
+                             "~ between single slashes");
+        }
+        b->base[n] = '/';
+        memcpy(b->base + n + 1, part, strlen(part) + 1);
+    }
+    return 0;
+}
+
+static int check_settings(const struct credentials *c, struct error *e)
+{
+    const char *style = c->addressing;
+
+    if (strspn(c->region, ALPHANUMERIC "-_") != strlen(c->region) ||
+        strspn(c->configured_region, ALPHANUMERIC "-_") != strlen(c->configured_region)) {
+        return error_set(e, Q_INVALID, "the region is no name such as eu-central-1");
+    }
+    return style[0] == '\0' || strcmp(style, "auto") == 0 || strcmp(style, "path") == 0 ||
+                   strcmp(style, "virtual") == 0
+               ? 0
+               : error_set(e, Q_INVALID, "unknown addressing_style (known: auto, path, virtual)");
 }
 
 static int take_endpoint(const char *endpoint, struct bucket *b, struct error *e)
 {
     int rv = take_host(&endpoint, b, e);
 
-    if (rv == 0 && endpoint[0] != '\0') {
-        rv = error_set(e, Q_INVALID, "the object store's address has a path");
-    }
+    rv = rv == 0 ? take_base(endpoint, b, e) : rv;
     return rv == 0 ? 0 : error_wrap(e, "endpoint_url or AWS_ENDPOINT_URL");
 }
 
@@ -112,10 +174,10 @@ int bucket_parse(const char *text, const struct credentials *credentials, struct
                  struct error *e)
 {
     struct bucket b = {.tls = false};
-    int rv = 0;
+    int rv = check_settings(credentials, e);
 
-    if (strspn(credentials->region, ALPHANUMERIC "-_") != strlen(credentials->region)) {
-        return error_set(e, Q_INVALID, "the region is no name such as eu-central-1");
+    if (rv != 0) {
+        return rv;
     }
     if (!skip_word(&text, "s3://")) {
         skip_word(&text, "s3:");
@@ -128,14 +190,31 @@ int bucket_parse(const char *text, const struct credentials *credentials, struct
     if (rv == 0 && (text[0] == '.' || !take_part(&text, ALPHANUMERIC ".-_", b.name, sizeof b.name))) {
         rv = error_set(e, Q_INVALID, "the bucket's name is missing or invalid; %s", forms);
     }
+    if (rv == 0 && b.base[0] != '\0' && strcmp(b.base + 1, b.name) == 0) {
+        rv = error_set(e, Q_INVALID,
+                       "the path of endpoint_url or AWS_ENDPOINT_URL is the bucket: leave it out");
+    }
     rv = rv == 0 ? take_prefix(text, &b, e) : rv;
     if (rv != 0) {
         return rv;
     }
     choose_region(credentials, &b);
     if (b.host[0] == '\0') {
-        choose_amazon(&b);
+        choose_amazon(credentials, &b);
+    } else if (strcmp(credentials->addressing, "virtual") == 0 && put_name_into_host(&b, e) != 0) {
+        return Q_INVALID;
     }
     *ret_bucket = b;
     return 0;
+}
+
+bool bucket_is_local(const struct bucket *b)
+{
+    struct address address;
+
+    if (!parse_host(b, &address)) {
+        return false;
+    }
+    const char *last = strrchr(address.host, '.');
+    return address_is_loopback(&address) || (last != NULL && strcasecmp(last, ".localhost") == 0);
 }

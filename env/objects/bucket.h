@@ -1,7 +1,8 @@
 /* bucket: where the objects of a name such as s3://BUCKET/PREFIX are.
  *
  *     s3:https://HOST[:PORT]/BUCKET[/PREFIX]     also with http
- *     s3://BUCKET[/PREFIX]                       at the endpoint of the credentials, else at Amazon
+ *     s3://BUCKET[/PREFIX]                       at the endpoint of the credentials, which may have a path;
+ * else at Amazon
  *
  * Threads: any thread. */
 #ifndef QUORATE_ENV_OBJECTS_BUCKET_H
@@ -11,12 +12,13 @@
 
 #include "env/objects/credentials.h"
 
-enum { BUCKET_NAME_MAX = 256, BUCKET_HOST_MAX = 400, BUCKET_PREFIX_MAX = 700 };
+enum { BUCKET_NAME_MAX = 256, BUCKET_HOST_MAX = 400, BUCKET_BASE_MAX = 512, BUCKET_PREFIX_MAX = 700 };
 
 struct bucket {
     bool tls;
     bool in_host;               /* the host's name selects the bucket; else the path begins with it */
     char host[BUCKET_HOST_MAX]; /* with the port, if one was given */
+    char base[BUCKET_BASE_MAX]; /* the path of the endpoint: "", or a slash and no slash at its end */
     char name[BUCKET_NAME_MAX];
     char prefix[BUCKET_PREFIX_MAX]; /* of all keys: "", or it ends with a slash */
     char region[CREDENTIALS_REGION_MAX];
@@ -27,5 +29,7 @@ bool bucket_is_named(const char *text);
 /* Errors: Q_INVALID; they do not repeat TEXT. */
 int bucket_parse(const char *text, const struct credentials *credentials, struct bucket *ret_bucket,
                  struct error *e);
+/* Whether its host is this machine, so that no proxy can reach it. */
+bool bucket_is_local(const struct bucket *b);
 
 #endif

@@ -1,10 +1,13 @@
 #include "env/objects/credentials.h"
 
 #include <ctype.h>
+#include <limits.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "env/ini.h"
 #include "env/text_file.h"
@@ -25,6 +28,9 @@ static const struct field {
     {"region", {"AWS_REGION", "AWS_DEFAULT_REGION"}, WORD, FIELD(region)},
     {"endpoint_url", {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}, WORD, FIELD(endpoint)},
     {"ca_bundle", {"AWS_CA_BUNDLE"}, PATH, FIELD(ca_file)},
+    {"addressing_style", {"AWS_S3_ADDRESSING_STYLE"}, WORD, FIELD(addressing)},
+    {"server_side_encryption", {"AWS_S3_SERVER_SIDE_ENCRYPTION"}, WORD, FIELD(encryption)},
+    {"sse_kms_key_id", {"AWS_S3_SSE_KMS_KEY_ID"}, WORD, FIELD(kms_key)},
 };
 
 enum { FIELDS = sizeof fields / sizeof fields[0] };
@@ -150,6 +156,93 @@ static int read_variables(bool with_keys, struct credentials *c, struct error *e
     return rv;
 }
 
+/* ---- .aws/config ---- */
+
+struct aws_config {
+    struct credentials found; /* no keys */
+    char services[128];       /* the section with the profile's endpoints; "": none */
+    bool is_other_service;    /* the last line without a value has named another service than S3 */
+};
+
+static int take_configured(struct aws_config *config, const struct ini_pair *pair, struct error *e)
+{
+    for (const struct field *field = fields; field < fields + FIELDS; field++) {
+        if (field->kind != KEY && strcmp(pair->name, field->name) == 0) {
+            return set_field(&config->found, field, field->name, pair->value, e);
+        }
+    }
+    return 0;
+}
+
+static int on_profile_line(void *ctx, const struct ini_pair *pair, struct error *e)
+{
+    struct aws_config *config = ctx;
+
+    if (!is_wanted(pair->section)) {
+        return 0;
+    }
+    if (strcmp(pair->name, "services") == 0) {
+        snprintf(config->services, sizeof config->services, "services %s", pair->value);
+    }
+    return take_configured(config, pair, e);
+}
+
+/* A line "s3 =" begins the settings of that service. */
+static int on_services_line(void *ctx, const struct ini_pair *pair, struct error *e)
+{
+    struct aws_config *config = ctx;
+
+    if (strcmp(pair->section, config->services) != 0) {
+        return 0;
+    }
+    if (pair->value[0] == '\0') {
+        config->is_other_service = strcmp(pair->name, "s3") != 0;
+    }
+    return config->is_other_service ? 0 : take_configured(config, pair, e);
+}
+
+/* False: FILE is none of AWS tools, and stands alone; or they have no configuration. */
+static bool find_aws_config(const char *file, char ret_path[PATH_MAX])
+{
+    static const char tail[] = "/.aws/credentials";
+    char whole[PATH_MAX] = "";
+    const char *home = variable("HOME");
+
+    if (file != NULL) {
+        snprintf(whole, sizeof whole, "%s%s", file[0] == '/' ? "" : "./", file);
+    }
+    size_t n = strlen(whole), folder = n >= strlen(tail) ? n - strlen(tail) : 0;
+    if (variable("AWS_CONFIG_FILE") != NULL) {
+        snprintf(ret_path, PATH_MAX, "%s", variable("AWS_CONFIG_FILE"));
+    } else if (file != NULL ? strcmp(whole + folder, tail) == 0 : home != NULL) {
+        snprintf(ret_path, PATH_MAX, "%.*s/.aws/config", file != NULL ? (int)folder : PATH_MAX - 20,
+                 file != NULL ? whole : home);
+    } else {
+        return false;
+    }
+    return access(ret_path, F_OK) == 0;
+}
+
+static int read_aws_config(const char *file, struct credentials *c, struct error *e)
+{
+    struct aws_config config = {.is_other_service = true};
+    char path[PATH_MAX];
+
+    if (!find_aws_config(file, path)) {
+        return 0;
+    }
+    int rv = ini_read(path, on_profile_line, &config, e);
+    rv = rv == 0 && config.services[0] != '\0' ? ini_read(path, on_services_line, &config, e) : rv;
+    memcpy(c->configured_region, config.found.region, sizeof c->configured_region);
+    config.found.region[0] = '\0';
+    for (const struct field *field = fields; field < fields + FIELDS; field++) {
+        if (((char *)c)[field->offset] == '\0') {
+            memcpy((char *)c + field->offset, (char *)&config.found + field->offset, field->room);
+        }
+    }
+    return rv;
+}
+
 int credentials_read(const char *file, struct credentials *ret_credentials, struct error *e)
 {
     struct credentials *c = ret_credentials;
@@ -158,6 +251,7 @@ int credentials_read(const char *file, struct credentials *ret_credentials, stru
     *c = (struct credentials){.timeout_s = CREDENTIALS_TIMEOUT_S};
     int rv = has_file ? read_credentials_file(file, c, e) : 0;
     rv = rv == 0 ? read_variables(!has_file, c, e) : rv;
+    rv = rv == 0 ? read_aws_config(has_file ? file : NULL, c, e) : rv;
     if (rv == 0 && (c->key_id[0] == '\0' || c->secret[0] == '\0')) {
         rv = error_set(e, Q_INVALID,
                        "no keys for the object store: give --backup-credentials FILE, such as "

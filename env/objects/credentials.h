@@ -5,6 +5,9 @@
  * [default]. Unknown names mean nothing. With a file, keys and token come only from there; a variable fills
  * in a setting that the file lacks. No error shows a value.
  *
+ * Settings that are still missing come from the configuration of AWS tools: AWS_CONFIG_FILE, else .aws/config
+ * beside a file .aws/credentials, else ~/.aws/config if there is no file.
+ *
  * Threads: any thread; blocks. */
 #ifndef QUORATE_ENV_OBJECTS_CREDENTIALS_H
 #define QUORATE_ENV_OBJECTS_CREDENTIALS_H
@@ -23,7 +26,11 @@ enum {
 struct credentials {
     char key_id[CREDENTIALS_KEY_MAX], secret[CREDENTIALS_KEY_MAX], token[CREDENTIALS_TOKEN_MAX];
     char region[CREDENTIALS_REGION_MAX], endpoint[512], ca_file[4096];
-    unsigned timeout_s; /* of silence, until an attempt fails */
+    char configured_region[CREDENTIALS_REGION_MAX]; /* of .aws/config: a host that names a region counts more
+                                                     */
+    char addressing[16];                            /* "virtual", "path" or "auto" */
+    char encryption[32], kms_key[2048];             /* what the store shall encrypt new objects with */
+    unsigned timeout_s;                             /* of silence, until an attempt fails */
 };
 
 /* FILE may be NULL or "". Errors: Q_INVALID a key is missing, a value is malformed, or the file cannot be

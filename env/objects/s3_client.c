@@ -33,9 +33,11 @@ struct s3_client {
     const struct libcurl *curl;
     CURLM *multi;
     struct bucket bucket;
+    bool is_local;
     struct credentials credentials;
     char *credentials_file;
     uint64_t credentials_ms; /* when they were read */
+    struct error unread;     /* why the file was of no use then; code Q_OK: it was */
     struct list waiting, running;
     unsigned running_count;
     uint64_t advanced_ms; /* when they were last moved on */
@@ -82,13 +84,13 @@ static size_t on_answer_bytes(const char *p, size_t size, size_t n, void *ctx)
 static void renew_credentials(struct s3_client *c)
 {
     struct credentials fresh;
-    struct error ignored;
 
     if (c->credentials_file[0] == '\0' || monotonic_ms() - c->credentials_ms < CREDENTIALS_MS) {
         return;
     }
     c->credentials_ms = monotonic_ms();
-    if (credentials_read(c->credentials_file, &fresh, &ignored) == 0) {
+    if (credentials_read(c->credentials_file, &fresh, &c->unread) == 0) {
+        c->unread.code = Q_OK;
         c->credentials = fresh;
     }
     explicit_bzero(&fresh, sizeof fresh);
@@ -97,6 +99,7 @@ static void renew_credentials(struct s3_client *c)
 /* Appends the path and the query, each with its end. Returns where the query begins. */
 static size_t put_target(const struct bucket *bucket, const struct s3_request *r, struct buf *out)
 {
+    buf_put_text(out, bucket->base);
     if (!bucket->in_host) {
         buf_printf(out, "/%s", bucket->name);
     }
@@ -172,12 +175,6 @@ static int set_target(struct s3_client *c, struct s3_request *r, struct error *e
     return rv;
 }
 
-static bool is_this_machine(const char *host)
-{
-    return strncmp(host, "127.", 4) == 0 || strncmp(host, "[::1]", 5) == 0 ||
-           (strncmp(host, "localhost", 9) == 0 && strcspn(host, ":") == 9);
-}
-
 static void set_options(struct s3_client *c, struct s3_request *r)
 {
     __typeof__(c->curl->easy_setopt) set = c->curl->easy_setopt;
@@ -205,7 +202,7 @@ static void set_options(struct s3_client *c, struct s3_request *r)
         set(easy, CURLOPT_CAINFO, c->credentials.ca_file);
         set(easy, CURLOPT_CAPATH, NULL);
     }
-    if (is_this_machine(c->bucket.host)) { /* whatever https_proxy says */
+    if (c->is_local) { /* whatever https_proxy says */
         set(easy, CURLOPT_PROXY, "");
     }
 }
@@ -327,6 +324,9 @@ static void judge_attempt(struct s3_client *c, struct s3_request *r, CURLcode co
         answer.date = answer_header(c, r, "Date");
         answer.region = answer_header(c, r, "x-amz-bucket-region");
         again = s3_failure_of_answer(&c->bucket, &answer, &why);
+        if (!again && why.code == Q_IO && c->unread.code != Q_OK) {
+            error_append(&why, "; the earlier keys were used: %s", c->unread.text);
+        }
     } else {
         const char *text = r->attempt->error[0] != '\0' ? r->attempt->error : c->curl->easy_strerror(code);
         again = s3_failure_of_transfer((int)code, text, &why);
@@ -453,6 +453,7 @@ static int set_up_client(struct s3_client *c, const char *name, const char *cred
         return error_set(e, Q_NOMEM, "out of memory for an object store");
     }
     c->curl->multi_setopt(c->multi, CURLMOPT_MAXCONNECTS, (long)S3_AT_ONCE);
+    c->is_local = bucket_is_local(&c->bucket);
     c->credentials_ms = monotonic_ms();
     rng_init(&c->rng, c->credentials_ms);
     return 0;

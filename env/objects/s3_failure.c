@@ -14,7 +14,8 @@ static const struct {
     {"ExpiredToken", "the session token has expired: renew aws_session_token"},
     {"InvalidToken", "it refuses the session token: check aws_session_token"},
     {"AccessDenied",
-     "access is denied: the key needs s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject"},
+     "access is denied: the key needs s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject, "
+     "and a policy of the bucket may demand server_side_encryption"},
 };
 
 static bool is_passing(long status, const char *code)

@@ -1,5 +1,6 @@
 #include "env/objects/signature.h"
 
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <stdio.h>
@@ -52,26 +53,68 @@ static bool sign_parts(const char *secret, const char *const *parts, size_t coun
     return done;
 }
 
-/* In the order of their names. */
-static void put_signed_headers(const struct signature_request *r, const char *body_hash, const char *stamp,
-                               const char *token, char end, struct buf *out)
+/* In base64, with its end; "" if OpenSSL lacks the hash, as it lacks MD5 in its FIPS mode. */
+static void checksum_text(const struct signature_request *r, const EVP_MD *kind, char ret_text[HASH_HEX])
 {
-    buf_printf(out, "host:%s%c", r->host, end);
-    buf_printf(out, "x-amz-content-sha256:%s%c", body_hash, end);
-    buf_printf(out, "x-amz-date:%s%c", stamp, end);
-    if (token[0] != '\0') {
-        buf_printf(out, "x-amz-security-token:%s%c", token, end);
+    uint8_t hash[HASH_BYTES];
+    unsigned n = 0;
+
+    ret_text[0] = '\0';
+    if (EVP_Digest(r->body, r->body_n, hash, &n, kind, NULL) == 1) {
+        EVP_EncodeBlock((uint8_t *)ret_text, hash, (int)n);
+    } else {
+        ERR_clear_error();
+    }
+}
+
+/* A header with the value "" is not sent. */
+struct header {
+    const char *name, *value;
+};
+
+static void put_lines(const struct header *headers, char end, struct buf *out)
+{
+    for (const struct header *h = headers; h->name != NULL; h++) {
+        if (h->value[0] != '\0') {
+            buf_printf(out, "%s:%s%c", h->name, h->value, end);
+        }
+    }
+}
+
+static void put_names(const struct header *headers, struct buf *out)
+{
+    const char *between = "";
+
+    for (const struct header *h = headers; h->name != NULL; h++) {
+        if (h->value[0] != '\0') {
+            buf_printf(out, "%s%s", between, h->name);
+            between = ";";
+        }
     }
 }
 
 int signature_put_headers(const struct signature_request *request, const struct credentials *credentials,
                           struct buf *out, struct error *e)
 {
-    const char *names = credentials->token[0] != '\0'
-                            ? "host;x-amz-content-sha256;x-amz-date;x-amz-security-token"
-                            : "host;x-amz-content-sha256;x-amz-date";
+    bool is_put = strcmp(request->method, "PUT") == 0;
+    bool implies_kms = credentials->encryption[0] == '\0' && credentials->kms_key[0] != '\0';
     char stamp[32], day[DAY_DIGITS + 1], scope[128], text[300];
     char body_hash[HASH_HEX], request_hash[HASH_HEX], signature[HASH_HEX];
+    char md5[HASH_HEX] = "", sha256[HASH_HEX] = "";
+    const struct header headers[] = {
+        /* in the order of their names */
+        {"content-md5", md5},
+        {"host", request->host},
+        {"x-amz-checksum-sha256", sha256},
+        {"x-amz-content-sha256", body_hash},
+        {"x-amz-date", stamp},
+        {"x-amz-security-token", credentials->token},
+        {"x-amz-server-side-encryption", !is_put       ? ""
+                                         : implies_kms ? "aws:kms"
+                                                       : credentials->encryption},
+        {"x-amz-server-side-encryption-aws-kms-key-id", is_put ? credentials->kms_key : ""},
+        {NULL, NULL},
+    };
     struct buf canonical;
     struct tm utc;
 
@@ -79,11 +122,19 @@ int signature_put_headers(const struct signature_request *request, const struct 
     snprintf(day, sizeof day, "%.8s", stamp);
     snprintf(scope, sizeof scope, "%s/%s/s3/aws4_request", day, request->region);
     bool done = sha256_text(request->body, request->body_n, body_hash);
+    if (is_put) {
+        checksum_text(request, EVP_md5(), md5);
+    }
+    if (is_put && md5[0] == '\0') {
+        checksum_text(request, EVP_sha256(), sha256);
+    }
 
     buf_init(&canonical, TEXT_MAX);
     buf_printf(&canonical, "%s\n%s\n%s\n", request->method, request->path, request->query);
-    put_signed_headers(request, body_hash, stamp, credentials->token, '\n', &canonical);
-    buf_printf(&canonical, "\n%s\n%s", names, body_hash);
+    put_lines(headers, '\n', &canonical);
+    buf_put_u8(&canonical, '\n');
+    put_names(headers, &canonical);
+    buf_printf(&canonical, "\n%s", body_hash);
     done = sha256_text(canonical.data, canonical.len, request_hash) && done && canonical.failed == Q_OK;
     buf_wipe(&canonical);
 
@@ -92,8 +143,10 @@ int signature_put_headers(const struct signature_request *request, const struct 
     if (!done || !sign_parts(credentials->secret, parts, sizeof parts / sizeof parts[0], signature)) {
         return error_set(e, Q_NOMEM, "out of memory for a signature");
     }
-    put_signed_headers(request, body_hash, stamp, credentials->token, '\0', out);
-    buf_printf(out, "authorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s%c",
-               credentials->key_id, scope, names, signature, '\0');
+    put_lines(headers, '\0', out);
+    buf_printf(out, "authorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=", credentials->key_id,
+               scope);
+    put_names(headers, out);
+    buf_printf(out, ", Signature=%s%c", signature, '\0');
     return buf_check(out, "the headers of a request", e);
 }

@@ -22,7 +22,8 @@ struct signature_request {
 /* Appends TEXT with the escapes that a signature expects; a slash stays only IN_PATH. */
 void signature_escape(const char *text, bool in_path, struct buf *out);
 /* Appends the lines "name:value" of all headers that are signed, and of the signature; a NUL ends each.
- * Errors: Q_NOMEM, or what OUT refuses. */
+ * A PUT also gets a checksum, which Object Lock demands, and the encryption that CREDENTIALS ask of the
+ * store. Errors: Q_NOMEM, or what OUT refuses. */
 int signature_put_headers(const struct signature_request *request, const struct credentials *credentials,
                           struct buf *out, struct error *e);
 

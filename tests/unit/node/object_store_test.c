@@ -86,6 +86,76 @@ static int read_credentials(const char *text, char **variables)
     return rv;
 }
 
+TEST_CASE(an_endpoint_may_have_a_path_and_the_bucket_in_its_host)
+{
+    struct bucket b;
+
+    must(parse("s3://b/p", "https://store.example/storage/v1/s3/", "", &b), &e);
+    assert_string_equal(b.base, "/storage/v1/s3");
+    must_fail(parse("s3://b", "https://store.example/a/../c", "", &b), &e, Q_INVALID, "path");
+    must_fail(parse("s3://b", "https://store.example/a?c", "", &b), &e, Q_INVALID, "path");
+
+    credentials = (struct credentials){.addressing = "virtual"};
+    must(bucket_parse("s3:https://store.example:9000/b/p", &credentials, &b, &e), &e);
+    assert_string_equal(b.host, "b.store.example:9000");
+    assert_true(b.in_host);
+    must(bucket_parse("s3:http://127.0.0.1:9000/b/p", &credentials, &b, &e), &e);
+    assert_false(b.in_host);
+
+    credentials = (struct credentials){.addressing = "path"};
+    must(bucket_parse("s3://b/p", &credentials, &b, &e), &e);
+    assert_false(b.in_host);
+
+    credentials = (struct credentials){.addressing = "dns"};
+    must_fail(bucket_parse("s3://b/p", &credentials, &b, &e), &e, Q_INVALID, "addressing_style");
+}
+
+TEST_CASE(only_an_address_of_loopback_or_localhost_is_this_machine)
+{
+    static const char *const local[] = {"127.0.0.1", "127.1.2.3:9000", "[::1]",
+                                        "[::1]:80",  "localhost:1",    "b.localhost"};
+    static const char *const other[] = {"127.example.com", "127.0.0.1.example:80", "localhost.example",
+                                        "[::2]"};
+    struct bucket b = {.tls = false};
+
+    for (size_t i = 0; i < sizeof local / sizeof local[0]; i++) {
+        snprintf(b.host, sizeof b.host, "%s", local[i]);
+        assert_true(bucket_is_local(&b));
+    }
+    for (size_t i = 0; i < sizeof other / sizeof other[0]; i++) {
+        snprintf(b.host, sizeof b.host, "%s", other[i]);
+        assert_false(bucket_is_local(&b));
+    }
+}
+
+TEST_CASE(the_configuration_of_aws_tools_fills_in_the_endpoint_of_s3_and_the_region)
+{
+    static const char keys[] = "aws_access_key_id = a\naws_secret_access_key = b\n";
+    char variable[60];
+    struct bucket b;
+    int fd = memfd_create("config", 0);
+    snprintf(variable, sizeof variable, "AWS_CONFIG_FILE=/proc/self/fd/%d", fd);
+    dprintf(fd, "[services own]\ns3 =\n  endpoint_url = https://s3.example\nsqs =\n  endpoint_url = "
+                "https://sqs.example\n"
+                "[default]\nregion = far-1\nendpoint_url = https://all.example\naws_session_token = t\n"
+                "[profile other]\nendpoint_url = https://all.example\nservices = own\n");
+
+    must(read_credentials(keys, (char *[]){variable, NULL}), &e);
+    must(bucket_parse("s3://b", &credentials, &b, &e), &e);
+    assert_string_equal(b.host, "all.example");
+    assert_string_equal(b.region, "far-1");
+    assert_string_equal(credentials.token, "");
+    must(bucket_parse("s3:https://s3.near-2.example.com/b", &credentials, &b, &e), &e);
+    assert_string_equal(b.region, "near-2");
+
+    must(read_credentials(keys, (char *[]){variable, "AWS_PROFILE=other", NULL}), &e);
+    assert_string_equal(credentials.endpoint, "https://s3.example");
+
+    must(read_credentials(keys, (char *[]){variable, "AWS_ENDPOINT_URL=https://set.example", NULL}), &e);
+    assert_string_equal(credentials.endpoint, "https://set.example");
+    close(fd);
+}
+
 TEST_CASE(an_endpoint_counts_as_other_tools_and_scripts_spell_it)
 {
     static const char *const names[] = {"endpoint", "Endpoint-URL", "export AWS_ENDPOINT_URL"};
