@@ -10,6 +10,7 @@
  * What exists is not written again, so an interrupted run is repeated, and what a person has changed stays.
  * Only the copies of what all have follow a change of it. --renew and --replace write files of nodes again,
  * and --remove deletes them. */
+#include <dirent.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -20,11 +21,13 @@
 #include "base/object.h"
 #include "cli/backup/time_option.h"
 #include "cli/common/command.h"
+#include "cli/common/memory.h"
 #include "cli/net/answer.h"
 #include "cli/setup/setup_files.h"
+#include "cli/setup/shell.h"
 #include "cluster/transport/node_identity.h"
 #include "env/address.h"
-#include "env/crypt/primitives.h"
+#include "env/crypt/master_key.h"
 #include "env/ini.h"
 #include "env/tls_certificate.h"
 #include "node/backup_place.h"
@@ -41,20 +44,23 @@ enum {
     SECRET_BYTES = 32,
 };
 
+enum key_file { NODE_KEY, BACKUP_KEY, KEY_FILES };
+
 struct setup_node {
     unsigned id;
     char name[NAME_BYTES + 1], host[HOST_BYTES + 1]; /* as in a URL: an IPv6 address has brackets */
     unsigned peer_port, http_port;
-    unsigned replaces; /* by this run: the member whose place it takes; 0: none */
-    bool joins;        /* a cluster that was there before it */
-    bool added;        /* by this run */
-    bool renewed;      /* its certificate, by this run */
-    bool moved;        /* to a new host, by this run */
-    bool got_keys;     /* its configuration, by this run */
+    unsigned replaces;       /* by this run: the member whose place it takes; 0: none */
+    bool joins;              /* a cluster that was there before it */
+    bool added;              /* by this run */
+    bool renewed;            /* its certificate, by this run */
+    bool moved;              /* to a new host, by this run */
+    bool got_key[KEY_FILES]; /* its configuration has got the option, by this run */
 };
 
 struct setup {
     struct setup_files files;
+    const char *shown_dir; /* the directory as a word of a shell */
     const struct args *args;
     struct setup_node node[NODES_MAX];
     unsigned count, removed; /* those that this run removes are behind the others */
@@ -483,11 +489,24 @@ static int put_node_certificate(struct setup *s, const struct setup_node *node, 
 
 /* ---- master keys ---- */
 
-static const char *const key_files[] = {"key", "backup.key"};
-enum { KEY_FILES = sizeof key_files / sizeof key_files[0] };
+static const char *const key_files[KEY_FILES] = {[NODE_KEY] = "key", [BACKUP_KEY] = "backup.key"};
 
-/* A key that was lost here must not be replaced by one that the machines lack. */
-static int put_key(struct setup *s, const char *file, struct error *e)
+static bool has_option(const struct options *o, enum option option)
+{
+    return options_text(o, option)[0] != '\0';
+}
+
+static bool node_has_file(const struct setup *s, const struct setup_node *node, const char *file)
+{
+    char name[NAME_BYTES + NAME_MAX + 2];
+
+    snprintf(name, sizeof name, "%s/%s", node->name, file);
+    return setup_files_has(&s->files, name);
+}
+
+/* A key that was lost here must not be replaced by one that the machines lack, and no machine goes without
+ * it. */
+static int check_not_lost(const struct setup *s, const char *file, struct error *e)
 {
     char copy[NAME_BYTES + 32];
 
@@ -498,7 +517,41 @@ static int put_key(struct setup *s, const char *file, struct error *e)
                              file, s->files.dir, copy);
         }
     }
-    return setup_put_random(&s->files, file, CRYPT_KEY_BYTES, e);
+    return 0;
+}
+
+/* All machines must have the same key for backups, so a new one would not do. */
+static int check_backup_key_is_new(const struct setup *s, struct error *e)
+{
+    int rv = 0;
+
+    for (unsigned i = 0; rv == 0 && i < s->count && !setup_files_has(&s->files, key_files[BACKUP_KEY]); i++) {
+        struct options o;
+
+        if (read_options(s, &s->node[i], &o, NULL) == 0 && has_option(&o, OPTION_backup_key_file)) {
+            rv = error_set(e, Q_NOT_FOUND, "%.150s/backup.key is missing: copy it from %.150s of %s",
+                           s->files.dir, options_text(&o, OPTION_backup_key_file), s->node[i].name);
+        }
+        options_close(&o);
+    }
+    return rv;
+}
+
+/* Before a file is written. */
+static int check_keys(const struct setup *s, struct error *e)
+{
+    bool encrypts = args_flag(s->args, "encrypt");
+    int rv = 0;
+
+    for (size_t i = 0; rv == 0 && i < KEY_FILES; i++) {
+        bool is_needed = encrypts;
+
+        for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
+            is_needed |= node->added && !node_has_file(s, node, key_files[i]);
+        }
+        rv = is_needed ? check_not_lost(s, key_files[i], e) : 0;
+    }
+    return rv == 0 && encrypts ? check_backup_key_is_new(s, e) : rv;
 }
 
 /* Unlike the secret, a key of a machine is never overwritten: it may be the only copy. */
@@ -516,21 +569,20 @@ static int copy_keys(struct setup *s, const struct setup_node *node, struct erro
     return rv;
 }
 
-static bool has_option(const struct options *o, enum option option)
+/* Appends the options that O, of NODE, lacks. The keys are in the directory KEYS. */
+static void put_key_options(struct setup_node *node, const struct options *o, const char *keys,
+                            struct buf *text)
 {
-    return options_text(o, option)[0] != '\0';
-}
-
-/* Appends the options that O lacks. The keys are in the directory KEYS. */
-static void put_key_options(const struct options *o, const char *keys, struct buf *text)
-{
-    if (!has_option(o, OPTION_key_file) && !has_option(o, OPTION_key) && !has_option(o, OPTION_key_command)) {
+    node->got_key[NODE_KEY] =
+        !has_option(o, OPTION_key_file) && !has_option(o, OPTION_key) && !has_option(o, OPTION_key_command);
+    node->got_key[BACKUP_KEY] = !has_option(o, OPTION_backup_key_file);
+    if (node->got_key[NODE_KEY]) {
         buf_printf(text, "\nkey-file = %s/key\n", keys);
         if (!has_option(o, OPTION_key_file_2)) {
             buf_printf(text, "key-file-2 = %s/key.new\n", keys);
         }
     }
-    if (!has_option(o, OPTION_backup_key_file)) {
+    if (node->got_key[BACKUP_KEY]) {
         buf_printf(text, "\nbackup-key-file = %s/backup.key\n", keys);
     }
 }
@@ -549,11 +601,10 @@ static int configure_keys(struct setup *s, struct setup_node *node, struct error
     size_t before = text.len;
     if (rv == 0) {
         rv = read_options(s, node, &o, e);
-        put_key_options(&o, keys, &text);
+        put_key_options(node, &o, keys, &text);
         options_close(&o);
     }
-    node->got_keys = rv == 0 && text.len > before;
-    rv = node->got_keys ? setup_files_put(&s->files, name, SETUP_GROUP, true, &text, e) : rv;
+    rv = rv == 0 && text.len > before ? setup_files_put(&s->files, name, SETUP_GROUP, true, &text, e) : rv;
     buf_wipe(&text);
     return rv;
 }
@@ -565,7 +616,7 @@ static int put_keys(struct setup *s, struct error *e)
     int rv = 0;
 
     for (size_t i = 0; rv == 0 && encrypts && i < KEY_FILES; i++) {
-        rv = put_key(s, key_files[i], e);
+        rv = setup_put_random(&s->files, key_files[i], CRYPT_KEY_BYTES, e);
     }
     for (unsigned i = 0; rv == 0 && i < s->count; i++) {
         rv = copy_keys(s, &s->node[i], e);
@@ -636,10 +687,48 @@ static void print_ssh(const struct setup_node *node)
     printf("  ssh root@%.*s '", (int)strcspn(host, "]"), host);
 }
 
+/* Prints COMMAND, and closes it. It runs on the machine of NODE, or here if that is NULL. */
+static void print_command(const struct setup_node *node, struct buf *command)
+{
+    struct buf quoted = {.max = SIZE_MAX};
+
+    buf_put_u8(command, 0);
+    done_or_end(command->failed == Q_OK);
+    if (node != NULL) {
+        shell_put_quoted(&quoted, (const char *)command->data);
+        done_or_end(quoted.failed == Q_OK);
+        print_ssh(node);
+        printf("%.*s\n", (int)quoted.len - 1, (const char *)quoted.data + 1);
+    } else {
+        printf("  %s\n", (const char *)command->data);
+    }
+    buf_close(&quoted);
+    buf_close(command);
+}
+
+static void put_option(struct buf *command, const char *name, const char *value)
+{
+    buf_printf(command, " --%s ", name);
+    shell_put_word(command, value);
+}
+
 static void print_trial_start(const struct setup *s, const struct setup_node *node)
 {
-    printf("  quorated --config %s/%s/quorated.ini 2>>%s/%s/log &\n", s->files.dir, node->name, s->files.dir,
+    printf("  quorated --config %s/%s/quorated.ini 2>>%s/%s/log &\n", s->shown_dir, node->name, s->shown_dir,
            node->name);
+}
+
+/* As a unit of systemd takes it, and with its end. */
+static void put_writable_path(const char *dir, struct buf *line)
+{
+    const char *quote = strpbrk(dir, " \t\"'\\") != NULL ? "\"" : "";
+
+    buf_printf(line, "ReadWritePaths=%s", quote);
+    for (const char *p = dir; *p != '\0'; p++) {
+        buf_printf(line, "%s%c", *p == '%' ? "%" : *p == '"' || *p == '\\' ? "\\" : "", *p);
+    }
+    buf_printf(line, "%s%c", quote, '\0');
+    done_or_end(line->failed == Q_OK);
 }
 
 /* The systemd unit lets a node write to /var/lib/quorate only. */
@@ -650,11 +739,16 @@ static void print_backup_rights(const struct setup *s, const struct setup_node *
     const char *dir = read_options(s, node, &o, &ignored) == 0 ? options_text(&o, OPTION_backup_dir) : "";
 
     if (dir[0] == '/') {
-        print_ssh(node);
-        printf("install -d -o quorate %s && mkdir -p " DROP_INS
-               " && printf \"[Service]\\nReadWritePaths=%s\\n\" >" DROP_INS
-               "/backup.conf && systemctl daemon-reload'\n",
-               dir, dir);
+        struct buf command = {.max = SIZE_MAX}, line = {.max = SIZE_MAX};
+
+        put_writable_path(dir, &line);
+        buf_put_text(&command, "install -d -o quorate ");
+        shell_put_word(&command, dir);
+        buf_put_text(&command, " && mkdir -p " DROP_INS " && printf \"[Service]\\n%s\\n\" ");
+        shell_put_word(&command, (const char *)line.data);
+        buf_put_text(&command, " >" DROP_INS "/backup.conf && systemctl daemon-reload");
+        print_command(node, &command);
+        buf_close(&line);
     }
     options_close(&o);
 }
@@ -677,9 +771,97 @@ static void print_heading(const struct setup *s)
     }
 }
 
+static int is_no_key(const struct dirent *entry)
+{
+    const char *name = entry->d_name;
+
+    return name[0] != '.' && strcmp(name, key_files[NODE_KEY]) != 0 &&
+           strncmp(name, "key.", strlen("key.")) != 0 && strcmp(name, key_files[BACKUP_KEY]) != 0;
+}
+
+/* A machine with data keeps its master keys: they may have changed there, and no other key opens the data. */
+static void print_files_but_keys(const struct setup *s, const struct setup_node *node)
+{
+    struct buf command = {.max = SIZE_MAX};
+    struct dirent **entries = NULL;
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/%s", s->files.dir, node->name);
+    int count = scandir(path, &entries, is_no_key, alphasort);
+    buf_put_text(&command, "scp");
+    for (int i = 0; i < count; i++) {
+        buf_printf(&command, " %s/%s/", s->shown_dir, node->name);
+        shell_put_word(&command, entries[i]->d_name);
+        free(entries[i]);
+    }
+    free(entries);
+    buf_printf(&command, " root@%s:" ETC "/", node->host);
+    print_command(NULL, &command);
+}
+
+/* This command asks no node, so it cannot know whether a key has been retired. */
+static void print_given_key(const struct setup *s, const struct setup_node *node)
+{
+    struct master_key *key = NULL;
+    char path[PATH_MAX], id[KEY_ID_TEXT];
+
+    snprintf(path, sizeof path, "%s/%s/%s", s->files.dir, node->name, key_files[NODE_KEY]);
+    if (master_key_read(&(struct master_key_source){.file = path}, &key, NULL) == 0) {
+        printf(
+            "  # It gets the master key %s. If quorate status shows another, first copy the present key to "
+            "%s/key and %s/%s/key\n",
+            key_id_text(&key->id, id), s->shown_dir, s->shown_dir, node->name);
+    }
+    if (key != NULL && node->replaces != 0) {
+        printf("  # If you keep its old directory, first save " ETC "/key, which opens that\n");
+    }
+    master_key_free(key);
+}
+
+/* The files that a person has put on the other machines. */
+static void print_lacking_files(const struct setup *s, const struct setup_node *node)
+{
+    static const enum option files[] = {OPTION_key_file, OPTION_backup_key_file, OPTION_backup_credentials};
+    struct options o;
+    bool is_read = read_options(s, node, &o, NULL) == 0;
+
+    for (size_t i = 0; is_read && i < sizeof files / sizeof files[0]; i++) {
+        const char *path = options_text(&o, files[i]);
+        bool is_copied = strncmp(path, ETC "/", sizeof ETC) == 0 && node_has_file(s, node, path + sizeof ETC);
+
+        if (path[0] != '\0' && !is_copied) {
+            printf("  # It also needs %s (%s): copy that from another machine\n", path,
+                   options_name(files[i]));
+        }
+    }
+    options_close(&o);
+}
+
+static void print_copying(const struct setup *s, const struct setup_node *node)
+{
+    const char *dir = s->shown_dir;
+
+    if (node->added && node->joins) {
+        print_given_key(s, node);
+        print_lacking_files(s, node);
+    }
+    if (node->moved &&
+        (node_has_file(s, node, key_files[NODE_KEY]) || node_has_file(s, node, key_files[BACKUP_KEY]))) {
+        printf("  # It keeps its master keys. A new machine needs key and backup.key of the old " ETC
+               ", too\n");
+        print_files_but_keys(s, node);
+    } else if (node->added || node->moved) {
+        printf("  scp %s/%s/* root@%s:" ETC "/\n", dir, node->name, node->host);
+    } else if (s->certified) {
+        printf("  scp %s/%s/http.* %s/%s/ca.pem root@%s:" ETC "/\n", dir, node->name, dir, node->name,
+               node->host);
+    } else {
+        printf("  scp %s/%s/http.* root@%s:" ETC "/\n", dir, node->name, node->host);
+    }
+}
+
 static void print_installation(const struct setup *s, const struct setup_node *node)
 {
-    const char *dir = s->files.dir;
     bool only_certificates = !node->added && !node->moved;
 
     if (node->replaces != 0) {
@@ -696,11 +878,7 @@ static void print_installation(const struct setup *s, const struct setup_node *n
         }
         return;
     }
-    printf("  scp %s/%s/%s", dir, node->name, only_certificates ? "http.*" : "*");
-    if (only_certificates && s->certified) {
-        printf(" %s/%s/ca.pem", dir, node->name);
-    }
-    printf(" root@%s:" ETC "/\n", node->host);
+    print_copying(s, node);
     if (!only_certificates) {
         print_backup_rights(s, node);
     }
@@ -713,7 +891,7 @@ static void print_installation(const struct setup *s, const struct setup_node *n
 
 static void print_account(const struct setup *s, const char *name)
 {
-    const char *dir = s->files.dir;
+    const char *dir = s->shown_dir;
 
     printf(
         "\nThe account %s has the password in %s/admin/%s.password. The nodes read it within 10 seconds%s\n",
@@ -723,14 +901,14 @@ static void print_account(const struct setup *s, const char *name)
     }
 }
 
-/* For machines that ran without encryption. */
+/* For machines that ran without encryption. A key that a machine already uses is not copied over. */
 static void print_switch(const struct setup *s)
 {
-    const char *dir = s->files.dir;
+    const char *dir = s->shown_dir;
     bool any = false;
 
     for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
-        if (!node->got_keys || node->added) {
+        if ((!node->got_key[NODE_KEY] && !node->got_key[BACKUP_KEY]) || node->added) {
             continue;
         }
         if (!any) {
@@ -741,8 +919,13 @@ static void print_switch(const struct setup *s)
         }
         any = true;
         if (!s->trial) {
-            printf("  scp %s/%s/key %s/%s/backup.key %s/%s/quorated.ini root@%s:" ETC "/\n", dir, node->name,
-                   dir, node->name, dir, node->name, node->host);
+            printf("  scp");
+            for (size_t i = 0; i < KEY_FILES; i++) {
+                if (node->got_key[i]) {
+                    printf(" %s/%s/%s", dir, node->name, key_files[i]);
+                }
+            }
+            printf(" %s/%s/quorated.ini root@%s:" ETC "/\n", dir, node->name, node->host);
             print_backup_rights(s, node);
             print_ssh(node);
             printf("chgrp quorate " ETC "/* && systemctl restart quorated'\n");
@@ -773,10 +956,10 @@ static void print_keys(const struct setup *s)
 
 static void print_next(const struct setup *s)
 {
-    const char *dir = s->files.dir;
+    const char *dir = s->shown_dir;
     bool any = false;
 
-    printf("%s: %u files written, %u kept\n", dir, s->files.written, s->files.kept);
+    printf("%s: %u files written, %u kept\n", s->files.dir, s->files.written, s->files.kept);
     for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
         if (node->added || node->renewed) {
             if (!any) {
@@ -832,46 +1015,64 @@ static int read_moment(struct setup *s, struct error *e)
     return rv;
 }
 
-/* The option of this setup, or else that of the node. */
-static void print_file_option(const struct setup *s, const struct options *o, enum option option)
+/* The option of this setup, or else that of the node. An empty one counts where admin/env may name a key. */
+static void put_file_option(const struct setup *s, const struct options *o, enum option option,
+                            struct buf *command)
 {
     const char *name = options_name(option);
     const char *file = args_given(s->args, name) ? args_text(s->args, name) : options_text(o, option);
 
-    if (file[0] != '\0') {
-        printf(" --%s %s", name, file);
+    if (file[0] != '\0' || (s->trial && args_given(s->args, name))) {
+        put_option(command, name, file);
     }
 }
 
-/* With the ids that the certificates have, and the options that decide results. The old directory stays in
- * its place until the restore has succeeded: the backup may lie in it. */
+/* With the ids that the certificates have, and the options that decide results. */
+static void put_restore_options(const struct setup *s, const struct setup_node *node, const struct options *o,
+                                struct buf *command)
+{
+    buf_printf(command, " --id %u --members ", node->id);
+    for (const struct setup_node *m = s->node; m < s->node + s->count; m++) {
+        buf_printf(command, "%s%u=%s:%u", m > s->node ? "," : "", m->id, m->host, m->peer_port);
+    }
+    if (options_number(o, OPTION_foreign_keys) != 0) {
+        buf_put_text(command, " --foreign-keys");
+    }
+    if (o->source[OPTION_sql_instructions] == FROM_FILE) {
+        buf_printf(command, " --sql-instructions %" PRId64, options_number(o, OPTION_sql_instructions));
+    }
+    buf_put_text(command, s->moment);
+    if (has_option(o, OPTION_key_file) && options_number(o, OPTION_encrypt) != 0) {
+        put_option(command, "key-file", options_text(o, OPTION_key_file));
+    }
+    put_file_option(s, o, OPTION_backup_key_file, command);
+    if (backup_place_is_object_store(args_text(s->args, "restore"))) {
+        put_file_option(s, o, OPTION_backup_credentials, command);
+    }
+}
+
+/* The old directory stays in its place until the restore has succeeded: the backup may lie in it. */
 static void print_restore_command(const struct setup *s, const struct setup_node *node,
                                   const struct options *o)
 {
-    const char *data = options_text(o, OPTION_dir);
+    struct buf command = {.max = SIZE_MAX}, word = {.max = SIZE_MAX};
 
-    printf("quorate restore --from %s --dir %s.new --id %u --members ", args_text(s->args, "restore"), data,
-           node->id);
-    for (const struct setup_node *m = s->node; m < s->node + s->count; m++) {
-        printf("%s%u=%s:%u", m > s->node ? "," : "", m->id, m->host, m->peer_port);
-    }
-    if (options_number(o, OPTION_foreign_keys) != 0) {
-        printf(" --foreign-keys");
-    }
-    if (o->source[OPTION_sql_instructions] == FROM_FILE) {
-        printf(" --sql-instructions %" PRId64, options_number(o, OPTION_sql_instructions));
-    }
-    printf("%s", s->moment);
-    if (has_option(o, OPTION_key_file) && options_number(o, OPTION_encrypt) != 0) {
-        printf(" --key-file %s", options_text(o, OPTION_key_file));
-    }
-    print_file_option(s, o, OPTION_backup_key_file);
-    if (backup_place_is_object_store(args_text(s->args, "restore"))) {
-        print_file_option(s, o, OPTION_backup_credentials);
-    }
+    shell_put_word(&word, options_text(o, OPTION_dir));
+    buf_put_u8(&word, 0);
+    done_or_end(word.failed == Q_OK);
+    const char *data = (const char *)word.data;
+    buf_put_text(&command, "quorate restore");
+    put_option(&command, "from", args_text(s->args, "restore"));
+    buf_printf(&command, " --dir %s.new", data);
+    put_restore_options(s, node, o, &command);
     /* The old directory may be lost, and an earlier restore may have left its own. */
-    printf(" && mkdir -p %s && mv -T --backup=numbered %s %s.old && mv -T %s.new %s", data, data, data, data,
-           data);
+    buf_printf(&command, " && mkdir -p %s && mv -T --backup=numbered %s %s.old && mv -T %s.new %s", data,
+               data, data, data, data);
+    if (!s->trial) {
+        buf_printf(&command, " && chown -R quorate: %s && systemctl start --no-block quorated", data);
+    }
+    print_command(s->trial ? NULL : node, &command);
+    buf_close(&word);
 }
 
 static int print_restore(const struct setup *s, struct error *e)
@@ -896,16 +1097,11 @@ static int print_restore(const struct setup *s, struct error *e)
         struct options o;
 
         rv = read_options(s, node, &o, e);
+        if (rv == 0) {
+            print_restore_command(s, node, &o);
+        }
         if (rv == 0 && s->trial) {
-            printf("  ");
-            print_restore_command(s, node, &o);
-            printf("\n");
             print_trial_start(s, node);
-        } else if (rv == 0) {
-            print_ssh(node);
-            print_restore_command(s, node, &o);
-            printf(" && chown -R quorate: %s && systemctl start --no-block quorated'\n",
-                   options_text(&o, OPTION_dir));
         }
         options_close(&o);
     }
@@ -1017,6 +1213,7 @@ static int set_up(struct setup *s, struct error *e)
     for (unsigned i = 0; renews && s->args->word_count == 1 && i < s->count; i++) {
         s->node[i].renewed = true;
     }
+    rv = rv == 0 ? check_keys(s, e) : rv;
     for (unsigned i = s->count; rv == 0 && i < s->count + s->removed; i++) {
         rv = delete_node(s, &s->node[i], e);
     }
@@ -1041,19 +1238,25 @@ static int set_up(struct setup *s, struct error *e)
 static int setup_run(const struct args *a, struct error *e)
 {
     struct setup s = {.files = {.dir = a->words[0]}, .args = a};
+    struct buf shown = {.max = SIZE_MAX};
 
     int rv = set_up(&s, e);
     if (rv != 0) {
         return rv == Q_INVALID ? OUTCOME_USAGE : rv;
     }
+    shell_put_word(&shown, s.files.dir);
+    buf_put_u8(&shown, 0);
+    done_or_end(shown.failed == Q_OK);
+    s.shown_dir = (const char *)shown.data;
     if (args_flag(a, "json")) {
         print_json(&s);
     } else if (args_given(a, "restore")) {
-        return print_restore(&s, e);
+        rv = print_restore(&s, e);
     } else {
         print_next(&s);
     }
-    return 0;
+    buf_close(&shown);
+    return rv;
 }
 
 static const struct args_option options[] = {
