@@ -1,0 +1,51 @@
+# shellcheck shell=bash
+# The pods of packaging/kubernetes.yml as processes, with the commands of docs/run/containers.md. Pod quorate-N has the address 127.0.0.(N+1)
+# and the volume ./data-quorate-N. ./mounted is the Secret, with links to its files, as in a pod.
+# shellcheck source=tests/sessions/machines.sh
+. "$SOURCE/tests/sessions/machines.sh"
+python3 -c 'import yaml' || { echo "needs python3-yaml"; return 77; }
+python3 -c 'import json, sys, yaml; json.dump({o["kind"]: o for o in yaml.safe_load_all(sys.stdin)}, sys.stdout)' <"$SOURCE/packaging/kubernetes.yml" >objects
+pod_spec() { jq -r ".StatefulSet.spec.template.spec | $1" objects; }
+address() { echo "127.0.0.$((${1#quorate-} + 1))"; }
+start_pod() {
+    local words
+    mapfile -t words < <({
+        grep -oP 'QUORATE_\w+=\S+' "$SOURCE/packaging/Containerfile" && echo "QUORATE_LISTEN=0.0.0.0:7001" &&
+            pod_spec '.containers[0] | (.env[] | select(.value) | "\(.name)=\(.value)"), "quorated", .args[]'
+    } | sed "s/\$(POD)/$1/g; s/0\.0\.0\.0:4001/$(address "$1"):$PORT/; s/0\.0\.0\.0:7001/$(address "$1"):$((PORT + 1))/
+        s|/etc/quorate|$HOME/mounted|; s|/var/lib/quorate|$HOME/data-$1|")
+    mkdir -p "data-$1/lost+found"
+    env -u QUORATE_ENDPOINT -u QUORATE_CA_CERT -u QUORATE_USER -u QUORATE_PASSWORD "${words[@]}" >>"$1.log" 2>&1 &
+    echo $! >"$1.pid"
+}
+stop_pod() { kill "$(cat "$1.pid")" && wait "$(cat "$1.pid")"; }
+probe() {
+    curl -fsk -m 10 "$(pod_spec ".containers[0].$2Probe.httpGet | \"\(.scheme)://$(address "$1"):$PORT\(.path)\"")"
+}
+mount_secret() {
+    local version file
+    version=$(mktemp -dp "$HOME") && mkdir -p mounted || return
+    for file in "$1"/*; do
+        sed "s|/etc/quorate|$HOME/mounted|" "$file" | install -m "$(printf %o "$(pod_spec '.volumes[0].secret.defaultMode')")" /dev/stdin "$version/${file##*/}"
+    done
+    ln -sf "$version"/* mounted
+}
+kubectl() {
+    case $* in
+    "create secret generic $(pod_spec '.volumes[0].secret.secretName') --from-file "*) mount_secret "$6" ;;
+    'apply -f -') cat >applied ;;
+    'apply -f packaging/kubernetes.yml') start_pod quorate-0 ;;
+    'delete pvc/'*) stop_pod "${3#pod/}" && rm -r "${2#pvc/}" && start_pod "${3#pod/}" ;;
+    'delete statefulset '*) for pod in quorate-*.pid; do [ ! -e "$pod" ] || { stop_pod "${pod%.pid}" && rm "$pod"; } || return; done ;;
+    'exec '*)
+        local words=("${@:4}")
+        words=("${words[@]//\/etc\/quorate/$HOME/mounted}") && "${words[@]//\/var\/lib\/quorate/$HOME/data-$2}"
+        ;;
+    *) return 1 ;;
+    esac
+}
+all_ready() { for pod in quorate-{0,1,2}; do eventually "probe $pod readiness" || return; done; }
+
+# pod_block TEXT: that block of the page, with the addresses of the pods. first_block [OPTION]: the one with quorate setup, which gets OPTION.
+pod_block() { block containers "$1" | sed -E "s/quorate-0.quorate.default.svc:/127.0.0.1:/"; }
+first_block() { block containers 'kubectl apply' | sed -E "1s/=quorate-([0-9])[^ ]*/=\$(address \1)/g; 1s/$/ --http-port $PORT --peer-port $((PORT + 1)) ${1:-}/"; }
