@@ -1,4 +1,5 @@
 # Alerts for Prometheus: name this file under rule_files. /usr/share/doc/quorate-client/docs/run/monitoring.md says what to do about each.
+# The severity is critical if writes stop or data is at risk, warning if somebody must act soon, and else info.
 # Each cluster is a job whose name begins with "quorate":
 #
 #     scrape_configs:
@@ -10,44 +11,81 @@ groups:
       - alert: QuorateNodeNotReady
         expr: up{job=~"quorate.*"} == 0 or quorate_ready == 0
         for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} is down or answers no requests"}
       - alert: QuorateNoLeader
         expr: max by (job) (quorate_has_leader) == 0
         for: 10s
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.job }} has no leader, and takes no writes"}
       - alert: QuorateDiskNearlyFull
         expr: quorate_disk_free_bytes < 2e9
         for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has less than 2 GB of free disk space"}
       - alert: QuorateDiskFull
         expr: quorate_disk_full == 1
+        labels: {severity: critical}
+        annotations: {summary: "The disk of {{ $labels.instance }} is full"}
       - alert: QuorateWrongData
         expr: quorate_fenced == 1
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} has wrong data, and repairs itself"}
       - alert: QuorateContentDisputed
         expr: quorate_content_disputed == 1
         for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "Nodes of {{ $labels.job }} differ, and no majority says which is right"}
       - alert: QuorateSqliteDiffers
         expr: quorate_sqlite_differs == 1
         for: 1d
+        labels: {severity: info}
+        annotations: {summary: "{{ $labels.instance }} has another version of SQLite than other nodes"}
       - alert: QuorateClockWrong
         expr: quorate_clock_behind_seconds > 5
         for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "The clock of {{ $labels.instance }} is behind that of the leader"}
       - alert: QuorateFewFileDescriptors
         expr: process_open_fds{job=~"quorate.*"} / process_max_fds > 0.8
         for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} uses more than 80 % of its file descriptors"}
       - alert: QuorateNoBackupForADay
         expr: time() - max by (job) (quorate_backup_last_success_timestamp_seconds) > 86400
         for: 1h
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.job }} has made no backup for a day"}
+      - alert: QuorateBackupsFail
+        expr: increase(quorate_backup_failures_total[30m]) > 0
+        for: 35m
+        labels: {severity: warning}
+        annotations: {summary: "The backups of {{ $labels.instance }} have been failing for half an hour"}
       - alert: QuorateArchiveBehind
         expr: time() - max by (job) (quorate_archive_complete_timestamp_seconds) > 300
         for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "The archive of {{ $labels.job }} lacks the writes of more than 5 minutes"}
       - alert: QuorateArchiveHasHole
         expr: increase(quorate_archive_holes_total[1h]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has left a hole in the archive of the log"}
       - alert: QuorateRuleNotApplied
         expr: max by (job, rule, state) (quorate_rule_state{state!="ok"}) == 1
         for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "The retention rule {{ $labels.rule }} of {{ $labels.job }} is {{ $labels.state }}"}
       - alert: QuorateCertificateExpires
         expr: quorate_certificate_expires_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations: {summary: "A certificate of {{ $labels.instance }} expires within 14 days"}
       - alert: QuorateAccountsDiffer
         expr: max by (job) (quorate_accounts_digest) != min by (job) (quorate_accounts_digest)
         for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The nodes of {{ $labels.job }} have different accounts"}
       - alert: QuorateUpgradeUnfinished
         expr: count by (job) (count by (job, version, sqlite) (quorate_build_info)) > 1
         for: 1d
+        labels: {severity: info}
+        annotations: {summary: "The nodes of {{ $labels.job }} have run different versions for a day"}

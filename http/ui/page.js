@@ -202,6 +202,7 @@ function findingsOf(overview) {
         if (q.applied < appliedBefore) say("warn", `Node ${node.id} is late: it has not applied ${entries(appliedBefore - q.applied)} that another node had at the last refresh.`);
         if (q.waits) say("warn", `Node ${node.id}: ${q.waits}`);
         if (q.backup?.error) say("warn", `Backup on node ${node.id}: ${q.backup.error}`);
+        if (q.backup?.log?.error) say("warn", `Node ${node.id} cannot archive the log: ${q.backup.log.error}`);
     }
     const versions = new Set(overview.nodes.map((n) => n.report && `${n.report.status.quorate.version}, SQLite ${n.report.status.quorate.sqlite}`).filter(Boolean));
     if (versions.size > 1) say("warn", `The nodes run different versions: ${[...versions].join("; ")}. Upgrade the others.`);
@@ -275,16 +276,23 @@ const timeOf = (ms) => `${new Date(ms).toISOString().slice(0, 19).replace("T", "
 const clockOf = (ms) => `${timeOf(ms).slice(11, 16)} UTC`;
 const shortTime = (ms) => timeOf(ms).replace(timeOf(Date.now()).slice(0, 11), "");
 
+// Writes since then are lost if all nodes are.
+function archiveOf(q) {
+    const ms = q.backup.log?.complete_ms;
+    if (!q.backup.log) return "no archive";
+    return ms ? `${timeOf(ms)}, ${duration(Math.max(0, q.time_ms - ms))} ago` : q.backup.turn ? "not yet" : "another node's turn";
+}
+
 function showBackups(overview) {
     const rows = [];
     for (const node of overview.nodes) {
         const backup = node.report?.status.quorate.backup;
         if (backup) {
             rows.push([`Node ${node.id}`, backup.dir, backup.last_success_ms ? timeOf(backup.last_success_ms) : "none yet",
-                duration(backup.every_ms), backup.running ? "running" : backup.error || "idle"]);
+                archiveOf(node.report.status.quorate), duration(backup.every_ms), backup.running ? "running" : backup.error || "idle"]);
         }
     }
-    showTable("backups", ["Node", "Directory", "Newest backup", "Every", "State"], rows);
+    showTable("backups", ["Node", "Directory", "Newest backup", "Archive complete until", "Every", "State"], rows);
 }
 
 const events = new Map(); // by node and id
