@@ -70,3 +70,12 @@ uint8_t rules_next(const struct context *c)
 
     return common > in_force ? common : in_force;
 }
+
+bool rules_are_unknown(const struct context *c)
+{
+    uint64_t member;
+
+    rules_common(c, &member);
+    return member != 0 && member != c->id && !rules_has_announced(c->rules, member) && c->peers != NULL &&
+           !peers_connected(c->peers, member);
+}

@@ -32,5 +32,7 @@ bool rules_has_announced(const struct rules *r, uint64_t id);
 uint8_t rules_common(const struct context *c, uint64_t *ret_waiting);
 /* Those of an entry that is written now, as far as this node knows: rules in force stay so. */
 uint8_t rules_next(const struct context *c);
+/* Whether rules_next() may be lower than the leader's: it waits for a member that this node has not met. */
+bool rules_are_unknown(const struct context *c);
 
 #endif

@@ -729,17 +729,31 @@ static bool may_be_dry(struct replica_request *q)
     return known && !is_large(q);
 }
 
+/* The rules of the cluster may only be unknown here, as in its first seconds. True: Q waits, or has failed
+ * for lack of a leader. */
+static bool waits_for_rules(struct replica_request *q, uint64_t leader)
+{
+    const struct context *c = q->owner->context;
+    bool has_time = q->seek_until_ms == 0 || env_now_ms(c->env) < q->seek_until_ms;
+    bool waits = !takes_parts(q->owner) && (leader == 0 || (has_time && rules_are_unknown(c)));
+
+    if (waits) {
+        no_leader(q);
+    }
+    return waits;
+}
+
 static void route_write(struct replica_request *q)
 {
     struct requests *rs = q->owner;
     uint64_t leader = consensus_leader(rs->context->consensus);
     struct error e;
 
+    if (((q->decoded.flags & (COMMAND_KEYED | COMMAND_DRY)) != 0 || is_large(q)) &&
+        waits_for_rules(q, leader)) {
+        return;
+    }
     if ((q->decoded.flags & COMMAND_KEYED) != 0 && !takes_parts(rs)) {
-        if (leader == 0) {
-            no_leader(q); /* the rules of the cluster may only be unknown here */
-            return;
-        }
         finish_because(q, Q_BUSY, REASON_OLD_MEMBER,
                        "idempotency keys need all members of the cluster to run this release: nothing "
                        "was done");

@@ -8,6 +8,7 @@
 #include "http/api/exchange.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
+#include "http/api/rules_wait.h"
 #include "http/data/call_sql.h"
 #include "http/data/procedure_api.h"
 #include "http/data/procedure_file.h"
@@ -381,7 +382,7 @@ static int put_one(struct exchange *x, struct error *e)
     return rc == 0 ? end_steps(d, e) : rc;
 }
 
-void deploy_api_put(void *ctx, struct http_request *r)
+static void begin_put(void *ctx, struct http_request *r)
 {
     struct deploy_exchange *d = deploy_api_new(ctx, r);
 
@@ -390,7 +391,7 @@ void deploy_api_put(void *ctx, struct http_request *r)
     }
 }
 
-void deploy_api_delete(void *ctx, struct http_request *r)
+static void begin_delete(void *ctx, struct http_request *r)
 {
     struct deploy_exchange *d = deploy_api_new(ctx, r);
     struct definition def = {.condition = KV_ALWAYS};
@@ -517,7 +518,7 @@ static int put_several(struct exchange *x, struct error *e)
     return rc;
 }
 
-void deploy_api_post(void *ctx, struct http_request *r)
+static void begin_post(void *ctx, struct http_request *r)
 {
     struct deploy_exchange *d = deploy_api_new(ctx, r);
 
@@ -525,4 +526,21 @@ void deploy_api_post(void *ctx, struct http_request *r)
         d->several = true;
         exchange_understand(&d->x, put_several, deploy_api_submit);
     }
+}
+
+/* ---- the routes: older rules need other statements ---- */
+
+void deploy_api_put(void *ctx, struct http_request *r)
+{
+    rules_wait(ctx, r, ABILITY_DEPLOYMENTS, begin_put);
+}
+
+void deploy_api_delete(void *ctx, struct http_request *r)
+{
+    rules_wait(ctx, r, ABILITY_DEPLOYMENTS, begin_delete);
+}
+
+void deploy_api_post(void *ctx, struct http_request *r)
+{
+    rules_wait(ctx, r, ABILITY_DEPLOYMENTS, begin_post);
 }

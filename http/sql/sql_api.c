@@ -292,9 +292,7 @@ static void sql_api_run(struct api *api, struct http_request *r, enum command_op
         return;
     }
     if (op != COMMAND_SQL_EXECUTE && params_flag(r, "qualify_columns")) {
-        struct replica_role role;
-        replica_role(api->config.replica, &role);
-        s->qualifies = rules_have(role.rules, ABILITY_QUALIFIED_COLUMNS);
+        s->qualifies = rules_have(replica_next_rules(api->config.replica), ABILITY_QUALIFIED_COLUMNS);
     }
     if (op == COMMAND_SQL_EXECUTE && params_flag(r, "queue")) {
         s->sequence = next_sequence(api);
