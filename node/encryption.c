@@ -191,6 +191,11 @@ static bool has_backup_key(const struct encryption *c)
     return options_text(c->config.options, OPTION_backup_key_file)[0] != '\0';
 }
 
+bool encryption_is_used(const struct encryption *c)
+{
+    return c->rotation != NULL || has_backup_key(c);
+}
+
 void encryption_check_backups(const struct encryption *c)
 {
     if (encryption_view(c)->state != DISK_PLAIN && !has_backup_key(c)) {
@@ -268,11 +273,27 @@ static void encryption_free(void *ctx)
     free(c);
 }
 
+/* A key service may start later than the node, and a disk be mounted later. Q_INVALID would tell a supervisor
+ * that another start is of no use. */
+static int read_first_keys(const struct encryption *c, struct read_keys *keys, struct error *e)
+{
+    const struct options *o = c->config.options;
+    int rv = read_keys(c, keys, e);
+    bool only_command = options_text(o, OPTION_key_command)[0] != '\0' &&
+                        options_text(o, OPTION_key_file)[0] == '\0' && options_text(o, OPTION_key)[0] == '\0';
+
+    if (rv == Q_INVALID && (e->reason == REASON_ERRNO ? e->number != EACCES : only_command)) {
+        e->code = Q_IO;
+        return Q_IO;
+    }
+    return rv;
+}
+
 static int open_directory(struct encryption *c, struct error *e)
 {
     const struct options *o = c->config.options;
     struct read_keys keys = {NULL, NULL};
-    int rv = read_keys(c, &keys, e);
+    int rv = read_first_keys(c, &keys, e);
     const struct crypt_dir_config config = {
         .env = &c->config.disk->env,
         .vfs = c->config.disk->vfs->name,

@@ -24,7 +24,7 @@ struct encryption_config {
 };
 
 /* Blocks. Before any other file of the directory is opened. Errors: those of master_key_read(),
- * crypt_dir_open() and key_rotation_new(). */
+ * crypt_dir_open() and key_rotation_new(); but Q_IO if a key file is missing or key-command gives no key. */
 int encryption_open(const struct encryption_config *config, struct encryption **ret_encryption,
                     struct error *e);
 /* For all files of the node. Without a keyring they are those of the disk itself. */
@@ -46,6 +46,8 @@ struct rotation_wait {
 /* Begins a rotation, unless one is running. WAIT is kept until DONE, and may be NULL. Errors, without DONE:
  * Q_CONFLICT the node has no key; Q_CLOSED. */
 int encryption_rotate(struct encryption *c, struct rotation_wait *wait, struct error *e);
+/* Whether the node has a key for its files or for backups. */
+bool encryption_is_used(const struct encryption *c);
 /* The node makes backups: logs a warning if they are plain although its files are not. */
 void encryption_check_backups(const struct encryption *c);
 /* Appends the member "disk_encryption" to the open object of J. */

@@ -33,6 +33,7 @@
 #include "node/call_limits.h"
 #include "node/caller_files.h"
 #include "node/certificates.h"
+#include "node/credentials_watch.h"
 #include "node/curves.h"
 #include "node/encryption.h"
 #include "node/events.h"
@@ -893,6 +894,7 @@ static int open_backups(struct quorate *node, struct error *e)
 
     if (node->backups != NULL) {
         backups_metrics(node->backups, &node->metrics);
+        credentials_watch(node->reload, config.credentials_file);
     }
     return rv;
 }
@@ -1054,6 +1056,7 @@ static int open_api(struct quorate *node, struct error *e)
         .body_max = (uint64_t)settings_body_max(&node->options),
         .foreign_keys = options_number(&node->options, OPTION_foreign_keys) != 0,
         .allow_origin = options_text(&node->options, OPTION_http_allow_origin),
+        .encrypts = encryption_is_used(node->encryption),
         .accounts = node->accounts,
         .loop = &node->loop,
         .log = on_log,
@@ -1147,6 +1150,9 @@ static int fix_path(struct options *o, enum option option, struct error *e)
     if (path[0] == '\0' || path[0] == '/' ||
         (option == OPTION_backup_dir && backup_place_is_object_store(path))) {
         return 0;
+    }
+    if (option == OPTION_backup_dir && backup_place_check_name(path, e) != 0) {
+        return error_wrap(e, "option backup-dir");
     }
     if (getcwd(here, sizeof here) == NULL) {
         return error_errno(e, errno,

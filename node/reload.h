@@ -13,7 +13,7 @@
 
 struct reload;
 
-enum { RELOAD_LOOK_MS = 5000, RELOAD_FILES_MAX = 4, RELOAD_SETS_MAX = 5 };
+enum { RELOAD_LOOK_MS = 5000, RELOAD_FILES_MAX = 4, RELOAD_SETS_MAX = 6 };
 
 /* Files that belong together: they are read, checked and replaced together. */
 struct reload_set {

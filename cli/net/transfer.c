@@ -305,6 +305,11 @@ static int transfer_run(struct transfer *t, uint64_t bytes, struct error *e)
     curl_easy_setopt(t->curl, CURLOPT_XFERINFODATA, t);
     int rv = ask_in_turn(t, e);
     show(t, t->from != NULL ? t->sent : t->received, true);
+    struct curl_header *header;
+    if (rv == 0 &&
+        curl_easy_header(t->curl, "X-Quorate-Decrypted", 0, CURLH_HEADER, -1, &header) == CURLHE_OK) {
+        progress_note("the node encrypts its files or backups, but %s is not encrypted", config->file);
+    }
     curl_slist_free_all(headers);
     XXH3_freeState(t->of_written);
     XXH3_freeState(t->of_received);

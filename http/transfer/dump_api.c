@@ -258,6 +258,9 @@ static void on_ended(struct http_stream *stream)
 static void dump_api_respond(struct backup *b, const char *type, uint64_t index, uint64_t bytes)
 {
     http_set_number(b->x.http, "X-Quorate-Index", index);
+    if (b->x.api->config.encrypts) {
+        http_set_header(b->x.http, "X-Quorate-Decrypted", "true");
+    }
     b->stream = (struct http_stream){
         .length = b->options.compress ? UINT64_MAX : bytes, .wanted = on_wanted, .ended = on_ended};
     if (!http_respond_stream(b->x.http, 200, type, &b->stream)) {

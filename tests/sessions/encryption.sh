@@ -43,12 +43,12 @@ data_keys() {
 # fingerprint DIR: changes with any name or byte in it.
 fingerprint() { (cd "$1" && find . | sort && find . -type f | sort | xargs sha256sum) | sha256sum; }
 
-# refused N TEXT [FLAG...]: node N must not start: status 2, TEXT, no advice to replace it, and the same files afterwards.
+# refused N TEXT [FLAG...]: node N must not start: status 2 or $wanted, TEXT, no advice to replace it, and the same files afterwards.
 refused() {
     local before status=0
     before=$(fingerprint "node$1") && : >"node$1.log" && start_node "$1" "${@:3}"
     ended "$1" || status=$?
-    [ $status = 2 ] && grep -qF -- "$2" "node$1.log" && ! grep -qi -e replace -e join "node$1.log" && [ "$before" = "$(fingerprint "node$1")" ]
+    [ $status = "${wanted:-2}" ] && grep -qF -- "$2" "node$1.log" && ! grep -qi -e replace -e join "node$1.log" && [ "$before" = "$(fingerprint "node$1")" ]
 }
 
 # flip FILE OFFSET: changes one bit.
