@@ -505,6 +505,7 @@ void replica_on_tick(void *owner)
     turn_poll(&r->turn);
     trials_tick(r->context.trials);
     jobs_tick(&r->jobs);
+    key_clock_tick(&r->key_clock, &r->context);
     membership_tick(&r->membership);
     sqlite_versions_tick(&r->sqlite_versions);
     replica_update_writes(r);

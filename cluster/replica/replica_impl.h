@@ -21,6 +21,7 @@
 #include "cluster/replica/confirmations.h"
 #include "cluster/replica/replica.h"
 #include "cluster/requests/jobs.h"
+#include "cluster/requests/key_clock.h"
 #include "cluster/requests/requests.h"
 #include "cluster/snapshot/installer.h"
 #include "cluster/snapshot/snapshot_sender.h"
@@ -44,6 +45,7 @@ struct replica {
     struct turn turn;
     struct streams streams;
     struct jobs jobs;
+    struct key_clock key_clock;
     struct membership membership;
     struct rules rules;
     uint8_t told_rules; /* in force, as the operator's log said last */

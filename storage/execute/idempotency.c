@@ -95,11 +95,21 @@ static int read_end(sqlite3_stmt *statement, struct end *ret_end, struct error *
     return rc;
 }
 
+static bool is_tick(const struct idempotency *i, const struct command_key *key)
+{
+    static const uint8_t zeros[COMMAND_HASH_BYTES];
+
+    return sql_can(i->w, ABILITY_KEY_AGE) && memcmp(key->name, zeros, sizeof zeros) == 0;
+}
+
 /* Behind the row LAST. */
 static sqlite3_int64 clock_of(const struct idempotency *i, const struct end *last)
 {
     sqlite3_int64 step = (sqlite3_int64)i->w->time_ms - last->made;
 
+    if (sql_can(i->w, ABILITY_KEY_AGE)) {
+        return last->clock + (step > IDEMPOTENCY_STEP_MS || step < -IDEMPOTENCY_STEP_MS ? 0 : step);
+    }
     if (step > IDEMPOTENCY_STEP_MS) {
         step = IDEMPOTENCY_STEP_MS;
     }
@@ -111,6 +121,9 @@ static bool is_over(const struct idempotency *i, const struct end *last, sqlite3
 {
     sqlite3_int64 age = (sqlite3_int64)i->w->time_ms - made;
 
+    if (sql_can(i->w, ABILITY_KEY_AGE)) { /* a step may have counted for more than it took */
+        return clock_of(i, last) - clock >= IDEMPOTENCY_MS + IDEMPOTENCY_STEP_MS;
+    }
     return clock_of(i, last) - clock > IDEMPOTENCY_MS || age > IDEMPOTENCY_LONGEST_MS ||
            age < -IDEMPOTENCY_LONGEST_MS;
 }
@@ -124,7 +137,7 @@ static void put_found(const struct idempotency *i, const struct command_key *key
     bool same = cursor_left(&request) == COMMAND_HASH_BYTES &&
                 memcmp(request.p, key->request, COMMAND_HASH_BYTES / 2) == 0;
 
-    if (is_over(i, last, sqlite3_column_int64(row, 1), sqlite3_column_int64(row, 2))) {
+    if (is_tick(i, key) || is_over(i, last, sqlite3_column_int64(row, 1), sqlite3_column_int64(row, 2))) {
         return;
     }
     *ret_found = true;
@@ -228,6 +241,22 @@ static int sweep(struct idempotency *i, const struct end *last, struct error *e)
     return 0;
 }
 
+/* Moves CLOCK to at least one step behind the previous tick, whose key is NAME. */
+static int count_tick(struct idempotency *i, const struct cursor *name, int64_t *clock, struct error *e)
+{
+    sqlite3_stmt *find = i->statement[FIND];
+    int bound = statement_bind_blob(find, 1, name),
+        rc = bound == SQLITE_OK ? 0 : idempotency_failed(i, bound, e);
+
+    if (statement_next(find, "idempotency keys", &rc, e)) {
+        int64_t least = (int64_t)sqlite3_column_int64(find, 2) + IDEMPOTENCY_STEP_MS;
+
+        *clock = *clock > least ? *clock : least;
+    }
+    statement_end(find);
+    return rc;
+}
+
 static int write_row(struct idempotency *i, const struct command_key *key, const struct buf *answer,
                      struct error *e)
 {
@@ -240,10 +269,14 @@ static int write_row(struct idempotency *i, const struct command_key *key, const
     if (read_end(i->statement[LAST], &last, e) || sweep(i, &last, e)) {
         return (int)e->code;
     }
+    int64_t clock = (int64_t)clock_of(i, &last);
+    if (is_tick(i, key) && count_tick(i, &name, &clock, e)) {
+        return (int)e->code;
+    }
     int64_t total = (int64_t)last.total + ROW_BYTES + (kept ? (int64_t)answer->len : 0);
     return statement_write(i->statement[KEEP], "idempotency keys", e, kept ? "ibbiiiib" : "ibbiiii",
                            (int64_t)last.number + 1, &name, &request, (int64_t)i->w->time_ms,
-                           (int64_t)i->w->index, total, (int64_t)clock_of(i, &last), &bytes);
+                           (int64_t)i->w->index, total, clock, &bytes);
 }
 
 int idempotency_keep(struct idempotency *i, const struct command *command, const struct buf *result,

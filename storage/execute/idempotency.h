@@ -13,8 +13,14 @@
  * goes on, and an earlier attempt that comes late must not succeed then.
  *
  * The time of entries jumps when the next leader has another clock, and a retry must not be done again for
- * that. So CLOCK, in ms, goes on by no more than IDEMPOTENCY_STEP_MS from one row to the next: a key ends
- * when CLOCK is IDEMPOTENCY_MS behind, or MADE, where keys are rare, IDEMPOTENCY_LONGEST_MS. */
+ * that. So the age of a key is told by CLOCK, in ms, which follows MADE from one row to the next only by
+ * steps of up to IDEMPOTENCY_STEP_MS, in both directions. A longer step counts for nothing. So that rare keys
+ * grow old, too, the leader writes ticks (cluster/requests/key_clock.h): their key is zeros, and CLOCK goes
+ * on by at least IDEMPOTENCY_STEP_MS from one to the next. A key ends when its CLOCK is IDEMPOTENCY_MS and
+ * one step behind.
+ *
+ * Without ABILITY_KEY_AGE, each long step forwards counts as IDEMPOTENCY_STEP_MS, and a key also ends when
+ * MADE is IDEMPOTENCY_LONGEST_MS away. */
 #ifndef QUORATE_STORAGE_EXECUTE_IDEMPOTENCY_H
 #define QUORATE_STORAGE_EXECUTE_IDEMPOTENCY_H
 

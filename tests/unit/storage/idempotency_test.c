@@ -190,7 +190,14 @@ KIT_TEST(keys_are_free_again_after_an_hour, set_up)
     expect_answer(k, keyed("a", REQUEST("INSERT INTO t VALUES (3)")), "write 2/1");
 }
 
-KIT_TEST(where_keys_are_rare_they_are_free_again_after_a_day, set_up)
+static void set_up_rules_2(struct kit *k)
+{
+    kit_open_file(k);
+    k->rules = BATCH_RULES_2;
+    kit_execute(k, "CREATE TABLE t (a UNIQUE)");
+}
+
+KIT_TEST(by_older_rules_a_key_ends_with_the_time_of_a_day_and_not_with_that_of_hours, set_up_rules_2)
 {
     kit_answer(k, keyed("a", REQUEST("INSERT INTO t VALUES (1)")));
     k->time_ms += 23 * (uint64_t)HOUR_MS;
@@ -210,6 +217,45 @@ KIT_TEST(a_clock_that_jumps_ends_no_key, set_up)
         pass_minutes(k, i, i + 1);
         expect_answer(k, keyed("a", REQUEST("INSERT INTO t VALUES (1)")), "done by 2: write 1/1");
     }
+}
+
+KIT_TEST(a_clock_that_jumps_by_days_or_years_ends_no_key_however_often, set_up)
+{
+    static const int64_t hours[][2] = {{25, 25}, {-25, -25}, {9000, -9000}};
+    kit_answer(k, keyed("a", REQUEST("INSERT INTO t VALUES (1)")));
+    k->time_ms += 9000 * (uint64_t)HOUR_MS;
+
+    for (unsigned i = 0; i < 3 * 130; i++) {
+        char key[24];
+
+        snprintf(key, sizeof key, "%u", i);
+        k->time_ms += (uint64_t)(hours[i / 130][i % 2] * HOUR_MS);
+        kit_answer(k, keyed(key, put_command("ns", "k", "x", KV_ALWAYS, 0)));
+    }
+
+    expect_answer(k, keyed("a", REQUEST("INSERT INTO t VALUES (1)")), "done by 2: write 1/1");
+    pass_minutes(k, 0, 64);
+    expect_read(k, "SELECT count(*) < 70 AS few FROM quorate_answers", "rows few | 1");
+}
+
+KIT_TEST(where_keys_are_rare_ticks_end_them, set_up)
+{
+    kit_answer(k, keyed("a", REQUEST("INSERT INTO t VALUES (1)")));
+
+    for (unsigned i = 0; i < 63; i++) {
+        struct buf tick = REQUEST("SELECT 1");
+
+        if (i == 60) {
+            expect_answer(k, keyed("a", REQUEST("INSERT INTO t VALUES (1)")), "done by 2: write 1/1");
+        }
+        command_put_key(&tick, &(struct command_key){.only_rows = false});
+        k->time_ms += HOUR_MS / 3;
+        kit_answer(k, tick);
+    }
+
+    expect_read(k, "SELECT count(*) AS n FROM quorate_answers", "rows n | 1");
+    kit_reopen(k);
+    expect_answer(k, keyed("a", REQUEST("INSERT INTO t VALUES (3)")), "write 2/1");
 }
 
 KIT_TEST(clients_read_the_table_and_do_not_change_it, set_up)

@@ -1,0 +1,76 @@
+#include "cluster/requests/key_clock.h"
+
+#include "cluster/context/rules.h"
+#include "cluster/requests/requests.h"
+
+enum { TIMEOUT_MS = 60000 };
+
+/* COMMAND is given. After a failure the keys only stay for one more interval. */
+static void key_clock_send(struct key_clock *k, struct buf *command, enum read_level level,
+                           void (*done)(struct replica_request *, const struct replica_answer *))
+{
+    k->busy = command->failed == Q_OK;
+    if (k->busy) {
+        memcpy(k->command, command->data, command->len);
+        k->request = (struct replica_request){.command = k->command,
+                                              .len = command->len,
+                                              .level = level,
+                                              .timeout_ms = TIMEOUT_MS,
+                                              .only_here = true,
+                                              .done = done};
+        requests_submit(k->context->requests, &k->request);
+    }
+    buf_close(command);
+}
+
+static struct buf key_clock_command(const struct key_clock *k, enum command_op op, const char *sql)
+{
+    struct buf command = {.max = sizeof k->command};
+
+    command_put_sql(&command, op, 0, 1);
+    command_put_statement(&command, sql, strlen(sql), 0);
+    return command;
+}
+
+static void on_tick_written(struct replica_request *request, UNUSED const struct replica_answer *answer)
+{
+    CONTAINER_OF(request, struct key_clock, request)->busy = false;
+}
+
+static void on_keys_read(struct replica_request *request, const struct replica_answer *answer)
+{
+    struct key_clock *k = CONTAINER_OF(request, struct key_clock, request);
+    struct result_sql item;
+    struct cursor body;
+    struct error ignored;
+
+    k->busy = false;
+    if (answer->error.code == Q_OK &&
+        result_open(answer->result, answer->len, RESULT_SQL, &body, &ignored) == 0 &&
+        result_next_item(&body, &item) && result_skip_rows(&body, &item) > 0) {
+        struct buf command = key_clock_command(k, COMMAND_SQL_REQUEST, "SELECT 1");
+
+        command_put_key(&command, &(struct command_key){.only_rows = false});
+        command_add_sender(&command, "", 0); /* it is the leader's own, and has no row in the audit */
+        key_clock_send(k, &command, READ_STRONG, on_tick_written);
+    }
+}
+
+void key_clock_tick(struct key_clock *k, struct context *context)
+{
+    uint64_t now = env_now_ms(context->env);
+    bool started = k->context != NULL;
+
+    if (now < k->due_ms || k->busy) {
+        return;
+    }
+    k->context = context;
+    k->due_ms = now + KEY_CLOCK_INTERVAL_MS;
+    if (started && consensus_leads(context->consensus) && !context_ends(context) &&
+        rules_have(rules_next(context), ABILITY_KEY_AGE)) {
+        struct buf command = key_clock_command(
+            k, COMMAND_SQL_QUERY, "SELECT 1 FROM quorate_answers WHERE key > zeroblob(16) LIMIT 1");
+
+        key_clock_send(k, &command, READ_NONE, on_keys_read);
+    }
+}
