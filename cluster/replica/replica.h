@@ -187,6 +187,11 @@ struct replica_wait {
     struct list link; /* private */
 };
 void replica_wait(struct replica *r, struct replica_wait *wait);
+/* REACHED, which has not come yet, does not come any more. */
+static inline void replica_end_wait(struct replica_wait *wait)
+{
+    list_remove(&wait->link);
+}
 
 /* Asks the leader, this node or another, for a change of the members; see changes.h. DONE says that it is
  * decided; it is done when the status says so. */

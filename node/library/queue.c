@@ -11,6 +11,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "cluster/replica/replica.h"
 #include "env/descriptors.h"
 #include "env/env_thread.h"
 #include "node/library/call_options.h"
@@ -30,6 +31,8 @@ struct quorate_queue {
 
     struct list gathered;             /* on the loop */
     struct loop_queue_item hand_over; /* in the loop's queue while GATHERED has calls */
+    struct replica_wait watch;        /* on the loop, while a call of an ordered queue runs */
+    uint64_t watch_ms;                /* when it looks next at the flags of WAITING */
 
     pthread_mutex_t lock; /* guards what follows */
     pthread_cond_t changed;
@@ -75,6 +78,15 @@ static void begin_next(struct quorate_queue *q)
     }
 }
 
+/* With the lock, before a call goes to ENDED. */
+static void wake_callbacks(struct quorate_queue *q)
+{
+    if (list_empty(&q->ended) && q->fd >= 0) {
+        eventfd_write(q->fd, 1);
+    }
+    pthread_cond_signal(&q->changed);
+}
+
 /* The queue may be freed as soon as the lock is free. */
 static void on_hand_over(struct loop_queue_item *visit)
 {
@@ -82,15 +94,39 @@ static void on_hand_over(struct loop_queue_item *visit)
     struct list *link;
 
     pthread_mutex_lock(&q->lock);
-    if (list_empty(&q->ended) && q->fd >= 0) {
-        eventfd_write(q->fd, 1);
-    }
+    wake_callbacks(q);
     while ((link = list_pop(&q->gathered)) != NULL) {
         list_push(&q->ended, link);
     }
     begin_next(q);
-    pthread_cond_signal(&q->changed);
     pthread_mutex_unlock(&q->lock);
+}
+
+/* The queue lives on, because it has the call that runs. */
+static void end_cancelled_calls(struct quorate_queue *q)
+{
+    pthread_mutex_lock(&q->lock);
+    LIST_EACH_SAFE (&q->waiting, link) {
+        if (submission_cancel_early(&CONTAINER_OF(link, struct queued_call, link)->submission)) {
+            list_remove(link);
+            wake_callbacks(q);
+            list_push(&q->ended, link);
+        }
+    }
+    pthread_mutex_unlock(&q->lock);
+}
+
+/* It waits for index 0, so it comes with each tick and each entry. */
+static void on_watch(struct replica_wait *watch, UNUSED const struct error *failed)
+{
+    struct quorate_queue *q = CONTAINER_OF(watch, struct quorate_queue, watch);
+    uint64_t now = call_now_ms();
+
+    if (now >= q->watch_ms) {
+        q->watch_ms = now + CALL_LOOK_MS;
+        end_cancelled_calls(q);
+    }
+    replica_wait(node_replica(q->node), watch);
 }
 
 static void on_call_ended(struct submission *s)
@@ -100,6 +136,9 @@ static void on_call_ended(struct submission *s)
     bool first = list_empty(&q->gathered);
     struct error closed;
 
+    if ((q->flags & QUORATE_QUEUE_ORDERED) != 0) {
+        replica_end_wait(&q->watch);
+    }
     list_push(&q->gathered, &c->link);
     if (first && !node_visit(q->node, &q->hand_over, &closed)) {
         on_hand_over(&q->hand_over); /* the node stops, and its loop may have no next turn */
@@ -108,7 +147,12 @@ static void on_call_ended(struct submission *s)
 
 static void on_call_entered(struct loop_queue_item *visit)
 {
-    submission_begin(&CONTAINER_OF(visit, struct queued_call, visit)->submission);
+    struct queued_call *c = CONTAINER_OF(visit, struct queued_call, visit);
+
+    if ((c->queue->flags & QUORATE_QUEUE_ORDERED) != 0) {
+        replica_wait(node_replica(c->queue->node), &c->queue->watch);
+    }
+    submission_begin(&c->submission);
 }
 
 /* ---- callbacks ---- */
@@ -269,7 +313,8 @@ static int queue_new(struct quorate *node, unsigned flags, size_t capacity, stru
                                 .flags = flags,
                                 .capacity = capacity > 0 ? capacity : CAPACITY_DEFAULT,
                                 .fd = -1,
-                                .hand_over.enter = on_hand_over};
+                                .hand_over.enter = on_hand_over,
+                                .watch.reached = on_watch};
     list_init(&q->gathered);
     list_init(&q->waiting);
     list_init(&q->ended);

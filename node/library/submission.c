@@ -31,11 +31,14 @@ static bool is_cancelled(const struct replica_request *request)
     return s->cancel != NULL && __atomic_load_n(s->cancel, __ATOMIC_ACQUIRE) != 0;
 }
 
-static void end_cancelled(struct submission *s)
+bool submission_cancel_early(struct submission *s)
 {
+    if (!is_cancelled(&s->request)) {
+        return false;
+    }
     error_set(&s->error, Q_TIMEOUT, "the call was cancelled: nothing was done");
     error_because(&s->error, QUORATE_CANCELLED, 0);
-    s->ended(s);
+    return true;
 }
 
 static void on_answer(struct replica_request *request, const struct replica_answer *answer)
@@ -43,8 +46,8 @@ static void on_answer(struct replica_request *request, const struct replica_answ
     struct submission *s = CONTAINER_OF(request, struct submission, request);
     enum error_code code = answer->error.code;
 
-    if ((code == Q_TIMEOUT || code == Q_NO_LEADER || code == Q_BUSY) && is_cancelled(request)) {
-        end_cancelled(s); /* the replica has named what it waited for */
+    if ((code == Q_TIMEOUT || code == Q_NO_LEADER || code == Q_BUSY) && submission_cancel_early(s)) {
+        s->ended(s); /* the replica has named what it waited for */
         return;
     }
     if (code != Q_OK) {
@@ -76,8 +79,8 @@ void submission_init(struct submission *s, struct quorate *node, struct buf *com
 
 void submission_begin(struct submission *s)
 {
-    if (is_cancelled(&s->request)) {
-        end_cancelled(s);
+    if (submission_cancel_early(s)) {
+        s->ended(s);
     } else {
         replica_submit(node_replica(s->node), &s->request);
     }

@@ -32,6 +32,8 @@ void submission_init(struct submission *s, struct quorate *node, struct buf *com
                      uint64_t timeout_ms);
 /* On the loop. ENDED comes inside this call if the command is cancelled already. */
 void submission_begin(struct submission *s);
+/* Of one that has done nothing. True: its flag is set, and its ERROR says so. Any thread. */
+bool submission_cancel_early(struct submission *s);
 void submission_close(struct submission *s);
 
 /* False: out of memory. */

@@ -264,6 +264,32 @@ QUEUE_TEST(a_time_limit_and_a_cancel_flag_end_their_call_alone)
     assert_int_equal(embedded_number(n, "SELECT sum(x) FROM t"), 1);
 }
 
+QUEUE_TEST(a_cancelled_call_of_an_ordered_queue_does_not_wait_for_the_call_before_it)
+{
+    static int cancel;
+    const struct quorate_call_options cancellable = {.size = sizeof cancellable, .cancel = &cancel};
+    struct quorate_transaction *holds_up_writes;
+    embedded_set(n, "transaction-turn", "1h");
+    embedded_set(n, "transaction-timeout", "1h");
+    start_with_queue(n, QUORATE_QUEUE_ORDERED, 0);
+    expect_ok(n, quorate_begin(n->node, 0, &holds_up_writes, &n->e));
+    expect_ok(n, quorate_transaction_execute(holds_up_writes, "DELETE FROM t", NULL, 0, NULL, &n->e));
+    expect_ok(n, submit_insert(n, 1));
+    quorate_submit_execute(queue, &cancellable, "INSERT INTO t VALUES (10)", NULL, 0, note, &endings[0],
+                           NULL);
+    expect_ok(n, submit_insert(n, 2));
+
+    __atomic_store_n(&cancel, 1, __ATOMIC_RELEASE);
+
+    assert_true(is_readable(WAIT_MS));
+    expect_ok(n, quorate_queue_run(queue, 0, &n->e));
+    expect_ending(0, QUORATE_TIMEOUT, QUORATE_CANCELLED);
+    assert_int_equal(quorate_queue_pending(queue), 2);
+    quorate_transaction_free(holds_up_writes);
+    run_all(n);
+    assert_int_equal(embedded_number(n, "SELECT sum(x) FROM t"), 3);
+}
+
 /* ---- callbacks ---- */
 
 static atomic_uint stops_refused;
