@@ -252,6 +252,7 @@ struct nature {
     bool whole;      /* a BEGIN comes first: all or nothing */
     bool dropped;    /* a ROLLBACK comes last */
     bool vacuums;
+    bool explains;      /* the answer of one differs between nodes, so they cannot keep it with a key */
     bool alters;        /* a table, or drops one */
     struct buf changes; /* as in struct sql_format */
 };
@@ -321,6 +322,7 @@ static void learn(struct nature *nature, const char *p, size_t n)
     nature->whole = nature->whole || (nature->changes.len == 0 && token_is(verb, "begin"));
     nature->dropped = nature->whole && token_is(verb, "rollback");
     nature->vacuums = nature->vacuums || token_is(verb, "vacuum");
+    nature->explains = nature->explains || (token_is(verb, "explain") && !token_is(&words.word[1], "call"));
     nature->alters =
         nature->alters || (token_is_one_of(verb, "alter drop") && token_is(&words.word[1], "table"));
     buf_put_u8(&nature->changes, token_is_one_of(verb, "insert replace update delete"));
@@ -476,7 +478,9 @@ static int run_request(struct sql_session *s, const struct nature *nature, const
         .target = target,
         .body = body,
         .len = strlen(body),
-        .policy = nature->reads ? CLIENT_REPEATABLE : CLIENT_KEYED,
+        .policy = nature->reads                        ? CLIENT_REPEATABLE
+                  : nature->explains && s->key == NULL ? CLIENT_ONCE
+                                                       : CLIENT_KEYED,
         .key = s->key != NULL && !nature->reads ? key : NULL,
         .reads = nature->reads,
         .large = true,
