@@ -566,7 +566,7 @@ enum quorate_queue_flags {
     /* A thread of the queue runs the callbacks, one at a time, with all signals blocked. */
     QUORATE_QUEUE_THREAD = 1,
     /* A call, and its time, begins when the one before it has ended, with or without an error. That is as
-     * slow as one thread with blocking calls. */
+     * slow as one thread with blocking calls. A call that is cancelled while it waits ends out of turn. */
     QUORATE_QUEUE_ORDERED = 2
 };
 
@@ -658,7 +658,8 @@ int quorate_submit_kv_list(struct quorate_queue *queue, const struct quorate_cal
  * a transaction. Every BEGIN waits for its turn among the writers, as BEGIN IMMEDIATE does, and the limits of
  * struct quorate_transaction hold. BEGIN READONLY does not wait, and reads one state. After a limit, a new
  * leader or a call without an answer the transaction has failed: nothing of it is kept, and each statement is
- * QUORATE_DB_ABORT until a ROLLBACK, or a COMMIT, which fails. Run it again from its BEGIN.
+ * QUORATE_DB_ABORT until a ROLLBACK, or a COMMIT, which fails. Run it again from its BEGIN. The same holds
+ * after a plain BEGIN or a SAVEPOINT that has failed to open a transaction, until it is repeated.
  *
  * Each statement of a transaction is a round trip to the leader, and counts with its SQL towards
  * transaction-bytes: 8 MiB are about 70,000 short INSERTs. For a large load, insert many rows with each
@@ -720,8 +721,9 @@ int quorate_db_limit(struct quorate_db *db, uint64_t timeout_ms, const volatile 
 /* Sets that time to MS, but not below the option request-timeout, as it limits all of a statement. */
 int quorate_busy_timeout(struct quorate_db *db, int ms);
 
-/* Of the last call on DB or one of its statements that could fail. Steps to further rows, quorate_reset() and
- * quorate_finalize() leave them as they are. Texts and errors are valid until the next such call. */
+/* Of the last call on DB or one of its statements that could fail; after a step QUORATE_DB_ROW or
+ * QUORATE_DB_DONE. Steps to further rows, quorate_reset() and quorate_finalize() leave an error as it is.
+ * Texts and errors are valid until the next such call. */
 int quorate_errcode(struct quorate_db *db);
 int quorate_extended_errcode(struct quorate_db *db); /* sqlite.org/rescode.html: 2067 for UNIQUE */
 const char *quorate_errmsg(struct quorate_db *db);   /* never NULL */

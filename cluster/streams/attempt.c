@@ -2,7 +2,9 @@
 
 #include <xxhash.h>
 
+#include "cluster/context/rules.h"
 #include "cluster/requests/requests.h"
+#include "cluster/streams/skip_record.h"
 
 void attempt_init(struct attempt *a, struct context *context, const struct stream_order *order,
                   const struct steps_summary *summary, size_t max)
@@ -153,17 +155,49 @@ void attempt_confirm(struct attempt *a, void (*recalled)(struct attempt *a, cons
     read_answers(a, &(struct command_key){.only_rows = false}, true);
 }
 
-static void on_cancelled(struct replica_request *request, const struct replica_answer *answer)
+static void on_key_taken(struct replica_request *request, const struct replica_answer *answer)
 {
     struct attempt *a = CONTAINER_OF(request, struct attempt, request);
     const struct cursor result = cursor_of(answer->result, answer->len);
+    uint64_t now = env_now_ms(a->context->env);
     struct error e = answer->error;
 
     attempt_saw(a, answer->index);
+    if (e.code == Q_UNKNOWN && !context_ends(a->context) && now < a->deadline_ms) {
+        request->timeout_ms = a->deadline_ms - now;
+        requests_submit(a->context->requests, request);
+        return;
+    }
+    if (e.code == Q_NO_SPACE) {
+        attempt_recall(a, a->step, a->recalled);
+        return;
+    }
     if (e.code != Q_OK && answer->replay != REPLAY_NONE) {
         attempt_conflict(a, answer->replay, &e);
     }
     a->recalled(a, answer->replay == REPLAY_ANSWER ? &result : NULL, e.code != Q_OK ? &e : NULL);
+}
+
+/* Sends the command in A's buffer, which changes nothing, with the key of STEP. */
+static void take_key(struct attempt *a, uint32_t step)
+{
+    const struct command_key key = key_of(a, step);
+    struct error e;
+
+    command_put_key(&a->command, &key);
+    command_add_sender(&a->command, "", 0); /* it has no row in the audit */
+    if (buf_check(&a->command, "the command", &e)) {
+        a->recalled(a, NULL, &e);
+        return;
+    }
+    a->step = step;
+    a->deadline_ms = env_now_ms(a->context->env) + a->order->timeout_ms;
+    a->request = (struct replica_request){.command = a->command.data,
+                                          .len = a->command.len,
+                                          .level = READ_STRONG,
+                                          .timeout_ms = a->order->timeout_ms,
+                                          .done = on_key_taken};
+    requests_submit(a->context->requests, &a->request);
 }
 
 void attempt_cancel(struct attempt *a, uint32_t step, const struct error *why,
@@ -172,8 +206,6 @@ void attempt_cancel(struct attempt *a, uint32_t step, const struct error *why,
 {
     static const char sql[] = "SELECT assert(0, 'refused', ?)";
     const struct value text = {.type = VALUE_TEXT, .bytes = cursor_of(why->text, strlen(why->text))};
-    const struct command_key key = key_of(a, step);
-    struct error e;
 
     a->recalled = recalled;
     buf_clear(&a->command);
@@ -181,15 +213,32 @@ void attempt_cancel(struct attempt *a, uint32_t step, const struct error *why,
     command_put_statement(&a->command, sql, sizeof sql - 1, 1);
     command_put_parameter(&a->command, "", 0, &text);
     command_add_stream(&a->command, &(struct command_stream){.flags = 0});
-    command_put_key(&a->command, &key);
-    if (buf_check(&a->command, "the command", &e)) {
-        recalled(a, NULL, &e);
-        return;
-    }
-    a->request = (struct replica_request){.command = a->command.data,
-                                          .len = a->command.len,
-                                          .level = READ_STRONG,
-                                          .timeout_ms = a->order->timeout_ms,
-                                          .done = on_cancelled};
-    requests_submit(a->context->requests, &a->request);
+    take_key(a, step);
+}
+
+bool attempt_may_skip(const struct attempt *a)
+{
+    const struct rights *rights = a->run.rights;
+
+    return (rights == NULL || rights_have(rights, RIGHT_EXECUTE) || cursor_left(&rights->calls) > 0) &&
+           rules_have(rules_next(a->context), ABILITY_KEPT_FAILURES);
+}
+
+void attempt_skip(struct attempt *a, uint32_t step, const struct stream_run_mark *since,
+                  void (*recalled)(struct attempt *a, const struct cursor *result,
+                                   const struct error *failed))
+{
+    a->recalled = recalled;
+    buf_clear(&a->command);
+    skip_record_put(&a->command, &a->run, since);
+    take_key(a, step);
+}
+
+int attempt_take_skip(struct attempt *a, struct cursor record, struct error *e)
+{
+    return skip_record_take(record, a->order->steps, &a->run)
+               ? 0
+               : error_set(e, Q_CONFLICT,
+                           "an earlier attempt at this request has skipped a write, and its answer was too "
+                           "long to be kept: nothing more was done");
 }

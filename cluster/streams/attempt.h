@@ -3,7 +3,7 @@
  *
  * Each write of a request has an idempotency key (storage/execute/idempotency.h) of the account, the stream,
  * the number of the request and a step. So a repeat finds the first answer at any node, also after a change
- * of leader.
+ * of leader. An attempt that goes past a write without doing it takes the key, too (skip_record.h).
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_STREAMS_ATTEMPT_H
@@ -26,6 +26,8 @@ struct attempt {
     /* What is under way. */
     struct buf command;
     struct replica_request request;
+    uint32_t step;        /* whose key it takes */
+    uint64_t deadline_ms; /* of that */
     void (*recalled)(struct attempt *a, const struct cursor *result, const struct error *failed);
 };
 
@@ -48,8 +50,13 @@ int attempt_seal(struct attempt *a, bool writes, uint32_t step, struct error *e)
 void attempt_recall(struct attempt *a, uint32_t step,
                     void (*recalled)(struct attempt *a, const struct cursor *result,
                                      const struct error *failed));
-/* The same for a write that was refused for WHY. If no attempt has done it, none can afterwards: a statement
- * that fails takes its key, by way of the log. */
+/* The same for a write that this attempt has gone past, at or behind SINCE. If no attempt has done it, none
+ * can afterwards: a skip record takes its key, by way of the log. A full disk takes none. */
+void attempt_skip(struct attempt *a, uint32_t step, const struct stream_run_mark *since,
+                  void (*recalled)(struct attempt *a, const struct cursor *result,
+                                   const struct error *failed));
+/* In place of that, without ABILITY_KEPT_FAILURES, for a write that was refused for WHY: a statement that
+ * fails takes its key. */
 void attempt_cancel(struct attempt *a, uint32_t step, const struct error *why,
                     void (*recalled)(struct attempt *a, const struct cursor *result,
                                      const struct error *failed));
@@ -57,6 +64,11 @@ void attempt_cancel(struct attempt *a, uint32_t step, const struct error *why,
  */
 void attempt_confirm(struct attempt *a, void (*recalled)(struct attempt *a, const struct cursor *result,
                                                          const struct error *failed));
+
+/* Whether attempt_skip() may be called: all members know skip records, and the account may write. */
+bool attempt_may_skip(const struct attempt *a);
+/* RECORD is the skip record of another attempt, whose outcomes become those of A. Errors: Q_CONFLICT. */
+int attempt_take_skip(struct attempt *a, struct cursor record, struct error *e);
 
 /* Sets REPLAY and E for an answer that says the same. Returns Q_CONFLICT. */
 int attempt_conflict(struct attempt *a, enum replay replay, struct error *e);

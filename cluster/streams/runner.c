@@ -1,6 +1,7 @@
 #include "cluster/streams/runner.h"
 
 #include "cluster/requests/requests.h"
+#include "cluster/streams/skip_record.h"
 
 static void runner_go_on(struct runner *r);
 
@@ -92,21 +93,166 @@ static void runner_take(struct runner *r, const uint8_t *bytes, size_t n)
     a->may_have_written = a->may_have_written || (done && r->writes);
 }
 
-/* An earlier attempt may have done what is refused now. */
-static void on_recalled(struct attempt *a, const struct cursor *result, const struct error *failed)
+/* ---- writes that this attempt has gone past ---- */
+
+static void pass(struct runner *r, enum runner_passed kind, uint32_t step,
+                 const struct stream_run_mark *since)
+{
+    if (r->passed.kind == PASSED_NONE && attempt_may_skip(&r->part.attempt)) {
+        r->passed.kind = kind;
+        r->passed.step = step;
+        r->passed.since = *since;
+    }
+}
+
+/* The steps from SINCE on have ended without a look at their keys. */
+static void pass_skipped(struct runner *r, const struct stream_run_mark *since)
+{
+    const struct attempt *a = &r->part.attempt;
+    struct cursor steps = since->left;
+    struct step step;
+
+    for (uint32_t i = since->number;
+         r->may_differ && i < a->run.number && i < a->summary.writes_before && steps_next(&steps, &step);
+         i++) {
+        if (step_may_write(&step) || step.kind == STEP_BEGIN || step.kind == STEP_BEGIN_READONLY ||
+            step.kind == STEP_SAVEPOINT) {
+            pass(r, PASSED_STEP, i, since);
+            return;
+        }
+    }
+}
+
+static bool has_succeeded(struct cursor result)
+{
+    struct result_sql item = {.item = RESULT_EMPTY};
+    struct cursor body;
+    struct error ignored;
+
+    if (result_open(result.p, cursor_left(&result), RESULT_SQL, &body, &ignored) != 0) {
+        return false;
+    }
+    while (item.item != RESULT_STATEMENT_ERROR && result_next_item(&body, &item)) {
+        result_skip_rows(&body, &item);
+    }
+    return item.item != RESULT_STATEMENT_ERROR;
+}
+
+/* Another attempt has the key of the write that was passed, with this RESULT. Errors: Q_CONFLICT. */
+static int take_other_attempt(struct runner *r, struct cursor result, struct error *e)
+{
+    struct attempt *a = &r->part.attempt;
+    struct cursor body;
+
+    if (r->passed.kind == PASSED_TRANSACTION) {
+        return transactions_take_answer(&r->part, result, e);
+    }
+    if (skip_record_find(result, &body)) {
+        return attempt_take_skip(a, body, e);
+    }
+    if (r->passed.kind == PASSED_COMMAND) {
+        stream_run_rewind(&a->run, &r->passed.since);
+        runner_take(r, result.p, cursor_left(&result));
+        return 0;
+    }
+    a->replay = has_succeeded(result) ? REPLAY_NO_ANSWER : REPLAY_NONE;
+    return error_set(e, Q_CONFLICT,
+                     "an earlier attempt at this request has %s a write that this one would skip, and the "
+                     "answers of its reads were not kept: nothing more was done",
+                     a->replay == REPLAY_NO_ANSWER ? "done" : "tried");
+}
+
+static void on_key_settled(struct attempt *a, const struct cursor *result, const struct error *failed)
+{
+    struct runner *r = runner_of(a);
+    const struct stream own = a->run.stream, *now = &a->run.stream;
+    struct error e;
+
+    if (failed == NULL && result != NULL && take_other_attempt(r, *result, &e) != 0) {
+        failed = &e;
+    }
+    if (own.phase == STREAM_OPEN && (failed != NULL || now->phase != STREAM_OPEN || now->term != own.term ||
+                                     now->transaction != own.transaction)) {
+        transactions_break(a->context->transactions, a->order); /* its client does not hear of it */
+    }
+    r->may_differ = r->may_differ && r->passed.kind == PASSED_COMMAND;
+    r->passed.kind = PASSED_NONE;
+    if (failed != NULL) {
+        runner_finish(r, failed);
+    } else {
+        runner_go_on(r);
+    }
+}
+
+/* Most failures are kept with their key, but not that of OR ROLLBACK, nor a long one. */
+static void on_failure_recalled(struct attempt *a, const struct cursor *result, const struct error *failed)
 {
     struct runner *r = runner_of(a);
 
-    if (failed != NULL) {
-        runner_finish(r, failed);
+    if (failed == NULL && result == NULL) {
+        attempt_skip(a, r->passed.step, &r->passed.since, on_key_settled);
+    } else {
+        on_key_settled(a, result, failed);
+    }
+}
+
+/* The command had no key, or has run as a read, which looks for none. */
+static void after_read(struct runner *r)
+{
+    const struct attempt *a = &r->part.attempt;
+
+    if (a->run.number < a->summary.writes_before) {
+        pass_skipped(r, &r->sent);
+    }
+    r->may_differ = true;
+    runner_go_on(r);
+}
+
+static void take_answer(struct runner *r, const struct replica_answer *answer)
+{
+    struct attempt *a = &r->part.attempt;
+    const struct cursor result = cursor_of(answer->result, answer->len);
+    struct cursor record;
+    struct error e;
+
+    if (answer->replay == REPLAY_ANSWER && skip_record_find(result, &record)) {
+        on_key_settled(a, NULL, attempt_take_skip(a, record, &e) != 0 ? &e : NULL);
         return;
     }
-    if (result != NULL) {
-        runner_take(r, result->p, cursor_left(result));
+    runner_take(r, answer->result, answer->len);
+    if (!r->writes || !answer->logged) {
+        after_read(r);
+    } else if (answer->replay == REPLAY_NONE && stream_run_check(&a->run, NULL) == 0 &&
+               memchr(a->run.ends.data + r->sent.number, OUTCOME_FAILED, a->run.number - r->sent.number) !=
+                   NULL &&
+               attempt_may_skip(a)) {
+        pass(r, PASSED_COMMAND, r->sent.number, &r->sent);
+        attempt_recall(a, r->sent.number, on_failure_recalled);
     } else {
-        stream_run_refuse(&a->run, &r->refused);
+        runner_go_on(r);
     }
-    runner_go_on(r);
+}
+
+/* An earlier attempt may have done the write that is refused now, and a later one must not do it. */
+static void take_refusal(struct runner *r, const struct error *why)
+{
+    struct attempt *a = &r->part.attempt;
+
+    stream_run_refuse(&a->run, why);
+    if (!r->writes) {
+        after_read(r);
+        return;
+    }
+    r->passed.kind = PASSED_COMMAND;
+    r->passed.step = r->sent.number;
+    r->passed.since = r->sent;
+    if (attempt_may_skip(a) && stream_run_check(&a->run, NULL) == 0) {
+        attempt_skip(a, r->sent.number, &r->sent, on_key_settled);
+    } else if (why->code == Q_BUSY) {
+        attempt_cancel(a, r->sent.number, why, on_key_settled);
+    } else {
+        attempt_recall(a, r->sent.number, on_key_settled);
+    }
 }
 
 /* Whether it tells of the statement, and not of this node or the cluster. Of a read, Q_BUSY tells of the
@@ -139,8 +285,7 @@ static void on_answer(struct replica_request *request, const struct replica_answ
     attempt_saw(a, answer->index);
     r->unknown = e.code == Q_UNKNOWN || (r->unknown && e.code != Q_OK);
     if (e.code == Q_OK) {
-        runner_take(r, answer->result, answer->len);
-        runner_go_on(r);
+        take_answer(r, answer);
     } else if (e.code == Q_UNKNOWN && !context_ends(a->context) &&
                env_now_ms(a->context->env) < r->deadline_ms) {
         runner_submit(r); /* its key tells */
@@ -150,15 +295,8 @@ static void on_answer(struct replica_request *request, const struct replica_answ
     } else if (r->unknown || !is_of_step(r, e.code)) {
         a->may_have_written = a->may_have_written || r->unknown;
         runner_finish(r, &e);
-    } else if (r->writes && e.code == Q_BUSY) {
-        r->refused = e;
-        attempt_cancel(a, a->run.number, &r->refused, on_recalled);
-    } else if (r->writes && e.code == Q_NO_SPACE) {
-        r->refused = e;
-        attempt_recall(a, a->run.number, on_recalled);
     } else {
-        stream_run_refuse(&a->run, &e);
-        runner_go_on(r);
+        take_refusal(r, &e);
     }
 }
 
@@ -195,6 +333,7 @@ static void send_steps(struct runner *r, struct cursor steps, uint32_t count, bo
     }
     r->writes = !reads && !only_reads &&
                 (stream_run_may_write(&a->run) || stream_run_may_call(&a->run, steps, count));
+    r->sent = stream_run_mark(&a->run);
     buf_clear(&a->command);
     command_put_sql(&a->command, r->writes ? COMMAND_SQL_REQUEST : COMMAND_SQL_QUERY,
                     r->batch > 0 ? COMMAND_TRANSACTION : 0, count);
@@ -221,23 +360,56 @@ static void send_steps(struct runner *r, struct cursor steps, uint32_t count, bo
     runner_submit(r);
 }
 
+/* PART has not committed. Returns whether another attempt could commit it, or could write behind it where
+ * this one does not, or the reverse. */
+static bool needs_key(const struct transaction_part *part)
+{
+    const struct attempt *a = &part->attempt;
+    struct cursor steps = part->start.left;
+    struct step first;
+
+    if (a->summary.writes_before <= part->start.number) {
+        return false;
+    }
+    return a->summary.writes_after_end ||
+           (a->run.stream.phase == STREAM_AUTOCOMMIT && a->summary.writes_before > a->run.number) ||
+           (a->summary.commits && part->key_step != ATTEMPT_OPEN_BEFORE && steps_next(&steps, &first) &&
+            first.kind != STEP_BEGIN_READONLY);
+}
+
 static void on_part_done(struct transaction_part *part, const struct error *failed)
 {
     struct runner *r = CONTAINER_OF(part, struct runner, part);
 
-    if (failed != NULL || part->attempt.run.stream.phase == STREAM_OPEN) {
+    if (failed != NULL) {
         runner_finish(r, failed);
-    } else {
-        runner_go_on(r);
+        return;
     }
+    if (!part->has_key) {
+        r->may_differ = false; /* the key settles all steps so far, or no write is left */
+        if (needs_key(part)) {
+            pass(r, PASSED_TRANSACTION, part->key_step, &part->start);
+        }
+    }
+    runner_go_on(r);
 }
 
+/* The stream is OPEN here only if its steps have ended. */
 static void runner_go_on(struct runner *r)
 {
     struct attempt *a = &r->part.attempt;
+    const struct stream_run_mark before = stream_run_mark(&a->run);
     struct step step;
+    bool more = r->passed.kind != PASSED_TRANSACTION && a->run.stream.phase != STREAM_OPEN &&
+                stream_run_next(&a->run, &step);
 
-    if (!stream_run_next(&a->run, &step)) {
+    pass_skipped(r, &before);
+    if (r->passed.kind != PASSED_NONE && (!more || step.kind != STEP_READ) &&
+        stream_run_check(&a->run, NULL) == 0) {
+        attempt_skip(a, r->passed.step, &r->passed.since, on_key_settled);
+        return;
+    }
+    if (!more) {
         runner_finish(r, NULL);
         return;
     }
@@ -259,6 +431,8 @@ void runner_start(struct runner *r)
 
     r->part.done = on_part_done;
     r->part.transaction = NULL;
+    r->may_differ = false;
+    r->passed.kind = PASSED_NONE;
     if (a->run.stream.phase == STREAM_FAILED) {
         transactions_break(a->context->transactions, a->order);
     }

@@ -62,6 +62,7 @@ static void forget_answer(struct served *served)
     stream_server_forget(served);
 }
 
+/* The oldest go first. That of an open transaction is nowhere else, so only its bytes can make it go. */
 static void keep_answer(struct served *served)
 {
     struct stream_server *s = served->owner;
@@ -69,8 +70,16 @@ static void keep_answer(struct served *served)
     list_push(&s->answered, &served->link);
     s->answers++;
     s->answer_bytes += served->answer.cap;
-    while (s->answers > ANSWERS_MAX || s->answer_bytes > ANSWER_BYTES_MAX) {
-        forget_answer(served_of(s->answered.next));
+    LIST_EACH_SAFE (&s->answered, link) {
+        struct served *old = served_of(link);
+        bool fits = s->answer_bytes <= ANSWER_BYTES_MAX;
+
+        if (fits && s->answers <= ANSWERS_MAX) {
+            break;
+        }
+        if (!fits || !transactions_has(s->context->transactions, old->id, old->account)) {
+            forget_answer(old);
+        }
     }
 }
 

@@ -4,8 +4,10 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "cluster/context/rules.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/requests/requests.h"
+#include "cluster/streams/skip_record.h"
 #include "storage/engine/open_transaction.h"
 #include "storage/execute/idempotency.h"
 
@@ -160,23 +162,27 @@ static void stop(struct led_transaction *t, enum stream_failure failure)
 static void put_answer(const struct transaction_part *part, struct buf *answer)
 {
     const struct stream_run *run = &part->attempt.run;
-    size_t n = run->outcomes.len - part->outcomes_at;
+    size_t n = run->outcomes.len - part->start.bytes;
 
     if (COMMAND_STREAM_BYTES + n <= KEPT_ANSWER_MAX) {
         command_put_stream(answer, &run->stream.settings);
-        buf_put_bytes(answer, n > 0 ? run->outcomes.data + part->outcomes_at : NULL, n);
+        buf_put_bytes(answer, n > 0 ? run->outcomes.data + part->start.bytes : NULL, n);
     }
 }
 
-/* An earlier attempt has committed, with this RESULT. */
-static int take_answer(struct transaction_part *part, struct cursor result, struct error *e)
+int transactions_take_answer(struct transaction_part *part, struct cursor result, struct error *e)
 {
     struct stream_run *run = &part->attempt.run;
     struct stream_result committed;
     struct outcome outcome;
     struct cursor body;
 
+    part->has_key = true;
+    if (skip_record_find(result, &body)) {
+        return attempt_take_skip(&part->attempt, body, e);
+    }
     part->attempt.may_have_written = true;
+    stream_run_rewind(run, &part->start);
     if (result_open(result.p, cursor_left(&result), RESULT_SQL, &body, e) ||
         !stream_result_next(&body, &committed) || cursor_left(&committed.status.answer) == 0) {
         return attempt_conflict(&part->attempt, REPLAY_NO_ANSWER, e);
@@ -216,6 +222,25 @@ static bool end_commit(struct led_transaction *t, const struct batcher_answer *a
     return true;
 }
 
+/* False: the COMMIT in ANSWER was the first with its key. */
+static bool end_as_replay(struct led_transaction *t, const struct batcher_answer *answer)
+{
+    struct transaction_part *part = t->part;
+    struct cursor result = cursor_of(answer->result, answer->len);
+    enum replay replay = REPLAY_OTHER;
+    struct error e = {.code = Q_OK};
+    uint64_t index;
+
+    if (answer->error.code != Q_OK || !result_open_replay(&result, &replay, &index, &e)) {
+        return false;
+    }
+    int rv = e.code != Q_OK ? attempt_conflict(&part->attempt, replay, &e)
+                            : transactions_take_answer(part, result, &e);
+    transactions_end(t, C_ROLLED_BACK, false);
+    part->done(part, rv != 0 ? &e : NULL);
+    return true;
+}
+
 static void on_committed(struct trials_command *command, const struct batcher_answer *answer)
 {
     struct led_transaction *t = CONTAINER_OF(command, struct led_transaction, commit);
@@ -230,7 +255,11 @@ static void on_committed(struct trials_command *command, const struct batcher_an
         part->done(part, &why);
         return;
     }
+    if (end_as_replay(t, answer)) {
+        return;
+    }
     bool done = end_commit(t, answer, &why);
+    part->has_key = done;
     part->attempt.may_have_written = part->attempt.may_have_written || done;
     transactions_end(t, done ? C_COMMITTED : C_FAILED, false);
     turn_poll(part->attempt.context->turn); /* the next one runs while this one is answered */
@@ -366,10 +395,18 @@ static void on_turn(struct turn_ticket *ticket, bool has)
     }
 }
 
-/* The BEGIN fails, as in SQLite, and the stream goes on without a transaction. */
+/* The BEGIN fails. If its client is prepared for that, the stream goes on without a transaction. */
 static void refuse_begin(struct transaction_part *part, const struct error *why)
 {
-    stream_run_refuse(&part->attempt.run, why);
+    struct stream_run *run = &part->attempt.run;
+    struct cursor left = run->left;
+    struct step step;
+
+    if (rules_have(rules_next(part->attempt.context), ABILITY_KEPT_FAILURES) &&
+        steps_trust_begin(left, run->number) && steps_next(&left, &step)) {
+        stream_run_fail_begin(&run->stream, &step);
+    }
+    stream_run_refuse(run, why);
     part->done(part, NULL);
 }
 
@@ -453,7 +490,7 @@ static void on_recalled(struct attempt *a, const struct cursor *result, const st
     if (failed != NULL) {
         part->done(part, failed);
     } else if (result != NULL) {
-        part->done(part, take_answer(part, *result, &e) != 0 ? &e : NULL);
+        part->done(part, transactions_take_answer(part, *result, &e) != 0 ? &e : NULL);
     } else if (!leads(a->context) || consensus_term(a->context->consensus) != part->term) {
         part->done(part, &not_leader); /* another leader may have committed it since the read */
     } else if (a->run.stream.phase == STREAM_OPEN) {
@@ -463,33 +500,39 @@ static void on_recalled(struct attempt *a, const struct cursor *result, const st
     }
 }
 
-/* That of the stream of ORDER; NULL: there is none. */
+/* That of a stream; NULL: there is none. */
 static struct led_transaction *transactions_find(const struct transactions *ts,
-                                                 const struct stream_order *order)
+                                                 const uint8_t id[STREAM_ID_BYTES], uint64_t account)
 {
     LIST_EACH (&ts->all, link) {
         struct led_transaction *t = CONTAINER_OF(link, struct led_transaction, link);
 
-        if (t->state != DISCARDING && !t->stopped && t->account == order->account &&
-            memcmp(t->id, order->stream.id, sizeof t->id) == 0) {
+        if (t->state != DISCARDING && !t->stopped && t->account == account &&
+            memcmp(t->id, id, sizeof t->id) == 0) {
             return t;
         }
     }
     return NULL;
 }
 
+bool transactions_has(const struct transactions *ts, const uint8_t id[STREAM_ID_BYTES], uint64_t account)
+{
+    return transactions_find(ts, id, account) != NULL;
+}
+
 void transactions_run(struct transactions *ts, struct transaction_part *part)
 {
     struct attempt *a = &part->attempt;
     const struct stream *stream = &a->run.stream;
-    struct led_transaction *t = transactions_find(ts, a->order);
+    struct led_transaction *t = transactions_find(ts, stream->id, a->order->account);
     bool open = stream->phase == STREAM_OPEN;
     struct error e;
 
     part->owner = ts;
     part->term = consensus_term(ts->context->consensus);
     part->key_step = open ? ATTEMPT_OPEN_BEFORE : a->run.number;
-    part->outcomes_at = a->run.outcomes.len;
+    part->start = stream_run_mark(&a->run);
+    part->has_key = false;
     if (!leads(ts->context) || stream->term > part->term) {
         part->done(part, &not_leader);
     } else if (t != NULL && t->request > stream->request) {
@@ -505,7 +548,7 @@ void transactions_run(struct transactions *ts, struct transaction_part *part)
         if (t != NULL) {
             stop(t, STREAM_LOST); /* its client has gone on without it */
         }
-        if (a->summary.commits) {
+        if (a->summary.commits || a->summary.writes_before > a->run.number + 1) {
             attempt_recall(a, part->key_step, on_recalled);
         } else if (open) {
             fail_unknown(part);
@@ -527,7 +570,7 @@ void transactions_abandon(struct transaction_part *part)
 
 void transactions_break(struct transactions *ts, const struct stream_order *order)
 {
-    struct led_transaction *t = transactions_find(ts, order);
+    struct led_transaction *t = transactions_find(ts, order->stream.id, order->account);
 
     if (t != NULL && t->state != WAITING && t->request <= order->stream.request + 1) {
         stop(t, STREAM_LOST);

@@ -48,16 +48,23 @@ struct transaction_part {
      * the transaction is gone. It may come inside transactions_run(). */
     void (*done)(struct transaction_part *, const struct error *failed);
 
+    /* To be read in DONE. */
+    struct stream_run_mark start; /* before its first step */
+    uint32_t key_step;            /* of its COMMIT's key */
+    bool has_key;                 /* that key is taken, by this attempt or another */
+
     /* Private. */
     struct transactions *owner;
     struct led_transaction *transaction;
-    uint64_t term;      /* in which it came */
-    uint32_t key_step;  /* of its COMMIT's key */
-    size_t outcomes_at; /* where its own begin */
+    uint64_t term; /* in which it came */
 };
 
 /* Runs the next steps of PART: its stream is OPEN, or the next step is a BEGIN or a SAVEPOINT. */
 void transactions_run(struct transactions *ts, struct transaction_part *part);
+/* Another attempt has the key of PART, with this RESULT, which becomes PART's. Errors: Q_CONFLICT. */
+int transactions_take_answer(struct transaction_part *part, struct cursor result, struct error *e);
+/* Whether this node has an open transaction of the stream. */
+bool transactions_has(const struct transactions *ts, const uint8_t id[STREAM_ID_BYTES], uint64_t account);
 /* The client of PART has left: if it waits for the turn, it ends now, with Q_TIMEOUT. */
 void transactions_abandon(struct transaction_part *part);
 /* The client of this stream has lost its way: its transaction is FAILED. */

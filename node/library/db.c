@@ -10,6 +10,7 @@
 #include "node/library/repeat.h"
 #include "node/public_error.h"
 #include "storage/command/token.h"
+#include "storage/engine/stream_run.h"
 
 enum { ROLLBACK_MS = 1000 };
 
@@ -79,6 +80,15 @@ static int set_error_locked(struct quorate_db *db, int code, const struct error 
 int db_succeed(struct quorate_db *db)
 {
     return set_error_locked(db, QUORATE_DB_OK, NULL);
+}
+
+void db_note_step(struct quorate_db *db, enum quorate_db_code code)
+{
+    pthread_mutex_lock(&db->lock);
+    if (db->code == QUORATE_DB_OK || db->code == QUORATE_DB_ROW || db->code == QUORATE_DB_DONE) {
+        db->code = (int)code;
+    }
+    pthread_mutex_unlock(&db->lock);
 }
 
 int db_fail(struct quorate_db *db, const struct error *e)
@@ -191,6 +201,10 @@ static void end_transaction(struct quorate_db *db)
     if (db->unknown) {
         skip_request(db); /* its COMMIT may not have arrived */
     }
+    if (db->stream.failure == STREAM_NOT_BEGUN) {
+        renew_stream(db);
+        return;
+    }
     steps_add_close(&steps);
     repeat_begin(&once, db->node, &(struct call_limits){.timeout_ms = ROLLBACK_MS});
     call_limits()->in_callback = false;
@@ -275,6 +289,30 @@ static int run(struct quorate_db *db, const struct steps *steps, enum step_kind 
     return set_error(db, code_of(&e), &e);
 }
 
+/* A request can fail without an answer, and an older leader leaves the stream as it is after a BEGIN that has
+ * failed. So the connection itself does what the answer would do. */
+static int run_statement(struct quorate_db *db, const struct steps *steps, enum step_kind kind,
+                         struct stream_reply *ret_reply)
+{
+    struct cursor c = cursor_of(steps->bytes.data, steps->bytes.failed == Q_OK ? steps->bytes.len : 0);
+    struct step step = {.kind = STEP_NOTHING};
+    bool alone = steps_next(&c, &step) && cursor_left(&c) == 0;
+
+    if (alone && stream_run_begins_again(&db->stream, &step)) {
+        renew_stream(db);
+    }
+    bool outside = db->stream.phase == STREAM_AUTOCOMMIT;
+    int rv = run(db, steps, kind, ret_reply);
+
+    if (rv != 0 && alone && outside && step_opens_without_lock(step.statement.sql)) {
+        stream_run_fail_begin(&db->stream, &step);
+    }
+    if (rv != 0 && rv != QUORATE_DB_ERROR && alone && step_counts_changes(kind, step.statement.sql)) {
+        db->stream.settings.counters.changes = 0;
+    }
+    return rv;
+}
+
 /* On a stream of its own, outside of any transaction: a request may need the connection's number again. */
 static int describe_at(struct quorate_db *db, const struct steps *steps, enum read_level level,
                        struct stream_reply *ret_reply)
@@ -293,7 +331,9 @@ static int describe_at(struct quorate_db *db, const struct steps *steps, enum re
  * to the leader. */
 static int describe(struct quorate_db *db, const struct steps *steps, struct stream_reply *ret_reply)
 {
-    const bool in_transaction = db->stream.phase != STREAM_AUTOCOMMIT;
+    /* A program may prepare its statements before it repeats a BEGIN that has failed. */
+    const bool in_transaction =
+        db->stream.phase != STREAM_AUTOCOMMIT && db->stream.failure != STREAM_NOT_BEGUN;
     const uint64_t seen = db->index;
 
     if (in_transaction && (db->own_schema || db->stream.phase == STREAM_FAILED)) {
@@ -377,8 +417,9 @@ int db_run(struct quorate_db *db, const struct steps *steps, enum step_kind kind
     }
     if (rv == 0) {
         db->own_schema = db->stream.phase == STREAM_OPEN && (db->own_schema || changes_schema(steps));
-        rv = kind == STEP_ROLLBACK && db->stream.phase != STREAM_AUTOCOMMIT ? roll_back(db)
-                                                                            : run(db, steps, kind, ret_reply);
+        rv = kind == STEP_ROLLBACK && db->stream.phase != STREAM_AUTOCOMMIT
+                 ? roll_back(db)
+                 : run_statement(db, steps, kind, ret_reply);
     }
     return leave(db, state, rv);
 }

@@ -17,6 +17,8 @@ struct call_limits db_limits(struct quorate_db *db);
 
 /* Forgets the last error. */
 int db_succeed(struct quorate_db *db);
+/* Unless there is an error, the last code becomes CODE: QUORATE_DB_ROW, QUORATE_DB_DONE or QUORATE_DB_OK. */
+void db_note_step(struct quorate_db *db, enum quorate_db_code code);
 /* Makes E the last error, with the code that stands for it. */
 int db_fail(struct quorate_db *db, const struct error *e);
 int db_refuse(struct quorate_db *db, enum quorate_db_code code, const char *format, ...)

@@ -11,6 +11,7 @@ struct quorate_stmt {
     enum { READY, RAN, STEPPED, ENDED } state;
     int failed;          /* ENDED: the error of the last step, or 0 */
     enum step_kind kind; /* STEP_READ also where only SQLite knows that it reads */
+    bool reads;          /* a PRAGMA: SQLite says that it changes nothing */
     struct bindings bindings;
     struct rows rows;
     struct stmt_seen seen;
@@ -87,6 +88,7 @@ static int take_description(struct quorate_stmt *s, struct cursor outcomes, stru
     if (s->kind == STEP_OTHER && !outcome.writes && !is_pragma(s)) {
         s->kind = STEP_READ;
     }
+    s->reads = s->kind == STEP_OTHER && !outcome.writes;
     int rv = rows_set_columns(&s->rows, &columns, e);
 
     return rv == 0 ? bindings_open(&s->bindings, parameters.columns, parameters.column, e) : rv;
@@ -216,7 +218,12 @@ int quorate_step(struct quorate_stmt *s)
     }
     s->state = s->rows.has_row ? STEPPED : ENDED;
     s->failed = rv;
-    return rv != 0 ? rv : s->rows.has_row ? QUORATE_DB_ROW : QUORATE_DB_DONE;
+    if (rv != 0) {
+        return rv;
+    }
+    enum quorate_db_code code = s->rows.has_row ? QUORATE_DB_ROW : QUORATE_DB_DONE;
+    db_note_step(s->db, code);
+    return (int)code;
 }
 
 int quorate_reset(struct quorate_stmt *s)
@@ -226,6 +233,9 @@ int quorate_reset(struct quorate_stmt *s)
     }
     int rv = s->failed;
 
+    if (s->state != READY) {
+        db_note_step(s->db, QUORATE_DB_OK);
+    }
     rows_drop(&s->rows);
     s->state = READY;
     s->failed = 0;
@@ -356,7 +366,11 @@ const char *quorate_sql(struct quorate_stmt *s)
 
 int quorate_stmt_readonly(struct quorate_stmt *s)
 {
-    return s != NULL && s->kind == STEP_READ;
+    if (s == NULL) {
+        return 0;
+    }
+    return s->kind == STEP_BEGIN ? step_opens_without_lock(text_of(s->sql))
+                                 : s->kind == STEP_READ || s->reads || !step_is_statement(s->kind);
 }
 
 struct quorate_db *quorate_db_handle(struct quorate_stmt *s)

@@ -18,7 +18,7 @@ static int check_index(struct quorate_stmt *s, int index)
                          "invalid parameter %d: the statement has %d, which count from 1", index,
                          quorate_bind_parameter_count(s));
     }
-    return 0;
+    return db_succeed(quorate_db_handle(s));
 }
 
 static int bind_value(struct quorate_stmt *s, int index, struct value value)

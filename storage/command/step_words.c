@@ -2,16 +2,7 @@
 
 #include <xxhash.h>
 
-#include "storage/command/transaction_control.h"
-
-/* False: there is none, or it has more words than are kept. */
-static bool read_short(struct cursor sql, struct token_statement *ret_statement)
-{
-    const char *at = (const char *)sql.p;
-
-    return token_next_statement(&at, (const char *)sql.end, ret_statement) &&
-           ret_statement->words <= TOKEN_STATEMENT_WORDS;
-}
+#include "storage/command/token.h"
 
 /* As SQLite reads the value of a PRAGMA. */
 static bool is_on(struct token value)
@@ -63,17 +54,95 @@ bool step_setting_of(struct cursor sql, struct step_setting *ret_setting)
     return token_next_statement(&at, (const char *)sql.end, &s) && read_setting(&s, ret_setting);
 }
 
-/* SAVEPOINT NAME; RELEASE [SAVEPOINT] NAME; ROLLBACK [TRANSACTION] TO [SAVEPOINT] NAME. Of anything else
- * SQLite says what is wrong. */
-static enum step_kind savepoint_kind(const struct token_statement *s)
-{
-    enum step_kind kind = token_is(&s->word[0], "savepoint") ? STEP_SAVEPOINT
-                          : token_is(&s->word[0], "release") ? STEP_RELEASE
-                                                             : STEP_ROLLBACK_TO;
-    unsigned at = kind != STEP_ROLLBACK_TO ? 1 : token_is(&s->word[1], "to") ? 2 : 3;
+/* A statement of transaction control while it is read. */
+struct control_words {
+    const char *at, *end;
+    struct token next; /* N 0: the statement has ended */
+    struct token name; /* of its savepoint */
+    bool locks;        /* IMMEDIATE or EXCLUSIVE */
+};
 
-    at += kind != STEP_SAVEPOINT && s->words == at + 2 && token_is(&s->word[at], "savepoint");
-    return s->words == at + 1 && s->word[at].kind != TOKEN_OTHER ? kind : STEP_OTHER;
+/* A name with doubled quotes becomes one token. */
+static void advance(struct control_words *c)
+{
+    struct token rest;
+
+    if (!token_next(&c->at, c->end, &c->next) || token_is_byte(&c->next, ';')) {
+        c->next = (struct token){.kind = TOKEN_OTHER, .p = "", .n = 0};
+        c->at = c->end;
+    }
+    while (c->next.kind == TOKEN_QUOTED && *c->next.p != '[' && c->at < c->end && *c->at == *c->next.p &&
+           token_next(&c->at, c->end, &rest)) {
+        c->next.n += rest.n;
+    }
+}
+
+static bool accept_word(struct control_words *c, const char *words)
+{
+    bool is = token_is_one_of(&c->next, words);
+
+    if (is) {
+        advance(c);
+    }
+    return is;
+}
+
+static bool accept_name(struct control_words *c)
+{
+    c->name = c->next;
+    if (c->name.kind != TOKEN_OTHER) {
+        advance(c);
+    }
+    return c->name.kind != TOKEN_OTHER;
+}
+
+/* [TRANSACTION [NAME]]: SQLite ignores the name. */
+static void accept_transaction(struct control_words *c)
+{
+    if (accept_word(c, "transaction") && !token_is(&c->next, "to")) {
+        accept_name(c);
+    }
+}
+
+/* [SAVEPOINT] NAME */
+static bool accept_savepoint(struct control_words *c)
+{
+    return accept_name(c) && (!token_is(&c->name, "savepoint") || c->next.n == 0 || accept_name(c));
+}
+
+/* STEP_OTHER: it is none, or it is wrong at the next token of RET_CONTROL. */
+static enum step_kind read_control(const struct token_statement *s, struct control_words *ret_control)
+{
+    struct control_words c = {.at = s->from, .end = s->to, .name.p = ""};
+    enum step_kind kind = STEP_OTHER;
+
+    advance(&c);
+    if (accept_word(&c, "begin")) {
+        c.locks = !accept_word(&c, "deferred") && accept_word(&c, "immediate exclusive");
+        accept_transaction(&c);
+        kind = STEP_BEGIN;
+    } else if (accept_word(&c, "commit end")) {
+        accept_transaction(&c);
+        kind = STEP_COMMIT;
+    } else if (accept_word(&c, "rollback")) {
+        accept_transaction(&c);
+        kind = !accept_word(&c, "to") ? STEP_ROLLBACK : accept_savepoint(&c) ? STEP_ROLLBACK_TO : STEP_OTHER;
+    } else if (accept_word(&c, "savepoint")) {
+        kind = accept_name(&c) ? STEP_SAVEPOINT : STEP_OTHER;
+    } else if (accept_word(&c, "release")) {
+        kind = accept_savepoint(&c) ? STEP_RELEASE : STEP_OTHER;
+    }
+    *ret_control = c;
+    return c.next.n == 0 ? kind : STEP_OTHER;
+}
+
+static enum step_kind control_of(struct cursor sql, struct control_words *ret_control)
+{
+    const char *at = (const char *)sql.p;
+    struct token_statement s = {.from = at, .to = at};
+
+    token_next_statement(&at, (const char *)sql.end, &s);
+    return read_control(&s, ret_control);
 }
 
 /* As libSQL's clients write it. */
@@ -89,6 +158,7 @@ enum step_kind step_kind_of(struct cursor sql)
     const char *at = (const char *)sql.p, *end = (const char *)sql.end;
     struct token_statement s, second;
     struct step_setting setting;
+    struct control_words control;
 
     if (!token_next_statement(&at, end, &s)) {
         return STEP_NOTHING;
@@ -109,23 +179,46 @@ enum step_kind step_kind_of(struct cursor sql)
     if (begins_readonly(&s)) {
         return STEP_BEGIN_READONLY;
     }
-    switch (transaction_control_of(&s)) {
-    case CONTROL_BEGIN: return STEP_BEGIN;
-    case CONTROL_COMMIT: return STEP_COMMIT;
-    case CONTROL_ROLLBACK: return STEP_ROLLBACK;
-    case CONTROL_SAVEPOINT: return savepoint_kind(&s);
-    case CONTROL_NONE: break;
+    return read_setting(&s, &setting) ? STEP_SETTING : read_control(&s, &control);
+}
+
+bool step_is_wrong_control(struct cursor sql, struct cursor *ret_near)
+{
+    struct control_words c;
+
+    if (!token_first_is((const char *)sql.p, (const char *)sql.end,
+                        "begin commit end rollback savepoint release") ||
+        control_of(sql, &c) != STEP_OTHER) {
+        return false;
     }
-    return read_setting(&s, &setting) ? STEP_SETTING : STEP_OTHER;
+    *ret_near = cursor_of(c.next.p, c.next.n);
+    return true;
+}
+
+bool step_opens_without_lock(struct cursor sql)
+{
+    struct control_words c;
+    enum step_kind kind = control_of(sql, &c);
+
+    return kind == STEP_SAVEPOINT || (kind == STEP_BEGIN && !c.locks);
+}
+
+bool step_counts_changes(enum step_kind kind, struct cursor sql)
+{
+    return kind != STEP_READ &&
+           token_first_is((const char *)sql.p, (const char *)sql.end, "insert replace update delete with");
 }
 
 struct step_savepoint step_savepoint_of(struct cursor sql)
 {
-    struct token_statement s;
-    struct token name = read_short(sql, &s) ? token_unquoted(s.word[s.words - 1]) : (struct token){.p = ""};
-    struct step_savepoint savepoint = {.name = cursor_of(name.p, name.n)};
+    struct control_words c;
 
-    for (size_t i = 0; i < name.n; i++) {
+    control_of(sql, &c);
+    struct token name = token_unquoted(c.name);
+    struct step_savepoint savepoint = {.name = cursor_of(name.p, name.n)};
+    bool doubles = c.name.kind == TOKEN_QUOTED && *c.name.p != '[';
+
+    for (size_t i = 0; i < name.n; i += doubles && name.p[i] == *c.name.p ? 2 : 1) {
         char letter = name.p[i] >= 'A' && name.p[i] <= 'Z' ? (char)(name.p[i] | 0x20) : name.p[i];
 
         savepoint.hash = XXH3_64bits_withSeed(&letter, 1, savepoint.hash);

@@ -32,6 +32,15 @@ static inline bool step_is_statement(enum step_kind kind)
 
 enum step_kind step_kind_of(struct cursor sql);
 
+/* Of a STEP_OTHER: whether it begins as BEGIN, COMMIT and the like do, and has a syntax error. RET_NEAR is
+ * borrowed from the SQL; empty: the statement ends too early. */
+bool step_is_wrong_control(struct cursor sql, struct cursor *ret_near);
+/* Whether it is a SAVEPOINT, or a BEGIN that takes no lock in SQLite. These never fail there, so programs do
+ * not check them. */
+bool step_opens_without_lock(struct cursor sql);
+/* Whether it sets changes(), also if it fails. */
+bool step_counts_changes(enum step_kind kind, struct cursor sql);
+
 struct step_savepoint {
     struct cursor name; /* without quotes; borrowed from the SQL */
     uint64_t hash;      /* equal for names that SQLite takes for equal */

@@ -79,6 +79,7 @@ static bool is_chained(const struct step *step, uint32_t before)
 uint32_t steps_batch(struct cursor behind, uint32_t number)
 {
     static const uint8_t negated[] = {CONDITION_NOT};
+    bool explains = false, writes = false, calls = false;
     struct step step;
 
     for (uint32_t last = number; steps_next(&behind, &step) && is_chained(&step, last); last++) {
@@ -86,13 +87,44 @@ uint32_t steps_batch(struct cursor behind, uint32_t number)
             bool undoes = steps_next(&behind, &step) && step.kind == STEP_ROLLBACK &&
                           step.options < STEP_DESCRIBES &&
                           is_after(step.condition, last + 1, negated, sizeof negated);
-            return undoes ? last - number : 0;
+            return undoes && (!explains || !writes || calls) ? last - number : 0;
         }
+        explains = explains || (step.kind == STEP_READ &&
+                                token_first_is((const char *)step.statement.sql.p,
+                                               (const char *)step.statement.sql.end, "explain"));
+        writes = writes || step.kind == STEP_WRITE;
+        calls = calls || step.kind == STEP_CALL;
         if (step.kind != STEP_READ && step.kind != STEP_WRITE && step.kind != STEP_CALL) {
             break;
         }
     }
     return 0;
+}
+
+static bool names_step(struct cursor condition, uint32_t number)
+{
+    while (cursor_left(&condition) > 0) {
+        uint8_t op = cursor_u8(&condition);
+
+        if ((op == CONDITION_DONE || op == CONDITION_FAILED) && cursor_u32(&condition) == number) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool steps_trust_begin(struct cursor steps, uint32_t number)
+{
+    struct step step;
+    bool unchecked = steps_next(&steps, &step) && step_opens_without_lock(step.statement.sql);
+
+    for (bool first = true; steps_next(&steps, &step); first = false) {
+        if (step_may_write(&step) && cursor_left(&step.condition) == 0) {
+            return true;
+        }
+        unchecked = unchecked && !(first && names_step(step.condition, number));
+    }
+    return unchecked;
 }
 
 static int count_steps(struct cursor steps, uint32_t *ret_count, struct error *e)
@@ -116,6 +148,7 @@ int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct e
 {
     struct steps_summary summary = {.count = 0};
     struct step step;
+    bool ends = false;
     int rc = count_steps(steps, &summary.count, e);
 
     for (uint32_t i = 0; rc == 0 && steps_next(&steps, &step); i++) {
@@ -124,6 +157,11 @@ int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct e
         summary.opens =
             summary.opens || step.kind == STEP_SAVEPOINT || (begins && steps_batch(steps, i) == 0);
         summary.commits = summary.commits || step.kind == STEP_COMMIT || step.kind == STEP_RELEASE;
+        ends = ends || summary.commits || step.kind == STEP_ROLLBACK;
+        if (step_may_write(&step)) {
+            summary.writes_before = i + 1;
+            summary.writes_after_end = ends;
+        }
     }
     if (rc == 0) {
         *ret_summary = summary;

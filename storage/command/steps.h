@@ -62,9 +62,16 @@ struct step {
 
 struct steps_summary {
     uint32_t count;
-    bool opens;   /* a step may begin a transaction that is no batch */
-    bool commits; /* a step may commit one */
+    bool opens;             /* a step may begin a transaction that is no batch */
+    bool commits;           /* a step may commit one */
+    uint32_t writes_before; /* no step of this number or a higher one may write */
+    bool writes_after_end;  /* one that may write follows one that may end a transaction */
 };
+
+static inline bool step_may_write(const struct step *step)
+{
+    return step_is_statement(step->kind) && step->kind != STEP_READ && (step->options & STEP_DESCRIBES) == 0;
+}
 
 /* Errors: Q_CORRUPT; Q_TOO_BIG more than STEPS_MAX. */
 int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct error *e);
@@ -73,9 +80,16 @@ bool steps_next(struct cursor *steps, struct step *ret_step);
 
 /* A batch is a whole transaction that needs no turn, because no client decides anything in it: BEGIN,
  * statements and COMMIT, each only if the one before it succeeded, and a ROLLBACK if the COMMIT did not.
- * Returns how many statements the batch has whose BEGIN is step NUMBER, which BEHIND follows; 0: it is none.
+ * Writes with an EXPLAIN are none, unless a CALL needs it: the answer of a batch is kept, and that of EXPLAIN
+ * differs between nodes. Returns how many statements the batch has whose BEGIN is step NUMBER, which BEHIND
+ * follows; 0: it is none.
  */
 uint32_t steps_batch(struct cursor behind, uint32_t number);
+
+/* Step NUMBER, the first of STEPS, opens a transaction. Returns whether the client may go on with it although
+ * that step fails: a later write has no condition, or the step cannot fail in SQLite and the next one does
+ * not ask for its outcome. */
+bool steps_trust_begin(struct cursor steps, uint32_t number);
 
 /* ENDS: the enum outcome_end of the COUNT steps so far. */
 bool condition_holds_for(struct cursor condition, const uint8_t *ends, uint32_t count, bool autocommit);

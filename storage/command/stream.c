@@ -69,6 +69,8 @@ const char *stream_failure_text(enum stream_failure failure)
                                        "(options space-min-bytes and write-disk-max)",
         [STREAM_CHANGED] =
             ROLLED_BACK "tables have changed since it read them, and its snapshot is gone: run it again",
+        [STREAM_NOT_BEGUN] =
+            ROLLED_BACK "its BEGIN or SAVEPOINT has failed: repeat that statement, or send ROLLBACK",
     };
 #undef ROLLED_BACK
 

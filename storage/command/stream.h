@@ -5,7 +5,8 @@
  *     AUTOCOMMIT -- BEGIN, SAVEPOINT --> OPEN -- COMMIT, ROLLBACK, OR ROLLBACK --> AUTOCOMMIT
  *                                         `-- the server ends it --> FAILED -- ROLLBACK, COMMIT --^
  *
- * FAILED refuses every statement. Without it the rest of a transaction would run as single statements.
+ * FAILED refuses every statement. Without it the rest of a transaction would run as single statements. A
+ * BEGIN that fails can lead there, too (steps_trust_begin()), and may then be repeated.
  *
  * Format, version 1, little-endian:
  *     u8  version, 16 bytes id, u64 request, u8 phase, u8 failure, u64 term, u64 transaction,
@@ -32,7 +33,8 @@ enum stream_failure {
     STREAM_TOO_MUCH_MEMORY,
     STREAM_TOO_MANY_INSTRUCTIONS,
     STREAM_NO_ROOM,
-    STREAM_CHANGED, /* tables of clients have changed since its snapshot */
+    STREAM_CHANGED,   /* tables of clients have changed since its snapshot */
+    STREAM_NOT_BEGUN, /* its BEGIN or SAVEPOINT has failed. Nodes without ABILITY_KEPT_FAILURES refuse it */
     STREAM_FAILURES
 };
 
@@ -43,7 +45,7 @@ struct stream {
     enum stream_phase phase;
     enum stream_failure failure; /* FAILED */
     uint64_t term;               /* OPEN: in which the leader began the transaction */
-    uint64_t transaction;        /* OPEN: its number at that leader */
+    uint64_t transaction;        /* OPEN: its number at that leader. STREAM_NOT_BEGUN: see stream_run.c */
     struct command_stream settings;
 };
 

@@ -296,6 +296,21 @@ static void number_parameter(struct parameters *p, const struct token *t, const 
     }
 }
 
+/* Where a parameter's name ends that goes on at P as in Tcl: $a::b(c). */
+static const char *end_of_parameter(const char *p, const char *end)
+{
+    while (starts(p, end, "::")) {
+        p = end_of_word(p + 2, end);
+    }
+    if (p == end || *p != '(') {
+        return p;
+    }
+    while (p < end && *p != ')' && !is_space(*p)) {
+        p++;
+    }
+    return p < end && *p == ')' ? p + 1 : p;
+}
+
 size_t token_parameters(const char *sql, size_t n)
 {
     const char *at = sql, *end = sql + n;
@@ -307,7 +322,9 @@ size_t token_parameters(const char *sql, size_t n)
         if (token_is_byte(&t, ';')) {
             count += p.last;
             p.names = p.last = 0;
-        } else if (t.kind == TOKEN_OTHER && (*t.p == '?' || (t.n > 1 && strchr(":@$", *t.p) != NULL))) {
+        } else if (t.kind == TOKEN_OTHER && (*t.p == '?' || (t.n > 1 && strchr(":@$#", *t.p) != NULL))) {
+            at = *t.p != '?' ? end_of_parameter(at, end) : at;
+            t.n = (size_t)(at - t.p);
             number_parameter(&p, &t, end);
         }
     }

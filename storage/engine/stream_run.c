@@ -65,6 +65,53 @@ size_t stream_run_room(const struct stream_run *run)
     return run->outcomes.len < max ? max - run->outcomes.len : 0;
 }
 
+struct stream_run_mark stream_run_mark(const struct stream_run *run)
+{
+    return (struct stream_run_mark){run->stream, run->left, run->number, run->outcomes.len};
+}
+
+void stream_run_rewind(struct stream_run *run, const struct stream_run_mark *mark)
+{
+    if (stream_run_check(run, NULL) == 0) {
+        run->stream = mark->stream;
+        run->left = mark->left;
+        run->ends.len = run->number = mark->number;
+        run->outcomes.len = mark->bytes;
+    }
+}
+
+/* ---- a transaction that has not begun ---- */
+
+/* What such a stream keeps in place of the number of its transaction. */
+static uint64_t savepoint_number(const struct step *step)
+{
+    return step_savepoint_of(step->statement.sql).hash | 1;
+}
+
+static bool has_not_begun(const struct stream *stream)
+{
+    return stream->phase == STREAM_FAILED && stream->failure == STREAM_NOT_BEGUN;
+}
+
+/* Whether STEP, of this KIND, names the savepoint that was to open the transaction. */
+static bool names_opening(const struct stream *stream, const struct step *step, enum step_kind kind)
+{
+    return step->kind == kind && has_not_begun(stream) && stream->transaction == savepoint_number(step);
+}
+
+void stream_run_fail_begin(struct stream *stream, const struct step *step)
+{
+    stream_fail(stream, STREAM_NOT_BEGUN);
+    stream->transaction = step->kind == STEP_SAVEPOINT ? savepoint_number(step) : 0;
+}
+
+bool stream_run_begins_again(const struct stream *stream, const struct step *step)
+{
+    return has_not_begun(stream) && (step->options & STEP_DESCRIBES) == 0 &&
+           (step->kind == STEP_BEGIN || step->kind == STEP_BEGIN_READONLY ||
+            names_opening(stream, step, STEP_SAVEPOINT));
+}
+
 /* ---- ending a step ---- */
 
 void stream_run_put(struct stream_run *run, const struct outcome *outcome)
@@ -78,8 +125,23 @@ void stream_run_put(struct stream_run *run, const struct outcome *outcome)
     }
 }
 
+/* As in SQLite, a write that fails has changed 0 rows, unless it could not be compiled. */
+static void count_failure(struct stream_run *run, const struct outcome *outcome)
+{
+    struct cursor left = run->left;
+    struct step step;
+
+    if ((outcome->writes || outcome->code != SQLITE_ERROR) && steps_next(&left, &step) &&
+        step_may_write(&step) && step_counts_changes(step.kind, step.statement.sql)) {
+        run->stream.settings.counters.changes = 0;
+    }
+}
+
 static void end_step(struct stream_run *run, struct outcome outcome)
 {
+    if (outcome.end == OUTCOME_FAILED) {
+        count_failure(run, &outcome);
+    }
     outcome.autocommit = run->stream.phase == STREAM_AUTOCOMMIT;
     outcome.last_rowid = run->stream.settings.counters.last_rowid;
     stream_run_put(run, &outcome);
@@ -242,16 +304,17 @@ static void change_setting(struct stream_run *run, const struct step_setting *se
     stream_run_succeed(run);
 }
 
-/* ROLLBACK ends it, and so does COMMIT, which fails. */
+/* ROLLBACK ends it, and so does COMMIT, which fails. So does the RELEASE of a SAVEPOINT that has failed. */
 static void run_failed(struct stream_run *run, const struct step *step)
 {
     const char *why = stream_failure_text(run->stream.failure);
     bool describes = (step->options & STEP_DESCRIBES) != 0;
 
-    if (!describes && (step->kind == STEP_ROLLBACK || step->kind == STEP_COMMIT)) {
+    if (!describes && (step->kind == STEP_ROLLBACK || names_opening(&run->stream, step, STEP_RELEASE) ||
+                       step->kind == STEP_COMMIT)) {
         stream_run_end_transaction(run);
     }
-    if (!describes && step->kind == STEP_ROLLBACK) {
+    if (!describes && (step->kind == STEP_ROLLBACK || names_opening(&run->stream, step, STEP_ROLLBACK_TO))) {
         stream_run_succeed(run);
     } else {
         stream_run_fail(run, SQLITE_ABORT, "%s", why);
@@ -289,16 +352,33 @@ void stream_run_lack_savepoint(struct stream_run *run, const struct step *step)
                     (const char *)name.p);
 }
 
+/* SQLite would refuse the control of a transaction before it comes to the error. */
+static void refuse_syntax(struct stream_run *run, struct cursor near)
+{
+    if (cursor_left(&near) == 0) {
+        stream_run_fail(run, SQLITE_ERROR, "incomplete input");
+    } else {
+        stream_run_fail(run, SQLITE_ERROR, "near \"%.*s\": syntax error", (int)cursor_left(&near),
+                        (const char *)near.p);
+    }
+}
+
 /* False: it needs the database. */
 static bool run_here(struct stream_run *run, const struct step *step)
 {
     bool autocommit = run->stream.phase == STREAM_AUTOCOMMIT;
     struct step_setting setting;
+    struct cursor near;
 
     if (!condition_holds_for(step->condition, run->ends.data, run->number, autocommit)) {
         end_step(run, (struct outcome){.end = OUTCOME_SKIPPED});
+    } else if (stream_run_begins_again(&run->stream, step)) {
+        stream_run_end_transaction(run);
+        return false;
     } else if (run->stream.phase == STREAM_FAILED) {
         run_failed(run, step);
+    } else if (step->kind == STEP_OTHER && step_is_wrong_control(step->statement.sql, &near)) {
+        refuse_syntax(run, near);
     } else if (step->kind == STEP_SEVERAL) {
         stream_run_fail(run, SQLITE_MISUSE,
                         "the SQL has more than one statement: send one at a time, or all as a script");

@@ -40,6 +40,22 @@ struct command_stream stream_run_settings(const struct stream_run *run, const st
 /* Bytes that the result of the next step may have. */
 size_t stream_run_room(const struct stream_run *run);
 
+/* A point between two steps. */
+struct stream_run_mark {
+    struct stream stream;
+    struct cursor left;
+    uint32_t number;
+    size_t bytes; /* of the outcomes */
+};
+struct stream_run_mark stream_run_mark(const struct stream_run *run);
+/* Forgets the steps behind MARK. */
+void stream_run_rewind(struct stream_run *run, const struct stream_run_mark *mark);
+
+/* STEP, which opens a transaction, has failed: STREAM refuses the statements of that transaction. */
+void stream_run_fail_begin(struct stream *stream, const struct step *step);
+/* Whether STEP may open the transaction of such a STREAM after all. */
+bool stream_run_begins_again(const struct stream *stream, const struct step *step);
+
 /* ---- Ending the next step ---- */
 
 void stream_run_succeed(struct stream_run *run);

@@ -166,6 +166,28 @@ class DriverWithOneNode(Driver):
         db.rollback()
         self.assertEqual(self.committed(), [])
 
+    def test_the_statements_behind_a_savepoint_that_got_no_turn_do_not_run_alone(self):
+        db = self.connect(self.nodes, isolation_level=None)
+        self.other.execute("BEGIN IMMEDIATE")
+        with unittest.mock.patch("quorate.transport._NODE_SHARE", 0):
+            self.fails("SQLITE_BUSY", db.execute, "SAVEPOINT s")
+        self.other.commit()
+        self.fails("SQLITE_ABORT", db.execute, "INSERT INTO t VALUES (1)")
+        db.execute("SAVEPOINT s")
+        db.execute("INSERT INTO t VALUES (2)")
+        db.rollback()
+        self.assertEqual(self.committed(), [])
+
+    def test_the_statements_behind_a_savepoint_without_an_answer_do_not_run_alone(self):
+        db = self.connect(self.proxy.url, isolation_level=None)
+        with unittest.mock.patch("quorate.transport.Transport.post", side_effect=KeyboardInterrupt):
+            self.assertRaises(KeyboardInterrupt, db.execute, "SAVEPOINT s")
+        self.fails("SQLITE_ABORT", db.execute, "INSERT INTO t VALUES (1)")
+        db.execute("SAVEPOINT s")
+        db.execute("INSERT INTO t VALUES (2)")
+        db.rollback()
+        self.assertEqual(self.committed(), [])
+
     def test_an_interrupted_transaction_frees_its_turn_and_cannot_commit(self):
         db = self.connect(self.proxy.url)
         db.execute("INSERT INTO t VALUES (1)")

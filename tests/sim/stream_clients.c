@@ -242,20 +242,17 @@ static bool may_commit(const struct transaction *t, unsigned from, unsigned to)
     return t->commit != 0 && from <= t->commit && t->commit < to;
 }
 
-/* Whether its failure would not keep another attempt from committing (docs/use/transactions.md). */
+/* Whether its failure would not keep another attempt from committing (docs/use/hrana.md). */
 static bool may_come_late(const struct attempt *a, const struct stream_answer *answer)
 {
     struct cursor outcomes = answer->outcomes;
-    struct steps_summary summary;
     struct outcome outcome;
-    struct error e;
     bool full = false;
 
     while (answer->error.code == Q_OK && outcome_next(&outcomes, &outcome)) {
         full = full || (outcome.end == OUTCOME_FAILED && outcome.code == SQLITE_FULL);
     }
-    return a->from <= 1 && may_commit(a->transaction, a->from, a->to) &&
-           (full || (steps_check(a->request.order.steps, &summary, &e) == 0 && summary.opens));
+    return a->from <= 1 && may_commit(a->transaction, a->from, a->to) && full;
 }
 
 static void free_attempt(struct attempt *a)

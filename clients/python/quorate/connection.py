@@ -231,7 +231,10 @@ class Connection:
 
     def _send(self, sql: str, rows: list[Json], begins: bool, commits: bool) -> list[Json]:
         if len(rows) == 1 and not begins:
-            return [self._stream.send([{"type": "execute", "stmt": {"sql": sql, **rows[0]}}], commits)[0]["result"]]
+            request: Json = {"type": "execute", "stmt": {"sql": sql, **rows[0]}}
+            if self._began_with_savepoint and (not self._stream.in_transaction or request == self._stream.unanswered_savepoint):
+                return [self._stream.open_savepoint(request)["result"]]
+            return [self._stream.send([request], commits)[0]["result"]]
         source: Json = {"sql": sql} if len(rows) == 1 else {"sql_id": 1}
         steps = chain([{"sql": "BEGIN"}] * begins + [{**source, **row} for row in rows])
         batch = {"type": "batch", "batch": {"steps": steps}}

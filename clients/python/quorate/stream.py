@@ -33,6 +33,7 @@ class Stream:
     def __init__(self, transport: Transport) -> None:
         self.in_transaction = False
         self.lost: str | None = None  # why the open transaction is lost
+        self.unanswered_savepoint: Json | None = None  # the request that was to open it
         self.settings: dict[str, str] = {}  # the statement that set each PRAGMA
         self._transport = transport
         self._baton: str | None = None
@@ -68,9 +69,20 @@ class Stream:
             raise from_answer(answer["results"][responses.index(None)]["error"])
         return responses[len(opening):-1]
 
+    def open_savepoint(self, request: Json) -> Any:
+        """Sends a SAVEPOINT that opens a transaction. It cannot fail in SQLite, so its statements are refused if it has no answer, until it is repeated."""
+        self.forget_lost_transaction()
+        try:
+            response, = self.send([request], commits=False)
+        except BaseException:
+            if not self._baton:
+                self.in_transaction, self.lost, self.unanswered_savepoint = True, "its SAVEPOINT had no answer", request
+            raise
+        return response
+
     def forget_lost_transaction(self) -> None:
         if self.lost:
-            self.in_transaction, self.lost = False, None
+            self.in_transaction, self.lost, self.unanswered_savepoint = False, None, None
 
     def close(self) -> None:
         """A stream without a transaction costs the nodes nothing, so they are not told."""

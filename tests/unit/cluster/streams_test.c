@@ -1,6 +1,7 @@
 /* Streams and open transactions on a whole cluster: the turn, failed transactions, and repeated requests. */
 #include <sqlite3.h>
 
+#include "cluster/requests/key_clock.h"
 #include "tests/unit/cluster/cluster.h"
 
 enum { TURN_MS = 5000, TIMEOUT_MS = 10000 };
@@ -12,6 +13,7 @@ struct streamer {
     uint8_t steps[1024];
     bool waits;
     enum error_code error;
+    enum replay replay;
     uint32_t code; /* of the step that failed; 0: none did */
     int64_t value; /* the first of the last row */
 };
@@ -34,6 +36,7 @@ static void answered(struct stream_request *request, const struct stream_answer 
 
     s->waits = false;
     s->error = answer->error.code;
+    s->replay = answer->replay;
     s->code = 0;
     s->stream = s->error == Q_OK ? answer->stream : s->stream;
     while (s->error == Q_OK && outcome_next(&outcomes, &outcome)) {
@@ -41,11 +44,14 @@ static void answered(struct stream_request *request, const struct stream_answer 
     }
 }
 
+/* A | in SQL divides scripts: the step behind it has no condition. */
 static struct streamer *send(struct streamer *s, struct group_node *node, const char *sql)
 {
     struct steps steps = {.bytes.max = sizeof s->steps};
 
-    steps_add_script(&steps, 0, cursor_of(sql, strlen(sql)));
+    for (const char *at = sql; *at != '\0'; at += strcspn(at, "|"), at += *at == '|') {
+        steps_add_script(&steps, 0, cursor_of(at, strcspn(at, "|")));
+    }
     memcpy(s->steps, steps.bytes.data, steps.bytes.len);
     s->request = (struct stream_request){.order = {.stream = s->stream,
                                                    .steps = cursor_of(s->steps, steps.bytes.len),
@@ -210,7 +216,7 @@ CLUSTER_TEST(a_write_that_got_no_turn_is_not_done_by_an_attempt_that_comes_late,
     assert_int_equal(run(&a, follower, "UPDATE t SET x = 2"), SQLITE_BUSY);
     run(&b, follower, "ROLLBACK");
 
-    assert_int_not_equal(run(&copy, other, "UPDATE t SET x = 2"), 0);
+    assert_int_equal(run(&copy, other, "UPDATE t SET x = 2"), SQLITE_BUSY);
 
     expect_rows("rows 1");
 }
@@ -226,4 +232,196 @@ CLUSTER_TEST(a_repeat_that_gets_no_turn_tells_that_its_write_was_done, set_up)
 
     assert_int_equal(a.value, 2);
     expect_rows("rows 2");
+}
+
+/* ---- attempts that take different ways ---- */
+
+#define IF_ONE "SELECT assert(count(*) = 1, 'conflict', 'no') FROM t; "
+
+/* The next leader has no answers in its memory. */
+static void change_leader(void)
+{
+    struct group_node *before = leader;
+
+    cluster_transfer(leader, follower->id);
+    CLUSTER_UNTIL(cluster_leader() == follower);
+    leader = cluster_settled();
+    follower = before;
+}
+
+/* SQL fails with CODE while t has two rows, and would write with one. */
+static void expect_first_failure(const char *sql, uint32_t code)
+{
+    run(&b, leader, "INSERT INTO t VALUES (2)");
+    copy = a;
+    assert_int_equal(run(&a, follower, sql), code);
+    if (a.stream.phase != STREAM_AUTOCOMMIT) {
+        run(&a, follower, "ROLLBACK");
+    }
+    run(&b, leader, "DELETE FROM t WHERE x = 2");
+    change_leader();
+
+    assert_int_equal(run(&copy, other, sql), code);
+
+    expect_rows("rows 1");
+}
+
+CLUSTER_TEST(a_repeat_does_not_tell_that_a_write_was_skipped_which_was_done, set_up)
+{
+    copy = a;
+    assert_int_equal(run(&a, follower, IF_ONE "INSERT INTO t VALUES (2)"), 0);
+
+    send(&copy, other, IF_ONE "INSERT INTO t VALUES (2)");
+
+    CLUSTER_UNTIL(!copy.waits);
+    assert_int_equal(copy.error, Q_CONFLICT);
+    assert_int_equal(copy.replay, REPLAY_NO_ANSWER);
+    expect_rows("rows 1,2");
+}
+
+CLUSTER_TEST(a_write_that_was_skipped_is_not_done_late, set_up)
+{
+    expect_first_failure(IF_ONE "INSERT INTO t VALUES (3); INSERT INTO t VALUES (4)", SQLITE_ERROR);
+}
+
+CLUSTER_TEST(a_write_that_was_skipped_behind_a_read_of_with_is_not_done_late, set_up)
+{
+    expect_first_failure(IF_ONE "WITH v AS (SELECT 1) SELECT * FROM v; INSERT INTO t VALUES (3)",
+                         SQLITE_ERROR);
+}
+
+CLUSTER_TEST(a_write_that_was_skipped_behind_a_long_answer_is_not_done_late, set_up)
+{
+    static const char sql[] = "SELECT zeroblob(20000) | " IF_ONE "INSERT INTO t VALUES (3)";
+    run(&b, leader, "INSERT INTO t VALUES (2)");
+    struct streamer late = copy = a;
+    assert_int_equal(run(&a, follower, sql), SQLITE_ERROR);
+    assert_int_equal(run(&copy, other, sql), SQLITE_ERROR);
+    run(&b, leader, "DELETE FROM t WHERE x = 2");
+
+    send(&late, other, sql);
+
+    CLUSTER_UNTIL(!late.waits);
+    assert_int_equal(late.error, Q_CONFLICT);
+    assert_int_equal(late.replay, REPLAY_NONE);
+    expect_rows("rows 1");
+}
+
+CLUSTER_TEST(a_transaction_that_was_skipped_is_not_done_late, set_up)
+{
+    expect_first_failure(IF_ONE "BEGIN; INSERT INTO t VALUES (3); COMMIT", SQLITE_ERROR);
+}
+
+CLUSTER_TEST(a_transaction_that_has_failed_in_one_request_is_not_done_late, set_up)
+{
+    expect_first_failure("BEGIN; INSERT INTO t VALUES (2); COMMIT | ROLLBACK", SQLITE_CONSTRAINT_UNIQUE);
+}
+
+CLUSTER_TEST(a_transaction_that_stayed_open_for_its_failure_is_not_done_late, set_up)
+{
+    expect_first_failure("SAVEPOINT s; INSERT INTO t VALUES (2); RELEASE s", SQLITE_CONSTRAINT_UNIQUE);
+}
+
+CLUSTER_TEST(a_write_that_has_failed_with_or_rollback_is_not_done_late, set_up)
+{
+    expect_first_failure("INSERT OR ROLLBACK INTO t VALUES (2)", SQLITE_CONSTRAINT_UNIQUE);
+}
+
+CLUSTER_TEST(a_repeat_tells_of_the_write_behind_a_transaction_that_sql_has_rolled_back, set_up)
+{
+    static const char sql[] = "INSERT OR ROLLBACK INTO t VALUES (1) | INSERT INTO t VALUES (5) RETURNING x";
+    run(&a, follower, "BEGIN");
+    copy = a;
+    run(&a, follower, sql);
+    change_leader();
+
+    assert_int_equal(run(&copy, other, sql), SQLITE_CONSTRAINT_UNIQUE);
+
+    assert_int_equal(copy.value, 5);
+    expect_rows("rows 1,5");
+}
+
+CLUSTER_TEST(a_transaction_that_got_no_turn_is_not_done_late, set_up)
+{
+    run(&b, follower, "BEGIN");
+    copy = a;
+    a.request.order.timeout_ms = 1000;
+    assert_int_equal(run(&a, follower, "BEGIN; DELETE FROM t; COMMIT"), SQLITE_BUSY);
+    assert_int_equal(a.stream.phase, STREAM_AUTOCOMMIT);
+    run(&b, follower, "ROLLBACK");
+    change_leader();
+
+    assert_int_equal(run(&copy, other, "BEGIN; DELETE FROM t; COMMIT"), SQLITE_BUSY);
+
+    expect_rows("rows 1");
+}
+
+CLUSTER_TEST(the_last_answer_of_an_open_transaction_outlasts_those_of_many_others, set_up)
+{
+    run(&a, leader, "BEGIN");
+    copy = a;
+    run(&a, leader, "UPDATE t SET x = x + 1 RETURNING x");
+    for (uint32_t i = 0; i < 1030; i++) {
+        b.stream = (struct stream){.id = {3}};
+        put_le32(b.stream.id + 1, i);
+        run(&b, leader, "BEGIN READONLY; ROLLBACK");
+    }
+
+    assert_int_equal(run(&copy, leader, "UPDATE t SET x = x + 1 RETURNING x"), 0);
+
+    assert_int_equal(copy.value, 2);
+}
+
+/* ---- a BEGIN that fails ---- */
+
+static uint32_t run_without_turn(const char *sql)
+{
+    b.stream.id[1]++; /* a client that has made others wait would rest */
+    run(&b, leader, "BEGIN");
+    a.request.order.timeout_ms = 200;
+    uint32_t code = run(&a, follower, sql);
+    a.request.order.timeout_ms = TIMEOUT_MS;
+    run(&b, leader, "ROLLBACK");
+    return code;
+}
+
+CLUSTER_TEST(the_statements_behind_a_begin_that_got_no_turn_do_not_run_alone, set_up)
+{
+    assert_int_equal(run_without_turn("BEGIN"), SQLITE_BUSY);
+    assert_int_equal(run(&a, other, "INSERT INTO t VALUES (2)"), SQLITE_ABORT);
+    assert_int_equal(run(&a, other, "SAVEPOINT s"), SQLITE_ABORT);
+    assert_int_equal(run(&a, other, "BEGIN; INSERT INTO t VALUES (3); COMMIT"), 0);
+
+    assert_int_equal(run_without_turn("SAVEPOINT s"), SQLITE_BUSY);
+    assert_int_equal(run(&a, other, "SAVEPOINT inner"), SQLITE_ABORT);
+    assert_int_equal(run(&a, other, "INSERT INTO t VALUES (4)"), SQLITE_ABORT);
+    assert_int_equal(run(&a, other, "ROLLBACK TO s"), 0);
+    assert_int_equal(run(&a, other, "RELEASE s"), SQLITE_ABORT);
+
+    assert_int_equal(run_without_turn("BEGIN IMMEDIATE | INSERT INTO t VALUES (5) | COMMIT"), SQLITE_ABORT);
+    assert_int_equal(run_without_turn("BEGIN IMMEDIATE"), SQLITE_BUSY);
+    assert_int_equal(a.stream.phase, STREAM_AUTOCOMMIT);
+    expect_rows("rows 1,3");
+}
+
+/* ---- the age of keys ---- */
+
+static int set_up_one(UNUSED void **state)
+{
+    cluster_new(11);
+    group_init(&cluster, cluster.sim, 1);
+    return 0;
+}
+
+CLUSTER_TEST(a_leader_lets_keys_grow_old_while_no_writes_come, set_up_one)
+{
+    static const char ticks[] = "SELECT count(*) FROM quorate_answers WHERE key = zeroblob(16)";
+    leader = cluster_settled();
+    a = (struct streamer){.stream.id = {1}, .request.order.timeout_ms = TIMEOUT_MS};
+    run(&a, leader, "CREATE TABLE t (x)");
+    expect_shown(ask_sql(&client.a, leader, COMMAND_SQL_QUERY, ticks), "rows 0");
+
+    cluster_run_ms(KEY_CLOCK_INTERVAL_MS + 1000);
+
+    expect_shown(ask_sql(&client.a, leader, COMMAND_SQL_QUERY, ticks), "rows 1");
 }

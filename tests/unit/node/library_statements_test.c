@@ -68,21 +68,25 @@ static void expect_same_run(struct quorate_db *db, sqlite3 *plain, const char *s
     assert_true(rc != SQLITE_OK || our_tail == their_tail);
     assert_int_equal(quorate_column_count(ours), sqlite3_column_count(theirs));
     assert_int_equal(quorate_bind_parameter_count(ours), sqlite3_bind_parameter_count(theirs));
+    assert_true(theirs == NULL || strstr(sql, "synchronous") != NULL ||
+                quorate_stmt_readonly(ours) == sqlite3_stmt_readonly(theirs));
     while (theirs != NULL && (rc == SQLITE_OK || rc == SQLITE_ROW)) {
         rc = sqlite3_step(theirs);
         expect_code(db, quorate_step(ours), rc);
         if (rc == SQLITE_ROW) {
+            assert_int_equal(quorate_errcode(db), sqlite3_errcode(plain));
             expect_same_value(ours, theirs, 0);
         }
     }
-    assert_int_equal(quorate_extended_errcode(db), rc == SQLITE_DONE ? 0 : sqlite3_extended_errcode(plain));
+    assert_int_equal(quorate_extended_errcode(db), sqlite3_extended_errcode(plain));
     assert_int_equal(quorate_finalize(ours), sqlite3_finalize(theirs));
+    assert_int_equal(quorate_errcode(db), sqlite3_errcode(plain));
     assert_string_equal(quorate_errmsg(db), sqlite3_errmsg(plain));
     assert_int_equal(quorate_get_autocommit(db), sqlite3_get_autocommit(plain));
     if (rc == SQLITE_DONE) {
         assert_int_equal(quorate_last_insert_rowid(db), sqlite3_last_insert_rowid(plain));
-        assert_int_equal(quorate_changes(db), sqlite3_changes(plain));
     }
+    assert_int_equal(quorate_changes(db), sqlite3_changes(plain));
 }
 
 CONNECTED_TEST(statements_have_the_codes_messages_and_counters_of_sqlite)
@@ -105,8 +109,21 @@ CONNECTED_TEST(statements_have_the_codes_messages_and_counters_of_sqlite)
         "CREATE TABLE u (y NOT NULL)",
         "INSERT INTO u VALUES (NULL)",
         "INSERT INTO u VALUES (1)",
+        "COMMIT nonsense here",
+        "ROLLBACK a",
+        "ROLLBACK TO",
+        "BEGIN IMEDIATE",
+        "RELEASE a b",
+        "SAVEPOINT",
+        "SAVEPOINT \"a\"\"b\"\"c\"\"d\"\"e\"\"f\"",
+        "SAVEPOINT 'it''s'",
+        "ROLLBACK TRANSACTION x TO SAVEPOINT [IT'S]",
+        "RELEASE 'a\"b\"c\"d\"e\"f'",
         "SAVEPOINT s",
         "DELETE FROM t",
+        "INSERT INTO missing VALUES (1)",
+        "CREATE TABLE u (y)",
+        "UPDATE u SET y = NULL",
         "ROLLBACK TO s",
         "RELEASE s",
         "END",
@@ -519,6 +536,38 @@ CONNECTED_TEST(the_rest_of_a_failed_transaction_does_not_run_without_its_beginni
     assert_int_equal(exec(c->db, "COMMIT"), QUORATE_DB_ABORT);
     assert_int_equal(count_rows(c->db), 0);
     exec_ok(c->db, "BEGIN; " INSERT "; COMMIT");
+}
+
+CONNECTED_TEST(the_statements_behind_a_begin_that_has_failed_do_not_run_until_it_is_repeated)
+{
+    static struct stall stalls[3];
+
+    assert_int_equal(exec_unanswered(c, &stalls[0], "BEGIN"), QUORATE_DB_BUSY);
+    assert_int_equal(exec(c->db, INSERT), QUORATE_DB_ABORT);
+    assert_false(quorate_get_autocommit(c->db));
+    assert_int_equal(columns_of(c->db, "SELECT * FROM t"), 2);
+    exec_ok(c->db, "ROLLBACK");
+    assert_int_equal(count_rows(c->db), 0);
+
+    assert_int_equal(exec_unanswered(c, &stalls[1], "SAVEPOINT s"), QUORATE_DB_BUSY);
+    assert_int_equal(exec(c->db, INSERT), QUORATE_DB_ABORT);
+    exec_ok(c->db, "SAVEPOINT s; " INSERT "; RELEASE s");
+    assert_int_equal(count_rows(c->db), 1);
+
+    assert_int_equal(exec_unanswered(c, &stalls[2], "BEGIN IMMEDIATE"), QUORATE_DB_BUSY);
+    assert_true(quorate_get_autocommit(c->db));
+}
+
+CONNECTED_TEST(a_bind_that_succeeds_clears_the_error_and_exec_counts_parameters_as_sqlite)
+{
+    struct quorate_stmt *s = prepare(c->db, "SELECT ?");
+
+    assert_int_equal(quorate_bind_int(s, 2, 7), QUORATE_DB_RANGE);
+    assert_int_equal(quorate_bind_int(s, 1, 7), QUORATE_DB_OK);
+
+    assert_int_equal(quorate_errcode(c->db), QUORATE_DB_OK);
+    quorate_finalize(s);
+    exec_ok(c->db, "SELECT ?, :a, :a, ?5, $x::y(z), @v, #w, $x::y(z), $x(?)");
 }
 
 /* ---- lifetimes and misuse ---- */

@@ -142,6 +142,17 @@ KIT_TEST(a_write_that_takes_its_entry_back_is_not_kept, set_up)
     expect_answer(k, keyed("a", REQUEST("INSERT INTO r VALUES (1), (1)")), "write 2/2");
 }
 
+KIT_TEST(the_failure_of_a_stream_is_kept, set_up)
+{
+    struct buf command = REQUEST("INSERT INTO t VALUES (1), (1)");
+
+    command_add_stream(&command, &(struct command_stream){.flags = 0});
+    kit_add(k, keyed("a", command));
+    kit_apply(k);
+
+    expect_read(k, "SELECT count(*) AS n FROM quorate_answers", "rows n | 1");
+}
+
 KIT_TEST(a_long_answer_is_not_kept_but_its_key_is, set_up)
 {
     const char *sql = "INSERT INTO t VALUES (1) RETURNING hex(zeroblob(10000)) AS a";
