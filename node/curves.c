@@ -101,6 +101,40 @@ void curves_put(const struct curves *c, struct json *j, uint64_t wall_ms)
     js_end_object(j);
 }
 
+static const struct curves_point *point_at(const struct curves *c, uint64_t time_ms)
+{
+    const struct curves_point *p = &c->point[slot_of(time_ms)];
+
+    return time_ms != 0 && p->time_ms == time_ms ? p : NULL;
+}
+
+const struct curves_point *curves_last(const struct curves *c)
+{
+    return point_at(c, c->open_ms - CURVES_STEP_MS);
+}
+
+void curves_put_latencies(const struct curves *c, struct buf *out)
+{
+    for (uint64_t back = 1; back <= CURVES_LATENCIES; back++) {
+        const struct curves_point *p = point_at(c, c->open_ms - back * CURVES_STEP_MS);
+
+        buf_put_u64(out, p != NULL ? p->time_ms : 0);
+        buf_put_u64(out, p != NULL ? p->write99_us : 0);
+    }
+}
+
+void curves_take_latencies(struct curves *c, const uint8_t *p, size_t n)
+{
+    for (size_t at = 0; n == CURVES_LATENCIES_BYTES && at < n; at += 2 * sizeof(uint64_t)) {
+        uint64_t time_ms = get_le64(p + at), write99_us = get_le64(p + at + sizeof time_ms);
+        const struct curves_point *own = point_at(c, time_ms);
+
+        if (own != NULL && own->write99_us < write99_us) {
+            c->point[slot_of(time_ms)].write99_us = write99_us;
+        }
+    }
+}
+
 static bool is_whole(const struct buf *file)
 {
     return file->len == FILE_MAX && memcmp(file->data, magic, MAGIC_BYTES) == 0 &&

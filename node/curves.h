@@ -14,12 +14,13 @@
 struct json;
 
 enum { CURVES_STEP_MS = 10000, CURVES_POINTS = 360 };
+enum { CURVES_LATENCIES = 3, CURVES_LATENCIES_BYTES = CURVES_LATENCIES * 16 };
 
 struct curves_point {
     uint64_t time_ms;    /* when it begins; 0: there is no point */
     uint64_t writes;     /* commands that this node has applied */
     uint64_t reads;      /* requests to this node */
-    uint64_t write99_us; /* 99 % of the writes that it led took at most so long; 0: none */
+    uint64_t write99_us; /* 99 % of the leader's writes took at most so long; 0: none */
 };
 
 struct curves_counts {
@@ -38,6 +39,13 @@ void curves_tick(struct curves *c, const struct metrics *metrics, uint64_t wall_
 /* Appends "curves":{"step_ms":N,"points":[[TIME_MS,WRITES,READS,WRITE99_US],...]} to the open object of J,
  * the oldest point first. WRITE99_US is null without writes, and -1 above the histogram's last limit. */
 void curves_put(const struct curves *c, struct json *j, uint64_t wall_ms);
+
+/* The point that was completed last; NULL: there is none. Borrowed. */
+const struct curves_point *curves_last(const struct curves *c);
+/* Appends u64 time and u64 latency of each of the last CURVES_LATENCIES points; zeros for a missing one. */
+void curves_put_latencies(const struct curves *c, struct buf *out);
+/* Such bytes of another node raise the latencies of the points with the same times. Others are ignored. */
+void curves_take_latencies(struct curves *c, const uint8_t *p, size_t n);
 
 /* Both block, and ignore a failure. */
 void curves_load(struct curves *c, struct env *env, const char *dir);

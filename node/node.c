@@ -39,6 +39,7 @@
 #include "node/events.h"
 #include "node/joining.h"
 #include "node/last_start.h"
+#include "node/leader_latency.h"
 #include "node/log_lines.h"
 #include "node/node_metrics.h"
 #include "node/path_advice.h"
@@ -92,6 +93,7 @@ struct quorate {
     struct node_hooks hooks;
     struct log_lines *lines;
     struct curves curves;
+    struct leader_latency leader_latency;
     struct events *events; /* those lines that are kept */
     struct env_timer *tick, *fall;
     bool falling, http_closing, lost_rights;
@@ -433,7 +435,9 @@ static void node_report(void *ctx, uint64_t after, struct buf *to)
 {
     const struct quorate *node = node_of(ctx);
 
-    if (can_read_metrics(node)) {
+    if (after == LEADER_LATENCY_ASK) {
+        curves_put_latencies(&node->curves, to);
+    } else if (can_read_metrics(node)) {
         status_api_report(node->api, after, to);
     }
 }
@@ -739,6 +743,7 @@ static void on_tick(void *ctx)
     events_tick(node->events);
     if (can_read_metrics(node)) {
         curves_tick(&node->curves, &node->metrics, env_wall_ms(env));
+        leader_latency_tick(&node->leader_latency, &node->curves, node->replica, env_wall_ms(env));
     }
     if (atomic_exchange(&node->reload_asked, false) && node->reload != NULL) {
         reload_now(node->reload);

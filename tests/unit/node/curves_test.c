@@ -88,6 +88,23 @@ SCENE_TEST(the_latency_of_a_point_leaves_out_the_slowest_hundredth_and_earlier_w
     assert_string_equal(points_at(s, START_MS + 20000), POINTS("[100000000,0,0,2500],[100010000,0,0,-1]"));
 }
 
+SCENE_TEST(a_follower_takes_the_latencies_of_the_leader_and_no_other_answer)
+{
+    static struct curves leader;
+    struct buf told = {.max = CURVES_LATENCIES_BYTES};
+    curves_tick(&leader, &s->metrics, START_MS);
+    points_at(s, START_MS + 10000);
+    histogram_add(&s->latency, 2000);
+    curves_tick(&leader, &s->metrics, START_MS + 10000);
+    curves_put_latencies(&leader, &told);
+
+    curves_take_latencies(&s->curves, told.data, told.len - 1);
+    assert_string_equal(points_at(s, START_MS + 10000), POINTS("[100000000,0,0,null]"));
+    curves_take_latencies(&s->curves, told.data, told.len);
+    assert_string_equal(points_at(s, START_MS + 10000), POINTS("[100000000,0,0,2500]"));
+    buf_close(&told);
+}
+
 SCENE_TEST(a_point_is_kept_for_an_hour)
 {
     points_at(s, START_MS + 10000);

@@ -1,0 +1,41 @@
+#include "node/leader_latency.h"
+
+enum {
+    ASK_AFTER_MS = 1500, /* the leader has completed the point by then */
+    ASK_TIMEOUT_MS = 1000,
+};
+
+static void on_latencies(struct peer_call *call, const struct error *failed)
+{
+    struct leader_latency *l = CONTAINER_OF(call, struct leader_latency, call);
+
+    if (failed == NULL && l->answer.failed == Q_OK) {
+        curves_take_latencies(l->curves, l->answer.data, l->answer.len);
+    }
+    buf_close(&l->answer);
+    l->curves = NULL;
+}
+
+void leader_latency_tick(struct leader_latency *l, struct curves *curves, struct replica *replica,
+                         uint64_t wall_ms)
+{
+    const struct curves_point *last = curves_last(curves);
+    struct replica_role role;
+
+    if (l->curves != NULL || last == NULL || last->writes == 0 || last->time_ms == l->asked_ms ||
+        wall_ms % CURVES_STEP_MS < ASK_AFTER_MS) {
+        return;
+    }
+    replica_role(replica, &role);
+    if (role.leads || role.leader == 0) {
+        return;
+    }
+    l->curves = curves;
+    l->asked_ms = last->time_ms;
+    buf_init(&l->answer, CURVES_LATENCIES_BYTES);
+    l->call = (struct peer_call){.timeout_ms = ASK_TIMEOUT_MS,
+                                 .done = on_latencies,
+                                 .report = &l->answer,
+                                 .report_after = LEADER_LATENCY_ASK};
+    replica_contact(replica, role.leader, &l->call);
+}
