@@ -843,6 +843,7 @@ int driver_timeout(struct driver *d, uint64_t now_ms, struct error *e)
 
     enter(d, now_ms);
     bool expired = d->raft.state == RAFT_FOLLOWER && raft_timeout(&d->raft) <= now_ms;
+    guard_prevote(&d->guards, &d->raft, now_ms);
     int rv =
         d->campaigns == DRIVER_CAMPAIGNS_ALWAYS ? driver_run(d, &event) : timeout_without_campaign(d, &event);
     if (rv == 0 && expired) {

@@ -75,6 +75,15 @@ void guard_vote_expired(struct guards *g, struct raft *r)
     }
 }
 
+void guard_prevote(struct guards *g, struct raft *r, uint64_t now_ms)
+{
+    if (r->state == RAFT_CANDIDATE &&
+        guard_acts(g, GUARD_PREVOTE, !r->candidate_state.in_pre_vote && raft_timeout(r) <= now_ms)) {
+        r->candidate_state.in_pre_vote = true;
+        r->candidate_state.disrupt_leader = false;
+    }
+}
+
 void guard_stalerej(struct guards *g, const struct raft *r, uint64_t from,
                     struct raft_append_entries_result *result)
 {

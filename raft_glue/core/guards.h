@@ -1,7 +1,8 @@
 /* guards: workarounds for the bugs of libraft 0.22.1. Each guard closes one bug from outside, has one bit in
  * enum driver_guard, and a test in tests/unit/raft_glue/ that fails without it. Files in brackets are those
  * of libraft's src/. Guards decide, and rewrite messages; they neither send nor store. driver.c closes other
- * bugs by checks. They read public fields of struct raft, and guard_vote_*() write some. */
+ * bugs by checks. They read public fields of struct raft, and guard_vote_*() and guard_prevote() write some.
+ */
 #ifndef QUORATE_RAFT_GLUE_CORE_GUARDS_H
 #define QUORATE_RAFT_GLUE_CORE_GUARDS_H
 
@@ -13,7 +14,7 @@
 #error "the guards close the bugs of one version of libraft: audit the new one first"
 #endif
 
-enum { DRIVER_GUARDS = 19 };
+enum { DRIVER_GUARDS = 20 };
 
 enum driver_guard {
     /* Cut AppendEntries around each configuration entry: guard_split(). */
@@ -71,6 +72,8 @@ enum driver_guard {
     /* Answer an AppendEntries with mere contact while earlier entries are not durable. The core answers one
      * that brings new entries only when they are, so a disk that stalls looks like a dead follower. */
     GUARD_CONTACT = 1 << 18,
+    /* Begin each further election of a candidate with a pre-vote: guard_prevote(). */
+    GUARD_PREVOTE = 1 << 19,
     GUARD_ALL = (1 << DRIVER_GUARDS) - 1
 };
 
@@ -104,6 +107,11 @@ void guard_vote_end(struct raft *r, struct guard_ballot *ballot);
 /* After an election timeout that left it follower: the leader is gone. The core keeps it in mind for ever
  * where it may not campaign (no voter, slow disk, installing) and denies its vote to everybody else. */
 void guard_vote_expired(struct guards *g, struct raft *r);
+
+/* Before TIMEOUT at NOW_MS. After one successful pre-vote, or a transfer of leadership, the core's candidate
+ * repeats real elections (timeout.c: timeoutCandidate). Without a majority its term rises with each timeout,
+ * and deposes the leader that it meets later. */
+void guard_prevote(struct guards *g, struct raft *r, uint64_t now_ms);
 
 /* Turns a rejection at or below what the follower has acknowledged into mere contact. In probe state the core
  * believes it and counts down past the match index, then sends that follower no entries any more. */

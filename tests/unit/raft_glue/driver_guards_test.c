@@ -397,6 +397,45 @@ GUARD_TEST(a_denied_candidate_learns_our_term, GUARD_PVTERM, BREAKS_PROMISE)
     return kept && server_last_sent(s, RAFT_REQUEST_VOTE_RESULT, 2)->request_vote_result.term == 7;
 }
 
+/* Whether the candidate of TERM stays in it while no server answers, and leads the next once one does. */
+static bool waits_in_term(struct server *s, uint64_t term)
+{
+    bool kept = driver_state(s->driver) == RAFT_CANDIDATE && driver_term(s->driver) == term;
+
+    for (unsigned i = 0; i < 10; i++) {
+        server_timeout(s);
+    }
+    kept = kept && driver_term(s->driver) == term &&
+           !server_last_sent(s, RAFT_REQUEST_VOTE, 3)->request_vote.disrupt_leader;
+    server_hear(s, vote_result(3, term + 1, true, true));
+    server_hear(s, vote_result(3, term + 1, true, false));
+    return kept && driver_state(s->driver) == RAFT_LEADER && driver_term(s->driver) == term + 1;
+}
+
+GUARD_TEST(the_term_does_not_rise_when_the_majority_dies_after_a_pre_vote, GUARD_PREVOTE, BREAKS_PROMISE)
+{
+    server_begin(s, 3);
+    server_timeout(s);
+
+    server_hear(s, vote_result(2, 2, true, true));
+
+    return waits_in_term(s, 2);
+}
+
+GUARD_TEST(the_term_does_not_rise_when_the_majority_dies_during_a_transfer, GUARD_PREVOTE, BREAKS_PROMISE)
+{
+    server_begin(s, 3);
+    server_hear_append(s, 2, 1, 1, 1, 1, NULL);
+
+    server_hear(s,
+                (struct raft_message){.type = RAFT_TIMEOUT_NOW,
+                                      .server_id = 2,
+                                      .server_address = "2",
+                                      .timeout_now = {.term = 1, .last_log_index = 1, .last_log_term = 1}});
+
+    return waits_in_term(s, 2);
+}
+
 GUARD_TEST(a_server_that_fetches_a_snapshot_still_votes, GUARD_HOLD, BREAKS_PROMISE)
 {
     server_begin(s, 3);
