@@ -10,6 +10,7 @@
 #include "base/whole_file.h"
 #include "raft_glue/log/log_scan.h"
 #include "raft_glue/log/log_table.h"
+#include "raft_glue/log/meta.h"
 #include "raft_glue/log/segment_pool.h"
 
 enum { GROUP_BYTES_MAX = 1 << 20, MARK_SLOTS = 2, MARK_DELAY_US = 50 * 1000 };
@@ -252,9 +253,10 @@ static int open_mark(struct log *l, bool *ret_found, struct error *e)
         return 0;
     }
     for (unsigned i = 0; rc == 0 && i < MARK_SLOTS; i++) {
-        size_t n;
+        size_t n = 0;
         rc = env_read(l->env, m->file, (uint64_t)i * ENV_BLOCK, m->block, ENV_BLOCK, &n, e);
-        if (rc != 0 || n < ENV_BLOCK || !format_mark_get(m->block, &m->slots[i])) {
+        memset(m->block + n, 0, ENV_BLOCK - n); /* a shortened file may still have the slot's first bytes */
+        if (rc != 0 || !format_mark_get(m->block, &m->slots[i])) {
             continue;
         }
         if (m->slots[i].cluster != l->cluster) {
@@ -720,8 +722,10 @@ static int log_begin(struct opening *o, bool marked, struct error *e)
     struct log *l = o->log;
     if (marked && newest_mark(l)->number > 0) {
         return error_set(e, Q_CORRUPT,
-                         "%s: all segments are missing: the log was durable up to index %" PRIu64, l->dir,
-                         newest_mark(l)->index);
+                         "%s: all segments are missing: the log was durable up to index %" PRIu64
+                         ", so this node "
+                         "must not vote any more: " META_REPLACE_IT,
+                         l->dir, newest_mark(l)->index);
     }
     if (l->frozen) {
         return 0;
@@ -743,10 +747,13 @@ static int log_load(struct opening *o, struct error *e)
     if (list_empty(&l->segments)) {
         return log_begin(o, marked, e);
     }
-    return marked ? read_log(o, e)
-                  : error_set(e, Q_CORRUPT,
-                              "%s/durable is missing or damaged: nothing tells how far the log was durable",
-                              l->dir);
+    return marked
+               ? read_log(o, e)
+               : error_set(
+                     e, Q_CORRUPT,
+                     "%s/durable is missing or damaged: nothing tells how far the log was durable, so this "
+                     "node must not vote any more: " META_REPLACE_IT,
+                     l->dir);
 }
 
 static uint64_t count_list(const struct list *list)

@@ -369,6 +369,38 @@ LOG_TEST(without_both_slots_of_the_mark_the_log_is_corrupt)
     assert_int_equal(rig_open(r), Q_CORRUPT);
 }
 
+static void cut_mark(struct rig *r, size_t bytes)
+{
+    uint8_t content[2 * ENV_BLOCK];
+    size_t n = rig_get(r, "data/log/durable", 0, content, bytes);
+
+    assert_int_equal(env_unlink(r->env, "data/log/durable", &r->error), 0);
+    rig_put(r, "data/log/durable", 0, content, n);
+}
+
+LOG_TEST(a_shortened_mark_counts_while_it_has_a_slot_and_else_says_what_to_do)
+{
+    static const size_t sizes[] = {ENV_BLOCK + 100, ENV_BLOCK, 100};
+    for (unsigned i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
+        rig_append_settled(r, 1, 5, 100);
+        rig_stop(r);
+        rig_settle(r);
+
+        cut_mark(r, sizes[i]);
+
+        rig_open_ok(r);
+        assert_false(r->report.damaged);
+        rig_expect_extent(r, 1, 5 * (i + 1));
+    }
+    rig_stop(r);
+    rig_settle(r);
+
+    cut_mark(r, 40);
+
+    assert_int_equal(rig_open(r), Q_CORRUPT);
+    assert_says(r->error.text, "--replace");
+}
+
 LOG_TEST(odd_configurations_are_refused)
 {
     char dir[5000];
