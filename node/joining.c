@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/crc32c.h"
 #include "base/object.h"
 #include "base/whole_file.h"
 #include "cluster/directory/cluster_info.h"
@@ -26,13 +27,25 @@ enum {
 
 static size_t print(char line[LINE_BYTES], uint64_t incarnation)
 {
-    return (size_t)snprintf(line, LINE_BYTES, "quorate-joining-1 %016" PRIx64 "\n", incarnation);
+    size_t n = (size_t)snprintf(line, LINE_BYTES, "quorate-joining-2 %016" PRIx64, incarnation);
+
+    return n + (size_t)snprintf(line + n, LINE_BYTES - n, " %08" PRIx32 "\n", crc32c(0, line, n));
+}
+
+/* Whether TEXT, of N bytes with its NUL, is the line of INCARNATION in any version. */
+static bool is_line_of(const uint8_t *text, size_t n, uint64_t incarnation)
+{
+    char line[LINE_BYTES], first[LINE_BYTES];
+
+    print(line, incarnation);
+    snprintf(first, sizeof first, "quorate-joining-1 %016" PRIx64 "\n", incarnation);
+    return strlen((const char *)text) + 1 == n &&
+           (strcmp((const char *)text, line) == 0 || strcmp((const char *)text, first) == 0);
 }
 
 static int read_file(struct env *env, const char *path, uint64_t *ret_incarnation, struct error *e)
 {
     uint64_t incarnation = 0;
-    char line[LINE_BYTES];
     struct buf found;
     int rv;
 
@@ -44,8 +57,7 @@ static int read_file(struct env *env, const char *path, uint64_t *ret_incarnatio
         const char *digits = found.failed == Q_OK ? strchr((const char *)found.data, ' ') : NULL;
 
         incarnation = digits != NULL ? strtoull(digits, NULL, 16) : 0;
-        if (incarnation != 0 && print(line, incarnation) == found.len - 1 &&
-            memcmp(line, found.data, found.len) == 0) {
+        if (incarnation != 0 && is_line_of(found.data, found.len, incarnation)) {
             *ret_incarnation = incarnation;
         } else {
             rv = error_set(

@@ -8,10 +8,10 @@
  * incarnation that the node will have is made first, and kept in the file DIR/joining, durable before the
  * first question:
  *
- *     quorate-joining-1 <incarnation, 16 hex digits>\n
+ *     quorate-joining-2 <incarnation, 16 hex digits> <CRC32C of the text before the space, 8 hex digits>\n
  *
- * It is removed when the directory has become a node's. A machine that dies anywhere in between asks again as
- * the one that was let in.
+ * Version 1 has no checksum. The file is removed when the directory has become a node's. A machine that dies
+ * anywhere in between asks again as the one that was let in.
  *
  * Calls block; those with a config run the loop. */
 #ifndef QUORATE_NODE_JOINING_H

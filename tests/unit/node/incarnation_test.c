@@ -86,6 +86,13 @@ static void put(struct rig *r, const char *path, const char *text)
     env_close(r->env, f);
 }
 
+RIG_TEST(a_file_of_version_1_is_read)
+{
+    put(r, "data/n/joining", "quorate-joining-1 0123456789abcdef\n");
+
+    assert_int_equal(take(r), 0x0123456789abcdef);
+}
+
 RIG_TEST(a_damaged_file_is_not_guessed_at)
 {
     char block[4096 + 1] = "";
@@ -97,6 +104,7 @@ RIG_TEST(a_damaged_file_is_not_guessed_at)
                                "quorate-joining-1 0123456789abcdeg\n",
                                "quorate-joining-1 0123456789abcdef\n\n",
                                "quorate-joining-2 0123456789abcdef\n",
+                               "quorate-joining-2 0123456789abcdef 00000000\n",
                                "quorate-joining-1 0000000000000000\n"};
 
     for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++) {
