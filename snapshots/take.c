@@ -51,11 +51,15 @@ void take_free(struct take *t)
 
 static int check_pages(const struct take *t, uint64_t offset, size_t n, struct error *e)
 {
-    uint64_t bad = page_sum_find_bad(t->plain, n, offset / PAGE_BYTES + 1);
+    for (size_t at = 0; at < n; at += PAGE_BYTES) {
+        uint64_t number = (offset + at) / PAGE_BYTES + 1;
 
-    return bad == 0 ? 0
-                    : error_set(e, Q_CORRUPT, "page %llu of %.300s fails its checksum",
-                                (unsigned long long)bad, t->config.path);
+        if (!page_sum_ok(t->plain + at, number)) {
+            return error_set(e, Q_CORRUPT, "page %llu of %.300s fails its checksum",
+                             (unsigned long long)number, t->config.path);
+        }
+    }
+    return 0;
 }
 
 static int store_chunk(struct take *t, const struct chunk_name *name, size_t n, struct error *e)

@@ -340,6 +340,10 @@ void fence_tick(struct fence *f)
         error_set(&bad, Q_CORRUPT, "a page of %s fails its checksum", f->context->database);
         fence_page_bad(f->context, &bad);
     }
+    if (store_is_malformed(f->context->store) && !f->raised && !f->context->check->busy) {
+        /* A scan decides, so that no statement of a client can fence a node. */
+        f->context->check->wanted = true;
+    }
     if ((!f->raised && !is_doubted(f)) || consensus_role(f->context->consensus) != CONSENSUS_LEADER) {
         f->transfer_ms = 0;
     } else if (f->transfer_ms == 0) {

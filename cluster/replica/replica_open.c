@@ -393,6 +393,7 @@ static int open_store(struct replica *r, struct error *e)
         .foreign_keys = r->config.foreign_keys,
         .instructions_max = r->config.instructions_max,
         .doubted = is_doubted(r),
+        .has_peers = members_count(r->context.members) > 1,
         .first_release = r->config.first_release,
         .adopt_sqlite = r->config.adopt_sqlite,
         .elapsed_ns = elapsed_ns,
@@ -414,7 +415,7 @@ static int open_store(struct replica *r, struct error *e)
         return (int)e->code;
     }
     int rv = store_open(&config, &r->context.store, e);
-    if (rv == Q_CORRUPT && !r->config.in_memory && members_count(r->context.members) > 1) {
+    if (rv == Q_CORRUPT && !r->config.in_memory && config.has_peers) {
         absent = *e; /* the others have it */
         rv = store_open_absent(&config, &r->context.store, e);
     }

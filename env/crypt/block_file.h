@@ -35,8 +35,8 @@ struct block_file {
     enum file_shape shape; /* of a file without a header yet */
     bool writable;
 
+    bool plain; /* to be read: a call has found the file plain */
     /* Private. */
-    bool plain;
     struct xts *xts; /* NULL and not PLAIN: not known yet */
     uint64_t header_bytes;
     uint8_t *buffer; /* of stored bytes */

@@ -131,11 +131,23 @@ static int crypt_vfs_size(sqlite3_file *file, sqlite3_int64 *ret_size)
     return code_for(f, rv);
 }
 
+static int tell_encrypted(struct crypt_vfs_file *f, bool *ret_encrypted)
+{
+    uint64_t size = 0;
+    int rv = block_file_size(&f->blocks, &size, NULL);
+
+    *ret_encrypted = size > 0 && !f->blocks.plain;
+    return code_for(f, rv);
+}
+
 /* The file below must not grow by itself: its size says how much it holds. */
 static int crypt_vfs_control(sqlite3_file *file, int op, void *p)
 {
     sqlite3_file *b = self(file)->file.below;
 
+    if (op == VFS_LAYER_IS_ENCRYPTED) {
+        return tell_encrypted(self(file), p);
+    }
     return op == SQLITE_FCNTL_SIZE_HINT || op == SQLITE_FCNTL_CHUNK_SIZE
                ? SQLITE_OK
                : b->pMethods->xFileControl(b, op, p);

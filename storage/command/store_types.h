@@ -33,7 +33,8 @@ struct store_config {
                             result */
     bool foreign_keys;   /* enforce them (rqlite's -fk) */
     uint64_t instructions_max; /* of one command (budget.h), from STORE_INSTRUCTIONS_MIN; 0 for the default */
-    bool doubted; /* the database was found bad before: read all of it, and open it only if it is sound */
+    bool doubted;   /* the database was found bad before: read all of it, and open it only if it is sound */
+    bool has_peers; /* other nodes can replace the database, so a page in doubt counts as damaged */
     bool first_release; /* refuse entries of any but BATCH_RULES_0, as the first release does: for tests of
                            upgrades */
     bool adopt_sqlite;  /* record this SQLite where another is recorded, instead of Q_MISMATCH: an upgrade */

@@ -20,6 +20,7 @@
 #include "storage/functions/call_functions.h"
 #include "storage/integrity/convert.h"
 #include "storage/integrity/page_check.h"
+#include "storage/integrity/page_scan.h"
 #include "storage/integrity/state.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/page_vfs.h"
@@ -220,6 +221,11 @@ uint64_t store_bad_pages(const struct store *s)
     return s->pages != NULL ? page_vfs_bad_pages(s->pages) : 0;
 }
 
+bool store_is_malformed(const struct store *s)
+{
+    return s->pages != NULL && page_vfs_is_malformed(s->pages);
+}
+
 /* ---- readers ---- */
 
 static void end_snapshot(struct reader *reader)
@@ -370,11 +376,30 @@ static void close_connections(struct store *s)
     s->writer = NULL;
 }
 
+/* The file without its page_vfs. */
+static struct connection_place plain_place(const struct store *s)
+{
+    return (struct connection_place){.name = s->path, .vfs = s->temps->name};
+}
+
+/* Takes over the WAL that an earlier process may have left. */
+static int open_checkpoint(struct store *s, struct error *e)
+{
+    const struct connection_place plain = plain_place(s);
+    struct store_position at;
+    struct store_recount ignored;
+
+    writer_position(s->writer, &at, &ignored);
+    return page_check_wal(&plain, at.index, e) || checkpoint_new(&s->place, &s->checkpoint, e) ||
+                   checkpoint_settle(s->checkpoint, e)
+               ? (int)e->code
+               : 0;
+}
+
 static int open_once(struct store *s, struct error *e)
 {
     if (writer_new(&s->config, &s->place, &s->shared, &s->writer, e) == 0 &&
-        (in_memory(s) ||
-         (checkpoint_new(&s->place, &s->checkpoint, e) == 0 && checkpoint_settle(s->checkpoint, e) == 0)) &&
+        (in_memory(s) || open_checkpoint(s, e) == 0) &&
         open_readers(s, s->config.readers, TIMED_WAIT_NO_LIMIT, &s->readers, e) == 0) {
         set_position(s);
         s->transactions.has_database = true;
@@ -387,22 +412,39 @@ static int open_once(struct store *s, struct error *e)
     return (int)e->code;
 }
 
+/* A release of older rules may have left blank pages, which would be taken for damage. Each file is opened
+ * here before it gets newer rules, so no later one has any. The store is open, and closed after an error. */
+static int fill_blank_pages(struct store *s, struct error *e)
+{
+    const struct connection_place plain = plain_place(s);
+    bool found = false;
+    int rc = rules_have(s->position.rules, ABILITY_STATE_SUM) ? 0 : page_check_find_blank(&plain, &found, e);
+
+    if (rc == 0 && !found) {
+        return 0;
+    }
+    close_connections(s); /* copies the WAL, which fills the holes of an interrupted checkpoint */
+    rc = rc == 0 ? page_check_find_blank(&plain, &found, e) : rc;
+    rc = rc == 0 && found ? page_check(&plain, &s->config, e) : rc;
+    return rc == 0 ? open_once(s, e) : rc;
+}
+
 /* Pages that another SQLite program wrote have no checksum, and may be as good as any. */
 static int open_file(struct store *s, struct error *e)
 {
-    const struct connection_place plain = {.name = s->path, .vfs = s->temps->name};
-    void *ctx = s->config.say_ctx;
+    const struct connection_place plain = plain_place(s);
     uint64_t bad = store_bad_pages(s);
-    int rc = s->config.doubted ? page_check(&plain, true, s->config.say, ctx, e) : 0;
+    int rc = s->config.doubted ? page_check(&plain, &s->config, e) : 0;
 
     s->config.doubted = s->config.doubted && rc != 0;
-    rc = rc == 0 ? convert_if_needed(&plain, s->config.say, ctx, e) : rc;
+    rc = rc == 0 ? convert_if_needed(&plain, s->config.say, s->config.say_ctx, e) : rc;
     rc = rc == 0 ? open_once(s, e) : rc;
     if (rc == Q_CORRUPT && store_bad_pages(s) > bad) {
-        rc = page_check(&plain, false, s->config.say, ctx, e);
+        rc = page_check(&plain, &s->config, e);
         rc = rc == 0 ? open_once(s, e) : rc;
     }
-    return rc;
+    page_vfs_take_malformed(s->pages); /* that was said of the file before */
+    return rc == 0 ? fill_blank_pages(s, e) : rc;
 }
 
 static int open_connections(struct store *s, struct error *e)
@@ -783,6 +825,7 @@ static struct reader *begin_own_read(struct store *s, struct reading *reading, e
     authorizer_trust(&reader->authorizer, true);
     if (kind == READING_SCAN) {
         connection_watch(reader->db, scan_stops, reading);
+        sqlite3_db_release_memory(reader->db); /* the cache would hide what the disk has */
     }
     if (state_index(reader->index, ret_index, e)) {
         end_own_read(s, reading, reader);
@@ -791,18 +834,31 @@ static struct reader *begin_own_read(struct store *s, struct reading *reading, e
     return reader;
 }
 
+static int check_pages(struct store *s, sqlite3 *db, struct reading *reading, bool malformed, struct error *e)
+{
+    int rc = page_scan_all(db, s->place.vfs, scan_stops, reading, e);
+
+    if (rc == 0 && malformed) {
+        rc = page_scan_structure(db, e);
+        page_vfs_take_malformed(s->pages); /* a virtual table may have made SQLite say it again */
+    }
+    return rc;
+}
+
 int store_check(struct store *s, struct store_check *ret_check, struct error *e)
 {
     struct store_check found = {.ok = false};
     struct digest_difference difference;
     struct buf names = {.max = SIZE_MAX};
     struct reading reading;
+    bool malformed = !in_memory(s) && page_vfs_take_malformed(s->pages);
     struct reader *reader = begin_own_read(s, &reading, READING_SCAN, &found.index, e);
 
     if (reader == NULL) {
         return (int)e->code;
     }
     int rc = state_check_content(reader->db, found.digest, &names, &difference, e);
+    rc = rc == 0 && !in_memory(s) ? check_pages(s, reader->db, &reading, malformed, e) : rc;
     end_own_read(s, &reading, reader);
     if (rc == 0) {
         found.ok = names.len == 0;

@@ -173,11 +173,14 @@ int store_leave_cluster(struct store *s, struct error *e);
 
 /* How often a page of the file or the WAL failed its checksum since the store was opened; 0 in memory. */
 uint64_t store_bad_pages(const struct store *s);
+/* SQLite has called the database malformed since the last store_check(), which finds out whether it is. */
+bool store_is_malformed(const struct store *s);
 
 /* As long as the next two last, a reader is taken, the WAL grows, and an in-memory store applies nothing. */
 
 /* Recomputes the digest from a full scan at one snapshot, and compares it with the one that is kept there:
- * finds a row that changed without a statement. Q_CORRUPT: the database cannot even be read. */
+ * finds a row that changed without a statement. Verifies all other pages, too. Q_CORRUPT: the database is
+ * damaged. */
 int store_check(struct store *s, struct store_check *ret_check, struct error *e);
 /* The content as SQL, at one snapshot, whose index is RET_INDEX. Errors: those of dump_sql(). */
 struct dump_out;

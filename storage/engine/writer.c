@@ -14,6 +14,7 @@
 #include "storage/execute/idempotency.h"
 #include "storage/execute/member_table.h"
 #include "storage/execute/sql_inspect.h"
+#include "storage/integrity/state_sum.h"
 #include "storage/sql/stream_settings.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/statement.h"
@@ -47,6 +48,7 @@ struct writer {
     struct audit audit;
     sqlite3_stmt *save, *read_base, *save_base;
     struct store_position state;
+    struct state_sum state_sum;
     struct buf result;    /* of one command */
     struct buf sums;      /* what digest_save() gives */
     struct buf refused;   /* of one entry: see apply_command() */
@@ -199,6 +201,7 @@ void writer_free(struct writer *w)
     sqlite3_finalize(w->save);
     sqlite3_finalize(w->read_base);
     sqlite3_finalize(w->save_base);
+    state_sum_close(&w->state_sum);
     kv_close(&w->kv);
     idempotency_close(&w->idempotency);
     audit_close(&w->audit);
@@ -233,7 +236,9 @@ void writer_position(const struct writer *w, struct store_position *ret_position
 
 int writer_verify(struct writer *w, struct error *e)
 {
-    return digest_verify(w->digest, w->db, e);
+    int rc = digest_verify(w->digest, w->db, e);
+
+    return rc == 0 ? state_sum_check(w->db, NULL, e) : rc;
 }
 
 /* Before the transaction of entries, or of a try, that are executed by RULES. SAVES: as in BATCH_SAVES.
@@ -550,9 +555,11 @@ static int run_keeping_base(struct writer *w, struct entry *entry, const struct 
     }
     entry->is_base = !transaction_lost(&w->transaction) &&
                      (op == COMMAND_RECOUNT || digest_clients_version(w->digest) != before);
-    return entry->is_base
-               ? statement_write(w->save_base, "writing quorate_state", e, "i", (int64_t)entry->state.index)
-               : 0;
+    if (!entry->is_base) {
+        return 0;
+    }
+    w->state_sum.base = entry->state.index;
+    return statement_write(w->save_base, "writing quorate_state", e, "i", (int64_t)entry->state.index);
 }
 
 static int apply_command(struct writer *w, struct entry *entry, uint32_t position, const struct cursor *bytes,
@@ -604,6 +611,10 @@ static int save_state(struct writer *w, const struct store_position *state, stru
     }
     buf_clear(&w->sums);
     digest_save(w->digest, &w->sums);
+    if (rules_have(state->rules, ABILITY_STATE_SUM) &&
+        state_sum_append(&w->state_sum, w->db, state, determinism_ids_drawn(w->determinism), &w->sums, e)) {
+        return (int)e->code;
+    }
     const struct cursor sums = cursor_of(w->sums.data, w->sums.len);
     return buf_check(&w->sums, "the digest", e)
                ? (int)e->code
@@ -655,6 +666,7 @@ static int begin_writer(struct writer *w, uint8_t rules, bool saves, struct erro
     }
     if (rules > w->state.rules) {
         w->recounts = !rules_have(w->state.rules, ABILITY_EXACT_DIGEST);
+        w->state_sum.known = false;
         if (state_save_rules(w->db, rules, e) ||
             digest_use_rules(w->digest, rules, w->recounts ? &w->recounted : NULL, e)) {
             return (int)e->code;
@@ -672,6 +684,7 @@ static bool draws_history(const struct entry *entry)
 /* Runs before the commands of that entry, in each attempt. */
 static int record_history(struct writer *w, const struct history_id *history, struct error *e)
 {
+    w->state_sum.known = false;
     return state_save_history(w->db, history, e);
 }
 
@@ -704,6 +717,13 @@ static void tell_all(struct writer *w, const struct store_position *state)
     tell_touched(w);
 }
 
+/* Takes back a transaction that may have written quorate_state. */
+static int abandon_state(struct writer *w, struct error *e)
+{
+    w->state_sum.known = false;
+    return transaction_abandon(&w->transaction, e);
+}
+
 static int run_entry(struct writer *w, struct entry *entry, struct error *e)
 {
     size_t at = entry->results->len;
@@ -715,7 +735,7 @@ static int run_entry(struct writer *w, struct entry *entry, struct error *e)
         entry->results->len = at;
         rc = attempt(w, entry, &done, e);
         if (!done) {
-            rc = transaction_abandon(&w->transaction, e) != 0 ? (int)e->code : rc;
+            rc = abandon_state(w, e) != 0 ? (int)e->code : rc;
         }
     }
     if (rc == 0) {
@@ -729,12 +749,13 @@ static int run_entry(struct writer *w, struct entry *entry, struct error *e)
 int writer_change_alone(struct writer *w, const char *sql, struct error *e)
 {
     buf_clear(&w->recounted);
+    w->state_sum.known = false;
     if (transaction_begin(&w->transaction, e) ||
         (sql != NULL ? statement_once(w->db, sql, e) || digest_follow(w->digest, e)
                      : digest_recount(w->digest, NULL, 0, &w->recounted, e)) ||
         buf_check(&w->recounted, "the names of tables", e) || save_state(w, &w->state, e) ||
         transaction_commit(&w->transaction, e)) {
-        transaction_abandon(&w->transaction, NULL);
+        abandon_state(w, NULL);
         return (int)e->code;
     }
     w->recounts = sql == NULL;
@@ -865,7 +886,7 @@ static int apply_together(struct writer *w, struct store_entry *entries, unsigne
         return 0;
     }
     struct error left = {.code = Q_OK};
-    if (w->transaction.depth > 0 && transaction_abandon(&w->transaction, &left) != 0) {
+    if (w->transaction.depth > 0 && abandon_state(w, &left) != 0) {
         *e = left;
     }
     results->len = at;

@@ -144,6 +144,7 @@ int call_functions_next_id(struct call_functions *f, int64_t *ret_id)
         return SQLITE_FULL;
     }
     *ret_id = id;
+    f->drawn++;
     sqlite3_bind_int64(f->save, 1, id);
     return statement_run(f->save);
 }

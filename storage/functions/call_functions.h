@@ -25,6 +25,7 @@ struct call_functions {
     sqlite3 *db;
     struct authorizer *authorizer;
     sqlite3_stmt *last, *save;
+    uint64_t drawn; /* to be read: how many ids, also those that were taken back */
 };
 
 /* Adds the functions to DB. F and AUTHORIZER are kept until call_functions_detach(), which comes before

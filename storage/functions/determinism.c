@@ -436,6 +436,11 @@ int determinism_next_id(struct determinism *d, int64_t *ret_id)
     return call_functions_next_id(&d->call_functions, ret_id);
 }
 
+uint64_t determinism_ids_drawn(const struct determinism *d)
+{
+    return d->call_functions.drawn;
+}
+
 struct authorizer *determinism_authorizer(struct determinism *d)
 {
     return &d->authorizer;

@@ -64,6 +64,8 @@ int determinism_set_rules(struct determinism *d, uint8_t rules, struct error *e)
 
 /* As call_functions_next_id(). From BATCH_RULES_1 on. */
 int determinism_next_id(struct determinism *d, int64_t *ret_id);
+/* Grows with each id that is drawn. */
+uint64_t determinism_ids_drawn(const struct determinism *d);
 
 /* Judges the client's statements. */
 struct authorizer *determinism_authorizer(struct determinism *d);

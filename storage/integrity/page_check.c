@@ -7,14 +7,19 @@
 
 #include "storage/functions/determinism.h"
 #include "storage/integrity/state.h"
+#include "storage/integrity/state_sum.h"
 #include "storage/sqlite/page_sum.h"
+#include "storage/sqlite/page_vfs.h"
 #include "storage/sqlite/statement.h"
+#include "storage/sqlite/vfs_layer.h"
 
 enum {
     PIECE_PAGES = 64,
     BITS_TRIED_MAX = 64, /* pages of which each bit is tried, some 10 ms for one */
     VALUE_MAX = 300,
     LINE_MAX_BYTES = 600,
+    JOURNAL_AT = 18, /* in the header of the file */
+    JOURNAL_WAL = 2,
 };
 
 #define CURE                                                                                                 \
@@ -23,7 +28,11 @@ enum {
 
 struct check {
     const struct connection_place *place;
+    const struct store_config *config; /* NULL: only the pages are looked at */
+    bool only_blank;                   /* no other page counts as bad */
+    /* What walk() finds. */
     uint64_t bytes;
+    bool encrypted, uses_wal;
     struct page_check_pages bad;
 };
 
@@ -49,40 +58,56 @@ static int open_file(const struct connection_place *place, bool writes, sqlite3 
     return 0;
 }
 
-static void look_at_page(struct page_check_pages *bad, uint8_t *page, uint64_t number)
+static void look_at_page(struct check *c, uint8_t *page, uint64_t number)
 {
-    if (page_sum_ok(page, number)) {
+    struct page_check_pages *bad = &c->bad;
+
+    c->uses_wal = number == 1 ? page[JOURNAL_AT] == JOURNAL_WAL : c->uses_wal;
+    if ((c->only_blank && !page_sum_is_blank(page)) || page_sum_ok(page, number)) {
         return;
     }
     bad->first = bad->count == 0 ? number : bad->first;
-    if (bad->count++ < BITS_TRIED_MAX && bad->flipped == 0 && page_sum_one_bit(page, number)) {
+    if (page_sum_is_blank(page)) {
+        bad->blank++;
+    } else if (bad->count - bad->blank < BITS_TRIED_MAX && bad->flipped == 0 &&
+               page_sum_one_bit(page, number)) {
         bad->flipped = number;
     }
+    bad->count++;
 }
 
-/* Looks at all pages; RENEW: gives those that fail it their checksum. */
+static int look_at_file(struct check *c, sqlite3_file *file)
+{
+    sqlite3_int64 size = 0;
+    int rc = file->pMethods->xFileSize(file, &size);
+
+    c->bytes = (uint64_t)size;
+    rc = rc == SQLITE_OK ? file->pMethods->xFileControl(file, VFS_LAYER_IS_ENCRYPTED, &c->encrypted) : rc;
+    return rc == SQLITE_NOTFOUND ? SQLITE_OK : rc;
+}
+
+/* Looks at all pages, of which the last may be cut off; RENEW: gives those that fail it their checksum. */
 static int walk(struct check *c, bool renew, struct error *e)
 {
     uint8_t *piece = malloc((size_t)PIECE_PAGES * PAGE_BYTES);
     sqlite3_file *file = NULL;
     sqlite3 *db = NULL;
-    sqlite3_int64 size = 0;
     int rc, rv = piece != NULL ? open_file(c->place, renew, &db, &file, e)
                                : error_set(e, Q_NOMEM, "out of memory");
 
-    rc = rv == 0 ? file->pMethods->xFileSize(file, &size) : SQLITE_OK;
-    c->bytes = (uint64_t)size;
-    for (sqlite3_int64 at = 0; rv == 0 && rc == SQLITE_OK && at + PAGE_BYTES <= size;) {
-        sqlite3_int64 left = (size - at) / PAGE_BYTES;
+    rc = rv == 0 ? look_at_file(c, file) : SQLITE_OK;
+    for (sqlite3_int64 at = 0, size = (sqlite3_int64)c->bytes; rv == 0 && rc == SQLITE_OK && at < size;) {
+        sqlite3_int64 left = (size - at + PAGE_BYTES - 1) / PAGE_BYTES;
         int n = left < PIECE_PAGES ? (int)left : PIECE_PAGES;
 
         rc = file->pMethods->xRead(file, piece, n * PAGE_BYTES, at);
+        rc = rc == SQLITE_IOERR_SHORT_READ ? SQLITE_OK : rc;
         for (int i = 0; rc == SQLITE_OK && i < n; i++, at += PAGE_BYTES) {
             uint8_t *page = piece + (size_t)i * PAGE_BYTES;
             uint64_t number = (uint64_t)at / PAGE_BYTES + 1;
 
             if (!renew) {
-                look_at_page(&c->bad, page, number);
+                look_at_page(c, page, number);
             } else if (!page_sum_ok(page, number)) {
                 page_sum_set(page, number);
                 rc = file->pMethods->xWrite(file, page, PAGE_BYTES, at);
@@ -94,6 +119,21 @@ static int walk(struct check *c, bool renew, struct error *e)
     sqlite3_close(db);
     free(piece);
     return rv;
+}
+
+/* Damage that the pages show by themselves. */
+static int check_bytes(const struct check *c, struct error *e)
+{
+    if (c->bad.flipped != 0) {
+        return error_set(e, Q_CORRUPT, "page %" PRIu64 " of %s fails its checksum: one bit has changed",
+                         c->bad.flipped, c->place->name);
+    }
+    if (c->encrypted && c->bad.count > c->bad.blank) {
+        return error_set(e, Q_CORRUPT,
+                         "page %" PRIu64 " of %s fails its checksum: the encrypted file is damaged; " CURE,
+                         c->bad.first, c->place->name);
+    }
+    return 0;
 }
 
 /* ---- content ---- */
@@ -128,7 +168,9 @@ static int check_pages(const struct check *c, sqlite3 *db, struct error *e)
         return (int)e->code;
     }
     if (tables == 0) {
-        return error_set(e, Q_MISMATCH, "it has tables, but not those of a store");
+        return c->bad.count * PAGE_BYTES < c->bytes /* a store has written the other pages */
+                   ? error_set(e, Q_CORRUPT, "it has no table quorate_state; " CURE)
+                   : error_set(e, Q_MISMATCH, "it has tables, but not those of a store");
     }
     if (page_bytes != PAGE_BYTES) {
         return error_set(e, Q_CORRUPT, "another program has given %s pages of %d bytes instead of %d; " CURE,
@@ -157,15 +199,36 @@ static int check_content(const struct check *c, sqlite3 *db, struct error *e)
     return compare_digest(c, db, e);
 }
 
-static int check_state_page(const struct check *c, sqlite3 *db, struct error *e)
+/* The content check does not see the header of the file, the statistics, and the state of older rules.
+ * Another program hardly writes one page alone: the first if it ends the use of a WAL, or that of the state
+ * if it copies a WAL of empty entries. */
+static int check_lone_page(const struct check *c, sqlite3 *db, bool state_has_sum, struct error *e)
 {
-    int64_t page;
+    int64_t state_page;
 
-    if (statement_ask(db, "SELECT rootpage FROM sqlite_schema WHERE name = 'quorate_state'", NULL, &page,
-                      e)) {
+    if (statement_ask(db, "SELECT rootpage FROM sqlite_schema WHERE name = 'quorate_state'", NULL,
+                      &state_page, e)) {
         return (int)e->code;
     }
-    return (uint64_t)page == c->bad.first ? error_set(e, Q_CORRUPT, "it holds quorate_state; " CURE) : 0;
+    if (c->bad.first == (uint64_t)state_page) {
+        return c->config->doubted || (c->config->has_peers && !state_has_sum)
+                   ? error_set(e, Q_CORRUPT, "it holds quorate_state; " CURE)
+                   : 0;
+    }
+    bool damaged = c->bad.first == 1 ? c->uses_wal : c->config->has_peers;
+    return damaged ? error_set(e, Q_CORRUPT, "it is damaged; " CURE) : 0;
+}
+
+/* What no digest covers. */
+static int check_rest(const struct check *c, sqlite3 *db, struct error *e)
+{
+    bool has_sum = false;
+    int rv = state_sum_check(db, &has_sum, e);
+
+    if (rv == Q_CORRUPT) {
+        return error_set(e, Q_CORRUPT, "quorate_state differs from what this node has written; " CURE);
+    }
+    return rv == 0 && c->bad.count == 1 && c->bad.blank == 0 ? check_lone_page(c, db, has_sum, e) : rv;
 }
 
 /* Reads through the WAL, if there is one, and leaves it as it is. */
@@ -184,41 +247,48 @@ static int open_content(const struct check *c, struct authorizer *authorizer, sq
     return 0;
 }
 
-int page_check(const struct connection_place *plain, bool doubted, void (*say)(void *ctx, const char *line),
-               void *ctx, struct error *e)
+static void say_renewed(const struct check *c)
 {
-    struct check c = {.place = plain};
+    char line[LINE_MAX_BYTES];
+
+    if (c->config->say != NULL) {
+        snprintf(line, sizeof line,
+                 "checksums_written database=%s pages=%" PRIu64 " reason=\"%s; the content is right\"",
+                 c->place->name, c->bad.count,
+                 c->bad.blank == c->bad.count ? "they have only zeros" : "another SQLite program wrote them");
+        c->config->say(c->config->say_ctx, line);
+    }
+}
+
+int page_check(const struct connection_place *plain, const struct store_config *config, struct error *e)
+{
+    struct check c = {.place = plain, .config = config};
     struct authorizer authorizer;
     char line[LINE_MAX_BYTES];
     sqlite3 *db = NULL;
 
-    if (walk(&c, false, e)) {
+    if (walk(&c, false, e) || check_bytes(&c, e)) {
         return (int)e->code;
     }
-    if (c.bad.flipped != 0) {
-        return error_set(e, Q_CORRUPT, "page %" PRIu64 " of %s fails its checksum: one bit has changed",
-                         c.bad.flipped, plain->name);
-    }
-    if (say != NULL) {
+    if (config->say != NULL) {
         snprintf(line, sizeof line,
                  "database_checked_whole database=%s bytes=%" PRIu64 " pages_without_checksum=%" PRIu64,
                  plain->name, c.bytes, c.bad.count);
-        say(ctx, line);
+        config->say(config->say_ctx, line);
     }
     int rv = open_content(&c, &authorizer, &db, e);
     rv = rv == 0 ? check_content(&c, db, e) : rv;
-    rv = rv == 0 && doubted && c.bad.count == 1 ? check_state_page(&c, db, e) : rv;
+    rv = rv == 0 && c.bad.count > 0 ? check_rest(&c, db, e) : rv;
+    if (rv == Q_SQL && c.bad.count > 0) { /* a statement of the store's own fails on a damaged schema */
+        rv = e->code = Q_CORRUPT;
+    }
     if (rv == Q_CORRUPT && db != NULL) { /* so that the file is all there is, if it is copied */
         sqlite3_wal_checkpoint_v2(db, "main", SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL);
     }
     sqlite3_close(db);
     rv = rv == 0 && c.bad.count > 0 ? walk(&c, true, e) : rv;
-    if (rv == 0 && c.bad.count > 0 && say != NULL) {
-        snprintf(line, sizeof line,
-                 "checksums_written database=%s pages=%" PRIu64
-                 " reason=\"another SQLite program wrote them; the content is right\"",
-                 plain->name, c.bad.count);
-        say(ctx, line);
+    if (rv == 0 && c.bad.count > 0) {
+        say_renewed(&c);
     }
     if (rv != 0 && rv != Q_MISMATCH && c.bad.count > 0 && e->reason != REASON_BAD_PAGE) {
         return error_wrap(e, "page %" PRIu64 " of %s fails its checksum", c.bad.first, plain->name);
@@ -235,7 +305,44 @@ int page_check_find(const struct connection_place *plain, struct page_check_page
     return rv;
 }
 
+int page_check_find_blank(const struct connection_place *plain, bool *ret_found, struct error *e)
+{
+    struct check c = {.place = plain, .only_blank = true};
+    int rv = walk(&c, false, e);
+
+    *ret_found = c.bad.blank > 0;
+    return rv;
+}
+
 int page_check_write(const struct connection_place *plain, struct error *e)
 {
     return walk(&(struct check){.place = plain}, true, e);
+}
+
+/* The index of the last entry of which a checkpoint has copied the state into the file; 0: it cannot be read.
+ */
+static uint64_t index_in_file(const struct connection_place *plain)
+{
+    struct page_vfs *pages = NULL; /* of its own: a page that the WAL replaces may be torn */
+    sqlite3 *db = NULL;
+    int64_t index = 0;
+    struct error ignored;
+    bool failed = page_vfs_new(plain->vfs, &pages, &ignored) ||
+                  connection_open_alone(plain->name, page_vfs_name(pages), &db, &ignored) ||
+                  statement_ask(db, STATE_INDEX_SQL, NULL, &index, &ignored);
+
+    sqlite3_close(db);
+    page_vfs_free(pages);
+    return failed ? 0 : (uint64_t)index;
+}
+
+int page_check_wal(const struct connection_place *plain, uint64_t index, struct error *e)
+{
+    uint64_t copied = index_in_file(plain);
+
+    return copied <= index ? 0
+                           : error_set(e, Q_CORRUPT,
+                                       "%s-wal is damaged: it ends at index %" PRIu64
+                                       ", and the file has pages of index %" PRIu64 "; " CURE,
+                                       plain->name, index, copied);
 }

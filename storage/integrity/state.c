@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "storage/integrity/state_sum.h"
 #include "storage/sql/build.h"
 #include "storage/sqlite/statement.h"
 
@@ -15,6 +16,16 @@ static const char schema[] = "CREATE TABLE quorate_state (key TEXT PRIMARY KEY, 
                              " ('format', 1), ('index', 0), ('term', 0), ('time_ms', 0), ('digest', NULL),"
                              " ('sqlite', NULL)";
 
+/* Commits if RC is 0, and rolls back otherwise. */
+static int end_transaction(sqlite3 *db, int rc, struct error *e)
+{
+    rc = rc == 0 ? statement_once(db, "COMMIT", e) : rc;
+    if (rc != 0 && sqlite3_get_autocommit(db) == 0) {
+        statement_once(db, "ROLLBACK", NULL);
+    }
+    return rc;
+}
+
 static int all_or_nothing(sqlite3 *db, const char *const *sql, struct error *e)
 {
     int rc = statement_once(db, "BEGIN IMMEDIATE", e);
@@ -22,11 +33,7 @@ static int all_or_nothing(sqlite3 *db, const char *const *sql, struct error *e)
     for (; rc == 0 && *sql != NULL; sql++) {
         rc = statement_once(db, *sql, e);
     }
-    rc = rc == 0 ? statement_once(db, "COMMIT", e) : rc;
-    if (rc != 0 && sqlite3_get_autocommit(db) == 0) {
-        statement_once(db, "ROLLBACK", NULL);
-    }
-    return rc;
+    return end_transaction(db, rc, e);
 }
 
 static int state_create(sqlite3 *db, struct error *e)
@@ -67,6 +74,7 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
     int64_t number[NUMBERS] = {0};
     unsigned seen = 0; /* one bit for each */
     struct history_id history = {.since = 0};
+    size_t digest_at = ret_digest != NULL ? ret_digest->len : 0;
     sqlite3_stmt *rows = NULL;
     int rc = statement_new(db, "SELECT key, value FROM quorate_state", &rows, e);
 
@@ -101,12 +109,25 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
     if (seen != (1u << NUMBERS) - 1 || number[FORMAT] < 1) {
         return error_set(e, Q_CORRUPT, "quorate_state is not complete");
     }
+    if (ret_digest != NULL) {
+        ret_digest->len = digest_at + state_sum_digest_bytes(number[FORMAT], ret_digest->len - digest_at);
+    }
     *ret_state = (struct store_position){.index = (uint64_t)number[INDEX],
                                          .term = (uint64_t)number[TERM],
                                          .time_ms = (uint64_t)number[TIME_MS],
                                          .rules = (uint8_t)(number[FORMAT] - 1),
                                          .history = history};
     return 0;
+}
+
+static int record_build(sqlite3 *db, const char *text, struct error *e)
+{
+    int rc = statement_once(db, "BEGIN IMMEDIATE", e);
+
+    rc = rc == 0 ? statement_run_with(db, "UPDATE quorate_state SET value = ?1 WHERE key = 'sqlite'",
+                                      "writing quorate_state", e, "s", text)
+                 : rc;
+    return end_transaction(db, rc == 0 ? state_sum_renew(db, e) : rc, e);
 }
 
 static int check_build(sqlite3 *db, bool adopt, const char *recorded, uint8_t rules, struct error *e)
@@ -119,10 +140,7 @@ static int check_build(sqlite3 *db, bool adopt, const char *recorded, uint8_t ru
         rc = build_compare(recorded, mine, e);
         known = strstr(recorded, build_architecture) != NULL || strstr(mine, build_architecture) == NULL;
     }
-    return rc != 0 || known
-               ? rc
-               : statement_run_with(db, "UPDATE quorate_state SET value = ?1 WHERE key = 'sqlite'",
-                                    "writing quorate_state", e, "s", mine);
+    return rc != 0 || known ? rc : record_build(db, mine, e);
 }
 
 int state_open(sqlite3 *db, bool adopt, struct store_position *ret_state, struct buf *ret_digest,
@@ -157,12 +175,17 @@ int state_check_content(sqlite3 *db, uint8_t ret_found[DIGEST_BYTES], struct buf
                         struct digest_difference *ret_difference, struct error *e)
 {
     sqlite3_stmt *saved = NULL;
-    int rc = statement_new(db, "SELECT value FROM quorate_state WHERE key = 'digest'", &saved, e);
+    int rc = statement_new(db,
+                           "SELECT value, (SELECT value FROM quorate_state WHERE key = 'format')"
+                           " FROM quorate_state WHERE key = 'digest'",
+                           &saved, e);
 
     if (rc == 0 && statement_next(saved, "reading the digest", &rc, e)) {
         const void *sums = sqlite3_column_blob(saved, 0);
-        rc = digest_check(db, sums, (size_t)sqlite3_column_bytes(saved, 0), ret_found, names, ret_difference,
-                          e);
+        size_t n =
+            state_sum_digest_bytes(sqlite3_column_int64(saved, 1), (size_t)sqlite3_column_bytes(saved, 0));
+
+        rc = digest_check(db, sums, n, ret_found, names, ret_difference, e);
     } else if (rc == 0) {
         rc = error_set(e, Q_CORRUPT, "quorate_state has no digest");
     }

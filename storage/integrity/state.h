@@ -8,15 +8,17 @@
  *         index      of the last entry that is applied; 0 before the first
  *         term       of that entry
  *         time_ms    Unix time that the last batch ran at
- *         digest     what digest_save() gave after that entry; NULL: scan
+ *         digest     what digest_save() gave after that entry; NULL: scan. From BATCH_RULES_3 on, the
+ *                    checksum of all rows follows (state_sum.h)
  *         sqlite     which SQLite wrote it (build.h)
  *         base       from BATCH_RULES_2 on: of the last entry that changed a table or the schema of clients.
  *                    An open transaction that has read an earlier index cannot commit. No row: 0
  *         history    from BATCH_RULES_3 on: its identity, as text (history_id.h). NULL, by any rules: a
- * restore or a recovery has begun a history that has no id yet quorate_kv (ns, key, version, value): the KV
- * store quorate_kv_floor (ns, version): the highest version that a deleted key of the namespace had and,
- * since it was first used: quorate_kv_expiry (ns, key, until): when keys expire, Unix time in ms
- * (stores/kv.sql) */
+ *                    restore or a recovery has begun a history that has no id yet
+ *     quorate_kv (ns, key, version, value): the KV store
+ *     quorate_kv_floor (ns, version): the highest version that a deleted key of the namespace had
+ * and, since it was first used:
+ *     quorate_kv_expiry (ns, key, until): when keys expire, Unix time in ms (stores/kv.sql) */
 #ifndef QUORATE_STORAGE_INTEGRITY_STATE_H
 #define QUORATE_STORAGE_INTEGRITY_STATE_H
 

@@ -10,14 +10,18 @@ enum { SUM_AT = PAGE_BYTES - PAGE_SUM_BYTES };
 
 bool page_sum_ok(const uint8_t *page, uint64_t number)
 {
-    return get_le64(page + SUM_AT) == XXH3_64bits_withSeed(page, SUM_AT, number) || number == PAGE_LOCK ||
-           (page[0] == 0 && memcmp(page, page + 1, PAGE_BYTES - 1) == 0);
+    return get_le64(page + SUM_AT) == XXH3_64bits_withSeed(page, SUM_AT, number) || number == PAGE_LOCK;
+}
+
+bool page_sum_is_blank(const uint8_t *page)
+{
+    return page[0] == 0 && memcmp(page, page + 1, PAGE_BYTES - 1) == 0;
 }
 
 uint64_t page_sum_find_bad(const uint8_t *p, size_t n, uint64_t first)
 {
     for (size_t i = 0; i < n / PAGE_BYTES; i++) {
-        if (!page_sum_ok(p + i * PAGE_BYTES, first + i)) {
+        if (!page_sum_ok(p + i * PAGE_BYTES, first + i) && !page_sum_is_blank(p + i * PAGE_BYTES)) {
             return first + i;
         }
     }

@@ -2,8 +2,8 @@
  * end: XXH3-64 of the rest, seeded with the page's number, little-endian. So a page is known to be damaged,
  * and so is a whole one that lies in another's place.
  *
- * A page of zeros is fine: it was never written. SQLite's lock page, which no content is ever in, is not
- * looked at.
+ * A blank page, which has only zeros, fails like any other: zeros that are content have their checksum.
+ * SQLite's lock page, which no content is ever in, is not looked at.
  *
  * Threads: any thread. */
 #ifndef QUORATE_STORAGE_SQLITE_PAGE_SUM_H
@@ -19,10 +19,16 @@ enum {
     PAGE_LOCK = 0x40000000 / PAGE_BYTES + 1, /* the number of the page that SQLite's locks are in */
 };
 
+/* For a connection that writes without a WAL: SQLite would not write a new page that it frees again, and
+ * leave a blank one. */
+#define PAGE_NO_HOLES_SQL "PRAGMA secure_delete = ON"
+
 /* NUMBER counts from 1. PAGE is PAGE_BYTES long. */
 bool page_sum_ok(const uint8_t *page, uint64_t number);
-/* The number of the first of the pages in the N bytes at P that is damaged, 0 if none is. The first one has
- * number FIRST. */
+bool page_sum_is_blank(const uint8_t *page);
+/* For a snapshot that any release may have taken: the number of the first damaged page in the N bytes at P,
+ * or 0. P begins with page FIRST. Blank pages pass; the store judges them when it opens the file
+ * (page_check.h). */
 uint64_t page_sum_find_bad(const uint8_t *p, size_t n, uint64_t first);
 /* Whether PAGE, which fails its checksum, would pass it if one of its bits were another. Takes some 10 ms. */
 bool page_sum_one_bit(uint8_t *page, uint64_t number);

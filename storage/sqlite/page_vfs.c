@@ -14,6 +14,7 @@
 enum {
     /* Opcodes for sqlite3_file_control() that no other VFS has. */
     LAST_BAD = 0x51425044,
+    MALFORMED = 0x514d414c,
     SYNC_OFTEN = 0x51534f46,
     SYNC_BYTES = 1024 * 1024,
     HEADER_BYTES = 100,
@@ -24,6 +25,7 @@ struct page_vfs {
     struct wal_sums wal;
     atomic_uint wal_users; /* open files */
     _Atomic uint64_t bad_pages;
+    atomic_bool malformed;
     pthread_mutex_t lock; /* of what follows */
     char last_bad[PAGE_VFS_TEXT_MAX];
 };
@@ -54,14 +56,16 @@ static int bad(struct page_file *f, const char *what, uint64_t number)
     return SQLITE_IOERR_DATA;
 }
 
-/* One page, verified. */
+/* One page, verified. SQLite reads only pages of the database, so a file that ends before one is truncated.
+ */
 static int read_page(struct page_file *f, uint8_t *page, sqlite3_int64 offset)
 {
     sqlite3_file *b = f->file.below;
     int rc = b->pMethods->xRead(b, page, PAGE_BYTES, offset);
     uint64_t number = (uint64_t)offset / PAGE_BYTES + 1;
 
-    if ((rc != SQLITE_OK && rc != SQLITE_IOERR_SHORT_READ) || page_sum_ok(page, number)) {
+    rc = rc == SQLITE_IOERR_SHORT_READ ? SQLITE_OK : rc;
+    if (rc != SQLITE_OK || page_sum_ok(page, number)) {
         return rc;
     }
     memset(page, 0, PAGE_BYTES);
@@ -77,15 +81,12 @@ static int read_pieces(struct page_file *f, uint8_t *p, int n, sqlite3_int64 off
         int skip = (int)(offset % PAGE_BYTES), part = PAGE_BYTES - skip < n ? PAGE_BYTES - skip : n;
 
         rc = read_page(f, page, offset - skip);
-        if (rc == SQLITE_OK || rc == SQLITE_IOERR_SHORT_READ) {
+        if (rc == SQLITE_OK) {
             memcpy(p, page + skip, (size_t)part);
         }
         p += part;
         offset += part;
         n -= part;
-    }
-    if (rc == SQLITE_IOERR_SHORT_READ) {
-        memset(p, 0, (size_t)n);
     }
     return rc;
 }
@@ -114,7 +115,9 @@ static int read_wal(struct page_file *f, void *p, int n, sqlite3_int64 offset)
     uint64_t frame;
 
     rc = rc == SQLITE_OK ? b->pMethods->xRead(b, p, n, offset) : rc;
-    if (rc == SQLITE_OK && !wal_sums_read(&f->vfs->wal, (uint64_t)offset, p, (size_t)n, &frame)) {
+    bool is_cut_off = rc == SQLITE_IOERR_SHORT_READ && n == PAGE_BYTES;
+    if ((rc == SQLITE_OK || is_cut_off) &&
+        !wal_sums_read(&f->vfs->wal, (uint64_t)offset, p, (size_t)n, &frame)) {
         memset(p, 0, (size_t)n);
         rc = bad(f, "frame", frame);
     }
@@ -231,6 +234,10 @@ static int page_control(sqlite3_file *file, int op, void *p)
         f->sync_often = true;
         return SQLITE_OK;
     }
+    if (op == MALFORMED) {
+        atomic_store(&v->malformed, true);
+        return SQLITE_OK;
+    }
     if (op != LAST_BAD) {
         return f->file.below->pMethods->xFileControl(f->file.below, op, p);
     }
@@ -297,6 +304,21 @@ const char *page_vfs_name(const struct page_vfs *v)
 uint64_t page_vfs_bad_pages(const struct page_vfs *v)
 {
     return atomic_load(&v->bad_pages);
+}
+
+void page_vfs_note_malformed(sqlite3 *db)
+{
+    sqlite3_file_control(db, "main", MALFORMED, NULL);
+}
+
+bool page_vfs_is_malformed(const struct page_vfs *v)
+{
+    return atomic_load(&v->malformed);
+}
+
+bool page_vfs_take_malformed(struct page_vfs *v)
+{
+    return atomic_exchange(&v->malformed, false);
 }
 
 bool page_vfs_last_bad(sqlite3 *db, char ret_text[PAGE_VFS_TEXT_MAX])

@@ -31,6 +31,13 @@ const char *page_vfs_name(const struct page_vfs *v);
 /* How often a page was found bad. Any thread. */
 uint64_t page_vfs_bad_pages(const struct page_vfs *v);
 
+/* SQLite has called the database of DB malformed, though no page failed its checksum: a write may have been
+ * lost. Without effect if DB is not on a page_vfs. */
+void page_vfs_note_malformed(sqlite3 *db);
+/* Whether that was noted; page_vfs_take_malformed() also forgets it. Any thread. */
+bool page_vfs_is_malformed(const struct page_vfs *v);
+bool page_vfs_take_malformed(struct page_vfs *v);
+
 /* The last page that was found bad in the database of DB, as a sentence; false if there was none, or DB is
  * not on a page_vfs. */
 bool page_vfs_last_bad(sqlite3 *db, char ret_text[PAGE_VFS_TEXT_MAX]);

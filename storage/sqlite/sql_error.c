@@ -65,6 +65,9 @@ int sql_error(sqlite3 *db, int rc, const char *what, struct error *e)
         error_because(e, REASON_BAD_PAGE, 0);
         return (int)code;
     }
+    if (code == Q_CORRUPT && db != NULL) {
+        page_vfs_note_malformed(db);
+    }
     if (sql_error_is_nodes(code) && failure.rc != SQLITE_OK) {
         error_set(e, code, "%s: %s: %s", what, words, failure.text);
         error_because(e, REASON_ERRNO, (uint64_t)failure.errno_value);

@@ -12,6 +12,9 @@
 
 #include "base/error.h"
 
+/* An opcode for xFileControl(), with a bool *: a layer that encrypts says whether the file is encrypted. */
+enum { VFS_LAYER_IS_ENCRYPTED = 0x51454e43 };
+
 /* The last failure that SQLite was told of; RC is SQLITE_OK if there was none. */
 struct file_failure {
     int rc, errno_value;

@@ -4,6 +4,7 @@
 
 #include "storage/functions/determinism.h"
 #include "storage/integrity/state.h"
+#include "storage/integrity/state_sum.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/page_vfs.h"
@@ -153,6 +154,7 @@ static int adopt_copy(struct adopt *a, struct error *e)
     } else {
         rc = copy_rows(a, e);
     }
+    rc = rc == 0 ? statement_once(a->made, PAGE_NO_HOLES_SQL, e) : rc;
     /* Indexes on expressions are built, and checked, with the functions that a store has. */
     rc = rc == 0 ? determinism_attach_own(&a->authorizer, a->made, e) : rc;
     return rc == 0 ? statement_run_each(a->made, indexes_sql, "REINDEX main.\"%w\";", e) : rc;
@@ -189,6 +191,9 @@ static int note_pages(struct adopt *a, struct adopt_notes *notes, struct error *
         return rc;
     }
     rc = state_check_content(a->made, found, &names, NULL, e);
+    if (rc == 0 && (rc = state_sum_check(a->made, NULL, e)) == Q_CORRUPT) {
+        buf_printf(&names, "%squorate_state", names.len > 0 ? ", " : "");
+    }
     sqlite3_snprintf(sizeof notes->differing, notes->differing, "%.*s", (int)names.len,
                      names.len > 0 ? (const char *)names.data : "");
     buf_close(&names);

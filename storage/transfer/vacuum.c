@@ -119,7 +119,7 @@ static int write_file(sqlite3 *db, const char *path, struct error *e)
     sqlite3_stmt *vacuum;
 
     sqlite3_limit(db, SQLITE_LIMIT_ATTACHED, 1); /* the new one, meanwhile */
-    if (statement_new(db, "VACUUM INTO ?1", &vacuum, e)) {
+    if (statement_once(db, PAGE_NO_HOLES_SQL, e) || statement_new(db, "VACUUM INTO ?1", &vacuum, e)) {
         return (int)e->code;
     }
     int rc = sqlite3_bind_text(vacuum, 1, path, -1, SQLITE_STATIC);
@@ -139,7 +139,8 @@ static int vacuum_settle(const struct connection_place *made, const struct schem
     if (connection_open(made, CONNECTION_CHECKPOINT, &db, e)) {
         return (int)e->code;
     }
-    int rc = schema_order_restore(db, order, e);
+    int rc = statement_once(db, PAGE_NO_HOLES_SQL, e);
+    rc = rc == 0 ? schema_order_restore(db, order, e) : rc;
     rc = rc == 0 ? statement_ask(db, STATE_INDEX_SQL, "reading the applied index", &index, e) : rc;
     *ret_index = (uint64_t)index;
     sqlite3_close(db);

@@ -114,6 +114,15 @@ SCENE_TEST(a_bad_page_is_named_and_ends_it)
     assert_int_equal(s->catalog->count, 0);
 }
 
+SCENE_TEST(a_page_of_zeros_is_bad)
+{
+    memset(s->snapshot.p + 10 * PAGE_BYTES, 0, PAGE_BYTES);
+    rig_put(&s->r, "a/db.sqlite", s->snapshot.p, snapshot_bytes(&s->snapshot));
+    must(start(s, 100), &s->r.error);
+    assert_int_equal(copy(s), Q_CORRUPT);
+    assert_non_null(strstr(s->r.error.text, "page 11 "));
+}
+
 SCENE_TEST(a_page_in_the_place_of_another_is_bad)
 {
     memcpy(s->snapshot.p + 10 * PAGE_BYTES, s->snapshot.p + 9 * PAGE_BYTES, PAGE_BYTES);

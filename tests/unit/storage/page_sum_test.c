@@ -32,10 +32,11 @@ TEST_CASE(a_page_in_the_place_of_another_is_seen)
     assert_false(page_sum_ok(page, 6));
 }
 
-TEST_CASE(a_page_that_was_never_written_and_the_lock_page_are_fine)
+TEST_CASE(a_page_of_zeros_needs_its_checksum_and_the_lock_page_does_not)
 {
     uint8_t page[PAGE_BYTES] = {0};
-    assert_true(page_sum_ok(page, 9));
+    assert_false(page_sum_ok(page, 9));
+    assert_int_equal(page_sum_find_bad(page, sizeof page, 9), 0);
     page[PAGE_BYTES - 1] = 1;
     assert_false(page_sum_ok(page, 9));
     assert_true(page_sum_ok(page, 262145));

@@ -256,15 +256,13 @@ KIT_TEST(pieces_of_a_page_are_verified_as_the_whole, fill)
     assert_int_equal(file->pMethods->xRead(file, piece, 2 * PAGE_BYTES, 100), SQLITE_OK);
     assert_memory_equal(piece + PAGE_BYTES - 100, page, PAGE_BYTES);
     long end = file_pages(k->path) * PAGE_BYTES;
-    assert_int_equal(file->pMethods->xRead(file, piece, 2 * PAGE_BYTES, end - 10), SQLITE_IOERR_SHORT_READ);
-    assert_int_equal(piece[10], 0);
-    assert_int_equal(piece[2 * PAGE_BYTES - 1], 0);
+    assert_int_equal(file->pMethods->xRead(file, piece, 2 * PAGE_BYTES, end - 10), SQLITE_IOERR_DATA);
     assert_int_equal(file->pMethods->xWrite(file, page, 100, PAGE_BYTES), SQLITE_IOERR_WRITE);
 
     flip_bit(k->path, PAGE_BYTES + 4000);
     assert_int_equal(file->pMethods->xRead(file, piece, 1000, PAGE_BYTES + 500), SQLITE_IOERR_DATA);
     assert_int_equal(file->pMethods->xRead(file, piece, 2 * PAGE_BYTES, 100), SQLITE_IOERR_DATA);
-    assert_int_equal(page_vfs_bad_pages(vfs), 2);
+    assert_int_equal(page_vfs_bad_pages(vfs), 3);
     sqlite3_close(db);
     page_vfs_free(vfs);
 }

@@ -29,8 +29,8 @@ static void fail_to_start_after(struct kit *k, const char *sql, enum error_code 
 
 KIT_TEST(a_database_of_a_newer_format_is_refused, kit_open_file)
 {
-    fail_to_start_after(k, "UPDATE quorate_state SET value = 4 WHERE key = 'format'", Q_MISMATCH,
-                        "its format is 4");
+    fail_to_start_after(k, "UPDATE quorate_state SET value = 99 WHERE key = 'format'", Q_MISMATCH,
+                        "its format is 99");
 }
 
 KIT_TEST(a_state_that_lacks_a_fact_is_corrupt, kit_open_file)

@@ -1,0 +1,181 @@
+#include "storage/integrity/page_scan.h"
+
+#include <string.h>
+
+#include "base/object.h"
+#include "storage/sqlite/connection.h"
+#include "storage/sqlite/page_sum.h"
+#include "storage/sqlite/statement.h"
+#include "storage/sqlite/vfs_layer.h"
+
+enum { STEP_PAGES = 256 };
+
+/* ---- a VFS whose files forget what is written ----
+ *
+ * Only a backup makes every build of SQLite read all pages of a snapshot, and it needs a destination. */
+
+static int sink_close(UNUSED sqlite3_file *file)
+{
+    return SQLITE_OK;
+}
+
+static int sink_read(UNUSED sqlite3_file *file, void *p, int n, UNUSED sqlite3_int64 offset)
+{
+    memset(p, 0, (size_t)n);
+    return SQLITE_IOERR_SHORT_READ;
+}
+
+static int sink_write(UNUSED sqlite3_file *file, UNUSED const void *p, UNUSED int n,
+                      UNUSED sqlite3_int64 offset)
+{
+    return SQLITE_OK;
+}
+
+static int sink_truncate(UNUSED sqlite3_file *file, UNUSED sqlite3_int64 size)
+{
+    return SQLITE_OK;
+}
+
+/* A sync, a lock or an unlock. */
+static int sink_agree(UNUSED sqlite3_file *file, UNUSED int how)
+{
+    return SQLITE_OK;
+}
+
+static int sink_size(UNUSED sqlite3_file *file, sqlite3_int64 *ret_size)
+{
+    *ret_size = 0;
+    return SQLITE_OK;
+}
+
+static int sink_check_lock(UNUSED sqlite3_file *file, int *ret_answer)
+{
+    *ret_answer = 0;
+    return SQLITE_OK;
+}
+
+static int sink_control(UNUSED sqlite3_file *file, UNUSED int op, UNUSED void *p)
+{
+    return SQLITE_NOTFOUND;
+}
+
+static int sink_sector_size(UNUSED sqlite3_file *file)
+{
+    return PAGE_BYTES;
+}
+
+static int sink_characteristics(UNUSED sqlite3_file *file)
+{
+    return 0;
+}
+
+static int sink_open(UNUSED sqlite3_vfs *vfs, UNUSED const char *name, sqlite3_file *file, int flags,
+                     int *ret_flags)
+{
+    static const sqlite3_io_methods methods = {
+        .iVersion = 1,
+        .xClose = sink_close,
+        .xRead = sink_read,
+        .xWrite = sink_write,
+        .xTruncate = sink_truncate,
+        .xSync = sink_agree,
+        .xFileSize = sink_size,
+        .xLock = sink_agree,
+        .xUnlock = sink_agree,
+        .xCheckReservedLock = sink_check_lock,
+        .xFileControl = sink_control,
+        .xSectorSize = sink_sector_size,
+        .xDeviceCharacteristics = sink_characteristics,
+    };
+
+    file->pMethods = &methods;
+    if (ret_flags != NULL) {
+        *ret_flags = flags;
+    }
+    return SQLITE_OK;
+}
+
+static int sink_delete(UNUSED sqlite3_vfs *vfs, UNUSED const char *name, UNUSED int sync_dir)
+{
+    return SQLITE_OK;
+}
+
+static int sink_access(UNUSED sqlite3_vfs *vfs, UNUSED const char *name, UNUSED int flags, int *ret_answer)
+{
+    *ret_answer = 0;
+    return SQLITE_OK;
+}
+
+static int sink_path(UNUSED sqlite3_vfs *vfs, const char *name, int n, char *ret_path)
+{
+    sqlite3_snprintf(n, ret_path, "%s", name);
+    return SQLITE_OK;
+}
+
+/* ---- the scans ---- */
+
+static int copy_to_sink(sqlite3 *db, sqlite3 *sink, int (*stops)(void *ctx), void *ctx, struct error *e)
+{
+    static const char what[] = "reading all pages";
+    sqlite3_backup *backup = sqlite3_backup_init(sink, "main", db, "main");
+    int rc = SQLITE_OK;
+
+    if (backup == NULL) {
+        return sql_error(sink, sqlite3_errcode(sink), what, e);
+    }
+    while (rc == SQLITE_OK) {
+        rc = stops(ctx) ? SQLITE_INTERRUPT : sqlite3_backup_step(backup, STEP_PAGES);
+    }
+    sqlite3_backup_finish(backup);
+    return rc == SQLITE_DONE ? 0 : sql_error(db, rc, what, e);
+}
+
+int page_scan_all(sqlite3 *db, const char *vfs, int (*stops)(void *ctx), void *ctx, struct error *e)
+{
+    static const sqlite3_io_methods unused = {.iVersion = 0};
+    struct vfs_layer *layer;
+    sqlite3 *sink = NULL;
+
+    if (vfs_layer_new(sizeof *layer, vfs, "sink", sink_open, sizeof(sqlite3_file), &unused, &layer, e)) {
+        return (int)e->code;
+    }
+    layer->vfs.xDelete = sink_delete;
+    layer->vfs.xAccess = sink_access;
+    layer->vfs.xFullPathname = sink_path;
+    int rc = connection_open_file("sink", layer->name, SQLITE_OPEN_READWRITE, "reading all pages", &sink, e);
+    rc = rc == 0 ? statement_once(sink, "PRAGMA journal_mode = OFF", e) : rc;
+    rc = rc == 0 ? copy_to_sink(db, sink, stops, ctx, e) : rc;
+    sqlite3_close(sink);
+    vfs_layer_free(layer);
+    return rc;
+}
+
+/* Other lines are about constraints and virtual tables, and end with names that a client has chosen. */
+static bool is_structural(const char *line)
+{
+    static const char *const patterns[] = {"[*][*][*] in database*", "row [0-9]* missing from index *",
+                                           "wrong # of entries in index *"};
+
+    for (size_t i = 0; i < sizeof patterns / sizeof patterns[0]; i++) {
+        if (sqlite3_strglob(patterns[i], line) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int page_scan_structure(sqlite3 *db, struct error *e)
+{
+    sqlite3_stmt *lines = NULL;
+    int rc = statement_new(db, "PRAGMA integrity_check", &lines, e);
+
+    while (statement_next(lines, "checking the structure", &rc, e)) {
+        const char *line = (const char *)sqlite3_column_text(lines, 0);
+
+        if (line != NULL && is_structural(line)) {
+            rc = error_set(e, Q_CORRUPT, "the database is malformed: %s", line);
+        }
+    }
+    sqlite3_finalize(lines);
+    return rc;
+}

@@ -1,0 +1,19 @@
+/* page_scan: looks for damage in what a scan of the tables does not read: indexes, free pages, and the WAL.
+ *
+ * Threads: that of the connection; calls block. */
+#ifndef QUORATE_STORAGE_INTEGRITY_PAGE_SCAN_H
+#define QUORATE_STORAGE_INTEGRITY_PAGE_SCAN_H
+
+#include <sqlite3.h>
+
+#include "base/error.h"
+
+/* Reads each page of the snapshot that DB holds, so that its page_vfs verifies all that are not cached. VFS
+ * names that page_vfs. STOPS is asked now and then. Errors: Q_CORRUPT; Q_TIMEOUT it was stopped; SQLite's. */
+int page_scan_all(sqlite3 *db, const char *vfs, int (*stops)(void *ctx), void *ctx, struct error *e);
+
+/* Whether pages and indexes fit together, as they do not after a lost write. This takes much longer. What a
+ * client can put into its tables never counts. Errors: Q_CORRUPT they do not; SQLite's. */
+int page_scan_structure(sqlite3 *db, struct error *e);
+
+#endif

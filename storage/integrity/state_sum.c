@@ -1,0 +1,166 @@
+#include "storage/integrity/state_sum.h"
+
+#include <string.h>
+
+#include <xxhash.h>
+
+#include "storage/command/abilities.h"
+#include "storage/sqlite/statement.h"
+
+enum number { INDEX, TERM, TIME_MS, BASE, NEXT_ID, NUMBERS };
+static const char *const numbers[NUMBERS] = {"index", "term", "time_ms", "base", "next_id"};
+
+/* The rows as the checksum sees them. */
+struct rows {
+    uint64_t others;
+    uint64_t number[NUMBERS];
+    int64_t format;
+    struct buf digest;
+};
+
+static uint64_t sum_of(uint64_t others, const uint64_t number[NUMBERS], const uint8_t *digest, size_t n)
+{
+    uint8_t bytes[8 * NUMBERS];
+
+    for (size_t i = 0; i < NUMBERS; i++) {
+        put_le64(bytes + 8 * i, number[i]);
+    }
+    return XXH3_64bits_withSeed(digest, n, XXH3_64bits_withSeed(bytes, sizeof bytes, others));
+}
+
+static bool is_key(const struct cursor *key, const char *name)
+{
+    return cursor_left(key) == strlen(name) && memcmp(key->p, name, strlen(name)) == 0;
+}
+
+/* A known key whose own type or whose value's type is another counts as an unknown one. */
+static void take_row(struct rows *r, sqlite3_stmt *row)
+{
+    bool is_text = sqlite3_column_type(row, 0) == SQLITE_TEXT;
+    uint8_t type = is_text ? (uint8_t)sqlite3_column_type(row, 1) : 0;
+    const struct cursor key = statement_bytes(row, 0);
+
+    for (size_t i = 0; i < NUMBERS && type == SQLITE_INTEGER; i++) {
+        if (is_key(&key, numbers[i])) {
+            r->number[i] = (uint64_t)sqlite3_column_int64(row, 1);
+            return;
+        }
+    }
+    if (is_key(&key, "format")) {
+        r->format = sqlite3_column_int64(row, 1);
+    }
+    const struct cursor value = statement_bytes(row, 1);
+    if (is_key(&key, "digest") && (type == SQLITE_BLOB || type == SQLITE_NULL)) {
+        buf_put_bytes(&r->digest, value.p, cursor_left(&value));
+        return;
+    }
+    r->others = XXH3_64bits_withSeed(key.p, cursor_left(&key), r->others);
+    r->others = XXH3_64bits_withSeed(&type, 1, r->others);
+    r->others = XXH3_64bits_withSeed(value.p, cursor_left(&value), r->others);
+}
+
+/* The caller closes R->DIGEST, also after an error. */
+static int read_rows(sqlite3 *db, struct rows *r, struct error *e)
+{
+    sqlite3_stmt *rows = NULL;
+    int rc = statement_new(db, "SELECT key, value FROM quorate_state", &rows, e);
+
+    *r = (struct rows){.digest = {.max = SIZE_MAX}};
+    while (statement_next(rows, "reading quorate_state", &rc, e)) {
+        take_row(r, rows);
+        rc =
+            sqlite3_errcode(db) == SQLITE_NOMEM ? sql_error(db, SQLITE_NOMEM, "reading quorate_state", e) : 0;
+    }
+    sqlite3_finalize(rows);
+    return rc == 0 ? buf_check(&r->digest, "the saved digest", e) : rc;
+}
+
+/* ---- the writer ---- */
+
+void state_sum_close(struct state_sum *s)
+{
+    sqlite3_finalize(s->read_next_id);
+}
+
+static int learn_rows(struct state_sum *s, sqlite3 *db, struct error *e)
+{
+    struct rows r;
+    int rc = read_rows(db, &r, e);
+
+    s->others = r.others;
+    s->base = r.number[BASE];
+    s->next_id = r.number[NEXT_ID];
+    buf_close(&r.digest);
+    return rc;
+}
+
+/* The last id that was drawn may have been taken back. */
+static int learn_next_id(struct state_sum *s, sqlite3 *db, struct error *e)
+{
+    static const char sql[] = "SELECT value FROM quorate_state WHERE key = 'next_id'";
+    int rc = s->read_next_id == NULL ? statement_new(db, sql, &s->read_next_id, e) : 0;
+
+    if (rc == 0) {
+        bool found = statement_next(s->read_next_id, "reading quorate_state", &rc, e);
+
+        s->next_id = found ? (uint64_t)sqlite3_column_int64(s->read_next_id, 0) : 0;
+        sqlite3_reset(s->read_next_id);
+    }
+    return rc;
+}
+
+int state_sum_append(struct state_sum *s, sqlite3 *db, const struct store_position *state, uint64_t ids_drawn,
+                     struct buf *digest, struct error *e)
+{
+    int rc = !s->known ? learn_rows(s, db, e) : ids_drawn != s->ids_drawn ? learn_next_id(s, db, e) : 0;
+    const uint64_t number[NUMBERS] = {state->index, state->term, state->time_ms, s->base, s->next_id};
+
+    s->known = rc == 0;
+    s->ids_drawn = ids_drawn;
+    buf_put_u64(digest, sum_of(s->others, number, digest->data, digest->len));
+    return rc;
+}
+
+/* ---- any connection ---- */
+
+size_t state_sum_digest_bytes(int64_t format, size_t n)
+{
+    bool has_sum =
+        format > 0 && rules_have((unsigned)(format - 1), ABILITY_STATE_SUM) && n >= STATE_SUM_BYTES;
+
+    return has_sum ? n - STATE_SUM_BYTES : n;
+}
+
+int state_sum_check(sqlite3 *db, bool *ret_has_sum, struct error *e)
+{
+    struct rows r;
+    int rc = read_rows(db, &r, e);
+    size_t n = state_sum_digest_bytes(r.format, r.digest.len);
+
+    if (rc == 0 && n < r.digest.len &&
+        get_le64(r.digest.data + n) != sum_of(r.others, r.number, r.digest.data, n)) {
+        rc = error_set(e, Q_CORRUPT, "quorate_state fails its checksum");
+    }
+    if (rc == 0 && ret_has_sum != NULL) {
+        *ret_has_sum = n < r.digest.len;
+    }
+    buf_close(&r.digest);
+    return rc;
+}
+
+int state_sum_renew(sqlite3 *db, struct error *e)
+{
+    struct rows r;
+    int rc = read_rows(db, &r, e);
+    size_t n = state_sum_digest_bytes(r.format, r.digest.len);
+
+    if (rc == 0 && n < r.digest.len) {
+        const struct cursor value = cursor_of(r.digest.data, r.digest.len);
+
+        put_le64(r.digest.data + n, sum_of(r.others, r.number, r.digest.data, n));
+        rc = statement_run_with(db, "UPDATE quorate_state SET value = ?1 WHERE key = 'digest'",
+                                "writing quorate_state", e, "b", &value);
+    }
+    buf_close(&r.digest);
+    return rc;
+}
