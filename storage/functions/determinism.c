@@ -384,12 +384,13 @@ static int restore_functions(sqlite3 *db, struct error *e)
                : 0;
 }
 
-/* What BATCH_RULES_2 add, on the writer and on readers. RNG: NULL on a reader. */
-static int add_newer_functions(sqlite3 *db, const struct authorizer *a, struct rng *rng, struct error *e)
+/* What BATCH_RULES_2 add, on the writer and on readers. RNG and RULES: NULL on a reader. */
+static int add_newer_functions(sqlite3 *db, const struct authorizer *a, struct rng *rng, const int *rules,
+                               struct error *e)
 {
     return newer_functions_attach(db, e) || json_patch_attach(db, true, e) || django_dates_attach(db, a, e) ||
                    django_functions_attach(db, rng, e) || regexp_attach(db, a, e) || unix_ms_attach(db, e) ||
-                   next_time_attach(db, e)
+                   next_time_attach(db, rules, e)
                ? (int)e->code
                : 0;
 }
@@ -398,7 +399,7 @@ static int begin_rules_2(struct determinism *d, struct error *e)
 {
     const struct sql_function changes = {"changes", 0, sql_changes, d, 0};
 
-    return add_newer_functions(d->db, &d->authorizer, &d->rng, e) ||
+    return add_newer_functions(d->db, &d->authorizer, &d->rng, &d->rules, e) ||
                    function_list_add(d->db, &changes, 1, SQLITE_UTF8 | SQLITE_INNOCUOUS, e) ||
                    statement_new(d->db, "UPDATE quorate_state SET value = value WHERE key = 'format'",
                                  &d->one_change, e)
@@ -451,7 +452,7 @@ int determinism_attach_reader(struct authorizer *a, sqlite3 *db, struct error *e
     int rc = configure(db, e);
 
     rc = rc == Q_OK ? restore_functions(db, e) : rc;
-    rc = rc == Q_OK ? add_newer_functions(db, a, NULL, e) : rc;
+    rc = rc == Q_OK ? add_newer_functions(db, a, NULL, NULL, e) : rc;
     rc = rc == Q_OK ? call_functions_attach_reader(db, e) : rc;
     return rc == Q_OK ? authorizer_attach(a, db, false, e) : rc;
 }

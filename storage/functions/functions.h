@@ -28,8 +28,9 @@ int json_patch_attach(sqlite3 *db, bool unescapes, struct error *e);
 int newer_functions_attach(sqlite3 *db, struct error *e);
 /* unix_ms(): a time in ISO 8601 as ms since 1970. Numbers, also as text, and NULL stay as they are. */
 int unix_ms_attach(sqlite3 *db, struct error *e);
-/* next_time(): when a time of the day, or a line of a crontab, comes next. */
-int next_time_attach(sqlite3 *db, struct error *e);
+/* next_time(): when a time of the day, or a line of a crontab, comes next. RULES, which is kept, has those
+ * that are in force at each call; NULL: the newest. */
+int next_time_attach(sqlite3 *db, const int *rules, struct error *e);
 
 /* What Django and SQLAlchemy register in their own process. A, which is kept, says at each call whether the
  * result is replicated: then what depends on the machine's tzdata or Unicode tables is an error. */

@@ -2,7 +2,7 @@
  *
  *     03:30                       each day
  *     0,30 8-18 * * mon-fri       minute, hour, day of the month, month, day of the week, as in crontab(5)
- *     @daily                      also @hourly, @weekly, @monthly and @yearly
+ *     @daily                      also @hourly, @midnight, @weekly, @monthly, @yearly and @annually
  *
  * Times are in UTC, unless an offset such as +01:00 follows. There are no named zones: their rules differ
  * between machines. */
@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "storage/command/abilities.h"
 #include "storage/functions/calendar.h"
 
 enum {
@@ -49,6 +50,7 @@ struct schedule {
 
 struct parser {
     const char *at;
+    bool is_revised; /* ABILITY_REVISED_STORES */
     char wrong[160]; /* the first cause; "": none so far */
 };
 
@@ -114,12 +116,13 @@ static uint64_t take_range(struct parser *p, const struct field *f)
     int first = all ? f->least : take_value(p, f);
     int last = all || *p->at == '/' ? f->most : TAKE(p, "-") ? take_value(p, f) : first;
     int step = TAKE(p, "/") ? take_digits(p) : 1;
+    int step_max = f->most + (p->is_revised && (f == &fields[MINUTE] || f == &fields[HOUR]));
     uint64_t values = 0;
 
     last = f == &fields[WEEKDAY] && last == 0 && first > 0 ? f->most : last; /* fri-sun */
     next_time_check(p, first <= last, "the range %d-%d of the %s is empty", first, last, f->what);
-    if (next_time_check(p, step >= 1 && step <= f->most, "the step of the %s must be 1 to %d", f->what,
-                        f->most)) {
+    if (next_time_check(p, step >= 1 && step <= step_max, "the step of the %s must be 1 to %d", f->what,
+                        step_max)) {
         for (int value = first; value <= last; value += step) {
             values |= UINT64_C(1) << value;
         }
@@ -127,8 +130,27 @@ static uint64_t take_range(struct parser *p, const struct field *f)
     return values;
 }
 
+/* Other schedulers have a field for the second before the five, so the sixth is a day of the week. */
+static bool has_six_fields(const char *text)
+{
+    struct parser sixth = {.at = text};
+
+    for (unsigned i = 0; i < FIELDS; i++) {
+        sixth.at += strcspn(sixth.at, " \t");
+        take_blanks(&sixth);
+    }
+    if (TAKE(&sixth, "?")) {
+        return true;
+    }
+    take_range(&sixth, &fields[WEEKDAY]);
+    return sixth.wrong[0] == '\0' && strchr(" \t,", *sixth.at) != NULL;
+}
+
 static void take_fields(struct parser *p, struct schedule *s)
 {
+    next_time_check(
+        p, !p->is_revised || !has_six_fields(p->at),
+        "it has more than five fields: leave out the seconds and the year, and begin with the minute");
     s->either_day = true;
     for (unsigned i = 0; i < FIELDS; i++) {
         take_blanks(p);
@@ -146,13 +168,13 @@ static void take_fields(struct parser *p, struct schedule *s)
 
 static void take_shorthand(struct parser *p, struct schedule *s)
 {
-    static const char *const known[][2] = {{"@hourly", "0 * * * *"},
-                                           {"@daily", "0 0 * * *"},
-                                           {"@weekly", "0 0 * * 0"},
-                                           {"@monthly", "0 0 1 * *"},
-                                           {"@yearly", "0 0 1 1 *"}};
+    static const char *const known[][2] = {{"@hourly", "0 * * * *"},  {"@daily", "0 0 * * *"},
+                                           {"@weekly", "0 0 * * 0"},  {"@monthly", "0 0 1 * *"},
+                                           {"@yearly", "0 0 1 1 *"},  {"@midnight", "0 0 * * *"},
+                                           {"@annually", "0 0 1 1 *"}};
+    enum { REVISED = 2 }; /* so many at the end came with ABILITY_REVISED_STORES */
 
-    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
+    for (size_t i = 0; i < sizeof known / sizeof known[0] - (p->is_revised ? 0 : REVISED); i++) {
         if (TAKE(p, known[i][0])) {
             take_fields(&(struct parser){.at = known[i][1]}, s);
             return;
@@ -248,7 +270,10 @@ static void sql_next_time(sqlite3_context *context, int n, sqlite3_value **argum
     int64_t after = is_integer ? sqlite3_value_int64(arguments[1]) : -1, minute = 0;
     const char *text = (const char *)sqlite3_value_text(arguments[0]);
     size_t len = (size_t)sqlite3_value_bytes(arguments[0]);
-    struct parser p = {.at = text != NULL ? text : ""};
+    const int *rules = sqlite3_user_data(context);
+    struct parser p = {.at = text != NULL ? text : "",
+                       .is_revised = rules == NULL || *rules < 0 ||
+                                     rules_have((unsigned)*rules, ABILITY_REVISED_STORES)};
     struct schedule s = {.offset = 0};
 
     if (text == NULL && sqlite3_errcode(sqlite3_context_db_handle(context)) == SQLITE_NOMEM) {
@@ -271,9 +296,9 @@ static void sql_next_time(sqlite3_context *context, int n, sqlite3_value **argum
     }
 }
 
-int next_time_attach(sqlite3 *db, struct error *e)
+int next_time_attach(sqlite3 *db, const int *rules, struct error *e)
 {
-    static const struct sql_function function = {"next_time", 2, sql_next_time, NULL, 0};
+    const struct sql_function function = {"next_time", 2, sql_next_time, rules, 0};
 
     return function_list_add(db, &function, 1, FUNCTION_PURE, e);
 }

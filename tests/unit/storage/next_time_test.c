@@ -38,6 +38,10 @@ KIT_TEST(the_next_time_is_the_first_one_behind_the_given_time, kit_open_memory)
         {"@weekly", "2026-01-20T10:10", "2026-01-25 00:00"},
         {"@monthly", "2026-01-20T10:10", "2026-02-01 00:00"},
         {"@yearly", "2026-01-20T10:10", "2027-01-01 00:00"},
+        {"@annually", "2026-01-20T10:10", "2027-01-01 00:00"},
+        {"@midnight +01:00", "2026-01-20T10:10", "2026-01-20 23:00"},
+        {"0 */24 * * *", "2026-01-20T10:10", "2026-01-21 00:00"},
+        {"*/60 * * * *", "2026-01-20T10:10", "2026-01-20 11:00"},
     };
     char sql[200], shown[100];
 
@@ -55,7 +59,10 @@ KIT_TEST(a_schedule_that_is_wrong_or_never_comes_is_refused_with_its_cause, kit_
     static const char *const cases[][2] = {
         {"''", "five fields"},
         {"'* * * *'", "five fields"},
-        {"'* * * * * *'", "may follow"},
+        {"'0 0 0 * * *'", "seconds"},
+        {"'0 0 12 ? * MON-FRI 2030'", "seconds"},
+        {"'0 3 * * * Europe/Berlin'", "may follow"},
+        {"'0 */25 * * *'", "step"},
         {"'60 * * * *'", "minute must be 0 to 59"},
         {"'1, * * * *'", "minute"},
         {"'99999999999999999999 * * * *'", "minute"},
@@ -99,4 +106,9 @@ KIT_TEST(a_write_by_older_rules_has_no_next_time, kit_open_memory)
     k->rules = BATCH_RULES_2;
     RUN(k, "CREATE TABLE t AS SELECT next_time('03:30', 0) AS x");
     expect_read(k, "SELECT x FROM t", "... | 12600000");
+    expect_write(k, "INSERT INTO t VALUES (next_time('@midnight', 0))", "error invalid...");
+    expect_write(k, "INSERT INTO t VALUES (next_time('0 */24 * * *', 0))", "error invalid...");
+
+    k->rules = BATCH_RULES_3;
+    RUN(k, "INSERT INTO t VALUES (next_time('@midnight', 0))");
 }
