@@ -21,8 +21,8 @@ static const struct args_option options[] = {
      .help = "first change to print, or latest for those from now on (default: behind what the group has "
              "committed, or the first)"},
     {"group", ARGS_TEXT, "NAME",
-     .help = "of a table: commit each printed position, or that after which COMMAND succeeded, and continue "
-             "there the next time"},
+     .help = "commit each printed position, or that after which COMMAND succeeded, and continue there the "
+             "next time"},
     {"keys", .help = "NAME is a namespace of keys"},
     {"log", .help = "NAME is a log"},
     {"no-wait", .help = "end when there are no more changes"},
@@ -69,7 +69,7 @@ static json_t *reset_of(const struct error *gone)
                      (json_int_t)now.tv_sec * 1000 + now.tv_nsec / 1000000, "op", "reset", "next", next);
 }
 
-/* Tables are read from /v1/changes, which knows groups, and which nodes of earlier releases have. */
+/* Tables are read from /v1/changes, which nodes of earlier releases have. */
 static int read_changes(struct follow *f, json_t **ret_root, struct error *e)
 {
     struct buf target;
@@ -136,26 +136,32 @@ static int give_to(const char *command, const json_t *changes, struct error *e)
                                : error_set(e, Q_IO, "%s: ended by signal %d", command, WTERMSIG(status));
 }
 
-/* Then they count as read. */
+/* Saves the position before FROM. A group that is ahead of it stays there. */
+static int commit(struct follow *f, struct error *e)
+{
+    const char *source = f->kind == TABLE ? "table" : f->kind == KEYS ? "ns" : "log";
+    int rv = call(
+        f, f->kind == LOG ? "/v1/call/log.commit" : "/v1/call/changes.commit",
+        json_pack("{s:s, s:s, s:I}", source, f->name, "group", f->group, "position", (json_int_t)f->from - 1),
+        e);
+
+    return rv != 0 && f->kind == LOG && error_reason(e) == Q_CONFLICT ? 0 : rv;
+}
+
+/* Then they count as read. So do the changes of keys with another prefix, which could be trimmed else. */
 static int hand_over(struct follow *f, const json_t *root, struct error *e)
 {
     const json_t *changes = json_object_get(root, "changes");
     const char *command = args_text(f->args, "exec");
+    int64_t before = f->from;
 
     f->latest = false;
     f->from = json_integer_value(json_object_get(root, "next"));
     if (json_array_size(changes) == 0) {
-        return 0;
+        return f->group != NULL && args_given(f->args, "prefix") && f->from != before ? commit(f, e) : 0;
     }
     int rv = command != NULL ? give_to(command, changes, e) : write_to(stdout, changes, e);
-    if (rv != 0) {
-        return rv;
-    }
-    return f->group != NULL ? call(f, "/v1/call/changes.commit",
-                                   json_pack("{s:s, s:s, s:I}", "table", f->name, "group", f->group,
-                                             "position", (json_int_t)f->from - 1),
-                                   e)
-                            : 0;
+    return rv == 0 && f->group != NULL ? commit(f, e) : rv;
 }
 
 static int read_from(struct follow *f, struct error *e)
@@ -182,7 +188,7 @@ static int read_options(struct follow *f, struct error *e)
     } limited[] = {
         {"enable", "a table or --keys", 1U << TABLE | 1U << KEYS},
         {"from", "a table, --keys or --log", ~(1U << QUEUE)},
-        {"group", "a table", 1U << TABLE},
+        {"group", "a table, --keys or --log", ~(1U << QUEUE)},
         {"prefix", "--keys", 1U << KEYS},
     };
 

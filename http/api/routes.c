@@ -148,16 +148,17 @@ static const struct http_route routes[] = {
 
     {"/v1/follow/tables/{table}", GET, RIGHT_QUERY, follow_api_table, .events = true,
      .help = "follow the [changes](../use/changes.md) of a table, since `changes.enable` was called",
-     "from max wait heartbeat" OF_ALL, NULL,
+     "from group max wait heartbeat" OF_ALL, NULL,
      "`{\"changes\":[{\"position\":N,\"at\":MS,\"op\":OP,...}],\"next\":N,\"more\":BOOL}`, or with "
      "`Accept: text/event-stream` a stream that stays open, with an event for each change; 404 the table is "
-     "not followed",
+     "not followed, or was dropped",
      .group = "Following changes"},
     {"/v1/follow/keys/{namespace}", GET, RIGHT_QUERY, follow_api_keys, .events = true,
      .help = "follow the keys of a namespace, since `changes.enable_keys` was called",
-     "prefix from max wait heartbeat" OF_ALL, NULL, "the same"},
+     "prefix from group max wait heartbeat" OF_ALL, NULL, "the same"},
     {"/v1/follow/logs/{log}", GET, RIGHT_QUERY, follow_api_log, .events = true,
-     .help = "follow the records of a log", "from max wait heartbeat" OF_ALL, NULL, "the same, but no 404"},
+     .help = "follow the records of a log", "from group max wait heartbeat" OF_ALL, NULL,
+     "the same, but no 404"},
     {"/v1/follow/queues/{queue}", GET, RIGHT_QUERY, follow_api_queue, .events = true,
      .help = "hear when a queue has a message to take", "wait heartbeat" OF_ALL, NULL,
      "`{\"changes\":[{\"op\":\"ready\"}],\"more\":false}`, or such events"},
@@ -347,7 +348,8 @@ static const struct route_parameter parameters[] = {
     {"from",
      "position of the first change. Default, or with `0`: behind what `group` has committed, or the first. "
      "`/v1/follow/` also takes `latest`: only changes from now on"},
-    {"group", "name of a group of consumers, which commits positions with `changes.commit`"},
+    {"group", "name of a group of consumers, which commits positions with `changes.commit`, or for a log "
+              "with `log.commit`"},
     {"heartbeat",
      "interval at which a stream of events gets a comment, from `100ms` to `1h`. Default: `15s`"},
     {"key", "only this part of the answer, such as `store.leader`"},

@@ -11,6 +11,7 @@
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/data/subscribers.h"
+#include "storage/command/utf8.h"
 
 enum {
     CHANGES_DEFAULT = 100, /* in an answer that is no stream */
@@ -388,6 +389,25 @@ static int read_source(struct http_request *r, struct follow_source *source, str
                : error_set(e, Q_INVALID, "a prefix has at most %d bytes, this one has %zu", KV_KEY_MAX, n);
 }
 
+/* A position counts before the group. Without the group, the client shares its reads with more others. */
+static int read_group(const struct follow_client *c, struct follow_source *source, struct error *e)
+{
+    size_t n = 0;
+    const char *group = http_param_bytes(c->http, "group", &n);
+
+    if (group != NULL && !c->has_positions) {
+        return error_set(e, Q_INVALID, "a queue has no groups");
+    }
+    if (group != NULL && (n > FOLLOW_NAME_MAX || memchr(group, 0, n) != NULL || !utf8_valid(group, n))) {
+        return error_set(e, Q_INVALID, "the name of a group has at most %d bytes of UTF-8", FOLLOW_NAME_MAX);
+    }
+    source->has_group = group != NULL && c->subscriber.from == FOLLOW_FIRST;
+    if (source->has_group) {
+        memcpy(source->group, group, n);
+    }
+    return 0;
+}
+
 /* NULL: out of memory. */
 static struct follow_client *client_new(struct api *api, struct http_request *r, struct cursor prefix)
 {
@@ -424,7 +444,7 @@ static void follow(struct api *api, struct http_request *r, enum follow_source_k
         return;
     }
     c->has_positions = kind != SOURCE_QUEUE;
-    if (read_parameters(c, &e)) {
+    if (read_parameters(c, &e) || read_group(c, &source, &e)) {
         refuse_subscriber(take_request(c), &e);
         return;
     }

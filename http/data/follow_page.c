@@ -13,16 +13,17 @@ void follow_page_put_command(const struct follow_source *source, uint64_t from, 
     const struct value name = call_sql_text(source->name);
     const struct value values[] = {name,
                                    from == FOLLOW_LATEST ? call_sql_text("latest") : call_sql_number(from),
-                                   call_sql_number(FOLLOW_PAGE_RECORDS), call_sql_number(FOLLOW_PAGE_BYTES)};
+                                   call_sql_number(FOLLOW_PAGE_RECORDS), call_sql_number(FOLLOW_PAGE_BYTES),
+                                   call_sql_text(source->group)};
     static const char *const parameters[][sizeof values / sizeof values[0]] = {
-        [SOURCE_TABLE] = {"table", "from", "max", "bytes"},
-        [SOURCE_KEYS] = {"ns", "from", "max", "bytes"},
-        [SOURCE_LOG] = {"log", "from", "max", "bytes"},
+        [SOURCE_TABLE] = {"table", "from", "max", "bytes", "group"},
+        [SOURCE_KEYS] = {"ns", "from", "max", "bytes", "group"},
+        [SOURCE_LOG] = {"log", "from", "max", "bytes", "group"},
         [SOURCE_QUEUE] = {"queue"},
     };
     bool is_queue = source->kind == SOURCE_QUEUE;
     const char *sql = is_queue ? "CALL queue.take.ready" : "CALL changes.follow";
-    uint32_t count = is_queue ? 1 : sizeof values / sizeof values[0];
+    uint32_t count = is_queue ? 1 : sizeof values / sizeof values[0] - !source->has_group;
 
     command_put_sql(command, COMMAND_SQL_QUERY, COMMAND_TRANSACTION, 1);
     command_put_statement(command, sql, strlen(sql), count);
@@ -190,6 +191,11 @@ static int read_unused(struct follow_page *page, const struct follow_source *sou
 static int read_failure(struct follow_page *page, const struct follow_source *source, uint64_t now_ms,
                         struct error *e)
 {
+    if (e->reason == Q_NOT_FOUND && strstr(e->text, "call changes.disable") != NULL) {
+        return error_set(e, Q_NOT_FOUND,
+                         "the table %s was dropped or renamed: make it again, or call changes.disable",
+                         source->name);
+    }
     if (e->reason == Q_NOT_FOUND) {
         return read_unused(page, source, now_ms, e);
     }

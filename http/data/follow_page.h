@@ -21,6 +21,8 @@ enum follow_source_kind { SOURCE_TABLE, SOURCE_KEYS, SOURCE_LOG, SOURCE_QUEUE };
 struct follow_source {
     enum follow_source_kind kind;
     char name[FOLLOW_NAME_MAX + 1];
+    bool has_group; /* FOLLOW_FIRST is the position behind what GROUP has committed */
+    char group[FOLLOW_NAME_MAX + 1];
 };
 
 /* The offsets are in the TEXT of the page. */
@@ -48,7 +50,7 @@ void follow_page_put_command(const struct follow_source *source, uint64_t from, 
 void follow_page_tables(const struct follow_source *source, struct touched_tables *ret_tables);
 
 /* Fills PAGE from the N bytes of that command's result. NOW_MS is the Unix time. Errors: Q_NOT_FOUND: the
- * table or namespace is not followed; Q_INVALID: its name is wrong; others may pass. */
+ * table or namespace is not followed, or the table is gone; Q_INVALID: its name is wrong; others may pass. */
 int follow_page_read(struct follow_page *page, const struct follow_source *source, uint64_t from,
                      uint64_t now_ms, const uint8_t *result, size_t n, struct error *e);
 /* Leaves it zeroed. */

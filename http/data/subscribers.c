@@ -308,7 +308,8 @@ static struct feed *find_feed(struct api *api, const struct follow_source *sourc
     LIST_EACH (&api->followed, link) {
         struct feed *feed = CONTAINER_OF(link, struct feed, link);
 
-        if (feed->source.kind == source->kind && strcmp(feed->source.name, source->name) == 0) {
+        if (feed->source.kind == source->kind && strcmp(feed->source.name, source->name) == 0 &&
+            feed->source.has_group == source->has_group && strcmp(feed->source.group, source->group) == 0) {
             return feed;
         }
     }

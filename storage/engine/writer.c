@@ -506,7 +506,8 @@ struct entry {
     struct cursor refused;       /* what is left of w->refused in this attempt */
     struct store_position state; /* after it, but for its digest */
     struct buf *results;
-    bool is_base; /* in this attempt, it has changed what clients own (state.h) */
+    bool keeps_feeds; /* a client's trigger on their tables has rolled back an earlier attempt */
+    bool is_base;     /* in this attempt, it has changed what clients own (state.h) */
 };
 
 static bool was_refused(struct entry *entry, uint32_t position, struct cursor *ret_result)
@@ -682,17 +683,29 @@ static bool draws_history(const struct entry *entry)
 }
 
 /* Runs before the commands of that entry, in each attempt. */
-static int record_history(struct writer *w, const struct history_id *history, struct error *e)
+static int record_history(struct writer *w, struct entry *entry, struct error *e)
 {
     w->state_sum.known = false;
-    return state_save_history(w->db, history, e);
+    int rc = state_save_history(w->db, &entry->state.history, e);
+
+    if (rc != 0 || entry->keeps_feeds) {
+        return rc;
+    }
+    determinism_begin(w->determinism, entry->state.time_ms, entry->batch.seed, UINT32_MAX);
+    if (determinism_count_anew(w->determinism, e) || transaction_save(&w->transaction, e)) {
+        return (int)e->code;
+    }
+    rc = changes_enter_history(&w->changes, entry->state.history.began, e);
+    rc = rc == 0 ? digest_settle(w->digest, e) : rc;
+    entry->keeps_feeds = transaction_lost(&w->transaction);
+    return transaction_settle(&w->transaction, rc, e);
 }
 
 /* One attempt at the whole entry. ret_done: it is committed; else the transaction was lost on the way. */
 static int attempt(struct writer *w, struct entry *entry, bool *ret_done, struct error *e)
 {
     if (begin_writer(w, entry->state.rules, entry->batch.budget >= BATCH_SAVES, e) ||
-        (draws_history(entry) && record_history(w, &entry->state.history, e)) || run_commands(w, entry, e)) {
+        (draws_history(entry) && record_history(w, entry, e)) || run_commands(w, entry, e)) {
         return (int)e->code;
     }
     if (transaction_lost(&w->transaction)) {

@@ -1,5 +1,6 @@
 #include "storage/execute/changes.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,14 +18,14 @@
 struct changes_table {
     char *log;     /* changes.NAME */
     char *name;    /* in it */
+    char *spelled; /* the name of the table, if that has another case; else NULL */
     bool followed; /* false: no longer, or not any more once the command is over */
     bool reset;    /* the command's record is a reset */
     uint64_t made; /* digest_table_made() when the command began */
     size_t notes;
-    /* Reads one row; for SCHEMA, the version of the schema that it was compiled for. */
-    sqlite3_stmt *row;
-    int64_t schema;
-    bool *is_key; /* of its columns, but for the first, which is the rowid */
+    sqlite3_stmt *row; /* reads one row */
+    uint64_t row_made; /* digest_table_made() when it was compiled */
+    bool *is_key;      /* of its columns, but for the first, which is the rowid */
     bool has_key;
     char *limits;               /* SQL that sets those of its log again; NULL: it has none */
     int64_t last, bytes, added; /* what log_ends has of its log, and records of this command; -1: not read */
@@ -63,6 +64,60 @@ static struct changes_table *changes_find(const struct changes *c, const char *n
     return NULL;
 }
 
+static struct changes_table *find_table(const struct changes *c, const char *name)
+{
+    for (unsigned i = 0; c->checks && i < c->tables; i++) {
+        if (sqlite3_stricmp(c->table[i].name, name) == 0) {
+            return &c->table[i];
+        }
+    }
+    return c->checks ? NULL : changes_find(c, name);
+}
+
+static const char *name_in_schema(const struct changes_table *t)
+{
+    return t->spelled != NULL ? t->spelled : t->name;
+}
+
+static int read_spelling(struct changes *c, struct changes_table *t, struct error *e)
+{
+    static const char sql[] =
+        "SELECT name FROM main.sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE";
+    int code = sqlite3_table_column_metadata(c->db, "main", t->name, NULL, NULL, NULL, NULL, NULL, NULL);
+    sqlite3_stmt *row = NULL;
+
+    if (code != SQLITE_OK) { /* a table that was dropped costs no search */
+        return code == SQLITE_ERROR ? 0 : sql_error(c->db, code, "looking for a followed table", e);
+    }
+    int rc = statement_with(c->db, sql, &row, e, "s", t->name);
+    if (statement_next(row, "reading the schema", &rc, e)) {
+        const char *name = (const char *)sqlite3_column_text(row, 0);
+
+        t->spelled = name != NULL ? strdup(name) : NULL;
+        rc = t->spelled != NULL ? 0 : out_of_memory(e);
+    }
+    sqlite3_finalize(row);
+    return rc;
+}
+
+/* Finds the table of T as the schema is now. ret_made: digest_table_made(). */
+static int look_up(struct changes *c, struct changes_table *t, uint64_t *ret_made, struct error *e)
+{
+    *ret_made = t->spelled != NULL && c->checks ? digest_table_made(c->digest, t->spelled) : 0;
+    if (*ret_made != 0) {
+        return 0;
+    }
+    free(t->spelled);
+    t->spelled = NULL;
+    *ret_made = digest_table_made(c->digest, t->name);
+    if (*ret_made != 0 || !c->checks || strncmp(t->name, OF_NAMESPACE, strlen(OF_NAMESPACE)) == 0) {
+        return 0;
+    }
+    int rc = read_spelling(c, t, e);
+    *ret_made = digest_table_made(c->digest, name_in_schema(t));
+    return rc;
+}
+
 /* TO gets two digits for each byte, as from SQL's hex(), and a NUL. */
 static void to_hex(const struct cursor *bytes, char *to)
 {
@@ -87,7 +142,7 @@ static struct changes_table *find_namespace(const struct changes *c, const struc
 static int changes_add(struct changes *c, const char *name, struct changes_table **ret_table, struct error *e)
 {
     struct changes_table *more = reallocarray(c->table, c->tables + 1, sizeof *more);
-    struct changes_table t = {.schema = -1};
+    struct changes_table t = {.row = NULL};
 
     c->table = more != NULL ? more : c->table;
     if (more == NULL || asprintf(&t.log, "changes.%s", name) < 0) {
@@ -139,6 +194,7 @@ static void drop_tables(struct changes *c)
     for (unsigned i = 0; i < c->tables; i++) {
         close_row(&c->table[i]);
         free(c->table[i].log);
+        free(c->table[i].spelled);
         free(c->table[i].limits);
     }
     free(c->table);
@@ -161,17 +217,55 @@ static int refresh_tables(struct changes *c, struct error *e)
     return rc;
 }
 
+/* Followed names that belong to something without rowids: an error, or with ENDS they are followed no more.
+ */
+static int check_tables(struct changes *c, bool ends, struct error *e)
+{
+    static const char sql[] = "SELECT s.name, quote(f.name), CASE WHEN s.type = 'view' THEN 'a view'"
+                              " WHEN s.rootpage > 0 THEN 'a table without rowids' ELSE 'a virtual table' END"
+                              " FROM main.sqlite_schema s CROSS JOIN main." FOLLOWED " f ON f.name = s.name"
+                              " WHERE s.type IN ('table', 'view') ORDER BY s.name";
+    struct buf deletes = {.max = SIZE_MAX};
+    sqlite3_stmt *rows = NULL;
+    int rc = statement_new(c->db, sql, &rows, e);
+
+    while (statement_next(rows, "reading the schema", &rc, e)) {
+        const char *name = (const char *)sqlite3_column_text(rows, 0);
+        const char *quoted = (const char *)sqlite3_column_text(rows, 1);
+        const char *kind = (const char *)sqlite3_column_text(rows, 2);
+
+        if (name == NULL || quoted == NULL || kind == NULL) {
+            rc = out_of_memory(e);
+        } else if (digest_table_rowid(c->digest, name) != NULL) {
+            continue;
+        } else if (ends) {
+            buf_printf(&deletes, "DELETE FROM main." FOLLOWED " WHERE name = %s;", quoted);
+        } else {
+            rc = error_set(
+                e, Q_SQL,
+                "the changes of %.100s are followed, so it cannot be %s: call changes.disable first", name,
+                kind);
+        }
+    }
+    sqlite3_finalize(rows);
+    buf_put_u8(&deletes, 0);
+    rc = rc == 0 ? buf_check(&deletes, "the names of tables", e) : rc;
+    rc = rc == 0 ? statement_once(c->db, (const char *)deletes.data, e) : rc;
+    buf_close(&deletes);
+    return rc;
+}
+
 /* ---- rows as JSON ---- */
 
 static int compile_row(struct changes *c, struct changes_table *t, struct error *e)
 {
-    int64_t schema = digest_schema_version(c->digest);
-    const char *rowid = digest_table_rowid(c->digest, t->name);
+    uint64_t made = digest_table_made(c->digest, name_in_schema(t));
 
-    if (t->row != NULL && t->schema == schema) {
+    if (t->is_key != NULL && t->row_made == made) {
         return 0;
     }
     close_row(t);
+    const char *rowid = digest_table_rowid(c->digest, name_in_schema(t));
     char *sql = rowid != NULL
                     ? sqlite3_mprintf("SELECT %s, * FROM main.\"%w\" WHERE %s = ?", rowid, t->name, rowid)
                     : NULL;
@@ -199,12 +293,12 @@ static int compile_row(struct changes *c, struct changes_table *t, struct error 
         t->is_key[i] = is_key != 0;
         t->has_key = t->has_key || is_key != 0;
     }
-    t->schema = schema;
+    t->row_made = made;
     return 0;
 }
 
 /* False when SQLite had no memory for it. */
-static bool put_column(struct json *j, sqlite3_stmt *row, int i)
+static bool put_column(const struct changes *c, struct json *j, sqlite3_stmt *row, int i)
 {
     struct value v;
     bool fine = sql_bind_column(row, i, &v);
@@ -213,7 +307,13 @@ static bool put_column(struct json *j, sqlite3_stmt *row, int i)
     switch (v.type) {
     case VALUE_NULL: js_null(j); break;
     case VALUE_INTEGER: js_integer(j, v.integer); break;
-    case VALUE_REAL: js_real(j, v.real); break;
+    case VALUE_REAL:
+        if (c->checks && isinf(v.real)) {
+            js_string(j, v.real > 0 ? "Infinity" : "-Infinity");
+        } else {
+            js_real(j, v.real);
+        }
+        break;
     case VALUE_TEXT: js_text(j, v.bytes.p, cursor_left(&v.bytes)); break;
     case VALUE_BLOB: js_base64(j, v.bytes.p, cursor_left(&v.bytes)); break;
     }
@@ -221,7 +321,7 @@ static bool put_column(struct json *j, sqlite3_stmt *row, int i)
 }
 
 /* The row that is read, or only its KEY. */
-static bool put_object(const struct changes_table *t, bool key, struct buf *out)
+static bool put_object(const struct changes *c, const struct changes_table *t, bool key, struct buf *out)
 {
     struct json j;
     bool fine = true;
@@ -233,7 +333,7 @@ static bool put_object(const struct changes_table *t, bool key, struct buf *out)
         js_integer(&j, sqlite3_column_int64(t->row, 0));
     }
     for (int i = 1; fine && i < sqlite3_column_count(t->row); i++) {
-        fine = (key && !t->is_key[i]) || put_column(&j, t->row, i);
+        fine = (key && !t->is_key[i]) || put_column(c, &j, t->row, i);
     }
     js_end_object(&j);
     return fine;
@@ -250,7 +350,8 @@ static int read_row(struct changes *c, struct changes_table *t, int64_t rowid, s
     sqlite3_bind_int64(t->row, 1, rowid);
     *ret_found = statement_next(t->row, "reading a row that changed", &rc, e);
     if (*ret_found) {
-        rc = put_object(t, true, key) && (row == NULL || put_object(t, false, row)) ? 0 : out_of_memory(e);
+        rc = put_object(c, t, true, key) && (row == NULL || put_object(c, t, false, row)) ? 0
+                                                                                          : out_of_memory(e);
     }
     statement_end(t->row);
     return rc;
@@ -344,7 +445,7 @@ static int note_key(struct changes *c, int operation, struct error *e)
 static void on_change(void *ctx, const char *name, int operation, int64_t before, int64_t after)
 {
     struct changes *c = ctx;
-    struct changes_table *t = changes_find(c, name);
+    struct changes_table *t = find_table(c, name);
     bool inserts = operation == SQLITE_INSERT;
     struct error e;
 
@@ -525,10 +626,12 @@ static int write_records(struct changes *c, struct error *e)
 
     for (unsigned i = 0; rc == 0 && i < c->tables; i++) {
         struct changes_table *t = &c->table[i];
+        uint64_t made;
 
-        t->reset = t->reset || t->made != digest_table_made(c->digest, t->name);
+        rc = look_up(c, t, &made, e);
+        t->reset = t->reset || t->made != made;
         t->added = -1; /* not read yet */
-        if (t->followed && t->reset) {
+        if (rc == 0 && t->followed && t->reset) {
             buf_clear(&record);
             buf_printf(&record, "{\"op\":\"reset\"}");
             rc = read_ends(c, t, e);
@@ -548,6 +651,73 @@ static int write_records(struct changes *c, struct error *e)
     }
     buf_close(&record);
     return rc;
+}
+
+/* ---- feeds of another history ---- */
+
+/* Of a row of log_ends: no record has followed its beginning. */
+#define UNUSED_FEED "(first > last AND last > 0 AND last % 1000000 = 0)"
+#define NEW_FEEDS   "(SELECT log FROM main.log_ends WHERE log GLOB 'changes.*' AND " UNUSED_FEED ")"
+#define HAS_USED_FEEDS                                                                                       \
+    "SELECT EXISTS(SELECT 1 FROM main.log_ends WHERE log GLOB 'changes.*' AND NOT " UNUSED_FEED ")"
+
+/* Feeds jump ahead, also those that are disabled, but no log of a client with such a name. Their groups come
+ * along, so the reset is the next record of each. */
+static int jump_ahead(struct changes *c, struct error *e)
+{
+    static const char add[] = "INSERT OR IGNORE INTO main.log_ends(log, last, bytes)"
+                              " SELECT 'changes.' || name, 0, 0 FROM main." FOLLOWED;
+    static const char jump[] =
+        "UPDATE main.log_ends AS e SET (first, last, bytes) = (SELECT n + 1, n, 0"
+        " FROM (SELECT iif(e.last BETWEEN 0 AND 1 << 52, e.last - e.last % 1000000, 0) + ?1 AS n))"
+        " WHERE log GLOB 'changes.*'"
+        " AND (log IN (SELECT 'changes.' || name FROM main." FOLLOWED ") OR NOT EXISTS(SELECT 1"
+        " FROM main.log_records r WHERE r.log = e.log AND r.position = e.first AND r.body NOT GLOB "
+        "'{\"op\":\"*'))";
+    static const char clear[] =
+        "DELETE FROM main.log_records WHERE log IN " NEW_FEEDS ";"
+        "UPDATE main.log_groups AS g SET position = (SELECT last FROM main.log_ends e WHERE e.log = g.log)"
+        " WHERE log IN " NEW_FEEDS;
+    int64_t by;
+
+    return statement_once(c->db, add, e) ||
+                   statement_ask(c->db, "SELECT (1000000 + (random() & 0xffffffffff) % 99000000) * 1000000",
+                                 NULL, &by, e) ||
+                   statement_run_with(c->db, jump, "writing the change feed", e, "i", by) ||
+                   statement_once(c->db, clear, e)
+               ? (int)e->code
+               : 0;
+}
+
+/* Writes the records of a command that has replaced the tables of the feeds: a reset for each. */
+static int reset_all(struct changes *c, struct error *e)
+{
+    c->old = true;
+    if (digest_follow(c->digest, e) || read_tables(c, true, e)) {
+        return (int)e->code;
+    }
+    for (unsigned i = 0; i < c->tables; i++) {
+        c->table[i].reset = true;
+    }
+    return write_records(c, e);
+}
+
+/* The same, if the feeds may come from elsewhere. */
+static int adopt_feeds(struct changes *c, struct error *e)
+{
+    return check_tables(c, true, e) || jump_ahead(c, e) ? (int)e->code : reset_all(c, e);
+}
+
+/* Whether the tables of the feeds are there. A dump may make them one at a time. */
+static bool has_store(const struct changes *c)
+{
+    static const char *const tables[] = {FOLLOWED, "log_ends", "log_records", "log_groups"};
+    bool has = true;
+
+    for (size_t i = 0; has && i < sizeof tables / sizeof tables[0]; i++) {
+        has = digest_table_made(c->digest, tables[i]) != 0;
+    }
+    return has;
 }
 
 /* ---- commands ---- */
@@ -573,6 +743,8 @@ void changes_close(struct changes *c)
 void changes_use_rules(struct changes *c, uint8_t rules)
 {
     c->with_keys = rules_have(rules, ABILITY_KEY_CHANGES);
+    c->checks = rules_have(rules, ABILITY_FOLLOWED_TABLES);
+    c->jumps = rules_have(rules, ABILITY_HISTORY);
 }
 
 int changes_has_namespace(struct changes *c, const struct cursor *ns, bool *ret_has, struct error *e)
@@ -592,8 +764,12 @@ int changes_begin(struct changes *c, struct error *e)
     if (refresh_tables(c, e)) {
         return (int)e->code;
     }
+    c->schema = digest_schema_version(c->digest);
+    c->made = digest_table_made(c->digest, FOLLOWED);
     for (unsigned i = 0; i < c->tables; i++) {
-        c->table[i].made = digest_table_made(c->digest, c->table[i].name);
+        if (look_up(c, &c->table[i], &c->table[i].made, e)) {
+            return (int)e->code;
+        }
         c->table[i].reset = false;
         c->table[i].notes = 0;
     }
@@ -612,11 +788,24 @@ int changes_end(struct changes *c, struct error *e)
     if (c->failed.code != Q_OK) {
         return error_copy(e, &c->failed);
     }
+    bool altered = digest_schema_version(c->digest) != c->schema;
+    int64_t loaded = 0;
+
+    if (altered && c->jumps && digest_table_made(c->digest, FOLLOWED) != c->made && has_store(c) &&
+        statement_ask(c->db, HAS_USED_FEEDS, "reading log_ends", &loaded, e)) {
+        return (int)e->code;
+    }
+    if (loaded != 0) { /* by the SQL of a dump */
+        return adopt_feeds(c, e);
+    }
     if (digest_table_version(c->digest, FOLLOWED) != c->version) {
-        c->old = true;
+        c->old = altered = true;
         if (read_tables(c, true, e)) {
             return (int)e->code;
         }
+    }
+    if (altered && c->checks && c->version != 0 && check_tables(c, false, e)) {
+        return (int)e->code;
     }
     return c->tables > 0 ? write_records(c, e) : 0;
 }
@@ -674,7 +863,7 @@ int changes_carry_over(struct changes *c, struct error *e)
     int rc = 0;
 
     if (c->tables == 0) {
-        return 0;
+        return c->jumps && has_store(c) ? adopt_feeds(c, e) : 0;
     }
     if (digest_table_made(c->digest, FOLLOWED) == 0 && stores_find("changes.enable", 14, &enable)) {
         struct stores_text tables = stores_tables(&enable);
@@ -686,11 +875,25 @@ int changes_carry_over(struct changes *c, struct error *e)
     for (unsigned i = 0; rc == 0 && i < c->tables; i++) {
         rc = carry_over(c, &c->table[i], e);
     }
-    rc = rc == 0 ? digest_follow(c->digest, e) : rc;
-    rc = rc == 0 ? read_tables(c, true, e) : rc;
-    for (unsigned i = 0; i < c->tables; i++) {
-        c->table[i].reset = true;
+    if (rc != 0) {
+        c->old = true;
+        return rc;
     }
-    c->old = true;
-    return rc == 0 ? write_records(c, e) : rc;
+    return c->jumps ? adopt_feeds(c, e) : reset_all(c, e);
+}
+
+int changes_enter_history(struct changes *c, bool began, struct error *e)
+{
+    if (!has_store(c)) {
+        return 0;
+    }
+    int rc = changes_begin(c, e);
+    changes_forget(c);
+    if (rc != 0 || began) {
+        return rc != 0 ? rc : adopt_feeds(c, e);
+    }
+    for (unsigned i = 0; i < c->tables; i++) {
+        c->table[i].reset = c->table[i].spelled != NULL; /* older rules have not seen its changes */
+    }
+    return check_tables(c, true, e) ? (int)e->code : changes_end(c, e);
 }

@@ -11,7 +11,14 @@
  *
  * The digest's hook says which rows change; they are read when the command is over. So a row that changed
  * several times has its last values in each of its records, and a reader that applies all records of a
- * command has the rows of the table. Tables WITHOUT ROWID cannot be followed.
+ * command has the rows of the table. Tables WITHOUT ROWID cannot be followed. With ABILITY_FOLLOWED_TABLES,
+ * names have any case, and a command is refused if it gives a followed name to such a table, to a view or to
+ * a virtual table.
+ *
+ * With ABILITY_HISTORY, no two histories (command/history_id.h) share positions. A feed begins behind a
+ * random number of millions (stores/changes.sql). When a history begins with feeds, or they come with a load,
+ * each drops its records and jumps ahead by such a number. A reader's position is then not in the log, so the
+ * reader gets a reset. Positions stay below 2^53.
  *
  * With ABILITY_KEY_CHANGES, a namespace of keys is followed like a table with the name "quorate_kv/HEX". HEX
  * is the namespace in upper case hexadecimal digits, because log_changes ignores the case of names. The
@@ -41,6 +48,10 @@ struct changes {
     uint64_t version; /* of log_changes, when TABLE was read; 0: none is followed */
     bool old;         /* TABLE is to be read again */
     bool with_keys;   /* the rules have ABILITY_KEY_CHANGES */
+    bool checks;      /* ABILITY_FOLLOWED_TABLES */
+    bool jumps;       /* ABILITY_HISTORY */
+    int64_t schema;   /* its version when the command began */
+    uint64_t made;    /* digest_table_made() of log_changes, at the same time */
     struct changes_note *note;
     size_t count, cap;
     struct buf keys;            /* of the notes */
@@ -74,5 +85,8 @@ void changes_forget(struct changes *c);
  * reset. Errors: as changes_end(). */
 int changes_keep(struct changes *c, struct error *e);
 int changes_carry_over(struct changes *c, struct error *e);
+/* The history gets its id; not during a command. BEGAN: as in struct history_id. If it did not, positions
+ * stay, and only feeds that older rules have left broken are mended. Errors: as changes_end(). */
+int changes_enter_history(struct changes *c, bool began, struct error *e);
 
 #endif

@@ -150,16 +150,16 @@ SELECT assert(:name NOT GLOB '*["]*' AND length(:name) BETWEEN 1 AND 100, 'inval
 SELECT assert(json_valid(:changes), 'invalid', 'changes must be JSON') WHERE :changes IS NOT NULL;
 SELECT assert(value ->> 0 IN ('hash', 'remove', 'round', 'replace') AND value ->> 1 IS NOT NULL AND (value ->> 0 IN ('hash', 'remove') OR value ->> 2 IS NOT NULL),
   'invalid', 'a change is ["hash",COLUMN], ["remove",COLUMN], ["round",COLUMN,DIGITS] or ["replace",COLUMN,TEXT], not ' || value) FROM json_each(:changes);
-SELECT assert(EXISTS(SELECT 1 FROM pragma_table_list WHERE schema = 'main' AND name = :source), 'not_found', 'there is no table ' || :source);
-SELECT assert(EXISTS(SELECT 1 FROM pragma_table_list WHERE schema = 'main' AND name = :source AND type = 'table' AND NOT wr)
-  AND NOT EXISTS(SELECT 1 FROM sqlite_master WHERE name = :source AND instr(lower(sql), '_rowid_')), 'invalid',
+SELECT assert(EXISTS(SELECT 1 FROM pragma_table_list WHERE schema = 'main' AND name = :source COLLATE NOCASE), 'not_found', 'there is no table ' || :source);
+SELECT assert(EXISTS(SELECT 1 FROM pragma_table_list WHERE schema = 'main' AND name = :source COLLATE NOCASE AND type = 'table' AND NOT wr)
+  AND NOT EXISTS(SELECT 1 FROM sqlite_master WHERE name = :source COLLATE NOCASE AND instr(lower(sql), '_rowid_')), 'invalid',
   'a rule needs a table with rowids and without a column _rowid_, which ' || :source || ' is not');
 SELECT assert(0, 'invalid', 'UNIQUE: ' || i.name || ' cannot be the same in several rows; hash or remove it') FROM json_each(:changes) c
   JOIN pragma_index_list(:source) l JOIN pragma_index_info(l.name) i ON i.name = c.value ->> 1 COLLATE NOCASE WHERE c.value ->> 0 IN ('round', 'replace') AND l."unique";
 INSERT INTO stored_rule_status(name, every, change, change_call, active_at)
   SELECT :name, coalesce(:every || iif(typeof(:every) = 'text', '', 'ms'), j.every, s.every), CASE
       WHEN r.name IS NULL THEN 'added'
-      WHEN NOT (r.source = :source AND r.time = :time AND r.unit = :unit AND ms(r.after) = ms(:after) AND r.subject IS :subject
+      WHEN NOT (r.source = :source COLLATE NOCASE AND r.time = :time AND r.unit = :unit AND ms(r.after) = ms(:after) AND r.subject IS :subject
         AND json(r.changes) IS json(:changes)) THEN 'changed'
       WHEN ms(:every) <> ms(coalesce(j.every, s.every, '1h')) THEN 'rescheduled'
       WHEN :confirm AND j.name IS NULL THEN 'confirmed' END AS outcome, :call, now_ms()
@@ -336,7 +336,7 @@ WITH seen(last) AS (SELECT max(id) FROM (SELECT rowid AS id FROM log_records WHE
         AND (s.subject NOT GLOB '*[*]' OR instr(:subject, substr(s.subject, instr(s.subject, '{}') + 2, 1)) = 0))
       OR EXISTS(SELECT 1 FROM stored_rules r JOIN stored_jobs j ON j.name = 'rule:' || r.name
         JOIN json_each(iif(json_valid(t.body), t.body, '{}'), '$.key') c ON c.key = r.subject COLLATE NOCASE
-        WHERE 'changes.' || r.source = t.log AND CAST(c.atom AS TEXT) = :subject)) ORDER BY t.rowid LIMIT 1000)
+        WHERE 'changes.' || r.source = t.log COLLATE NOCASE AND CAST(c.atom AS TEXT) = :subject)) ORDER BY t.rowid LIMIT 1000)
 SELECT iif(n > 0, 0, NULL) AS at, keys, 1 AS forget, position, EXISTS(SELECT 1 FROM log_records WHERE rowid > f.position) AS more
   FROM (SELECT count(*) AS n, json_group_array(json_array(id, log, place)) AS keys, iif(count(*) = 1000, max(id), (SELECT last FROM seen)) AS position FROM found) AS f;
 

@@ -81,7 +81,9 @@ SELECT last AS position FROM log_ends WHERE log = :log;
 -- Never skips what a trim took away without saying so. At least one record, however large. Only bodies that it returns are read.
 WITH start(wanted, first, last) AS (SELECT coalesce(:from, g.position + 1, iif(:group IS NULL, NULL, e.first), 1), ifnull(e.first, 1), ifnull(e.last, 0)
   FROM (SELECT 1) LEFT JOIN log_ends e ON e.log = :log LEFT JOIN log_groups g ON g.log = :log AND g.name = :group)
-SELECT assert(max(wanted, 1) >= first, 'gone', 'records from there on were trimmed; the log begins at ' || first),
+SELECT assert(max(wanted, 1) >= first OR (wanted <= 1 AND :log GLOB 'changes.*' -- they do not begin at 1 (changes.sql)
+    AND EXISTS(SELECT 1 FROM log_records WHERE log = :log AND position = start.first AND bytes < 100 AND body = '{"op":"reset"}')),
+    'gone', 'records from there on were trimmed; the log begins at ' || first),
   assert(wanted <= last + 1, 'gone', 'the log ends at position ' || last || ', before ' || wanted || ': it may have been restored from a backup') FROM start;
 SELECT position, at, key, (SELECT body FROM log_records r WHERE r.rowid = l.id) AS body FROM (SELECT id, position, at, key, bytes, sum(bytes) OVER (ORDER BY position) AS upto
   FROM (SELECT rowid AS id, position, at, key, bytes FROM log_records WHERE log = :log

@@ -11,7 +11,7 @@ db = quorate.Client(timeout=100)
 
 class Following(unittest.TestCase):
     def test_keys_come_with_their_bytes_from_the_call_on(self):
-        db.changes.enable_keys(ns="settings")
+        first = db.changes.enable_keys(ns="settings")[0]["position"]
         db.kv.put("settings", "flags/old", "x")
         flags = db.follow(keys="settings", prefix="flags/", from_="latest")
 
@@ -20,7 +20,7 @@ class Following(unittest.TestCase):
         db.kv.delete("settings", "flags/old")
 
         self.assertEqual([(c["op"], c["key"], c.get("value")) for c in flags.read()], [("put", "flags/\udcff", b"\0"), ("delete", "flags/old", None)])
-        self.assertEqual((flags.read(), flags.read(wait="1ms"), flags.position), ([], [], 6))
+        self.assertEqual((flags.read(), flags.read(wait="1ms"), flags.position), ([], [], first + 5))
 
     def test_a_loop_waits_and_another_goes_on_at_its_position(self):
         records = db.follow(log="orders")
@@ -30,6 +30,14 @@ class Following(unittest.TestCase):
         self.assertEqual([record["body"] for record in itertools.islice(records, 2)], [0, 1])
         self.assertEqual(next(db.follow(log="orders", from_=records.position))["body"], 2)
         writer.join()
+
+    def test_a_group_goes_on_behind_what_it_has_committed(self):
+        db.changes.enable_keys(ns="grouped")
+        db.kv.put("grouped", "old", "x")
+        db.changes.commit(ns="grouped", group="g", position=db.follow(keys="grouped", group="g").read()[-1]["position"])
+        db.kv.put("grouped", "new", "x")
+
+        self.assertEqual([change["key"] for change in db.follow(keys="grouped", group="g").read()], ["new"])
 
     def test_a_table_and_a_queue(self):
         db.transaction("CREATE TABLE followed(a)", "CALL changes.enable('followed')")

@@ -44,17 +44,17 @@ def a_consumer_of_changes_goes_on_at_another_node_where_it_stopped(nodes):
     leader = nodes.leader()
     other = nodes.other(leader)
     leader.execute("CREATE TABLE t(id INTEGER PRIMARY KEY, a)")
-    assert '"position":1' in leader.post("/v1/call/changes.enable", {"table": "t"}).text
+    reset = leader.post("/v1/call/changes.enable", {"table": "t"}).json["rows"][0]["position"]
     leader.execute("INSERT INTO t VALUES(1, 1)")
-    assert "2" in leader.post("/v1/call/changes.commit", {"table": "t", "group": "g", "position": 2}).text
+    assert str(reset + 1) in leader.post("/v1/call/changes.commit", {"table": "t", "group": "g", "position": reset + 1}).text
     leader.execute("INSERT INTO t VALUES(2, 1)")
 
     leader.kill()
 
-    assert first_change(other, "group=g")["position"] == 3  # written by the dead leader
+    assert first_change(other, "group=g")["position"] == reset + 2  # written by the dead leader
     other.execute("DELETE FROM t")
-    change = first_change(other, "from=4")
+    change = first_change(other, f"from={reset + 3}")
     assert (change["op"], change["key"]) == ("delete", {"id": 1})
     nodes.start()
-    change = first_change(leader, "from=5")
+    change = first_change(leader, f"from={reset + 4}")
     assert (change["op"], change["key"]) == ("delete", {"id": 2})

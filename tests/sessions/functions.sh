@@ -18,6 +18,11 @@ url() { echo "${QUORATE_ENDPOINT%%:*}://127.0.0.1:$((PORT + $1 - 1))"; }
 # value SQL: the values that a SELECT finds, with | between columns.
 value() { quorate sql --list --no-header "$1"; }
 
+# feeds_from_one: takes the random millions away from the positions of changes. They begin at 1 then, as those from before an upgrade do.
+feeds_from_one() {
+    quorate sql "UPDATE log_records SET position = position % 1000000" "UPDATE log_ends SET first = first % 1000000, last = last % 1000000" >/dev/null
+}
+
 # http PATH [OPTION...]: asks node 1 with curl. Prints the status; the body is in ./answer, the head in ./head.
 http() { curl -s -m 60 -o answer -D head -w '%{http_code}\n' "$(url 1)$1" "${@:2}"; }
 

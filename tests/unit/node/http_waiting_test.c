@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "tests/unit/node/api_world.h"
+#include "tests/unit/storage/feeds.h"
 
 #define ROWS     "/db/query?q=SELECT%20a%20FROM%20t"
 #define ROWS_OF  "{\"results\":[{\"columns\":[\"a\"],\"types\":[\"integer\"],\"values\":"
@@ -320,6 +321,7 @@ TABLE_TEST(who_leaves_makes_room_at_once)
 TABLE_TEST(a_browser_is_told_to_connect_again_while_too_many_wait)
 {
     expect_part(post(w, "/v1/call/changes.enable", "{\"table\":\"t\"}"), 200, "position");
+    post(w, "/db/execute", "[\"" FEEDS_FROM_ONE "\"]");
     const char *tag = known(w, "GET", ROWS, NULL);
     for (unsigned i = 0; i < API_WORLD_WAITING_MAX; i++) {
         begin(w, "GET", ROWS "&wait=60s", tag, "", i);

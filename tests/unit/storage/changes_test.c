@@ -2,6 +2,7 @@
 #include "storage/execute/changes.h"
 
 #include "base/rng.h"
+#include "tests/unit/storage/feeds.h"
 #include "tests/unit/storage/kit.h"
 
 #define RESET "{'op':'reset'} "
@@ -14,7 +15,7 @@ static void set_up(struct kit *k)
     k->time_ms = 1800000000000;
     RUN(k, "CREATE TABLE t(id INTEGER PRIMARY KEY, name TEXT UNIQUE, note)",
         "INSERT INTO t VALUES(1, 'old', NULL)");
-    expect_write(k, "CALL changes.enable('T')", "rows position | 1");
+    RUN(k, "CALL changes.enable('T')", FEEDS_FROM_ONE);
 }
 
 /* What was recorded since the last call is EXPECTED: records, a blank behind each, and in them ' for ". */

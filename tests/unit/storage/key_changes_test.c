@@ -1,11 +1,12 @@
 /* The changes of keys (storage/execute/changes.h), and the procedure changes.follow. */
+#include "tests/unit/storage/feeds.h"
 #include "tests/unit/storage/kit.h"
 
 static void set_up(struct kit *k)
 {
     kit_open_file(k);
     k->time_ms = 1800000000000;
-    expect_write(k, "CALL changes.enable_keys('app')", "rows position | 1");
+    RUN(k, "CALL changes.enable_keys('app')", FEEDS_FROM_ONE);
 }
 
 /* The records behind the first reset, with a blank between them and without their double quotes. */
@@ -135,8 +136,8 @@ KIT_TEST(following_a_prefix_skips_other_keys_and_says_where_to_go_on, set_up)
 
 KIT_TEST(a_lost_position_is_a_reset_to_the_end_of_changes_or_to_the_beginning_of_a_log, set_up)
 {
-    RUN(k, "CREATE TABLE t(a)", "CALL changes.enable('t')", "INSERT INTO t VALUES(1), (2), (3)",
-        "CALL log.trim('changes.t', count => 2)");
+    RUN(k, "CREATE TABLE t(a)", "CALL changes.enable('t')", FEEDS_FROM_ONE,
+        "INSERT INTO t VALUES(1), (2), (3)", "CALL log.trim('changes.t', count => 2)");
 
     expect_follow(k, "'T', from => 3", "3 put, 4 put, 4 end");
     expect_follow(k, "'t', from => 2", "4 reset, 4 end");

@@ -210,9 +210,9 @@ SCENE_TEST(tables_stay_followed_and_their_feeds_go_on_with_a_reset)
     kit_execute(k, "INSERT INTO t VALUES(3, 3)");
 
     expect_read(k, "CALL changes.read('t', 2)", "error gone: ...");
-    expect_read(k, "SELECT position || body AS r FROM log_records",
-                "rows r | '3{\"op\":\"reset\"}'"
-                " | '4{\"op\":\"put\",\"key\":{\"rowid\":2},\"row\":{\"a\":3,\"b\":3}}'");
+    expect_read(k, "SELECT (position % 1000000) || body AS r FROM log_records",
+                "rows r | '1{\"op\":\"reset\"}'"
+                " | '2{\"op\":\"put\",\"key\":{\"rowid\":2},\"row\":{\"a\":3,\"b\":3}}'");
 }
 
 /* The load fails with TEXT, at the latest when it is finished, and everything is as it was. */

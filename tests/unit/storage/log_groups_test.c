@@ -3,6 +3,7 @@
 #include <stdarg.h>
 
 #include "base/rng.h"
+#include "tests/unit/storage/feeds.h"
 #include "tests/unit/storage/kit.h"
 
 #define LEASE(position) "(SELECT lease FROM stored_log_open WHERE name = 'g' AND position = " #position ")"
@@ -316,7 +317,7 @@ KIT_TEST(many_groups_are_deleted_in_steps, set_up)
 
 KIT_TEST(the_log_of_a_followed_table_is_not_deleted, set_up)
 {
-    RUN(k, "CREATE TABLE t(a)", "CALL changes.enable('t')",
+    RUN(k, "CREATE TABLE t(a)", "CALL changes.enable('t')", FEEDS_FROM_ONE,
         "WITH RECURSIVE c(x) AS (VALUES (1) UNION ALL SELECT x + 1 FROM c WHERE x < 1001) INSERT INTO t "
         "SELECT x FROM c");
 

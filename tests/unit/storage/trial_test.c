@@ -146,7 +146,7 @@ SCENE_TEST(a_write_can_be_stopped_at_any_place)
     const uint64_t ms = 1000000;
 
     kit_execute(&s->k, "INSERT INTO t (a) VALUES (1), (2), (3)");
-    expect_write(&s->k, "CALL changes.enable('t')", "rows position | 1");
+    expect_write(&s->k, "CALL changes.enable('t')", "rows position | ...");
     for (unsigned i = 0; i < sizeof writes / sizeof writes[0]; i++) {
         uint64_t looks = 0;
 

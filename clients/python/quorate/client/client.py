@@ -86,12 +86,15 @@ class Client:
         return _call(self._pool, procedure, wait=wait, **parameters)
 
     def follow(self, *, table: str | None = None, keys: str | None = None, log: str | None = None, queue: str | None = None, prefix: str | None = None,
-               from_: int | str | None = None) -> Subscription:
-        """Name one of TABLE, KEYS (a namespace), LOG and QUEUE. With from_="latest", it gets each change after this call."""
+               from_: int | str | None = None, group: str | None = None) -> Subscription:
+        """Name one of TABLE, KEYS (a namespace), LOG and QUEUE. With from_="latest", it gets each change after this call.
+
+        Without FROM_, it goes on behind the position that changes.commit() or log.commit() has saved for GROUP.
+        """
         named = [(route, name) for route, name in (("tables", table), ("keys", keys), ("logs", log), ("queues", queue)) if name is not None]
         if len(named) != 1:
             raise invalid("name one of table, keys, log and queue")
-        return Subscription(self._pool, *named[0], prefix, from_)
+        return Subscription(self._pool, *named[0], prefix, from_, group)
 
     def forget(self, subject: str | int, *, dry_run: bool = False) -> dict[str, Any]:
         """Applies all confirmed rules with a subject to the rows of this one."""

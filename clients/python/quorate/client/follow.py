@@ -29,16 +29,18 @@ def _with_bytes(change: Change) -> Change:
 class Subscription:
     """A loop over it gets each change once and in order, from any node, and never ends. For one thread at a time."""
 
-    def __init__(self, pool: Pool, route: str, name: str, prefix: str | None, start: int | str | None) -> None:
+    def __init__(self, pool: Pool, route: str, name: str, prefix: str | None, start: int | str | None, group: str | None = None) -> None:
         if start is not None and (route == "queues" or not (start == "latest" or (isinstance(start, int) and start >= 0))):
             raise invalid(f"invalid from_ {start!r}: must be a position or 'latest', and a queue has none")
         self._pool = pool
         self._path = f"/v1/follow/{route}/{url_part('name', name)}?max={_AT_ONCE}"
         if prefix is not None:
             self._path += f"&prefix={url_part('prefix', prefix, True)}"
+        if group is not None:
+            self._path += f"&group={url_part('group', group)}"
         self._next = start or 0
         self._unread: collections.deque[Change] = collections.deque()
-        if start == "latest":
+        if start == "latest" or (group is not None and not start):
             self._fetch(0)
 
     @property
