@@ -26,9 +26,16 @@ enum {
 };
 enum { TIMEOUT_CHECK_US = 20 * 1000, TIMEOUT_GROWS_MAX = 8 };
 
+/* Connections that are opened within RESOLVED_US share one answer of the resolver. */
+enum { RESOLVED_US = 200 * 1000, ADDRESSES_MAX = 16 };
+
+/* What the name of an endpoint has been resolved to. */
 struct place {
-    struct sockaddr_storage address;
-    socklen_t len;
+    struct sockaddr_storage address[ADDRESSES_MAX];
+    socklen_t len[ADDRESSES_MAX];
+    unsigned count, good; /* good: the last address that has taken a connection */
+    int failure;          /* of getaddrinfo() */
+    uint64_t resolved_us; /* 0: never */
 };
 
 struct waiting {
@@ -40,6 +47,8 @@ struct connection {
     int fd; /* -1: closed */
     bool connecting, writing, dirty, leaving;
     unsigned endpoint, index;
+    unsigned address, tries_left; /* while it connects: of its place; so many others may follow */
+    uint64_t connect_us;          /* when that address was tried */
     struct buf out, in;
     struct buf ready; /* for the network as it is, from READY_AT on: OUT of before, encrypted with TLS */
     size_t ready_at;
@@ -125,22 +134,74 @@ static int watch(struct wire *w, struct connection *c, int op)
     return epoll_ctl(w->epoll, op, c->fd, &event);
 }
 
-static void open_connection(struct wire *w, struct connection *c)
+static void resolve(struct wire *w, unsigned endpoint)
+{
+    struct place *place = &w->places[endpoint];
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
+    char host[ENDPOINT_MAX], port[8];
+
+    endpoint_split(w->endpoints.url[endpoint], host, port);
+    place->failure = getaddrinfo(host, port, &hints, &found);
+    place->resolved_us = clock_us();
+    if (place->failure != 0) {
+        return; /* other connections may still go through the earlier addresses */
+    }
+    place->count = 0;
+    for (const struct addrinfo *a = found; a != NULL && place->count < ADDRESSES_MAX; a = a->ai_next) {
+        memcpy(&place->address[place->count], a->ai_addr, a->ai_addrlen);
+        place->len[place->count++] = a->ai_addrlen;
+    }
+    freeaddrinfo(found);
+}
+
+/* Returns 0, or the errno. */
+static int begin_connecting(struct wire *w, struct connection *c)
 {
     const struct place *place = &w->places[c->endpoint];
+    const struct sockaddr_storage *address = &place->address[c->address];
     int one = 1;
 
-    c->fd = socket(place->address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    c->connect_us = clock_us();
+    c->fd = socket(address->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (c->fd < 0) {
-        fail(w, c, ": socket: %s", strerror(errno));
-        return;
+        return errno;
     }
     setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
     c->connecting = c->writing = true;
-    if ((connect(c->fd, (const struct sockaddr *)&place->address, place->len) != 0 && errno != EINPROGRESS) ||
-        watch(w, c, EPOLL_CTL_ADD) != 0) {
-        fail(w, c, ": connecting: %s", strerror(errno));
+    if (connect(c->fd, (const struct sockaddr *)address, place->len[c->address]) != 0 &&
+        errno != EINPROGRESS) {
+        return errno;
     }
+    return watch(w, c, EPOLL_CTL_ADD) != 0 ? errno : 0;
+}
+
+/* The address of C has failed with the errno FAILED. The requests fail with the last address. */
+static void try_other_addresses(struct wire *w, struct connection *c, int failed)
+{
+    for (; failed != 0 && c->tries_left > 0; c->tries_left--) {
+        hang_up(c);
+        c->address = (c->address + 1) % w->places[c->endpoint].count;
+        failed = begin_connecting(w, c);
+    }
+    if (failed != 0) {
+        fail(w, c, ": %s: %s", c->fd < 0 ? "socket" : "connecting", strerror(failed));
+    }
+}
+
+static void open_connection(struct wire *w, struct connection *c)
+{
+    const struct place *place = &w->places[c->endpoint];
+
+    if (place->resolved_us == 0 || clock_us() - place->resolved_us > RESOLVED_US) {
+        resolve(w, c->endpoint);
+    }
+    if (place->failure != 0 || place->count == 0) {
+        fail(w, c, ": %s", gai_strerror(place->failure));
+        return;
+    }
+    c->address = place->good % place->count;
+    c->tries_left = place->count - 1;
+    try_other_addresses(w, c, begin_connecting(w, c));
 }
 
 static void want_writing(struct wire *w, struct connection *c, bool writing)
@@ -305,9 +366,10 @@ static void finish_connecting(struct wire *w, struct connection *c)
     socklen_t len = sizeof failed;
 
     if (getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &failed, &len) != 0 || failed != 0) {
-        fail(w, c, ": connecting: %s", strerror(failed != 0 ? failed : errno));
+        try_other_addresses(w, c, failed != 0 ? failed : errno);
         return;
     }
+    w->places[c->endpoint].good = c->address;
     c->connecting = false;
     if (!endpoint_is_https(w->endpoints.url[c->endpoint]) || begin_tls(w, c)) {
         wire_flush(w, c);
@@ -315,23 +377,6 @@ static void finish_connecting(struct wire *w, struct connection *c)
 }
 
 /* ---- all of them ---- */
-
-static int resolve(struct wire *w, unsigned i, struct error *e)
-{
-    char host[ENDPOINT_MAX], port[8];
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found;
-    int rc;
-
-    endpoint_split(w->endpoints.url[i], host, port);
-    rc = getaddrinfo(host, port, &hints, &found);
-    if (rc != 0) {
-        return error_set(e, Q_INVALID, "endpoint %s: %s", w->endpoints.url[i], gai_strerror(rc));
-    }
-    memcpy(&w->places[i].address, found->ai_addr, found->ai_addrlen);
-    w->places[i].len = found->ai_addrlen;
-    freeaddrinfo(found);
-    return 0;
-}
 
 int wire_new(const struct wire_config *config, struct wire **ret_wire, struct error *e)
 {
@@ -350,9 +395,6 @@ int wire_new(const struct wire_config *config, struct wire **ret_wire, struct er
     w->received = memory_or_end(malloc(READ_AT_ONCE));
     w->epoll = epoll_create1(EPOLL_CLOEXEC);
     rv = w->epoll < 0 ? error_errno(e, errno, "epoll_create1") : 0;
-    for (unsigned i = 0; rv == 0 && i < w->endpoints.count; i++) {
-        rv = resolve(w, i, e);
-    }
     for (unsigned i = 0; i < config->connections; i++) {
         struct connection *c = &w->connections[i];
         *c = (struct connection){
@@ -485,6 +527,9 @@ static void check_timeouts(struct wire *w)
         if (c->count > 0 && now - c->waiting[c->first].since_us > timeout_us) {
             fail(w, c, ": no answer within %" PRIu64 " ms", timeout_us / 1000);
             any = true;
+        } else if (c->connecting && c->tries_left > 0 &&
+                   now - c->connect_us > timeout_us / w->places[c->endpoint].count) {
+            try_other_addresses(w, c, ETIMEDOUT); /* a silent address gets its share of the time */
         }
     }
     if (any && w->timeout_us < w->config.timeout_ms * 1000 * TIMEOUT_GROWS_MAX) {

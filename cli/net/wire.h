@@ -2,7 +2,8 @@
  * and measuring, where the tool must cost less than what it loads. It does not know what requests mean, and
  * never sends one twice.
  *
- * A connection is opened by its first request and again after a failure, then to the next endpoint. Its
+ * A connection is opened by its first request and again after a failure, then to the next endpoint. Each
+ * time, the name is resolved, which may block, and its addresses are tried one after the other. Its
  * answers come in the order of its requests. Memory is taken while the buffers grow to what the requests need
  * and not after. */
 #ifndef QUORATE_CLI_NET_WIRE_H
@@ -33,7 +34,7 @@ struct wire_config {
     void *ctx;
 };
 
-/* Resolves the endpoints' names, which may block. Errors: Q_INVALID (a name that is not known), Q_IO. */
+/* Errors: Q_IO. */
 int wire_new(const struct wire_config *config, struct wire **ret_wire, struct error *e);
 /* Requests that are under way get no callback. NULL is fine. */
 void wire_free(struct wire *w);
