@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/blanks.h"
 #include "base/buf.h"
 #include "env/text_file.h"
 
@@ -59,6 +60,22 @@ char *ini_value(char *value, const char **ret_comment)
     return trim(value);
 }
 
+/* Cuts all blanks off TEXT, and then one pair of quotes. */
+static char *unwrap(char *text)
+{
+    size_t n;
+
+    text += blanks_before(text, strlen(text));
+    n = strlen(text);
+    n -= blanks_behind(text, n);
+    text[n] = 0;
+    if (n >= 2 && (*text == '"' || *text == '\'') && strchr(text + 1, *text) == text + n - 1) {
+        text[n - 1] = 0;
+        return text + 1;
+    }
+    return text;
+}
+
 struct reading {
     int (*pair)(void *ctx, const struct ini_pair *pair, struct error *e);
     void *ctx;
@@ -71,7 +88,7 @@ static int read_line(char *line, unsigned number, struct reading *r, struct erro
     char *separator, *plain;
     int rv;
 
-    line = trim(line);
+    line = trim(line + blanks_before(line, strlen(line)));
     if (*line == 0 || *line == ';' || *line == '#') {
         return 0;
     }
@@ -85,17 +102,21 @@ static int read_line(char *line, unsigned number, struct reading *r, struct erro
         return error_set(e, Q_INVALID, "neither a section, a comment nor name = value");
     }
     *separator = 0;
-    size_t bytes = strlen(separator + 1);
-    plain = strdup(separator + 1);
+    size_t bytes = strlen(separator + 1) + 1;
+    plain = malloc(2 * bytes); /* the second half is for the value */
     if (plain == NULL) {
         return error_set(e, Q_NOMEM, "out of memory");
     }
+    memcpy(plain, separator + 1, bytes);
     cut_comment(plain, ";");
-    pair.name = trim(line);
-    pair.value = ini_value(separator + 1, &pair.comment);
+    pair.name = unwrap(line);
+    pair.spaced = ini_value(separator + 1, &pair.comment);
+    bool is_quoted = pair.spaced[-1] == '"' || pair.spaced[-1] == '\'';
+    pair.value =
+        is_quoted ? pair.spaced : unwrap(memcpy(plain + bytes, pair.spaced, strlen(pair.spaced) + 1));
     pair.plain = trim(plain);
     rv = r->pair(r->ctx, &pair, e);
-    explicit_bzero(plain, bytes);
+    explicit_bzero(plain, 2 * bytes);
     free(plain);
     return rv;
 }

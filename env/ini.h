@@ -2,9 +2,10 @@
  * are.
  *
  * Blank lines, lines that begin with ; or #, and a byte order mark mean nothing. Every line but a [section]
- * is a name, = or :, and a value that may be empty; blanks around both are cut off. A ; or # behind a blank
- * begins a comment. One pair of quotes, " or ', around the whole value is taken off, and nothing in between
- * begins a comment. A line stands alone: none continues another. */
+ * is a name, = or :, and a value that may be empty; blanks around both are cut off, no-break spaces
+ * (blanks.h) too. A ; or # behind a blank
+ * begins a comment. One pair of quotes, " or ', around the whole name or value is taken off, and nothing in
+ * between begins a comment. A line stands alone: none continues another. */
 #ifndef QUORATE_ENV_INI_H
 #define QUORATE_ENV_INI_H
 
@@ -17,8 +18,9 @@ struct ini_pair {
     const char *section; /* "" before the first */
     const char *name, *value;
     const char *comment; /* behind the value, from its ; or # on; "" if there is none */
-    const char *plain; /* the value as the first release took it: with its quotes, and with a # and behind */
-    unsigned line;     /* from 1 */
+    const char *plain;  /* the value as the first release took it: with its quotes, and with a # and behind */
+    const char *spaced; /* the value as release 0.2 took it: with the no-break spaces around it */
+    unsigned line;      /* from 1 */
 };
 
 /* Calls PAIR for each line in order, until it returns an error. Errors name file and line: Q_NOT_FOUND, Q_IO,

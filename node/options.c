@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/spelling.h"
 #include "env/address.h"
@@ -13,7 +14,7 @@
 #include "env/text_file.h"
 #include "node/secret.h"
 
-enum { NAME_MAX_BYTES = 40 }; /* of an option */
+enum { NAME_MAX_BYTES = 40, NUMBER_MAX_BYTES = 64 }; /* of an option */
 
 #define ROW(field, name, kind, initial, min, max, help, change)                                              \
     [OPTION_##field] = {name, kind, initial, min, max, help, change},
@@ -50,18 +51,35 @@ static const char *const kinds[] = {
     [OPTION_TIME] = "TIME", [OPTION_FLAG] = "true|false",
 };
 
+/* VALUE without the _ that TOML allows between digits. It is in TO, unless it is too long for a number. */
+static const char *join_digits(const char *value, char to[NUMBER_MAX_BYTES])
+{
+    size_t n = 0;
+
+    if (strlen(value) >= NUMBER_MAX_BYTES) {
+        return value;
+    }
+    for (const char *p = value; *p != 0; p++) {
+        to[n] = *p;
+        n += *p != '_' || p == value || !isdigit((unsigned char)p[-1]) || !isdigit((unsigned char)p[1]);
+    }
+    to[n] = 0;
+    return to;
+}
+
 static int parse_number(const struct option_row *row, const char *value, int64_t *ret_number, struct error *e)
 {
     const struct unit *unit = units[row->kind];
-    char *end;
+    char joined[NUMBER_MAX_BYTES], *end;
+    const char *digits = join_digits(value, joined);
     int64_t number;
 
     errno = 0;
-    number = strtoll(value, &end, 10);
+    number = strtoll(digits, &end, 10);
     while (unit->name != NULL && strcasecmp(unit->name, end) != 0) {
         unit++;
     }
-    if (end == value || errno != 0 || unit->name == NULL ||
+    if (end == digits || errno != 0 || unit->name == NULL ||
         __builtin_mul_overflow(number, unit->factor, &number) || number < row->min || number > row->max) {
         return error_set(e, Q_INVALID, "option %s: \"%s\" is not %s from %" PRId64 " to %" PRId64 "%s",
                          row->name, value,
@@ -263,17 +281,58 @@ struct reading {
     unsigned line[OPTION_COUNT]; /* that gave the option; 0: none */
 };
 
-/* A file that gives an option twice worked before: the last line counts, and the operator is told. */
-static void note_repeated(struct reading *r, enum option option, const struct ini_pair *pair)
+/* Whether SOURCE has given the option another value before. Earlier releases started with that, so the last
+ * value counts, and the operator gets a notice. */
+static bool differs(const struct options *o, enum option option, const char *value, enum option_source source)
 {
-    char *notice = r->o->notice;
-    size_t n = strlen(notice);
+    const struct option_row *row = &rows[option];
+    int64_t number = o->number[option];
 
-    if (r->line[option] != 0) {
-        snprintf(notice + n, OPTIONS_NOTICE_MAX - n, "%s%s is in line %u and in line %u, which counts",
-                 n > 0 ? "; " : "", rows[option].name, r->line[option], pair->line);
+    if (o->source[option] != source) {
+        return false;
     }
-    r->line[option] = pair->line;
+    if (row->kind == OPTION_TEXT) {
+        return strcmp(o->text[option], value) != 0;
+    }
+    bool is_valid =
+        row->kind == OPTION_FLAG ? read_flag(value, &number) : parse_number(row, value, &number, NULL) == 0;
+    return is_valid && number != o->number[option];
+}
+
+/* Where the next notice goes; RET_ROOM bytes are left there. */
+static char *next_notice(struct options *o, size_t *ret_room)
+{
+    size_t n = strlen(o->notice);
+
+    snprintf(o->notice + n, OPTIONS_NOTICE_MAX - n, "%s", n > 0 ? "; " : "");
+    n = strlen(o->notice);
+    *ret_room = OPTIONS_NOTICE_MAX - n;
+    return o->notice + n;
+}
+
+static void note_repeated(struct reading *r, enum option option, const char *value, unsigned line)
+{
+    size_t room;
+
+    if (r->line[option] != 0 && differs(r->o, option, value, FROM_FILE)) {
+        char *notice = next_notice(r->o, &room);
+
+        snprintf(notice, room, "%s is in line %u and in line %u, which counts", rows[option].name,
+                 r->line[option], line);
+    }
+    r->line[option] = line;
+}
+
+/* The secret stays as it stands there: settings.c knows what it may mean. A path keeps its no-break spaces if
+ * an earlier release may have used it so. */
+static const char *value_of(enum option option, const struct ini_pair *pair)
+{
+    if (options_is_secret(option)) {
+        return pair->plain;
+    }
+    bool is_used = strcmp(pair->spaced, pair->value) != 0 &&
+                   (access(pair->spaced, F_OK) == 0 || strncmp(pair->spaced, "s3://", strlen("s3://")) == 0);
+    return is_used ? pair->spaced : pair->value;
 }
 
 /* Whether COMMENT goes on with the list before it: "; 2=db2:7001 ; 3=db3:7001". */
@@ -293,7 +352,6 @@ static bool continues_list(enum option option, const char *comment)
                : address_with_port(id_end != NULL ? id_end + 1 : item, NULL) == 0;
 }
 
-/* The secret stays as it stands there: settings.c knows what it may mean. */
 static int on_pair(void *ctx, const struct ini_pair *pair, struct error *e)
 {
     struct reading *r = ctx;
@@ -302,9 +360,10 @@ static int on_pair(void *ctx, const struct ini_pair *pair, struct error *e)
     if (!options_find(pair->name, strlen(pair->name), &option)) {
         return refuse_name(pair->name, strlen(pair->name), "\"", "\"", e);
     }
-    note_repeated(r, option, pair);
+    const char *value = value_of(option, pair);
+    note_repeated(r, option, value, pair->line);
     r->o->cut[option] = continues_list(option, pair->comment) ? pair->line : 0;
-    return assign(r->o, option, options_is_secret(option) ? pair->plain : pair->value, FROM_FILE, e);
+    return assign(r->o, option, value, FROM_FILE, e);
 }
 
 int options_file(struct options *o, const char *path, struct error *e)
@@ -343,6 +402,18 @@ int options_environment(struct options *o, struct error *e)
     return 0;
 }
 
+static int assign_flag(struct options *o, enum option option, const char *value, struct error *e)
+{
+    size_t room;
+
+    if (differs(o, option, value, FROM_FLAG)) {
+        char *notice = next_notice(o, &room);
+
+        snprintf(notice, room, "--%s is given twice, and the last one counts", rows[option].name);
+    }
+    return assign(o, option, value, FROM_FLAG, e);
+}
+
 /* One flag, and how many words of the command line it took. */
 static int take_flag(struct options *o, int left, char **words, int *ret_taken, struct error *e)
 {
@@ -355,7 +426,7 @@ static int take_flag(struct options *o, int left, char **words, int *ret_taken, 
     *ret_taken = 1;
     if (n > 3 && value == NULL && strncmp(name, "no-", 3) == 0 && options_find(name + 3, n - 3, &option) &&
         rows[option].kind == OPTION_FLAG) {
-        return assign(o, option, "false", FROM_FLAG, e);
+        return assign_flag(o, option, "false", e);
     }
     if (!options_find(name, n, &option)) {
         return refuse_name(name, n, "--", "", e);
@@ -374,7 +445,7 @@ static int take_flag(struct options *o, int left, char **words, int *ret_taken, 
         value = words[1];
         *ret_taken = 2;
     }
-    return assign(o, option, value, FROM_FLAG, e);
+    return assign_flag(o, option, value, e);
 }
 
 int options_arguments(struct options *o, int argc, char **argv, bool *ret_help, bool *ret_version,

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/blanks.h"
 #include "base/whole_file.h"
 #include "cluster/directory/cluster_info.h"
 #include "cluster/replica/replica_impl.h"
@@ -47,13 +48,15 @@ static bool lists(const struct replica *r, uint64_t id)
     return false;
 }
 
-/* The first release took the quotes around a name in a configuration file for a part of it. */
+/* The first release took the quotes around a name in a configuration file for a part of it, and
+ * release 0.2 the no-break spaces. */
 static bool is_same_name(const char *kept, const char *given)
 {
-    size_t n = strlen(given);
+    const char *name = kept + blanks_before(kept, strlen(kept));
+    size_t len = strlen(name) - blanks_behind(name, strlen(name)), n = strlen(given);
+    bool is_quoted = len == n + 2 && (name[0] == '"' || name[0] == '\'') && name[n + 1] == name[0];
 
-    return strcmp(kept, given) == 0 || (strlen(kept) == n + 2 && (kept[0] == '"' || kept[0] == '\'') &&
-                                        kept[n + 1] == kept[0] && strncmp(kept + 1, given, n) == 0);
+    return strcmp(kept, given) == 0 || ((len == n || is_quoted) && strncmp(name + is_quoted, given, n) == 0);
 }
 
 /* Whether the directory is that of the cluster that name, list and semantics make. Q_MISMATCH: it is another

@@ -51,7 +51,8 @@ static void sanitize(char *text, bool name)
     for (size_t i = 0; i < n; i++) {
         bool end = i == 0 || i + 1 == n;
         if (text[i] == '\n' || (name && strchr("=:", text[i]) != NULL) ||
-            (end && (isspace((unsigned char)text[i]) || strchr(";#[\"'\xef\xfe\xff", text[i]) != NULL)) ||
+            (end && (isspace((unsigned char)text[i]) || strchr(";#[\"'", text[i]) != NULL ||
+                     (text[i] & 0x80) != 0)) ||
             (strchr(";#", text[i]) != NULL && isspace((unsigned char)text[i - 1]))) {
             text[i] = 'x';
         }

@@ -2,6 +2,8 @@
  * tests/sessions/settings.session. */
 #include "node/options.h"
 
+#include <limits.h>
+
 #include "tests/unit/node/scratch.h"
 
 extern char **environ;
@@ -306,6 +308,50 @@ SCENE_TEST(an_option_that_a_file_gives_twice_is_named)
     expect_text(s, OPTION_http, "b:1");
     assert_says(s->o.notice, "http is in line 2 and in line 4");
     assert_null(strstr(s->o.notice, "id"));
+}
+
+SCENE_TEST(a_flag_that_is_given_twice_is_named_unless_the_values_are_the_same)
+{
+    assert_int_equal(arguments(s, "--join=a:1", "--join=b:1", "--small", "--small=yes", "--http-memory=1G",
+                               "--http-memory=1024M", "--encrypt", "--no-encrypt", NULL),
+                     0);
+    use_text(s, "dir = d\ndir = 'd'\njoin = c:1\n");
+
+    expect_text(s, OPTION_join, "b:1");
+    assert_says(s->o.notice, "--join ");
+    assert_says(s->o.notice, "--encrypt ");
+    assert_null(strstr(s->o.notice, "small"));
+    assert_null(strstr(s->o.notice, "memory"));
+    assert_null(strstr(s->o.notice, "line"));
+}
+
+SCENE_TEST(names_and_numbers_may_be_written_as_in_toml)
+{
+    use_text(s, "\"http-memory\" = '64M'\n'id' = 1_000_000\ncluster_name = 1_2\n");
+
+    expect_number(s, OPTION_http_memory, 64 << 20);
+    expect_number(s, OPTION_id, 1000000);
+    expect_text(s, OPTION_cluster_name, "1_2");
+    assert_int_equal(read_text(s, "a.ini", "id = 1__0\n"), Q_INVALID);
+    assert_int_equal(read_text(s, "b.ini", "id = 1_\n"), Q_INVALID);
+}
+
+SCENE_TEST(a_no_break_space_is_a_blank_unless_it_is_quoted_or_in_a_path_that_exists)
+{
+    char path[PATH_MAX], file[2 * PATH_MAX];
+
+    snprintf(path, sizeof path, "%s", scratch_text(&s->scratch, "used\u00a0", ""));
+    snprintf(file, sizeof file,
+             "\u00a0\n\u00a0# a comment\ncluster-name\u00a0=\u00a0prod\u202f ; it\nid = 7\u00a0\n"
+             "http = \u00a0'a:1'\nbackup-dir = '\u00a0b'\ndir = %s\n",
+             path);
+    use_text(s, file);
+
+    expect_text(s, OPTION_cluster_name, "prod");
+    expect_number(s, OPTION_id, 7);
+    expect_text(s, OPTION_http, "a:1");
+    expect_text(s, OPTION_backup_dir, "\u00a0b");
+    expect_text(s, OPTION_dir, path);
 }
 
 SCENE_TEST(a_line_may_be_as_long_as_its_value)

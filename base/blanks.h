@@ -1,0 +1,12 @@
+/* blanks: the white space of ASCII, and the no-break and wide spaces that come with text from web pages and
+ * word processors. */
+#ifndef QUORATE_BASE_BLANKS_H
+#define QUORATE_BASE_BLANKS_H
+
+#include <stddef.h>
+
+/* Of the N bytes of UTF-8 at TEXT: the number of bytes of the blanks at their beginning, and at their end. */
+size_t blanks_before(const char *text, size_t n);
+size_t blanks_behind(const char *text, size_t n);
+
+#endif
