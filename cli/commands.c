@@ -1,7 +1,9 @@
 #include <inttypes.h>
+#include <stdarg.h>
 #include <string.h>
 
 #include "cli/common/command.h"
+#include "cli/common/progress.h"
 #include "cli/local/local_cluster.h"
 #include "cli/net/answer.h"
 
@@ -112,11 +114,49 @@ static int check_key(const char *key, struct error *e)
     return 0;
 }
 
+/* In each command that has both options, OPTION has no effect with OTHER, or without it. Earlier releases
+ * took these in silence, so they get a warning and no error. */
+static const struct {
+    const char *option;
+    bool with;
+    const char *other;
+} unused[] = {
+    {"user", true, "token-file"}, {"password-file", true, "token-file"},
+    {"values", true, "count"},    {"interval", false, "watch"},
+    {"wait", true, "no-wait"},    {"no-header", true, "json"},
+    {"nullvalue", true, "json"},  {"separator", true, "line"},
+};
+
+static void warn_of_unused(const struct args *a)
+{
+    for (size_t i = 0; i < sizeof unused / sizeof unused[0]; i++) {
+        if (args_knows(a, unused[i].option) && args_knows(a, unused[i].other) &&
+            args_given(a, unused[i].other) == unused[i].with) {
+            command_warn_unused(a, unused[i].option, "%s --%s", unused[i].with ? "with" : "without",
+                                unused[i].other);
+        }
+    }
+}
+
+void command_warn_unused(const struct args *a, const char *option, const char *format, ...)
+{
+    char why[ERROR_TEXT_MAX];
+    va_list args;
+
+    if (args_given(a, option) && !(args_knows(a, "quiet") && args_flag(a, "quiet"))) {
+        va_start(args, format);
+        vsnprintf(why, sizeof why, format, args);
+        va_end(args);
+        progress_note("warning: --%s has no effect %s", option, why);
+    }
+}
+
 int command_check_options(const struct args *a, struct error *e)
 {
     const char *key = args_knows(a, "idempotency-key") ? args_text(a, "idempotency-key") : NULL;
     int rv = args_knows(a, "level") ? command_check_level(args_text(a, "level"), e) : 0;
 
+    warn_of_unused(a);
     return rv == 0 && key != NULL ? check_key(key, e) : rv;
 }
 

@@ -77,8 +77,12 @@ int command_client(const struct args *a, struct client **ret_client, struct erro
 /* The endpoints alone. Errors: as endpoints_add(). */
 int command_endpoints(const struct args *a, struct endpoints *ret_endpoints, struct error *e);
 
-/* Checks the values of --level and --idempotency-key, in commands that have them. Errors: Q_INVALID. */
+/* Checks the values of --level and --idempotency-key, in commands that have them, and warns of options
+ * that have no effect beside others. Errors: Q_INVALID. */
 int command_check_options(const struct args *a, struct error *e);
+/* If OPTION is given: a warning that it has no effect. FORMAT goes on with the cause, such as "with SQL". */
+void command_warn_unused(const struct args *a, const char *option, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 /* The level words of reads. Q_INVALID names those that there are. */
 int command_check_level(const char *level, struct error *e);
 

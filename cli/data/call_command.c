@@ -54,6 +54,11 @@ static int add_parameter(json_t *parameters, const char *word, struct error *e)
                                  : "%.*s: \"%s\" is not UTF-8",
                          (int)n, word, equals + 1);
     }
+    const json_t *before = json_object_getn(parameters, word, n);
+    if (before != NULL && !json_equal(before, value)) {
+        json_decref(value);
+        return error_set(e, Q_INVALID, "%.*s is given twice, with different values", (int)n, word);
+    }
     return json_object_setn_new(parameters, word, n, value) != 0
                ? error_set(e, Q_NOMEM, "out of memory for the parameters")
                : 0;
@@ -117,6 +122,12 @@ static int audit(const struct args *a, struct client *client, struct error *e)
     struct buf target;
     json_t *root;
 
+    if (args_given(a, "keep") &&
+        (args_given(a, "since") || args_given(a, "like") || args_given(a, "limit"))) {
+        error_set(e, Q_INVALID,
+                  "--keep changes the audit and lists nothing: leave out --since, --like and --limit");
+        return OUTCOME_USAGE;
+    }
     if (args_given(a, "keep")) {
         return begin_audit(a, client, e);
     }

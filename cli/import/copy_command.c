@@ -11,12 +11,14 @@
 
 #include "cli/common/command.h"
 #include "cli/common/input.h"
+#include "cli/common/memory.h"
 #include "cli/net/answer.h"
 #include "cli/net/transfer.h"
 #include "cli/records/records.h"
 #include "cli/records/text_input.h"
 #include "cli/sql/sql_result.h"
 #include "storage/command/statement_error.h"
+#include "storage/command/token.h"
 #include "storage/transfer/dump.h"
 
 enum { PATH_LONGEST = 4096, TARGET_LONGEST = 1000, ANSWER_LONGEST = 64 * 1024 };
@@ -271,11 +273,19 @@ static void print_load(const struct args *a, uint64_t bytes, int64_t before)
     }
 }
 
+enum { DIALECT_BYTES = 1024 * 1024 };
+
 /* What a dump says of itself in its first bytes, and how the tables get here. */
 static const char of_postgres[] =
     "this is a dump of PostgreSQL, whose SQL is not that of SQLite: export each "
     "table with psql -c \"\\copy TABLE TO 'TABLE.csv' CSV HEADER\", and import "
     "that file";
+static const char of_mysql[] =
+    "this is a dump of MySQL, whose SQL is not that of SQLite: export each table with mysql --batch "
+    "-e 'SELECT * FROM TABLE' DATABASE >TABLE.tsv, and import that file with --quote none --escape "
+    "'\\' --null NULL";
+static const char of_other[] =
+    "this is the SQL of another database than SQLite: export each table as CSV, and import that file";
 static const struct {
     const char *sign, *advice;
 } foreign[] = {
@@ -284,15 +294,51 @@ static const struct {
     {"phpMyAdmin",
      "this is a dump of MySQL, whose SQL is not that of SQLite: export each table as CSV, with the column "
      "names in the first row, and import that file with --null NULL"},
-    {"MySQL dump",
-     "this is a dump of MySQL, whose SQL is not that of SQLite: export each table with mysql --batch "
-     "-e 'SELECT * FROM TABLE' DATABASE >TABLE.tsv, and import that file with --quote none --escape "
-     "'\\' --null NULL"},
+    {"MySQL dump", of_mysql},
     {"MariaDB dump",
      "this is a dump of MariaDB, whose SQL is not that of SQLite: export each table with mariadb "
      "--batch -e 'SELECT * FROM TABLE' DATABASE >TABLE.tsv, and import that file with --quote none "
      "--escape '\\' --null NULL"},
 };
+
+/* For a file without such a head: two tokens that follow each other only in the SQL of another database. ""
+ * is any token. */
+static const struct {
+    const char *first, *second, *advice;
+} dialects[] = {
+    {"auto_increment", "", of_mysql},        {")", "engine", of_mysql},
+    {"default", "charset", of_mysql},        {"lock", "tables", of_mysql},
+    {"set", "foreign_key_checks", of_mysql}, {"set", "sql_mode", of_mysql},
+    {"from", "stdin", of_postgres},          {"owner", "to", of_postgres},
+    {"set", "search_path", of_postgres},     {"set", "client_encoding", of_postgres},
+    {"create", "sequence", of_other},        {"create", "database", of_other},
+    {"create", "schema", of_other},          {"drop", "database", of_other},
+};
+
+static bool is_token(const struct token *t, const char *text)
+{
+    return text[0] == 0 || (text[1] == 0 ? token_is_byte(t, text[0]) : token_is(t, text));
+}
+
+/* The advice for the first DIALECT_BYTES of FROM, without their strings and comments; NULL: none. */
+static const char *advice_by_tokens(FILE *from)
+{
+    char *text = memory_or_end(malloc(DIALECT_BYTES));
+    const char *advice = NULL, *at = text;
+    struct token before = {.kind = TOKEN_OTHER, .p = ";", .n = 1}, t;
+
+    rewind(from);
+    const char *end = text + fread(text, 1, DIALECT_BYTES, from);
+    for (; (advice == NULL || advice == of_other) && token_next(&at, end, &t); before = t) {
+        for (unsigned i = 0; i < sizeof dialects / sizeof dialects[0]; i++) {
+            if (is_token(&before, dialects[i].first) && is_token(&t, dialects[i].second)) {
+                advice = dialects[i].advice;
+            }
+        }
+    }
+    free(text);
+    return advice;
+}
 
 /* Whether TEXT stands anywhere in FROM. Its first character is in it only once. */
 static bool has_text(FILE *from, const char *text)
@@ -317,7 +363,10 @@ static void add_advice(FILE *from, struct error *e)
             return;
         }
     }
-    if (has_text(from, "CREATE TABLE quorate_")) {
+    const char *advice = e->reason == REASON_SYNTAX ? advice_by_tokens(from) : NULL;
+    if (advice != NULL) {
+        error_append(e, "; %s", advice);
+    } else if (has_text(from, "CREATE TABLE quorate_")) {
         error_append(e,
                      "; this SQL is of the file of a whole cluster: use quorate import FILE for its tables, "
                      "or the SQL of quorate dump --sql");
@@ -406,9 +455,10 @@ static int run_load(const struct args *a, struct error *e)
     }
     rv = copy_decode(a->words[0], &from, &bytes, e);
     peek(from, head, sizeof head);
-    if (rv == 0) {
-        rv = memcmp(head, sqlite_head, sizeof head) == 0 ? check_content(a, &before, e)
-                                                         : check_sql(a->words[0], head, e);
+    if (rv == 0 && memcmp(head, sqlite_head, sizeof head) == 0) {
+        rv = check_content(a, &before, e);
+    } else if (rv == 0 && (rv = check_sql(a->words[0], head, e)) == 0) {
+        command_warn_unused(a, "replace", "with SQL, which runs beside the tables that are there");
     }
     rv = rv == 0 ? post(a, from, bytes, args_given(a, "timeout") ? args_number(a, "timeout") : 0, e) : rv;
     fclose(from);

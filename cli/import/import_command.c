@@ -471,6 +471,28 @@ static int run_source(const struct args *a, struct request *r, struct error *e)
     return rv;
 }
 
+static bool is_script(const struct request *r)
+{
+    return !r->merges && (r->format == FORMAT_SQL || r->format == FORMAT_SQLITE);
+}
+
+static void warn_of_unused(const struct args *a, const struct request *r)
+{
+    bool changes_types = (r->format == FORMAT_CSV || r->format == FORMAT_TSV) && args_given(a, "table");
+
+    if (r->format == FORMAT_SQLITE || r->source.kind == SOURCE_BSON || r->source.kind == SOURCE_MONGODUMP) {
+        command_warn_unused(a, "encoding", "with BSON and SQLite files");
+    }
+    if (is_script(r)) {
+        command_warn_unused(a, "connections", "here: the file is sent in one request");
+        command_warn_unused(a, "progress", "here: the file is sent in one request");
+    }
+    if (!changes_types && (args_given(a, "key") || r->format == FORMAT_DEB822)) {
+        command_warn_unused(a, "replace",
+                            "with a key: a row replaces the one with its key, and all others stay");
+    }
+}
+
 static int import_run(const struct args *a, struct error *e)
 {
     struct text_input input = {0};
@@ -489,10 +511,9 @@ static int import_run(const struct args *a, struct error *e)
     r.format = r.format != FORMAT_UNKNOWN ? r.format : input.suggested;
     if (check_format(a, &r, e) != 0) {
         rv = OUTCOME_USAGE;
-    } else if (!r.merges && (r.format == FORMAT_SQL || r.format == FORMAT_SQLITE)) {
-        rv = run_script(a, &r, input.from, e);
     } else {
-        rv = run_source(a, &r, e);
+        warn_of_unused(a, &r);
+        rv = is_script(&r) ? run_script(a, &r, input.from, e) : run_source(a, &r, e);
     }
     if (rv == 0 && r.format == FORMAT_SQLITE) {
         note_views(a, r.path);
