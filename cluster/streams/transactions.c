@@ -210,6 +210,9 @@ static bool end_commit(struct led_transaction *t, const struct batcher_answer *a
         return false;
     }
     if (result.outcome.end == OUTCOME_FAILED) {
+        if (strcmp(outcome_code_name(result.outcome.code), "SQLITE_ABORT") == 0) {
+            context_log(t->owner->context, "transaction_differs index=%" PRIu64, answer->index);
+        }
         stream_run_take(run, &result);
         return false;
     }

@@ -49,7 +49,8 @@ struct value value_get(struct cursor *c)
 
 enum {
     WRITE_FLAGS = COMMAND_KEYED | COMMAND_SENT,
-    SQL_FLAGS = COMMAND_TRANSACTION | COMMAND_RIGHTS | COMMAND_STREAM
+    SQL_FLAGS = COMMAND_TRANSACTION | COMMAND_RIGHTS | COMMAND_STREAM,
+    COMMIT_FLAGS = COMMAND_RECORDED | COMMAND_CHECKED,
 };
 
 static const struct kind {
@@ -59,7 +60,7 @@ static const struct kind {
 } kinds[] = {
     {COMMAND_SQL_EXECUTE, SQL_FLAGS | WRITE_FLAGS | COMMAND_DRY, false},
     {COMMAND_SQL_QUERY, SQL_FLAGS | COMMAND_QUALIFY, true},
-    {COMMAND_SQL_REQUEST, SQL_FLAGS | COMMAND_QUALIFY | WRITE_FLAGS | COMMAND_DRY | COMMAND_RECORDED, false},
+    {COMMAND_SQL_REQUEST, SQL_FLAGS | COMMAND_QUALIFY | WRITE_FLAGS | COMMAND_DRY | COMMIT_FLAGS, false},
     {COMMAND_KV_PUT, WRITE_FLAGS, false},
     {COMMAND_KV_GET, 0, true},
     {COMMAND_KV_DELETE, WRITE_FLAGS, false},
@@ -378,15 +379,19 @@ static int get_stream(struct cursor *c, struct command_stream *ret_stream, struc
 static int get_recorded(struct cursor *c, struct command *command, struct error *e)
 {
     struct command_recorded *recorded = &command->recorded;
-    struct cursor head = *c, tail = take_end(c, 4 + COMMAND_SEED_BYTES + 8);
+    bool checked = (command->flags & COMMAND_CHECKED) != 0;
+    struct cursor head = *c, tail = take_end(c, 4 + COMMAND_SEED_BYTES + 8 + (checked ? 8 : 0));
 
     recorded->answer = take_end(c, cursor_u32(&tail));
     recorded->records = take_end(c, (size_t)cursor_u32(&head) * COMMAND_RECORD_BYTES);
-    if (c->bad || (command->flags & (COMMAND_TRANSACTION | COMMAND_STREAM)) != COMMAND_TRANSACTION) {
+    if (c->bad || (command->flags & (COMMAND_TRANSACTION | COMMAND_STREAM | COMMAND_RECORDED)) !=
+                      (COMMAND_TRANSACTION | COMMAND_RECORDED)) {
         return corrupt(e);
     }
     memcpy(recorded->seed, cursor_bytes(&tail, COMMAND_SEED_BYTES), COMMAND_SEED_BYTES);
     recorded->snapshot = cursor_u64(&tail);
+    recorded->checked = checked;
+    recorded->effect = checked ? cursor_u64(&tail) : 0;
     return 0;
 }
 
@@ -420,8 +425,7 @@ int command_decode(const void *p, size_t n, struct command *ret_command, struct 
         ((command.flags & COMMAND_KEYED) != 0 && get_key(&c, &command.key, e)) ||
         ((command.flags & COMMAND_RIGHTS) != 0 && get_rights(&c, &command.rights, e)) ||
         ((command.flags & COMMAND_STREAM) != 0 && get_stream(&c, &command.stream, e)) ||
-        ((command.flags & COMMAND_RECORDED) != 0 && get_recorded(&c, &command, e)) ||
-        get_body(&c, &command, e)) {
+        ((command.flags & COMMIT_FLAGS) != 0 && get_recorded(&c, &command, e)) || get_body(&c, &command, e)) {
         return (int)e->code;
     }
     *ret_command = command;
@@ -564,6 +568,10 @@ void command_add_recorded(struct buf *b, const struct command_recorded *recorded
     buf_put_u32(b, (uint32_t)cursor_left(&recorded->answer));
     buf_put_bytes(b, recorded->seed, sizeof recorded->seed);
     buf_put_u64(b, recorded->snapshot);
+    if (recorded->checked) {
+        add_flag(b, COMMAND_CHECKED);
+        buf_put_u64(b, recorded->effect);
+    }
 }
 
 void command_set_rights(struct buf *b, const struct rights *rights)

@@ -40,6 +40,8 @@
  *     u32                 its length
  *     16 bytes seed
  *     u64 snapshot        the index that the transaction has read
+ *     u64 effect          only with COMMAND_CHECKED (BATCH_RULES_3): the sum of digest_effect() of its
+ *                         statements
  *   or with COMMAND_STREAM (BATCH_RULES_2): the settings:
  *     u8  flags           enum stream_flags; unknown ones mean nothing
  *     u64 last_rowid, u64 changes, u64 total_changes
@@ -87,6 +89,8 @@ enum command_flags {
     /* SQL, only while BATCH_RULES_2 are in force. Each item of the result has a RESULT_STATUS behind it. */
     COMMAND_STREAM = 64,    /* it runs with the settings of a stream (storage/command/stream.h) */
     COMMAND_RECORDED = 128, /* with COMMAND_TRANSACTION: it is the COMMIT of an open transaction (sql.h) */
+    COMMAND_CHECKED =
+        256, /* with COMMAND_RECORDED, from BATCH_RULES_3 on: it says what effect it must have */
 };
 
 /* PRAGMAs that a stream has set. Without one of the first two, the cluster's option counts. */
@@ -97,7 +101,8 @@ enum stream_flags {
     STREAM_LEGACY_ALTER_TABLE = 8,
     STREAM_RECURSIVE_TRIGGERS = 16,
     STREAM_QUERY_ONLY = 32,
-    STREAM_DESCRIBES = 64, /* no PRAGMA: this statement is only compiled */
+    STREAM_DESCRIBES = 64,    /* no PRAGMA: this statement is only compiled */
+    STREAM_USES_STORES = 128, /* no PRAGMA, only in a record: this statement may use tables of the stores */
 };
 
 enum {
@@ -200,6 +205,8 @@ struct command_recorded {
     struct cursor answer;
     uint8_t seed[COMMAND_SEED_BYTES];
     uint64_t snapshot;
+    bool checked; /* COMMAND_CHECKED */
+    uint64_t effect;
 };
 
 /* A decoded command. All cursors are borrowed from the bytes that were decoded. */

@@ -16,10 +16,8 @@ void touched_init_tables(struct touched_tables *t)
     *t = (struct touched_tables){.count = 1, .slot = {SCHEMA_SLOT}};
 }
 
-void touched_add_table(struct touched_tables *t, const char *name)
+static void add_slot(struct touched_tables *t, uint16_t slot)
 {
-    uint16_t slot = slot_of(name);
-
     for (unsigned i = 0; i < t->count; i++) {
         if (t->slot[i] == slot) {
             return;
@@ -29,6 +27,19 @@ void touched_add_table(struct touched_tables *t, const char *name)
         t->any = true;
     } else {
         t->slot[t->count++] = slot;
+    }
+}
+
+void touched_add_table(struct touched_tables *t, const char *name)
+{
+    add_slot(t, slot_of(name));
+}
+
+void touched_add_tables(struct touched_tables *t, const struct touched_tables *more)
+{
+    t->any = t->any || more->any;
+    for (unsigned i = 0; i < more->count; i++) {
+        add_slot(t, more->slot[i]);
     }
 }
 

@@ -24,6 +24,7 @@ struct touched {
 
 void touched_init_tables(struct touched_tables *t);
 void touched_add_table(struct touched_tables *t, const char *name);
+void touched_add_tables(struct touched_tables *t, const struct touched_tables *more);
 
 /* Entry INDEX has changed this table; NULL: the schema. Before it is reported that INDEX is applied. */
 void touched_set(struct touched *t, const char *name, uint64_t index);

@@ -42,6 +42,11 @@ struct open_transaction {
     bool may_hold;                  /* a snapshot, as of the end of its last run */
     uint32_t numbers;               /* statements that have run */
     struct open_transaction_work work;
+    uint8_t rules;        /* of its first snapshot */
+    struct store_use use; /* by all its statements, also those that failed or were taken back */
+    bool writes_use_stores;
+    bool use_is_old;    /* its snapshot is a later one, in which that has changed */
+    uint64_t use_index; /* of the last snapshot that has all that they have seen */
     struct savepoint *savepoint;
     size_t savepoints, savepoint_cap;
 
@@ -104,7 +109,7 @@ bool open_transactions_make_way(struct open_transactions *all, bool insists)
         if (t->running) {
             continue; /* it counts as a read */
         }
-        if (insists || (t->config.writes && t->work.elapsed_ns <= CHEAP_NS)) {
+        if (insists || (t->config.writes && !t->use.stores && t->work.elapsed_ns <= CHEAP_NS)) {
             give_up_snapshot(t, true);
         } else {
             clear = false;
@@ -149,7 +154,7 @@ static int pin(struct open_transaction *t, struct error *e)
         list_push(&all->connected, &t->link);
     }
     pthread_mutex_unlock(&all->lock);
-    return rc == 0 ? private_connection_pin(t->connection, all->position->index, e) : rc;
+    return rc == 0 ? private_connection_pin(t->connection, all->position, e) : rc;
 }
 
 /* A checkpoint takes the gate first and then waits for reads, so no read may wait for the gate. */
@@ -215,6 +220,7 @@ int open_transaction_new(struct open_transactions *all, const struct open_transa
     t->config = *config;
     t->stopped = NOT_STOPPED;
     list_init(&t->link);
+    store_use_init(&t->use);
     buf_init(&t->statements, SIZE_MAX);
     buf_init(&t->records, SIZE_MAX);
     *ret_transaction = t;
@@ -257,7 +263,12 @@ const struct open_transaction_work *open_transaction_work(const struct open_tran
 void open_transaction_put_commit(const struct open_transaction *t, struct cursor answer, struct buf *command)
 {
     struct command_recorded recorded = {
-        .records = cursor_of(t->records.data, t->records.len), .answer = answer, .snapshot = t->work.index};
+        .records = cursor_of(t->records.data, t->records.len),
+        .answer = answer,
+        .snapshot = t->work.index,
+        .checked = rules_have(t->rules, ABILITY_CHECKED_COMMIT),
+        .effect = t->work.effect,
+    };
 
     memcpy(recorded.seed, t->config.seed, sizeof recorded.seed);
     command_put_sql(command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, t->count);
@@ -330,6 +341,7 @@ static int run_recorded(struct open_transaction *t, struct error *e)
     struct cursor statements = cursor_of(t->statements.data, t->statements.len);
     struct cursor records = cursor_of(t->records.data, t->records.len);
     size_t savepoints = 0;
+    uint64_t sum = 0;
 
     for (uint32_t i = 0; !is_stopped(t); i++) {
         for (; savepoints < t->savepoints && t->savepoint[savepoints].mark.count == i; savepoints++) {
@@ -342,15 +354,34 @@ static int run_recorded(struct open_transaction *t, struct error *e)
         }
         struct command_record record = command_get_record(&records);
         struct stream_result result;
+        uint64_t effect = 0;
         if (run_once(t, COMMAND_SQL_REQUEST, statements, &record, UINT64_MAX, &result, e)) {
             return (int)e->code;
         }
         if (result.outcome.end != OUTCOME_DONE) {
             open_transaction_stop(t, STREAM_CHANGED);
+        } else if (private_connection_effect(t->connection, record.stream.flags, &result.status, &effect,
+                                             e)) {
+            return (int)e->code;
         }
+        sum += effect;
         command_statement(&statements);
     }
+    if (sum != t->work.effect) {
+        open_transaction_stop(t, STREAM_CHANGED);
+    }
     return 0;
+}
+
+/* Whether something that T has used, and that the base does not cover, may have changed since its last
+ * snapshot. The header changes only with the turn. */
+static bool has_use_changed(const struct open_transaction *t)
+{
+    const struct store_use *use = &t->use;
+
+    return t->connection->index != t->use_index &&
+           ((use->header && !t->config.writes) ||
+            ((use->stores || use->schema) && touched_since(t->all->touched, &use->tables, t->use_index)));
 }
 
 /* Afterwards T is stopped, or has a snapshot with all that it has done. */
@@ -364,25 +395,36 @@ static int need_snapshot(struct open_transaction *t, struct error *e)
     }
     if (t->numbers == 0) {
         t->work.index = t->connection->index;
+        t->rules = t->connection->rules;
     } else if (t->connection->base > t->work.index) {
         open_transaction_stop(t, STREAM_CHANGED);
     }
+    t->use_is_old = t->use_is_old || has_use_changed(t);
+    t->use_index = t->use_is_old ? t->use_index : t->connection->index;
     t->result.max = t->all->config->result_max;
     return run_recorded(t, e);
 }
 
-static int record(struct open_transaction *t, const struct step *step, const struct command_record *how,
-                  const struct outcome *outcome, struct error *e)
+static int record(struct open_transaction *t, const struct step *step, struct command_record how,
+                  bool uses_stores, const struct stream_result *result, struct error *e)
 {
+    const struct outcome *outcome = &result->outcome;
+    uint64_t effect = 0;
     size_t bytes = t->statements.len + t->records.len + cursor_left(&step->bytes) + COMMAND_RECORD_BYTES;
 
     if (bytes > t->config.bytes_max || t->count == COMMAND_STATEMENTS_ENTRY_MAX) {
         open_transaction_stop(t, STREAM_TOO_LARGE);
         return 0;
     }
+    how.stream.flags |= uses_stores ? STREAM_USES_STORES : 0;
+    if (private_connection_effect(t->connection, how.stream.flags, &result->status, &effect, e)) {
+        return (int)e->code;
+    }
     buf_put_bytes(&t->statements, step->bytes.p, cursor_left(&step->bytes));
-    command_put_record(&t->records, how);
+    command_put_record(&t->records, &how);
     t->count++;
+    t->writes_use_stores = t->writes_use_stores || uses_stores;
+    t->work.effect += effect;
     t->work.instructions += budget_spent(&t->connection->budget);
     t->work.elapsed_ns += outcome->elapsed_ns;
     t->work.rows_affected += outcome->rows_affected;
@@ -410,7 +452,17 @@ static int run_statement(struct open_transaction *t, const struct step *step, st
     bool writes = may_write && step->kind == STEP_WRITE;
     struct stream_result result = {.outcome.end = OUTCOME_SKIPPED};
     size_t room = stream_run_room(t->run);
+    struct store_use use;
 
+    if (private_connection_find_use(t->connection, step->statement.sql, may_write && step->kind != STEP_READ,
+                                    &use, e)) {
+        return (int)e->code;
+    }
+    if (t->use_is_old && (use.stores || use.schema || use.header)) {
+        open_transaction_stop(t, STREAM_CHANGED);
+        return 0;
+    }
+    store_use_add(&t->use, &use);
     t->result.max = room > RESULT_LEAST ? room : RESULT_LEAST;
     if (!writes && run_once(t, COMMAND_SQL_QUERY, step->bytes, &how, 0, &result, e)) {
         return (int)e->code;
@@ -423,7 +475,8 @@ static int run_statement(struct open_transaction *t, const struct step *step, st
         open_transaction_stop(t, STREAM_TOO_MANY_INSTRUCTIONS);
     }
     bool lost = transaction_lost(&t->connection->transaction);
-    if (writes && !lost && result.outcome.end == OUTCOME_DONE && record(t, step, &how, &result.outcome, e)) {
+    if (writes && !lost && result.outcome.end == OUTCOME_DONE &&
+        record(t, step, how, use.stores, &result, e)) {
         return (int)e->code;
     }
     if (is_stopped(t)) {
@@ -512,7 +565,10 @@ static int commit(struct open_transaction *t, enum open_transaction_end *ret_end
     if (rc != 0 || is_stopped(t)) {
         return rc;
     }
-    if (private_connection_has_violations(t->connection)) {
+    if (!rules_have(t->rules, ABILITY_CHECKED_COMMIT) && t->writes_use_stores &&
+        touched_since(t->all->touched, &t->use.tables, t->use_index)) {
+        open_transaction_stop(t, STREAM_CHANGED); /* its entry would not notice */
+    } else if (private_connection_has_violations(t->connection)) {
         stream_run_fail(t->run, SQLITE_CONSTRAINT_FOREIGNKEY, FOREIGN_KEYS_FAILED);
     } else {
         *ret_end = OPEN_COMMITS;

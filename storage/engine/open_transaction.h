@@ -5,7 +5,9 @@
  *
  * The snapshot is taken at the first statement. A transaction that is in the way of a checkpoint gives it up,
  * and its next statement takes a new one and runs the recorded statements again. That gives the same rows as
- * long as the base (state.h) has not moved, which the turn sees to; else the transaction is FAILED.
+ * long as the base (state.h) has not moved, which the turn sees to; else the transaction is FAILED. If a
+ * table of the stores has changed that it has used (store_names.h), it is FAILED when it uses the stores
+ * again.
  *
  * Threads: any for one transaction, one at a time; many transactions at once. */
 #ifndef QUORATE_STORAGE_ENGINE_OPEN_TRANSACTION_H
@@ -24,6 +26,7 @@ struct open_transactions {
     const struct connection_place *place;
     struct gate *writing;
     struct reads *reads;
+    const struct touched *touched;
     const struct store_position *position; /* read while WRITING is held alone, as is the next */
     bool has_database;
 
@@ -75,6 +78,7 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
 struct open_transaction_work {
     uint64_t index; /* of its snapshot; 0: it has had none */
     uint64_t instructions, elapsed_ns, rows_affected;
+    uint64_t effect; /* the sum of sql_effect() */
     uint64_t memory; /* bytes of the pages that it has read or changed */
 };
 const struct open_transaction_work *open_transaction_work(const struct open_transaction *t);

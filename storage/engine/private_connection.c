@@ -53,6 +53,7 @@ void private_connection_free(struct private_connection *c)
     sqlite3_finalize(c->read_index);
     sqlite3_finalize(c->read_base);
     procedures_close(&c->procedures);
+    store_names_close(&c->names);
     transaction_close(&c->transaction);
     digest_free(c->digest);
     determinism_detach(c->determinism);
@@ -65,11 +66,14 @@ void private_connection_free(struct private_connection *c)
     free(c);
 }
 
-int private_connection_pin(struct private_connection *c, uint64_t index, struct error *e)
+int private_connection_pin(struct private_connection *c, const struct store_position *position,
+                           struct error *e)
 {
     int rc = 0;
 
-    c->index = index;
+    c->index = position->index;
+    /* Older rules have no transactions, and raising them would undo replace_functions(). */
+    c->rules = rules_have(position->rules, ABILITY_STREAMS) ? position->rules : (uint8_t)ABILITY_STREAMS;
     if (c->pin != NULL && statement_next(c->pinned, "taking a snapshot", &rc, e)) { /* it stays at its row */
         rc = private_vfs_copy(c->vfs, c->pin, e);
     }
@@ -103,9 +107,8 @@ static int open_connection(struct private_connection *c, struct error *e)
     if (connection_open(&place, CONNECTION_PRIVATE, &c->db, e) ||
         statement_once(
             c->db, c->config->foreign_keys ? "PRAGMA foreign_keys = ON" : "PRAGMA foreign_keys = OFF", e) ||
-        determinism_attach(c->determinism, c->db, e) ||
-        determinism_set_rules(c->determinism, BATCH_RULES_MAX, e) || replace_functions(c, e) ||
-        digest_new_blind(c->db, &c->digest, e) ||
+        determinism_attach(c->determinism, c->db, e) || determinism_set_rules(c->determinism, c->rules, e) ||
+        replace_functions(c, e) || digest_new_blind(c->db, &c->digest, e) ||
         transaction_init(&c->transaction, c->db, c->digest, NULL, e) ||
         budget_attach(&c->budget, c->db, UINT64_MAX, e) ||
         statement_new(c->db, STATE_INDEX_SQL, &c->read_index, e) ||
@@ -124,10 +127,22 @@ static int open_connection(struct private_connection *c, struct error *e)
     c->writes.transaction = &c->transaction;
     c->writes.digest = c->digest;
     c->writes.budget = &c->budget;
-    c->writes.rules = BATCH_RULES_MAX;
     c->writes.stays_open = true;
     stream_settings_init(&c->writes.settings, c->db, c->config->foreign_keys);
     return 0;
+}
+
+/* A connection is used again, and the rules may have been raised since. */
+static int use_rules(struct private_connection *c, struct error *e)
+{
+    if (c->writes.rules == c->rules) {
+        return 0;
+    }
+    c->writes.rules = c->rules;
+    procedures_use_rules(&c->procedures, c->rules);
+    return determinism_set_rules(c->determinism, c->rules, e)
+               ? (int)e->code
+               : digest_use_rules(c->digest, c->rules, NULL, e);
 }
 
 /* The first read also makes SQLite notice a new schema, which a PRAGMA would not. */
@@ -135,8 +150,9 @@ int private_connection_begin(struct private_connection *c, struct error *e)
 {
     int64_t index = 0, base = 0;
 
-    if ((c->db == NULL && open_connection(c, e)) || determinism_refresh(c->determinism, 0, e) ||
-        statement_integer(c->read_index, &index, e) || statement_integer(c->read_base, &base, e)) {
+    if ((c->db == NULL && open_connection(c, e)) || use_rules(c, e) ||
+        determinism_refresh(c->determinism, 0, e) || statement_integer(c->read_index, &index, e) ||
+        statement_integer(c->read_base, &base, e)) {
         return (int)e->code;
     }
     if ((uint64_t)index != c->index) {
@@ -154,6 +170,9 @@ int private_connection_end(struct private_connection *c, struct error *e)
     private_connection_watch(c, NULL, NULL);
     int rc = transaction_abandon(&c->transaction, e);
 
+    if (digest_take_settings(c->digest)) {
+        c->writes.authorizer->planner = true;
+    }
     stream_settings_rolled_back(&c->writes.settings);
     if (c->pinned != NULL) {
         statement_end(c->pinned);
@@ -175,11 +194,33 @@ int private_connection_run(struct private_connection *c, const struct command *c
     bool reads = command->op == COMMAND_SQL_QUERY;
 
     determinism_begin(c->determinism, record->time_ms, seed, record->number);
+    if (!reads) {
+        digest_begin_effect(c->digest);
+    }
     authorizer_as_reader(authorizer, reads);
     int rc = sql_run(reads ? &c->reads : &c->writes, command, 0, result, e);
     authorizer_as_reader(authorizer, false);
     authorizer_trust(authorizer, true);
+    if (!reads && authorizer_ends(authorizer)) {
+        authorizer->planner = true; /* FTS5 may have taken a setting, and not yet written it */
+    }
     return rc == 0 ? result_finish(result, e) : rc;
+}
+
+int private_connection_effect(struct private_connection *c, unsigned flags,
+                              const struct result_status *status, uint64_t *ret_effect, struct error *e)
+{
+    return sql_effect(&c->writes, flags, status, ret_effect, e);
+}
+
+int private_connection_find_use(struct private_connection *c, struct cursor sql, bool writes,
+                                struct store_use *ret_use, struct error *e)
+{
+    if (store_names_update(&c->names, c->db, digest_schema_sum(c->digest), e)) {
+        return (int)e->code;
+    }
+    *ret_use = store_names_find(&c->names, sql, writes);
+    return 0;
 }
 
 uint64_t private_connection_memory(const struct private_connection *c)

@@ -11,6 +11,7 @@
 #define QUORATE_STORAGE_ENGINE_PRIVATE_CONNECTION_H
 
 #include "base/list.h"
+#include "storage/engine/store_names.h"
 #include "storage/execute/sql.h"
 #include "storage/sqlite/connection.h"
 
@@ -20,6 +21,7 @@ struct private_connection {
     struct transaction transaction;
     struct budget budget;
     uint64_t index, base; /* of the snapshot (state.h) */
+    uint8_t rules;        /* in force there */
 
     /* Private. */
     const struct store_config *config;
@@ -32,6 +34,7 @@ struct private_connection {
     sqlite3_stmt *read_index, *read_base;
     struct digest *digest;
     struct procedures procedures;
+    struct store_names names;
     struct sql writes, reads;
 };
 
@@ -41,8 +44,10 @@ int private_connection_new(const struct store_config *config, const struct conne
 /* At any point. NULL is fine. */
 void private_connection_free(struct private_connection *c);
 
-/* Takes a snapshot, of the applied INDEX. The writer is stopped during the call, which takes microseconds. */
-int private_connection_pin(struct private_connection *c, uint64_t index, struct error *e);
+/* Takes a snapshot, of the applied POSITION. The writer is stopped during the call, which takes microseconds.
+ */
+int private_connection_pin(struct private_connection *c, const struct store_position *position,
+                           struct error *e);
 /* Errors: also Q_MISMATCH: with this SQLite it does not see what its pin sees. */
 int private_connection_begin(struct private_connection *c, struct error *e);
 /* Takes everything back, and gives up the snapshot. */
@@ -55,6 +60,13 @@ void private_connection_watch(struct private_connection *c, bool (*ends)(void *c
 int private_connection_run(struct private_connection *c, const struct command *command,
                            const struct command_record *record, const uint8_t seed[COMMAND_SEED_BYTES],
                            struct buf *result, struct error *e);
+
+/* As sql_effect(), of the write that it ran last. */
+int private_connection_effect(struct private_connection *c, unsigned flags,
+                              const struct result_status *status, uint64_t *ret_effect, struct error *e);
+/* As store_names_find(), with the schema that it has now. */
+int private_connection_find_use(struct private_connection *c, struct cursor sql, bool writes,
+                                struct store_use *ret_use, struct error *e);
 
 /* Bytes of the pages that it has read or changed. */
 uint64_t private_connection_memory(const struct private_connection *c);

@@ -177,6 +177,7 @@ static int make(const struct store_config *config, struct store **ret_store, str
                                                  .place = &s->place,
                                                  .writing = &s->writing,
                                                  .reads = &s->reads,
+                                                 .touched = &s->shared.touched,
                                                  .position = &s->position};
     open_transactions_init(&s->transactions);
     s->wal_max = UINT64_MAX;

@@ -213,6 +213,13 @@ static void keep_columns(struct cursor items, struct buf *columns)
     }
 }
 
+static bool counts_rows(const struct step *step)
+{
+    const struct cursor *sql = &step->statement.sql;
+
+    return token_first_is((const char *)sql->p, (const char *)sql->end, "insert replace update delete with");
+}
+
 void stream_run_take(struct stream_run *run, const struct stream_result *result)
 {
     struct outcome outcome = result->outcome;
@@ -227,6 +234,8 @@ void stream_run_take(struct stream_run *run, const struct stream_result *result)
     }
     if (outcome.end == OUTCOME_DONE) {
         run->stream.settings.counters = result->status.counters;
+    } else if (outcome.writes && outcome.code != SQLITE_RANGE && counts_rows(&step)) {
+        run->stream.settings.counters.changes = 0; /* it has run, and none of its rows is left */
     }
     if (run->stream.phase == STREAM_AUTOCOMMIT) {
         stream_run_end_transaction(run);

@@ -248,6 +248,11 @@ static int writer_prepare(struct writer *w, uint8_t rules, bool saves, struct er
     saves |= atomic_load(&w->shared->saves_room);
     int rc = 0;
 
+    /* Settings of FTS5 are left of a transaction that was lost, or of older rules. */
+    if ((digest_take_settings(w->digest) || rules != w->sql.rules) &&
+        rules_have(rules, ABILITY_SETTLED_STATEMENTS)) {
+        w->authorizer->planner = true;
+    }
     w->sql.rules = rules;
     procedures_use_rules(&w->procedures, rules);
     changes_use_rules(&w->changes, rules);
@@ -380,6 +385,13 @@ static int run_sql(struct writer *w, const struct command *command, struct error
     }
     if ((uint64_t)base > command->recorded.snapshot) {
         result_refuse(&w->result, Q_CONFLICT, "%s", stream_failure_text(STREAM_CHANGED));
+        return 0;
+    }
+    if ((command->flags & COMMAND_RECORDED) != 0 &&
+        command->recorded.checked != rules_have(w->sql.rules, ABILITY_CHECKED_COMMIT)) {
+        result_refuse(
+            &w->result, Q_CONFLICT,
+            "the transaction was rolled back because the cluster was upgraded meanwhile: run it again");
         return 0;
     }
     return sql_run(&w->sql, command, 0, &w->result, e);
@@ -1094,6 +1106,10 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
     if (transaction_abandon(&w->transaction, &left) != 0) {
         *e = left;
         return (int)e->code;
+    }
+    /* By all rules, the other nodes know nothing of it. FTS5 takes a setting before it writes it. */
+    if (digest_take_settings(w->digest) || watch.end != GOES_ON || over) {
+        w->authorizer->planner = true;
     }
     if (ret_trial->bytes > (limits->exact ? 0 : LEFT_BYTES)) {
         shorten_wal(w);

@@ -10,6 +10,11 @@
 #include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/statement.h"
 
+#define COMMIT_DIFFERS                                                                                       \
+    "the transaction was rolled back because its writes would now store other rows than it has seen; "       \
+    "tables of "                                                                                             \
+    "the stores that they use may have changed: run it again"
+
 /* ---- streams ---- */
 
 static struct command_counters counters_of(const struct sql *s)
@@ -34,13 +39,41 @@ static int use_stream(struct run *run, const struct command_stream *stream, stru
     return rc == SQLITE_OK ? 0 : sql_error(s->db, rc, "setting the counters", e);
 }
 
-static int use_record(struct run *run, const struct command_recorded *recorded, struct cursor *records,
+static int use_record(struct run *run, const struct command_recorded *recorded, struct command_record record,
                       struct error *e)
 {
-    struct command_record record = command_get_record(records);
-
     determinism_begin(run->s->determinism, record.time_ms, recorded->seed, record.number);
+    digest_begin_effect(run->s->digest);
     return use_stream(run, &record.stream, e);
+}
+
+/* Only tables of the stores can be others at COMMIT. A statement that uses none leaves out what could differ
+ * between versions of SQLite. */
+int sql_effect(struct sql *s, unsigned flags, const struct result_status *status, uint64_t *ret_effect,
+               struct error *e)
+{
+    bool whole = (flags & STREAM_USES_STORES) != 0;
+    uint64_t effect = 0;
+
+    if (digest_effect(s->digest, whole, &effect, e)) {
+        return (int)e->code;
+    }
+    *ret_effect = effect + (whole ? status->rows_affected : 0);
+    return 0;
+}
+
+/* The statement ends as it did in its open transaction: FTS5 would else write during a later one, and change
+ * its counters. Errors: as digest_settle(). */
+static int end_record(struct run *run, struct command_record record, uint64_t *sum, struct error *e)
+{
+    uint64_t effect = 0;
+
+    if (digest_settle(run->s->digest, e) ||
+        sql_effect(run->s, record.stream.flags, &run->status, &effect, e)) {
+        return (int)e->code;
+    }
+    *sum += effect;
+    return 0;
 }
 
 /* How a string has ended. TOTAL: total_changes() before it. */
@@ -122,19 +155,21 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
     struct cursor statement = command->statement;
     struct cursor records = command->recorded.records;
     size_t at = run->result->len;
-    uint64_t rows_affected = 0;
+    uint64_t rows_affected = 0, effect = 0;
     bool together = run->together, failed_one = false, commits = (command->flags & COMMAND_RECORDED) != 0;
     bool savepoints = t != NULL && !together && command->statements > 1;
 
     for (uint32_t i = 0; i < command->statements && run->result->failed == Q_OK && !sql_is_long(run->s);
          i++) {
         struct command_sql text = command_statement(&statement);
+        struct command_record record = {.number = 0};
         bool item_failed = false;
 
         run->last = i + 1 == command->statements;
         if (commits) {
             run_cut_result(run, at);
-            if (use_record(run, &command->recorded, &records, e)) {
+            record = command_get_record(&records);
+            if (use_record(run, &command->recorded, record, e)) {
                 return (int)e->code;
             }
         }
@@ -159,10 +194,15 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
         if (together && failed_one) {
             break;
         }
+        if (command->recorded.checked && end_record(run, record, &effect, e)) {
+            return (int)e->code;
+        }
     }
     bool refused = false;
     if (!run->undone && (savepoints || !failed_one)) {
-        int rc = check_all_foreign_keys(run, e);
+        int rc = effect != command->recorded.effect
+                     ? run_fail(run_coded(run, SQLITE_ABORT), e, COMMIT_DIFFERS)
+                     : check_all_foreign_keys(run, e);
         if (rc > 0) {
             return rc;
         }

@@ -34,7 +34,8 @@
  * A command of a stream (COMMAND_STREAM) runs with its settings, and each string has a RESULT_STATUS behind
  * its item. More values than parameters are an error there. A COMMAND_RECORDED runs each statement with the
  * time, the random values and the settings that it had in its open transaction. It answers with one WRITE, or
- * with the first failure, and a RESULT_STATUS.
+ * with the first failure, and a RESULT_STATUS. A COMMAND_CHECKED fails with SQLITE_ABORT if its effect is not
+ * the one that it names.
  *
  * Where the command says what its sender may do (rights.h), a statement that needs more fails. The body of a
  * procedure runs with the permissions to read and to write, whichever account calls it, that of a store with
@@ -48,6 +49,7 @@
 #ifndef QUORATE_STORAGE_EXECUTE_SQL_H
 #define QUORATE_STORAGE_EXECUTE_SQL_H
 
+#include "storage/command/result.h"
 #include "storage/execute/sql_connection.h"
 
 /* Runs COMMAND; RESULT, which is empty at first, gets its whole result. On the writer within a transaction;
@@ -64,5 +66,10 @@ int sql_run(struct sql *s, const struct command *command, uint64_t timeout_ms, s
 /* As sql_run() on the writer, with SCRIPT in place of the one string of COMMAND. */
 int sql_run_script(struct sql *s, const struct command *command, const struct sql_script *script,
                    struct buf *result, struct error *e);
+
+/* After a statement that is kept, and has ended with STATUS: what it adds to the effect of a COMMAND_CHECKED.
+ * FLAGS: those of its record. Errors: as digest_effect(). */
+int sql_effect(struct sql *s, unsigned flags, const struct result_status *status, uint64_t *ret_effect,
+               struct error *e);
 
 #endif

@@ -12,7 +12,10 @@
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/vfs_layer.h"
 
-enum { DETERMINISM_MAGIC = 0x51444554 };
+enum {
+    DETERMINISM_MAGIC = 0x51444554,
+    VOID_ROWS_MAX = 1000, /* up to which changes() is restored by changing so many rows */
+};
 
 struct determinism {
     OBJECT_MAGIC;
@@ -23,7 +26,9 @@ struct determinism {
     struct rng rng;                       /* of random() and randomblob() */
     sqlite3_int64 changes_before;         /* total_changes() counts from here */
     sqlite3_stmt *no_change;              /* a DELETE of no row: after it changes() is 0 */
-    sqlite3_stmt *one_change;      /* an UPDATE that leaves its row as it is: after it changes() is 1 */
+    sqlite3_stmt *one_change;   /* an UPDATE that leaves its row as it is: after it changes() is 1 */
+    sqlite3_stmt *some_changes; /* a DELETE of VOID_ROWS, which are 0 at all other times */
+    int64_t void_rows;
     int64_t restored, restored_at; /* that 1 stands for RESTORED, while SQLite's total is RESTORED_AT */
     int64_t version;               /* of the schema that the query planner knows */
     int rules;                     /* that were set last; -1: none, and the store's own statements run */
@@ -122,15 +127,16 @@ static void sql_changes(sqlite3_context *context, UNUSED int n, UNUSED sqlite3_v
     sqlite3_result_int64(context, count_changes(self(context)));
 }
 
-/* A virtual table that has no rows and takes no changes. A DELETE from it is a statement that changed 0 rows,
- * and so the one way to set what sqlite3_changes() remembers. SQLite never asks it for values or for a next
- * row. */
+/* A virtual table that has no rows for clients, and takes no changes. A DELETE from it is the one way to set
+ * what sqlite3_changes() remembers. SQLite never asks it for values. */
 struct void_table {
     sqlite3_vtab base;
     sqlite3_vtab_cursor cursor; /* all are the same */
+    const int64_t *rows;
+    int64_t at;
 };
 
-static int void_connect(sqlite3 *db, UNUSED void *context, UNUSED int n, UNUSED const char *const *arguments,
+static int void_connect(sqlite3 *db, void *rows, UNUSED int n, UNUSED const char *const *arguments,
                         sqlite3_vtab **ret_table, UNUSED char **ret_error)
 {
     int rc = sqlite3_declare_vtab(db, "CREATE TABLE x(a)");
@@ -139,7 +145,7 @@ static int void_connect(sqlite3 *db, UNUSED void *context, UNUSED int n, UNUSED 
     if (table == NULL) {
         return rc == SQLITE_OK ? SQLITE_NOMEM : rc;
     }
-    *table = (struct void_table){.base = {.nRef = 0}, .cursor = {.pVtab = NULL}};
+    *table = (struct void_table){.base = {.nRef = 0}, .cursor = {.pVtab = NULL}, .rows = rows};
     *ret_table = &table->base;
     return SQLITE_OK;
 }
@@ -167,21 +173,39 @@ static int void_close(UNUSED sqlite3_vtab_cursor *cursor)
     return SQLITE_OK;
 }
 
-static int void_filter(UNUSED sqlite3_vtab_cursor *cursor, UNUSED int plan, UNUSED const char *name,
-                       UNUSED int n, UNUSED sqlite3_value **values)
+static struct void_table *table_of(sqlite3_vtab_cursor *cursor)
 {
+    return CONTAINER_OF(cursor, struct void_table, cursor);
+}
+
+static int void_filter(sqlite3_vtab_cursor *cursor, UNUSED int plan, UNUSED const char *name, UNUSED int n,
+                       UNUSED sqlite3_value **values)
+{
+    table_of(cursor)->at = 0;
     return SQLITE_OK;
 }
 
-static int void_eof(UNUSED sqlite3_vtab_cursor *cursor)
+static int void_next(sqlite3_vtab_cursor *cursor)
 {
-    return 1;
+    table_of(cursor)->at++;
+    return SQLITE_OK;
 }
 
-static int void_update(UNUSED sqlite3_vtab *table, UNUSED int n, UNUSED sqlite3_value **values,
+static int void_eof(sqlite3_vtab_cursor *cursor)
+{
+    return table_of(cursor)->at >= *table_of(cursor)->rows;
+}
+
+static int void_rowid(sqlite3_vtab_cursor *cursor, sqlite3_int64 *ret_rowid)
+{
+    *ret_rowid = table_of(cursor)->at;
+    return SQLITE_OK;
+}
+
+static int void_update(sqlite3_vtab *table, UNUSED int n, UNUSED sqlite3_value **values,
                        UNUSED sqlite3_int64 *ret_rowid)
 {
-    return SQLITE_READONLY;
+    return *((struct void_table *)(void *)table)->rows > 0 ? SQLITE_OK : SQLITE_READONLY;
 }
 
 static const sqlite3_module void_module = {
@@ -193,7 +217,9 @@ static const sqlite3_module void_module = {
     .xOpen = void_open,
     .xClose = void_close,
     .xFilter = void_filter,
+    .xNext = void_next,
     .xEof = void_eof,
+    .xRowid = void_rowid,
     .xUpdate = void_update,
 };
 
@@ -210,7 +236,7 @@ static int replace_functions(struct determinism *d, struct error *e)
     if (function_list_add(d->db, replaced, 3, SQLITE_UTF8 | SQLITE_INNOCUOUS, e)) {
         return (int)e->code;
     }
-    int rc = sqlite3_create_module_v2(d->db, "quorate_void", &void_module, NULL, NULL);
+    int rc = sqlite3_create_module_v2(d->db, "quorate_void", &void_module, &d->void_rows, NULL);
     return rc == SQLITE_OK ? statement_new(d->db, "DELETE FROM quorate_void WHERE 0", &d->no_change, e)
                            : sql_error(d->db, rc, "replacing functions", e);
 }
@@ -257,7 +283,8 @@ void determinism_detach(struct determinism *d)
         call_functions_detach(&d->call_functions);
         sqlite3_finalize(d->no_change);
         sqlite3_finalize(d->one_change);
-        d->no_change = d->one_change = NULL;
+        sqlite3_finalize(d->some_changes);
+        d->no_change = d->one_change = d->some_changes = NULL;
         d->db = NULL;
     }
 }
@@ -317,7 +344,17 @@ struct command_counters determinism_counters(const struct determinism *d)
                                      sqlite3_total_changes64(d->db) - d->changes_before};
 }
 
-/* SQLite has no function that sets changes(), but statements can make it 0 or 1. */
+static int change_rows(struct determinism *d, int64_t rows)
+{
+    d->void_rows = rows;
+    int rc = statement_run(d->some_changes);
+    d->void_rows = 0;
+    d->changes_before += sqlite3_changes64(d->db);
+    return rc;
+}
+
+/* SQLite has no function that sets changes(), but statements can. A 1 that stands for a larger number does so
+ * only until a trigger has changed a row. */
 int determinism_restore_counters(struct determinism *d, const struct command_counters *counters)
 {
     sqlite3_set_last_insert_rowid(d->db, counters->last_rowid);
@@ -326,6 +363,10 @@ int determinism_restore_counters(struct determinism *d, const struct command_cou
     }
     if (counters->changes == 0) {
         return statement_run(d->no_change);
+    }
+    if (counters->changes > 1 && counters->changes <= VOID_ROWS_MAX &&
+        rules_have((unsigned)d->rules, ABILITY_SETTLED_STATEMENTS)) {
+        return change_rows(d, counters->changes);
     }
     int rc = statement_run(d->one_change);
     d->changes_before += sqlite3_changes64(d->db);
@@ -424,6 +465,10 @@ int determinism_set_rules(struct determinism *d, uint8_t rules, struct error *e)
         return (int)e->code;
     }
     if (rules_have(rules, ABILITY_NEWER_FUNCTIONS) && d->one_change == NULL && begin_rules_2(d, e)) {
+        return (int)e->code;
+    }
+    if (rules_have(rules, ABILITY_SETTLED_STATEMENTS) && d->some_changes == NULL &&
+        statement_new(d->db, "DELETE FROM quorate_void", &d->some_changes, e)) {
         return (int)e->code;
     }
     d->authorizer.permits = rules_have(rules, ABILITY_PERMISSIONS);

@@ -39,6 +39,7 @@ struct mark {
 struct digest {
     OBJECT_MAGIC;
     bool hooked, blind;
+    bool settings; /* digest_take_settings() */
     uint8_t rules;
     sqlite3 *db;
     struct digest_table **table; /* sorted by name */
@@ -248,8 +249,9 @@ static void on_change(void *context, UNUSED sqlite3 *db, int operation, const ch
     if (rc == Q_OK && t != NULL) {
         d->last = t;
         d->full = operation != SQLITE_DELETE && after == INT64_MAX ? t : d->full;
+        d->settings |= t->shadow == DIGEST_SHADOW_SETTINGS;
         rc = touch(d, t, &e);
-        rc = rc == Q_OK && !d->blind ? digest_rows_change(&d->rows, t, operation, before, after, &e) : rc;
+        rc = rc == Q_OK ? digest_rows_change(&d->rows, t, operation, before, after, &e) : rc;
     }
     if (rc != Q_OK && d->failed.code == Q_OK) {
         d->failed = e;
@@ -268,6 +270,8 @@ static int scan(struct digest *d, struct digest_table *t, struct error *e)
 {
     int rc = touch(d, t, e);
 
+    t->scanned = true;
+    t->stale = t->stale && !d->blind;
     return rc == Q_OK && !d->blind ? digest_table_scan(t, d->db, &d->rows.row, e) : rc;
 }
 
@@ -514,7 +518,47 @@ int digest_settle(struct digest *d, struct error *e)
     }
     int rc = statement_run(d->settle);
     rc = rc == SQLITE_OK ? statement_run(d->settled) : rc;
+    if (rc == SQLITE_OK && d->settings && (d->blind || rules_have(d->rules, ABILITY_SETTLED_STATEMENTS))) {
+        rc = sqlite3_exec(d->db, "CREATE VIEW quorate_settings AS SELECT 1; DROP VIEW quorate_settings", NULL,
+                          NULL, NULL);
+        d->settings = rc != SQLITE_OK;
+    }
     return rc == SQLITE_OK ? digest_follow(d, e) : sql_error(d->db, rc, "settling the digest", e);
+}
+
+bool digest_take_settings(struct digest *d)
+{
+    bool written = d->settings;
+
+    d->settings = false;
+    return written;
+}
+
+void digest_begin_effect(struct digest *d)
+{
+    for (size_t i = 0; i < d->count; i++) {
+        d->table[i]->before = d->table[i]->sum;
+        d->table[i]->scanned = false;
+    }
+}
+
+int digest_effect(struct digest *d, bool whole, uint64_t *ret_effect, struct error *e)
+{
+    digest_sum effect = 0;
+
+    for (size_t i = 0; i < d->count; i++) {
+        struct digest_table *t = d->table[i];
+
+        if (!whole && (t->scanned || t->shadow == DIGEST_SHADOW_INDEX)) {
+            continue;
+        }
+        if (t->scanned && d->blind && (touch(d, t, e) || digest_table_scan(t, d->db, &d->rows.row, e))) {
+            return (int)e->code;
+        }
+        effect += t->scanned ? t->sum : t->sum - t->before;
+    }
+    *ret_effect = (uint64_t)effect;
+    return Q_OK;
 }
 
 int digest_swap(struct digest *d, const char *a, const char *b, struct error *e)
@@ -749,6 +793,11 @@ int digest_verify(const struct digest *d, sqlite3 *db, struct error *e)
 int64_t digest_schema_version(const struct digest *d)
 {
     return d->version;
+}
+
+uint64_t digest_schema_sum(const struct digest *d)
+{
+    return (uint64_t)d->schema;
 }
 
 uint64_t digest_table_version(const struct digest *d, const char *name)

@@ -51,8 +51,8 @@ struct digest_difference {
  * is now) is given. It compiles statements of its own that only read, which the authorizer of determinism.h
  * lets pass. Errors: Q_CORRUPT if SAVED does not decode or names other tables than DB has; SQLite's. */
 int digest_new(sqlite3 *db, const void *saved, size_t n, struct digest **ret_digest, struct error *e);
-/* The same for a connection that never commits: it follows the schema and refuses the largest rowid, but
- * reads no rows, and its sums mean nothing. */
+/* The same for a connection that never commits: it follows the schema and the rows that change, but scans no
+ * table. So its sums mean nothing, but digest_effect() does. */
 int digest_new_blind(sqlite3 *db, struct digest **ret_digest, struct error *e);
 /* Rows are counted as RULES (batch.h) have it from now on, also if what is open is rolled back; at first as
  * BATCH_RULES_0. Older rules never come back. WRONG: tables that older rules may have counted wrongly are
@@ -70,8 +70,20 @@ void digest_free(struct digest *d);
 /* Makes virtual tables write what they hold in memory, which SQLite else makes them do some time later, and
  * follows it. Call after the last statement of each command, while it is known whose doing it is, and before
  * digest_value(), digest_save() and COMMIT. The authorizer must trust the caller. Errors: as digest_follow();
- * Q_SQL too, if a client has led such a table to contradict itself. */
+ * Q_SQL too, if a client has led such a table to contradict itself.
+ *
+ * FTS5 also keeps its settings in memory, even if they are rolled back or another connection changes them.
+ * With ABILITY_SETTLED_STATEMENTS this changes the version of the schema if a setting was written: SQLite
+ * then connects virtual tables anew after each rollback, and on all other connections. */
 int digest_settle(struct digest *d, struct error *e);
+/* Whether a setting of FTS5 was written that neither digest_settle() nor an earlier call has dealt with. */
+bool digest_take_settings(struct digest *d);
+/* The effect of a statement is a hash of the rows that it has taken out of tables and put in. Effects add up.
+ * Call the first function before the statement, and the second after digest_settle(). Only the WHOLE effect
+ * has the indexes of virtual tables, which differ between versions of SQLite, and the tables that must be
+ * scanned: new ones, altered ones and those of DIGEST_BY_SCAN. Errors: SQLite's; Q_NOMEM. */
+void digest_begin_effect(struct digest *d);
+int digest_effect(struct digest *d, bool whole, uint64_t *ret_effect, struct error *e);
 /* The tables A and B, of which one has the name of the other behind DIGEST_TWIN_PREFIX (digest_table.h) and
  * the same columns, have changed their rows without a statement. Errors: Q_CORRUPT they are no such tables;
  * Q_NOMEM. */
@@ -105,6 +117,8 @@ int digest_follow_rows(struct digest *d, struct error *e);
 void digest_forget_failure(struct digest *d);
 /* PRAGMA schema_version as of the last digest_follow(). */
 int64_t digest_schema_version(const struct digest *d);
+/* A number that changes with the text of the schema. */
+uint64_t digest_schema_sum(const struct digest *d);
 /* A number that changes with the rows of this table; 0: there is none. */
 uint64_t digest_table_version(const struct digest *d, const char *name);
 /* A number that changes with the rows and the schema of clients: of all but the stores (stores_has_name()).

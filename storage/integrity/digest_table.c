@@ -301,6 +301,31 @@ static int describe(struct digest_table *t, sqlite3 *db, struct error *e)
     return result == Q_OK && failed ? error_set(e, Q_NOMEM, "out of memory") : result;
 }
 
+static enum digest_shadow find_shadow(const struct digest_table *t)
+{
+    static const struct {
+        const char *end, *first, *second;
+        enum digest_shadow shadow;
+    } shadows[] = {
+        {"_config", "k", "v", DIGEST_SHADOW_SETTINGS},
+        {"_data", "id", "block", DIGEST_SHADOW_INDEX},
+        {"_docsize", "id", "sz", DIGEST_SHADOW_INDEX},
+        {"_idx", "segid", "term", DIGEST_SHADOW_INDEX},
+        {"_node", "nodeno", "data", DIGEST_SHADOW_INDEX},
+        {"_parent", "nodeno", "parentnode", DIGEST_SHADOW_INDEX},
+        {"_rowid", "rowid", "nodeno", DIGEST_SHADOW_INDEX},
+    };
+    const char *end = strrchr(t->name, '_');
+
+    for (size_t i = 0; end != NULL && t->columns >= 2 && i < sizeof shadows / sizeof shadows[0]; i++) {
+        if (strcmp(end, shadows[i].end) == 0 && strcmp(t->column[0].name, shadows[i].first) == 0 &&
+            strcmp(t->column[1].name, shadows[i].second) == 0) {
+            return shadows[i].shadow;
+        }
+    }
+    return DIGEST_NO_SHADOW;
+}
+
 const char *digest_table_shown(const struct digest_table *t)
 {
     size_t n = sizeof DIGEST_TWIN_PREFIX - 1;
@@ -325,6 +350,7 @@ int digest_table_new(sqlite3 *db, const char *name, digest_sum schema, struct di
         digest_table_free(t);
         return error_wrap(e, "table %s", name);
     }
+    t->shadow = find_shadow(t);
     *ret_table = t;
     return Q_OK;
 }

@@ -49,6 +49,13 @@ enum digest_source {
     DIGEST_BY_GROUP,
 };
 
+/* What a table holds for a virtual table, as far as its name and its first columns tell. */
+enum digest_shadow {
+    DIGEST_NO_SHADOW,       /* or the rows as the client gave them */
+    DIGEST_SHADOW_INDEX,    /* of FTS5 or R-tree, which each version of SQLite may arrange in its own way */
+    DIGEST_SHADOW_SETTINGS, /* of FTS5 */
+};
+
 struct digest_table {
     char *name;
     digest_sum schema; /* hash of its schema row */
@@ -57,6 +64,7 @@ struct digest_table {
     int columns, keys; /* KEYS: how many of them are in the primary key */
     struct digest_column *column;
     enum digest_source source;
+    enum digest_shadow shadow;
     bool misread;         /* wants DIGEST_BY_GROUP, which BATCH_RULES_0 does not know */
     bool of_store;        /* stores_has_name(); set by the digest */
     bool sequence;        /* it is sqlite_sequence */
@@ -69,6 +77,8 @@ struct digest_table {
     uint64_t touched;     /* serial of the savepoint under which the sum was last remembered */
     uint64_t made;        /* digest_table_made() */
     digest_sum told;      /* SUM at the last digest_tell_changed() */
+    digest_sum before;    /* SUM at the last digest_begin_effect() */
+    bool scanned;         /* since then */
     bool seen;            /* while the schema is compared: it is still there */
     bool stale;           /* the sum is not known: wants a scan */
     bool full;            /* holds the largest rowid (sqlite_sequence: as a value) */

@@ -1,8 +1,13 @@
 #include "storage/sql/sql_bind.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "storage/sqlite/statement.h"
+
+enum { FEW_PARAMETERS = 64 };
+
+static const char sigils[] = {':', '@', '$'};
 
 struct sql_bind sql_bind_of(const struct command_sql *sql)
 {
@@ -72,8 +77,6 @@ int sql_bind_row(sqlite3_stmt *statement, struct cursor *rows)
 /* NAME is in memory that has a byte before it, for the sigil, and ends in NUL. */
 static int bind_named(sqlite3_stmt *statement, char *name, const struct value *v, bool *bound)
 {
-    static const char sigils[] = {':', '@', '$'};
-
     for (size_t i = 0; i < sizeof sigils; i++) {
         name[-1] = sigils[i];
         int at = sqlite3_bind_parameter_index(statement, name - 1);
@@ -109,6 +112,78 @@ static int bind_all_named(const struct sql_bind *b, sqlite3_stmt *statement, boo
     return rc;
 }
 
+struct named {
+    struct cursor name;
+    struct value value;
+};
+
+static int by_name(const void *a, const void *b)
+{
+    const struct cursor *x = &((const struct named *)a)->name, *y = &((const struct named *)b)->name;
+
+    return cursor_left(x) != cursor_left(y) ? (cursor_left(x) < cursor_left(y) ? -1 : 1)
+                                            : memcmp(x->p, y->p, cursor_left(x));
+}
+
+static int by_name_and_place(const void *a, const void *b)
+{
+    const uint8_t *x = ((const struct named *)a)->name.p, *y = ((const struct named *)b)->name.p;
+    int order = by_name(a, b);
+
+    return order != 0 ? order : (x > y) - (x < y);
+}
+
+/* Fills SORTED with the named parameters, the last one of each name, and returns how many there are. As for
+ * SQLite, a name ends at a NUL. */
+static size_t sort_named(const struct sql_bind *b, struct named *sorted)
+{
+    struct cursor parameter = b->given.parameter;
+    size_t count = 0, kept = 0;
+
+    for (uint32_t i = 0; i < b->given.parameters; i++) {
+        struct cursor name;
+        struct value v = command_parameter(&parameter, &name);
+
+        if (cursor_left(&name) > 0) {
+            sorted[count++] =
+                (struct named){cursor_of(name.p, strnlen((const char *)name.p, cursor_left(&name))), v};
+        }
+    }
+    qsort(sorted, count, sizeof *sorted, by_name_and_place);
+    for (size_t i = 0; i < count; i++) {
+        if (i + 1 == count || by_name(&sorted[i], &sorted[i + 1]) != 0) {
+            sorted[kept++] = sorted[i];
+        }
+    }
+    return kept;
+}
+
+/* As bind_all_named(). SQLite compares a name with all that the statement has, for each sigil; it finds the
+ * name of a number about ten times faster. */
+static int bind_many_named(const struct sql_bind *b, sqlite3_stmt *statement, bool *bound)
+{
+    struct named *sorted = malloc(b->given.parameters * sizeof *sorted);
+
+    if (sorted == NULL) {
+        return SQLITE_NOMEM;
+    }
+    size_t count = sort_named(b, sorted);
+    int wanted = count > 0 ? sqlite3_bind_parameter_count(statement) : 0, rc = SQLITE_OK;
+    for (int at = 1; at <= wanted && rc == SQLITE_OK; at++) {
+        const char *name = sqlite3_bind_parameter_name(statement, at);
+
+        if (name != NULL && memchr(sigils, name[0], sizeof sigils) != NULL) {
+            const struct named key = {.name = cursor_of(name + 1, strlen(name + 1))};
+            const struct named *found = bsearch(&key, sorted, count, sizeof key, by_name);
+
+            bound[at] = found != NULL;
+            rc = found != NULL ? sql_bind_value(statement, at, &found->value) : SQLITE_OK;
+        }
+    }
+    free(sorted);
+    return rc;
+}
+
 static bool next_positional(struct sql_bind *b, struct value *ret_value)
 {
     while (b->left > 0) {
@@ -137,7 +212,8 @@ int sql_bind(struct sql_bind *b, sqlite3_stmt *statement, int *ret_wanted, int *
     if (bound == NULL) {
         return SQLITE_NOMEM;
     }
-    int rc = bind_all_named(b, statement, bound);
+    bool many = wanted > FEW_PARAMETERS && b->given.parameters > FEW_PARAMETERS;
+    int rc = many ? bind_many_named(b, statement, bound) : bind_all_named(b, statement, bound);
     for (int i = 1; i <= wanted && rc == SQLITE_OK; i++) {
         struct value v;
 

@@ -5,7 +5,10 @@
 #include "storage/command/command.h"
 #include "tests/fuzz/target.h"
 
-enum { BYTES_MAX = 64 * 1024, ADDED_FLAGS = COMMAND_RIGHTS | COMMAND_STREAM | COMMAND_RECORDED };
+enum {
+    BYTES_MAX = 64 * 1024,
+    ADDED_FLAGS = COMMAND_RIGHTS | COMMAND_STREAM | COMMAND_RECORDED | COMMAND_CHECKED
+};
 
 static void put_sql(struct buf *b, const struct command *command)
 {

@@ -154,7 +154,7 @@ SCENE_TEST(every_unknown_version_op_and_flag_is_a_mismatch)
             put_example(&s->b, which);
             put_le16(s->b.data + 2, (uint16_t)(1u << bit));
             bool lacks = ((1u << bit) & (COMMAND_KEYED | COMMAND_SENT)) != 0 ? command_takes_key(&s->b)
-                         : 1u << bit == COMMAND_RECORDED
+                         : ((1u << bit) & (COMMAND_RECORDED | COMMAND_CHECKED)) != 0
                              ? s->b.data[1] == COMMAND_SQL_REQUEST
                              : ((1u << bit) & (COMMAND_RIGHTS | COMMAND_STREAM)) != 0 &&
                                    s->b.data[1] <= COMMAND_SQL_REQUEST;
