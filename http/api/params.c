@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "http/api/path_form.h"
+#include "http/api/routes.h"
 
 static const struct {
     const char *name;
@@ -81,6 +82,39 @@ static bool is_integer(const char *text)
     return *text != '\0' && *text != ' ' && *end == '\0' && errno == 0;
 }
 
+/* A flag is on without a value, too. */
+static bool is_same_value(const char *a, size_t a_len, const char *b, size_t b_len)
+{
+    return (a_len == b_len && memcmp(a, b, a_len) == 0) ||
+           ((a_len == 0 || b_len == 0) && strcmp(a_len == 0 ? b : a, "true") == 0);
+}
+
+static int check_one_value(const struct http_request *r, const char *name, struct error *e)
+{
+    size_t first_len = 0, len;
+    const char *first = http_param_bytes(r, name, &first_len), *other = first;
+
+    while (other != NULL && (other = http_param_next(r, name, other, &len)) != NULL) {
+        if (!is_same_value(first, first_len, other, len)) {
+            return error_set(e, Q_INVALID, "query parameter %s is given twice, with different values", name);
+        }
+    }
+    return 0;
+}
+
+/* Parameters that no route knows are ignored, however often they come. */
+static int check_repeated(const struct http_request *r, struct error *e)
+{
+    unsigned count;
+    const struct route_parameter *known = api_parameters(&count);
+    int rv = check_one_value(r, "dry-run", e);
+
+    for (unsigned i = 0; rv == 0 && i < count; i++) {
+        rv = check_one_value(r, known[i].name, e);
+    }
+    return rv;
+}
+
 int params_check(const struct http_request *r, struct error *e)
 {
     static const char *const durations[] = {"timeout", "freshness", "db_timeout", "linearizable_timeout"};
@@ -90,6 +124,9 @@ int params_check(const struct http_request *r, struct error *e)
 
     if (text != NULL) {
         return error_set(e, Q_INVALID, "%s", text);
+    }
+    if (http_params_may_repeat(r) && check_repeated(r, e) != 0) {
+        return Q_INVALID;
     }
     if (params_flag(r, "freshness_strict") && http_param(r, "freshness") == NULL) {
         return error_set(e, Q_INVALID, "freshness_strict requires freshness");

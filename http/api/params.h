@@ -6,7 +6,8 @@
 #include "base/error.h"
 #include "http/server/http.h"
 
-/* Q_INVALID and rqlite's words for the first parameter that is wrong, whether the endpoint uses it or not. */
+/* Q_INVALID and rqlite's words for the first parameter that is wrong, whether the endpoint uses it or not.
+ * A parameter with two values is wrong. */
 int params_check(const struct http_request *r, struct error *e);
 
 /* A flag is on when it is there, whatever its value, as in rqlite; under /v1/ not if that is false, 0, no or

@@ -34,6 +34,11 @@ const char *http_raw_query(const struct http_request *r);
 const char *http_param(const struct http_request *r, const char *name);
 /* As http_param(), with the length of the value, which may hold zero bytes. */
 const char *http_param_bytes(const struct http_request *r, const char *name, size_t *ret_len);
+/* The value of NAME that follows VALUE, which one of these functions has returned; NULL: there is none. */
+const char *http_param_next(const struct http_request *r, const char *name, const char *value,
+                            size_t *ret_len);
+/* True if a name comes twice, and for a few other requests. It takes little time. */
+bool http_params_may_repeat(const struct http_request *r);
 /* The value of a header, by any case of NAME; NULL if it is not there. */
 const char *http_header(const struct http_request *r, const char *name);
 const uint8_t *http_body(const struct http_request *r, size_t *ret_len);

@@ -1,8 +1,7 @@
 /* query: percent-encoding, and the parameters of a request's query string.
  *
  * The rules are those of Go's net/url, which rqlite's clients were written against: pieces stand between '&',
- * '+' is a space, a piece without '=' has an empty value, a raw ';' spoils its piece, the first of several
- * values wins. */
+ * '+' is a space, a piece without '=' has an empty value, a raw ';' spoils its piece. */
 #ifndef QUORATE_HTTP_SERVER_QUERY_H
 #define QUORATE_HTTP_SERVER_QUERY_H
 

@@ -511,9 +511,11 @@ const uint8_t *http_body(const struct http_request *r, size_t *ret_len)
     return r->body.data != NULL ? r->body.data : nothing;
 }
 
-const char *http_param_bytes(const struct http_request *r, const char *name, size_t *ret_len)
+/* The first value of NAME from the parameter at P on. */
+static inline const char *find_param(const struct http_request *r, const char *name, const char *p,
+                                     size_t *ret_len)
 {
-    const char *p = (const char *)r->params.data, *end = p + r->params.len;
+    const char *end = (const char *)r->params.data + r->params.len;
     size_t wanted = strlen(name);
 
     while (p < end) { /* query_parse() wrote all of it */
@@ -528,6 +530,35 @@ const char *http_param_bytes(const struct http_request *r, const char *name, siz
         p = value + value_len + 1;
     }
     return NULL;
+}
+
+const char *http_param_bytes(const struct http_request *r, const char *name, size_t *ret_len)
+{
+    return find_param(r, name, (const char *)r->params.data, ret_len);
+}
+
+const char *http_param_next(const struct http_request *r, const char *name, const char *value,
+                            size_t *ret_len)
+{
+    return find_param(r, name, value + get_le32(value - 4) + 1, ret_len);
+}
+
+bool http_params_may_repeat(const struct http_request *r)
+{
+    uint64_t names = 0;
+
+    for (size_t at = 0; at < r->params.len;) {
+        const uint8_t *name = r->params.data + at + 4;
+        size_t n = get_le32(name - 4);
+        uint64_t bit = UINT64_C(1) << ((n * 7 + name[0]) % 64);
+
+        if ((names & bit) != 0) {
+            return true;
+        }
+        names |= bit;
+        at += n + get_le32(name + n + 1) + 10;
+    }
+    return false;
 }
 
 const char *http_param(const struct http_request *r, const char *name)
