@@ -346,10 +346,25 @@ static int import_keyed(struct import *im, struct records *from, const char *key
     return rv;
 }
 
+/* KEY as the names of COLUMNS spell it. Like SQL, a header may have another case. */
+static const char *spell_key(const struct record *columns, const char *key)
+{
+    const char *found = key;
+
+    for (unsigned i = columns->count; i-- > 0;) {
+        if (strcmp(columns->names[i], key) == 0) {
+            return key;
+        }
+        found = strcasecmp(columns->names[i], key) == 0 ? columns->names[i] : found;
+    }
+    return found;
+}
+
 int import_records(struct import *im, struct records *from, const char *key, struct error *e)
 {
     key = from->key != NULL ? from->key : key;
-    return key != NULL ? import_keyed(im, from, key, false, e) : import_once(im, from, e);
+    return key != NULL ? import_keyed(im, from, spell_key(&from->columns, key), false, e)
+                       : import_once(im, from, e);
 }
 
 int import_by_line(struct import *im, struct records *from, struct error *e)
