@@ -131,7 +131,8 @@ static json_int_t number_of(const json_t *results, size_t statement)
 static int read_schema(struct client *client, struct cluster_schema *schema, struct error *e)
 {
     static const char body[] =
-        "[\"SELECT type, name, tbl_name FROM sqlite_schema\", \"PRAGMA foreign_keys\"]";
+        "[\"SELECT type, name, tbl_name FROM sqlite_schema WHERE tbl_name NOT LIKE 'quorate\\\\_%' "
+        "ESCAPE '\\\\'\", \"PRAGMA foreign_keys\"]"; /* OWN_TABLES_WITH_STORES, in JSON */
     json_t *results = NULL;
     int rv = query(client, body, strlen(body), &results, e);
 

@@ -4,6 +4,7 @@
 
 #include "cli/common/memory.h"
 #include "storage/command/token.h"
+#include "storage/sql/own_tables.h"
 
 /* How import writes each column but the first. ALTER TABLE keeps it so. */
 #define COLUMN_FORMAT         ", %w%s%s"
@@ -156,10 +157,10 @@ static int read_schema(const struct destination *t, json_t **ret_rows, struct er
 
     return import_statement(
         t->im, ret_rows, e,
-        "SELECT type, tbl_name = %Q COLLATE NOCASE, sql FROM sqlite_schema WHERE sql NOT NULL AND "
+        "SELECT type, tbl_name = %Q COLLATE NOCASE, sql FROM sqlite_schema WHERE sql NOT NULL AND %s AND "
         "(tbl_name = %Q COLLATE NOCASE OR type IN ('view', 'trigger') AND instr(lower(sql), "
         "lower(%Q))) ORDER BY name = %Q COLLATE NOCASE DESC",
-        table, table, table, table);
+        table, OWN_TABLES_WITH_STORES, table, table, table);
 }
 
 static bool has_word(const char *sql, const char *word)

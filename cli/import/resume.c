@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "cli/import/replace.h"
+#include "storage/sql/own_tables.h"
 
 static int refuse_conflict(const struct history *h, const struct earlier *one, struct error *e)
 {
@@ -33,9 +34,9 @@ static int explain_unknown_rows(const struct history *h, bool *ret_by_line, stru
     json_t *results;
     int rv = import_statement(
         im, &results, e,
-        "SELECT tbl FROM _imports WHERE tbl NOT IN (SELECT name FROM sqlite_schema) GROUP BY tbl "
+        "SELECT tbl FROM _imports WHERE tbl NOT IN (SELECT name FROM sqlite_schema WHERE %s) GROUP BY tbl "
         "HAVING %d BETWEEN max(records) AND sum(records)",
-        h->facts.last);
+        OWN_TABLES_WITH_STORES, h->facts.last);
 
     if (rv != 0) {
         return rv;

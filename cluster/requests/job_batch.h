@@ -19,6 +19,7 @@
 #define QUORATE_CLUSTER_REQUESTS_JOB_BATCH_H
 
 #include "base/buf.h"
+#include "storage/sql/own_tables.h"
 
 enum { JOB_BATCH = 1000 }; /* a call whose last write changed fewer rows has left no work */
 
@@ -30,7 +31,7 @@ enum { JOB_BATCH = 1000 }; /* a call whose last write changed fewer rows has lef
     " UNION SELECT p.name, p.body FROM used u JOIN stored_procedures p"                                      \
     " ON instr(lower(u.body), 'call') AND instr(u.body, p.name))"                                            \
     " SELECT name, CAST(body AS TEXT) FROM used"                                                             \
-    " UNION ALL SELECT name, NULL FROM sqlite_schema WHERE type = 'view'"
+    " UNION ALL SELECT name, NULL FROM sqlite_schema WHERE type = 'view' AND " OWN_TABLES_WITH_STORES
 
 /* What a call has done. */
 struct job_batch_call {

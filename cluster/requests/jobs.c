@@ -11,6 +11,7 @@
 #include "raft_glue/applier.h"
 #include "storage/command/result.h"
 #include "storage/command/statement_error.h"
+#include "storage/sql/own_tables.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/retention.h"
 #include "storage/stores/stores.h"
@@ -595,7 +596,8 @@ static void jobs_look(struct jobs *j)
         " iif(r.name IS NULL, NULL, ifnull(t.sql, 'none')),"
         " (SELECT content_id(body) FROM stored_procedures p WHERE p.name = j.name AND r.name IS NOT NULL)"
         " FROM stored_jobs j LEFT JOIN stored_rules r ON j.name GLOB 'rule:*' AND r.name = substr(j.name, 6)"
-        " LEFT JOIN sqlite_schema t ON t.name = r.source COLLATE NOCASE AND t.type = 'table'";
+        " LEFT JOIN sqlite_schema t ON t.name = r.source COLLATE NOCASE AND t.type = 'table'"
+        " AND " OWN_TABLES_WITH_STORES;
     static const char times[] =
         "SELECT j.name, " JOB_TIMES_DUE " FROM stored_jobs j JOIN stored_job_times t ON " JOB_TIMES_JOIN;
     bool knows_times = rules_have(rules_next(j->context), ABILITY_DEPLOYMENTS);

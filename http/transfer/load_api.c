@@ -18,6 +18,7 @@
 #include "storage/command/statement_error.h"
 #include "storage/command/transaction_control.h"
 #include "storage/functions/determinism.h"
+#include "storage/sql/own_tables.h"
 #include "storage/transfer/load_source.h"
 #include "storage/transfer/script_file.h"
 #include "storage/transfer/script_parts.h"
@@ -184,7 +185,7 @@ static void put_command(struct slot *s, enum load_step step, uint64_t number, co
 
 static void ask_for_names(struct slot *s)
 {
-    static const char sql[] = "SELECT name FROM sqlite_schema";
+    static const char sql[] = "SELECT name FROM sqlite_schema WHERE " OWN_TABLES_WITH_STORES;
 
     command_put_sql(&s->command, COMMAND_SQL_QUERY, 0, 1);
     command_put_statement(&s->command, sql, strlen(sql), 0);

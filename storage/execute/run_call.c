@@ -69,7 +69,7 @@ static int compile_next(struct run *run, struct procedure *p, struct error *e)
             return rc;
         }
         sql_trust(s, false);
-        int code = run_statement_compile(run, &text, &statement.compiled);
+        int code = run_statement_compile(run, &text, NULL, &statement.compiled);
         rc = code != SQLITE_OK ? run_fail_sqlite(run, code, e) : 0;
         sql_trust(s, true);
         if (rc == RUN_FAILED && sql_can(s, ABILITY_BODY_CHECKS) && statement_error_is_at_call(run->why)) {

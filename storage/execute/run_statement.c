@@ -16,6 +16,7 @@
 #include "storage/sql/tuning.h"
 #include "storage/sqlite/statement.h"
 #include "storage/stores/kv.h"
+#include "storage/stores/store_tables.h"
 
 int run_statement_check_text(const struct run *run, const struct cursor *sql, bool may_write, struct error *e)
 {
@@ -39,14 +40,28 @@ int run_statement_check_size(struct run *run, const char *sql, const char *end, 
                                          : run_fail_sqlite(run, SQLITE_AUTH, e); /* its time is over */
 }
 
-int run_statement_compile(struct run *run, struct cursor *sql, sqlite3_stmt **ret_statement)
+static bool hide_tables(const struct run *run, const char **at, const char *end,
+                        const struct command_sql *given, struct buf *changed)
+{
+    bool of_store = run->called != NULL && run->called->tables[0][0] != '\0';
+    const struct own_tables_hidden hidden = {
+        .expired_keys = kv_may_expire(run->s->db),
+        .put_stores = sql_can(run->s, ABILITY_PROTECTED_STORES) && !of_store ? store_tables_put_select : NULL,
+        .given = given,
+    };
+
+    return own_tables_hide(at, end, &hidden, changed);
+}
+
+int run_statement_compile(struct run *run, struct cursor *sql, const struct command_sql *given,
+                          sqlite3_stmt **ret_statement)
 {
     const char *at = (const char *)sql->p, *end = (const char *)sql->end, *tail = at;
     struct buf changed = {.max = INT_MAX};
     int rc;
 
     if ((sql_can(run->s, ABILITY_TUNING_PRAGMAS) && tuning_replace(&at, end, &changed)) ||
-        (run->lists_schema && own_tables_hide(&at, end, kv_may_expire(run->s->db), &changed))) {
+        (run->lists_schema && hide_tables(run, &at, end, given, &changed))) {
         rc = changed.failed != Q_OK ? SQLITE_NOMEM
                                     : sqlite3_prepare_v2(run->s->db, (const char *)changed.data,
                                                          (int)changed.len, ret_statement, NULL);
@@ -237,6 +252,42 @@ static void describe(const struct run *run, sqlite3_stmt *statement)
     buf_put_u8(run->result, 0);
 }
 
+static int refuse_vacuum(struct run *run, struct error *e)
+{
+    if (run->rights != NULL && (run->rights->bits & (RIGHT_ALL | RIGHT_EXECUTE)) == 0) {
+        return run_fail(run_coded(run, SQLITE_AUTH), e,
+                        "permission denied: VACUUM needs the permission execute");
+    }
+    return run_fail(
+        run, e,
+        "VACUUM works outside of transactions only; instead of VACUUM INTO use `quorate dump --vacuum "
+        "FILE`");
+}
+
+/* A migration that was generated while the tables of the stores were listed still drops them. */
+static int check_drop(struct run *run, sqlite3_stmt *statement, struct error *e)
+{
+    const char *sql = sqlite3_sql(statement);
+    struct token_statement drop;
+    struct token name;
+
+    if (!sql_can(run->s, ABILITY_PROTECTED_STORES) || !token_next_statement(&sql, sql + strlen(sql), &drop)) {
+        return 0;
+    }
+    sql_trust(run->s, true);
+    int rc = store_tables_find_dropped(run->s->db, &drop, &name, e);
+    sql_trust(run->s, false);
+    if (rc != 0) {
+        return sql_error_is_nodes((enum error_code)rc) ? rc
+                                                       : run_fail_sqlite(run, sql_error_code(e->code), e);
+    }
+    return name.n == 0 ? 0
+                       : run_fail(run_coded(run, SQLITE_AUTH), e,
+                                  "%.*s is reserved: it is part of a built-in store or of the history of "
+                                  "imports; if you mean to drop it, write main.%.*s",
+                                  (int)name.n, name.p, (int)name.n, name.p);
+}
+
 int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *given,
                   const struct authorizer_pragma *pragma, bool followed, struct error *e)
 {
@@ -261,15 +312,12 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
     if (s->budget != NULL && budget_exceeded(s->budget)) {
         return run_fail_budget(run, e);
     }
-    if (!reads && begins_with(statement, "vacuum")) {
-        if (run->rights != NULL && (run->rights->bits & (RIGHT_ALL | RIGHT_EXECUTE)) == 0) {
-            return run_fail(run_coded(run, SQLITE_AUTH), e,
-                            "permission denied: VACUUM needs the permission execute");
+    if (!reads && begins_with(statement, "drop vacuum")) {
+        int refused = begins_with(statement, "drop") ? check_drop(run, statement, e) : refuse_vacuum(run, e);
+
+        if (refused != 0) {
+            return refused;
         }
-        return run_fail(
-            run, e,
-            "VACUUM works outside of transactions only; instead of VACUUM INTO use `quorate dump --vacuum "
-            "FILE`");
     }
     struct cursor values;
     if (!reads && sql_can(s, ABILITY_PACKED_ROWS) && sqlite3_column_count(statement) == 0 &&

@@ -11,8 +11,10 @@ int run_statement_check_text(const struct run *run, const struct cursor *sql, bo
 /* Whether the first statement at SQL does not become too large (expansion.h). */
 int run_statement_check_size(struct run *run, const char *sql, const char *end, struct error *e);
 /* Compiles the first statement at SQL, which is moved behind it, and has a NUL behind its end: else SQLite
- * copies all that is left, each time. Returns SQLite's code. */
-int run_statement_compile(struct run *run, struct cursor *sql, sqlite3_stmt **ret_statement);
+ * copies all that is left, each time. GIVEN: its parameters; NULL if it is compiled for any. Returns SQLite's
+ * code. */
+int run_statement_compile(struct run *run, struct cursor *sql, const struct command_sql *given,
+                          sqlite3_stmt **ret_statement);
 /* Gives STATEMENT the next values of GIVEN. */
 int run_statement_bind(struct run *run, struct sql_bind *given, sqlite3_stmt *statement, struct error *e);
 /* Whether STATEMENT only reads. The authorizer passes no PRAGMA that changes something; SQLite says of some

@@ -100,7 +100,7 @@ static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given,
     }
     sql_trust(s, false);
     s->authorizer->pragma = is_pragma ? &pragma : NULL;
-    int rc = run_statement_compile(run, sql, &statement);
+    int rc = run_statement_compile(run, sql, &given->given, &statement);
     if (rc != SQLITE_OK) {
         rc = run_fail_sqlite(run, rc, e);
         *ret_ran = true;

@@ -63,7 +63,7 @@ static bool judge_all(struct run *run, struct cursor text, bool reads)
                             NULL)) {
             return reads; /* a reader refuses it */
         }
-        good = run_statement_compile(run, &text, &compiled) == SQLITE_OK &&
+        good = run_statement_compile(run, &text, NULL, &compiled) == SQLITE_OK &&
                (!reads || compiled == NULL || run_statement_reads(compiled));
         sqlite3_finalize(compiled);
     }

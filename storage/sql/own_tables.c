@@ -6,7 +6,8 @@
 #include "storage/command/token.h"
 #include "storage/sql/authorizer.h"
 
-#define OTHERS "substr(%s, 1, 8) <> '" AUTHORIZER_OWN_PREFIX "'"
+#define OTHERS       "substr(%s, 1, 8) <> '" AUTHORIZER_OWN_PREFIX "'"
+#define SHOWS_STORES "quorate\\_%"
 
 _Static_assert(sizeof AUTHORIZER_OWN_PREFIX - 1 == 8, "substr() above takes as many characters");
 
@@ -20,6 +21,11 @@ static const struct {
 };
 
 enum { LISTS = sizeof lists / sizeof lists[0], KEYS = LISTS - 1 /* the list of keys */ };
+enum {
+    NAMED_BYTES_MAX = 128, /* a longer text is not taken for a name */
+    PREFIX_BYTES_MIN = 3,  /* of a pattern that counts */
+    PREFIXES_MAX = 16,
+};
 
 /* All names have an underscore, and few others do before these words. */
 bool own_tables_may_show(const char *sql, size_t n)
@@ -44,6 +50,10 @@ struct listing {
     bool rowid;     /* it reads the rowid of something */
     unsigned lists; /* how many of them are looked for */
     bool uses[LISTS], any;
+    void (*put_stores)(struct buf *sql); /* NULL: they are listed */
+    struct buf named;                    /* SQL for what it may name, with a comma before each */
+    struct buf patterns;                 /* SQL for the beginnings of names, with an OR before each */
+    unsigned prefixes;                   /* in PATTERNS */
 };
 
 /* The first token that is not part of EXPLAIN. */
@@ -169,6 +179,87 @@ static void own_tables_copy(const char *from, const char *end, struct listing *l
     buf_put_bytes(out, copied, (size_t)(end - copied));
 }
 
+/* If the text is a pattern of LIKE or GLOB, such as queue_% or queue_*. It has no quote. */
+static void note_prefix(struct listing *l, const char *p, size_t n)
+{
+    char prefix[NAMED_BYTES_MAX];
+    int len = 0;
+    size_t i = 0;
+
+    for (; i < n && p[i] != '%' && p[i] != '*'; i++) {
+        prefix[len] = p[i];
+        len += p[i] != '\\';
+    }
+    if (i < n && len >= PREFIX_BYTES_MIN && l->prefixes++ < PREFIXES_MAX) {
+        buf_printf(&l->patterns, " OR substr(name, 1, %d) = '%.*s' COLLATE NOCASE", len, len, prefix);
+    }
+}
+
+static void note_name(struct listing *l, const char *p, size_t n)
+{
+    bool is_name = n > 0 && n <= NAMED_BYTES_MAX;
+
+    for (size_t i = 0; is_name && i < n; i++) {
+        is_name = p[i] >= ' ' && p[i] <= '~' && p[i] != '\'';
+    }
+    if (is_name) {
+        buf_printf(&l->named, ",'%.*s'", (int)n, p);
+        note_prefix(l, p, n);
+    }
+}
+
+/* Finds out which tables of the stores the statement S sees. */
+static void note_names(const struct token_statement *s, const struct command_sql *given, struct listing *l)
+{
+    struct cursor parameter = given != NULL ? given->parameter : cursor_of(NULL, 0), ignored;
+    struct token t;
+
+    for (const char *at = s->from; token_next(&at, s->to, &t);) {
+        if (t.kind == TOKEN_QUOTED) {
+            t = token_unquoted(t);
+            note_name(l, t.p, t.n);
+            l->put_stores = token_is(&t, SHOWS_STORES) ? NULL : l->put_stores;
+        } else if (given == NULL && *t.p == ':' && t.n > 1) {
+            buf_printf(&l->named, ",%.*s", (int)t.n, t.p);
+        }
+    }
+    for (uint32_t i = 0; given != NULL && i < given->parameters; i++) {
+        struct value v = command_parameter(&parameter, &ignored);
+
+        if (v.type == VALUE_TEXT) {
+            note_name(l, (const char *)v.bytes.p, cursor_left(&v.bytes));
+        }
+    }
+}
+
+static void put_named(const struct listing *l, const char *column, struct buf *out)
+{
+    if (l->named.len > 0) {
+        buf_printf(out, " OR %s COLLATE NOCASE IN (", column);
+        buf_put_bytes(out, l->named.data + 1, l->named.len - 1);
+        buf_put_u8(out, ')');
+    }
+}
+
+/* The condition for the rows of a list that has the names of tables in column TABLE. */
+static void put_visible(const struct listing *l, const char *table, struct buf *out)
+{
+    buf_printf(out, OTHERS, table);
+    if (l->put_stores == NULL) {
+        return;
+    }
+    buf_printf(out, " AND (%s COLLATE NOCASE NOT IN (", table);
+    l->put_stores(out);
+    buf_put_u8(out, ')');
+    put_named(l, table, out);
+    if (strcmp(table, "name") != 0) {
+        put_named(l, "name", out);
+    }
+    buf_put_bytes(out, l->patterns.data, l->patterns.len);
+    buf_put_u8(out, ')');
+    out->failed = l->named.failed != Q_OK || l->patterns.failed != Q_OK ? Q_NOMEM : out->failed;
+}
+
 static void put_expressions(const struct listing *l, struct buf *out)
 {
     const char *rowid = l->rowid ? ", rowid" : "", *comma = "";
@@ -185,8 +276,10 @@ static void put_expressions(const struct listing *l, struct buf *out)
         } else if (l->uses[i]) {
             const char *also = strcmp(lists[i].table, "tbl_name") == 0 ? rowid : "";
 
-            buf_printf(out, "%s%s(%s%s) AS (SELECT %s%s FROM main.%s WHERE " OTHERS ")", comma, lists[i].name,
-                       lists[i].columns, also, lists[i].columns, also, lists[i].name, lists[i].table);
+            buf_printf(out, "%s%s(%s%s) AS (SELECT %s%s FROM main.%s WHERE ", comma, lists[i].name,
+                       lists[i].columns, also, lists[i].columns, also, lists[i].name);
+            put_visible(l, lists[i].table, out);
+            buf_put_u8(out, ')');
         }
         comma = l->uses[i] ? ", " : comma;
     }
@@ -194,7 +287,7 @@ static void put_expressions(const struct listing *l, struct buf *out)
 }
 
 /* PRAGMA table_list, also as main.table_list, without the name of a table. */
-static bool hide_in_pragma(const struct token_statement *s, struct buf *out)
+static bool hide_in_pragma(const struct token_statement *s, const struct listing *l, struct buf *out)
 {
     bool of_main = s->words == 4 && token_is_byte(&s->word[2], '.') && token_names(&s->word[1], "main");
 
@@ -202,15 +295,19 @@ static bool hide_in_pragma(const struct token_statement *s, struct buf *out)
         !token_names(&s->word[of_main ? 3 : 1], "table_list")) {
         return false;
     }
-    buf_printf(out, "SELECT * FROM pragma_table_list WHERE " OTHERS "%s", "name",
-               of_main ? " AND schema = 'main'" : "");
+    buf_printf(out, "SELECT * FROM pragma_table_list WHERE %s", of_main ? "schema = 'main' AND " : "");
+    put_visible(l, "name", out);
     buf_put_u8(out, 0);
     return true;
 }
 
-bool own_tables_hide(const char **sql, const char *end, bool keys_expire, struct buf *out)
+bool own_tables_hide(const char **sql, const char *end, const struct own_tables_hidden *hidden,
+                     struct buf *out)
 {
-    struct listing l = {.lists = keys_expire ? LISTS : KEYS};
+    struct listing l = {.lists = hidden->expired_keys ? LISTS : KEYS,
+                        .put_stores = hidden->put_stores,
+                        .named = {.max = out->max},
+                        .patterns = {.max = out->max}};
     struct token_statement s;
     const char *next = *sql;
     struct buf rest = {.max = out->max};
@@ -219,7 +316,7 @@ bool own_tables_hide(const char **sql, const char *end, bool keys_expire, struct
     if (!token_next_statement(&next, end, &s)) {
         return false;
     }
-    if (hide_in_pragma(&s, out)) {
+    if (hide_in_pragma(&s, &l, out)) {
         *sql = s.to;
         return true;
     }
@@ -232,6 +329,7 @@ bool own_tables_hide(const char **sql, const char *end, bool keys_expire, struct
     }
     own_tables_copy(l.at, s.to, &l, &rest);
     if (l.any) {
+        note_names(&s, hidden->given, &l);
         buf_put_bytes(out, s.from, (size_t)(l.at - s.from));
         put_expressions(&l, out);
         buf_put_bytes(out, rest.data, rest.len);
@@ -240,5 +338,7 @@ bool own_tables_hide(const char **sql, const char *end, bool keys_expire, struct
         *sql = s.to;
     }
     buf_close(&rest);
+    buf_close(&l.named);
+    buf_close(&l.patterns);
     return l.any;
 }

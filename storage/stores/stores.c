@@ -1,5 +1,7 @@
 #include "storage/stores/stores.h"
 
+#include <assert.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,7 +30,7 @@ static const struct {
     {stores_blob_sql, stores_blob_sql, rules_1_blob_sql, ""},
 };
 
-enum { STORES = sizeof stores / sizeof stores[0] };
+enum { STORES = sizeof stores / sizeof stores[0], PROCEDURES_MAX = 192 };
 
 static const char begins[] = "\n-- procedure ", additions_begin[] = "\n-- additions\n";
 
@@ -82,17 +84,37 @@ static bool is_named(const struct stores_procedure *p, const char *name, size_t 
     return p->name.n == n && memcmp(p->name.p, name, n) == 0;
 }
 
-/* The procedure NAME, or, if that is NULL, number I of all. Returns the index of its file; STORES: none. */
-static size_t find_stores(const char *name, size_t n, unsigned i, struct stores_procedure *ret_procedure)
-{
-    for (size_t k = 0; k < STORES; k++) {
-        const char *at = stores[k].procedures;
+/* The headings of all files. Each call over HTTP asks for one, so the texts are searched only once. */
+static struct {
+    pthread_once_t once;
+    unsigned count;
+    struct heading {
+        struct stores_procedure procedure;
+        size_t file;
+    } heading[PROCEDURES_MAX];
+} all = {.once = PTHREAD_ONCE_INIT};
 
-        while (next_procedure(&at, ret_procedure)) {
-            if (name != NULL ? is_named(ret_procedure, name, n) : i-- == 0) {
-                ret_procedure->store = stores[k].tables;
-                return k;
-            }
+static void read_headings(void)
+{
+    struct stores_procedure one;
+
+    for (size_t k = 0; k < STORES; k++) {
+        for (const char *at = stores[k].procedures; next_procedure(&at, &one);) {
+            assert(all.count < PROCEDURES_MAX);
+            one.store = stores[k].tables;
+            all.heading[all.count++] = (struct heading){one, k};
+        }
+    }
+}
+
+/* Returns the index of the file that has the procedure NAME; STORES: none. */
+static size_t find_stores(const char *name, size_t n, struct stores_procedure *ret_procedure)
+{
+    pthread_once(&all.once, read_headings);
+    for (unsigned i = 0; i < all.count; i++) {
+        if (is_named(&all.heading[i].procedure, name, n)) {
+            *ret_procedure = all.heading[i].procedure;
+            return all.heading[i].file;
         }
     }
     return STORES;
@@ -100,12 +122,16 @@ static size_t find_stores(const char *name, size_t n, unsigned i, struct stores_
 
 bool stores_procedure(unsigned i, struct stores_procedure *ret_procedure)
 {
-    return find_stores(NULL, 0, i, ret_procedure) < STORES;
+    pthread_once(&all.once, read_headings);
+    if (i < all.count) {
+        *ret_procedure = all.heading[i].procedure;
+    }
+    return i < all.count;
 }
 
 bool stores_find(const char *name, size_t n, struct stores_procedure *ret_procedure)
 {
-    return find_stores(name, n, 0, ret_procedure) < STORES;
+    return find_stores(name, n, ret_procedure) < STORES;
 }
 
 /* Gives P the text that FILE has for it, if any. */
@@ -124,7 +150,7 @@ static void use_older_text(const char *file, struct stores_procedure *p)
 
 bool stores_find_by_rules(const char *name, size_t n, uint8_t rules, struct stores_procedure *ret_procedure)
 {
-    size_t k = find_stores(name, n, 0, ret_procedure);
+    size_t k = find_stores(name, n, ret_procedure);
 
     if (k == STORES || rules_have(rules, ABILITY_REVISED_STORES)) {
         return k < STORES;
@@ -185,6 +211,16 @@ struct stores_text stores_additions(const struct stores_procedure *p)
     const char *at = strstr(p->store, additions_begin);
 
     return (struct stores_text){at, at != NULL ? (size_t)(strstr(at, begins) - at) : 0};
+}
+
+bool stores_schema(unsigned i, struct stores_text *ret_sql)
+{
+    if (i < STORES) {
+        const char *file = stores[i].procedures;
+
+        *ret_sql = (struct stores_text){file, (size_t)(strstr(file, begins) - file)};
+    }
+    return i < STORES;
 }
 
 bool stores_has_table(const char *name)

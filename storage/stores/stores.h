@@ -9,6 +9,9 @@
  * - "every 10s": the leader calls it at that interval (in s, m or h), if NAME.ready, which it must have,
  *   names a time that has come: see cluster/requests/jobs.h.
  *
+ * A statement behind the line "-- only with NAME ..." is skipped if all these parameters have their default,
+ * and one behind "-- only without NAME ..." if one has not: a call pays for no option that it does not use.
+ *
  * Every node must make the same of them, so a change of a procedure needs new rules (batch.h), and its old
  * text stays for entries of the older ones: stores/rules_2/ has the texts that rules 3 changed, and
  * stores/rules_1/ those that rules 2 changed. A heading without a body there: those rules have no such
@@ -54,6 +57,9 @@ void stores_ends(const struct stores_procedure *p, char ret_names[2][STORES_NAME
 struct stores_text stores_tables(const struct stores_procedure *p);
 /* The SQL behind the line "-- additions" of its store; NULL: there is none. */
 struct stores_text stores_additions(const struct stores_procedure *p);
+/* The SQL of the tables and additions of file I; empty if it has only procedures. False: there are no more.
+ */
+bool stores_schema(unsigned i, struct stores_text *ret_sql);
 /* Whether a store has a table of this name. ANALYZE leaves them out: with statistics of a short queue, SQLite
  * would read all of a long one for each message. */
 bool stores_has_table(const char *name);

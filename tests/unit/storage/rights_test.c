@@ -76,7 +76,7 @@ KIT_TEST(protected_tables_need_a_permission_of_their_own, set_up)
         {"INSERT INTO stored_procedures VALUES ('p', NULL, 'SELECT 1')", RIGHT_PROCEDURE},
         {"INSERT INTO stored_jobs VALUES ('p', '1h', NULL, NULL)", RIGHT_PROCEDURE},
         {"CREATE TRIGGER x AFTER INSERT ON stored_procedures BEGIN DELETE FROM t; END", RIGHT_PROCEDURE},
-        {"DROP TABLE stored_rules", RIGHT_PRIVACY},
+        {"DROP TABLE main.stored_rules", RIGHT_PRIVACY},
     };
     for (size_t i = 0; i < sizeof each / sizeof each[0]; i++) {
         expect_denied(k, each[i].sql, WRITE, "");

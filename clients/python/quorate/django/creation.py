@@ -57,13 +57,15 @@ class DatabaseCreation(creation.DatabaseCreation):
         wrapper = type(self.connection)({**self.connection.settings_dict, "NAME": name}, self.connection.alias)
         with contextlib.closing(quorate.connect(**wrapper.get_connection_params())) as connection:
             connection.execute("PRAGMA foreign_keys = OFF")
-            objects = connection.execute(r"SELECT type, name FROM pragma_table_list WHERE schema = 'main' AND type != 'shadow' "
-                                         r"AND name NOT LIKE 'sqlite\_%' ESCAPE '\' AND name NOT LIKE 'stored\_%' ESCAPE '\'").fetchall()
+            # With the condition on quorate_*, the list has the tables of the stores. Procedures, jobs and rules stay.
+            listed = connection.execute(r"SELECT type, name FROM pragma_table_list WHERE schema = 'main' AND type != 'shadow' "
+                                        r"AND name NOT LIKE 'sqlite\_%' ESCAPE '\' AND name NOT LIKE 'quorate\_%' ESCAPE '\'").fetchall()
+            objects = [(kind, table) for kind, table in listed if not table.startswith(("stored_procedure", "stored_job", "stored_rule"))]
             question = f'The test cluster for "{self.connection.alias}" has {len(objects)} tables and views. Type "yes" to delete them: '
             if objects and ask and input(question) != "yes":
                 self.log("Tests cancelled.")
                 sys.exit(1)
-            connection.batch('DROP {} "{}"'.format("VIEW" if kind == "view" else "TABLE", table.replace('"', '""')) for kind, table in objects)
+            connection.batch('DROP {} main."{}"'.format("VIEW" if kind == "view" else "TABLE", table.replace('"', '""')) for kind, table in objects)
 
 
 def _addresses(name: str) -> set[tuple[str | None, int | None]]:
