@@ -55,6 +55,11 @@ static int compile_next(struct run *run, struct procedure *p, struct error *e)
     struct cursor text = cursor_of(p->next, (size_t)(p->body_end - p->next));
     unsigned before = p->statements;
 
+    /* Each call comes here at its end. By older rules, what follows the call has the body's lists_schema. */
+    if (sql_can(s, ABILITY_PROTECTED_STORES) && strspn(p->next, " \n") >= cursor_left(&text)) {
+        run->lists_schema = false; /* it must not depend on what was kept */
+        return 0;
+    }
     /* It stays compiled: a later call may write. */
     if (run_statement_check_text(run, &text, s->transaction != NULL, e)) {
         return run_fail_with(run, e);
@@ -223,7 +228,8 @@ static int step_call(struct run *run, const struct call_statement *call, struct 
 }
 
 /* Runs the statements of P; only the last one's answer stays. */
-static int step_procedure(struct run *run, struct procedure *p, struct variables *all, struct error *e)
+static int step_procedure(struct run *run, struct procedure *p, uint64_t chosen, struct variables *all,
+                          struct error *e)
 {
     size_t at = run->result->len;
     int rc = 0;
@@ -234,6 +240,9 @@ static int step_procedure(struct run *run, struct procedure *p, struct variables
             break;
         }
         const struct procedure_statement *statement = &p->statement[i];
+        if (!procedures_runs(statement, chosen)) {
+            continue;
+        }
         rc = add_call_id(run, statement, all, e);
         if (rc == 0) {
             const struct command_sql values = {.parameters = all->count,
@@ -333,6 +342,7 @@ static int check_arguments(struct run *run, unsigned i, const struct call_statem
     static const struct value any = {.type = VALUE_INTEGER};
     struct buf given = {.max = SIZE_MAX}, values = {.max = SIZE_MAX};
     struct arguments a = {.select = NULL};
+    struct procedure_arguments ignored;
     int rc = compile_arguments(run, call, &a, e);
     uint32_t count = (uint32_t)sqlite3_column_count(a.select);
 
@@ -341,7 +351,7 @@ static int check_arguments(struct run *run, unsigned i, const struct call_statem
     }
     rc = rc == 0 ? buf_check(&given, "the arguments of a call", e) : rc;
     rc = rc == 0 ? procedures_check_parameters(run->called, i, a.select, e) : rc;
-    rc = rc == 0 ? procedures_arguments(callee, cursor_of(given.data, given.len), count, &values, &count, e)
+    rc = rc == 0 ? procedures_arguments(callee, cursor_of(given.data, given.len), count, &values, &ignored, e)
                  : rc;
     sqlite3_finalize(a.select);
     buf_close(&given);
@@ -512,11 +522,24 @@ static int try_rule(struct run *run, const struct buf *values, struct error *e)
     return transaction_undo(run->t, e) != 0 ? (int)e->code : rc;
 }
 
+/* After P has failed. SQLite does not say which value is no integer for a LIMIT or a column. Its words stay:
+ * they give the reason. */
+static int name_fraction(struct run *run, const struct procedure *p, const char *fraction, struct error *e)
+{
+    if (fraction == NULL || p->tables[0][0] == '\0' || !sql_can(run->s, ABILITY_REVISED_STORES) ||
+        (run->code != SQLITE_MISMATCH && run->code != SQLITE_CONSTRAINT_DATATYPE)) {
+        return RUN_FAILED;
+    }
+    return run_fail(run, e, "%s: the parameter \"%s\" of %s must be a whole number of up to 18 digits",
+                    run->why, fraction, p->name);
+}
+
 static int call_procedure(struct run *run, const struct call_statement *call, struct sql_bind *given,
                           struct error *e)
 {
     struct buf arguments = {.max = SIZE_MAX};
     struct variables all = {.values = {.max = SIZE_MAX}};
+    struct procedure_arguments taken = {.count = 0};
     struct procedure *p;
     uint32_t count = given->given.parameters;
 
@@ -538,13 +561,15 @@ static int call_procedure(struct run *run, const struct call_statement *call, st
     if (rc == 0) {
         struct cursor from =
             call->arguments != NULL ? cursor_of(arguments.data, arguments.len) : given->given.parameter;
-        rc = procedures_arguments(p, from, count, &all.values, &all.count, e);
+        rc = procedures_arguments(p, from, count, &all.values, &taken, e);
+        all.count = taken.count;
         rc = rc == Q_INVALID ? run_fail_with(run, e) : rc;
     }
     rc = rc == 0 ? run_rights_check_values(run, p, cursor_of(all.values.data, all.values.len), e) : rc;
     if (rc == 0 && !call->explains) {
         enter_procedure(run, p);
-        rc = step_procedure(run, p, &all, e);
+        rc = step_procedure(run, p, taken.chosen, &all, e);
+        rc = rc == RUN_FAILED ? name_fraction(run, p, taken.fraction, e) : rc;
         leave_procedure(run);
         if (rc == 0 && run->t != NULL && stores_adds_rule(call->name, call->name_len)) {
             rc = try_rule(run, &all.values, e);
@@ -588,7 +613,7 @@ static int call_keeping_counters(struct run *run, const struct call_statement *c
 
 int run_call(struct run *run, const struct call_statement *call, struct sql_bind *given, struct error *e)
 {
-    bool only_read = run->may_only_read, only_follow = run->may_only_follow;
+    bool only_read = run->may_only_read, only_follow = run->may_only_follow, lists_schema = run->lists_schema;
     int rc = run_rights_check_call(run, call, e);
 
     if (run->t != NULL && run->result->max > STORE_CALL_RESULT_MAX) {
@@ -600,5 +625,6 @@ int run_call(struct run *run, const struct call_statement *call, struct sql_bind
     }
     run->may_only_read = only_read;
     run->may_only_follow = only_follow;
+    run->lists_schema = sql_can(run->s, ABILITY_PROTECTED_STORES) ? lists_schema : run->lists_schema;
     return rc;
 }

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -486,6 +487,41 @@ void procedures_guard(struct procedure *p, bool guarded)
     }
 }
 
+static unsigned index_of(const struct procedure *p, const struct cursor *name)
+{
+    unsigned i = 0;
+
+    while (i < p->parameters && (strlen(p->parameter[i].name) != cursor_left(name) ||
+                                 memcmp(p->parameter[i].name, name->p, cursor_left(name)) != 0)) {
+        i++;
+    }
+    return i;
+}
+
+static_assert(PROCEDURES_PARAMETERS_MAX <= 64, "each parameter has a bit");
+
+/* The parameters behind the comment BEGINS, if a store's next statement has it. END is its end. */
+static uint64_t read_only_line(const struct procedure *p, const char *begins, const char *end)
+{
+    const char *at =
+        p->tables[0][0] != '\0' ? memmem(p->next, (size_t)(end - p->next), begins, strlen(begins)) : NULL;
+    uint64_t bits = 0;
+    struct token t;
+
+    if (at == NULL) {
+        return 0;
+    }
+    at += strlen(begins);
+    for (const char *line_end = strchr(at, '\n'); token_next(&at, line_end, &t);) {
+        const struct cursor name = cursor_of(t.p, t.n);
+        unsigned i = index_of(p, &name);
+
+        assert(i < p->parameters);
+        bits |= UINT64_C(1) << i;
+    }
+    return bits;
+}
+
 int procedures_keep(struct procedure *p, const struct procedure_statement *statement, const char *next,
                     struct error *e)
 {
@@ -493,7 +529,10 @@ int procedures_keep(struct procedure *p, const struct procedure_statement *state
         sqlite3_finalize(statement->compiled);
         return out_of_memory(e);
     }
-    p->statement[p->statements++] = *statement;
+    struct procedure_statement *kept = &p->statement[p->statements++];
+    *kept = *statement;
+    kept->only_with = read_only_line(p, "-- only with ", next);
+    kept->only_without = read_only_line(p, "-- only without ", next);
     p->next = next;
     return 0;
 }
@@ -510,17 +549,6 @@ static int unknown(const struct procedure *p, const char *name, size_t n, struct
     return error_set(e, Q_INVALID, "invalid: %s has no parameter \"%.*s\"%s%s%s", p->name,
                      (int)(n < 100 ? n : 100), name, meant.best != NULL ? "; did you mean " : "",
                      meant.best != NULL ? meant.best : "", meant.best != NULL ? "?" : "");
-}
-
-static unsigned index_of(const struct procedure *p, const struct cursor *name)
-{
-    unsigned i = 0;
-
-    while (i < p->parameters && (strlen(p->parameter[i].name) != cursor_left(name) ||
-                                 memcmp(p->parameter[i].name, name->p, cursor_left(name)) != 0)) {
-        i++;
-    }
-    return i;
 }
 
 /* Whether INTO gives NAME a value before statement I. */
@@ -578,9 +606,22 @@ static bool take_number(struct value *v)
     return v->type != VALUE_TEXT && v->type != VALUE_BLOB;
 }
 
-int procedures_arguments(const struct procedure *p, struct cursor given, uint32_t count, struct buf *values,
-                         uint32_t *ret_count, struct error *e)
+/* A text or a REAL counts as another value: that only costs time. */
+static bool is_default(const struct value *v, const struct value *otherwise)
 {
+    return v->type == otherwise->type &&
+           (v->type == VALUE_NULL || (v->type == VALUE_INTEGER && v->integer == otherwise->integer));
+}
+
+static bool is_fraction(const struct value *v)
+{
+    return v->type == VALUE_REAL && !(fabs(v->real) < 0x1p63 && v->real == trunc(v->real));
+}
+
+int procedures_arguments(const struct procedure *p, struct cursor given, uint32_t count, struct buf *values,
+                         struct procedure_arguments *ret_arguments, struct error *e)
+{
+    struct procedure_arguments all = {.count = p->parameters};
     struct value value[PROCEDURES_PARAMETERS_MAX];
     bool has[PROCEDURES_PARAMETERS_MAX] = {false};
     unsigned position = 0;
@@ -614,8 +655,12 @@ int procedures_arguments(const struct procedure *p, struct cursor given, uint32_
         }
         command_put_parameter(values, parameter->name, strlen(parameter->name),
                               has[i] ? &value[i] : &parameter->otherwise);
+        if (has[i] && (parameter->required || !is_default(&value[i], &parameter->otherwise))) {
+            all.chosen |= UINT64_C(1) << i;
+            all.fraction = parameter->is_number && is_fraction(&value[i]) ? parameter->name : all.fraction;
+        }
     }
-    *ret_count = p->parameters;
+    *ret_arguments = all;
     return buf_check(values, "the parameters of a call", e);
 }
 

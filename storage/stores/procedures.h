@@ -50,6 +50,8 @@ struct call_statement {
 struct procedure_statement {
     sqlite3_stmt *compiled; /* NULL: it is CALL */
     struct call_statement call;
+    /* Of a store (stores.h): a bit for each parameter. procedures_keep() sets them. */
+    uint64_t only_with, only_without;
 };
 
 struct procedure_parameter {
@@ -121,11 +123,25 @@ int procedures_keep(struct procedure *p, const struct procedure_statement *state
 int procedures_check_parameters(const struct procedure *p, unsigned i, sqlite3_stmt *compiled,
                                 struct error *e);
 
+/* The parameters of one call. */
+struct procedure_arguments {
+    uint32_t count;
+    uint64_t chosen;      /* a bit for each that has another value than its default */
+    const char *fraction; /* the name of a number that is no integer, borrowed from the procedure; or NULL */
+};
+
+/* Whether a call whose parameters are CHOSEN runs STATEMENT. */
+static inline bool procedures_runs(const struct procedure_statement *statement, uint64_t chosen)
+{
+    return (statement->only_with == 0 || (statement->only_with & chosen) != 0) &&
+           (statement->only_without & chosen) == 0;
+}
+
 /* Appends the parameters of a call to VALUES (command_put_parameter()): those GIVEN, COUNT of them, by name
- * or in their order, and what the others are without. ret_count: how many there are. Errors: Q_INVALID: one
- * is missing, unknown, no number or too many; the text names it. */
+ * or in their order, and what the others are without. Errors: Q_INVALID: one is missing, unknown, no number
+ * or too many; the text names it. */
 int procedures_arguments(const struct procedure *p, struct cursor given, uint32_t count, struct buf *values,
-                         uint32_t *ret_count, struct error *e);
+                         struct procedure_arguments *ret_arguments, struct error *e);
 
 /* ---- "CALL NAME(ARGUMENT, ...)", which SQLite does not know ---- */
 

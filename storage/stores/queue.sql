@@ -102,12 +102,14 @@ INSERT INTO queue_settings VALUES(:queue, :attempts, ms(:visible), nullif(:runni
 
 -- procedure queue.put(queue, body, key=null, delay=0s, dedup=null, window=5m, attempts number=null, priority=0, keep=null)
 -- A negative delay puts it ahead of messages that have waited for less than that.
+-- only with attempts dedup priority keep
 SELECT assert(:attempts IS NULL OR :attempts > 0, 'invalid', 'attempts must be at least 1'),
   assert(:dedup IS NULL OR ms(:window) > 0, 'invalid', 'window must be more than 0'),
   assert(:priority BETWEEN 0 AND 9 AND :priority = CAST(:priority AS INTEGER), 'invalid', 'priority must be a whole number from 0 to 9'),
   assert(:keep IS NULL OR ms(:keep) > 0, 'invalid', 'keep must be more than 0');
 SELECT assert(length(CAST(:body AS BLOB)) + ifnull(length(CAST(:key AS BLOB)), 0) <= 262144, 'invalid',
   'a message may have 256 KiB with its key: put more into a blob and send its name');
+-- only with dedup
 DELETE FROM queue_dedup WHERE queue = :queue AND dedup = :dedup AND until <= now_ms();
 INSERT INTO queue_messages(id, queue, key, due_at, blocked, attempts_max, bytes)
   SELECT :call, :queue, :key, now_ms() + ms(:delay),
@@ -115,38 +117,58 @@ INSERT INTO queue_messages(id, queue, key, due_at, blocked, attempts_max, bytes)
     coalesce(:attempts, (SELECT attempts FROM queue_settings WHERE queue = :queue), 10), length(CAST(:body AS BLOB)) + ifnull(length(CAST(:key AS BLOB)), 0)
   WHERE NOT EXISTS(SELECT 1 FROM queue_dedup WHERE queue = :queue AND dedup = :dedup);
 INSERT INTO queue_bodies SELECT :call, :body WHERE EXISTS(SELECT 1 FROM queue_messages WHERE id = :call);
+-- only with priority
 INSERT INTO stored_queue_priorities SELECT id, queue, :priority, iif(blocked, NULL, due_at) FROM queue_messages WHERE :priority > 0 AND id = :call;
-INSERT INTO stored_queue_results(id, keep) SELECT id, ms(:keep) FROM queue_messages WHERE :keep IS NOT NULL AND id = :call;
-INSERT INTO queue_dedup SELECT :queue, :dedup, :call, now_ms() + ms(:window) WHERE :dedup IS NOT NULL ON CONFLICT DO NOTHING;
+-- only with keep
+INSERT INTO stored_queue_results(id, keep) SELECT id, ms(:keep) FROM queue_messages WHERE id = :call;
+-- only with dedup
+INSERT INTO queue_dedup VALUES(:queue, :dedup, :call, now_ms() + ms(:window)) ON CONFLICT DO NOTHING;
 SELECT coalesce((SELECT id FROM queue_dedup WHERE queue = :queue AND dedup = :dedup), :call) AS id;
 
 -- procedure queue.take(queue, max=1, visible=null)
-SELECT assert(:visible IS NULL OR ms(:visible) > 0, 'invalid', 'visible must be more than 0');
+-- only with visible
+SELECT assert(ms(:visible) > 0, 'invalid', 'visible must be more than 0');
 -- First, messages whose last lease ended without a word become dead letters. A take ends with the message that reaches 8 MiB: an answer that
 -- is too large would fail, and each later one, too.
 UPDATE queue_messages SET failed_at = now_ms() WHERE id IN
   (SELECT id FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND attempts >= attempts_max AND due_at <= now_ms() ORDER BY due_at LIMIT 100);
--- One search says whether a message with a priority is due. Then each priority is one search: delayed messages are never read. The second
--- SELECT runs only when the first has found too few, and skips no more than those.
+-- One search says whether a message with a priority is due. Then each priority is one search: delayed messages are never read.
+-- only without max
 UPDATE queue_messages SET lease = :call, attempts = attempts + 1,
     due_at = now_ms() + coalesce(ms(:visible), (SELECT visible FROM queue_settings WHERE queue = :queue), 30000)
-  WHERE id IN (SELECT id FROM (SELECT id, sum(bytes) OVER (ROWS UNBOUNDED PRECEDING) - bytes AS before FROM (
+  WHERE id = CASE
+    WHEN (SELECT running <= (SELECT count(*) FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND lease IS NOT NULL AND due_at > now_ms())
+      FROM queue_settings WHERE queue = :queue AND running IS NOT NULL) THEN NULL
+    WHEN EXISTS(SELECT 1 FROM stored_queue_priorities INDEXED BY stored_queue_priorities_due WHERE queue = :queue AND due_at <= now_ms())
+    THEN (SELECT id FROM stored_queue_priorities INDEXED BY stored_queue_priorities_order
+      WHERE queue = :queue AND priority IN (1, 2, 3, 4, 5, 6, 7, 8, 9) AND due_at <= now_ms() ORDER BY priority DESC, due_at, id)
+    ELSE (SELECT id FROM queue_messages WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND due_at <= now_ms()
+      ORDER BY due_at, id) END;
+-- The same for several. The second SELECT runs only when the first has found too few, and skips no more than those. A window function is
+-- slow, so it runs only if the messages have too many bytes, which 32 cannot have.
+-- only with max
+WITH prioritized(due) AS NOT MATERIALIZED
+    (SELECT EXISTS(SELECT 1 FROM stored_queue_priorities INDEXED BY stored_queue_priorities_due WHERE queue = :queue AND due_at <= now_ms())),
+  first AS NOT MATERIALIZED (
     SELECT * FROM (SELECT id, (SELECT bytes FROM queue_messages m WHERE m.id = p.id) AS bytes
       FROM stored_queue_priorities p INDEXED BY stored_queue_priorities_order WHERE queue = :queue AND priority IN (1, 2, 3, 4, 5, 6, 7, 8, 9) AND due_at <= now_ms()
-      ORDER BY priority DESC, due_at, id
-      LIMIT 100 * EXISTS(SELECT 1 FROM stored_queue_priorities INDEXED BY stored_queue_priorities_due WHERE queue = :queue AND due_at <= now_ms()))
+      ORDER BY priority DESC, due_at, id LIMIT 100 * (SELECT due FROM prioritized))
     UNION ALL SELECT * FROM (SELECT id, bytes FROM queue_messages m
       WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND due_at <= now_ms()
-        AND NOT EXISTS(SELECT 1 FROM stored_queue_priorities p WHERE p.id = m.id) ORDER BY due_at, id LIMIT 100)
+        AND iif((SELECT due FROM prioritized), NOT EXISTS(SELECT 1 FROM stored_queue_priorities p WHERE p.id = m.id), 1) ORDER BY due_at, id LIMIT 100)
     -- A negative LIMIT would be none.
     LIMIT max(0, min(:max, 100, coalesce((SELECT running - (SELECT count(*) FROM queue_messages
       WHERE queue = :queue AND failed_at IS NULL AND lease IS NOT NULL AND due_at > now_ms())
-      FROM queue_settings WHERE queue = :queue AND running IS NOT NULL), :max))))) WHERE before < 8388608);
+      FROM queue_settings WHERE queue = :queue AND running IS NOT NULL), :max))))
+UPDATE queue_messages SET lease = :call, attempts = attempts + 1,
+    due_at = now_ms() + coalesce(ms(:visible), (SELECT visible FROM queue_settings WHERE queue = :queue), 30000)
+  WHERE id IN (SELECT id FROM first LIMIT CASE WHEN :max <= 32 OR (SELECT total(bytes) FROM first) < 8388608 THEN 100
+    ELSE (SELECT count(*) FROM (SELECT sum(bytes) OVER (ROWS UNBOUNDED PRECEDING) - bytes AS before FROM first) WHERE before < 8388608) END);
 -- Not a join: after an ANALYZE of a short queue SQLite would read all bodies for each message.
 SELECT id, key, (SELECT body FROM queue_bodies b WHERE b.id = m.id) AS body, lease, attempts FROM queue_messages m
   WHERE queue = :queue AND failed_at IS NULL AND lease = :call AND lease IS NOT NULL
     AND due_at = now_ms() + coalesce(ms(:visible), (SELECT visible FROM queue_settings WHERE queue = :queue), 30000)
-  ORDER BY (SELECT priority FROM stored_queue_priorities p WHERE p.id = m.id) DESC, id;
+  ORDER BY iif(EXISTS(SELECT 1 FROM stored_queue_priorities), (SELECT priority FROM stored_queue_priorities p WHERE p.id = m.id), NULL) DESC, id;
 
 -- procedure queue.take.ready(queue, max=1, visible=null)
 -- From when on a call can find something.
@@ -158,12 +180,17 @@ SELECT CASE WHEN (SELECT running FROM queue_settings WHERE queue = :queue) <=
 
 -- procedure queue.ack(id number, lease number, result=null)
 -- A message that is gone is acknowledged already: repeating it is no error. Late is fine, unless another consumer has got it.
-SELECT assert(NOT EXISTS(SELECT 1 FROM queue_messages WHERE id = :id AND lease IS NOT :lease), 'conflict', 'the lease is no longer yours (message ' || :id || ')'),
-  assert(:result IS NULL OR length(CAST(:result AS BLOB)) <= 262144, 'invalid', 'a result may have 256 KiB: put more into a blob and return its name');
-INSERT INTO stored_queue_results SELECT id, 3600000, now_ms() + 3600000, 'done', ifnull(length(CAST(:result AS BLOB)), 0), NULL, :result FROM queue_messages
-  WHERE id = :id AND (:result IS NOT NULL OR EXISTS(SELECT 1 FROM stored_queue_results WHERE id = :id))
+-- The check shares the statement for a message with keep, which saves a statement; assert() is NULL.
+UPDATE stored_queue_results SET until = now_ms() + keep, state = 'done' WHERE state IS NULL AND id =
+  ifnull((SELECT assert(0, 'conflict', 'the lease is no longer yours (message ' || id || ')') FROM queue_messages WHERE id = :id AND lease IS NOT :lease), :id);
+-- only with result
+SELECT assert(length(CAST(:result AS BLOB)) <= 262144, 'invalid', 'a result may have 256 KiB: put more into a blob and return its name');
+-- only with result
+INSERT INTO stored_queue_results SELECT id, 3600000, now_ms() + 3600000, 'done', length(CAST(:result AS BLOB)), NULL, :result FROM queue_messages WHERE id = :id
   ON CONFLICT DO UPDATE SET until = now_ms() + keep, state = 'done', bytes = excluded.bytes, result = excluded.result;
-DELETE FROM queue_messages WHERE id = :id RETURNING id;
+-- RETURNING would need a temporary table.
+DELETE FROM queue_messages WHERE id = :id;
+SELECT CAST(:id AS INTEGER) AS id WHERE changes() > 0;
 
 -- procedure queue.ack_each(messages) new
 -- As queue.ack for each element, but a lease that another consumer has does not undo the others. Other members are ignored, so the rows
@@ -217,11 +244,16 @@ UPDATE queue_messages SET failed_at = NULL, lease = NULL, attempts = 0, blocked 
     UNION ALL SELECT id FROM queue_messages WHERE id = :id AND queue = :queue AND failed_at IS NOT NULL) RETURNING id;
 
 -- procedure queue.cancel(id number)
--- Also while it is taken: its consumer's acknowledgement then finds nothing and is no error.
+-- Also while it is taken: its consumer's acknowledgement then finds nothing and is no error. Its value of dedup is free again. The first
+-- call makes the index for that, and no addition does: it reads all values, and then slows each put that has one.
+CREATE INDEX IF NOT EXISTS stored_queue_dedup_ids ON queue_dedup(id);
+DELETE FROM queue_dedup WHERE id = (SELECT id FROM queue_messages WHERE id = :id);
 DELETE FROM queue_messages WHERE id = :id RETURNING id;
 
 -- procedure queue.delete(id number) new
--- The message and its result. The row that is inserted lets the last statement answer for both.
+-- As queue.cancel, and the result. The row that is inserted lets the last statement answer for both.
+CREATE INDEX IF NOT EXISTS stored_queue_dedup_ids ON queue_dedup(id);
+DELETE FROM queue_dedup WHERE id = (SELECT id FROM queue_messages WHERE id = :id);
 INSERT INTO stored_queue_results(id, keep) SELECT id, 0 FROM queue_messages WHERE id = :id ON CONFLICT DO NOTHING;
 DELETE FROM queue_messages WHERE id = :id;
 DELETE FROM stored_queue_results WHERE id = :id RETURNING id;

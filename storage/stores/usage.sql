@@ -41,7 +41,9 @@ CREATE TABLE stored_usage_settings(one INTEGER PRIMARY KEY, keep INTEGER NOT NUL
 SELECT assert(json_valid(:metrics) AND json_type(:metrics) = 'object', 'invalid', 'metrics must be a JSON object such as {"tokens":120}');
 SELECT assert(iif(type = 'text', json_type(iif(json_valid(value), value, 'null')), type) IN ('integer', 'real'), 'invalid', 'the metric ' || key || ' is no number')
   FROM json_each(:metrics);
-SELECT assert(abs(CAST(value AS REAL)) < 9e12, 'invalid', 'the metric ' || key || ' must be below 9000000000000') FROM json_each(:metrics);
+SELECT assert(abs(CAST(value AS REAL)) < 9e12, 'invalid', 'the metric ' || key || ' must be below 9000000000000'),
+  assert(CAST(value AS REAL) = 0 OR round(1000000 * CAST(value AS REAL)) <> 0, 'invalid',
+    'the metric ' || key || ' would count as 0, because values are rounded to six decimals: record it in a smaller unit') FROM json_each(:metrics);
 SELECT assert(unix_ms(:at) BETWEEN 0 AND 253402300799999, 'invalid', 'at must be in the years 1970 to 9999, and a number is ms since 1970: not ' || :at) WHERE :at IS NOT NULL;
 INSERT INTO usage_records(number, id, agent_id, task_id, consumer_id, at) VALUES(:call, :id, :agent_id, :task_id, :consumer_id, coalesce(CAST(unix_ms(:at) AS INTEGER), now_ms()))
   ON CONFLICT(id) DO NOTHING;
@@ -57,7 +59,9 @@ SELECT :id AS id, EXISTS(SELECT 1 FROM usage_records WHERE number = :call) AS co
 SELECT assert(json_valid(:metrics) AND json_type(:metrics) = 'object', 'invalid', 'metrics must be a JSON object such as {"tokens":120}') WHERE :metrics IS NOT NULL;
 SELECT assert(iif(type = 'text', json_type(iif(json_valid(value), value, 'null')), type) IN ('integer', 'real'), 'invalid', 'the metric ' || key || ' is no number')
   FROM json_each(:metrics);
-SELECT assert(abs(CAST(value AS REAL)) < 9e12, 'invalid', 'the metric ' || key || ' must be below 9000000000000') FROM json_each(:metrics);
+SELECT assert(abs(CAST(value AS REAL)) < 9e12, 'invalid', 'the metric ' || key || ' must be below 9000000000000'),
+  assert(CAST(value AS REAL) = 0 OR round(1000000 * CAST(value AS REAL)) <> 0, 'invalid',
+    'the metric ' || key || ' would count as 0, because values are rounded to six decimals: record it in a smaller unit') FROM json_each(:metrics);
 SELECT assert(unix_ms(:at) BETWEEN 0 AND 253402300799999, 'invalid', 'at must be in the years 1970 to 9999, and a number is ms since 1970: not ' || :at) WHERE :at IS NOT NULL;
 SELECT assert(EXISTS(SELECT 1 FROM usage_records WHERE id = :id), 'not_found', 'there is no record ' || :id || '; if it was rolled up, record the difference');
 DELETE FROM usage_values WHERE :metrics IS NOT NULL AND record = (SELECT number FROM usage_records WHERE id = :id);

@@ -202,7 +202,8 @@ KIT_TEST(a_take_agrees_with_sorting_whatever_happened_before, set_up)
                                  " WHERE failed_at IS NULL AND NOT blocked AND attempts < attempts_max AND"
                                  " m.due_at <= now_ms() ORDER BY priority DESC, m.due_at, id), 0)"),
                        0);
-            const char *shown = answer(k, "CALL queue.take('q')");
+            const char *shown =
+                answer(k, "CALL queue.take('q', %s)", i % 2 ? "1" : "1.0"); /* two statements */
             assert_int_equal(*bodies(shown) != '\0' ? column(shown, 0) : 0, next);
             taken += next != 0;
         } else if (action < 17) {
@@ -591,6 +592,20 @@ static void fill(struct kit *k, int first, int count, const char *values, const 
         " FROM queue_messages WHERE %s > 0 AND id BETWEEN %d AND %d",
         priority, priority, first, first + count - 1);
     RUN(k, sql);
+}
+
+KIT_TEST(a_message_without_options_takes_no_more_steps_than_before_there_were_any, set_up)
+{
+    uint64_t before[3], now[3];
+
+    k->rules = BATCH_RULES_1;
+    RUN(k, "CALL queue.configure('q')");
+    measure(k, "'x'", before);
+    k->rules = BATCH_RULES_MAX;
+    RUN(k, "CALL queue.configure('q')");
+    measure(k, "'x'", now);
+
+    assert_in_range(now[0] + now[1] + now[2], 1, before[0] + before[1] + before[2]);
 }
 
 KIT_TEST(no_call_costs_more_because_many_messages_wait, set_up)
