@@ -281,8 +281,8 @@ static void commit(struct led_transaction *t)
     t->state = COMMITTING;
     put_answer(t->part, &answer);
     buf_clear(&a->command);
-    open_transaction_put_commit(t->open, cursor_of(answer.data, answer.failed == Q_OK ? answer.len : 0),
-                                &a->command);
+    open_transaction_put_commit(t->open, rules_next(a->context),
+                                cursor_of(answer.data, answer.failed == Q_OK ? answer.len : 0), &a->command);
     buf_close(&answer);
     int rc = attempt_seal(a, true, t->part->key_step, &refused.error);
     t->commit = (struct trials_command){
@@ -423,6 +423,7 @@ static int make(struct transaction_part *part, bool writes, struct error *e)
     struct open_transaction_config config = {
         .writes = writes,
         .by_savepoint = next_kind(part) == STEP_SAVEPOINT,
+        .rules = rules_next(c),
         .bytes_max = bytes < room ? bytes : room,
         .memory_max = c->config->write_memory_max > 0 ? c->config->write_memory_max : MEMORY_MAX,
     };

@@ -42,7 +42,6 @@ struct open_transaction {
     bool may_hold;                  /* a snapshot, as of the end of its last run */
     uint32_t numbers;               /* statements that have run */
     struct open_transaction_work work;
-    uint8_t rules;        /* of its first snapshot */
     struct store_use use; /* by all its statements, also those that failed or were taken back */
     bool writes_use_stores;
     bool use_is_old;    /* its snapshot is a later one, in which that has changed */
@@ -154,7 +153,8 @@ static int pin(struct open_transaction *t, struct error *e)
         list_push(&all->connected, &t->link);
     }
     pthread_mutex_unlock(&all->lock);
-    return rc == 0 ? private_connection_pin(t->connection, all->position, e) : rc;
+    uint8_t rules = t->config.rules > all->position->rules ? t->config.rules : all->position->rules;
+    return rc == 0 ? private_connection_pin(t->connection, all->position->index, rules, e) : rc;
 }
 
 /* A checkpoint takes the gate first and then waits for reads, so no read may wait for the gate. */
@@ -260,13 +260,14 @@ const struct open_transaction_work *open_transaction_work(const struct open_tran
     return &t->work;
 }
 
-void open_transaction_put_commit(const struct open_transaction *t, struct cursor answer, struct buf *command)
+void open_transaction_put_commit(const struct open_transaction *t, uint8_t rules, struct cursor answer,
+                                 struct buf *command)
 {
     struct command_recorded recorded = {
         .records = cursor_of(t->records.data, t->records.len),
         .answer = answer,
         .snapshot = t->work.index,
-        .checked = rules_have(t->rules, ABILITY_CHECKED_COMMIT),
+        .checked = rules_have(rules, ABILITY_CHECKED_COMMIT),
         .effect = t->work.effect,
     };
 
@@ -395,7 +396,6 @@ static int need_snapshot(struct open_transaction *t, struct error *e)
     }
     if (t->numbers == 0) {
         t->work.index = t->connection->index;
-        t->rules = t->connection->rules;
     } else if (t->connection->base > t->work.index) {
         open_transaction_stop(t, STREAM_CHANGED);
     }
@@ -565,7 +565,7 @@ static int commit(struct open_transaction *t, enum open_transaction_end *ret_end
     if (rc != 0 || is_stopped(t)) {
         return rc;
     }
-    if (!rules_have(t->rules, ABILITY_CHECKED_COMMIT) && t->writes_use_stores &&
+    if (!rules_have(t->connection->rules, ABILITY_CHECKED_COMMIT) && t->writes_use_stores &&
         touched_since(t->all->touched, &t->use.tables, t->use_index)) {
         open_transaction_stop(t, STREAM_CHANGED); /* its entry would not notice */
     } else if (private_connection_has_violations(t->connection)) {

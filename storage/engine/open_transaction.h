@@ -49,6 +49,7 @@ void open_transactions_disconnect(struct open_transactions *all);
 struct open_transaction_config {
     bool writes;                      /* else a statement that writes fails */
     bool by_savepoint;                /* it began with SAVEPOINT, whose RELEASE is its COMMIT */
+    uint8_t rules;                    /* of the next entry, if that raises those in force */
     uint8_t seed[COMMAND_SEED_BYTES]; /* random */
     uint64_t bytes_max;               /* of the recorded statements */
     uint64_t memory_max;              /* bytes */
@@ -83,7 +84,8 @@ struct open_transaction_work {
 };
 const struct open_transaction_work *open_transaction_work(const struct open_transaction *t);
 
-/* Makes the command, whose result has ANSWER if it is done. */
-void open_transaction_put_commit(const struct open_transaction *t, struct cursor answer, struct buf *command);
+/* Makes the command for an entry of these RULES. Its result has ANSWER if it is done. */
+void open_transaction_put_commit(const struct open_transaction *t, uint8_t rules, struct cursor answer,
+                                 struct buf *command);
 
 #endif

@@ -66,14 +66,13 @@ void private_connection_free(struct private_connection *c)
     free(c);
 }
 
-int private_connection_pin(struct private_connection *c, const struct store_position *position,
-                           struct error *e)
+int private_connection_pin(struct private_connection *c, uint64_t index, uint8_t rules, struct error *e)
 {
     int rc = 0;
 
-    c->index = position->index;
+    c->index = index;
     /* Older rules have no transactions, and raising them would undo replace_functions(). */
-    c->rules = rules_have(position->rules, ABILITY_STREAMS) ? position->rules : (uint8_t)ABILITY_STREAMS;
+    c->rules = rules_have(rules, ABILITY_STREAMS) ? rules : (uint8_t)ABILITY_STREAMS;
     if (c->pin != NULL && statement_next(c->pinned, "taking a snapshot", &rc, e)) { /* it stays at its row */
         rc = private_vfs_copy(c->vfs, c->pin, e);
     }

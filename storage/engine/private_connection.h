@@ -21,7 +21,7 @@ struct private_connection {
     struct transaction transaction;
     struct budget budget;
     uint64_t index, base; /* of the snapshot (state.h) */
-    uint8_t rules;        /* in force there */
+    uint8_t rules;        /* by which its statements run */
 
     /* Private. */
     const struct store_config *config;
@@ -44,10 +44,10 @@ int private_connection_new(const struct store_config *config, const struct conne
 /* At any point. NULL is fine. */
 void private_connection_free(struct private_connection *c);
 
-/* Takes a snapshot, of the applied POSITION. The writer is stopped during the call, which takes microseconds.
+/* Takes a snapshot, of the applied INDEX, for statements that run by RULES. The writer is stopped during the
+ * call, which takes microseconds.
  */
-int private_connection_pin(struct private_connection *c, const struct store_position *position,
-                           struct error *e);
+int private_connection_pin(struct private_connection *c, uint64_t index, uint8_t rules, struct error *e);
 /* Errors: also Q_MISMATCH: with this SQLite it does not see what its pin sees. */
 int private_connection_begin(struct private_connection *c, struct error *e);
 /* Takes everything back, and gives up the snapshot. */

@@ -387,8 +387,8 @@ static int run_sql(struct writer *w, const struct command *command, struct error
         result_refuse(&w->result, Q_CONFLICT, "%s", stream_failure_text(STREAM_CHANGED));
         return 0;
     }
-    if ((command->flags & COMMAND_RECORDED) != 0 &&
-        command->recorded.checked != rules_have(w->sql.rules, ABILITY_CHECKED_COMMIT)) {
+    if ((command->flags & COMMAND_RECORDED) != 0 && !command->recorded.checked &&
+        rules_have(w->sql.rules, ABILITY_CHECKED_COMMIT)) {
         result_refuse(
             &w->result, Q_CONFLICT,
             "the transaction was rolled back because the cluster was upgraded meanwhile: run it again");

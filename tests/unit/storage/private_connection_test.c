@@ -81,7 +81,7 @@ static struct buf commit(struct client *c)
 
     ask(c, "COMMIT");
     CHECK(c->end == OPEN_COMMITS);
-    open_transaction_put_commit(c->transaction, kit_cursor(""), &command);
+    open_transaction_put_commit(c->transaction, BATCH_RULES_MAX, kit_cursor(""), &command);
     open_transaction_free(c->transaction);
     return command;
 }

@@ -14,6 +14,7 @@
 enum { FAILED = -1, ABORTED = -2 };
 
 struct client {
+    struct kit *k;
     struct open_transaction *transaction;
     struct stream stream;
     enum open_transaction_end end;
@@ -40,7 +41,7 @@ static struct client begin(struct kit *k, bool writes)
 {
     const struct open_transaction_config config = {
         .writes = writes, .bytes_max = 65536, .memory_max = 1 << 30};
-    struct client c = {.stream.phase = STREAM_OPEN};
+    struct client c = {.k = k, .stream.phase = STREAM_OPEN};
     struct error e;
 
     assert_int_equal(open_transaction_new(store_transactions(k->s), &config, &c.transaction, &e), 0);
@@ -77,7 +78,7 @@ static struct buf commit(struct client *c)
 
     ask(c, "COMMIT");
     assert_int_equal(c->end, OPEN_COMMITS);
-    open_transaction_put_commit(c->transaction, kit_cursor(""), &command);
+    open_transaction_put_commit(c->transaction, c->k->rules, kit_cursor(""), &command);
     open_transaction_free(c->transaction);
     return command;
 }
@@ -188,19 +189,20 @@ KIT_TEST(a_commit_of_all_kinds_of_statements_is_done, open_shop)
     expect_read(k, "SELECT x FROM t", "rows x | 7");
 }
 
-KIT_TEST(a_transaction_that_began_by_older_rules_does_not_commit_unchecked, open_by_rules_2)
+KIT_TEST(a_transaction_is_checked_if_the_rules_are_raised_before_its_commit, open_by_rules_2)
 {
     struct client c = begin(k, true);
     ask(&c, "INSERT INTO t VALUES (1)");
     expect_answer(k, commit(&c), COMMITTED);
     c = begin(k, true);
     ask(&c, "INSERT INTO t VALUES (2)");
+    struct buf unchecked = commit(&c);
+    c = begin(k, true);
+    ask(&c, "INSERT INTO f VALUES ('Ada', 'asks'); INSERT INTO t VALUES (3)");
 
     k->rules = BATCH_RULES_3;
 
-    expect_answer(k, commit(&c), "failed ...run it again");
-    c = begin(k, true);
-    ask(&c, "INSERT INTO t VALUES (3)");
+    expect_answer(k, unchecked, "failed ...run it again");
     expect_answer(k, commit(&c), COMMITTED);
     expect_read(k, "SELECT x FROM t", "rows x | 1 | 3");
 }
