@@ -73,6 +73,10 @@ content() {
     post '/db/query?level=linearizable' "[$(IFS=, && echo "${queries[*]}")]" | sed 's/{"columns"/\n&/g'
 }
 
+# without_feeds [FILE]: such content without the recorded changes. They begin anew with a load, and with the first write after a restore.
+without_feeds() { sed -E 's/\["changes\.[^"]*"(,("([^"\\]|\\.)*"|[^]",]*))*\],?//g; s/,]/]/g' "$@"; }
+same_after_restore() { diff <(without_feeds before) <(content | without_feeds); }
+
 # goes_on: each store continues where fill has left it. Prints what does not hold.
 goes_on() (
     says() { if ! "${@:2}" >said 2>&1 || ! grep -qF -- "$1" said; then echo "${*:2}: no $1 in $(<said)" && exit 1; fi; }

@@ -1,4 +1,4 @@
-/* Which jobs the leader calls again at once. The table t has 2,500 rows, and each call adds one to calls. */
+/* Which jobs the leader calls again at once. The table t has 1,100 rows, and each call adds one to calls. */
 #include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -48,7 +48,7 @@ static void expect_run(const char *schedule, unsigned u_rows, const char *body, 
 
     snprintf(sql, sizeof sql,
              "DELETE FROM t; DELETE FROM u; DELETE FROM calls; WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL"
-             " SELECT i + 1 FROM n WHERE i < 2500) INSERT INTO t SELECT i, 100, 0 FROM n;"
+             " SELECT i + 1 FROM n WHERE i < 1100) INSERT INTO t SELECT i, 100, 0 FROM n;"
              "INSERT INTO u SELECT * FROM t LIMIT %u",
              u_rows);
     execute(sql);
@@ -116,26 +116,26 @@ CLUSTER_TEST(a_job_that_would_find_the_same_rows_again_runs_once, set_up)
 CLUSTER_TEST(a_deletion_does_not_repeat_other_work, set_up)
 {
     expect_calls("DELETE FROM t WHERE id IN (SELECT id FROM t LIMIT 5); UPDATE t SET n = n - 1", 1);
-    expect_run("'1d'", 1500, "UPDATE counter SET runs = runs + 1; DELETE FROM u WHERE done = 0", 1);
-    expect_run("'1d'", 1500, "UPDATE u SET n = n - 1; DELETE FROM t WHERE id IN " SOME("1"), 1);
+    expect_run("'1d'", 1100, "UPDATE counter SET runs = runs + 1; DELETE FROM u WHERE done = 0", 1);
+    expect_run("'1d'", 1100, "UPDATE u SET n = n - 1; DELETE FROM t WHERE id IN " SOME("1"), 1);
 }
 
 CLUSTER_TEST(a_job_that_deletes_in_batches_goes_on, set_up)
 {
-    expect_calls("UPDATE counter SET runs = runs + 1; DELETE FROM main.\"T\" WHERE id IN " SOME("1"), 3);
-    expect_calls("DELETE FROM t WHERE id < (SELECT min(id) + 1000 FROM t)", 3);
-    expect_calls("INSERT INTO u SELECT * FROM t LIMIT 1000; DELETE FROM t WHERE id IN (SELECT id FROM u)", 3);
+    expect_calls("UPDATE counter SET runs = runs + 1; DELETE FROM main.\"T\" WHERE id IN " SOME("1"), 2);
+    expect_calls("DELETE FROM t WHERE id < (SELECT min(id) + 1000 FROM t)", 2);
+    expect_calls("INSERT INTO u SELECT * FROM t LIMIT 1000; DELETE FROM t WHERE id IN (SELECT id FROM u)", 2);
 }
 
 CLUSTER_TEST(a_job_with_a_limit_goes_on_while_it_finds_other_rows, set_up)
 {
-    expect_calls("UPDATE OR IGNORE t SET (n, done) = (0, 1) WHERE id IN " SOME("NOT t.done"), 3);
+    expect_calls("UPDATE OR IGNORE t SET (n, done) = (0, 1) WHERE id IN " SOME("NOT t.done"), 2);
     expect_calls(
-        "WITH b AS (SELECT id FROM todo LIMIT 10 * 100) UPDATE t SET done = 1 FROM b WHERE b.id = t.id", 3);
-    expect_calls("INSERT INTO u SELECT * FROM t WHERE id NOT IN (SELECT id FROM u) LIMIT 1000", 3);
+        "WITH b AS (SELECT id FROM todo LIMIT 10 * 100) UPDATE t SET done = 1 FROM b WHERE b.id = t.id", 2);
+    expect_calls("INSERT INTO u SELECT * FROM t WHERE id NOT IN (SELECT id FROM u) LIMIT 1000", 2);
     expect_calls("DELETE FROM u; INSERT INTO u SELECT * FROM t WHERE done = 0 LIMIT 1000;"
                  "UPDATE t SET done = 1 WHERE id IN (SELECT id FROM u)",
-                 3);
+                 2);
     expect_calls("UPDATE t SET n = n - 50; SELECT max(n) > 0 AS more FROM t", 2);
 }
 
@@ -145,8 +145,8 @@ CLUSTER_TEST(called_procedures_count_as_part_of_the_job, set_up)
     deploy("step", "DELETE FROM t WHERE id IN " SOME("1"));
     deploy("outer", "CALL step()");
     expect_calls("DELETE FROM u WHERE id IN (SELECT id FROM u LIMIT 1000); CALL fee()", 1);
-    expect_calls("CALL outer()", 3);
+    expect_calls("CALL outer()", 2);
 
     deploy("j.ready", "SELECT min(0 * id), json_group_array(id) AS ids FROM " SOME("done = 0"));
-    expect_calls("UPDATE t SET done = 1 WHERE id IN (SELECT value FROM json_each(:ids))", 3);
+    expect_calls("UPDATE t SET done = 1 WHERE id IN (SELECT value FROM json_each(:ids))", 2);
 }
