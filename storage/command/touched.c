@@ -1,14 +1,20 @@
 #include "storage/command/touched.h"
 
 #include <stdatomic.h>
-#include <string.h>
-#include <xxhash.h>
+#include <stddef.h>
 
 enum { SCHEMA_SLOT = 0 };
 
+/* In any case of letters: of a table whose columns are not read, SQLite tells the name as the client wrote
+ * it. */
 static uint16_t slot_of(const char *name)
 {
-    return (uint16_t)(1 + XXH3_64bits(name, strlen(name)) % (TOUCHED_SLOTS - 1));
+    uint32_t hash = 0;
+
+    for (; *name != '\0'; name++) {
+        hash = hash * 31 + ((uint8_t)*name | 0x20);
+    }
+    return (uint16_t)(1 + hash % (TOUCHED_SLOTS - 1));
 }
 
 void touched_init_tables(struct touched_tables *t)

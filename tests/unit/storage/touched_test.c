@@ -35,6 +35,7 @@ KIT_TEST(a_read_is_touched_by_changes_of_its_tables_alone, set_up)
         {"SELECT * FROM t", "INSERT INTO t VALUES(1, 2)", true},
         {"SELECT * FROM t", "INSERT INTO u VALUES(1)", false},
         {"SELECT count(*) FROM t", "DELETE FROM t", true},
+        {"SELECT count(*) FROM T", "INSERT INTO t VALUES(1, 2)", true},
         {"SELECT 1; SELECT * FROM u", "INSERT INTO u VALUES(1)", true},
         {"SELECT * FROM v", "INSERT INTO t VALUES(1, 2)", true},
         {"SELECT * FROM t WHERE a IN (SELECT a FROM u)", "INSERT INTO u VALUES(1)", true},
