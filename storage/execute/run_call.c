@@ -420,6 +420,26 @@ static int find_procedure(struct run *run, const struct call_statement *call,
 /* Asks something of statement I of run.called. */
 typedef int statement_check(struct run *run, unsigned i, struct error *e);
 
+static int explain_statement(struct run *run, unsigned i, struct error *e);
+
+/* The next statement of P does not compile. If SQLite found the mistake, the failure says where that begins.
+ */
+static int name_line(struct run *run, const struct procedure *p, struct error *e)
+{
+    const char *at = p->next;
+    struct token_statement wrong;
+    struct error why;
+
+    statement_error_of(&why, run->why);
+    if (!sql_can(run->s, ABILITY_REVISED_STORES) || !token_next_statement(&at, p->body_end, &wrong) ||
+        (why.reason != REASON_SYNTAX && !statement_error_is_missing(&why)) ||
+        token_line_ends(p->body, p->body_end - 1) == 0) {
+        return RUN_FAILED;
+    }
+    return run_fail(run, e, "%s (line %zu%s%s)", run->why, 1 + token_line_ends(p->body, wrong.from),
+                    p->caller != NULL ? " of " : "", p->caller != NULL ? p->name : "");
+}
+
 /* Compiles the statements of P, until one fails CHECK. */
 static int check_body(struct run *run, struct procedure *p, statement_check *check, struct error *e)
 {
@@ -428,6 +448,7 @@ static int check_body(struct run *run, struct procedure *p, statement_check *che
     enter_procedure(run, p);
     for (unsigned i = 0; rc == 0; i++) {
         rc = i == p->statements ? compile_next(run, p, e) : 0;
+        rc = rc == RUN_FAILED && check == explain_statement ? name_line(run, p, e) : rc;
         if (rc != 0 || i == p->statements) {
             break;
         }
