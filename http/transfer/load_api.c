@@ -11,6 +11,7 @@
 #include "http/api/params.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
+#include "http/api/rules_wait.h"
 #include "http/sql/sql_api.h"
 #include "http/transfer/spool.h"
 #include "storage/command/abilities.h"
@@ -50,7 +51,7 @@ struct load {
     struct spool *spool;
     enum kind kind;
     bool boots;        /* it came to /boot */
-    uint8_t rules;     /* in force */
+    uint8_t rules;     /* of the next entry */
     struct buf script; /* a small one */
     /* Of a large script: */
     struct script_reader reader;
@@ -610,7 +611,8 @@ static void script_was_read(void *x, const struct error *failed)
 /* NULL, or why the script cannot go in pieces. */
 static const char *needs_one_request(const struct load *r)
 {
-    return !rules_have(r->rules, ABILITY_SCRIPT_IN_PARTS)      ? "until all members run this release"
+    return !rules_have(r->rules, ABILITY_SCRIPT_IN_PARTS) ? "until all members have connected and run this "
+                                                            "release (see rules_wait_for_member in /status)"
            : http_header(r->x.http, "Idempotency-Key") != NULL ? "with an Idempotency-Key"
            : deferred_find(r->x.api, on_close, NULL) != NULL
                ? "while another file is being loaded at this node"
@@ -677,7 +679,7 @@ static void receive(void *ctx, struct http_request *http, bool boots)
     }
     replica_status(r->x.api->config.replica, &status);
     r->boots = boots;
-    r->rules = status.rules;
+    r->rules = status.rules_next;
     if (r->boots && status.count > 1) {
         load_api_refuse(r, ERROR_OF(Q_INVALID, "not single-node: use /db/load"));
     } else {
@@ -685,9 +687,14 @@ static void receive(void *ctx, struct http_request *http, bool boots)
     }
 }
 
-void load_api_load(void *ctx, struct http_request *r)
+static void receive_load(void *ctx, struct http_request *r)
 {
     receive(ctx, r, false);
+}
+
+void load_api_load(void *ctx, struct http_request *r)
+{
+    rules_wait(ctx, r, ABILITY_SCRIPT_IN_PARTS, receive_load);
 }
 
 void load_api_boot(void *ctx, struct http_request *r)
