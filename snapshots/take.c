@@ -49,19 +49,6 @@ void take_free(struct take *t)
     }
 }
 
-static int check_pages(const struct take *t, uint64_t offset, size_t n, struct error *e)
-{
-    for (size_t at = 0; at < n; at += PAGE_BYTES) {
-        uint64_t number = (offset + at) / PAGE_BYTES + 1;
-
-        if (!page_sum_ok(t->plain + at, number)) {
-            return error_set(e, Q_CORRUPT, "page %llu of %.300s fails its checksum",
-                             (unsigned long long)number, t->config.path);
-        }
-    }
-    return 0;
-}
-
 static int store_chunk(struct take *t, const struct chunk_name *name, size_t n, struct error *e)
 {
     if (chunk_store_has(t->config.store, name)) {
@@ -86,7 +73,7 @@ static int take_chunk(struct take *t, struct error *e)
         rc = error_set(e, Q_CORRUPT, "%.300s ends before byte %llu", t->config.path,
                        (unsigned long long)t->config.manifest.snapshot_bytes);
     }
-    if (rc != 0 || (rc = check_pages(t, offset, n, e)) != 0) {
+    if (rc != 0 || (rc = page_sum_check(t->plain, n, offset, t->config.path, e)) != 0) {
         return rc;
     }
     chunk_name_of(t->plain, n, name);

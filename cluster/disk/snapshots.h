@@ -58,6 +58,7 @@ struct file_loan {
     void (*ended)(struct file_loan *);
     const char *path;
     uint64_t bytes, index;
+    struct error damage; /* the reader sets it if a page fails its checksum; Q_OK otherwise */
 };
 
 struct snapshots_config {

@@ -901,6 +901,9 @@ void replica_return_file(struct replica *r, struct file_loan *loan)
     if (r->context.snapshots != NULL) {
         snapshots_return(r->context.snapshots, loan);
     }
+    if (loan->damage.code != Q_OK) {
+        fence_page_bad(r, &loan->damage);
+    }
 }
 
 int replica_take(struct replica *r, struct replica_take *take, struct error *e)

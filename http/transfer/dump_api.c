@@ -59,7 +59,8 @@ struct backup {
     struct options options;
     struct http_stream stream;
     bool gone, damaged;
-    bool waits; /* until the dumps before it are written */
+    bool bad_page; /* in the lent file */
+    bool waits;    /* until the dumps before it are written */
     struct replica_take take;
     struct replica_dump dump;
     struct file_loan loan;     /* of the database file, where there is no room for a snapshot */
@@ -163,6 +164,10 @@ static int read_file(struct backup *b, size_t *ret_n, struct error *e)
     int rv = b->file != NULL ? 0 : env_open(b->env, b->path, 0, &b->file, e);
 
     rv = rv == 0 ? env_read(b->env, b->file, b->offset, b->plain, PIECE_BYTES, ret_n, e) : rv;
+    if (rv == 0 && b->lent) {
+        rv = page_sum_check(b->plain, *ret_n, b->offset, b->path, e);
+        b->bad_page = rv != 0;
+    }
     if (rv != 0) {
         return rv;
     }
@@ -224,6 +229,9 @@ static void piece_made(void *x, const struct error *failed)
 {
     struct backup *b = x;
 
+    if (failed != NULL && b->bad_page && !b->lost) {
+        b->loan.damage = *failed;
+    }
     if (!b->gone && (failed != NULL || b->lost)) {
         tell_damage(b, &b->manifest.chunk[b->chunk], failed);
         http_stream_fail(&b->stream);

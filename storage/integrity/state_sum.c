@@ -18,14 +18,14 @@ struct rows {
     struct buf digest;
 };
 
-static uint64_t sum_of(uint64_t others, const uint64_t number[NUMBERS], const uint8_t *digest, size_t n)
+static uint64_t sum_of(uint64_t others, const uint64_t number[NUMBERS])
 {
     uint8_t bytes[8 * NUMBERS];
 
     for (size_t i = 0; i < NUMBERS; i++) {
         put_le64(bytes + 8 * i, number[i]);
     }
-    return XXH3_64bits_withSeed(digest, n, XXH3_64bits_withSeed(bytes, sizeof bytes, others));
+    return XXH3_64bits_withSeed(bytes, sizeof bytes, others);
 }
 
 static bool is_key(const struct cursor *key, const char *name)
@@ -117,7 +117,7 @@ int state_sum_append(struct state_sum *s, sqlite3 *db, const struct store_positi
 
     s->known = rc == 0;
     s->ids_drawn = ids_drawn;
-    buf_put_u64(digest, sum_of(s->others, number, digest->data, digest->len));
+    buf_put_u64(digest, sum_of(s->others, number));
     return rc;
 }
 
@@ -137,8 +137,7 @@ int state_sum_check(sqlite3 *db, bool *ret_has_sum, struct error *e)
     int rc = read_rows(db, &r, e);
     size_t n = state_sum_digest_bytes(r.format, r.digest.len);
 
-    if (rc == 0 && n < r.digest.len &&
-        get_le64(r.digest.data + n) != sum_of(r.others, r.number, r.digest.data, n)) {
+    if (rc == 0 && n < r.digest.len && get_le64(r.digest.data + n) != sum_of(r.others, r.number)) {
         rc = error_set(e, Q_CORRUPT, "quorate_state fails its checksum");
     }
     if (rc == 0 && ret_has_sum != NULL) {
@@ -157,7 +156,7 @@ int state_sum_renew(sqlite3 *db, struct error *e)
     if (rc == 0 && n < r.digest.len) {
         const struct cursor value = cursor_of(r.digest.data, r.digest.len);
 
-        put_le64(r.digest.data + n, sum_of(r.others, r.number, r.digest.data, n));
+        put_le64(r.digest.data + n, sum_of(r.others, r.number));
         rc = statement_run_with(db, "UPDATE quorate_state SET value = ?1 WHERE key = 'digest'",
                                 "writing quorate_state", e, "b", &value);
     }

@@ -3,11 +3,10 @@
  *
  * With ABILITY_STATE_SUM, the value of the row `digest` ends with a u64, unless it is NULL. It is a chain of
  * XXH3-64, of which each is the seed of the next; the first seed is 0:
- *   1. For each row that is not in 2 or 3, in the order of the keys: the key; u8 SQLite's type of the value;
- *      the value as text or blob.
+ *   1. For each row that is neither `digest` nor in 2, in the order of the keys: the key; u8 SQLite's type of
+ *      the value; the value as text or blob.
  *   2. The integers index, term, time_ms, base and next_id, each as u64; 0 for a row that is not there.
- *   3. The value of `digest` without the checksum.
- * Entries change only 2 and 3 as a rule, so the writer keeps the result of 1.
+ * Few entries change 1, so the writer keeps its result. A scan of the tables verifies the digest itself.
  *
  * Threads: that of the connection. */
 #ifndef QUORATE_STORAGE_INTEGRITY_STATE_SUM_H

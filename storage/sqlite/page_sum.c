@@ -18,6 +18,19 @@ bool page_sum_is_blank(const uint8_t *page)
     return page[0] == 0 && memcmp(page, page + 1, PAGE_BYTES - 1) == 0;
 }
 
+int page_sum_check(const uint8_t *p, size_t n, uint64_t offset, const char *path, struct error *e)
+{
+    for (size_t at = 0; at + PAGE_BYTES <= n; at += PAGE_BYTES) {
+        uint64_t number = (offset + at) / PAGE_BYTES + 1;
+
+        if (!page_sum_ok(p + at, number)) {
+            return error_set(e, Q_CORRUPT, "page %llu of %.300s fails its checksum",
+                             (unsigned long long)number, path);
+        }
+    }
+    return 0;
+}
+
 uint64_t page_sum_find_bad(const uint8_t *p, size_t n, uint64_t first)
 {
     for (size_t i = 0; i < n / PAGE_BYTES; i++) {

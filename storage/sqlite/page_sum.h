@@ -13,6 +13,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/error.h"
+
 enum {
     PAGE_BYTES = 4096,
     PAGE_SUM_BYTES = 8,
@@ -26,6 +28,8 @@ enum {
 /* NUMBER counts from 1. PAGE is PAGE_BYTES long. */
 bool page_sum_ok(const uint8_t *page, uint64_t number);
 bool page_sum_is_blank(const uint8_t *page);
+/* Verifies the whole pages in the N bytes at P, which are from OFFSET of the file PATH. Errors: Q_CORRUPT. */
+int page_sum_check(const uint8_t *p, size_t n, uint64_t offset, const char *path, struct error *e);
 /* For a snapshot that any release may have taken: the number of the first damaged page in the N bytes at P,
  * or 0. P begins with page FIRST. Blank pages pass; the store judges them when it opens the file
  * (page_check.h). */

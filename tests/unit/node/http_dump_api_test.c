@@ -27,6 +27,9 @@ COPY_TEST(without_room_for_a_snapshot_the_database_file_itself_is_given)
     for (size_t i = 0; i < sizeof content; i++) {
         content[i] = (char)(i * 7 / 5);
     }
+    for (size_t at = 0; at < sizeof content; at += PAGE_BYTES) {
+        page_sum_set((uint8_t *)content + at, at / PAGE_BYTES + 1);
+    }
     snprintf(path, sizeof path, "%s/db.sqlite", s->dir);
     f = fopen(path, "w");
     assert_non_null(f);
