@@ -45,9 +45,10 @@ static int look_at_archive(struct job_memory *m)
     struct archive_writer *w = &m->job.writer;
 
     close_archive_place(m);
-    if (backup_target_open(&m->target, w->cluster_id, BACKUP_CREATE, &m->place, &m->failed) != 0) {
+    if (backup_target_open(&m->target, &w->owner, BACKUP_CREATE, &m->place, &m->failed) != 0) {
         return (int)m->failed.code;
     }
+    m->job.ahead = backup_place_ahead(m->place, &w->owner);
     w->env = m->place->env;
     w->dir = m->place->dir;
     return archive_writer_begin(w, &m->failed);

@@ -18,9 +18,10 @@ struct archive_job {
     bool busy;
     /* The owner's while it is not BUSY. */
     enum archive_step step;
-    struct archive_writer writer; /* the owner sets node and cluster id */
+    struct archive_writer writer; /* the owner sets node and position */
     struct archive_object object;
     uint64_t bytes; /* that the last step wrote */
+    uint64_t ahead; /* after ARCHIVE_LOOK: backup_place_ahead() */
 };
 
 /* TARGET is copied. DONE comes after each step; FAILED is NULL on success. NULL: out of memory. */

@@ -58,11 +58,15 @@ struct archiver {
     struct archive_job *job;
     enum archiver_state state;
     bool turn, hangs;
-    uint64_t due_ms;  /* monotonic, as the next one: no LOOK, or no object that has room, before */
-    uint64_t step_ms; /* when the job's last step began */
+    struct history_mark position; /* of the node, as of the last tick */
+    uint64_t drawing;   /* an entry that draws the id of the history, or is later; 0: none is known */
+    bool other_history; /* ERROR says that */
+    uint64_t due_ms;    /* monotonic, as the next one: no LOOK, or no object that has room, before */
+    uint64_t step_ms;   /* when the job's last step began */
     /* While ARCHIVING. */
     struct archive_object collected; /* behind what the job has got */
     struct archive_mark expected;    /* the archive's last entry, until the log has shown the same */
+    uint64_t ahead;                  /* backup_place_ahead(): nothing is collected before the next LOOK */
     uint64_t ahead_ms;               /* for so long the archive has had more than the cluster has committed */
     bool has_entries;                /* the archive has had some: missing ones are a hole */
     bool puts_again;                 /* as archive_writer_put() demands after an object */
@@ -95,6 +99,7 @@ static void report_failure(struct archiver *a, const struct error *why)
 
     path_advice_add(&advised, a->config.target.dir, true);
     snprintf(a->error, sizeof a->error, "%s", advised.text);
+    a->other_history = false;
     metric_add(&a->metrics[M_FAILURES], 1);
     say(a, "archive_failed error=\"%s\"", a->error);
 }
@@ -172,6 +177,25 @@ static void notice_upgrade(struct archiver *a, const struct replica_status *stat
 
 /* ---- from the log to an object ---- */
 
+/* The committed entries that may be archived now. An object must have the id that its entries draw. */
+static struct replica_committed archivable(const struct archiver *a)
+{
+    struct replica_committed log = replica_committed(a->config.replica);
+
+    if (a->drawing != 0 && !history_id_is_drawn(&a->position.id) && log.last >= a->drawing) {
+        log.last = a->drawing - 1;
+    }
+    return log;
+}
+
+static bool needs_id(const struct archive_entry *entry)
+{
+    struct batch batch;
+
+    return entry->type == ARCHIVE_COMMANDS && batch_decode(entry->data, entry->len, &batch, NULL) == 0 &&
+           rules_have(batch.rules, ABILITY_HISTORY);
+}
+
 /* COLLECTED is empty. It goes on behind INDEX; the entries up to there are lost. */
 static void leave_hole(struct archiver *a, uint64_t index)
 {
@@ -202,24 +226,25 @@ static int read_entry(struct archiver *a, uint64_t index, struct archive_entry *
     return 0;
 }
 
-static int refuse_other_history(const struct archiver *a, struct error *e)
+static int refuse_other_history(const struct archiver *a, uint64_t index, struct error *e)
 {
-    return error_set(e, Q_MISMATCH,
-                     "%s goes up to index %" PRIu64 ", which this cluster has not written: it is of another "
-                     "cluster that was begun with the same members; set backup-dir to a new directory",
-                     a->config.target.dir, a->collected.last);
+    struct history_mark found = a->position;
+
+    found.index = index;
+    return history_mark_refuse(&a->position, &found, a->config.target.dir, e);
 }
 
-/* Such a cluster has the same id. Only an entry that both the archive and the log have can tell. */
+/* Where ids do not tell, an entry that both the archive and the log have does. */
 static int check_history(struct archiver *a, const struct replica_committed *log, struct error *e)
 {
     const struct archive_mark *expected = &a->expected;
     struct archive_entry entry = {.index = 0};
+    uint64_t last = a->ahead != 0 ? a->ahead : a->collected.last;
 
-    if (a->collected.last > log->last) {
+    if (a->ahead != 0 || last > log->last) {
         /* By ticks, not by the clock: the process may have been paused. */
-        a->ahead_ms += a->collected.last > log->leader_commit ? tick_ms_of(a) : 0;
-        return a->ahead_ms >= AHEAD_MS ? refuse_other_history(a, e) : 0;
+        a->ahead_ms += last > log->leader_commit ? tick_ms_of(a) : 0;
+        return a->ahead_ms >= AHEAD_MS ? refuse_other_history(a, last, e) : 0;
     }
     if (expected->index > log->before && expected->index != a->unreadable) {
         if (read_entry(a, expected->index, &entry, e) != 0) {
@@ -227,7 +252,7 @@ static int check_history(struct archiver *a, const struct replica_committed *log
         }
         struct archive_mark own = archive_mark_of(&entry);
         if (own.term != expected->term || own.sum != expected->sum) {
-            return refuse_other_history(a, e);
+            return refuse_other_history(a, expected->index, e);
         }
     }
     a->expected.index = 0;
@@ -248,7 +273,8 @@ static bool is_before_hole(const struct archiver *a, const struct replica_commit
 
 static bool can_collect(const struct archiver *a, const struct replica_committed *log)
 {
-    return a->collected.last < log->last && !is_full(&a->collected) && !is_before_hole(a, log);
+    return a->ahead == 0 && a->collected.last < log->last && !is_full(&a->collected) &&
+           !is_before_hole(a, log);
 }
 
 static int copy_entries(struct archiver *a, const struct replica_committed *log, struct error *e)
@@ -263,8 +289,13 @@ static int copy_entries(struct archiver *a, const struct replica_committed *log,
     }
     for (unsigned i = 0; rv == 0 && i < STEP_ENTRIES && o->records.len < until && can_collect(a, log); i++) {
         rv = read_entry(a, o->last + 1, &entry, e);
+        if (rv == 0 && !history_id_is_drawn(&a->position.id) && needs_id(&entry)) {
+            a->drawing = entry.index;
+            break;
+        }
         rv = rv == 0 ? archive_object_add(o, &entry, e) : rv;
     }
+    o->history = a->position.id;
     return rv;
 }
 
@@ -273,11 +304,14 @@ static int collect_entries(struct archiver *a, const struct replica_committed *l
 {
     int rv = check_history(a, log, e);
 
-    if (rv == 0 && is_before_hole(a, log) && archive_object_is_empty(&a->collected)) {
+    if (rv != 0 || a->ahead != 0) {
+        return rv;
+    }
+    if (is_before_hole(a, log) && archive_object_is_empty(&a->collected)) {
         leave_hole(a, a->collected.last < log->before ? log->before : a->unreadable);
     }
-    rv = rv == 0 ? copy_entries(a, log, e) : rv;
-    if (rv == 0 && a->turn && a->collected.last == log->last) {
+    rv = copy_entries(a, log, e);
+    if (rv == 0 && a->turn && a->collected.last == replica_committed(a->config.replica).last) {
         a->collected_ms = env_wall_ms(a->env);
     }
     return rv;
@@ -294,7 +328,7 @@ static void run_step(struct archiver *a, enum archive_step step)
 static void start_look(struct archiver *a, const struct replica_status *status)
 {
     a->job->writer.node = status->id;
-    memcpy(a->job->writer.cluster_id, status->cluster_id, sizeof a->job->writer.cluster_id);
+    a->job->writer.owner = a->position;
     a->state = ARCHIVER_LOOKING;
     run_step(a, ARCHIVE_LOOK);
 }
@@ -330,13 +364,16 @@ static void after_archive_look(struct archiver *a)
     a->state = ARCHIVER_ARCHIVING;
     a->due_ms = 0;
     a->puts_again = false;
+    a->ahead = a->job->ahead;
     a->ahead_ms = 0;
     a->expected = has_range ? w->last_entry : (struct archive_mark){.index = 0};
-    a->has_entries = a->has_entries || has_range;
-    a->other_sqlite_backup = w->other_sqlite ? w->newest_backup : 0;
-    want_backup(a, has_range && w->range.first > 1 ? w->range.first - 1 : 1);
+    a->other_sqlite_backup = w->other_sqlite && a->ahead == 0 ? w->newest_backup : 0;
     archive_object_begin(&a->collected, last, 0);
-    note_archived(a, last);
+    if (a->ahead == 0) {
+        a->has_entries = a->has_entries || has_range;
+        want_backup(a, has_range && w->range.first > 1 ? w->range.first - 1 : 1);
+        note_archived(a, last);
+    }
 }
 
 static void after_archive_put(struct archiver *a)
@@ -369,11 +406,12 @@ static bool is_put_due(const struct archiver *a, const struct replica_committed 
 /* Returns whether there is more to collect at once. */
 static bool archive_some(struct archiver *a)
 {
-    struct replica_committed log = replica_committed(a->config.replica);
+    struct replica_committed log = archivable(a);
     struct error e;
 
     if (collect_entries(a, &log, &e) != 0) {
         fail_attempt(a, &e);
+        a->other_history = e.code == Q_MISMATCH;
         return false;
     }
     if (a->job->busy) {
@@ -386,7 +424,7 @@ static bool archive_some(struct archiver *a)
         }
     } else if (archive_object_is_empty(&a->collected) && !a->turn) {
         become_idle(a, 0);
-    } else if (archive_object_is_empty(&a->collected) && a->collected.last == log.last) {
+    } else if (archive_object_is_empty(&a->collected) && a->ahead == 0 && a->collected.last == log.last) {
         metric_set(&a->metrics[M_COMPLETE], (int64_t)a->collected_ms);
         report_success(a);
         if (env_now_ms(a->env) - a->step_ms >= IDLE_INTERVALS * a->config.every_ms) {
@@ -415,7 +453,7 @@ static void mark_log_end(struct archiver *a, const struct replica_status *status
 /* A purge of the log waits until the entries are copied, but not for a directory that fails. */
 static void keep_entries(struct archiver *a)
 {
-    bool copies = a->state == ARCHIVER_ARCHIVING && !archiver_fails(a);
+    bool copies = a->state == ARCHIVER_ARCHIVING && a->ahead == 0 && !archiver_fails(a);
 
     replica_keep_log(a->config.replica, a->kept, copies ? a->collected.last : UINT64_MAX);
 }
@@ -429,6 +467,15 @@ static void go_on_archiving(struct archiver *a)
     env_timer_start(a->env, a->timer, env_now_us(a->env) + (more ? 1 : tick_ms_of(a)) * 1000);
 }
 
+/* Whether the node knows more of its history than at the last LOOK, so that it may belong elsewhere. */
+static bool looks_again(const struct archiver *a)
+{
+    const struct history_mark *then = &a->job->writer.owner;
+
+    return history_id_is_drawn(&a->position.id) != history_id_is_drawn(&then->id) ||
+           (a->ahead != 0 && a->position.index != then->index);
+}
+
 static void on_archiver_tick(void *owner)
 {
     struct archiver *a = CAST(struct archiver, owner, ARCHIVER_MAGIC);
@@ -436,9 +483,13 @@ static void on_archiver_tick(void *owner)
 
     replica_status(a->config.replica, &status);
     a->turn = backups_is_turn(&status);
+    a->position = status.position;
     notice_upgrade(a, &status);
     notice_hanging(a);
     mark_log_end(a, &status);
+    if (a->state == ARCHIVER_ARCHIVING && a->turn && !a->job->busy && looks_again(a)) {
+        become_idle(a, 0);
+    }
     if (a->state == ARCHIVER_IDLE && !a->job->busy) {
         if (a->turn && env_now_ms(a->env) >= a->due_ms) {
             start_look(a, &status);
@@ -491,12 +542,16 @@ int archiver_new(const struct archiver_config *config, struct archiver **ret_arc
 
 void archiver_finish(struct archiver *a)
 {
-    struct replica_committed log = replica_committed(a->config.replica);
+    struct replica_status status;
     struct error ignored;
-    bool copies = a->state == ARCHIVER_ARCHIVING && check_history(a, &log, &ignored) == 0;
 
+    replica_status(a->config.replica, &status);
+    a->position = status.position;
+    struct replica_committed log = archivable(a);
+    bool copies = a->state == ARCHIVER_ARCHIVING && check_history(a, &log, &ignored) == 0;
     while (copies && can_collect(a, &log)) {
         copies = copy_entries(a, &log, &ignored) == 0;
+        log = archivable(a);
     }
 }
 
@@ -517,6 +572,12 @@ void archiver_free(struct archiver *a)
 bool archiver_fails(const struct archiver *a)
 {
     return a->error[0] != '\0';
+}
+
+int archiver_check_history(const struct archiver *a, struct error *e)
+{
+    return archiver_fails(a) && a->other_history && a->ahead == 0 ? error_set(e, Q_MISMATCH, "%s", a->error)
+                                                                  : 0;
 }
 
 uint64_t archiver_wanted_backup(const struct archiver *a)

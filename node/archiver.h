@@ -45,6 +45,8 @@ void archiver_free(struct archiver *a);
 
 /* Whether its last attempt in this turn has failed, or takes too long. */
 bool archiver_fails(const struct archiver *a);
+/* Errors: Q_MISMATCH its last attempt has found that the log and the archive are of different histories. */
+int archiver_check_history(const struct archiver *a, struct error *e);
 /* The archive needs a backup at this index or a later one: it has none, or a hole behind the newest one, or
  * the rules or SQLite have changed since. 0: it needs none. */
 uint64_t archiver_wanted_backup(const struct archiver *a);

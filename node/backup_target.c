@@ -18,14 +18,14 @@ int backup_target_init(struct backup_target *t, const struct backup_place_config
     return rv == 0 ? copy_option(t->key_file, config->key_file, "backup-key-file", e) : rv;
 }
 
-int backup_target_open(const struct backup_target *t, const uint8_t *cluster_id, enum backup_use use,
+int backup_target_open(const struct backup_target *t, const struct history_mark *owner, enum backup_use use,
                        struct backup_place **ret_place, struct error *e)
 {
     const struct backup_place_config config = {.env = t->files_env,
                                                .dir = t->dir,
                                                .credentials_file = t->credentials_file,
                                                .key_file = t->key_file,
-                                               .cluster_id = cluster_id};
+                                               .owner = owner};
 
     return backup_place_open(&config, use, ret_place, e);
 }

@@ -12,10 +12,10 @@ struct backup_target {
     char dir[WHOLE_FILE_PATH_MAX], credentials_file[WHOLE_FILE_PATH_MAX], key_file[WHOLE_FILE_PATH_MAX];
 };
 
-/* The cluster id of CONFIG is not used. Errors: Q_TOO_BIG. */
+/* The owner of CONFIG is not used. Errors: Q_TOO_BIG. */
 int backup_target_init(struct backup_target *t, const struct backup_place_config *config, struct error *e);
 /* As backup_place_open(). */
-int backup_target_open(const struct backup_target *t, const uint8_t *cluster_id, enum backup_use use,
+int backup_target_open(const struct backup_target *t, const struct history_mark *owner, enum backup_use use,
                        struct backup_place **ret_place, struct error *e);
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "base/object.h"
 #include "base/whole_file.h"
+#include "cluster/replica/replica_backups.h"
 #include "node/archiver.h"
 #include "node/backup_turn.h"
 #include "node/log_lines.h"
@@ -58,7 +59,7 @@ static const struct metric counter_table[COUNTERS] = {
 
 enum backup_step {
     PEEK,  /* out of turn: reads NEWEST_MS, and changes nothing; always succeeds */
-    LOOK,  /* opens and locks it, if its backups are those of CLUSTER_ID: NEWEST_MS */
+    LOOK,  /* opens and locks it, as the place of POSITION: NEWEST_MS */
     BEGIN, /* a backup of the snapshot INDEX-TERM in SOURCE: MANIFEST; EXISTS if it is there already */
     COPY,  /* some of the chunks that it lacks; after the last one the backup is there: COMPLETE */
     PRUNE, /* all but the newest PRUNE.KEEP go */
@@ -80,7 +81,8 @@ struct dir {
     struct backup_target target;
     struct backup_place *place; /* NULL, as the next one: it is not open */
     struct backup *backup;
-    uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES];
+    struct history_mark position; /* of the node */
+    uint64_t commit;              /* of the cluster, as the node knew last */
     /* What is to become a backup, and what has become of it. */
     char source[WHOLE_FILE_PATH_MAX];
     uint64_t index, term;
@@ -91,6 +93,7 @@ struct dir {
     bool source_bad; /* chunk NEXT_CHUNK of the snapshot, or before that its manifest, is damaged in SOURCE */
     uint64_t newest_ms;                  /* the newest backup was made then; 0: there is none */
     uint64_t oldest_index, newest_index; /* of the backups; 0: there is none */
+    bool has_others;                     /* as in struct backup_place */
     struct backup_prune prune;
     int rc; /* of the last step */
     struct error failed;
@@ -114,6 +117,7 @@ struct backups {
     /* What is told. */
     struct metric counters[COUNTERS];
     uint64_t last_index, last_bytes_new, oldest_index;
+    bool has_others;
     char error[ERROR_TEXT_MAX];
 };
 
@@ -134,8 +138,11 @@ static void close_backup_dir(struct dir *d)
 
 static int open_backup_dir(struct dir *d, enum backup_use use)
 {
-    int rv = backup_target_open(&d->target, d->cluster_id, use, &d->place, &d->failed);
+    int rv = backup_target_open(&d->target, &d->position, use, &d->place, &d->failed);
 
+    if (rv == 0) {
+        d->has_others = d->place->has_others || backup_place_ahead(d->place, &d->position) > d->commit;
+    }
     rv = rv == 0 ? backup_open(d->place->env, d->place->dir, use, &d->backup, &d->failed) : rv;
     if (rv != 0) {
         close_backup_dir(d);
@@ -143,20 +150,35 @@ static int open_backup_dir(struct dir *d, enum backup_use use)
     return rv;
 }
 
+/* A clock that was ahead must not make a backup look fresh until that time has come. */
+static uint64_t made_ms_of(const struct dir *d, const struct catalog_entry *entry)
+{
+    uint64_t now = env_wall_ms(d->env);
+
+    if (entry->made_ms <= now + BACKUP_CLOCKS_DIFFER_MS) {
+        return entry->made_ms;
+    }
+    return entry->time_ms <= now ? entry->time_ms : 0;
+}
+
+/* Backups that may be those of a lost cluster do not count. */
 static int open_and_find_newest(struct dir *d, enum backup_use use)
 {
-    struct catalog *catalog;
-
-    d->newest_ms = d->newest_index = 0;
-    if (open_backup_dir(d, use) != 0 || backup_check_cluster(d->backup, d->cluster_id, &d->failed) != 0) {
+    d->newest_ms = d->oldest_index = d->newest_index = 0;
+    if (open_backup_dir(d, use) != 0) {
         return (int)d->failed.code;
     }
+    if (backup_place_ahead(d->place, &d->position) > d->commit) {
+        return 0;
+    }
     find_oldest(d);
-    catalog = d->backup->catalog;
-    for (unsigned i = 0; i < catalog->count; i++) {
-        uint64_t made_ms = catalog->entry[i].made_ms;
-        d->newest_ms = made_ms > d->newest_ms ? made_ms : d->newest_ms;
-        d->newest_index = catalog->entry[i].damaged ? d->newest_index : catalog->entry[i].index;
+    const struct catalog *catalog = d->backup->catalog;
+    for (const struct catalog_entry *entry = catalog->entry; entry < catalog->entry + catalog->count;
+         entry++) {
+        if (!entry->damaged) {
+            d->newest_ms = made_ms_of(d, entry);
+            d->newest_index = entry->index;
+        }
     }
     return 0;
 }
@@ -179,6 +201,7 @@ static int backups_begin(struct dir *d)
     int rv = catalog_read(d->env, d->source, d->index, d->term, &d->encoded, &d->manifest, &d->failed);
 
     d->source_bad = chunk_store_is_damage(rv);
+    rv = rv == 0 ? backup_place_check(d->place, &d->manifest, d->commit, &d->failed) : rv;
     rv = rv == 0 ? backup_begin(d->backup, &d->manifest, &d->failed) : rv;
     d->exists = rv == Q_CONFLICT; /* nothing has changed since the last one */
     return d->exists ? 0 : rv;
@@ -339,6 +362,35 @@ static void backups_fail(struct backups *b, const struct error *why)
     rest(b, retry_ms(b));
 }
 
+/* The directory is not busy. */
+static void note_position(struct backups *b)
+{
+    struct replica_status status;
+    uint64_t leader_commit = replica_committed(b->config.replica).leader_commit;
+
+    replica_status(b->config.replica, &status);
+    b->dir->position = status.position;
+    b->dir->commit = status.commit > leader_commit ? status.commit : leader_commit;
+}
+
+static void start_looking(struct backups *b, enum backup_step step)
+{
+    note_position(b);
+    backups_run(b->dir, step);
+}
+
+/* The archiver compares entries, and so finds another history where ids do not tell. */
+static bool fail_for_archive(struct backups *b)
+{
+    struct error e;
+    bool fails = b->archiver != NULL && archiver_check_history(b->archiver, &e) != 0;
+
+    if (fails) {
+        backups_fail(b, &e);
+    }
+    return fails;
+}
+
 static void on_taken(struct replica_take *take, const struct error *failed)
 {
     struct backups *b = CAST(struct backups, CONTAINER_OF(take, struct backups, take), BACKUPS_MAGIC);
@@ -347,6 +399,10 @@ static void on_taken(struct replica_take *take, const struct error *failed)
         backups_fail(b, failed);
         return;
     }
+    if (fail_for_archive(b)) {
+        return;
+    }
+    note_position(b);
     b->dir->index = take->index;
     b->dir->term = take->term;
     snprintf(b->dir->source, sizeof b->dir->source, "%s", replica_snapshot_dir(b->config.replica));
@@ -379,14 +435,14 @@ static bool archive_needs_backup(const struct backups *b)
 /* A backup of an unchanged database counts, though the directory does not show it. */
 static void after_peek(struct backups *b)
 {
-    uint64_t newest = b->dir->newest_ms;
+    uint64_t newest = b->dir->newest_ms, known = (uint64_t)metric_get(&b->counters[G_LAST_MS]);
 
-    if (newest > (uint64_t)metric_get(&b->counters[G_LAST_MS])) {
+    if (newest > known || known > env_wall_ms(b->config.env) + BACKUP_CLOCKS_DIFFER_MS) {
         set_time(b, G_LAST_MS, newest);
     }
     b->peek_ms = env_now_ms(b->config.env) + (newest != 0 ? b->config.every_ms : retry_ms(b));
     if (b->running) {
-        backups_run(b->dir, LOOK);
+        start_looking(b, LOOK);
     }
 }
 
@@ -397,6 +453,9 @@ static void after_look(struct backups *b)
     uint64_t apart = now > newest ? now - newest : newest - now;
     struct error e;
 
+    if (fail_for_archive(b)) {
+        return;
+    }
     set_time(b, G_LAST_MS, newest);
     note_backup_at(b, b->dir->newest_index);
     if (newest != 0 && apart < b->config.every_ms && !archive_needs_backup(b)) {
@@ -436,6 +495,9 @@ static void made(struct backups *b)
 
 static void after_copy(struct backups *b)
 {
+    if (fail_for_archive(b)) {
+        return;
+    }
     if (b->dir->exists || b->dir->complete) {
         made(b);
         b->dir->prune.keep = b->config.keep;
@@ -464,6 +526,7 @@ static void on_step_done(struct backups *b)
     const struct dir *d = b->dir;
 
     b->oldest_index = d->oldest_index;
+    b->has_others = d->has_others;
     if (b->hangs) {
         b->hangs = false;
         b->error[0] = 0;
@@ -501,21 +564,21 @@ static void look_for_hanging(struct backups *b, uint64_t now)
     say(b, "backup_hangs error=\"%s\"", b->error);
 }
 
-static void start_peek(struct backups *b, const struct replica_status *status)
-{
-    memcpy(b->dir->cluster_id, status->cluster_id, sizeof b->dir->cluster_id);
-    backups_run(b->dir, PEEK);
-}
-
-static void start_backup(struct backups *b, const struct replica_status *status, uint64_t now)
+static void start_backup(struct backups *b, uint64_t now)
 {
     b->began_ms = now;
     b->waits = false;
     set_running(b, true);
     if (!b->dir->busy) { /* else after_peek() goes on */
-        memcpy(b->dir->cluster_id, status->cluster_id, sizeof b->dir->cluster_id);
-        backups_run(b->dir, LOOK);
+        start_looking(b, LOOK);
     }
+}
+
+/* A new cluster that was refused gets a folder with its first write. */
+static bool has_begun_since(const struct history_mark *then, const struct history_mark *now)
+{
+    return (then->time_ms == 0 && now->time_ms != 0) ||
+           history_id_is_drawn(&then->id) != history_id_is_drawn(&now->id);
 }
 
 static void on_tick(void *owner)
@@ -536,10 +599,11 @@ static void on_tick(void *owner)
     if (b->running) {
         return;
     }
-    if (turn && (now >= b->next_ms || (!b->waits && archive_needs_backup(b)))) {
-        start_backup(b, &status, now);
+    if (turn && (now >= b->next_ms || (b->waits ? has_begun_since(&b->dir->position, &status.position)
+                                                : archive_needs_backup(b)))) {
+        start_backup(b, now);
     } else if (!turn && now >= b->peek_ms && !b->dir->busy) {
-        start_peek(b, &status);
+        start_looking(b, PEEK);
     }
 }
 
@@ -568,7 +632,6 @@ int backups_new(const struct backups_config *config, struct backups **ret_backup
 {
     struct backups *b = calloc(1, sizeof *b);
     struct dir *d = calloc(1, sizeof *d);
-    struct replica_status status;
 
     if (b == NULL || d == NULL || (b->timer = env_timer_new(config->env, on_tick, b)) == NULL) {
         free(b);
@@ -592,8 +655,7 @@ int backups_new(const struct backups_config *config, struct backups **ret_backup
     b->dir = d;
     memcpy(b->counters, counter_table, sizeof counter_table);
     env_timer_start(config->env, b->timer, env_now_us(config->env) + TICK_MS * UINT64_C(1000));
-    replica_status(config->replica, &status);
-    start_peek(b, &status);
+    start_looking(b, PEEK);
     *ret_backups = b;
     return 0;
 }
@@ -642,6 +704,7 @@ void backups_put_status(const struct backups *b, struct json *j)
     put_counter(b, j, "failures", C_FAILURES);
     put_counter(b, j, "last_success_ms", G_LAST_MS);
     js_put_unsigned(j, "oldest_index", b->oldest_index);
+    js_put_bool(j, "other_histories", b->has_others);
     js_put_unsigned(j, "last_index", b->last_index);
     js_put_unsigned(j, "last_bytes_new", b->last_bytes_new);
     js_put_string(j, "error", b->error);

@@ -67,6 +67,7 @@ struct applier {
     uint64_t pace_us, began_us; /* applier_pace(); when the last run began */
     struct env_timer *again;
     struct store_position position;
+    uint64_t first_ms; /* applier_first_ms() */
     uint64_t floor;
     bool stopped, dead, diverted;
     int broken; /* the thread's while a run is on it: an entry failed so, and none may follow */
@@ -127,6 +128,9 @@ static void finish_entry(struct applier *a, struct run *run, unsigned i)
     metric_add(&a->counters[C_COMMANDS], entry->commands);
     compare_digest(a, entry);
     note_digest(a, &given->after);
+    if (a->position.time_ms == 0) {
+        a->first_ms = given->after.time_ms;
+    }
     a->position = given->after;
     a->floor = entry->floor > a->floor ? entry->floor : a->floor;
     if (a->config.batcher != NULL && !a->diverted) {
@@ -402,6 +406,11 @@ bool applier_idle(const struct applier *a)
         }
     }
     return true;
+}
+
+uint64_t applier_first_ms(const struct applier *a)
+{
+    return a->first_ms;
 }
 
 const struct store_position *applier_position(const struct applier *a)

@@ -46,13 +46,9 @@ static int list_backups(struct archive_writer *w, uint64_t *ret_newest_term, str
     return 0;
 }
 
-static int check_cluster_id(const struct archive_writer *w, const uint8_t *cluster_id, const char *what,
-                            struct error *e)
+static int check_mark(const struct archive_writer *w, struct history_mark found, struct error *e)
 {
-    return memcmp(cluster_id, w->cluster_id, sizeof w->cluster_id) == 0
-               ? 0
-               : error_set(e, Q_MISMATCH, "%s holds %s of another cluster: set backup-dir to a new directory",
-                           w->dir, what);
+    return history_mark_differs(&w->owner, &found) ? history_mark_refuse(&w->owner, &found, w->dir, e) : 0;
 }
 
 /* One that is damaged, or was pruned meanwhile, tells nothing. */
@@ -66,7 +62,7 @@ static int check_newest_backup(struct archive_writer *w, uint64_t term, struct e
         return rv == Q_CORRUPT || rv == Q_TOO_BIG || rv == Q_NOT_FOUND ? 0 : error_copy(e, &why);
     }
     w->other_sqlite = build_check(m.sqlite, &why) == Q_MISMATCH;
-    rv = check_cluster_id(w, m.cluster_id, "backups", e);
+    rv = check_mark(w, history_mark_of(&m), e);
     manifest_close(&m);
     return rv;
 }
@@ -104,7 +100,7 @@ static int check_last_object(struct archive_writer *w, const struct archive_list
     if (rv == 0) {
         w->last_object = *name;
         w->last_entry = mark_last_entry(&o);
-        rv = check_cluster_id(w, o.cluster_id, "the log", e);
+        rv = check_mark(w, archive_object_mark(&o), e);
     } else if (rv == Q_CORRUPT || rv == Q_NOT_FOUND) {
         w->range.last = name->first - 1;
         rv = 0;
@@ -165,7 +161,7 @@ int archive_writer_put(struct archive_writer *w, struct archive_object *o, uint6
     if (rv != 0 || archive_object_is_empty(o)) {
         return rv;
     }
-    memcpy(o->cluster_id, w->cluster_id, sizeof o->cluster_id);
+    memcpy(o->cluster_id, w->owner.cluster_id, sizeof o->cluster_id);
     o->sqlite_version = build_id_of(build_sqlite()).number;
     w->last_object = archive_object_name(o, w->node);
     return archive_write(w->env, w->dir, o, w->node, ret_bytes, e);

@@ -1,5 +1,5 @@
 /* archive_writer: appends to the archive of a directory of backups: finds where it ends, refuses the
- * directory of a node or of another cluster, and keeps out the entries up to the oldest backup.
+ * directory of a node or of another history, and keeps out the entries up to the oldest backup.
  *
  * A purge may remove old backups at any moment, and the writer has no lock. So each archive_writer_put()
  * lists the backups first, and also cuts the object before it, which may have arrived just after the purge.
@@ -15,7 +15,7 @@ struct archive_writer {
     struct env *env;
     const char *dir; /* kept */
     uint64_t node;
-    uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES];
+    struct history_mark owner; /* the position of the node */
     /* After each call: indexes of backups; 0: there is none. */
     uint64_t oldest_backup, newest_backup;
     /* After archive_writer_begin(). */
@@ -32,12 +32,12 @@ struct archive_writer {
 struct archive_mark archive_mark_of(const struct archive_entry *entry);
 
 /* Makes DIR and DIR/log if need be, and finds out what they hold. Errors: Q_MISMATCH backups or entries of
- * another cluster or of a newer release; Q_CONFLICT it is the directory of a node; Q_NOT_FOUND, Q_NO_SPACE,
+ * another history or of a newer release; Q_CONFLICT it is the directory of a node; Q_NOT_FOUND, Q_NO_SPACE,
  * Q_IO, Q_NOMEM. */
 int archive_writer_begin(struct archive_writer *w, struct error *e);
-/* Drops the entries up to the oldest backup from O, and writes the others, if there are any. *RET_BYTES: the
- * size of the file, or 0. Call it once more after the last object, with an empty one. Errors: as
- * archive_write(); then begin again. */
+/* O has the id of its history. Drops the entries up to the oldest backup from it, and writes the others, if
+ * there are any. *RET_BYTES: the size of the file, or 0. Call it once more after the last object, with an
+ * empty one. Errors: as archive_write(); then begin again. */
 int archive_writer_put(struct archive_writer *w, struct archive_object *o, uint64_t *ret_bytes,
                        struct error *e);
 

@@ -134,35 +134,16 @@ static int load_before(struct backup *b, struct error *e)
     return rv == Q_NOT_FOUND ? 0 : rv;
 }
 
-/* E says that the backups are those of another cluster. The directory that is proposed needs no new rights.
- */
-static int propose_directory(const struct backup *b, const uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES],
-                             struct error *e)
+static int check_history(struct backup *b, const struct manifest *m, struct error *e)
 {
-    struct error why = *e;
-
-    return error_set(e, Q_MISMATCH,
-                     "%.200s: set backup-dir, or --to, to a new directory, such as %.160s/%08" PRIx32
-                     " (quorate recover and restore make another cluster)",
-                     why.text, b->dir, get_le32(cluster_id));
-}
-
-int backup_check_cluster(struct backup *b, const uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES],
-                         struct error *e)
-{
-    const struct manifest *other = &b->before;
     int rv = load_before(b, e);
 
-    if (rv != 0) {
+    if (rv != 0 || b->before.chunks == 0) {
         return rv;
     }
-    if (other->chunks > 0 && memcmp(other->cluster_id, cluster_id, sizeof other->cluster_id) != 0) {
-        error_set(e, Q_MISMATCH,
-                  "it holds backups of another cluster (\"%s\", backup %" PRIu64 "-%" PRIu64 ")",
-                  other->cluster_name, other->index, other->term);
-        return propose_directory(b, cluster_id, e);
-    }
-    return 0;
+    const struct history_mark own = history_mark_of(m), found = history_mark_of(&b->before);
+    return history_mark_judge(&own, &found) == HISTORY_OTHER ? history_mark_refuse(&own, &found, b->dir, e)
+                                                             : 0;
 }
 
 /* The first chunk of M at or behind *CHUNK that is not here; false when there is none. */
@@ -190,7 +171,7 @@ static int drop_broken(struct backup *b, const struct manifest *m, struct error 
     return rv;
 }
 
-/* Another cluster with the same first members has the same id, and begins with the same indexes. */
+/* Histories without an id may differ only in their content. */
 static int check_new(struct backup *b, const struct manifest *m, struct error *e)
 {
     const struct catalog_entry *entry = catalog_find(b->catalog, m->index, m->term);
@@ -207,11 +188,8 @@ static int check_new(struct backup *b, const struct manifest *m, struct error *e
     bool whole = !lacks(b, &there, &first);
     manifest_close(&there);
     if (!same) {
-        error_set(e, Q_MISMATCH,
-                  "backup %" PRIu64 "-%" PRIu64 " is there with other content: it is of another cluster "
-                  "that was begun with the same members",
-                  m->index, m->term);
-        return propose_directory(b, m->cluster_id, e);
+        const struct history_mark own = history_mark_of(m);
+        return history_mark_refuse(&own, &entry->mark, b->dir, e);
     }
     return whole ? error_set(e, Q_CONFLICT, "backup %" PRIu64 "-%" PRIu64 " is there already", m->index,
                              m->term)
@@ -220,7 +198,7 @@ static int check_new(struct backup *b, const struct manifest *m, struct error *e
 
 int backup_begin(struct backup *b, const struct manifest *m, struct error *e)
 {
-    int rv = backup_check_cluster(b, m->cluster_id, e);
+    int rv = check_history(b, m, e);
 
     if (rv == 0 && is_lockless(b)) {
         rv = chunk_store_sync(b->chunks, e); /* what an earlier attempt has put */
@@ -341,14 +319,52 @@ int backup_commit(struct backup *b, struct error *e)
 
 /* ---- removing some ---- */
 
+/* When backup I was made. Its node's clock counts only as far as the log allows: the backup came after its
+ * own last write, and before the next write that another backup has. */
+static uint64_t made_by_log(const struct catalog *catalog, unsigned i)
+{
+    const struct catalog_entry *entry = &catalog->entry[i];
+    uint64_t written_ms = entry->mark.time_ms,
+             made_ms = entry->made_ms > written_ms ? entry->made_ms : written_ms;
+
+    while (++i < catalog->count) {
+        if (catalog->entry[i].mark.time_ms > written_ms) {
+            return made_ms < catalog->entry[i].mark.time_ms ? made_ms : catalog->entry[i].mark.time_ms;
+        }
+    }
+    return made_ms;
+}
+
+/* How many entries lead up to the last one that is too old. A clock that was behind must not remove the
+ * backups before its own, so it ends at a young one; not at one from the future, which would end it for good.
+ */
+static unsigned count_aged(const struct backup *b, uint64_t before_ms)
+{
+    uint64_t now_ms = env_wall_ms(b->env);
+    unsigned aged = 0;
+
+    for (unsigned i = 0; i < b->catalog->count; i++) {
+        if (b->catalog->entry[i].damaged) {
+            continue;
+        }
+        uint64_t made_ms = made_by_log(b->catalog, i);
+        if (made_ms < before_ms) {
+            aged = i + 1;
+        } else if (made_ms <= now_ms + BACKUP_CLOCKS_DIFFER_MS) {
+            break;
+        }
+    }
+    return aged;
+}
+
 /* How many of the oldest entries go: all behind the oldest backup that stays, if one of them is a backup. */
 static unsigned count_old(const struct backup *b, const struct backup_prune *prune)
 {
-    unsigned newer = 0, stays = 0;
+    unsigned newer = 0, stays = 0, old = prune->before_ms > 0 ? count_aged(b, prune->before_ms) : 0;
 
     for (unsigned i = b->catalog->count; i > 0; i--) {
         const struct catalog_entry *entry = &b->catalog->entry[i - 1];
-        bool aged = prune->before_ms > 0 && entry->made_ms < prune->before_ms;
+        bool aged = i <= old;
         bool many = prune->keep > 0 && newer >= prune->keep;
 
         if (entry->damaged) {
@@ -468,6 +484,9 @@ int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e)
 
     prune->backups = prune->kept = 0;
     prune->chunks = prune->bytes = prune->log_objects = 0;
+    if (catalog_check_one_history(b->catalog, e) != 0) {
+        return error_append(e, "; nothing was removed: move the manifests of one of them away");
+    }
     for (; rv == 0 && old > 0; old--) {
         const struct catalog_entry *entry = &b->catalog->entry[0];
         bool damaged = entry->damaged;
@@ -743,12 +762,16 @@ static void check_manifests(struct run *r)
 int backup_verify(struct backup *b, struct backup_verify *verify, struct error *e)
 {
     struct run r = {.backup = b, .verify = verify};
+    struct error mixed;
     int rv = 0;
 
     for (unsigned i = 0; i < b->catalog->count; i++) {
         r.bytes_all += b->catalog->entry[i].snapshot_bytes;
     }
     check_manifests(&r);
+    if (catalog_check_one_history(b->catalog, &mixed) != 0) {
+        verify->damage(verify->ctx, &mixed);
+    }
     for (unsigned i = b->catalog->count; rv == 0 && i > 0; i--) {
         rv = verify_one(&r, &b->catalog->entry[i - 1], e);
     }

@@ -1,4 +1,4 @@
-/* backup: a directory of backups of one cluster: chunks and manifests as in a node's directory, wherever an
+/* backup: a directory of backups of one history: chunks and manifests as in a node's directory, wherever an
  * operator wants them. It does not know nodes, nor how chunks come here.
  *
  *     DIR/lock        held by the process that may change something, so that two do not meet
@@ -23,6 +23,9 @@
 #include "snapshots/chunks/chunk_store.h"
 #include "snapshots/chunks/delta.h"
 #include "snapshots/claims.h"
+
+/* A time that is later than this machine's clock by more is in the future. */
+enum { BACKUP_CLOCKS_DIFFER_MS = 60000 };
 
 struct backup_totals {
     uint32_t chunks_all, chunks_new; /* of the manifest; put since backup_begin() */
@@ -58,12 +61,9 @@ int backup_open(struct env *env, const char *dir, enum backup_use use, struct ba
                 struct error *e);
 void backup_close(struct backup *b); /* NULL is fine */
 
-/* Errors: Q_MISMATCH the backups that are there are of another cluster; Q_CORRUPT, Q_IO, Q_NOMEM. */
-int backup_check_cluster(struct backup *b, const uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES],
-                         struct error *e);
 /* A new backup, of the snapshot that M names, which is copied; what an earlier attempt at any snapshot left
  * counts. Opens each chunk of M that is here: one that is a difference to a lost one is removed, and missing
- * again. Errors: Q_MISMATCH the backups that are there are of another cluster; Q_CONFLICT this one is there
+ * again. Errors: Q_MISMATCH the backups that are there are of another history; Q_CONFLICT this one is there
  * already, with all its chunks (one that lacks some is completed); Q_CORRUPT, Q_IO what is there cannot be
  * read; Q_BUSY as claims_keep(); Q_NOMEM. */
 int backup_begin(struct backup *b, const struct manifest *m, struct error *e);
@@ -105,7 +105,8 @@ struct backup_prune {
 };
 /* Afterwards the directory durably has only the chunks that the remaining backups name (chunks/rebase.h),
  * and only the log entries behind the oldest one.
- * After an error some may have gone: the same again goes on. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM, Q_CORRUPT. */
+ * After an error some may have gone: the same again goes on. Errors: Q_MISMATCH the backups are of two
+ * histories, and none goes; Q_NO_SPACE, Q_IO, Q_NOMEM, Q_CORRUPT. */
 int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e);
 
 /* Reads all that a directory of backups holds, and names what is damaged. It changes nothing, unless it is

@@ -47,6 +47,8 @@ struct catalog_entry catalog_entry_of(const struct manifest *m)
 {
     struct catalog_entry entry = {.index = m->index,
                                   .term = m->term,
+                                  .mark = history_mark_of(m),
+                                  .time_ms = m->time_ms != 0 ? m->time_ms : m->made_ms,
                                   .made_ms = m->made_ms,
                                   .node = m->node,
                                   .snapshot_bytes = m->snapshot_bytes,
@@ -227,6 +229,28 @@ void catalog_close(struct catalog *c)
         free(c->entry);
         free(c);
     }
+}
+
+/* A mark without an id fits more than one history, so each is compared with the newest id. */
+int catalog_check_one_history(const struct catalog *c, struct error *e)
+{
+    const struct catalog_entry *known = NULL;
+
+    for (unsigned i = c->count; i > 0; i--) {
+        const struct catalog_entry *entry = &c->entry[i - 1];
+
+        if (entry->damaged) {
+            continue;
+        }
+        if (known != NULL && history_mark_differs(&known->mark, &entry->mark)) {
+            return error_set(e, Q_MISMATCH,
+                             "the backups %" PRIu64 "-%" PRIu64 " and %" PRIu64 "-%" PRIu64
+                             " in %.150s are of different histories",
+                             entry->index, entry->term, known->index, known->term, c->dir);
+        }
+        known = known == NULL || !history_id_is_drawn(&known->mark.id) ? entry : known;
+    }
+    return 0;
 }
 
 const struct catalog_entry *catalog_find(const struct catalog *c, uint64_t index, uint64_t term)

@@ -7,14 +7,18 @@
 #define QUORATE_SNAPSHOTS_CATALOG_H
 
 #include "base/whole_file.h"
-#include "snapshots/chunks/manifest.h"
+#include "snapshots/chunks/history_mark.h"
 
 enum { CATALOG_FILE_MAX = 64 }; /* a file's name, with its end */
 
 struct catalog_entry {
     uint64_t index, term; /* as the file is called */
     bool damaged;         /* it is not what its name says, or cannot be read; the rest is 0 */
-    uint64_t made_ms, node, snapshot_bytes;
+    struct history_mark mark;
+    /* Unix time of its last write, by the leader's clock; of a backup without writes, MADE_MS. */
+    uint64_t time_ms;
+    uint64_t made_ms; /* by the clock of NODE, which may be wrong: it says nothing of the content */
+    uint64_t node, snapshot_bytes;
     uint32_t chunks;
     uint8_t digest[MANIFEST_DIGEST_BYTES], hash[CHUNK_NAME_BYTES];
 };
@@ -51,6 +55,10 @@ int catalog_each(struct env *env, const char *dir, void (*each)(void *ctx, const
 
 /* NULL if there is none. Borrowed until the next save or remove. */
 const struct catalog_entry *catalog_find(const struct catalog *c, uint64_t index, uint64_t term);
+
+/* Errors: Q_MISMATCH the manifests are of more than one history, as older releases or copies can leave them.
+ */
+int catalog_check_one_history(const struct catalog *c, struct error *e);
 
 /* False if its file is known to be gone: another process may have removed it since it was listed. */
 bool catalog_is_there(const struct catalog *c, uint64_t index, uint64_t term);

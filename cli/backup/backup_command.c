@@ -1,6 +1,7 @@
 /* backup list, verify, prune: what a directory of backups holds, whether it is sound, and less of it. They
  * need no node. */
 #include <inttypes.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -16,21 +17,31 @@
 #include "cli/net/answer.h"
 #include "snapshots/backup.h"
 
-static int list_table(const struct catalog *catalog, struct error *e)
+/* The clock of the node that made it counts only where the log's time does not show it to be wrong. */
+static uint64_t made_ms_of(const struct restore_source *s, const struct catalog_entry *entry)
 {
+    return entry->made_ms < entry->time_ms || restore_source_is_future(s, entry->made_ms) ? entry->time_ms
+                                                                                          : entry->made_ms;
+}
+
+static int list_table(const struct restore_source *s, struct error *e)
+{
+    const struct catalog *catalog = s->backup->catalog;
     struct table t;
 
-    table_begin(&t, "BACKUP|MADE|>NODE|>MB|>CHUNKS");
+    table_begin(&t, "BACKUP|MADE|>NODE|>MB|>CHUNKS|LAST WRITE");
     for (unsigned i = 0; i < catalog->count; i++) {
         const struct catalog_entry *entry = &catalog->entry[i];
         char date[CLOCK_DATE_MAX];
 
-        clock_date(entry->made_ms, date);
+        clock_date(made_ms_of(s, entry), date);
         table_addf(&t, "%" PRIu64 "-%" PRIu64, entry->index, entry->term);
         table_add(&t, entry->damaged ? "damaged: its manifest cannot be read" : date);
         table_addf(&t, entry->damaged ? "-" : "%" PRIu64, entry->node);
         table_addf(&t, entry->damaged ? "-" : "%.1f", (double)entry->snapshot_bytes / 1e6);
         table_addf(&t, entry->damaged ? "-" : "%" PRIu32, entry->chunks);
+        clock_date(entry->time_ms, date);
+        table_add(&t, entry->mark.time_ms == 0 ? "-" : date);
     }
     return table_end(&t, e);
 }
@@ -52,10 +63,15 @@ static void list_moments(const struct restore_source *s)
             continue;
         }
         const struct restore_reach reach = restore_source_reach(s, b);
-        if (reach.index > b->index) {
+        if (reach.index > b->index && restore_source_is_future(s, b->time_ms)) {
+            printf("a clock was ahead when backup %" PRIu64 "-%" PRIu64
+                   " was written; the log behind it can be "
+                   "restored (--before %" PRIu64 " to %" PRIu64 ")\n",
+                   b->index, b->term, b->index + 1, reach.index + 1);
+        } else if (reach.index > b->index) {
             printf("any moment from %s to %s can be restored (--before %" PRIu64 " to %" PRIu64 ")\n",
-                   time_text(b->made_ms).text,
-                   time_text(reach.time_ms > b->made_ms ? reach.time_ms : b->made_ms).text, b->index + 1,
+                   time_text(b->time_ms).text,
+                   time_text(reach.time_ms > b->time_ms ? reach.time_ms : b->time_ms).text, b->index + 1,
                    reach.index + 1);
         }
         if (has_hole(s, &reach)) {
@@ -67,10 +83,16 @@ static void list_moments(const struct restore_source *s)
     }
 }
 
-static void put_reach(const struct restore_source *s, const struct catalog_entry *entry, json_t *row)
+static void put_content(const struct restore_source *s, const struct catalog_entry *entry, json_t *row)
 {
     const struct restore_reach reach = restore_source_reach(s, entry);
+    char id[2 * HISTORY_ID_BYTES + 1];
 
+    json_object_set_new(row, "time_ms", json_integer((json_int_t)entry->mark.time_ms));
+    if (history_id_is_drawn(&entry->mark.id)) {
+        sodium_bin2hex(id, sizeof id, entry->mark.id.bytes, sizeof entry->mark.id.bytes);
+        json_object_set_new(row, "history", json_string(id));
+    }
     json_object_set_new(row, "until_index", json_integer((json_int_t)reach.index));
     json_object_set_new(row, "until_ms", json_integer((json_int_t)reach.time_ms));
     json_object_set_new(row, "hole",
@@ -92,7 +114,7 @@ static void list_json(const struct restore_source *s)
                                 (json_int_t)entry->snapshot_bytes, "chunks", (json_int_t)entry->chunks);
 
         if (!entry->damaged) {
-            put_reach(s, entry, row);
+            put_content(s, entry, row);
         }
         json_array_append_new(all, row);
     }
@@ -108,7 +130,7 @@ static int run_list(const struct args *a, struct env *env, struct error *e)
     rv = rv == 0 ? restore_source_open(place, BACKUP_READ, &source, e) : rv;
     if (rv == 0 && args_flag(a, "json")) {
         list_json(&source);
-    } else if (rv == 0 && (rv = list_table(source.backup->catalog, e)) == 0) {
+    } else if (rv == 0 && (rv = list_table(&source, e)) == 0) {
         list_moments(&source);
     }
     restore_source_close(&source);
@@ -164,15 +186,12 @@ static void on_log_progress(void *ctx, uint64_t objects_done, UNUSED uint64_t ob
     progress_step(&f->progress, objects_done, 0, 0);
 }
 
-/* Its objects must be of the cluster of the newest backup. */
-static int verify_log(const struct backup_place *place, struct catalog *catalog, struct findings *f,
+/* Its objects must be of the history of the newest backup. */
+static int verify_log(const struct backup_place *place, const struct catalog *catalog, struct findings *f,
                       struct error *e)
 {
     const struct catalog_entry *newest = catalog->count > 0 ? &catalog->entry[catalog->count - 1] : NULL;
-    struct manifest m = {.chunks = 0};
-    struct error told_before;
-    bool known = newest != NULL && catalog_load(catalog, newest->index, newest->term, &m, &told_before) == 0;
-    struct archive_verify log = {.cluster_id = known ? m.cluster_id : NULL,
+    struct archive_verify log = {.backup = newest != NULL && !newest->damaged ? &newest->mark : NULL,
                                  .damage = on_damage,
                                  .progress = on_log_progress,
                                  .ctx = f};
@@ -181,7 +200,6 @@ static int verify_log(const struct backup_place *place, struct catalog *catalog,
     int rv = archive_verify(place->env, place->dir, &log, e);
     f->log = (struct archive_verify){.objects = log.objects, .damaged = log.damaged, .entries = log.entries};
     progress_end(&f->progress);
-    manifest_close(&m);
     return rv;
 }
 

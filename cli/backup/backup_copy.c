@@ -1,10 +1,8 @@
 #include "cli/backup/backup_copy.h"
 
 #include <inttypes.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/pace.h"
 #include "cli/backup/place.h"
@@ -49,7 +47,7 @@ struct copy {
     char url[ENDPOINT_MAX];
     uint64_t id, index;    /* index: what was committed then, and a backup holds */
     bool leads, has_spare; /* has_spare: another node could give the backup */
-    uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES];
+    struct history_mark position;
     struct manifest manifest;
     /* Its chunks: */
     struct wire *wire;
@@ -115,13 +113,12 @@ static const struct node_view *backup_create_choose(const struct cluster_view *v
 
 static void note_node(struct copy *c, const struct cluster_view *view, const struct node_view *n)
 {
-    const char *id = answer_text(n->own, "cluster_id");
     bool followers_only = c->config->from[0] == 'f';
 
     c->id = n->id;
     c->leads = n->id == view->leader;
     snprintf(c->url, sizeof c->url, "%s", n->url);
-    sodium_hex2bin(c->cluster_id, sizeof c->cluster_id, id, strlen(id), NULL, NULL, NULL);
+    c->position = place_owner(n->own);
     c->has_spare = false;
     for (const struct node_view *other = view->nodes; other < view->nodes + view->count; other++) {
         c->has_spare |= other != n && serves(other) && !(followers_only && other->id == view->leader);
@@ -454,23 +451,24 @@ static int open_directory(struct copy *c, struct error *e)
 {
     const struct backup_copy *config = c->config;
     enum backup_use use = config->purges ? BACKUP_WRITE : BACKUP_CREATE;
-    int rv = place_open_for(config->args, config->env, config->dir, c->id != 0 ? c->cluster_id : NULL, use,
-                            &c->place, e);
+    int rv = place_open_for(config->args, config->env, config->dir, &c->position, use, &c->place, e);
 
-    return rv == 0 ? open_backup(c, use, e) : rv;
+    rv = rv == 0 ? open_backup(c, use, e) : rv;
+    return rv == Q_NOT_FOUND && c->place != NULL && c->place->has_others
+               ? error_append(e, "; those in %s are of another history, and stay until you delete them",
+                              config->dir)
+               : rv;
 }
 
 /* A prune keeps the backup with the highest index, which must not be an old one. */
 static int check_not_ahead(const struct copy *c, struct error *e)
 {
     const struct catalog *catalog = c->backup->catalog;
+    const struct history_mark own = history_mark_of(&c->manifest);
 
     for (unsigned i = 0; i < catalog->count; i++) {
         if (!catalog->entry[i].damaged && catalog->entry[i].index > c->manifest.index) {
-            return error_set(e, Q_MISMATCH,
-                             "%s has a backup at index %" PRIu64 ", and this cluster is at %" PRIu64
-                             ": it is of another cluster; nothing was removed",
-                             c->place->dir, catalog->entry[i].index, c->manifest.index);
+            return history_mark_refuse(&own, &catalog->entry[i].mark, c->place->dir, e);
         }
     }
     return 0;
@@ -498,6 +496,7 @@ static int copy_snapshot(struct copy *c, struct error *e)
 
     manifest_close(&c->manifest);
     rv = rv == 0 ? take_snapshot(c, e) : rv;
+    rv = rv == 0 ? backup_place_check(c->place, &c->manifest, c->index, e) : rv;
     rv = rv == 0 && c->config->purges ? check_not_ahead(c, e) : rv;
     if (rv != 0) {
         return rv;
@@ -539,6 +538,7 @@ static void put_made(const struct copy *c, uint64_t started_us, struct backup_ma
                                      .term = c->manifest.term,
                                      .node = c->id,
                                      .from_leader = c->leads,
+                                     .has_others = c->place->has_others,
                                      .keeps_versions = backup_place_keeps_versions(c->place),
                                      .snapshot_bytes = c->manifest.snapshot_bytes,
                                      .fetched_bytes = c->fetched,
@@ -548,8 +548,8 @@ static void put_made(const struct copy *c, uint64_t started_us, struct backup_ma
     memcpy(ret_made->dir, c->place->dir, sizeof ret_made->dir);
 }
 
-/* The directory first: no node takes a snapshot for one that is in use. In an object store, the id of the
- * cluster decides the folder. No directory is created for a plain backup that is refused. */
+/* The history of the cluster decides the folder. That is opened next: no node takes a snapshot for one that
+ * is in use. */
 int backup_copy_run(const struct backup_copy *config, struct backup_made *ret_made, struct error *e)
 {
     struct copy c = {.config = config, .lacks_key = place_lacks_key(config->args)};
@@ -557,19 +557,21 @@ int backup_copy_run(const struct backup_copy *config, struct backup_made *ret_ma
     int rv = read_from(config->from, &c.only, e);
 
     rv = rv == 0 ? backup_place_check_name(config->dir, e) : rv;
-    bool asks_first = backup_place_is_object_store(config->dir) ||
-                      (c.lacks_key && !config->purges && access(config->dir, F_OK) != 0);
-    rv = rv == 0 && asks_first ? try_often(&c, choose_node, e) : rv;
+    rv = rv == 0 ? try_often(&c, choose_node, e) : rv;
     rv = rv == 0 ? open_directory(&c, e) : rv;
     rv = rv == 0 ? try_often(&c, copy_snapshot, e) : rv;
     rv = rv == 0 ? remove_older(&c, e) : rv;
     if (rv == 0) {
         put_made(&c, started_us, ret_made);
     }
-    if (rv == 0 && config->purges && strlen(c.place->dir) > strlen(config->dir)) {
+    if (rv == 0 && config->purges && c.place->has_others) {
         progress_note(
-            "%s also has the backups of an earlier cluster: they keep their data until you delete them",
+            "%s also has the backups of an earlier cluster, or of another history: they keep their data "
+            "until you delete them (quorate backup list names them)",
             config->dir);
+    } else if (rv == 0 && c.place->has_others && strlen(c.place->dir) > strlen(config->dir)) {
+        progress_note("the backup is in %s, because %s has those of another history", c.place->dir,
+                      config->dir);
     }
     backup_close(c.backup);
     backup_place_close(c.place);
@@ -605,7 +607,9 @@ void backup_made_print(const struct backup_made *made)
                "until you delete these or a rule of the bucket expires them\n",
                made->dir);
     } else if (prune->purge) {
-        printf("purged: %s has nothing from before index %" PRIu64 "\n", made->dir, made->index);
+        printf("purged%s: %s has nothing %sfrom before index %" PRIu64 "\n",
+               made->has_others ? " in part" : "", made->dir, made->has_others ? "of this history " : "",
+               made->index);
     }
 }
 
@@ -614,12 +618,13 @@ json_t *backup_made_json(const struct backup_made *made)
     const struct backup_totals *totals = &made->totals;
     uint64_t ms = made->elapsed_us / 1000;
 
-    return json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:f,s:I,s:o*,s:b}", "index",
+    return json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:f,s:I,s:o*,s:b,s:b}", "index",
                      (json_int_t)made->index, "term", (json_int_t)made->term, "node", (json_int_t)made->node,
                      "bytes", (json_int_t)made->snapshot_bytes, "chunks", (json_int_t)totals->chunks_all,
                      "chunks_new", (json_int_t)totals->chunks_new, "bytes_new", (json_int_t)totals->bytes_new,
                      "chunks_reused", (json_int_t)(totals->chunks_all - totals->chunks_new), "bytes_fetched",
                      (json_int_t)made->fetched_bytes, "pruned", (json_int_t)made->prune.backups, "seconds",
                      (double)ms / 1e3, "pruned_log_objects", (json_int_t)made->prune.log_objects, "dir",
-                     json_string(made->dir), "old_versions_stay", made->keeps_versions);
+                     json_string(made->dir), "old_versions_stay", made->keeps_versions, "other_histories",
+                     made->has_others);
 }

@@ -22,9 +22,10 @@ struct backup_copy {
 };
 
 struct backup_made {
-    char dir[WHOLE_FILE_PATH_MAX]; /* may be a folder below the DIR of an object store */
+    char dir[WHOLE_FILE_PATH_MAX]; /* may be a folder below DIR */
     uint64_t index, term, node;
     bool from_leader;
+    bool has_others;     /* as in struct backup_place */
     bool keeps_versions; /* as backup_place_keeps_versions() */
     uint64_t snapshot_bytes, fetched_bytes, elapsed_us;
     struct backup_totals totals;

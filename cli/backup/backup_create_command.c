@@ -79,7 +79,8 @@ static int run_backup_purge(const struct args *a, struct client *client, struct 
 const struct command backup_create_commands[] = {
     {"backup create", "--to DIR", "back up the database into a directory or an object store",
      "The first backup copies everything, each later one what has changed. An interrupted backup\n"
-     "is continued by the next one. A directory holds the backups of one cluster.\n",
+     "is continued by the next one. If DIR has the backups of another history, as after a restore,\n"
+     "the backup goes to a folder in it.\n",
      COMMAND_OPTIONS(create_options), .ask = run_backup_create},
     {"backup purge", "DIR", "make a backup, then remove all older ones and their archived log",
      "No moment before the new backup can be restored afterwards. Nodes may go on backing up to DIR.\n"

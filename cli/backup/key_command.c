@@ -214,8 +214,9 @@ static int with_backup_keys(const struct args *a, struct env *env,
         .dir = a->words[0],
         .credentials_file = given_or_set(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS"),
         .as_stored = true};
-    int rv = backup_place_open(&config, BACKUP_READ, &place, e);
+    int rv = place_note_folders(&config, e);
 
+    rv = rv == 0 ? backup_place_open(&config, BACKUP_READ, &place, e) : rv;
     rv = rv == 0 ? backup_keys_init(keys, place->env, place->dir, e) : rv;
     rv = rv == 0 ? backup_keys_list(keys, e) : rv;
     rv = rv == 0 ? use(a, place, keys, e) : rv;

@@ -1,6 +1,7 @@
 #include "cli/backup/place.h"
 
 #include <inttypes.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -66,18 +67,41 @@ int place_check_plain(const struct cluster_view *view, const char *dir, struct e
     return 0;
 }
 
-static void note_cluster(UNUSED void *ctx, const char *dir, uint64_t newest_ms)
+static void note_folder(UNUSED void *ctx, const char *dir, const struct manifest *newest)
 {
     char date[CLOCK_DATE_MAX];
 
-    clock_date(newest_ms, date);
-    fprintf(
-        stderr,
-        "note: a later cluster, such as a restored one, has its backups in %s%s%s; they are not used here\n",
-        dir, newest_ms != 0 ? ", the newest from " : "", date);
+    fprintf(stderr, "note: another history, such as a restored or an emptied cluster, has its backups in %s",
+            dir);
+    if (newest != NULL) {
+        clock_date(catalog_entry_of(newest).time_ms, date);
+        fprintf(stderr, ", the newest from %s with %.1f MB", date, (double)newest->snapshot_bytes / 1e6);
+    }
+    fputs("; they are not used here\n", stderr);
 }
 
-int place_open_for(const struct args *a, struct env *env, const char *dir, const uint8_t *cluster_id,
+int place_note_folders(const struct backup_place_config *config, struct error *e)
+{
+    return backup_place_list_folders(config, note_folder, NULL, e);
+}
+
+struct history_mark place_owner(const json_t *own)
+{
+    const json_t *told = json_object_get(own, "history_mark");
+    const char *id = answer_text(own, "cluster_id");
+    struct history_mark mark = {.index = told != NULL ? answer_number(own, "applied") : 0,
+                                .time_ms = answer_number(told, "time_ms"),
+                                .first_ms = answer_number(told, "first_ms"),
+                                .past_rules_0 =
+                                    rules_have((unsigned)answer_number(own, "rules"), ABILITY_ARCHITECTURE)};
+
+    sodium_hex2bin(mark.cluster_id, sizeof mark.cluster_id, id, strlen(id), NULL, NULL, NULL);
+    mark.id.began = answer_flag(told, "began");
+    history_id_parse(answer_text(told, "id"), &mark.id);
+    return mark;
+}
+
+int place_open_for(const struct args *a, struct env *env, const char *dir, const struct history_mark *owner,
                    enum backup_use use, struct backup_place **ret_place, struct error *e)
 {
     bool is_plain = args_knows(a, "plain") && args_flag(a, "plain");
@@ -86,13 +110,13 @@ int place_open_for(const struct args *a, struct env *env, const char *dir, const
         .dir = dir,
         .credentials_file = option_or_variable(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS"),
         .key_file = is_plain ? NULL : key_file(a),
-        .cluster_id = cluster_id,
+        .owner = owner,
     };
 
     if (is_plain && is_set(args_text(a, "backup-key-file"))) {
         return error_set(e, Q_INVALID, "use only one of --plain and --backup-key-file");
     }
-    int rv = cluster_id == NULL ? backup_place_list_clusters(&config, note_cluster, NULL, e) : 0;
+    int rv = owner == NULL ? place_note_folders(&config, e) : 0;
 
     return rv == 0 ? backup_place_open(&config, use, ret_place, e) : rv;
 }

@@ -27,12 +27,17 @@ bool place_lacks_key(const struct args *a);
  * are encrypted. Errors: Q_DENIED a node has a key for backups. */
 int place_check_plain(const struct cluster_view *view, const char *dir, struct error *e);
 
-/* Names the folders of later clusters on standard error. Errors: as backup_place_open(). */
+/* Names the folders of other histories on standard error. Errors: as backup_place_open(). */
 int place_open(const struct args *a, struct env *env, const char *dir, enum backup_use use,
                struct backup_place **ret_place, struct error *e);
-/* For a command that writes the backups of this cluster: in an object store it gets the folder that the nodes
- * use, and no other is named. NULL: as place_open(). */
-int place_open_for(const struct args *a, struct env *env, const char *dir, const uint8_t *cluster_id,
+/* The same note alone. */
+int place_note_folders(const struct backup_place_config *config, struct error *e);
+
+/* The position of the node that has answered with the status OWN. An older release does not tell it. */
+struct history_mark place_owner(const json_t *own);
+/* For a command that works on the backups of a running cluster: it gets the folder that the nodes use, and no
+ * other is named. NULL: as place_open(). */
+int place_open_for(const struct args *a, struct env *env, const char *dir, const struct history_mark *owner,
                    enum backup_use use, struct backup_place **ret_place, struct error *e);
 
 #endif

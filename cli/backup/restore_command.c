@@ -343,9 +343,9 @@ static void tell_node(const struct job *job, const struct restore *r)
         printf(" --sql-instructions %" PRIu64, r->instructions_max);
     }
     printf("%s ... (the directory knows id, members and name)\n", r->encrypted ? " --key-file FILE" : "");
-    if (job->of_backups && !backup_place_is_object_store(job->from)) {
-        printf("The new cluster needs a new backup-dir, such as %s/restored-%" PRIu64 ".\n", job->from,
-               r->at_index);
+    if (job->of_backups) {
+        printf("With the same backup-dir, its backups go to a folder of their own; those in %s stay.\n",
+               job->from);
     }
     if (r->count > 1) {
         tell_other_members(job);

@@ -9,7 +9,6 @@
 #include "cluster/directory/seed.h"
 #include "snapshots/archive/archive_reader.h"
 #include "snapshots/stage.h"
-#include "storage/transfer/adopt.h"
 
 enum { STEP_CHUNKS = 16 };
 
@@ -130,18 +129,6 @@ static void show_progress(struct replaying *r)
     progress_step(&d->progress, done, r->bytes, (uint64_t)((double)r->bytes / (double)done * (double)all));
 }
 
-/* A later entry has a time up to the wanted one again. */
-static int refuse_ambiguous(const struct restore_database *d, const struct archive_entry *entry,
-                            struct error *e)
-{
-    return error_set(e, Q_CONFLICT,
-                     "%s is ambiguous, because a leader's clock went back: entry %" PRIu64
-                     " has the time %s, and later entries have earlier times; use --before %" PRIu64
-                     " or --before %" PRIu64 " (quorate backup log shows the entries)",
-                     time_text(d->target.at_ms).text, entry->index, time_text(entry->time_ms).text,
-                     entry->index, d->point.index + 1);
-}
-
 static int read_entry(struct replaying *r, struct archive_entry *ret_entry, struct error *e)
 {
     const struct restore_database *d = r->database;
@@ -154,7 +141,8 @@ static int read_entry(struct replaying *r, struct archive_entry *ret_entry, stru
         return rv == Q_IO || rv == Q_NOMEM ? rv : restore_point_advise(r->index, r->time_ms, e);
     }
     if (d->target.at_ms != 0 && ret_entry->time_ms > d->target.at_ms) {
-        return refuse_ambiguous(d, ret_entry, e);
+        return restore_point_refuse_ambiguous(d->target.at_ms, ret_entry->index, ret_entry->time_ms,
+                                              d->point.index, e);
     }
     r->index = ret_entry->index;
     r->time_ms = ret_entry->time_ms != 0 ? ret_entry->time_ms : r->time_ms;
@@ -266,26 +254,15 @@ static void note_fit(struct restore_database *d)
                      time_text(d->at.time_ms).text, time_text(target->at_ms).text);
     } else if (d->point.fit == RESTORE_BACKUP_ONLY) {
         restore_note(d->notes,
-                     "no archived log reaches %s, so this is the newest backup before that time, made at %s: "
+                     "no archived log reaches %s, so this is the newest backup before that time, with the "
+                     "writes up to %s: "
                      "any later writes are missing",
-                     time_text(target->at_ms).text, time_text(d->manifest.made_ms).text);
+                     time_text(target->at_ms).text, time_text(d->at.time_ms).text);
     }
     if (target->index == 0 && target->before == 0 && target->at_ms == 0 && newest->index > d->at.index) {
         restore_note(d->notes, "the newer backup %" PRIu64 "-%" PRIu64 " is damaged: its writes are missing",
                      newest->index, newest->term);
     }
-}
-
-/* Of its last write, which only the database knows; else when it was made. */
-static uint64_t time_of_backup(const struct restore_database *d, const char *vfs, const char *dir)
-{
-    char path[WHOLE_FILE_PATH_MAX];
-    struct store_position at;
-    struct error unknown;
-    bool known = whole_file_path(dir, RESTORE_DATABASE_NAME, path, &unknown) == 0 &&
-                 store_peek(path, vfs, false, &at, NULL, &unknown) == 0 && at.time_ms != 0;
-
-    return known ? at.time_ms : d->manifest.made_ms;
 }
 
 int restore_database_make(struct restore_database *d, struct env *env, const char *vfs, const char *dir,
@@ -299,7 +276,7 @@ int restore_database_make(struct restore_database *d, struct env *env, const cha
     }
     d->at.index = m->index;
     d->at.term = m->term;
-    d->at.time_ms = time_of_backup(d, vfs, dir);
+    d->at.time_ms = catalog_entry_of(m).time_ms;
     memcpy(d->at.digest, m->digest, sizeof d->at.digest);
     rv = d->point.index > m->index ? apply_archive(d, vfs, dir, e) : 0;
     if (rv == 0) {

@@ -75,14 +75,34 @@ static uint64_t last_reached(const struct restore_source *s, const struct catalo
     return range != NULL ? range->last : backup->index;
 }
 
+bool restore_source_is_future(const struct restore_source *s, uint64_t time_ms)
+{
+    return time_ms > env_wall_ms(s->env) + BACKUP_CLOCKS_DIFFER_MS;
+}
+
+/* Of the last write behind BACKUP, up to INDEX. A name has the latest time of its object, which may be that
+ * of a leader whose clock was ahead. */
+static uint64_t time_reached(const struct restore_source *s, const struct catalog_entry *backup,
+                             uint64_t index)
+{
+    for (size_t i = s->log.objects; i > 0; i--) {
+        const struct archive_name *object = &s->log.object[i - 1];
+
+        if (object->last > backup->index && object->last <= index && object->time_ms != 0 &&
+            !restore_source_is_future(s, object->time_ms)) {
+            return object->time_ms;
+        }
+    }
+    return backup->time_ms;
+}
+
 struct restore_reach restore_source_reach(const struct restore_source *s, const struct catalog_entry *backup)
 {
-    const struct archive_range *range = archive_list_behind(&s->log, backup->index);
     uint64_t index = last_reached(s, backup);
 
     return (struct restore_reach){
         .index = index,
-        .time_ms = range != NULL && range->time_ms != 0 ? range->time_ms : backup->made_ms,
+        .time_ms = time_reached(s, backup, index),
         .hole_last = end_of_hole(s, index),
         .log_goes_on = s->log.ranges > 0 && s->log.range[s->log.ranges - 1].first > index,
     };
@@ -116,7 +136,7 @@ struct search {
     bool is_followed;        /* the next entry is known, and is later */
 };
 
-/* By the names of the objects and by when the backups were made. */
+/* By the names of the objects and by the last writes of the backups. */
 static void search_names(const struct restore_source *s, struct search *found)
 {
     const struct catalog *catalog = s->backup->catalog;
@@ -132,9 +152,9 @@ static void search_names(const struct restore_source *s, struct search *found)
     for (unsigned i = catalog->count; i > 0 && catalog->entry[i - 1].index > found->index; i--) {
         const struct catalog_entry *backup = &catalog->entry[i - 1];
 
-        if (!backup->damaged && backup->made_ms <= found->at_ms) {
+        if (!backup->damaged && backup->time_ms <= found->at_ms) {
             found->index = backup->index;
-            found->time_ms = backup->made_ms;
+            found->time_ms = backup->time_ms;
         }
     }
 }
@@ -185,7 +205,7 @@ static int refuse_hole(const struct restore_source *s, const struct restore_reac
     restore_point_advise(reach->index, reach->time_ms, e);
     return next == NULL ? Q_NOT_FOUND
                         : error_append(e, "; the next is %s: use --index %" PRIu64 "-%" PRIu64,
-                                       time_text(next->made_ms).text, next->index, next->term);
+                                       time_text(next->time_ms).text, next->index, next->term);
 }
 
 static int refuse_too_early(const struct restore_source *s, struct error *e)
@@ -196,7 +216,7 @@ static int refuse_too_early(const struct restore_source *s, struct error *e)
         e, Q_NOT_FOUND,
         "no backup is that old; the first moment that can be restored is %s: use --index %" PRIu64
         "-%" PRIu64,
-        time_text(oldest->made_ms).text, oldest->index, oldest->term);
+        time_text(oldest->time_ms).text, oldest->index, oldest->term);
 }
 
 /* No entry is known to follow the one that was found. BACKUP is the newest up to it. */
@@ -208,7 +228,7 @@ static int judge_end(const struct restore_source *s, const struct search *found,
     bool has_log = archive_list_behind(&s->log, found->index - 1) != NULL;
     bool log_follows = reach.hole_last != 0 && backup_up_to(s, reach.hole_last) == backup;
 
-    if (is_backup && backup->made_ms >= found->at_ms) {
+    if (is_backup && backup->mark.time_ms == found->at_ms) {
         *ret_fit = RESTORE_EXACT;
     } else if (found->at_ms > env_wall_ms(s->env)) {
         return error_set(
@@ -225,6 +245,65 @@ static int judge_end(const struct restore_source *s, const struct search *found,
     return 0;
 }
 
+int restore_point_refuse_ambiguous(uint64_t at_ms, uint64_t index, uint64_t time_ms, uint64_t last,
+                                   struct error *e)
+{
+    return error_set(e, Q_CONFLICT,
+                     "%s is ambiguous, because a leader's clock went back: entry %" PRIu64
+                     " has the time %s, and later entries have earlier times; use --before %" PRIu64
+                     " or --before %" PRIu64 " (quorate backup log shows the entries)",
+                     time_text(at_ms).text, index, time_text(time_ms).text, index, last + 1);
+}
+
+/* A time in the future is known to be wrong, and hides no write. */
+static bool is_later(const struct restore_source *s, const struct search *found, uint64_t time_ms)
+{
+    return time_ms > found->at_ms && !restore_source_is_future(s, time_ms);
+}
+
+/* Looks at the entries of OBJECT up to INDEX. The restore does not need them, so they may be damaged. */
+static int check_object(const struct restore_source *s, const struct search *found,
+                        const struct archive_name *object, uint64_t index, struct error *e)
+{
+    struct archive_object o = {.first = 0};
+    struct archive_entry entry;
+    struct error why;
+    int rv = archive_load(s->env, s->dir, object, &o, &why);
+    struct archive_cursor entries = archive_object_entries(&o);
+
+    rv = rv == Q_IO || rv == Q_NOMEM ? error_copy(e, &why) : 0;
+    while (rv == 0 && archive_cursor_next(&entries, &entry) && entry.index <= index) {
+        if (is_later(s, found, entry.time_ms)) {
+            rv = restore_point_refuse_ambiguous(found->at_ms, entry.index, entry.time_ms, found->index, e);
+        }
+    }
+    archive_object_close(&o);
+    return rv;
+}
+
+/* If a leader's clock went back, BACKUP has writes that are later than its last one. */
+static int check_nothing_later(const struct restore_source *s, const struct search *found,
+                               const struct catalog_entry *backup, struct error *e)
+{
+    int rv = 0;
+
+    for (size_t i = 0; rv == 0 && i < s->log.objects && s->log.object[i].first <= backup->index; i++) {
+        if (is_later(s, found, s->log.object[i].time_ms)) {
+            rv = check_object(s, found, &s->log.object[i], backup->index, e);
+        }
+    }
+    for (const struct catalog_entry *b = s->backup->catalog->entry; rv == 0 && b <= backup; b++) {
+        if (is_later(s, found, b->mark.time_ms)) {
+            rv = error_set(e, Q_CONFLICT,
+                           "it is ambiguous, because a leader's clock went back: backup %" PRIu64 "-%" PRIu64
+                           " has the time %s, and later writes have earlier times; use --before %" PRIu64
+                           ", or --index with an older backup",
+                           b->index, b->term, time_text(b->time_ms).text, found->index + 1);
+        }
+    }
+    return rv;
+}
+
 static int find_time(const struct restore_source *s, uint64_t at_ms, struct restore_point *point,
                      struct error *e)
 {
@@ -239,6 +318,9 @@ static int find_time(const struct restore_source *s, uint64_t at_ms, struct rest
     }
     const struct catalog_entry *backup = backup_up_to(s, found.index);
     point->index = found.index;
+    if (backup != NULL && check_nothing_later(s, &found, backup, e) != 0) {
+        return (int)e->code;
+    }
     return backup == NULL || found.is_followed ? 0 : judge_end(s, &found, backup, &point->fit, e);
 }
 
@@ -294,6 +376,9 @@ int restore_point_find(const struct restore_source *s, const struct restore_targ
     }
     if (backup_behind(s, 0) == NULL) {
         return error_set(e, Q_NOT_FOUND, "%s holds no backup", s->dir);
+    }
+    if (catalog_check_one_history(s->backup->catalog, e) != 0) {
+        return error_append(e, "; choose a backup with --index");
     }
     if (target->at_ms != 0) {
         rv = find_time(s, target->at_ms, &point, e);

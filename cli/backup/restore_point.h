@@ -20,6 +20,9 @@ int restore_source_open(const struct backup_place *place, enum backup_use use,
                         struct restore_source *ret_source, struct error *e);
 void restore_source_close(struct restore_source *s); /* a zeroed one is fine */
 
+/* Whether a time in it is well after this machine's, and so of a clock that was ahead. */
+bool restore_source_is_future(const struct restore_source *s, uint64_t time_ms);
+
 /* How far the archived log leads from a backup. */
 struct restore_reach {
     uint64_t index, time_ms; /* of the last entry; the backup's own, if no log follows it */
@@ -51,7 +54,8 @@ struct restore_point {
 };
 
 /* Errors, with the nearest moment that can be restored: Q_NOT_FOUND no such backup, a target before the
- * oldest backup, in a hole or behind the end; Q_INVALID a time in the future; those of
+ * oldest backup, in a hole or behind the end; Q_INVALID a time in the future; Q_CONFLICT it is ambiguous;
+ * Q_MISMATCH the backups are of two histories; those of
  * archive_reader_next(). */
 int restore_point_find(const struct restore_source *s, const struct restore_target *target,
                        struct restore_point *ret_point, struct error *e);
@@ -59,5 +63,8 @@ int restore_point_find(const struct restore_source *s, const struct restore_targ
 bool restore_point_older(const struct restore_source *s, struct restore_point *point);
 /* Adds to E that the entry INDEX of this time is the last that can be restored. Returns the code of E. */
 int restore_point_advise(uint64_t index, uint64_t time_ms, struct error *e);
+/* Sets E to Q_CONFLICT: the entry INDEX has TIME_MS, after AT_MS, and the later entry LAST has not. */
+int restore_point_refuse_ambiguous(uint64_t at_ms, uint64_t index, uint64_t time_ms, uint64_t last,
+                                   struct error *e);
 
 #endif

@@ -351,7 +351,8 @@ static void on_copied(void *ctx, uint64_t bytes, uint64_t all)
 static void print_next(const struct recovery *which)
 {
     printf(
-        "%s holds a new cluster now. Start it with the options of before, but a new backup-dir:\n"
+        "%s holds a new cluster now. Start it with the options of before; its backups get a folder of their "
+        "own:\n"
         "    quorated --dir %s ...\n"
         "Add each other machine as a new one: stop its node, move its directory away, and run quorate setup "
         "DIR --replace NAME, or start it with "

@@ -144,6 +144,7 @@ struct directories {
     struct env *env;
     uint64_t index; /* a copy from before this entry may have the data */
     json_t *all;    /* an object for each */
+    struct history_mark owner;
 };
 
 static json_t *older_backups(const struct catalog *catalog, uint64_t index)
@@ -158,22 +159,39 @@ static json_t *older_backups(const struct catalog *catalog, uint64_t index)
     return names;
 }
 
-static int add_directory(struct directories *d, const char *dir, struct error *e)
+/* *RET_PLACE is the caller's to close, also after a failure. */
+static int open_backups(const struct directories *d, const char *dir, const struct history_mark *owner,
+                        struct backup_place **ret_place, struct backup **ret_backup, struct error *e)
+{
+    int rv = place_open_for(d->args, d->env, dir, owner, BACKUP_READ, ret_place, e);
+
+    return rv == 0 ? backup_open((*ret_place)->env, (*ret_place)->dir, BACKUP_READ, ret_backup, e) : rv;
+}
+
+/* The indexes of another history say nothing of this one. A directory that is to be purged must have backups
+ * of this one. */
+static int add_directory(struct directories *d, const char *dir, bool purges, struct error *e)
 {
     struct backup_place *place = NULL;
     struct backup *backup = NULL;
     struct archive_list log = {.objects = 0};
-    int rv = place_open(d->args, d->env, dir, BACKUP_READ, &place, e);
+    int rv = open_backups(d, dir, &d->owner, &place, &backup, e);
+    bool only_others = rv == Q_NOT_FOUND && !purges;
 
-    rv = rv == 0 ? backup_open(place->env, place->dir, BACKUP_READ, &backup, e) : rv;
+    if (only_others) {
+        backup_place_close(place);
+        place = NULL;
+        rv = open_backups(d, dir, NULL, &place, &backup, e);
+    }
     rv = rv == 0 ? archive_list_read(place->env, place->dir, &log, e) : rv;
     if (rv == 0) {
-        json_t *names = older_backups(backup->catalog, d->index);
-        bool older_log = log.ranges > 0 && log.range[0].first <= d->index;
-        bool versions = backup_place_keeps_versions(place);
-        json_t *one = json_pack("{s:s,s:b,s:O,s:b,s:b}", "dir", dir, "clean",
-                                json_array_size(names) == 0 && !older_log && !versions, "older", names,
-                                "older_log", older_log, "old_versions_stay", versions);
+        json_t *names = older_backups(backup->catalog, only_others ? 0 : d->index);
+        bool older_log = !only_others && log.ranges > 0 && log.range[0].first <= d->index;
+        bool versions = backup_place_keeps_versions(place), others = only_others || place->has_others;
+        json_t *one =
+            json_pack("{s:s,s:b,s:O,s:b,s:b,s:b}", "dir", dir, "clean",
+                      json_array_size(names) == 0 && !older_log && !versions && !others, "older", names,
+                      "older_log", older_log, "old_versions_stay", versions, "other_histories", others);
 
         json_decref(names);
         rv = json_array_append_new(d->all, one) == 0
@@ -192,7 +210,7 @@ static int add_directories(struct directories *d, const char *option, struct err
     int rv = 0;
 
     for (unsigned i = 0; rv == 0 && (dir = args_value(d->args, option, i)) != NULL; i++) {
-        rv = add_directory(d, dir, e);
+        rv = add_directory(d, dir, strcmp(option, "purge-backups") == 0, e);
     }
     return rv;
 }
@@ -223,9 +241,10 @@ static int purge_directory(struct directories *d, const struct backup_copy *copy
     if (backup_copy_run(copy, &made, e) != 0) {
         return error_wrap(e, "%s is not purged, repeat the command", copy->dir);
     }
-    json_array_append_new(d->all, json_pack("{s:s,s:b,s:[],s:o,s:b}", "dir", copy->dir, "clean",
-                                            !made.keeps_versions, "older", "backup", backup_made_json(&made),
-                                            "old_versions_stay", made.keeps_versions));
+    json_array_append_new(d->all, json_pack("{s:s,s:b,s:[],s:o,s:b,s:b}", "dir", copy->dir, "clean",
+                                            !made.keeps_versions && !made.has_others, "older", "backup",
+                                            backup_made_json(&made), "old_versions_stay", made.keeps_versions,
+                                            "other_histories", made.has_others));
     if (!args_flag(d->args, "json")) {
         backup_made_print(&made);
     }
@@ -249,14 +268,21 @@ static int purge_directories(struct directories *d, struct client *client, struc
     return rv;
 }
 
+/* Whether DIR of an option is PATH of a node. */
+static bool is_same_path(const char *dir, const char *path)
+{
+    char resolved[PATH_MAX];
+
+    return strcmp(dir, path) == 0 || (realpath(dir, resolved) != NULL && strcmp(resolved, path) == 0);
+}
+
 /* Whether --purge-backups names the path that a node has for its backups. */
 static bool is_purged_path(const struct args *a, const char *path)
 {
-    char resolved[PATH_MAX];
     const char *dir;
 
     for (unsigned i = 0; (dir = args_value(a, "purge-backups", i)) != NULL; i++) {
-        if (strcmp(dir, path) == 0 || (realpath(dir, resolved) != NULL && strcmp(resolved, path) == 0)) {
+        if (is_same_path(dir, path)) {
             return true;
         }
     }
@@ -281,14 +307,15 @@ static bool is_reported_clean(const json_t *backup, uint64_t index)
            (is_empty || oldest >= index);
 }
 
-static bool keeps_versions(const struct directories *d, const char *dir)
+/* Whether this command has found FLAG in DIR. */
+static bool has_found(const struct directories *d, const char *dir, const char *flag)
 {
     const json_t *one;
     size_t i;
 
     json_array_foreach(d->all, i, one)
     {
-        if (answer_flag(one, "old_versions_stay") && strcmp(answer_text(one, "dir"), dir) == 0) {
+        if (answer_flag(one, flag) && is_same_path(answer_text(one, "dir"), dir)) {
             return true;
         }
     }
@@ -301,14 +328,15 @@ static void add_node_directories(struct directories *d, const struct cluster_vie
         const json_t *backup = json_object_get(node->own, "backup");
         const char *dir = answer_text(backup, "dir");
         bool purged = is_purged_path(d->args, dir);
+        bool others = answer_flag(backup, "other_histories") || has_found(d, dir, "other_histories");
+        bool own_clean = (purged && shares_directory(node, dir)) || is_reported_clean(backup, d->index);
 
-        if (backup != NULL && !keeps_versions(d, dir)) {
-            json_array_append_new(
-                d->all,
-                json_pack("{s:s,s:I,s:b,s:I,s:b}", "dir", dir, "node", (json_int_t)node->id, "clean",
-                          (purged && shares_directory(node, dir)) || is_reported_clean(backup, d->index),
-                          "oldest_index", (json_int_t)answer_number(backup, "oldest_index"), "path_purged",
-                          purged));
+        if (backup != NULL && !has_found(d, dir, "old_versions_stay")) {
+            json_array_append_new(d->all,
+                                  json_pack("{s:s,s:I,s:b,s:I,s:b,s:b}", "dir", dir, "node",
+                                            (json_int_t)node->id, "clean", own_clean && !others,
+                                            "oldest_index", (json_int_t)answer_number(backup, "oldest_index"),
+                                            "path_purged", purged, "other_histories", others));
         }
     }
 }
@@ -324,6 +352,13 @@ static void print_directory(const json_t *one, uint64_t index)
     }
     if (answer_flag(one, "clean")) {
         puts(": none is older");
+        return;
+    }
+    if (answer_flag(one, "other_histories")) {
+        printf(
+            ": those of another history may still have it, and no purge removes them: delete them yourself "
+            "(quorate backup list names their folders)");
+        printf("; for those of this history: quorate backup purge %s\n", answer_text(one, "dir"));
         return;
     }
     if (answer_flag(one, "old_versions_stay") && json_array_size(json_object_get(one, "older")) == 0 &&
@@ -359,12 +394,27 @@ static void print_directories(const struct directories *d)
     }
 }
 
+/* By the node that is furthest. */
+static struct history_mark owner_of(const struct cluster_view *view)
+{
+    const json_t *furthest = NULL;
+
+    for (const struct node_view *node = view->nodes; node < view->nodes + view->count; node++) {
+        if (furthest == NULL || answer_number(node->own, "applied") > answer_number(furthest, "applied")) {
+            furthest = node->own;
+        }
+    }
+    return place_owner(furthest);
+}
+
 /* FORGOTTEN gets "backups". */
 static int handle_backups(const struct args *a, struct client *client, const struct cluster_view *view,
                           json_t *forgotten, struct error *e)
 {
-    struct directories d = {
-        .args = a, .env = local_files_open(e), .index = answer_number(forgotten, "index")};
+    struct directories d = {.args = a,
+                            .env = local_files_open(e),
+                            .index = answer_number(forgotten, "index"),
+                            .owner = owner_of(view)};
 
     if (d.env == NULL) {
         return (int)e->code;
@@ -385,10 +435,19 @@ static int handle_backups(const struct args *a, struct client *client, const str
 
 /* ---- all steps ---- */
 
-int purge_check(const struct args *a, struct error *e)
+int purge_check(const struct args *a, struct client *client, struct error *e)
 {
-    struct directories d = {.args = a, .env = local_files_open(e)};
+    struct cluster_view view = {.count = 0};
 
+    if (!args_given(a, "backups") && !args_given(a, "purge-backups")) {
+        return 0;
+    }
+    if (cluster_view_fetch(client, CLUSTER_VIEW_PROBE_MS, &view, e) != 0) {
+        cluster_view_close(&view);
+        return (int)e->code;
+    }
+    struct directories d = {.args = a, .env = local_files_open(e), .owner = owner_of(&view)};
+    cluster_view_close(&view);
     if (d.env == NULL) {
         return (int)e->code;
     }

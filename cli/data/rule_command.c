@@ -305,7 +305,7 @@ static int rule_forget(const struct args *a, struct client *client, struct error
         error_set(e, Q_INVALID, "--plain needs --backups or --purge-backups");
         return OUTCOME_USAGE;
     }
-    int rv = purges ? purge_check(a, e) : 0;
+    int rv = purges ? purge_check(a, client, e) : 0;
     rv = rv == 0 ? ask_to_forget(a, client, &root, e) : rv;
     if (has_rules(root) && !args_flag(a, "json")) {
         print_forgotten(a, root);

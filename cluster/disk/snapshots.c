@@ -346,6 +346,7 @@ static void begin_copying(struct snapshots *s)
     *config = (struct take_config){
         .env = s->context->env, .path = s->held.path, .bytes = s->held.bytes, .store = s->chunks};
     memcpy(m->cluster_id, s->context->cluster_id, sizeof m->cluster_id);
+    m->history = at->history;
     m->index = at->index;
     m->term = at->term;
     m->time_ms = at->time_ms;

@@ -27,6 +27,7 @@
 #include "cluster/transport/peers.h"
 #include "cluster/vacuum/vacuum.h"
 #include "raft_glue/log/log_wipe.h"
+#include "snapshots/chunks/history_mark.h"
 #include "storage/engine/store.h"
 
 struct replica;
@@ -132,7 +133,7 @@ struct replica_status {
      * damage. */
     uint64_t log_lost, log_lost_first, log_lost_last;
     char log_damage[ERROR_TEXT_MAX];
-    struct history_id history;           /* as of the last applied entry */
+    struct history_mark position;        /* of the last applied entry */
     uint8_t rules;                       /* by which commands are executed (storage/command/batch.h) */
     uint8_t rules_next;                  /* as replica_next_rules() */
     uint64_t rules_waiting;              /* a member that does not know or use the newest ones; 0: none */

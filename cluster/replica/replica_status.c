@@ -316,6 +316,12 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->segment_bytes = r->config.in_memory ? 0 : r->config.segment_bytes;
     s->commit = consensus_commit(r->context.consensus);
     s->applied = at->index;
+    s->position = (struct history_mark){.id = at->history,
+                                        .index = at->index,
+                                        .time_ms = at->time_ms,
+                                        .first_ms = applier_first_ms(r->context.applier),
+                                        .past_rules_0 = rules_have(at->rules, ABILITY_ARCHITECTURE)};
+    memcpy(s->position.cluster_id, r->context.cluster_id, sizeof s->position.cluster_id);
     memcpy(s->digest, at->digest, DIGEST_BYTES);
     s->snapshot_index = consensus_compacted_index(r->context.consensus);
     s->last_leader_contact_ms = contact_us == UINT64_MAX ? UINT64_MAX : contact_us / 1000;
@@ -356,7 +362,6 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
         s->taken_bytes = r->context.snapshots->progress.bytes_done;
         s->taking_bytes = r->context.snapshots->progress.bytes_all;
     }
-    s->history = applier_position(r->context.applier)->history;
     s->rules = applier_position(r->context.applier)->rules;
     s->rules_next = rules_next(&r->context);
     rules_common(&r->context, &s->rules_waiting);

@@ -169,6 +169,23 @@ static void put_slow(struct json *j, const struct api *api)
 }
 
 /* Our own facts. */
+/* The mark lets a command find the folder of this history's backups. */
+static void put_history(struct json *j, const struct history_mark *position)
+{
+    char text[HISTORY_ID_TEXT_MAX] = "";
+
+    if (history_id_is_drawn(&position->id)) {
+        js_put_hex(j, "history", position->id.bytes, sizeof position->id.bytes);
+        history_id_format(&position->id, text);
+    }
+    js_put_object(j, "history_mark");
+    js_put_string(j, "id", text);
+    js_put_bool(j, "began", position->id.began);
+    js_put_unsigned(j, "time_ms", position->time_ms);
+    js_put_unsigned(j, "first_ms", position->first_ms);
+    js_end_object(j);
+}
+
 static void put_quorate(struct json *j, const struct api *api, const struct replica_status *status)
 {
     js_put_object(j, "quorate");
@@ -226,9 +243,7 @@ static void put_quorate(struct json *j, const struct api *api, const struct repl
     }
     js_put_unsigned(j, "snapshot_index", status->snapshot_index);
     put_finite(j, "last_leader_contact_ms", status->last_leader_contact_ms);
-    if (history_id_is_drawn(&status->history)) {
-        js_put_hex(j, "history", status->history.bytes, sizeof status->history.bytes);
-    }
+    put_history(j, &status->position);
     js_put_unsigned(j, "rules", status->rules);
     js_put_unsigned(j, "rules_next", status->rules_next);
     if (status->rules_waiting != 0) {

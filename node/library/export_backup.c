@@ -156,11 +156,14 @@ static int copy_snapshot(struct backup_job *job, struct error *e)
     return rv;
 }
 
-static int add_backup(struct backup_job *job, struct error *e)
+static int add_backup(struct backup_job *job, const struct backup_place *place, struct error *e)
 {
+    struct node_status status;
     int rv = call_snapshot(job, take_enter, NULL, e);
 
     rv = rv == 0 ? read_snapshot(job, read_manifest, e) : rv;
+    rv = rv == 0 ? call_status(job->node, &status, e) : rv;
+    rv = rv == 0 ? backup_place_check(place, &job->manifest, status.replica.commit, e) : rv;
     if (rv != 0) {
         return rv;
     }
@@ -180,13 +183,12 @@ static int write_backup(void *ctx, struct env *files, struct error *e)
                                                .credentials_file =
                                                    options_text(options, OPTION_backup_credentials),
                                                .key_file = options_text(options, OPTION_backup_key_file),
-                                               .cluster_id = status.replica.cluster_id};
+                                               .owner = &status.replica.position};
     int rv = call_status(job->node, &status, e);
 
     rv = rv == 0 ? backup_place_open(&config, BACKUP_CREATE, &place, e) : rv;
     rv = rv == 0 ? backup_open(place->env, place->dir, BACKUP_CREATE, &job->backup, e) : rv;
-    rv = rv == 0 ? backup_check_cluster(job->backup, status.replica.cluster_id, e) : rv;
-    rv = rv == 0 ? add_backup(job, e) : rv;
+    rv = rv == 0 ? add_backup(job, place, e) : rv;
     backup_close(job->backup);
     backup_place_close(place);
     manifest_close(&job->manifest);

@@ -249,6 +249,32 @@ void archive_expect(struct env *env, const char *dir, const struct archive_name 
     }
 }
 
+int archive_find_end(struct env *env, const char *dir, struct history_mark *ret_mark, struct error *e)
+{
+    struct archive_list list = {.objects = 0};
+    struct archive_object o = {.first = 0};
+    struct history_mark mark = {.index = 0};
+    int rv = archive_list_read(env, dir, &list, e);
+
+    for (size_t i = list.objects; rv == 0 && i > 0 && mark.time_ms == 0; i--) {
+        struct error why;
+
+        if (mark.index != 0) { /* its object has no batch */
+            mark.time_ms = list.object[i - 1].time_ms;
+        } else if (archive_load(env, dir, &list.object[i - 1], &o, &why) == 0) {
+            mark = archive_object_mark(&o);
+        } else if (why.code != Q_CORRUPT && why.code != Q_NOT_FOUND) {
+            rv = error_copy(e, &why);
+        }
+    }
+    archive_object_close(&o);
+    archive_list_close(&list);
+    if (rv == 0) {
+        *ret_mark = mark;
+    }
+    return rv;
+}
+
 /* ---- removing entries ---- */
 
 static int sync_log_dir(struct env *env, const char *dir, struct error *e)
@@ -340,8 +366,8 @@ static int verify_object(struct env *env, const char *dir, const struct archive_
     if (rv == Q_NOT_FOUND) {
         return 0;
     }
-    if (rv == 0 && verify->cluster_id != NULL &&
-        memcmp(o->cluster_id, verify->cluster_id, sizeof o->cluster_id) != 0) {
+    const struct history_mark mark = archive_object_mark(o);
+    if (rv == 0 && verify->backup != NULL && history_mark_differs(&mark, verify->backup)) {
         rv = error_set(&what, Q_MISMATCH, "it is of another cluster than the backups");
         wrap_with_name(name, &what);
     }

@@ -57,6 +57,10 @@ void archive_expect(struct env *env, const char *dir, const struct archive_name 
 
 /* ---- all objects ---- */
 
+/* The position at which the archive ends, by its last object that can be read; index 0: there is none.
+ * Errors: Q_MISMATCH an unknown version; Q_IO, Q_NOMEM. */
+int archive_find_end(struct env *env, const char *dir, struct history_mark *ret_mark, struct error *e);
+
 /* Afterwards no file in DIR/log, finished or not, has an entry up to INDEX, which is that of the oldest
  * backup. NODE is for archive_cut(): 0 for the process that holds the lock of the backups. *RET_REMOVED,
  * which may be NULL: how many objects went. After an error the same call goes on. Errors: as archive_cut().
@@ -67,7 +71,8 @@ int archive_prune(struct env *env, const char *dir, uint64_t index, uint64_t nod
 /* Reads each object. One that is pruned meanwhile does not count. Holes are no damage: the list shows them.
  */
 struct archive_verify {
-    const uint8_t *cluster_id; /* of the backups: an object of another cluster is damaged. NULL: unknown */
+    /* Of the newest backup: an object of another history counts as damaged. NULL: unknown. */
+    const struct history_mark *backup;
     /* For each damaged object: its file, and what is wrong. */
     void (*damage)(void *ctx, const struct error *what);
     void (*progress)(void *ctx, uint64_t objects_done, uint64_t objects_all); /* may be NULL */

@@ -10,10 +10,12 @@
 
 #include "storage/command/batch.h"
 
-static const char archive_magic[8] = "QRTARCH1";
+static const char archive_magic[7] = "QRTARCH";
 
 enum {
-    HEADER_BYTES = 8 + MANIFEST_CLUSTER_ID_BYTES + 3 * 8 + 3 * 4,
+    VERSION_WITHOUT_ID = '1',
+    VERSION_WITH_ID = '2',
+    HEADER_BYTES = 8 + MANIFEST_CLUSTER_ID_BYTES + 4 + HISTORY_ID_TEXT_MAX + 3 * 8 + 3 * 4,
     RECORD_HEADER_BYTES = 1 + 8 + 4,
     LZ4_RATIO_MAX = 255,
     LZ4_SPEED = 4, /* its "acceleration": each write of a client pays for the compression */
@@ -119,6 +121,19 @@ void archive_sum(const void *p, size_t n, uint8_t ret_sum[ARCHIVE_SUM_BYTES])
     memcpy(ret_sum, sum.digest, ARCHIVE_SUM_BYTES);
 }
 
+static void put_version_and_ids(const struct archive_object *o, struct buf *out)
+{
+    bool has_id = history_id_is_drawn(&o->history);
+    char text[HISTORY_ID_TEXT_MAX];
+
+    buf_put_u8(out, has_id ? VERSION_WITH_ID : VERSION_WITHOUT_ID);
+    buf_put_bytes(out, o->cluster_id, sizeof o->cluster_id);
+    if (has_id) {
+        history_id_format(&o->history, text);
+        buf_put_blob(out, text, strlen(text));
+    }
+}
+
 int archive_object_encode(const struct archive_object *o, struct buf *out, struct error *e)
 {
     size_t start = out->len;
@@ -127,7 +142,7 @@ int archive_object_encode(const struct archive_object *o, struct buf *out, struc
 
     assert(!archive_object_is_empty(o));
     buf_put_bytes(out, archive_magic, sizeof archive_magic);
-    buf_put_bytes(out, o->cluster_id, sizeof o->cluster_id);
+    put_version_and_ids(o, out);
     buf_put_u64(out, o->first);
     buf_put_u64(out, o->last);
     buf_put_u64(out, o->before_term);
@@ -205,18 +220,26 @@ struct archive_name archive_object_name(const struct archive_object *o, uint64_t
     return (struct archive_name){.first = o->first, .last = o->last, .time_ms = o->time_ms, .node = node};
 }
 
+struct history_mark archive_object_mark(const struct archive_object *o)
+{
+    struct history_mark mark = {.id = o->history, .index = o->last, .time_ms = o->time_ms};
+
+    memcpy(mark.cluster_id, o->cluster_id, sizeof mark.cluster_id);
+    return mark;
+}
+
 static int check_sum_and_version(const uint8_t *p, size_t n, struct error *e)
 {
     uint8_t sum[ARCHIVE_SUM_BYTES];
 
-    if (n < sizeof archive_magic + sizeof sum || memcmp(p, archive_magic, sizeof archive_magic - 1) != 0) {
+    if (n <= sizeof archive_magic + sizeof sum || memcmp(p, archive_magic, sizeof archive_magic) != 0) {
         return error_set(e, Q_CORRUPT, "not an object of the archive");
     }
     archive_sum(p, n - sizeof sum, sum);
     if (memcmp(sum, p + n - sizeof sum, sizeof sum) != 0) {
         return error_set(e, Q_CORRUPT, "its content fails its checksum");
     }
-    if (memcmp(p, archive_magic, sizeof archive_magic) != 0) {
+    if (p[sizeof archive_magic] != VERSION_WITHOUT_ID && p[sizeof archive_magic] != VERSION_WITH_ID) {
         return error_set(e, Q_MISMATCH, "unknown version of the archive's format: use a newer release");
     }
     return 0;
@@ -255,9 +278,25 @@ static int count_records(struct archive_object *o, uint64_t last, struct error *
                : error_set(e, Q_CORRUPT, "its entries are not those of its header");
 }
 
+static struct history_id get_history(struct cursor *c)
+{
+    struct history_id history = {.since = 0};
+    struct cursor blob = cursor_blob(c);
+    size_t n = cursor_left(&blob);
+    char text[HISTORY_ID_TEXT_MAX] = "";
+
+    if (n > 0 && n < sizeof text) {
+        memcpy(text, blob.p, n);
+    }
+    c->bad |= strlen(text) != n || !history_id_parse(text, &history);
+    return history;
+}
+
 static int decode_fields(struct cursor *c, struct archive_object *o, struct error *e)
 {
+    bool has_id = cursor_u8(c) == VERSION_WITH_ID;
     const uint8_t *cluster_id = cursor_bytes(c, sizeof o->cluster_id);
+    struct history_id history = has_id ? get_history(c) : (struct history_id){.since = 0};
     uint64_t first = cursor_u64(c);
     uint64_t last = cursor_u64(c);
     uint64_t before_term = cursor_u64(c);
@@ -270,6 +309,7 @@ static int decode_fields(struct cursor *c, struct archive_object *o, struct erro
     }
     archive_object_begin(o, first - 1, before_term);
     memcpy(o->cluster_id, cluster_id, sizeof o->cluster_id);
+    o->history = history;
     o->sqlite_version = sqlite_version;
     int rv = unpack_records(block, plain, &o->records, e);
     return rv == 0 ? count_records(o, last, e) : rv;

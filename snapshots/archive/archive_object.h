@@ -4,8 +4,9 @@
  * decimal. So two nodes never write the same name, and a listing shows what can be restored.
  *
  * Format, little-endian:
- *    8 bytes  "QRTARCH1"; the last character is the version
+ *    8 bytes  "QRTARCH1" or "QRTARCH2"; the last character is the version
  *   16 bytes  cluster id
+ *    blob     only in version 2, which a history with an id writes: that id (storage/command/history_id.h)
  *    u64 u64  indexes of the first and of the last entry
  *    u64      term of the entry before the first
  *    u32      SQLite of the node that wrote it: 3040 for 3.40
@@ -17,7 +18,7 @@
 #ifndef QUORATE_SNAPSHOTS_ARCHIVE_ARCHIVE_OBJECT_H
 #define QUORATE_SNAPSHOTS_ARCHIVE_ARCHIVE_OBJECT_H
 
-#include "snapshots/chunks/manifest.h"
+#include "snapshots/chunks/history_mark.h"
 
 enum {
     ARCHIVE_NAME_MAX = 80,                  /* with its end */
@@ -52,6 +53,7 @@ struct archive_entry {
 /* All of it may be read. */
 struct archive_object {
     uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES];
+    struct history_id history;
     uint32_t sqlite_version;
     uint64_t first, last; /* last = first - 1: it is empty */
     uint64_t before_term, last_term;
@@ -68,6 +70,8 @@ int archive_object_add(struct archive_object *o, const struct archive_entry *ent
 void archive_object_cut(struct archive_object *o, uint64_t index);
 bool archive_object_is_empty(const struct archive_object *o);
 struct archive_name archive_object_name(const struct archive_object *o, uint64_t node);
+/* The position of its last entry. */
+struct history_mark archive_object_mark(const struct archive_object *o);
 /* The checksum that follows N bytes of a file. */
 void archive_sum(const void *p, size_t n, uint8_t ret_sum[ARCHIVE_SUM_BYTES]);
 /* Appends the file's bytes to OUT. O is not empty. Errors: Q_TOO_BIG, Q_NOMEM. */

@@ -13,10 +13,11 @@ struct archive_reader {
     const char *dir;
     bool has_backup;
     struct {
-        uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES], digest[MANIFEST_DIGEST_BYTES];
+        uint8_t digest[MANIFEST_DIGEST_BYTES];
         uint64_t index;
     } backup;
-    uint64_t index, term; /* of the entry that was given last; term 0: unknown */
+    struct history_mark history; /* of the backup; if that has no id, of the first object with one */
+    uint64_t index, term;        /* of the entry that was given last; term 0: unknown */
     struct archive_list list;
     size_t tried, announced; /* objects of the list */
     uint64_t end;            /* the last entry of any listing */
@@ -61,7 +62,7 @@ int archive_reader_open(const struct archive_reader_config *config, struct archi
         r->has_backup = true;
         r->index = r->backup.index = m->index;
         r->term = m->term;
-        memcpy(r->backup.cluster_id, m->cluster_id, sizeof m->cluster_id);
+        r->history = history_mark_of(m);
         memcpy(r->backup.digest, m->digest, sizeof m->digest);
     }
     int rv = list_objects(r, e);
@@ -134,11 +135,15 @@ static int enter_object(struct archive_reader *r, const struct archive_name *nam
     while (r->entries.index <= r->index && archive_cursor_next(&r->entries, &entry)) {
         term = entry.term;
     }
-    if (r->has_backup && memcmp(r->object.cluster_id, r->backup.cluster_id, MANIFEST_CLUSTER_ID_BYTES) != 0) {
+    const struct history_mark mark = archive_object_mark(&r->object);
+    if (r->has_backup && history_mark_differs(&mark, &r->history)) {
         return refuse_other_cluster(r, " than the backup", e);
     }
     if (r->has_backup && ((r->term != 0 && term != r->term) || any_contradicts_backup(r))) {
         return refuse_other_cluster(r, ", which was begun with the same members", e);
+    }
+    if (!history_id_is_drawn(&r->history.id) && history_id_is_drawn(&mark.id)) {
+        r->history = mark;
     }
     return 0;
 }

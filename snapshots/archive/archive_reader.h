@@ -13,9 +13,8 @@ struct archive_reader;
 struct archive_reader_config {
     struct env *env;
     const char *dir; /* of the backups; kept */
-    /* The first entry is that behind this backup. A cluster that was begun anew with the same members has the
-     * same id and indexes, so the entries must also fit the backup's term and digest. Borrowed until
-     * archive_reader_open() returns. */
+    /* The first entry is that behind this backup. The entries must be of its history, and, as that may have
+     * no id, fit its term and digest. Borrowed until archive_reader_open() returns. */
     const struct manifest *backup;
     /* Without a backup, to look at entries: the first one is that behind AFTER, of any cluster. */
     uint64_t after;

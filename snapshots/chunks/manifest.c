@@ -58,6 +58,20 @@ static void put_text(struct buf *out, const char *text, size_t room)
     buf_put_blob(out, text, strnlen(text, room));
 }
 
+static void put_sqlite_and_history(struct buf *out, const struct manifest *m)
+{
+    char history[1 + HISTORY_ID_TEXT_MAX] = "";
+    size_t n = strnlen(m->sqlite, sizeof m->sqlite);
+
+    if (history_id_is_drawn(&m->history)) {
+        history[0] = '\n';
+        history_id_format(&m->history, history + 1);
+    }
+    buf_put_u32(out, (uint32_t)(n + strlen(history)));
+    buf_put_bytes(out, m->sqlite, n);
+    buf_put_bytes(out, history, strlen(history));
+}
+
 int manifest_encode(struct manifest *m, struct buf *out, struct error *e)
 {
     size_t begin = out->len;
@@ -79,7 +93,7 @@ int manifest_encode(struct manifest *m, struct buf *out, struct error *e)
     buf_put_u64(out, m->made_ms);
     buf_put_u32(out, m->page_bytes);
     buf_put_u64(out, m->snapshot_bytes);
-    put_text(out, m->sqlite, sizeof m->sqlite);
+    put_sqlite_and_history(out, m);
     put_text(out, m->cluster_name, sizeof m->cluster_name);
     put_text(out, m->semantics, sizeof m->semantics);
     buf_put_u32(out, m->chunks);
@@ -123,6 +137,19 @@ static void get_text(struct cursor *c, char *to, size_t room)
     c->bad |= memchr(to, 0, n) != NULL;
 }
 
+static void get_sqlite_and_history(struct cursor *c, struct manifest *m)
+{
+    char text[sizeof m->sqlite + HISTORY_ID_TEXT_MAX] = "";
+
+    get_text(c, text, sizeof text);
+    size_t n = strcspn(text, "\n");
+    if (n >= sizeof m->sqlite || (text[n] != '\0' && !history_id_parse(text + n + 1, &m->history))) {
+        c->bad = true;
+        return;
+    }
+    memcpy(m->sqlite, text, n);
+}
+
 /* All but the chunks. */
 static void get_fields(struct cursor *c, struct manifest *m)
 {
@@ -137,7 +164,7 @@ static void get_fields(struct cursor *c, struct manifest *m)
     m->made_ms = cursor_u64(c);
     m->page_bytes = cursor_u32(c);
     m->snapshot_bytes = cursor_u64(c);
-    get_text(c, m->sqlite, sizeof m->sqlite);
+    get_sqlite_and_history(c, m);
     get_text(c, m->cluster_name, sizeof m->cluster_name);
     get_text(c, m->semantics, sizeof m->semantics);
     m->chunks = cursor_u32(c);

@@ -9,10 +9,12 @@
  *    u64      index of the configuration that was committed as of INDEX
  *    blob     that configuration, as the consensus core encodes it
  *   16 bytes  digest of the content
- *    u64 u64  node that took it, when (Unix ms)
+ *    u64 u64  node that took it, when by its own clock (Unix ms)
  *    u32      page size
  *    u64      length of the snapshot
- *    blob     the SQLite that wrote it: its version, and what was compiled in (storage/sql/build.h)
+ *    blob     the SQLite that wrote it: its version, and what was compiled in (storage/sql/build.h).
+ *             If the history has an id, a line feed and that follow (storage/command/history_id.h): so the
+ *             commands of older releases can still copy and prune
  *    blob     name of the cluster
  *    blob     what must be the same on all members (as the cluster id is made of)
  *    u32      number of chunks: the length over CHUNK_BYTES, rounded up
@@ -25,6 +27,7 @@
 #define QUORATE_SNAPSHOTS_CHUNKS_MANIFEST_H
 
 #include "snapshots/chunks/chunk.h"
+#include "storage/command/history_id.h"
 
 enum {
     MANIFEST_CHUNKS_MAX = 512 * 1024, /* 128 GiB */
@@ -39,6 +42,7 @@ enum {
 
 struct manifest {
     uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES];
+    struct history_id history;
     uint64_t index, term, time_ms;
     uint64_t configuration_index;
     uint32_t configuration_len;

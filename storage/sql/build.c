@@ -46,6 +46,11 @@ const char build_architecture[] = ARCHITECTURE "loongarch";
 #error "name the processor's architecture here: members of a cluster must have the same one"
 #endif
 
+bool build_names_architecture(const char *text)
+{
+    return strstr(text, ARCHITECTURE) != NULL;
+}
+
 int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t rules, struct error *e)
 {
     int version = sqlite3_libversion_number();
@@ -147,7 +152,7 @@ struct build_id build_id_of(const char *text)
     for (const char *word = end; *(word += strspn(word, " ")) != '\0'; word += strcspn(word, " ")) {
         id.options += XXH3_64bits(word, strcspn(word, " "));
     }
-    if (strstr(text, ARCHITECTURE) == NULL) {
+    if (!build_names_architecture(text)) {
         id.options += XXH3_64bits(build_architecture, strlen(build_architecture));
     }
     return id;

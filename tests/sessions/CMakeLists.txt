@@ -18,3 +18,11 @@ endforeach()
 add_executable(library_backup library_backup.c)
 target_compile_definitions(library_backup PRIVATE _GNU_SOURCE)
 target_link_libraries(library_backup PRIVATE libquorate quorate_warnings)
+
+# It is loaded before the sanitizers of a program.
+add_library(wrong_clock MODULE wrong_clock.c)
+set_target_properties(wrong_clock PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+target_compile_definitions(wrong_clock PRIVATE _GNU_SOURCE)
+target_compile_options(wrong_clock PRIVATE -fno-sanitize=all)
+target_link_options(wrong_clock PRIVATE -fno-sanitize=all)
+target_link_libraries(wrong_clock PRIVATE quorate_warnings)

@@ -3,11 +3,11 @@ target_include_directories(snapshots_kit PUBLIC ${CMAKE_SOURCE_DIR})
 target_compile_definitions(snapshots_kit PRIVATE _GNU_SOURCE)
 target_link_libraries(snapshots_kit PUBLIC quorate_snapshots quorate_testlib PRIVATE PkgConfig::CMOCKA PkgConfig::LZ4 quorate_warnings)
 
-foreach(test backup backup_crash backup_verify claims)
+foreach(test backup backup_crash backup_history backup_verify claims)
     quorate_test(snapshots_${test}_test LABEL unit
         SOURCES snapshots/${test}_test.c snapshots/backup_kit.c LINKS snapshots_kit)
 endforeach()
-foreach(test chunk delta manifest name_set)
+foreach(test chunk delta history_mark manifest name_set)
     quorate_test(snapshots_${test}_test LABEL unit SOURCES snapshots/${test}_test.c LINKS quorate_snapshots)
 endforeach()
 foreach(test archive catalog chunk_over chunk_store crash stage sweep take)

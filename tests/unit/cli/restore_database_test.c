@@ -15,10 +15,12 @@ struct scene {
     struct backup_place place;
     const char *semantics, *sqlite; /* of the next backup */
     int64_t clock_ms;               /* is added to the time of an entry */
+    int64_t backup_clock_ms;        /* and to the time at which a backup is made */
     uint64_t wrong_digest;          /* the leader names another one for this index */
     struct archive_object object;   /* the entries that are not archived yet */
     struct archive_name name;       /* of the last object */
     struct manifest last_backup;
+    bool archives_other_history;
     /* Of the last restore. */
     unsigned restores;
     bool ignores_digests;
@@ -77,6 +79,8 @@ static void archive_up_to(struct scene *s, uint64_t last)
     struct error e;
 
     write_up_to(s, last);
+    s->object.history = kit_position(&s->kit).history;
+    s->object.history.bytes[0] ^= s->archives_other_history;
     s->name = (struct archive_name){s->object.first, s->object.last, s->object.time_ms, 1};
     assert_int_equal(archive_prepare(s->place.env, s->place.dir, 1, &e), 0);
     assert_int_equal(archive_write(s->place.env, s->place.dir, &s->object, 1, NULL, &e), 0);
@@ -94,8 +98,13 @@ static void back_up(struct scene *s)
 
     assert_int_equal(backup_open(s->place.env, s->place.dir, BACKUP_CREATE, &backup, &e), 0);
     assert_int_equal(store_hold(s->kit.s, true, &held, &e), 0);
-    struct take_config config = {s->place.env, held.path, held.bytes, backup->chunks,
-                                 .manifest = {.index = at.index, .term = 1, .made_ms = at.time_ms + 1}};
+    struct take_config config = {
+        s->place.env, held.path, held.bytes, backup->chunks,
+        .manifest = {.history = at.history,
+                     .index = at.index,
+                     .term = 1,
+                     .time_ms = at.time_ms,
+                     .made_ms = (uint64_t)((int64_t)at.time_ms + 1 + s->backup_clock_ms)}};
     memcpy(config.manifest.digest, at.digest, sizeof at.digest);
     snprintf(config.manifest.semantics, sizeof config.manifest.semantics, "%s", s->semantics);
     snprintf(config.manifest.sqlite, sizeof config.manifest.sqlite, "%s", s->sqlite);
@@ -359,6 +368,70 @@ SCENE(a_time_that_two_leaders_had_is_ambiguous)
     expect_refused(s, AT(18500), Q_CONFLICT, "--before 19 or --before 24");
     expect_restored(s, AT(15500), 15, RESTORE_EXACT);
     expect_restored(s, AT(22500), 27, RESTORE_EXACT);
+}
+
+SCENE(a_backup_does_not_hide_that_a_time_is_ambiguous)
+{
+    archive_up_to(s, 20);
+    s->clock_ms = -5000;
+    archive_up_to(s, 22);
+    back_up(s);
+    archive_up_to(s, 30);
+
+    expect_refused(s, AT(18500), Q_CONFLICT, "--before 19 or --before 24");
+    expect_restored(s, AT(22500), 27, RESTORE_EXACT);
+}
+
+SCENE(a_backup_by_a_slow_clock_gives_no_later_writes)
+{
+    archive_up_to(s, 20);
+    s->backup_clock_ms = -8000;
+    back_up(s);
+
+    expect_restored(s, AT(15500), 15, RESTORE_EXACT);
+}
+
+SCENE(a_backup_by_a_fast_clock_promises_no_later_moment)
+{
+    struct restore_source source;
+
+    lose_up_to(s, 20);
+    s->backup_clock_ms = 86400000;
+    back_up(s);
+
+    expect_restored(s, AT(25000), 20, RESTORE_BACKUP_ONLY);
+    assert_int_equal(restore_source_open(&s->place, BACKUP_READ, &source, &s->error), 0);
+    assert_int_equal(restore_source_reach(&source, &source.backup->catalog->entry[1]).time_ms, 20000);
+    restore_source_close(&source);
+}
+
+SCENE(a_time_in_the_future_is_neither_promised_nor_in_the_way)
+{
+    struct restore_source source;
+
+    archive_up_to(s, 15);
+    s->clock_ms = (int64_t)env_wall_ms(s->place.env) + 86400000;
+    archive_up_to(s, 20);
+
+    assert_int_equal(restore_source_open(&s->place, BACKUP_READ, &source, &s->error), 0);
+    assert_int_equal(restore_source_reach(&source, &source.backup->catalog->entry[0]).time_ms, 15000);
+    restore_source_close(&source);
+
+    s->clock_ms = 0;
+    archive_up_to(s, 25);
+    back_up(s);
+    archive_up_to(s, 30);
+
+    expect_restored(s, AT(27500), 27, RESTORE_EXACT);
+}
+
+SCENE(the_log_of_another_history_is_not_applied)
+{
+    archive_up_to(s, 15);
+    s->archives_other_history = true;
+    archive_up_to(s, 20);
+
+    expect_refused(s, NEWEST, Q_MISMATCH, "--before 16");
 }
 
 SCENE(one_entry_from_the_future_does_not_cut_a_restore_short)

@@ -225,6 +225,8 @@ static uint64_t purge(void)
     must(backup_open(scene.env, "/b", BACKUP_WRITE, &b, &scene.e), &scene.e);
     must(catalog_load(b->catalog, b->catalog->entry[0].index, b->catalog->entry[0].term, &m, &scene.e),
          &scene.e);
+    m.history = status.position.id;
+    m.time_ms = status.position.time_ms;
     m.index = status.applied;
     m.term = status.term;
     memcpy(m.digest, status.digest, sizeof m.digest);

@@ -40,6 +40,8 @@ static struct scene scene;
 void replica_status(struct replica *r, struct replica_status *ret_status)
 {
     *ret_status = r->status;
+    ret_status->position.index = r->applied;
+    ret_status->position.time_ms = 1700000000000; /* as rig_take() */
 }
 
 void replica_role(struct replica *r, struct replica_role *ret_role)
@@ -149,7 +151,7 @@ static int set_up(void **state)
     rig_init(&s->rig, 9);
     s->snapshot = snapshot_make(PAGES, 1);
     s->replica = (struct replica){
-        .status = {.cluster_id = "fifteen bytes.", .id = 2, .leader = 1, .ready = true, .count = 3},
+        .status = {.position.cluster_id = "fifteen bytes.", .id = 2, .leader = 1, .ready = true, .count = 3},
         .rig = &s->rig,
         .snapshot = &s->snapshot,
         .applied = 10,
@@ -458,7 +460,7 @@ SCENE_TEST(nobody_makes_one_out_of_turn)
 SCENE_TEST(a_fresh_backup_of_another_cluster_is_told_instead_of_counted)
 {
     run_ms(s, EVERY_MS / 2);
-    s->replica.status.cluster_id[0] ^= 1;
+    s->replica.status.position.cluster_id[0] ^= 1;
     restart(s);
     run_ms(s, 5000);
 

@@ -312,8 +312,8 @@ static void count_damage(void *ctx, const struct error *what)
 
 SCENE_TEST(verify_names_damaged_objects_and_those_of_another_cluster)
 {
-    const uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES] = {0};
-    struct archive_verify verify = {.cluster_id = cluster_id, .damage = count_damage, .ctx = s};
+    const struct history_mark backup = {.index = 0};
+    struct archive_verify verify = {.backup = &backup, .damage = count_damage, .ctx = s};
 
     write_object(s, 1, 10, 1);
     write_object(s, 11, 20, 1);

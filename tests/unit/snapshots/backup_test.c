@@ -318,7 +318,7 @@ static void make_some(struct rig *r, unsigned count)
 
         snapshot_change(&snapshot, 1, i);
         take(r, &snapshot, i * 10);
-        m.made_ms = i * 1000;
+        m.time_ms = m.made_ms = i * 1000;
         assert_int_equal(backups_try(r, &m, &totals), 0);
     }
 }

@@ -1,0 +1,44 @@
+/* history_mark: a position in a history, as a cluster, a backup or the archive has it, and whether two of
+ * them are in the same history.
+ *
+ * Two ids decide that for certain. But a history has no id before its first write, by older rules, and in the
+ * backups of older releases. Then indexes and times decide: marks are of one history unless they contradict
+ * each other.
+ *
+ * Threads: any thread. */
+#ifndef QUORATE_SNAPSHOTS_CHUNKS_HISTORY_MARK_H
+#define QUORATE_SNAPSHOTS_CHUNKS_HISTORY_MARK_H
+
+#include "snapshots/chunks/manifest.h"
+
+struct history_mark {
+    uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES];
+    struct history_id id;
+    uint64_t index;    /* of the last entry; 0: unknown */
+    uint64_t time_ms;  /* of the last batch; 0: there is none */
+    uint64_t first_ms; /* of the first batch of the history; 0: unknown */
+    bool past_rules_0; /* false also if that is unknown */
+};
+
+struct history_mark history_mark_of(const struct manifest *m);
+
+/* Whether their clusters have the same id: those of different histories may. */
+bool history_mark_shares_cluster(const struct history_mark *a, const struct history_mark *b);
+/* Whether the marks are of different histories by their ids, or by the id of one and the position of the
+ * other. Their order does not matter. */
+bool history_mark_differs(const struct history_mark *a, const struct history_mark *b);
+
+enum history_verdict {
+    HISTORY_SAME,
+    HISTORY_AHEAD, /* the node is behind, or its cluster is a new one that has not written yet */
+    HISTORY_OTHER,
+};
+/* Whether FOUND, the newest backup of a directory or the end of its archive, is in the history of OWNER, a
+ * node or its snapshot. */
+enum history_verdict history_mark_judge(const struct history_mark *owner, const struct history_mark *found);
+
+/* Sets E to Q_MISMATCH: DIR is not for OWNER, because of FOUND. */
+int history_mark_refuse(const struct history_mark *owner, const struct history_mark *found, const char *dir,
+                        struct error *e);
+
+#endif
