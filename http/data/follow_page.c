@@ -5,6 +5,7 @@
 
 #include "http/data/call_sql.h"
 #include "http/sql/result_json.h"
+#include "storage/command/statement_error.h"
 
 enum { POSITION, AT, OP, KEY, BODY, COLUMNS }; /* of changes.follow */
 
@@ -191,12 +192,7 @@ static int read_unused(struct follow_page *page, const struct follow_source *sou
 static int read_failure(struct follow_page *page, const struct follow_source *source, uint64_t now_ms,
                         struct error *e)
 {
-    if (e->reason == Q_NOT_FOUND && strstr(e->text, "call changes.disable") != NULL) {
-        return error_set(e, Q_NOT_FOUND,
-                         "the table %s was dropped or renamed: make it again, or call changes.disable",
-                         source->name);
-    }
-    if (e->reason == Q_NOT_FOUND) {
+    if (e->reason == Q_NOT_FOUND && !statement_error_is_of_dropped_table(e)) {
         return read_unused(page, source, now_ms, e);
     }
     if (call_sql_explain(e, "/v1/follow") == Q_SQL) {

@@ -96,6 +96,12 @@ bool statement_error_is_at_call(const char *words)
     return strncasecmp(words, NEAR_CALL, strlen(NEAR_CALL)) == 0;
 }
 
+bool statement_error_is_of_dropped_table(const struct error *e)
+{
+    return e->reason == Q_NOT_FOUND &&
+           fits("not_found: the table ", " was dropped or renamed: ", cursor_of(e->text, strlen(e->text)));
+}
+
 bool statement_error_is_missing(const struct error *e)
 {
     return e->reason == REASON_NO_SUCH_TABLE || e->reason == REASON_NO_SUCH_COLUMN ||

@@ -17,5 +17,7 @@ int statement_error_of(struct error *e, const char *words);
 bool statement_error_is_at_call(const char *words);
 /* Whether the statement names something that the database does not have. */
 bool statement_error_is_missing(const struct error *e);
+/* Whether a procedure of changes.sql has failed because the followed table is gone. */
+bool statement_error_is_of_dropped_table(const struct error *e);
 
 #endif

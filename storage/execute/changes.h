@@ -86,7 +86,7 @@ void changes_forget(struct changes *c);
 int changes_keep(struct changes *c, struct error *e);
 int changes_carry_over(struct changes *c, struct error *e);
 /* The history gets its id; not during a command. BEGAN: as in struct history_id. If it did not, positions
- * stay, and only feeds that older rules have left broken are mended. Errors: as changes_end(). */
+ * stay, and only feeds that older rules have left broken are repaired. Errors: as changes_end(). */
 int changes_enter_history(struct changes *c, bool began, struct error *e);
 
 #endif
