@@ -397,11 +397,23 @@ static int open_checkpoint(struct store *s, struct error *e)
                : 0;
 }
 
+/* SQLite goes on without the statistics that it cannot read, and would choose other plans than the other
+ * nodes. */
+static int check_no_bad_page(struct store *s, uint64_t bad_before, struct error *e)
+{
+    return store_bad_pages(s) == bad_before
+               ? 0
+               : error_set(e, Q_CORRUPT, "a page of %s fails its checksum", s->path);
+}
+
 static int open_once(struct store *s, struct error *e)
 {
+    uint64_t bad = store_bad_pages(s);
+
     if (writer_new(&s->config, &s->place, &s->shared, &s->writer, e) == 0 &&
         (in_memory(s) || open_checkpoint(s, e) == 0) &&
-        open_readers(s, s->config.readers, TIMED_WAIT_NO_LIMIT, &s->readers, e) == 0) {
+        open_readers(s, s->config.readers, TIMED_WAIT_NO_LIMIT, &s->readers, e) == 0 &&
+        check_no_bad_page(s, bad, e) == 0) {
         set_position(s);
         s->transactions.has_database = true;
         return 0;

@@ -427,7 +427,7 @@ KIT_TEST(two_flipped_bits_in_the_user_version_are_found, fill)
     kit_fail_to_start(k, Q_CORRUPT, "page 1 ");
 }
 
-KIT_TEST(a_node_with_peers_finds_damage_in_the_statistics, fill)
+KIT_TEST(a_node_with_peers_does_not_start_with_damaged_statistics, fill)
 {
     uint8_t page[PAGE_BYTES];
     kit_stop(k);
@@ -438,5 +438,5 @@ KIT_TEST(a_node_with_peers_finds_damage_in_the_statistics, fill)
     page[PAGE_BYTES - PAGE_SUM_BYTES - 1] ^= 0x06;
     put_page(k->path, statistics, page);
 
-    assert_int_equal(open_and_check(k), Q_CORRUPT);
+    kit_fail_to_start(k, Q_CORRUPT, "fails its checksum");
 }
