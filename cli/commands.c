@@ -125,6 +125,8 @@ static const struct {
     {"values", true, "count"},    {"interval", false, "watch"},
     {"wait", true, "no-wait"},    {"no-header", true, "json"},
     {"nullvalue", true, "json"},  {"separator", true, "line"},
+    {"days", true, "account"},    {"days", true, "remove"},
+    {"days", true, "restore"},
 };
 
 static void warn_of_unused(const struct args *a)

@@ -1,4 +1,4 @@
-/* restore: the database of a backup, of any moment behind it, or of an SQLite file, as a file, as one table
+/* restore: the database of a backup, of any moment behind it, or of an SQLite file, as a file, as tables
  * of the running cluster, or as the directory of a node of a new cluster. */
 #include <ctype.h>
 #include <errno.h>
@@ -34,9 +34,10 @@ static const struct args_option options[] = {
     {"index", ARGS_TEXT, "BACKUP",
      .help = "exactly this backup, as quorate backup list names it, such as 1938-3, or its index"},
     {"file", ARGS_TEXT, "FILE", .help = "write a new SQLite file"},
-    {"table", ARGS_TEXT, "TABLE", .help = "copy this table into the running cluster"},
+    {"table", ARGS_TEXTS, "TABLE",
+     .help = "copy this table into the running cluster; A,B or repeated: all in one transaction"},
     {"as", ARGS_TEXT, "NAME", .help = "with --table: its name in the cluster"},
-    {"replace", .help = "with --table: replace a table of that name"},
+    {"replace", .help = "with --table: replace tables of these names"},
     {"dir", ARGS_TEXT, "DIR", .help = "directory for the data of a node of a new cluster, empty or new"},
     {"id", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "id of this node in --members"},
     {"members", ARGS_TEXT, "LIST",
@@ -110,6 +111,10 @@ static int check_options(const struct args *a, struct error *e)
     }
     int rv = check_only_one(a, results, e);
     rv = rv == 0 ? check_only_one(a, moments, e) : rv;
+    rv = rv == 0 ? args_check_one(a, "key-file", e) : rv;
+    if (rv == 0 && args_given(a, "as") && args_check_one(a, "table", e) != 0) {
+        return error_set(e, Q_INVALID, "--as names one table, and --table names several");
+    }
     rv = rv == 0 ? check_belong(a, of_table, "table", e) : rv;
     return rv == 0 ? check_belong(a, of_dir, "dir", e) : rv;
 }
@@ -157,11 +162,14 @@ static int open_source(struct job *job, struct error *e)
         int rv = place_open(a, job->env, job->from, BACKUP_READ, &job->place, e);
         return rv == 0 ? restore_database_open(&job->database, job->place, e) : rv;
     }
-    if (args_given(a, "file") || args_given(a, "at") || args_given(a, "before")) {
+    if (args_given(a, "file") || *first_given(a, moments) != NULL) {
         error_set(e, Q_INVALID, "%s is a file, and --%s needs a directory of backups", job->from,
                   args_given(a, "file") ? "file" : *first_given(a, moments));
         return OUTCOME_USAGE;
     }
+    command_warn_unused(a, "ignore-digests", "with an SQLite file");
+    command_warn_unused(a, "backup-credentials", "with an SQLite file");
+    command_warn_unused(a, "backup-key-file", "with an SQLite file");
     return args_given(a, "table") && restore_is_encrypted(job->from)
                ? error_set(e, Q_INVALID, "%s is encrypted: take the table from a backup or a dump", job->from)
                : 0;
@@ -278,12 +286,16 @@ static int copy_table(struct job *job, struct restore_table *table, struct error
 static int to_table(struct job *job, struct error *e)
 {
     const struct args *a = job->args;
-    struct restore_table table = {
-        .table = args_text(a, "table"), .as = args_text(a, "as"), .replace = args_flag(a, "replace")};
+    struct restore_table table = {.as = args_text(a, "as"), .replace = args_flag(a, "replace")};
 
     if (trust_take(a, e) != 0 || credentials_take(a, e) != 0 || command_client(a, &table.client, e) != 0) {
         return OUTCOME_USAGE;
     }
+    const char **names = memory_or_end(calloc(a->value_count + 1, sizeof *names));
+    while ((names[table.count] = args_value(a, "table", table.count)) != NULL) {
+        table.count++;
+    }
+    table.tables = names;
     int rv = open_source(job, e);
     rv = rv == 0 ? restore_table_check(&table, e) : rv;
     rv = rv == 0 ? copy_table(job, &table, e) : rv;
@@ -296,7 +308,9 @@ static int to_table(struct job *job, struct error *e)
         restore_table_print(&table);
         tell_moment(job);
     }
+    restore_table_close(&table);
     client_free(table.client);
+    free(names);
     return rv;
 }
 
@@ -419,7 +433,7 @@ static int restore_command_run(const struct args *a, struct env *env, struct err
 
 const struct command restore_commands[] = {
     {"restore", "--from DIR|FILE [--at TIME] --file FILE | --table TABLE | --dir DIR",
-     "restore any moment as an SQLite file, one table, or a node of a new cluster",
+     "restore any moment as an SQLite file, some tables, or a node of a new cluster",
      "Without --at, --before or --index it restores the newest state: the last backup and the\n"
      "archived log behind it. What is read is verified, and stays unchanged.\n"
      "\n"

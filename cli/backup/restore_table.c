@@ -1,11 +1,14 @@
 #include "cli/backup/restore_table.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "cli/backup/full_text.h"
 #include "cli/backup/table_definition.h"
 #include "cli/backup/table_source.h"
+#include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/net/answer.h"
 #include "cli/records/insert.h"
@@ -30,26 +33,34 @@ enum {
     STORE_NAME_MAX = 64,
 };
 
-/* The columns of a row of struct cluster_schema. */
-enum { OBJECT_TYPE, OBJECT_NAME, OBJECT_TABLE };
-
 struct cluster_schema {
     json_t *objects;   /* rows of sqlite_schema; NULL: none */
     bool foreign_keys; /* the cluster enforces them */
 };
 
+/* The restore of one table. */
 struct run {
-    struct restore_table *r;
+    struct runs *all;
+    struct run *next;
     struct table_source source;
-    struct cluster_schema cluster;
-    const char *name;       /* of the table in the cluster */
-    bool is_copy;           /* NAME is another one than in the file */
-    char *staging;          /* sqlite3_free() it */
-    bool renames;           /* the staging table becomes the table; else its rows are copied */
-    struct buf first, last; /* the transactions before and behind the rows */
-    unsigned late_indexes;  /* that LAST builds */
+    const char *name; /* of the table in the cluster */
+    bool is_copy;     /* NAME is another one than in the file */
+    char *staging;    /* sqlite3_free() it */
+    bool renames;     /* the staging table becomes the table; else its rows are copied */
+    struct buf first; /* the transaction before the rows */
+    bool has_staging; /* FIRST was sent */
+    unsigned indexes, triggers;
+    unsigned late_indexes; /* that the last transaction builds */
     struct table_definition definition;
     unsigned triggers_left_out;
+};
+
+struct runs {
+    struct restore_table *r;
+    struct cluster_schema cluster;
+    struct run *first; /* in the order of the command */
+    struct buf last;   /* the transaction behind the rows, without the rebuilds */
+    bool last_was_sent;
 };
 
 /* ---- requests ---- */
@@ -62,7 +73,18 @@ static struct buf new_request(void)
     return body;
 }
 
-/* Runs the statements of BODY, all or none. */
+/* How many statements of a request have a result. */
+static size_t count_results(const struct client_response *response)
+{
+    json_t *root = answer_read(response);
+    size_t count = json_array_size(json_object_get(root, "results"));
+
+    json_decref(root);
+    return count;
+}
+
+/* Runs the statements of BODY, all or none. The number of an error Q_SQL is that of the statement, from 1, or
+ * 0 for the end of the transaction. */
 static int execute(struct client *client, const struct buf *body, enum client_policy policy,
                    uint64_t timeout_ms, struct error *e)
 {
@@ -84,6 +106,9 @@ static int execute(struct client *client, const struct buf *body, enum client_po
     if (rv == Q_IO && response.status == 200) { /* the end of the transaction has failed */
         const struct error whole = *e;
         rv = statement_error_of(e, whole.text);
+        error_because(e, e->reason, 0);
+    } else if (rv == Q_SQL) {
+        error_because(e, e->reason, count_results(&response));
     }
     client_response_close(&response);
     return rv;
@@ -131,7 +156,7 @@ static json_int_t number_of(const json_t *results, size_t statement)
 static int read_schema(struct client *client, struct cluster_schema *schema, struct error *e)
 {
     static const char body[] =
-        "[\"SELECT type, name, tbl_name FROM sqlite_schema WHERE tbl_name NOT LIKE 'quorate\\\\_%' "
+        "[\"SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE tbl_name NOT LIKE 'quorate\\\\_%' "
         "ESCAPE '\\\\'\", \"PRAGMA foreign_keys\"]"; /* OWN_TABLES_WITH_STORES, in JSON */
     json_t *results = NULL;
     int rv = query(client, body, strlen(body), &results, e);
@@ -145,13 +170,6 @@ static int read_schema(struct client *client, struct cluster_schema *schema, str
     return rv;
 }
 
-static const char *text_of(const json_t *object, size_t column)
-{
-    const char *text = json_string_value(json_array_get(object, column));
-
-    return text != NULL ? text : "";
-}
-
 /* Triggers have names of their own; tables, views and indexes share theirs. NULL: there is none. */
 static const json_t *find_object(const struct cluster_schema *schema, const char *name, bool trigger)
 {
@@ -160,8 +178,8 @@ static const json_t *find_object(const struct cluster_schema *schema, const char
 
     json_array_foreach(schema->objects, i, object)
     {
-        if (sqlite3_stricmp(text_of(object, OBJECT_NAME), name) == 0 &&
-            (strcmp(text_of(object, OBJECT_TYPE), "trigger") == 0) == trigger) {
+        if (sqlite3_stricmp(object_text(object, OBJECT_NAME), name) == 0 &&
+            (strcmp(object_text(object, OBJECT_TYPE), "trigger") == 0) == trigger) {
             return object;
         }
     }
@@ -214,9 +232,9 @@ static int check_free(const struct cluster_schema *schema, const char *name, boo
 {
     const json_t *object = find_object(schema, name, false);
 
-    if (object != NULL && strcmp(text_of(object, OBJECT_TYPE), "table") != 0) {
+    if (object != NULL && strcmp(object_text(object, OBJECT_TYPE), "table") != 0) {
         return error_set(e, Q_CONFLICT, "%s %s exists in the cluster: drop it, or use --as with another name",
-                         text_of(object, OBJECT_TYPE), name);
+                         object_text(object, OBJECT_TYPE), name);
     }
     if (object != NULL && !replace) {
         return error_set(e, Q_CONFLICT,
@@ -258,24 +276,36 @@ static int check_release(struct client *client, struct error *e)
                           : rv;
 }
 
-/* RET_SCHEMA is to be released also after an error. */
-static int check_cluster(const struct restore_table *r, struct cluster_schema *ret_schema, struct error *e)
+static int check_table(const struct restore_table *r, const struct cluster_schema *schema, const char *table,
+                       struct error *e)
 {
-    const char *name = r->as != NULL ? r->as : r->table;
+    const char *name = r->as != NULL ? r->as : table;
 
-    return check_names(r->table, name, e) || read_schema(r->client, ret_schema, e) ||
-                   check_free(ret_schema, name, r->replace, e) || check_release(r->client, e)
-               ? (int)e->code
-               : 0;
+    return check_names(table, name, e) || check_free(schema, name, r->replace, e) ? (int)e->code : 0;
 }
 
+/* Only the file tells whether a name with a comma is a list. */
 int restore_table_check(const struct restore_table *r, struct error *e)
 {
     struct cluster_schema schema = {.objects = NULL};
-    int rv = check_cluster(r, &schema, e);
+    int rv = read_schema(r->client, &schema, e);
 
+    for (unsigned i = 0; rv == 0 && i < r->count; i++) {
+        rv = strchr(r->tables[i], ',') == NULL ? check_table(r, &schema, r->tables[i], e) : 0;
+    }
     json_decref(schema.objects);
-    return rv;
+    return rv == 0 ? check_release(r->client, e) : rv;
+}
+
+/* The run that gives the cluster a table of this name; NULL: none. */
+static const struct run *run_of(const struct runs *all, const char *name)
+{
+    const struct run *run = all->first;
+
+    while (run != NULL && sqlite3_stricmp(run->name, name) != 0) {
+        run = run->next;
+    }
+    return run;
 }
 
 /* ---- the staging table ---- */
@@ -299,27 +329,27 @@ static bool is_staging(const char *name)
 }
 
 /* Of two runs for one table, the later one wins. A run for another table may still be at work. */
-static int drop_leftovers(struct run *run, struct error *e)
+static int drop_leftovers(struct runs *all, struct error *e)
 {
     bool dropped = false;
     int rv = 0;
 
-    for (size_t i = 0; rv == 0 && i < json_array_size(run->cluster.objects); i++) {
-        const json_t *object = json_array_get(run->cluster.objects, i);
-        const char *name = text_of(object, OBJECT_NAME);
+    for (size_t i = 0; rv == 0 && i < json_array_size(all->cluster.objects); i++) {
+        const json_t *object = json_array_get(all->cluster.objects, i);
+        const char *name = object_text(object, OBJECT_NAME);
 
-        if (!is_staging(name) || strcmp(text_of(object, OBJECT_TYPE), "table") != 0) {
+        if (!is_staging(name) || strcmp(object_text(object, OBJECT_TYPE), "table") != 0) {
             continue;
         }
-        if (sqlite3_stricmp(name + STAGING_HEAD, run->name) == 0) {
+        if (run_of(all, name + STAGING_HEAD) != NULL) {
             progress_note("dropping %s, which an earlier restore has left", name);
-            rv = drop_table(run->r->client, name, e);
+            rv = drop_table(all->r->client, name, e);
             dropped = true;
         } else {
             progress_note("table %s is from another restore: drop it if that one has ended", name);
         }
     }
-    return rv == 0 && dropped ? read_schema(run->r->client, &run->cluster, e) : rv; /* without its indexes */
+    return rv == 0 && dropped ? read_schema(all->r->client, &all->cluster, e) : rv; /* without its indexes */
 }
 
 /* "c1,c2,c3", or with PLACES "?,?,?"; a NUL is behind it. */
@@ -368,7 +398,7 @@ static int send_batch(const struct run *run, const struct buf *sql, struct error
     command_put_sql(&body, COMMAND_SQL_REQUEST, 0, 1);
     command_put_statement(&body, sql->data, sql->len, 1);
     command_put_parameter(&body, COMMAND_ROWS_PARAMETER, strlen(COMMAND_ROWS_PARAMETER), &rows);
-    int rv = execute(run->r->client, &body, CLIENT_KEYED, BATCH_MS, e);
+    int rv = execute(run->all->r->client, &body, CLIENT_KEYED, BATCH_MS, e);
     buf_close(&body);
     return rv;
 }
@@ -462,7 +492,7 @@ static int put_drop(const struct run *run, struct buf *body, struct error *e)
 {
     int rv = 0;
 
-    if (run->source.autoincrement && find_object(&run->cluster, "sqlite_sequence", false) != NULL) {
+    if (run->source.autoincrement && find_object(&run->all->cluster, "sqlite_sequence", false) != NULL) {
         rv = insert_statement(body, e,
                               "UPDATE sqlite_sequence SET name = " PARKED " WHERE name = %Q COLLATE NOCASE",
                               run->name);
@@ -489,10 +519,10 @@ static int put_counter(const struct run *run, struct buf *body, struct error *e)
 /* The objects of the replaced table go with it. */
 static bool is_taken(const struct run *run, const char *name, bool trigger)
 {
-    const json_t *object = find_object(&run->cluster, name, trigger);
+    const json_t *object = find_object(&run->all->cluster, name, trigger);
 
-    return (!trigger && sqlite3_stricmp(name, run->name) == 0) ||
-           (object != NULL && sqlite3_stricmp(text_of(object, OBJECT_TABLE), run->name) != 0);
+    return (!trigger && run_of(run->all, name) != NULL) ||
+           (object != NULL && sqlite3_stricmp(object_text(object, OBJECT_TABLE), run->name) != 0);
 }
 
 /* An index of a copy gets the copy's name as a suffix. A name that is taken gets a number. */
@@ -513,8 +543,8 @@ static int put_dependent(struct run *run, const struct schema_object *o, bool tr
         progress_note("%s %s is named %s: its name is taken in the cluster", o->type, o->name, name);
     }
     /* SQLite cannot rename an index, so one whose name the replaced table still has is built at the end. */
-    bool is_early = run->renames && !trigger && find_object(&run->cluster, name, false) == NULL;
-    int rv = put_definition(run, o, name, is_early ? &run->first : &run->last, e);
+    bool is_early = run->renames && !trigger && find_object(&run->all->cluster, name, false) == NULL;
+    int rv = put_definition(run, o, name, is_early ? &run->first : &run->all->last, e);
 
     run->late_indexes += !trigger && !is_early;
     sqlite3_free(name);
@@ -537,22 +567,18 @@ static int put_dependents(struct run *run, struct error *e)
             run->triggers_left_out++;
         } else {
             rv = put_dependent(run, o, trigger, e);
-            run->r->triggers += trigger;
-            run->r->indexes += !trigger;
+            run->triggers += trigger;
+            run->indexes += !trigger;
         }
     }
     return rv;
 }
 
-/* With foreign_keys off, DROP TABLE cascades to no other table, rows may come before their parents, and the
- * node checks all keys at the end. A staging table that is renamed has been checked row by row. */
-static int put_transactions(struct run *run, struct error *e)
+static int put_table(struct run *run, struct error *e)
 {
-    struct buf *last = &run->last;
-    bool checks_at_end = run->cluster.foreign_keys && (run->r->replace || !run->renames);
+    struct buf *last = &run->all->last;
 
-    return put_staging(run, e) || (checks_at_end && insert_statement(last, e, "PRAGMA foreign_keys = OFF")) ||
-                   (run->r->replace && put_drop(run, last, e)) ||
+    return put_staging(run, e) || (run->all->r->replace && put_drop(run, last, e)) ||
                    (run->renames ? put_rename(run, last, e)
                                  : put_definition(run, run->source.table, run->name, last, e) ||
                                        put_rows(run, last, e)) ||
@@ -561,21 +587,140 @@ static int put_transactions(struct run *run, struct error *e)
                : 0;
 }
 
+/* With foreign_keys off, DROP TABLE cascades to no other table, rows may come before their parents, and the
+ * node checks all keys at the end. A staging table that is renamed has been checked row by row. A full text
+ * index comes behind the tables, since it reads one. */
+static int put_transactions(struct runs *all, struct error *e)
+{
+    bool checks_at_end = all->r->replace;
+
+    for (const struct run *run = all->first; run != NULL; run = run->next) {
+        checks_at_end = checks_at_end || !run->renames;
+    }
+    int rv = all->cluster.foreign_keys && checks_at_end
+                 ? insert_statement(&all->last, e, "PRAGMA foreign_keys = OFF")
+                 : 0;
+    for (enum table_content content = TABLE_HAS_ROWS; content <= TABLE_IS_VIEW; content++) {
+        for (struct run *run = all->first; rv == 0 && run != NULL; run = run->next) {
+            rv = run->source.content == content ? put_table(run, e) : 0;
+        }
+    }
+    return rv;
+}
+
+/* ---- full text indexes of the cluster ---- */
+
+/* Their content has changed, and no trigger has told them. */
+static void choose_rebuilds(const struct runs *all)
+{
+    const json_t *objects = all->cluster.objects;
+
+    for (size_t i = 0; i < json_array_size(objects); i++) {
+        const json_t *object = json_array_get(objects, i);
+        const struct run *run = all->first;
+
+        while (run != NULL && !full_text_indexes(objects, object, run->name)) {
+            run = run->next;
+        }
+        if (run != NULL && run_of(all, object_text(object, OBJECT_NAME)) == NULL) {
+            done_or_end(json_array_append(all->r->rebuilt, json_array_get(object, OBJECT_NAME)) == 0);
+        }
+    }
+}
+
+/* An index that does not fit the restored table, or whose view lacks another table, does not keep the table
+ * from coming back. */
+static int execute_last(struct runs *all, struct error *e)
+{
+    json_t *rebuilt = all->r->rebuilt;
+    unsigned before = insert_count(&all->last);
+
+    for (;;) {
+        struct buf body = {.max = SIZE_MAX};
+        int rv = buf_check(&all->last, "a request", e);
+
+        buf_put_bytes(&body, all->last.data, all->last.len);
+        rv = rv == 0 ? buf_check(&body, "a request", e) : rv;
+        for (size_t i = 0; rv == 0 && i < json_array_size(rebuilt); i++) {
+            const char *name = json_string_value(json_array_get(rebuilt, i));
+            rv = insert_statement(&body, e, "INSERT INTO %w(%w) VALUES ('rebuild')", name, name);
+        }
+        all->last_was_sent = rv == 0;
+        rv = rv == 0 ? execute(all->r->client, &body, CLIENT_KEYED, LONG_WRITE_MS, e) : rv;
+        buf_close(&body);
+        if (rv != Q_SQL || e->number <= before || e->number - before > json_array_size(rebuilt)) {
+            return rv;
+        }
+        size_t failed = e->number - before - 1;
+        const char *name = json_string_value(json_array_get(rebuilt, failed));
+        progress_note("warning: the full text index %s cannot be rebuilt (%s), and will not fit its table: "
+                      "drop it, or remove the cause and run INSERT INTO \"%s\"(\"%s\") VALUES ('rebuild')",
+                      name, e->text, name, name);
+        json_array_remove(rebuilt, failed);
+    }
+}
+
+/* Whether a trigger that came back with the table names NAME. */
+static bool feeds(const struct run *run, const char *name)
+{
+    const struct schema_list *list = &run->source.list;
+
+    for (const struct schema_object *o = list->object; !run->is_copy && o < list->object + list->count; o++) {
+        if (strcmp(o->type, "trigger") == 0 && sqlite3_stricmp(o->table, run->source.table->name) == 0 &&
+            table_definition_names(o->sql, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void note_full_text(const struct run *run)
+{
+    const json_t *objects = run->all->cluster.objects;
+
+    for (size_t i = 0; i < json_array_size(objects); i++) {
+        const json_t *object = json_array_get(objects, i);
+        const char *name = object_text(object, OBJECT_NAME);
+
+        if (!table_definition_is_full_text(object_text(object, OBJECT_SQL))) {
+            continue;
+        }
+        bool was_fed = full_text_is_fed_by(objects, object, run->name), is_fed = feeds(run, name);
+        if (was_fed && !is_fed) {
+            progress_note(
+                "warning: %s has no triggers for the full text table %s any more: create them again",
+                run->name, name);
+        }
+        if ((was_fed || is_fed) && run_of(run->all, name) == NULL &&
+            !full_text_indexes(objects, object, run->name)) {
+            progress_note("warning: the full text table %s, which triggers of %s fill, is unchanged: restore "
+                          "it too, or fill it again",
+                          name, run->name);
+        }
+    }
+}
+
 /* ---- the run ---- */
 
-static void explain(const struct run *run, bool last_was_sent, struct error *e)
+/* FAILED: the run whose rows were being sent; NULL: none. */
+static void explain(const struct runs *all, const struct run *failed, struct error *e)
 {
-    if (e->code == Q_UNKNOWN && last_was_sent) {
-        error_wrap(e, "it is not known whether table %s was restored", run->name);
+    const struct run *run = failed != NULL ? failed : all->first;
+    bool several = all->first->next != NULL;
+
+    if (e->code == Q_UNKNOWN && all->last_was_sent) {
+        error_wrap(e, "it is not known whether table %s%s restored", run->name,
+                   several ? " and the others were" : " was");
         return;
     }
-    if (e->reason == REASON_NO_SUCH_TABLE && run->source.content == TABLE_HAS_ROWS) {
+    if (e->reason == REASON_NO_SUCH_TABLE && (failed != NULL || (!several && run->has_staging))) {
         error_append(e,
                      "; a later restore of this table has begun, or a client has dropped the staging table");
     } else if (e->reason == REASON_FOREIGN_KEY && !run->is_copy) {
-        error_append(e, "; restore the parent table first, or use --as NAME and copy the rows that you need");
+        error_append(e, "; restore the parent table first or in the same command (--table A,B), or use --as "
+                        "NAME and copy the rows that you need");
     }
-    error_wrap(e, "table %s was not restored", run->name);
+    error_wrap(e, "table %s%s not restored", run->name, several ? " and the others were" : " was");
 }
 
 /* If the cluster does not answer, the next run drops it. */
@@ -584,31 +729,41 @@ static void abandon_staging(const struct run *run, int failure)
     struct error ignored;
 
     if (failure == Q_NO_LEADER || failure == Q_UNKNOWN ||
-        (drop_table(run->r->client, run->staging, &ignored) != 0 && failure != Q_DENIED)) {
+        (drop_table(run->all->r->client, run->staging, &ignored) != 0 && failure != Q_DENIED)) {
         progress_note("table %s may be left: drop it, or repeat the command", run->staging);
     }
 }
 
-static int copy_table(struct run *run, struct error *e)
+static int stage(struct run *run, struct error *e)
 {
-    struct client *client = run->r->client;
-    bool stages = run->source.content == TABLE_HAS_ROWS;
-
     if (run->source.rows_all >= MANY_ROWS && (!run->renames || run->late_indexes > 0)) {
         progress_note("when the %" PRIu64 " rows are copied, one transaction builds %s: other writes "
                       "wait for it, and may time out",
                       run->source.rows_all, run->renames ? "the indexes" : "the table");
     }
-    bool staged =
-        !stages || !(execute(client, &run->first, CLIENT_KEYED, BATCH_MS, e) || fill_staging(run, e));
+    run->has_staging = run->source.content == TABLE_HAS_ROWS;
+    return run->has_staging && (execute(run->all->r->client, &run->first, CLIENT_KEYED, BATCH_MS, e) ||
+                                fill_staging(run, e))
+               ? (int)e->code
+               : 0;
+}
 
-    if (staged && execute(client, &run->last, CLIENT_KEYED, LONG_WRITE_MS, e) == 0) {
+static int copy_tables(struct runs *all, struct error *e)
+{
+    struct run *failed = all->first;
+
+    while (failed != NULL && stage(failed, e) == 0) {
+        failed = failed->next;
+    }
+    if (failed == NULL && execute_last(all, e) == 0) {
         return 0;
     }
-    if (stages) {
-        abandon_staging(run, (int)e->code);
+    for (const struct run *run = all->first; run != NULL; run = run->next) {
+        if (run->has_staging) {
+            abandon_staging(run, (int)e->code);
+        }
     }
-    explain(run, staged, e);
+    explain(all, failed, e);
     return (int)e->code;
 }
 
@@ -619,11 +774,11 @@ static void note_rules(const struct run *run)
     json_t *results = NULL;
     struct error ignored;
 
-    if (find_object(&run->cluster, "stored_rules", false) != NULL &&
+    if (find_object(&run->all->cluster, "stored_rules", false) != NULL &&
         insert_statement(&body, &ignored,
                          "SELECT count(*) FROM stored_rules WHERE source = %Q COLLATE NOCASE",
                          run->source.table->name) == 0 &&
-        query(run->r->client, (const char *)body.data, body.len, &results, &ignored) == 0 &&
+        query(run->all->r->client, (const char *)body.data, body.len, &results, &ignored) == 0 &&
         number_of(results, 0) > 0) {
         progress_note(run->is_copy ? "the retention rules of %s and quorate forget do not apply to the copy"
                                    : "the retention rules of %s apply again at their next run; repeat each "
@@ -645,23 +800,24 @@ static void note_differences(const struct run *run)
     if (run->source.content == TABLE_IS_INDEX) {
         progress_note("%s was rebuilt from the present rows of its content table", run->name);
     }
+    note_full_text(run);
     note_rules(run);
 }
 
 static int choose_names(struct run *run, struct error *e)
 {
-    const char *as = run->r->as, *original = run->source.table->name;
+    const char *as = run->all->r->as, *original = run->source.table->name;
     char key[CLIENT_KEY_MAX];
 
     run->is_copy = as != NULL && sqlite3_stricmp(as, original) != 0;
     run->name = run->is_copy ? as : original;
-    run->definition.drops_foreign_keys = run->is_copy && run->cluster.foreign_keys;
+    run->definition.drops_foreign_keys = run->is_copy && run->all->cluster.foreign_keys;
     client_draw_key(key);
     run->staging = sqlite3_mprintf(STAGING_PREFIX "%.*s_%s", RUN_DIGITS, key, run->name);
     return run->staging != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a name");
 }
 
-/* Whether a row's foreign keys can be checked when it arrives: each names another table that exists. */
+/* Whether a row's foreign keys can be checked when it arrives: each names a table that exists and stays. */
 static bool has_its_parents(const struct run *run)
 {
     const struct buf *parents = &run->source.parents;
@@ -669,8 +825,8 @@ static bool has_its_parents(const struct run *run)
     for (size_t at = 0; at < parents->len; at += strlen((char *)parents->data + at) + 1) {
         const char *parent = (char *)parents->data + at;
 
-        if (sqlite3_stricmp(parent, run->source.table->name) == 0 ||
-            sqlite3_stricmp(parent, run->name) == 0 || find_object(&run->cluster, parent, false) == NULL) {
+        if (sqlite3_stricmp(parent, run->source.table->name) == 0 || run_of(run->all, parent) != NULL ||
+            find_object(&run->all->cluster, parent, false) == NULL) {
             return false;
         }
     }
@@ -687,40 +843,140 @@ static int choose_method(struct run *run, struct error *e)
     return rv;
 }
 
+static void run_free(struct run *run)
+{
+    buf_close(&run->first);
+    sqlite3_free(run->staging);
+    table_source_close(&run->source);
+    free(run);
+}
+
+/* A table that is named twice is restored once. */
+static int add_run(struct runs *all, const char *path, const char *table, struct error *e)
+{
+    struct run *run = memory_or_end(calloc(1, sizeof *run)), **end = &all->first;
+
+    run->all = all;
+    run->first = new_request();
+    int rv = table_source_open(&run->source, path, table, e) || choose_names(run, e) ? (int)e->code : 0;
+    while (rv == 0 && *end != NULL && strcmp((*end)->source.table->name, run->source.table->name) != 0) {
+        end = &(*end)->next;
+    }
+    if (rv == 0 && *end == NULL && all->first != NULL && all->r->as != NULL) {
+        rv = error_set(e, Q_INVALID, "--as names one table, and --table names several");
+    }
+    rv = rv == 0 ? check_table(all->r, &all->cluster, table, e) : rv;
+    if (rv == 0 && *end == NULL) {
+        *end = run;
+    } else {
+        run_free(run);
+    }
+    return rv;
+}
+
+static int add_runs(struct runs *all, const char *path, const char *tables, struct error *e)
+{
+    int rv = add_run(all, path, tables, e);
+
+    if (rv != Q_NOT_FOUND || strchr(tables, ',') == NULL) {
+        return rv;
+    }
+    char *list = memory_or_end(strdup(tables)), *rest = list;
+    for (rv = 0; rv == 0 && rest != NULL;) {
+        const char *table = strsep(&rest, ",");
+
+        rv = check_table(all->r, &all->cluster, table, e);
+        rv = rv == 0 ? add_run(all, path, table, e) : rv;
+    }
+    free(list);
+    return rv;
+}
+
+static void report(const struct runs *all)
+{
+    struct restore_table *r = all->r;
+
+    for (const struct run *run = all->first; run != NULL; run = run->next) {
+        const char *table = run->source.table->name;
+        bool replaced = find_object(&all->cluster, run->name, false) != NULL;
+
+        /* The only table keeps the spelling of the command. */
+        table = r->count == 1 && sqlite3_stricmp(r->tables[0], table) == 0 ? r->tables[0] : table;
+        json_array_append_new(
+            r->restored, json_pack("{s:s,s:I,s:i,s:i,s:b}", "table", r->as != NULL ? r->as : table, "rows",
+                                   (json_int_t)run->source.rows_read, "indexes", (int)run->indexes,
+                                   "triggers", (int)run->triggers, "replaced", replaced));
+        buf_printf(&r->lines, "restored table %s%s%s%s: %" PRIu64 " rows, %u indexes, %u triggers\n", table,
+                   r->as != NULL ? " as " : "", r->as != NULL ? r->as : "",
+                   replaced ? " in place of the present one" : "", run->source.rows_read, run->indexes,
+                   run->triggers);
+        note_differences(run);
+    }
+    for (size_t i = 0; i < json_array_size(r->rebuilt); i++) {
+        buf_printf(&r->lines, "rebuilt the full text index %s\n",
+                   json_string_value(json_array_get(r->rebuilt, i)));
+    }
+}
+
+static int restore_all(struct runs *all, const char *path, struct error *e)
+{
+    const struct restore_table *r = all->r;
+    int rv = read_schema(r->client, &all->cluster, e);
+
+    for (unsigned i = 0; rv == 0 && i < r->count; i++) {
+        rv = add_runs(all, path, r->tables[i], e);
+    }
+    rv = rv == 0 ? drop_leftovers(all, e) : rv;
+    for (struct run *run = all->first; rv == 0 && run != NULL; run = run->next) {
+        rv = choose_method(run, e);
+    }
+    if (rv != 0 || put_transactions(all, e) != 0) {
+        return (int)e->code;
+    }
+    choose_rebuilds(all);
+    return copy_tables(all, e);
+}
+
 int restore_table_run(struct restore_table *r, const char *path, struct error *e)
 {
-    struct run run = {.r = r, .first = new_request(), .last = new_request()};
+    struct runs all = {.r = r, .last = new_request()};
 
-    r->indexes = r->triggers = 0;
-    int rv = check_cluster(r, &run.cluster, e) || table_source_open(&run.source, path, r->table, e) ||
-                     choose_names(&run, e) || drop_leftovers(&run, e) || choose_method(&run, e) ||
-                     put_transactions(&run, e) || copy_table(&run, e)
-                 ? (int)e->code
-                 : 0;
+    assert(r->count > 0);
+    r->restored = memory_or_end(json_array());
+    r->rebuilt = memory_or_end(json_array());
+    buf_init(&r->lines, SIZE_MAX);
+    int rv = restore_all(&all, path, e);
     if (rv == 0) {
-        r->rows = run.source.rows_read;
-        r->replaced = find_object(&run.cluster, run.name, false) != NULL;
-        note_differences(&run);
+        report(&all);
     }
-    buf_close(&run.first);
-    buf_close(&run.last);
-    sqlite3_free(run.staging);
-    json_decref(run.cluster.objects);
-    table_source_close(&run.source);
+    while (all.first != NULL) {
+        struct run *run = all.first;
+
+        all.first = run->next;
+        run_free(run);
+    }
+    buf_close(&all.last);
+    json_decref(all.cluster.objects);
     return rv;
+}
+
+void restore_table_close(struct restore_table *r)
+{
+    json_decref(r->restored);
+    json_decref(r->rebuilt);
+    buf_close(&r->lines);
 }
 
 void restore_table_put_json(const struct restore_table *r, json_t *object)
 {
-    json_object_update_new(object,
-                           json_pack("{s:s,s:I,s:i,s:i,s:b}", "table", r->as != NULL ? r->as : r->table,
-                                     "rows", (json_int_t)r->rows, "indexes", (int)r->indexes, "triggers",
-                                     (int)r->triggers, "replaced", r->replaced));
+    if (json_array_size(r->restored) == 1) {
+        json_object_update(object, json_array_get(r->restored, 0));
+    }
+    json_object_set(object, "tables", r->restored);
+    json_object_set(object, "rebuilt", r->rebuilt);
 }
 
 void restore_table_print(const struct restore_table *r)
 {
-    printf("restored table %s%s%s%s: %" PRIu64 " rows, %u indexes, %u triggers\n", r->table,
-           r->as != NULL ? " as " : "", r->as != NULL ? r->as : "",
-           r->replaced ? " in place of the present one" : "", r->rows, r->indexes, r->triggers);
+    fwrite(r->lines.data, 1, r->lines.len, stdout);
 }

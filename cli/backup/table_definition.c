@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 
+#include "cli/common/memory.h"
 #include "storage/command/token.h"
 
 /* Walks a statement token by token. The text before COPIED is in OUT already, or was left out. */
@@ -174,4 +175,67 @@ void table_definition_put(struct buf *out, const struct schema_object *o, struct
     }
     buf_put_text(out, r.copied);
     buf_put_u8(out, 0);
+}
+
+/* ---- names ---- */
+
+bool table_definition_names(const char *sql, const char *name)
+{
+    struct rewriter r = {.at = sql, .end = sql + strlen(sql)};
+
+    while (r.at < r.end) {
+        const struct token t = take(&r);
+
+        if (is_name(&t, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Takes the statement up to its module. */
+static bool take_full_text(struct rewriter *r)
+{
+    if (!take_word(r, "create") || !take_word(r, "virtual")) {
+        return false;
+    }
+    take(r);
+    take(r);
+    take_word(r, "using");
+    const struct token module = take(r);
+    return is_name(&module, "fts5");
+}
+
+bool table_definition_is_full_text(const char *sql)
+{
+    return take_full_text(&(struct rewriter){.at = sql, .end = sql + strlen(sql)});
+}
+
+/* "" if T is no name. */
+static char *copy_name(struct token t)
+{
+    const struct token word = token_unquoted(t);
+    char *name = memory_or_end(calloc(t.n + 1, 1));
+    bool doubles = t.kind == TOKEN_QUOTED && t.p[0] != '[';
+
+    for (size_t i = 0, n = 0; t.kind != TOKEN_OTHER && i < word.n; i++) {
+        name[n++] = word.p[i];
+        i += doubles && word.p[i] == t.p[0];
+    }
+    return name;
+}
+
+/* FTS5 takes each beginning of the option's name for it. */
+char *table_definition_content(const char *sql)
+{
+    struct rewriter r = {.at = sql, .end = sql + strlen(sql)};
+
+    for (bool is_full_text = take_full_text(&r); is_full_text && r.at < r.end;) {
+        const struct token t = take(&r);
+
+        if (t.kind == TOKEN_WORD && sqlite3_strnicmp(t.p, "content", (int)t.n) == 0 && take_byte(&r, '=')) {
+            return copy_name(take(&r));
+        }
+    }
+    return NULL;
 }

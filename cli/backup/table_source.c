@@ -1,6 +1,9 @@
 #include "cli/backup/table_source.h"
 
+#include <stdlib.h>
+
 #include "base/spelling.h"
+#include "cli/backup/table_definition.h"
 #include "cli/common/input.h"
 #include "storage/command/token.h"
 #include "storage/functions/determinism.h"
@@ -68,17 +71,15 @@ static int find_table(struct table_source *s, const char *name, struct error *e)
                : error_set(e, Q_INVALID, "%.80s is not a table; create it with: %s", name, s->table->sql);
 }
 
-/* Whether SQL has WORD, and BYTE behind it unless that is 0. RET_NEXT: the token behind these. */
-static bool find_word(const char *sql, const char *word, char byte, struct token *ret_next)
+/* Whether SQL has WORD. RET_NEXT: the token behind it. */
+static bool find_word(const char *sql, const char *word, struct token *ret_next)
 {
     const char *end = sql + strlen(sql);
     struct token t;
 
     while (token_next(&sql, end, &t)) {
-        const char *at = sql;
-
-        if (token_is(&t, word) && (byte == 0 || (token_next(&at, end, &t) && token_is_byte(&t, byte)))) {
-            return token_next(&at, end, ret_next);
+        if (token_is(&t, word)) {
+            return token_next(&sql, end, ret_next);
         }
     }
     return false;
@@ -104,16 +105,16 @@ static void put_string(struct buf *list, struct cursor text)
 static int read_full_text(struct table_source *s, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
-    struct token content;
+    char *content = table_definition_content(s->table->sql);
+    bool has_no_text = content != NULL && content[0] == 0;
 
-    if (find_word(s->table->sql, "content", '=', &content)) {
-        if (content.kind == TOKEN_OTHER || token_unquoted(content).n == 0) {
-            return error_set(e, Q_INVALID,
-                             "the full text table %s does not keep its text (content=''), so it cannot be "
-                             "copied: create it and fill it again",
-                             s->table->name);
-        }
-        s->content = TABLE_IS_INDEX;
+    s->content = content != NULL ? TABLE_IS_INDEX : TABLE_HAS_ROWS;
+    free(content);
+    if (has_no_text) {
+        return error_set(e, Q_INVALID,
+                         "the full text table %s does not keep its text (content=''), so it cannot be "
+                         "copied: create it and fill it again",
+                         s->table->name);
     }
     int rv =
         prepare(s, "SELECT quote(k) || ',' || quote(v) FROM \"%w_config\" WHERE k <> 'version'", &rows, e);
@@ -128,7 +129,7 @@ static int read_virtual(struct table_source *s, struct error *e)
 {
     struct token module = {.kind = TOKEN_OTHER};
 
-    find_word(s->table->sql, "using", 0, &module);
+    find_word(s->table->sql, "using", &module);
     s->content = token_names(&module, "fts5vocab") ? TABLE_IS_VIEW : TABLE_HAS_ROWS;
     return token_names(&module, "fts5") ? read_full_text(s, e) : 0;
 }
@@ -138,7 +139,7 @@ static int read_counter(struct table_source *s, struct error *e)
     sqlite3_stmt *row = NULL;
     struct token next;
 
-    s->autoincrement = find_word(s->table->sql, "autoincrement", 0, &next);
+    s->autoincrement = find_word(s->table->sql, "autoincrement", &next);
     int rv = s->autoincrement ? prepare(s, "SELECT seq FROM sqlite_sequence WHERE name = %Q", &row, e) : 0;
     s->has_counter = s->autoincrement && statement_next(row, "reading sqlite_sequence", &rv, e);
     s->counter = s->has_counter ? sqlite3_column_int64(row, 0) : 0;

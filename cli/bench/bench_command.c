@@ -388,7 +388,7 @@ static const struct args_option options[] = {
     {"namespace", ARGS_TEXT, "NS", "bench", 0, 0, "namespace of the keys, or name of the table"},
     {"to", ARGS_TEXT, "WHOM", "leader", 0, 0, "leader or all: the nodes that get the requests"},
     {"dir", ARGS_TEXT, "DIR", .help = "use this cluster of quorate local, and measure its CPU time"},
-    {"pids", ARGS_TEXT, "PIDS", .help = "also measure the CPU time of these processes, comma separated"},
+    {"pids", ARGS_LIST, "PIDS", .help = "also measure the CPU time of these processes, comma separated"},
 };
 
 static int parse_mix(const char *mix, struct bench_plan *plan, struct error *e)

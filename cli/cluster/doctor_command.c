@@ -834,7 +834,7 @@ void doctor_config_look(const char *path, struct doctor *d)
 static const struct args_option options[] = {
     {"config", ARGS_TEXT, "FILE",
      .help = "check this machine, too, by the configuration file of its node: /etc/quorate/quorated.ini"},
-    {"ignore", ARGS_TEXT, "CHECK", .help = "leave out this check, such as backup; may be repeated"},
+    {"ignore", ARGS_TEXTS, "CHECK", .help = "leave out this check, such as backup; may be repeated"},
 };
 
 static int64_t wall_ms(void)

@@ -10,7 +10,7 @@
 #include "cli/common/memory.h"
 
 static const struct args_option common[] = {
-    {"endpoint", ARGS_TEXT, "URL",
+    {"endpoint", ARGS_TEXTS, "URL",
      .help = "HTTP address of a node; repeatable (default: QUORATE_ENDPOINT, comma separated, or "
              "http://127.0.0.1:4001)"},
     {"ca-cert", ARGS_TEXT, "FILE",
@@ -102,11 +102,16 @@ static int parse_number(const struct args_option *o, const char *value, int64_t 
     return 0;
 }
 
+static bool is_numeric(const struct args_option *o)
+{
+    return o->kind == ARGS_NUMBER || o->kind == ARGS_SIZE || o->kind == ARGS_TIME;
+}
+
 static int assign(struct args *a, unsigned i, const char *value, struct error *e)
 {
     const struct args_option *o = a->option[i];
 
-    if (o->kind != ARGS_FLAG && o->kind != ARGS_TEXT) {
+    if (is_numeric(o)) {
         int rv = parse_number(o, value, &a->number[i], e);
         if (rv != 0) {
             return rv;
@@ -148,12 +153,56 @@ static int unknown_option(const struct args *a, const char *name, size_t n, stru
                               : error_set(e, Q_INVALID, "unknown option --%.*s", (int)n, name);
 }
 
+static int refuse_second(const char *name, const char *first, const char *second, struct error *e)
+{
+    return error_set(e, Q_INVALID, "--%s is given twice, as \"%.80s\" and as \"%.80s\": give only one", name,
+                     first, second);
+}
+
+static bool has_value(const struct args *a, const char *name, const char *value)
+{
+    const char *earlier;
+
+    for (unsigned k = 0; (earlier = args_value(a, name, k)) != NULL; k++) {
+        if (strcmp(earlier, value) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Option number I has come again. RET_VALUE: its text from now on; NULL: VALUE is nothing new. */
+static int take_again(struct args *a, unsigned i, const char *value, const char **ret_value, struct error *e)
+{
+    const struct args_option *o = a->option[i];
+    int64_t number = 0;
+    char *joined;
+
+    *ret_value = NULL;
+    if (o->kind == ARGS_TEXTS) {
+        *ret_value = value;
+    } else if (has_value(a, o->name, value)) {
+        return 0;
+    } else if (o->kind == ARGS_LIST) {
+        done_or_end(asprintf(&joined, "%s,%s", a->text[i], value) >= 0);
+        free(a->joined[i]);
+        *ret_value = a->joined[i] = joined;
+    } else if (is_numeric(o) && parse_number(o, value, &number, e) != 0) {
+        return Q_INVALID;
+    } else if (!is_numeric(o) || number != a->number[i]) {
+        return refuse_second(o->name, a->text[i], value, e);
+    }
+    return 0;
+}
+
 /* Option number I, which stands at ARGV; ATTACHED: its value behind a "="; NULL: there is none. */
 static int args_take(struct args *a, int i, const char *attached, int left, char **argv, int *ret_taken,
                      struct error *e)
 {
     const struct args_option *o = a->option[i];
     const char *value = attached != NULL ? attached : left > 1 ? argv[1] : NULL;
+    const char *text = value;
+    bool is_again = a->given[i];
 
     a->given[i] = true;
     if (o->kind == ARGS_FLAG) {
@@ -163,8 +212,12 @@ static int args_take(struct args *a, int i, const char *attached, int left, char
         return error_set(e, Q_INVALID, "--%s needs a value (%s)", o->name, o->value);
     }
     *ret_taken = attached != NULL ? 1 : 2;
+    int rv = is_again ? take_again(a, (unsigned)i, value, &text, e) : 0;
+    if (rv != 0 || text == NULL) {
+        return rv;
+    }
     a->values[a->value_count++] = (struct args_value){.text = value, .option = (unsigned)i};
-    return assign(a, (unsigned)i, value, e);
+    return assign(a, (unsigned)i, text, e);
 }
 
 /* One option, and how many words of the command line it took. */
@@ -233,6 +286,9 @@ int args_parse(struct args *a, const struct args_option *table, unsigned count, 
 
 void args_close(struct args *a)
 {
+    for (unsigned i = 0; i < a->option_count; i++) {
+        free(a->joined[i]);
+    }
     free(a->words);
     free(a->values);
     *a = (struct args){0};
@@ -280,6 +336,18 @@ const char *args_value(const struct args *a, const char *name, unsigned i)
         }
     }
     return NULL;
+}
+
+int args_check_one(const struct args *a, const char *name, struct error *e)
+{
+    const char *first = args_value(a, name, 0), *other;
+
+    for (unsigned k = 1; (other = args_value(a, name, k)) != NULL; k++) {
+        if (strcmp(first, other) != 0) {
+            return refuse_second(name, first, other, e);
+        }
+    }
+    return 0;
 }
 
 const char *args_variable(const char *name)

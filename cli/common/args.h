@@ -5,7 +5,9 @@
  * behind "--" everything is. Options may stand before, between and behind the words. Besides the command's
  * own table each command knows: --endpoint (repeatable), --json, --timeout, --help. A row of the command's
  * table with one of these names takes its place. -h, -f and -q stand for --help, --file and --quiet. Times
- * are "1500ms", "10s", "2m", "1h", "7d" or seconds ("1.5"); sizes take K, M and G. */
+ * are "1500ms", "10s", "2m", "1h", "7d" or seconds ("1.5"); sizes take K, M and G.
+ *
+ * No value is dropped: an option may come again only with the same value, unless its kind says otherwise. */
 #ifndef QUORATE_CLI_COMMON_ARGS_H
 #define QUORATE_CLI_COMMON_ARGS_H
 
@@ -18,6 +20,8 @@
 enum args_kind {
     ARGS_FLAG,
     ARGS_TEXT,
+    ARGS_TEXTS, /* repeatable: args_value() has each */
+    ARGS_LIST,  /* A,B. Repeatable: args_text() has all values, with commas between */
     ARGS_NUMBER,
     ARGS_SIZE, /* bytes */
     ARGS_TIME, /* milliseconds */
@@ -45,6 +49,7 @@ struct args {
     const char *text[ARGS_OPTIONS_MAX]; /* as typed or the default; NULL: not given */
     int64_t number[ARGS_OPTIONS_MAX];
     bool given[ARGS_OPTIONS_MAX];
+    char *joined[ARGS_OPTIONS_MAX]; /* owned: the text of a repeated ARGS_LIST */
     unsigned option_count;
     const char *endpoints[ARGS_ENDPOINTS_MAX]; /* --endpoint, in order */
     unsigned endpoint_count;
@@ -56,8 +61,8 @@ struct args {
 };
 
 /* Reads ARGC words of ARGV (the first one counts) by TABLE of COUNT rows, which is kept, as is ARGV. Errors:
- * Q_INVALID (an unknown option, a value that is missing or refused: the text says which). To be closed also
- * after an error. */
+ * Q_INVALID (an unknown option, a value that is missing or refused, a second value: the text says which). To
+ * be closed also after an error. */
 int args_parse(struct args *a, const struct args_option *table, unsigned count, int argc, char **argv,
                struct error *e);
 void args_close(struct args *a);
@@ -71,6 +76,8 @@ const char *args_text(const struct args *a, const char *name);
 int64_t args_number(const struct args *a, const char *name);
 /* Value number I, from 0, of an option that may be repeated; NULL if it was given less often. */
 const char *args_value(const struct args *a, const char *name, unsigned i);
+/* For a repeatable option where it takes one value. Errors: Q_INVALID it has two that differ. */
+int args_check_one(const struct args *a, const char *name, struct error *e);
 
 /* The environment variable NAME; NULL: it is not set, or empty. */
 const char *args_variable(const char *name);

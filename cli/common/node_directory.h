@@ -9,7 +9,7 @@
 /* For the table of a command that calls node_directory_open(). */
 #define NODE_KEY_OPTION                                                                                      \
     {                                                                                                        \
-        "key-file", ARGS_TEXT, "FILE",                                                                       \
+        "key-file", ARGS_TEXTS, "FILE",                                                                      \
             .help = "master key of the node's files (default: QUORATE_KEY_FILE, QUORATE_KEY or "             \
                     "QUORATE_KEY_COMMAND)"                                                                   \
     }

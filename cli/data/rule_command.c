@@ -16,10 +16,10 @@ static const struct args_option add_options[] = {
      .help = "when a row was made, in s or ms since 1970, or iso (2026-01-31 12:00:00)"},
     {"after", ARGS_TEXT, "DURATION", .help = "age at which the rule applies to a row, such as 30d"},
     {"delete", .help = "delete the row"},
-    {"hash", ARGS_TEXT, "COLUMN", .help = "replace the value by a pseudonym, the same for equal values"},
-    {"remove", ARGS_TEXT, "COLUMN", .help = "set the value to NULL"},
-    {"round", ARGS_TEXT, "COLUMN:DIGITS", .help = "round the number to so many decimals"},
-    {"replace", ARGS_TEXT, "COLUMN:TEXT", .help = "replace the value by this text"},
+    {"hash", ARGS_TEXTS, "COLUMN", .help = "replace the value by a pseudonym, the same for equal values"},
+    {"remove", ARGS_TEXTS, "COLUMN", .help = "set the value to NULL"},
+    {"round", ARGS_TEXTS, "COLUMN:DIGITS", .help = "round the number to so many decimals"},
+    {"replace", ARGS_TEXTS, "COLUMN:TEXT", .help = "replace the value by this text"},
     {"subject", ARGS_TEXT, "COLUMN", .help = "column that says whose row it is, for quorate forget"},
     {"name", ARGS_TEXT, "NAME", .help = "name of the rule (default: the table)"},
     {"every", ARGS_TEXT, "DURATION", .help = "time between two runs (default: as before, or 1h)"},
@@ -39,6 +39,17 @@ static int add_change(json_t *changes, const char *action, const char *text, str
                                    : json_pack("[s,s#,o]", action, text, (int)(colon - text),
                                                rounds ? json_integer(strtol(colon + 1, NULL, 10))
                                                       : json_string(colon + 1));
+    for (size_t i = 0; change != NULL && i < json_array_size(changes); i++) {
+        const json_t *other = json_array_get(changes, i);
+        const char *column = json_string_value(json_array_get(other, 1));
+
+        if (!json_equal(other, change) &&
+            strcasecmp(column, json_string_value(json_array_get(change, 1))) == 0) {
+            json_decref(change);
+            return error_set(e, Q_INVALID, "--%s changes the column %s a second time: give one change for it",
+                             action, column);
+        }
+    }
     return json_array_append_new(changes, change) == 0 ? 0 : error_set(e, Q_NOMEM, "out of memory");
 }
 
@@ -182,9 +193,9 @@ static const struct args_option forget_options[] = {
     {"missing-ok", .help = "succeed also if no row has this subject"},
     {"purge",
      .help = "then remove the copies from the files of each node, and name the backups that have some"},
-    {"backups", ARGS_TEXT, "DIR",
+    {"backups", ARGS_TEXTS, "DIR",
      .help = "with --purge: also look at this directory of backups; may be repeated"},
-    {"purge-backups", ARGS_TEXT, "DIR",
+    {"purge-backups", ARGS_TEXTS, "DIR",
      .help = "with --purge: make a backup in DIR, and remove all older ones and their log; may be repeated"},
     PLACE_OPTIONS,
     PLACE_PLAIN_OPTION,

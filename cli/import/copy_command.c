@@ -26,7 +26,7 @@ enum { PATH_LONGEST = 4096, TARGET_LONGEST = 1000, ANSWER_LONGEST = 64 * 1024 };
 static const struct args_option dump_options[] = {
     COMMAND_QUIET,
     {"sql", .help = "write SQL text instead of an SQLite file"},
-    {"tables", ARGS_TEXT, "A,B", .help = "with --sql: only these tables"},
+    {"tables", ARGS_LIST, "A,B", .help = "with --sql: only these tables"},
     {"vacuum", .help = "leave out unused pages"},
     {"local", .help = "copy what the node has, even if there is no leader"},
     {"replace", .help = "replace FILE even if it is not an earlier dump"},

@@ -30,7 +30,7 @@ static const struct args_option options[] = {
     {"deb822", ARGS_TEXT, "FILE", .help = "the same as FILE --format deb822: a Debian package list"},
     {"jsonl", ARGS_TEXT, "FILE", .help = "the same as FILE --format json"},
     RECORDS_OPTIONS,
-    {"table", ARGS_TEXT, "TABLE", .help = "table for the rows; of a whole database: only these, as A,B"},
+    {"table", ARGS_LIST, "TABLE", .help = "table for the rows; of a whole database: only these, as A,B"},
     {"namespace", ARGS_TEXT, "NS", .help = "key-value namespace for the entries"},
     {"key", ARGS_TEXT, "FIELD", .help = "field that is the key; in a merge also A,B; not for deb822"},
     {"dry-run", .help = "list the keys that differ, and change nothing; exit status 3 if there are any"},
@@ -188,6 +188,9 @@ static int check_format(const struct args *a, const struct request *r, struct er
     }
     if (r->format == FORMAT_SQL || r->format == FORMAT_SQLITE) {
         return check_script(a, r, e);
+    }
+    if (args_check_one(a, "table", e) != 0) {
+        return Q_INVALID;
     }
     if (!args_given(a, "table") && !args_given(a, "namespace")) {
         return error_set(e, Q_INVALID, "give --table, --namespace or both");

@@ -319,9 +319,14 @@ bool insert_is_packed(const struct buf *body)
     return body->len > 0 && body->data[0] == COMMAND_VERSION;
 }
 
+unsigned insert_count(const struct buf *body)
+{
+    return get_le32(body->data + STATEMENTS_AT);
+}
+
 static void add_packed(struct buf *to, const struct buf *sql, const struct buf *values)
 {
-    command_set_statements(to, 0, get_le32(to->data + STATEMENTS_AT) + 1);
+    command_set_statements(to, 0, insert_count(to) + 1);
     command_put_statement(to, sql->data, sql->len, values != NULL);
     if (values != NULL) {
         const struct value rows = {.type = VALUE_BLOB, .bytes = cursor_of(values->data, values->len)};

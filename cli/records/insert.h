@@ -80,6 +80,8 @@ int insert_finish(struct insert *in, unsigned parts, struct buf *to, struct erro
 /* Makes BODY, which is empty, a packed one for /db/request. It takes no INSERT_COMPARISON. */
 void insert_pack(struct buf *body);
 bool insert_is_packed(const struct buf *body);
+/* The number of statements in a packed body. */
+unsigned insert_count(const struct buf *body);
 
 /* Appends SQL. In FORMAT, %w is a name as SQL quotes it, %Q a text in quotes, %s what goes as it is, and %d
  * an int64_t. */

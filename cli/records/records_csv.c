@@ -385,7 +385,13 @@ static int begin_types(struct table *t, struct error *e)
                 "--type names the column \"%.*s\", which the file does not have (its first is \"%s\")",
                 (int)type->len, type->column, t->columns[0].name);
         }
-        *(type->column != NULL ? &given[column] : &of_all) = type->kind;
+        enum column_kind *kind = type->column != NULL ? &given[column] : &of_all;
+        if (*kind != COLUMN_UNKNOWN && *kind != type->kind) {
+            return error_set(e, Q_INVALID, "--type gives two types to %s%s",
+                             type->column != NULL ? "the column " : "all columns",
+                             type->column != NULL ? t->columns[column].name : "");
+        }
+        *kind = type->kind;
     }
     for (unsigned i = 0; i < t->width; i++) {
         t->columns[i].type =

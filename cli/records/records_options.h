@@ -20,8 +20,8 @@
     {"escape", ARGS_TEXT, "CHAR", \
      .help = "CSV: \\ if the file writes \\\" for a quote in a field, or \\N for NULL"}, \
     {"decimal", ARGS_TEXT, "CHAR", .help = "CSV: , if numbers are written 1.234,50, or . for 1,234.50"}, \
-    {"null", ARGS_TEXT, "TEXT", .help = "CSV: text that means NULL, besides the empty field; repeatable"}, \
-    {"type", ARGS_TEXT, "COLUMN=TYPE", \
+    {"null", ARGS_TEXTS, "TEXT", .help = "CSV: text that means NULL, besides the empty field; repeatable"}, \
+    {"type", ARGS_TEXTS, "COLUMN=TYPE", \
      .help = "CSV: text, integer, real or any; TYPE alone is for all; repeatable"}, \
     {"last-line", ARGS_NUMBER, "LINE", NULL, 1, INT64_MAX, "CSV: leave out the lines behind it, such as sums"}, \
     {"skip-bad", .help = "CSV: leave out rows that cannot be read, and name them"}, \

@@ -31,7 +31,7 @@ static int run_hash(const struct args *a, struct error *e)
 }
 
 static const struct args_option token_options[] = {
-    {"perm", ARGS_TEXT, "PERMISSION",
+    {"perm", ARGS_TEXTS, "PERMISSION",
      .help = "such as execute, call:NAME or follow:TABLE, in place of query; may be repeated"},
 };
 

@@ -7,8 +7,8 @@
 #include "storage/command/statement_error.h"
 
 static const struct args_option options[] = {
-    {"file", ARGS_TEXT, "FILE", .help = "run the statements of this file first; repeatable"},
-    {"param", ARGS_TEXT, "NAME=TEXT",
+    {"file", ARGS_TEXTS, "FILE", .help = "run the statements of this file first; repeatable"},
+    {"param", ARGS_TEXTS, "NAME=TEXT",
      .help =
          "value of :NAME, or of the first ? if NAME is 1; NAME:=5 for numbers, null and JSON; repeatable"},
     {"csv", .help = "the same as --mode csv"},
@@ -112,7 +112,15 @@ static int set_parameters(struct sql_session *s, const struct args *a, struct er
     int rv = 0;
 
     for (unsigned i = 0; rv == 0 && (option = args_value(a, "param", i)) != NULL; i++) {
+        json_t *before = json_copy(s->parameters.values);
+
         rv = parameters_set_option(&s->parameters, option, e);
+        if (rv == 0 && json_object_size(before) == json_object_size(s->parameters.values) &&
+            !json_equal(before, s->parameters.values)) {
+            rv = error_set(e, Q_INVALID, "--param gives two values to %.*s",
+                           (int)strcspn(option + 1, ":=") + 1, option);
+        }
+        json_decref(before);
     }
     return rv;
 }

@@ -104,14 +104,43 @@ ARGS_TEST(endpoints_add_up)
 
 ARGS_TEST(a_letter_stands_for_an_option_that_may_be_repeated)
 {
-    static const struct args_option own[] = {{"file", ARGS_TEXT, "FILE", NULL, 0, 0, "read it"},
-                                             {"param", ARGS_TEXT, "P", NULL, 0, 0, "a value"}};
+    static const struct args_option own[] = {{"file", ARGS_TEXTS, "FILE", NULL, 0, 0, "read it"},
+                                             {"param", ARGS_TEXTS, "P", NULL, 0, 0, "a value"}};
     parse_with(own, 2, "-f one --param x=1 --file two --param=y=2 word");
     assert_string_equal(args_value(&a, "file", 0), "one");
     assert_string_equal(args_value(&a, "file", 1), "two");
     assert_string_equal(args_value(&a, "param", 1), "y=2");
     assert_null(args_value(&a, "param", 2));
     assert_int_equal(a.word_count, 1);
+}
+
+ARGS_TEST(a_second_value_is_refused_unless_it_is_the_same)
+{
+    parse("--name a --loud --name=a --loud --wait 60 --wait 1m --count 1 --count 1");
+    assert_string_equal(args_text(&a, "name"), "a");
+    assert_int_equal(args_number(&a, "wait"), 60000);
+    assert_null(args_value(&a, "name", 1));
+
+    static const char *const lines[] = {"--name a --name b", "--name nobody --name=", "--count 1 x --count 2",
+                                        "--timeout 1s --timeout 1m", "--user a --user b"};
+    for (unsigned i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+        assert_int_equal(try_with(options, sizeof options / sizeof options[0], lines[i]), Q_INVALID);
+        assert_non_null(strstr(e.text, "twice"));
+        assert_memory_equal(e.text, lines[i], strcspn(lines[i], " "));
+    }
+}
+
+ARGS_TEST(the_values_of_a_list_add_up)
+{
+    static const struct args_option own[] = {{"tables", ARGS_LIST, "A,B", "none", 0, 0, "a list"}};
+
+    parse_with(own, 1, "--tables a --tables a");
+    assert_string_equal(args_text(&a, "tables"), "a");
+    assert_int_equal(args_check_one(&a, "tables", &e), 0);
+
+    parse_with(own, 1, "--tables a,b --tables c --tables=c --tables d");
+    assert_string_equal(args_text(&a, "tables"), "a,b,c,d");
+    assert_int_equal(args_check_one(&a, "tables", &e), Q_INVALID);
 }
 
 ARGS_TEST(times_and_sizes_know_their_units)

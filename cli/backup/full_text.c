@@ -1,0 +1,71 @@
+#include "cli/backup/full_text.h"
+
+#include <stdlib.h>
+
+#include "cli/backup/table_definition.h"
+#include "cli/common/memory.h"
+
+const char *object_text(const json_t *object, enum object_column column)
+{
+    const char *text = json_string_value(json_array_get(object, column));
+
+    return text != NULL ? text : "";
+}
+
+static bool is_of_type(const json_t *object, const char *type)
+{
+    return strcmp(object_text(object, OBJECT_TYPE), type) == 0;
+}
+
+/* SEEN has a flag for each object, since views may name each other. */
+static bool reads(const json_t *objects, const char *name, const char *table, bool *seen)
+{
+    const char *sql = NULL;
+
+    for (size_t i = 0; sql == NULL && i < json_array_size(objects); i++) {
+        const json_t *view = json_array_get(objects, i);
+
+        if (!seen[i] && is_of_type(view, "view") &&
+            sqlite3_stricmp(object_text(view, OBJECT_NAME), name) == 0) {
+            seen[i] = true;
+            sql = object_text(view, OBJECT_SQL);
+        }
+    }
+    bool found = sql != NULL && table_definition_names(sql, table);
+    for (size_t i = 0; sql != NULL && !found && i < json_array_size(objects); i++) {
+        const json_t *view = json_array_get(objects, i);
+        const char *other = object_text(view, OBJECT_NAME);
+
+        found = !seen[i] && is_of_type(view, "view") && table_definition_names(sql, other) &&
+                reads(objects, other, table, seen);
+    }
+    return found;
+}
+
+bool full_text_indexes(const json_t *objects, const json_t *object, const char *table)
+{
+    char *content = table_definition_content(object_text(object, OBJECT_SQL));
+    bool *seen = content != NULL ? memory_or_end(calloc(json_array_size(objects), sizeof *seen)) : NULL;
+    bool found =
+        content != NULL && (sqlite3_stricmp(content, table) == 0 || reads(objects, content, table, seen));
+
+    free(seen);
+    free(content);
+    return found;
+}
+
+bool full_text_is_fed_by(const json_t *objects, const json_t *object, const char *table)
+{
+    bool is_full_text = table_definition_is_full_text(object_text(object, OBJECT_SQL));
+
+    for (size_t i = 0; is_full_text && i < json_array_size(objects); i++) {
+        const json_t *trigger = json_array_get(objects, i);
+
+        if (is_of_type(trigger, "trigger") &&
+            sqlite3_stricmp(object_text(trigger, OBJECT_TABLE), table) == 0 &&
+            table_definition_names(object_text(trigger, OBJECT_SQL), object_text(object, OBJECT_NAME))) {
+            return true;
+        }
+    }
+    return false;
+}
