@@ -223,8 +223,9 @@ static const struct log_event events[] = {
     {"take_failed", "warn", LOG_BY_REASON, "a snapshot could not be taken", NULL},
     {"temporary", "info", LOG_ALWAYS, "the directory of this node is deleted when the node stops", NULL},
     {"transaction_differs", "warn", LOG_ALWAYS,
-     "a COMMIT has changed more or fewer rows than its client was told",
-     "[Do not use the tables of stores in it](../use/transactions.md#stores-and-procedures)"},
+     "a COMMIT was refused because it would store other rows than its client saw. By the rules 2 it was "
+     "done, and changed another number of `rows` than `client_saw`",
+     "[See what it reads of the stores](../use/transactions.md#stores-and-procedures)"},
     {"transaction_failed", "warn", LOG_BY_REASON, "the leader has rolled back an open transaction",
      "[See its limits](../use/transactions.md#limits)"},
     {"transfer", "info", LOG_HISTORY, "the leader transfers leadership, because its disk is full", NULL},
