@@ -241,6 +241,16 @@ int writer_verify(struct writer *w, struct error *e)
     return rc == 0 ? state_sum_check(w->db, NULL, e) : rc;
 }
 
+/* Before an entry of these RULES: the schema is to be read again if the last one wrote settings of FTS5, as
+ * its transaction may have been lost, or had older rules, which leave them in the connection. */
+static void doubt_settings(struct writer *w, uint8_t rules)
+{
+    if ((digest_take_settings(w->digest) || rules != w->sql.rules) &&
+        rules_have(rules, ABILITY_SETTLED_STATEMENTS)) {
+        w->authorizer->planner = true;
+    }
+}
+
 /* Before the transaction of entries, or of a try, that are executed by RULES. SAVES: as in BATCH_SAVES.
  * Errors: this node's. */
 static int writer_prepare(struct writer *w, uint8_t rules, bool saves, struct error *e)
@@ -248,11 +258,7 @@ static int writer_prepare(struct writer *w, uint8_t rules, bool saves, struct er
     saves |= atomic_load(&w->shared->saves_room);
     int rc = 0;
 
-    /* Settings of FTS5 are left of a transaction that was lost, or of older rules. */
-    if ((digest_take_settings(w->digest) || rules != w->sql.rules) &&
-        rules_have(rules, ABILITY_SETTLED_STATEMENTS)) {
-        w->authorizer->planner = true;
-    }
+    doubt_settings(w, rules);
     w->sql.rules = rules;
     procedures_use_rules(&w->procedures, rules);
     changes_use_rules(&w->changes, rules);
@@ -889,6 +895,7 @@ static unsigned run_together(struct writer *w, struct store_entry *entries, unsi
         }
         *state = entry.state;
         note_applied(w, state, at, &entries[n++], results);
+        doubt_settings(w, state->rules);
         stale = w->authorizer->planner || digest_schema_version(w->digest) != schema;
     }
     return n;

@@ -39,7 +39,8 @@ struct mark {
 struct digest {
     OBJECT_MAGIC;
     bool hooked, blind;
-    bool settings; /* digest_take_settings() */
+    bool settings;     /* of FTS5 were written, and digest_settle() has not dealt with that */
+    bool had_settings; /* it has, since digest_take_settings() */
     uint8_t rules;
     sqlite3 *db;
     struct digest_table **table; /* sorted by name */
@@ -522,15 +523,16 @@ int digest_settle(struct digest *d, struct error *e)
         rc = sqlite3_exec(d->db, "CREATE VIEW quorate_settings AS SELECT 1; DROP VIEW quorate_settings", NULL,
                           NULL, NULL);
         d->settings = rc != SQLITE_OK;
+        d->had_settings = true;
     }
     return rc == SQLITE_OK ? digest_follow(d, e) : sql_error(d->db, rc, "settling the digest", e);
 }
 
 bool digest_take_settings(struct digest *d)
 {
-    bool written = d->settings;
+    bool written = d->settings || d->had_settings;
 
-    d->settings = false;
+    d->settings = d->had_settings = false;
     return written;
 }
 

@@ -76,7 +76,7 @@ void digest_free(struct digest *d);
  * With ABILITY_SETTLED_STATEMENTS this changes the version of the schema if a setting was written: SQLite
  * then connects virtual tables anew after each rollback, and on all other connections. */
 int digest_settle(struct digest *d, struct error *e);
-/* Whether a setting of FTS5 was written that neither digest_settle() nor an earlier call has dealt with. */
+/* Whether a setting of FTS5 was written since the last call, even if it was taken back. Between entries. */
 bool digest_take_settings(struct digest *d);
 /* The effect of a statement is a hash of the rows that it has taken out of tables and put in. Effects add up.
  * Call the first function before the statement, and the second after digest_settle(). Only the WHOLE effect
