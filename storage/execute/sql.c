@@ -12,8 +12,7 @@
 
 #define COMMIT_DIFFERS                                                                                       \
     "the transaction was rolled back because its writes would now store other rows than it has seen; "       \
-    "tables of "                                                                                             \
-    "the stores that they use may have changed: run it again"
+    "tables of the stores that they use may have changed: run it again"
 
 /* ---- streams ---- */
 
