@@ -3,9 +3,9 @@
  *
  * Blank lines, lines that begin with ; or #, and a byte order mark mean nothing. Every line but a [section]
  * is a name, = or :, and a value that may be empty; blanks around both are cut off, no-break spaces
- * (blanks.h) too. A ; or # behind a blank
- * begins a comment. One pair of quotes, " or ', around the whole name or value is taken off, and nothing in
- * between begins a comment. A line stands alone: none continues another. */
+ * (blanks.h) too. A ; or # behind a blank begins a comment. One pair of quotes, " or ', around the whole name
+ * or value is taken off, and nothing in between begins a comment. A line stands alone: none continues
+ * another. */
 #ifndef QUORATE_ENV_INI_H
 #define QUORATE_ENV_INI_H
 

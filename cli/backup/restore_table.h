@@ -21,9 +21,9 @@ struct restore_table {
     unsigned count;
     const char *as; /* the name of the only table in the cluster; NULL: the same */
     bool replace;   /* the cluster may have tables of these names */
-    /* What was made, as arrays. restore_table_close() releases them. */
-    json_t *restored; /* for each table an object as restore_table_put_json() describes it */
-    json_t *rebuilt;  /* the names of full text indexes */
+    /* What was made, for restore_table_close() to release. */
+    json_t *restored; /* an array with an object for each table */
+    json_t *rebuilt;  /* an array of the names of full text indexes */
     struct buf lines; /* the same for people */
 };
 

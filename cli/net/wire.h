@@ -3,9 +3,9 @@
  * never sends one twice.
  *
  * A connection is opened by its first request and again after a failure, then to the next endpoint. Each
- * time, the name is resolved, which may block, and its addresses are tried one after the other. Its
- * answers come in the order of its requests. Memory is taken while the buffers grow to what the requests need
- * and not after. */
+ * time, the name is resolved, which may block, and its addresses are tried one after the other.
+ * Its answers come in the order of its requests. Memory is taken while the buffers grow to what the requests
+ * need and not after. */
 #ifndef QUORATE_CLI_NET_WIRE_H
 #define QUORATE_CLI_NET_WIRE_H
 

@@ -1280,7 +1280,7 @@ static const struct args_option options[] = {
      .help = "with --restore: these keys of an object store in place of those in quorated.ini"},
     {"encrypt", .help = "write master keys, and the options that encrypt the nodes' files and the backups"},
     {"account", ARGS_TEXT, "NAME", .help = "add an account with a new password"},
-    {"perms", ARGS_TEXT, "LIST", "query,status,ui",
+    {"perms", ARGS_LIST, "LIST", "query,status,ui",
      .help = "permissions of that account; by default it can only read"},
     {"trial", .help = "all nodes run on this machine, at 127.0.0.1, 127.0.0.2, ..., with their data in DIR"},
 };
