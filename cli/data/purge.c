@@ -11,6 +11,7 @@
 #include "cli/common/clock.h"
 #include "cli/common/local_files.h"
 #include "cli/common/progress.h"
+#include "cli/data/audit_search.h"
 #include "cli/data/log_filler.h"
 #include "cli/net/answer.h"
 #include "snapshots/archive/archive.h"
@@ -473,6 +474,12 @@ int purge_run(const struct args *a, struct client *client, json_t *forgotten, st
     } else if (!args_flag(a, "json")) {
         printf("purged: logs, database files and snapshots of %u node%s\n", view.count,
                view.count == 1 ? "" : "s");
+    }
+    if (rv == 0) {
+        json_object_set_new(forgotten, "audit", audit_search(client, a->words[0]));
+    }
+    if (rv == 0 && !args_flag(a, "json")) {
+        audit_search_print(json_object_get(forgotten, "audit"));
     }
     rv = rv == 0 ? handle_backups(a, client, &view, forgotten, e) : rv;
     cluster_view_close(&view);

@@ -9,8 +9,8 @@
 /* Whether each directory of --backups and --purge-backups can be read. Errors: as backup_open() and
  * cluster_view_fetch(). */
 int purge_check(const struct args *a, struct client *client, struct error *e);
-/* FORGOTTEN is the answer of POST /v1/forget; it gets "purged" and "backups", which are printed unless A has
- * --json. After an error, which names the node, copies may be left anywhere. */
+/* FORGOTTEN is the answer of POST /v1/forget; it gets "purged", "audit" and "backups", which are printed
+ * unless A has --json. After an error, which names the node, copies may be left anywhere. */
 int purge_run(const struct args *a, struct client *client, json_t *forgotten, struct error *e);
 
 #endif
