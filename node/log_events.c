@@ -38,7 +38,7 @@ static const struct log_event events[] = {
      "Check the disk"},
     {"checked", "info", LOG_ALWAYS, "the content was compared with its digest", NULL},
     {"checksums_written", "warn", LOG_ALWAYS,
-     "another SQLite program wrote to `db.sqlite`; the content is right", NULL},
+     "`db.sqlite` had pages of another SQLite program, or of zeros; the content is right", NULL},
     {"client_refused", "warn", LOG_BY_REASON,
      "a TLS handshake with a client failed, or only one side uses TLS",
      "[See what the reason means](../run/security.md#errors)"},
