@@ -2,7 +2,9 @@
 
 #include "cli/common/memory.h"
 
-/* In b->rows each row has this head. Its names follow, unless the row before has the same, and then its
+enum { RUNS_IN_ORDER = 16 };
+
+/* In b->rows each row has this head. Its names follow, unless an earlier row has the same, and then its
  * values as a command has them. */
 struct row_head {
     struct insert like; /* without names and values */
@@ -22,42 +24,6 @@ void row_batch_clear(struct row_batch *b)
     *b = (struct row_batch){.rows = b->rows};
 }
 
-static bool has_names(const struct row_batch *b, const struct insert *like)
-{
-    struct row_head last;
-
-    if (b->count == 0) {
-        return false;
-    }
-    memcpy(&last, b->rows.data + b->names_at - sizeof last, sizeof last);
-    return last.like.columns == like->columns && last.like.kept == like->kept &&
-           memcmp(b->rows.data + b->names_at, like->names, last.names_len) == 0;
-}
-
-void row_batch_add(struct row_batch *b, const struct insert *like, const struct insert_value *values,
-                   uint64_t line)
-{
-    bool is_like_last = has_names(b, like);
-    size_t at = b->rows.len;
-    struct row_head head = {
-        .like = *like, .line = line, .names_len = (like->columns + like->kept) * sizeof *like->names};
-
-    b->rows.max = SIZE_MAX;
-    buf_put_zeros(&b->rows, sizeof head);
-    if (!is_like_last) {
-        b->names_at = b->rows.len;
-        buf_put_bytes(&b->rows, like->names, head.names_len);
-    }
-    head.names_at = b->names_at;
-    head.values_at = b->rows.len;
-    insert_put_values(&b->rows, values, like->columns);
-    head.values_len = b->rows.len - head.values_at;
-    done_or_end(b->rows.failed == Q_OK);
-    memcpy(b->rows.data + at, &head, sizeof head);
-    b->values += like->columns;
-    b->count++;
-}
-
 /* Moves *AT to the next row. */
 static struct row_head take_head(const struct row_batch *b, size_t *at)
 {
@@ -66,6 +32,49 @@ static struct row_head take_head(const struct row_batch *b, size_t *at)
     memcpy(&head, b->rows.data + *at, sizeof head);
     *at = head.values_at + head.values_len;
     return head;
+}
+
+static bool has_names(const struct row_batch *b, const struct row_head *head, const struct insert *like)
+{
+    return head->like.columns == like->columns && head->like.kept == like->kept &&
+           memcmp(b->rows.data + head->names_at, like->names, head->names_len) == 0;
+}
+
+/* Where the names of LIKE are in b->rows; 0: nowhere. */
+static size_t find_names(const struct row_batch *b, const struct insert *like)
+{
+    for (size_t at = 0; at < b->rows.len;) {
+        const struct row_head head = take_head(b, &at);
+
+        if (has_names(b, &head, like)) {
+            return head.names_at;
+        }
+    }
+    return 0;
+}
+
+void row_batch_add(struct row_batch *b, const struct insert *like, const struct insert_value *values,
+                   uint64_t line)
+{
+    size_t at = b->rows.len, names_at = find_names(b, like);
+    struct row_head head = {
+        .like = *like, .line = line, .names_len = (like->columns + like->kept) * sizeof *like->names};
+
+    b->rows.max = SIZE_MAX;
+    buf_put_zeros(&b->rows, sizeof head);
+    if (names_at == 0) {
+        names_at = b->rows.len;
+        buf_put_bytes(&b->rows, like->names, head.names_len);
+    }
+    b->runs += names_at != b->names_at;
+    head.names_at = b->names_at = names_at;
+    head.values_at = b->rows.len;
+    insert_put_values(&b->rows, values, like->columns);
+    head.values_len = b->rows.len - head.values_at;
+    done_or_end(b->rows.failed == Q_OK);
+    memcpy(b->rows.data + at, &head, sizeof head);
+    b->values += like->columns;
+    b->count++;
 }
 
 uint64_t row_batch_line(const struct row_batch *b, unsigned row)
@@ -78,8 +87,9 @@ uint64_t row_batch_line(const struct row_batch *b, unsigned row)
     return take_head(b, &at).line;
 }
 
-int row_batch_put(const struct row_batch *b, struct row_range range, unsigned parts, struct buf *to,
-                  struct error *e)
+/* ONLY: the place of the names of those rows that are put; 0: all are. */
+static int put_rows(const struct row_batch *b, struct row_range range, size_t only, unsigned parts,
+                    struct buf *to, struct error *e)
 {
     const char *names[INSERT_COLUMNS_MAX];
     struct insert in;
@@ -90,7 +100,7 @@ int row_batch_put(const struct row_batch *b, struct row_range range, unsigned pa
     for (unsigned i = 0; rv == 0 && i < range.end; i++) {
         const struct row_head head = take_head(b, &at);
 
-        if (i < range.first) {
+        if (i < range.first || (only != 0 && head.names_at != only)) {
             continue;
         }
         if (in.count > 0 && (range.apart || head.names_at != names_at)) {
@@ -107,5 +117,25 @@ int row_batch_put(const struct row_batch *b, struct row_range range, unsigned pa
     }
     rv = rv == 0 && in.count > 0 ? insert_finish(&in, parts, to, e) : rv;
     insert_close(&in);
+    return rv;
+}
+
+int row_batch_put(const struct row_batch *b, struct row_range range, unsigned parts, struct buf *to,
+                  struct error *e)
+{
+    int rv = 0;
+
+    if (b->runs <= RUNS_IN_ORDER || range.apart || range.end - range.first < b->count ||
+        take_head(b, &(size_t){0}).like.conflict != INSERT_UPDATE) {
+        return put_rows(b, range, 0, parts, to, e);
+    }
+    for (size_t at = 0, last = 0; rv == 0 && at < b->rows.len;) {
+        size_t names_at = take_head(b, &at).names_at;
+
+        if (names_at > last) { /* the first row that has them */
+            last = names_at;
+            rv = put_rows(b, range, names_at, parts, to, e);
+        }
+    }
     return rv;
 }

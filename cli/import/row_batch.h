@@ -1,5 +1,6 @@
 /* row_batch: the rows of one request, with their lines. The rows may differ in their columns: those that
- * follow each other with the same columns become one INSERT (insert.h). */
+ * follow each other with the same columns become one INSERT (insert.h). Where that would make many
+ * statements, all rows of a unique key that have the same columns do, out of their order. */
 #ifndef QUORATE_CLI_IMPORT_ROW_BATCH_H
 #define QUORATE_CLI_IMPORT_ROW_BATCH_H
 
@@ -12,6 +13,7 @@ struct row_batch {
     size_t input_bytes; /* that they stand for */
     struct buf rows;
     size_t names_at; /* in ROWS, of the last row */
+    unsigned runs;   /* of rows with the same columns */
 };
 
 void row_batch_close(struct row_batch *b);
