@@ -5,7 +5,7 @@
 
 #include "storage/sqlite/statement.h"
 
-enum { FEW_PARAMETERS = 64 };
+enum { FEW_PARAMETERS = 32 };
 
 static const char sigils[] = {':', '@', '$'};
 
@@ -74,44 +74,6 @@ int sql_bind_row(sqlite3_stmt *statement, struct cursor *rows)
     return rc;
 }
 
-/* NAME is in memory that has a byte before it, for the sigil, and ends in NUL. */
-static int bind_named(sqlite3_stmt *statement, char *name, const struct value *v, bool *bound)
-{
-    for (size_t i = 0; i < sizeof sigils; i++) {
-        name[-1] = sigils[i];
-        int at = sqlite3_bind_parameter_index(statement, name - 1);
-        int rc = at > 0 ? sql_bind_value(statement, at, v) : SQLITE_OK;
-
-        if (rc != SQLITE_OK) {
-            return rc;
-        }
-        bound[at] = true;
-    }
-    return SQLITE_OK;
-}
-
-static int bind_all_named(const struct sql_bind *b, sqlite3_stmt *statement, bool *bound)
-{
-    struct cursor parameter = b->given.parameter;
-    struct buf name = {.max = SIZE_MAX};
-    int rc = SQLITE_OK;
-
-    for (uint32_t i = 0; i < b->given.parameters && rc == SQLITE_OK; i++) {
-        struct cursor text;
-        struct value v = command_parameter(&parameter, &text);
-
-        if (cursor_left(&text) > 0) {
-            buf_clear(&name);
-            buf_put_zeros(&name, 1);
-            buf_put_bytes(&name, text.p, cursor_left(&text));
-            buf_put_zeros(&name, 1);
-            rc = name.failed != Q_OK ? SQLITE_NOMEM : bind_named(statement, (char *)name.data + 1, &v, bound);
-        }
-    }
-    buf_close(&name);
-    return rc;
-}
-
 struct named {
     struct cursor name;
     struct value value;
@@ -133,54 +95,76 @@ static int by_name_and_place(const void *a, const void *b)
     return order != 0 ? order : (x > y) - (x < y);
 }
 
-/* Fills SORTED with the named parameters, the last one of each name, and returns how many there are. As for
- * SQLite, a name ends at a NUL. */
-static size_t sort_named(const struct sql_bind *b, struct named *sorted)
+/* Fills ALL with the named parameters, and returns how many there are. As for SQLite, a name ends at a NUL.
+ */
+static size_t list_named(const struct sql_bind *b, struct named *all)
 {
     struct cursor parameter = b->given.parameter;
-    size_t count = 0, kept = 0;
+    size_t count = 0;
 
     for (uint32_t i = 0; i < b->given.parameters; i++) {
         struct cursor name;
         struct value v = command_parameter(&parameter, &name);
 
         if (cursor_left(&name) > 0) {
-            sorted[count++] =
+            all[count++] =
                 (struct named){cursor_of(name.p, strnlen((const char *)name.p, cursor_left(&name))), v};
         }
     }
-    qsort(sorted, count, sizeof *sorted, by_name_and_place);
+    return count;
+}
+
+/* Keeps the last one of each name, and returns how many are left. */
+static size_t sort_named(struct named *all, size_t count)
+{
+    size_t kept = 0;
+
+    qsort(all, count, sizeof *all, by_name_and_place);
     for (size_t i = 0; i < count; i++) {
-        if (i + 1 == count || by_name(&sorted[i], &sorted[i + 1]) != 0) {
-            sorted[kept++] = sorted[i];
+        if (i + 1 == count || by_name(&all[i], &all[i + 1]) != 0) {
+            all[kept++] = all[i];
         }
     }
     return kept;
 }
 
-/* As bind_all_named(). SQLite compares a name with all that the statement has, for each sigil; it finds the
- * name of a number about ten times faster. */
-static int bind_many_named(const struct sql_bind *b, sqlite3_stmt *statement, bool *bound)
+static const struct named *find_last(const struct named *key, const struct named *all, size_t count)
 {
-    struct named *sorted = malloc(b->given.parameters * sizeof *sorted);
+    while (count > 0 && by_name(key, &all[count - 1]) != 0) {
+        count--;
+    }
+    return count > 0 ? &all[count - 1] : NULL;
+}
 
-    if (sorted == NULL) {
+/* It asks SQLite for the name of each number. For the number of a name, SQLite would compare it with all that
+ * the statement has, for each sigil. */
+static int bind_named(const struct sql_bind *b, sqlite3_stmt *statement, int wanted, bool *bound)
+{
+    struct named few[FEW_PARAMETERS];
+    bool sorts = b->given.parameters > FEW_PARAMETERS;
+    struct named *all = sorts ? malloc(b->given.parameters * sizeof *all) : few;
+    int rc = SQLITE_OK;
+
+    if (all == NULL) {
         return SQLITE_NOMEM;
     }
-    size_t count = sort_named(b, sorted);
-    int wanted = count > 0 ? sqlite3_bind_parameter_count(statement) : 0, rc = SQLITE_OK;
-    for (int at = 1; at <= wanted && rc == SQLITE_OK; at++) {
+    size_t count = list_named(b, all);
+    count = sorts ? sort_named(all, count) : count;
+    for (int at = 1; count > 0 && at <= wanted && rc == SQLITE_OK; at++) {
         const char *name = sqlite3_bind_parameter_name(statement, at);
 
         if (name != NULL && memchr(sigils, name[0], sizeof sigils) != NULL) {
             const struct named key = {.name = cursor_of(name + 1, strlen(name + 1))};
-            const struct named *found = bsearch(&key, sorted, count, sizeof key, by_name);
+            const struct named *found =
+                sorts ? bsearch(&key, all, count, sizeof key, by_name) : find_last(&key, all, count);
 
             bound[at] = found != NULL;
             rc = found != NULL ? sql_bind_value(statement, at, &found->value) : SQLITE_OK;
         }
     }
-    free(sorted);
+    if (sorts) {
+        free(all);
+    }
     return rc;
 }
 
@@ -212,8 +196,7 @@ int sql_bind(struct sql_bind *b, sqlite3_stmt *statement, int *ret_wanted, int *
     if (bound == NULL) {
         return SQLITE_NOMEM;
     }
-    bool many = wanted > FEW_PARAMETERS && b->given.parameters > FEW_PARAMETERS;
-    int rc = many ? bind_many_named(b, statement, bound) : bind_all_named(b, statement, bound);
+    int rc = bind_named(b, statement, wanted, bound);
     for (int i = 1; i <= wanted && rc == SQLITE_OK; i++) {
         struct value v;
 
