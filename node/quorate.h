@@ -940,7 +940,8 @@ int quorate_dump(struct quorate *node, const struct quorate_call_options *option
  * is missing, but not the directory above it (QUORATE_NOT_FOUND). Only chunks that DIR lacks are written, and
  * no backup is removed. The node's options backup-key-file and backup-credentials count. QUORATE_CONFLICT:
  * another backup is writing to DIR, or DIR is the directory of a node, or a folder that the node uses there,
- * such as log or spool. QUORATE_MISMATCH: DIR has backups of another cluster. */
+ * such as log or spool. QUORATE_MISMATCH: DIR has backups of another cluster. After a restore, or a start
+ * with empty disks, the backup goes to a folder in DIR (docs/run/backup.md). */
 int quorate_backup(struct quorate *node, const struct quorate_call_options *options, const char *dir,
                    uint64_t *ret_index, struct quorate_error *error);
 

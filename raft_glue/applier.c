@@ -128,7 +128,7 @@ static void finish_entry(struct applier *a, struct run *run, unsigned i)
     metric_add(&a->counters[C_COMMANDS], entry->commands);
     compare_digest(a, entry);
     note_digest(a, &given->after);
-    if (a->position.time_ms == 0) {
+    if (a->position.time_ms == 0 || given->after.time_ms < a->first_ms) {
         a->first_ms = given->after.time_ms;
     }
     a->position = given->after;

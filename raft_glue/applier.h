@@ -69,7 +69,7 @@ void applier_moved(struct applier *a);
 
 /* As of the last run that came back. */
 const struct store_position *applier_position(const struct applier *a);
-/* The time of the first batch that the database ever got, if this applier has applied it; else 0. */
+/* The earliest time of a batch in the database, if this applier has applied its first batch; else 0. */
 uint64_t applier_first_ms(const struct applier *a);
 /* This node's digest after INDEX; false if INDEX is not applied yet, or too long ago, or before the start. */
 bool applier_digest(const struct applier *a, uint64_t index, uint8_t ret_digest[DIGEST_BYTES]);

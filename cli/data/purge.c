@@ -177,7 +177,7 @@ static int add_directory(struct directories *d, const char *dir, bool purges, st
     struct backup *backup = NULL;
     struct archive_list log = {.objects = 0};
     int rv = open_backups(d, dir, &d->owner, &place, &backup, e);
-    bool only_others = rv == Q_NOT_FOUND && !purges;
+    bool only_others = (rv == Q_NOT_FOUND || rv == Q_MISMATCH) && !purges;
 
     if (only_others) {
         backup_place_close(place);
@@ -357,9 +357,9 @@ static void print_directory(const json_t *one, uint64_t index)
     }
     if (answer_flag(one, "other_histories")) {
         printf(
-            ": those of another history may still have it, and no purge removes them: delete them yourself "
-            "(quorate backup list names their folders)");
-        printf("; for those of this history: quorate backup purge %s\n", answer_text(one, "dir"));
+            ": those of another history may still have it: delete them yourself (quorate backup list names "
+            "their folders); quorate backup purge %s removes only those of this one\n",
+            answer_text(one, "dir"));
         return;
     }
     if (answer_flag(one, "old_versions_stay") && json_array_size(json_object_get(one, "older")) == 0 &&

@@ -16,7 +16,7 @@ struct history_mark {
     struct history_id id;
     uint64_t index;    /* of the last entry; 0: unknown */
     uint64_t time_ms;  /* of the last batch; 0: there is none */
-    uint64_t first_ms; /* of the first batch of the history; 0: unknown */
+    uint64_t first_ms; /* no batch of the history is earlier; 0: unknown */
     bool past_rules_0; /* false also if that is unknown */
 };
 
