@@ -22,7 +22,8 @@ fill() (
     echo "SELECT assert((SELECT money FROM accounts WHERE id = :payer) >= :amount, 'conflict', 'not enough money');
         UPDATE accounts SET money = money + iif(id = :payer, -:amount, :amount); SELECT money FROM accounts WHERE id = :payer" >pay.sql
     old procedure put pay pay.sql --parameters "payer, amount=1"
-    calls changes.enable '{"table":"accounts"}' pay '{"payer":"ada"}' changes.commit '{"table":"accounts","group":"g","position":1}' \
+    calls changes.enable '{"table":"accounts"}'
+    calls pay '{"payer":"ada"}' changes.commit "{\"table\":\"accounts\",\"group\":\"g\",$(grep -oP '"position":[0-9]+' answer)}" \
         queue.put '[{"queue":"mail","body":"first"},{"queue":"mail","body":"second","key":"k"},{"queue":"mail","body":"later","delay":"7d"}]' \
         queue.take '{"queue":"mail","visible":"6h"}' \
         log.append '[{"log":"steps","body":"one"},{"log":"steps","body":{"n":2}}]' log.commit '{"log":"steps","group":"g","position":1}' \
