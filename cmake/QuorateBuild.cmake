@@ -27,6 +27,10 @@ if(QUORATE_SANITIZE)
     add_compile_options(-fsanitize=${QUORATE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
     add_link_options(-fsanitize=${QUORATE_SANITIZE})
 endif()
+if(QUORATE_SANITIZE MATCHES "undefined")
+    # UBSan's descriptors hold half a million addresses. To relocate them took nearly half of the time of a short command.
+    add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
+endif()
 
 option(QUORATE_FUZZ "Build the fuzzers of tests/fuzz with libFuzzer; needs clang" OFF)
 if(QUORATE_FUZZ)
@@ -151,4 +155,11 @@ endfunction()
 function(quorate_nightly_test name)
     add_test(NAME ${name} CONFIGURATIONS nightly COMMAND ${ARGN})
     set_tests_properties(${name} PROPERTIES LABELS nightly TIMEOUT 1200 SKIP_RETURN_CODE 77)
+endfunction()
+
+# quorate_move_to_nightly(TESTS...)
+#
+# scripts/test leaves these tests of the current folder to scripts/nightly, which runs them under ASan and UBSan. Plain ctest runs them, too.
+function(quorate_move_to_nightly)
+    set_property(TEST ${ARGN} APPEND PROPERTY LABELS nightly sanitized)
 endfunction()
