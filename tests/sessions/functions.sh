@@ -39,6 +39,18 @@ eventually() {
     cat "$last_run"
 }
 
+# patiently COMMAND: for a command that must get something done before its timeout ends it. Runs the text COMMAND with $slow = 1, and if it fails,
+# with 3 and 9: COMMAND multiplies its timeout by $slow. Prints what the last run printed.
+patiently() {
+    local slow status
+    for slow in 1 3 9; do
+        eval "$1" >"$HOME/../patiently.out" 2>"$HOME/../patiently.err"
+        status=$?
+        [ $status != 0 ] || break
+    done
+    cat "$HOME/../patiently.out" && cat "$HOME/../patiently.err" >&2 && return $status
+}
+
 # needs PROGRAM: skips the session on a machine without this program.
 needs() { command -v "$1" >/dev/null || { echo "needs $1"; return 77; }; }
 

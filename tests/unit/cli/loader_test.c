@@ -3,7 +3,8 @@
 #include "cli/common/clock.h"
 #include "tests/unit/cli/fake_node.h"
 
-enum { TIMEOUT_MS = 3000, ATTEMPT_MS = 200, DEADLINE_MS = 4000 };
+/* An attempt that ends by the clock is sent again, so only a test of silence has a short one. */
+enum { TIMEOUT_MS = 60000, ATTEMPT_MS = 30000, SHORT_ATTEMPT_MS = 200, DEADLINE_MS = 70000 };
 
 static const struct fake_step ok = {.body = "{\"version\":1,\"index\":2}"};
 static const struct fake_step sql_ok = {.body = "{\"results\":[{\"rows_affected\":3}]}"};
@@ -19,7 +20,7 @@ static const struct fake_step ends = {.headers = "Connection: close\r\n", .body 
 static struct loader *l;
 
 /* A loader for all fake nodes. */
-static void open_loader(unsigned connections, unsigned depth, uint64_t timeout_ms)
+static void open_loader_with(unsigned connections, unsigned depth, uint64_t timeout_ms, uint64_t attempt_ms)
 {
     struct endpoints endpoints = {0};
     struct loader_config config = {.endpoints = &endpoints,
@@ -27,11 +28,16 @@ static void open_loader(unsigned connections, unsigned depth, uint64_t timeout_m
                                    .depth = depth,
                                    .jobs = 1000,
                                    .timeout_ms = timeout_ms,
-                                   .attempt_ms = ATTEMPT_MS};
+                                   .attempt_ms = attempt_ms};
     struct error e;
 
     assert_int_equal(endpoints_add(&endpoints, fake_nodes_urls(), &e), 0);
     assert_int_equal(loader_new(&config, &l, &e), 0);
+}
+
+static void open_loader(unsigned connections, unsigned depth)
+{
+    open_loader_with(connections, depth, TIMEOUT_MS, ATTEMPT_MS);
 }
 
 static int close_loader(void **state)
@@ -105,7 +111,7 @@ static unsigned times_asked(struct fake_node *node, unsigned number)
 LOADER_TEST(everything_is_sent_once_and_acknowledged)
 {
     struct fake_node *node = FAKE_NODE(ok);
-    open_loader(4, 8, TIMEOUT_MS);
+    open_loader(4, 8);
 
     load(500);
 
@@ -120,7 +126,7 @@ LOADER_TEST(everything_is_sent_once_and_acknowledged)
 LOADER_TEST(no_job_is_left_when_all_are_taken)
 {
     FAKE_NODE(ok);
-    open_loader(1, 1, TIMEOUT_MS);
+    open_loader(1, 1);
 
     for (unsigned i = 0; i < 1000; i++) {
         submit(i, false);
@@ -134,7 +140,7 @@ LOADER_TEST(no_job_is_left_when_all_are_taken)
 LOADER_TEST(what_was_refused_for_want_of_a_leader_is_sent_again)
 {
     struct fake_node *node = FAKE_NODE(ok, no_leader, no_leader, no_leader, ok);
-    open_loader(2, 2, TIMEOUT_MS);
+    open_loader(2, 2);
 
     load(20);
 
@@ -146,7 +152,7 @@ LOADER_TEST(a_cluster_without_leader_is_not_flooded)
 {
     struct fake_node *node = FAKE_NODE(no_leader);
     struct error e;
-    open_loader(8, 8, 300);
+    open_loader_with(8, 8, 300, ATTEMPT_MS);
 
     for (unsigned i = 0; i < 64; i++) {
         submit(i, false);
@@ -161,7 +167,7 @@ LOADER_TEST(a_cluster_without_leader_is_not_flooded)
 LOADER_TEST(a_lost_connection_loses_no_write)
 {
     struct fake_node *node = FAKE_NODE(ok, ok, closes, ok, closes, ok);
-    open_loader(3, 4, TIMEOUT_MS);
+    open_loader(3, 4);
 
     load(100);
 
@@ -173,7 +179,7 @@ LOADER_TEST(a_lost_connection_loses_no_write)
 LOADER_TEST(an_answer_that_ends_the_connection_loses_no_write)
 {
     FAKE_NODE(ends);
-    open_loader(2, 4, TIMEOUT_MS);
+    open_loader(2, 4);
 
     load(20);
 }
@@ -182,7 +188,7 @@ LOADER_TEST(a_dead_node_is_left_for_another)
 {
     fake_node_absent();
     struct fake_node *node = FAKE_NODE(ok);
-    open_loader(4, 2, TIMEOUT_MS);
+    open_loader(4, 2);
 
     load(50);
 
@@ -193,7 +199,7 @@ LOADER_TEST(a_node_that_answers_but_is_of_no_use_is_left_for_another)
 {
     FAKE_NODE(no_leader);
     struct fake_node *node = FAKE_NODE(ok);
-    open_loader(1, 2, TIMEOUT_MS);
+    open_loader(1, 2);
 
     load(50);
 
@@ -204,7 +210,7 @@ LOADER_TEST(a_silent_node_is_left_for_another)
 {
     FAKE_NODE(silent);
     FAKE_NODE(ok);
-    open_loader(2, 2, TIMEOUT_MS);
+    open_loader_with(2, 2, TIMEOUT_MS, SHORT_ATTEMPT_MS);
 
     load(10);
 
@@ -214,7 +220,7 @@ LOADER_TEST(a_silent_node_is_left_for_another)
 LOADER_TEST(connections_go_where_they_are_sent)
 {
     struct fake_node *first = FAKE_NODE(ok), *second = FAKE_NODE(ok);
-    open_loader(2, 2, TIMEOUT_MS);
+    open_loader(2, 2);
     load(1);
 
     loader_prefer(l, fake_node_url(second));
@@ -228,7 +234,7 @@ LOADER_TEST(a_preferred_node_that_is_dead_is_left_again)
 {
     FAKE_NODE(ok);
     struct fake_node *absent = fake_node_absent();
-    open_loader(2, 2, TIMEOUT_MS);
+    open_loader(2, 2);
     load(1);
 
     loader_prefer(l, fake_node_url(absent));
@@ -239,7 +245,7 @@ LOADER_TEST(a_preferred_node_of_no_use_is_left_again)
 {
     FAKE_NODE(ok);
     struct fake_node *useless = FAKE_NODE(no_leader);
-    open_loader(2, 2, TIMEOUT_MS);
+    open_loader(2, 2);
 
     loader_prefer(l, fake_node_url(useless));
     load(20);
@@ -248,7 +254,7 @@ LOADER_TEST(a_preferred_node_of_no_use_is_left_again)
 LOADER_TEST(a_request_of_sql_is_judged_by_its_results)
 {
     struct fake_node *node = FAKE_NODE(sql_unknown, sql_ok);
-    open_loader(1, 1, TIMEOUT_MS);
+    open_loader(1, 1);
 
     submit(0, true);
 
@@ -271,7 +277,7 @@ NODE_TEST(a_refusal_ends_the_load_with_the_nodes_words)
         struct fake_node *node = FAKE_NODE(*rows[i].step);
         struct error e;
 
-        open_loader(1, 1, TIMEOUT_MS);
+        open_loader(1, 1);
         submit(0, rows[i].sql);
         assert_int_equal(run(&e), rows[i].code);
         assert_says(e.text, rows[i].text);

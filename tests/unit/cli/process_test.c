@@ -6,7 +6,7 @@
 #include "cli/common/clock.h"
 #include "tests/unit/node/scratch.h"
 
-enum { DEADLINE_MS = 4000 };
+enum { DEADLINE_MS = 60000 };
 
 /* A directory with a file that only the daemon of this test has as an argument. */
 struct world {

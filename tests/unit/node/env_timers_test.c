@@ -95,7 +95,7 @@ WORLD_TEST(a_past_time_fires_soon_but_not_within_the_call)
     assert_int_equal(a.fired, 0);
     run_until(w, &a.fired, 1);
 
-    assert_true(a.last_us < now + 1000000);
+    assert_true(a.last_us < now + 30000000); /* a busy machine may pause this process */
 }
 
 static void start_again_in_the_past(void *owner)

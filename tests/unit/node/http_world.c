@@ -35,10 +35,10 @@ void world_init(struct http_world *w, const struct http_route *routes, unsigned 
         .output_max = 8 * 1024 * 1024,
         .memory_max = 1024 * 1024 * 1024,
         .handshake_ms = WORLD_WAIT_MS,
-        .head_ms = 5000,
-        .body_ms = 5000,
-        .idle_ms = 5000,
-        .write_ms = 5000,
+        .head_ms = WORLD_WAIT_MS,
+        .body_ms = WORLD_WAIT_MS,
+        .idle_ms = WORLD_WAIT_MS,
+        .write_ms = WORLD_WAIT_MS,
     };
     if (getenv("WORLD_TLS") != NULL) {
         w->config.tls = w->tls = relay_server_context();

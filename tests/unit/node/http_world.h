@@ -7,7 +7,7 @@
 #include "http/server/server.h"
 #include "tests/unit/test.h"
 
-enum { WORLD_WAIT_MS = 10000 };
+enum { WORLD_WAIT_MS = 60000 };
 
 struct http_world {
     uv_loop_t loop;

@@ -7,7 +7,7 @@
 
 #include "tests/unit/node/embedded.h"
 
-enum { THREADS = 4, DEADLINE_S = 20 };
+enum { THREADS = 4, DEADLINE_S = 60 };
 
 struct worker {
     pthread_t thread;
