@@ -22,6 +22,7 @@ add_test(NAME install_pages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pages ${PROJECT_
 set_tests_properties(install_pages PROPERTIES LABELS api TIMEOUT 120)
 add_test(NAME install_packages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages ${PROJECT_BINARY_DIR})
 set_tests_properties(install_packages PROPERTIES LABELS api TIMEOUT 900 COST 300 SKIP_RETURN_CODE 77)
+quorate_move_to_nightly(install_subproject install_packages)
 add_test(NAME install_released_header
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/released_header ${PROJECT_SOURCE_DIR} $<TARGET_FILE:libquorate> ${CMAKE_C_COMPILER}
         "${QUORATE_SANITIZE}")

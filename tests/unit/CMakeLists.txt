@@ -21,3 +21,13 @@ include(cluster.cmake)
 include(node.cmake)
 include(cli.cmake)
 include(sim.cmake)
+
+# These take 4 seconds or more under ASan. scripts/test --quick leaves them out.
+set_property(TEST
+    cluster_bootstrap_test cluster_job_times_test cluster_jobs_test cluster_membership_storm_test cluster_recovery_test
+    cluster_repair_test cluster_requests_test cluster_snapshot_crash_test cluster_snapshot_damage_test cluster_snapshot_test
+    cluster_vacuum_test crypt_key_rotation_test node_archiver_test node_http_admission_test node_http_sql_json_test node_https_limits
+    node_library_caller_reads node_library_host_test node_library_statements_test raft_glue_log_crash_test storage_load_test
+    storage_pages_test storage_private_connection_test storage_queues_test storage_stores_test storage_temp_files_test
+    storage_text_functions_test storage_trial_test
+    APPEND PROPERTY LABELS heavy)

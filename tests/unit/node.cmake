@@ -65,6 +65,7 @@ foreach(test loop_queue library library_calls library_encryption library_end lib
     quorate_threaded(node_${test}_test)
 endforeach()
 quorate_nightly_test(node_library_200_starts ${CMAKE_COMMAND} -E env LIBRARY_STARTS=200 $<TARGET_FILE:node_library_queue_test> starts_and_stops*)
+quorate_move_to_nightly(node_library_200_starts) # for LeakSanitizer
 # The same with reads on the callers' threads.
 foreach(test library library_end library_inherit library_life library_threads)
     add_test(NAME node_${test}_caller_reads COMMAND node_${test}_test)
