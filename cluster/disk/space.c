@@ -79,6 +79,7 @@ static int write_piece(struct space *s, struct env_file *file, struct error *e)
 static int space_grow(struct space *s, struct error *e)
 {
     struct env_file *file;
+    bool first = s->seen_ballast == 0;
     int rc = env_open(s->context->env, s->path, ENV_WRITE, &file, e);
 
     if (rc == Q_NOT_FOUND) {
@@ -88,7 +89,8 @@ static int space_grow(struct space *s, struct error *e)
         rc = write_piece(s, file, e);
         env_close(s->context->env, file);
     }
-    return rc;
+    /* Without a durable name, a power loss would free its blocks. */
+    return rc == 0 && first ? env_sync_dir(s->context->env, s->context->config->dir, e) : rc;
 }
 
 /* Of the file's first page: a big-endian number of pages. */

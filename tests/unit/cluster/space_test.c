@@ -561,6 +561,19 @@ TEST_CASE_WITH(a_node_starts_and_stops_on_a_full_disk, set_up, tear_down)
     }
 }
 
+TEST_CASE_WITH(the_ballast_survives_a_power_loss, set_up, tear_down)
+{
+    cluster.on_disk = true;
+    start(5);
+    cluster_run_ms(100); /* its last piece is synced */
+
+    for (unsigned i = 0; i < 5; i++) {
+        group_crash(&cluster.nodes[i]);
+    }
+
+    assert_true(all_ballast_is(BALLAST));
+}
+
 TEST_CASE_WITH(another_size_of_the_ballast_is_followed, set_up, tear_down)
 {
     start(1);
