@@ -36,7 +36,7 @@ static int check_members(struct cluster_view *view, struct error *e)
         if (!node->answered || answer_number(node->own, "segment_bytes") == 0 ||
             !rules_have((unsigned)answer_number(node->own, "rules_next"), ABILITY_STORE_ADDITIONS)) {
             buf_printf(&text, "node %" PRIu64 " %s; ", node->id,
-                       node->answered ? "runs in memory, or with an older release or its rules" : "is away");
+                       node->answered ? "runs with an older release or its rules" : "is away");
         }
         view->nodes[count++] = *node;
     }

@@ -56,7 +56,7 @@ struct context {
     struct content_check *check;
     struct fence *fence;
     struct capacity *capacity;
-    struct snapshots *snapshots; /* NULL in memory */
+    struct snapshots *snapshots;
     struct takes *takes;
     struct vacuum *vacuum;
     struct installer *installer;

@@ -37,7 +37,6 @@ struct replica_config {
     const char *api_address;  /* URL of the HTTP port, for clients of any member; see api_address.h */
     bool certificates;        /* members prove their identity by certificates; as in struct peers_self */
     const struct peers_secrets *secrets; /* copied */
-    bool in_memory; /* for tests: the database is rebuilt at each start from the log, which only grows */
     const char *vfs;
     enum backup_role backup_role;
     bool first_release;    /* behave as the first release does (BATCH_RULES_0): for tests of upgrades */

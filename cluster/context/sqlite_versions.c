@@ -190,7 +190,7 @@ int sqlite_versions_open(struct sqlite_versions *v, struct error *e)
     v->own = build_id_of(text);
     v->own.number += config->sqlite_later;
     int rv = config->first_release ? 0 : sqlite_versions_load(v, e);
-    return rv == 0 && config->adopt_sqlite && !config->in_memory ? assume_last_sqlite(v, e) : rv;
+    return rv == 0 && config->adopt_sqlite ? assume_last_sqlite(v, e) : rv;
 }
 
 /* ---- What follows from it ---- */

@@ -98,7 +98,7 @@ void compactor_poll(struct compactor *c, uint64_t applied, uint64_t floor)
 
 void compactor_make_room(struct compactor *c, uint64_t floor)
 {
-    if (!c->busy && !c->held && c->finished == NULL && c->log_bytes != UINT64_MAX) {
+    if (!c->busy && !c->held && c->finished == NULL) {
         c->floor = floor;
         c->makes_room = true;
         compactor_start(c);

@@ -14,7 +14,7 @@
 /* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct compactor {
     struct context *context;
-    /* Growth of the segments in use since the last time that starts one; UINT64_MAX: never. */
+    /* Growth of the segments in use since the last time that starts one. */
     uint64_t log_bytes;
     /* Growth of the WAL since the last checkpoint that starts one; UINT64_MAX: never. While a reader keeps
      * the WAL from being emptied, it is half of the WAL if that is more: a long read costs few checkpoints,
@@ -56,7 +56,7 @@ struct compactor {
  * log. */
 void compactor_poll(struct compactor *c, uint64_t applied, uint64_t floor);
 /* Starts a compaction, due or not: on a full disk the WAL is then written again from its beginning, and the
- * log into segments that it was done with. Nothing happens if log_bytes says never. */
+ * log into segments that it was done with. */
 void compactor_make_room(struct compactor *c, uint64_t floor);
 /* A last checkpoint, when one that is under way has ended; FINISHED comes once. No poll after it. */
 void compactor_finish(struct compactor *c, void (*finished)(void *ctx), void *ctx);

@@ -83,8 +83,7 @@ static void leave_leadership(struct fence *f)
 /* What becomes of it. */
 static const char *rebuild_of(const struct fence *f)
 {
-    return f->context->config->in_memory || members_count(f->context->members) == 1 ? "needed"
-                                                                                    : "from_others";
+    return members_count(f->context->members) == 1 ? "needed" : "from_others";
 }
 
 /* Before the database is replaced. A lost one does not say what it had applied, but that was durable in the
@@ -144,9 +143,7 @@ static void raise_fence(struct fence *f, enum meta_fence why, uint64_t index, co
     context_log(f->context, "%s index=%" PRIu64 " action=fenced reason=\"%s\" rebuild=%s",
                 why == META_FENCE_PAGE ? "page_bad" : "diverged", index, reasons[why], rebuild_of(f));
     batcher_abandon(f->context->batcher);
-    if (f->context->snapshots != NULL) {
-        snapshots_cancel(f->context->snapshots, true);
-    }
+    snapshots_cancel(f->context->snapshots, true);
     if (consensus_role(f->context->consensus) == CONSENSUS_LEADER) {
         leave_leadership(f);
     }
@@ -280,9 +277,8 @@ void fence_page_bad(void *ctx, const struct error *why)
     struct fence *f = of(ctx);
 
     f->bad_pages = store_bad_pages(f->context->store);
-    if (f->context->config->in_memory || members_count(f->context->members) == 1) {
-        if (!f->context->config->in_memory &&
-            !f->context->dead) { /* so that the next start reads the whole database */
+    if (members_count(f->context->members) == 1) {
+        if (!f->context->dead) { /* so that the next start reads the whole database */
             consensus_fence(f->context->consensus, META_FENCE_PAGE,
                             applier_position(f->context->applier)->index);
         }
@@ -361,8 +357,7 @@ bool fence_is_unfit(struct fence *f)
     uint64_t applied = applier_position(f->context->applier)->index,
              first = consensus_first(f->context->consensus);
 
-    if (!f->unfit && !f->context->config->in_memory && applied + 1 < first &&
-        members_count(f->context->members) > 1) {
+    if (!f->unfit && applied + 1 < first && members_count(f->context->members) > 1) {
         f->unfit = true;
         error_set(&f->unfit_why, Q_CORRUPT,
                   "the database is at index %" PRIu64 " but the log begins at %" PRIu64, applied, first);
@@ -386,7 +381,7 @@ void fence_start(struct fence *f)
         : meta->fence == META_FENCE_PAGE && f->sound ? "the whole database was read and is undamaged"
                                                      : NULL;
 
-    if (applied == 0 && !f->context->config->in_memory && consensus_last(f->context->consensus) > 1) {
+    if (applied == 0 && consensus_last(f->context->consensus) > 1) {
         remember_applied(f); /* the database may have been removed; a new log has entry 1 */
     }
     if (fence_is_unfit(f) || meta->fence == META_NO_FENCE) {
@@ -469,9 +464,6 @@ int fence_may_copy(struct context *c, struct error *e)
     }
     if (consensus_removed(c->consensus)) { /* what it has is old */
         return members_refuse_removed(c->id, e);
-    }
-    if (c->snapshots == NULL) {
-        return error_set(e, Q_INVALID, "a database in memory has no snapshots");
     }
     if (fence_may_copy_at(c, 1, e) != 0) {
         return (int)e->code;

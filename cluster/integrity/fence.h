@@ -65,8 +65,7 @@ bool fence_catches_up(const struct fence *f);
 /* False: WHY this node answers nothing out of its database. */
 bool fence_may_answer(void *ctx, struct error *why);
 /* Whether the database may be copied as a whole: 0 or why not; fence_may_copy_at(): if it has INDEX, for a
- * member. Q_CLOSED, Q_INVALID in memory, Q_CONFLICT, Q_BUSY, Q_NOT_FOUND, Q_NO_LEADER this node was removed.
- */
+ * member. Q_CLOSED, Q_CONFLICT, Q_BUSY, Q_NOT_FOUND, Q_NO_LEADER this node was removed. */
 int fence_may_copy(struct context *c, struct error *e);
 int fence_may_copy_at(void *ctx, uint64_t index, struct error *e);
 /* Whether member TO may have a copy: 0 or Q_CONFLICT. */

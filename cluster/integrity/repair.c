@@ -64,7 +64,7 @@ static void checkpoint_done(struct env_work *work)
 static void be_compacted(struct repair *r, const struct log_want *want,
                          const struct consensus_snapshot *snapshot)
 {
-    uint64_t applied = r->context->config->in_memory ? 0 : applier_position(r->context->applier)->index;
+    uint64_t applied = applier_position(r->context->applier)->index;
     if (r->skip.busy || r->context->stopping) {
         return;
     }
@@ -98,7 +98,7 @@ static bool skip_alone(struct repair *r, const struct log_want *want)
              last = consensus_last(r->context->consensus);
     uint64_t index = applied < last ? applied : last;
 
-    if (members_count(r->context->members) != 1 || r->context->config->in_memory || index < want->to ||
+    if (members_count(r->context->members) != 1 || index < want->to ||
         consensus_compaction_alone(r->context->consensus, index, &snapshot, &ignored) != 0) {
         return false;
     }

@@ -240,12 +240,10 @@ static void replica_on_received(void *ctx, uint64_t from, uint8_t type, const ui
         rv = sqlite_versions_received(&r->sqlite_versions, from, body, n, &e);
     } else if (type == FRAME_REPAIR_QUESTION || type == FRAME_REPAIR_ANSWER) {
         rv = repair_received(&r->repair, from, type, body, n, &e);
-    } else if (type == FRAME_SNAPSHOT_QUESTION && r->snapshot_sender != NULL) {
+    } else if (type == FRAME_SNAPSHOT_QUESTION) {
         rv = snapshot_sender_received(r->snapshot_sender, from, body, n, &e);
-    } else if (type == FRAME_SNAPSHOT_ANSWER && r->installer.receiver != NULL) {
+    } else if (type == FRAME_SNAPSHOT_ANSWER) {
         rv = snapshot_receiver_received(r->installer.receiver, from, body, n, &e);
-    } else if (type == FRAME_SNAPSHOT_QUESTION || type == FRAME_SNAPSHOT_ANSWER) {
-        rv = error_set(&e, Q_MISMATCH, "a database in memory has no snapshots");
     } else if (type == FRAME_DIGEST) {
         rv = divergence_received(&r->divergence, from, body, n, &e);
     } else {
@@ -289,9 +287,7 @@ static void replica_on_up(void *ctx, uint64_t id)
     capacity_up(&r->capacity, id);
     backup_roles_announce(&r->backup_roles, &r->context, id);
     repair_up(&r->repair);
-    if (r->installer.receiver != NULL) {
-        snapshot_receiver_up(r->installer.receiver);
-    }
+    snapshot_receiver_up(r->installer.receiver);
 }
 
 static void replica_on_down(void *ctx, uint64_t id)
@@ -302,9 +298,7 @@ static void replica_on_down(void *ctx, uint64_t id)
     sqlite_versions_down(&r->sqlite_versions, id);
     replica_update_writes(r);
     rpc_down(r->context.rpc, id);
-    if (r->installer.receiver != NULL) {
-        snapshot_receiver_down(r->installer.receiver, id);
-    }
+    snapshot_receiver_down(r->installer.receiver, id);
 }
 
 static void replica_on_reconnected(void *ctx, uint64_t id)
@@ -315,9 +309,7 @@ static void replica_on_reconnected(void *ctx, uint64_t id)
     replica_update_writes(r);
     backup_roles_forget(&r->backup_roles, id);
     rpc_lost(r->context.rpc, id);
-    if (r->installer.receiver != NULL) {
-        snapshot_receiver_lost(r->installer.receiver, id);
-    }
+    snapshot_receiver_lost(r->installer.receiver, id);
 }
 
 static void replica_on_refused(void *ctx, const char *address, uint64_t id, const struct error *why)
@@ -411,9 +403,9 @@ static void on_peers_closed(void *ctx)
 
 static bool snapshots_are_idle(const struct replica *r)
 {
-    return r->context.snapshots == NULL || (!r->installer.receiver->busy && !r->snapshot_sender->busy &&
-                                            r->context.snapshots->phase == SNAPSHOTS_IDLE &&
-                                            !r->context.snapshots->wanted && !r->installer.swapping);
+    return !r->installer.receiver->busy && !r->snapshot_sender->busy &&
+           r->context.snapshots->phase == SNAPSHOTS_IDLE && !r->context.snapshots->wanted &&
+           !r->installer.swapping;
 }
 
 static void continue_stop(struct replica *r)
@@ -451,10 +443,8 @@ static void refuse_new_work(struct replica *r)
 {
     rpc_stop(r->context.rpc);
     changes_stop(&r->membership.changes);
-    if (r->context.snapshots != NULL) {
-        takes_stop(&r->takes);
-        snapshots_cancel(r->context.snapshots, false);
-    }
+    takes_stop(&r->takes);
+    snapshots_cancel(r->context.snapshots, false);
     vacuum_stop(&r->vacuum);
     store_give_up(r->context.store);
 }
@@ -518,12 +508,10 @@ void replica_on_tick(void *owner)
     }
     fence_tick(&r->fence);
     content_check_tick(&r->check);
-    if (r->context.snapshots != NULL) {
-        installer_tick(&r->installer);
-        takes_tick(&r->takes);
-        snapshots_tick(r->context.snapshots);
-        snapshot_sender_tick(r->snapshot_sender);
-    }
+    installer_tick(&r->installer);
+    takes_tick(&r->takes);
+    snapshots_tick(r->context.snapshots);
+    snapshot_sender_tick(r->snapshot_sender);
     rewrite_tick(&r->rewrite);
     vacuum_tick(&r->vacuum);
     reach_waits(r, false);
@@ -556,9 +544,7 @@ const char *replica_check_state(struct replica *r)
     broken = broken != NULL ? broken : requests_check_state(&r->requests);
     broken = broken != NULL ? broken : trials_check_state(c->trials);
     broken = broken != NULL ? broken : membership_check_state(&r->membership);
-    if (broken == NULL && r->installer.receiver != NULL) {
-        broken = snapshot_receiver_check_state(r->installer.receiver);
-    }
+    broken = broken != NULL ? broken : snapshot_receiver_check_state(r->installer.receiver);
     if (broken == NULL && !c->dead && consensus_role(c->consensus) == CONSENSUS_LEADER) {
         broken = check_write_conditions(r);
     }
@@ -898,9 +884,7 @@ int replica_lend_file(struct replica *r, struct file_loan *loan, struct error *e
 
 void replica_return_file(struct replica *r, struct file_loan *loan)
 {
-    if (r->context.snapshots != NULL) {
-        snapshots_return(r->context.snapshots, loan);
-    }
+    snapshots_return(r->context.snapshots, loan);
     if (loan->damage.code != Q_OK) {
         fence_page_bad(r, &loan->damage);
     }
@@ -918,7 +902,7 @@ void replica_forget_take(struct replica_take *take)
 
 bool replica_touch_snapshot(struct replica *r, uint64_t index, uint64_t term)
 {
-    return r->context.snapshots != NULL && snapshots_keep(r->context.snapshots, index, term, 0);
+    return snapshots_keep(r->context.snapshots, index, term, 0);
 }
 
 enum log_wipe replica_wipe_log(struct replica *r, uint64_t index)
@@ -928,15 +912,13 @@ enum log_wipe replica_wipe_log(struct replica *r, uint64_t index)
 
 bool replica_drop_snapshots(struct replica *r)
 {
-    return r->context.snapshots == NULL || snapshots_drop(r->context.snapshots);
+    return snapshots_drop(r->context.snapshots);
 }
 
 void replica_snapshot_damaged(struct replica *r, uint64_t index, uint64_t term,
                               const struct chunk_name *chunk, const struct error *why)
 {
-    if (r->context.snapshots != NULL) {
-        snapshots_damaged(r->context.snapshots, index, term, chunk, why);
-    }
+    snapshots_damaged(r->context.snapshots, index, term, chunk, why);
 }
 
 const char *replica_snapshot_dir(const struct replica *r)

@@ -65,8 +65,8 @@ void replica_submit_stream(struct replica *r, struct stream_request *request);
 
 /* Lets one member of the cluster after the other rewrite its database file without unused pages, or joins the
  * run that is under way here; see vacuum.h. WAIT is kept until DONE or replica_forget_vacuum(), after which
- * the run goes on. Errors, without DONE: Q_CLOSED this node stops; Q_INVALID its database is in memory;
- * Q_NO_LEADER it was removed from the cluster. */
+ * the run goes on. Errors, without DONE: Q_CLOSED this node stops; Q_NO_LEADER it was removed from the
+ * cluster. */
 int replica_vacuum(struct replica *r, struct vacuum_wait *wait, struct error *e);
 void replica_forget_vacuum(struct vacuum_wait *wait);
 /* Borrowed, and changes with the run. */
@@ -116,7 +116,7 @@ struct replica_status {
     char cluster_name[256];
     uint64_t incarnation;
     uint64_t log_first, log_last, log_durable, commit, applied;
-    uint64_t segment_bytes;          /* of a new file of the log; 0: the log is never compacted */
+    uint64_t segment_bytes;          /* of a new file of the log */
     uint8_t digest[DIGEST_BYTES];    /* of the database at APPLIED */
     uint64_t snapshot_index;         /* compacted up to here */
     uint64_t last_leader_contact_ms; /* ago; on the leader 0; UINT64_MAX: never */
@@ -224,9 +224,8 @@ struct replica_dump {
     const char *path;   /* kept until DONE, as is the next */
     const char *tables; /* as dump_sql(); NULL: all */
     /* FAILED NULL: INDEX and BYTES are there; else there is no file. Comes once, not inside replica_dump().
-     * Q_NOT_FOUND: one of TABLES is not there; Q_INVALID: of a database in memory there is no file;
-     * Q_CONFLICT: there is a file; Q_NO_SPACE: it would take room that writes need; others are this node's.
-     */
+     * Q_NOT_FOUND: one of TABLES is not there; Q_CONFLICT: there is a file; Q_NO_SPACE: it would take room
+     * that writes need; others are this node's. */
     void (*done)(struct replica_dump *, const struct error *failed);
     uint64_t index, bytes;
     /* Private. */
@@ -241,9 +240,9 @@ struct replica_dump {
 int replica_dump(struct replica *r, struct replica_dump *dump, struct error *e);
 
 /* Takes a snapshot of this node's database, or finds one: see takes.h. TAKE is kept until DONE or
- * replica_forget_take(). Errors, without DONE: Q_CLOSED this node stops; Q_INVALID its database is in memory;
- * Q_CONFLICT it has none that it could answer for; Q_NOT_FOUND nothing is in it; Q_NO_LEADER this node was
- * removed; Q_NO_SPACE the last snapshot did not fit on its disk, and that was a moment ago. */
+ * replica_forget_take(). Errors, without DONE: Q_CLOSED this node stops; Q_CONFLICT it has none that it could
+ * answer for; Q_NOT_FOUND nothing is in it; Q_NO_LEADER this node was removed; Q_NO_SPACE the last snapshot
+ * did not fit on its disk, and that was a moment ago. */
 int replica_take(struct replica *r, struct replica_take *take, struct error *e);
 void replica_forget_take(struct replica_take *take);
 /* Lends the database file of this node, for a copy that must not need room on its disk; see file_loan.h. LOAN

@@ -64,7 +64,6 @@ struct replica {
     struct fence fence;
     struct space space;
     struct capacity capacity;
-    /* NULL in memory, as is context.snapshots. */
     struct snapshot_sender *snapshot_sender;
     struct installer installer;
     struct takes takes;

@@ -382,14 +382,14 @@ static bool is_doubted(struct replica *r)
     struct meta_state meta;
     struct error ignored;
 
-    return !r->config.in_memory && !r->config.first_release &&
-           meta_read(r->config.env, r->dir, &meta, &ignored) == 0 && meta.fence == META_FENCE_PAGE;
+    return !r->config.first_release && meta_read(r->config.env, r->dir, &meta, &ignored) == 0 &&
+           meta.fence == META_FENCE_PAGE;
 }
 
 static int open_store(struct replica *r, struct error *e)
 {
     struct store_config config = {
-        .path = r->config.in_memory ? NULL : r->context.database,
+        .path = r->context.database,
         .vfs = r->config.vfs,
         .readers = r->config.readers + 3, /* one each for ENV_SCAN, ENV_REQUEST and brief reads */
         .result_max = r->config.result_max,
@@ -408,21 +408,19 @@ static int open_store(struct replica *r, struct error *e)
     };
     struct error absent = {.code = Q_OK};
     char notice[BUILD_NOTICE_MAX];
-    if (!r->config.in_memory && build_notice(notice)) {
+    if (build_notice(notice)) {
         replica_say(r, "%s", notice);
     }
-    if (!r->config.in_memory) {
-        rewrite_sweep(&r->context);
-    }
+    rewrite_sweep(&r->context);
     if (sqlite_versions_open(&r->sqlite_versions, e)) {
         return (int)e->code;
     }
     int rv = store_open(&config, &r->context.store, e);
-    if (rv == Q_CORRUPT && !r->config.in_memory && config.has_peers) {
+    if (rv == Q_CORRUPT && config.has_peers) {
         absent = *e; /* the others have it */
         rv = store_open_absent(&config, &r->context.store, e);
     }
-    rv = rv == 0 && !r->config.in_memory ? context_keep_wal_name(&r->context, e) : rv;
+    rv = rv == 0 ? context_keep_wal_name(&r->context, e) : rv;
     if (rv == 0) { /* the bad pages so far were dealt with */
         fence_opened(&r->fence, absent.code != Q_OK ? &absent : NULL, config.doubted && absent.code == Q_OK,
                      store_bad_pages(r->context.store));
@@ -478,12 +476,12 @@ static int open_consensus(struct replica *r, struct error *e)
         .heartbeat_ms = r->config.heartbeat_ms,
         .segment_bytes = r->config.segment_bytes,
         .cache_bytes = r->config.cache_bytes,
-        .swap = r->config.in_memory ? NULL : installer_finish,
+        .swap = installer_finish,
         .applied = open_database,
         .send = replica_consensus_sends,
         .changed = replica_on_changed,
         .replaced = fence_replaced,
-        .fetch = r->config.in_memory ? NULL : installer_fetch,
+        .fetch = installer_fetch,
         .install = installer_begin,
         .recovering = repair_recovering,
         .fatal = replica_on_fatal,
@@ -512,10 +510,9 @@ static int transfer(void *ctx, struct error *e)
 static uint64_t keep_last(void *ctx)
 {
     struct replica *r = replica_of(ctx);
-    uint64_t coming =
-        r->installer.receiver != NULL ? snapshot_receiver_progress(r->installer.receiver).index : 0;
+    uint64_t coming = snapshot_receiver_progress(r->installer.receiver).index;
 
-    if (!r->fence.raised || r->installer.receiver == NULL) {
+    if (!r->fence.raised) {
         return UINT64_MAX;
     }
     return coming != 0 ? coming : consensus_first(r->context.consensus) - 1;
@@ -533,7 +530,7 @@ static uint64_t keep_for_archive(const struct replica *r)
 static uint64_t keep_limit(void *ctx)
 {
     struct replica *r = replica_of(ctx);
-    uint64_t limit = r->context.snapshots != NULL ? snapshots_log_limit(r->context.snapshots) : UINT64_MAX;
+    uint64_t limit = snapshots_log_limit(r->context.snapshots);
     uint64_t floor = applier_floor(r->context.applier);
 
     limit = keep_for_archive(r) < limit ? keep_for_archive(r) : limit;
@@ -583,8 +580,7 @@ static int make_parts(struct replica *r, struct error *e)
     r->archive_limit = (struct archive_limit){.wanted = UINT64_MAX, .needed = UINT64_MAX};
     r->compactor = (struct compactor){
         .context = &r->context,
-        /* A database in memory is rebuilt from the log: nothing of it may go. */
-        .log_bytes = r->config.in_memory ? UINT64_MAX : r->config.compact_bytes,
+        .log_bytes = r->config.compact_bytes,
         .wal_bytes = WAL_BYTES,
         .keep_bytes = r->config.log_keep_bytes > 0 ? r->config.log_keep_bytes : UINT64_MAX,
         .limit = keep_limit,
@@ -632,7 +628,7 @@ static int make_parts(struct replica *r, struct error *e)
         repair_init(&r->repair);
         r->wal_flush = (struct wal_flush){.context = &r->context};
     }
-    return rv == 0 && !r->config.in_memory ? open_snapshots(r, e) : rv;
+    return rv == 0 ? open_snapshots(r, e) : rv;
 }
 
 int replica_open(const struct replica_config *config, struct replica **ret_replica, struct error *e)

@@ -258,9 +258,6 @@ static struct replica_snapshot_transfer snapshot_transfer(const struct replica *
 {
     struct replica_snapshot_transfer target, source, none = {.role = "", .state = "", .eta_ms = UINT64_MAX};
 
-    if (r->context.snapshots == NULL) {
-        return none;
-    }
     target = snapshot_receiver_progress(r->installer.receiver);
     source = r->snapshot_sender->progress;
     target.state = target.role[0] != '\0' && r->fence.installing ? "installing" : target.state;
@@ -313,7 +310,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->log_first = consensus_first(r->context.consensus);
     s->log_last = consensus_last(r->context.consensus);
     s->log_durable = consensus_durable(r->context.consensus);
-    s->segment_bytes = r->config.in_memory ? 0 : r->config.segment_bytes;
+    s->segment_bytes = r->config.segment_bytes;
     s->commit = consensus_commit(r->context.consensus);
     s->applied = at->index;
     s->position = (struct history_mark){.id = at->history,
@@ -357,7 +354,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     }
     snprintf(s->reconciler, sizeof s->reconciler, "%s", r->membership.reconciler.waits);
     s->installs = r->installer.count;
-    s->taking = r->context.snapshots != NULL && snapshots_taking(r->context.snapshots);
+    s->taking = snapshots_taking(r->context.snapshots);
     if (s->taking) {
         s->taken_bytes = r->context.snapshots->progress.bytes_done;
         s->taking_bytes = r->context.snapshots->progress.bytes_all;
@@ -431,9 +428,7 @@ void replica_metrics(struct replica *r, struct metrics *metrics)
     metrics_register(metrics, &r->clock.behind, 1);
     metrics_register(metrics, &r->clock.delay, 1);
     metrics_register(metrics, r->rewrite.metrics, REWRITE_METRICS);
-    if (r->context.snapshots != NULL) {
-        metrics_register(metrics, r->context.snapshots->counters, SNAPSHOTS_COUNTERS);
-        metrics_register(metrics, r->snapshot_sender->counters, SNAPSHOT_SENDER_COUNTERS);
-        metrics_register(metrics, r->installer.receiver->counters, SNAPSHOT_RECEIVER_COUNTERS);
-    }
+    metrics_register(metrics, r->context.snapshots->counters, SNAPSHOTS_COUNTERS);
+    metrics_register(metrics, r->snapshot_sender->counters, SNAPSHOT_SENDER_COUNTERS);
+    metrics_register(metrics, r->installer.receiver->counters, SNAPSHOT_RECEIVER_COUNTERS);
 }

@@ -21,8 +21,8 @@ struct installer {
     void (*advanced)(void *ctx); /* the database is another one, and entries are applied again */
 
     /* To be read. */
-    struct snapshot_receiver *receiver; /* NULL in memory */
-    uint64_t count;                     /* of snapshots that became the database */
+    struct snapshot_receiver *receiver;
+    uint64_t count; /* of snapshots that became the database */
     /* Private. */
     bool swapping;         /* on the worker thread; before, what is applied or copied still ends */
     bool log;              /* it begins anew behind the snapshot */

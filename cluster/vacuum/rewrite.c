@@ -518,9 +518,6 @@ int rewrite_begin(struct rewrite *w, uint64_t run, struct error *e)
     if (context_check(c, e) != 0) {
         return (int)e->code;
     }
-    if (c->config->in_memory) {
-        return error_set(e, Q_INVALID, "the database of node %" PRIu64 " is in memory", c->id);
-    }
     w->run = run;
     w->report = (struct vacuum_node){.state = VACUUM_RUNNING};
     w->why = (struct error){.code = Q_OK};

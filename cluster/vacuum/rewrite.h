@@ -94,7 +94,7 @@ struct rewrite {
 void rewrite_sweep(const struct context *c);
 void rewrite_init(struct rewrite *w);
 void rewrite_close(struct rewrite *w); /* idle, or the world has crashed */
-/* RUN is of which this is a part. Errors: Q_BUSY it does so already; Q_CLOSED; Q_INVALID in memory. */
+/* RUN is of which this is a part. Errors: Q_BUSY it does so already; Q_CLOSED. */
 int rewrite_begin(struct rewrite *w, uint64_t run, struct error *e);
 void rewrite_advanced(void *rewrite); /* entries were applied, here or to the new file */
 void rewrite_tick(struct rewrite *w); /* about every 50 ms */

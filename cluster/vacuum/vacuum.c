@@ -365,9 +365,6 @@ int vacuum_ask(void *ctx, struct vacuum_wait *wait, struct error *e)
     if (consensus_removed(v->context->consensus)) {
         return members_refuse_removed(v->context->id, e);
     }
-    if (v->context->config->in_memory) {
-        return error_set(e, Q_INVALID, "a database in memory has no file that could shrink");
-    }
     if (!v->view.running) {
         begin_vacuum(v);
     }

@@ -72,11 +72,7 @@ static void compact(struct api *api, struct http_request *r, bool reaps)
     replica_status(api->config.replica, &status);
     c->reaps = reaps;
     c->first = status.log_first;
-    if (replica_snapshot_dir(api->config.replica) == NULL) {
-        compact_api_respond(c); /* a database in memory is rebuilt from its log, which stays */
-    } else {
-        on_look(c);
-    }
+    on_look(c);
 }
 
 void compact_api_snapshot(void *ctx, struct http_request *r)
@@ -103,8 +99,6 @@ void compact_api_wipe(void *ctx, struct http_request *r)
 
     if (params_number(r, "index", 1, INT64_MAX, 0, &index, &e) != 0 || index == 0) {
         refuse_request(r, ERROR_OF(Q_INVALID, "index must be that of the last entry to wipe"));
-    } else if (replica_snapshot_dir(replica) == NULL) {
-        refuse_request(r, ERROR_OF(Q_INVALID, "a database in memory is rebuilt from its log, which stays"));
     } else {
         api_begin_json(r, &body, &j);
         js_put_string(&j, "needs", needs[replica_wipe_log(replica, index)]);

@@ -26,7 +26,7 @@ enum { STORE_CALL_RESULT_MAX = 23 * 1024 * 1024 };
 /* What decides results (result_max, foreign_keys, instructions_max) must be the same on every member. Strings
  * are copied. */
 struct store_config {
-    const char *path;    /* of the database file; NULL: in memory only, for tests */
+    const char *path;    /* of the database file */
     const char *vfs;     /* name of a registered SQLite VFS to build on; NULL for SQLite's default */
     unsigned readers;    /* reader connections, 1 to STORE_READERS_MAX */
     uint64_t result_max; /* bytes of one result, from STORE_RESULT_MIN; a larger one becomes a Q_TOO_BIG error

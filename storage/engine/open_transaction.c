@@ -160,9 +160,6 @@ static int pin(struct open_transaction *t, struct error *e)
 /* A checkpoint takes the gate first and then waits for reads, so no read may wait for the gate. */
 static int take_snapshot(struct open_transaction *t, struct error *e)
 {
-    if (t->all->place->in_memory) {
-        return pin(t, e);
-    }
     reading_leave(&t->reading);
     gate_alone(t->all->writing);
     reading_enter(&t->reading);
@@ -178,32 +175,21 @@ static void set_running(struct open_transaction *t, bool running)
     pthread_mutex_unlock(&t->all->lock);
 }
 
-/* In memory a run has the database for itself. */
 static void enter(struct open_transaction *t)
 {
-    if (t->all->place->in_memory) {
-        gate_alone(t->all->writing);
-        reads_drain(t->all->reads);
-    } else {
-        reading_init(&t->reading, t->all->reads, READING_QUERY);
-        reading_enter(&t->reading);
-    }
+    reading_init(&t->reading, t->all->reads, READING_QUERY);
+    reading_enter(&t->reading);
     set_running(t, true);
 }
 
 static void open_transaction_leave(struct open_transaction *t, bool keeps_snapshot)
 {
-    t->may_hold = keeps_snapshot && !t->all->place->in_memory;
+    t->may_hold = keeps_snapshot;
     if (!t->may_hold) {
         disconnect(t, true);
     }
     set_running(t, false);
-    if (t->all->place->in_memory) {
-        reads_resume(t->all->reads);
-        gate_leave(t->all->writing);
-    } else {
-        reading_leave(&t->reading);
-    }
+    reading_leave(&t->reading);
 }
 
 /* ---- life ---- */

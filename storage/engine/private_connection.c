@@ -34,7 +34,7 @@ int private_connection_new(const struct store_config *config, const struct conne
     list_init(&c->link);
     c->config = config;
     c->place = place;
-    if (!place->in_memory && open_pin(c, e)) {
+    if (open_pin(c, e)) {
         private_connection_free(c);
         return (int)e->code;
     }
@@ -73,7 +73,7 @@ int private_connection_pin(struct private_connection *c, uint64_t index, uint8_t
     c->index = index;
     /* Older rules have no transactions, and raising them would undo replace_functions(). */
     c->rules = rules_have(rules, ABILITY_STREAMS) ? rules : (uint8_t)ABILITY_STREAMS;
-    if (c->pin != NULL && statement_next(c->pinned, "taking a snapshot", &rc, e)) { /* it stays at its row */
+    if (statement_next(c->pinned, "taking a snapshot", &rc, e)) { /* it stays at its row */
         rc = private_vfs_copy(c->vfs, c->pin, e);
     }
     return rc;
@@ -99,7 +99,7 @@ static int open_connection(struct private_connection *c, struct error *e)
 {
     struct connection_place place = *c->place;
 
-    if (determinism_new(c->vfs != NULL ? private_vfs_name(c->vfs) : place.vfs, &c->determinism, e)) {
+    if (determinism_new(private_vfs_name(c->vfs), &c->determinism, e)) {
         return (int)e->code;
     }
     place.vfs = determinism_vfs(c->determinism);
@@ -173,9 +173,7 @@ int private_connection_end(struct private_connection *c, struct error *e)
         c->writes.authorizer->planner = true;
     }
     stream_settings_rolled_back(&c->writes.settings);
-    if (c->pinned != NULL) {
-        statement_end(c->pinned);
-    }
+    statement_end(c->pinned);
     return rc;
 }
 

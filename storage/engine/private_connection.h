@@ -3,8 +3,7 @@
  *
  *     new ── pin ── begin ── statements, savepoints ── end ── pin ── ...
  *
- * A database in memory has no WAL: there it is an ordinary connection, and nothing else may run from pin to
- * end. After an error, which is always this node's, only free is left.
+ * After an error, which is always this node's, only free is left.
  *
  * Threads: one at a time. */
 #ifndef QUORATE_STORAGE_ENGINE_PRIVATE_CONNECTION_H
@@ -26,7 +25,7 @@ struct private_connection {
     /* Private. */
     const struct store_config *config;
     const struct connection_place *place;
-    struct private_vfs *vfs; /* NULL in memory, as are the next two */
+    struct private_vfs *vfs;
     sqlite3 *pin;
     sqlite3_stmt *pinned;
     struct determinism *determinism;

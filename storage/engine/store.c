@@ -75,22 +75,21 @@ struct readers {
 struct store {
     OBJECT_MAGIC;
     struct store_config config; /* its strings are PATH and VFS */
-    char *path, *vfs;           /* NULL as in the configuration */
-    char memory_name[40];       /* of a database in memory */
-    struct vfs_layer *temps;    /* a temp_vfs; NULL in memory, as is the next */
+    char *path, *vfs;           /* VFS is NULL as in the configuration */
+    struct vfs_layer *temps;    /* a temp_vfs */
     struct page_vfs *pages;     /* on TEMPS */
     struct connection_place place;
 
     /* All of them, or none: then WHY says why there is no database. */
     struct writer *writer;
-    struct checkpoint *checkpoint; /* NULL in memory */
+    struct checkpoint *checkpoint;
     struct readers *readers;
     pthread_mutex_t apart_lock;      /* while the next are made */
     _Atomic(struct readers *) apart; /* of store_read_apart(); NULL until it is called */
     const char *why;
 
     struct gate writing; /* shared by an entry; alone: the end of a checkpoint, a swap. Before READS */
-    struct reads reads;  /* closed for a swap, and for an entry in memory, where there are no snapshots */
+    struct reads reads;  /* closed for a swap */
     struct open_transactions transactions;
     _Atomic uint64_t wal_max;
 
@@ -105,11 +104,6 @@ struct store {
     struct metric checkpoints;
     struct histogram checkpoint_times;
 };
-
-static bool in_memory(const struct store *s)
-{
-    return s->path == NULL;
-}
 
 static void set_position(struct store *s)
 {
@@ -181,23 +175,19 @@ static int make(const struct store_config *config, struct store **ret_store, str
                                                  .position = &s->position};
     open_transactions_init(&s->transactions);
     s->wal_max = UINT64_MAX;
-    s->path = config->path != NULL ? strdup(config->path) : NULL;
+    s->path = strdup(config->path);
     s->vfs = config->vfs != NULL ? strdup(config->vfs) : NULL;
-    if ((config->path != NULL && s->path == NULL) || (config->vfs != NULL && s->vfs == NULL)) {
+    if (s->path == NULL || (config->vfs != NULL && s->vfs == NULL)) {
         store_close(s);
         return error_set(e, Q_NOMEM, "out of memory");
     }
     s->config.path = s->path;
     s->config.vfs = s->vfs;
-    if (in_memory(s)) {
-        snprintf(s->memory_name, sizeof s->memory_name, "/quorate-%p", (void *)s);
-        s->place = (struct connection_place){s->memory_name, CONNECTION_MEMORY_VFS, true, 0};
-    } else if (temp_vfs_new(s->vfs, s->path, &s->temps, e) || page_vfs_new(s->temps->name, &s->pages, e)) {
+    if (temp_vfs_new(s->vfs, s->path, &s->temps, e) || page_vfs_new(s->temps->name, &s->pages, e)) {
         store_close(s);
         return (int)e->code;
-    } else {
-        s->place = (struct connection_place){s->path, page_vfs_name(s->pages), false, PAGE_SUM_BYTES};
     }
+    s->place = (struct connection_place){s->path, page_vfs_name(s->pages), PAGE_SUM_BYTES};
     *ret_store = s;
     return 0;
 }
@@ -219,12 +209,12 @@ bool store_wal_is_full(const struct store *s)
 
 uint64_t store_bad_pages(const struct store *s)
 {
-    return s->pages != NULL ? page_vfs_bad_pages(s->pages) : 0;
+    return page_vfs_bad_pages(s->pages);
 }
 
 bool store_is_malformed(const struct store *s)
 {
-    return s->pages != NULL && page_vfs_is_malformed(s->pages);
+    return page_vfs_is_malformed(s->pages);
 }
 
 /* ---- readers ---- */
@@ -410,8 +400,7 @@ static int open_once(struct store *s, struct error *e)
 {
     uint64_t bad = store_bad_pages(s);
 
-    if (writer_new(&s->config, &s->place, &s->shared, &s->writer, e) == 0 &&
-        (in_memory(s) || open_checkpoint(s, e) == 0) &&
+    if (writer_new(&s->config, &s->place, &s->shared, &s->writer, e) == 0 && open_checkpoint(s, e) == 0 &&
         open_readers(s, s->config.readers, TIMED_WAIT_NO_LIMIT, &s->readers, e) == 0 &&
         check_no_bad_page(s, bad, e) == 0) {
         set_position(s);
@@ -462,9 +451,7 @@ static int open_file(struct store *s, struct error *e)
 
 static int open_connections(struct store *s, struct error *e)
 {
-    int rc = in_memory(s) ? open_once(s, e) : open_file(s, e);
-
-    return rc == 0 ? 0 : error_wrap(e, "database %s", in_memory(s) ? "in memory" : s->path);
+    return open_file(s, e) == 0 ? 0 : error_wrap(e, "database %s", s->path);
 }
 
 int store_open(const struct store_config *config, struct store **ret_store, struct error *e)
@@ -486,9 +473,6 @@ int store_open_absent(const struct store_config *config, struct store **ret_stor
 {
     if (check_config(config, e)) {
         return (int)e->code;
-    }
-    if (config->path == NULL) {
-        return error_set(e, Q_INVALID, "a database in memory is never absent");
     }
     return make(config, ret_store, e);
 }
@@ -526,16 +510,10 @@ static void begin_write(struct store *s)
 {
     assert(s->magic == STORE_MAGIC);
     gate_share(&s->writing);
-    if (in_memory(s)) {
-        reads_drain(&s->reads);
-    }
 }
 
 static void end_write(struct store *s)
 {
-    if (in_memory(s)) {
-        reads_resume(&s->reads);
-    }
     gate_leave(&s->writing);
 }
 
@@ -629,7 +607,7 @@ static int store_run(const struct store *s, struct reader *reader, const struct 
     } else if (rc == 0) {
         result_refuse(result, Q_INVALID, SQL_WRITE_REFUSED);
     }
-    if (rc != 0 || in_memory(s)) {
+    if (rc != 0) {
         end_snapshot(reader);
     }
     return rc == 0 ? result_finish(result, e) : rc;
@@ -778,8 +756,7 @@ int store_read_apart(struct store *s, const struct command *command, unsigned br
 {
     struct query q = {.command = command, .brief_ms = brief_ms, .apart = true};
 
-    return in_memory(s) ? error_set(e, Q_BUSY, "a database in memory has no snapshots")
-                        : answer_query(s, &q, result, ret_index, e);
+    return answer_query(s, &q, result, ret_index, e);
 }
 
 /* A reader without a snapshot, for READING of KIND; NULL: there is no database. end_read() it. */
@@ -864,14 +841,14 @@ int store_check(struct store *s, struct store_check *ret_check, struct error *e)
     struct digest_difference difference;
     struct buf names = {.max = SIZE_MAX};
     struct reading reading;
-    bool malformed = !in_memory(s) && page_vfs_take_malformed(s->pages);
+    bool malformed = page_vfs_take_malformed(s->pages);
     struct reader *reader = begin_own_read(s, &reading, READING_SCAN, &found.index, e);
 
     if (reader == NULL) {
         return (int)e->code;
     }
     int rc = state_check_content(reader->db, found.digest, &names, &difference, e);
-    rc = rc == 0 && !in_memory(s) ? check_pages(s, reader->db, &reading, malformed, e) : rc;
+    rc = rc == 0 ? check_pages(s, reader->db, &reading, malformed, e) : rc;
     end_own_read(s, &reading, reader);
     if (rc == 0) {
         found.ok = names.len == 0;
@@ -900,9 +877,6 @@ int store_dump(struct store *s, const char *tables, const struct dump_out *out, 
 
 int store_vacuum(struct store *s, const char *path, uint64_t room, uint64_t *ret_index, struct error *e)
 {
-    if (in_memory(s)) {
-        return error_set(e, Q_INVALID, "a database in memory gives no file");
-    }
     struct reading reading;
     reading_init(&reading, &s->reads, READING_SCAN);
     reading_enter(&reading);
@@ -1066,11 +1040,6 @@ int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e)
 {
     struct store_position position;
     struct checkpoint_end end;
-    if (in_memory(s)) {
-        store_position(s, &position);
-        *ret_index = position.index;
-        return 0;
-    }
     if (s->held) {
         *ret_index = s->held_index;
         return 0;
@@ -1106,9 +1075,6 @@ int store_hold(struct store *s, bool insists, struct store_snapshot *ret_snapsho
 {
     struct store_snapshot snapshot = {.path = s->path};
     struct checkpoint_end end;
-    if (in_memory(s)) {
-        return error_set(e, Q_INVALID, "a database in memory has no file to hold");
-    }
     assert(!s->held);
     if (copy_back(s, insists, &end, &snapshot.position, e) ||
         build_text(snapshot.sqlite, snapshot.position.rules, e)) {
@@ -1162,9 +1128,6 @@ static int swap_alone(struct store *s, int (*swap)(void *ctx, struct error *e), 
 int store_swap(struct store *s, unsigned patience_ms, int (*swap)(void *ctx, struct error *e), void *ctx,
                struct error *e)
 {
-    if (in_memory(s)) {
-        return error_set(e, Q_INVALID, "a database in memory has no file to swap");
-    }
     if (!gate_alone_within(&s->writing, patience_ms)) {
         return error_set(e, Q_BUSY, "a write lasted longer than %u ms", patience_ms);
     }

@@ -36,7 +36,7 @@ int store_open(const struct store_config *config, struct store **ret_store, stru
 int store_open_beside(const struct store *s, const char *path, struct store **ret_store, struct error *e);
 /* As store_open(), for a database that is missing or cannot be trusted. Touches no file; the position is 0.
  * Until store_swap() installs a database, each read, apply, check and copy gives Q_CORRUPT ("has no database
- * yet"), and no command counts as read-only. Q_INVALID for a store in memory. */
+ * yet"), and no command counts as read-only. */
 int store_open_absent(const struct store_config *config, struct store **ret_store, struct error *e);
 /* Nothing may be running. Copies the WAL back, so that the next start finds one file. NULL is fine. */
 void store_close(struct store *s);
@@ -94,7 +94,7 @@ int store_try_read(struct store *s, const struct command *command, uint64_t time
                    struct buf *result, uint64_t *ret_index, struct error *e);
 
 /* A read on the thread of a program that has the store inside, and on connections of its own: no other read
- * waits for it. Q_BUSY also if none is free soon, or the store is in memory. */
+ * waits for it. Q_BUSY also if none is free soon. */
 int store_read_apart(struct store *s, const struct command *command, unsigned brief_ms, struct buf *result,
                      uint64_t *ret_index, struct error *e);
 
@@ -111,9 +111,8 @@ bool store_touched(const struct store *s, const struct touched_tables *tables, u
 /* Makes the database durable up to some applied index at or above the one at the call, by copying the WAL
  * back in steps that do not block the writer for long; ret_index says which. Unless a long read runs
  * (reads.h), the database file alone, without its WAL, then holds that index, and the WAL starts anew. If the
- * WAL is full, long queries are stopped for that. In-memory stores say their applied index without doing
- * anything. Q_NO_SPACE: the file could not grow; it may be tried again. Any other error: the caller stops the
- * process, because a failed fsync must not be tried again. */
+ * WAL is full, long queries are stopped for that. Q_NO_SPACE: the file could not grow; it may be tried
+ * again. Any other error: the caller stops the process, because a failed fsync must not be tried again. */
 int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e);
 
 /* Registers the durations of checkpoints, by config.elapsed_ns. S must outlive METRICS. */
@@ -138,7 +137,7 @@ struct store_snapshot {
 /* A checkpoint after which the file stands still: until store_release() it is, without its WAL, the database
  * at one position, durable, and may be read as a file. The writer goes on meanwhile, in the WAL, which grows;
  * store_checkpoint() copies nothing and says the held index. Not held already. INSISTS: long queries are
- * stopped. Q_BUSY: a long read is in the way, try again; Q_INVALID: in memory; others as store_checkpoint().
+ * stopped. Q_BUSY: a long read is in the way, try again; others as store_checkpoint().
  */
 int store_hold(struct store *s, bool insists, struct store_snapshot *ret_snapshot, struct error *e);
 /* Lets checkpoints go on. Not held is fine. */
@@ -155,7 +154,7 @@ void store_release(struct store *s);
 int store_swap(struct store *s, unsigned patience_ms, int (*swap)(void *ctx, struct error *e), void *ctx,
                struct error *e);
 
-/* Bytes of the WAL that a start would have to read, as of the last commit or checkpoint; 0 in memory. */
+/* Bytes of the WAL that a start would have to read, as of the last commit or checkpoint. */
 uint64_t store_wal_bytes(const struct store *s);
 /* From BYTES on the WAL is full; at first it never is. */
 void store_limit_wal(struct store *s, uint64_t bytes);
@@ -171,12 +170,12 @@ uint64_t store_members_version(const struct store *s);
  * with this content. Nothing else may run. */
 int store_leave_cluster(struct store *s, struct error *e);
 
-/* How often a page of the file or the WAL failed its checksum since the store was opened; 0 in memory. */
+/* How often a page of the file or the WAL failed its checksum since the store was opened. */
 uint64_t store_bad_pages(const struct store *s);
 /* SQLite has called the database malformed since the last store_check(), which finds out whether it is. */
 bool store_is_malformed(const struct store *s);
 
-/* As long as the next two last, a reader is taken, the WAL grows, and an in-memory store applies nothing. */
+/* As long as the next two last, a reader is taken and the WAL grows. */
 
 /* Recomputes the digest from a full scan at one snapshot, and compares it with the one that is kept there:
  * finds a row that changed without a statement. Verifies all other pages, too. Q_CORRUPT: the database is
@@ -188,7 +187,7 @@ int store_dump(struct store *s, const char *tables, const struct dump_out *out, 
                struct error *e);
 
 /* The content as an SQLite file of ROOM bytes at most (vacuum.h), which store_open_beside() opens. As long as
- * it lasts the WAL grows. Errors: Q_INVALID the store is in memory; those of vacuum_into(). */
+ * it lasts the WAL grows. Errors: those of vacuum_into(). */
 int store_vacuum(struct store *s, const char *path, uint64_t room, uint64_t *ret_index, struct error *e);
 
 /* The process is about to end: store_check(), store_dump() and store_vacuum() end soon with Q_TIMEOUT, also

@@ -208,14 +208,6 @@ bool reads_pause(struct reads *rs, enum reads_state state, unsigned patience_ms)
     return clear;
 }
 
-void reads_drain(struct reads *rs)
-{
-    pthread_mutex_lock(&rs->lock);
-    rs->state = READS_CLOSED;
-    wait_until_clear(rs, TIMED_WAIT_NO_LIMIT);
-    pthread_mutex_unlock(&rs->lock);
-}
-
 void reads_resume(struct reads *rs)
 {
     pthread_mutex_lock(&rs->lock);

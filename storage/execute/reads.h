@@ -81,9 +81,7 @@ bool reads_stop_long(struct reads *rs, unsigned patience_ms);
 /* Stops all queries, and waits until nothing runs that STATE does not allow. False: PATIENCE_MS have passed.
  * With TIMED_WAIT_NO_LIMIT, scans are stopped, too. */
 bool reads_pause(struct reads *rs, enum reads_state state, unsigned patience_ms);
-/* As reads_pause() for READS_CLOSED, but stops nothing: waits for all reads to end. */
-void reads_drain(struct reads *rs);
-/* After each of the last three, whatever it has returned. */
+/* After each of the last two, whatever it has returned. */
 void reads_resume(struct reads *rs);
 
 #endif

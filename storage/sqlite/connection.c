@@ -52,11 +52,6 @@ static int configure(sqlite3 *db, const struct connection_place *place, enum con
         if (statement_once(db, write_settings, e)) {
             return (int)e->code;
         }
-        if (place->in_memory) { /* it is bounded by the machine's memory, not by SQLite's own first guess */
-            sqlite3_int64 limit = INT64_MAX;
-            int rc = sqlite3_file_control(db, "main", SQLITE_FCNTL_SIZE_LIMIT, &limit);
-            return rc == SQLITE_OK ? 0 : sql_error(db, rc, "lifting the limit of memory", e);
-        }
         return connection_reserve(db, place->reserved, e) ? (int)e->code : use_wal(db, e);
     case CONNECTION_READ: return statement_once(db, read_settings, e);
     case CONNECTION_PRIVATE: connection_keep_wal(db); return statement_once(db, private_settings, e);

@@ -1,5 +1,4 @@
-/* connection: opens SQLite connections to one store's database, in a file or in memory, each set up for its
- * use. */
+/* connection: opens SQLite connections to one store's database, each set up for its use. */
 #ifndef QUORATE_STORAGE_SQLITE_CONNECTION_H
 #define QUORATE_STORAGE_SQLITE_CONNECTION_H
 
@@ -11,10 +10,9 @@
 
 /* Where the database is. Strings are borrowed. */
 struct connection_place {
-    const char *name; /* path; in memory: a name that begins with '/' and that no other store has */
+    const char *name; /* path */
     const char *vfs;  /* of SQLite; NULL for its default */
-    bool in_memory;
-    int reserved; /* bytes at the end of each page of a database that is made */
+    int reserved;     /* bytes at the end of each page of a database that is made */
 };
 
 enum connection_use {
@@ -23,9 +21,6 @@ enum connection_use {
     CONNECTION_CHECKPOINT,
     CONNECTION_PRIVATE, /* keeps all that it changes in memory, and never commits */
 };
-
-/* The VFS for databases in memory that all connections of a process share by name. */
-#define CONNECTION_MEMORY_VFS "memdb"
 
 enum { CONNECTION_BUSY_MS = 10000 }; /* how long to wait for another process that holds SQLite's locks */
 

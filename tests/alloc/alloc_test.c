@@ -6,7 +6,7 @@
 #include "tests/alloc/failing.h"
 #include "tests/unit/cluster/cluster.h"
 
-enum { START_STEP = 29, STEP = 3, WRITES = 40, VALUE_BYTES = 8 * 1024, PATIENCE_US = 4 * SECOND };
+enum { START_STEP = 149, STEP = 3, WRITES = 40, VALUE_BYTES = 8 * 1024, PATIENCE_US = 4 * SECOND };
 
 struct scene {
     uint64_t step, tried;
@@ -18,7 +18,7 @@ static struct scene scene;
 /* How it is tried. */
 struct way {
     uint64_t step, times;
-    bool on_disk;
+    bool encrypted;
 };
 
 static int set_up(void **state)
@@ -29,7 +29,9 @@ static int set_up(void **state)
     scene = (struct scene){.step = step != NULL ? strtoull(step, NULL, 10) : way->step, .times = way->times};
     assert_true(scene.step > 0);
     cluster_new(7);
-    cluster.on_disk = way->on_disk;
+    if (way->encrypted) {
+        cluster_encrypt();
+    }
     return 0;
 }
 
@@ -273,17 +275,16 @@ int main(void)
          &(struct way){START_STEP, 1, false}},
         {"the same, with no more memory at all", start, set_up, tear_down,
          &(struct way){START_STEP, UINT64_MAX / 2, false}},
-        {"the same, with the database on a disk", start, set_up, tear_down,
-         &(struct way){START_STEP, 1, true}},
+        {"the same, with encrypted files", start, set_up, tear_down, &(struct way){START_STEP, 1, true}},
         {"writes that run out of memory are refused or stop a node, and none is lost", writes, set_up,
          tear_down, &(struct way){STEP, 1, false}},
         {"the same, with no more memory at all", writes, set_up, tear_down,
          &(struct way){STEP, UINT64_MAX / 2, false}},
-        {"the same, with the database on a disk", writes, set_up, tear_down, &(struct way){STEP, 1, true}},
+        {"the same, with encrypted files", writes, set_up, tear_down, &(struct way){STEP, 1, true}},
         {"a compaction that runs out of memory comes later or stops the node, and nothing is lost",
-         compaction, set_up, tear_down, &(struct way){STEP, 1, true}},
+         compaction, set_up, tear_down, &(struct way){STEP, 1, false}},
         {"the same, with no more memory at all", compaction, set_up, tear_down,
-         &(struct way){STEP, UINT64_MAX / 2, true}},
+         &(struct way){STEP, UINT64_MAX / 2, false}},
     };
     failing_install();
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,7 @@
-/* sql: arbitrary SQL through store_apply(). Two nodes apply the same entries: one in memory; one in a file on
- * a simulated disk, which it closes and opens again, or loses power over. No client's statement makes a node
- * fail; both answer the same, byte for byte, and have the same digest, which is that of a scan of the whole
- * content. So they draw the line of what takes too many instructions in the same place.
+/* sql: arbitrary SQL through store_apply(). Two nodes apply the same entries: one runs without a break; the
+ * other one closes its file and opens it again, or loses power. No client's statement makes a node fail; both
+ * answer the same, byte for byte, and have the same digest, which is that of a scan of the whole content. So
+ * they draw the line of what takes too many instructions in the same place.
  *
  * The input is a list of words of a table of SQL's vocabulary, so that what is made of it often has a
  * grammar. */
@@ -71,8 +71,8 @@ struct entry {
 };
 
 struct scene {
-    struct machine m;
-    struct store *memory, *file; /* file: may be NULL */
+    struct machine steady_machine, m; /* of the next two */
+    struct store *steady, *restarted; /* the second may be NULL */
     struct entry entries[ENTRIES_MAX];
     unsigned count;
     uint64_t clock;
@@ -88,18 +88,18 @@ static uint64_t elapsed_ns(void *ctx)
     return s->clock;
 }
 
-static struct store *open_store(struct scene *s, bool file)
+static struct store *open_store(struct scene *s, bool restarted)
 {
-    struct store_config config = {.readers = 1,
+    struct store_config config = {.path = "data/db.sqlite",
+                                  .vfs = sim_node_vfs(restarted ? s->m.node : s->steady_machine.node),
+                                  .readers = 1,
                                   .result_max = RESULT_MAX,
                                   .foreign_keys = true,
                                   .instructions_max = STORE_INSTRUCTIONS_MIN};
     struct store *store = NULL;
     struct error e;
 
-    if (file) {
-        config.path = "data/db.sqlite";
-        config.vfs = sim_node_vfs(s->m.node);
+    if (restarted) {
         config.elapsed_ns = elapsed_ns;
         config.ctx = s;
     }
@@ -125,11 +125,11 @@ static void compare_stores(struct scene *s)
 {
     struct store_position a, b;
 
-    if (s->file == NULL) {
+    if (s->restarted == NULL) {
         return;
     }
-    store_position(s->memory, &a);
-    store_position(s->file, &b);
+    store_position(s->steady, &a);
+    store_position(s->restarted, &b);
     FUZZ_CHECK(a.index == b.index && memcmp(a.digest, b.digest, sizeof a.digest) == 0,
                "both have the same content");
 }
@@ -139,7 +139,7 @@ static void checkpoint(struct scene *s)
     struct error e;
     uint64_t index;
 
-    if (store_checkpoint(s->file, &index, &e) != 0) {
+    if (store_checkpoint(s->restarted, &index, &e) != 0) {
         FUZZ_CHECK(e.code == Q_NOMEM, e.text);
         s->over = true;
     } else {
@@ -147,7 +147,7 @@ static void checkpoint(struct scene *s)
     }
 }
 
-/* Closes and opens the one in the file, and applies what it has lost. */
+/* Closes and opens the second store, and applies what it has lost. */
 static void restart(struct scene *s, bool crash)
 {
     struct store_position at;
@@ -155,20 +155,20 @@ static void restart(struct scene *s, bool crash)
     if (crash) {
         sim_node_crash(s->m.node);
     }
-    store_close(s->file);
+    store_close(s->restarted);
     if (crash) {
         s->m.env = sim_node_boot(s->m.node);
     }
-    s->file = open_store(s, true);
-    if (s->file == NULL) {
+    s->restarted = open_store(s, true);
+    if (s->restarted == NULL) {
         return;
     }
-    store_position(s->file, &at);
+    store_position(s->restarted, &at);
     FUZZ_CHECK(at.index <= s->count && (crash || at.index == s->count), "nothing is lost without a crash");
     for (unsigned i = (unsigned)at.index; i < s->count && !s->over; i++) {
         struct buf again;
         buf_init(&again, RESULT_MAX * 64);
-        s->over = !apply(s, s->file, i, &again);
+        s->over = !apply(s, s->restarted, i, &again);
         FUZZ_CHECK(s->over || (again.len == s->entries[i].results.len &&
                                memcmp(again.data, s->entries[i].results.data, again.len) == 0),
                    "an entry that is applied again answers the same");
@@ -192,10 +192,10 @@ static void add_entry(struct scene *s, const struct buf *commands, uint32_t coun
     buf_init(&other, RESULT_MAX * 64);
     batch_put_header(&entry->bytes, &batch);
     buf_put_bytes(&entry->bytes, commands->data, commands->len);
-    s->over = !apply(s, s->memory, s->count, &entry->results) ||
-              (s->file != NULL && !apply(s, s->file, s->count, &other));
+    s->over = !apply(s, s->steady, s->count, &entry->results) ||
+              (s->restarted != NULL && !apply(s, s->restarted, s->count, &other));
     s->count++;
-    if (!s->over && s->file != NULL) {
+    if (!s->over && s->restarted != NULL) {
         FUZZ_CHECK(entry->results.len == other.len && memcmp(entry->results.data, other.data, other.len) == 0,
                    "both answer the same");
         compare_stores(s);
@@ -205,7 +205,7 @@ static void add_entry(struct scene *s, const struct buf *commands, uint32_t coun
 
 static void verify(struct scene *s)
 {
-    struct store *stores[] = {s->memory, s->file};
+    struct store *stores[] = {s->steady, s->restarted};
     struct error e;
 
     for (unsigned i = 0; i < 2; i++) {
@@ -293,7 +293,7 @@ static void read_commands(struct scene *s, const struct buf *commands)
     struct cursor c = cursor_of(commands->data, commands->len);
     struct store_position before, after;
 
-    store_position(s->file, &before);
+    store_position(s->restarted, &before);
     while (cursor_left(&c) > 0) {
         struct cursor bytes = cursor_blob(&c);
         struct command command;
@@ -304,14 +304,14 @@ static void read_commands(struct scene *s, const struct buf *commands)
         buf_init(&result, RESULT_MAX);
         command_decode(bytes.p, cursor_left(&bytes), &command, NULL);
         s->reading = true;
-        store_is_read_only(s->file, &command);
-        if (store_read(s->file, &command, READ_TIMEOUT_MS, 0, &result, &index, &e) != 0) {
+        store_is_read_only(s->restarted, &command);
+        if (store_read(s->restarted, &command, READ_TIMEOUT_MS, 0, &result, &index, &e) != 0) {
             FUZZ_CHECK(e.code == Q_NOMEM, e.text);
         }
         s->reading = false;
         buf_close(&result);
     }
-    store_position(s->file, &after);
+    store_position(s->restarted, &after);
     FUZZ_CHECK(memcmp(before.digest, after.digest, sizeof before.digest) == 0, "a reader changes nothing");
 }
 
@@ -328,14 +328,14 @@ static void run_entries(struct scene *s, struct cursor *input)
             byte = take_command(input, &commands);
             count += commands.len > before;
         } while (byte == NEXT_COMMAND && cursor_left(input) > 0);
-        if (count > 0 && (what & 4) != 0 && s->file != NULL) {
+        if (count > 0 && (what & 4) != 0 && s->restarted != NULL) {
             read_commands(s, &commands);
         }
         if (count > 0) {
             add_entry(s, &commands, count);
         }
         buf_close(&commands);
-        if (!s->over && s->file != NULL && (what & 3) == 3) {
+        if (!s->over && s->restarted != NULL && (what & 3) == 3) {
             if ((what & 16) != 0) {
                 checkpoint(s);
             }
@@ -350,10 +350,11 @@ static void run(const uint8_t *p, size_t n)
     struct scene s = {.count = 0};
 
     prepare();
+    machine_init(&s.steady_machine);
     machine_init(&s.m);
-    s.memory = open_store(&s, false);
+    s.steady = open_store(&s, false);
     if (input_range(&input, 0, 1) == 1) {
-        s.file = open_store(&s, true);
+        s.restarted = open_store(&s, true);
     }
     if (!s.over) {
         run_entries(&s, &input);
@@ -362,10 +363,12 @@ static void run(const uint8_t *p, size_t n)
         compare_stores(&s);
         verify(&s);
     }
-    store_close(s.memory);
-    store_close(s.file);
+    store_close(s.steady);
+    store_close(s.restarted);
     machine_stop(&s.m);
     machine_close(&s.m);
+    machine_stop(&s.steady_machine);
+    machine_close(&s.steady_machine);
     for (unsigned i = 0; i < s.count; i++) {
         buf_close(&s.entries[i].bytes);
         buf_close(&s.entries[i].results);

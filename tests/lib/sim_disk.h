@@ -30,6 +30,7 @@ struct sim_disk_faults {
     uint64_t capacity;  /* bytes; a file cannot grow past it (ENOSPC); 0 is no limit */
     uint64_t slow_us;   /* every operation takes up to this much longer */
     bool stuck;         /* nothing completes until this is false again */
+    bool readers_cached; /* ... but for work of ENV_READER, which finds its pages in the page cache */
 };
 
 /* A range of bytes of a file. */

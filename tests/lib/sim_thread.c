@@ -74,8 +74,9 @@ static void on_run(struct event *ev)
     if (w->dead) {
         return;
     }
-    event_init(&sw->event, EVENT_FINISH, w->node->id, w->spent_us > 0 ? &w->node->disk_works : NULL,
-               on_finish);
+    bool cached = sw->work->thread == ENV_READER && sim_disk_faults(w->node->disk).readers_cached;
+    event_init(&sw->event, EVENT_FINISH, w->node->id,
+               w->spent_us > 0 && !cached ? &w->node->disk_works : NULL, on_finish);
     sched_after(w->sched, &sw->event, w->spent_us + sched_random(w->sched, 0, RUN_MAX_US));
 }
 

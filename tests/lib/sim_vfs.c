@@ -1,5 +1,6 @@
 #include "tests/lib/sim_vfs.h"
 
+#include <errno.h>
 #include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -58,9 +59,12 @@ static struct env *env_of(sqlite3_vfs *vfs)
     return w != NULL ? &w->env : NULL;
 }
 
+static int last_errno; /* of the last operation, as SQLite's own VFS reports it */
+
 /* What SQLite hears of a failure: its own name for the operation, unless the disk is full. */
 static int code_of(int rc, int ioerr)
 {
+    last_errno = rc == Q_IO ? EIO : 0;
     return rc == 0 ? SQLITE_OK : rc == Q_NO_SPACE ? SQLITE_FULL : rc == Q_NOMEM ? SQLITE_NOMEM : ioerr;
 }
 
@@ -361,7 +365,7 @@ static int vfs_current_time(sqlite3_vfs *vfs, double *ret_days)
 
 static int vfs_last_error(sqlite3_vfs *vfs, int n, char *ret_text)
 {
-    return 0;
+    return last_errno;
 }
 
 /* SQLite has one generator for the whole process; from here on it starts from SEED, or anew from the machine

@@ -2,7 +2,7 @@
 add_library(quorate_group STATIC group.c newcomer.c shared_store.c)
 target_include_directories(quorate_group PUBLIC ${CMAKE_SOURCE_DIR})
 target_compile_definitions(quorate_group PRIVATE _GNU_SOURCE)
-target_link_libraries(quorate_group PUBLIC quorate_testlib quorate_cluster PRIVATE quorate_warnings)
+target_link_libraries(quorate_group PUBLIC quorate_testlib quorate_cluster quorate_env PRIVATE quorate_warnings)
 
 # Who judges what happened; they know no replica.
 add_library(quorate_judges STATIC history.c ledger.c lists.c oracle.c question.c)
@@ -20,9 +20,10 @@ target_link_libraries(quorate-sim PRIVATE quorate_group quorate_judges quorate_n
     PkgConfig::SQLITE)
 
 # Some seeds twice with the same end, and some never seen before. The long run is scripts/test's own step, optimized.
-add_test(NAME sim_same_seed_same_trace COMMAND quorate-sim --first 1 --seeds 2 --twice --jobs 1)
-add_test(NAME sim_fresh_seeds COMMAND quorate-sim --seeds 2 --jobs 1)
+add_test(NAME sim_same_seed_same_trace COMMAND quorate-sim --first 1 --seeds 2 --until 20000 --twice --jobs 1)
+add_test(NAME sim_fresh_seeds COMMAND quorate-sim --seeds 2 --until 30000 --jobs 1)
 set_tests_properties(sim_same_seed_same_trace sim_fresh_seeds PROPERTIES LABELS sim TIMEOUT 600 COST 200)
+quorate_nightly_test(sim_same_seed_same_trace_in_full quorate-sim --first 1 --seeds 16 --twice --jobs 1)
 
 # The seeds that failed once, and a bug on purpose. These check decisions, not memory: under a sanitizer they would take minutes.
 if(NOT QUORATE_SANITIZE)

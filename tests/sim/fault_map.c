@@ -116,7 +116,7 @@ static bool has_good_copy(const struct fault_map *a, unsigned node, uint64_t fro
         return false;
     }
     peek(other->replica, &at);
-    return at.runs && at.durable >= to && (at.first <= from || (a->group->on_disk && !at.fenced));
+    return at.runs && at.durable >= to && (at.first <= from || !at.fenced);
 }
 
 /* Whether the entries from FROM to TO may be damaged on NODE, and it may be away until it has healed. */

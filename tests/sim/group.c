@@ -71,8 +71,7 @@ static struct replica_config config_of(struct group_node *node)
         .listen = node->address,
         .advertise = node->moved ? node->address : NULL,
         .secrets = &group_secrets,
-        .in_memory = !g->on_disk,
-        .vfs = g->on_disk ? vfs_of(node) : NULL,
+        .vfs = vfs_of(node),
         .instructions_max = g->instructions_max,
         .readers = 1,
         .election_ms = GROUP_ELECTION_MS,
@@ -83,7 +82,7 @@ static struct replica_config config_of(struct group_node *node)
         .result_max = 64 * 1024,
         .segment_bytes = 64 * 1024,
         .cache_bytes = 64 * 1024,
-        .compact_bytes = g->on_disk ? 64 * 1024 : 1024 * 1024,
+        .compact_bytes = 64 * 1024,
         .log = on_log,
         .fatal = on_fatal,
         .ctx = node,
@@ -244,7 +243,6 @@ void group_init(struct group *g, struct sim *sim, unsigned count)
                         .tune = g->tune,
                         .instructions_max = g->instructions_max,
                         .watch = g->watch,
-                        .on_disk = g->on_disk,
                         .undisturbed = g->undisturbed,
                         .story = g->story};
     sim_watch(sim, check_states, g);

@@ -69,10 +69,7 @@ struct group {
     void (*tune)(struct group_node *node, struct replica_config *config);
     uint64_t instructions_max; /* of a command; 0: the default */
     struct group_watch watch;  /* kept by group_init() */
-    /* Optional, kept by group_init(): the databases are on the machines' disks, where crashes and faults find
-     * them, and logs are compacted; else they are in memory and rebuilt from the whole log at each boot. */
-    bool on_disk;
-    bool story; /* print what happens */
+    bool story;                /* print what happens */
     uint64_t crashes, kills, boots, fatals;
     const char
         *invariant;    /* the first that replica_check_state() found broken, after any event; NULL: none */

@@ -116,7 +116,7 @@ static uint64_t sending_us(const struct life *life)
     const struct group *g = &life->group;
     uint64_t most = 0;
 
-    if (!g->on_disk || life->swarm.snapshot_rate == 0) {
+    if (life->swarm.snapshot_rate == 0) {
         return 0;
     }
     for (unsigned i = 0; i < g->count; i++) {
@@ -150,7 +150,7 @@ static bool converge(struct life *life)
         sim_run_while(life->sim, still_fine, life, now + REFUSED_US);
         return false;
     }
-    if (settles(life) && life->group.on_disk) {
+    if (settles(life)) {
         for (unsigned i = 0; i < life->group.count; i++) {
             keeper_scrub(&life->keeper, &life->group.nodes[i]);
         }
@@ -262,8 +262,8 @@ static void apply_limits(struct swarm *s, const struct life_limits *limits)
 {
     s->nodes = limits->nodes ? limits->nodes : s->nodes;
     s->clients = limits->clients ? limits->clients : s->clients;
-    s->on_disk = (s->on_disk || limits->on_disk || limits->encrypted) && !limits->in_memory;
-    s->encrypted = (s->encrypted || limits->encrypted) && s->on_disk && !limits->plain;
+    s->large = s->large || limits->large;
+    s->encrypted = (s->encrypted || limits->encrypted) && !limits->plain;
     s->transactions = (s->transactions || limits->transactions) && !limits->no_transactions;
     if (limits->settled || s->ruthless) {
         s->member_request_us = 0;
@@ -287,7 +287,6 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
     life->group.story = story;
     life->group.tune = tune;
     life->group.instructions_max = INSTRUCTIONS_MAX;
-    life->group.on_disk = life->swarm.on_disk;
     keeper_init(&life->keeper, &life->group, &life->coverage, seed, life->swarm.ruthless);
     if (life->swarm.encrypted) {
         disk_keys_start(&life->disk_keys, &life->group, life->sim, &life->coverage, seed);
@@ -304,7 +303,7 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
         .ledger = &life->ledger,
         .coverage = &life->coverage,
         .count = life->swarm.clients,
-        .bulk = life->swarm.on_disk,
+        .bulk = life->swarm.large,
         .calls = !life->swarm.upgrade,
         .think_us = life->swarm.think_us,
     });
@@ -322,17 +321,15 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
                                       .swarm = &life->swarm,
                                       .only = &limits->only,
                                   });
-    if (life->swarm.on_disk) {
-        vault_start(&life->vault,
-                    &(struct vault_config){
-                        .group = &life->group,
-                        .ledger = &life->ledger,
-                        .coverage = &life->coverage,
-                        .seed = seed,
-                        .snapshots_break = life->swarm.faults & (UINT32_C(1) << FAULT_FLIP_SNAPSHOT),
-                    });
-        vacuums_start(&life->vacuums, &life->group, seed);
-    }
+    vault_start(&life->vault,
+                &(struct vault_config){
+                    .group = &life->group,
+                    .ledger = &life->ledger,
+                    .coverage = &life->coverage,
+                    .seed = seed,
+                    .snapshots_break = life->swarm.faults & (UINT32_C(1) << FAULT_FLIP_SNAPSHOT),
+                });
+    vacuums_start(&life->vacuums, &life->group, seed);
     live(life, limits);
     sum_up(life, ret_result);
     group_close(&life->group);

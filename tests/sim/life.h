@@ -11,10 +11,10 @@
 /* What a run may not do, other than the seed says; a zeroed one changes nothing. */
 struct life_limits {
     unsigned nodes, clients;
-    uint64_t until_us;       /* the faults end then */
-    bool encrypted, plain;   /* the files on disk, whatever the seed says */
-    bool in_memory, on_disk; /* SQLite, whatever the seed says */
-    bool settled, restless;  /* nobody comes or goes; somebody does, but in a ruthless run */
+    uint64_t until_us;      /* the faults end then */
+    bool encrypted, plain;  /* the files on disk, whatever the seed says */
+    bool large;             /* the database, whatever the seed says */
+    bool settled, restless; /* nobody comes or goes; somebody does, but in a ruthless run */
     bool transactions, no_transactions;
     struct nemesis_only only;
 };

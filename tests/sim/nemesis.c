@@ -19,7 +19,7 @@ struct group_node *nemesis_any(struct nemesis *n)
 /* The first from START on. */
 static struct group_node *one_that_sends(struct nemesis *n, unsigned start)
 {
-    for (unsigned i = 0; i < n->group->count && n->group->on_disk; i++) {
+    for (unsigned i = 0; i < n->group->count; i++) {
         struct group_node *node = &n->group->nodes[(start + i) % n->group->count];
         struct peek at;
         if (node->replica == NULL || node->broken) {

@@ -133,8 +133,7 @@ void act_FLIP_PAGE(struct nemesis *n)
     struct group_node *node = nemesis_victim(n);
     struct fault_map_place place;
 
-    if (!n->group->on_disk || node->replica == NULL ||
-        !fault_map_choose_page(n->fault_map, node, &n->rng, &place)) {
+    if (node->replica == NULL || !fault_map_choose_page(n->fault_map, node, &n->rng, &place)) {
         return;
     }
     nemesis_begin(n, FAULT_FLIP_PAGE);

@@ -10,8 +10,8 @@
  *   --complete          fails if a way out of trouble was never taken
  * and what a run may not do, other than its seed says:
  *   --nodes 3|5, --clients N, --until MS (the faults end then), --without KIND (of faults; again and again),
- *   --only-acts N,N,... (of the nemesis; none), --in-memory, --on-disk (SQLite), --encrypted, --plain,
- * --settled, --restless (operator), --transactions, --no-transactions (clients with streams). The last line
+ *   --only-acts N,N,... (of the nemesis; none), --large (database), --encrypted, --plain,
+ *   --settled, --restless (operator), --transactions, --no-transactions (clients with streams). The last line
  * is `seeds N, simulated H h, speed xS, violations V`; exit 1 if there was a violation. */
 #include <getopt.h>
 #include <inttypes.h>
@@ -135,14 +135,13 @@ static bool without(struct nemesis_only *only, const char *name)
 
 static int usage(void)
 {
-    fprintf(stderr,
-            "usage: quorate-sim [--seed S [--trace | --shrink] | --seeds N [--first S] | --seconds T "
-            "[--hours H]]\n"
-            "                   [--jobs N] [--twice] [--stop] [--coverage] [--complete]\n"
-            "                   [--nodes 3|5] [--clients N] [--until MS] [--without KIND]... "
-            "[--only-acts N,N...]\n"
-            "                   [--in-memory | --on-disk] [--encrypted | --plain] [--settled | --restless]\n"
-            "                   [--transactions | --no-transactions]\n");
+    fprintf(stderr, "usage: quorate-sim [--seed S [--trace | --shrink] | --seeds N [--first S] | --seconds T "
+                    "[--hours H]]\n"
+                    "                   [--jobs N] [--twice] [--stop] [--coverage] [--complete]\n"
+                    "                   [--nodes 3|5] [--clients N] [--until MS] [--without KIND]... "
+                    "[--only-acts N,N...]\n"
+                    "                   [--large] [--encrypted | --plain] [--settled | --restless]\n"
+                    "                   [--transactions | --no-transactions]\n");
     return 2;
 }
 
@@ -168,12 +167,11 @@ static bool take_option(struct session *s, int option, const char *text)
     case 'p': s->stop = true; return true;
     case 'g': s->coverage = true; return true;
     case 'e': s->complete = true; return true;
-    case 'm': s->limits.in_memory = true; return true;
     case 'R': s->limits.restless = true; return true;
     case 'S': s->limits.settled = true; return true;
     case 'E': s->limits.encrypted = true; return true;
     case 'P': s->limits.plain = true; return true;
-    case 'D': s->limits.on_disk = true; return true;
+    case 'L': s->limits.large = true; return true;
     case 'T': s->limits.transactions = true; return true;
     case 'N': s->limits.no_transactions = true; return true;
     case 'k': s->limits.nodes = (unsigned)number; return number >= 1 && number <= GROUP_MAX;
@@ -188,19 +186,31 @@ static bool take_option(struct session *s, int option, const char *text)
 static bool take_options(struct session *s, int argc, char **argv)
 {
     static const struct option options[] = {
-        {"seed", required_argument, NULL, 's'},      {"seeds", required_argument, NULL, 'n'},
-        {"first", required_argument, NULL, 'f'},     {"seconds", required_argument, NULL, 't'},
-        {"hours", required_argument, NULL, 'h'},     {"jobs", required_argument, NULL, 'j'},
-        {"trace", no_argument, NULL, 'v'},           {"shrink", no_argument, NULL, 'r'},
-        {"twice", no_argument, NULL, '2'},           {"stop", no_argument, NULL, 'p'},
-        {"coverage", no_argument, NULL, 'g'},        {"complete", no_argument, NULL, 'e'},
-        {"encrypted", no_argument, NULL, 'E'},       {"plain", no_argument, NULL, 'P'},
-        {"in-memory", no_argument, NULL, 'm'},       {"on-disk", no_argument, NULL, 'D'},
-        {"settled", no_argument, NULL, 'S'},         {"restless", no_argument, NULL, 'R'},
-        {"nodes", required_argument, NULL, 'k'},     {"clients", required_argument, NULL, 'c'},
-        {"until", required_argument, NULL, 'u'},     {"without", required_argument, NULL, 'w'},
-        {"only-acts", required_argument, NULL, 'o'}, {"transactions", no_argument, NULL, 'T'},
-        {"no-transactions", no_argument, NULL, 'N'}, {NULL, 0, NULL, 0},
+        {"seed", required_argument, NULL, 's'},
+        {"seeds", required_argument, NULL, 'n'},
+        {"first", required_argument, NULL, 'f'},
+        {"seconds", required_argument, NULL, 't'},
+        {"hours", required_argument, NULL, 'h'},
+        {"jobs", required_argument, NULL, 'j'},
+        {"trace", no_argument, NULL, 'v'},
+        {"shrink", no_argument, NULL, 'r'},
+        {"twice", no_argument, NULL, '2'},
+        {"stop", no_argument, NULL, 'p'},
+        {"coverage", no_argument, NULL, 'g'},
+        {"complete", no_argument, NULL, 'e'},
+        {"encrypted", no_argument, NULL, 'E'},
+        {"plain", no_argument, NULL, 'P'},
+        {"large", no_argument, NULL, 'L'},
+        {"settled", no_argument, NULL, 'S'},
+        {"restless", no_argument, NULL, 'R'},
+        {"nodes", required_argument, NULL, 'k'},
+        {"clients", required_argument, NULL, 'c'},
+        {"until", required_argument, NULL, 'u'},
+        {"without", required_argument, NULL, 'w'},
+        {"only-acts", required_argument, NULL, 'o'},
+        {"transactions", no_argument, NULL, 'T'},
+        {"no-transactions", no_argument, NULL, 'N'},
+        {NULL, 0, NULL, 0},
     };
     int c;
     while ((c = getopt_long(argc, argv, "", options, NULL)) != -1) {

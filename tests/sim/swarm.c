@@ -7,13 +7,12 @@
 
 enum {
     NEARLY_ALL_IN = 4,
-    ON_DISK_IN = 8,
+    LARGE_IN = 8,
     RUTHLESS_IN = 16,
     RESTLESS_IN = 4,
     UPGRADE_IN = 4,
     STORES_IN = 3,
     ENCRYPTED_IN = 2,
-    PLAIN_SEEDS = 10000, /* the tables of mutants rely on what the first seeds do */
     TRANSACTIONS_IN = 3
 };
 
@@ -62,7 +61,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
     s->fault_us = scaled(&rng, 450000, 4);
     s->faults_us = rng_between(&rng, 60, 180) * 1000000;
     s->faults = some_faults(&rng);
-    s->on_disk = rng_between(&rng, 1, ON_DISK_IN) == 1;
+    s->large = rng_between(&rng, 1, LARGE_IN) == 1;
     s->ruthless = rng_between(&rng, 1, RUTHLESS_IN) == 1;
     s->keep_bytes = PICK(&rng, 0, 1, 64, 256) * 1024;
     s->snapshot_rate = PICK(&rng, 0, 100, 1024) * 1024;
@@ -75,7 +74,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
     s->transactions = rng_between(&rng, 1, TRANSACTIONS_IN) == 1;
     s->turn_ms = scaled(&rng, 200, 4);
     s->transaction_bytes = PICK(&rng, 0, 0, 1500);
-    s->encrypted = rng_between(&rng, 1, ENCRYPTED_IN) == 1 && seed > PLAIN_SEEDS;
+    s->encrypted = rng_between(&rng, 1, ENCRYPTED_IN) == 1;
     if (s->ruthless) {
         s->faults |= UINT32_C(1) << FAULT_FLIP;
     }
@@ -83,18 +82,15 @@ void swarm_draw(struct swarm *s, uint64_t seed)
 
 void swarm_print(const struct swarm *s)
 {
-    printf("seed %" PRIu64 ": %u nodes%s%s, election %u ms, heartbeat %u ms, %u batches, segments %" PRIu64
+    printf("seed %" PRIu64 ": %u nodes%s%s%s, election %u ms, heartbeat %u ms, %u batches, segments %" PRIu64
            " KiB, cache %" PRIu64 " KiB, log kept %" PRIu64 " KiB, images at %" PRIu64
            " KiB/s, %u clients that think %" PRIu64 " ms, an act every %" PRIu64 " ms for %" PRIu64
            " s, a wish every %" PRIu64 " ms for %u voters; faults:",
-           s->seed, s->nodes,
-           s->encrypted ? " on encrypted disks"
-           : s->on_disk ? " on disk"
-                        : "",
-           s->ruthless ? ", ruthless" : "", s->election_ms, s->heartbeat_ms, s->batches,
-           s->segment_bytes / 1024, s->cache_bytes / 1024, s->keep_bytes / 1024, s->snapshot_rate / 1024,
-           s->clients, s->think_us / 1000, s->fault_us / 1000, s->faults_us / 1000000,
-           s->member_request_us / 1000, s->voters);
+           s->seed, s->nodes, s->large ? " with a large database" : "",
+           s->encrypted ? " on encrypted disks" : "", s->ruthless ? ", ruthless" : "", s->election_ms,
+           s->heartbeat_ms, s->batches, s->segment_bytes / 1024, s->cache_bytes / 1024, s->keep_bytes / 1024,
+           s->snapshot_rate / 1024, s->clients, s->think_us / 1000, s->fault_us / 1000,
+           s->faults_us / 1000000, s->member_request_us / 1000, s->voters);
     for (unsigned i = 0; i < FAULT_COUNT; i++) {
         if (s->faults & (UINT32_C(1) << i)) {
             printf(" %s", fault_name(i));

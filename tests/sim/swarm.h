@@ -24,10 +24,9 @@ struct swarm {
     bool stores;        /* there are workers (workers.h) */
     bool transactions;  /* there are clients with streams (stream_clients.h) */
     uint64_t turn_ms, transaction_bytes;
-    bool encrypted; /* on disk: see disk_keys.h */
-    bool on_disk;   /* SQLite on the simulated disk, instead of in memory */
-    uint64_t keep_bytes,
-        snapshot_rate; /* on disk: of log for who was away; bytes a second of snapshots, 0: any */
+    bool encrypted;                     /* see disk_keys.h */
+    bool large;                         /* a snapshot of the database has several chunks */
+    uint64_t keep_bytes, snapshot_rate; /* of log for who was away; bytes a second of snapshots, 0: any */
     uint64_t
         member_request_us; /* between two requests of the operator about who is a member; 0: there is none */
     unsigned voters;       /* how many are to vote */

@@ -15,7 +15,6 @@ struct vacuums {
     bool over;
 };
 
-/* On a group whose databases are on disks. */
 void vacuums_start(struct vacuums *v, struct group *group, uint64_t seed);
 /* No new ones. */
 void vacuums_end(struct vacuums *v);

@@ -37,7 +37,6 @@ struct vault {
     bool over;
 };
 
-/* On a group whose databases are on disks. */
 void vault_start(struct vault *v, const struct vault_config *config);
 /* No new backups. */
 void vault_end(struct vault *v);

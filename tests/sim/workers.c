@@ -101,9 +101,6 @@ static const char *const set_up[] = {
     "INSERT OR IGNORE INTO stored_procedures(name, body) VALUES"
     " ('tick', 'INSERT INTO events(at) VALUES (now_ms()); UPDATE ticks SET n = n + 1')",
     "CALL job.set('tick', '2s')",
-};
-/* Readers of a database in memory do not have the simulated clock, which a rule needs. */
-static const char *const set_up_rule[] = {
     "CALL rule.add('old', 'events', 'at', 'ms', '5s')",
     "CALL job.set('rule:old', '2s')",
 };
@@ -198,14 +195,13 @@ static void put_statement(struct buf *b, const char *sql, uint32_t parameters, c
     }
 }
 
-static void put_set_up(struct buf *b, bool rule)
+static void put_set_up(struct buf *b)
 {
-    size_t n = sizeof set_up / sizeof set_up[0],
-           rules = rule ? sizeof set_up_rule / sizeof set_up_rule[0] : 0;
+    size_t n = sizeof set_up / sizeof set_up[0];
 
-    command_put_sql(b, COMMAND_SQL_EXECUTE, COMMAND_TRANSACTION, (uint32_t)(n + rules));
-    for (size_t i = 0; i < n + rules; i++) {
-        put_statement(b, i < n ? set_up[i] : set_up_rule[i - n], 0, NULL);
+    command_put_sql(b, COMMAND_SQL_EXECUTE, COMMAND_TRANSACTION, (uint32_t)n);
+    for (size_t i = 0; i < n; i++) {
+        put_statement(b, set_up[i], 0, NULL);
     }
 }
 
@@ -414,8 +410,7 @@ static void kept(const struct worker *k, const struct row *row, int64_t now_ms)
     }
 }
 
-/* Any node, at any level, finds it by its own clock, which is that of all while no clock jumps; but a reader
- * of a database in memory has that of this machine. */
+/* Any node, at any level, finds it by its own clock, which is that of all while no clock jumps. */
 static void looked(const struct worker *k, struct cursor c)
 {
     bool found = cursor_u8(&c) != 0;
@@ -424,7 +419,7 @@ static void looked(const struct worker *k, struct cursor c)
 
     cursor_blob(&c);
     int64_t until_ms = found ? (int64_t)result_until_ms(&c) : 0;
-    if (k->all->clocks_jump || !k->all->group->on_disk) {
+    if (k->all->clocks_jump) {
         return;
     }
     if (found && until_ms <= k->asked_ms) {
@@ -683,7 +678,7 @@ static void send(struct worker *k, struct group_node *node)
 
     buf_clear(&k->command);
     if (k->step == SET_UP) {
-        put_set_up(&k->command, k->all->group->on_disk);
+        put_set_up(&k->command);
     } else if (k->step == LOOK) {
         command_put_kv_get(&k->command, cursor_of("short", 5), cursor_of("key", 3));
         level = rng_between(&k->rng, 0, 1) > 0 ? READ_NONE : READ_LINEARIZABLE;
@@ -994,14 +989,13 @@ static bool jobs_run(struct workers *w)
             most = (int64_t)(now_us(w) / 1000 / TICK_MS + invariants_elections(w->invariants)) * 2 + 10;
     do {
         run_for(w, UINT64_C(500) * TICK_MS);
-    } while (ask_ticks(w) && (w->ticks == before || (w->group->on_disk && w->late > 0)) &&
-             now_us(w) < until_us);
+    } while (ask_ticks(w) && (w->ticks == before || w->late > 0) && now_us(w) < until_us);
     if (before > most || w->ticks == before) {
         group_fail(w->group,
                    "the leaders called a procedure %" PRId64 " times, at most %" PRId64
                    " are right, and then %" PRId64 " times",
                    before, most, w->ticks - before);
-    } else if (w->early > 0 || (w->group->on_disk && w->late > 0)) {
+    } else if (w->early > 0 || w->late > 0) {
         group_fail(w->group, "a retention rule deleted %" PRId64 " rows too early and left %" PRId64,
                    w->early, w->late);
     }

@@ -15,7 +15,7 @@ static struct scene {
 
 static struct replica_config config_of(const struct join_answer *joined)
 {
-    struct replica_config config = cluster_config(sim_node_env(scene.machine));
+    struct replica_config config = cluster_config(scene.machine);
 
     config.cluster_name = "town";
     if (joined != NULL) {

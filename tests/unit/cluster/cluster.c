@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "env/crypt/crypt_dir.h"
 #include "storage/command/result.h"
 
 enum { SAID_MAX = 4 * 1024 * 1024 };
@@ -229,6 +230,51 @@ void cluster_new(uint64_t seed)
     asker_init(&client.d);
 }
 
+static struct encrypted_dir {
+    struct master_key *key; /* NULL: the directory is closed, or plain */
+    struct crypt_dir dir;
+} encrypted_dirs[GROUP_MAX];
+
+static int open_encrypted(struct group_node *node, struct replica_config *config, struct error *e)
+{
+    static const char key[] = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
+    struct encrypted_dir *d = &encrypted_dirs[group_number(node)];
+
+    if (group_number(node) % 2 != 0) {
+        return 0;
+    }
+    if (master_key_parse(key, strlen(key), "the tests' key", &d->key, e)) {
+        return (int)e->code;
+    }
+    const struct crypt_dir_config dir = {.env = config->env,
+                                         .vfs = config->vfs,
+                                         .dir = config->dir,
+                                         .masters = {{d->key}},
+                                         .use = CRYPT_DIR_ENCRYPT};
+    if (crypt_dir_open(&dir, &d->dir, e)) {
+        return (int)e->code;
+    }
+    config->env = d->dir.env;
+    config->vfs = d->dir.vfs;
+    return 0;
+}
+
+static void close_encrypted(struct group_node *node)
+{
+    struct encrypted_dir *d = &encrypted_dirs[group_number(node)];
+
+    crypt_dir_close(&d->dir);
+    master_key_free(d->key);
+    *d = (struct encrypted_dir){.key = NULL};
+}
+
+void cluster_encrypt(void)
+{
+    static struct group_layer layer = {open_encrypted, close_encrypted};
+
+    cluster.layer = &layer;
+}
+
 static void ignore_line(void *ctx, const char *line)
 {
 }
@@ -237,14 +283,14 @@ static void ignore_fatal(void *ctx, const struct error *why)
 {
 }
 
-struct replica_config cluster_config(struct env *env)
+struct replica_config cluster_config(struct sim_node *machine)
 {
     return (struct replica_config){
-        .env = env,
+        .env = sim_node_env(machine),
         .dir = "/node",
         .cluster_name = GROUP_NAME,
         .secrets = &group_secrets,
-        .in_memory = true,
+        .vfs = sim_node_vfs(machine),
         .readers = 1,
         .election_ms = GROUP_ELECTION_MS,
         .heartbeat_ms = GROUP_HEARTBEAT_MS,
@@ -263,6 +309,14 @@ struct replica_config cluster_config(struct env *env)
 int cluster_set_up(void **state)
 {
     cluster_new(11);
+    group_init(&cluster, cluster.sim, 3);
+    return 0;
+}
+
+int cluster_set_up_encrypted(void **state)
+{
+    cluster_new(11);
+    cluster_encrypt();
     group_init(&cluster, cluster.sim, 3);
     return 0;
 }

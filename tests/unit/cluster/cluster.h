@@ -32,13 +32,17 @@ extern struct clients {
 
 /* A new cluster without nodes: group_init() starts them. Clients are ready to ask: linearizable, 5 s. */
 void cluster_new(uint64_t seed);
-/* For CLUSTER_TEST(): three nodes have been started. */
+/* Before group_init(): the first, third, fifth and seventh machine encrypt their files. */
+void cluster_encrypt(void);
+/* For CLUSTER_TEST(): three nodes have been started; in the second form after cluster_encrypt(). */
 int cluster_set_up(void **state);
+int cluster_set_up_encrypted(void **state);
 int cluster_tear_down(void **state); /* also in the middle of a test, before cluster_new() */
 #define CLUSTER_TEST(name, set_up) TEST_CASE_WITH(name, set_up, cluster_tear_down)
 
-/* What a replica outside the cluster is opened with: ENV, the directory "/node", no members. */
-struct replica_config cluster_config(struct env *env);
+/* What a replica outside the cluster is opened with: MACHINE, which is on, the directory "/node", no members.
+ */
+struct replica_config cluster_config(struct sim_node *machine);
 
 /* Ready to ask, as the clients above are. */
 void asker_init(struct asker *a);

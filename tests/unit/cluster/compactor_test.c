@@ -353,16 +353,6 @@ TEST_CASE_WITH(room_is_made_although_nothing_is_due, set_up, tear_down)
     assert_int_equal(scene.consensus.compacted, 60);
 }
 
-TEST_CASE_WITH(a_log_that_never_goes_is_not_let_go_for_room, set_up, tear_down)
-{
-    scene.log_bytes = UINT64_MAX; /* a database in memory */
-    renew();
-    compactor_make_room(&scene.compactor, 100);
-    settle();
-    assert_int_equal(scene.store.checkpoints, 0);
-    assert_int_equal(scene.consensus.compacted, 0);
-}
-
 TEST_CASE_WITH(a_last_checkpoint_without_room_ends_and_is_no_failure, set_up, tear_down)
 {
     scene.store.full = true;

@@ -185,7 +185,7 @@ CLUSTER_TEST(a_read_that_the_leader_does_not_hear_is_late, set_up)
 CLUSTER_TEST(a_read_on_a_node_that_lags_is_late, set_up)
 {
     struct group_node *leader = start(), *follower = cluster_follower(0);
-    struct sim_disk_faults stuck = {.stuck = true}, healthy = {.stuck = false};
+    struct sim_disk_faults stuck = {.stuck = true, .readers_cached = true}, healthy = {.stuck = false};
 
     sim_node_disk_faults(follower->machine, &stuck);
     expect_shown(ask_put(&client.d, leader, "key", "x"), "put 2");
@@ -203,7 +203,7 @@ CLUSTER_TEST(a_read_on_a_node_that_lags_is_late, set_up)
 CLUSTER_TEST(a_follower_that_lags_for_long_lets_the_leader_read_and_is_not_ready, set_up)
 {
     struct group_node *leader = start(), *follower = cluster_follower(0);
-    sim_node_disk_faults(follower->machine, &(struct sim_disk_faults){.stuck = true});
+    sim_node_disk_faults(follower->machine, &(struct sim_disk_faults){.stuck = true, .readers_cached = true});
     expect_shown(ask_put(&client.d, leader, "key", "x"), "put 2");
 
     client.a.request.timeout_ms = 5000;
@@ -214,6 +214,22 @@ CLUSTER_TEST(a_follower_that_lags_for_long_lets_the_leader_read_and_is_not_ready
 
     sim_node_disk_faults(follower->machine, &(struct sim_disk_faults){.stuck = false});
     CLUSTER_UNTIL(status_of(follower).ready);
+}
+
+/* No deadline ends a thread that waits in a call of the disk. */
+CLUSTER_TEST(a_read_that_waits_for_the_disk_is_answered_when_it_works_again_and_is_not_stale, set_up)
+{
+    struct group_node *leader = start(), *follower = cluster_follower(0);
+    sim_node_disk_faults(follower->machine, &(struct sim_disk_faults){.stuck = true});
+    expect_shown(ask_put(&client.d, leader, "key", "x"), "put 2");
+
+    client.a.request.timeout_ms = 5000;
+    ask_get(&client.a, follower, "key");
+    cluster_run_ms(500);
+    assert_int_equal(client.a.done, 0);
+    sim_node_disk_faults(follower->machine, &(struct sim_disk_faults){.stuck = false});
+
+    expect_shown(&client.a, "v2 x");
 }
 
 CLUSTER_TEST(an_answer_that_comes_after_the_deadline_is_not_told, set_up)

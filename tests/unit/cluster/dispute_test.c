@@ -7,7 +7,6 @@
 static int set_up(void **state)
 {
     cluster_new(15);
-    cluster.on_disk = true;
     return 0;
 }
 

@@ -1,46 +1,23 @@
 /* A row is changed behind a node's back: the odd node, and only it, is fenced. */
-#include <ftw.h>
 #include <sqlite3.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "cluster/replica/replica_impl.h"
 #include "tests/unit/cluster/cluster.h"
 #include "tests/unit/storage/behind.h"
 
-static char root[64]; /* real directory: the databases are ordinary files */
-static char dirs[GROUP_MAX][16];
+#define DATABASE "/node/db.sqlite"
 
 static void tune(struct group_node *node, struct replica_config *config)
 {
-    config->dir = dirs[node->id - 1];
-    config->in_memory = false;
+    config->snapshot_rate = 1;           /* no rebuild ends, so a fence stays */
+    config->compact_bytes = 1024 * 1024; /* the log keeps all entries */
 }
 
 static int set_up(void **state)
 {
-    snprintf(root, sizeof root, "/tmp/quorate-divergence-XXXXXX");
-    assert_non_null(mkdtemp(root));
-    assert_int_equal(chdir(root), 0);
-    for (unsigned i = 0; i < GROUP_MAX; i++) {
-        snprintf(dirs[i], sizeof dirs[i], "node%u", i + 1);
-        assert_int_equal(mkdir(dirs[i], 0700), 0);
-    }
     cluster_new(14);
+    cluster.undisturbed = true;
     cluster.tune = tune;
-    return 0;
-}
-
-static int remove_one(const char *path, const struct stat *st, int flag, struct FTW *ftw)
-{
-    return remove(path);
-}
-
-static int tear_down(void **state)
-{
-    cluster_tear_down(state);
-    assert_int_equal(chdir("/"), 0);
-    nftw(root, remove_one, 16, FTW_DEPTH | FTW_PHYS);
     return 0;
 }
 
@@ -96,12 +73,11 @@ static struct group_node *start(unsigned count)
 /* Changes a row in NODE's file while it is off. */
 static void change_behind_its_back(struct group_node *node, const char *sql)
 {
-    char path[40];
-
     settle();
     group_kill(node);
-    snprintf(path, sizeof path, "%s/db.sqlite", dirs[node->id - 1]);
-    assert_int_equal(behind_run(NULL, path, sql), 1);
+    sim_node_boot(node->machine);
+    assert_int_equal(behind_run(sim_node_vfs(node->machine), DATABASE, sql), 1);
+    sim_node_kill(node->machine);
     group_boot(node);
     settle();
 }
@@ -147,7 +123,7 @@ static void lead(struct group_node *node)
     assert_ptr_equal(settle(), node);
 }
 
-TEST_CASE_WITH(a_follower_with_a_wrong_row_fences_itself, set_up, tear_down)
+CLUSTER_TEST(a_follower_with_a_wrong_row_fences_itself, set_up)
 {
     start(3);
     struct group_node *odd = cluster_follower(0);
@@ -169,7 +145,7 @@ TEST_CASE_WITH(a_follower_with_a_wrong_row_fences_itself, set_up, tear_down)
     expect_read(cluster_follower(0) == odd ? cluster_follower(1) : cluster_follower(0), READ_NONE);
 }
 
-TEST_CASE_WITH(a_leader_with_a_wrong_row_hands_over_and_fences_itself, set_up, tear_down)
+CLUSTER_TEST(a_leader_with_a_wrong_row_hands_over_and_fences_itself, set_up)
 {
     start(3);
     struct group_node *odd = cluster_follower(0);
@@ -190,7 +166,7 @@ TEST_CASE_WITH(a_leader_with_a_wrong_row_hands_over_and_fences_itself, set_up, t
     }
 }
 
-TEST_CASE_WITH(the_fence_outlasts_a_restart, set_up, tear_down)
+CLUSTER_TEST(the_fence_outlasts_a_restart, set_up)
 {
     start(3);
     struct group_node *odd = cluster_follower(1);
@@ -213,7 +189,7 @@ TEST_CASE_WITH(the_fence_outlasts_a_restart, set_up, tear_down)
 }
 
 /* Its log and its vote are good: with it, two of three are a majority. */
-TEST_CASE_WITH(a_fenced_node_votes_for_others_and_never_leads, set_up, tear_down)
+CLUSTER_TEST(a_fenced_node_votes_for_others_and_never_leads, set_up)
 {
     start(3);
     struct group_node *odd = cluster_follower(0);
@@ -239,7 +215,7 @@ TEST_CASE_WITH(a_fenced_node_votes_for_others_and_never_leads, set_up, tear_down
     assert_int_equal(status_of(odd).term, term);
 }
 
-TEST_CASE_WITH(a_fenced_node_does_not_take_over_when_it_is_told_to, set_up, tear_down)
+CLUSTER_TEST(a_fenced_node_does_not_take_over_when_it_is_told_to, set_up)
 {
     struct error e;
 
@@ -255,10 +231,8 @@ TEST_CASE_WITH(a_fenced_node_does_not_take_over_when_it_is_told_to, set_up, tear
     assert_ptr_not_equal(settle(), odd);
 }
 
-TEST_CASE_WITH(a_database_made_anew_from_the_log_is_not_fenced, set_up, tear_down)
+CLUSTER_TEST(a_database_made_anew_from_the_log_is_not_fenced, set_up)
 {
-    char path[40];
-
     start(3);
     struct group_node *odd = cluster_follower(0);
     change_behind_its_back(odd, wrong_sql);
@@ -266,12 +240,10 @@ TEST_CASE_WITH(a_database_made_anew_from_the_log_is_not_fenced, set_up, tear_dow
     expect_fenced_only(odd);
 
     group_kill(odd);
-    snprintf(path, sizeof path, "%s/db.sqlite", dirs[odd->id - 1]);
-    assert_int_equal(unlink(path), 0);
-    snprintf(path, sizeof path, "%s/db.sqlite-wal", dirs[odd->id - 1]);
-    unlink(path);
-    snprintf(path, sizeof path, "%s/db.sqlite-shm", dirs[odd->id - 1]);
-    unlink(path);
+    struct env *env = sim_node_boot(odd->machine);
+    assert_int_equal(env_unlink(env, DATABASE, NULL), 0);
+    assert_int_equal(env_unlink(env, DATABASE "-wal", NULL), 0);
+    sim_node_kill(odd->machine);
     group_boot(odd);
     settle();
 
@@ -280,7 +252,7 @@ TEST_CASE_WITH(a_database_made_anew_from_the_log_is_not_fenced, set_up, tear_dow
 }
 
 /* Nobody touches the row. */
-TEST_CASE_WITH(a_scan_fences_the_node_with_a_wrong_row, set_up, tear_down)
+CLUSTER_TEST(a_scan_fences_the_node_with_a_wrong_row, set_up)
 {
     struct replica_check c;
 
@@ -303,7 +275,7 @@ TEST_CASE_WITH(a_scan_fences_the_node_with_a_wrong_row, set_up, tear_down)
 }
 
 /* The same on all, as a digest is that was added up wrongly: nothing is wrong with the data. */
-TEST_CASE_WITH(a_digest_that_is_wrong_everywhere_stops_nobody_and_is_corrected, set_up, tear_down)
+CLUSTER_TEST(a_digest_that_is_wrong_everywhere_stops_nobody_and_is_corrected, set_up)
 {
     struct replica_check c;
 
@@ -323,7 +295,7 @@ TEST_CASE_WITH(a_digest_that_is_wrong_everywhere_stops_nobody_and_is_corrected, 
 }
 
 /* A copy of wrong content is no second witness. */
-TEST_CASE_WITH(a_node_whose_digest_is_right_outweighs_two_with_the_same_wrong_row, set_up, tear_down)
+CLUSTER_TEST(a_node_whose_digest_is_right_outweighs_two_with_the_same_wrong_row, set_up)
 {
     start(3);
     struct group_node *right = cluster_follower(0);
@@ -343,7 +315,7 @@ TEST_CASE_WITH(a_node_whose_digest_is_right_outweighs_two_with_the_same_wrong_ro
     }
 }
 
-TEST_CASE_WITH(a_node_that_is_alone_corrects_its_digest_and_goes_on, set_up, tear_down)
+CLUSTER_TEST(a_node_that_is_alone_corrects_its_digest_and_goes_on, set_up)
 {
     start(1);
     change_behind_its_back(&cluster.nodes[0], wrong_sql);
@@ -356,7 +328,7 @@ TEST_CASE_WITH(a_node_that_is_alone_corrects_its_digest_and_goes_on, set_up, tea
     write_sql("INSERT INTO t (x) VALUES ('goes on')");
 }
 
-TEST_CASE_WITH(without_a_majority_a_scan_stops_nobody, set_up, tear_down)
+CLUSTER_TEST(without_a_majority_a_scan_stops_nobody, set_up)
 {
     start(3);
     struct group_node *odd = cluster_follower(0);
@@ -381,7 +353,7 @@ TEST_CASE_WITH(without_a_majority_a_scan_stops_nobody, set_up, tear_down)
 }
 
 /* As the first release left a cluster in which somebody had scanned. */
-TEST_CASE_WITH(a_fence_that_only_a_scan_has_put_up_is_lifted, set_up, tear_down)
+CLUSTER_TEST(a_fence_that_only_a_scan_has_put_up_is_lifted, set_up)
 {
     start(3);
     for (unsigned i = 0; i < 3; i++) {
@@ -406,17 +378,18 @@ TEST_CASE_WITH(a_fence_that_only_a_scan_has_put_up_is_lifted, set_up, tear_down)
 
 static void vacuum(struct group_node *node)
 {
-    char path[40];
     sqlite3 *db;
 
-    snprintf(path, sizeof path, "%s/db.sqlite", dirs[node->id - 1]);
-    assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
+    sim_node_boot(node->machine);
+    assert_int_equal(sqlite3_open_v2(DATABASE, &db, SQLITE_OPEN_READWRITE, sim_node_vfs(node->machine)),
+                     SQLITE_OK);
     assert_int_equal(sqlite3_exec(db, "VACUUM", NULL, NULL, NULL), SQLITE_OK);
     assert_int_equal(sqlite3_close(db), SQLITE_OK);
+    sim_node_kill(node->machine);
 }
 
 /* Its pages have no checksum then, and nobody has others. */
-TEST_CASE_WITH(databases_that_another_program_has_written_anew_are_served, set_up, tear_down)
+CLUSTER_TEST(databases_that_another_program_has_written_anew_are_served, set_up)
 {
     for (unsigned count = 1; count <= 3; count += 2) {
         start(count);
@@ -431,12 +404,12 @@ TEST_CASE_WITH(databases_that_another_program_has_written_anew_are_served, set_u
         touch_row();
         expect_fenced_only(NULL);
         expect_read(cluster_leader(), READ_LINEARIZABLE);
-        tear_down(state);
+        cluster_tear_down(state);
         set_up(state);
     }
 }
 
-TEST_CASE_WITH(frames_that_are_no_statements_are_refused, set_up, tear_down)
+CLUSTER_TEST(frames_that_are_no_statements_are_refused, set_up)
 {
     uint8_t body[DIVERGENCE_FRAME_BYTES] = {1, 1, 1, 5};
     struct error e;

@@ -14,7 +14,7 @@ static int tear_down(void **state)
  * copy has stopped by itself. */
 static struct group_node *lose_writes(struct group_node **ret_old)
 {
-    newcomers.may_break = newcomers.on_disk = true;
+    newcomers.may_break = true;
     newcomers_start(7, 3);
     struct group_node *keeper = cluster_leader(), *away = cluster_follower(0), *old = cluster_follower(1);
 

@@ -31,7 +31,6 @@ static void deploy(const char *name, const char *body)
 static int set_up(void **state)
 {
     cluster_new(31);
-    cluster.on_disk = true; /* where readers have the simulated clock, too */
     group_init(&cluster, cluster.sim, 1);
     cluster_settled();
     execute(

@@ -29,7 +29,6 @@ static void expect(const char *sql, const char *shown)
 static void start(unsigned nodes)
 {
     cluster_new(29);
-    cluster.on_disk = true; /* where readers have the simulated clock, too */
     group_init(&cluster, cluster.sim, nodes);
     execute("CREATE TABLE calls(at)");
     execute("CALL job.deploy('note', 'INSERT INTO calls VALUES (now_ms())')");

@@ -10,7 +10,7 @@ static const uint64_t interval_ms = 10000; /* of queue.sweep */
 static int set_up(void **state)
 {
     cluster_new(23);
-    cluster.on_disk = true; /* where readers have the simulated clock, too */
+    cluster_encrypt();
     group_init(&cluster, cluster.sim, 3);
     cluster_settled();
     return 0;
@@ -163,7 +163,7 @@ CLUSTER_TEST(a_node_that_stood_still_during_a_call_calls_again_soon, set_up)
 {
     cluster_tear_down(state);
     cluster_new(23);
-    cluster.on_disk = true;
+    cluster_encrypt();
     group_init(&cluster, cluster.sim, 1);
     make_counter("1s");
     cluster_run_ms(interval_ms);
@@ -352,7 +352,7 @@ CLUSTER_TEST(where_clients_have_accounts_a_procedure_reads_no_protected_table, s
 {
     cluster_tear_down(state);
     cluster_new(23);
-    cluster.on_disk = true;
+    cluster_encrypt();
     cluster.tune = set_guards;
     group_init(&cluster, cluster.sim, 1);
     execute("CREATE TABLE seen (a)");

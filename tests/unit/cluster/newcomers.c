@@ -55,7 +55,6 @@ void newcomers_begin(uint64_t seed, unsigned founders)
 {
     cluster_new(seed);
     cluster.tune = tune;
-    cluster.on_disk = newcomers.on_disk;
     cluster.watch.broke = on_broke;
     group_init(&cluster, cluster.sim, founders);
     cluster.vanished = on_vanished;

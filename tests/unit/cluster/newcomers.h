@@ -22,7 +22,6 @@ extern struct newcomers {
     unsigned elsewhere_count;
     bool quiet;     /* they do not say where they are */
     bool may_break; /* a node may stop by itself */
-    bool on_disk;   /* as in struct group */
 } newcomers;
 
 /* Nodes 1 to FOUNDERS run as one cluster; all other machines are spare. NEWCOMERS stays as it is. */

@@ -22,7 +22,6 @@ static int set_up(void **state)
     memset(&scene, 0, sizeof scene);
     scene.options.result_max = RESULT_MAX;
     cluster_new(5);
-    cluster.on_disk = true;
     group_init(&cluster, cluster.sim, 3);
     return 0;
 }

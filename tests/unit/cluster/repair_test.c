@@ -10,6 +10,7 @@ static void tune(struct group_node *node, struct replica_config *config)
 {
     config->segment_bytes = 64 * 1024;
     config->cache_bytes = 16 * 1024;
+    config->compact_bytes = 1024 * 1024; /* the entries that a test damages stay in the log */
 }
 
 static void begin(uint64_t seed)
@@ -377,7 +378,6 @@ static void keep_the_log_of_node_3(struct group_node *node, struct replica_confi
 CLUSTER_TEST(what_the_others_have_compacted_is_not_needed_if_the_database_holds_it, set_up)
 {
     struct group_node *nodes = cluster.nodes, *node = &nodes[2];
-    cluster.on_disk = true;
     cluster.tune = keep_the_log_of_node_3;
     start(10);
     while (status_of(&nodes[0]).snapshot_index < 50 || status_of(&nodes[1]).snapshot_index < 50) {

@@ -27,8 +27,10 @@ static void expect_read(struct group_node *node, const char *key, const char *sh
 
 static struct replica_config plain_config(const struct peers_member *members, unsigned count)
 {
-    struct replica_config config = cluster_config(sim_node_boot(sim_node_new(cluster.sim, "single")));
+    struct sim_node *machine = sim_node_new(cluster.sim, "single");
 
+    sim_node_boot(machine);
+    struct replica_config config = cluster_config(machine);
     config.id = 1;
     config.members = members;
     config.count = count;
@@ -265,9 +267,9 @@ CLUSTER_TEST(what_was_acknowledged_survives_a_power_loss_of_all, set_up)
     }
 }
 
-static void start_on_disk(unsigned count)
+static void start_undisturbed(unsigned count)
 {
-    cluster.on_disk = cluster.undisturbed = true;
+    cluster.undisturbed = true;
     group_init(&cluster, cluster.sim, count);
     cluster_settled();
 }
@@ -302,7 +304,7 @@ static bool all_compacted(uint64_t index)
 
 CLUSTER_TEST(the_log_is_let_go_when_the_databases_hold_it, set_up)
 {
-    start_on_disk(3);
+    start_undisturbed(3);
     put(cluster_leader(), "key", "x");
     for (unsigned i = 0; i < 20 && !all_compacted(50); i++) {
         fill(20);
@@ -333,7 +335,7 @@ CLUSTER_TEST(the_log_stays_short_for_ever, set_up)
 {
     uint64_t most = 0;
 
-    start_on_disk(1);
+    start_undisturbed(1);
     for (unsigned i = 0; i < 40; i++) {
         uint64_t bytes;
         fill(20); /* most of a segment */
@@ -345,7 +347,7 @@ CLUSTER_TEST(the_log_stays_short_for_ever, set_up)
 
 CLUSTER_TEST(nothing_is_let_go_that_a_member_has_not_got, set_up)
 {
-    start_on_disk(3);
+    start_undisturbed(3);
     struct group_node *away = cluster_follower(0);
     fill(5);
     cluster_settled();
@@ -361,16 +363,4 @@ CLUSTER_TEST(nothing_is_let_go_that_a_member_has_not_got, set_up)
     group_boot(away);
     cluster_settled();
     expect_filled(away);
-}
-
-CLUSTER_TEST(a_database_in_memory_keeps_its_whole_log, set_up)
-{
-    group_init(&cluster, cluster.sim, 1);
-    cluster_settled();
-    fill(700); /* more than the compaction wants */
-    assert_int_equal(status_of(&cluster.nodes[0]).log_first, 1);
-    group_crash(&cluster.nodes[0]);
-    group_boot(&cluster.nodes[0]);
-    cluster_settled();
-    expect_filled(&cluster.nodes[0]);
 }

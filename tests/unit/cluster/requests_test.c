@@ -23,7 +23,7 @@ static void read_at_level(struct group_node *node, enum read_level level)
 
 /* Read levels. */
 
-CLUSTER_TEST(the_leader_answers_every_level, cluster_set_up)
+CLUSTER_TEST(the_leader_answers_every_level, cluster_set_up_encrypted)
 {
     struct group_node *leader = start();
 
@@ -34,7 +34,7 @@ CLUSTER_TEST(the_leader_answers_every_level, cluster_set_up)
     }
 }
 
-CLUSTER_TEST(a_follower_answers_every_level, cluster_set_up)
+CLUSTER_TEST(a_follower_answers_every_level, cluster_set_up_encrypted)
 {
     struct group_node *leader = start(), *follower = cluster_follower(0);
 
@@ -45,7 +45,7 @@ CLUSTER_TEST(a_follower_answers_every_level, cluster_set_up)
     }
 }
 
-CLUSTER_TEST(a_linearizable_read_anywhere_sees_what_was_just_acknowledged, cluster_set_up)
+CLUSTER_TEST(a_linearizable_read_anywhere_sees_what_was_just_acknowledged, cluster_set_up_encrypted)
 {
     struct group_node *leader = start();
     char value[16], shown[32];
@@ -61,7 +61,7 @@ CLUSTER_TEST(a_linearizable_read_anywhere_sees_what_was_just_acknowledged, clust
 }
 
 /* In virtual time; nor for the 10 ms that a follower collects entries. */
-CLUSTER_TEST(the_first_read_at_a_follower_after_a_write_waits_for_no_heartbeat, cluster_set_up)
+CLUSTER_TEST(the_first_read_at_a_follower_after_a_write_waits_for_no_heartbeat, cluster_set_up_encrypted)
 {
     struct group_node *leader = start();
     char shown[32];
@@ -81,7 +81,7 @@ CLUSTER_TEST(the_first_read_at_a_follower_after_a_write_waits_for_no_heartbeat, 
     }
 }
 
-CLUSTER_TEST(reads_without_the_log_leave_it_as_it_was, cluster_set_up)
+CLUSTER_TEST(reads_without_the_log_leave_it_as_it_was, cluster_set_up_encrypted)
 {
     struct group_node *leader = start();
     uint64_t last = status_of(leader).log_last;
@@ -95,7 +95,7 @@ CLUSTER_TEST(reads_without_the_log_leave_it_as_it_was, cluster_set_up)
     assert_int_equal(status_of(leader).log_last, last + 1);
 }
 
-CLUSTER_TEST(a_stale_read_is_refused_where_it_is_asked_for, cluster_set_up)
+CLUSTER_TEST(a_stale_read_is_refused_where_it_is_asked_for, cluster_set_up_encrypted)
 {
     start();
     struct group_node *follower = cluster_follower(0);
@@ -111,7 +111,7 @@ CLUSTER_TEST(a_stale_read_is_refused_where_it_is_asked_for, cluster_set_up)
     read_at_level(cluster_leader(), READ_NONE); /* the leader is never stale to itself */
 }
 
-CLUSTER_TEST(a_strict_read_is_refused_where_entries_wait_that_came_late, cluster_set_up)
+CLUSTER_TEST(a_strict_read_is_refused_where_entries_wait_that_came_late, cluster_set_up_encrypted)
 {
     struct group_node *leader = start();
     struct group_node *follower = cluster_follower(0);
@@ -140,7 +140,7 @@ CLUSTER_TEST(a_strict_read_is_refused_where_entries_wait_that_came_late, cluster
     expect_done(ask_get(&client.c, follower, "key"));
 }
 
-CLUSTER_TEST(a_node_that_never_met_a_leader_is_stale, cluster_set_up)
+CLUSTER_TEST(a_node_that_never_met_a_leader_is_stale, cluster_set_up_encrypted)
 {
     cluster_cut(&cluster.nodes[0], true);
     cluster_run_ms(1000);
@@ -151,7 +151,7 @@ CLUSTER_TEST(a_node_that_never_met_a_leader_is_stale, cluster_set_up)
 
 /* Ways. */
 
-CLUSTER_TEST(who_asks_only_here_is_sent_on_by_a_follower, cluster_set_up)
+CLUSTER_TEST(who_asks_only_here_is_sent_on_by_a_follower, cluster_set_up_encrypted)
 {
     struct group_node *leader = start(), *follower = cluster_follower(0);
 
@@ -165,7 +165,7 @@ CLUSTER_TEST(who_asks_only_here_is_sent_on_by_a_follower, cluster_set_up)
     expect_failed(ask_put(&client.b, follower, "key", "x"), Q_NOT_LEADER, "this node does not lead");
 }
 
-CLUSTER_TEST(without_a_leader_nothing_is_done, cluster_set_up)
+CLUSTER_TEST(without_a_leader_nothing_is_done, cluster_set_up_encrypted)
 {
     struct group_node *alone = &cluster.nodes[0];
 
@@ -181,7 +181,7 @@ CLUSTER_TEST(without_a_leader_nothing_is_done, cluster_set_up)
     }
 }
 
-CLUSTER_TEST(a_write_through_a_follower_is_done_by_the_leader, cluster_set_up)
+CLUSTER_TEST(a_write_through_a_follower_is_done_by_the_leader, cluster_set_up_encrypted)
 {
     struct group_node *leader = start();
 
@@ -191,7 +191,7 @@ CLUSTER_TEST(a_write_through_a_follower_is_done_by_the_leader, cluster_set_up)
     assert_int_equal(client.b.index, client.a.index + 1);
 }
 
-CLUSTER_TEST(requests_that_come_together_share_an_entry, cluster_set_up)
+CLUSTER_TEST(requests_that_come_together_share_an_entry, cluster_set_up_encrypted)
 {
     struct group_node *leader = start();
 
@@ -205,7 +205,7 @@ CLUSTER_TEST(requests_that_come_together_share_an_entry, cluster_set_up)
     assert_int_equal(client.b.index, client.c.index);
 }
 
-CLUSTER_TEST(a_read_follows_the_leadership, cluster_set_up)
+CLUSTER_TEST(a_read_follows_the_leadership, cluster_set_up_encrypted)
 {
     struct group_node *leader = start(), *follower = cluster_follower(0);
 
@@ -221,7 +221,7 @@ CLUSTER_TEST(a_read_follows_the_leadership, cluster_set_up)
 }
 
 /* Now and then votes are split for longer than a request waits: one election of five will do. */
-CLUSTER_TEST(a_request_waits_for_an_election, cluster_set_up)
+CLUSTER_TEST(a_request_waits_for_an_election, cluster_set_up_encrypted)
 {
     bool waited = false;
 
@@ -239,7 +239,7 @@ CLUSTER_TEST(a_request_waits_for_an_election, cluster_set_up)
     assert_true(waited);
 }
 
-CLUSTER_TEST(a_write_to_a_leader_that_is_cut_off_is_unknown, cluster_set_up)
+CLUSTER_TEST(a_write_to_a_leader_that_is_cut_off_is_unknown, cluster_set_up_encrypted)
 {
     struct group_node *leader = start(), *follower = cluster_follower(0);
 
@@ -254,7 +254,7 @@ CLUSTER_TEST(a_write_to_a_leader_that_is_cut_off_is_unknown, cluster_set_up)
     expect_shown(ask_get(&client.b, follower, "key"), "v1 hello"); /* as it turned out, neither was */
 }
 
-CLUSTER_TEST(a_write_with_the_old_leader_is_tried_with_the_new_one, cluster_set_up)
+CLUSTER_TEST(a_write_with_the_old_leader_is_tried_with_the_new_one, cluster_set_up_encrypted)
 {
     struct group_node *leader = start(), *follower = cluster_follower(0);
     struct error e;
@@ -267,7 +267,7 @@ CLUSTER_TEST(a_write_with_the_old_leader_is_tried_with_the_new_one, cluster_set_
 
 /* SQL of any mix. */
 
-CLUSTER_TEST(a_request_that_only_reads_does_not_go_through_the_log, cluster_set_up)
+CLUSTER_TEST(a_request_that_only_reads_does_not_go_through_the_log, cluster_set_up_encrypted)
 {
     struct group_node *leader = start(), *follower = cluster_follower(0);
 
@@ -281,7 +281,7 @@ CLUSTER_TEST(a_request_that_only_reads_does_not_go_through_the_log, cluster_set_
     assert_true(client.b.logged);
 }
 
-CLUSTER_TEST(a_request_that_writes_goes_through_the_log_whatever_its_level, cluster_set_up)
+CLUSTER_TEST(a_request_that_writes_goes_through_the_log_whatever_its_level, cluster_set_up_encrypted)
 {
     struct group_node *leader = start(), *follower = cluster_follower(0);
 
@@ -296,7 +296,7 @@ CLUSTER_TEST(a_request_that_writes_goes_through_the_log_whatever_its_level, clus
     }
 }
 
-CLUSTER_TEST(a_write_to_a_table_that_a_follower_does_not_know_yet_is_done, cluster_set_up)
+CLUSTER_TEST(a_write_to_a_table_that_a_follower_does_not_know_yet_is_done, cluster_set_up_encrypted)
 {
     struct group_node *leader = start(), *follower = cluster_follower(0);
 
@@ -306,7 +306,7 @@ CLUSTER_TEST(a_write_to_a_table_that_a_follower_does_not_know_yet_is_done, clust
     expect_shown(ask_sql(&client.b, follower, COMMAND_SQL_REQUEST, "INSERT INTO t VALUES (7)"), "write 1/1");
 }
 
-CLUSTER_TEST(a_query_that_writes_is_refused_on_the_reader, cluster_set_up)
+CLUSTER_TEST(a_query_that_writes_is_refused_on_the_reader, cluster_set_up_encrypted)
 {
     struct group_node *leader = start();
 
@@ -319,7 +319,7 @@ CLUSTER_TEST(a_query_that_writes_is_refused_on_the_reader, cluster_set_up)
 
 /* Commands and answers. */
 
-CLUSTER_TEST(bytes_that_are_no_command_are_refused, cluster_set_up)
+CLUSTER_TEST(bytes_that_are_no_command_are_refused, cluster_set_up_encrypted)
 {
     struct group_node *leader = start(), *follower = cluster_follower(0);
 
@@ -331,7 +331,7 @@ CLUSTER_TEST(bytes_that_are_no_command_are_refused, cluster_set_up)
 static unsigned formatted;
 static size_t formatted_len;
 
-CLUSTER_TEST(a_client_does_not_change_the_members, cluster_set_up)
+CLUSTER_TEST(a_client_does_not_change_the_members, cluster_set_up_encrypted)
 {
     const struct member_change change = {MEMBER_ADMIT, 4, 7, MEMBER_AUTO, cursor_of("d:1", 3)};
     struct group_node *leader = start();
@@ -355,7 +355,7 @@ static void format(struct replica_request *request, const uint8_t *result, size_
     formatted_len = n;
 }
 
-CLUSTER_TEST(who_formats_gets_the_result_of_a_reader_there, cluster_set_up)
+CLUSTER_TEST(who_formats_gets_the_result_of_a_reader_there, cluster_set_up_encrypted)
 {
     struct group_node *leader = start();
 
@@ -371,7 +371,7 @@ CLUSTER_TEST(who_formats_gets_the_result_of_a_reader_there, cluster_set_up)
     assert_int_equal(formatted, 1);
 }
 
-CLUSTER_TEST(a_callback_may_ask_at_once_again, cluster_set_up)
+CLUSTER_TEST(a_callback_may_ask_at_once_again, cluster_set_up_encrypted)
 {
     struct group_node *leader = start();
 
@@ -382,7 +382,7 @@ CLUSTER_TEST(a_callback_may_ask_at_once_again, cluster_set_up)
     expect_shown(&client.c, "v2 x");
 }
 
-CLUSTER_TEST(a_fenced_node_answers_nothing_from_its_database, cluster_set_up)
+CLUSTER_TEST(a_fenced_node_answers_nothing_from_its_database, cluster_set_up_encrypted)
 {
     struct group_node *leader = start(), *follower = cluster_follower(0);
 
@@ -417,7 +417,7 @@ static void expect_large_value(const char *shown)
         "rows 0");
 }
 
-CLUSTER_TEST(a_write_that_no_entry_holds_is_done_as_one, cluster_set_up)
+CLUSTER_TEST(a_write_that_no_entry_holds_is_done_as_one, cluster_set_up_encrypted)
 {
     struct group_node *leader = start();
 
@@ -429,7 +429,7 @@ CLUSTER_TEST(a_write_that_no_entry_holds_is_done_as_one, cluster_set_up)
     expect_large_value("rows 2,300000");
 }
 
-CLUSTER_TEST(a_value_that_no_database_may_have_does_not_reach_the_log, cluster_set_up)
+CLUSTER_TEST(a_value_that_no_database_may_have_does_not_reach_the_log, cluster_set_up_encrypted)
 {
     const size_t n = DETERMINISM_LENGTH_MAX + 1;
     struct group_node *leader = start();
@@ -447,7 +447,7 @@ CLUSTER_TEST(a_value_that_no_database_may_have_does_not_reach_the_log, cluster_s
     free(value);
 }
 
-CLUSTER_TEST(a_large_write_goes_on_with_the_next_leader_or_does_nothing, cluster_set_up)
+CLUSTER_TEST(a_large_write_goes_on_with_the_next_leader_or_does_nothing, cluster_set_up_encrypted)
 {
     struct group_node *leader = start(), *follower = cluster_follower(0);
 
@@ -489,7 +489,7 @@ static void ask_for_many_inserts(struct group_node *node, unsigned flags)
     ask_again(&client.b, node);
 }
 
-CLUSTER_TEST(a_long_request_is_done_statement_by_statement_or_as_one, cluster_set_up)
+CLUSTER_TEST(a_long_request_is_done_statement_by_statement_or_as_one, cluster_set_up_encrypted)
 {
     struct group_node *leader = start();
     expect_shown(ask_sql(&client.a, leader, COMMAND_SQL_EXECUTE, "CREATE TABLE t (a, b)"), "write 0/0");
@@ -515,7 +515,7 @@ static void put_with_key(struct group_node *node, const char *value)
     ask_again(&client.b, node);
 }
 
-CLUSTER_TEST(a_write_with_a_key_is_done_once_whichever_node_is_asked, cluster_set_up)
+CLUSTER_TEST(a_write_with_a_key_is_done_once_whichever_node_is_asked, cluster_set_up_encrypted)
 {
     struct group_node *leader = start(), *follower = cluster_follower(0);
     struct error e;
@@ -541,7 +541,7 @@ CLUSTER_TEST(a_write_with_a_key_is_done_once_whichever_node_is_asked, cluster_se
     expect_shown(ask_get(&client.c, leader, "key"), "v2 x");
 }
 
-CLUSTER_TEST(a_large_write_with_a_key_is_done_once_and_as_one, cluster_set_up)
+CLUSTER_TEST(a_large_write_with_a_key_is_done_once_and_as_one, cluster_set_up_encrypted)
 {
     struct group_node *leader = start();
 
@@ -562,7 +562,7 @@ CLUSTER_TEST(a_large_write_with_a_key_is_done_once_and_as_one, cluster_set_up)
                  "rows 1999");
 }
 
-CLUSTER_TEST(a_node_that_stops_ends_a_large_write, cluster_set_up)
+CLUSTER_TEST(a_node_that_stops_ends_a_large_write, cluster_set_up_encrypted)
 {
     struct group_node *leader = start();
 

@@ -42,7 +42,7 @@ int snapshot_set_up(void **state)
     scene = (struct snapshot_scene){.keep_bytes = 256 * 1024, .rows = SNAPSHOT_ROWS};
     write_at_us = 0;
     cluster_new(21);
-    cluster.on_disk = cluster.undisturbed = true;
+    cluster.undisturbed = true;
     cluster.tune = tune;
     cluster_before_step = keep_writing;
     client.a.request.timeout_ms = 20000;

@@ -7,7 +7,7 @@
 enum { KIB = 1024, BALLAST = 256 * KIB, LOW = 192 * KIB, SEGMENT = 64 * KIB };
 
 struct scene {
-    uint64_t ballast, low;
+    uint64_t ballast, low, compact_bytes;
     unsigned acknowledged, refused; /* of write_some() */
     char key[16];
 };
@@ -19,6 +19,7 @@ static void tune(struct group_node *node, struct replica_config *config)
     config->segment_bytes = SEGMENT;
     config->ballast_bytes = scene.ballast;
     config->space_min_bytes = scene.low;
+    config->compact_bytes = scene.compact_bytes;
 }
 
 static int set_up(void **state)
@@ -26,6 +27,7 @@ static int set_up(void **state)
     memset(&scene, 0, sizeof scene);
     scene.ballast = BALLAST;
     scene.low = LOW;
+    scene.compact_bytes = SEGMENT;
     cluster_new(15);
     cluster.tune = tune;
     return 0;
@@ -257,7 +259,6 @@ TEST_CASE_WITH(full_disks_take_deletes_as_long_as_there_is_room_for_them, set_up
 /* DELETE with a condition writes each page that it changes; DROP TABLE only a list of them. */
 TEST_CASE_WITH(a_delete_that_does_not_fit_is_refused_and_a_drop_goes_on, set_up, tear_down)
 {
-    cluster.on_disk = true;
     start(1);
     expect_sql("CREATE TABLE t (a)", Q_OK);
     expect_sql("INSERT INTO t WITH RECURSIVE c(x) AS (VALUES (1) UNION ALL SELECT x + 1 FROM c LIMIT 1000) "
@@ -279,7 +280,6 @@ TEST_CASE_WITH(a_delete_that_does_not_fit_is_refused_and_a_drop_goes_on, set_up,
 
 TEST_CASE_WITH(a_disk_that_is_nearly_full_takes_deletes_of_all_rows, set_up, tear_down)
 {
-    cluster.on_disk = true;
     start(3);
     expect_sql("CREATE TABLE t (a)", Q_OK);
     for (unsigned i = 0; i < 20; i++) {
@@ -298,7 +298,6 @@ TEST_CASE_WITH(a_disk_that_is_nearly_full_takes_deletes_of_all_rows, set_up, tea
 
 TEST_CASE_WITH(after_deletes_writes_go_on_in_the_pages_that_are_unused, set_up, tear_down)
 {
-    cluster.on_disk = true;
     scene.ballast = 2 * BALLAST;
     start(3);
     expect_sql("CREATE TABLE t (a)", Q_OK);
@@ -362,15 +361,27 @@ TEST_CASE_WITH(a_little_room_does_not_make_the_node_waver, set_up, tear_down)
     assert_int_equal(cluster.fatals, 0);
 }
 
-/* Databases in memory: only the log is on the disk. */
+static bool log_lacked_room;
+
+static void look_at_logs(void)
+{
+    for (unsigned i = 0; i < cluster.count; i++) {
+        log_lacked_room |= consensus_lacks_room(cluster.nodes[i].replica->context.consensus);
+    }
+}
+
 TEST_CASE_WITH(nothing_acknowledged_is_lost_on_disks_that_fill_to_the_last_byte, set_up, tear_down)
 {
     scene.ballast = 0;
     scene.low = 1; /* too late on purpose: the log itself meets the end of the disk */
+    scene.compact_bytes = UINT64_MAX / 2;
     start(3);
 
-    limit_all(3 * SEGMENT);
+    limit_all(12 * SEGMENT); /* most of it goes to the WAL */
+    cluster_before_step = look_at_logs;
     write_some(300);
+    cluster_before_step = NULL;
+    assert_true(log_lacked_room);
     assert_true(scene.acknowledged > 20 && scene.acknowledged < 200 && scene.refused > 0);
     for (unsigned i = 0; i < 3; i++) {
         group_crash(&cluster.nodes[i]);
@@ -390,7 +401,6 @@ TEST_CASE_WITH(nothing_acknowledged_is_lost_on_disks_that_fill_to_the_last_byte,
 /* Databases on the disk that fills, too: SQLite meets its end where the log does not. */
 TEST_CASE_WITH(nothing_acknowledged_is_lost_when_databases_meet_the_end_of_the_disk, set_up, tear_down)
 {
-    cluster.on_disk = true;
     scene.ballast = 0;
     scene.low = 1;
     start(3);
@@ -503,7 +513,6 @@ TEST_CASE_WITH(a_leader_without_room_to_apply_a_write_says_so_to_reads_and_is_no
     struct group_node *node = &cluster.nodes[0];
     scene.ballast = 0;
     scene.low = 1;
-    cluster.on_disk = true;
     start(1);
     put(node, "first", "one");
     limit(node, 0);
@@ -519,7 +528,6 @@ TEST_CASE_WITH(a_leader_without_room_to_apply_a_write_says_so_to_reads_and_is_no
 
 TEST_CASE_WITH(a_node_that_waits_for_room_stops_when_it_is_asked_to, set_up, tear_down)
 {
-    cluster.on_disk = true;
     scene.ballast = 0;
     scene.low = 1;
     start(1);
@@ -539,6 +547,20 @@ TEST_CASE_WITH(a_node_that_waits_for_room_stops_when_it_is_asked_to, set_up, tea
     expect_all_acknowledged(node);
 }
 
+/* All nodes lose power, and another program takes every free byte before they start again. */
+static void restart_without_a_free_byte(void)
+{
+    for (unsigned i = 0; i < cluster.count; i++) {
+        group_crash(&cluster.nodes[i]);
+        limit(&cluster.nodes[i], 0);
+    }
+    for (unsigned i = 0; i < cluster.count; i++) {
+        group_boot(&cluster.nodes[i]);
+        assert_true(full(&cluster.nodes[i]));
+        assert_int_equal(ballast_of(&cluster.nodes[i]), 0);
+    }
+}
+
 TEST_CASE_WITH(a_node_starts_and_stops_on_a_full_disk, set_up, tear_down)
 {
     start(3);
@@ -546,24 +568,25 @@ TEST_CASE_WITH(a_node_starts_and_stops_on_a_full_disk, set_up, tear_down)
     cluster_settled();
 
     limit_all(0);
-    for (unsigned round = 0; round < 3; round++) {
-        for (unsigned i = 0; i < 3; i++) {
-            group_crash(&cluster.nodes[i]);
-            limit(&cluster.nodes[i], 0);
-        }
-        for (unsigned i = 0; i < 3; i++) {
-            group_boot(&cluster.nodes[i]);
-            assert_true(full(&cluster.nodes[i]));
-            assert_int_equal(ballast_of(&cluster.nodes[i]), 0);
-        }
-        cluster_settled();
-        expect_all_acknowledged(&cluster.nodes[round]);
+    restart_without_a_free_byte();
+    cluster_settled(); /* in the room of the ballast */
+    expect_all_acknowledged(&cluster.nodes[0]);
+
+    /* Without a ballast the WAL has no room for a new leader's first entry, so the nodes fall behind. */
+    client.a.request.level = READ_NONE;
+    for (unsigned i = 1; i < 3; i++) {
+        restart_without_a_free_byte();
+        CLUSTER_UNTIL(cluster_leader() != NULL);
+        expect_all_acknowledged(&cluster.nodes[i]);
     }
+
+    limit_all(UINT64_MAX);
+    client.a.request.level = READ_LINEARIZABLE;
+    expect_all_acknowledged(cluster_settled());
 }
 
 TEST_CASE_WITH(the_ballast_survives_a_power_loss, set_up, tear_down)
 {
-    cluster.on_disk = true;
     start(5);
     cluster_run_ms(100); /* its last piece is synced */
 

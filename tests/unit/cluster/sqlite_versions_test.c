@@ -24,7 +24,6 @@ static int set_up(void **state)
     memset(version, 0, sizeof version);
     of_first_release = 0;
     cluster_new(33);
-    cluster.on_disk = true;
     cluster.tune = tune;
     return 0;
 }

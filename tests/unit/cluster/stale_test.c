@@ -200,7 +200,7 @@ TEST_CASE_WITH(a_directory_that_lost_its_meta_is_no_new_node, set_up, tear_down)
     group_kill(node);
     remove_meta(node);
 
-    expect_boot_refused(node, "/node/meta is missing, but /node/log is there");
+    expect_boot_refused(node, "/node/meta is missing, but /node/");             /* the log or the database */
     expect_boot_refused(node, "it must not vote any more: keep its directory"); /* again */
 }
 

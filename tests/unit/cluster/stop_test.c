@@ -12,6 +12,7 @@ static int set_up_nodes(unsigned count)
 {
     stopped = 0;
     cluster_new(13);
+    cluster_encrypt();
     group_init(&cluster, cluster.sim, count);
     return 0;
 }

@@ -88,7 +88,7 @@ static void expect_rows(const char *shown)
 
 static int set_up(void **state)
 {
-    cluster_set_up(state);
+    cluster_set_up_encrypted(state);
     leader = cluster_settled();
     follower = cluster_follower(0);
     other = cluster_follower(1);

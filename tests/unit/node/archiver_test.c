@@ -95,7 +95,7 @@ static int set_up(void **state)
                            .dirs = {"/b", "/b", "/b"},
                            .keep_bytes = KEEP_BYTES};
     scene.env = sim_node_boot(scene.store.machine);
-    cluster.on_disk = cluster.undisturbed = true;
+    cluster.undisturbed = true;
     cluster.tune = tune;
     return 0;
 }

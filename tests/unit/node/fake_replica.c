@@ -134,6 +134,8 @@ void fake_replica_open(struct replica *r, uv_loop_t *loop)
     memset(r, 0, sizeof *r);
     r->env.ops = &ops;
     r->loop = loop;
+    scratch_open(&r->scratch);
+    config.path = scratch_path(&r->scratch, "db.sqlite");
     if (store_open(&config, &r->store, &e) != 0) {
         fail_msg("%s", e.text);
     }
@@ -169,6 +171,7 @@ void fake_replica_open(struct replica *r, uv_loop_t *loop)
 void fake_replica_close(struct replica *r)
 {
     store_close(r->store);
+    scratch_close(&r->scratch);
     uv_mutex_destroy(&r->writing);
 }
 
@@ -233,6 +236,10 @@ static int put_dump(void *ctx, const void *p, size_t n, struct error *e)
 
 static void dump(struct replica *r, struct replica_dump *d)
 {
+    if (r->take_fails.code != Q_OK) {
+        d->error = r->take_fails;
+        return;
+    }
     int rv = d->vacuum ? store_vacuum(r->store, d->path, UINT64_MAX, &d->index, &d->error) : 0;
     FILE *f = rv == 0 ? fopen(d->path, d->vacuum ? "r" : "wx") : NULL;
     struct dump_out out = {.put = put_dump, .ctx = f};

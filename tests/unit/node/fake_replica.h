@@ -8,10 +8,12 @@
 
 #include "cluster/replica/replica.h"
 #include "storage/engine/store.h"
+#include "tests/unit/node/scratch.h"
 
 struct replica {
     struct env env; /* clock and timers of the loop */
     uv_loop_t *loop;
+    struct scratch scratch; /* holds the database */
     struct store *store;
     uv_mutex_t writing;
     struct replica_status status; /* what replica_status() says; applied follows the store */
@@ -43,7 +45,7 @@ struct replica {
     uint64_t waited_for;
     /* Snapshots of the database. What the test sets: */
     const char *snapshot_dir;               /* with manifests and chunks */
-    struct error take_fails;                /* none is taken, if its code is not Q_OK */
+    struct error take_fails;                /* none is taken, nor a dump, if its code is not Q_OK */
     bool take_hangs;                        /* until fake_replica_end_takes() */
     bool dump_hangs;                        /* the next one, until fake_replica_go_on() */
     bool holds;                             /* all that is asked from now on, until fake_replica_release() */

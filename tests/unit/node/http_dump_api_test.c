@@ -50,9 +50,9 @@ COPY_TEST(without_room_for_a_snapshot_the_database_file_itself_is_given)
 
 COPY_TEST(what_cannot_be_is_said)
 {
-    copy_world_expect_get(s, "/db/backup?vacuum", 400, "a database in memory gives no file\n");
-    error_set(&s->w->replica.take_fails, Q_INVALID, "the database is in memory");
-    copy_world_expect_get(s, "/db/backup", 400, "the database is in memory\n");
+    error_set(&s->w->replica.take_fails, Q_INVALID, "there is no file");
+    copy_world_expect_get(s, "/db/backup?vacuum", 400, "there is no file\n");
+    copy_world_expect_get(s, "/db/backup", 400, "there is no file\n");
     error_set(&s->w->replica.fail, Q_NO_LEADER, "no leader");
     copy_world_expect_get(s, "/db/backup", 503, "leader not found\n");
 }

@@ -367,8 +367,6 @@ API_TEST(status_has_what_rqlites_shell_reads)
 
 API_TEST(the_log_is_compacted_on_request)
 {
-    w->replica.snapshot_dir = "/nowhere";
-
     assert_int_equal(ask(w, "PUT", "/v1/kv/ns/k", "", "v").status, 200);
     expect(post(w, "/snapshot", ""), 200, "");
     expect(post(w, "/snapshot", ""), 204, "");

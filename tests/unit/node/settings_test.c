@@ -97,7 +97,6 @@ SCENE_TEST(the_options_become_a_replicas_configuration)
     assert_string_equal(r->dir, "/data");
     assert_string_equal(r->cluster_name, "quorate");
     assert_string_equal(r->listen, "0.0.0.0:7001");
-    assert_false(r->in_memory); /* the log would grow without end */
     assert_true(r->foreign_keys && r->adopt_sqlite);
     assert_int_equal(r->instructions_max, 5000000);
     assert_int_equal(r->election_ms, 300);
@@ -120,7 +119,6 @@ SCENE_TEST(without_listen_the_member_list_says_where)
 {
     make(s);
     assert_null(s->settings.replica.listen);
-    assert_false(s->settings.replica.in_memory);
 }
 
 /* Members. */

@@ -19,7 +19,7 @@ struct scene {
     struct store *store;
     struct applier *applier;
     struct applier_config config;
-    char dir[64], path[80]; /* of a database on disk; empty: it is in memory */
+    char dir[64], path[80]; /* of the database */
     uint64_t applied;       /* the last index that was told */
     unsigned results[ANSWERS];
     unsigned done[ANSWERS]; /* of the results: puts that were done */
@@ -82,11 +82,14 @@ static void new_applier(struct scene *s)
     assert_int_equal(applier_new(&s->config, &s->applier, &e), 0);
 }
 
-static void open_scene(struct scene *s, const char *path, const char *vfs)
+static void open_scene(struct scene *s, const char *vfs)
 {
-    struct store_config store = {.path = path, .vfs = vfs, .readers = 1, .result_max = STORE_RESULT_MIN};
+    struct store_config store = {.path = s->path, .vfs = vfs, .readers = 1, .result_max = STORE_RESULT_MIN};
     struct error e;
 
+    snprintf(s->dir, sizeof s->dir, "/tmp/quorate-applier-XXXXXX");
+    assert_non_null(mkdtemp(s->dir));
+    snprintf(s->path, sizeof s->path, "%s/db", s->dir);
     s->sim = sim_new(1);
     s->node = sim_node_new(s->sim, "n");
     fake_init(&s->consensus);
@@ -112,13 +115,11 @@ static void close_scene(struct scene *s)
     store_close(s->store);
     fake_close(&s->consensus);
     sim_free(s->sim);
-    if (s->path[0] != '\0') {
-        unlink(s->path);
-        rmdir(s->dir);
-    }
+    unlink(s->path);
+    rmdir(s->dir);
 }
 
-#define APPLIER_TEST(name) TEST_CASE_OPENED(name, struct scene, s, open_scene(s, NULL, NULL), close_scene(s))
+#define APPLIER_TEST(name) TEST_CASE_OPENED(name, struct scene, s, open_scene(s, NULL), close_scene(s))
 
 /* An entry of N puts of LEN bytes each, only for keys that are not there; BATCH has the fields of the header
  * that matter. */
@@ -478,16 +479,13 @@ APPLIER_TEST(a_full_run_does_not_wait_for_others)
 
 /* Room. The database is on a disk that can be full. */
 
-static void open_on_disk(struct scene *s)
+static void open_faulty(struct scene *s)
 {
     faulty_vfs_register();
-    snprintf(s->dir, sizeof s->dir, "/tmp/quorate-applier-XXXXXX");
-    assert_non_null(mkdtemp(s->dir));
-    snprintf(s->path, sizeof s->path, "%s/db", s->dir);
-    open_scene(s, s->path, FAULTY_VFS);
+    open_scene(s, FAULTY_VFS);
 }
 
-#define ROOM_TEST(name) TEST_CASE_OPENED(name, struct scene, s, open_on_disk(s), close_scene(s))
+#define ROOM_TEST(name) TEST_CASE_OPENED(name, struct scene, s, open_faulty(s), close_scene(s))
 
 static void retry(struct scene *s)
 {

@@ -10,7 +10,7 @@ enum { HOUR_MS = 3600 * 1000 };
 
 static void set_up(struct kit *k)
 {
-    kit_open_memory(k);
+    kit_open_file(k);
     k->time_ms = 1800000000000;
 }
 

@@ -10,7 +10,7 @@
 
 static void open_small(struct kit *k)
 {
-    kit_open_memory(k);
+    kit_open_file(k);
     k->config.instructions_max = STORE_INSTRUCTIONS_MIN;
     kit_reopen(k);
     kit_execute(k, "CREATE TABLE t (id INTEGER PRIMARY KEY, x)");
@@ -138,7 +138,7 @@ KIT_TEST(statements_inside_of_a_virtual_table_do_not_count, open_small)
     expect_write(k, "INSERT INTO f (f) VALUES ('rebuild')", "write 0/1");
 }
 
-KIT_TEST(a_budget_too_small_to_work_with_is_refused, kit_open_memory)
+KIT_TEST(a_budget_too_small_to_work_with_is_refused, kit_open_file)
 {
     kit_stop(k);
     k->config.instructions_max = 99999;

@@ -401,10 +401,3 @@ KIT_TEST(the_file_has_no_bytes_of_deleted_rows, kit_open_file)
 
     assert_false(file_has(k, "SECRET"));
 }
-
-KIT_TEST(a_store_in_memory_only_says_its_index, kit_open_memory)
-{
-    put_some(k, 3);
-
-    assert_int_equal(kit_checkpoint(k), 3);
-}

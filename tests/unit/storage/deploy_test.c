@@ -12,7 +12,7 @@ static const uint64_t day_ms = UINT64_C(24) * 3600 * 1000;
 /* With the procedure p, at the beginning of 2026-01-30. */
 static void open_with_procedure(struct kit *k)
 {
-    kit_open_memory(k);
+    kit_open_file(k);
     k->time_ms = UINT64_C(1769731200000);
     RUN(k, "CALL job.deploy('p', 'SELECT 1')");
 }
@@ -68,7 +68,7 @@ KIT_TEST(times_and_versions_are_changed_only_with_the_permission_procedure, open
     }
 }
 
-KIT_TEST(a_reader_that_calls_a_store_which_was_never_used_is_denied, kit_open_memory)
+KIT_TEST(a_reader_that_calls_a_store_which_was_never_used_is_denied, kit_open_file)
 {
     expect_answer(k, with_rights("CALL queue.put('q', 1)", RIGHT_QUERY), "error permission denied...");
 }
@@ -150,7 +150,7 @@ KIT_TEST(a_list_and_a_schedule_stay_unless_they_came_from_the_file, open_with_pr
     expect_read(k, state, "... | NULL,NULL");
 }
 
-KIT_TEST(a_store_of_older_rules_keeps_its_answers_and_then_gets_times_and_versions, kit_open_memory)
+KIT_TEST(a_store_of_older_rules_keeps_its_answers_and_then_gets_times_and_versions, kit_open_file)
 {
     k->rules = BATCH_RULES_1;
     RUN(k, "CALL job.set('none')", "INSERT INTO stored_procedures VALUES ('p', NULL, 'SELECT 1')",

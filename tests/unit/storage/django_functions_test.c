@@ -20,7 +20,7 @@ static void expect_gives(struct kit *k, const char *expression, const char *show
     expect_in(k, false, expression, shown);
 }
 
-KIT_TEST(dates_are_taken_apart_and_truncated, kit_open_memory)
+KIT_TEST(dates_are_taken_apart_and_truncated, kit_open_file)
 {
     expect_gives(k, "django_date_extract('week', '2021-01-03')", "53");
     expect_gives(k, "django_date_extract('iso_year', '2024-12-30 00:00:00')", "2025");
@@ -38,7 +38,7 @@ KIT_TEST(dates_are_taken_apart_and_truncated, kit_open_memory)
     expect_gives(k, "django_datetime_cast_date('9999-12-31 23:00:00', '+03', 'UTC')", "error ...range...");
 }
 
-KIT_TEST(durations_are_added_and_written_as_python_does, kit_open_memory)
+KIT_TEST(durations_are_added_and_written_as_python_does, kit_open_file)
 {
     expect_gives(k, "django_format_dtdelta('+', '2024-02-28 23:59:59', 1000001)",
                  "'2024-02-29 00:00:00.000001'");
@@ -53,7 +53,7 @@ KIT_TEST(durations_are_added_and_written_as_python_does, kit_open_memory)
     expect_gives(k, "django_time_diff('00:00:00', NULL)", "NULL");
 }
 
-KIT_TEST(only_reads_convert_between_named_zones, kit_open_memory)
+KIT_TEST(only_reads_convert_between_named_zones, kit_open_file)
 {
     static const char *const conversions[][2] = {
         {"'2024-03-31 00:59:59', 'Europe/Berlin', 'UTC'", "'01:59:59'"},
@@ -80,13 +80,13 @@ KIT_TEST(only_reads_convert_between_named_zones, kit_open_memory)
                  "'12:00:00'");
 }
 
-KIT_TEST(a_blob_that_is_no_file_of_a_zone_is_an_error, kit_open_memory)
+KIT_TEST(a_blob_that_is_no_file_of_a_zone_is_an_error, kit_open_file)
 {
     expect_gives(k, "django_datetime_cast_time('2024-01-01 12:00:00', 'UTC', CAST('TZif2' AS BLOB))",
                  "error ...not valid...");
 }
 
-KIT_TEST(text_is_counted_in_characters, kit_open_memory)
+KIT_TEST(text_is_counted_in_characters, kit_open_file)
 {
     expect_gives(k, "lpad('é', 4, 'ñx') || rpad('é', 2, 'ñx') || lpad('éab', 1, '') || rpad('éab', -1, 'x')",
                  "'ñxñééñééa'");
@@ -103,7 +103,7 @@ KIT_TEST(text_is_counted_in_characters, kit_open_memory)
                  "NULL");
 }
 
-KIT_TEST(a_variance_skips_null_and_keeps_small_differences_of_large_numbers, kit_open_memory)
+KIT_TEST(a_variance_skips_null_and_keeps_small_differences_of_large_numbers, kit_open_file)
 {
 #define ROWS " FROM (VALUES (1e15 + 1), (NULL), (1e15 + 3), (1e15 + 5))"
     expect_gives(
@@ -115,11 +115,11 @@ KIT_TEST(a_variance_skips_null_and_keeps_small_differences_of_large_numbers, kit
     expect_gives(k, "bitxor(6, -1) = -7 AND abs(cot(1) - 0.642092615934331) < 1e-15", "1");
 }
 
-KIT_TEST(rand_is_the_same_on_every_node, kit_open_memory)
+KIT_TEST(rand_is_the_same_on_every_node, kit_open_file)
 {
     struct kit other;
 
-    kit_open_memory(&other);
+    kit_open_file(&other);
     for (struct kit *node = k; node != NULL; node = node == k ? &other : NULL) {
         RUN(node, "CREATE TABLE t(a DEFAULT (rand()))",
             "INSERT INTO t VALUES (rand()), (rand()); "
@@ -130,7 +130,7 @@ KIT_TEST(rand_is_the_same_on_every_node, kit_open_memory)
     kit_end(&other);
 }
 
-KIT_TEST(writes_of_older_rules_lack_them, kit_open_memory)
+KIT_TEST(writes_of_older_rules_lack_them, kit_open_file)
 {
     k->rules = BATCH_RULES_1;
     expect_in(k, true, "md5('')", "error no such function: md5");

@@ -229,7 +229,7 @@ SCENE_TEST(a_store_leaves_its_own_tables_out)
     struct kit k;
     uint64_t index = 0;
 
-    kit_open_memory(&k);
+    kit_open_file(&k);
     kit_execute(&k, "CREATE TABLE t (a)");
     kit_put(&k, "app", "key", "value");
     must(store_dump(k.s, NULL, &s->out, &index, &s->e), &s->e);

@@ -42,7 +42,7 @@ static void expect_refused(struct kit *k, char *sql)
     sqlite3_free(write);
 }
 
-KIT_TEST(expressions_that_double_each_other_are_refused_at_once, kit_open_memory)
+KIT_TEST(expressions_that_double_each_other_are_refused_at_once, kit_open_file)
 {
     kit_execute(k, "CREATE TABLE t (x)");
     expect_refused(k, chain("SELECT 1 x", 40, 2, ""));
@@ -76,7 +76,7 @@ static char *nested(const char *before, unsigned levels, unsigned terms)
     return (char *)buf_detach(&b, &n);
 }
 
-KIT_TEST(a_statement_that_is_too_deep_for_the_stack_is_refused, kit_open_memory)
+KIT_TEST(a_statement_that_is_too_deep_for_the_stack_is_refused, kit_open_file)
 {
     expect_row(k, nested("SELECT x FROM (", 5, 499), "rows x | 1");
     expect_row(k, nested("SELECT x FROM (", 7, 499), "...nested too deeply...");
@@ -94,7 +94,7 @@ static void expect_write_low(struct kit *k, const char *sql, const char *expecte
     expect_write(k, sql, expected);
 }
 
-KIT_TEST(triggers_that_are_too_deep_for_the_stack_are_refused, kit_open_memory)
+KIT_TEST(triggers_that_are_too_deep_for_the_stack_are_refused, kit_open_file)
 {
     char sql[200];
 
@@ -112,7 +112,7 @@ KIT_TEST(triggers_that_are_too_deep_for_the_stack_are_refused, kit_open_memory)
     expect_write(k, "INSERT INTO t VALUES (0)", "write 1/1");
 }
 
-KIT_TEST(entries_of_older_rules_have_no_limit_of_depth, kit_open_memory)
+KIT_TEST(entries_of_older_rules_have_no_limit_of_depth, kit_open_file)
 {
     char *deep = nested("SELECT x FROM (", 7, 499), *write = sqlite3_mprintf("INSERT INTO t %s", deep);
 
@@ -125,7 +125,7 @@ KIT_TEST(entries_of_older_rules_have_no_limit_of_depth, kit_open_memory)
     free(deep);
 }
 
-KIT_TEST(ordinary_statements_are_not_too_large, kit_open_memory)
+KIT_TEST(ordinary_statements_are_not_too_large, kit_open_file)
 {
     kit_execute(k, "CREATE TABLE t (x)");
     char *levels = chain("SELECT 1 x", 60, 1, ""), *write = sqlite3_mprintf("INSERT INTO t %s", levels);
@@ -170,7 +170,7 @@ static char *named_column(unsigned words, const char *as, const char *name, cons
     return (char *)buf_detach(&b, &n);
 }
 
-KIT_TEST(a_long_column_is_not_named_too_often, kit_open_memory)
+KIT_TEST(a_long_column_is_not_named_too_often, kit_open_file)
 {
     RUN(k, "CREATE TABLE t (x)", "INSERT INTO t VALUES (1)");
     expect_refused(k, named_column(9000, "AS", "a", "a"));
@@ -179,7 +179,7 @@ KIT_TEST(a_long_column_is_not_named_too_often, kit_open_memory)
     expect_row(k, named_column(200, "AS", "a", "a"), "rows a | 1");
 }
 
-KIT_TEST(views_that_double_each_other_are_refused_when_they_are_made, kit_open_memory)
+KIT_TEST(views_that_double_each_other_are_refused_when_they_are_made, kit_open_file)
 {
     char sql[200];
     kit_execute(k, "CREATE TABLE t (x)");

@@ -206,7 +206,7 @@ EXTENDED_TEST(entries_of_the_first_release_may_call_what_they_could, add_functio
     expect_read(k, "SELECT a, b FROM t WHERE rowid IN (1, 5)", "rows a,b | 42,42 | 1,2");
 }
 
-KIT_TEST(full_text_tables_have_tokenizers_that_all_nodes_know, kit_open_memory)
+KIT_TEST(full_text_tables_have_tokenizers_that_all_nodes_know, kit_open_file)
 {
     static const char *const refused[] = {"tokenize = 'simple'", "tokenize=\"porter icu de\"",
                                           "Tokenize = \"'jieba' 0\"", "tokenize = simple"};
@@ -300,7 +300,7 @@ KIT_TEST(sqlites_own_functions_are_allowed_in_writes, kit_open_file)
 
 /* Else it is taken for one of an extension, and refused. The writer replaces changes() after it has looked.
  */
-KIT_TEST(functions_that_the_store_replaces_are_listed_as_its_own, kit_open_memory)
+KIT_TEST(functions_that_the_store_replaces_are_listed_as_its_own, kit_open_file)
 {
     char names[8192], *rest = names;
     unsigned count = 0;

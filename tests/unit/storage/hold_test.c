@@ -100,17 +100,6 @@ KIT_TEST(a_reader_of_an_older_snapshot_is_in_the_way_of_a_hold, kit_open_file)
     assert_int_equal(hold(k).position.index, 8);
 }
 
-KIT_TEST(a_database_in_memory_is_neither_held_nor_swapped_nor_absent, kit_open_memory)
-{
-    struct store_snapshot snapshot;
-    struct store *s;
-    struct error e;
-
-    assert_int_equal(store_hold(k->s, false, &snapshot, &e), Q_INVALID);
-    assert_int_equal(store_swap(k->s, TIMED_WAIT_NO_LIMIT, NULL, NULL, &e), Q_INVALID);
-    assert_int_equal(store_open_absent(&k->config, &s, &e), Q_INVALID);
-}
-
 /* As who has a snapshot does it, which is in the file "snapshot". */
 static int replace(void *ctx, struct error *e)
 {

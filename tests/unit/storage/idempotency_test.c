@@ -286,7 +286,7 @@ KIT_TEST(the_digest_is_that_of_the_rows, set_up)
     kit_reopen(k);
 }
 
-KIT_TEST(the_first_release_refuses_a_key, kit_open_memory)
+KIT_TEST(the_first_release_refuses_a_key, kit_open_file)
 {
     k->rules = BATCH_RULES_0;
     expect_answer(k, keyed_in("", "a", put_command("ns", "k", "x", KV_ALWAYS, 0)), "...failed...");

@@ -61,11 +61,6 @@ void kit_open_at(struct kit *k, const char *path, const char *vfs)
     kit_start(k);
 }
 
-void kit_open_memory(struct kit *k)
-{
-    kit_open_at(k, NULL, NULL);
-}
-
 static uint64_t tick(void *ctx)
 {
     return *(uint64_t *)ctx += 1000000;

@@ -40,10 +40,9 @@ struct kit {
  * be static: K is closed later. */
 #define KIT_TEST(name, open) TEST_CASE_OPENED(name, struct kit, k, open(k), kit_end(k))
 
-/* In a file of a directory of its own, the same on FAULTY_VFS, in memory, or where the test says. */
+/* In a file of a directory of its own, the same on FAULTY_VFS, or where the test says. */
 void kit_open_file(struct kit *k);
 void kit_open_faulty(struct kit *k);
-void kit_open_memory(struct kit *k);
 void kit_open_at(struct kit *k, const char *path, const char *vfs);
 /* In a file; its clock for elapsed time goes on by a millisecond whenever it is looked at. One reader. */
 void kit_open_ticking(struct kit *k);

@@ -6,7 +6,7 @@
 
 static void set_up(struct kit *k)
 {
-    kit_open_memory(k);
+    kit_open_file(k);
     k->tick_ms = 0;
 }
 
@@ -95,7 +95,7 @@ KIT_TEST(versions_are_those_of_put_and_delete_over_http, set_up)
     struct kit other;
     struct rng rng;
 
-    kit_open_memory(&other);
+    kit_open_file(&other);
     rng_init(&rng, 3);
     for (int i = 0; i < 500; i++) {
         const char *key = keys[rng_between(&rng, 0, 2)], *ns = rng_between(&rng, 0, 3) > 0 ? "ns" : "other";

@@ -15,7 +15,7 @@ static const char *list(struct kit *k, const char *prefix, const char *after, ui
     return kit_read(k, list_command("ns", prefix, after, limit, values), 0, &index);
 }
 
-KIT_TEST(a_value_is_put_and_got_and_its_version_counts, kit_open_memory)
+KIT_TEST(a_value_is_put_and_got_and_its_version_counts, kit_open_file)
 {
     assert_string_equal(get(k, "ns", "a"), "get none");
     assert_string_equal(kit_put(k, "ns", "a", "one"), "put done v1");
@@ -28,7 +28,7 @@ KIT_TEST(a_value_is_put_and_got_and_its_version_counts, kit_open_memory)
     assert_string_equal(get(k, "other", "a"), "get none");
 }
 
-KIT_TEST(cas_with_a_stale_version_changes_nothing, kit_open_memory)
+KIT_TEST(cas_with_a_stale_version_changes_nothing, kit_open_file)
 {
     kit_put(k, "ns", "a", "one");
     kit_put(k, "ns", "a", "two");
@@ -43,7 +43,7 @@ KIT_TEST(cas_with_a_stale_version_changes_nothing, kit_open_memory)
     assert_string_equal(get(k, "ns", "a"), "get none");
 }
 
-KIT_TEST(conditions_on_presence_hold_only_when_they_should, kit_open_memory)
+KIT_TEST(conditions_on_presence_hold_only_when_they_should, kit_open_file)
 {
     expect_answer(k, put_command("ns", "a", "x", KV_IF_PRESENT, 0), "put refused v0");
     expect_answer(k, put_command("ns", "a", "x", KV_IF_ABSENT, 0), "put done v1");
@@ -56,7 +56,7 @@ KIT_TEST(conditions_on_presence_hold_only_when_they_should, kit_open_memory)
     expect_answer(k, delete_command("ns", "a", KV_ALWAYS, 0), "delete done v0");
 }
 
-KIT_TEST(a_version_never_names_two_values_of_a_key, kit_open_memory)
+KIT_TEST(a_version_never_names_two_values_of_a_key, kit_open_file)
 {
     kit_put(k, "ns", "a", "1");
     kit_put(k, "ns", "a", "2");
@@ -85,7 +85,7 @@ static void open_with_keys(struct kit *k)
 {
     const char *const keys[] = {"b/2", "a", "b/1", "b", "b/", "b0", "c", "b/\xff", "b/\xff\xff"};
 
-    kit_open_memory(k);
+    kit_open_file(k);
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
         kit_put(k, "ns", keys[i], keys[i]);
     }
@@ -120,7 +120,7 @@ KIT_TEST(a_list_goes_on_after_its_cursor_and_says_whether_there_is_more, open_wi
                         "list b/ v1, b/1 v1, b/2 v1, b/\xff v1, b/\xff\xff v1");
 }
 
-KIT_TEST(the_longest_keys_are_listed_and_paged, kit_open_memory)
+KIT_TEST(the_longest_keys_are_listed_and_paged, kit_open_file)
 {
     static uint8_t longest[KV_KEY_MAX];
     struct cursor key = cursor_of(longest, sizeof longest);
@@ -139,7 +139,7 @@ KIT_TEST(the_longest_keys_are_listed_and_paged, kit_open_memory)
     assert_string_equal(kit_read(k, b, 0, &index), "list");
 }
 
-KIT_TEST(a_list_reads_no_more_than_its_range, kit_open_memory)
+KIT_TEST(a_list_reads_no_more_than_its_range, kit_open_file)
 {
     const char *plan =
         kit_query(k, "EXPLAIN QUERY PLAN SELECT key, version, CASE WHEN 1 THEN value END FROM quorate_kv"
@@ -148,7 +148,7 @@ KIT_TEST(a_list_reads_no_more_than_its_range, kit_open_memory)
     assert_null(strstr(plan, "SCAN"));
 }
 
-KIT_TEST(reads_through_the_log_see_the_writes_before_them_in_the_entry, kit_open_memory)
+KIT_TEST(reads_through_the_log_see_the_writes_before_them_in_the_entry, kit_open_file)
 {
     kit_add(k, put_command("ns", "a", "one", KV_ALWAYS, 0));
     kit_add(k, get_command("ns", "a"));
@@ -157,7 +157,7 @@ KIT_TEST(reads_through_the_log_see_the_writes_before_them_in_the_entry, kit_open
     expect_results(k, "put done v1", "get v1 'one'", "put done v2", "list a v2 'two'", NULL);
 }
 
-KIT_TEST(a_write_on_a_reader_is_refused, kit_open_memory)
+KIT_TEST(a_write_on_a_reader_is_refused, kit_open_file)
 {
     uint64_t index;
 
@@ -166,7 +166,7 @@ KIT_TEST(a_write_on_a_reader_is_refused, kit_open_memory)
     assert_string_equal(get(k, "ns", "a"), "get none");
 }
 
-KIT_TEST(a_list_over_the_limit_of_a_result_is_an_error, kit_open_memory)
+KIT_TEST(a_list_over_the_limit_of_a_result_is_an_error, kit_open_file)
 {
     static char value[40000];
     k->config.result_max = STORE_RESULT_MIN;

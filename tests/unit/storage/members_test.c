@@ -60,7 +60,7 @@ static const char *rows(struct kit *k)
     return k->shown;
 }
 
-KIT_TEST(a_member_is_admitted_and_asking_again_changes_nothing, kit_open_memory)
+KIT_TEST(a_member_is_admitted_and_asking_again_changes_nothing, kit_open_file)
 {
     assert_string_equal(rows(k), "");
     uint64_t version = store_members_version(k->s);
@@ -74,7 +74,7 @@ KIT_TEST(a_member_is_admitted_and_asking_again_changes_nothing, kit_open_memory)
     assert_string_equal(rows(k), "4/77 d:1 auto @1");
 }
 
-KIT_TEST(the_node_that_joins_under_an_id_that_waits_for_it_makes_the_id_its_own, kit_open_memory)
+KIT_TEST(the_node_that_joins_under_an_id_that_waits_for_it_makes_the_id_its_own, kit_open_file)
 {
     kit_answer(k, admission(4, 0, "d:1"));
 
@@ -88,7 +88,7 @@ KIT_TEST(the_node_that_joins_under_an_id_that_waits_for_it_makes_the_id_its_own,
     assert_string_equal(rows(k), "4/77 d:2 auto @3");
 }
 
-KIT_TEST(an_id_is_used_once, kit_open_memory)
+KIT_TEST(an_id_is_used_once, kit_open_file)
 {
     kit_answer(k, admission(4, 77, "d:1"));
 
@@ -113,7 +113,7 @@ KIT_TEST(an_id_is_used_once, kit_open_memory)
     assert_string_equal(rows(k), "4/77 d:1 removed @6");
 }
 
-KIT_TEST(an_address_is_one_members_until_that_one_leaves, kit_open_memory)
+KIT_TEST(an_address_is_one_members_until_that_one_leaves, kit_open_file)
 {
     kit_answer(k, admission(4, 77, "d:1"));
     kit_answer(k, admission(5, 88, "e:1"));
@@ -128,7 +128,7 @@ KIT_TEST(an_address_is_one_members_until_that_one_leaves, kit_open_memory)
     assert_string_equal(rows(k), "4/77 d:1 leaving @7; 5/88 e:2 auto @5; 6/99 d:1 auto @8");
 }
 
-KIT_TEST(a_member_of_the_first_list_gets_its_row_with_its_first_change, kit_open_memory)
+KIT_TEST(a_member_of_the_first_list_gets_its_row_with_its_first_change, kit_open_file)
 {
     expect_answer(k, change(MEMBER_STATE, 2, 0, MEMBER_LEAVING, "b:1"), "member changed");
     expect_answer(k, move(3, 33, "c:2"), "member changed");
@@ -136,7 +136,7 @@ KIT_TEST(a_member_of_the_first_list_gets_its_row_with_its_first_change, kit_open
     assert_string_equal(rows(k), "2/0 b:1 leaving @1; 3/33 c:2 auto @2");
 }
 
-KIT_TEST(both_changes_of_a_command_are_done_or_none, kit_open_memory)
+KIT_TEST(both_changes_of_a_command_are_done_or_none, kit_open_file)
 {
     struct member_change both[] = {change_of(MEMBER_STATE, 1, 0, MEMBER_LEAVING, "a:1"),
                                    change_of(MEMBER_ADMIT, 4, 99, MEMBER_AUTO, "a:1")};
@@ -154,7 +154,7 @@ KIT_TEST(both_changes_of_a_command_are_done_or_none, kit_open_memory)
 KIT_TEST(the_table_comes_with_the_first_change_and_is_in_the_digest, kit_open_file)
 {
     struct kit other;
-    kit_open_memory(&other);
+    kit_open_file(&other);
     kit_put(k, "ns", "a", "b");
     kit_put(&other, "ns", "a", "b");
 
@@ -171,7 +171,7 @@ KIT_TEST(the_table_comes_with_the_first_change_and_is_in_the_digest, kit_open_fi
     kit_close(&other);
 }
 
-KIT_TEST(clients_read_the_table_and_do_not_write_it, kit_open_memory)
+KIT_TEST(clients_read_the_table_and_do_not_write_it, kit_open_file)
 {
     kit_answer(k, admission(4, 77, "d:1"));
 
@@ -181,7 +181,7 @@ KIT_TEST(clients_read_the_table_and_do_not_write_it, kit_open_memory)
     assert_string_equal(rows(k), "4/77 d:1 auto @1");
 }
 
-KIT_TEST(a_reader_refuses_a_change, kit_open_memory)
+KIT_TEST(a_reader_refuses_a_change, kit_open_file)
 {
     uint64_t index;
 
@@ -189,7 +189,7 @@ KIT_TEST(a_reader_refuses_a_change, kit_open_memory)
     assert_string_equal(rows(k), "");
 }
 
-KIT_TEST(more_rows_than_there_is_room_for_are_an_error, kit_open_memory)
+KIT_TEST(more_rows_than_there_is_room_for_are_an_error, kit_open_file)
 {
     struct member one[1];
     struct error e;

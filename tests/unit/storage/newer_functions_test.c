@@ -12,7 +12,7 @@ static void expect_gives(struct kit *k, const char *expression, const char *show
     expect_read(k, sql, rows);
 }
 
-KIT_TEST(unistr_reads_each_kind_of_escape, kit_open_memory)
+KIT_TEST(unistr_reads_each_kind_of_escape, kit_open_file)
 {
     expect_gives(k, "hex(unistr('a\\u000ab'))", "'610A62'");
     expect_gives(k, "unistr('\\00e9\\u20AC\\+01F600\\U0001f600\\\\u0041')", "'é€😀😀\\u0041'");
@@ -24,7 +24,7 @@ KIT_TEST(unistr_reads_each_kind_of_escape, kit_open_memory)
     expect_gives(k, "unistr('\\n')", "error invalid Unicode escape");
 }
 
-KIT_TEST(unistr_quote_escapes_only_a_text_with_control_characters, kit_open_memory)
+KIT_TEST(unistr_quote_escapes_only_a_text_with_control_characters, kit_open_file)
 {
     expect_gives(k, "unistr_quote('a''\\' || char(10)) = 'unistr(''a''''\\\\\\u000a'')'", "1");
     expect_gives(k,
@@ -34,7 +34,7 @@ KIT_TEST(unistr_quote_escapes_only_a_text_with_control_characters, kit_open_memo
     expect_gives(k, "CAST(unistr_quote(0.1 + 0.2) AS REAL) = 0.1 + 0.2", "1");
 }
 
-KIT_TEST(texts_are_joined_without_their_nulls, kit_open_memory)
+KIT_TEST(texts_are_joined_without_their_nulls, kit_open_file)
 {
     expect_gives(k, "concat('a', NULL, 1, 2.5)", "'a12.5'");
     expect_gives(k, "concat(NULL)", "''");
@@ -51,7 +51,7 @@ KIT_TEST(texts_are_joined_without_their_nulls, kit_open_memory)
                  "'a a::bb bbc c - d'");
 }
 
-KIT_TEST(bytes_are_counted_and_read_from_digits, kit_open_memory)
+KIT_TEST(bytes_are_counted_and_read_from_digits, kit_open_file)
 {
     expect_gives(k, "octet_length('é') || octet_length(x'000102') || octet_length(-1.5)", "'234'");
     expect_gives(k, "octet_length(NULL)", "NULL");
@@ -73,7 +73,7 @@ KIT_TEST(a_schema_can_call_them_also_after_a_restart, kit_open_file)
     expect_read(k, "PRAGMA integrity_check", "... | 'ok'");
 }
 
-KIT_TEST(a_patch_finds_a_key_however_it_is_escaped, kit_open_memory)
+KIT_TEST(a_patch_finds_a_key_however_it_is_escaped, kit_open_file)
 {
     expect_gives(k, "json_patch('{\"caf\\u00e9\":1}', '{\"café\":null}')", "'{}'");
     expect_gives(k, "json_patch('{\"a\":{\"😀\":1}}', '{\"\\u0061\" : {\"\\uD83D\\ude00\":2}}')",

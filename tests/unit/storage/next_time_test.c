@@ -6,7 +6,7 @@
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
 
-KIT_TEST(the_next_time_is_the_first_one_behind_the_given_time, kit_open_memory)
+KIT_TEST(the_next_time_is_the_first_one_behind_the_given_time, kit_open_file)
 {
     /* 2026-01-30 is a Friday. */
     static const char *const cases[][3] = {
@@ -54,7 +54,7 @@ KIT_TEST(the_next_time_is_the_first_one_behind_the_given_time, kit_open_memory)
     expect_read(k, "SELECT next_time(NULL, 0), next_time('03:30', NULL)", "... | NULL,NULL");
 }
 
-KIT_TEST(a_schedule_that_is_wrong_or_never_comes_is_refused_with_its_cause, kit_open_memory)
+KIT_TEST(a_schedule_that_is_wrong_or_never_comes_is_refused_with_its_cause, kit_open_file)
 {
     static const char *const cases[][2] = {
         {"''", "five fields"},
@@ -98,7 +98,7 @@ KIT_TEST(a_schedule_that_is_wrong_or_never_comes_is_refused_with_its_cause, kit_
     expect_read(k, "SELECT next_time('03:30', 'today')", "error invalid: ...number...");
 }
 
-KIT_TEST(a_write_by_older_rules_has_no_next_time, kit_open_memory)
+KIT_TEST(a_write_by_older_rules_has_no_next_time, kit_open_file)
 {
     k->rules = BATCH_RULES_1;
     expect_write(k, "CREATE TABLE t AS SELECT next_time('03:30', 0) AS x", "error no such function...");

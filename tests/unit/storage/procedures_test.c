@@ -5,7 +5,7 @@
 
 static void set_up(struct kit *k)
 {
-    kit_open_memory(k);
+    kit_open_file(k);
     k->time_ms = 1800000000000;
     RUN(k, "CREATE TABLE stored_procedures(name TEXT PRIMARY KEY, parameters TEXT, body TEXT)",
         "CREATE TABLE t(a UNIQUE, b, c, d)");

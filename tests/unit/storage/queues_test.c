@@ -9,7 +9,7 @@ enum { SQL_MAX = 1000, HOUR_MS = 3600000 };
 
 static void set_up(struct kit *k)
 {
-    kit_open_memory(k);
+    kit_open_file(k);
     k->time_ms = 1800000000000;
     k->tick_ms = 0;
 }

@@ -269,23 +269,7 @@ KIT_TEST(readers_never_see_half_an_entry_of_a_file, kit_open_file)
     check_crowd(k);
 }
 
-KIT_TEST(readers_never_see_half_an_entry_in_memory, kit_open_memory)
-{
-    check_crowd(k);
-}
-
-KIT_TEST(stores_in_memory_know_nothing_of_each_other, kit_open_memory)
-{
-    struct kit other;
-    kit_open_memory(&other);
-
-    kit_execute(k, "CREATE TABLE t (a)");
-
-    expect_read(&other, "SELECT * FROM t", "error no such table: t");
-    kit_close(&other);
-}
-
-KIT_TEST(readers_keep_the_machines_clock, kit_open_memory)
+KIT_TEST(readers_keep_the_machines_clock, kit_open_file)
 {
     k->time_ms = 1000;
     kit_execute(k, "CREATE TABLE t AS SELECT unixepoch('now') AS at");
@@ -293,7 +277,7 @@ KIT_TEST(readers_keep_the_machines_clock, kit_open_memory)
     expect_read(k, "SELECT at, unixepoch('now') > 1700000000 AS now FROM t", "rows at,now | 1,1");
 }
 
-KIT_TEST(a_result_that_does_not_fit_the_callers_buffer_is_an_error, kit_open_memory)
+KIT_TEST(a_result_that_does_not_fit_the_callers_buffer_is_an_error, kit_open_file)
 {
     struct buf b = QUERY("SELECT 1"), result;
     struct command command = kit_decode(&b);

@@ -17,7 +17,7 @@ static void expect_match(struct kit *k, const char *text, const char *pattern, c
     expect_read(k, sql, rows);
 }
 
-KIT_TEST(patterns_mean_what_they_mean_in_python, kit_open_memory)
+KIT_TEST(patterns_mean_what_they_mean_in_python, kit_open_file)
 {
     expect_match(k, "'a' || char(10)", "a$", "1");
     expect_match(k, "'a' || char(10)", "a\\Z", "0");
@@ -39,7 +39,7 @@ KIT_TEST(patterns_mean_what_they_mean_in_python, kit_open_memory)
     expect_match(k, "NULL", "(", "NULL");
 }
 
-KIT_TEST(what_python_refuses_is_refused_although_pcre2_has_it, kit_open_memory)
+KIT_TEST(what_python_refuses_is_refused_although_pcre2_has_it, kit_open_file)
 {
     expect_match(k, "'a'", "\\p{L}", "error ...bad escape...");
     expect_match(k, "'a'", "(*LIMIT_MATCH=1)a", "error ...nothing to repeat...");
@@ -52,14 +52,14 @@ KIT_TEST(what_python_refuses_is_refused_although_pcre2_has_it, kit_open_memory)
     expect_match(k, "CAST(x'ff' AS TEXT)", "a", "error ...UTF-8");
 }
 
-KIT_TEST(a_repeated_group_cannot_take_all_memory, kit_open_memory)
+KIT_TEST(a_repeated_group_cannot_take_all_memory, kit_open_file)
 {
     expect_match(k, "repeat('ab', 10000)", "^(a|b)*$", "1");
     expect_match(k, "repeat('ab', 100000)", "^(a|b)*$", "error ...too complex...");
     expect_match(k, "repeat('ab', 1000000)", "^[ab]*$", "1");
 }
 
-KIT_TEST(the_work_of_a_match_counts_as_instructions, kit_open_memory)
+KIT_TEST(the_work_of_a_match_counts_as_instructions, kit_open_file)
 {
     k->config.instructions_max = STORE_INSTRUCTIONS_MIN;
     kit_reopen(k);
@@ -78,7 +78,7 @@ KIT_TEST(a_timeout_ends_a_match, kit_open_ticking)
     assert_string_equal(kit_read(k, QUERY("SELECT " SLOW), 20, &index), "error query timeout");
 }
 
-KIT_TEST(a_write_refuses_a_character_that_unicode_versions_disagree_on, kit_open_memory)
+KIT_TEST(a_write_refuses_a_character_that_unicode_versions_disagree_on, kit_open_file)
 {
     expect_answer(k, REQUEST("SELECT char(0xa7cb) REGEXP '\\w'"), "error ...U+A7CB...");
     expect_answer(k, REQUEST("SELECT char(0x264) REGEXP '(?i)x'"), "error ...U+0264...");
@@ -90,7 +90,7 @@ KIT_TEST(a_write_refuses_a_character_that_unicode_versions_disagree_on, kit_open
 }
 
 /* The sums are those of Python 3.11, which has Unicode 14. */
-KIT_TEST(all_characters_that_writes_allow_have_the_classes_of_unicode_14, kit_open_memory)
+KIT_TEST(all_characters_that_writes_allow_have_the_classes_of_unicode_14, kit_open_file)
 {
     expect_answer(
         k,

@@ -4,7 +4,7 @@
 
 static void open_with_table(struct kit *k)
 {
-    kit_open_memory(k);
+    kit_open_file(k);
     kit_execute(k, "CREATE TABLE t (id INTEGER PRIMARY KEY, a TEXT, b REAL)");
 }
 

@@ -3,7 +3,7 @@
 
 static void open_with_table(struct kit *k)
 {
-    kit_open_memory(k);
+    kit_open_file(k);
     kit_execute(k, "CREATE TABLE t (id INTEGER PRIMARY KEY)");
 }
 
@@ -90,7 +90,7 @@ KIT_TEST(a_request_whose_statement_rolls_back_everything_is_not_done_at_all, ope
     expect_read(k, "SELECT id FROM t", "rows id:INTEGER | 1");
 }
 
-KIT_TEST(a_full_text_table_that_goes_back_with_its_words_harms_nobody, kit_open_memory)
+KIT_TEST(a_full_text_table_that_goes_back_with_its_words_harms_nobody, kit_open_file)
 {
     kit_add(k, TOGETHER("CREATE VIRTUAL TABLE f USING fts5(words)", "INSERT INTO f VALUES ('some words')",
                         "nonsense"));
@@ -116,7 +116,7 @@ KIT_TEST(a_full_text_table_that_cannot_be_saved_fails_its_own_command, kit_open_
     expect_results(k, "put done v1", "failed sql: ...", "put done v2", NULL);
 }
 
-KIT_TEST(a_deferred_constraint_fails_its_own_command, kit_open_memory)
+KIT_TEST(a_deferred_constraint_fails_its_own_command, kit_open_file)
 {
     k->config.foreign_keys = true;
     kit_reopen(k);
@@ -132,7 +132,7 @@ KIT_TEST(a_deferred_constraint_fails_its_own_command, kit_open_memory)
     expect_read(k, "SELECT p FROM child", "rows p | 3");
 }
 
-KIT_TEST(foreign_keys_are_not_enforced_unless_asked_for, kit_open_memory)
+KIT_TEST(foreign_keys_are_not_enforced_unless_asked_for, kit_open_file)
 {
     RUN(k, "CREATE TABLE parent (id INTEGER PRIMARY KEY)", "CREATE TABLE child (p REFERENCES parent)");
 
@@ -176,7 +176,7 @@ KIT_TEST(what_would_leave_the_transaction_or_the_file_is_refused, open_with_tabl
     expect_read(k, "SELECT count(*) FROM quorate_kv", "rows count(*) | 0");
 }
 
-KIT_TEST(a_result_over_the_limit_is_an_error_and_undoes_its_command, kit_open_memory)
+KIT_TEST(a_result_over_the_limit_is_an_error_and_undoes_its_command, kit_open_file)
 {
     k->config.result_max = STORE_RESULT_MIN;
     kit_reopen(k);
@@ -196,7 +196,7 @@ KIT_TEST(a_result_over_the_limit_is_an_error_and_undoes_its_command, kit_open_me
     expect_read(k, "SELECT id, length(b) FROM t", "rows id:INTEGER,length(b) | 1,60000");
 }
 
-KIT_TEST(no_room_for_results_is_an_error_and_applies_nothing, kit_open_memory)
+KIT_TEST(no_room_for_results_is_an_error_and_applies_nothing, kit_open_file)
 {
     struct error e;
     k->results.max = 10;
@@ -210,7 +210,7 @@ KIT_TEST(no_room_for_results_is_an_error_and_applies_nothing, kit_open_memory)
     expect_results(k, "write 0/0", NULL);
 }
 
-KIT_TEST(a_command_of_a_newer_version_stops_this_node, kit_open_memory)
+KIT_TEST(a_command_of_a_newer_version_stops_this_node, kit_open_file)
 {
     struct buf b = get_command("ns", "key");
     struct error e;
@@ -225,7 +225,7 @@ KIT_TEST(a_command_of_a_newer_version_stops_this_node, kit_open_memory)
     expect_read(k, "SELECT count(*) FROM quorate_kv", "rows count(*) | 0");
 }
 
-KIT_TEST(a_command_that_breaks_a_bound_gets_an_error_result, kit_open_memory)
+KIT_TEST(a_command_that_breaks_a_bound_gets_an_error_result, kit_open_file)
 {
     kit_add(k, get_command("a/b", "key"));
     kit_add(k, put_command("ns", "key", "value", KV_ALWAYS, 0));

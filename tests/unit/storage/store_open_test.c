@@ -127,14 +127,14 @@ KIT_TEST(a_file_that_is_no_database_is_corrupt, kit_open_file)
     kit_fail_to_start(k, Q_CORRUPT, k->path);
 }
 
-KIT_TEST(a_directory_that_is_not_there_is_an_error_of_the_disk, kit_open_memory)
+KIT_TEST(a_directory_that_is_not_there_is_an_error_of_the_disk, kit_open_file)
 {
     kit_stop(k);
     k->config.path = "/nowhere/at/all/db.sqlite";
     kit_fail_to_start(k, Q_IO, "");
 }
 
-KIT_TEST(a_configuration_out_of_bounds_is_refused, kit_open_memory)
+KIT_TEST(a_configuration_out_of_bounds_is_refused, kit_open_file)
 {
     kit_stop(k);
     k->config.readers = 0;

@@ -1,5 +1,5 @@
-/* Three nodes apply the same random entries. One keeps a file, restarts and makes checkpoints when it likes;
- * one lives in memory without a break; one lags behind, and applies several entries in one transaction where
+/* Three nodes apply the same random entries. One restarts and makes checkpoints when it likes;
+ * one runs without a break; one lags behind, and applies several entries in one transaction where
  * it can. Whatever the commands do, results, position and digest are the same. */
 #include "base/rng.h"
 #include "tests/unit/storage/kit.h"
@@ -236,7 +236,7 @@ static unsigned run_seed(uint64_t seed)
 
     rng_init(&r, seed);
     kit_open_file(&a);
-    kit_open_memory(&b);
+    kit_open_file(&b);
     open_behind(&late, seed % 2);
     if (seed % 2) {
         a.config.foreign_keys = b.config.foreign_keys = true;

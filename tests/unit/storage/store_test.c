@@ -13,7 +13,7 @@ KIT_TEST(an_entry_is_applied_and_read_back, kit_open_file)
 KIT_TEST(every_new_store_has_the_same_digest, kit_open_file)
 {
     struct kit other;
-    kit_open_memory(&other);
+    kit_open_file(&other);
 
     assert_int_equal(kit_position(k).index, 0);
     assert_true(kit_equal(k, &other));
@@ -52,7 +52,7 @@ static void apply_step(struct kit *k, unsigned step)
 KIT_TEST(the_same_entries_give_the_same_digest_and_results_everywhere, kit_open_ticking)
 {
     struct kit other;
-    kit_open_memory(&other);
+    kit_open_file(&other);
 
     for (unsigned step = 0; step < 4; step++) {
         apply_step(k, step);
@@ -72,10 +72,10 @@ KIT_TEST(the_same_entries_give_the_same_digest_and_results_everywhere, kit_open_
     kit_close(&other);
 }
 
-KIT_TEST(results_differ_in_nothing_but_elapsed_times, kit_open_memory)
+KIT_TEST(results_differ_in_nothing_but_elapsed_times, kit_open_file)
 {
     struct kit other;
-    kit_open_memory(&other);
+    kit_open_file(&other);
 
     for (unsigned step = 0; step < 4; step++) {
         apply_step(k, step);
@@ -89,7 +89,7 @@ KIT_TEST(results_differ_in_nothing_but_elapsed_times, kit_open_memory)
 KIT_TEST(a_restart_in_the_middle_changes_nothing, kit_open_file)
 {
     struct kit other;
-    kit_open_memory(&other);
+    kit_open_file(&other);
 
     for (unsigned step = 0; step < 4; step++) {
         apply_step(k, step);
@@ -180,7 +180,7 @@ KIT_TEST(a_disk_that_is_full_in_the_middle_of_a_statement_is_no_result_either, k
 }
 
 /* With merging switched off a full text index has at most 2000 segments, and SQLite calls it full then. */
-KIT_TEST(a_full_text_index_that_is_full_is_a_result_and_stops_nobody, kit_open_memory)
+KIT_TEST(a_full_text_index_that_is_full_is_a_result_and_stops_nobody, kit_open_file)
 {
     enum { INSERTS = 4500, AT_ONCE = 500 };
     unsigned done = 0, full = 0;
@@ -223,7 +223,7 @@ KIT_TEST(an_entry_without_commands_only_moves_the_index, kit_open_file)
     assert_memory_equal(&before, &after, sizeof before);
 }
 
-KIT_TEST(a_batch_of_another_index_or_term_is_corrupt, kit_open_memory)
+KIT_TEST(a_batch_of_another_index_or_term_is_corrupt, kit_open_file)
 {
     struct error e;
     struct buf b;
@@ -283,7 +283,7 @@ static void on_slow(void *ctx, const char *line)
     snprintf(slow_lines + n, sizeof slow_lines - n, "%s\n", line);
 }
 
-KIT_TEST(slow_statements_are_told_without_their_text, kit_open_memory)
+KIT_TEST(slow_statements_are_told_without_their_text, kit_open_file)
 {
     static uint64_t ns;
     kit_stop(k);

@@ -10,7 +10,7 @@
 
 static void set_up(struct kit *k)
 {
-    kit_open_memory(k);
+    kit_open_file(k);
     k->time_ms = NOW;
     k->tick_ms = 0;
 }

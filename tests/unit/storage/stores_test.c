@@ -10,7 +10,7 @@ enum { NOTHING = -1, CONFLICT = -409, GONE = -410, INVALID = -422 };
 
 static void set_up(struct kit *k)
 {
-    kit_open_memory(k);
+    kit_open_file(k);
     k->time_ms = 1800000000000;
     k->tick_ms = 0;
 }

@@ -19,7 +19,7 @@ KIT_TEST(a_reader_says_how_the_cluster_works, kit_open_file)
                 "error PRAGMA foreign_keys cannot be turned off for a request that only reads");
 }
 
-KIT_TEST(an_error_does_not_have_the_reason_of_the_statement_before, kit_open_memory)
+KIT_TEST(an_error_does_not_have_the_reason_of_the_statement_before, kit_open_file)
 {
     k->config.readers = 1;
     kit_reopen(k);
@@ -288,7 +288,7 @@ KIT_TEST(a_schema_may_use_json_full_text_search_and_r_trees, kit_open_file)
     }
 }
 
-KIT_TEST(a_schema_may_not_use_what_differs_between_nodes, kit_open_memory)
+KIT_TEST(a_schema_may_not_use_what_differs_between_nodes, kit_open_file)
 {
     static const char *const refused[] = {
         "CREATE TABLE d (b, a DEFAULT (sqlite_source_id()))",

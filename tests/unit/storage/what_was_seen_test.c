@@ -386,7 +386,7 @@ KIT_TEST(changes_keeps_its_value_in_a_statement_that_fires_triggers, open_shop)
     expect_read(k, "SELECT n FROM seen", "rows n | 3 | 3");
 }
 
-KIT_TEST(many_named_parameters_are_bound_as_few_are, kit_open_memory)
+KIT_TEST(many_named_parameters_are_bound_as_few_are, kit_open_file)
 {
     for (unsigned others = 0; others <= 100; others += 100) {
         struct buf sql = {.max = SIZE_MAX}, command = {.max = SIZE_MAX};
