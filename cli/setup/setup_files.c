@@ -291,7 +291,7 @@ int setup_add_account(struct setup_files *f, const char *name, const char *perms
 
 static void put_quoted_path(struct buf *text, const char *dir, const char *name)
 {
-    char path[PATH_MAX];
+    char path[PATH_MAX + NAME_MAX + 1];
 
     snprintf(path, sizeof path, "%s/%s", dir, name);
     shell_put_quoted(text, path);
