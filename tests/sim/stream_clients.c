@@ -172,6 +172,14 @@ static const char *judge_reply(const struct transaction *t, unsigned i)
     return NULL;
 }
 
+/* The product may refuse a COMMIT for that only if its transaction uses a store, and none here does. */
+static bool has_other_effect(const struct outcome *failed)
+{
+    static const char words[] = "other rows";
+
+    return memmem(failed->text.p, cursor_left(&failed->text), words, sizeof words - 1) != NULL;
+}
+
 static void take_outcome(struct client *c, unsigned i, const struct outcome *outcome)
 {
     struct group *g = c->all->group;
@@ -188,7 +196,8 @@ static void take_outcome(struct client *c, unsigned i, const struct outcome *out
                   t->number, i, s->sql, failed ? outcome_code_name(outcome->code) : "done", s->reply.first,
                   failed ? (int)cursor_left(&outcome->text) : 0, failed ? (const char *)outcome->text.p : "");
     }
-    const char *wrong = judge_reply(t, i);
+    const char *wrong = failed && has_other_effect(outcome) ? "would store other rows than the client saw"
+                                                            : judge_reply(t, i);
     if (wrong != NULL) {
         group_fail(g, "statement %u of transaction %" PRIu64 " %s", i, t->number, wrong);
     }
