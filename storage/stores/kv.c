@@ -97,6 +97,10 @@ void kv_close(struct kv *kv)
  * then it is looked for. */
 static bool is_outdated(struct kv *kv, sqlite3_stmt *statement, int rc)
 {
+    /* A failure of the node must not be tried again: SQLite may have rolled back the whole transaction. */
+    if (rc != SQLITE_ROW && rc != SQLITE_DONE && rc != SQLITE_ERROR) {
+        return false;
+    }
     bool changed = sqlite3_stmt_status(statement, SQLITE_STMTSTATUS_REPREPARE, 1) != 0;
 
     if (kv->looked && !changed && rc != SQLITE_ERROR) {

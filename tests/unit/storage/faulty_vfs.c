@@ -5,16 +5,26 @@
 #include <stdatomic.h>
 #include <stddef.h>
 
-/* Files are those of the VFS below; only two of their methods are replaced, which databases and WALs have in
+/* Files are those of the VFS below; only some of their methods are replaced, which databases and WALs have in
  * common. */
 static sqlite3_vfs vfs, *under;
 static sqlite3_io_methods database_methods, wal_methods;
+static int (*original_read)(sqlite3_file *, void *, int, sqlite3_int64);
 static int (*original_write)(sqlite3_file *, const void *, int, sqlite3_int64);
 static int (*original_sync)(sqlite3_file *, int);
 static int (*original_shm_map)(sqlite3_file *, int, int, int, void volatile **);
-static atomic_int write_rc, next_write_rc, sync_rc, shm_rc, shm_errno;
+static atomic_int reads_left, write_rc, next_write_rc, sync_rc, shm_rc, shm_errno;
 static atomic_bool wal_dirty, ran_ahead, refuse_nameless;
 static atomic_uint temporary_files, wal_writes, wal_syncs;
+
+static int faulty_read(sqlite3_file *f, void *p, int n, sqlite3_int64 offset)
+{
+    if (reads_left > 0 && --reads_left == 0) {
+        errno = EIO;
+        return SQLITE_IOERR_READ;
+    }
+    return original_read(f, p, n, offset);
+}
 
 static int faulty_write(sqlite3_file *f, const void *p, int n, sqlite3_int64 offset)
 {
@@ -64,9 +74,11 @@ static int faulty_open(sqlite3_vfs *v, const char *name, sqlite3_file *f, int fl
     if (rc == SQLITE_OK && (flags & (SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_WAL))) {
         sqlite3_io_methods *mine = (flags & SQLITE_OPEN_WAL) ? &wal_methods : &database_methods;
 
+        original_read = f->pMethods->xRead;
         original_write = f->pMethods->xWrite;
         original_sync = f->pMethods->xSync;
         *mine = *f->pMethods;
+        mine->xRead = faulty_read;
         mine->xWrite = faulty_write;
         mine->xSync = faulty_sync;
         if (flags & SQLITE_OPEN_MAIN_DB) {
@@ -99,6 +111,11 @@ void faulty_vfs_fail_writes(int rc)
 void faulty_vfs_fail_one_write(int rc)
 {
     next_write_rc = rc;
+}
+
+bool faulty_vfs_fail_read(int nth)
+{
+    return atomic_exchange(&reads_left, nth) == 0;
 }
 
 void faulty_vfs_fail_syncs(int rc)

@@ -1,5 +1,5 @@
-/* faulty_vfs: an SQLite VFS on the default one whose writes, syncs or shared memory fail when told to, and
- * which knows what is not synced. */
+/* faulty_vfs: an SQLite VFS on the default one whose reads, writes, syncs or shared memory fail when told to,
+ * and which knows what is not synced. */
 #ifndef QUORATE_TESTS_UNIT_STORAGE_FAULTY_VFS_H
 #define QUORATE_TESTS_UNIT_STORAGE_FAULTY_VFS_H
 
@@ -14,7 +14,9 @@ void faulty_vfs_fail_writes(int rc);
 void faulty_vfs_fail_syncs(int rc);
 /* Only the next write fails so. */
 void faulty_vfs_fail_one_write(int rc);
-/* The same for shared memory, with what the system says of it. */
+/* Only the NTH read from now on fails; 0: none. Returns whether the one that was asked for before has. */
+bool faulty_vfs_fail_read(int nth);
+/* As faulty_vfs_fail_writes(), for shared memory, with what the system says of it. */
 void faulty_vfs_fail_shared_memory(int rc, int errno_value);
 /* While SET it is a machine without a directory for temporary files: no file without a name can be opened. */
 void faulty_vfs_refuse_nameless(bool set);

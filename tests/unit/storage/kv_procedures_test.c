@@ -2,6 +2,7 @@
  * kit's clock, which is years behind that of readers. */
 #include "base/rng.h"
 #include "storage/stores/kv.h"
+#include "tests/unit/storage/faulty_vfs.h"
 #include "tests/unit/storage/kit.h"
 
 static void set_up(struct kit *k)
@@ -187,6 +188,33 @@ KIT_TEST(a_put_ends_the_time_of_a_key_and_a_patch_keeps_it, set_up)
     expect_answer(k, get_command("ns", "a"), "get v6 'x'");
     expect_write(k, "CALL kv.put('ns', 'a', 'x', NULL, 0)", "error invalid: ttl...");
     expect_write(k, "CALL kv.put('ns', 'a', 'x', NULL, 'soon')", "error invalid: \"soon\"...");
+}
+
+/* The first put after a start also finds out that keys may expire. */
+KIT_TEST(a_put_whose_read_of_the_disk_fails_is_done_once, kit_open_faulty)
+{
+    bool has_failed = true;
+    char shown[32];
+    struct error e;
+
+    kit_execute(k, "CALL kv.put('ns', 'a', 'old', NULL, '1h')");
+    for (int nth = 1; has_failed; nth++) {
+        kit_reopen(k);
+        kit_add(k, put_command("ns", "a", "new", KV_ALWAYS, 0));
+
+        faulty_vfs_fail_read(nth);
+        int rc = kit_try(k, &e);
+        has_failed = faulty_vfs_fail_read(0);
+
+        assert_int_equal(rc, has_failed ? Q_IO : 0);
+        assert_true(has_failed || nth > 1);
+        if (has_failed) {
+            kit_reopen(k);
+            kit_apply(k);
+        }
+        snprintf(shown, sizeof shown, "put done v%d", nth + 1);
+        assert_string_equal(kit_result(k, 0), shown);
+    }
 }
 
 KIT_TEST(keys_of_the_first_release_can_expire_and_do_so_after_a_restart, kit_open_file)
