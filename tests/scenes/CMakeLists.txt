@@ -17,6 +17,7 @@ function(long_scene name words)
         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/play $<TARGET_FILE_DIR:quorate> ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py ${words})
     set_tests_properties(scene_${name}_sample PROPERTIES LABELS cluster TIMEOUT 900 COST 240 SKIP_RETURN_CODE 77)
 endfunction()
+long_scene(bad_input "gets a status and harms nobody")
 long_scene(dispute "whose digest is not its contents")
 long_scene(full "a full tmpfs refuses writes")
 long_scene(grow "after the log was dropped")
@@ -24,6 +25,7 @@ long_scene(heal "a page that was flipped")
 long_scene(long_work "gives up on a large write")
 long_scene(upgrade "upgraded in turn under load")
 set_tests_properties(scene_upgrade_sample PROPERTIES FIXTURES_REQUIRED releases)
+quorate_move_to_nightly(scene_crash) # scripts/test runs it in the optimized build
 quorate_move_to_nightly(scene_away) # session_log_sample has a node that catches up, too
 
 add_executable(change_rows change_rows.c)
