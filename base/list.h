@@ -44,7 +44,7 @@ static inline struct list *list_pop(struct list *l)
     if (item == l) {
         return NULL;
     }
-    list_remove(item);
+    list_remove(item); /* NOLINT(clang-analyzer-unix.Malloc): this call moves l->next past the item */
     return item;
 }
 

@@ -160,10 +160,10 @@ int env_names_find(struct env_names *n, const char *host, struct names_wait *wai
     if (name == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for looking up %s", host);
     }
+    list_push(&name->waits, &wait->link);
     if (!name->looking) {
         env_names_look(name);
     }
-    list_push(&name->waits, &wait->link);
     return 0;
 }
 

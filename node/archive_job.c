@@ -1,5 +1,6 @@
 #include "node/archive_job.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "base/object.h"
@@ -45,9 +46,11 @@ static int look_at_archive(struct job_memory *m)
     struct archive_writer *w = &m->job.writer;
 
     close_archive_place(m);
-    if (backup_target_open(&m->target, &w->owner, BACKUP_CREATE, &m->place, &m->failed) != 0) {
-        return (int)m->failed.code;
+    int rv = backup_target_open(&m->target, &w->owner, BACKUP_CREATE, &m->place, &m->failed);
+    if (rv != 0) {
+        return rv;
     }
+    assert(m->place != NULL);
     m->job.ahead = backup_place_ahead(m->place, &w->owner);
     w->env = m->place->env;
     w->dir = m->place->dir;

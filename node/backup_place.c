@@ -1,5 +1,6 @@
 #include "node/backup_place.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -59,6 +60,7 @@ static int open_object_store(const struct backup_place_config *config, struct ba
     if (rv != 0) {
         return rv;
     }
+    assert(place->objects != NULL);
     place->env = place->objects;
     for (size_t n = strlen(place->dir); place->dir[n - 1] == '/'; n--) {
         place->dir[n - 1] = '\0';

@@ -109,7 +109,7 @@ static bool secret_decode(const char *p, size_t n, char ret_text[FILE_BYTES_MAX]
 int secrets_take(const void *p, size_t n, const char *where, struct peers_secrets *ret_secrets,
                  struct error *e)
 {
-    char decoded[FILE_BYTES_MAX];
+    char decoded[FILE_BYTES_MAX] = "";
     size_t len = n = trimmed(p, n);
     const char *text = secret_decode(p, n, decoded, &len) ? decoded : p;
 

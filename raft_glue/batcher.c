@@ -128,6 +128,7 @@ static void fail_queue(struct batcher *b, enum error_code code, const char *text
 
 static struct batcher_flight *first_flight(struct batcher *b)
 {
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a flight leaves the list before it is freed */
     return list_empty(&b->flights) ? NULL : CONTAINER_OF(b->flights.next, struct batcher_flight, link);
 }
 

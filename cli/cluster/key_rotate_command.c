@@ -87,6 +87,7 @@ static int rotate_nodes(struct rotation *r, const struct cluster_view *view, uin
     int rv = 0;
 
     for (unsigned i = 0; rv == 0 && i < 2 * view->count; i++) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.DivideZero): without nodes the loop does not run */
         const struct node_view *node = &view->nodes[i % view->count];
         bool has_turn = (node->id == view->leader) == (i >= view->count);
 

@@ -28,6 +28,7 @@ static int vacuum_begin(struct client *client, const struct cluster_view *view, 
     int rv = error_set(e, Q_NO_LEADER, "no node answers");
 
     for (unsigned i = 0; i < 2 * view->count; i++) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.DivideZero): without nodes the loop does not run */
         const struct node_view *node = &view->nodes[i % view->count];
         bool looks = i < view->count;
 

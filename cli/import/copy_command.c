@@ -202,9 +202,10 @@ static int open_source(const char *path, FILE **ret_from, uint64_t *ret_bytes, s
         fclose(from);
         return rv;
     }
-    if (input_check_alone(path, e) != 0) {
+    int rv = input_check_alone(path, e);
+    if (rv != 0) {
         fclose(from);
-        return (int)e->code;
+        return rv;
     }
     *ret_from = from;
     *ret_bytes = (uint64_t)st.st_size;

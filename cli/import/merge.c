@@ -220,6 +220,7 @@ static int run_merge(struct merge *m, struct error *e)
     uint64_t different = total(m, DIFFERENT);
     bool writes = !m->report.is_dry_run && (m->options->rule != CONFLICT_FAIL || different == 0);
     rv = writes ? write_all(m, e) : 0;
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): merge_run() frees the steps and the counts */
     rv = rv == 0 ? differences_print(&m->report, m->counts, m->count, writes, e) : rv;
     return rv != 0 || writes || m->report.is_dry_run
                ? rv

@@ -90,6 +90,7 @@ static void offer(struct matches *m, const char *name, size_t n, bool keyword)
         return;
     }
     memmove(m->name + at + 1, m->name + at, (m->count++ - at) * sizeof m->name[0]);
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): memmove() has moved the name that was here */
     m->name[at] = copy;
 }
 

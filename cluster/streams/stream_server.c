@@ -267,10 +267,12 @@ void stream_server_init(struct stream_server *s)
 void stream_server_close(struct stream_server *s)
 {
     for (; s->runs > 0; s->runs--) {
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each turn removes the first item of the list */
         end_run(served_of(s->running.next));
         stream_server_forget(served_of(s->running.next));
     }
     while (s->answers > 0) {
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each turn removes the first item of the list */
         forget_answer(served_of(s->answered.next));
     }
 }

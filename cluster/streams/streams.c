@@ -275,6 +275,7 @@ void streams_submit(struct streams *s, struct stream_request *request)
     } else {
         route(q);
     }
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a request is not freed while it is submitting */
     q->submitting = false;
 }
 
@@ -360,6 +361,7 @@ void streams_close(struct streams *s)
         return;
     }
     while (!list_empty(&s->under_way)) {
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each turn removes the first item of the list */
         streams_forget(CONTAINER_OF(s->under_way.next, struct asking, link));
     }
     stream_server_close(&s->server);

@@ -610,6 +610,7 @@ static bool end_if_over(struct led_transaction *t)
 void transactions_poll(struct transactions *ts)
 {
     for (struct list *link = ts->all.next; link != &ts->all;) {
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a transaction leaves the list before it is freed */
         link = end_if_over(CONTAINER_OF(link, struct led_transaction, link)) ? ts->all.next : link->next;
     }
 }
@@ -628,6 +629,7 @@ void transactions_init(struct transactions *ts)
 void transactions_close(struct transactions *ts)
 {
     while (!list_empty(&ts->all)) {
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each turn removes the first item of the list */
         transactions_forget(CONTAINER_OF(ts->all.next, struct led_transaction, link));
     }
 }

@@ -1,6 +1,7 @@
 #include "env/crypt/node_files.h"
 
 #include <fnmatch.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/whole_file.h"
@@ -70,9 +71,9 @@ static bool is_fresh(const char *path)
 const struct node_file *node_files_find(const char *path)
 {
     static const struct node_file unknown = {"*", FILE_LOOSE, RENEW_NEVER};
-    char both[2 * 256] = "";
+    char both[2 * 256];
 
-    strncat(both, end_of(path, 2), sizeof both - 1);
+    snprintf(both, sizeof both, "%s", end_of(path, 2));
     while (is_fresh(both)) {
         both[strlen(both) - (sizeof fresh_end - 1)] = '\0';
     }

@@ -197,15 +197,16 @@ static int call_sql_parse(const void *body, size_t n, json_t **ret_root, struct 
     struct cursor text;
     json_error_t why;
 
-    if (sql_json_text(body, n, &text, e) != 0) {
-        return (int)e->code;
+    int rc = sql_json_text(body, n, &text, e);
+    if (rc != 0) {
+        return rc;
     }
     body = text.p;
     n = cursor_left(&text);
     buf_init(&quoted, SIZE_MAX);
-    int rc = quote_nested(body, n, &quoted) > SQL_JSON_VALUES_MAX
-                 ? error_set(e, Q_TOO_BIG, "the body holds more than %d values", SQL_JSON_VALUES_MAX)
-                 : buf_check(&quoted, "the body", e);
+    rc = quote_nested(body, n, &quoted) > SQL_JSON_VALUES_MAX
+             ? error_set(e, Q_TOO_BIG, "the body holds more than %d values", SQL_JSON_VALUES_MAX)
+             : buf_check(&quoted, "the body", e);
     if (rc == 0) {
         bool same = quoted.len == 0;
         *ret_root = n == 0 ? json_object()
@@ -226,13 +227,14 @@ int call_sql_put_rule(const char *name, const void *body, size_t n, struct buf *
 {
     json_t *root;
 
-    if (call_sql_parse(body, n, &root, e) != 0) {
-        return (int)e->code;
+    int rc = call_sql_parse(body, n, &root, e);
+    if (rc != 0) {
+        return rc;
     }
     command_put_sql(command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, 1);
-    int rc = !json_is_object(root) || json_object_set_new(root, "name", json_string(name)) == 0
-                 ? put_call(command, "rule.add", root, e)
-                 : error_set(e, Q_NOMEM, "out of memory for a name");
+    rc = !json_is_object(root) || json_object_set_new(root, "name", json_string(name)) == 0
+             ? put_call(command, "rule.add", root, e)
+             : error_set(e, Q_NOMEM, "out of memory for a name");
     json_decref(root);
     return rc == 0 ? buf_check(command, "the rule", e) : rc;
 }
@@ -246,11 +248,12 @@ int call_sql_put_json(const char *name, const void *body, size_t n, struct buf *
         return error_set(e, Q_INVALID, "the name of a procedure has 1 to %d bytes, and no quotes",
                          PROCEDURES_NAME_MAX);
     }
-    if (call_sql_parse(body, n, &root, e) != 0) {
-        return (int)e->code;
+    int rc = call_sql_parse(body, n, &root, e);
+    if (rc != 0) {
+        return rc;
     }
     *ret_several = json_is_array(root);
-    int rc = put_calls(command, name, root, e);
+    rc = put_calls(command, name, root, e);
     json_decref(root);
     return rc == 0 ? buf_check(command, "the call", e) : rc;
 }

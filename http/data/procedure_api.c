@@ -59,6 +59,7 @@ static void put_procedure(struct json *j, struct value v[KEYS], bool with_body, 
         struct value of = value_get(&jobs);
 
         found = cursor_left(&of.bytes) == cursor_left(name) &&
+                /* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): each procedure has a name */
                 memcmp(of.bytes.p, name->p, cursor_left(name)) == 0;
         for (unsigned i = EVERY; i < KEYS; i++) {
             struct value one = value_get(&jobs);

@@ -17,8 +17,9 @@ int sql_json_text(const void *body, size_t n, struct cursor *ret_text, struct er
     if (n > 2 && memcmp(body, "\x1f\x8b", 2) == 0) {
         return error_set(e, Q_INVALID, "the body is compressed with gzip: send it as it is");
     }
-    if (text_file_mark(body, n, "the body", &skip, e) != 0) {
-        return (int)e->code;
+    int rc = text_file_mark(body, n, "the body", &skip, e);
+    if (rc != 0) {
+        return rc;
     }
     *ret_text = cursor_of((const uint8_t *)body + skip, n - skip);
     return 0;

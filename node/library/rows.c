@@ -26,6 +26,7 @@ void rows_init(struct rows *r)
 static void drop_columns(struct rows *r)
 {
     for (uint32_t i = 0; i < r->columns; i++) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): without the array there are no columns */
         free(r->column[i].name);
         free(r->column[i].declared);
     }

@@ -291,6 +291,7 @@ int message_decode(const void *p, size_t n, uint64_t from, const char *address,
     m.server_address = address;
     if (decode_message(&c, &m, &why) != 0) {
         message_close(&m, false);
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): message_close() has freed the entries */
         return error_copy(e, &why);
     }
     *ret_message = m;

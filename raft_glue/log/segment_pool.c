@@ -373,6 +373,7 @@ int segment_pool_keep_ready(struct segment_pool *p, struct list *in_use, const s
     }
     while (rc == 0 && p->ready_count > fit) {
         struct segment *s = CONTAINER_OF(p->ready.prev, struct segment, link);
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each turn removes the last item of the list */
         p->next_sequence = s->head.sequence;
         rc = back_to_spare(p, s, e);
     }

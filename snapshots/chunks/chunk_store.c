@@ -115,7 +115,7 @@ static int put_chunk_store(struct chunk_store *s, const struct chunk_name *name,
     }
     chunk_name_text(name, text);
     struct env_file *file;
-    if ((rc = whole_file_begin(s->env, s->dir, text, bytes, n, &file, e)) != 0) {
+    if (whole_file_begin(s->env, s->dir, text, bytes, n, &file, e) != 0) {
         forget_waiting(s, s->waiting_count);
         return error_wrap(e, "chunk %s", text);
     }
@@ -207,6 +207,7 @@ static int resolve(struct env *env, const char *chunks, const struct chunk_name 
     }
     int rc = read_chunk(env, chunks, base, depth + 1, &p->bytes, e);
     if (rc == 0) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): pair_new() has set P, or it has failed */
         rc = chunk_decode(p->bytes.data, p->bytes.len, base, p->base, &p->base_n, e);
     }
     if (rc != 0) {

@@ -34,6 +34,7 @@ void manifest_close(struct manifest *m)
 
 static int take_chunks(struct manifest *m, const void *names, struct error *e)
 {
+    /* NOLINTNEXTLINE(clang-analyzer-optin.portability.UnixAPI): check_sizes() refuses 0 chunks */
     struct chunk_name *chunk = malloc((size_t)m->chunks * sizeof *chunk);
     if (chunk == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for the %u chunks of a manifest", m->chunks);

@@ -144,7 +144,7 @@ static int take_apart(double v, char digits[24], int *ret_exponent)
 
 static void put_real(struct json *j, double v)
 {
-    char digits[24], out[64];
+    char digits[24] = "", out[64];
     int exponent, n = take_apart(v, digits, &exponent);
     const char *sign = signbit(v) ? "-" : "", *zeros = "000000000000000000000";
 

@@ -461,6 +461,7 @@ int store_open(const struct store_config *config, struct store **ret_store, stru
     if (check_config(config, e) || make(config, &s, e)) {
         return (int)e->code;
     }
+    assert(s != NULL);
     if (open_connections(s, e)) {
         store_close(s);
         return (int)e->code;

@@ -180,6 +180,7 @@ static int read_tables(struct changes *c, bool new_ones, struct error *e)
             if (rc != 0) {
                 break;
             }
+            /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): changes_add() has set T */
             t->reset = new_ones;
             t->made = digest_table_made(c->digest, name);
         }
