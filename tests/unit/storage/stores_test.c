@@ -670,6 +670,11 @@ KIT_TEST(a_call_leaves_last_insert_rowid_and_changes_as_they_were, set_up)
                           "SELECT changes(), n FROM seen"),
                   "...; rows ... | 4,3; write 4/1; rows ... | 1,0");
     expect_answer(k, REQUEST("CALL queue.put('q', 1); SELECT last_insert_rowid(), changes()"), "... | 0,0");
+    expect_answer(k, /* so many rows are restored in another way */
+                  REQUEST("WITH RECURSIVE n(i) AS (VALUES(11) UNION ALL SELECT i + 1 FROM n WHERE i < 1011)"
+                          " INSERT INTO t SELECT i FROM n",
+                          "CALL queue.put('q', 1)", "SELECT last_insert_rowid(), changes()"),
+                  "... | 1011,1001");
 }
 
 KIT_TEST(times_of_another_unit_refuse_a_rule, set_up)
