@@ -243,8 +243,10 @@ static void keep_memory(void)
     mallopt(M_TOP_PAD, HEAP_BYTES);
     void *volatile first = malloc(MAPPED_BYTES / 2); /* makes it grow; volatile, or no compiler would */
     free(first);
-    char *end = (char *)((uintptr_t)sbrk(0) & ~(uintptr_t)(PAGE - 1));
-    madvise(end - HEAP_BYTES, HEAP_BYTES, MADV_HUGEPAGE); /* or without */
+    uintptr_t end = (uintptr_t)sbrk(0) & ~(uintptr_t)(PAGE - 1);
+    if (end > HEAP_BYTES) { /* a sanitizer has a heap of its own, and this one has not grown */
+        madvise((void *)(end - HEAP_BYTES), HEAP_BYTES, MADV_HUGEPAGE); /* or without */
+    }
 }
 
 int main(int argc, char **argv)
