@@ -46,7 +46,7 @@ static int read_file(sqlite3 *db, uint8_t *p, int n, sqlite3_int64 offset, struc
  * run: it would open the WAL, and the end of the connection would copy that back without checksums. */
 static int looks_old(const struct connection_place *plain, bool *ret_old, struct error *e)
 {
-    uint8_t header[HEADER_BYTES];
+    uint8_t header[HEADER_BYTES] = {0};
     sqlite3 *db = NULL;
     int rc = sqlite3_open_v2(plain->name, &db, SQLITE_OPEN_READONLY | SQLITE_OPEN_EXRESCODE, plain->vfs);
 
@@ -170,7 +170,7 @@ static int convert(struct conversion *c, void (*say)(void *ctx, const char *line
 {
     char line[LINE_MAX_BYTES];
     int64_t pages;
-    bool empty;
+    bool empty = false;
 
     if (check_is_store(c->old, &empty, e)) {
         return (int)e->code;

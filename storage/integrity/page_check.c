@@ -79,6 +79,7 @@ static void look_at_page(struct check *c, uint8_t *page, uint64_t number)
 static int look_at_file(struct check *c, sqlite3_file *file)
 {
     sqlite3_int64 size = 0;
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): open_file() has set FILE */
     int rc = file->pMethods->xFileSize(file, &size);
 
     c->bytes = (uint64_t)size;

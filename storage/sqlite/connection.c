@@ -82,7 +82,7 @@ int connection_open(const struct connection_place *place, enum connection_use us
     int flags = use == CONNECTION_WRITE  ? SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE
                 : use == CONNECTION_READ ? SQLITE_OPEN_READONLY
                                          : SQLITE_OPEN_READWRITE;
-    sqlite3 *db;
+    sqlite3 *db = NULL;
 
     if (connection_open_file(place->name, place->vfs, flags, place->name, &db, e)) {
         return (int)e->code;

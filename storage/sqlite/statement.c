@@ -149,7 +149,7 @@ int statement_with(sqlite3 *db, const char *sql, sqlite3_stmt **ret_statement, s
 int statement_run_with(sqlite3 *db, const char *sql, const char *what, struct error *e, const char *format,
                        ...)
 {
-    sqlite3_stmt *statement;
+    sqlite3_stmt *statement = NULL;
     va_list values;
 
     if (statement_new(db, sql, &statement, e)) {

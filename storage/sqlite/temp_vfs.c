@@ -96,6 +96,7 @@ int temp_vfs_new(const char *under, const char *path, struct vfs_layer **ret_vfs
     if (rc == 0) {
         struct temp_vfs *v = (struct temp_vfs *)(void *)*ret_vfs;
         /* Where this fails, opening the database does as well, and says why. */
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): vfs_layer_new() fails without BELOW */
         if ((below->xFullPathname(below, path, (int)room, v->path) & 0xff) != SQLITE_OK) {
             snprintf(v->path, room, "%s", path);
         }

@@ -375,6 +375,7 @@ static int load_of_store(const struct procedures *p, struct stores_text name, bo
     int rc = body.failed != Q_OK ? out_of_memory(e)
                                  : procedures_load(p, name.p, name.n, one.parameters, one.body, place, e);
     buf_close(&body);
+    assert(rc != 0 || *place != NULL);
     if (*place != NULL) {
         stores_ends(&one, (*place)->tables);
         additions_last_table(additions_of(p, &one), (*place)->added);
@@ -474,6 +475,7 @@ int procedures_find(struct procedures *p, const char *name, size_t n, struct pro
     if (rc != 0) {
         return rc;
     }
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a search that succeeds has filled the place */
     (*place)->used = ++p->calls;
     *ret_procedure = *place;
     return 0;

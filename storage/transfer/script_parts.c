@@ -70,7 +70,7 @@ static int next_blob(void *ctx, struct cursor *ret_blob, struct error *e)
 /* RET_COMMAND points into KEPT. */
 static int read_command(struct source *r, struct buf *kept, struct command *ret_command, struct error *e)
 {
-    struct cursor bytes;
+    struct cursor bytes = {.p = NULL};
 
     if (next_blob(r, &bytes, e)) {
         return (int)e->code;
