@@ -91,23 +91,26 @@ static int rewrite_settle(struct rewrite *w, struct error *e)
     return store_checkpoint(w->fresh, &index, e);
 }
 
-/* Both databases are at LAST, and all of the new one is in its file. */
+/* Both databases are at LAST, and all of the new one is in its file. No page may be left in its WAL: SQLite
+ * would copy that at the close, and reports no failure there. Q_BUSY: a reader keeps such a page. */
 static int check_equal(struct rewrite *w, struct error *e)
 {
-    struct store_position old, new;
-    uint64_t index = 0;
-    int rv = store_checkpoint(w->fresh, &index, e);
+    struct store_snapshot new;
+    struct store_position old;
 
-    store_position(w->context->store, &old);
-    store_position(w->fresh, &new);
-    if (rv == 0 && (index != w->last || old.index != w->last || new.index != w->last ||
-                    memcmp(old.digest, new.digest, sizeof old.digest) != 0)) {
-        rv = error_set(e, Q_MISMATCH,
-                       "the new file is at index %" PRIu64 " and the old one at %" PRIu64
-                       ", or their content differs",
-                       index, old.index);
+    if (store_hold(w->fresh, true, &new, e)) {
+        return (int)e->code;
     }
-    return rv;
+    store_release(w->fresh);
+    store_position(w->context->store, &old);
+    if (old.index != w->last || new.position.index != w->last ||
+        memcmp(old.digest, new.position.digest, sizeof old.digest) != 0) {
+        return error_set(e, Q_MISMATCH,
+                         "the new file is at index %" PRIu64 " and the old one at %" PRIu64
+                         ", or their content differs",
+                         new.position.index, old.index);
+    }
+    return 0;
 }
 
 /* The old database is closed. */
