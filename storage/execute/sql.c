@@ -108,6 +108,20 @@ static int check_all_foreign_keys(struct run *run, struct error *e)
     return rc;
 }
 
+/* If they fail, changes() becomes 0, as after SQLite's own commit of a statement. */
+static int check_deferred_keys(struct run *run, struct error *e)
+{
+    int rc = run_check_foreign_keys(run, e);
+
+    if (rc != RUN_FAILED || run->s->determinism == NULL || !sql_can(run->s, ABILITY_SETTLED_STATEMENTS)) {
+        return rc;
+    }
+    struct command_counters counters = counters_of(run->s);
+    counters.changes = 0;
+    int code = determinism_restore_counters(run->s->determinism, &counters);
+    return code == SQLITE_OK ? rc : run_fail_sqlite(run, code, e);
+}
+
 /* One string as a unit: done or not done. ret_failed: not. */
 static int run_item(struct run *run, const struct command_sql *text, uint64_t timeout_ms, bool savepoint,
                     bool deferred, bool *ret_failed, struct error *e)
@@ -127,7 +141,7 @@ static int run_item(struct run *run, const struct command_sql *text, uint64_t ti
     if (rc == 0 && lost) { /* SQLite does not report each error of a statement that it runs itself */
         rc = run_fail(run, e, "SQLite rolled the transaction back");
     } else if (rc == 0 && !deferred) {
-        rc = run_check_foreign_keys(run, e);
+        rc = check_deferred_keys(run, e);
     }
     if (rc > 0) {
         return rc;
