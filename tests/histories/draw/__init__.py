@@ -1,0 +1,1 @@
+"""Draws histories from a seed. Nothing here talks to a node."""

@@ -1,0 +1,220 @@
+"""Draws the steps of a history. Each history uses about half of the features, so that those meet often."""
+
+from __future__ import annotations
+
+import json
+import random
+from collections.abc import Callable
+
+from script import Step
+
+from .sql import PLANTED, Sql
+
+FEATURES = ("case", "long_values", "without_rowid", "generated", "foreign_keys", "triggers", "fts5", "content", "rtree", "counters", "large",
+            "transactions", "savepoints", "batches", "dry_runs", "repeats", "migrations", "follow", "imports", "jobs", "rules", "stores",
+            "backups", "losses", "encrypted", "clocks", "damage", "kills")
+STEPS = 70
+HOUR = 3600
+
+Action = tuple[float, str, Callable[[], None]]  # how often, the feature that it needs, and what adds its steps
+
+
+class History(Sql):
+    def __init__(self, seed: int) -> None:
+        dice = random.Random(seed)
+        super().__init__(dice, {feature for feature in FEATURES if dice.random() < 0.5})
+        self.steps: list[Step] = []
+        self.moments = 0
+
+    def add(self, head: str, lines: list[str] | None = None) -> None:
+        self.steps.append(Step(" ".join(head.split()), tuple(lines or ())))
+
+    def do_one(self, actions: list[Action]) -> None:
+        self.weighted([(weight, action) for weight, feature, action in actions if not feature or feature in self.features])()
+
+    def node(self) -> int:
+        return self.one(1, 2, 3)
+
+    def way(self) -> str:
+        """Where a request goes, and what happens while it is under way."""
+        return f"at={self.node()}" + " kill=leader" * self.uses("kills", 0.02)
+
+    def stream(self) -> str:
+        return self.one("A", "B")
+
+    # ---- SQL
+
+    def request(self) -> None:
+        kind = self.one("", "transaction")
+        lines = self.statements(whole=bool(kind))
+        if self.uses("stores", 0.3):
+            lines.insert(self.dice.randint(0, len(lines)), f"CALL queue.put('mail', '{self.words()}')")
+        if self.uses("fts5", 0.1):
+            lines.insert(0, self.ranking())
+        self.add(f"request {kind} {self.way()}", lines)
+
+    def dry_run(self) -> None:
+        lines = self.migration(rowids=True) if self.uses("migrations", 0.2) else self.statements(whole=True)
+        self.add(f"dry_run at={self.node()}", [self.ranking()] * self.uses("fts5", 0.5) + lines)
+
+    def migrate(self) -> None:
+        if self.uses("transactions", 0.3):
+            self.add(f"send {self.stream()} {self.way()}", ["BEGIN", *self.migration(rowids=True), self.one("COMMIT", "COMMIT", "ROLLBACK")])
+        else:
+            self.add(f"request transaction {self.way()}", self.migration(rowids=False))
+
+    def send(self) -> None:
+        self.add(f"send {self.stream()} {self.way()}", self.statements())
+
+    def transaction_lines(self) -> list[str]:
+        if self.uses("savepoints", 0.3):
+            return [f"{self.one('SAVEPOINT', 'SAVEPOINT', 'RELEASE', 'ROLLBACK TO')} {self.spell(self.one('s', 't'))}"]
+        return [f"INSERT OR ROLLBACK INTO {self.table()} (id) VALUES ({self.id()})"] if self.chance(0.03) else self.statements(2)
+
+    def transaction(self) -> None:
+        """An open transaction, and what others do meanwhile."""
+        stream, lines = self.stream(), ["SAVEPOINT s" if self.uses("savepoints", 0.2) else self.one("BEGIN", "BEGIN IMMEDIATE")]
+        for _ in range(self.dice.randint(1, 4)):
+            lines += self.transaction_lines()
+            if self.chance(0.5):
+                self.add(f"send {stream} {self.way()}", lines)
+                lines = []
+                self.meanwhile(stream)
+        self.add(f"send {stream} {self.way()}", [*lines, self.one("COMMIT", "COMMIT", "COMMIT", "ROLLBACK")])
+        if self.uses("repeats", 0.3):
+            self.lose_answer()
+
+    def meanwhile(self, stream: str) -> None:
+        if self.uses("stores", 0.5):
+            peek = f"peek {stream} {self.one('queue', 'keys')}"
+            self.add(peek + self.one("", " into=journal") * (stream != "R"))
+            self.store()
+            if self.chance(0.3):
+                self.add(f"checkpoint {self.one('backup', 'reap')}")
+            self.add(peek)
+        if self.chance(0.5):
+            self.do_one([(1, "", lambda: self.add(f"send C at={self.node()}", [self.read()])), (1, "", self.blocked), (2, "repeats", self.repeat),
+                         (0.3, "kills", self.kill)])
+
+    def blocked(self) -> None:
+        self.add(f"blocked C at={self.node()}", [self.table_write()])
+        if self.uses("repeats", 0.7):
+            self.add(f"repeat 1 at={self.node()}")
+
+    def read_only(self) -> None:
+        self.add(f"read_only R at={self.node()}")
+        for _ in range(self.dice.randint(1, 3)):
+            self.do_one([(1, "", self.request), (1, "", self.send), (1, "", lambda: self.meanwhile("R"))])
+            self.add(f"send R at={self.node()}", [self.read()])
+        self.add("send R", ["COMMIT"])
+
+    def batch(self) -> None:
+        kind = self.one("", "transaction")
+        lines = self.guarded_insert() if self.chance(0.4) else self.statements(whole=bool(kind))
+        self.add(f"batch {self.stream()} {kind} {self.way()}", lines)
+        if self.uses("repeats", 0.5):
+            self.lose_answer()
+
+    def lose_answer(self) -> None:
+        """The last request comes again, perhaps after another client's write, or at a new leader."""
+        others = self.one(0, 0, 1)
+        if self.uses("kills", 0.2):
+            self.add(f"lead {self.node()}")
+        if others:
+            self.add("request", [self.one(self.table_write(), f"DELETE FROM {self.table()}")])
+        self.add(f"repeat {1 + others} at={self.node()}")
+
+    def repeat(self) -> None:
+        self.add(f"repeat {self.one(1, 1, 1, 2, 2, 3, 4, 6, 10)} at={self.node()}")
+
+    # ---- what writes on its own
+
+    def record(self, fields: list[str], number: int) -> dict[str, object]:
+        values: dict[str, object] = {"n": self.dice.randint(10, 10**6), "name": f"{self.words()} {self.dice.randrange(10**6)}"}
+        if self.chance(0.3):
+            values["name"] = {"$date": f"2024-03-05T{self.id():02}:{self.dice.randint(10, 59)}:00{self.one('', '.5', '.000')}{self.one('Z', '-0700')}"}
+        return {"id": number} | {field: values[field] for field in fields if field == fields[0] or self.chance(0.7)}
+
+    def import_(self) -> None:
+        fields = self.one(["n"], ["name"], ["n", "name"], ["name", "n"])
+        records = [self.record(fields, number) for number in self.dice.sample(range(1, 30), self.dice.randint(1, 4))]
+        self.add(f"import {self.table()} {self.one('csv', 'json')} {self.one('', 'key=id', 'key=id')}", [json.dumps(r, ensure_ascii=False) for r in records])
+
+    def job(self) -> None:
+        table = self.table()
+        if self.chance(0.6):
+            self.add("job once", [self.one(f"UPDATE {table} SET n = n - 1", f"INSERT INTO journal SELECT 'job', id FROM {table}", f"UPDATE {table} SET at = at + 1")])
+        else:
+            self.add("job batches", [f"DELETE FROM {table} WHERE id IN (SELECT id FROM {table} WHERE id > {self.one(100, 400)} ORDER BY id LIMIT 1000)"])
+
+    def store(self) -> None:
+        self.add(self.one(f"put k{self.id()} {PLANTED}{self.id()}", f"put k{self.id()} v", f"delete k{self.id()}", f"enqueue m{self.id()}",
+                          f"enqueue m{self.id()}", "dequeue") + " " + self.way())
+
+    def follow(self) -> None:
+        self.add(f"{self.one('follow', 'catch_up', 'catch_up')} {self.one(self.table(), self.table(), 'journal', 'keys')} at={self.node()}")
+
+    # ---- operating
+
+    def mark(self) -> None:
+        self.moments += 1
+        self.add(f"mark m{self.moments}")
+
+    def moment(self) -> str:
+        return f"m{self.dice.randint(max(self.moments - 2, 1), max(self.moments, 1))}"
+
+    def backup(self) -> None:
+        tables = " ".join(map(self.spell, self.dice.sample([*self.tables, "journal"], self.one(1, 1, 2))))
+        if self.moments == 0 or self.chance(0.3):
+            self.mark()
+            return
+        self.add(self.weighted([
+            (2, f"backup at={self.node()} {self.one('', '', 'keep=1')}"),
+            (2, f"restore_file {self.moment()}"),
+            (3, f"restore_tables {self.moment()} {self.one(tables, tables, tables, 'search', 'boxes')}"),
+            (1 * ("encrypted" in self.features), "backup_without_key"),
+            (1.5 * ("losses" in self.features), f"restore_cluster {self.moment()}"),
+            (0.5 * ("losses" in self.features), "lose_cluster"),
+        ]))
+        if self.steps[-1].verb == "lose_cluster":
+            self.begin()
+
+    def key_change(self) -> None:
+        self.add(f"{self.one('rotate_data_key', 'change_master_key')} {self.node()}")
+
+    def clock(self) -> None:
+        node = self.node()
+        self.add(f"clock {node} {self.one(-26 * HOUR, -HOUR, -HOUR, -8, 0, HOUR, 26 * HOUR, 9000 * HOUR):+}")
+        if self.chance(0.5):
+            self.add(f"lead {node}")
+            if "repeats" in self.features:
+                self.lose_answer()
+
+    def damage(self) -> None:
+        page = self.one("state", "state", "overflow", "last", f"root:{self.one(*self.tables)}", str(self.dice.randint(1, 60)))
+        self.add(f"damage {self.node()} page={page} {self.one('zeros', f'bits={self.dice.randrange(4096)}')}")
+
+    def kill(self) -> None:
+        self.add(self.one(f"kill {self.node()}", "kill leader", "kill all", "start", f"lead {self.node()}", "vacuum"))
+
+    # ---- the whole
+
+    def begin(self) -> None:
+        self.add("request", self.schema())
+        for name in self.tables:
+            if self.uses("follow", 0.7):
+                self.add(f"follow {name}")
+
+    def draw(self) -> list[Step]:
+        options = [feature for feature in ("encrypted", "foreign_keys") if feature in self.features] + [self.one("", "compacting")]
+        self.add(f"cluster {' '.join(options)}" + f" backups={self.one('1s', '1d')}" * ("backups" in self.features))
+        self.begin()
+        actions: list[Action] = [
+            (4, "", self.request), (3, "", self.send), (5, "transactions", self.transaction), (1, "transactions", self.read_only),
+            (3, "batches", self.batch), (2, "dry_runs", self.dry_run), (5, "repeats", self.repeat), (2, "migrations", self.migrate),
+            (0.7, "large", lambda: self.add("request", [self.fill()])), (3, "follow", self.follow), (1.5, "imports", self.import_),
+            (0.7, "jobs", self.job), (0.4, "rules", lambda: self.add(f"rule {self.table()}")), (3, "stores", self.store), (4, "backups", self.backup),
+            (0.4, "encrypted", self.key_change), (1, "clocks", self.clock), (0.7, "damage", self.damage), (1, "kills", self.kill)]
+        while len(self.steps) < STEPS:
+            self.do_one(actions)
+        return self.steps

@@ -1,0 +1,143 @@
+"""Backups and restores. A restore equals the state that was recorded for its moment, whatever has happened since."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import re
+import shutil
+import time
+from pathlib import Path
+
+from draw.sql import PLANTED
+from script import Step
+
+from .judge import compare, require
+from .plain import Connection, Plain, connect
+from .stores import put
+from .streams import end_turn
+from .world import Moment, World, verb
+
+RESTORED = "a restore equals the state of its moment"
+
+
+def require_no_plain_text(directory: Path) -> None:
+    for path in directory.rglob("*"):
+        with contextlib.suppress(FileNotFoundError, IsADirectoryError):
+            require(PLANTED.encode() not in path.read_bytes(), "no file of an encrypted cluster shows its data", path)
+
+
+@verb
+def backup(world: World, step: Step) -> None:
+    if not world.cluster.backups:
+        return
+    put(world, Step("put backup made"))  # A cluster that began empty has no backups before its first write.
+    keep = ["--keep", step.option("keep")] if step.option("keep") else []
+    made = world.cluster.command("backup", "create", "--to", world.cluster.backups, "--json", *keep, at=world.cluster.at(step))
+    world.place = json.loads(made)["dir"]
+    if keep:
+        world.moments = {name: moment for name, moment in world.moments.items() if moment.history != world.history}
+
+
+@verb
+def backup_without_key(world: World, step: Step) -> None:
+    if world.cluster.backups and world.cluster.encrypted:
+        world.cluster.try_command("backup", "create", "--to", place := world.new_file("backups"), without="QUORATE_BACKUP_KEY_FILE")
+        require_no_plain_text(place)
+
+
+@verb
+def mark(world: World, step: Step) -> None:
+    """Records the state, with its index and its time."""
+    if not world.cluster.backups:
+        return
+    if not world.place:
+        backup(world, Step("backup"))
+    index = world.nodes.leader().status()["applied"]
+    now = round(time.time() + 0.002, 3)
+    world.nodes.wait(lambda: time.time() > now + 0.002)
+    world.moments[step.words[0]] = Moment(world.plain.copy(world.new_file("moment.db")), world.place, world.history, index, now)
+
+
+def wait_archived(world: World) -> None:
+    index = max((moment.index for moment in world.moments.values() if moment.history == world.history), default=0)
+    world.nodes.wait(lambda: any(node.status()["backup"]["log"]["last_index"] >= index for node in world.nodes.answering()) or not index,
+                     f"the archive reaches index {index}")
+
+
+def source(world: World, moment: Moment) -> list[object]:
+    """The options that name a moment: by its time, if all leaders had the right one."""
+    wait_archived(world)
+    return ["--from", moment.place, *(["--before", moment.index + 1] if moment.history in world.wrong_times else ["--at", f"@{moment.time:.3f}"])]
+
+
+@verb
+def restore_file(world: World, step: Step) -> None:
+    if moment := world.moments.get(step.words[0]):
+        world.cluster.command("restore", *source(world, moment), "--file", path := world.new_file("restored.db"))
+        with contextlib.closing(connect(path)) as file:
+            compare(RESTORED, moment.plain, lambda reads: list(map(file.run, reads)), lists_stores=True)
+
+
+def copy_table(old: Connection, new: Connection, table: str) -> None:
+    """With its rowids, indexes and triggers. No trigger fires."""
+    counter = "SELECT max(seq) FROM sqlite_sequence WHERE name = ? COLLATE NOCASE"
+    counters = [plain.value(counter, table) or 0 for plain in (old, new) if plain.definition("sqlite_sequence")]
+    new.execute(f"DROP TABLE IF EXISTS {table}")
+    new.execute(old.definition(table))
+    columns = ["rowid"] * (old.has_rowids(table) and "rtree" not in old.definition(table)) + old.column("SELECT name FROM pragma_table_info(?)", table)
+    new.executemany(f"INSERT INTO {table} ({', '.join(columns)}) VALUES ({', '.join('?' * len(columns))})", old.execute(f"SELECT {', '.join(columns)} FROM {table}"))
+    for sql in old.column("SELECT sql FROM sqlite_schema WHERE type != 'table' AND sql IS NOT NULL AND tbl_name = ? COLLATE NOCASE", table):
+        new.execute(sql)
+    if old.definition(f"{table}_config"):
+        new.executemany(f"INSERT INTO {table} ({table}, rank) VALUES (?, ?)", old.execute(f"SELECT k, v FROM {table}_config WHERE k != 'version'"))
+    if "AUTOINCREMENT" in old.definition(table):
+        new.execute("DELETE FROM sqlite_sequence WHERE name = ? COLLATE NOCASE", (table,))
+        new.execute("INSERT INTO sqlite_sequence SELECT name, ? FROM sqlite_schema WHERE name = ? COLLATE NOCASE", (max(counters), table))
+    if re.search(f"content = '{table}'", new.definition("words"), re.IGNORECASE):
+        new.execute("INSERT INTO words (words) VALUES ('rebuild')")
+
+
+@verb
+def restore_tables(world: World, step: Step) -> None:
+    name, *tables = step.words
+    if not (moment := world.moments.get(name)) or not all(map(moment.plain.keeper.definition, tables)):
+        return
+    end_turn(world)
+    with moment.plain.connected() as old, contextlib.closing(connect(world.plain.path)) as new:
+        new.execute("BEGIN")
+        for table in tables:
+            copy_table(old, new, table)
+        orphans = new.run("PRAGMA foreign_key_check")
+        if not world.plain.can_follow_all(new) or (world.plain.foreign_keys and (orphans.rows or orphans.error)):
+            return
+        new.execute("COMMIT")
+    world.cluster.command("restore", *source(world, moment), "--replace", *(f"--table={table}" for table in tables))
+
+
+def lose_nodes(world: World) -> None:
+    wait_archived(world)
+    for node in world.nodes:
+        node.kill()
+        shutil.rmtree(node.dir)
+
+
+@verb
+def restore_cluster(world: World, step: Step) -> None:
+    if not (moment := world.moments.get(step.words[0])):
+        return
+    cluster = world.cluster
+    lose_nodes(world)
+    for node in world.nodes:
+        cluster.command("restore", "--from", moment.place, "--before", moment.index + 1, "--dir", node.dir, "--id", node.number, world.nodes.members_option,
+                        *["--foreign-keys"] * cluster.foreign_keys, *["--key-file", cluster.key_file(node)] * cluster.encrypted)
+    world.nodes.start()
+    world.begin_history(moment.plain.copy(world.new_file("plain.db")))
+
+
+@verb
+def lose_cluster(world: World, step: Step) -> None:
+    """All nodes start again with empty disks, and with the same options."""
+    lose_nodes(world)
+    world.nodes.start()
+    world.begin_history(Plain(world.new_file("plain.db"), world.plain.foreign_keys))

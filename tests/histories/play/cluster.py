@@ -1,0 +1,130 @@
+"""Three real nodes, of which at most one is down."""
+
+from __future__ import annotations
+
+import base64
+import os
+import subprocess
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from kit import Answer, Node, Nodes
+from kit.connection import Body
+from kit.process import WAIT_SECONDS, clean_environment
+from script import Step
+
+from .judge import require
+from .plain import Result
+
+
+@dataclass
+class Request:
+    """It has an idempotency key or a baton, or it writes nothing. So it may be sent again."""
+    method: str
+    target: str
+    body: Body = None
+    headers: dict[str, str] = field(default_factory=dict)
+
+    def within(self, time: str) -> Request:
+        return Request(self.method, f"{self.target}{'&' if '?' in self.target else '?'}timeout={time}", self.body, self.headers)
+
+
+def is_settled(answer: Answer | None) -> bool:
+    return answer is not None and answer.status != 503 and not answer.outcome_unknown
+
+
+def db_results(answer: Answer) -> list[Result]:
+    """Of a route below /db/."""
+    require(answer.status == 200 and "results" in answer.json, "a request is served", answer)
+    return [Result("failed") if "error" in r else Result("", r.get("values", []), r.get("rows_affected", 0)) for r in answer.json["results"]]
+
+
+def new_key(path: Path) -> None:
+    written = path.with_suffix(".part")
+    written.touch(mode=0o600)
+    written.write_bytes(base64.b64encode(os.urandom(32)) + b"\n")
+    written.rename(path)
+
+
+class Cluster:
+    def __init__(self, nodes: Nodes, first: Step) -> None:
+        self.nodes, self.directory = nodes, nodes.directory
+        self.encrypted, self.foreign_keys = "encrypted" in first.words, "foreign_keys" in first.words
+        self.backups = self.directory / "backups" if first.option("backups") else None
+        self.clocks = {node: 0 for node in nodes}  # seconds that each is ahead
+        self.environment = clean_environment() | {"HOME": str(self.directory), "TMPDIR": str(self.directory)}
+        # Only the history ends a transaction, however busy the machine is.
+        nodes.configure("--transaction-turn=1h", "--transaction-timeout=1h", "--segment-bytes=128K", f"--foreign-keys={self.foreign_keys}".lower())
+        if "compacting" in first.words:
+            nodes.configure("--compact-bytes=64K", "--log-cache-bytes=64K")
+        if self.backups:
+            nodes.configure(f"--backup-dir={self.backups}", f"--backup-every={first.option('backups')}", "--backup-keep=10000", "--backup-log-every=50ms")
+        if self.encrypted:
+            for node in nodes:
+                new_key(self.key_file(node))
+                node.arguments += [f"--key-file={self.key_file(node)}", f"--key-file-2={self.key_file(node)}.new"]
+        if self.encrypted and self.backups:
+            new_key(key := self.directory / "backup.key")
+            nodes.configure(f"--backup-key-file={key}")
+            self.environment["QUORATE_BACKUP_KEY_FILE"] = str(key)
+        nodes.start()
+
+    def key_file(self, node: Node) -> Path:
+        return self.directory / f"node{node.number}.key"
+
+    def node(self, word: str) -> Node:
+        return self.nodes.leader() if word == "leader" else self.nodes[int(word) - 1]
+
+    def at(self, step: Step) -> Node:
+        """The node that the step names, or another one if that is down."""
+        node = self.node(step.option("at", "1"))
+        return node if node.up else self.nodes.other()
+
+    def term(self) -> int:
+        return int(self.nodes.leader().status()["term"])
+
+    def try_once(self, request: Request, node: Node) -> Answer | None:
+        return node.connection.ask(request.method, request.target, request.body, request.headers)
+
+    def insist(self, request: Request, node: Node) -> Answer:
+        """Sends it until its outcome is known."""
+        answers: list[Any] = []
+
+        def settled() -> bool:
+            answers[:] = [self.try_once(request, node)]
+            return is_settled(answers[0])
+
+        self.nodes.wait(settled, answers)
+        answer: Answer = answers[0]
+        return answer
+
+    def deliver(self, request: Request, step: Step) -> Answer:
+        """With kill=leader, the leader dies while the request is under way. The client then repeats it at another node."""
+        if step.option("kill"):
+            self.nodes.start()
+            leader, connection = self.nodes.leader(), self.at(step).connect()
+            connection.send(request.method, request.target, request.body, request.headers)
+            leader.try_status()
+            leader.kill()
+            connection.close()
+        return self.insist(request, self.at(step))
+
+    def read(self, node: Node, reads: list[str], level: str = "linearizable") -> list[Result]:
+        return db_results(self.insist(Request("POST", f"/db/query?level={level}", reads), node))
+
+    def try_command(self, *arguments: object, at: Node | None = None, without: str = "") -> subprocess.CompletedProcess[str]:
+        """Runs quorate. WITHOUT: a variable that it does not get."""
+        endpoints = ",".join(f"http://{node.http}" for node in ([at] if at else self.nodes.answering() or self.nodes.all))
+        environment = {name: value for name, value in self.environment.items() if name != without} | {"QUORATE_ENDPOINT": endpoints}
+        return subprocess.run([self.nodes.programs / "quorate", *map(str, arguments)], cwd=self.directory, env=environment, stdin=subprocess.DEVNULL,
+                              capture_output=True, text=True, errors="replace", timeout=2 * WAIT_SECONDS)
+
+    def command(self, *arguments: object, at: Node | None = None) -> str:
+        """Runs quorate, which must succeed. It runs again if an election came between, or a node was using the backups."""
+        while True:
+            term = self.term() if self.nodes.answering() else 0
+            done = self.try_command(*arguments, at=at)
+            if done.returncode == 0:
+                return done.stdout
+            require("another process works on it" in done.stderr or (term and term != self.term()), "a command succeeds", f"quorate {' '.join(map(str, arguments))}\n{done.stderr}")

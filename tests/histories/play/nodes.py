@@ -1,0 +1,78 @@
+"""What happens to nodes: deaths, elections, wrong clocks, checkpoints and new keys. None of it changes the data."""
+
+from __future__ import annotations
+
+import signal
+
+from script import Step
+
+from .cluster import Request, new_key
+from .world import World, verb
+
+
+@verb
+def start(world: World, step: Step) -> None:
+    world.nodes.start()
+
+
+@verb
+def kill(world: World, step: Step) -> None:
+    """One node stays down until a step needs all. After `kill all`, all start again."""
+    world.nodes.start()
+    for node in list(world.nodes) if step.words == ["all"] else [world.cluster.node(step.words[0])]:
+        node.kill()
+    if step.words == ["all"]:
+        world.nodes.start()
+
+
+@verb
+def lead(world: World, step: Step) -> None:
+    world.nodes.start()
+    world.nodes.lead(world.cluster.node(step.words[0]))
+
+
+@verb
+def clock(world: World, step: Step) -> None:
+    """Restarts a node with a clock that is so many seconds ahead."""
+    node, seconds = world.cluster.node(step.words[0]), int(step.words[1])
+    world.nodes.start()
+    node.stop()
+    world.cluster.clocks[node] = seconds
+    node.environment |= {"WRONG_CLOCK_S": str(seconds), "LD_PRELOAD": str(world.nodes.programs / "wrong_clock.so"),
+                         "ASAN_OPTIONS": node.environment.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+    world.nodes.start()
+
+
+@verb
+def checkpoint(world: World, step: Step) -> None:
+    request = Request("GET", "/db/backup") if "backup" in step.words else Request("POST", "/reap")
+    connection = world.nodes.leader().connect()
+    connection.ask(request.method, request.target)
+    connection.close()
+
+
+@verb
+def vacuum(world: World, step: Step) -> None:
+    world.nodes.start()
+    world.cluster.command("vacuum")
+
+
+@verb
+def rotate_data_key(world: World, step: Step) -> None:
+    if world.cluster.encrypted:
+        world.nodes.start()
+        world.cluster.command("key", "rotate", "--node", step.words[0])
+
+
+@verb
+def change_master_key(world: World, step: Step) -> None:
+    if world.cluster.encrypted:
+        world.nodes.start()
+        node = world.cluster.node(step.words[0])
+        key = world.cluster.key_file(node)
+        new_key(new := key.with_name(key.name + ".new"))
+        for keys in 2, 1:
+            node.signal(signal.SIGHUP)
+            node.status(lambda status: len(status["disk_encryption"]["master_keys"]) == keys)
+            if new.exists():
+                new.rename(key)

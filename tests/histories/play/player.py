@@ -1,0 +1,86 @@
+"""Plays the steps. After each one, and at the end, it judges the whole cluster."""
+
+from __future__ import annotations
+
+import copy
+import re
+from dataclasses import dataclass
+from pathlib import Path
+
+from kit import Nodes
+from script import Step
+
+from . import backups, bulk, changes, damage, nodes, repeats, requests, stores, streams  # noqa: F401 (they register their verbs)
+from .judge import Violation, compare, require
+from .world import VERBS, World
+
+SAME = "the cluster has the rows of plain SQLite"
+FENCED = re.compile(r"^.* (?:diverged|fenced|page_bad|rebuilt)\b.*", re.MULTILINE)
+
+
+@dataclass
+class Failure:
+    steps: int  # that were begun
+    promise: str
+    text: str
+
+
+def after_step(world: World, number: int) -> None:
+    leader = world.nodes.leader()
+    term = leader.status()["term"]
+    if world.cluster.clocks[leader] or (term > world.term + 1 and any(world.cluster.clocks.values())):
+        world.wrong_times.add(world.history)
+    world.term = term
+    for stream in world.streams.values():
+        if stream.transaction and stream.transaction.stores[-1] != world.plain.stores:
+            stream.transaction.stores.append(copy.deepcopy(world.plain.stores))
+    running = world.nodes.answering()
+    compare(SAME, world.plain, lambda reads: world.cluster.read(running[number % len(running)], reads))
+    judge_logs(world)
+
+
+def judge_logs(world: World) -> None:
+    for node in world.nodes:
+        fenced = FENCED.search(output := node.output(), world.log_judged[node])
+        require(not fenced, "no node is fenced without damage", fenced and fenced[0])
+        world.log_judged[node] = output.rfind("\n") + 1
+
+
+def at_end(world: World) -> None:
+    streams.end_turn(world)
+    world.nodes.start()
+    for name in sorted(world.plain.stores.followed):
+        changes.catch_up(world, Step(f"catch_up {name}"))
+    for name in world.moments:
+        backups.restore_file(world, Step(f"restore_file {name}"))
+    world.nodes.settle()
+    for node in world.nodes:
+        compare(SAME, world.plain, lambda reads: world.cluster.read(node, reads, "none"))
+    judge_logs(world)
+    world.nodes.finish()
+    if world.cluster.encrypted:
+        for directory in filter(None, [world.cluster.backups, *(node.dir for node in world.nodes)]):
+            backups.require_no_plain_text(directory)
+
+
+def play(steps: list[Step], programs: Path, directory: Path) -> Failure | None:
+    """The first step is `cluster`."""
+    members, begun, failure = Nodes(programs, directory), 1, None
+    try:
+        world = World(members, steps[0])
+        for begun, step in enumerate(steps[1:], 2):
+            VERBS[step.verb](world, step)
+            after_step(world, begun)
+        at_end(world)
+    except Violation as violation:
+        failure = Failure(begun, violation.promise, str(violation))
+    except AssertionError as error:  # The kit has waited in vain, or a node has ended.
+        failure = Failure(begun, "the nodes run and answer", f"the nodes run and answer: {error}")
+    finally:
+        for node in members.all:
+            node.kill(checked=False)
+            node.connection.close()
+        for holder in members.reserved:
+            holder.close()
+    report = next(filter(None, (node.crash_report() for node in members.all)), None)
+    return Failure(begun, "no node crashes", f"no node crashes: {report}") if report else failure

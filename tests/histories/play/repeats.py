@@ -1,0 +1,54 @@
+"""A request that comes again changes nothing. The last request of a client also gets its first answer."""
+
+from __future__ import annotations
+
+from script import Step
+
+from .cluster import is_settled
+from .judge import require, require_equal
+from .plain import is_read
+from .streams import end_turn, pipeline, results, writer
+from .world import Sent, World, verb
+
+FIRST = "a repeated request gets its first answer"
+KEPT_BYTES = 12_000  # A longer answer may be above the limit of those that are kept.
+
+
+def is_awaited(world: World, sent: Sent) -> bool:
+    """True if its client may still wait for the answer, and the cluster must know it."""
+    if not sent.stream:
+        return True
+    is_last = sent.stream in world.streams.values() and sent.stream.baton == sent.answer.json["baton"]
+    return is_last and not (sent.uncommitted and sent.term != world.cluster.term())
+
+
+def come_late(world: World, step: Step, sent: Sent) -> None:
+    may_begin = any(sql.startswith(("BEGIN", "SAVEPOINT")) for sql in sent.lines)
+    if may_begin:
+        end_turn(world)
+    answer = world.cluster.try_once(sent.request.within("200ms") if writer(world) and "timeout" not in sent.request.target else sent.request, world.cluster.at(step))
+    if may_begin and answer and answer.status == 200:
+        world.cluster.insist(pipeline(answer.json["baton"], [{"type": "close"}]), world.cluster.at(step))
+
+
+@verb
+def repeat(world: World, step: Step) -> None:
+    """The word says which request: 1 is the last one."""
+    if (back := int(step.words[0])) > len(world.sent):
+        return
+    sent = world.sent[-back]
+    if not is_awaited(world, sent):
+        come_late(world, step, sent)
+        return
+    waits = writer(world) and "timeout" not in sent.request.target
+    answer = world.cluster.try_once(sent.request.within("200ms") if waits else sent.request, world.cluster.at(step))
+    if not answer or not is_settled(answer) or not is_awaited(world, sent):
+        return
+    if answer.status == 409 and sent.answer.status != 409:
+        require(len(sent.answer.body) > KEPT_BYTES or any(map(is_read, sent.lines)), FIRST, answer)
+    elif not sent.stream:
+        require_equal(FIRST, f"{sent.request.target} {sent.request.body!r}", (answer.status, answer.text), (sent.answer.status, sent.answer.text))
+    else:
+        for sql, came, first in zip(sent.lines, results(sent.lines, answer), sent.results, strict=True):
+            if not is_read(sql):  # A read outside of a transaction runs again.
+                require_equal(FIRST, sql, came, first)

@@ -1,0 +1,75 @@
+"""Requests to /db/request, each on a new connection to plain SQLite."""
+
+from __future__ import annotations
+
+import base64
+import re
+
+from script import Step
+
+from .cluster import Request, db_results
+from .judge import require, require_equal
+from .plain import Connection, Result, is_read
+from .streams import SAME, end_turn
+from .world import World, verb
+
+QUEUE_PUT = re.compile(r"CALL queue\.put\('mail', '(.*)'\)")
+
+
+def as_json(value: object) -> object:
+    return base64.b64encode(value).decode() if isinstance(value, bytes) else value
+
+
+def run_plain(connection: Connection, lines: tuple[str, ...], stops: bool) -> tuple[list[Result], list[str]]:
+    """The results, and the messages that were put. STOPS: the first error ends the request."""
+    results: list[Result] = []
+    messages = []
+    for sql in lines:
+        if put := QUEUE_PUT.fullmatch(sql):
+            messages.append(put[1])
+        results.append(Result() if put else connection.run_as_client(sql))
+        if stops and results[-1].error:
+            break
+    return results, messages
+
+
+def judge(lines: tuple[str, ...], results: list[Result], rights: list[Result]) -> None:
+    for sql, came, right in zip(lines, results, rights):
+        require_equal(SAME, f"whether this fails: {sql}", bool(came.error), bool(right.error))
+        if not QUEUE_PUT.fullmatch(sql):
+            require_equal(SAME, sql, came.rows, [list(map(as_json, row)) for row in right.rows])
+        if right.changed is not None and "RETURNING" not in sql:
+            require_equal(SAME, f"the rows that this changes: {sql}", came.changed, right.changed)
+    require_equal(SAME, "the number of results", len(results), len(rights))
+
+
+@verb
+def request(world: World, step: Step) -> None:
+    end_turn(world)
+    whole = "transaction" in step.words
+    answer = world.write(step, "POST", "/db/request" + "?transaction" * whole, list(step.lines))
+    if all(map(is_read, step.lines)) or (whole and '"error"' in answer.text):
+        world.sent.pop()  # The cluster remembers no read, and no write that has failed as a whole.
+    with world.plain.connected() as connection:
+        if whole:
+            connection.execute("BEGIN")
+        rights, messages = run_plain(connection, step.lines, stops=whole)
+        if whole and not world.plain.can_follow_all(connection):
+            require('"error"' in answer.text, "a followed table keeps its rowids", answer)
+        elif whole and not rights[-1].error and connection.run("COMMIT").error:
+            require('"error"' in answer.text, SAME, f"the COMMIT fails in plain SQLite: {answer}")
+        else:
+            judge(step.lines, db_results(answer), rights)
+            world.plain.stores.queue += [] if whole and rights[-1].error else messages
+
+
+@verb
+def dry_run(world: World, step: Step) -> None:
+    end_turn(world)
+    answer = world.cluster.deliver(Request("POST", "/db/request?transaction&dry_run", list(step.lines)), step)
+    trial = world.plain.copy(world.new_file("trial.db"))
+    with trial.connected() as connection:
+        connection.execute("BEGIN")
+        rights, _ = run_plain(connection, step.lines, stops=True)
+        if rights[-1].error or not connection.run("COMMIT").error:
+            judge(step.lines, db_results(answer), rights)

@@ -1,0 +1,182 @@
+"""Streams of Hrana, with open transactions and batches. Each statement must give what it gives on the stream's connection to plain SQLite."""
+
+from __future__ import annotations
+
+import base64
+import copy
+from typing import Any
+
+from kit import Answer
+from script import Step
+
+from .cluster import Request
+from .judge import require, require_equal
+from .plain import Result, changes_rows, is_read
+from .world import Sent, Stream, Transaction, World, verb
+
+SAME = "a statement gives what plain SQLite gives"
+ABORT, BUSY = "SQLITE_ABORT", "SQLITE_BUSY"
+COUNT = {"queue": "SELECT count(*) FROM queue_messages", "keys": "SELECT count(*) FROM quorate_kv"}
+
+
+def value(typed: dict[str, Any]) -> object:
+    if typed["type"] == "blob":
+        return base64.b64decode(typed["base64"] + "==")
+    return int(typed["value"]) if typed["type"] == "integer" else typed.get("value")
+
+
+def result(sql: str, done: dict[str, Any] | None, error: dict[str, Any] | None) -> Result | None:
+    if error:
+        return Result(error.get("extended_code") or error["code"])
+    return done and Result("", [list(map(value, row)) for row in done["rows"]], done["affected_row_count"] if changes_rows(sql) else None) or None
+
+
+def results(lines: tuple[str, ...], answer: Answer) -> list[Result | None]:
+    """One for each line, of a pipeline or of a batch."""
+    require(answer.status == 200, "a request is served", answer)
+    parts = answer.json["results"]
+    if parts[0].get("response", {}).get("type") == "batch":
+        steps = parts[0]["response"]["result"]
+        return list(map(result, lines, steps["step_results"], steps["step_errors"]))
+    return [result(sql, part.get("response", {}).get("result"), part.get("error")) for sql, part in zip(lines, parts, strict=True)]
+
+
+def pipeline(baton: str | None, requests: list[dict[str, Any]]) -> Request:
+    return Request("POST", "/v3/pipeline", {"baton": baton, "requests": requests})
+
+
+def executes(lines: tuple[str, ...]) -> list[dict[str, Any]]:
+    return [{"type": "execute", "stmt": {"sql": sql}} for sql in lines]
+
+
+def stream_of(world: World, step: Step) -> Stream:
+    if (name := step.words[0]) not in world.streams:
+        baton = world.cluster.insist(pipeline(None, [{"type": "get_autocommit"}]), world.cluster.at(step)).json["baton"]
+        world.streams[name] = Stream(baton, world.plain.connect())
+    elif not (stream := world.streams[name]).transaction:
+        stream.plain = world.plain.renew(stream.plain)
+    return world.streams[name]
+
+
+def exchange(world: World, step: Step, stream: Stream, lines: tuple[str, ...], request: Request) -> Sent:
+    answer = world.cluster.deliver(request, step)
+    sent = Sent(request, answer, stream, lines, results(lines, answer), world.term)
+    stream.baton = answer.json["baton"]
+    world.sent.append(sent)
+    return sent
+
+
+def writer(world: World) -> str | None:
+    """The name of the stream that has the turn."""
+    return next((name for name, stream in world.streams.items() if stream.transaction and not stream.transaction.read_only), None)
+
+
+def end_turn(world: World, unless: str = "") -> None:
+    """Commits the open transaction that a write would wait for."""
+    for end in "COMMIT", "ROLLBACK":
+        if (name := writer(world)) and name != unless:
+            send(world, Step(f"send {name}", (end,)))
+
+
+def may_abort(world: World, transaction: Transaction | None) -> bool:
+    """The manual lets the server end a transaction after an election, if it has used the stores, or if it only reads."""
+    return transaction is not None and (transaction.read_only or bool(transaction.seen) or transaction.term != world.cluster.term())
+
+
+def give_up(world: World, stream: Stream) -> None:
+    """As a client does whose transaction was ended by the server."""
+    world.cluster.insist(pipeline(stream.baton, [{"type": "close"}]), world.nodes.other())
+    stream.plain.close()
+    world.streams = {name: other for name, other in world.streams.items() if other is not stream}
+
+
+def judge(world: World, stream: Stream, sent: Sent) -> None:
+    for sql, came in zip(sent.lines, sent.results, strict=True):
+        if came is None:
+            continue
+        sent.uncommitted = sent.uncommitted or stream.transaction is not None
+        if came.error == ABORT and may_abort(world, stream.transaction):
+            give_up(world, stream)
+            return
+        require_equal(SAME, sql, came, stream.plain.run_as_client(sql))
+        if not stream.plain.in_transaction:
+            if stream.transaction and stream.transaction.has_written and sql == "COMMIT" and not came.error:
+                sent.uncommitted = False
+            stream.transaction = None
+        elif not stream.transaction:
+            stream.transaction = Transaction(world.term, [copy.deepcopy(world.plain.stores)])
+        else:
+            stream.transaction.has_written = (stream.transaction.has_written or bool(came.changed)) and not sql.startswith("ROLLBACK")
+    sent.uncommitted = sent.uncommitted or stream.transaction is not None
+
+
+@verb
+def send(world: World, step: Step) -> None:
+    if not all(map(is_read, step.lines)) and step.words[0] != "R":
+        end_turn(world, unless=step.words[0])
+    stream = stream_of(world, step)
+    judge(world, stream, exchange(world, step, stream, step.lines, pipeline(stream.baton, executes(step.lines))))
+
+
+@verb
+def batch(world: World, step: Step) -> None:
+    """Each line runs if the one before it has succeeded."""
+    end_turn(world)
+    stream = stream_of(world, step)
+    lines = ("BEGIN", *step.lines, "COMMIT") if "transaction" in step.words else step.lines
+    steps: list[dict[str, Any]] = [{"stmt": {"sql": sql}, "condition": {"type": "ok", "step": i - 1} if i else None} for i, sql in enumerate(lines)]
+    if "transaction" in step.words:
+        steps.append({"stmt": {"sql": "ROLLBACK"}, "condition": {"type": "not", "cond": {"type": "ok", "step": len(lines) - 1}}})
+    sent = exchange(world, step, stream, tuple(s["stmt"]["sql"] for s in steps), pipeline(stream.baton, [{"type": "batch", "batch": {"steps": steps}}]))
+    succeeded = [came is not None and not came.error for came in sent.results]
+    ran = [True, *succeeded[:len(lines) - 1]] + [not succeeded[len(lines) - 1]] * (len(steps) - len(lines))
+    require_equal(SAME, "the steps that ran", [came is not None for came in sent.results], ran)
+    judge(world, stream, sent)
+
+
+@verb
+def blocked(world: World, step: Step) -> None:
+    """A write that does not wait for the open transaction of another stream."""
+    if not (name := writer(world)):
+        return
+    holder, stream = world.streams[name], stream_of(world, step)
+    sent = exchange(world, step, stream, step.lines[:1], pipeline(stream.baton, executes(step.lines[:1])).within("200ms"))
+    if sent.results != [Result(BUSY)]:
+        if holder.transaction and holder.transaction.term != world.cluster.term():
+            give_up(world, holder)
+        judge(world, stream, sent)
+
+
+@verb
+def read_only(world: World, step: Step) -> None:
+    stream = stream_of(world, step)
+    if not stream.transaction:
+        lines = ("BEGIN READONLY", "SELECT 1 FROM sqlite_schema LIMIT 0")
+        sent = exchange(world, step, stream, lines, pipeline(stream.baton, executes(lines)))
+        sent.uncommitted = True
+        stream.plain.execute("BEGIN")
+        stream.plain.value("SELECT count(*) FROM sqlite_schema")
+        stream.transaction = Transaction(world.term, [copy.deepcopy(world.plain.stores)], read_only=True)
+
+
+@verb
+def peek(world: World, step: Step) -> None:
+    """Counts the rows of a store's table in an open transaction. All its counts must fit one state that the stores had since BEGIN."""
+    stream, store, into = world.streams.get(step.words[0]), step.words[1], step.option("into")
+    if not stream or not (transaction := stream.transaction) or (into and not stream.plain.definition(into)):
+        return
+    insert = f"INSERT INTO {into} VALUES ('{store}', ({{}})) RETURNING id"
+    lines = (insert.format(COUNT[store]) if into else COUNT[store],)
+    sent = exchange(world, step, stream, lines, pipeline(stream.baton, executes(lines)))
+    sent.uncommitted = True
+    (came,) = sent.results
+    assert came
+    if came.error == ABORT and (may_abort(world, transaction) or len(transaction.stores) > 1):
+        give_up(world, stream)
+        return
+    count = came.rows[0][0] if came.rows else 0  # The tables of a store come with its first write.
+    promise = "a transaction reads one state of the stores"
+    require_equal(promise, lines[0], count, transaction.seen.setdefault(store, count))
+    require(any(all(state.count(s) == n for s, n in transaction.seen.items()) for state in transaction.stores), promise, transaction)
+    if into and not came.error:
+        require_equal(SAME, lines[0], came, stream.plain.run_as_client(insert.format(count)))

@@ -1,0 +1,108 @@
+"""All that is known while a history is played, and the table of verbs."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from kit import Answer, Nodes
+from script import Step
+
+from .cluster import Cluster, Request
+from .plain import Connection, Plain, Result, Stores
+
+
+@dataclass
+class Transaction:
+    term: int  # before its BEGIN was sent
+    stores: list[Stores]  # the states of the stores since then
+    seen: dict[str, int] = field(default_factory=dict)  # what it has counted in each store
+    read_only: bool = False
+    has_written: bool = False
+
+
+@dataclass
+class Stream:
+    """A stream of Hrana, and its connection to plain SQLite."""
+    baton: str
+    plain: Connection
+    transaction: Transaction | None = None
+
+
+@dataclass
+class Sent:
+    """A request that may come again."""
+    request: Request
+    answer: Answer
+    stream: Stream | None = None
+    lines: tuple[str, ...] = ()
+    results: list[Result | None] = field(default_factory=list)  # of its lines; None if one was skipped
+    term: int = 0
+    uncommitted: bool = False  # it has run statements in a transaction of which the log has nothing
+
+
+@dataclass
+class Moment:
+    plain: Plain
+    place: str  # the folder with the backups of its history
+    history: int
+    index: int
+    time: float
+
+
+@dataclass
+class Copy:
+    """What a reader of changes has."""
+    position: int = 0
+    rows: dict[str, dict[str, Any]] = field(default_factory=dict)
+
+
+class World:
+    def __init__(self, nodes: Nodes, first: Step) -> None:
+        self.nodes, self.cluster = nodes, Cluster(nodes, first)
+        self.numbers = itertools.count(1)
+        self.plain = Plain(self.new_file("plain.db"), self.cluster.foreign_keys)
+        self.streams: dict[str, Stream] = {}
+        self.sent: list[Sent] = []
+        self.copies: dict[str, Copy] = {}
+        self.moments: dict[str, Moment] = {}
+        self.history = 0  # how often the cluster was restored or lost
+        self.place = ""  # where this history has its backups, once that is known
+        self.term = self.cluster.term()  # after the last step
+        self.wrong_times: set[int] = set()  # the histories that may have had a leader with a wrong clock
+        self.log_judged = {node: 0 for node in nodes}  # characters of each node's log
+
+    def new_file(self, name: str) -> Path:
+        return self.cluster.directory / f"{next(self.numbers)}-{name}"
+
+    def keyed(self, method: str, target: str, body: Any = None) -> Request:
+        return Request(method, target, body, {"Idempotency-Key": f"key-{next(self.numbers)}"})
+
+    def write(self, step: Step, method: str, target: str, body: Any = None) -> Answer:
+        """Sends a write with an idempotency key, and keeps it for `repeat`."""
+        request = self.keyed(method, target, body)
+        answer = self.cluster.deliver(request, step)
+        self.sent.append(Sent(request, answer))
+        return answer
+
+    def begin_history(self, plain: Plain) -> None:
+        for stream in self.streams.values():
+            stream.plain.close()
+        self.plain, self.streams, self.sent, self.place = plain, {}, [], ""
+        self.history += 1
+        self.term = self.cluster.term()
+        if any(self.cluster.clocks.values()):
+            self.wrong_times.add(self.history)
+
+
+Verb = Callable[[World, Step], None]
+VERBS: dict[str, Verb] = {}
+
+
+def verb(function: Verb) -> Verb:
+    """A step whose precondition does not hold does nothing. So what is left of a history after shrinking can still be played."""
+    VERBS[function.__name__.rstrip("_")] = function
+    return function
