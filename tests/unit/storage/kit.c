@@ -223,6 +223,14 @@ void kit_add(struct kit *k, struct buf command)
     k->count++;
 }
 
+void expect_same_position(const struct store_position *a, const struct store_position *b)
+{
+    assert_true(a->index == b->index && a->term == b->term && a->time_ms == b->time_ms &&
+                a->rules == b->rules);
+    assert_memory_equal(a->digest, b->digest, DIGEST_BYTES);
+    assert_memory_equal(&a->history, &b->history, offsetof(struct history_id, began) + sizeof(bool));
+}
+
 struct store_position kit_position(struct kit *k)
 {
     struct store_position at;

@@ -108,6 +108,8 @@ void expect_read(struct kit *k, const char *sql, const char *shown);
 void expect_results(struct kit *k, ...) __attribute__((sentinel));
 
 struct store_position kit_position(struct kit *k);
+/* Compares all but the padding. */
+void expect_same_position(const struct store_position *a, const struct store_position *b);
 /* Whether both have the same content, as their digests say. */
 bool kit_equal(struct kit *a, struct kit *b);
 /* A file beside the store's own, which goes with them. Static until the call after the next. */

@@ -168,7 +168,7 @@ KIT_TEST(whoever_meets_a_bad_page_says_so, fill)
     kit_add(k, EXECUTE("INSERT INTO t VALUES (1000, 'x')"));
     must_fail(kit_try(k, &e), &e, Q_CORRUPT, text);
     now = kit_position(k);
-    assert_memory_equal(&now, &before, sizeof now);
+    expect_same_position(&now, &before);
     must_fail(store_verify(k->s, &e), &e, Q_CORRUPT, text);
 
     assert_true(store_bad_pages(k->s) >= 4);

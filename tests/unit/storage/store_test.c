@@ -97,7 +97,7 @@ KIT_TEST(a_restart_in_the_middle_changes_nothing, kit_open_file)
         struct store_position before = kit_position(k), after;
         kit_reopen(k);
         after = kit_position(k);
-        assert_memory_equal(&after, &before, sizeof after);
+        expect_same_position(&after, &before);
         assert_true(kit_equal(k, &other));
     }
     kit_close(&other);
@@ -117,7 +117,7 @@ KIT_TEST(a_node_that_dies_finds_its_last_entry_again, kit_open_file)
     kit_start(&after);
 
     now = kit_position(&after);
-    assert_memory_equal(&now, &before, sizeof now);
+    expect_same_position(&now, &before);
     kit_check(&after);
     apply_step(&after, 2);
     apply_step(k, 2);
@@ -144,7 +144,7 @@ static void check_disk_failure(struct kit *k, int sqlite_code, enum error_code w
 
     assert_int_equal(k->results.len, 0);
     after = kit_position(k);
-    assert_memory_equal(&after, &before, sizeof after);
+    expect_same_position(&after, &before);
     kit_check(k);
     expect_read(k, "SELECT * FROM t", "rows id:INTEGER");
     kit_reopen(k);
@@ -220,7 +220,7 @@ KIT_TEST(an_entry_without_commands_only_moves_the_index, kit_open_file)
     assert_memory_equal(after.digest, before.digest, DIGEST_BYTES);
     kit_reopen(k);
     before = kit_position(k);
-    assert_memory_equal(&before, &after, sizeof before);
+    expect_same_position(&before, &after);
 }
 
 KIT_TEST(a_batch_of_another_index_or_term_is_corrupt, kit_open_file)

@@ -105,7 +105,7 @@ SCENE_TEST(what_may_take_long_is_run_and_taken_back)
     expect_end(s, sql, TRIAL_PASSED);
 
     after = kit_position(&s->k);
-    assert_memory_equal(&before, &after, sizeof before);
+    expect_same_position(&before, &after);
     expect_read(&s->k, "SELECT id, a FROM t", "rows id:INTEGER,a:TEXT | 1,'a'");
     expect_write(&s->k, "INSERT INTO t (a) VALUES (changes() || last_insert_rowid())", "write 2/1");
 }
