@@ -256,16 +256,19 @@ int archive_find_end(struct env *env, const char *dir, struct history_mark *ret_
     struct history_mark mark = {.index = 0};
     int rv = archive_list_read(env, dir, &list, e);
 
-    for (size_t i = list.objects; rv == 0 && i > 0 && mark.time_ms == 0; i--) {
+    for (size_t i = list.objects; rv == 0 && i > 0 && mark.index == 0; i--) {
         struct error why;
 
-        if (mark.index != 0) { /* its object has no batch */
-            mark.time_ms = list.object[i - 1].time_ms;
-        } else if (archive_load(env, dir, &list.object[i - 1], &o, &why) == 0) {
+        if (archive_load(env, dir, &list.object[i - 1], &o, &why) == 0) {
             mark = archive_object_mark(&o);
         } else if (why.code != Q_CORRUPT && why.code != Q_NOT_FOUND) {
             rv = error_copy(e, &why);
         }
+    }
+    const struct archive_range *range = archive_list_behind(&list, mark.index - 1);
+    if (mark.time_ms == 0 &&
+        range != NULL) { /* A hole may hide the last batch, so no earlier range counts. */
+        mark.time_ms = range->time_ms;
     }
     archive_object_close(&o);
     archive_list_close(&list);

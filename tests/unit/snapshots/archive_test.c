@@ -355,3 +355,34 @@ TEST_CASE(a_power_loss_at_any_step_of_a_prune_loses_no_entry_behind_the_backup)
     }
     assert_in_range(interrupted, 20, 99);
 }
+
+/* The entry of a new leader, which has no time. */
+static void write_barrier(struct scene *s, uint64_t index)
+{
+    struct archive_object o = {.cluster_id = {s->cluster}};
+    const struct archive_entry entry = {.index = index, .term = s->term, .type = ARCHIVE_COMMANDS + 1};
+
+    archive_object_begin(&o, index - 1, s->term);
+    must(archive_object_add(&o, &entry, &s->r.error), &s->r.error);
+    must(archive_write(s->r.env, "a", &o, 1, NULL, &s->r.error), &s->r.error);
+    archive_object_close(&o);
+}
+
+static uint64_t end_ms(struct scene *s)
+{
+    struct history_mark end;
+
+    must(archive_find_end(s->r.env, "a", &end, &s->r.error), &s->r.error);
+    return end.time_ms;
+}
+
+SCENE_TEST(the_end_has_the_time_of_the_last_batch_or_none_if_a_hole_may_hide_it)
+{
+    write_object(s, 1, 4, 1);
+    write_object(s, 1, 3, 2);
+    write_barrier(s, 5);
+    assert_int_equal(end_ms(s), FIRST_MS + 4);
+
+    write_barrier(s, 7);
+    assert_int_equal(end_ms(s), 0);
+}
