@@ -111,9 +111,13 @@ def job(world: World, step: Step) -> None:
 
 @verb
 def rule(world: World, step: Step) -> None:
-    """Deletes the old rows of a table."""
+    """Deletes the old rows of a table. The cluster refuses a rule that would break a constraint when other rows are old."""
     table, name = step.words[0], f"rule{next(world.numbers)}"
-    if done_in_plain(world, lambda plain: plain.has_rowids(table) and not plain.run(f"DELETE FROM {table} WHERE at < {(PAST + FUTURE) // 2}").error):
+    end_turn(world)
+    with world.plain.copy(world.new_file("trial.db")).connected() as trial:
+        if not trial.has_rowids(table) or trial.run(f"DELETE FROM {table}").error:
+            return
+    if done_in_plain(world, lambda plain: not plain.run(f"DELETE FROM {table} WHERE at < {(PAST + FUTURE) // 2}").error):
         world.cluster.command("rule", "add", table, "--name", name, "--time", "at:s", "--after", "30d", "--delete", "--confirm")
         world.nodes.wait(lambda: world.cluster.insist(Request("GET", "/v1/rules"), world.nodes.other()).json["rows"][0]["runs"], RUNS)
         world.cluster.command("rule", "delete", name)

@@ -64,7 +64,8 @@ class Connection(sqlite3.Connection):
             self.execute("SAVEPOINT flush")
             self.execute("RELEASE flush")
             ends = sql.startswith(ENDS)
-            self.set_counters((before if ends else after)[0], (before if ends or result.error else after)[1])
+            undone = result.error and self.in_transaction  # SQLite's manual says that this leaves the rowid. Its code does not.
+            self.set_counters((before if ends else after)[0], (before if ends or undone else after)[1])
         return result
 
     def value(self, sql: str, *values: object) -> Any:

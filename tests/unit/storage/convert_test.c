@@ -120,7 +120,7 @@ KIT_TEST(an_old_database_is_converted_row_for_row_and_says_so, open_old)
     kit_start(k);
 
     struct store_position is = kit_position(k);
-    assert_memory_equal(&is, &was, sizeof is);
+    expect_same_position(&is, &was);
     kit_check(k);
     snprintf(expected, sizeof expected, "converting database=%s bytes=%ld", k->path, (long)st.st_size);
     assert_string_equal(said.line[0], expected);
@@ -213,7 +213,7 @@ static bool cut_at(unsigned steps)
         fail_msg("cut in operation %u: %s", steps, e.text);
     }
     store_position(s, &is);
-    assert_memory_equal(&is, &was, sizeof is);
+    expect_same_position(&is, &was);
     assert_int_equal(store_bad_pages(s), 0);
     sim_node_kill(node);
     store_close(s);
