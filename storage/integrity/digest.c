@@ -220,6 +220,7 @@ void digest_rollback(struct digest *d)
     d->schema = mark->schema;
     d->clients_schema = mark->clients_schema;
     d->version = mark->version;
+    d->settings |= d->had_settings; /* the change of the schema may be undone, and not the settings */
 }
 
 /* ---- rows that change ---- */
