@@ -62,6 +62,9 @@ class History(Sql):
             self.add(f"send {self.stream()} {self.way()}", ["BEGIN", *self.migration(rowids=True), self.one("COMMIT", "COMMIT", "ROLLBACK")])
         else:
             self.add(f"request transaction {self.way()}", self.migration(rowids=False))
+        for name in self.tables:  # A reset hides what came before it, so readers go on before the next writes.
+            if self.uses("follow", 0.8):
+                self.add(f"catch_up {name}")
 
     def send(self) -> None:
         self.add(f"send {self.stream()} {self.way()}", self.statements())
@@ -164,7 +167,7 @@ class History(Sql):
         return f"m{self.dice.randint(max(self.moments - 2, 1), max(self.moments, 1))}"
 
     def backup(self) -> None:
-        tables = " ".join(map(self.spell, self.dice.sample([*self.tables, "journal"], self.one(1, 1, 2))))
+        tables = " ".join(map(self.spell, self.dice.sample([*self.tables, "journal"], self.one(1, 2))))
         if self.moments == 0 or self.chance(0.3):
             self.mark()
             return

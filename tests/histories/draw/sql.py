@@ -17,6 +17,7 @@ class Sql:
     def __init__(self, dice: random.Random, features: set[str]) -> None:
         self.dice, self.features = dice, features
         self.tables = TABLES[:dice.choice((1, 2, 2, 3))]
+        self.has_parent = False  # the last table that was drawn has a foreign key
 
     def chance(self, share: float) -> bool:
         return self.dice.random() < share
@@ -69,7 +70,8 @@ class Sql:
             columns.append("state TEXT DEFAULT 'open'")
         if self.uses("generated", 0.6):
             columns.append(f"size AS (length(name)) {self.one('STORED', 'VIRTUAL')}")
-        if self.uses("foreign_keys", 0.7):
+        self.has_parent = self.uses("foreign_keys", 0.7)
+        if self.has_parent:
             action = self.one("", " ON DELETE CASCADE", " ON DELETE SET NULL ON UPDATE CASCADE", " DEFERRABLE INITIALLY DEFERRED")
             columns.append(f"parent INTEGER REFERENCES {self.table()} (id){action}")
         return f"CREATE TABLE {as_name or name} ({', '.join(columns)}){' WITHOUT ROWID' * without_rowid}"
@@ -77,6 +79,8 @@ class Sql:
     def around(self, name: str) -> list[str]:
         """The indexes and triggers of a new table."""
         lines = [f"CREATE INDEX {name}_n ON {name} (n)"] if self.chance(0.4) else []
+        if self.has_parent and "large" in self.features:  # Without it, a deletion takes quadratic time.
+            lines.append(f"CREATE INDEX {name}_parent ON {name} (parent)")
         if self.uses("triggers", 0.6):
             event, row = self.one(("INSERT", "new"), ("UPDATE", "new"), ("DELETE", "old"))
             lines.append(f"CREATE TRIGGER {name}_journal AFTER {event} ON {name} BEGIN INSERT INTO journal VALUES ('{event}', {row}.id); END")

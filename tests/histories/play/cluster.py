@@ -54,8 +54,9 @@ class Cluster:
         self.backups = self.directory / "backups" if first.option("backups") else None
         self.clocks = {node: 0 for node in nodes}  # seconds that each is ahead
         self.environment = clean_environment() | {"HOME": str(self.directory), "TMPDIR": str(self.directory)}
-        # Only the history ends a transaction, however busy the machine is.
-        nodes.configure("--transaction-turn=1h", "--transaction-timeout=1h", "--segment-bytes=128K", f"--foreign-keys={self.foreign_keys}".lower())
+        # Only the history ends a transaction or a write, however busy the machine is.
+        nodes.configure("--transaction-turn=1h", "--transaction-timeout=1h", "--write-time-max=1h", "--request-timeout=50s",
+                        "--segment-bytes=128K", f"--foreign-keys={self.foreign_keys}".lower())
         if "compacting" in first.words:
             nodes.configure("--compact-bytes=64K", "--log-cache-bytes=64K")
         if self.backups:
