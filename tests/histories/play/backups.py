@@ -32,6 +32,7 @@ def backup(world: World, step: Step) -> None:
     if not world.cluster.backups:
         return
     put(world, Step("put backup made"))  # A cluster that began empty has no backups before its first write.
+    world.cluster.read(world.cluster.at(step), ["SELECT 1"])  # That node has applied it now.
     keep = ["--keep", step.option("keep")] if step.option("keep") else []
     made = world.cluster.command("backup", "create", "--to", world.cluster.backups, "--json", *keep, at=world.cluster.at(step))
     world.place = json.loads(made)["dir"]

@@ -48,7 +48,7 @@ def request(world: World, step: Step) -> None:
     end_turn(world)
     whole = "transaction" in step.words
     answer = world.write(step, "POST", "/db/request" + "?transaction" * whole, list(step.lines))
-    if all(map(is_read, step.lines)) or (whole and '"error"' in answer.text):
+    if all(map(is_read, step.lines)) or ((whole or len(step.lines) == 1) and '"error"' in answer.text):
         world.sent.pop()  # The cluster remembers no read, and no write that has failed as a whole.
     with world.plain.connected() as connection:
         if whole:
