@@ -91,7 +91,7 @@ static void open_table(struct api_world *w)
 
 TABLE_TEST(a_query_waits_until_its_result_changes)
 {
-    int fd = begin(w, "GET", ROWS "&wait=60s", known(w, "GET", ROWS, NULL), "", 0);
+    int fd = begin(w, "GET", ROWS "&wait=10m", known(w, "GET", ROWS, NULL), "", 0);
 
     execute(w, "INSERT INTO t VALUES(2)");
 
@@ -101,7 +101,7 @@ TABLE_TEST(a_query_waits_until_its_result_changes)
 TABLE_TEST(a_posted_query_waits_too)
 {
     const char *body = "[[\"SELECT a FROM t WHERE a > ?\", 0]]";
-    int fd = begin(w, "POST", "/db/query?wait=60s", known(w, "POST", "/db/query", body), body, 0);
+    int fd = begin(w, "POST", "/db/query?wait=10m", known(w, "POST", "/db/query", body), body, 0);
 
     execute(w, "INSERT INTO t VALUES(2)");
 
@@ -117,12 +117,12 @@ TABLE_TEST(without_a_change_the_answer_is_304_when_the_time_is_over)
     expect(r, 304, "");
     assert_says(tag, reply_header(r, "ETag"));
     expect(ask(w, "GET", ROWS, tag, NULL), 304, "");
-    expect(get(w, ROWS "&wait=60s"), 200, ONE_ROW);
+    expect(get(w, ROWS "&wait=10m"), 200, ONE_ROW);
 }
 
 TABLE_TEST(what_changes_other_rows_ends_no_waiting)
 {
-    const char *target = "/db/query?q=SELECT%20a%20FROM%20t%20WHERE%20a=1&wait=60s";
+    const char *target = "/db/query?q=SELECT%20a%20FROM%20t%20WHERE%20a=1&wait=10m";
     int fd = begin(w, "GET", target, known(w, "GET", target, NULL), "", 0);
 
     for (int i = 0; i < 3; i++) {
@@ -137,10 +137,10 @@ TABLE_TEST(what_changes_other_rows_ends_no_waiting)
 
 TABLE_TEST(what_changes_other_tables_is_no_reason_to_read)
 {
-    const char *other = "/db/query?q=SELECT%20a%20FROM%20u&wait=60s";
+    const char *other = "/db/query?q=SELECT%20a%20FROM%20u&wait=10m";
 
     execute(w, "CREATE TABLE u(a)");
-    int fd = begin(w, "GET", ROWS "&wait=60s", known(w, "GET", ROWS, NULL), "", 0);
+    int fd = begin(w, "GET", ROWS "&wait=10m", known(w, "GET", ROWS, NULL), "", 0);
     int other_fd = begin(w, "GET", other, known(w, "GET", other, NULL), "", 1);
     unsigned before = w->replica.submitted;
 
@@ -154,16 +154,16 @@ TABLE_TEST(what_changes_other_tables_is_no_reason_to_read)
 
 TABLE_TEST(a_key_is_waited_for_also_when_it_is_not_there)
 {
-    int fd = begin(w, "GET", "/v1/kv/n/k?wait=60s", "If-None-Match: \"0\"\r\n", "", 0);
+    int fd = begin(w, "GET", "/v1/kv/n/k?wait=10m", "If-None-Match: \"0\"\r\n", "", 0);
 
     ask(w, "PUT", "/v1/kv/n/k", "", "first");
     expect_end(w, fd, "200", "first");
 
-    fd = begin(w, "GET", "/v1/kv/n/k?wait=60s", known(w, "GET", "/v1/kv/n/k", NULL), "", 0);
+    fd = begin(w, "GET", "/v1/kv/n/k?wait=10m", known(w, "GET", "/v1/kv/n/k", NULL), "", 0);
     ask(w, "PUT", "/v1/kv/n/k", "", "second");
     expect_end(w, fd, "200", "second");
 
-    fd = begin(w, "GET", "/v1/kv/n/k?wait=60s", known(w, "GET", "/v1/kv/n/k", NULL), "", 0);
+    fd = begin(w, "GET", "/v1/kv/n/k?wait=10m", known(w, "GET", "/v1/kv/n/k", NULL), "", 0);
     ask(w, "DELETE", "/v1/kv/n/k", "", NULL);
     expect_end(w, fd, "404", "ETag: \"0\"");
 
@@ -179,14 +179,14 @@ TABLE_TEST(a_call_with_arguments_in_sql_is_waited_for)
 
     execute(w, "CALL log.append('q', 'first')");
     int fd =
-        begin(w, "GET", "/db/query?wait=60s&q=CALL%20log.read('q')", known(w, "GET", target, NULL), "", 0);
+        begin(w, "GET", "/db/query?wait=10m&q=CALL%20log.read('q')", known(w, "GET", target, NULL), "", 0);
     execute(w, "CALL log.append('q', 'second')");
     expect_end(w, fd, "200", "second");
 }
 
 TABLE_TEST(a_query_of_more_tables_than_a_node_notes_is_woken_by_each)
 {
-    char target[600] = "/db/query?wait=60s&q=SELECT%20count(*)%20FROM%20t", sql[100];
+    char target[600] = "/db/query?wait=10m&q=SELECT%20count(*)%20FROM%20t", sql[100];
 
     for (unsigned i = 0; i < TOUCHED_TABLES_MAX + 2; i++) {
         snprintf(sql, sizeof sql, "CREATE TABLE u%u AS SELECT 1 AS a", i);
@@ -207,11 +207,11 @@ TABLE_TEST(a_query_of_more_tables_than_a_node_notes_is_woken_by_each)
 TABLE_TEST(a_blob_is_waited_for)
 {
     execute(w, "CALL blob.add(1, 0, 'first')");
-    int fd = begin(w, "GET", "/v1/blobs/b?wait=60s", "If-None-Match: \"0\"\r\n", "", 0);
+    int fd = begin(w, "GET", "/v1/blobs/b?wait=10m", "If-None-Match: \"0\"\r\n", "", 0);
     execute(w, "CALL blob.put('b', 1, 5, content_id('first'))");
     expect_end(w, fd, "200", "first");
 
-    fd = begin(w, "GET", "/v1/blobs/b?wait=60s",
+    fd = begin(w, "GET", "/v1/blobs/b?wait=10m",
                "If-None-Match: \"a7937b64b8caa58f03721bb6bacf5c78cb235febe0e70b1b84cd99541461a08e\"\r\n", "",
                0);
     execute(w, "CALL blob.delete('b')");
@@ -220,7 +220,7 @@ TABLE_TEST(a_blob_is_waited_for)
 
 TABLE_TEST(a_list_of_keys_is_waited_for)
 {
-    int fd = begin(w, "GET", "/v1/kv/n?wait=60s", known(w, "GET", "/v1/kv/n", NULL), "", 0);
+    int fd = begin(w, "GET", "/v1/kv/n?wait=10m", known(w, "GET", "/v1/kv/n", NULL), "", 0);
 
     ask(w, "PUT", "/v1/kv/n/k", "", "v");
 
@@ -233,11 +233,11 @@ TABLE_TEST(a_call_that_reads_is_waited_for)
 
     post(w, "/v1/call/log.append", "{\"log\":\"l\",\"body\":1}");
     const char *tag = known(w, "POST", "/v1/call/log.read", body);
-    int fd = begin(w, "POST", "/v1/call/log.read?wait=60s", tag, body, 0);
+    int fd = begin(w, "POST", "/v1/call/log.read?wait=10m", tag, body, 0);
     post(w, "/v1/call/log.append", "{\"log\":\"l\",\"body\":2}");
     expect_end(w, fd, "200", "\"position\":2");
 
-    struct reply r = ask(w, "POST", "/v1/call/log.append?wait=60s", "If-None-Match: *\r\n",
+    struct reply r = ask(w, "POST", "/v1/call/log.append?wait=10m", "If-None-Match: *\r\n",
                          "{\"log\":\"l\",\"body\":3}"); /* it writes, so once is enough */
     expect_part(r, 200, "\"position\":3");
     assert_null(reply_header(r, "ETag"));
@@ -250,7 +250,7 @@ TABLE_TEST(equal_reads_are_run_once_and_all_answered)
 
     snprintf(tag, sizeof tag, "%s", known(w, "GET", "/db/query?q=SELECT%20max(a)%20FROM%20t", NULL));
     for (unsigned i = 0; i < 4; i++) {
-        fd[i] = begin(w, "GET", "/db/query?q=SELECT%20max(a)%20FROM%20t&wait=60s", tag, "", i);
+        fd[i] = begin(w, "GET", "/db/query?q=SELECT%20max(a)%20FROM%20t&wait=10m", tag, "", i);
     }
     unsigned before = w->replica.submitted;
 
@@ -281,7 +281,7 @@ static void until_applied(struct api_world *w, unsigned count, uint64_t index)
 
 TABLE_TEST(one_message_is_asked_for_by_one_of_many_consumers)
 {
-    const char *take = "/v1/call/queue.take?wait=60s", *body = "{\"queue\":\"q\"}";
+    const char *take = "/v1/call/queue.take?wait=10m", *body = "{\"queue\":\"q\"}";
     int fd[4];
 
     w->replica.clock_goes_from_us = env_now_us(&w->replica.env);
@@ -309,9 +309,9 @@ TABLE_TEST(who_leaves_makes_room_at_once)
     int fd[API_WORLD_WAITING_MAX];
 
     for (unsigned i = 0; i < API_WORLD_WAITING_MAX; i++) {
-        fd[i] = begin(w, "GET", ROWS "&wait=60s", tag, "", i);
+        fd[i] = begin(w, "GET", ROWS "&wait=10m", tag, "", i);
     }
-    expect_part(ask(w, "GET", ROWS "&wait=60s", tag, NULL), 503, "8 requests wait");
+    expect_part(ask(w, "GET", ROWS "&wait=10m", tag, NULL), 503, "8 requests wait");
     for (unsigned i = 0; i < API_WORLD_WAITING_MAX; i++) {
         world_leave(fd[i]);
         until_waiting(w, API_WORLD_WAITING_MAX - 1 - i);
@@ -324,7 +324,7 @@ TABLE_TEST(a_browser_is_told_to_connect_again_while_too_many_wait)
     post(w, "/db/execute", "[\"" FEEDS_FROM_ONE "\"]");
     const char *tag = known(w, "GET", ROWS, NULL);
     for (unsigned i = 0; i < API_WORLD_WAITING_MAX; i++) {
-        begin(w, "GET", ROWS "&wait=60s", tag, "", i);
+        begin(w, "GET", ROWS "&wait=10m", tag, "", i);
     }
 
     struct reply reply = ask(w, "GET", "/v1/changes/t?from=2", "Accept: text/event-stream\r\n", NULL);
@@ -336,18 +336,18 @@ TABLE_TEST(a_browser_is_told_to_connect_again_while_too_many_wait)
 TABLE_TEST(a_node_that_stops_answers_reads_that_wait)
 {
     const char *tag = known(w, "GET", ROWS, NULL);
-    int fd = begin(w, "GET", ROWS "&wait=60s", tag, "", 0);
+    int fd = begin(w, "GET", ROWS "&wait=10m", tag, "", 0);
 
     service_stop(w->api);
 
     expect_end(w, fd, "503", "this node is stopping");
-    expect_part(ask(w, "GET", ROWS "&wait=60s", tag, NULL), 503, "this node is stopping");
+    expect_part(ask(w, "GET", ROWS "&wait=10m", tag, NULL), 503, "this node is stopping");
 }
 
 TABLE_TEST(a_node_that_may_not_answer_ends_reads_that_wait)
 {
     const char *tag = known(w, "GET", ROWS, NULL);
-    int fd = begin(w, "GET", ROWS "&wait=60s", tag, "", 0);
+    int fd = begin(w, "GET", ROWS "&wait=10m", tag, "", 0);
 
     error_set(&w->replica.fail, Q_NO_LEADER, "this node was removed");
     w->replica.status.removed = true;
