@@ -157,15 +157,19 @@ class Sql:
             return self.one(f"REPLACE INTO boxes VALUES ({self.id()}, {self.id()}, {self.id() + 3})", f"DELETE FROM boxes WHERE x0 > {self.id()}")
         return self.table_write()
 
-    def counter_use(self) -> str:
-        return self.one("INSERT INTO journal VALUES ('changes', changes()) RETURNING id", "INSERT INTO journal VALUES ('rowid', last_insert_rowid())",
-                        "INSERT INTO journal SELECT 'one', 1 WHERE changes() = 1", f"UPDATE {self.table()} SET n = changes() WHERE {self.where()}")
+    def counter_use(self) -> list[str]:
+        """After an INSERT that fails, SQLite's manual and its code give different rowids. So one that succeeds comes before their use."""
+        if self.chance(0.25):
+            return ["INSERT INTO journal VALUES ('new', 0)", f"DELETE FROM {self.table()} WHERE {self.where()}",
+                    "INSERT INTO journal VALUES ('rowid', last_insert_rowid())"]
+        return [self.one("INSERT INTO journal VALUES ('changes', changes()) RETURNING id", "INSERT INTO journal SELECT 'one', 1 WHERE changes() = 1",
+                         f"UPDATE {self.table()} SET n = changes() WHERE {self.where()}")]
 
     def read(self) -> str:
         return self.weighted([
             (3, f"SELECT id, n, substr(name, 1, 20) FROM {self.table()} WHERE {self.where()} ORDER BY id, n, name LIMIT 9"),
             (1, f"SELECT count(*), max(id) FROM {self.table()}"),
-            (2 * ("counters" in self.features), "SELECT changes(), last_insert_rowid()"),
+            (2 * ("counters" in self.features), "SELECT changes()"),
             (2 * ("fts5" in self.features), f"SELECT rowid FROM search WHERE search MATCH '{self.one(*WORDS)}' ORDER BY rank, rowid"),
             (1 * ("rtree" in self.features), f"SELECT id FROM boxes WHERE x1 >= {self.id()} ORDER BY id"),
         ])
@@ -179,5 +183,5 @@ class Sql:
         """WHOLE: they are a transaction in one request. There, as in plain SQLite, a late write of FTS5 may change the counters."""
         lines = [self.read() if self.chance(0.25) else self.write() for _ in range(self.dice.randint(1, most))]
         if self.uses("counters", 0.5) and not (whole and self.features & {"fts5", "content"}):
-            lines.append(self.counter_use())
+            lines += self.counter_use()
         return lines

@@ -63,9 +63,7 @@ class Connection(sqlite3.Connection):
         if not is_read(sql):
             self.execute("SAVEPOINT flush")
             self.execute("RELEASE flush")
-            ends = sql.startswith(ENDS)
-            undone = result.error and self.in_transaction  # SQLite's manual says that this leaves the rowid. Its code does not.
-            self.set_counters((before if ends else after)[0], (before if ends or undone else after)[1])
+            self.set_counters(*(before if sql.startswith(ENDS) else after))
         return result
 
     def value(self, sql: str, *values: object) -> Any:
