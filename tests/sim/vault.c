@@ -243,6 +243,7 @@ static void keep(struct vault *v, const struct manifest *m)
         archivers_note_backup(&v->archivers, m->index);
         if (m->index > 1 && m->index >= v->newest) { /* no log can begin behind its first entry */
             v->newest = m->index;
+            v->newest_ms = m->time_ms;
             restore(v, m);
         }
     }
@@ -255,12 +256,14 @@ static void carry(struct vault *v)
     int rv = get_manifest(v, &m, &e);
 
     rv = rv == 0 ? backup_begin(v->backup, &m, &e) : rv;
+    /* After a clock went back, a node that is behind looks like one with an older copy of its disk. */
+    bool looks_set_back = rv == Q_MISMATCH && m.index < v->newest && m.time_ms > v->newest_ms;
     if (rv == 0) {
         rv = get_chunks(v, &m, &e);
     }
     if (rv == 0) {
         keep(v, &m);
-    } else if (rv != Q_CONFLICT && !may_say(v, e.code)) { /* Q_CONFLICT: it is there already */
+    } else if (rv != Q_CONFLICT && !looks_set_back && !may_say(v, e.code)) { /* Q_CONFLICT: it is there */
         fail(v, "it cannot be fetched", &e);
     }
     manifest_close(&m);

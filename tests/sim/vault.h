@@ -33,7 +33,8 @@ struct vault {
     struct sim_node *lab; /* where they are restored */
     struct replica *restored;
     uint64_t restored_index, deadline_us;
-    uint64_t newest; /* index of the newest backup: an older one may have been pruned at once */
+    uint64_t newest;    /* index of the newest backup: an older one may have been pruned at once */
+    uint64_t newest_ms; /* the time of its last batch */
     bool over;
 };
 

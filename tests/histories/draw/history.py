@@ -62,7 +62,7 @@ class History(Sql):
             self.add(f"send {self.stream()} {self.way()}", ["BEGIN", *self.migration(rowids=True), self.one("COMMIT", "COMMIT", "ROLLBACK")])
         else:
             self.add(f"request transaction {self.way()}", self.migration(rowids=False))
-        for name in self.tables:  # A reset hides what came before it, so readers go on before the next writes.
+        for name in self.tables:  # At a reset a reader reads the whole table. It must do so before the next writes.
             if self.uses("follow", 0.8):
                 self.add(f"catch_up {name}")
 

@@ -11,7 +11,7 @@ from .streams import end_turn, pipeline, results, writer
 from .world import Sent, World, verb
 
 FIRST = "a repeated request gets its first answer"
-KEPT_BYTES = 12_000  # A longer answer may be above the limit of those that are kept.
+KEPT_BYTES = 4000  # A longer answer may be above 16 KiB in the form in which nodes keep it.
 
 
 def is_awaited(world: World, sent: Sent) -> bool:
