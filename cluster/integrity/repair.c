@@ -36,6 +36,15 @@ static void checkpoint_on_thread(struct env_work *work)
     r->skip.rc = store_checkpoint(r->context->store, &r->skip.durable, &r->skip.error);
 }
 
+/* A member's answer may be late, and the log may change during the checkpoint. */
+static bool is_in_log(const struct repair *r, const struct consensus_snapshot *snapshot)
+{
+    const struct consensus *consensus = r->context->consensus;
+
+    return snapshot->index > consensus_compacted_index(consensus) &&
+           snapshot->index <= consensus_last(consensus);
+}
+
 static void checkpoint_done(struct env_work *work)
 {
     struct repair *r = CONTAINER_OF(work, struct repair, skip.work);
@@ -44,7 +53,7 @@ static void checkpoint_done(struct env_work *work)
     if (r->context->dead || r->context->stopping) {
         return;
     }
-    if (rv == 0 && r->skip.durable >= r->skip.snapshot.index &&
+    if (rv == 0 && r->skip.durable >= r->skip.snapshot.index && is_in_log(r, &r->skip.snapshot) &&
         consensus_wanted(r->context->consensus) != NULL && !consensus_installing(r->context->consensus)) {
         rv = consensus_skip(r->context->consensus, &r->skip.snapshot, &r->skip.error);
         if (rv == 0) {

@@ -64,6 +64,11 @@ uint64_t consensus_commit(const struct consensus *c)
     return c->want.to;
 }
 
+uint64_t consensus_compacted_index(const struct consensus *c)
+{
+    return 0;
+}
+
 uint64_t consensus_term_at(const struct consensus *c, uint64_t index)
 {
     return 0;
