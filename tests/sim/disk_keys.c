@@ -98,6 +98,7 @@ static void on_changed(void *ctx)
         kn->rotating = false;
         group_say(kn->node->group, "node %" PRIu64 " has rotated its key: %s", kn->node->id,
                   view->failure.code == Q_OK ? "ok" : view->failure.text);
+        kn->node->has_failed_sync = kn->node->has_failed_sync || view->failure.code == Q_IO;
         if (view->failure.code == Q_OK) {
             coverage_path(kn->keys->coverage, view->state == DISK_PLAIN ? PATH_DECRYPTED : PATH_ROTATED);
         }

@@ -121,7 +121,7 @@ static void run(struct group_node *node)
     int rv;
 
     node->boots++;
-    node->broken = false;
+    node->broken = node->has_failed_sync = false;
     node->cut_short = false;
     g->boots++;
     rv = g->layer != NULL ? g->layer->open(node, &config, &e) : 0;

@@ -178,7 +178,7 @@ static void on_broke(void *ctx, struct group_node *node)
     if (node->stale) {
         give_up(kn, PATH_REFUSED_STALE);
     }
-    if (!may_fail(kn) && !node->damaged && !node->stale) {
+    if (!may_fail(kn) && !node->has_failed_sync && !node->damaged && !node->stale) {
         group_fail(k->group, "node %" PRIu64 " stops itself, but its disk is healthy", node->id);
     }
     sim_call(k->group->sim, now_of(k) + 1, on_stopped_itself, kn);
