@@ -111,6 +111,22 @@ static const struct node_view *backup_create_choose(const struct cluster_view *v
     return best == NULL && from[0] != 'f' && leader != NULL && serves(leader) ? leader : best;
 }
 
+/* After a restore, a follower that lacks the first write would fit the folder of each history that began at
+ * the same backup. The leader has the id of the right one. */
+static struct history_mark owner_in(const struct cluster_view *view, const struct node_view *n)
+{
+    const struct history_mark own = place_owner(n->own);
+
+    for (const struct node_view *other = view->nodes; other < view->nodes + view->count; other++) {
+        if (!history_id_is_drawn(&own.id) && other->id == view->leader && serves(other)) {
+            const struct history_mark leaders = place_owner(other->own);
+
+            return history_id_is_drawn(&leaders.id) ? leaders : own;
+        }
+    }
+    return own;
+}
+
 static void note_node(struct copy *c, const struct cluster_view *view, const struct node_view *n)
 {
     bool followers_only = c->config->from[0] == 'f';
@@ -118,7 +134,7 @@ static void note_node(struct copy *c, const struct cluster_view *view, const str
     c->id = n->id;
     c->leads = n->id == view->leader;
     snprintf(c->url, sizeof c->url, "%s", n->url);
-    c->position = place_owner(n->own);
+    c->position = owner_in(view, n);
     c->has_spare = false;
     for (const struct node_view *other = view->nodes; other < view->nodes + view->count; other++) {
         c->has_spare |= other != n && serves(other) && !(followers_only && other->id == view->leader);
