@@ -14,6 +14,7 @@ set_tests_properties(scripts_setup_cluster PROPERTIES LABELS cluster TIMEOUT 600
 add_test(NAME scripts_page_commands
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/page_commands ${PROJECT_SOURCE_DIR} $<TARGET_FILE_DIR:quorate>)
 set_tests_properties(scripts_page_commands PROPERTIES LABELS cluster TIMEOUT 900 COST 300)
+quorate_move_to_nightly(scripts_page_commands)
 add_test(NAME scripts_agent_failover
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/agent_failover ${PROJECT_SOURCE_DIR} $<TARGET_FILE_DIR:quorate>)
 set_tests_properties(scripts_agent_failover PROPERTIES LABELS cluster TIMEOUT 600)
