@@ -31,7 +31,7 @@ enum env_thread {
     ENV_SCAN,    /* one thread, first in first out: reads of a whole database; may take minutes */
     ENV_BACKUP,  /* one thread, first in first out: a directory that may never answer; see LEFT */
     ENV_ARCHIVE, /* as ENV_BACKUP, for the archive of the log, which must not wait for a backup */
-    ENV_TRANSACTION, /* one thread, first in first out: the statements of the open transaction that writes */
+    ENV_TRANSACTION, /* one thread, first in first out: the statements of open transactions that may write */
     ENV_THREADS
 };
 

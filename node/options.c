@@ -125,6 +125,7 @@ static int check_choice(const struct option_row *row, const char *value, const c
 
 static int check_text(const struct option_row *row, const char *value, struct error *e)
 {
+    static const char *const transactions[] = {"exclusive", "concurrent", NULL};
     static const char *const storages[] = {"sqlite", "memory", NULL}, *const securities[] = {
                                                                           "auto", "tls", "certificate", NULL};
     size_t n = strlen(value);
@@ -134,6 +135,9 @@ static int check_text(const struct option_row *row, const char *value, struct er
     }
     if (row == &rows[OPTION_storage]) {
         return check_choice(row, value, storages, e);
+    }
+    if (row == &rows[OPTION_transactions]) {
+        return check_choice(row, value, transactions, e);
     }
     return row == &rows[OPTION_peer_security] ? check_choice(row, value, securities, e) : 0;
 }

@@ -384,8 +384,8 @@ uint64_t quorate_result_key_version(const struct quorate_result *result);
 struct quorate_value quorate_result_key_value(const struct quorate_result *result);
 
 /* An open transaction: several calls with your own logic between them, at any node. It sees its own writes
- * and no later ones of others. The cluster runs one writing transaction at a time, and other SQL writes wait
- * for it, also those of the same thread; reads, keys and the stores do not wait. The cluster ends a
+ * and no later ones of others. The cluster runs one exclusive transaction at a time, and other SQL writes
+ * wait for it, also those of the same thread; reads, keys and the stores do not wait. The cluster ends a
  * transaction that passes the option transaction-turn while others wait, or transaction-timeout or
  * transaction-bytes.
  *
@@ -403,7 +403,12 @@ enum quorate_begin_flags {
     QUORATE_READ_ONLY = 1, /* it reads one state of the database, and neither waits nor makes others wait */
     QUORATE_FOREIGN_KEYS_ON =
         2, /* as PRAGMA foreign_keys before BEGIN; else the option foreign-keys counts */
-    QUORATE_FOREIGN_KEYS_OFF = 4
+    QUORATE_FOREIGN_KEYS_OFF = 4,
+    /* Without one of these two, the option transactions counts. A concurrent transaction runs beside others.
+     * After a conflict its calls fail with QUORATE_SQL and the SQLite code 517 (SQLITE_BUSY_SNAPSHOT): run it
+     * again. */
+    QUORATE_CONCURRENT = 8,
+    QUORATE_EXCLUSIVE = 16
 };
 
 enum quorate_transaction_state {

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "cluster/directory/members.h"
@@ -47,6 +48,15 @@ static int parse_members(const struct options *o, struct settings *s, struct err
 static bool needs_certificates(const struct options *o)
 {
     return strcmp(options_text(o, OPTION_peer_security), "certificate") == 0;
+}
+
+/* A transaction has four descriptors. All of them may take half of those that the process may have. */
+static unsigned concurrent_max(void)
+{
+    struct rlimit limit = {.rlim_cur = RLIM_INFINITY};
+
+    getrlimit(RLIMIT_NOFILE, &limit);
+    return limit.rlim_cur / 8 < UINT16_MAX ? (unsigned)(limit.rlim_cur / 8) : 0;
 }
 
 /* With certificates there may be none. */
@@ -355,6 +365,8 @@ static int make(const struct options *o, struct settings *s, struct error *e)
     s->replica.write_time_max_ms = (uint64_t)options_number(o, OPTION_write_time_max);
     s->replica.write_memory_max = (uint64_t)options_number(o, OPTION_write_memory_max);
     s->replica.write_disk_max = (uint64_t)options_number(o, OPTION_write_disk_max);
+    s->replica.concurrent = strcmp(options_text(o, OPTION_transactions), "concurrent") == 0;
+    s->replica.concurrent_max = concurrent_max();
     s->replica.transaction_turn_ms = (uint64_t)options_number(o, OPTION_transaction_turn);
     s->replica.transaction_timeout_ms = (uint64_t)options_number(o, OPTION_transaction_timeout);
     s->replica.transaction_bytes = (uint64_t)options_number(o, OPTION_transaction_bytes);

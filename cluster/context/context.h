@@ -61,6 +61,7 @@ struct context {
     struct vacuum *vacuum;
     struct installer *installer;
     struct compactor *compactor;
+    struct drain *drain;
     struct trials *trials;
     struct turn *turn;
     struct transactions *transactions;

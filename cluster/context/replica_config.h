@@ -51,6 +51,8 @@ struct replica_config {
     /* Of an open transaction: how long it keeps the turn if others wait, how long it lasts, and the bytes of
      * its statements; 0: 5 s, 30 s, 8 MiB. */
     uint64_t transaction_turn_ms, transaction_timeout_ms, transaction_bytes;
+    bool concurrent;         /* a plain BEGIN opens a concurrent transaction */
+    unsigned concurrent_max; /* of them that are open at once; 0: TRANSACTIONS_CONCURRENT_MAX */
     unsigned readers;
     uint64_t wal_max;      /* bytes of WAL at which a long read is ended; 0: only the disk limits it */
     uint64_t bootstrap_ms; /* how long a majority of new nodes waits for the rest before a cluster begins */

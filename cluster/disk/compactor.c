@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "cluster/disk/drain.h"
+
 enum { AGAIN_MS = 200 }; /* after a checkpoint that has left the WAL full */
 
 static void checkpoint_on_thread(struct env_work *work)
@@ -55,7 +57,11 @@ static void compactor_start(struct compactor *c)
     c->busy = true;
     c->is_last = c->finished != NULL;
     c->work = (struct env_work){.run = checkpoint_on_thread, .done = checkpoint_done, .thread = ENV_WORKER};
-    env_run(c->context->env, &c->work);
+    if (c->drains) {
+        drain_run(c->context->drain, &c->work);
+    } else {
+        env_run(c->context->env, &c->work);
+    }
 }
 
 static void checkpoint_done(struct env_work *work)
@@ -63,6 +69,9 @@ static void checkpoint_done(struct env_work *work)
     struct compactor *c = CONTAINER_OF(work, struct compactor, work);
 
     c->busy = false;
+    drain_done(c->context->drain, work);
+    /* Most of the WAL is copied now, so the transactions wait only for the rest. */
+    c->drains = store_take_blocked_briefly(c->context->store) && !c->drains && !c->failed && !c->held;
     c->no_room = c->failed && c->error.code == Q_NO_SPACE;
     c->last_wal = store_wal_bytes(c->context->store);
     c->again_ms = store_wal_is_full(c->context->store) ? env_now_ms(c->context->env) + AGAIN_MS : 0;
@@ -75,6 +84,8 @@ static void checkpoint_done(struct env_work *work)
         compactor_start(c); /* what was applied meanwhile is not in this one */
     } else if (c->finished != NULL) {
         c->finished(c->finished_ctx);
+    } else if (c->drains) {
+        compactor_start(c);
     }
 }
 

@@ -38,6 +38,7 @@ struct compactor {
 
     /* Private. */
     struct env_work work;
+    bool drains; /* concurrent transactions were in the way of the last checkpoint (drain.h) */
     bool failed;
     uint64_t durable;    /* what the database is known to hold durably */
     uint64_t floor;      /* when the checkpoint was started */

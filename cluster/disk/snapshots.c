@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cluster/disk/compactor.h"
+#include "cluster/disk/drain.h"
 #include "snapshots/chunks/sweep.h"
 
 enum {
@@ -239,7 +240,11 @@ static void go(struct snapshots *s, enum snapshots_phase phase)
     s->spare = s->config.spare(s->context);
     s->phase = phase;
     s->error = (struct error){.code = Q_OK};
-    env_run(s->context->env, &s->work);
+    if (phase == SNAPSHOTS_HOLDING) {
+        drain_run(s->context->drain, &s->work);
+    } else {
+        env_run(s->context->env, &s->work);
+    }
 }
 
 static void snapshots_release(struct snapshots *s)
@@ -410,6 +415,7 @@ static void thread_done(struct env_work *work)
 {
     struct snapshots *s = CAST(struct snapshots, CONTAINER_OF(work, struct snapshots, work), SNAPSHOTS_MAGIC);
 
+    drain_done(s->context->drain, work);
     if (s->phase == SNAPSHOTS_SWEEPING) {
         swept(s);
     } else if (s->called_off && s->rc != Q_IO) {

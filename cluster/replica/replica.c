@@ -123,6 +123,7 @@ void replica_on_advanced(void *ctx)
     requests_advanced(&r->requests);
     reach_waits(r, false);
     membership_applied(&r->membership);
+    transactions_wake(&r->context);
     turn_poll(&r->turn);
     trials_poll(r->context.trials);
     batcher_poll(r->context.batcher);

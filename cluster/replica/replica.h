@@ -23,6 +23,7 @@
 #include "cluster/membership/changes.h"
 #include "cluster/requests/request.h"
 #include "cluster/snapshot/takes.h"
+#include "cluster/streams/conflicts.h"
 #include "cluster/streams/stream_request.h"
 #include "cluster/transport/peers.h"
 #include "cluster/vacuum/vacuum.h"
@@ -158,6 +159,9 @@ struct replica_status {
 
 /* For display: it takes some microseconds. A request asks replica_role() or replica_member(). */
 void replica_status(struct replica *r, struct replica_status *ret_status);
+/* The statements that had conflicts at this node as the leader; borrowed until the next event. Returns how
+ * many. */
+unsigned replica_conflicts(struct replica *r, const struct conflict **ret_conflicts);
 /* The slow statements of this node: as slow_list_copy(), but LAST_NS says how long ago each ended. */
 unsigned replica_slow_statements(struct replica *r, struct slow_statement ret_statements[SLOW_LIST_MAX]);
 /* What the status says of member ID alone; false if there is none. */

@@ -13,6 +13,7 @@
 #include "cluster/context/sqlite_versions.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/compactor.h"
+#include "cluster/disk/drain.h"
 #include "cluster/disk/space.h"
 #include "cluster/disk/wal_flush.h"
 #include "cluster/integrity/fence.h"
@@ -43,6 +44,7 @@ struct replica {
     struct env_file *lock;
     struct requests requests;
     struct turn turn;
+    struct drain drain;
     struct streams streams;
     struct jobs jobs;
     struct key_clock key_clock;

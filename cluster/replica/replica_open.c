@@ -617,6 +617,7 @@ static int make_parts(struct replica *r, struct error *e)
     rv = rv == 0 ? trials_new(&r->context, fence_apply_failed, replica_on_hanging_try, &r->context.trials, e)
                  : rv;
     rv = rv == 0 ? turn_open(&r->turn, e) : rv;
+    rv = rv == 0 ? drain_open(&r->drain, e) : rv;
     rv = rv == 0 ? requests_open(&r->requests, e) : rv;
     if (rv == 0) {
         r->streams = (struct streams){.context = &r->context};
@@ -648,6 +649,8 @@ int replica_open(const struct replica_config *config, struct replica **ret_repli
     r->context.requests = &r->requests;
     r->context.turn = &r->turn;
     r->turn.context = &r->context;
+    r->context.drain = &r->drain;
+    r->drain = (struct drain){.context = &r->context, .ended = transactions_wake};
     r->context.membership = &r->membership;
     r->context.takes = &r->takes;
     r->context.vacuum = &r->vacuum;
@@ -748,6 +751,7 @@ void replica_free(struct replica *r)
     trials_free(r->context.trials);
     batcher_free(r->context.batcher);
     turn_close(&r->turn);
+    drain_close(&r->drain);
     consensus_free(r->context.consensus);
     streams_close(&r->streams);
     store_close(r->context.store);

@@ -369,6 +369,12 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     }
 }
 
+unsigned replica_conflicts(struct replica *r, const struct conflict **ret_conflicts)
+{
+    *ret_conflicts = r->streams.transactions.conflicts.statement;
+    return r->streams.transactions.conflicts.count;
+}
+
 unsigned replica_slow_statements(struct replica *r, struct slow_statement ret_statements[SLOW_LIST_MAX])
 {
     unsigned n = store_slow_statements(r->context.store, ret_statements);
@@ -415,6 +421,7 @@ void replica_metrics(struct replica *r, struct metrics *metrics)
     trials_metrics(r->context.trials, metrics);
     metrics_register(metrics, r->turn.counters, TURN_COUNTERS);
     metrics_register(metrics, r->streams.transactions.counters, TRANSACTIONS_COUNTERS);
+    r->streams.transactions.conflicts.metrics = metrics;
     jobs_metrics(&r->jobs, metrics);
     applier_metrics(r->context.applier, metrics);
     store_metrics(r->context.store, metrics);

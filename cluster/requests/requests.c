@@ -805,6 +805,13 @@ static void route_write(struct replica_request *q)
     }
 }
 
+bool requests_may_read(const struct requests *rs)
+{
+    struct error ignored;
+
+    return requests_check(rs->context, &ignored) == 0 && may_answer(rs, &ignored);
+}
+
 int requests_check(const struct context *c, struct error *e)
 {
     if (context_check(c, e) != 0) {

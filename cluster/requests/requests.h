@@ -63,6 +63,8 @@ void requests_close(struct requests *rs);                /* also of those that w
 /* Whether this node takes requests at all, also reads: what a removed one has is too old. Whether its content
  * may be shown is for fence_may_answer(). Errors: Q_CLOSED; Q_NO_LEADER; Q_BUSY. */
 int requests_check(const struct context *c, struct error *e);
+/* Whether this node would serve a read from its own database now. */
+bool requests_may_read(const struct requests *rs);
 /* As replica_submit() says. */
 void requests_submit(struct requests *rs, struct replica_request *request);
 /* More was applied: requests that wait for an index may go on. */

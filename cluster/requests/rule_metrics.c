@@ -40,7 +40,7 @@ static bool is_named(const struct cursor *name, const char *text)
 }
 
 /* Prometheus refuses the whole page for one label that is not UTF-8, or not escaped. */
-static void put_label(struct buf *out, const char *label, struct cursor value)
+void rule_metrics_put_label(struct buf *out, const char *label, struct cursor value)
 {
     bool is_utf8 = utf8_valid(value.p, cursor_left(&value));
 
@@ -62,8 +62,8 @@ static void put_label(struct buf *out, const char *label, struct cursor value)
 static void take_value(struct rule_series *r, const struct cursor *column, const struct value *v)
 {
     if (is_named(column, "name") && v->type == VALUE_TEXT) {
-        put_label(&r->labels, "rule", v->bytes);
-        put_label(&r->state_labels, "rule", v->bytes);
+        rule_metrics_put_label(&r->labels, "rule", v->bytes);
+        rule_metrics_put_label(&r->state_labels, "rule", v->bytes);
     }
     for (size_t i = 0; i < SERIES; i++) {
         if (!is_named(column, table[i].column) || v->type != (i == STATE ? VALUE_TEXT : VALUE_INTEGER)) {
@@ -72,7 +72,7 @@ static void take_value(struct rule_series *r, const struct cursor *column, const
         r->metric[i] = (struct metric){table[i].kind, table[i].name, .help = table[i].help};
         metric_set(&r->metric[i], i == STATE ? 1 : v->integer);
         if (i == STATE) {
-            put_label(&r->state_labels, "state", v->bytes);
+            rule_metrics_put_label(&r->state_labels, "state", v->bytes);
         }
     }
 }

@@ -10,6 +10,7 @@
 #include "raft_glue/applier.h"
 #include "storage/execute/bounded.h"
 #include "storage/execute/idempotency.h"
+#include "storage/execute/row_ids.h"
 
 enum {
     TRIALS_MAGIC = 0x51c0de21,
@@ -91,11 +92,20 @@ static void take_out(struct trials *t, struct trials_command *c)
     list_remove(&c->link);
 }
 
+static void end_ids(const struct trials *t, struct trials_command *c)
+{
+    if (c->ids != NULL) {
+        row_ids_end_write(store_row_ids(t->context->store), c->ids);
+        c->ids = NULL;
+    }
+}
+
 /* Ends C: its memory is its asker's. */
 static void trials_tell(struct trials *t, struct trials_command *c, const struct batcher_answer *answer)
 {
     take_out(t, c);
     turn_leave(t->context->turn, &c->ticket);
+    end_ids(t, c);
     c->done(c, answer);
 }
 
@@ -176,6 +186,7 @@ static void on_written(struct batcher_command *writing, const struct batcher_ans
         metric_add(&t->counters[C_AGAIN], 1);
         remember(t, c->shape, false);
         take_out(t, c);
+        end_ids(t, c);
         c->again = true;
         wait_for_a_try(t, c);
     } else {
@@ -184,9 +195,28 @@ static void on_written(struct batcher_command *writing, const struct batcher_ans
     trials_poll(t);
 }
 
+/* While transactions run side by side, a single write takes no row id that one of them has reserved. */
+static void take_ids(const struct trials *t, struct trials_command *c)
+{
+    struct row_ids *ids = store_row_ids(t->context->store);
+    uint32_t entry = consensus_entry_max(t->context->consensus);
+    struct cursor bytes = cursor_of(c->bytes, c->len);
+    struct command command;
+
+    if (row_ids_watches(ids) && command_decode(c->bytes, c->len, &command, NULL) == 0) {
+        c->ids = row_ids_begin_write(ids, &command, bytes, entry / 2, &bytes);
+    }
+    c->writing.bytes = bytes.p;
+    c->writing.len = cursor_left(&bytes);
+}
+
 static int write(struct trials *t, struct trials_command *c, struct error *e)
 {
+    if (c->tried == TRIALS_BY_SHAPE) {
+        take_ids(t, c);
+    }
     if (batcher_push(t->context->batcher, &c->writing, e) != 0) {
+        end_ids(t, c);
         return (int)e->code;
     }
     c->stage = TRIALS_WRITING;
@@ -261,6 +291,7 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
 
     c->owner = t;
     c->again = c->is_long = c->saves = false;
+    c->ids = NULL;
     c->dry = (decoded->flags & COMMAND_DRY) != 0;
     c->since_us = env_now_us(t->context->env);
     c->writing = (struct batcher_command){.bytes = c->bytes,
@@ -636,9 +667,12 @@ int trials_give_up(struct trials_command *c, struct error *e)
         return error_set(e, Q_BUSY,
                          TURN_LOCKED ": the write waited %.1f s for an open transaction: nothing was done",
                          waited);
-    case TRIALS_WRITING:
+    case TRIALS_WRITING: {
         turn_wait_for_log(t->context->turn);
-        return batcher_give_up(t->context->batcher, &c->writing, e);
+        int rc = batcher_give_up(t->context->batcher, &c->writing, e);
+        end_ids(t, c);
+        return rc;
+    }
     case TRIALS_WAITING: count_waiting(t, -1); break;
     case TRIALS_RUNNING:
         t->run.of[c->place].command = NULL;

@@ -64,7 +64,8 @@ struct trials_command {
     bool dry;       /* it is only tried */
     enum { TRIALS_NEVER, TRIALS_BY_SHAPE, TRIALS_BY_RUN, TRIALS_ALWAYS } tried; /* how that is decided */
     uint64_t shape, since_us;
-    uint64_t allowed_ms; /* for its last try, if that is a long one */
+    uint64_t allowed_ms;       /* for its last try, if that is a long one */
+    struct row_ids_write *ids; /* has the bytes of WRITING, if they are others */
     struct batcher_command writing;
 };
 

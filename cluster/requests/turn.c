@@ -122,15 +122,49 @@ bool turn_take_for(struct turn *t, struct turn_ticket *ticket, const struct comm
     return false;
 }
 
-void turn_wait(struct turn *t, struct turn_ticket *ticket)
+/* A new leader may have a shorter log than this node had. */
+static bool is_settled(const struct turn *t)
+{
+    uint64_t applied = applier_position(t->context->applier)->index;
+
+    return t->writing == 0 && (applied >= t->index || applied >= consensus_last(t->context->consensus));
+}
+
+static void find_rest(const struct turn *t, struct turn_ticket *ticket)
 {
     for (unsigned i = 0; i < TURN_RESTS_MAX; i++) {
         if (t->rest[i].party == ticket->party && t->rest[i].until_us > ticket->not_before_us) {
             ticket->not_before_us = t->rest[i].until_us;
         }
     }
+}
+
+void turn_wait(struct turn *t, struct turn_ticket *ticket)
+{
+    find_rest(t, ticket);
     join_queue(t, ticket);
     env_timer_start(t->context->env, t->soon, 0);
+}
+
+bool turn_take(struct turn *t, struct turn_ticket *ticket)
+{
+    find_rest(t, ticket);
+    if (t->holder != NULL || t->waiting > 0 || ticket->not_before_us > now_us(t) || !is_settled(t) ||
+        !consensus_leads(t->context->consensus)) {
+        turn_wait(t, ticket);
+        return false;
+    }
+    histogram_add(&t->waited, 0);
+    ticket->state = TICKET_HAS;
+    ticket->since_us = now_us(t);
+    t->holder = ticket;
+    return true;
+}
+
+void turn_share(struct turn *t, struct turn_ticket *ticket)
+{
+    *ticket = (struct turn_ticket){.state = TICKET_HAS};
+    t->writing++;
 }
 
 /* Since when a ticket in QUEUE waits that is not patient, nor of PARTY if that is not 0; UINT64_MAX: none
@@ -161,7 +195,7 @@ static void let_holder_rest(struct turn *t)
     unsigned oldest = 0;
 
     since = since > t->holder->since_us ? since : t->holder->since_us;
-    if (since > now || now - since < turn_us(t) / LONG_SHARE) {
+    if (t->holder->of_commits || since > now || now - since < turn_us(t) / LONG_SHARE) {
         return;
     }
     for (unsigned i = 1; i < TURN_RESTS_MAX; i++) {
@@ -199,7 +233,8 @@ void turn_wait_for_log(struct turn *t)
 
 uint64_t turn_held_ms(const struct turn *t)
 {
-    return t->holder != NULL ? (now_us(t) - t->holder->since_us) / 1000 : UINT64_MAX;
+    return t->holder != NULL && !t->holder->of_commits ? (now_us(t) - t->holder->since_us) / 1000
+                                                       : UINT64_MAX;
 }
 
 bool turn_is_over(const struct turn *t)
@@ -234,14 +269,6 @@ static void call_all(struct turn *t, struct list *queue, bool has)
     while (!list_empty(&mine)) {
         call(t, ticket_of(mine.next), has);
     }
-}
-
-/* A new leader may have a shorter log than this node had. */
-static bool is_settled(const struct turn *t)
-{
-    uint64_t applied = applier_position(t->context->applier)->index;
-
-    return t->writing == 0 && (applied >= t->index || applied >= consensus_last(t->context->consensus));
 }
 
 void turn_poll(struct turn *t)

@@ -1,5 +1,5 @@
-/* turn: what may change the tables of clients, at the leader: one open transaction, or any number of single
- * writes.
+/* turn: what may change the tables of clients, at the leader: one exclusive transaction, the COMMITs of
+ * concurrent ones (cluster/streams/commits.h), or any number of single writes.
  *
  * A transaction gets the turn when the writes before it are applied, so it never conflicts with one. When it
  * ends, all single writes that wait go first, and then the transaction that has waited longest. So a single
@@ -25,9 +25,10 @@ struct turn_ticket {
     /* HAS: the turn; else this node does not lead, and the ticket has left. Never inside a function of this
      * module but turn_poll(). */
     void (*called)(struct turn_ticket *, bool has);
-    bool alone;     /* of a transaction */
-    bool patient;   /* no transaction is ended for it */
-    uint64_t party; /* ALONE */
+    bool alone;      /* of a transaction */
+    bool of_commits; /* ALONE: it stands for the COMMITs of concurrent transactions */
+    bool patient;    /* no transaction is ended for it */
+    uint64_t party;  /* ALONE */
 
     /* Private. */
     enum { TICKET_OUT, TICKET_WAITS, TICKET_HAS } state;
@@ -61,6 +62,14 @@ void turn_close(struct turn *t);                /* also of one that was never op
 bool turn_take_for(struct turn *t, struct turn_ticket *ticket, const struct command *command);
 /* That of a transaction. */
 void turn_wait(struct turn *t, struct turn_ticket *ticket);
+/* The same, but true if it has the turn at once, without a callback. */
+bool turn_take(struct turn *t, struct turn_ticket *ticket);
+/* For the holder: TICKET, which has left, becomes that of a single write with the turn. */
+void turn_share(struct turn *t, struct turn_ticket *ticket);
+static inline bool turn_is_asked_by(const struct turn_ticket *ticket)
+{
+    return ticket->state != TICKET_OUT;
+}
 /* In any state. */
 void turn_leave(struct turn *t, struct turn_ticket *ticket);
 /* A write that has left may still be applied. */
@@ -72,7 +81,7 @@ static inline uint64_t turn_waiting(const struct turn *t)
 {
     return t->waiting;
 }
-/* How long a transaction has had the turn; UINT64_MAX: none has it. */
+/* How long an exclusive transaction has had the turn; UINT64_MAX: none has it. */
 uint64_t turn_held_ms(const struct turn *t);
 /* Whether the transaction that has the turn has had it for too long, and a write waits. */
 bool turn_is_over(const struct turn *t);

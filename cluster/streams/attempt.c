@@ -18,6 +18,8 @@ void attempt_init(struct attempt *a, struct context *context, const struct strea
     a->replay = REPLAY_NONE;
     stream_run_init(&a->run, &order->stream, order->steps, order->has_rights ? &order->rights : NULL,
                     context->config->foreign_keys, max);
+    a->run.is_concurrent = context->config->concurrent;
+    a->run.knows_concurrent = rules_have(rules_next(context), ABILITY_CHAIN);
     buf_init(&a->command, SIZE_MAX);
 }
 

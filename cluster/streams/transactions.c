@@ -6,10 +6,12 @@
 
 #include "cluster/context/rules.h"
 #include "cluster/disk/capacity.h"
+#include "cluster/disk/drain.h"
 #include "cluster/requests/requests.h"
 #include "cluster/streams/skip_record.h"
-#include "storage/engine/open_transaction.h"
+#include "raft_glue/applier.h"
 #include "storage/execute/idempotency.h"
+#include "storage/execute/row_ids.h"
 
 enum {
     /* If the settings do not say. */
@@ -17,41 +19,58 @@ enum {
     BYTES_MAX = 8 * 1024 * 1024,
     MEMORY_MAX = 512 * 1024 * 1024,
 
+    WATCH_IDS_MS = 10000,                           /* after the last concurrent transaction (row_ids.h) */
     KEPT_ANSWER_MAX = IDEMPOTENCY_ANSWER_MAX - 256, /* the rest of the result has room beside it */
     /* Of an entry, besides the statements: headers, the answer, rights and sender. */
     ENTRY_EXTRA = BATCH_HEADER_BYTES + IDEMPOTENCY_ANSWER_MAX + RIGHTS_CALLS_MAX + COMMAND_SENDER_MAX + 256,
 };
 
-enum counter { C_COMMITTED, C_ROLLED_BACK, C_FAILED, G_OPEN };
+enum counter { C_COMMITTED, C_ROLLED_BACK, C_FAILED, C_CONFLICT, G_OPEN, C_CHECKED_AGAIN, C_MADE_EXCLUSIVE };
 
 static const struct metric counter_table[TRANSACTIONS_COUNTERS] = {
     [C_COMMITTED] = {METRIC_COUNTER, "quorate_transactions_total", "end=\"committed\"",
                      "Open transactions that this node had as the leader, by their end: `failed` if the "
-                     "server ended them."},
+                     "server ended them, `conflict` if another one had changed what they had read."},
     [C_ROLLED_BACK] = {METRIC_COUNTER, "quorate_transactions_total", "end=\"rolled_back\"", ""},
     [C_FAILED] = {METRIC_COUNTER, "quorate_transactions_total", "end=\"failed\"", ""},
+    [C_CONFLICT] = {METRIC_COUNTER, "quorate_transactions_total", "end=\"conflict\"", ""},
     [G_OPEN] = {METRIC_GAUGE, "quorate_transactions_open", NULL, "Transactions that are open on this node."},
+    [C_CHECKED_AGAIN] = {METRIC_COUNTER, "quorate_commits_checked_again_total", NULL,
+                         "COMMITs of concurrent transactions that were checked again, because the one before "
+                         "them was not done."},
+    [C_MADE_EXCLUSIVE] =
+        {METRIC_COUNTER, "quorate_transactions_made_exclusive_total", NULL,
+         "Concurrent transactions that took the turn, because they were large or changed the schema."},
 };
 
 /* What the leader knows of one. */
 struct led_transaction {
-    struct list link;
+    struct list link, blocked;
     struct transactions *owner;
-    enum { WAITING, IDLE, RUNNING, COMMITTING, DISCARDING } state;
+    enum { WAITING, IDLE, BLOCKED, RUNNING, CONFIRMING, COMMITTING, DISCARDING } state;
     struct transaction_part *part; /* but while it is IDLE or DISCARDING */
 
     uint8_t id[STREAM_ID_BYTES];
     uint64_t account, request; /* of its stream; REQUEST: the one that it runs or expects */
     uint64_t term, number;
     uint64_t since_ms; /* when it began to wait, then when it began */
-    bool writes, stopped;
+    uint64_t asked_ms; /* when its request began to wait for the turn, a check or a majority */
+    enum { READING, EXCLUSIVE, CONCURRENT } kind;
+    bool has_place;   /* among the concurrent ones, also after it has become exclusive */
+    bool has_entered; /* the drain */
+    bool is_confirmed, stopped;
     enum stream_failure failure; /* STOPPED */
+    struct leader_moment began;
+    uint64_t needs; /* the commit index then */
+    uint64_t entry; /* of its COMMIT, when that is done */
 
     struct open_transaction *open;
     struct turn_ticket ticket;
+    struct lock_owner locks;
     struct env_work work;
     uint64_t time_ms, disk_bytes; /* of WORK, as is the next */
     enum open_transaction_end end;
+    struct commit check;
     struct trials_command commit;
 };
 
@@ -72,13 +91,34 @@ static bool is_in_its_term(const struct led_transaction *t)
     return leads(t->owner->context) && consensus_term(t->owner->context->consensus) == t->term;
 }
 
+static uint64_t now_ms(const struct led_transaction *t)
+{
+    return env_now_ms(t->owner->context->env);
+}
+
+static uint64_t applied_index(const struct transactions *ts)
+{
+    return applier_position(ts->context->applier)->index;
+}
+
+static void run_blocked(struct led_transaction *t);
+
 /* ---- the end ---- */
 
 static void transactions_forget(struct led_transaction *t)
 {
     list_remove(&t->link);
+    list_remove(&t->blocked);
     open_transaction_free(t->open);
     free(t);
+}
+
+static void leave_drain(struct led_transaction *t)
+{
+    if (t->has_entered) {
+        t->has_entered = false;
+        drain_leave(t->owner->context->drain);
+    }
 }
 
 static void discard_on_thread(struct env_work *work)
@@ -94,20 +134,27 @@ static void discarded(struct env_work *work)
     transactions_forget(CONTAINER_OF(work, struct led_transaction, work));
 }
 
-/* T, which has begun, is gone afterwards. HOLDS: it may have a snapshot, which takes a while to give up. */
-static void transactions_end(struct led_transaction *t, enum counter how, bool holds)
+/* T, which has begun, is gone afterwards. Its snapshot takes a while to give up. Those that have waited for
+ * it go on in finish_part(). */
+static void transactions_end(struct led_transaction *t, enum counter how)
 {
     struct transactions *ts = t->owner;
 
     metric_add(&ts->counters[how], 1);
     metric_add(&ts->counters[G_OPEN], -1);
-    ts->reading -= !t->writes;
+    ts->reading -= t->kind == READING;
+    ts->concurrent -= t->has_place;
+    ts->wakes_again = read_locks_release(&ts->locks, &t->locks, how == C_COMMITTED, t->entry) ||
+                      t->has_place || ts->wakes_again;
+    open_transaction_release_ids(t->open);
     turn_leave(ts->context->turn, &t->ticket);
+    list_remove(&t->blocked);
+    leave_drain(t);
     if (t->part != NULL) {
         t->part->transaction = NULL;
         t->part = NULL;
     }
-    if (holds) {
+    if (open_transaction_work(t->open).may_hold) {
         t->state = DISCARDING;
         t->work = (struct env_work){.run = discard_on_thread, .done = discarded, .thread = ENV_TRANSACTION};
         env_run(ts->context->env, &t->work);
@@ -116,16 +163,49 @@ static void transactions_end(struct led_transaction *t, enum counter how, bool h
     }
 }
 
+/* Answers a request whose transaction has ended. */
+static void finish_part(struct transaction_part *part, const struct error *failed)
+{
+    struct transactions *ts = part->owner;
+
+    part->done(part, failed);
+    if (ts->wakes_again) {
+        transactions_wake(ts->context);
+    }
+}
+
+/* Returns the statement, as conflicts_add(). */
+static const char *note_conflict(const struct led_transaction *t)
+{
+    return conflicts_add(&t->owner->conflicts, open_transaction_work(t->open).conflict,
+                         env_wall_ms(t->owner->context->env));
+}
+
 /* Its client hears of it with its next request. */
-static void end_failed(struct led_transaction *t, enum stream_failure failure, bool holds)
+static void end_failed(struct led_transaction *t, enum stream_failure failure)
 {
     struct transactions *ts = t->owner;
 
     ts->failed[t->number % TRANSACTIONS_FAILURES_KEPT].number = t->number;
     ts->failed[t->number % TRANSACTIONS_FAILURES_KEPT].failure = failure;
-    context_log(ts->context, "transaction_failed ms=%" PRIu64 " error=\"%s\"",
-                env_now_ms(ts->context->env) - t->since_ms, stream_failure_text(failure));
-    transactions_end(t, C_FAILED, holds);
+    if (failure == STREAM_CONFLICT) {
+        note_conflict(t);
+    } else {
+        context_log(ts->context, "transaction_failed ms=%" PRIu64 " error=\"%s\"", now_ms(t) - t->since_ms,
+                    stream_failure_text(failure));
+    }
+    transactions_end(t, failure == STREAM_CONFLICT ? C_CONFLICT : C_FAILED);
+}
+
+/* T has a request, and is on no thread. Without the term, the request goes to the next leader. */
+static void fail_request(struct led_transaction *t, enum stream_failure failure)
+{
+    struct transaction_part *part = t->part;
+    bool is_deposed = !is_in_its_term(t);
+
+    stream_fail(&part->attempt.run.stream, failure);
+    end_failed(t, is_deposed ? STREAM_OTHER_LEADER : failure);
+    finish_part(part, is_deposed ? &not_leader : NULL);
 }
 
 /* T has not begun, and is gone afterwards. */
@@ -143,8 +223,10 @@ static struct transaction_part *stop_waiting(struct led_transaction *t)
 static void stop(struct led_transaction *t, enum stream_failure failure)
 {
     if (t->state == IDLE) {
-        end_failed(t, failure, true);
-    } else if (t->state == RUNNING && !t->stopped) {
+        end_failed(t, failure);
+    } else if (t->state == BLOCKED) {
+        fail_request(t, failure);
+    } else if ((t->state == RUNNING || t->state == CONFIRMING) && !t->stopped) {
         t->stopped = true;
         t->failure = failure;
         open_transaction_stop(t->open, failure);
@@ -152,6 +234,32 @@ static void stop(struct led_transaction *t, enum stream_failure failure)
     } else if (t->state == WAITING) {
         struct transaction_part *part = stop_waiting(t);
         part->done(part, &not_leader);
+    }
+}
+
+/* ---- the turn of a concurrent one ---- */
+
+static void make_exclusive(struct led_transaction *t)
+{
+    metric_add(&t->owner->counters[C_MADE_EXCLUSIVE], 1);
+    t->kind = EXCLUSIVE;
+    open_transaction_take_turn(t->open);
+    run_blocked(t);
+}
+
+static void ask_for_turn(struct led_transaction *t)
+{
+    struct transactions *ts = t->owner;
+
+    t->state = BLOCKED;
+    t->asked_ms = now_ms(t);
+    ts->wakes_again = read_locks_release(&ts->locks, &t->locks, false, 0) || ts->wakes_again;
+    leave_drain(t);
+    if (turn_take(ts->context->turn, &t->ticket)) {
+        make_exclusive(t);
+    }
+    if (ts->wakes_again) {
+        transactions_wake(ts->context);
     }
 }
 
@@ -216,10 +324,10 @@ static bool end_commit(struct led_transaction *t, const struct batcher_answer *a
         stream_run_take(run, &result);
         return false;
     }
-    if (result.status.rows_affected != open_transaction_work(t->open)->rows_affected) {
-        context_log(
-            t->owner->context, "transaction_differs index=%" PRIu64 " rows=%" PRIu64 " client_saw=%" PRIu64,
-            answer->index, result.status.rows_affected, open_transaction_work(t->open)->rows_affected);
+    if (result.status.rows_affected != open_transaction_work(t->open).rows_affected) {
+        context_log(t->owner->context,
+                    "transaction_differs index=%" PRIu64 " rows=%" PRIu64 " client_saw=%" PRIu64,
+                    answer->index, result.status.rows_affected, open_transaction_work(t->open).rows_affected);
     }
     stream_run_succeed(run);
     return true;
@@ -239,9 +347,27 @@ static bool end_as_replay(struct led_transaction *t, const struct batcher_answer
     }
     int rv = e.code != Q_OK ? attempt_conflict(&part->attempt, replay, &e)
                             : transactions_take_answer(part, result, &e);
-    transactions_end(t, C_ROLLED_BACK, false);
-    part->done(part, rv != 0 ? &e : NULL);
+    transactions_end(t, C_ROLLED_BACK);
+    finish_part(part, rv != 0 ? &e : NULL);
     return true;
+}
+
+/* Tells the head how a concurrent COMMIT has ended. True: it is checked again, as what it follows was not
+ * done. */
+static bool land(struct led_transaction *t, const struct batcher_answer *answer)
+{
+    struct stream_result result;
+    struct cursor body;
+    struct error why;
+    int rc = answer->error.code != Q_OK ? Q_UNKNOWN
+                                        : result_open(answer->result, answer->len, RESULT_SQL, &body, &why);
+    bool done = rc == 0 && stream_result_next(&body, &result) && result.outcome.end == OUTCOME_DONE;
+    bool again =
+        rc == Q_CONFLICT && is_in_its_term(t) && now_ms(t) - t->asked_ms < t->part->attempt.order->timeout_ms;
+
+    metric_add(&t->owner->counters[C_CHECKED_AGAIN], again);
+    commits_landed(&t->owner->commits, &t->check, done, again);
+    return again;
 }
 
 static void on_committed(struct trials_command *command, const struct batcher_answer *answer)
@@ -249,13 +375,19 @@ static void on_committed(struct trials_command *command, const struct batcher_an
     struct led_transaction *t = CONTAINER_OF(command, struct led_transaction, commit);
     struct transaction_part *part = t->part;
     struct error why = answer->error;
+    bool is_lost = why.code == Q_UNKNOWN || why.code == Q_NOT_LEADER || why.code == Q_CLOSED;
 
     attempt_saw(&part->attempt, answer->index);
-    if (why.code == Q_UNKNOWN || why.code == Q_NOT_LEADER || why.code == Q_CLOSED) {
-        part->attempt.may_have_written = part->attempt.may_have_written || why.code == Q_UNKNOWN;
+    if (is_lost) {
         turn_wait_for_log(t->owner->context->turn);
-        transactions_end(t, C_FAILED, false);
-        part->done(part, &why);
+    }
+    if (t->kind == CONCURRENT && land(t, answer)) {
+        return;
+    }
+    if (is_lost) {
+        part->attempt.may_have_written = part->attempt.may_have_written || why.code == Q_UNKNOWN;
+        transactions_end(t, C_FAILED);
+        finish_part(part, &why);
         return;
     }
     if (end_as_replay(t, answer)) {
@@ -264,21 +396,21 @@ static void on_committed(struct trials_command *command, const struct batcher_an
     bool done = end_commit(t, answer, &why);
     part->has_key = done;
     part->attempt.may_have_written = part->attempt.may_have_written || done;
-    transactions_end(t, done ? C_COMMITTED : C_FAILED, false);
+    t->entry = done ? answer->index : 0;
+    transactions_end(t, done ? C_COMMITTED : C_FAILED);
     turn_poll(part->attempt.context->turn); /* the next one runs while this one is answered */
-    part->done(part, NULL);
+    finish_part(part, NULL);
 }
 
 /* It is never given up: so this node knows its outcome for as long as it leads. */
-static void commit(struct led_transaction *t)
+static void send_commit(struct led_transaction *t)
 {
-    const struct open_transaction_work *work = open_transaction_work(t->open);
+    const struct open_transaction_work work = open_transaction_work(t->open);
     struct attempt *a = &t->part->attempt;
     struct batcher_answer refused = {.result = NULL};
     struct buf answer = {.max = SIZE_MAX};
     struct command decoded;
 
-    t->state = COMMITTING;
     put_answer(t->part, &answer);
     buf_clear(&a->command);
     open_transaction_put_commit(t->open, rules_next(a->context),
@@ -289,7 +421,7 @@ static void commit(struct led_transaction *t)
         .bytes = a->command.data,
         .len = a->command.len,
         .deadline_ms = env_now_ms(a->context->env) + 2 * transactions_timeout_ms(a->context),
-        .ran = {.instructions = work->instructions, .elapsed_ns = work->elapsed_ns, .bytes = work->memory},
+        .ran = {.instructions = work.instructions, .elapsed_ns = work.elapsed_ns, .bytes = work.memory},
         .done = on_committed,
     };
     if (rc != 0 || command_decode(a->command.data, a->command.len, &decoded, &refused.error) != 0 ||
@@ -298,7 +430,116 @@ static void commit(struct led_transaction *t)
     }
 }
 
+/* The COMMIT of a concurrent one fails, and that ends it. */
+static void refuse_commit(struct led_transaction *t, enum stream_failure failure)
+{
+    struct transaction_part *part = t->part;
+    struct stream_run *run = &part->attempt.run;
+    const char *why = stream_failure_text(failure);
+
+    stream_run_end_transaction(run);
+    if (failure == STREAM_CONFLICT) {
+        stream_run_fail(run, stream_failure_code(failure), "%s (at: %s)", why, note_conflict(t));
+        transactions_end(t, C_CONFLICT);
+    } else {
+        stream_run_fail(run, stream_failure_code(failure), "%s", why);
+        end_failed(t, failure);
+    }
+    finish_part(part, NULL);
+}
+
+static void on_checked(struct commit *check, enum open_transaction_check how)
+{
+    struct led_transaction *t = CONTAINER_OF(check, struct led_transaction, check);
+
+    if (how == CHECK_LATER || !is_in_its_term(t)) {
+        if (how == CHECK_PASSED) {
+            commits_landed(&t->owner->commits, check, false, false);
+        }
+        fail_request(t, STREAM_OTHER_LEADER);
+    } else if (how == CHECK_PASSED) {
+        send_commit(t);
+    } else if (how == CHECK_NEEDS_TURN) {
+        ask_for_turn(t);
+    } else {
+        refuse_commit(t, how == CHECK_CONFLICT ? STREAM_CONFLICT : STREAM_LOST);
+    }
+}
+
+static void commit(struct led_transaction *t)
+{
+    t->state = COMMITTING;
+    t->asked_ms = now_ms(t);
+    leave_drain(t);
+    if (t->kind == CONCURRENT) {
+        t->check =
+            (struct commit){.open = t->open, .rights = t->part->attempt.run.rights, .checked = on_checked};
+        commits_check(&t->owner->commits, &t->check);
+    } else {
+        send_commit(t);
+    }
+}
+
 /* ---- statements ---- */
+
+static bool is_confirmed(struct led_transaction *t)
+{
+    t->is_confirmed = t->is_confirmed || leader_check_confirms(&t->owner->leader_check, &t->began);
+    return t->is_confirmed;
+}
+
+/* Whether the client would act on rows that a deposed leader may have shown it. */
+static bool must_confirm(struct led_transaction *t)
+{
+    bool ends_without_entry = t->end == OPEN_IS_DONE || t->end == OPEN_ENDED;
+
+    return open_transaction_work(t->open).has_run && (!t->has_place || ends_without_entry) &&
+           !is_confirmed(t);
+}
+
+/* The steps of T's request have ended, or the next one is its COMMIT. */
+static void finish_run(struct led_transaction *t)
+{
+    struct transaction_part *part = t->part;
+    struct stream_run *run = &part->attempt.run;
+    struct error e = not_leader;
+
+    list_remove(&t->blocked);
+    if (!is_in_its_term(t) || stream_run_check(run, &e) != 0) {
+        end_failed(t, e.code == Q_NOT_LEADER ? STREAM_OTHER_LEADER : STREAM_LOST);
+        finish_part(part, &e);
+        return;
+    }
+    if (t->stopped && run->stream.phase == STREAM_OPEN) {
+        stream_fail(&run->stream, t->failure);
+    }
+    if (run->stream.phase == STREAM_FAILED) {
+        end_failed(t, run->stream.failure);
+    } else if (t->end == OPEN_IS_LONG) {
+        run_blocked(t);
+        return;
+    } else if (t->end == OPEN_NEEDS_TURN) {
+        ask_for_turn(t);
+        return;
+    } else if (must_confirm(t)) {
+        t->state = CONFIRMING;
+        t->asked_ms = now_ms(t);
+        list_push(&t->owner->blocked, &t->blocked);
+        leader_check_ask(&t->owner->leader_check, &t->began);
+        return;
+    } else if (t->end == OPEN_COMMITS) {
+        commit(t);
+        return;
+    } else if (t->end != OPEN_GOES_ON) {
+        transactions_end(t, t->end == OPEN_IS_DONE ? C_COMMITTED : C_ROLLED_BACK);
+    } else {
+        t->state = IDLE;
+        t->request++;
+        t->part = NULL;
+        part->transaction = NULL;
+    }
+    finish_part(part, NULL);
+}
 
 static void run_on_thread(struct env_work *work)
 {
@@ -314,68 +555,9 @@ static void run_on_thread(struct env_work *work)
 static void run_done(struct env_work *work)
 {
     struct led_transaction *t = CONTAINER_OF(work, struct led_transaction, work);
-    struct transaction_part *part = t->part;
-    struct stream_run *run = &part->attempt.run;
-    bool holds = t->end == OPEN_GOES_ON;
-    struct error e = not_leader;
 
-    attempt_saw(&part->attempt, open_transaction_work(t->open)->index);
-    if (!is_in_its_term(t) || stream_run_check(run, &e) != 0) {
-        end_failed(t, e.code == Q_NOT_LEADER ? STREAM_OTHER_LEADER : STREAM_LOST, holds);
-        part->done(part, &e);
-        return;
-    }
-    if (t->stopped && run->stream.phase == STREAM_OPEN) {
-        stream_fail(&run->stream, t->failure);
-    }
-    if (run->stream.phase == STREAM_FAILED) {
-        end_failed(t, run->stream.failure, holds);
-    } else if (t->end == OPEN_COMMITS) {
-        commit(t);
-        return;
-    } else if (t->end != OPEN_GOES_ON) {
-        transactions_end(t, t->end == OPEN_IS_DONE ? C_COMMITTED : C_ROLLED_BACK, false);
-    } else {
-        t->state = IDLE;
-        t->request++;
-        t->part = NULL;
-        part->transaction = NULL;
-    }
-    part->done(part, NULL);
-}
-
-static void run_transactions(struct led_transaction *t, struct transaction_part *part)
-{
-    struct context *c = t->owner->context;
-    bool full;
-
-    t->state = RUNNING;
-    t->part = part;
-    part->transaction = t;
-    t->time_ms = env_wall_ms(c->env);
-    t->disk_bytes = capacity_for_write(c, &full);
-    t->work = (struct env_work){
-        .run = run_on_thread, .done = run_done, .thread = t->writes ? ENV_TRANSACTION : ENV_READER};
-    env_run(c->env, &t->work);
-}
-
-/* ---- BEGIN ---- */
-
-static void transactions_begin(struct led_transaction *t, bool by_savepoint)
-{
-    struct transactions *ts = t->owner;
-    struct stream_run *steps = &t->part->attempt.run;
-
-    t->since_ms = env_now_ms(ts->context->env);
-    ts->reading += !t->writes;
-    metric_add(&ts->counters[G_OPEN], 1);
-    steps->stream.phase = STREAM_OPEN;
-    steps->stream.term = t->term;
-    steps->stream.transaction = t->number;
-    if (!by_savepoint) {
-        stream_run_succeed(steps);
-    }
-    run_transactions(t, t->part);
+    attempt_saw(&t->part->attempt, open_transaction_work(t->open).index);
+    finish_run(t);
 }
 
 static enum step_kind next_kind(const struct transaction_part *part)
@@ -387,15 +569,118 @@ static enum step_kind next_kind(const struct transaction_part *part)
     return step.kind;
 }
 
+/* Takes what the next steps of T need. False: it must wait. */
+static bool may_run(struct led_transaction *t)
+{
+    struct transactions *ts = t->owner;
+    uint64_t needs = 0;
+
+    if (applied_index(ts) < t->needs) {
+        return false;
+    }
+    if (t->kind != CONCURRENT || t->end == OPEN_IS_LONG) {
+        return true;
+    }
+    t->has_entered = t->has_entered || drain_enter(ts->context->drain);
+    bool may = t->has_entered &&
+               read_locks_take(&ts->locks, &t->locks, t->part->attempt.run.left, now_ms(t), &needs);
+    open_transaction_need(t->open, needs);
+    return may;
+}
+
+/* A concurrent one that begins with a read may end without an entry. If no other is in the log, none will
+ * confirm the leader for it. */
+static bool confirms_early(const struct led_transaction *t)
+{
+    return !t->has_place || (next_kind(t->part) == STEP_READ && !open_transaction_work(t->open).has_run &&
+                             t->owner->concurrent == 1);
+}
+
+/* Sends the request of T to a thread, or lets it wait on. */
+static void run_blocked(struct led_transaction *t)
+{
+    struct context *c = t->owner->context;
+    bool full;
+
+    t->state = BLOCKED;
+    if (!may_run(t)) {
+        if (list_empty(&t->blocked)) {
+            list_push(&t->owner->blocked, &t->blocked);
+        }
+        return;
+    }
+    list_remove(&t->blocked);
+    if (confirms_early(t) && !is_confirmed(t)) {
+        leader_check_ask(&t->owner->leader_check, &t->began);
+    }
+    bool is_apart = t->kind == READING || (t->kind == CONCURRENT && open_transaction_work(t->open).is_long);
+    t->state = RUNNING;
+    t->time_ms = env_wall_ms(c->env);
+    t->disk_bytes = capacity_for_write(c, &full);
+    t->work = (struct env_work){
+        .run = run_on_thread, .done = run_done, .thread = is_apart ? ENV_READER : ENV_TRANSACTION};
+    env_run(c->env, &t->work);
+}
+
+static void run_transactions(struct led_transaction *t, struct transaction_part *part)
+{
+    t->state = RUNNING;
+    t->part = part;
+    t->end = OPEN_GOES_ON;
+    part->transaction = t;
+    if (open_transaction_run_at_once(t->open, &part->attempt.run, &t->end)) {
+        run_done(&t->work);
+    } else {
+        run_blocked(t);
+    }
+}
+
+/* ---- BEGIN ---- */
+
+static void transactions_begin(struct led_transaction *t)
+{
+    struct transactions *ts = t->owner;
+    struct stream_run *steps = &t->part->attempt.run;
+
+    list_remove(&t->blocked);
+    t->since_ms = now_ms(t);
+    t->has_place = t->kind == CONCURRENT;
+    ts->reading += t->kind == READING;
+    ts->concurrent += t->has_place;
+    metric_add(&ts->counters[G_OPEN], 1);
+    if (t->has_place) {
+        ts->concurrent_ms = t->since_ms;
+        row_ids_watch(store_row_ids(ts->context->store), true);
+    } else if (!is_confirmed(t)) {
+        leader_check_ask(&ts->leader_check, &t->began);
+    }
+    steps->stream.phase = STREAM_OPEN;
+    steps->stream.term = t->term;
+    steps->stream.transaction = t->number;
+    if (next_kind(t->part) != STEP_SAVEPOINT) {
+        stream_run_succeed(steps);
+    }
+    run_transactions(t, t->part);
+}
+
 static void on_turn(struct turn_ticket *ticket, bool has)
 {
     struct led_transaction *t = CONTAINER_OF(ticket, struct led_transaction, ticket);
 
-    if (has && is_in_its_term(t)) {
-        transactions_begin(t, next_kind(t->part) == STEP_SAVEPOINT);
-    } else {
+    if (!has || !is_in_its_term(t)) {
         stop(t, STREAM_OTHER_LEADER);
+    } else if (t->state == WAITING) {
+        transactions_begin(t);
+    } else {
+        make_exclusive(t);
     }
+}
+
+static bool has_free_place(const struct transactions *ts)
+{
+    unsigned max = ts->context->config->concurrent_max;
+
+    return ts->concurrent < TRANSACTIONS_CONCURRENT_MAX && (max == 0 || ts->concurrent < max);
 }
 
 /* The BEGIN fails. If its client is prepared for that, the stream goes on without a transaction. */
@@ -413,6 +698,16 @@ static void refuse_begin(struct transaction_part *part, const struct error *why)
     part->done(part, NULL);
 }
 
+/* Until the rules are in force, it is exclusive: that is one way to run it. */
+static bool is_concurrent(const struct transaction_part *part)
+{
+    struct cursor left = part->attempt.run.left;
+    struct step step;
+
+    return rules_have(applier_position(part->owner->context->applier)->rules, ABILITY_CHAIN) &&
+           steps_next(&left, &step) && stream_run_begins_concurrent(&part->attempt.run, &step);
+}
+
 static int make(struct transaction_part *part, bool writes, struct error *e)
 {
     struct transactions *ts = part->owner;
@@ -422,6 +717,7 @@ static int make(struct transaction_part *part, bool writes, struct error *e)
     uint64_t bytes = c->config->transaction_bytes > 0 ? c->config->transaction_bytes : BYTES_MAX;
     struct open_transaction_config config = {
         .writes = writes,
+        .concurrent = writes && is_concurrent(part),
         .by_savepoint = next_kind(part) == STEP_SAVEPOINT,
         .rules = rules_next(c),
         .bytes_max = bytes < room ? bytes : room,
@@ -442,7 +738,10 @@ static int make(struct transaction_part *part, bool writes, struct error *e)
     t->term = consensus_term(c->consensus);
     t->number = ++ts->numbers;
     t->since_ms = env_now_ms(c->env);
-    t->writes = writes;
+    t->kind = !writes ? READING : config.concurrent ? CONCURRENT : EXCLUSIVE;
+    t->began = leader_check_now(&ts->leader_check);
+    t->needs = consensus_commit(c->consensus);
+    list_init(&t->blocked);
     t->ticket = (struct turn_ticket){.called = on_turn,
                                      .alone = true,
                                      .party = order->account != 0 ? order->account
@@ -452,7 +751,8 @@ static int make(struct transaction_part *part, bool writes, struct error *e)
     return 0;
 }
 
-static void open_new(struct transaction_part *part)
+/* IS_CONFIRMED: a majority has confirmed the leader since the request came. */
+static void open_new(struct transaction_part *part, bool is_confirmed)
 {
     struct transactions *ts = part->owner;
     bool writes = next_kind(part) != STEP_BEGIN_READONLY && stream_run_may_write(&part->attempt.run);
@@ -462,13 +762,28 @@ static void open_new(struct transaction_part *part)
         error_set(&e, Q_BUSY, TURN_LOCKED ": %d transactions that only read are open, the limit",
                   TRANSACTIONS_READING_MAX);
         refuse_begin(part, &e);
-    } else if (make(part, writes, &e)) {
-        refuse_begin(part, &e);
-    } else if (writes) {
-        turn_wait(ts->context->turn, &part->transaction->ticket);
-    } else {
-        transactions_begin(part->transaction, next_kind(part) == STEP_SAVEPOINT);
+        return;
     }
+    if (make(part, writes, &e)) {
+        refuse_begin(part, &e);
+        return;
+    }
+    struct led_transaction *t = part->transaction;
+    t->is_confirmed = is_confirmed;
+    t->needs = is_confirmed ? 0 : t->needs;
+    if (t->kind == CONCURRENT && !has_free_place(ts)) {
+        list_push(&ts->blocked, &t->blocked);
+    } else if (t->kind != EXCLUSIVE || turn_take(ts->context->turn, &t->ticket)) {
+        transactions_begin(t);
+    }
+}
+
+/* Whether this node knows all that was committed before its term, and would serve a read. */
+static bool may_begin_unconfirmed(const struct transaction_part *part)
+{
+    const struct context *c = part->owner->context;
+
+    return applier_position(c->applier)->term == part->term && requests_may_read(c->requests);
 }
 
 /* ---- requests ---- */
@@ -500,7 +815,7 @@ static void on_recalled(struct attempt *a, const struct cursor *result, const st
     } else if (a->run.stream.phase == STREAM_OPEN) {
         fail_unknown(part);
     } else {
-        open_new(part);
+        open_new(part, true);
     }
 }
 
@@ -552,10 +867,15 @@ void transactions_run(struct transactions *ts, struct transaction_part *part)
         if (t != NULL) {
             stop(t, STREAM_LOST); /* its client has gone on without it */
         }
-        if (a->summary.commits || a->summary.writes_before > a->run.number + 1) {
+        /* A late attempt at a concurrent transaction that commits nothing holds up no other. */
+        bool may_be_late = a->summary.writes_before > a->run.number + 1 &&
+                           (open || a->summary.writes_after_end || !is_concurrent(part));
+        if (a->summary.commits || may_be_late) {
             attempt_recall(a, part->key_step, on_recalled);
         } else if (open) {
             fail_unknown(part);
+        } else if (may_begin_unconfirmed(part)) {
+            open_new(part, false);
         } else {
             attempt_confirm(a, on_recalled);
         }
@@ -581,26 +901,106 @@ void transactions_break(struct transactions *ts, const struct stream_order *orde
     }
 }
 
+/* ---- time ---- */
+
+static void wake_one(struct led_transaction *t)
+{
+    if (t->state == BLOCKED) {
+        run_blocked(t);
+    } else if (t->state == CONFIRMING && is_confirmed(t)) {
+        finish_run(t);
+    } else if (t->state == WAITING && has_free_place(t->owner)) {
+        transactions_begin(t);
+    }
+}
+
+/* Callbacks may end others, and bring new ones. */
+void transactions_wake(struct context *c)
+{
+    struct transactions *ts = c->transactions;
+    struct list mine, *link;
+
+    if (ts == NULL || ts->is_waking) {
+        return;
+    }
+    ts->is_waking = true;
+    do {
+        ts->wakes_again = false;
+        list_take(&mine, &ts->blocked);
+        while ((link = list_pop(&mine)) != NULL) {
+            list_push(&ts->blocked, link);
+            wake_one(CONTAINER_OF(link, struct led_transaction, blocked));
+        }
+    } while (ts->wakes_again);
+    ts->is_waking = false;
+}
+
+static void on_leader_confirmed(struct leader_check *l)
+{
+    transactions_wake(l->context);
+}
+
+static void refuse_waiting(struct led_transaction *t, uint64_t ms)
+{
+    struct error e;
+
+    if (t->kind == CONCURRENT) {
+        error_set(&e, Q_BUSY, TURN_LOCKED ": %u concurrent transactions, the limit, were open for %.1f s",
+                  t->owner->concurrent, (double)ms / 1000);
+    } else {
+        error_set(&e, Q_BUSY, TURN_LOCKED ": other transactions had the turn to write for %.1f s",
+                  (double)ms / 1000);
+    }
+    refuse_begin(stop_waiting(t), &e);
+}
+
+/* True: T is gone. */
+static bool end_if_unconfirmed(struct led_transaction *t, bool is_late)
+{
+    static const struct error late = {.code = Q_TIMEOUT,
+                                      .text = "no majority has confirmed the leader in time"};
+    struct transaction_part *part = t->part;
+
+    if (!is_in_its_term(t)) {
+        finish_run(t);
+    } else if (is_late) {
+        end_failed(t, STREAM_LOST);
+        finish_part(part, &late);
+    } else {
+        leader_check_ask(&t->owner->leader_check, &t->began);
+        return false;
+    }
+    return true;
+}
+
 /* True: T may be gone, and others with it. */
 static bool end_if_over(struct led_transaction *t)
 {
     const struct context *c = t->owner->context;
-    uint64_t ms = env_now_ms(c->env) - t->since_ms;
-    struct error e;
+    uint64_t ms = now_ms(t) - t->since_ms;
+    bool is_late = t->part != NULL && now_ms(t) - t->asked_ms >= t->part->attempt.order->timeout_ms;
 
+    if (t->state == CONFIRMING) {
+        return end_if_unconfirmed(t, is_late);
+    }
+    if (t->state == COMMITTING && (is_late || !is_in_its_term(t)) &&
+        commits_withdraw(&t->owner->commits, &t->check)) {
+        (is_in_its_term(t) ? refuse_commit : fail_request)(t, STREAM_NO_TURN);
+        return true;
+    }
     if (t->state == COMMITTING || t->state == DISCARDING || t->stopped) {
         return false;
     }
     if (!is_in_its_term(t)) {
         stop(t, STREAM_OTHER_LEADER);
     } else if (t->state == WAITING && ms >= t->part->attempt.order->timeout_ms) {
-        error_set(&e, Q_BUSY, TURN_LOCKED ": other transactions had the turn to write for %.1f s",
-                  (double)ms / 1000);
-        refuse_begin(stop_waiting(t), &e);
+        refuse_waiting(t, ms);
     } else if (t->state != WAITING && ms >= transactions_timeout_ms(c)) {
         stop(t, STREAM_TIME_OVER);
-    } else if (t->state != WAITING && t->writes && turn_is_over(c->turn)) {
+    } else if (t->state != WAITING && t->kind == EXCLUSIVE && turn_is_over(c->turn)) {
         stop(t, STREAM_TURN_OVER);
+    } else if (t->kind == CONCURRENT && turn_is_asked_by(&t->ticket) && is_late) {
+        stop(t, STREAM_NO_TURN);
     } else {
         return false;
     }
@@ -609,21 +1009,33 @@ static bool end_if_over(struct led_transaction *t)
 
 void transactions_poll(struct transactions *ts)
 {
+    uint64_t now = env_now_ms(ts->context->env);
+
     for (struct list *link = ts->all.next; link != &ts->all;) {
         /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a transaction leaves the list before it is freed */
         link = end_if_over(CONTAINER_OF(link, struct led_transaction, link)) ? ts->all.next : link->next;
+    }
+    transactions_wake(ts->context);
+    ts->concurrent_ms = ts->concurrent > 0 ? now : ts->concurrent_ms;
+    if (now - ts->concurrent_ms > WATCH_IDS_MS) {
+        row_ids_watch(store_row_ids(ts->context->store), false);
     }
 }
 
 bool transactions_idle(const struct transactions *ts)
 {
-    return list_empty(&ts->all);
+    return list_empty(&ts->all) && commits_idle(&ts->commits) && leader_check_idle(&ts->leader_check);
 }
 
 void transactions_init(struct transactions *ts)
 {
     list_init(&ts->all);
+    list_init(&ts->blocked);
     memcpy(ts->counters, counter_table, sizeof counter_table);
+    ts->commits.context = ts->context;
+    ts->leader_check = (struct leader_check){.context = ts->context, .answered = on_leader_confirmed};
+    commits_init(&ts->commits);
+    read_locks_init(&ts->locks);
 }
 
 void transactions_close(struct transactions *ts)
@@ -632,4 +1044,7 @@ void transactions_close(struct transactions *ts)
         /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each turn removes the first item of the list */
         transactions_forget(CONTAINER_OF(ts->all.next, struct led_transaction, link));
     }
+    commits_close(&ts->commits);
+    leader_check_close(&ts->leader_check);
+    conflicts_close(&ts->conflicts);
 }

@@ -1,35 +1,52 @@
 /* transactions: the open transactions of the leader: their beginning, their time, and their COMMIT.
  *
- *     BEGIN ── a majority confirms the leader ── WAITING for the turn ── IDLE <──> RUNNING, on a thread
- *                                                                         |           `── COMMITTING ── end
- *                                                                         `── the server ends it: FAILED
+ *     BEGIN ── WAITING ── IDLE ──> BLOCKED <──> RUNNING, on a thread ──> CONFIRMING ──> IDLE, or the end
+ *                           `── the server ends it: FAILED                   `── COMMITTING ── the end
  *
- * One that only reads needs no turn. A transaction lives in one term of one leader, and its COMMIT goes into
- * that leader's log or none. So a leader that does not have it, and finds no answer of its COMMIT
- * (attempt.h), knows that it is rolled back.
+ *                  its BEGIN waits for    a request waits for               a majority confirms the leader
+ *     exclusive    the turn (turn.h)                                        before its first answer
+ *     reading                                                               before its first answer
+ *     concurrent   a free place           locks (read_locks.h), drain.h     before it ends without an entry
  *
- * Threads: loop only; statements run on ENV_TRANSACTION, those of a transaction that only reads on
- * ENV_READER. */
+ * The first statement of each waits until all is applied that was committed at its BEGIN.
+ *
+ * A transaction lives in one term of one leader, and its COMMIT goes into that leader's log or none. So a
+ * leader that does not have it, and finds no answer of its COMMIT (attempt.h), knows that it is rolled back.
+ *
+ * Threads: loop only. Statements run on ENV_TRANSACTION; those of a reading transaction, and of a concurrent
+ * one that takes long, on ENV_READER. */
 #ifndef QUORATE_CLUSTER_STREAMS_TRANSACTIONS_H
 #define QUORATE_CLUSTER_STREAMS_TRANSACTIONS_H
 
 #include "base/metrics.h"
 #include "cluster/streams/attempt.h"
+#include "cluster/streams/commits.h"
+#include "cluster/streams/conflicts.h"
+#include "cluster/streams/leader_check.h"
+#include "cluster/streams/read_locks.h"
 
 enum {
     TRANSACTIONS_READING_MAX = 32, /* that only read, at once */
+    TRANSACTIONS_CONCURRENT_MAX = 256,
     TRANSACTIONS_FAILURES_KEPT = 256,
-    TRANSACTIONS_COUNTERS = 4,
+    TRANSACTIONS_COUNTERS = 7,
 };
 
 /* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct transactions {
     struct context *context;
+    struct conflicts conflicts; /* to be read */
 
     /* Private. */
     struct list all;
+    struct list blocked; /* those that wait for anything but the turn, a thread or the log */
+    bool is_waking, wakes_again;
     uint64_t numbers; /* that were given out */
-    unsigned reading;
+    unsigned reading, concurrent;
+    uint64_t concurrent_ms; /* when one of those was open last */
+    struct commits commits;
+    struct leader_check leader_check;
+    struct read_locks locks;
     struct {
         uint64_t number;
         enum stream_failure failure;
@@ -70,6 +87,8 @@ void transactions_abandon(struct transaction_part *part);
 /* The client of this stream has lost its way: its transaction is FAILED. */
 void transactions_break(struct transactions *ts, const struct stream_order *order);
 
+/* When more was applied, and after a drain: those that wait may go on. */
+void transactions_wake(struct context *c);
 /* About every 50 ms: ends those whose time or term is over. */
 void transactions_poll(struct transactions *ts);
 /* There is none, and nothing is on a thread. */

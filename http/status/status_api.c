@@ -168,6 +168,22 @@ static void put_slow(struct json *j, const struct api *api)
     js_end_array(j);
 }
 
+static void put_conflicts(struct json *j, const struct api *api)
+{
+    const struct conflict *conflict;
+    unsigned n = replica_conflicts(api->config.replica, &conflict);
+
+    js_put_array(j, "conflicts");
+    for (unsigned i = 0; i < n; i++) {
+        js_begin_object(j);
+        js_put_string(j, "sql", conflict[i].sql);
+        js_put_unsigned(j, "count", conflict[i].count);
+        js_put_unsigned(j, "last_ms", conflict[i].last_ms);
+        js_end_object(j);
+    }
+    js_end_array(j);
+}
+
 /* Our own facts. */
 /* The mark lets a command find the folder of this history's backups. */
 static void put_history(struct json *j, const struct history_mark *position)
@@ -262,6 +278,7 @@ static void put_quorate(struct json *j, const struct api *api, const struct repl
         api->config.put_status(api->config.ctx, j);
     }
     put_slow(j, api);
+    put_conflicts(j, api);
     put_members(j, status);
     js_end_object(j);
 }

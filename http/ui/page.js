@@ -367,6 +367,13 @@ function showSlow(overview) {
     showTable("slow", ["Last", "Node", "Times", "Longest", "Statement"], rows.map((row) => row.slice(1)));
 }
 
+function showConflicts(overview) {
+    const rows = overview.nodes.flatMap((node) => (node.report?.status.quorate.conflicts ?? []).map((c) =>
+        [c.last_ms, timeOf(c.last_ms), `Node ${node.id}`, c.count, c.sql]));
+    rows.sort((a, b) => b[0] - a[0]);
+    showTable("conflicts", ["Last", "Node", "Times", "Statement"], rows.map((row) => row.slice(1)));
+}
+
 /* ---- the loop ---- */
 
 let known = []; // the members, for the day when this node does not answer
@@ -406,6 +413,7 @@ function show(overview, at) {
     if (focused) $("nodes").querySelector(`[data-node="${focused}"] a`)?.focus({ preventScroll: true });
     showBackups(overview);
     showSlow(overview);
+    showConflicts(overview);
     showEvents(rows);
     $("updated").textContent = `served by node ${overview.id}, ${shortTime(at)}`;
 }

@@ -102,12 +102,25 @@ static int check_flags(unsigned flags, struct error *e)
 {
     const unsigned keys = QUORATE_FOREIGN_KEYS_ON | QUORATE_FOREIGN_KEYS_OFF;
 
-    return (flags & ~(keys | QUORATE_READ_ONLY)) == 0 && (flags & keys) != keys
+    const unsigned kind = flags & (QUORATE_READ_ONLY | QUORATE_CONCURRENT | QUORATE_EXCLUSIVE);
+
+    return (flags & ~keys) == kind && (kind & (kind - 1)) == 0 && (flags & keys) != keys
                ? call_check(e)
                : error_set(e, Q_INVALID,
-                           "invalid flags %u: combine QUORATE_READ_ONLY with one of QUORATE_FOREIGN_KEYS_ON "
+                           "invalid flags %u: combine one of QUORATE_READ_ONLY, QUORATE_CONCURRENT and "
+                           "QUORATE_EXCLUSIVE with one of QUORATE_FOREIGN_KEYS_ON "
                            "and QUORATE_FOREIGN_KEYS_OFF",
                            flags);
+}
+
+static const char *begin_sql(unsigned flags)
+{
+    switch (flags & (QUORATE_READ_ONLY | QUORATE_CONCURRENT | QUORATE_EXCLUSIVE)) {
+    case QUORATE_READ_ONLY: return "BEGIN READONLY";
+    case QUORATE_CONCURRENT: return "BEGIN CONCURRENT";
+    case QUORATE_EXCLUSIVE: return "BEGIN IMMEDIATE";
+    default: return "BEGIN";
+    }
 }
 
 static int begin(struct quorate *node, unsigned flags, struct quorate_transaction **ret_transaction,
@@ -124,7 +137,7 @@ static int begin(struct quorate *node, unsigned flags, struct quorate_transactio
     t->stream.settings.flags = (flags & QUORATE_FOREIGN_KEYS_ON) != 0    ? STREAM_FOREIGN_KEYS_ON
                                : (flags & QUORATE_FOREIGN_KEYS_OFF) != 0 ? STREAM_FOREIGN_KEYS_OFF
                                                                          : 0;
-    struct steps steps = one_step((flags & QUORATE_READ_ONLY) != 0 ? "BEGIN READONLY" : "BEGIN");
+    struct steps steps = one_step(begin_sql(flags));
     if (transaction_run(t, &steps, NULL, e) != 0) {
         e->code = (t->sqlite_code & OUTCOME_PRIMARY) == CODE_BUSY ? Q_BUSY : e->code;
         quorate_transaction_free(t);

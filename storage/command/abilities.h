@@ -59,8 +59,11 @@ enum ability {
     ABILITY_STREAMS = BATCH_RULES_2,              /* streams, open transactions and their base */
     ABILITY_TUNING_PRAGMAS = BATCH_RULES_2,       /* PRAGMAs that succeed without effect */
 
+    ABILITY_CALLS_AT_COMMIT = BATCH_RULES_3,    /* a COMMIT may end with calls of the stores' procedures */
+    ABILITY_CHAIN = BATCH_RULES_3,              /* a COMMIT names the change that it follows */
     ABILITY_CHECKED_COMMIT = BATCH_RULES_3,     /* a COMMIT whose effect differs does nothing */
     ABILITY_FOLLOWED_TABLES = BATCH_RULES_3,    /* a change of the schema cannot end a feed unnoticed */
+    ABILITY_GIVEN_IDS = BATCH_RULES_3,          /* an INSERT can use reserved row ids (given_ids.h) */
     ABILITY_HISTORY = BATCH_RULES_3,            /* the database has the random identity of its history */
     ABILITY_KEPT_FAILURES = BATCH_RULES_3,      /* a repeated request gets its first failure or skip */
     ABILITY_KEY_AGE = BATCH_RULES_3,            /* no wrong clock ends an idempotency key early */

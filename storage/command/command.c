@@ -389,7 +389,7 @@ static int get_recorded(struct cursor *c, struct command *command, struct error 
         return corrupt(e);
     }
     memcpy(recorded->seed, cursor_bytes(&tail, COMMAND_SEED_BYTES), COMMAND_SEED_BYTES);
-    recorded->snapshot = cursor_u64(&tail);
+    recorded->follows = cursor_u64(&tail);
     recorded->checked = checked;
     recorded->effect = checked ? cursor_u64(&tail) : 0;
     return 0;
@@ -567,11 +567,16 @@ void command_add_recorded(struct buf *b, const struct command_recorded *recorded
     buf_put_bytes(b, recorded->answer.p, cursor_left(&recorded->answer));
     buf_put_u32(b, (uint32_t)cursor_left(&recorded->answer));
     buf_put_bytes(b, recorded->seed, sizeof recorded->seed);
-    buf_put_u64(b, recorded->snapshot);
+    buf_put_u64(b, recorded->follows);
     if (recorded->checked) {
         add_flag(b, COMMAND_CHECKED);
         buf_put_u64(b, recorded->effect);
     }
+}
+
+uint64_t command_link(const uint8_t seed[COMMAND_SEED_BYTES], uint64_t follows)
+{
+    return XXH3_64bits_withSeed(seed, COMMAND_SEED_BYTES, follows) >> 2 | UINT64_C(1) << 62;
 }
 
 void command_set_rights(struct buf *b, const struct rights *rights)

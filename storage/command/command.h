@@ -39,7 +39,8 @@
  *     text                what the command answers if it is done; it means nothing here
  *     u32                 its length
  *     16 bytes seed
- *     u64 snapshot        the index that the transaction has read
+ *     u64 follows         with COMMAND_CHECKED the base (state.h) on which its statements ran last; else
+ *                         the index that the transaction has read
  *     u64 effect          only with COMMAND_CHECKED (BATCH_RULES_3): the sum of digest_effect() of its
  *                         statements
  *   or with COMMAND_STREAM (BATCH_RULES_2): the settings:
@@ -204,7 +205,7 @@ struct command_recorded {
     struct cursor records; /* one for each statement; walk with command_get_record() */
     struct cursor answer;
     uint8_t seed[COMMAND_SEED_BYTES];
-    uint64_t snapshot;
+    uint64_t follows;
     bool checked; /* COMMAND_CHECKED */
     uint64_t effect;
 };
@@ -296,6 +297,9 @@ void command_put_key(struct buf *b, const struct command_key *key);
 void command_put_load(struct buf *b, const struct load_command *load);
 void command_put_recount(struct buf *b, const struct recount_command *recount);
 void command_put_member(struct buf *b, const struct member_change *changes, unsigned count);
+
+/* The base behind a COMMIT with this SEED that FOLLOWS another one. It is higher than each index. */
+uint64_t command_link(const uint8_t seed[COMMAND_SEED_BYTES], uint64_t follows);
 
 /* Parts of the format above. The getters leave a bad cursor at an early end. */
 void command_put_stream(struct buf *b, const struct command_stream *stream);

@@ -108,6 +108,7 @@ static const char *find_name(uint32_t code)
         CODE(AUTH),
         CODE(RANGE),
         CODE(NOTADB),
+        CODE(BUSY_SNAPSHOT),
         CODE(CONSTRAINT_CHECK),
         CODE(CONSTRAINT_DATATYPE),
         CODE(CONSTRAINT_FOREIGNKEY),

@@ -17,6 +17,17 @@ static bool is_on(struct token value)
            token_is_one_of(&value, "on yes true");
 }
 
+static enum stream_begins begins_of(struct token value)
+{
+    static const char *const names[STREAM_BEGINS] = {"default", "exclusive", "concurrent"};
+    unsigned i = 0;
+
+    while (i < STREAM_BEGINS && !token_names(&value, names[i])) {
+        i++;
+    }
+    return (enum stream_begins)i;
+}
+
 /* PRAGMA [SCHEMA.]NAME [= VALUE], or with (VALUE). */
 static bool read_setting(const struct token_statement *s, struct step_setting *ret_setting)
 {
@@ -26,6 +37,7 @@ static bool read_setting(const struct token_statement *s, struct step_setting *r
         {.name = "legacy_alter_table", .flag = STREAM_LEGACY_ALTER_TABLE},
         {.name = "recursive_triggers", .flag = STREAM_RECURSIVE_TRIGGERS},
         {.name = "query_only", .flag = STREAM_QUERY_ONLY},
+        {.name = "transactions"},
     };
 
     if (s->words < 2 || !token_is(&s->word[0], "pragma")) {
@@ -40,6 +52,7 @@ static bool read_setting(const struct token_statement *s, struct step_setting *r
             *ret_setting = settings[i];
             ret_setting->sets = sets;
             ret_setting->on = sets && is_on(s->word[at + 2]);
+            ret_setting->begins = sets ? begins_of(s->word[at + 2]) : STREAM_BEGINS;
             return true;
         }
     }
@@ -59,7 +72,7 @@ struct control_words {
     const char *at, *end;
     struct token next; /* N 0: the statement has ended */
     struct token name; /* of its savepoint */
-    bool locks;        /* IMMEDIATE or EXCLUSIVE */
+    enum stream_begins begins;
 };
 
 /* A name with doubled quotes becomes one token. */
@@ -118,7 +131,13 @@ static enum step_kind read_control(const struct token_statement *s, struct contr
 
     advance(&c);
     if (accept_word(&c, "begin")) {
-        c.locks = !accept_word(&c, "deferred") && accept_word(&c, "immediate exclusive");
+        if (accept_word(&c, "immediate exclusive")) {
+            c.begins = STREAM_BEGINS_EXCLUSIVE;
+        } else if (accept_word(&c, "concurrent")) {
+            c.begins = STREAM_BEGINS_CONCURRENT;
+        } else {
+            accept_word(&c, "deferred");
+        }
         accept_transaction(&c);
         kind = STEP_BEGIN;
     } else if (accept_word(&c, "commit end")) {
@@ -200,7 +219,15 @@ bool step_opens_without_lock(struct cursor sql)
     struct control_words c;
     enum step_kind kind = control_of(sql, &c);
 
-    return kind == STEP_SAVEPOINT || (kind == STEP_BEGIN && !c.locks);
+    return kind == STEP_SAVEPOINT || (kind == STEP_BEGIN && c.begins != STREAM_BEGINS_EXCLUSIVE);
+}
+
+enum stream_begins step_begins(struct cursor sql)
+{
+    struct control_words c;
+
+    control_of(sql, &c);
+    return c.begins;
 }
 
 bool step_counts_changes(enum step_kind kind, struct cursor sql)

@@ -3,7 +3,7 @@
 #ifndef QUORATE_STORAGE_COMMAND_STEP_WORDS_H
 #define QUORATE_STORAGE_COMMAND_STEP_WORDS_H
 
-#include "storage/command/command.h"
+#include "storage/command/stream.h"
 
 /* What a step's SQL is, as far as its words tell. */
 enum step_kind {
@@ -38,6 +38,8 @@ bool step_is_wrong_control(struct cursor sql, struct cursor *ret_near);
 /* Whether it is a SAVEPOINT, or a BEGIN that takes no lock in SQLite. These never fail there, so programs do
  * not check them. */
 bool step_opens_without_lock(struct cursor sql);
+/* What a STEP_BEGIN or STEP_SAVEPOINT opens by its own words. */
+enum stream_begins step_begins(struct cursor sql);
 /* Whether it sets changes(), also if it fails. */
 bool step_counts_changes(enum step_kind kind, struct cursor sql);
 
@@ -51,8 +53,9 @@ struct step_savepoint step_savepoint_of(struct cursor sql);
 
 struct step_setting {
     const char *name;       /* static */
-    enum stream_flags flag; /* for foreign_keys STREAM_FOREIGN_KEYS_ON */
+    enum stream_flags flag; /* for foreign_keys STREAM_FOREIGN_KEYS_ON; for transactions 0 */
     bool sets, on;
+    enum stream_begins begins; /* what transactions is set to; STREAM_BEGINS: an unknown value */
 };
 
 /* False: it is no STEP_SETTING. */

@@ -66,6 +66,8 @@ struct store_shared {
     _Atomic uint64_t schema_version;  /* another one with each new writer and each change of the schema */
     _Atomic uint64_t changes;         /* another number after each commit, before it is reported */
     struct touched touched;           /* the tables that each entry changes */
+    struct touched rewritten;         /* those of clients that it writes without a change of the digest */
+    struct row_ids *row_ids;          /* storage/execute/row_ids.h */
 };
 
 /* Index of the last applied entry, its term, and the digest after it; 0 before the first. A read may return

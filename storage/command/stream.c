@@ -1,10 +1,12 @@
 #include "storage/command/stream.h"
 
-enum { STREAM_VERSION = 1 };
+#include <sqlite3.h>
+
+enum { VERSION_PLAIN = 1, VERSION_WITH_BEGINS = 2 };
 
 void stream_put(struct buf *b, const struct stream *stream)
 {
-    buf_put_u8(b, STREAM_VERSION);
+    buf_put_u8(b, stream->begins == STREAM_BEGINS_AS_CLUSTER ? VERSION_PLAIN : VERSION_WITH_BEGINS);
     buf_put_bytes(b, stream->id, sizeof stream->id);
     buf_put_u64(b, stream->request);
     buf_put_u8(b, (uint8_t)stream->phase);
@@ -12,6 +14,9 @@ void stream_put(struct buf *b, const struct stream *stream)
     buf_put_u64(b, stream->term);
     buf_put_u64(b, stream->transaction);
     command_put_stream(b, &stream->settings);
+    if (stream->begins != STREAM_BEGINS_AS_CLUSTER) {
+        buf_put_u8(b, (uint8_t)stream->begins);
+    }
 }
 
 bool stream_get(struct cursor *c, struct stream *ret_stream)
@@ -24,13 +29,16 @@ bool stream_get(struct cursor *c, struct stream *ret_stream)
     stream.term = cursor_u64(c);
     stream.transaction = cursor_u64(c);
     stream.settings = command_get_stream(c);
-    if (c->bad || version != STREAM_VERSION || phase >= STREAM_PHASES || failure >= STREAM_FAILURES ||
+    uint8_t begins = version == VERSION_WITH_BEGINS ? cursor_u8(c) : STREAM_BEGINS_AS_CLUSTER;
+    if (c->bad || version != (begins == STREAM_BEGINS_AS_CLUSTER ? VERSION_PLAIN : VERSION_WITH_BEGINS) ||
+        begins >= STREAM_BEGINS || phase >= STREAM_PHASES || failure >= STREAM_FAILURES ||
         stream.settings.flags >= STREAM_DESCRIBES) {
         return false;
     }
     memcpy(stream.id, id, sizeof stream.id);
     stream.phase = (enum stream_phase)phase;
     stream.failure = (enum stream_failure)failure;
+    stream.begins = (enum stream_begins)begins;
     *ret_stream = stream;
     return true;
 }
@@ -71,8 +79,21 @@ const char *stream_failure_text(enum stream_failure failure)
             ROLLED_BACK "tables have changed since it read them, and its snapshot is gone: run it again",
         [STREAM_NOT_BEGUN] =
             ROLLED_BACK "its BEGIN or SAVEPOINT has failed: repeat that statement, or send ROLLBACK",
+        [STREAM_CONFLICT] =
+            "database is locked: " ROLLED_BACK "another one has changed what it has read: run it again",
+        [STREAM_NO_TURN] =
+            "database is locked: " ROLLED_BACK "other writes had the turn for too long: run it again",
     };
 #undef ROLLED_BACK
 
     return texts[failure];
+}
+
+int stream_failure_code(enum stream_failure failure)
+{
+    switch (failure) {
+    case STREAM_CONFLICT: return SQLITE_BUSY_SNAPSHOT;
+    case STREAM_NO_TURN: return SQLITE_BUSY;
+    default: return SQLITE_ABORT;
+    }
 }

@@ -8,9 +8,10 @@
  * FAILED refuses every statement. Without it the rest of a transaction would run as single statements. A
  * BEGIN that fails can lead there, too (steps_trust_begin()), and may then be repeated.
  *
- * Format, version 1, little-endian:
+ * Format, versions 1 and 2, little-endian:
  *     u8  version, 16 bytes id, u64 request, u8 phase, u8 failure, u64 term, u64 transaction,
- *     the settings (command.h) */
+ *     the settings (command.h)
+ *     u8  enum stream_begins      only in version 2, which is used if this is not STREAM_BEGINS_AS_CLUSTER */
 #ifndef QUORATE_STORAGE_COMMAND_STREAM_H
 #define QUORATE_STORAGE_COMMAND_STREAM_H
 
@@ -35,7 +36,18 @@ enum stream_failure {
     STREAM_NO_ROOM,
     STREAM_CHANGED,   /* tables of clients have changed since its snapshot */
     STREAM_NOT_BEGUN, /* its BEGIN or SAVEPOINT has failed. Nodes without ABILITY_KEPT_FAILURES refuse it */
+    /* Only of concurrent transactions. */
+    STREAM_CONFLICT, /* a statement has another answer now */
+    STREAM_NO_TURN,  /* it needed the turn, and has waited for too long */
     STREAM_FAILURES
+};
+
+/* PRAGMA transactions: what a plain BEGIN or a SAVEPOINT opens. */
+enum stream_begins {
+    STREAM_BEGINS_AS_CLUSTER,
+    STREAM_BEGINS_EXCLUSIVE,
+    STREAM_BEGINS_CONCURRENT,
+    STREAM_BEGINS
 };
 
 /* A new stream is zeros but for its ID, which is random. */
@@ -47,6 +59,7 @@ struct stream {
     uint64_t term;               /* OPEN: in which the leader began the transaction */
     uint64_t transaction;        /* OPEN: its number at that leader. STREAM_NOT_BEGUN: see stream_run.c */
     struct command_stream settings;
+    enum stream_begins begins;
 };
 
 void stream_put(struct buf *b, const struct stream *stream);
@@ -60,5 +73,7 @@ void stream_skip_request(struct stream *stream);
 
 /* The cause and its cure, for a message. Static. */
 const char *stream_failure_text(enum stream_failure failure);
+/* SQLite's code for it. */
+int stream_failure_code(enum stream_failure failure);
 
 #endif

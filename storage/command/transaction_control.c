@@ -26,7 +26,7 @@ enum control transaction_control_of(const struct token_statement *s)
     if (!begin && !rollback && !token_is_one_of(&word[0], "commit end")) {
         return CONTROL_NONE;
     }
-    at += begin && token_is_one_of(&word[at], "deferred immediate exclusive");
+    at += begin && token_is_one_of(&word[at], "deferred immediate exclusive concurrent");
     bool named = token_is(&word[at], "transaction");
     at += named;
     if (rollback && token_is(&word[at], "to")) {

@@ -1,216 +1,93 @@
 #include "storage/engine/open_transaction.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
-#include "base/object.h"
-#include "storage/engine/private_connection.h"
+#include "storage/engine/commit_call.h"
+#include "storage/engine/private_pool.h"
+#include "storage/engine/private_run.h"
+#include "storage/execute/row_ids.h"
 #include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/write_quota.h"
 
 enum {
-    SPARES_MAX = 4, /* connections that are kept for the next transactions */
+    MS = 1000000,
     SAVEPOINTS_MAX = 10000,
-    CHEAP_NS = 20 * 1000000, /* statements that took no longer are run again for any checkpoint */
-    RESULT_LEAST = 4096,     /* bytes: room for an error */
-    NOT_STOPPED = -1,
-};
-
-/* A point in the recorded statements. */
-struct mark {
-    uint32_t count;
-    size_t bytes;
-    struct open_transaction_work work;
-};
-
-struct savepoint {
-    uint64_t name; /* its hash */
-    struct mark mark;
+    RESULT_LEAST = 4096,       /* bytes: room for an error */
+    CALL_INSTRUCTIONS = 20000, /* that a call is expected to take */
+    CHEAP_NS = 20 * MS,    /* statements that took no longer run again for a checkpoint, a lock or the head */
+    BRIEF_NS = 25 * MS,    /* that a concurrent transaction may keep the thread which all of them share */
+    LONG_READ_NS = 2 * MS, /* the tables of such a read are noted, so that it need not run again */
+    CONCURRENT_WRITES_MAX = 1000,
+    CONCURRENT_BYTES_MAX = 4 * 1024 * 1024,  /* of its changed pages and its kept statements */
+    CONCURRENT_ALL_BYTES = 32 * 1024 * 1024, /* the same, shared by all that are open */
+    ANSWERS_BYTES_MAX = 8 * 1024 * 1024,     /* of a trail that has all answers */
 };
 
 struct open_transaction {
-    struct open_transactions *all;
     struct open_transaction_config config;
-    atomic_int stopped; /* enum stream_failure, or NOT_STOPPED */
+    struct private_lease lease;
+    struct private_run limits;
+    struct trail trail;
+    struct row_ids_holder ids;
 
-    /* Under the lock of ALL, or while RUNNING. */
-    struct list link;
-    struct private_connection *connection; /* NULL: it has no snapshot */
-    bool running;
+    uint64_t index, base; /* on which the trail ran last */
+    uint64_t needs;       /* open_transaction_need() */
+    uint32_t numbers;     /* statements that have run */
+    uint64_t elapsed_ns;  /* of all of them */
+    uint64_t memory;
+    bool is_concurrent;
+    bool may_hold, is_long, has_violations; /* as of the end of its last run */
+    bool has_written;                       /* also if that was taken back */
+    bool is_interrupted;                    /* SQLite may have rolled its connection back */
+    bool is_behind;                         /* a newer snapshot gave another answer */
+    bool was_checked;
+    struct cursor conflict;
 
-    struct buf statements, records; /* as in a command */
-    uint32_t count;                 /* of them */
-    bool may_hold;                  /* a snapshot, as of the end of its last run */
-    uint32_t numbers;               /* statements that have run */
-    struct open_transaction_work work;
     struct store_use use; /* by all its statements, also those that failed or were taken back */
     bool writes_use_stores;
-    bool use_is_old;    /* its snapshot is a later one, in which that has changed */
+    bool base_covers;   /* all that its checked answers depend on */
+    bool use_is_old;    /* its snapshot is a later one, in which USE has changed */
     uint64_t use_index; /* of the last snapshot that has all that they have seen */
-    struct savepoint *savepoint;
-    size_t savepoints, savepoint_cap;
 
     /* Of one open_transaction_run(). */
     struct stream_run *run;
-    struct reading reading;
-    uint64_t time_ms, began_ns;
-    int64_t memory_before; /* SQLite's, in this process, before the statement */
-    struct buf result;
+    uint64_t time_ms, began_ns, statement_ns;
 };
-
-/* ---- connections ---- */
-
-void open_transactions_init(struct open_transactions *all)
-{
-    pthread_mutex_init(&all->lock, NULL);
-    list_init(&all->connected);
-    list_init(&all->spare);
-}
-
-void open_transactions_close(struct open_transactions *all)
-{
-    pthread_mutex_destroy(&all->lock);
-}
-
-/* With the lock. SOUND: its connection has had no error. */
-static void give_up_snapshot(struct open_transaction *t, bool sound)
-{
-    struct open_transactions *all = t->all;
-    struct error ignored;
-
-    if (t->connection == NULL) {
-        return;
-    }
-    if (sound && all->spares < SPARES_MAX && private_connection_end(t->connection, &ignored) == 0) {
-        list_push(&all->spare, &t->connection->link);
-        all->spares++;
-    } else {
-        private_connection_free(t->connection);
-    }
-    t->connection = NULL;
-    list_remove(&t->link);
-}
-
-static void disconnect(struct open_transaction *t, bool sound)
-{
-    pthread_mutex_lock(&t->all->lock);
-    give_up_snapshot(t, sound);
-    pthread_mutex_unlock(&t->all->lock);
-}
-
-bool open_transactions_make_way(struct open_transactions *all, bool insists)
-{
-    bool clear = true;
-
-    pthread_mutex_lock(&all->lock);
-    LIST_EACH_SAFE (&all->connected, link) {
-        struct open_transaction *t = CONTAINER_OF(link, struct open_transaction, link);
-
-        if (t->running) {
-            continue; /* it counts as a read */
-        }
-        if (insists || (t->config.writes && !t->use.stores && t->work.elapsed_ns <= CHEAP_NS)) {
-            give_up_snapshot(t, true);
-        } else {
-            clear = false;
-        }
-    }
-    pthread_mutex_unlock(&all->lock);
-    return clear;
-}
-
-/* With the lock. NULL: there is none. */
-static struct private_connection *take_spare(struct open_transactions *all)
-{
-    struct list *link = list_pop(&all->spare);
-
-    all->spares -= link != NULL;
-    return link != NULL ? CONTAINER_OF(link, struct private_connection, link) : NULL;
-}
-
-void open_transactions_disconnect(struct open_transactions *all)
-{
-    open_transactions_make_way(all, true);
-    pthread_mutex_lock(&all->lock);
-    while (all->spares > 0) {
-        private_connection_free(take_spare(all));
-    }
-    all->has_database = false;
-    pthread_mutex_unlock(&all->lock);
-}
-
-/* The writer is stopped. */
-static int pin(struct open_transaction *t, struct error *e)
-{
-    struct open_transactions *all = t->all;
-
-    if (!all->has_database) {
-        return error_set(e, Q_CORRUPT, "this node has no database");
-    }
-    pthread_mutex_lock(&all->lock);
-    t->connection = take_spare(all);
-    int rc = t->connection == NULL ? private_connection_new(all->config, all->place, &t->connection, e) : 0;
-    if (rc == 0) {
-        list_push(&all->connected, &t->link);
-    }
-    pthread_mutex_unlock(&all->lock);
-    uint8_t rules = t->config.rules > all->position->rules ? t->config.rules : all->position->rules;
-    return rc == 0 ? private_connection_pin(t->connection, all->position->index, rules, e) : rc;
-}
-
-/* A checkpoint takes the gate first and then waits for reads, so no read may wait for the gate. */
-static int take_snapshot(struct open_transaction *t, struct error *e)
-{
-    reading_leave(&t->reading);
-    gate_alone(t->all->writing);
-    reading_enter(&t->reading);
-    int rc = pin(t, e);
-    gate_leave(t->all->writing);
-    return rc;
-}
-
-static void set_running(struct open_transaction *t, bool running)
-{
-    pthread_mutex_lock(&t->all->lock);
-    t->running = running;
-    pthread_mutex_unlock(&t->all->lock);
-}
-
-static void enter(struct open_transaction *t)
-{
-    reading_init(&t->reading, t->all->reads, READING_QUERY);
-    reading_enter(&t->reading);
-    set_running(t, true);
-}
-
-static void open_transaction_leave(struct open_transaction *t, bool keeps_snapshot)
-{
-    t->may_hold = keeps_snapshot;
-    if (!t->may_hold) {
-        disconnect(t, true);
-    }
-    set_running(t, false);
-    reading_leave(&t->reading);
-}
 
 /* ---- life ---- */
 
-int open_transaction_new(struct open_transactions *all, const struct open_transaction_config *config,
+static struct row_ids *ids_of(const struct open_transaction *t)
+{
+    return t->limits.shared->row_ids;
+}
+
+int open_transaction_new(struct private_pool *pool, const struct open_transaction_config *config,
                          struct open_transaction **ret_transaction, struct error *e)
 {
     struct open_transaction *t = calloc(1, sizeof *t);
 
+    assert(config->writes || !config->concurrent);
     if (t == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for a transaction");
     }
-    t->all = all;
     t->config = *config;
-    t->stopped = NOT_STOPPED;
-    list_init(&t->link);
+    t->limits = (struct private_run){.config = pool->config,
+                                     .shared = pool->shared,
+                                     .seed = t->config.seed,
+                                     .memory_max = config->memory_max,
+                                     .stopped = PRIVATE_NOT_STOPPED};
+    t->is_concurrent = t->trail.has_answers = config->concurrent;
+    t->base_covers = true;
+    private_lease_init(&t->lease, pool);
     store_use_init(&t->use);
-    buf_init(&t->statements, SIZE_MAX);
-    buf_init(&t->records, SIZE_MAX);
     *ret_transaction = t;
     return 0;
+}
+
+void open_transaction_release_ids(struct open_transaction *t)
+{
+    row_ids_release(ids_of(t), &t->ids);
 }
 
 void open_transaction_free(struct open_transaction *t)
@@ -219,204 +96,282 @@ void open_transaction_free(struct open_transaction *t)
         return;
     }
     if (t->may_hold) {
-        disconnect(t, true);
+        private_lease_close(&t->lease);
     }
-    buf_close(&t->statements);
-    buf_close(&t->records);
-    free(t->savepoint);
+    open_transaction_release_ids(t);
+    trail_close(&t->trail);
     free(t);
 }
 
 void open_transaction_stop(struct open_transaction *t, enum stream_failure failure)
 {
-    int none = NOT_STOPPED;
-
-    atomic_compare_exchange_strong(&t->stopped, &none, (int)failure);
+    private_run_stop(&t->limits, failure);
 }
 
 static bool is_stopped(void *transaction)
 {
-    struct open_transaction *t = transaction;
-
-    return atomic_load(&t->stopped) != NOT_STOPPED;
+    return private_run_is_stopped(&((struct open_transaction *)transaction)->limits);
 }
 
-const struct open_transaction_work *open_transaction_work(const struct open_transaction *t)
+struct open_transaction_work open_transaction_work(const struct open_transaction *t)
 {
-    return &t->work;
+    return (struct open_transaction_work){.index = t->index,
+                                          .may_hold = t->may_hold,
+                                          .has_run = t->numbers > 0,
+                                          .is_long = t->is_long,
+                                          .instructions = t->trail.cost.instructions,
+                                          .elapsed_ns = t->trail.cost.elapsed_ns,
+                                          .rows_affected = t->trail.cost.rows_affected,
+                                          .memory = t->memory,
+                                          .conflict = t->conflict};
 }
 
 void open_transaction_put_commit(const struct open_transaction *t, uint8_t rules, struct cursor answer,
                                  struct buf *command)
 {
+    bool checked = rules_have(rules, ABILITY_CHECKED_COMMIT);
     struct command_recorded recorded = {
-        .records = cursor_of(t->records.data, t->records.len),
-        .answer = answer,
-        .snapshot = t->work.index,
-        .checked = rules_have(rules, ABILITY_CHECKED_COMMIT),
-        .effect = t->work.effect,
-    };
+        .answer = answer, .follows = checked ? t->base : t->index, .checked = checked};
 
     memcpy(recorded.seed, t->config.seed, sizeof recorded.seed);
-    command_put_sql(command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, t->count);
-    buf_put_bytes(command, t->statements.data, t->statements.len);
-    command_add_recorded(command, &recorded);
+    trail_put_commit(&t->trail, recorded, command);
 }
 
-/* ---- statements ---- */
+/* ---- snapshots ---- */
 
-/* Pages count for the whole transaction; what else SQLite takes is known only for the process, and so counts
- * only while one statement runs. */
-static bool ends(void *ctx)
+static void begin_brief_time(struct open_transaction *t)
 {
-    struct open_transaction *t = ctx;
-
-    if (private_connection_memory(t->connection) > t->config.memory_max ||
-        sqlite3_memory_used() - t->memory_before > (int64_t)t->config.memory_max) {
-        open_transaction_stop(t, STREAM_TOO_MUCH_MEMORY);
-    }
-    return is_stopped(t);
+    t->limits.until_ns = t->is_concurrent && !t->is_long ? store_now_ns(t->limits.config) + BRIEF_NS : 0;
 }
 
-static uint64_t instructions_left(const struct open_transaction *t)
+void open_transaction_need(struct open_transaction *t, uint64_t index)
 {
-    uint64_t max =
-        t->all->config->instructions_max != 0 ? t->all->config->instructions_max : STORE_INSTRUCTIONS_DEFAULT;
-
-    return max > t->work.instructions ? max - t->work.instructions : 0;
+    t->needs = index > t->needs ? index : t->needs;
 }
 
-/* Runs STATEMENT once; RET_RESULT is borrowed from T. INSTRUCTIONS: of a write. Errors: the connection cannot
- * go on. */
-static int run_once(struct open_transaction *t, enum command_op op, struct cursor statement,
-                    const struct command_record *record, uint64_t instructions,
-                    struct stream_result *ret_result, struct error *e)
+void open_transaction_take_turn(struct open_transaction *t)
 {
-    static const char too_large[] =
-        "the rows are too many for one answer in an open transaction: read fewer at a time";
-    struct command command = {
-        .op = op, .flags = COMMAND_STREAM, .statements = 1, .statement = statement, .stream = record->stream};
-    struct cursor body;
+    assert(t->is_concurrent && !t->may_hold);
+    t->is_concurrent = false;
+}
 
-    if (t->run->rights != NULL) {
-        command.flags |= COMMAND_RIGHTS;
-        command.rights = *t->run->rights;
-    }
-    buf_clear(&t->result);
-    budget_limit(&t->connection->budget, instructions);
-    t->memory_before = sqlite3_memory_used();
-    private_connection_watch(t->connection, ends, t);
-    int rc = private_connection_run(t->connection, &command, record, t->config.seed, &t->result, e);
-    private_connection_watch(t->connection, NULL, NULL);
-    if (rc != 0) {
-        return rc;
-    }
-    rc = result_open(t->result.data, t->result.len, RESULT_SQL, &body, e);
-    if (rc == Q_TOO_BIG) {
-        *ret_result = (struct stream_result){.outcome = {.end = OUTCOME_FAILED,
-                                                         .code = SQLITE_TOOBIG,
-                                                         .text = cursor_of(too_large, sizeof too_large - 1)}};
+/* Whether something that T has used, and that the base does not cover, may be another on C. The header
+ * changes only with the turn. A trail that has the answers shows a difference itself. */
+static bool has_use_changed(const struct open_transaction *t, const struct private_connection *c)
+{
+    const struct store_use *use = &t->use;
+    bool is_compared = t->trail.has_answers && t->trail.unchecked == 0;
+
+    return c->index != t->use_index && !is_compared &&
+           ((use->header && (!t->config.writes || t->is_concurrent)) ||
+            ((use->stores || use->schema) &&
+             touched_since(&t->limits.shared->touched, &use->tables, t->use_index)));
+}
+
+/* Runs the trail on C, and takes its costs if the answers are the same. */
+static int replay_on(struct open_transaction *t, struct private_connection *c, struct trail_replay *replay,
+                     struct error *e)
+{
+    bool has_moved = t->numbers > 0 && c->base != t->base;
+
+    t->conflict = cursor_of(NULL, 0);
+    replay->is_same = false;
+    replay->compares = t->trail.has_answers && (has_moved || !t->base_covers);
+    if (has_moved && !replay->compares) {
         return 0;
     }
-    return rc != 0 || stream_result_next(&body, ret_result) ? rc
-                                                            : error_set(e, Q_SQL, "the statement is empty");
+    int rc = private_run_replay(&t->limits, c, &t->trail, replay, e);
+    if (rc == 0 && replay->is_same) {
+        trail_adopt(&t->trail);
+        t->base = c->base;
+    } else if (rc == 0 && replay->compares) {
+        struct cursor statement = trail_statement(&t->trail, replay->differs);
+
+        t->conflict = command_statement(&statement).sql;
+    }
+    return rc;
 }
 
-/* Runs the recorded statements on a new snapshot, with the savepoints between them. */
-static int run_recorded(struct open_transaction *t, struct error *e)
+/* T stays where it is if the newest snapshot gives other answers. If it has none, it is stopped then. */
+static int move_to_newest(struct open_transaction *t, struct error *e)
 {
-    struct cursor statements = cursor_of(t->statements.data, t->statements.len);
-    struct cursor records = cursor_of(t->records.data, t->records.len);
-    size_t savepoints = 0;
-    uint64_t sum = 0;
+    struct trail_replay replay = {.has_savepoints = true, .read_at = t->was_checked ? 0 : t->index};
+    struct private_connection *c;
 
-    for (uint32_t i = 0; !is_stopped(t); i++) {
-        for (; savepoints < t->savepoints && t->savepoint[savepoints].mark.count == i; savepoints++) {
-            if (transaction_save(&t->connection->transaction, e)) {
-                return (int)e->code;
-            }
-        }
-        if (i == t->count) {
-            break;
-        }
-        struct command_record record = command_get_record(&records);
-        struct stream_result result;
-        uint64_t effect = 0;
-        if (run_once(t, COMMAND_SQL_REQUEST, statements, &record, UINT64_MAX, &result, e)) {
-            return (int)e->code;
-        }
-        if (result.outcome.end != OUTCOME_DONE) {
-            open_transaction_stop(t, STREAM_CHANGED);
-        } else if (private_connection_effect(t->connection, record.stream.flags, &result.status, &effect,
-                                             e)) {
-            return (int)e->code;
-        }
-        sum += effect;
-        command_statement(&statements);
+    if (private_lease_borrow(&t->lease, t->config.rules, &c, e)) {
+        return (int)e->code;
     }
-    if (sum != t->work.effect) {
+    begin_brief_time(t);
+    int rc = replay_on(t, c, &replay, e);
+    if (rc != 0 || !replay.is_same) {
+        private_pool_give_back(t->lease.pool, c, rc == 0);
+        t->is_behind = !t->limits.is_late;
+        if (rc == 0 && t->is_behind && t->lease.connection == NULL) {
+            bool is_reader = !t->has_written && t->is_concurrent;
+
+            open_transaction_stop(t, t->config.concurrent && !is_reader ? STREAM_CONFLICT : STREAM_CHANGED);
+        }
+        return rc;
+    }
+    private_lease_keep(&t->lease, c);
+    t->is_interrupted = false;
+    t->index = c->index;
+    t->ids.seen = c->ids_clock;
+    t->use_is_old = t->use_is_old || has_use_changed(t, c);
+    t->use_index = t->use_is_old ? t->use_index : c->index;
+    if (t->trail.has_answers && !t->is_concurrent && atomic_load(&t->ids.is_taken)) {
+        open_transaction_stop(t, STREAM_CONFLICT);
+    }
+    t->trail.has_answers = t->trail.has_answers && t->is_concurrent;
+    return 0;
+}
+
+static int restart(struct open_transaction *t, struct error *e)
+{
+    struct trail_replay replay = {.has_savepoints = true};
+
+    t->is_interrupted = false;
+    if (private_connection_restart(t->lease.connection, e) ||
+        private_run_replay(&t->limits, t->lease.connection, &t->trail, &replay, e)) {
+        return (int)e->code;
+    }
+    if (!replay.is_same) {
         open_transaction_stop(t, STREAM_CHANGED);
     }
     return 0;
 }
 
-/* Whether something that T has used, and that the base does not cover, may have changed since its last
- * snapshot. The header changes only with the turn. */
-static bool has_use_changed(const struct open_transaction *t)
-{
-    const struct store_use *use = &t->use;
-
-    return t->connection->index != t->use_index &&
-           ((use->header && !t->config.writes) ||
-            ((use->stores || use->schema) && touched_since(t->all->touched, &use->tables, t->use_index)));
-}
-
-/* Afterwards T is stopped, or has a snapshot with all that it has done. */
+/* Afterwards T is stopped, is late, or has a snapshot with all that it has done. */
 static int need_snapshot(struct open_transaction *t, struct error *e)
 {
-    if (t->connection != NULL) {
-        return 0;
-    }
-    if (take_snapshot(t, e) || private_connection_begin(t->connection, e)) {
+    bool should_move = t->index < t->needs && t->trail.has_answers && t->base_covers &&
+                       t->trail.unchecked == 0 && t->elapsed_ns <= CHEAP_NS && !t->is_behind;
+
+    if ((t->lease.connection == NULL || should_move) && move_to_newest(t, e)) {
         return (int)e->code;
     }
-    if (t->numbers == 0) {
-        t->work.index = t->connection->index;
-    } else if (t->connection->base > t->work.index) {
-        open_transaction_stop(t, STREAM_CHANGED);
-    }
-    t->use_is_old = t->use_is_old || has_use_changed(t);
-    t->use_index = t->use_is_old ? t->use_index : t->connection->index;
-    t->result.max = t->all->config->result_max;
-    return run_recorded(t, e);
+    t->needs = t->limits.is_late ? t->needs : 0;
+    return t->lease.connection != NULL && t->is_interrupted && !t->limits.is_late ? restart(t, e) : 0;
 }
 
-static int record(struct open_transaction *t, const struct step *step, struct command_record how,
-                  bool uses_stores, const struct stream_result *result, struct error *e)
-{
-    const struct outcome *outcome = &result->outcome;
-    uint64_t effect = 0;
-    size_t bytes = t->statements.len + t->records.len + cursor_left(&step->bytes) + COMMAND_RECORD_BYTES;
+/* ---- statements ---- */
 
-    if (bytes > t->config.bytes_max || t->count == COMMAND_STATEMENTS_ENTRY_MAX) {
+static uint64_t instructions_left(const struct open_transaction *t)
+{
+    const struct store_config *config = t->limits.config;
+    uint64_t max = config->instructions_max != 0 ? config->instructions_max : STORE_INSTRUCTIONS_DEFAULT;
+
+    return max > t->trail.cost.instructions ? max - t->trail.cost.instructions : 0;
+}
+
+static struct trail_item new_item(struct open_transaction *t, const struct step *step, enum trail_kind kind)
+{
+    size_t room = stream_run_room(t->run);
+
+    room = room > RESULT_LEAST ? room : RESULT_LEAST;
+    return (struct trail_item){
+        .kind = kind,
+        .room = room < UINT32_MAX ? (uint32_t)room : UINT32_MAX,
+        .record = {.number = t->numbers++,
+                   .time_ms = t->time_ms + (store_now_ns(t->limits.config) - t->began_ns) / MS,
+                   .stream = stream_run_settings(t->run, step)},
+    };
+}
+
+static int add_to_trail(struct open_transaction *t, const struct trail_item *item, struct cursor statement,
+                        struct error *e)
+{
+    size_t bytes = t->trail.kept_bytes + cursor_left(&statement) + COMMAND_RECORD_BYTES;
+
+    if (item->kept && (bytes > t->config.bytes_max || t->trail.kept == COMMAND_STATEMENTS_ENTRY_MAX)) {
         open_transaction_stop(t, STREAM_TOO_LARGE);
         return 0;
     }
-    how.stream.flags |= uses_stores ? STREAM_USES_STORES : 0;
-    if (private_connection_effect(t->connection, how.stream.flags, &result->status, &effect, e)) {
+    int rc = trail_add(&t->trail, item, statement, e);
+    if (trail_memory(&t->trail) > ANSWERS_BYTES_MAX) {
+        t->trail.has_answers = false; /* it can go on only as long as the base stays */
+    }
+    return rc;
+}
+
+/* What a later run of ITEM, which has read, need not compare. */
+static int look_at_read(struct open_transaction *t, struct trail_item *item, const struct step *step,
+                        const struct store_use *use, const struct outcome *outcome, struct error *e)
+{
+    bool is_long = outcome->elapsed_ns > LONG_READ_NS;
+    struct read_tables read;
+
+    if (outcome->end != OUTCOME_DONE || (!is_long && !use->stores)) {
+        return 0;
+    }
+    if (private_connection_find_tables(t->lease.connection, step->statement.sql, &read, e)) {
         return (int)e->code;
     }
-    buf_put_bytes(&t->statements, step->bytes.p, cursor_left(&step->bytes));
-    command_put_record(&t->records, &how);
-    t->count++;
-    t->writes_use_stores = t->writes_use_stores || uses_stores;
-    t->work.effect += effect;
-    t->work.instructions += budget_spent(&t->connection->budget);
-    t->work.elapsed_ns += outcome->elapsed_ns;
-    t->work.rows_affected += outcome->rows_affected;
-    t->work.memory = private_connection_memory(t->connection);
-    return buf_check(&t->statements, "the transaction", e) ? (int)e->code
-                                                           : buf_check(&t->records, "the transaction", e);
+    item->is_unchecked = use->stores && !read.of_clients;
+    item->tables = is_long && !read.tables.any ? malloc(sizeof *item->tables) : NULL;
+    if (item->tables != NULL) {
+        *item->tables = read.tables;
+    }
+    return 0;
+}
+
+/* ITEM has run with RESULT. It names the ids that it has reserved, so that it gets them again. */
+static int remember(struct open_transaction *t, struct trail_item *item, const struct step *step,
+                    const struct store_use *use, const struct stream_result *result, struct error *e)
+{
+    struct private_connection *c = t->lease.connection;
+    int64_t first_id = item->kind == TRAIL_WRITE ? c->ids.reserved : 0;
+    struct buf with_ids = {.max = SIZE_MAX};
+
+    item->kept = item->kind == TRAIL_WRITE && result->outcome.end == OUTCOME_DONE;
+    item->record.stream.flags |= item->kept && use->stores ? STREAM_USES_STORES : 0;
+    if (!item->kept && !t->trail.has_answers) {
+        return 0;
+    }
+    if ((item->kept && private_run_cost(c, item, result, &item->cost, e)) ||
+        (t->trail.has_answers &&
+         (private_run_hash(&t->limits, c, result, item->answer, e) ||
+          (item->kind == TRAIL_READ && look_at_read(t, item, step, use, &result->outcome, e))))) {
+        return (int)e->code;
+    }
+    t->writes_use_stores = t->writes_use_stores || (item->kept && use->stores);
+    t->base_covers = t->base_covers && (item->is_unchecked || !(use->stores || use->schema || use->header));
+    if (first_id == 0) {
+        return add_to_trail(t, item, step->bytes, e);
+    }
+    row_ids_extend(ids_of(t), &t->ids, c->ids.next - 1);
+    given_ids_put_statement(&with_ids, step->bytes, GIVEN_IDS_EXACT, first_id);
+    int rc = buf_check(&with_ids, "the transaction", e);
+    rc = rc == 0 ? add_to_trail(t, item, cursor_of(with_ids.data, with_ids.len), e) : rc;
+    buf_close(&with_ids);
+    return rc;
+}
+
+static int64_t reserve_ids(void *ctx, const char *table, int64_t highest, uint32_t count)
+{
+    struct open_transaction *t = ctx;
+
+    return row_ids_reserve(ids_of(t), &t->ids, table, highest, count);
+}
+
+static int run_write(struct open_transaction *t, struct trail_item *item, const struct step *step,
+                     struct stream_result *ret_result, struct error *e)
+{
+    struct private_connection *c = t->lease.connection;
+
+    item->kind = TRAIL_WRITE;
+    c->ids.reserve = t->config.concurrent ? reserve_ids : NULL;
+    c->ids.ctx = t;
+    c->ids.reserved = 0;
+    int rc = private_run_once(&t->limits, c, item, step->bytes, instructions_left(t), ret_result, e);
+    c->ids.reserve = NULL;
+    if (rc == 0 && budget_exceeded(&c->budget)) {
+        open_transaction_stop(t, STREAM_TOO_MANY_INSTRUCTIONS);
+    }
+    t->has_written = true;
+    t->memory = private_connection_memory(c);
+    t->has_violations = private_connection_has_violations(c);
+    return rc;
 }
 
 /* Whether it has failed only because it was run as a read. */
@@ -426,22 +381,38 @@ static bool needs_to_write(const struct outcome *outcome)
            (outcome->code == SQLITE_READONLY || outcome->code == SQLITE_AUTH);
 }
 
-static int run_statement(struct open_transaction *t, const struct step *step, struct error *e)
+/* Whether it would keep the other COMMITs from the head, or take too much of the memory of all. */
+static bool is_large(struct open_transaction *t)
 {
-    const struct command_record how = {
-        .number = t->numbers++,
-        .time_ms = t->time_ms + (store_now_ns(t->all->config) - t->began_ns) / 1000000,
-        .stream = stream_run_settings(t->run, step),
-    };
+    uint64_t share = CONCURRENT_ALL_BYTES / (atomic_load(&t->lease.pool->leases) + 1);
+
+    share = share < CONCURRENT_BYTES_MAX ? share : CONCURRENT_BYTES_MAX;
+    share = share > PRIVATE_IDLE_BYTES ? share : PRIVATE_IDLE_BYTES;
+    if (t->memory > share && t->lease.connection != NULL) {
+        private_connection_shrink(t->lease.connection);
+        t->memory = private_connection_memory(t->lease.connection);
+    }
+    return !t->trail.has_answers || t->trail.kept >= CONCURRENT_WRITES_MAX ||
+           t->memory + t->trail.kept_bytes > share;
+}
+
+static bool write_needs_turn(struct open_transaction *t, const struct step *step)
+{
+    return t->is_concurrent && (!step_counts_changes(STEP_WRITE, step->statement.sql) || is_large(t));
+}
+
+static int run_statement(struct open_transaction *t, const struct step *step,
+                         enum open_transaction_end *ret_end, struct error *e)
+{
+    struct private_connection *c = t->lease.connection;
+    struct trail_item item = new_item(t, step, TRAIL_READ);
     bool may_write =
         t->config.writes && stream_run_may_write(t->run) && (step->options & STEP_DESCRIBES) == 0;
     bool writes = may_write && step->kind == STEP_WRITE;
     struct stream_result result = {.outcome.end = OUTCOME_SKIPPED};
-    size_t room = stream_run_room(t->run);
     struct store_use use;
 
-    if (private_connection_find_use(t->connection, step->statement.sql, may_write && step->kind != STEP_READ,
-                                    &use, e)) {
+    if (private_connection_find_use(c, step->statement.sql, may_write && step->kind != STEP_READ, &use, e)) {
         return (int)e->code;
     }
     if (t->use_is_old && (use.stores || use.schema || use.header)) {
@@ -449,20 +420,24 @@ static int run_statement(struct open_transaction *t, const struct step *step, st
         return 0;
     }
     store_use_add(&t->use, &use);
-    t->result.max = room > RESULT_LEAST ? room : RESULT_LEAST;
-    if (!writes && run_once(t, COMMAND_SQL_QUERY, step->bytes, &how, 0, &result, e)) {
+    if (!writes && private_run_once(&t->limits, c, &item, step->bytes, 0, &result, e)) {
         return (int)e->code;
     }
     writes = writes || (may_write && step->kind == STEP_OTHER && needs_to_write(&result.outcome));
-    if (writes && run_once(t, COMMAND_SQL_REQUEST, step->bytes, &how, instructions_left(t), &result, e)) {
+    if (writes && write_needs_turn(t, step)) {
+        *ret_end = OPEN_NEEDS_TURN;
+        return 0;
+    }
+    if (writes && run_write(t, &item, step, &result, e)) {
         return (int)e->code;
     }
-    if (writes && budget_exceeded(&t->connection->budget)) {
-        open_transaction_stop(t, STREAM_TOO_MANY_INSTRUCTIONS);
+    if (t->limits.is_late) {
+        t->is_interrupted = writes || transaction_lost(&c->transaction);
+        return 0;
     }
-    bool lost = transaction_lost(&t->connection->transaction);
-    if (writes && !lost && result.outcome.end == OUTCOME_DONE &&
-        record(t, step, how, use.stores, &result, e)) {
+    bool lost = transaction_lost(&c->transaction);
+    t->elapsed_ns += store_now_ns(t->limits.config) - t->statement_ns;
+    if (!lost && !is_stopped(t) && remember(t, &item, step, &use, &result, e)) {
         return (int)e->code;
     }
     if (is_stopped(t)) {
@@ -477,43 +452,56 @@ static int run_statement(struct open_transaction *t, const struct step *step, st
     return 0;
 }
 
+static int add_call(struct open_transaction *t, const struct step *step, struct error *e)
+{
+    struct error why;
+
+    if (commit_call_check(step->statement.sql, t->lease.connection->rules, &why)) {
+        stream_run_fail(t->run, SQLITE_ERROR, "%s", why.text);
+        return 0;
+    }
+    if (!t->config.writes || !stream_run_may_write(t->run)) {
+        stream_run_fail(t->run, SQLITE_READONLY, SQL_WRITE_REFUSED);
+        return 0;
+    }
+    struct trail_item item = new_item(t, step, TRAIL_CALL);
+    item.kept = t->has_written = true;
+    item.cost.instructions = CALL_INSTRUCTIONS;
+    int rc = add_to_trail(t, &item, step->bytes, e);
+    if (rc == 0 && !is_stopped(t)) {
+        stream_run_succeed(t->run);
+    }
+    return rc;
+}
+
 /* ---- savepoints and the end ---- */
+
+/* Whether the savepoints of the trail are also those of a connection. */
+static bool is_in_step(const struct open_transaction *t)
+{
+    return t->lease.connection != NULL && !t->is_interrupted;
+}
 
 static int add_savepoint(struct open_transaction *t, const struct step *step, struct error *e)
 {
-    if (t->savepoints == SAVEPOINTS_MAX) {
+    if (t->trail.savepoints == SAVEPOINTS_MAX) {
         stream_run_fail(t->run, SQLITE_TOOBIG,
                         "a transaction has at most %d savepoints at once: RELEASE some", SAVEPOINTS_MAX);
         return 0;
     }
-    if (!array_grow(&t->savepoint, t->savepoints, &t->savepoint_cap, sizeof *t->savepoint)) {
-        return error_set(e, Q_NOMEM, "out of memory for a savepoint");
-    }
-    if (t->connection != NULL && transaction_save(&t->connection->transaction, e)) {
+    if (trail_save(&t->trail, step_savepoint_of(step->statement.sql).hash, e) ||
+        (is_in_step(t) && transaction_save(&t->lease.connection->transaction, e))) {
         return (int)e->code;
     }
-    t->savepoint[t->savepoints++] = (struct savepoint){step_savepoint_of(step->statement.sql).hash,
-                                                       {t->count, t->statements.len, t->work}};
     stream_run_succeed(t->run);
     return 0;
 }
 
-/* How many savepoints there are up to the last one that STEP names; 0: it names none. */
-static size_t find_savepoint(const struct open_transaction *t, const struct step *step)
-{
-    uint64_t name = step_savepoint_of(step->statement.sql).hash;
-    size_t depth = t->savepoints;
-
-    while (depth > 0 && t->savepoint[depth - 1].name != name) {
-        depth--;
-    }
-    return depth;
-}
-
 static int open_transaction_release(struct open_transaction *t, size_t left, struct error *e)
 {
-    for (; t->savepoints > left; t->savepoints--) {
-        if (t->connection != NULL && transaction_release(&t->connection->transaction, e)) {
+    while (t->trail.savepoints > left) {
+        trail_release(&t->trail);
+        if (is_in_step(t) && transaction_release(&t->lease.connection->transaction, e)) {
             return (int)e->code;
         }
     }
@@ -523,38 +511,56 @@ static int open_transaction_release(struct open_transaction *t, size_t left, str
 /* The savepoint itself stays. */
 static int roll_back_to(struct open_transaction *t, size_t depth, struct error *e)
 {
-    const struct mark *mark = &t->savepoint[depth - 1].mark;
-    uint64_t index = t->work.index;
-
-    t->count = mark->count;
-    t->statements.len = mark->bytes;
-    t->records.len = (size_t)mark->count * COMMAND_RECORD_BYTES;
-    t->work = mark->work;
-    t->work.index = index;
-    return open_transaction_release(t, depth, e) ||
-                   (t->connection != NULL && (transaction_undo(&t->connection->transaction, e) ||
-                                              transaction_save(&t->connection->transaction, e)))
+    if (open_transaction_release(t, depth, e)) {
+        return (int)e->code;
+    }
+    trail_undo(&t->trail);
+    t->has_violations = true; /* not known */
+    return is_in_step(t) && (transaction_undo(&t->lease.connection->transaction, e) ||
+                             transaction_save(&t->lease.connection->transaction, e))
                ? (int)e->code
                : 0;
+}
+
+/* The head has only the tables of clients as they will be, and all COMMITs wait while one is checked. */
+static bool fits_head(const struct open_transaction *t)
+{
+    return t->trail.has_answers && t->base_covers && t->elapsed_ns <= CHEAP_NS &&
+           t->memory <= CONCURRENT_BYTES_MAX;
+}
+
+/* A long trail runs once without the turn, so that one with a conflict holds up no other transaction. */
+static int ask_for_turn(struct open_transaction *t, enum open_transaction_end *ret_end, struct error *e)
+{
+    if (t->elapsed_ns > CHEAP_NS && !t->is_long) {
+        t->limits.is_late = true;
+        return 0;
+    }
+    private_lease_give_up(&t->lease, true);
+    *ret_end = OPEN_NEEDS_TURN;
+    return t->elapsed_ns > CHEAP_NS ? move_to_newest(t, e) : 0;
 }
 
 /* A deferred foreign key fails the COMMIT, and the transaction stays open. */
 static int commit(struct open_transaction *t, enum open_transaction_end *ret_end, struct error *e)
 {
-    if (t->count == 0) {
+    if (t->trail.kept == 0) {
         stream_run_end_transaction(t->run);
         stream_run_succeed(t->run);
         *ret_end = OPEN_IS_DONE;
         return 0;
     }
+    if (t->is_concurrent && !fits_head(t)) {
+        return ask_for_turn(t, ret_end, e);
+    }
     int rc = need_snapshot(t, e);
-    if (rc != 0 || is_stopped(t)) {
+    if (rc != 0 || is_stopped(t) || t->limits.is_late) {
         return rc;
     }
-    if (!rules_have(t->connection->rules, ABILITY_CHECKED_COMMIT) && t->writes_use_stores &&
-        touched_since(t->all->touched, &t->use.tables, t->use_index)) {
+    if (!rules_have(t->lease.connection->rules, ABILITY_CHECKED_COMMIT) && t->writes_use_stores &&
+        touched_since(&t->limits.shared->touched, &t->use.tables, t->use_index)) {
         open_transaction_stop(t, STREAM_CHANGED); /* its entry would not notice */
-    } else if (private_connection_has_violations(t->connection)) {
+    } else if (private_connection_has_violations(t->lease.connection)) {
         stream_run_fail(t->run, SQLITE_CONSTRAINT_FOREIGNKEY, FOREIGN_KEYS_FAILED);
     } else {
         *ret_end = OPEN_COMMITS;
@@ -565,7 +571,7 @@ static int commit(struct open_transaction *t, enum open_transaction_end *ret_end
 static int end_savepoint(struct open_transaction *t, const struct step *step,
                          enum open_transaction_end *ret_end, struct error *e)
 {
-    size_t depth = find_savepoint(t, step);
+    size_t depth = trail_find_savepoint(&t->trail, step_savepoint_of(step->statement.sql).hash);
 
     if (depth == 0) {
         stream_run_lack_savepoint(t->run, step);
@@ -582,7 +588,10 @@ static int end_savepoint(struct open_transaction *t, const struct step *step,
     return rc;
 }
 
-/* It ends the step unless the transaction is stopped, or commits. Errors: this node's. */
+/* ---- requests ---- */
+
+/* It ends the step unless the transaction is stopped or late, or RET_END says what the step needs. Errors:
+ * this node's. */
 static int run_step(struct open_transaction *t, const struct step *step, enum open_transaction_end *ret_end,
                     struct error *e)
 {
@@ -595,8 +604,14 @@ static int run_step(struct open_transaction *t, const struct step *step, enum op
     case STEP_SAVEPOINT: return add_savepoint(t, step, e);
     case STEP_RELEASE:
     case STEP_ROLLBACK_TO: return end_savepoint(t, step, ret_end, e);
-    default: return need_snapshot(t, e) != 0 ? (int)e->code : is_stopped(t) ? 0 : run_statement(t, step, e);
+    default: break;
     }
+    int rc = need_snapshot(t, e);
+    if (rc != 0 || is_stopped(t) || t->limits.is_late) {
+        return rc;
+    }
+    t->statement_ns = store_now_ns(t->limits.config);
+    return step->kind == STEP_CALL ? add_call(t, step, e) : run_statement(t, step, ret_end, e);
 }
 
 static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t disk_bytes)
@@ -616,18 +631,33 @@ static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t 
             open_transaction_stop(t, STREAM_NO_ROOM);
         }
         if (rc != 0) {
-            disconnect(t, false);
+            private_lease_give_up(&t->lease, false);
         }
         if (rc != 0 && !is_stopped(t)) {
             stream_fail(&run->stream, STREAM_LOST);
             stream_run_refuse(run, &e);
         }
+        if (end == OPEN_GOES_ON && cursor_left(&run->left) > 0) {
+            private_run_is_over(&t->limits); /* a statement of few instructions never looks at the clock */
+        }
+        end = t->limits.is_late ? OPEN_IS_LONG : end;
     }
     if (is_stopped(t) && run->stream.phase == STREAM_OPEN) {
-        stream_fail(&run->stream, (enum stream_failure)atomic_load(&t->stopped));
-        return OPEN_ENDED;
+        stream_fail(&run->stream, (enum stream_failure)atomic_load(&t->limits.stopped));
     }
-    return end == OPEN_GOES_ON && run->stream.phase != STREAM_OPEN ? OPEN_ENDED : end;
+    return end != OPEN_IS_DONE && run->stream.phase != STREAM_OPEN ? OPEN_ENDED : end;
+}
+
+/* One that only reads could not move to a later snapshot. */
+static enum lease_habit habit_of(const struct open_transaction *t)
+{
+    bool can_move = t->is_concurrent ? t->has_written && t->trail.has_answers : t->config.writes;
+    uint64_t elapsed_ns = t->is_concurrent ? t->elapsed_ns : t->trail.cost.elapsed_ns;
+
+    if (can_move && !t->use.stores && elapsed_ns <= CHEAP_NS) {
+        return LEASE_YIELDS;
+    }
+    return t->is_concurrent ? LEASE_KEEPS_BRIEFLY : LEASE_KEEPS;
 }
 
 enum open_transaction_end open_transaction_run(struct open_transaction *t, struct stream_run *run,
@@ -635,10 +665,104 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
 {
     t->run = run;
     t->time_ms = time_ms;
-    t->began_ns = store_now_ns(t->all->config);
-    enter(t);
+    t->began_ns = store_now_ns(t->limits.config);
+    t->limits.rights = run->rights;
+    private_lease_enter(&t->lease);
+    begin_brief_time(t);
     enum open_transaction_end end = run_steps(t, disk_bytes);
-    open_transaction_leave(t, end == OPEN_GOES_ON);
-    buf_close(&t->result);
+    t->is_long = t->is_long || t->limits.is_late;
+    t->limits.is_late = false;
+    if (end != OPEN_GOES_ON && end != OPEN_IS_LONG) {
+        private_lease_give_up(&t->lease, true);
+    }
+    struct private_connection *c = t->lease.connection;
+    if (c != NULL && t->is_concurrent && private_connection_memory(c) > PRIVATE_IDLE_BYTES &&
+        atomic_load(&t->lease.pool->leases) > CONCURRENT_ALL_BYTES / CONCURRENT_BYTES_MAX) {
+        private_connection_shrink(c);
+    }
+    t->may_hold = c != NULL;
+    atomic_store(&t->lease.habit, habit_of(t));
+    private_lease_leave(&t->lease);
+    private_run_close(&t->limits);
     return end;
+}
+
+/* Its snapshot stays until the transaction is freed or checked, so it must be small. */
+static bool commits_at_once(const struct open_transaction *t)
+{
+    return rules_have(t->config.rules, ABILITY_CHECKED_COMMIT) && !t->has_violations &&
+           t->memory <= CONCURRENT_BYTES_MAX && (t->is_concurrent ? fits_head(t) : !t->trail.has_answers);
+}
+
+bool open_transaction_run_at_once(struct open_transaction *t, struct stream_run *run,
+                                  enum open_transaction_end *ret_end)
+{
+    struct step step;
+
+    if (is_stopped(t)) {
+        return false;
+    }
+    if (!stream_run_next(run, &step)) {
+        *ret_end = OPEN_GOES_ON;
+        return true;
+    }
+    bool commits = step.kind == STEP_COMMIT && t->trail.kept > 0;
+    if (commits ? !commits_at_once(t) : step.kind != STEP_COMMIT && step.kind != STEP_ROLLBACK) {
+        return false;
+    }
+    atomic_store(&t->lease.habit, LEASE_YIELDS);
+    if (commits) {
+        *ret_end = OPEN_COMMITS;
+        return true;
+    }
+    stream_run_end_transaction(run);
+    stream_run_succeed(run);
+    *ret_end = step.kind == STEP_COMMIT ? OPEN_IS_DONE : OPEN_ENDED;
+    return true;
+}
+
+/* ---- the check of a concurrent COMMIT ---- */
+
+bool open_transaction_is_current(const struct open_transaction *t, uint64_t index)
+{
+    return t->index == index && !t->was_checked && !atomic_load(&t->ids.is_taken);
+}
+
+static void on_new_id(void *ctx, const char *table, int64_t id)
+{
+    struct open_transaction *t = ctx;
+
+    row_ids_note(ids_of(t), table, id, &t->ids);
+}
+
+enum open_transaction_check open_transaction_check(struct open_transaction *t, const struct rights *rights,
+                                                   struct private_connection *head)
+{
+    struct trail_replay replay = {.has_savepoints = false};
+    struct error ignored;
+
+    assert(t->is_concurrent && t->trail.has_answers);
+    if (t->may_hold) {
+        private_lease_close(&t->lease);
+        t->may_hold = false;
+    }
+    t->was_checked = true;
+    t->limits.rights = rights;
+    t->limits.until_ns = store_now_ns(t->limits.config) + 2 * (uint64_t)BRIEF_NS;
+    private_connection_watch_ids(head, on_new_id, t);
+    int rc = replay_on(t, head, &replay, &ignored);
+    private_connection_watch_ids(head, NULL, NULL);
+    private_run_close(&t->limits);
+    if (rc != 0 || is_stopped(t)) {
+        return CHECK_FAILED;
+    }
+    if (t->limits.is_late) {
+        t->limits.is_late = false;
+        return CHECK_NEEDS_TURN;
+    }
+    if (!replay.is_same || atomic_load(&t->ids.is_taken) || private_connection_has_violations(head)) {
+        return CHECK_CONFLICT;
+    }
+    head->base = command_link(t->config.seed, t->base);
+    return CHECK_PASSED;
 }

@@ -1,6 +1,7 @@
 #include "storage/engine/private_connection.h"
 
 #include <assert.h>
+#include <openssl/evp.h>
 #include <stdlib.h>
 
 #include "storage/command/result.h"
@@ -10,6 +11,8 @@
 #include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/private_vfs.h"
 #include "storage/sqlite/statement.h"
+
+enum { STATEMENTS_KEPT_BYTES = 256 * 1024 };
 
 /* The pin needs no schema, which would take long to read while the writer is stopped. */
 static int open_pin(struct private_connection *c, struct error *e)
@@ -32,6 +35,7 @@ int private_connection_new(const struct store_config *config, const struct conne
         return error_set(e, Q_NOMEM, "out of memory for a transaction");
     }
     list_init(&c->link);
+    c->kept.bytes_max = STATEMENTS_KEPT_BYTES;
     c->config = config;
     c->place = place;
     if (open_pin(c, e)) {
@@ -50,6 +54,10 @@ void private_connection_free(struct private_connection *c)
     if (c->transaction.depth > 0) {
         transaction_abandon(&c->transaction, NULL);
     }
+    kept_statements_clear(&c->kept);
+    given_ids_close(&c->ids);
+    EVP_MD_CTX_free(c->hash);
+    EVP_MD_free(c->sha256);
     sqlite3_finalize(c->read_index);
     sqlite3_finalize(c->read_base);
     procedures_close(&c->procedures);
@@ -121,10 +129,11 @@ static int open_connection(struct private_connection *c, struct error *e)
         .determinism = c->determinism,
         .config = c->config,
         .procedures = &c->procedures,
+        .digest = c->digest,
+        .kept = &c->kept,
     };
     c->writes = c->reads;
     c->writes.transaction = &c->transaction;
-    c->writes.digest = c->digest;
     c->writes.budget = &c->budget;
     c->writes.stays_open = true;
     stream_settings_init(&c->writes.settings, c->db, c->config->foreign_keys);
@@ -138,8 +147,10 @@ static int use_rules(struct private_connection *c, struct error *e)
         return 0;
     }
     c->writes.rules = c->rules;
+    c->writes.ids = rules_have(c->rules, ABILITY_GIVEN_IDS) ? &c->ids : NULL;
     procedures_use_rules(&c->procedures, c->rules);
-    return determinism_set_rules(c->determinism, c->rules, e)
+    return determinism_set_rules(c->determinism, c->rules, e) ||
+                   (c->writes.ids != NULL && given_ids_attach(&c->ids, c->db, c->digest, e))
                ? (int)e->code
                : digest_use_rules(c->digest, c->rules, NULL, e);
 }
@@ -161,10 +172,11 @@ int private_connection_begin(struct private_connection *c, struct error *e)
             sqlite3_libversion());
     }
     c->base = (uint64_t)base;
+    c->kept.suspended = false;
     return digest_follow(c->digest, e) ? (int)e->code : transaction_begin(&c->transaction, e);
 }
 
-int private_connection_end(struct private_connection *c, struct error *e)
+static int take_back(struct private_connection *c, struct error *e)
 {
     private_connection_watch(c, NULL, NULL);
     int rc = transaction_abandon(&c->transaction, e);
@@ -173,6 +185,18 @@ int private_connection_end(struct private_connection *c, struct error *e)
         c->writes.authorizer->planner = true;
     }
     stream_settings_rolled_back(&c->writes.settings);
+    return rc;
+}
+
+int private_connection_restart(struct private_connection *c, struct error *e)
+{
+    return take_back(c, e) ? (int)e->code : private_connection_begin(c, e);
+}
+
+int private_connection_end(struct private_connection *c, struct error *e)
+{
+    int rc = take_back(c, e);
+
     statement_end(c->pinned);
     return rc;
 }
@@ -218,6 +242,40 @@ int private_connection_find_use(struct private_connection *c, struct cursor sql,
     }
     *ret_use = store_names_find(&c->names, sql, writes);
     return 0;
+}
+
+int private_connection_find_tables(struct private_connection *c, struct cursor sql,
+                                   struct read_tables *ret_read, struct error *e)
+{
+    return read_tables_find(c->db, sql, ret_read, e);
+}
+
+void private_connection_watch_ids(struct private_connection *c,
+                                  void (*used)(void *ctx, const char *table, int64_t id), void *ctx)
+{
+    digest_watch_ids(c->digest, used, ctx);
+}
+
+int private_connection_hash(struct private_connection *c, struct cursor head, struct cursor rest,
+                            uint8_t ret_hash[PRIVATE_HASH_BYTES], struct error *e)
+{
+    uint8_t whole[EVP_MAX_MD_SIZE];
+
+    c->hash = c->hash != NULL ? c->hash : EVP_MD_CTX_new();
+    c->sha256 = c->sha256 != NULL ? c->sha256 : EVP_MD_fetch(NULL, "SHA256", NULL);
+    if (c->hash == NULL || c->sha256 == NULL || EVP_DigestInit_ex2(c->hash, c->sha256, NULL) != 1 ||
+        EVP_DigestUpdate(c->hash, head.p, cursor_left(&head)) != 1 ||
+        EVP_DigestUpdate(c->hash, rest.p, cursor_left(&rest)) != 1 ||
+        EVP_DigestFinal_ex(c->hash, whole, NULL) != 1) {
+        return error_set(e, Q_NOMEM, "out of memory for the hash of an answer");
+    }
+    memcpy(ret_hash, whole, PRIVATE_HASH_BYTES);
+    return 0;
+}
+
+void private_connection_shrink(struct private_connection *c)
+{
+    sqlite3_db_release_memory(c->db);
 }
 
 uint64_t private_connection_memory(const struct private_connection *c)

@@ -10,9 +10,12 @@
 #define QUORATE_STORAGE_ENGINE_PRIVATE_CONNECTION_H
 
 #include "base/list.h"
+#include "storage/engine/read_tables.h"
 #include "storage/engine/store_names.h"
 #include "storage/execute/sql.h"
 #include "storage/sqlite/connection.h"
+
+enum { PRIVATE_HASH_BYTES = 16 };
 
 struct private_connection {
     /* For others to use. */
@@ -20,7 +23,9 @@ struct private_connection {
     struct transaction transaction;
     struct budget budget;
     uint64_t index, base; /* of the snapshot (state.h) */
+    uint64_t ids_clock;   /* row_ids_clock() at the snapshot */
     uint8_t rules;        /* by which its statements run */
+    struct given_ids ids;
 
     /* Private. */
     const struct store_config *config;
@@ -34,6 +39,9 @@ struct private_connection {
     struct digest *digest;
     struct procedures procedures;
     struct store_names names;
+    struct kept_statements kept;
+    struct evp_md_ctx_st *hash;
+    struct evp_md_st *sha256;
     struct sql writes, reads;
 };
 
@@ -49,6 +57,8 @@ void private_connection_free(struct private_connection *c);
 int private_connection_pin(struct private_connection *c, uint64_t index, uint8_t rules, struct error *e);
 /* Errors: also Q_MISMATCH: with this SQLite it does not see what its pin sees. */
 int private_connection_begin(struct private_connection *c, struct error *e);
+/* Takes everything back, and begins again on the same snapshot. */
+int private_connection_restart(struct private_connection *c, struct error *e);
 /* Takes everything back, and gives up the snapshot. */
 int private_connection_end(struct private_connection *c, struct error *e);
 
@@ -67,6 +77,18 @@ int private_connection_effect(struct private_connection *c, unsigned flags,
 int private_connection_find_use(struct private_connection *c, struct cursor sql, bool writes,
                                 struct store_use *ret_use, struct error *e);
 
+/* As read_tables_find(). */
+int private_connection_find_tables(struct private_connection *c, struct cursor sql,
+                                   struct read_tables *ret_read, struct error *e);
+/* As digest_watch_ids(). */
+void private_connection_watch_ids(struct private_connection *c,
+                                  void (*used)(void *ctx, const char *table, int64_t id), void *ctx);
+/* The first bytes of the SHA-256 of two parts. Errors: Q_NOMEM. */
+int private_connection_hash(struct private_connection *c, struct cursor head, struct cursor rest,
+                            uint8_t ret_hash[PRIVATE_HASH_BYTES], struct error *e);
+
+/* Frees the pages that it has only read. */
+void private_connection_shrink(struct private_connection *c);
 /* Bytes of the pages that it has read or changed. */
 uint64_t private_connection_memory(const struct private_connection *c);
 /* Whether deferred foreign keys would fail a COMMIT. */

@@ -11,10 +11,11 @@
 #include "base/object.h"
 #include "storage/engine/checkpoint.h"
 #include "storage/engine/gate.h"
-#include "storage/engine/open_transaction.h"
+#include "storage/engine/private_pool.h"
 #include "storage/engine/writer.h"
 #include "storage/execute/member_table.h"
 #include "storage/execute/reads.h"
+#include "storage/execute/row_ids.h"
 #include "storage/execute/sql.h"
 #include "storage/execute/sql_inspect.h"
 #include "storage/functions/call_functions.h"
@@ -90,7 +91,8 @@ struct store {
 
     struct gate writing; /* shared by an entry; alone: the end of a checkpoint, a swap. Before READS */
     struct reads reads;  /* closed for a swap */
-    struct open_transactions transactions;
+    struct private_pool transactions;
+    struct row_ids row_ids;
     _Atomic uint64_t wal_max;
 
     atomic_bool held; /* by store_hold(); worker thread */
@@ -167,13 +169,15 @@ static int make(const struct store_config *config, struct store **ret_store, str
         return error_set(e, Q_NOMEM, "out of memory");
     }
     reads_init(&s->reads, &s->config, &s->shared);
-    s->transactions = (struct open_transactions){.config = &s->config,
-                                                 .place = &s->place,
-                                                 .writing = &s->writing,
-                                                 .reads = &s->reads,
-                                                 .touched = &s->shared.touched,
-                                                 .position = &s->position};
-    open_transactions_init(&s->transactions);
+    s->transactions = (struct private_pool){.config = &s->config,
+                                            .place = &s->place,
+                                            .writing = &s->writing,
+                                            .reads = &s->reads,
+                                            .shared = &s->shared,
+                                            .position = &s->position};
+    private_pool_init(&s->transactions);
+    row_ids_init(&s->row_ids);
+    s->shared.row_ids = &s->row_ids;
     s->wal_max = UINT64_MAX;
     s->path = strdup(config->path);
     s->vfs = config->vfs != NULL ? strdup(config->vfs) : NULL;
@@ -357,7 +361,7 @@ static void keep_snapshots(struct readers *r, bool keeps)
 
 static void close_connections(struct store *s)
 {
-    open_transactions_disconnect(&s->transactions);
+    private_pool_disconnect(&s->transactions);
     close_readers(s->readers);
     close_readers(atomic_exchange(&s->apart, NULL));
     checkpoint_free(s->checkpoint);
@@ -487,7 +491,8 @@ void store_close(struct store *s)
     close_connections(s);
     page_vfs_free(s->pages);
     vfs_layer_free(s->temps);
-    open_transactions_close(&s->transactions);
+    private_pool_close(&s->transactions);
+    row_ids_close(&s->row_ids);
     gate_close(&s->writing);
     reads_close(&s->reads);
     pthread_mutex_destroy(&s->position_lock);
@@ -558,7 +563,12 @@ int store_try(struct store *s, const struct trial_limits *limits, const void *co
     return rc;
 }
 
-struct open_transactions *store_transactions(struct store *s)
+struct row_ids *store_row_ids(struct store *s)
+{
+    return &s->row_ids;
+}
+
+struct private_pool *store_transactions(struct store *s)
 {
     return &s->transactions;
 }
@@ -970,7 +980,7 @@ static int copy_most(struct store *s, bool insists, bool *ret_alone, struct erro
     for (unsigned steps = 0;; steps++) {
         bool blocked = insists ? !reads_stop_long(&s->reads, STOP_LONG_MS) : reads_any_long(&s->reads);
 
-        blocked = !open_transactions_make_way(&s->transactions, insists) || blocked;
+        blocked = !private_pool_make_way(&s->transactions, insists) || blocked;
         gate_alone(&s->writing);
         store_position(s, &position);
         uint64_t left = checkpoint_left(s->checkpoint, position.index, store_wal_bytes(s) / PAGE_BYTES);
@@ -1004,10 +1014,11 @@ static int copy_back(struct store *s, bool insists, struct checkpoint_end *ret_e
     }
     keep_snapshots(s->readers, false);
     keep_snapshots(atomic_load(&s->apart), false);
+    private_pool_trim(&s->transactions);
     rc = copy_most(s, insists, &alone, e);
     store_position(s, ret_position);
     if (alone) {
-        open_transactions_make_way(&s->transactions, insists); /* those that have run since */
+        private_pool_make_way(&s->transactions, insists); /* those that have run since */
         rc = checkpoint_finish(s->checkpoint, ret_end, e);
         if (rc == 0 && ret_end->anew) {
             atomic_store(&s->shared.wal_bytes, 0);
@@ -1050,6 +1061,11 @@ int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e)
     }
     *ret_index = end.index;
     return 0;
+}
+
+bool store_take_blocked_briefly(struct store *s)
+{
+    return atomic_exchange(&s->transactions.was_in_the_way, false);
 }
 
 int store_sync_wal(struct store *s, struct error *e)

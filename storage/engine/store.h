@@ -70,7 +70,8 @@ int store_try(struct store *s, const struct trial_limits *limits, const void *co
 uint64_t store_schema_version(const struct store *s);
 
 /* For open_transaction_new(). */
-struct open_transactions *store_transactions(struct store *s);
+struct private_pool *store_transactions(struct store *s);
+struct row_ids *store_row_ids(struct store *s);
 
 /* As slow_list_copy(), with times of config.elapsed_ns. */
 unsigned store_slow_statements(struct store *s, struct slow_statement ret_statements[SLOW_LIST_MAX]);
@@ -114,6 +115,9 @@ bool store_touched(const struct store *s, const struct touched_tables *tables, u
  * WAL is full, long queries are stopped for that. Q_NO_SPACE: the file could not grow; it may be tried
  * again. Any other error: the caller stops the process, because a failed fsync must not be tried again. */
 int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e);
+
+/* Whether a concurrent transaction was in the way of a checkpoint since the last call. */
+bool store_take_blocked_briefly(struct store *s);
 
 /* Registers the durations of checkpoints, by config.elapsed_ns. S must outlive METRICS. */
 void store_metrics(struct store *s, struct metrics *metrics);

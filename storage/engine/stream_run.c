@@ -58,6 +58,18 @@ struct command_stream stream_run_settings(const struct stream_run *run, const st
     return settings;
 }
 
+static bool is_concurrent(const struct stream_run *run, enum stream_begins said)
+{
+    enum stream_begins begins = said != STREAM_BEGINS_AS_CLUSTER ? said : run->stream.begins;
+
+    return begins == STREAM_BEGINS_AS_CLUSTER ? run->is_concurrent : begins == STREAM_BEGINS_CONCURRENT;
+}
+
+bool stream_run_begins_concurrent(const struct stream_run *run, const struct step *step)
+{
+    return is_concurrent(run, step_begins(step->statement.sql));
+}
+
 size_t stream_run_room(const struct stream_run *run)
 {
     size_t max = run->outcomes.max - run->outcomes.max / SPARE_SHARE;
@@ -289,14 +301,32 @@ static void read_setting(struct stream_run *run, const struct step_setting *sett
     unsigned flags = run->stream.settings.flags;
     bool on = setting->flag == STREAM_FOREIGN_KEYS_ON ? stream_settings_enforce(flags, run->enforces)
                                                       : (flags & setting->flag) != 0;
+    const char *word = is_concurrent(run, STREAM_BEGINS_AS_CLUSTER) ? "concurrent" : "exclusive";
+    const struct value number = {.type = VALUE_INTEGER, .integer = on},
+                       text = {.type = VALUE_TEXT, .bytes = cursor_of(word, strlen(word))};
     struct buf items = {.max = SIZE_MAX};
 
     result_put_rows(&items, 1);
     put_column(&items, setting->name);
     buf_put_u8(&items, 1);
-    value_put(&items, &(struct value){.type = VALUE_INTEGER, .integer = on});
+    value_put(&items, setting->flag != 0 ? &number : &text);
     buf_put_u8(&items, 0);
     succeed_with(run, &items);
+}
+
+static void change_begins(struct stream_run *run, enum stream_begins begins)
+{
+    if (begins == STREAM_BEGINS) {
+        stream_run_fail(run, SQLITE_ERROR, "PRAGMA transactions must be concurrent, exclusive or default");
+    } else if (run->stream.phase != STREAM_AUTOCOMMIT) {
+        stream_run_fail(run, SQLITE_ERROR, "PRAGMA transactions cannot be set inside a transaction");
+    } else if (!run->knows_concurrent) {
+        stream_run_fail(run, SQLITE_ERROR,
+                        "PRAGMA transactions needs all members of the cluster to run this release");
+    } else {
+        run->stream.begins = begins;
+        stream_run_succeed(run);
+    }
 }
 
 /* As in SQLite, foreign_keys does not change inside a transaction. */
@@ -304,6 +334,10 @@ static void change_setting(struct stream_run *run, const struct step_setting *se
 {
     uint8_t *flags = &run->stream.settings.flags;
 
+    if (setting->flag == 0) {
+        change_begins(run, setting->begins);
+        return;
+    }
     if (setting->flag != STREAM_FOREIGN_KEYS_ON) {
         *flags = (uint8_t)(setting->on ? *flags | setting->flag : *flags & ~setting->flag);
     } else if (run->stream.phase == STREAM_AUTOCOMMIT) {
@@ -317,6 +351,7 @@ static void change_setting(struct stream_run *run, const struct step_setting *se
 static void run_failed(struct stream_run *run, const struct step *step)
 {
     const char *why = stream_failure_text(run->stream.failure);
+    int code = stream_failure_code(run->stream.failure);
     bool describes = (step->options & STEP_DESCRIBES) != 0;
 
     if (!describes && (step->kind == STEP_ROLLBACK || names_opening(&run->stream, step, STEP_RELEASE) ||
@@ -326,7 +361,7 @@ static void run_failed(struct stream_run *run, const struct step *step)
     if (!describes && (step->kind == STEP_ROLLBACK || names_opening(&run->stream, step, STEP_ROLLBACK_TO))) {
         stream_run_succeed(run);
     } else {
-        stream_run_fail(run, SQLITE_ABORT, "%s", why);
+        stream_run_fail(run, code, "%s", why);
     }
 }
 
@@ -337,11 +372,6 @@ static bool refuse_control(struct stream_run *run, const struct step *step)
 
     if (open && (step->kind == STEP_BEGIN || step->kind == STEP_BEGIN_READONLY)) {
         stream_run_fail(run, SQLITE_ERROR, "cannot start a transaction within a transaction");
-    } else if (open && step->kind == STEP_CALL) {
-        stream_run_fail(
-            run, SQLITE_ERROR,
-            "CALL does not work in an open transaction: call the procedure after COMMIT, or send it "
-            "with the other statements in one batch");
     } else if (!open && (step->kind == STEP_COMMIT || step->kind == STEP_ROLLBACK)) {
         stream_run_fail(run, SQLITE_ERROR, "cannot %s - no transaction is active",
                         step->kind == STEP_COMMIT ? "commit" : "rollback");

@@ -10,11 +10,13 @@
 #include "storage/command/steps.h"
 #include "storage/command/stream.h"
 
-/* Memory of the caller, which may read all of it, and change the phase of STREAM. */
+/* Memory of the caller, which may read all of it, and change the phase of STREAM and the next two facts. */
 struct stream_run {
     struct stream stream;
     const struct rights *rights; /* NULL: all */
     bool enforces;               /* the cluster's option foreign-keys */
+    bool is_concurrent;          /* its option transactions */
+    bool knows_concurrent;       /* all its members know that setting */
     struct cursor left;          /* the next step and those behind it */
     uint32_t number;             /* of the next step */
     struct buf ends, outcomes;   /* of those before it: enum outcome_end; outcome.h */
@@ -37,6 +39,8 @@ bool stream_run_may_write(const struct stream_run *run);
 bool stream_run_may_call(const struct stream_run *run, struct cursor steps, uint32_t count);
 /* The settings for the command of STEP. */
 struct command_stream stream_run_settings(const struct stream_run *run, const struct step *step);
+/* Whether STEP, a BEGIN or a SAVEPOINT, asks for a concurrent transaction. */
+bool stream_run_begins_concurrent(const struct stream_run *run, const struct step *step);
 /* Bytes that the result of the next step may have. */
 size_t stream_run_room(const struct stream_run *run);
 

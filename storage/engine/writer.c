@@ -13,6 +13,7 @@
 #include "storage/execute/bounded.h"
 #include "storage/execute/idempotency.h"
 #include "storage/execute/member_table.h"
+#include "storage/execute/row_ids.h"
 #include "storage/execute/sql_inspect.h"
 #include "storage/integrity/state_sum.h"
 #include "storage/sql/stream_settings.h"
@@ -32,6 +33,7 @@ struct writer {
     int64_t told_schema; /* version of the schema that SHARED->touched was told of */
     int64_t wal_frames;  /* in use, as of the last commit; 0: none since it was opened */
     bool saving_room;
+    bool tries; /* what runs is a trial */
     uint8_t rules_max;
     struct determinism *determinism;
     struct authorizer *authorizer; /* its */
@@ -43,6 +45,8 @@ struct writer {
     uint64_t instructions_max; /* of a command, if its entry does not say less */
     struct sql sql;
     struct procedures procedures; /* SQL's */
+    struct kept_statements kept;
+    struct given_ids ids;
     struct kv kv;
     struct idempotency idempotency;
     struct audit audit;
@@ -58,6 +62,7 @@ struct writer {
 };
 
 enum {
+    STATEMENTS_KEPT_BYTES = 4 * 1024 * 1024,
     RESULT_KEPT_BYTES = 1024 * 1024, /* memory of one result that is kept for the next */
     SHARED_BUDGET_MAX = 20,          /* of an entry that shares a transaction: some 10 ms a command */
 };
@@ -68,6 +73,15 @@ static int on_commit(void *ctx, UNUSED sqlite3 *db, UNUSED const char *schema, i
     atomic_store(&w->shared->wal_bytes, (uint64_t)pages * PAGE_BYTES);
     w->wal_frames = pages;
     return SQLITE_OK;
+}
+
+static void on_new_id(void *ctx, const char *table, int64_t id)
+{
+    const struct writer *w = ctx;
+
+    if (!w->tries) {
+        row_ids_note(w->shared->row_ids, table, id, NULL);
+    }
 }
 
 /* One statement for all, because every entry pays for it. */
@@ -114,6 +128,8 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
                          w->rules_max);
     }
     changes_init(&w->changes, w->db, w->digest);
+    digest_watch_ids(w->digest, on_new_id, w);
+    w->kept.bytes_max = STATEMENTS_KEPT_BYTES;
     w->sql = (struct sql){
         .db = w->db,
         .transaction = &w->transaction,
@@ -121,6 +137,7 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
         .determinism = w->determinism,
         .digest = w->digest,
         .budget = &w->budget,
+        .kept = &w->kept,
         .procedures = &w->procedures,
         .changes = &w->changes,
         .config = config,
@@ -140,10 +157,10 @@ static void tell_schema(struct writer *w, uint64_t database)
                                                                          (int64_t)(uint32_t)procedures));
 }
 
-static void on_changed_table(void *ctx, const char *table)
+static void on_changed_table(void *ctx, const char *table, bool differs)
 {
     const struct writer *w = ctx;
-    touched_set(&w->shared->touched, table, w->state.index);
+    touched_set(differs ? &w->shared->touched : &w->shared->rewritten, table, w->state.index);
     if (strcmp(table, MEMBER_TABLE) == 0) {
         atomic_fetch_add(&w->shared->members_version, 1);
     }
@@ -201,6 +218,8 @@ void writer_free(struct writer *w)
     sqlite3_finalize(w->save);
     sqlite3_finalize(w->read_base);
     sqlite3_finalize(w->save_base);
+    kept_statements_clear(&w->kept);
+    given_ids_close(&w->ids);
     state_sum_close(&w->state_sum);
     kv_close(&w->kv);
     idempotency_close(&w->idempotency);
@@ -269,6 +288,9 @@ static int writer_prepare(struct writer *w, uint8_t rules, bool saves, struct er
     rc = rc == 0 ? stream_settings_use(&w->sql.settings, 0, e) : rc; /* which a failure may have left */
     rc = rc == 0 ? determinism_set_rules(w->determinism, rules, e) : rc;
     rc = rc == 0 ? determinism_refresh(w->determinism, digest_schema_version(w->digest), e) : rc;
+    w->kept.suspended = false;
+    w->sql.ids = rules_have(rules, ABILITY_GIVEN_IDS) ? &w->ids : NULL;
+    rc = rc == 0 && w->sql.ids != NULL ? given_ids_attach(&w->ids, w->db, w->digest, e) : rc;
     return rc;
 }
 
@@ -389,7 +411,9 @@ static int run_sql(struct writer *w, const struct command *command, struct error
     if ((command->flags & COMMAND_RECORDED) != 0 && statement_integer(w->read_base, &base, e)) {
         return (int)e->code;
     }
-    if ((uint64_t)base > command->recorded.snapshot) {
+    /* A trial lacks the COMMITs that are on their way. */
+    if (command->recorded.checked ? (uint64_t)base != command->recorded.follows && !w->tries
+                                  : (uint64_t)base > command->recorded.follows) {
         result_refuse(&w->result, Q_CONFLICT, "%s", stream_failure_text(STREAM_CHANGED));
         return 0;
     }
@@ -525,7 +549,7 @@ struct entry {
     struct store_position state; /* after it, but for its digest */
     struct buf *results;
     bool keeps_feeds; /* a client's trigger on their tables has rolled back an earlier attempt */
-    bool is_base;     /* in this attempt, it has changed what clients own (state.h) */
+    bool is_base;     /* in this attempt, its index is the base (state.h) */
 };
 
 static bool was_refused(struct entry *entry, uint32_t position, struct cursor *ret_result)
@@ -558,27 +582,33 @@ static uint8_t op_of(struct cursor command)
 }
 
 /* Runs a command of ENTRY, which becomes the base if that changes what clients own. A recount changes the
- * sums on some nodes only, so it always counts. */
+ * sums on some nodes only, so it always counts. A COMMIT leaves its link, even if it changes nothing: the
+ * next one names it. */
 static int run_keeping_base(struct writer *w, struct entry *entry, const struct cursor *bytes,
                             struct error *e)
 {
     uint8_t op = op_of(*bytes);
 
-    if (entry->is_base || !rules_have(w->sql.rules, ABILITY_STREAMS) || op == COMMAND_KV_PUT ||
-        op == COMMAND_KV_DELETE) {
+    if (!rules_have(w->sql.rules, ABILITY_STREAMS) || op == COMMAND_KV_PUT || op == COMMAND_KV_DELETE) {
         return run_command(w, bytes, e);
     }
-    uint64_t before = digest_clients_version(w->digest);
+    const struct clients_mark before = digest_mark_clients(w->digest);
+    w->sql.link = 0;
     if (run_command(w, bytes, e)) {
         return (int)e->code;
     }
-    entry->is_base = !transaction_lost(&w->transaction) &&
-                     (op == COMMAND_RECOUNT || digest_clients_version(w->digest) != before);
-    if (!entry->is_base) {
+    if (transaction_lost(&w->transaction) || (entry->is_base && w->sql.link == 0)) {
         return 0;
     }
-    w->state_sum.base = entry->state.index;
-    return statement_write(w->save_base, "writing quorate_state", e, "i", (int64_t)entry->state.index);
+    bool has_changed = rules_have(w->sql.rules, ABILITY_CHAIN)
+                           ? digest_clients_changed(w->digest, &before)
+                           : digest_clients_version(w->digest) != before.version;
+    if (w->sql.link == 0 && !has_changed && op != COMMAND_RECOUNT) {
+        return 0;
+    }
+    entry->is_base = w->sql.link == 0;
+    w->state_sum.base = entry->is_base ? entry->state.index : w->sql.link;
+    return statement_write(w->save_base, "writing quorate_state", e, "i", (int64_t)w->state_sum.base);
 }
 
 static int apply_command(struct writer *w, struct entry *entry, uint32_t position, const struct cursor *bytes,
@@ -1098,7 +1128,9 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
     budget_limit(&w->budget, w->instructions_max);
     budget_watch(&w->budget, w->db, ends, &watch);
     write_quota_begin(limits->bytes, ends, &watch);
+    w->tries = true;
     int rc = run_trial(w, limits, &bytes, e);
+    w->tries = false;
     bool over = write_quota_end(&ret_trial->bytes);
     ret_trial->rolls_back = transaction_lost(&w->transaction);
     ret_trial->instructions = budget_spent(&w->budget);

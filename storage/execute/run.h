@@ -42,6 +42,8 @@ struct run {
     int code;                    /* of RUN_FAILED: SQLite's */
     bool writes;                 /* the string is no read */
     struct result_status status; /* of the last string */
+    bool has_called;             /* a COMMIT has come to its calls */
+    struct clients_mark before_calls;
 
     const struct sql_script *script; /* in place of the command's string; NULL: none */
     uint64_t lines;                  /* of its pieces before the one that is run */

@@ -77,44 +77,114 @@ static int take_own(struct run *run, struct cursor *sql, struct sql_bind *given,
                : run_fail(run, e, "invalid: write CALL NAME or CALL NAME(ARGUMENT, ...)");
 }
 
+/* Whether SQL, which is a whole string of a client, may be a kept statement. SQLite turns defer_foreign_keys
+ * off by itself, and leaves the statements as they are. */
+static bool find_key(const struct run *run, struct cursor sql, struct kept_key *ret_key)
+{
+    const struct sql *s = run->s;
+    const struct authorizer *a = s->authorizer;
+
+    if (s->kept == NULL || s->kept->suspended || a->planner || run->statement > 0 || run->lists_schema ||
+        (s->settings.in_force & STREAM_DEFER_FOREIGN_KEYS) != 0 || cursor_left(&sql) > KEPT_SQL_MAX ||
+        !token_first_is((const char *)sql.p, (const char *)sql.end,
+                        "select insert update delete replace with")) {
+        return false;
+    }
+    const struct kept_conditions conditions = {
+        .schema_version = (uint64_t)digest_schema_version(s->digest),
+        .schema_sum = digest_schema_sum(s->digest),
+        .settings = (uint64_t)a->held << 32 | (uint64_t)s->rules << 16 | (uint64_t)s->settings.in_force << 8 |
+                    (uint64_t)a->guards << 2 | (uint64_t)a->gives_ids << 1 | a->writer,
+    };
+    *ret_key = kept_key_of(sql, &conditions);
+    return true;
+}
+
+/* The statement with given ids, if it compiles. Else the client's own text gives the error. Errors: this
+ * node's. */
+static int compile_with_ids(struct run *run, sqlite3_stmt **ret_statement, struct error *e)
+{
+    struct buf text = {.max = SIZE_MAX};
+    int rc = 0;
+
+    if (given_ids_rewrite(run->s->ids, &text)) {
+        buf_put_u8(&text, 0);
+        int code = text.failed == Q_OK
+                       ? sqlite3_prepare_v2(run->s->db, (const char *)text.data, -1, ret_statement, NULL)
+                       : SQLITE_NOMEM;
+        rc = code != SQLITE_OK ? sql_error(run->s->db, code, "statement", e) : 0;
+        authorizer_reason(run->s->authorizer);
+    }
+    buf_close(&text);
+    return rc != 0 && sql_error_is_nodes((enum error_code)rc) ? rc : 0;
+}
+
+/* Compiles the first statement at SQL, which is moved behind it. RET_STATEMENT stays NULL if there is none.
+ */
+static int compile_first(struct run *run, struct cursor *sql, const struct sql_bind *given,
+                         sqlite3_stmt **ret_statement, struct error *e)
+{
+    int rc = sql_can(run->s, ABILITY_EXPANSION_LIMIT)
+                 ? run_statement_check_size(run, (const char *)sql->p, (const char *)sql->end, e)
+                 : 0;
+
+    sql_trust(run->s, false);
+    if (rc == 0 && run->s->authorizer->gives_ids) {
+        rc = compile_with_ids(run, ret_statement, e);
+    }
+    if (rc != 0 || *ret_statement != NULL) {
+        sql->p = sql->end;
+        return rc;
+    }
+    rc = run_statement_compile(run, sql, &given->given, ret_statement);
+    return rc == SQLITE_OK ? 0 : run_fail_sqlite(run, rc, e);
+}
+
 /* Compiles and runs the first statement at SQL, which is moved behind it. ret_ran: there was one. */
 static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given, bool *ret_ran,
                     struct error *e)
 {
     struct sql *s = run->s;
-    sqlite3_stmt *statement = NULL;
     struct authorizer_pragma pragma = {.foreign_keys = -1};
-    bool wrote = false, is_pragma = s->transaction != NULL && sql_can(s, ABILITY_PRAGMAS) &&
-                                    token_first_is((const char *)sql->p, (const char *)sql->end, "pragma");
+    struct kept_key key;
 
-    int taken = take_own(run, sql, given, ret_ran, e);
+    s->authorizer->gives_ids = s->ids != NULL && given_ids_apply(s->ids) && !run->lists_schema;
+    bool has_key = find_key(run, *sql, &key), wrote = false;
+    sqlite3_stmt *kept = has_key ? kept_statements_find(s->kept, &key) : NULL, *statement = kept;
+    int rc = has_key ? 0 : take_own(run, sql, given, ret_ran, e);
     if (*ret_ran) {
-        return taken;
+        return rc;
     }
-    int large = sql_can(s, ABILITY_EXPANSION_LIMIT)
-                    ? run_statement_check_size(run, (const char *)sql->p, (const char *)sql->end, e)
-                    : 0;
-    if (large != 0) {
-        *ret_ran = true;
-        return large;
-    }
-    sql_trust(s, false);
+    bool is_pragma = !has_key && s->transaction != NULL && sql_can(s, ABILITY_PRAGMAS) &&
+                     token_first_is((const char *)sql->p, (const char *)sql->end, "pragma");
     s->authorizer->pragma = is_pragma ? &pragma : NULL;
-    int rc = run_statement_compile(run, sql, &given->given, &statement);
-    if (rc != SQLITE_OK) {
-        rc = run_fail_sqlite(run, rc, e);
-        *ret_ran = true;
-    } else if (statement != NULL) {
+    if (kept != NULL) {
+        sql_trust(s, false);
+        sql->p = sql->end;
+    } else {
+        rc = compile_first(run, sql, given, &statement, e);
+    }
+    *ret_ran = rc != 0 || statement != NULL;
+    if (rc == 0 && statement != NULL) {
         bool followed = is_pragma && is_followed(run, (const char *)sql->p, (const char *)sql->end);
 
         run->statement++;
         rc = run_statement(run, statement, given, is_pragma ? &pragma : NULL, followed, e);
         wrote = !run_statement_reads(statement);
         budget_ended(s->budget, statement);
-        *ret_ran = true;
     }
-    sqlite3_finalize(statement);
+    if (kept != NULL) {
+        kept_statements_reset(kept);
+    } else if (has_key && rc == 0 && statement != NULL && cursor_left(sql) == 0 && !s->authorizer->planner) {
+        kept_statements_offer(s->kept, &key, statement);
+    } else {
+        sqlite3_finalize(statement);
+    }
+    if (pragma.defers && s->kept != NULL) {
+        s->kept->suspended = true;
+    }
     s->authorizer->pragma = NULL;
+    s->authorizer->gives_ids = false;
     authorizer_reason(s->authorizer); /* forgotten, so that it does not explain another failure */
     sql_trust(s, true);
     return rc == 0 && wrote ? run_statement_follow(run, e) : rc;
@@ -171,7 +241,7 @@ int run_string_statements(struct run *run, struct cursor sql, struct sql_bind *g
     return rc == RUN_FAILED ? name_line(run, begin, last, (const char *)sql.end, e) : rc;
 }
 
-int run_string(struct run *run, const struct command_sql *text, uint64_t timeout_ms, struct error *e)
+static int run_checked(struct run *run, const struct command_sql *text, uint64_t timeout_ms, struct error *e)
 {
     struct sql *s = run->s;
     struct sql_bind given = sql_bind_of(text);
@@ -197,6 +267,20 @@ int run_string(struct run *run, const struct command_sql *text, uint64_t timeout
     int rc = run_string_statements(run, cursor_of(sql, n), &given, e);
     s->deadline_ns = 0; /* the connection's next statement may be the store's own */
     free(sql);
+    return rc;
+}
+
+int run_string(struct run *run, const struct command_sql *text, uint64_t timeout_ms, struct error *e)
+{
+    struct given_ids *ids = run->s->ids;
+    struct command_sql own = *text;
+
+    if (ids == NULL) {
+        return run_checked(run, text, timeout_ms, e);
+    }
+    int rc = given_ids_begin(ids, &own, e);
+    rc = rc == 0 ? run_checked(run, &own, timeout_ms, e) : rc;
+    given_ids_end(ids);
     return rc;
 }
 

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "storage/command/token.h"
 #include "storage/command/vacuum_statement.h"
 #include "storage/execute/run_pragma.h"
 #include "storage/execute/run_rights.h"
@@ -38,10 +39,18 @@ static int use_stream(struct run *run, const struct command_stream *stream, stru
     return rc == SQLITE_OK ? 0 : sql_error(s->db, rc, "setting the counters", e);
 }
 
+/* The calls of a COMMIT come behind its other statements. No client has seen them run, so they have the time
+ * of the entry, and no effect is expected of them. */
 static int use_record(struct run *run, const struct command_recorded *recorded, struct command_record record,
-                      struct error *e)
+                      struct cursor sql, struct error *e)
 {
-    determinism_begin(run->s->determinism, record.time_ms, recorded->seed, record.number);
+    if (!run->has_called && sql_can(run->s, ABILITY_CALLS_AT_COMMIT) &&
+        token_first_is((const char *)sql.p, (const char *)sql.end, "call")) {
+        run->has_called = true;
+        run->before_calls = digest_mark_clients(run->s->digest);
+    }
+    determinism_begin(run->s->determinism, run->has_called ? run->s->time_ms : record.time_ms, recorded->seed,
+                      record.number);
     digest_begin_effect(run->s->digest);
     return use_stream(run, &record.stream, e);
 }
@@ -71,7 +80,7 @@ static int end_record(struct run *run, struct command_record record, uint64_t *s
         sql_effect(run->s, record.stream.flags, &run->status, &effect, e)) {
         return (int)e->code;
     }
-    *sum += effect;
+    *sum += run->has_called ? 0 : effect;
     return 0;
 }
 
@@ -182,7 +191,7 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
         if (commits) {
             run_cut_result(run, at);
             record = command_get_record(&records);
-            if (use_record(run, &command->recorded, record, e)) {
+            if (use_record(run, &command->recorded, record, text.sql, e)) {
                 return (int)e->code;
             }
         }
@@ -203,7 +212,7 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
             return 0;
         }
         failed_one = failed_one || item_failed;
-        rows_affected += run->status.rows_affected;
+        rows_affected += run->has_called ? 0 : run->status.rows_affected;
         if (together && failed_one) {
             break;
         }
@@ -315,9 +324,15 @@ static int run_command(struct sql *s, const struct command *command, const struc
         return transaction_undo(t, e);
     }
     bool publishes = s->authorizer->statistics && sql_can(s, ABILITY_STATISTICS);
-    return (publishes && statement_once(s->db, STATISTICS_PUBLISH_SQL, e)) || digest_settle(s->digest, e)
-               ? (int)e->code
-               : transaction_release(t, e);
+    if ((publishes && statement_once(s->db, STATISTICS_PUBLISH_SQL, e)) || digest_settle(s->digest, e)) {
+        return (int)e->code;
+    }
+    /* The leader has checked the next COMMIT without the rows that a call has written through a trigger. */
+    if (command->recorded.checked &&
+        !(run.has_called && digest_clients_changed(s->digest, &run.before_calls))) {
+        s->link = command_link(command->recorded.seed, command->recorded.follows);
+    }
+    return transaction_release(t, e);
 }
 
 static int run_guarded(struct sql *s, const struct command *command, const struct sql_script *script,

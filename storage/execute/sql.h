@@ -35,7 +35,7 @@
  * its item. More values than parameters are an error there. A COMMAND_RECORDED runs each statement with the
  * time, the random values and the settings that it had in its open transaction. It answers with one WRITE, or
  * with the first failure, and a RESULT_STATUS. A COMMAND_CHECKED fails with SQLITE_ABORT if its effect is not
- * the one that it names.
+ * the one that it names. Its statements may be followed by calls, of which each must succeed.
  *
  * Where the command says what its sender may do (rights.h), a statement that needs more fails. The body of a
  * procedure runs with the permissions to read and to write, whichever account calls it, that of a store with

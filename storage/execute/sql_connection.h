@@ -6,6 +6,8 @@
 
 #include "storage/command/abilities.h"
 #include "storage/command/store_types.h"
+#include "storage/execute/given_ids.h"
+#include "storage/execute/kept_statements.h"
 #include "storage/execute/reads.h"
 #include "storage/execute/transaction.h"
 #include "storage/functions/determinism.h"
@@ -25,6 +27,8 @@ struct sql {
     struct determinism *determinism;
     struct digest *digest;
     struct budget *budget;
+    struct kept_statements *kept;      /* NULL: none are. It needs DIGEST */
+    struct given_ids *ids;             /* NULL on a reader, and without ABILITY_GIVEN_IDS */
     uint8_t rules;                     /* by which the command is executed (abilities.h); 0 on a reader */
     const struct store_config *config; /* for its clock */
     struct procedures *procedures;     /* of this connection */
@@ -36,6 +40,7 @@ struct sql {
     struct command_counters counters; /* on a reader: stream_settings_attach_reader() */
     /* The commands are parts of one transaction: deferred foreign keys are not checked, and settings stay. */
     bool stays_open;
+    uint64_t link; /* set by a COMMIT that the next one may follow (command_link()) */
 
     uint64_t deadline_ns; /* of the string that is run; 0: none. Private */
     /* On a reader: the whole command must be over then; 0: none. What is later ends at once, with any result,

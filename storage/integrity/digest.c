@@ -32,7 +32,7 @@ struct mark {
     size_t changes; /* that there were when it was opened */
     uint64_t serial;
     digest_sum schema;
-    uint64_t clients_schema;
+    uint64_t clients_schema, clients_rows;
     int64_t version;
 };
 
@@ -48,6 +48,7 @@ struct digest {
     digest_sum schema;       /* of the schema's rows */
     uint64_t clients_schema; /* the same without those of the stores */
     int64_t version;         /* PRAGMA schema_version when it was so */
+    uint64_t clients_rows;   /* digest_clients_rows() */
     struct change *change;
     size_t changes, change_cap;
     struct mark *mark;
@@ -63,6 +64,8 @@ struct digest {
     uint64_t made;             /* tables, so far */
     void (*watcher)(void *ctx, const char *table, int operation, int64_t before, int64_t after);
     void *watcher_ctx;
+    void (*id_watcher)(void *ctx, const char *table, int64_t id);
+    void *id_watcher_ctx;
 };
 
 /* ---- the tables, and how they go back to a savepoint ---- */
@@ -168,6 +171,7 @@ int digest_savepoint(struct digest *d, struct error *e)
                                             .serial = d->serial,
                                             .schema = d->schema,
                                             .clients_schema = d->clients_schema,
+                                            .clients_rows = d->clients_rows,
                                             .version = d->version};
     }
     return rc;
@@ -219,6 +223,7 @@ void digest_rollback(struct digest *d)
     }
     d->schema = mark->schema;
     d->clients_schema = mark->clients_schema;
+    d->clients_rows = mark->clients_rows;
     d->version = mark->version;
     d->settings |= d->had_settings; /* the change of the schema may be undone, and not the settings */
 }
@@ -229,6 +234,15 @@ void digest_rollback(struct digest *d)
 static bool counts(const char *name)
 {
     return sqlite3_stricmp(name, "quorate_state") != 0 && sqlite3_strnicmp(name, "sqlite_stat", 11) != 0;
+}
+
+static void note_clients_row(struct digest *d, struct digest_table *t, bool has_new_id, int64_t id)
+{
+    d->clients_rows++;
+    t->written = true;
+    if (has_new_id && t->rowid != NULL && d->id_watcher != NULL) {
+        d->id_watcher(d->id_watcher_ctx, t->name, id);
+    }
 }
 
 static void on_change(void *context, UNUSED sqlite3 *db, int operation, const char *schema, const char *name,
@@ -252,6 +266,9 @@ static void on_change(void *context, UNUSED sqlite3 *db, int operation, const ch
         d->last = t;
         d->full = operation != SQLITE_DELETE && after == INT64_MAX ? t : d->full;
         d->settings |= t->shadow == DIGEST_SHADOW_SETTINGS;
+        if (!t->of_store && t->shadow != DIGEST_SHADOW_INDEX) {
+            note_clients_row(d, t, operation == SQLITE_INSERT || before != after, after);
+        }
         rc = touch(d, t, &e);
         rc = rc == Q_OK ? digest_rows_change(&d->rows, t, operation, before, after, &e) : rc;
     }
@@ -820,6 +837,11 @@ uint64_t digest_clients_version(const struct digest *d)
     return version;
 }
 
+uint64_t digest_clients_rows(const struct digest *d)
+{
+    return d->clients_rows;
+}
+
 uint64_t digest_table_made(const struct digest *d, const char *name)
 {
     const struct digest_table *t = digest_find(d, name);
@@ -834,16 +856,16 @@ const char *digest_table_rowid(const struct digest *d, const char *name)
     return t != NULL ? t->rowid : NULL;
 }
 
-void digest_tell_changed(struct digest *d, void (*changed)(void *ctx, const char *table), void *ctx)
+void digest_tell_changed(struct digest *d, void (*changed)(void *ctx, const char *table, bool differs),
+                         void *ctx)
 {
     for (size_t i = 0; i < d->count; i++) {
         struct digest_table *t = d->table[i];
 
-        if (t->told != t->sum) {
+        if (t->told != t->sum || t->written) {
+            changed(ctx, digest_table_shown(t), t->told != t->sum);
             t->told = t->sum;
-            if (changed != NULL) {
-                changed(ctx, digest_table_shown(t));
-            }
+            t->written = false;
         }
     }
 }
@@ -854,6 +876,12 @@ void digest_watch(struct digest *d,
 {
     d->watcher = changed;
     d->watcher_ctx = ctx;
+}
+
+void digest_watch_ids(struct digest *d, void (*used)(void *ctx, const char *table, int64_t id), void *ctx)
+{
+    d->id_watcher = used;
+    d->id_watcher_ctx = ctx;
 }
 
 void digest_forget_failure(struct digest *d)

@@ -124,13 +124,31 @@ uint64_t digest_table_version(const struct digest *d, const char *name);
 /* A number that changes with the rows and the schema of clients: of all but the stores (stores_has_name()).
  */
 uint64_t digest_clients_version(const struct digest *d);
+/* How many of their rows were written and not taken back, besides the indexes of virtual tables. It also
+ * counts a change from 2 to 2.0, which leaves the digest as it is. */
+uint64_t digest_clients_rows(const struct digest *d);
+/* Both numbers: they are equal at two moments if nothing of clients has changed in between. */
+struct clients_mark {
+    uint64_t version, rows;
+};
+static inline struct clients_mark digest_mark_clients(const struct digest *d)
+{
+    return (struct clients_mark){digest_clients_version(d), digest_clients_rows(d)};
+}
+static inline bool digest_clients_changed(const struct digest *d, const struct clients_mark *since)
+{
+    return digest_clients_rows(d) != since->rows || digest_clients_version(d) != since->version;
+}
 /* Another number each time that a table of this name is made, or its columns change; 0: there is none. */
 uint64_t digest_table_made(const struct digest *d, const char *name);
 /* SQL's name for the table's rowid; NULL: it has none. */
 const char *digest_table_rowid(const struct digest *d, const char *name);
-/* Calls CHANGED for each table whose rows are others than at the last call; at first for all. NULL: only
- * remembers them. */
-void digest_tell_changed(struct digest *d, void (*changed)(void *ctx, const char *table), void *ctx);
+/* Calls CHANGED for each table whose sum DIFFERS from that at the last call, at first for all; and for each
+ * other table of clients that was written since. */
+void digest_tell_changed(struct digest *d, void (*changed)(void *ctx, const char *table, bool differs),
+                         void *ctx);
+/* USED is called when a row of a client's table gets this rowid. NULL: no longer. */
+void digest_watch_ids(struct digest *d, void (*used)(void *ctx, const char *table, int64_t id), void *ctx);
 /* CHANGED is called before each change of a row of the main database, with the arguments of SQLite's
  * preupdate hook. NULL: no longer. */
 void digest_watch(struct digest *d,

@@ -77,6 +77,7 @@ struct digest_table {
     uint64_t touched;     /* serial of the savepoint under which the sum was last remembered */
     uint64_t made;        /* digest_table_made() */
     digest_sum told;      /* SUM at the last digest_tell_changed() */
+    bool written;         /* since then; only of a client's table */
     digest_sum before;    /* SUM at the last digest_begin_effect() */
     bool scanned;         /* since then */
     bool seen;            /* while the schema is compared: it is still there */

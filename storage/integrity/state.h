@@ -11,8 +11,9 @@
  *         digest     what digest_save() gave after that entry; NULL: scan. From BATCH_RULES_3 on, the
  *                    checksum of all rows follows (state_sum.h)
  *         sqlite     which SQLite wrote it (build.h)
- *         base       from BATCH_RULES_2 on: of the last entry that changed a table or the schema of clients.
- *                    An open transaction that has read an earlier index cannot commit. No row: 0
+ *         base       from BATCH_RULES_2 on: names the last change of a table or the schema of clients. It is
+ *                    the index of that entry, or with ABILITY_CHAIN the link of a COMMIT (command.h). Only a
+ *                    COMMIT that follows this change is done. No row: 0
  *         history    from BATCH_RULES_3 on: its identity, as text (history_id.h). NULL, by any rules: a
  *                    restore or a recovery has begun a history that has no id yet
  *     quorate_kv (ns, key, version, value): the KV store

@@ -9,6 +9,7 @@
 #include "base/stack.h"
 #include "storage/sql/expansion.h"
 #include "storage/sql/function_list.h"
+#include "storage/sql/insert_form.h"
 #include "storage/sqlite/sql_error.h"
 
 enum { AUTHORIZER_MAGIC = 0x51415554 };
@@ -287,6 +288,9 @@ static bool is_place(const struct authorizer *a, const char *table, const char *
 
 static int judge_function(struct authorizer *a, const char *name)
 {
+    if (a->gives_ids && strcmp(name, INSERT_ID_FUNCTION) == 0) {
+        return SQLITE_OK;
+    }
     if (is_refused(&functions, name, !a->writer)) {
         return authorizer_refuse(a, "function ", name, " is not allowed: nodes may answer differently");
     }

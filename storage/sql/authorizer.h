@@ -47,6 +47,7 @@ struct authorizer {
                      everywhere; by those of the first one, all that is not known to differ */
     bool sets_flags; /* BATCH_RULES_2: a request may turn on the PRAGMAs of AUTHORIZER_FLAGS_OFF, and call the
                         functions of FUNCTION_CLIENTS; REINDEX leaves out the store's own indexes */
+    bool gives_ids;  /* the statement may call INSERT_ID_FUNCTION (insert_form.h) */
     bool planner;    /* saw a statement that changes the schema or the statistics of the query planner */
     bool statistics; /* saw one that changes the statistics */
     struct touched_tables *reads; /* gets the tables that the statements read which are compiled; or NULL */

@@ -152,6 +152,11 @@ void replica_transfer(struct replica *r, uint64_t to, struct peer_call *call)
     add_pending()->call = call;
 }
 
+unsigned replica_conflicts(struct replica *r, const struct conflict **ret_conflicts)
+{
+    return 0;
+}
+
 unsigned replica_slow_statements(struct replica *r, struct slow_statement ret_statements[SLOW_LIST_MAX])
 {
     return 0;

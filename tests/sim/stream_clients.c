@@ -8,6 +8,7 @@
 #include "tests/sim/transaction_oracle.h"
 
 enum {
+    CONCURRENT_PHASE_US = 7000000,
     CLIENTS = 4,
     REQUEST_MS = 3000,
     PATIENCE_US = 8000000, /* until a request without an answer is repeated, at most */
@@ -135,7 +136,9 @@ static void count_end(struct client *c, const struct reply *last)
     if (reply_is_refusal(&t->statement[1].reply)) {
         coverage_path(coverage, PATH_NO_TURN);
     } else if (transaction_is_committed(t)) {
-        coverage_path(coverage, t->kind == TRANSACTION_OPEN ? PATH_COMMITTED : PATH_COMMITTED_AT_ONCE);
+        coverage_path(coverage, t->kind == TRANSACTION_OPEN || t->kind == TRANSACTION_CONCURRENT
+                                    ? PATH_COMMITTED
+                                    : PATH_COMMITTED_AT_ONCE);
     } else if (t->kind == TRANSACTION_READONLY && t->cut == t->count) {
         coverage_path(coverage, PATH_READ_ONLY);
     } else if (t->kind != TRANSACTION_READ && t->cut == t->count) {
@@ -163,7 +166,7 @@ static const char *judge_reply(const struct transaction *t, unsigned i)
     if (i == t->commit && t->index != 0 && r->end != OUTCOME_DONE && !t->may_come_late) {
         return "was acknowledged, and is refused when it is repeated";
     }
-    if (i == t->first && r->end == OUTCOME_DONE && r->first < t->least) {
+    if (i == t->first && r->end == OUTCOME_DONE && t->kind != TRANSACTION_CONCURRENT && r->first < t->least) {
         return "does not see a transaction that was acknowledged before";
     }
     if (i == t->first && r->end == OUTCOME_DONE && reads && r->second != TRANSACTION_SUM) {
@@ -368,6 +371,10 @@ static void begin_any_transaction(struct client *c)
                                                   TRANSACTION_READONLY, TRANSACTION_READ};
     enum transaction_kind kind = kinds[rng_between(&c->rng, 0, sizeof kinds / sizeof kinds[0] - 1)];
 
+    /* They come in phases, so that they meet each other. */
+    if (sim_now_us(c->all->group->sim) / CONCURRENT_PHASE_US % 3 == 1 && !one_in(c, 8)) {
+        kind = TRANSACTION_CONCURRENT;
+    }
     begin_transaction(c, kind, kind == TRANSACTION_READ && one_in(c, 2) ? READ_NONE : READ_LINEARIZABLE);
 }
 

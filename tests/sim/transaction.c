@@ -20,12 +20,16 @@ const char transaction_setup[] =
     " UPDATE bank_account SET balance = balance + new.amount WHERE id = new.target;"
     " DELETE FROM bank_entry WHERE id < (SELECT max(id) - 20 FROM bank_entry); END;"
     "INSERT OR IGNORE INTO bank_account SELECT value, 100, 0 FROM json_each('[0,1,2,3,4,5,6,7]');"
+    "CREATE TABLE IF NOT EXISTS shop_item (id INTEGER PRIMARY KEY, stock NOT NULL, note);"
+    "CREATE TABLE IF NOT EXISTS shop_order (id INTEGER PRIMARY KEY, number, item);"
+    "INSERT OR IGNORE INTO shop_item SELECT id, 100, 0 FROM bank_account;"
     "COMMIT";
 
 const char *const transaction_parameters[] = {":number", ":source", ":target", ":amount"};
 
 static const char journal[] = "INSERT INTO bank_journal VALUES (NULL, :number, last_insert_rowid(), :source,"
                               " :target, :amount) RETURNING position";
+static const char order[] = "INSERT INTO shop_order VALUES (NULL, :number, :source) RETURNING id";
 /* The position, the sum, and all content. */
 static const char content[] = "SELECT (SELECT coalesce(max(position), 0) + 1 FROM bank_journal),"
                               " (SELECT sum(balance) FROM bank_account),"
@@ -71,6 +75,23 @@ static phrase rare[] = {
 
 static phrase reading[] = {{READ}, {content}, {DEBIT, content}, {"SAVEPOINT s", READ, "RELEASE s"}};
 
+#define STOCK "SELECT stock, note FROM shop_item WHERE id = :source"
+#define SELL  "UPDATE shop_item SET stock = stock - :amount WHERE id = :source"
+
+static phrase shopping[] = {
+    {SELL},
+    {"UPDATE shop_item SET stock = stock + :amount WHERE id = :target"},
+    {"UPDATE shop_item SET stock = stock + 1 WHERE id = :target RETURNING stock"},
+    {STOCK, SELL},
+    {STOCK, "UPDATE shop_item SET note = random() WHERE id = :target RETURNING note"},
+    {"SAVEPOINT s", SELL, STOCK, "ROLLBACK TO s", "RELEASE s"},
+    {"UPDATE shop_item SET stock = nullif(stock % 3, 0) WHERE id = :source"},
+    {"UPDATE shop_item SET note = 1 WHERE stock % 4 = 0"},
+    {"SELECT count(*), sum(id * number) FROM shop_order WHERE item = :target"},
+    {"UPDATE OR ROLLBACK shop_item SET stock = nullif(stock % 7, 0) WHERE id = :source"},
+    {"CREATE INDEX IF NOT EXISTS shop_index ON shop_order (item)", "DROP INDEX shop_index"},
+};
+
 #define DRAW(rng, table) (table)[rng_between(rng, 0, sizeof(table) / sizeof(table)[0] - 1)]
 
 static bool one_in(struct rng *rng, unsigned n)
@@ -114,6 +135,17 @@ static void draw_writing(struct transaction *t, struct rng *rng)
     add(t, "ROLLBACK", rng);
 }
 
+static void draw_concurrent(struct transaction *t, struct rng *rng)
+{
+    add(t, "BEGIN CONCURRENT", rng);
+    t->first = add(t, order, rng);
+    for (uint64_t n = rng_between(rng, 0, 2); n > 0; n--) {
+        add_phrase(t, DRAW(rng, shopping), rng);
+    }
+    t->commit = add(t, "COMMIT", rng);
+    add(t, "ROLLBACK", rng);
+}
+
 static void draw_reading(struct transaction *t, struct rng *rng)
 {
     add(t, "BEGIN READONLY", rng);
@@ -139,6 +171,7 @@ struct transaction *transaction_list_add(struct transaction_list *all, enum tran
     switch (kind) {
     case TRANSACTION_OPEN:
     case TRANSACTION_BATCH: draw_writing(t, rng); break;
+    case TRANSACTION_CONCURRENT: draw_concurrent(t, rng); break;
     case TRANSACTION_READONLY: draw_reading(t, rng); break;
     case TRANSACTION_WRITE: t->first = t->commit = add(t, journal, rng); break;
     case TRANSACTION_READ: t->first = add(t, content, rng); break;
@@ -203,20 +236,26 @@ void transaction_put_steps(const struct transaction *t, unsigned from, unsigned 
     buf_close(&condition);
 }
 
+static bool has_text(const struct command_sql *statement, const char *sql)
+{
+    return cursor_left(&statement->sql) == strlen(sql) && memcmp(statement->sql.p, sql, strlen(sql)) == 0;
+}
+
+/* The leader may have put a reserved id before the parameters. */
 uint64_t transaction_number_in(struct command_sql statement)
 {
-    struct cursor name;
+    struct value value = {.integer = 0};
+    struct cursor name = cursor_of("[", 1);
 
-    if (cursor_left(&statement.sql) != strlen(journal) ||
-        memcmp(statement.sql.p, journal, strlen(journal)) != 0) {
-        return 0;
+    while ((has_text(&statement, journal) || has_text(&statement, order)) && *name.p == '[') {
+        value = command_parameter(&statement.parameter, &name);
     }
-    return (uint64_t)command_parameter(&statement.parameter, &name).integer;
+    return (uint64_t)value.integer;
 }
 
 int64_t transaction_position(const struct transaction *t)
 {
-    return t->statement[t->first].reply.first;
+    return t->kind == TRANSACTION_CONCURRENT ? 0 : t->statement[t->first].reply.first;
 }
 
 bool transaction_is_committed(const struct transaction *t)

@@ -3,7 +3,9 @@
  *
  * The first statement inside of each transaction tells its position: a writing one adds a row to a journal
  * and gets its id, and a reading one reads the next id. So a transaction at position N has seen exactly the
- * N - 1 that were committed before it. */
+ * N - 1 that were committed before it.
+ *
+ * Concurrent transactions have tables of their own, and no position. Their first statement adds an order. */
 #ifndef QUORATE_TESTS_SIM_TRANSACTION_H
 #define QUORATE_TESTS_SIM_TRANSACTION_H
 
@@ -24,6 +26,7 @@ enum transaction_kind {
     TRANSACTION_BATCH,
     TRANSACTION_WRITE, /* one statement */
     TRANSACTION_READ,  /* one statement */
+    TRANSACTION_CONCURRENT,
 };
 
 /* What can be compared of an outcome. */

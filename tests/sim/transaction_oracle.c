@@ -10,9 +10,11 @@
 struct oracle {
     const struct transaction_list *all;
     sqlite3 *db;
-    int64_t position; /* of the next transaction */
-    int64_t seen;     /* the first value that the running statement gave its client */
-    bool lost_track;  /* the log has a transaction that came late: its replies are not known */
+    int64_t position;     /* of the next transaction */
+    int64_t seen;         /* the first value that the running statement gave its client */
+    uint64_t *last_entry; /* of each concurrent transaction, by its number: the earlier ones were refused */
+    bool looks_ahead;     /* for that */
+    bool lost_track;      /* the log has a transaction that came late: its replies are not known */
 };
 
 static void return_seen(sqlite3_context *context, UNUSED int count, UNUSED sqlite3_value **arguments)
@@ -44,6 +46,17 @@ static int take_rows(sqlite3_stmt *stmt, struct reply *r)
     return rc;
 }
 
+/* An order gets the id that its client saw. */
+static const char *plain_sql(const char *sql)
+{
+    if (strcmp(sql, "BEGIN READONLY") == 0 || strcmp(sql, "BEGIN CONCURRENT") == 0) {
+        return "BEGIN";
+    }
+    return strstr(sql, "INTO shop_order") != NULL
+               ? "INSERT INTO shop_order VALUES (random(), :number, :source) RETURNING id"
+               : sql;
+}
+
 static struct reply run(struct oracle *o, const struct statement *s)
 {
     bool readonly = strcmp(s->sql, "BEGIN READONLY") == 0;
@@ -55,7 +68,7 @@ static struct reply run(struct oracle *o, const struct statement *s)
     if (readonly) {
         sqlite3_exec(o->db, "PRAGMA query_only = ON", NULL, NULL, NULL);
     }
-    int rc = sqlite3_prepare_v2(o->db, readonly ? "BEGIN" : s->sql, -1, &stmt, NULL);
+    int rc = sqlite3_prepare_v2(o->db, plain_sql(s->sql), -1, &stmt, NULL);
     if (rc == SQLITE_OK) {
         for (unsigned p = 0; p < TRANSACTION_PARAMETERS; p++) {
             int at = sqlite3_bind_parameter_index(stmt, transaction_parameters[p]);
@@ -140,7 +153,16 @@ static int play_command(struct oracle *o, struct cursor bytes, uint64_t index, s
         uint64_t number = transaction_number_in(command_statement(&command.statement));
         const struct transaction *t = number != 0 ? o->all->at[number - 1] : NULL;
 
+        if (o->looks_ahead) {
+            o->last_entry[number] = index;
+            continue;
+        }
         o->lost_track = o->lost_track || (t != NULL && t->may_come_late && !transaction_is_committed(t));
+        if (t != NULL && t->kind == TRANSACTION_CONCURRENT) {
+            return !o->lost_track && transaction_is_committed(t) && o->last_entry[number] == index
+                       ? play(o, t, e)
+                       : 0;
+        }
         if (t != NULL && !o->lost_track && transaction_is_committed(t) &&
             transaction_position(t) == o->position && index <= t->index) {
             int rc = play(o, t, e);
@@ -154,7 +176,7 @@ static int play_command(struct oracle *o, struct cursor bytes, uint64_t index, s
 
 static int play_log(struct oracle *o, const struct ledger *ledger, struct error *e)
 {
-    int rc = play_uncommitted(o, e);
+    int rc = o->looks_ahead ? 0 : play_uncommitted(o, e);
 
     for (uint64_t index = 1; index <= ledger->commit && rc == 0; index++) {
         const struct ledger_entry *entry = ledger_committed(ledger, index);
@@ -177,7 +199,13 @@ static int check_positions(const struct oracle *o, struct error *e)
     for (size_t i = 0; i < o->all->count; i++) {
         const struct transaction *t = o->all->at[i];
 
-        committed += transaction_is_committed(t);
+        if (t->kind == TRANSACTION_CONCURRENT && transaction_is_committed(t) &&
+            o->last_entry[t->number] == 0) {
+            return error_set(e, Q_CORRUPT,
+                             "LOST: transaction %" PRIu64 " was acknowledged, and is not in the log",
+                             t->number);
+        }
+        committed += t->kind != TRANSACTION_CONCURRENT && transaction_is_committed(t);
         if (transaction_position(t) + transaction_is_committed(t) > o->position) {
             return error_set(e, Q_CORRUPT,
                              "transaction %" PRIu64 " has position %" PRId64
@@ -195,9 +223,12 @@ static int check_positions(const struct oracle *o, struct error *e)
 
 int transaction_oracle_check(const struct transaction_list *all, const struct ledger *ledger, struct error *e)
 {
-    struct oracle o = {.all = all, .position = 1};
+    struct oracle o = {.all = all,
+                       .position = 1,
+                       .last_entry = calloc(all->count + 1, sizeof(uint64_t)),
+                       .looks_ahead = true};
 
-    if (sqlite3_open(":memory:", &o.db) != SQLITE_OK ||
+    if (o.last_entry == NULL || sqlite3_open(":memory:", &o.db) != SQLITE_OK ||
         sqlite3_create_function(o.db, "random", 0, SQLITE_UTF8, &o, return_seen, NULL, NULL) != SQLITE_OK ||
         sqlite3_create_function(o.db, "now_ms", 0, SQLITE_UTF8, &o, return_seen, NULL, NULL) != SQLITE_OK ||
         sqlite3_exec(o.db, transaction_setup, NULL, NULL, NULL) != SQLITE_OK) {
@@ -205,6 +236,10 @@ int transaction_oracle_check(const struct transaction_list *all, const struct le
     }
     sqlite3_extended_result_codes(o.db, 1);
     int rc = play_log(&o, ledger, e);
+    o.looks_ahead = false;
+    rc = rc == 0 ? play_log(&o, ledger, e) : rc;
+    rc = rc != 0 || o.lost_track ? rc : check_positions(&o, e);
     sqlite3_close(o.db);
-    return rc != 0 || o.lost_track ? rc : check_positions(&o, e);
+    free(o.last_entry);
+    return rc;
 }

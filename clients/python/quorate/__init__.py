@@ -14,7 +14,7 @@ from .client.keys import Entry
 from .client.sql import Result
 from .connection import LEGACY_TRANSACTION_CONTROL, Connection, connect
 from .cursor import Cursor, Row
-from .errors import ClientError, OutcomeUnknown
+from .errors import ClientError, OutcomeUnknown, is_conflict
 
 __version__ = "0.3.0"
 
@@ -30,5 +30,5 @@ __all__ = [
     "LEGACY_TRANSACTION_CONTROL", "PARSE_COLNAMES", "PARSE_DECLTYPES", "Binary", "Client", "ClientError", "Connection", "Cursor", "DataError", "DatabaseError",
     "Date", "DateFromTicks", "Entry", "Error", "IntegrityError", "InterfaceError", "InternalError", "NotSupportedError", "OperationalError",
     "OutcomeUnknown", "PrepareProtocol", "ProgrammingError", "Result", "Row", "Subscription", "Time", "TimeFromTicks", "Timestamp", "TimestampFromTicks", "Warning",
-    "apilevel", "complete_statement", "connect", "paramstyle", "register_adapter", "register_converter", "sqlite_version", "sqlite_version_info", "threadsafety",
+    "apilevel", "complete_statement", "connect", "is_conflict", "paramstyle", "register_adapter", "register_converter", "sqlite_version", "sqlite_version_info", "threadsafety",
 ]

@@ -5,15 +5,17 @@ A deferred BEGIN does nothing in SQLite until the first statement, so the driver
 
 from __future__ import annotations
 
+import random
 import sqlite3
 import threading
+import time
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NoReturn, TypeVar, overload
 
 from . import endpoints, values
 from .cursor import AnyCursor, Cursor, RowFactory
 from .endpoints import File
-from .errors import error, from_answer, misuse
+from .errors import error, from_answer, is_conflict, misuse
 from .statement import Statement, parse
 from .stream import Stream, chain, transaction_steps
 from .transport import Transport
@@ -22,6 +24,7 @@ from .values import Json, Parameters
 LEGACY_TRANSACTION_CONTROL = -1
 
 AnyConnection = TypeVar("AnyConnection", bound="Connection")
+Returned = TypeVar("Returned")
 
 
 def _unsupported(name: str, advice: str) -> Callable[..., NoReturn]:
@@ -45,9 +48,11 @@ class Connection:
     def __init__(self, database: str | Sequence[str] | None = None, timeout: float = 30.0, detect_types: int = 0, isolation_level: str | None = "",
                  check_same_thread: bool = True, *, autocommit: int = LEGACY_TRANSACTION_CONTROL, foreign_keys: bool | None = None, user: str | None = None,
                  password: str | None = None, token: str | None = None, ca_cert: File | None = None, cert: File | None = None, cert_key: File | None = None,
-                 cached_statements: int = 0, uri: bool = False) -> None:
+                 cached_statements: int = 0, uri: bool = False, transactions: str | None = None) -> None:
         if not timeout > 0:
             raise ValueError(f"invalid timeout {timeout}: must be above 0, because it limits each request")
+        if transactions not in (None, "concurrent", "exclusive"):
+            raise ValueError(f"invalid transactions {transactions!r}: must be 'concurrent', 'exclusive' or None")
         self.row_factory: RowFactory | None = None
         self.text_factory: values.Converter = str
         self.total_changes = 0
@@ -65,6 +70,8 @@ class Connection:
         self.autocommit = autocommit
         if foreign_keys is not None:
             self._stream.settings["FOREIGN_KEYS"] = f"PRAGMA foreign_keys = {'ON' if foreign_keys else 'OFF'}"
+        if transactions is not None:
+            self._stream.settings["TRANSACTIONS"] = f"PRAGMA transactions = {transactions}"
         self._stream.send([], commits=False)
 
     @property
@@ -134,6 +141,33 @@ class Connection:
                 cursor._take(result, statement.is_dml)
                 cursor.lastrowid = self._last_rowid
             return cursors
+
+    def transact(self: AnyConnection, work: Callable[[AnyConnection], Returned], /, attempts: int = 20) -> Returned:
+        """Calls WORK in a concurrent transaction, commits, and returns its result. After a conflict it calls WORK again. Not in sqlite3."""
+        with self._lock:
+            self._check()
+            if self._stream.in_transaction:
+                raise misuse("transact() is a transaction of its own: call commit() or rollback() first")
+            for attempt in range(attempts - 1):
+                try:
+                    return self._transact_once(work)
+                except sqlite3.OperationalError as failure:
+                    if not is_conflict(failure):
+                        raise
+                time.sleep(random.uniform(0, min(0.002 * 2**attempt, 0.25)))
+            return self._transact_once(work)
+
+    def _transact_once(self: AnyConnection, work: Callable[[AnyConnection], Returned]) -> Returned:
+        self._begin_is_deferred = False
+        try:
+            self.execute("BEGIN CONCURRENT")
+            result = work(self)
+            self.execute("COMMIT")
+            return result
+        finally:
+            if self.in_transaction:
+                self.execute("ROLLBACK")
+            self._keep_transaction_open()
 
     def commit(self) -> None:
         self._end("COMMIT")

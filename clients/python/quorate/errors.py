@@ -48,6 +48,11 @@ def error(code: str, message: str, kind: type[sqlite3.Error] | None = None, exte
     return made
 
 
+def is_conflict(failure: BaseException) -> bool:
+    """Whether a concurrent transaction did nothing, and may run again. Django and SQLAlchemy have the driver's error as the cause of theirs."""
+    return any(getattr(each, "sqlite_errorname", None) == "SQLITE_BUSY_SNAPSHOT" for each in (failure, failure.__cause__))
+
+
 def misuse(message: str) -> sqlite3.Error:
     return error("SQLITE_MISUSE", message)
 

@@ -12,7 +12,7 @@ _COMMENT = r"--[^\n]*|/\*.*?(?:\*/|\Z)"
 _TOKEN = re.compile(rf"""{_COMMENT}|([:@$][\w$]+|\?\d*|[\w$]+|'[^']*'|"[^"]*"|`[^`]*`|\[[^]]*]|[^\s;])""", re.DOTALL)
 _DEFERRED_BEGIN = re.compile("BEGIN( DEFERRED)?( TRANSACTION)?")
 _END = re.compile("(COMMIT|END|ROLLBACK)( TRANSACTION)?")
-_SETTING = re.compile(r"PRAGMA (?:MAIN \. )?(FOREIGN_KEYS|LEGACY_ALTER_TABLE|QUERY_ONLY|RECURSIVE_TRIGGERS) [=(].*")
+_SETTING = re.compile(r"PRAGMA (?:MAIN \. )?(FOREIGN_KEYS|LEGACY_ALTER_TABLE|QUERY_ONLY|RECURSIVE_TRIGGERS|TRANSACTIONS) [=(].*")
 _HEAD_TOKENS = 6
 
 

@@ -2,6 +2,7 @@
  * test. */
 #include "cluster/disk/compactor.h"
 
+#include "cluster/disk/drain.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/test.h"
 
@@ -61,6 +62,20 @@ uint64_t store_wal_bytes(const struct store *s)
 bool store_wal_is_full(const struct store *s)
 {
     return s->wal_max > 0 && s->wal >= s->wal_max;
+}
+
+bool store_take_blocked_briefly(struct store *s)
+{
+    return false;
+}
+
+void drain_run(struct drain *d, struct env_work *work)
+{
+    fail();
+}
+
+void drain_done(struct drain *d, const struct env_work *work)
+{
 }
 
 int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e)

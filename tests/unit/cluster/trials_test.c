@@ -4,6 +4,7 @@
 #include "cluster/context/rules.h"
 #include "cluster/disk/capacity.h"
 #include "raft_glue/applier.h"
+#include "storage/execute/row_ids.h"
 #include "tests/unit/test.h"
 
 enum { WRITES = 4 };
@@ -143,6 +144,18 @@ int store_try(struct store *s, const struct trial_limits *limits, const void *co
         ret_trial->result_len = 5;
     }
     return 0;
+}
+
+struct row_ids *store_row_ids(struct store *s)
+{
+    static struct row_ids unwatched;
+
+    return &unwatched;
+}
+
+uint32_t consensus_entry_max(const struct consensus *c)
+{
+    return UINT32_MAX;
 }
 
 uint64_t store_schema_version(const struct store *s)

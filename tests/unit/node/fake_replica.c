@@ -518,6 +518,11 @@ const struct vacuum_view *replica_vacuum_view(const struct replica *r)
     return &r->vacuum;
 }
 
+unsigned replica_conflicts(struct replica *r, const struct conflict **ret_conflicts)
+{
+    return 0;
+}
+
 unsigned replica_slow_statements(struct replica *r, struct slow_statement ret_statements[SLOW_LIST_MAX])
 {
     ret_statements[0] = (struct slow_statement){

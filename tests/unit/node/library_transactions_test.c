@@ -153,7 +153,8 @@ TRANSACTION_TEST(a_second_writer_is_busy_and_a_reader_keeps_its_state)
     assert_int_equal(rows_in(n, reader), 0);
     expect_error(n, quorate_begin_with(n->node, &options, 0, &other, &n->e), QUORATE_BUSY, "locked");
     assert_null(other);
-    expect_error(n, quorate_begin(n->node, 8, &other, &n->e), QUORATE_INVALID, "flags");
+    expect_error(n, quorate_begin(n->node, QUORATE_CONCURRENT | QUORATE_EXCLUSIVE, &other, &n->e),
+                 QUORATE_INVALID, "flags");
     options.idempotency_key = "order 17";
     expect_error(n, quorate_commit_with(writer, &options, &n->e), QUORATE_INVALID, "idempotency key");
     expect_ok(n, quorate_transaction_execute_with(writer, NULL, INSERT, NULL, 0, NULL, &n->e));

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "storage/engine/open_transaction.h"
+#include "storage/engine/private_pool.h"
 #include "tests/unit/storage/kit.h"
 
 #define COMMITTED "write ..."
@@ -98,7 +99,7 @@ static void dry_run(struct kit *k, struct buf command)
 /* As a backup does, and a checkpoint when the WAL is full. */
 static void take_snapshots_away(struct kit *k)
 {
-    assert_true(open_transactions_make_way(store_transactions(k->s), true));
+    assert_true(private_pool_make_way(store_transactions(k->s), true));
 }
 
 /* ---- COMMIT ---- */

@@ -1,0 +1,70 @@
+#include "cluster/streams/conflicts.h"
+
+#include <string.h>
+
+#include "cluster/requests/rule_metrics.h"
+#include "storage/command/token.h"
+
+static const struct metric series = {.kind = METRIC_COUNTER,
+                                     .name = "quorate_statement_conflicts_total",
+                                     .help = "Conflicts of concurrent transactions, by the statement whose "
+                                             "answer had changed; the last 16 statements."};
+
+/* The series of one name must follow each other. */
+static void register_all(struct conflicts *c)
+{
+    for (unsigned i = 0; c->metrics != NULL && i < c->count; i++) {
+        if (c->series[i].link.next != NULL) {
+            list_remove(&c->series[i].link);
+        }
+        if (c->labels[i].failed == Q_OK) {
+            metrics_register(c->metrics, &c->series[i], 1);
+        }
+    }
+}
+
+static unsigned add_statement(struct conflicts *c, const char sql[CONFLICT_SQL_MAX])
+{
+    unsigned at = 0;
+
+    for (unsigned i = 1; i < c->count; i++) {
+        at = c->statement[i].last_ms < c->statement[at].last_ms ? i : at;
+    }
+    if (c->count < CONFLICTS_MAX) {
+        at = c->count++;
+        c->series[at] = series;
+        buf_init(&c->labels[at], SIZE_MAX);
+    }
+    memcpy(c->statement[at].sql, sql, CONFLICT_SQL_MAX);
+    c->statement[at].count = 0;
+    buf_clear(&c->labels[at]);
+    rule_metrics_put_label(&c->labels[at], "statement", cursor_of(sql, strlen(sql)));
+    buf_put_u8(&c->labels[at], 0);
+    c->series[at].labels = (const char *)c->labels[at].data;
+    register_all(c);
+    return at;
+}
+
+const char *conflicts_add(struct conflicts *c, struct cursor sql, uint64_t wall_ms)
+{
+    char hidden[CONFLICT_SQL_MAX] = "COMMIT";
+    unsigned at = 0;
+
+    if (cursor_left(&sql) > 0) {
+        token_hide_values((const char *)sql.p, cursor_left(&sql), hidden, sizeof hidden);
+    }
+    while (at < c->count && strcmp(c->statement[at].sql, hidden) != 0) {
+        at++;
+    }
+    at = at < c->count ? at : add_statement(c, hidden);
+    c->statement[at].last_ms = wall_ms;
+    metric_set(&c->series[at], (int64_t)++c->statement[at].count);
+    return c->statement[at].sql;
+}
+
+void conflicts_close(struct conflicts *c)
+{
+    for (unsigned i = 0; i < c->count; i++) {
+        buf_close(&c->labels[i]);
+    }
+}

@@ -1,0 +1,52 @@
+#include "storage/engine/commit_call.h"
+
+#include <string.h>
+
+#include "storage/command/abilities.h"
+#include "storage/command/token.h"
+#include "storage/stores/procedures.h"
+#include "storage/stores/stores.h"
+
+#define OTHER_WAYS                                                                                           \
+    "call the procedure before BEGIN or after COMMIT, or send it with the other statements in one batch"
+
+/* Whether it is called for its answer. A message that is taken unseen would be lost to all for its lease. */
+static bool answers(const struct stores_procedure *p)
+{
+    static const char *const names[] = {"kv.get_and_touch", "log.take", "queue.take", "task.claim"};
+    bool is = p->reads || stores_asks(p->name.p, p->name.n);
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        is = is || (strlen(names[i]) == p->name.n && memcmp(names[i], p->name.p, p->name.n) == 0);
+    }
+    return is;
+}
+
+int commit_call_check(struct cursor sql, uint8_t rules, struct error *e)
+{
+    const char *at = (const char *)sql.p;
+    struct token_statement statement;
+    struct stores_procedure procedure;
+    struct call_statement call;
+
+    if (!rules_have(rules, ABILITY_CALLS_AT_COMMIT)) {
+        return error_set(
+            e, Q_SQL,
+            "CALL does not work in an open transaction until all members run this release: " OTHER_WAYS);
+    }
+    if (!token_next_statement(&at, (const char *)sql.end, &statement) || !call_statement_is(&statement) ||
+        !call_statement_read(&statement, &call)) {
+        return error_set(e, Q_SQL, "invalid: write CALL NAME or CALL NAME(ARGUMENT, ...)");
+    }
+    if (call.explains || !stores_find_by_rules(call.name, call.name_len, rules, &procedure)) {
+        return error_set(e, Q_SQL,
+                         "CALL does not work in an open transaction, except for the procedures of the "
+                         "stores: " OTHER_WAYS);
+    }
+    if (answers(&procedure)) {
+        return error_set(
+            e, Q_SQL, "CALL does not work in an open transaction for %.*s, which returns rows: " OTHER_WAYS,
+            (int)procedure.name.n, procedure.name.p);
+    }
+    return 0;
+}

@@ -1,0 +1,80 @@
+#include "storage/engine/head.h"
+
+#include <stdlib.h>
+
+#include "storage/engine/private_pool.h"
+
+enum { COMMITS_MAX = 1024, BYTES_MAX = 32 * 1024 * 1024 };
+
+struct head {
+    struct private_lease lease;
+    unsigned commits;
+};
+
+struct head *head_new(struct private_pool *pool)
+{
+    struct head *h = calloc(1, sizeof *h);
+
+    if (h != NULL) {
+        private_lease_init(&h->lease, pool);
+    }
+    return h;
+}
+
+void head_free(struct head *h)
+{
+    if (h != NULL) {
+        private_lease_close(&h->lease);
+        free(h);
+    }
+}
+
+bool head_enter(struct head *h, bool anew)
+{
+    struct private_connection *c;
+    struct error ignored;
+
+    private_lease_enter(&h->lease);
+    if (anew) {
+        h->commits = 0;
+        private_lease_give_up(&h->lease, true);
+    }
+    if (anew && private_lease_borrow(&h->lease, 0, &c, &ignored) == 0) {
+        private_lease_keep(&h->lease, c);
+    }
+    return h->lease.connection != NULL;
+}
+
+void head_leave(struct head *h)
+{
+    private_lease_leave(&h->lease);
+}
+
+enum open_transaction_check head_check(struct head *h, struct open_transaction *t,
+                                       const struct rights *rights)
+{
+    struct private_connection *c = h->lease.connection;
+    struct error ignored;
+
+    if (c == NULL ||
+        (h->commits > 0 && (h->commits == COMMITS_MAX || private_connection_memory(c) > BYTES_MAX))) {
+        return CHECK_LATER;
+    }
+    enum open_transaction_check check = transaction_save(&c->transaction, &ignored) == 0
+                                            ? open_transaction_check(t, rights, c)
+                                            : CHECK_FAILED;
+    /* OR ROLLBACK and an interrupted write take the earlier COMMITs with them. */
+    bool is_sound = check != CHECK_FAILED, stays = is_sound && check != CHECK_NEEDS_TURN;
+    while (stays && c->transaction.depth > 1) {
+        stays = !transaction_lost(&c->transaction);
+        if (stays &&
+            (check == CHECK_PASSED ? transaction_release : transaction_undo)(&c->transaction, &ignored)) {
+            stays = is_sound = false;
+        }
+    }
+    if (!stays) {
+        private_lease_give_up(&h->lease, is_sound);
+    }
+    h->commits += check == CHECK_PASSED;
+    return check;
+}

@@ -1,0 +1,22 @@
+/* read_tables: finds the tables that a SELECT reads, in the program that SQLite compiles for it. The
+ * authorizer would miss those that are joined with USING.
+ *
+ * Threads: that of the connection. */
+#ifndef QUORATE_STORAGE_ENGINE_READ_TABLES_H
+#define QUORATE_STORAGE_ENGINE_READ_TABLES_H
+
+#include <sqlite3.h>
+
+#include "base/buf.h"
+#include "base/error.h"
+#include "storage/command/touched.h"
+
+struct read_tables {
+    struct touched_tables tables; /* all, if it reads a virtual table, or is no SELECT */
+    bool of_clients;              /* one of them is not of the stores */
+};
+
+/* SQL has run as a read on DB. The authorizer must trust the caller. Errors: this node's. */
+int read_tables_find(sqlite3 *db, struct cursor sql, struct read_tables *ret_read, struct error *e);
+
+#endif

@@ -1,0 +1,342 @@
+#include "storage/execute/given_ids.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/object.h"
+#include "storage/sql/function_list.h"
+#include "storage/sqlite/statement.h"
+#include "storage/stores/stores.h"
+
+/* A name that statements insert into. */
+struct id_table {
+    char *spelled;      /* as the first of them has it */
+    char *name;         /* of the table that has the rows; NULL: SQLite chooses its ids */
+    struct buf columns; /* of TARGET */
+    struct insert_target target;
+    sqlite3_stmt *highest; /* the highest id up to ?1, and the highest that AUTOINCREMENT has given */
+};
+
+/* ---- what a table has ---- */
+
+static void free_table(struct id_table *t)
+{
+    if (t != NULL) {
+        sqlite3_finalize(t->highest);
+        buf_close(&t->columns);
+        sqlite3_free(t->name);
+        free(t->spelled);
+        free(t);
+    }
+}
+
+static int no_memory(struct error *e)
+{
+    return error_set(e, Q_NOMEM, "out of memory for the ids of a table");
+}
+
+/* SQL comes from sqlite3_mprintf(), and is given. */
+static int compile_made(sqlite3 *db, char *sql, sqlite3_stmt **ret_statement, struct error *e)
+{
+    int rc = sql != NULL ? statement_new(db, sql, ret_statement, e) : no_memory(e);
+
+    sqlite3_free(sql);
+    return rc;
+}
+
+static bool inserts_into(struct cursor sql, const char *table)
+{
+    const char *at = (const char *)sql.p;
+    struct token before = {.kind = TOKEN_OTHER}, t;
+
+    for (; token_next(&at, (const char *)sql.end, &t); before = t) {
+        if (token_is(&before, "into") && token_names(&t, table)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Sets the name of T. A trigger could take an id that the statement is about to use. A full-text table that
+ * has its own content keeps the rows in another table. */
+static int find_name(sqlite3 *db, struct id_table *t, struct error *e)
+{
+    sqlite3_stmt *rows = NULL;
+    bool has_trigger = false, is_filled = false;
+    int rc = statement_new(db,
+                           "SELECT tbl_name, type = 'trigger', rootpage, sql FROM main.sqlite_schema"
+                           " WHERE type IN ('table', 'trigger')",
+                           &rows, e);
+
+    while (statement_next(rows, "reading the schema", &rc, e)) {
+        const char *name = (const char *)sqlite3_column_text(rows, 0);
+        bool is_it = name != NULL && sqlite3_stricmp(name, t->spelled) == 0;
+        bool is_virtual = sqlite3_column_int64(rows, 2) == 0;
+        struct cursor sql = statement_bytes(rows, 3);
+
+        if (name == NULL) {
+            rc = no_memory(e);
+        } else if (sqlite3_column_int(rows, 1) != 0) {
+            has_trigger = has_trigger || is_it;
+            is_filled = is_filled || inserts_into(sql, t->spelled);
+        } else if (is_it && t->name == NULL && !stores_has_name(name) &&
+                   !(is_virtual && token_holds((const char *)sql.p, cursor_left(&sql), "content"))) {
+            t->name = sqlite3_mprintf(is_virtual ? "%s_content" : "%s", name);
+            rc = t->name == NULL ? no_memory(e) : 0;
+        }
+    }
+    sqlite3_finalize(rows);
+    if (has_trigger && is_filled) {
+        sqlite3_free(t->name);
+        t->name = NULL;
+    }
+    return rc;
+}
+
+static int find_columns(sqlite3 *db, struct id_table *t, struct error *e)
+{
+    enum { NAME = 1, KEY = 5, HIDDEN = 6 };
+    sqlite3_stmt *rows = NULL;
+    int rc = compile_made(db, sqlite3_mprintf("PRAGMA main.table_xinfo(%Q)", t->spelled), &rows, e);
+
+    t->target.key = -1;
+    for (int place = 0; statement_next(rows, "reading the columns", &rc, e);) {
+        const char *name = (const char *)sqlite3_column_text(rows, NAME);
+
+        if (name == NULL) {
+            rc = no_memory(e);
+        } else if (sqlite3_column_int(rows, HIDDEN) == 0) {
+            t->target.key = sqlite3_column_int(rows, KEY) != 0 ? place : t->target.key;
+            buf_put_bytes(&t->columns, name, strlen(name) + 1);
+            place++;
+        }
+    }
+    sqlite3_finalize(rows);
+    t->target.columns = cursor_of(t->columns.data, t->columns.len);
+    return rc == 0 ? buf_check(&t->columns, "the columns of a table", e) : rc;
+}
+
+/* A primary key that is not the rowid has an index. */
+static int check_key_is_rowid(sqlite3 *db, struct id_table *t, struct error *e)
+{
+    enum { ORIGIN = 3 };
+    sqlite3_stmt *rows = NULL;
+    int rc = compile_made(db, sqlite3_mprintf("PRAGMA main.index_list(%Q)", t->spelled), &rows, e);
+
+    while (statement_next(rows, "reading the indexes", &rc, e)) {
+        const char *origin = (const char *)sqlite3_column_text(rows, ORIGIN);
+
+        rc = origin == NULL ? no_memory(e) : 0;
+        t->target.key = origin != NULL && strcmp(origin, "pk") == 0 ? -1 : t->target.key;
+    }
+    sqlite3_finalize(rows);
+    return rc;
+}
+
+static int compile_highest(sqlite3 *db, struct id_table *t, struct error *e)
+{
+    const char *rowid = t->target.rowid;
+    int counts = 0;
+    int rc = sqlite3_table_column_metadata(db, "main", t->name, rowid, NULL, NULL, NULL, NULL, &counts);
+
+    if (rc != SQLITE_OK) {
+        return sql_error(db, rc, "reading the columns", e);
+    }
+#define HIGHEST "SELECT (SELECT %s FROM main.\"%w\" WHERE %s <= ?1 ORDER BY 1 DESC LIMIT 1), "
+    char *sql = counts ? sqlite3_mprintf(HIGHEST "(SELECT seq FROM main.sqlite_sequence WHERE name = %Q)",
+                                         rowid, t->name, rowid, t->name)
+                       : sqlite3_mprintf(HIGHEST "NULL", rowid, t->name, rowid);
+#undef HIGHEST
+    return compile_made(db, sql, &t->highest, e);
+}
+
+static int describe_table(const struct given_ids *ids, struct id_table *t, struct error *e)
+{
+    buf_init(&t->columns, SIZE_MAX);
+    if (find_name(ids->db, t, e)) {
+        return (int)e->code;
+    }
+    t->target.rowid = t->name != NULL ? digest_table_rowid(ids->digest, t->name) : NULL;
+    if (t->target.rowid == NULL) {
+        return 0;
+    }
+    return find_columns(ids->db, t, e) || check_key_is_rowid(ids->db, t, e) || compile_highest(ids->db, t, e)
+               ? (int)e->code
+               : 0;
+}
+
+void given_ids_close(struct given_ids *ids)
+{
+    for (unsigned i = 0; i < GIVEN_IDS_TABLES; i++) {
+        free_table(ids->known[i]);
+        ids->known[i] = NULL;
+    }
+}
+
+static int find_table(struct given_ids *ids, const struct token *name, struct id_table **ret_table,
+                      struct error *e)
+{
+    if (ids->schema != digest_schema_sum(ids->digest)) {
+        given_ids_close(ids);
+        ids->schema = digest_schema_sum(ids->digest);
+    }
+    for (unsigned i = 0; i < GIVEN_IDS_TABLES; i++) {
+        if (ids->known[i] != NULL && token_is(name, ids->known[i]->spelled)) {
+            *ret_table = ids->known[i];
+            return 0;
+        }
+    }
+    struct id_table *t = calloc(1, sizeof *t);
+    int rc = t != NULL && (t->spelled = strndup(name->p, name->n)) != NULL ? describe_table(ids, t, e)
+                                                                           : no_memory(e);
+    if (rc != 0) {
+        free_table(t);
+        return rc;
+    }
+    struct id_table **place = &ids->known[ids->replaced++ % GIVEN_IDS_TABLES];
+    free_table(*place);
+    *ret_table = *place = t;
+    return 0;
+}
+
+/* ---- the function ---- */
+
+/* RET_ROW: the highest id up to MOST that a row has; RET_EVER: the higher one of this and the counter of
+ * AUTOINCREMENT. Returns SQLite's code. */
+static int read_highest(const struct id_table *t, int64_t most, int64_t *ret_row, int64_t *ret_ever)
+{
+    sqlite3_bind_int64(t->highest, 1, most);
+    if (sqlite3_step(t->highest) == SQLITE_ROW) {
+        int64_t counted = sqlite3_column_int64(t->highest, 1);
+
+        *ret_row = sqlite3_column_int64(t->highest, 0);
+        *ret_ever =
+            sqlite3_column_type(t->highest, 1) != SQLITE_NULL && counted > *ret_row ? counted : *ret_row;
+    }
+    return sqlite3_reset(t->highest);
+}
+
+/* Sets NEXT; it stays 0 if SQLite is to choose. Returns SQLite's code. */
+static int find_first_id(struct given_ids *ids)
+{
+    int64_t row = 0, highest = 0;
+
+    if (ids->how == IDS_EXACT) {
+        ids->next = ids->first;
+        return SQLITE_OK;
+    }
+    int rc = read_highest(ids->table, INT64_MAX, &row, &highest);
+    highest = ids->given > 0 && ids->given > highest ? ids->given : highest;
+    if (rc != SQLITE_OK || highest < 0 || highest >= GIVEN_IDS_MAX) {
+        return rc;
+    }
+    if (ids->how == IDS_AT_LEAST) {
+        ids->next = ids->first > highest ? ids->first : highest + 1;
+    } else {
+        ids->next = ids->reserved = ids->reserve(ids->ctx, ids->table->name, highest, ids->form.rows);
+    }
+    return SQLITE_OK;
+}
+
+static void sql_row_id(sqlite3_context *context, UNUSED int n, sqlite3_value **arguments)
+{
+    struct given_ids *ids = sqlite3_user_data(context);
+    int64_t row = 0, ever = 0;
+
+    if (ids->table == NULL || sqlite3_value_type(arguments[0]) != SQLITE_NULL) {
+        sqlite3_result_value(context, arguments[0]);
+        int64_t id = sqlite3_value_int64(arguments[0]);
+        ids->given = id > ids->given ? id : ids->given;
+        return;
+    }
+    int rc = ids->next == 0 ? find_first_id(ids) : SQLITE_OK;
+    bool gives = rc == SQLITE_OK && ids->next != 0 && ids->given < GIVEN_IDS_MAX;
+    if (gives && ids->next <= ids->given) {
+        ids->next = ids->given + 1;
+    }
+    if (gives && ids->how == IDS_EXACT && ids->checks) {
+        rc = read_highest(ids->table, ids->next, &row, &ever);
+        ids->is_taken = ids->is_taken || row == ids->next;
+    }
+    if (rc != SQLITE_OK) {
+        sqlite3_result_error_code(context, rc);
+    } else if (gives) {
+        sqlite3_result_int64(context, ids->next++);
+    }
+}
+
+int given_ids_attach(struct given_ids *ids, sqlite3 *db, const struct digest *digest, struct error *e)
+{
+    const struct sql_function function = {INSERT_ID_FUNCTION, 1, sql_row_id, ids, 0};
+
+    if (ids->db == NULL && function_list_add(db, &function, 1, SQLITE_UTF8 | SQLITE_DIRECTONLY, e)) {
+        return (int)e->code;
+    }
+    ids->db = db;
+    ids->digest = digest;
+    return 0;
+}
+
+/* ---- statements ---- */
+
+static bool is_named(const struct cursor *name, const char *text)
+{
+    return cursor_left(name) == strlen(text) && memcmp(name->p, text, strlen(text)) == 0;
+}
+
+/* False: TEXT has none. */
+static bool take_parameter(struct given_ids *ids, struct command_sql *text)
+{
+    struct cursor rest = text->parameter, name;
+
+    if (text->parameters == 0) {
+        return false;
+    }
+    struct value first = command_parameter(&rest, &name);
+    bool is_exact = is_named(&name, GIVEN_IDS_EXACT);
+    if ((!is_exact && !is_named(&name, GIVEN_IDS_AT_LEAST)) || first.type != VALUE_INTEGER ||
+        first.integer <= 0 || first.integer > GIVEN_IDS_MAX) {
+        return false;
+    }
+    ids->how = is_exact ? IDS_EXACT : IDS_AT_LEAST;
+    ids->first = first.integer;
+    text->parameter = rest;
+    text->parameters--;
+    return true;
+}
+
+int given_ids_begin(struct given_ids *ids, struct command_sql *text, struct error *e)
+{
+    struct id_table *table = NULL;
+
+    ids->how = IDS_RESERVED;
+    ids->reserved = ids->next = ids->given = 0;
+    bool has_ids =
+        take_parameter(ids, text) || (ids->reserve != NULL && text->parameters < COMMAND_PARAMETERS_MAX);
+    if (!has_ids || !insert_form_read(text->sql, &ids->form)) {
+        return 0;
+    }
+    int rc = find_table(ids, &ids->form.table, &table, e);
+    ids->table = rc == 0 && table->highest != NULL ? table : NULL;
+    return rc != 0 && sql_error_is_nodes((enum error_code)rc) ? rc : 0; /* the statement reports the others */
+}
+
+bool given_ids_rewrite(const struct given_ids *ids, struct buf *out)
+{
+    return insert_form_rewrite(&ids->form, &ids->table->target, out);
+}
+
+void given_ids_end(struct given_ids *ids)
+{
+    ids->table = NULL;
+}
+
+void given_ids_put_statement(struct buf *out, struct cursor statement, const char *name, int64_t first)
+{
+    struct cursor rest = statement;
+    struct command_sql text = command_statement(&rest);
+
+    command_put_statement(out, text.sql.p, cursor_left(&text.sql), text.parameters + 1);
+    command_put_parameter(out, name, strlen(name), &(struct value){.type = VALUE_INTEGER, .integer = first});
+    buf_put_bytes(out, text.parameter.p, (size_t)(rest.p - text.parameter.p));
+}

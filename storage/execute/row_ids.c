@@ -1,0 +1,294 @@
+#include "storage/execute/row_ids.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/object.h"
+#include "storage/execute/given_ids.h"
+
+enum { WRITE_STATEMENTS_MAX = 1000, PARAMETER_BYTES = 32 }; /* of a single write that gets ids */
+
+#define NOT_APPLIED UINT64_MAX
+
+struct id_range {
+    int64_t first, last;
+    struct row_ids_holder *holder;
+};
+
+struct id_counter {
+    struct list link;
+    int64_t last;           /* the highest id that was given out or noted */
+    uint64_t noted_at;      /* the clock at the last note, or NOT_APPLIED */
+    struct id_range *range; /* those that are reserved, in ascending order */
+    size_t ranges, cap;
+    uint64_t drawn, undrawn; /* rows of single writes on their way: with ids from here, and with SQLite's */
+    char table[];
+};
+
+struct row_ids_write {
+    struct list link;
+    struct buf bytes;
+    size_t count;
+    struct {
+        struct id_counter *counter;
+        uint64_t *rows_of_kind; /* its DRAWN or UNDRAWN */
+        uint32_t rows;
+    } insert[];
+};
+
+/* ---- counters ---- */
+
+static struct id_counter *counter_at(struct list *link)
+{
+    return CONTAINER_OF(link, struct id_counter, link);
+}
+
+/* NULL: there is no memory. */
+static struct id_counter *counter_of(struct row_ids *ids, const char *table, size_t n)
+{
+    const struct token name = {TOKEN_WORD, table, n};
+
+    LIST_EACH (&ids->counters, link) {
+        if (token_is(&name, counter_at(link)->table)) {
+            return counter_at(link);
+        }
+    }
+    struct id_counter *c = calloc(1, sizeof *c + n + 1);
+    if (c != NULL) {
+        memcpy(c->table, table, n);
+        list_push(&ids->counters, &c->link);
+    }
+    return c;
+}
+
+static void free_counter(struct id_counter *c)
+{
+    list_remove(&c->link);
+    free(c->range);
+    free(c);
+}
+
+void row_ids_init(struct row_ids *ids)
+{
+    pthread_mutex_init(&ids->lock, NULL);
+    list_init(&ids->counters);
+    list_init(&ids->writes);
+}
+
+void row_ids_close(struct row_ids *ids)
+{
+    LIST_EACH_SAFE (&ids->writes, link) {
+        row_ids_end_write(ids, CONTAINER_OF(link, struct row_ids_write, link));
+    }
+    LIST_EACH_SAFE (&ids->counters, link) {
+        free_counter(counter_at(link));
+    }
+    pthread_mutex_destroy(&ids->lock);
+}
+
+void row_ids_watch(struct row_ids *ids, bool watches)
+{
+    if (atomic_exchange(&ids->watches, watches) == watches || watches) {
+        return;
+    }
+    pthread_mutex_lock(&ids->lock);
+    LIST_EACH_SAFE (&ids->counters, link) {
+        struct id_counter *c = counter_at(link);
+
+        if (c->ranges == 0 && c->drawn == 0 && c->undrawn == 0) {
+            free_counter(c);
+        }
+    }
+    pthread_mutex_unlock(&ids->lock);
+}
+
+static int compare_with_range(const void *id, const void *range)
+{
+    const struct id_range *r = range;
+
+    return (*(const int64_t *)id > r->last) - (*(const int64_t *)id < r->first);
+}
+
+void row_ids_note(struct row_ids *ids, const char *table, int64_t id, const struct row_ids_holder *by)
+{
+    if (!row_ids_watches(ids) || id >= GIVEN_IDS_MAX) {
+        return;
+    }
+    pthread_mutex_lock(&ids->lock);
+    struct id_counter *c = counter_of(ids, table, strlen(table));
+    if (c != NULL) {
+        const struct id_range *r =
+            c->ranges > 0 ? bsearch(&id, c->range, c->ranges, sizeof *r, compare_with_range) : NULL;
+
+        if (r != NULL && r->holder != by) {
+            atomic_store(&r->holder->is_taken, true);
+        }
+        c->last = id > c->last ? id : c->last;
+        c->noted_at = by == NULL ? atomic_fetch_add(&ids->clock, 1) + 1 : NOT_APPLIED;
+    }
+    pthread_mutex_unlock(&ids->lock);
+}
+
+/* ---- transactions ---- */
+
+/* The range of HOLDER, if no id behind it was given out. */
+static struct id_range *top_range(const struct id_counter *c, const struct row_ids_holder *holder)
+{
+    struct id_range *top = c->ranges > 0 ? &c->range[c->ranges - 1] : NULL;
+
+    return top != NULL && top->holder == holder && top->last == c->last ? top : NULL;
+}
+
+static void extend_top(struct id_counter *c, struct id_range *top, int64_t last)
+{
+    c->last = top->last = last > top->last ? last : top->last;
+}
+
+static int64_t reserve_in(struct id_counter *c, struct row_ids_holder *holder, int64_t highest,
+                          uint32_t count)
+{
+    struct id_range *top = top_range(c, holder);
+
+    if (top != NULL && highest <= top->last) { /* it may use again the ids of rows that it has taken back */
+        int64_t first = highest < top->first ? top->first : highest + 1;
+
+        extend_top(c, top, first + count - 1);
+        return first;
+    }
+    if (c->ranges == 0 && c->drawn == 0 && c->noted_at <= holder->seen) {
+        c->last = 0;
+    }
+    int64_t first = (highest > c->last ? highest : c->last) + (c->ranges == 0 ? (int64_t)c->undrawn : 0) + 1;
+    if (first > GIVEN_IDS_MAX || !array_grow(&c->range, c->ranges, &c->cap, sizeof *c->range)) {
+        return 0;
+    }
+    c->last = first + count - 1;
+    c->range[c->ranges++] = (struct id_range){first, c->last, holder};
+    return first;
+}
+
+int64_t row_ids_reserve(struct row_ids *ids, struct row_ids_holder *holder, const char *table,
+                        int64_t highest, uint32_t count)
+{
+    pthread_mutex_lock(&ids->lock);
+    struct id_counter *c = counter_of(ids, table, strlen(table));
+    int64_t first = c != NULL ? reserve_in(c, holder, highest, count) : 0;
+    pthread_mutex_unlock(&ids->lock);
+    holder->has_some = holder->has_some || first != 0;
+    holder->last = first != 0 ? c : NULL;
+    return first <= GIVEN_IDS_MAX ? first : 0;
+}
+
+void row_ids_extend(struct row_ids *ids, struct row_ids_holder *holder, int64_t last)
+{
+    pthread_mutex_lock(&ids->lock);
+    struct id_range *top = holder->last != NULL ? top_range(holder->last, holder) : NULL;
+    if (top != NULL) {
+        extend_top(holder->last, top, last);
+    }
+    pthread_mutex_unlock(&ids->lock);
+}
+
+void row_ids_release(struct row_ids *ids, struct row_ids_holder *holder)
+{
+    if (!holder->has_some) {
+        return;
+    }
+    pthread_mutex_lock(&ids->lock);
+    LIST_EACH (&ids->counters, link) {
+        struct id_counter *c = counter_at(link);
+        size_t kept = 0;
+
+        for (size_t i = 0; i < c->ranges; i++) {
+            if (c->range[i].holder != holder) {
+                c->range[kept++] = c->range[i];
+            }
+        }
+        c->ranges = kept;
+    }
+    pthread_mutex_unlock(&ids->lock);
+    holder->has_some = false;
+    holder->last = NULL;
+}
+
+/* ---- single writes ---- */
+
+/* Returns the first id for the rows of FORM; 0: SQLite chooses. */
+static int64_t count_insert(struct row_ids *ids, struct row_ids_write *write, const struct insert_form *form,
+                            bool may_draw)
+{
+    int64_t first = 0;
+
+    pthread_mutex_lock(&ids->lock);
+    struct id_counter *c = counter_of(ids, form->table.p, form->table.n);
+    if (c != NULL && may_draw && c->ranges > 0 && c->last < GIVEN_IDS_MAX) {
+        first = c->last + 1;
+        c->last += form->rows;
+    }
+    if (c != NULL) {
+        write->insert[write->count].counter = c;
+        write->insert[write->count].rows_of_kind = first != 0 ? &c->drawn : &c->undrawn;
+        *write->insert[write->count].rows_of_kind += form->rows;
+        write->insert[write->count++].rows = form->rows;
+    }
+    pthread_mutex_unlock(&ids->lock);
+    return first;
+}
+
+struct row_ids_write *row_ids_begin_write(struct row_ids *ids, const struct command *command,
+                                          struct cursor bytes, size_t max, struct cursor *ret_bytes)
+{
+    uint32_t statements = command->statements <= WRITE_STATEMENTS_MAX ? command->statements : 0;
+    struct row_ids_write *write = calloc(1, sizeof *write + statements * sizeof write->insert[0]);
+    bool fits = cursor_left(&bytes) + (size_t)statements * PARAMETER_BYTES <= max;
+    struct cursor next = command->statement;
+    const uint8_t *copied = bytes.p;
+    struct insert_form form;
+
+    *ret_bytes = bytes;
+    if (write == NULL) {
+        return NULL;
+    }
+    buf_init(&write->bytes, SIZE_MAX);
+    for (uint32_t i = 0; i < statements; i++) {
+        const struct cursor statement = next;
+        struct command_sql text = command_statement(&next);
+        int64_t first =
+            insert_form_read(text.sql, &form)
+                ? count_insert(ids, write, &form, fits && text.parameters < COMMAND_PARAMETERS_MAX)
+                : 0;
+
+        if (first != 0) {
+            buf_put_bytes(&write->bytes, copied, (size_t)(statement.p - copied));
+            given_ids_put_statement(&write->bytes, statement, GIVEN_IDS_AT_LEAST, first);
+            copied = next.p;
+        }
+    }
+    if (write->count == 0) {
+        free(write);
+        return NULL;
+    }
+    if (copied != bytes.p) {
+        buf_put_bytes(&write->bytes, copied, (size_t)(bytes.end - copied));
+        *ret_bytes = write->bytes.failed == Q_OK ? cursor_of(write->bytes.data, write->bytes.len) : bytes;
+    }
+    pthread_mutex_lock(&ids->lock);
+    list_push(&ids->writes, &write->link);
+    pthread_mutex_unlock(&ids->lock);
+    return write;
+}
+
+void row_ids_end_write(struct row_ids *ids, struct row_ids_write *write)
+{
+    if (write == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&ids->lock);
+    for (size_t i = 0; i < write->count; i++) {
+        *write->insert[i].rows_of_kind -= write->insert[i].rows;
+    }
+    list_remove(&write->link);
+    pthread_mutex_unlock(&ids->lock);
+    buf_close(&write->bytes);
+    free(write);
+}
