@@ -19,6 +19,8 @@ struct served {
     uint64_t account, request, hash;
 
     struct run *run; /* NULL: it is answered */
+    bool
+        is_overtaken; /* a later request of its stream has come while it ran: only that one may be repeated */
     struct list waiters;
     struct buf answer;
     uint64_t index;
@@ -101,7 +103,7 @@ static void on_run(struct runner *runner, const struct stream_answer *answer)
         waiter->served = NULL;
         waiter->done(waiter, &reply);
     }
-    if (reply.error.code == Q_OK) {
+    if (reply.error.code == Q_OK && !served->is_overtaken) {
         keep_answer(served);
     } else {
         stream_server_forget(served);
@@ -165,7 +167,7 @@ static struct served *stream_server_find(const struct list *all, const struct st
     for (struct list *link = all->prev; link != all; link = link->prev) {
         struct served *served = served_of(link);
 
-        if (memcmp(served->id, order->stream.id, sizeof served->id) == 0 &&
+        if (!served->is_overtaken && memcmp(served->id, order->stream.id, sizeof served->id) == 0 &&
             served->account == order->account) {
             return served;
         }
@@ -206,6 +208,8 @@ static int ask_stream_server(struct stream_server *s, struct cursor bytes, struc
     }
     if (last != NULL && last->run == NULL) {
         forget_answer(last);
+    } else if (last != NULL) {
+        last->is_overtaken = true;
     }
     return stream_server_start(s, bytes, hash, waiter, e);
 }
