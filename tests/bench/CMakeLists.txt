@@ -18,3 +18,12 @@ add_executable(writes_bench writes_bench.c)
 target_include_directories(writes_bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(writes_bench PRIVATE _GNU_SOURCE)
 target_link_libraries(writes_bench PRIVATE quorate_cli quorate_node quorate_warnings ${CMAKE_DL_LIBS})
+
+# scripts/compare installs libpq's headers.
+pkg_check_modules(LIBPQ QUIET IMPORTED_TARGET libpq)
+if(LIBPQ_FOUND)
+    add_executable(transactions_bench EXCLUDE_FROM_ALL transactions_bench.c sql_client_quorate.c sql_client_postgresql.c)
+    target_include_directories(transactions_bench PRIVATE ${CMAKE_SOURCE_DIR})
+    target_compile_definitions(transactions_bench PRIVATE _GNU_SOURCE)
+    target_link_libraries(transactions_bench PRIVATE quorate_base PkgConfig::LIBPQ Threads::Threads quorate_warnings)
+endif()
