@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "cluster/disk/compactor.h"
+#include "cluster/disk/drain.h"
 #include "storage/sqlite/page_sum.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/test.h"
@@ -124,7 +125,10 @@ static void open_snapshots(void)
         .context = &scene.context, .spare = spare, .done = on_done, .corrupt = on_corrupt};
     struct error e;
 
+    static struct drain unused;
+    unused.context = &scene.context;
     scene.context = (struct context){.config = &replica,
+                                     .drain = &unused,
                                      .env = sim_node_env(scene.node),
                                      .id = 1,
                                      .info = {"c", "s"},

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "storage/engine/writer.h"
+#include "storage/execute/row_ids.h"
 #include "storage/sqlite/page_sum.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/storage/kit.h"
@@ -54,7 +55,8 @@ static void make_old(const char *path, const char *vfs, unsigned n, struct store
     const struct connection_place place = {.name = path, .vfs = vfs}; /* as before: no bytes are reserved */
     const struct store_config config = {.result_max = STORE_RESULT_MIN,
                                         .instructions_max = STORE_INSTRUCTIONS_DEFAULT};
-    struct store_shared shared = {.schema_version = 0};
+    static struct row_ids unwatched;
+    struct store_shared shared = {.row_ids = &unwatched};
     struct store_recount recount;
     struct writer *writer;
     struct error e;
