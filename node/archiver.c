@@ -69,6 +69,7 @@ struct archiver {
     uint64_t ahead;                  /* backup_place_ahead(): nothing is collected before the next LOOK */
     uint64_t ahead_ms;               /* for so long the archive has had more than the cluster has committed */
     bool has_entries;                /* the archive has had some: missing ones are a hole */
+    uint64_t first_last;             /* of the log, when this archiver began */
     bool puts_again;                 /* as archive_writer_put() demands after an object */
     uint64_t collected_ms, put_ms;   /* Unix time at which COLLECTED, and the job's object, had all */
     uint64_t unreadable;             /* an entry that the log failed to give */
@@ -370,7 +371,8 @@ static void after_archive_look(struct archiver *a)
     a->other_sqlite_backup = w->other_sqlite && a->ahead == 0 ? w->newest_backup : 0;
     archive_object_begin(&a->collected, last, 0);
     if (a->ahead == 0) {
-        a->has_entries = a->has_entries || has_range;
+        /* A prune may have emptied an archive that another node has written since this one runs. */
+        a->has_entries = a->has_entries || w->range.last > 0 || w->oldest_backup > a->first_last;
         want_backup(a, has_range && w->range.first > 1 ? w->range.first - 1 : 1);
         note_archived(a, last);
     }
@@ -534,6 +536,7 @@ int archiver_new(const struct archiver_config *config, struct archiver **ret_arc
     a->env = env;
     a->rules = rules_at_start(config->replica, &status);
     a->new_until_ms = status.log_last <= 1 ? env_now_ms(env) + NEW_NODE_MS : 0;
+    a->first_last = status.log_last;
     memcpy(a->metrics, archiver_metric_table, sizeof archiver_metric_table);
     go_on_archiving(a);
     *ret_archiver = a;
