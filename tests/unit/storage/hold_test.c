@@ -149,17 +149,25 @@ KIT_TEST(a_swap_puts_another_database_in_the_place_of_this_one, open_with_snapsh
     assert_at(k, 8);
 }
 
-/* A read that lasts, on a thread of its own. The store asks for the time when it is at work. */
-static atomic_bool started;
+/* A read that lasts, on a thread of its own. The store asks for the time once before it counts the read, and
+ * again when the statement begins. There the read waits until the test has seen it. */
+static atomic_bool started, is_seen;
+static _Thread_local int asks_until_start;
 
 static uint64_t notice_start(void *ctx)
 {
-    started = true;
+    if (asks_until_start > 0 && --asks_until_start == 0) {
+        started = true;
+        while (!is_seen) {
+            sched_yield();
+        }
+    }
     return 0;
 }
 
 static void *read_long(void *ctx)
 {
+    asks_until_start = 2;
     return kit_can_read(ctx, QUERY("WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c LIMIT "
                                    "300000) SELECT max(x) FROM c, quorate_state"))
                ? ctx
@@ -178,6 +186,7 @@ KIT_TEST(a_swap_waits_for_the_reads_that_are_running, open_with_snapshot)
     while (!started) {
         sched_yield();
     }
+    is_seen = true;
 
     must(store_swap(k->s, TIMED_WAIT_NO_LIMIT, replace, k, &e), &e);
     pthread_join(thread, &read);
