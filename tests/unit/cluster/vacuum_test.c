@@ -1,6 +1,8 @@
 /* A database file shrinks while its node works, one node after the other. */
 #include "cluster/vacuum/vacuum.h"
 
+#include <sqlite3.h>
+
 #include "cluster/replica/replica_impl.h"
 #include "storage/command/result.h"
 #include "tests/unit/cluster/snapshot_scene.h"
@@ -266,6 +268,34 @@ CLUSTER_TEST(power_may_go_at_any_step, set_up)
     sim_node_crash_in(node->machine, 0);
     assert_in_range(crashes, 30, 500);
     assert_int_equal(replica_vacuum_view(node->replica)->nodes[0].state, VACUUM_DONE);
+    snapshot_scanned(node);
+}
+
+CLUSTER_TEST(the_new_file_waits_while_a_reader_keeps_pages_in_its_wal, set_up)
+{
+    struct group_node *node = &cluster.nodes[0];
+    struct waiting w;
+    sqlite3 *reader;
+
+    start(1);
+    const struct rewrite *rewrite = &node->replica->rewrite;
+    scene.write_always = true;
+    begin(node, &w);
+    CLUSTER_UNTIL(rewrite->step == REWRITE_CHECKING);
+    assert_int_equal(
+        sqlite3_open_v2(rewrite->path, &reader, SQLITE_OPEN_READONLY, sim_node_vfs(node->machine)),
+        SQLITE_OK);
+    assert_int_equal(sqlite3_exec(reader, "BEGIN; SELECT count(*) FROM t", NULL, NULL, NULL), SQLITE_OK);
+
+    CLUSTER_UNTIL(rewrite->step == REWRITE_SWAPPING);
+    CLUSTER_UNTIL(rewrite->step != REWRITE_SWAPPING);
+    sqlite3_close(reader);
+    assert_int_equal(rewrite->rc, Q_BUSY);
+
+    CLUSTER_UNTIL(w.done == 1);
+    assert_int_equal(w.failed.code, Q_OK);
+    scene.write_always = false;
+    expect_rows(node);
     snapshot_scanned(node);
 }
 
