@@ -10,7 +10,9 @@
 enum {
     AGAIN_MS = 30 * 1000, /* the first time, then twice as long each time: */
     AGAIN_MAX_MS = 60 * 60 * 1000,
-    WAIT_MS = 60 * 60 * 1000, /* for an entry that counts large tables */
+    /* The wait for an entry that counts tables. Its request may get lost, and the check holds up a vacuum. */
+    WAIT_MS = 30 * 1000,
+    WAIT_SCANS = 20, /* and so many times as long as the scan of all tables took */
 };
 
 #define OLDER_MEMBER "a member is of an older release, or was not met yet: it may not know how to count anew"
@@ -69,8 +71,10 @@ static void content_check_submit(struct content_check *c, enum correction_step s
     } else {
         command_put_recount(&c->command, &c->recount);
     }
-    c->request = (struct replica_request){
-        .command = c->command.data, .len = c->command.len, .timeout_ms = WAIT_MS, .done = answered};
+    c->request = (struct replica_request){.command = c->command.data,
+                                          .len = c->command.len,
+                                          .timeout_ms = WAIT_MS + c->delay_ms + WAIT_SCANS * c->scan_ms,
+                                          .done = answered};
     requests_submit(c->context->requests, &c->request);
 }
 
@@ -158,6 +162,7 @@ static void check_done(struct env_work *work)
     struct content_check *c = check->owner;
     bool failed = check->error.code != Q_OK;
 
+    c->scan_ms = env_now_ms(c->context->env) - c->scan_began_ms;
     context_log(c->context, "checked index=%" PRIu64 " ok=%d differing=\"%s\"%s%s", check->found.index,
                 check->found.ok, check->found.differing, failed ? " error=" : "",
                 failed ? check->error.text : "");
@@ -195,6 +200,7 @@ int content_check_begin(struct content_check *c, struct replica_check *check, st
         return error_set(e, Q_BUSY, "the database is being checked already");
     }
     c->busy = true;
+    c->scan_began_ms = env_now_ms(c->context->env);
     check->owner = c;
     check->error = (struct error){.code = Q_OK};
     check->found = (struct store_check){.ok = false};

@@ -68,9 +68,10 @@ struct content_check {
     struct recount_command recount;
     char differing[STORE_CHECK_NAMES_MAX];
     struct replica_request request;
-    struct buf command; /* freed by the owner */
-    uint64_t index;     /* of the entry */
-    uint64_t again_ms;  /* it was not decided: try again then; 0: not */
+    struct buf command;              /* freed by the owner */
+    uint64_t index;                  /* of the entry */
+    uint64_t again_ms;               /* it was not decided: try again then; 0: not */
+    uint64_t scan_began_ms, scan_ms; /* of the last scan */
     enum replica_verdict logged;
     struct replica_check own; /* that is WANTED */
     uint64_t delay_ms;        /* before it is tried again */
