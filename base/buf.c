@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { BUF_FIRST = 64 };
+enum { BUF_FIRST = 256 };
 
 void buf_init(struct buf *b, size_t max)
 {
@@ -62,7 +62,7 @@ size_t buf_growth(const struct buf *b, size_t n)
     return none ? 0 : cap_for(b, n) - b->cap;
 }
 
-uint8_t *buf_reserve(struct buf *b, size_t n)
+__attribute__((noinline)) static uint8_t *grow(struct buf *b, size_t n)
 {
     if (b->failed != Q_OK) {
         return NULL;
@@ -82,6 +82,13 @@ uint8_t *buf_reserve(struct buf *b, size_t n)
         b->cap = cap;
     }
     return b->data == NULL ? NULL : b->data + b->len;
+}
+
+uint8_t *buf_reserve(struct buf *b, size_t n)
+{
+    bool fits = b->failed == Q_OK && n < b->cap - b->len && b->len + n <= b->max;
+
+    return fits ? b->data + b->len : grow(b, n);
 }
 
 void buf_put_bytes(struct buf *b, const void *p, size_t n)

@@ -52,6 +52,9 @@ struct env_work {
      */
     void (*left)(struct env_work *);
     enum env_thread thread;
+    /* ENV_APPLY, ENV_TRANSACTION: a client waits for it, and it is probably short. The env may then spare the
+     * time of waking the thread, and run it between two turns of the loop. */
+    bool is_urgent;
     /* ENV_READER: a part of the pool is kept for short work. There BRIEF_MS is more than 0 when RUN is
      * called. RUN that is not over after so many milliseconds should stop, undo what it did and set AGAIN: it
      * is then called again, with BRIEF_MS = 0, as soon as another thread is free. */

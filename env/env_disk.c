@@ -59,7 +59,7 @@ static void forget_lock(int fd)
 void env_disk_init(struct env_disk *d, unsigned kept)
 {
     atomic_init(&d->cut, false);
-    d->loop = pthread_self();
+    atomic_init(&d->loop, pthread_self());
     descriptors_init(&d->descriptors, kept);
 }
 
@@ -76,8 +76,8 @@ bool env_disk_is_cut(const struct env_disk *d)
 
 bool env_disk_wait(struct env_disk *d, int errno_value)
 {
-    return d != NULL &&
-           descriptors_wait(&d->descriptors, errno_value, !pthread_equal(pthread_self(), d->loop));
+    return d != NULL && descriptors_wait(&d->descriptors, errno_value,
+                                         !pthread_equal(pthread_self(), atomic_load(&d->loop)));
 }
 
 static struct env_disk *disk_of(struct env *env)

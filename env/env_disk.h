@@ -27,7 +27,7 @@ struct vfs_layer;
 struct env_disk {
     struct env env; /* the one that the functions below are given, which may be NULL for a file alone */
     atomic_bool cut;
-    pthread_t loop; /* the thread that must not wait */
+    _Atomic pthread_t loop; /* the thread that must not wait */
     struct descriptors descriptors;
     struct vfs_layer *vfs; /* NULL: not open */
     char writes_by[128];   /* how durable writes are made: "io_uring", or "thread (io_uring: <why not>)" */

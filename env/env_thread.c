@@ -12,8 +12,6 @@ enum { THREAD_MAGIC = 0x1a7e0001 };
  * they go on taking items, one more thread would only take processor time from them. With the lock. */
 static void wait_until_stuck(struct thread *l)
 {
-    struct timespec until;
-
     while (!l->stop && (list_empty(&l->queue) || l->takes != l->stuck)) {
         if (list_empty(&l->queue)) {
             l->brief_idle = true;
@@ -21,11 +19,7 @@ static void wait_until_stuck(struct thread *l)
             l->brief_idle = false;
         } else {
             l->stuck = l->takes;
-            clock_gettime(CLOCK_MONOTONIC, &until);
-            until.tv_nsec += THREAD_STUCK_MS * 1000000L;
-            until.tv_sec += until.tv_nsec / 1000000000L;
-            until.tv_nsec %= 1000000000L;
-            pthread_cond_timedwait(&l->brief_work, &l->lock, &until);
+            thread_cond_wait_ms(&l->brief_work, &l->lock, THREAD_STUCK_MS);
         }
     }
 }
@@ -224,6 +218,17 @@ void thread_cond_init(pthread_cond_t *cond)
     pthread_condattr_destroy(&clock);
 }
 
+void thread_cond_wait_ms(pthread_cond_t *cond, pthread_mutex_t *lock, unsigned ms)
+{
+    struct timespec until;
+
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_nsec += ms * 1000000L;
+    until.tv_sec += until.tv_nsec / 1000000000L;
+    until.tv_nsec %= 1000000000L;
+    pthread_cond_timedwait(cond, lock, &until);
+}
+
 /* The last one of a pool is for brief items. */
 static int start_threads(struct thread *l)
 {
@@ -247,6 +252,7 @@ int thread_init(struct thread *l, const struct thread_config *config, struct err
     list_init(&l->queue);
     list_init(&l->finished);
     list_init(&l->lengthy);
+    list_init(&l->held);
     pthread_mutex_init(&l->lock, NULL);
     pthread_cond_init(&l->work, NULL);
     thread_cond_init(&l->brief_work);
@@ -265,11 +271,10 @@ int thread_init(struct thread *l, const struct thread_config *config, struct err
     return rc;
 }
 
-void thread_submit(struct thread *l, struct list *item)
+static void queue_item(struct thread *l, struct list *item)
 {
     bool sleeper;
 
-    l->in_flight++;
     pthread_mutex_lock(&l->lock);
     list_push(&l->queue, item);
     l->waiting++;
@@ -281,6 +286,39 @@ void thread_submit(struct thread *l, struct list *item)
         }
     } else if (sleeper) {
         pthread_cond_signal(&l->work);
+    }
+}
+
+void thread_submit(struct thread *l, struct list *item)
+{
+    l->in_flight++;
+    if (l->holds) {
+        list_push(&l->held, item);
+    } else {
+        queue_item(l, item);
+    }
+}
+
+void thread_hold(struct thread *l)
+{
+    assert(l->config.pool == 0 && l->in_flight == 0);
+    l->holds = true;
+}
+
+void thread_release(struct thread *l)
+{
+    l->holds = false;
+    while (!list_empty(&l->held)) {
+        queue_item(l, list_pop(&l->held));
+    }
+}
+
+void thread_served(struct thread *l, struct list *item)
+{
+    l->holds = --l->in_flight > 0;
+    l->config.done(l, item);
+    if (l->in_flight == 0) {
+        l->config.settled(l->config.owner);
     }
 }
 

@@ -65,7 +65,9 @@ struct thread {
     unsigned gathered; /* submitted to a pool since its threads were woken; loop only */
     pthread_t threads[THREAD_POOL_MAX + 1];
     unsigned started; /* threads that run */
-    size_t in_flight; /* submitted and not yet done; loop only */
+    size_t in_flight; /* submitted and not yet done; loop only, as are the next */
+    bool holds;       /* thread_hold() */
+    struct list held;
 
     pthread_mutex_t lock; /* guards what follows */
     pthread_cond_t work, brief_work;
@@ -85,6 +87,8 @@ struct thread {
 int thread_start(pthread_t *ret_thread, const char *name, void *(*main)(void *arg), void *arg);
 /* A condition whose timed waits have a time of CLOCK_MONOTONIC. */
 void thread_cond_init(pthread_cond_t *cond);
+/* Waits on such a condition for at most MS, which is less than 1,000. */
+void thread_cond_wait_ms(pthread_cond_t *cond, pthread_mutex_t *lock, unsigned ms);
 
 /* Starts the threads. On failure nothing is left behind.
  * Errors: Q_IO, Q_NOMEM when a thread or the wake-up cannot be had. */
@@ -93,6 +97,12 @@ int thread_init(struct thread *l, const struct thread_config *config, struct err
 void thread_submit(struct thread *l, struct list *item);
 /* Loop only, before it waits: for what a pool has got since. */
 void thread_wake_pool(struct thread *l);
+/* Loop only, for one thread that has nothing in flight: items stay in HELD, for the caller to serve. That
+ * ends when none is in flight again, or with thread_release(), which gives them to the thread. */
+void thread_hold(struct thread *l);
+void thread_release(struct thread *l);
+/* Loop only: the caller has taken ITEM from HELD, and has served it. Calls done(). */
+void thread_served(struct thread *l, struct list *item);
 /* On the thread only, from serve(). */
 void thread_finish(struct thread *l, struct list *item);
 /* The same, on the brief thread, instead of thread_finish(). */

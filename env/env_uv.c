@@ -13,7 +13,7 @@
 #include "env/env_disk.h"
 #include "env/env_listener.h"
 #include "env/env_net.h"
-#include "env/env_thread.h"
+#include "env/loop_runner.h"
 #include "storage/sqlite/vfs_layer.h"
 
 enum { ENV_UV_MAGIC = 0xe4710001, TIMER_MAGIC = 0x713e0001 };
@@ -37,12 +37,13 @@ struct env_uv {
     enum env_uv_state state;
     uv_loop_t *loop;
     struct thread threads[THREADS]; /* STARTED 0: there is no such one */
+    struct loop_runner runner;
     uv_prepare_t before_wait;
     struct env_net net;
     struct list timers, listeners;
     bool firing;                /* within a timer's callback */
     bool leaves;                /* it has waited long enough for the threads that it may leave */
-    atomic_uint uses;           /* the loop, and a thread that was left: the last one frees it */
+    atomic_uint uses;           /* the loop, its runner, a thread that was left: the last one frees it */
     unsigned closing;           /* handles in here whose close has not come yet */
     void (*quiet)(void *owner); /* NULL: not wanted, or done */
     void (*closed)(void *owner);
@@ -380,8 +381,14 @@ static void submit_write(struct env *env, struct env_write *write)
 
 static void env_uv_run(struct env *env, struct env_work *work)
 {
+    struct env_uv *u = usable(env);
+
     assert((unsigned)work->thread < WRITER && (!env_may_leave(work->thread) || work->left != NULL));
-    thread_submit(&usable(env)->threads[work->thread], &work->link);
+    if (work->thread == ENV_APPLY || work->thread == ENV_TRANSACTION) {
+        loop_runner_submit(&u->runner, &u->threads[work->thread], &work->link, work->is_urgent);
+    } else {
+        thread_submit(&u->threads[work->thread], &work->link);
+    }
 }
 
 static struct env_conn *net_connect(struct env *env, const char *address,
@@ -442,17 +449,28 @@ static const struct env_ops ops = {
 
 /* ---- threads */
 
+/* True: it must run again. */
+static bool run_work(struct list *item, unsigned brief_ms)
+{
+    struct env_work *work = CONTAINER_OF(item, struct env_work, link);
+
+    work->brief_ms = brief_ms;
+    work->again = false;
+    work->run(work);
+    return brief_ms > 0 && work->again;
+}
+
+static void serve_between_turns(struct list *item)
+{
+    run_work(item, 0);
+}
+
 static void serve(struct thread *thread, struct list *taken, unsigned brief_ms)
 {
     struct list *item;
 
     while ((item = list_pop(taken)) != NULL) {
-        struct env_work *work = CONTAINER_OF(item, struct env_work, link);
-
-        work->brief_ms = brief_ms;
-        work->again = false;
-        work->run(work);
-        if (brief_ms > 0 && work->again) {
+        if (run_work(item, brief_ms)) {
             thread_again(thread, item);
         } else {
             thread_finish(thread, item);
@@ -491,12 +509,20 @@ static void env_uv_release(void *owner)
     }
 }
 
+static void wake_pools(void *owner)
+{
+    struct env_uv *u = CAST(struct env_uv, owner, ENV_UV_MAGIC);
+
+    thread_wake_pool(&u->threads[ENV_READER]);
+    thread_wake_pool(&u->threads[ENV_REQUEST]);
+}
+
 static void on_before_wait(uv_prepare_t *before_wait)
 {
     struct env_uv *u = CAST(struct env_uv, before_wait->data, ENV_UV_MAGIC);
 
-    thread_wake_pool(&u->threads[ENV_READER]);
-    thread_wake_pool(&u->threads[ENV_REQUEST]);
+    wake_pools(u);
+    loop_runner_before_wait(&u->runner);
 }
 
 static int start_threads(struct env_uv *u, unsigned readers, struct error *e)
@@ -650,6 +676,12 @@ int env_uv_new(const struct env_uv_config *config, struct env_uv **ret, struct e
     env_disk_init(&u->disk, config->descriptors_kept);
     u->magic = ENV_UV_MAGIC;
     u->loop = config->loop;
+    u->runner = (struct loop_runner){.loop = u->loop,
+                                     .queues = {&u->threads[ENV_APPLY], &u->threads[ENV_TRANSACTION]},
+                                     .serve = serve_between_turns,
+                                     .before_work = wake_pools,
+                                     .owner = u,
+                                     .at_loop = &u->disk.loop};
     atomic_init(&u->uses, 1);
     list_init(&u->timers);
     list_init(&u->listeners);
@@ -676,6 +708,15 @@ int env_uv_new(const struct env_uv_config *config, struct env_uv **ret, struct e
     }
     *ret = u;
     return 0;
+}
+
+void env_uv_run_loop(struct env_uv *u, void (*started)(void *owner), void *owner)
+{
+    atomic_fetch_add(&u->uses, 1);
+    loop_runner_start(&u->runner);
+    started(owner);
+    loop_runner_run(&u->runner);
+    env_uv_release(u);
 }
 
 struct env *env_uv_env(struct env_uv *u)

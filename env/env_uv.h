@@ -57,6 +57,9 @@ struct env_uv_config {
  * closing on it. Errors: Q_INVALID for a count of readers out of range, Q_NOMEM, Q_IO when a thread or random
  * numbers cannot be had. */
 int env_uv_new(const struct env_uv_config *config, struct env_uv **ret, struct error *e);
+/* As uv_run() with UV_RUN_DEFAULT, but urgent work may wake no thread (loop_runner.h). So callbacks of the
+ * loop may come on a second thread, one at a time. STARTED comes first, when that thread exists. */
+void env_uv_run_loop(struct env_uv *u, void (*started)(void *owner), void *owner);
 /* Valid until env_uv_close() has called CLOSED. */
 struct env *env_uv_env(struct env_uv *u);
 

@@ -1146,6 +1146,11 @@ static void publish_start(struct quorate *node, int rv, const struct error *e)
     pthread_mutex_unlock(&node->lock);
 }
 
+static void publish_success(void *node)
+{
+    publish_start(node_of(node), 0, NULL);
+}
+
 /* Once and for all: the program may change its directory later. */
 static int fix_path(struct options *o, enum option option, struct error *e)
 {
@@ -1223,8 +1228,7 @@ static void *node_run(void *arg)
     if (rv == 0) {
         rv = make_parts(node, &e);
         if (rv == 0) {
-            publish_start(node, 0, NULL);
-            uv_run(&node->loop, UV_RUN_DEFAULT);
+            env_uv_run_loop(node->env, publish_success, node);
         } else {
             undo(node);
             loop_queue_destroy(&node->loop_queue);

@@ -416,7 +416,7 @@ enum quorate_transaction_state {
     QUORATE_TRANSACTION_COMMITTED = 1,
     QUORATE_TRANSACTION_ROLLED_BACK = 2, /* by quorate_rollback(), or by SQL such as INSERT OR ROLLBACK */
     QUORATE_TRANSACTION_FAILED =
-        3, /* by a limit, a new leader or a call without an answer: nothing is kept */
+        3, /* by a limit, a conflict, a new leader or a call without an answer: nothing is kept */
     QUORATE_TRANSACTION_UNKNOWN = 4 /* it may be committed: call quorate_commit() again */
 };
 

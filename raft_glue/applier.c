@@ -12,6 +12,7 @@ enum {
     RUNS = 2,
     RUN_ENTRIES_MAX = 64,
     RUN_BYTES_MAX = 1024 * 1024, /* of payload, or one larger entry */
+    URGENT_BYTES_MAX = 8 * 1024, /* of the payload of a run that is probably short */
     DIGESTS = 1024,              /* how far back the leader's digest may lie */
 };
 
@@ -268,6 +269,7 @@ static bool add_entry(struct applier *a, struct run *run, uint64_t index)
 static void give_to_thread(struct applier *a, struct run *run)
 {
     run->on_thread = true;
+    run->work.is_urgent = a->pace_us == 0 && run->payload.len <= URGENT_BYTES_MAX;
     env_run(a->config.env, &run->work);
 }
 

@@ -39,7 +39,7 @@ static const struct metric counter_table[BATCHER_COUNTERS] = {
 /* A batch that was submitted: its commands as they stand in the entry, NULL for those that were forgotten. */
 struct batcher_flight {
     struct list link;
-    uint64_t index, term;
+    uint64_t index, term, sent_us;
     uint32_t count;
     struct batcher_command *commands[];
 };
@@ -57,7 +57,9 @@ struct batcher {
     uint64_t stray_ms; /* since when flights have been stray; 0: there are none */
     uint64_t answered; /* commands of the last entry, whose clients may write again; 0: none is waited for */
     uint64_t gather_until_us;
-    uint8_t rules; /* of the next entry, at the last look */
+    uint32_t company;          /* the least that a command has asked for since the queue was empty */
+    uint64_t sent_us, took_us; /* of the last entry that was submitted; the mean until one is answered */
+    uint8_t rules;             /* of the next entry, at the last look */
     struct env_timer *grace, *soon;
     struct buf payload;
     struct histogram latency;
@@ -138,6 +140,7 @@ static void land(struct batcher *b, struct batcher_flight *f, struct cursor resu
                  const struct error *failed)
 {
     struct batcher_answer with = {.index = f->index};
+    uint32_t single = 0;
 
     list_remove(&f->link);
     if (failed != NULL) {
@@ -147,23 +150,34 @@ static void land(struct batcher *b, struct batcher_flight *f, struct cursor resu
         struct cursor result = failed ? (struct cursor){.p = NULL} : cursor_blob(&results);
         with.result = result.p;
         with.len = cursor_left(&result);
+        single += f->commands[i] == NULL || f->commands[i]->company == 0;
         if (f->commands[i] != NULL) {
             answer_batcher(b, f->commands[i], &with);
         }
     }
     assert(failed != NULL || (!results.bad && cursor_left(&results) == 0));
-    b->answered = failed == NULL ? f->count : 0;
-    b->gather_until_us = env_now_us(b->config.env) + BATCHER_GATHER_US;
+    uint64_t now = env_now_us(b->config.env);
+    b->answered = failed == NULL ? single : 0;
+    b->gather_until_us = now + BATCHER_GATHER_US;
+    b->took_us = (3 * b->took_us + now - f->sent_us) / 4;
     free(f);
 }
 
-/* Whether commands wait for others: most of those that were answered last have not written again yet. */
-static bool gathers(struct batcher *b)
+/* Until when the commands wait for others; 0: they do not. Most of those that were answered last have not
+ * written again yet, or each lacks its company. */
+static uint64_t gathers_until(struct batcher *b)
 {
     if (4 * b->queued_commands >= 3 * b->answered || env_now_us(b->config.env) >= b->gather_until_us) {
         b->answered = 0;
     }
-    return b->answered > 0 && b->queued_commands > 0;
+    if (b->queued_commands == 0) {
+        return 0;
+    }
+    if (b->answered > 0) {
+        return b->gather_until_us;
+    }
+    uint64_t until = b->sent_us + (2 * b->took_us < BATCHER_COMPANY_US ? 2 * b->took_us : BATCHER_COMPANY_US);
+    return b->queued_commands < b->company && env_now_us(b->config.env) < until ? until : 0;
 }
 
 /* Whether it is for others to commit it: this node does not lead, or only since after it. */
@@ -314,6 +328,7 @@ int batcher_push(struct batcher *b, struct batcher_command *command, struct erro
                          b->queued_commands, b->queued_bytes);
     }
     command->since_us = env_now_us(b->config.env);
+    b->company = b->queued_commands == 0 || command->company < b->company ? command->company : b->company;
     list_push(&b->queue, &command->link);
     b->queued_commands++;
     b->queued_bytes += command->len;
@@ -440,8 +455,11 @@ static bool submit_batch(struct batcher *b, const struct store_position *positio
         fail_queue(b, Q_NOMEM, "out of memory for a batch");
         return false;
     }
-    *f = (struct batcher_flight){
-        .index = consensus_last(consensus) + 1, .term = consensus_term(consensus), .count = count};
+    b->sent_us = env_now_us(b->config.env);
+    *f = (struct batcher_flight){.index = consensus_last(consensus) + 1,
+                                 .term = consensus_term(consensus),
+                                 .sent_us = b->sent_us,
+                                 .count = count};
     encode_batch(b, position, f);
     if (buf_check(&b->payload, "a batch", &e) != 0) {
         free(f);
@@ -490,17 +508,17 @@ uint64_t batcher_poll(struct batcher *b)
         sift_queue(b, NULL);
     }
     b->rules = position.rules;
-    while (!list_empty(&b->queue) && consensus_leads(consensus) && !gathers(b) &&
+    while (!list_empty(&b->queue) && consensus_leads(consensus) && gathers_until(b) == 0 &&
            own_flights(b) < b->config.inflight_max &&
            consensus_last(consensus) < position.index + b->config.backlog_max && submit_batch(b, &position)) {
     }
     watch_strays(b);
     metric_set(&b->counters[G_QUEUED], (int64_t)b->queued_commands);
-    if (!gathers(b)) {
-        return 0;
+    uint64_t until = gathers_until(b);
+    if (until != 0) {
+        env_timer_start(b->config.env, b->soon, until);
     }
-    env_timer_start(b->config.env, b->soon, b->gather_until_us);
-    return b->gather_until_us;
+    return until;
 }
 
 void batcher_applied(struct batcher *b, uint64_t index, uint64_t term, struct cursor results)

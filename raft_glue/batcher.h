@@ -3,7 +3,9 @@
  * A batch holds at most BATCH_COMMANDS_MAX commands and BATCH_BYTES_MAX bytes, or one larger command. A few
  * batches are on their way at once; while they are, commands gather for the next (group commit). Clients that
  * are answered together write again together, but not at once: the first of them wait up to BATCHER_GATHER_US
- * for most of the others, as each entry costs every node as much as ten puts. The queue in front is bounded.
+ * for most of the others, as each entry costs every node as much as ten puts. The client of a transaction
+ * takes longer to write again, so its COMMIT says for how many others it would wait. The queue in front is
+ * bounded.
  *
  * A command's end is known exactly when an entry is applied at its index: of the same term, it is that
  * command's result; of another term, the command was never done. When leadership is lost and no entry decides
@@ -23,7 +25,7 @@
 struct batcher;
 struct batcher_flight;
 
-enum { BATCHER_GATHER_US = 2000 };
+enum { BATCHER_GATHER_US = 2000, BATCHER_COMPANY_US = 5000 };
 
 struct batcher_answer {
     struct error error;    /* Q_OK: RESULT holds the result. Q_NOT_LEADER: nothing was done. Q_UNKNOWN */
@@ -41,6 +43,9 @@ struct batcher_command {
     bool alone;     /* in an entry of its own */
     bool rules_0;   /* only in an entry of BATCH_RULES_0; else it fails with Q_BUSY */
     uint64_t cost;  /* bytes that it takes on the disk; 0: not known */
+    /* 0, or how many commands it would like in its entry, with itself. It waits for them until the last entry
+     * is twice as old as an entry takes, and at most BATCHER_COMPANY_US old. */
+    uint32_t company;
     /* Private. */
     struct list link;              /* while it waits in the queue */
     struct batcher_flight *flight; /* while it is on its way */

@@ -298,7 +298,8 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
                                           .len = c->len,
                                           .done = on_written,
                                           .budget = sql || parts ? 0 : BATCH_BUDGET_LEAST,
-                                          .rules_0 = c->rules_0};
+                                          .rules_0 = c->rules_0,
+                                          .company = c->company};
     c->tried = (!sql && !parts) || t->context->config->first_release ? TRIALS_NEVER
                : (decoded->flags & COMMAND_RECORDED) != 0            ? TRIALS_BY_RUN
                : sql && !c->dry                                      ? TRIALS_BY_SHAPE

@@ -45,7 +45,8 @@ struct trials_command {
     const uint8_t *bytes; /* kept until DONE */
     size_t len;
     uint64_t deadline_ms; /* when its asker stops waiting */
-    bool rules_0;         /* as in struct batcher_command */
+    bool rules_0;         /* as in struct batcher_command, as is the next */
+    uint32_t company;
     struct {
         uint64_t instructions, elapsed_ns, bytes;
     } ran; /* of a COMMAND_RECORDED: what its transaction took. If that is little, it is not tried again */

@@ -112,7 +112,8 @@ static void start_round(struct commits *cs)
     }
     cs->begins_anew = cs->flying == 0;
     cs->is_checking = cs->head_is_open = true;
-    cs->work = (struct env_work){.run = check_on_thread, .done = round_done, .thread = ENV_TRANSACTION};
+    cs->work = (struct env_work){
+        .run = check_on_thread, .done = round_done, .thread = ENV_TRANSACTION, .is_urgent = true};
     env_run(cs->context->env, &cs->work);
 }
 

@@ -20,6 +20,11 @@ bool leader_check_confirms(const struct leader_check *l, const struct leader_mom
     return l->confirmed >= moment->round || applier_position(l->context->applier)->index > moment->last;
 }
 
+bool leader_check_has_entry(const struct leader_check *l, const struct leader_moment *moment)
+{
+    return consensus_last(l->context->consensus) > moment->last;
+}
+
 static void begin_round(struct leader_check *l);
 
 static void on_round(struct replica_request *request, const struct replica_answer *answer)

@@ -31,6 +31,8 @@ struct leader_moment leader_check_now(const struct leader_check *l);
 /* Only for a caller that has seen no other term since MOMENT. An entry that is added later and applied
  * confirms it, too. */
 bool leader_check_confirms(const struct leader_check *l, const struct leader_moment *moment);
+/* Whether such an entry is on its way. */
+bool leader_check_has_entry(const struct leader_check *l, const struct leader_moment *moment);
 /* Makes sure that a round for MOMENT comes. If that fails, ask again. */
 void leader_check_ask(struct leader_check *l, const struct leader_moment *moment);
 static inline bool leader_check_idle(const struct leader_check *l)

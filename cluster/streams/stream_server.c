@@ -13,7 +13,7 @@ enum {
 
 /* One request, while it runs and afterwards. */
 struct served {
-    struct list link;
+    struct list link, same_id;
     struct stream_server *owner;
     uint8_t id[STREAM_ID_BYTES];
     uint64_t account, request, hash;
@@ -53,6 +53,7 @@ static void end_run(struct served *served)
 static void stream_server_forget(struct served *served)
 {
     list_remove(&served->link);
+    list_remove(&served->same_id);
     buf_close(&served->answer);
     free(served);
 }
@@ -150,6 +151,7 @@ static int stream_server_start(struct stream_server *s, struct cursor bytes, uin
     list_init(&served->waiters);
     buf_init(&served->answer, SIZE_MAX);
     list_push(&s->running, &served->link);
+    list_push(&s->by_id[served->id[0]], &served->same_id);
     s->runs++;
     wait_for(served, waiter);
     run->served = served;
@@ -162,10 +164,10 @@ static int stream_server_start(struct stream_server *s, struct cursor bytes, uin
 }
 
 /* The newest one of the stream of ORDER; NULL: there is none. */
-static struct served *stream_server_find(const struct list *all, const struct stream_order *order)
+static struct served *stream_server_find(const struct stream_server *s, const struct stream_order *order)
 {
-    for (struct list *link = all->prev; link != all; link = link->prev) {
-        struct served *served = served_of(link);
+    LIST_EACH (&s->by_id[order->stream.id[0]], link) {
+        struct served *served = CONTAINER_OF(link, struct served, same_id);
 
         if (!served->is_overtaken && memcmp(served->id, order->stream.id, sizeof served->id) == 0 &&
             served->account == order->account) {
@@ -184,8 +186,7 @@ static int ask_stream_server(struct stream_server *s, struct cursor bytes, struc
         return (int)e->code;
     }
     uint64_t hash = XXH3_64bits(order.steps.p, cursor_left(&order.steps));
-    struct served *last = stream_server_find(&s->running, &order);
-    last = last != NULL ? last : stream_server_find(&s->answered, &order);
+    struct served *last = stream_server_find(s, &order);
     if (last != NULL && last->request == order.stream.request && last->hash == hash) {
         if (last->run != NULL) {
             wait_for(last, waiter);
@@ -263,6 +264,9 @@ void stream_server_init(struct stream_server *s)
 {
     list_init(&s->running);
     list_init(&s->answered);
+    for (unsigned i = 0; i <= UINT8_MAX; i++) {
+        list_init(&s->by_id[i]);
+    }
     rpc_handle(s->context->rpc, RPC_STREAM,
                &(struct rpc_handler){
                    .size = sizeof(struct forwarded_stream), .serve = serve, .withdraw = withdraw, .ctx = s});

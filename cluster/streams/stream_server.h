@@ -13,7 +13,8 @@ struct stream_server {
     struct context *context;
 
     /* Private. */
-    struct list running, answered; /* ANSWERED: the oldest first */
+    struct list running, answered;    /* ANSWERED: the oldest first */
+    struct list by_id[UINT8_MAX + 1]; /* both, by the first byte of the id of their stream */
     unsigned runs, answers;
     size_t answer_bytes;
 };

@@ -19,7 +19,8 @@ enum {
     BYTES_MAX = 8 * 1024 * 1024,
     MEMORY_MAX = 512 * 1024 * 1024,
 
-    WATCH_IDS_MS = 10000,                           /* after the last concurrent transaction (row_ids.h) */
+    WATCH_IDS_MS = 10000, /* after the last concurrent transaction (row_ids.h) */
+    ACTIVE_MS = 10,       /* after its last request, a transaction may commit soon */
     KEPT_ANSWER_MAX = IDEMPOTENCY_ANSWER_MAX - 256, /* the rest of the result has room beside it */
     /* Of an entry, besides the statements: headers, the answer, rights and sender. */
     ENTRY_EXTRA = BATCH_HEADER_BYTES + IDEMPOTENCY_ANSWER_MAX + RIGHTS_CALLS_MAX + COMMAND_SENDER_MAX + 256,
@@ -45,7 +46,7 @@ static const struct metric counter_table[TRANSACTIONS_COUNTERS] = {
 
 /* What the leader knows of one. */
 struct led_transaction {
-    struct list link, blocked;
+    struct list link, same_id, blocked;
     struct transactions *owner;
     enum { WAITING, IDLE, BLOCKED, RUNNING, CONFIRMING, COMMITTING, DISCARDING } state;
     struct transaction_part *part; /* but while it is IDLE or DISCARDING */
@@ -53,8 +54,9 @@ struct led_transaction {
     uint8_t id[STREAM_ID_BYTES];
     uint64_t account, request; /* of its stream; REQUEST: the one that it runs or expects */
     uint64_t term, number;
-    uint64_t since_ms; /* when it began to wait, then when it began */
-    uint64_t asked_ms; /* when its request began to wait for the turn, a check or a majority */
+    uint64_t since_ms;  /* when it began to wait, then when it began */
+    uint64_t asked_ms;  /* when its request began to wait for the turn, a check or a majority */
+    uint64_t active_ms; /* when its last request came */
     enum { READING, EXCLUSIVE, CONCURRENT } kind;
     bool has_place;   /* among the concurrent ones, also after it has become exclusive */
     bool has_entered; /* the drain */
@@ -108,6 +110,7 @@ static void run_blocked(struct led_transaction *t);
 static void transactions_forget(struct led_transaction *t)
 {
     list_remove(&t->link);
+    list_remove(&t->same_id);
     list_remove(&t->blocked);
     open_transaction_free(t->open);
     free(t);
@@ -156,7 +159,8 @@ static void transactions_end(struct led_transaction *t, enum counter how)
     }
     if (open_transaction_work(t->open).may_hold) {
         t->state = DISCARDING;
-        t->work = (struct env_work){.run = discard_on_thread, .done = discarded, .thread = ENV_TRANSACTION};
+        t->work = (struct env_work){
+            .run = discard_on_thread, .done = discarded, .thread = ENV_TRANSACTION, .is_urgent = true};
         env_run(ts->context->env, &t->work);
     } else {
         transactions_forget(t);
@@ -402,6 +406,21 @@ static void on_committed(struct trials_command *command, const struct batcher_an
     finish_part(part, NULL);
 }
 
+/* Half of the concurrent transactions whose clients are at work, with T itself. */
+static uint32_t company_of(const struct led_transaction *t)
+{
+    uint64_t now = now_ms(t);
+    uint32_t active = 0;
+
+    LIST_EACH (&t->owner->all, link) {
+        const struct led_transaction *other = CONTAINER_OF(link, struct led_transaction, link);
+
+        active += other->kind == CONCURRENT && other->state != DISCARDING &&
+                  (other->state == COMMITTING || now - other->active_ms < ACTIVE_MS);
+    }
+    return (active + 1) / 2;
+}
+
 /* It is never given up: so this node knows its outcome for as long as it leads. */
 static void send_commit(struct led_transaction *t)
 {
@@ -422,6 +441,7 @@ static void send_commit(struct led_transaction *t)
         .len = a->command.len,
         .deadline_ms = env_now_ms(a->context->env) + 2 * transactions_timeout_ms(a->context),
         .ran = {.instructions = work.instructions, .elapsed_ns = work.elapsed_ns, .bytes = work.memory},
+        .company = t->kind == CONCURRENT ? company_of(t) : 0,
         .done = on_committed,
     };
     if (rc != 0 || command_decode(a->command.data, a->command.len, &decoded, &refused.error) != 0 ||
@@ -505,7 +525,9 @@ static void finish_run(struct led_transaction *t)
     struct error e = not_leader;
 
     list_remove(&t->blocked);
-    if (!is_in_its_term(t) || stream_run_check(run, &e) != 0) {
+    /* A node that is fenced leads until another one has taken over, but its rows may be wrong. */
+    if (!is_in_its_term(t) || !requests_may_read(t->owner->context->requests) ||
+        stream_run_check(run, &e) != 0) {
         end_failed(t, e.code == Q_NOT_LEADER ? STREAM_OTHER_LEADER : STREAM_LOST);
         finish_part(part, &e);
         return;
@@ -525,7 +547,9 @@ static void finish_run(struct led_transaction *t)
         t->state = CONFIRMING;
         t->asked_ms = now_ms(t);
         list_push(&t->owner->blocked, &t->blocked);
-        leader_check_ask(&t->owner->leader_check, &t->began);
+        if (!leader_check_has_entry(&t->owner->leader_check, &t->began)) {
+            leader_check_ask(&t->owner->leader_check, &t->began); /* else only if that takes long */
+        }
         return;
     } else if (t->end == OPEN_COMMITS) {
         commit(t);
@@ -617,8 +641,10 @@ static void run_blocked(struct led_transaction *t)
     t->state = RUNNING;
     t->time_ms = env_wall_ms(c->env);
     t->disk_bytes = capacity_for_write(c, &full);
-    t->work = (struct env_work){
-        .run = run_on_thread, .done = run_done, .thread = is_apart ? ENV_READER : ENV_TRANSACTION};
+    t->work = (struct env_work){.run = run_on_thread,
+                                .done = run_done,
+                                .thread = is_apart ? ENV_READER : ENV_TRANSACTION,
+                                .is_urgent = !is_apart};
     env_run(c->env, &t->work);
 }
 
@@ -626,6 +652,7 @@ static void run_transactions(struct led_transaction *t, struct transaction_part 
 {
     t->state = RUNNING;
     t->part = part;
+    t->active_ms = now_ms(t);
     t->end = OPEN_GOES_ON;
     part->transaction = t;
     if (open_transaction_run_at_once(t->open, &part->attempt.run, &t->end)) {
@@ -747,6 +774,7 @@ static int make(struct transaction_part *part, bool writes, struct error *e)
                                      .party = order->account != 0 ? order->account
                                                                   : XXH3_64bits(t->id, sizeof t->id) | 1};
     list_push(&ts->all, &t->link);
+    list_push(&ts->by_id[t->id[0]], &t->same_id);
     part->transaction = t;
     return 0;
 }
@@ -823,8 +851,8 @@ static void on_recalled(struct attempt *a, const struct cursor *result, const st
 static struct led_transaction *transactions_find(const struct transactions *ts,
                                                  const uint8_t id[STREAM_ID_BYTES], uint64_t account)
 {
-    LIST_EACH (&ts->all, link) {
-        struct led_transaction *t = CONTAINER_OF(link, struct led_transaction, link);
+    LIST_EACH (&ts->by_id[id[0]], link) {
+        struct led_transaction *t = CONTAINER_OF(link, struct led_transaction, same_id);
 
         if (t->state != DISCARDING && !t->stopped && t->account == account &&
             memcmp(t->id, id, sizeof t->id) == 0) {
@@ -1030,6 +1058,9 @@ bool transactions_idle(const struct transactions *ts)
 void transactions_init(struct transactions *ts)
 {
     list_init(&ts->all);
+    for (unsigned i = 0; i <= UINT8_MAX; i++) {
+        list_init(&ts->by_id[i]);
+    }
     list_init(&ts->blocked);
     memcpy(ts->counters, counter_table, sizeof counter_table);
     ts->commits.context = ts->context;

@@ -38,7 +38,7 @@ struct transactions {
     struct conflicts conflicts; /* to be read */
 
     /* Private. */
-    struct list all;
+    struct list all, by_id[UINT8_MAX + 1]; /* by the first byte of the id of their stream */
     struct list blocked; /* those that wait for anything but the turn, a thread or the log */
     bool is_waking, wakes_again;
     uint64_t numbers; /* that were given out */

@@ -28,7 +28,7 @@ struct hrana_request {
     char sender[COMMAND_SENDER_MAX];
     struct cursor outcomes;
     struct buf kept_outcomes; /* for a thread */
-    bool may_have_written;
+    bool has_key, may_have_written;
     bool by_name;               /* admission_is_by_name() */
     uint32_t needed;            /* permissions of the steps, if BY_NAME; else both */
     struct error first_failure; /* of a statement; as under /db/, the headers tell of it */
@@ -200,6 +200,9 @@ static void hrana_api_submit(struct hrana_request *h)
     struct http_request *r = h->x.http;
     const struct account *account = http_client(r); /* NULL: there are no accounts */
 
+    if (!h->has_key && !h->pipeline.has_baton) {
+        env_random(api->config.env, h->pipeline.baton.stream.id, STREAM_ID_BYTES);
+    }
     h->request = (struct stream_request){
         .order = {.stream = h->pipeline.baton.stream,
                   .steps = cursor_of(h->pipeline.steps.bytes.data, h->pipeline.steps.bytes.len),
@@ -274,9 +277,8 @@ static int make_baton(struct hrana_request *h, struct error *e)
 
         put_le64(baton->stream.id, hash.low64);
         put_le64(baton->stream.id + 8, hash.high64);
-    } else {
-        env_random(h->x.api->config.env, baton->stream.id, STREAM_ID_BYTES);
     }
+    h->has_key = rv == 0 && key != NULL;
     return rv;
 }
 

@@ -436,7 +436,8 @@ static int read_body(struct parser *p, struct cursor view)
     if (!JSON_VIEW_MEMBERS(view, {"baton", &baton}, {"requests", &requests}, {"batch", &m.batch})) {
         return invalid(p, "the body must be a JSON object");
     }
-    if (json_view_exists(baton)) {
+    p->pipeline->has_baton = json_view_exists(baton);
+    if (p->pipeline->has_baton) {
         int rv = json_view_text(baton, &p->text, &baton) ? baton_read(&p->pipeline->baton, baton, p->e)
                                                          : invalid(p, "baton must be a string or null");
         if (rv != 0) {

@@ -49,7 +49,8 @@ struct pipeline {
 
     struct pipeline_request *requests;
     size_t count, cap;
-    bool closes; /* the stream ends with it */
+    bool has_baton; /* the body had one */
+    bool closes;    /* the stream ends with it */
 };
 
 /* Errors: Q_INVALID, which names the request and its member; Q_TOO_BIG; Q_NOMEM. */

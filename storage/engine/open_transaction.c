@@ -22,6 +22,7 @@ enum {
     CONCURRENT_BYTES_MAX = 4 * 1024 * 1024,  /* of its changed pages and its kept statements */
     CONCURRENT_ALL_BYTES = 32 * 1024 * 1024, /* the same, shared by all that are open */
     ANSWERS_BYTES_MAX = 8 * 1024 * 1024,     /* of a trail that has all answers */
+    ANSWERS_ALL_BYTES = 64 * 1024 * 1024,
 };
 
 struct open_transaction {
@@ -216,7 +217,7 @@ static int move_to_newest(struct open_transaction *t, struct error *e)
     private_lease_keep(&t->lease, c);
     t->is_interrupted = false;
     t->index = c->index;
-    t->ids.seen = c->ids_clock;
+    t->ids.seen = c->pin->ids_clock;
     t->use_is_old = t->use_is_old || has_use_changed(t, c);
     t->use_index = t->use_is_old ? t->use_index : c->index;
     if (t->trail.has_answers && !t->is_concurrent && atomic_load(&t->ids.is_taken)) {
@@ -278,6 +279,14 @@ static struct trail_item new_item(struct open_transaction *t, const struct step 
     };
 }
 
+/* The part of ALL bytes that each open transaction may take, but at most MOST. */
+static uint64_t share_of(const struct open_transaction *t, uint64_t all, uint64_t most)
+{
+    uint64_t share = all / (atomic_load(&t->lease.pool->leases) + 1);
+
+    return share < most ? share : most;
+}
+
 static int add_to_trail(struct open_transaction *t, const struct trail_item *item, struct cursor statement,
                         struct error *e)
 {
@@ -288,7 +297,7 @@ static int add_to_trail(struct open_transaction *t, const struct trail_item *ite
         return 0;
     }
     int rc = trail_add(&t->trail, item, statement, e);
-    if (trail_memory(&t->trail) > ANSWERS_BYTES_MAX) {
+    if (trail_memory(&t->trail) > share_of(t, ANSWERS_ALL_BYTES, ANSWERS_BYTES_MAX)) {
         t->trail.has_answers = false; /* it can go on only as long as the base stays */
     }
     return rc;
@@ -384,9 +393,8 @@ static bool needs_to_write(const struct outcome *outcome)
 /* Whether it would keep the other COMMITs from the head, or take too much of the memory of all. */
 static bool is_large(struct open_transaction *t)
 {
-    uint64_t share = CONCURRENT_ALL_BYTES / (atomic_load(&t->lease.pool->leases) + 1);
+    uint64_t share = share_of(t, CONCURRENT_ALL_BYTES, CONCURRENT_BYTES_MAX);
 
-    share = share < CONCURRENT_BYTES_MAX ? share : CONCURRENT_BYTES_MAX;
     share = share > PRIVATE_IDLE_BYTES ? share : PRIVATE_IDLE_BYTES;
     if (t->memory > share && t->lease.connection != NULL) {
         private_connection_shrink(t->lease.connection);
@@ -676,8 +684,8 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
         private_lease_give_up(&t->lease, true);
     }
     struct private_connection *c = t->lease.connection;
-    if (c != NULL && t->is_concurrent && private_connection_memory(c) > PRIVATE_IDLE_BYTES &&
-        atomic_load(&t->lease.pool->leases) > CONCURRENT_ALL_BYTES / CONCURRENT_BYTES_MAX) {
+    if (c != NULL && t->is_concurrent &&
+        private_connection_memory(c) > share_of(t, CONCURRENT_ALL_BYTES, CONCURRENT_BYTES_MAX)) {
         private_connection_shrink(c);
     }
     t->may_hold = c != NULL;

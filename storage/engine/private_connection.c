@@ -14,18 +14,6 @@
 
 enum { STATEMENTS_KEPT_BYTES = 256 * 1024 };
 
-/* The pin needs no schema, which would take long to read while the writer is stopped. */
-static int open_pin(struct private_connection *c, struct error *e)
-{
-    if (private_vfs_new(c->place->vfs, &c->vfs, e) ||
-        connection_open_file(c->place->name, c->place->vfs, SQLITE_OPEN_READONLY, c->place->name, &c->pin,
-                             e)) {
-        return (int)e->code;
-    }
-    connection_keep_wal(c->pin);
-    return statement_new(c->pin, "PRAGMA schema_version", &c->pinned, e);
-}
-
 int private_connection_new(const struct store_config *config, const struct connection_place *place,
                            struct private_connection **ret_connection, struct error *e)
 {
@@ -38,7 +26,7 @@ int private_connection_new(const struct store_config *config, const struct conne
     c->kept.bytes_max = STATEMENTS_KEPT_BYTES;
     c->config = config;
     c->place = place;
-    if (open_pin(c, e)) {
+    if (private_vfs_new(place->vfs, &c->vfs, e)) {
         private_connection_free(c);
         return (int)e->code;
     }
@@ -69,22 +57,7 @@ void private_connection_free(struct private_connection *c)
     assert(rc == SQLITE_OK);
     determinism_free(c->determinism);
     private_vfs_free(c->vfs);
-    sqlite3_finalize(c->pinned);
-    sqlite3_close(c->pin);
     free(c);
-}
-
-int private_connection_pin(struct private_connection *c, uint64_t index, uint8_t rules, struct error *e)
-{
-    int rc = 0;
-
-    c->index = index;
-    /* Older rules have no transactions, and raising them would undo replace_functions(). */
-    c->rules = rules_have(rules, ABILITY_STREAMS) ? rules : (uint8_t)ABILITY_STREAMS;
-    if (statement_next(c->pinned, "taking a snapshot", &rc, e)) { /* it stays at its row */
-        rc = private_vfs_copy(c->vfs, c->pin, e);
-    }
-    return rc;
 }
 
 /* The counter of next_id() moves on with the queues, so the COMMIT would draw other numbers than the client
@@ -156,7 +129,7 @@ static int use_rules(struct private_connection *c, struct error *e)
 }
 
 /* The first read also makes SQLite notice a new schema, which a PRAGMA would not. */
-int private_connection_begin(struct private_connection *c, struct error *e)
+static int begin_transaction(struct private_connection *c, struct error *e)
 {
     int64_t index = 0, base = 0;
 
@@ -176,7 +149,16 @@ int private_connection_begin(struct private_connection *c, struct error *e)
     return digest_follow(c->digest, e) ? (int)e->code : transaction_begin(&c->transaction, e);
 }
 
-static int take_back(struct private_connection *c, struct error *e)
+int private_connection_begin(struct private_connection *c, uint8_t rules, struct error *e)
+{
+    rules = rules > c->pin->rules ? rules : c->pin->rules;
+    /* Older rules have no transactions, and raising them would undo replace_functions(). */
+    c->rules = rules_have(rules, ABILITY_STREAMS) ? rules : (uint8_t)ABILITY_STREAMS;
+    c->index = c->pin->index;
+    return private_vfs_show(c->vfs, &c->pin->wal_index, e) ? (int)e->code : begin_transaction(c, e);
+}
+
+int private_connection_end(struct private_connection *c, struct error *e)
 {
     private_connection_watch(c, NULL, NULL);
     int rc = transaction_abandon(&c->transaction, e);
@@ -190,21 +172,23 @@ static int take_back(struct private_connection *c, struct error *e)
 
 int private_connection_restart(struct private_connection *c, struct error *e)
 {
-    return take_back(c, e) ? (int)e->code : private_connection_begin(c, e);
-}
-
-int private_connection_end(struct private_connection *c, struct error *e)
-{
-    int rc = take_back(c, e);
-
-    statement_end(c->pinned);
-    return rc;
+    return private_connection_end(c, e) ? (int)e->code : begin_transaction(c, e);
 }
 
 void private_connection_watch(struct private_connection *c, bool (*ends)(void *ctx), void *ctx)
 {
     authorizer_watch(c->writes.authorizer, ends, ctx);
     budget_watch(&c->budget, c->db, ends, ctx);
+}
+
+/* count(*) reads a whole table in one instruction, so no progress handler could stop it. */
+static void interrupt_if_over(void *connection)
+{
+    const struct private_connection *c = connection;
+
+    if (authorizer_ends(c->reads.authorizer)) {
+        sqlite3_interrupt(c->db);
+    }
 }
 
 int private_connection_run(struct private_connection *c, const struct command *command,
@@ -219,7 +203,9 @@ int private_connection_run(struct private_connection *c, const struct command *c
         digest_begin_effect(c->digest);
     }
     authorizer_as_reader(authorizer, reads);
+    private_vfs_watch(c->vfs, reads ? interrupt_if_over : NULL, c);
     int rc = sql_run(reads ? &c->reads : &c->writes, command, 0, result, e);
+    private_vfs_watch(c->vfs, NULL, NULL);
     authorizer_as_reader(authorizer, false);
     authorizer_trust(authorizer, true);
     if (!reads && authorizer_ends(authorizer)) {

@@ -1,7 +1,7 @@
 /* private_connection: a connection on which a client's statements run as they would on the writer, and are
- * always taken back. It sees one snapshot (private_vfs.h), which its pin holds.
+ * always taken back. It sees one snapshot (private_vfs.h), which a pin holds (pin.h).
  *
- *     new ── pin ── begin ── statements, savepoints ── end ── pin ── ...
+ *     new ── begin ── statements, savepoints ── end ── begin ── ...
  *
  * After an error, which is always this node's, only free is left.
  *
@@ -9,11 +9,10 @@
 #ifndef QUORATE_STORAGE_ENGINE_PRIVATE_CONNECTION_H
 #define QUORATE_STORAGE_ENGINE_PRIVATE_CONNECTION_H
 
-#include "base/list.h"
+#include "storage/engine/pin.h"
 #include "storage/engine/read_tables.h"
 #include "storage/engine/store_names.h"
 #include "storage/execute/sql.h"
-#include "storage/sqlite/connection.h"
 
 enum { PRIVATE_HASH_BYTES = 16 };
 
@@ -23,7 +22,7 @@ struct private_connection {
     struct transaction transaction;
     struct budget budget;
     uint64_t index, base; /* of the snapshot (state.h) */
-    uint64_t ids_clock;   /* row_ids_clock() at the snapshot */
+    struct pin *pin;      /* to be set before it begins */
     uint8_t rules;        /* by which its statements run */
     struct given_ids ids;
 
@@ -31,8 +30,6 @@ struct private_connection {
     const struct store_config *config;
     const struct connection_place *place;
     struct private_vfs *vfs;
-    sqlite3 *pin;
-    sqlite3_stmt *pinned;
     struct determinism *determinism;
     sqlite3 *db;
     sqlite3_stmt *read_index, *read_base;
@@ -51,15 +48,12 @@ int private_connection_new(const struct store_config *config, const struct conne
 /* At any point. NULL is fine. */
 void private_connection_free(struct private_connection *c);
 
-/* Takes a snapshot, of the applied INDEX, for statements that run by RULES. The writer is stopped during the
- * call, which takes microseconds.
- */
-int private_connection_pin(struct private_connection *c, uint64_t index, uint8_t rules, struct error *e);
-/* Errors: also Q_MISMATCH: with this SQLite it does not see what its pin sees. */
-int private_connection_begin(struct private_connection *c, struct error *e);
+/* On the snapshot of its pin, for statements that run by RULES, or by those in force if they are higher.
+ * Errors: also Q_MISMATCH: with this SQLite it does not see what its pin sees. */
+int private_connection_begin(struct private_connection *c, uint8_t rules, struct error *e);
 /* Takes everything back, and begins again on the same snapshot. */
 int private_connection_restart(struct private_connection *c, struct error *e);
-/* Takes everything back, and gives up the snapshot. */
+/* Takes everything back. It needs its pin no longer. */
 int private_connection_end(struct private_connection *c, struct error *e);
 
 /* ENDS stops the statements when it says so. NULL: no longer. */

@@ -10,14 +10,13 @@ void private_pool_init(struct private_pool *pool)
     pthread_mutex_init(&pool->lock, NULL);
     list_init(&pool->connected);
     list_init(&pool->spare);
+    list_init(&pool->spare_pins);
 }
 
 void private_pool_close(struct private_pool *pool)
 {
     pthread_mutex_destroy(&pool->lock);
 }
-
-/* ---- with the lock ---- */
 
 /* Rolls CONNECTION back, which needs no lock. NULL: it is freed. */
 static struct private_connection *clean(const struct private_pool *pool,
@@ -36,9 +35,21 @@ static struct private_connection *clean(const struct private_pool *pool,
     return connection;
 }
 
+/* ---- with the lock ---- */
+
+static void leave_pin(struct private_pool *pool, struct pin *pin)
+{
+    if (--pin->users == 0) {
+        pool->newest = pool->newest != pin ? pool->newest : NULL;
+        pin_end(pin);
+        list_push(&pool->spare_pins, &pin->link);
+    }
+}
+
 static void add_spare(struct private_pool *pool, struct private_connection *connection)
 {
     if (connection != NULL) {
+        connection->pin = NULL;
         list_push(&pool->spare, &connection->link);
         pool->spares++;
     }
@@ -60,6 +71,19 @@ static void free_spares(struct private_pool *pool, unsigned count)
     pool->unused = pool->spares;
 }
 
+/* KEPT of them stay. */
+static void free_spare_pins(struct private_pool *pool, unsigned kept)
+{
+    LIST_EACH_SAFE (&pool->spare_pins, link) {
+        if (kept > 0) {
+            kept--;
+        } else {
+            list_remove(link);
+            pin_free(CONTAINER_OF(link, struct pin, link));
+        }
+    }
+}
+
 /* NULL: it has none. */
 static struct private_connection *take_from(struct private_lease *lease)
 {
@@ -71,6 +95,15 @@ static struct private_connection *take_from(struct private_lease *lease)
         atomic_fetch_sub(&lease->pool->leases, 1);
     }
     return connection;
+}
+
+static void take_back(struct private_lease *lease)
+{
+    struct private_connection *connection = take_from(lease);
+    struct pin *pin = connection->pin;
+
+    add_spare(lease->pool, clean(lease->pool, connection, true));
+    leave_pin(lease->pool, pin);
 }
 
 /* ---- checkpoints ---- */
@@ -88,7 +121,7 @@ bool private_pool_make_way(struct private_pool *pool, bool insists)
             continue; /* it counts as a read */
         }
         if (insists || habit == LEASE_YIELDS) {
-            add_spare(pool, clean(pool, take_from(lease), true));
+            take_back(lease);
         } else {
             clear = false;
             atomic_store(&pool->was_in_the_way,
@@ -103,6 +136,7 @@ void private_pool_trim(struct private_pool *pool)
 {
     pthread_mutex_lock(&pool->lock);
     free_spares(pool, pool->unused > SPARES_LEAST ? pool->unused - SPARES_LEAST : 0);
+    free_spare_pins(pool, SPARES_LEAST);
     pthread_mutex_unlock(&pool->lock);
 }
 
@@ -111,6 +145,7 @@ void private_pool_disconnect(struct private_pool *pool)
     private_pool_make_way(pool, true);
     pthread_mutex_lock(&pool->lock);
     free_spares(pool, pool->spares);
+    free_spare_pins(pool, 0);
     pool->has_database = false;
     pthread_mutex_unlock(&pool->lock);
 }
@@ -144,47 +179,92 @@ void private_lease_leave(struct private_lease *lease)
 }
 
 /* The writer is stopped. */
-static int pin(struct private_pool *pool, uint8_t rules, struct private_connection **ret_connection,
-               struct error *e)
+static int take_pin(struct private_pool *pool, struct pin **ret_pin, struct error *e)
 {
     if (!pool->has_database) {
         return error_set(e, Q_CORRUPT, "this node has no database");
     }
     pthread_mutex_lock(&pool->lock);
-    *ret_connection = pool->spares > 0 ? take_spare(pool, pool->spare.prev) : NULL;
+    struct list *spare = list_pop(&pool->spare_pins);
     pthread_mutex_unlock(&pool->lock);
-    if (*ret_connection == NULL && private_connection_new(pool->config, pool->place, ret_connection, e)) {
+    struct pin *pin = spare != NULL ? CONTAINER_OF(spare, struct pin, link) : NULL;
+    if ((pin == NULL && pin_new(pool->place, &pin, e)) || pin_take(pin, e)) {
+        pin_free(pin);
         return (int)e->code;
     }
-    (*ret_connection)->ids_clock = row_ids_clock(pool->shared->row_ids);
-    return private_connection_pin(*ret_connection, pool->position->index,
-                                  rules > pool->position->rules ? rules : pool->position->rules, e);
+    pin->index = pool->position->index;
+    pin->rules = pool->position->rules;
+    pin->changes = atomic_load(&pool->shared->changes);
+    pin->ids_clock = row_ids_clock(pool->shared->row_ids);
+    pin->users = 1;
+    pthread_mutex_lock(&pool->lock);
+    *ret_pin = pool->newest = pin;
+    pthread_mutex_unlock(&pool->lock);
+    return 0;
+}
+
+/* A commit that has not changed the count yet was not reported either. */
+static struct pin *share_pin(struct private_pool *pool)
+{
+    pthread_mutex_lock(&pool->lock);
+    struct pin *pin = pool->newest;
+    if (pin != NULL && pin->changes == atomic_load(&pool->shared->changes)) {
+        pin->users++;
+    } else {
+        pin = NULL;
+    }
+    pthread_mutex_unlock(&pool->lock);
+    return pin;
 }
 
 /* A checkpoint takes the gate first and then waits for reads, so no read may wait for the gate. */
-int private_lease_borrow(struct private_lease *lease, uint8_t rules,
-                         struct private_connection **ret_connection, struct error *e)
+static int pin_newest(struct private_lease *lease, struct pin **ret_pin, struct error *e)
 {
-    struct private_connection *connection = NULL;
-
+    if ((*ret_pin = share_pin(lease->pool)) != NULL) {
+        return 0;
+    }
     private_lease_leave(lease);
     gate_alone(lease->pool->writing);
     private_lease_enter(lease);
-    int rc = pin(lease->pool, rules, &connection, e);
+    int rc = take_pin(lease->pool, ret_pin, e);
     gate_leave(lease->pool->writing);
-    if (rc != 0 || private_connection_begin(connection, e)) {
-        private_connection_free(connection);
+    return rc;
+}
+
+int private_lease_borrow(struct private_lease *lease, uint8_t rules,
+                         struct private_connection **ret_connection, struct error *e)
+{
+    struct private_pool *pool = lease->pool;
+    struct pin *pin = NULL;
+
+    if (pin_newest(lease, &pin, e)) {
         return (int)e->code;
     }
-    *ret_connection = connection;
-    return 0;
+    pthread_mutex_lock(&pool->lock);
+    struct private_connection *connection = pool->spares > 0 ? take_spare(pool, pool->spare.prev) : NULL;
+    pthread_mutex_unlock(&pool->lock);
+    if (connection != NULL || private_connection_new(pool->config, pool->place, &connection, e) == 0) {
+        connection->pin = pin;
+        if (private_connection_begin(connection, rules, e) == 0) {
+            *ret_connection = connection;
+            return 0;
+        }
+    }
+    private_connection_free(connection);
+    pthread_mutex_lock(&pool->lock);
+    leave_pin(pool, pin);
+    pthread_mutex_unlock(&pool->lock);
+    return (int)e->code;
 }
 
 void private_pool_give_back(struct private_pool *pool, struct private_connection *connection, bool sound)
 {
+    struct pin *pin = connection->pin;
+
     connection = clean(pool, connection, sound);
     pthread_mutex_lock(&pool->lock);
     add_spare(pool, connection);
+    leave_pin(pool, pin);
     pthread_mutex_unlock(&pool->lock);
 }
 
@@ -214,7 +294,7 @@ void private_lease_close(struct private_lease *lease)
 {
     pthread_mutex_lock(&lease->pool->lock);
     if (lease->connection != NULL) {
-        add_spare(lease->pool, clean(lease->pool, take_from(lease), true));
+        take_back(lease);
     }
     pthread_mutex_unlock(&lease->pool->lock);
 }

@@ -1,6 +1,7 @@
 /* private_pool: the private connections (private_connection.h) of one store, and how they make way for
  * checkpoints. A lease has at most one of them, with its snapshot. Between two runs of its owner, a
- * checkpoint may take that away.
+ * checkpoint may take that away. Connections that begin between the same two commits share one pin, and only
+ * the first of them stops the writer.
  *
  * Threads: any for one lease, one at a time; many leases at once. */
 #ifndef QUORATE_STORAGE_ENGINE_PRIVATE_POOL_H
@@ -32,6 +33,8 @@ struct private_pool {
     struct list connected;   /* struct private_lease */
     struct list spare;       /* struct private_connection; the warmest is the last */
     unsigned spares, unused; /* UNUSED: since private_pool_trim() */
+    struct list spare_pins;
+    struct pin *newest; /* NULL: that pin has ended */
 };
 
 void private_pool_init(struct private_pool *pool);

@@ -1,28 +1,30 @@
 #include "storage/sqlite/private_vfs.h"
 
-#include <stdlib.h>
-
-#include "base/buf.h"
 #include "base/object.h"
-#include "storage/sqlite/sql_error.h"
-
-/* The WAL index (https://www.sqlite.org/walformat.html), in the machine's byte order. */
-enum {
-    REGION_BYTES = 32768,
-    REGION_FRAMES = 4096,
-    HEADER_BYTES = 136, /* at the beginning of the first region, in place of some frames */
-    HEADER_FRAMES = HEADER_BYTES / 4,
-    LAST_FRAME_AT = 16,
-    SALTS_AT = 32, /* they change when the WAL begins anew */
-    SALTS_BYTES = 8,
-};
 
 struct private_vfs {
     struct vfs_layer layer;
-    uint8_t **region; /* SQLite keeps their addresses, so none is freed before the end */
-    size_t regions, cap;
-    size_t full; /* regions that cannot change before the WAL begins anew, and need no further copy */
+    struct wal_index index;
+    void (*look)(void *ctx);
+    void *ctx;
+    unsigned reads; /* since private_vfs_watch() */
 };
+
+static struct private_vfs *vfs_of(sqlite3_file *f)
+{
+    return (struct private_vfs *)(void *)((struct vfs_layer_file *)(void *)f)->layer;
+}
+
+static int read_watched(sqlite3_file *f, void *p, int n, sqlite3_int64 at)
+{
+    sqlite3_file *below = ((struct vfs_layer_file *)(void *)f)->below;
+    struct private_vfs *v = vfs_of(f);
+
+    if (v->look != NULL && ++v->reads % PRIVATE_VFS_LOOK_READS == 0) {
+        v->look(v->ctx);
+    }
+    return below->pMethods->xRead(below, p, n, at);
+}
 
 static int refuse_write(UNUSED sqlite3_file *f, UNUSED const void *p, UNUSED int n, UNUSED sqlite3_int64 at)
 {
@@ -56,10 +58,10 @@ static void no_barrier(UNUSED sqlite3_file *f)
 
 static int map_copy(sqlite3_file *f, int i, int bytes, UNUSED int extend, void volatile **ret_region)
 {
-    const struct private_vfs *v = (struct private_vfs *)(void *)((struct vfs_layer_file *)(void *)f)->layer;
-    bool there = bytes == REGION_BYTES && (size_t)i < v->regions;
+    const struct private_vfs *v = vfs_of(f);
+    bool there = bytes == WAL_INDEX_REGION_BYTES && (size_t)i < v->index.regions;
 
-    *ret_region = there ? v->region[i] : NULL;
+    *ret_region = there ? v->index.region[i] : NULL;
     return there ? SQLITE_OK : SQLITE_IOERR_SHMMAP;
 }
 
@@ -81,6 +83,7 @@ static int delete_nothing(UNUSED sqlite3_vfs *vfs, UNUSED const char *name, UNUS
 int private_vfs_new(const char *under, struct private_vfs **ret_vfs, struct error *e)
 {
     static const sqlite3_io_methods own = {
+        .xRead = read_watched,
         .xWrite = refuse_write,
         .xTruncate = refuse_truncate,
         .xSync = do_nothing,
@@ -105,10 +108,7 @@ int private_vfs_new(const char *under, struct private_vfs **ret_vfs, struct erro
 void private_vfs_free(struct private_vfs *v)
 {
     if (v != NULL) {
-        while (v->regions > 0) {
-            free(v->region[--v->regions]);
-        }
-        free((void *)v->region);
+        wal_index_close(&v->index);
         vfs_layer_free(&v->layer);
     }
 }
@@ -118,45 +118,14 @@ const char *private_vfs_name(const struct private_vfs *v)
     return v->layer.name;
 }
 
-/* Returns SQLite's code. */
-static int copy_region(struct private_vfs *v, sqlite3_file *file, size_t i, size_t bytes)
+int private_vfs_show(struct private_vfs *v, const struct wal_index *snapshot, struct error *e)
 {
-    void volatile *real = NULL;
-    int rc = file->pMethods->xShmMap(file, (int)i, REGION_BYTES, 0, &real);
-
-    if (rc != SQLITE_OK || real == NULL) {
-        return rc != SQLITE_OK ? rc : SQLITE_IOERR_SHMMAP;
-    }
-    if (i == v->regions) {
-        if (!array_grow((void *)&v->region, v->regions, &v->cap, sizeof *v->region) ||
-            (v->region[i] = calloc(1, REGION_BYTES)) == NULL) {
-            return SQLITE_NOMEM;
-        }
-        v->regions++;
-    }
-    memcpy(v->region[i], (const void *)(uintptr_t)real, bytes);
-    return SQLITE_OK;
+    return wal_index_copy(&v->index, snapshot, e);
 }
 
-int private_vfs_copy(struct private_vfs *v, sqlite3 *pin, struct error *e)
+void private_vfs_watch(struct private_vfs *v, void (*look)(void *ctx), void *ctx)
 {
-    uint8_t salts[SALTS_BYTES] = {0};
-    sqlite3_file *file = NULL;
-    uint32_t frames = 0;
-    int rc = sqlite3_file_control(pin, "main", SQLITE_FCNTL_FILE_POINTER, (void *)&file);
-
-    if (v->regions > 0) {
-        memcpy(salts, v->region[0] + SALTS_AT, sizeof salts);
-    }
-    rc = rc == SQLITE_OK ? copy_region(v, file, 0, HEADER_BYTES) : rc;
-    if (rc == SQLITE_OK) {
-        v->full = memcmp(salts, v->region[0] + SALTS_AT, sizeof salts) == 0 ? v->full : 0;
-        memcpy(&frames, v->region[0] + LAST_FRAME_AT, sizeof frames);
-    }
-    size_t last = ((size_t)frames + HEADER_FRAMES - 1) / REGION_FRAMES;
-    for (size_t i = v->full; rc == SQLITE_OK && i <= last; i++) {
-        rc = copy_region(v, file, i, REGION_BYTES);
-    }
-    v->full = rc == SQLITE_OK ? last : 0;
-    return rc == SQLITE_OK ? 0 : sql_error(NULL, rc, "copying the index of the WAL", e);
+    v->look = look;
+    v->ctx = ctx;
+    v->reads = 0;
 }

@@ -11,6 +11,9 @@
 #define QUORATE_STORAGE_SQLITE_PRIVATE_VFS_H
 
 #include "storage/sqlite/vfs_layer.h"
+#include "storage/sqlite/wal_index.h"
+
+enum { PRIVATE_VFS_LOOK_READS = 32 };
 
 struct private_vfs;
 
@@ -20,8 +23,10 @@ int private_vfs_new(const char *under, struct private_vfs **ret_vfs, struct erro
 void private_vfs_free(struct private_vfs *v);
 const char *private_vfs_name(const struct private_vfs *v);
 
-/* Copies the WAL index of PIN, which has just begun to read; no connection may commit or begin the WAL anew
- * since then. Before the connection is opened, and between its transactions. Errors: SQLite's; Q_NOMEM. */
-int private_vfs_copy(struct private_vfs *v, sqlite3 *pin, struct error *e);
+/* Lets the connection see SNAPSHOT, which is copied. Before it is opened, and between its transactions.
+ * Errors: Q_NOMEM. */
+int private_vfs_show(struct private_vfs *v, const struct wal_index *snapshot, struct error *e);
+/* LOOK is called once in PRIVATE_VFS_LOOK_READS reads of the files. NULL: no longer. */
+void private_vfs_watch(struct private_vfs *v, void (*look)(void *ctx), void *ctx);
 
 #endif

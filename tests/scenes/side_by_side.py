@@ -1,5 +1,6 @@
 """Concurrent transactions, through the Python package."""
 
+import json
 import sqlite3
 import sys
 from pathlib import Path
@@ -126,6 +127,47 @@ def a_client_that_is_alone_gets_the_ids_of_sqlite(nodes):
     for sql in ["BEGIN", add, "SAVEPOINT s", add, "ROLLBACK TO s", add, "ROLLBACK", "BEGIN", add, "INSERT INTO item VALUES (7, 'a'), (NULL, 'b') RETURNING id",
                 add, "COMMIT", add, "DELETE FROM item", add, "DELETE FROM item", "BEGIN", add, "SELECT last_insert_rowid()", "COMMIT"]:
         assert rows(a, sql) == rows(plain, sql), sql
+
+
+@scene
+def an_insert_that_fails_leaves_no_reserved_id_behind(nodes):
+    a, b, _ = start(nodes)
+    begin(a, "INSERT INTO item (name) VALUES ('a')")
+    begin(b, "INSERT INTO item (name) VALUES ('b')")
+    assert outcome(a, "INSERT INTO item (name) VALUES ('a')") == "SQLITE_CONSTRAINT_UNIQUE"
+    a.execute("INSERT INTO account (balance) VALUES (last_insert_rowid())")
+    assert (outcome(b), outcome(a), rows(a, "SELECT balance FROM account WHERE id = 3")) == ("done", "done", [(1,)])
+
+
+@scene
+def a_statement_that_is_kept_follows_rights_settings_and_a_schema_that_was_rolled_back(nodes):
+    accounts = nodes.directory / "accounts.json"
+    accounts.write_text(json.dumps([{"username": "*", "perms": ["status", "ready", "query", "execute"]},
+                                    {"username": "admin", "password": "a long password", "perms": ["all"]}]))
+    accounts.chmod(0o600)
+    a, _, single = start(nodes, f"--auth={accounts}", "--transactions", "concurrent")
+    admin = connect(nodes, user="admin", password="a long password")
+    admin.execute("CALL audit.configure('1d')")
+    single.execute("CREATE TABLE child (parent REFERENCES account)")
+
+    def outcomes(db, sql, *before):
+        """Three times in a transaction that is rolled back, and as often alone."""
+        db.execute("BEGIN")
+        for each in before:
+            db.execute(each)
+        inside = {outcome(db, sql) for _ in range(3)}
+        db.execute("ROLLBACK")
+        return inside, {outcome(db, sql) for _ in range(3)}
+
+    audit, orphan = "INSERT INTO item (name) SELECT NULL FROM quorate_audit LIMIT 1", "INSERT INTO child VALUES (9)"
+    assert outcomes(admin, audit) == ({"done"}, {"done"})
+    assert outcomes(a, audit) == ({"SQLITE_AUTH"}, {"SQLITE_AUTH"})
+    assert outcomes(a, orphan) == ({"done"}, {"done"})
+    a.execute("PRAGMA foreign_keys = ON")
+    assert outcomes(a, orphan) == ({"SQLITE_CONSTRAINT_FOREIGNKEY"}, {"SQLITE_CONSTRAINT_FOREIGNKEY"})
+    assert outcomes(a, orphan, "PRAGMA defer_foreign_keys = ON") == ({"done"}, {"SQLITE_CONSTRAINT_FOREIGNKEY"})
+    assert outcomes(a, "INSERT INTO draft VALUES (1)", "CREATE TABLE draft (a)") == ({"done"}, {"SQLITE_ERROR"})
+    assert outcomes(a, "INSERT INTO draft VALUES (1)", "CREATE TABLE draft (a CHECK (a > 1))") == ({"SQLITE_CONSTRAINT_CHECK"}, {"SQLITE_ERROR"})
 
 
 @scene

@@ -2,7 +2,7 @@ set(http_world node/http_world.c node/tls_relay.c node/tls_kit.c)
 quorate_test(node_address_test LABEL unit SOURCES node/address_test.c LINKS quorate_env)
 quorate_test(node_object_store_test LABEL unit SOURCES node/object_store_test.c LINKS quorate_env)
 quorate_test(node_tls_test LABEL unit SOURCES node/tls_test.c node/tls_kit.c LINKS quorate_env)
-foreach(test connect cut database disk threads net timers tls writes writes_error)
+foreach(test connect cut database disk threads runner net timers tls writes writes_error)
     quorate_test(node_env_${test}_test LABEL unit SOURCES node/env_${test}_test.c LINKS quorate_env)
     # These also run under ThreadSanitizer.
     quorate_threaded(node_env_${test}_test)

@@ -1,6 +1,7 @@
 /* Streams and open transactions on a whole cluster: the turn, failed transactions, and repeated requests. */
 #include <sqlite3.h>
 
+#include "cluster/integrity/fence.h"
 #include "cluster/requests/key_clock.h"
 #include "tests/unit/cluster/cluster.h"
 
@@ -194,6 +195,20 @@ CLUSTER_TEST(an_old_leader_begins_no_transaction, set_up)
 
     CLUSTER_UNTIL(!a.waits);
     assert_int_not_equal(a.error, Q_OK);
+}
+
+CLUSTER_TEST(a_leader_that_is_fenced_shows_no_row_in_an_open_transaction_or_a_new_one, set_up)
+{
+    assert_int_equal(run(&a, leader, "BEGIN CONCURRENT; SELECT 0"), 0);
+    cluster_cut(leader, true);
+    fence_page_bad(leader->replica, &(struct error){.code = Q_CORRUPT, .text = "a bad page"});
+
+    send(&a, leader, "SELECT x FROM t");
+    send(&b, leader, "BEGIN CONCURRENT; SELECT x FROM t");
+
+    CLUSTER_UNTIL(!a.waits && !b.waits);
+    assert_int_equal(a.value, 0);
+    assert_int_equal(b.value, 0);
 }
 
 /* The first attempt may have waited at a node that hung. */

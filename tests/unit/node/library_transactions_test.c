@@ -145,6 +145,30 @@ TRANSACTION_TEST(each_way_to_roll_back_keeps_nothing_and_lets_the_next_writer_be
     quorate_transaction_free(called);
 }
 
+TEST_WITH(the_flags_of_a_transaction_go_before_the_option_and_a_conflict_ends_it, "transactions",
+          "concurrent")
+{
+    struct quorate_call_options options = within(50);
+    struct quorate_transaction *plain = begin(n, 0), *concurrent = begin(n, QUORATE_CONCURRENT),
+                               *exclusive = begin(n, QUORATE_EXCLUSIVE), *other;
+
+    expect_error(n, quorate_begin_with(n->node, &options, QUORATE_EXCLUSIVE, &other, &n->e), QUORATE_BUSY,
+                 "locked");
+    quorate_transaction_free(exclusive);
+    assert_int_equal(rows_in(n, plain), 0);
+    expect_ok(n, run(n, plain, INSERT));
+    expect_ok(n, run(n, concurrent, INSERT));
+    expect_ok(n, quorate_commit(concurrent, &n->e));
+
+    assert_int_equal(quorate_commit(plain, &n->e), QUORATE_SQL);
+
+    assert_int_equal(quorate_transaction_sqlite_code(plain), SQLITE_BUSY_SNAPSHOT);
+    assert_int_equal(quorate_transaction_get_state(plain), QUORATE_TRANSACTION_FAILED);
+    assert_int_equal(rows_kept(n), 1);
+    quorate_transaction_free(plain);
+    quorate_transaction_free(concurrent);
+}
+
 TRANSACTION_TEST(a_second_writer_is_busy_and_a_reader_keeps_its_state)
 {
     struct quorate_call_options options = within(50);

@@ -304,6 +304,48 @@ BATCHER_TEST(commands_wait_briefly_for_clients_that_do_not_write_again)
     assert_int_equal(batch_at(s, 2).commands, 1);
 }
 
+static void submit_with_company(struct scene *s, uint32_t company)
+{
+    s->callers[s->next].command.company = company;
+    submit(s, 1);
+}
+
+/* Afterwards entries take long, and entry 2 has just been submitted. */
+static void make_entries_slow(struct scene *s)
+{
+    submit(s, 1);
+    wait_ms(s, 100);
+    apply(s, 1, 2, 1);
+    submit_with_company(s, 3);
+    assert_int_equal(s->consensus.last, 2);
+}
+
+BATCHER_TEST(commits_right_behind_an_entry_wait_for_their_company_but_not_for_long)
+{
+    make_entries_slow(s);
+    submit_with_company(s, 2);
+    assert_int_equal(s->consensus.last, 2);
+    submit_with_company(s, 2);
+    assert_int_equal(batch_at(s, 3).commands, 2);
+
+    apply(s, 2, 2, 1);
+    apply(s, 3, 2, 2);
+    submit_with_company(s, 9);
+    assert_int_equal(poll(s), env_now_us(s->env) + BATCHER_COMPANY_US);
+    wait_ms(s, BATCHER_COMPANY_US / 1000);
+    assert_int_equal(poll(s), 0);
+    assert_int_equal(batch_at(s, 4).commands, 1);
+}
+
+BATCHER_TEST(a_single_write_does_not_wait_for_the_company_of_a_commit)
+{
+    make_entries_slow(s);
+    submit_with_company(s, 9);
+    submit(s, 1);
+
+    assert_int_equal(batch_at(s, 3).commands, 2);
+}
+
 BATCHER_TEST(a_single_client_waits_for_nobody)
 {
     for (unsigned i = 1; i <= 3; i++) {

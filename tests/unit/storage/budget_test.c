@@ -40,6 +40,32 @@ KIT_TEST(what_follows_in_the_request_fails_too, open_small)
     expect_read(k, "SELECT id FROM t", "rows id:INTEGER");
 }
 
+static bool can_count_to(struct kit *k, int n)
+{
+    char sql[200];
+
+    snprintf(sql, sizeof sql, ENDLESS "UPDATE t SET x = (SELECT count(*) FROM (SELECT x FROM c LIMIT %d))",
+             n);
+    return strstr(kit_answer(k, EXECUTE(sql)), OVER) == NULL;
+}
+
+KIT_TEST(a_statement_that_is_kept_takes_as_many_instructions_as_a_new_one, open_small)
+{
+    int passes = 1, fails = STORE_INSTRUCTIONS_MIN;
+
+    kit_execute(k, "INSERT INTO t VALUES (1, 0)");
+    while (passes + 1 < fails) {
+        int middle = (passes + fails) / 2;
+
+        *(can_count_to(k, middle) ? &passes : &fails) = middle;
+    }
+
+    for (unsigned i = 0; i < 5; i++) {
+        assert_true(can_count_to(k, passes));
+        assert_false(can_count_to(k, fails));
+    }
+}
+
 KIT_TEST(a_trigger_counts_with_its_statement, open_small)
 {
     kit_execute(k, "CREATE TABLE u (x)");

@@ -3,6 +3,7 @@
 #include <stdatomic.h>
 
 #include "storage/engine/open_transaction.h"
+#include "storage/engine/private_run.h"
 #include "tests/unit/storage/kit.h"
 
 enum {
@@ -98,6 +99,62 @@ KIT_TEST(a_checkpoint_does_not_change_what_a_transaction_reads, open_bank)
 
     assert_int_equal(ask(&c, "SELECT sum(balance) FROM account"), SUM);
     open_transaction_free(c.transaction);
+}
+
+KIT_TEST(a_snapshot_that_two_transactions_share_stays_until_the_last_has_ended_and_no_later_one_gets_it,
+         open_bank)
+{
+    kit_checkpoint(k);
+    struct client first = begin(k->s, false), second = begin(k->s, false), later = begin(k->s, false);
+    assert_int_equal(ask(&first, "SELECT count(*) FROM journal"), 0);
+    assert_int_equal(ask(&second, "SELECT count(*) FROM journal"), 0);
+    open_transaction_free(first.transaction);
+
+    RUN(k, "UPDATE account SET balance = 7");
+    assert_int_equal(ask(&later, "SELECT sum(balance) FROM account"), 7 * ACCOUNTS);
+    open_transaction_free(later.transaction);
+    kit_checkpoint(k);
+    RUN(k, "UPDATE account SET balance = 8");
+
+    assert_int_equal(ask(&second, "SELECT sum(balance) FROM account"), SUM);
+    open_transaction_free(second.transaction);
+}
+
+KIT_TEST(a_concurrent_transaction_leaves_the_shared_thread_to_count_a_large_table, kit_open_ticking)
+{
+    const struct open_transaction_config config = {.writes = true, .concurrent = true, .memory_max = 1 << 30};
+    struct client c = {.stream.phase = STREAM_OPEN};
+    struct error e;
+
+    RUN(k, "CREATE TABLE small (a)", "CREATE TABLE large (a)",
+        "WITH RECURSIVE n(i) AS (VALUES (0) UNION ALL SELECT i + 1 FROM n LIMIT 2000)"
+        " INSERT INTO large SELECT zeroblob(3000) FROM n");
+    assert_int_equal(open_transaction_new(store_transactions(k->s), &config, &c.transaction, &e), 0);
+    assert_int_equal(ask(&c, "SELECT count(*) FROM small"), 0);
+
+    ask(&c, "SELECT count(*) FROM large");
+
+    assert_int_equal(c.end, OPEN_IS_LONG);
+    assert_int_equal(ask(&c, "SELECT count(*) FROM large"), 2000);
+    open_transaction_free(c.transaction);
+}
+
+TEST_CASE(the_hash_of_an_answer_depends_on_the_seed_of_its_transaction)
+{
+    static const uint8_t seeds[][COMMAND_SEED_BYTES] = {{1}, {1}, {2}};
+    const struct stream_result answer = {.outcome = {.end = OUTCOME_DONE, .rows_affected = 1}};
+    struct private_connection *c = calloc(1, sizeof *c);
+    uint8_t hash[3][PRIVATE_HASH_BYTES];
+    struct error e;
+
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(private_run_hash(&(struct private_run){.seed = seeds[i]}, c, &answer, hash[i], &e),
+                         0);
+    }
+
+    assert_memory_equal(hash[0], hash[1], PRIVATE_HASH_BYTES);
+    assert_memory_not_equal(hash[0], hash[2], PRIVATE_HASH_BYTES);
+    private_connection_free(c);
 }
 
 KIT_TEST(a_transaction_goes_on_after_the_wal_has_begun_anew, open_bank)

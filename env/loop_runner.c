@@ -1,0 +1,210 @@
+#include "env/loop_runner.h"
+
+#include <time.h>
+
+enum {
+    MEASURE_US = 20000,
+    BUSY_PERCENT = 75,
+    IDLE_LOOKS = 25, /* then the spare thread sleeps until the next item */
+    /* Items that are not short may hold up the loop for a tenth of the time, and for 10 ms in a row. */
+    PAUSE_FACTOR = 10,
+    PAUSE_CREDIT_US = PAUSE_FACTOR * 10000,
+    PAUSE_REPLACED_US = 100000,
+};
+
+static uint64_t clock_us(clockid_t clock)
+{
+    struct timespec t = {0};
+
+    clock_gettime(clock, &t);
+    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
+}
+
+/* ---- the spare thread ---- */
+
+/* With the lock, which it gives up meanwhile. */
+static void replace_own_thread(struct loop_runner *r)
+{
+    r->state = RUNNER_REPLACED;
+    for (unsigned i = 0; i < LOOP_RUNNER_QUEUES; i++) {
+        if (r->queues[i] != r->serves) {
+            thread_release(r->queues[i]);
+        }
+    }
+    while (r->state == RUNNER_REPLACED) {
+        pthread_mutex_unlock(&r->lock);
+        uv_run(r->loop, UV_RUN_ONCE);
+        pthread_mutex_lock(&r->lock);
+    }
+    r->state = RUNNER_AT_LOOP;
+    pthread_cond_broadcast(&r->changed);
+}
+
+static void *spare_main(void *runner)
+{
+    struct loop_runner *r = runner;
+    unsigned idle_looks = IDLE_LOOKS;
+
+    pthread_mutex_lock(&r->lock);
+    while (r->state != RUNNER_ENDED) {
+        uint64_t seen = r->items;
+
+        r->spare_sleeps = idle_looks >= IDLE_LOOKS && r->state == RUNNER_AT_LOOP;
+        if (r->spare_sleeps) {
+            pthread_cond_wait(&r->changed, &r->lock);
+        } else {
+            thread_cond_wait_ms(&r->changed, &r->lock, LOOP_RUNNER_LOOK_MS);
+        }
+        if (r->state == RUNNER_AT_WORK && r->items == seen) {
+            replace_own_thread(r);
+        }
+        idle_looks = r->items == seen ? idle_looks + 1 : 0;
+    }
+    pthread_mutex_unlock(&r->lock);
+    return NULL;
+}
+
+/* ---- the own thread ---- */
+
+static void leave_loop(struct loop_runner *r, struct thread *queue)
+{
+    r->serves = queue;
+    atomic_store(r->at_loop, r->spare);
+    pthread_mutex_lock(&r->lock);
+    r->state = RUNNER_AT_WORK;
+    r->items++;
+    if (r->spare_sleeps) {
+        r->spare_sleeps = false;
+        pthread_cond_broadcast(&r->changed);
+    }
+    pthread_mutex_unlock(&r->lock);
+}
+
+/* True: the spare thread has run the loop meanwhile. */
+static bool return_to_loop(struct loop_runner *r)
+{
+    pthread_mutex_lock(&r->lock);
+    bool was_replaced = r->state == RUNNER_REPLACED;
+    r->state = was_replaced ? RUNNER_ASKS : RUNNER_AT_LOOP;
+    if (was_replaced) {
+        uv_async_send(&r->serves->wake); /* it stays open while an item is in flight */
+    }
+    while (r->state != RUNNER_AT_LOOP) {
+        pthread_cond_wait(&r->changed, &r->lock);
+    }
+    pthread_mutex_unlock(&r->lock);
+    r->serves = NULL;
+    atomic_store(r->at_loop, pthread_self());
+    return was_replaced;
+}
+
+static void pause_after(struct loop_runner *r, uint64_t now_us, uint64_t took_us, bool was_replaced)
+{
+    if (was_replaced) {
+        r->pauses_until_us = now_us + PAUSE_REPLACED_US;
+    } else if (took_us > LOOP_RUNNER_SHORT_US) {
+        uint64_t from_us =
+            r->pauses_until_us + PAUSE_CREDIT_US > now_us ? r->pauses_until_us : now_us - PAUSE_CREDIT_US;
+
+        r->pauses_until_us = from_us + PAUSE_FACTOR * took_us;
+    }
+}
+
+/* The sum does not depend on where the items are served. */
+static void measure_load(struct loop_runner *r, uint64_t now_us)
+{
+    uint64_t cpu_us = clock_us(CLOCK_THREAD_CPUTIME_ID);
+
+    for (unsigned i = 0; i < LOOP_RUNNER_QUEUES; i++) {
+        clockid_t clock;
+
+        cpu_us += pthread_getcpuclockid(r->queues[i]->threads[0], &clock) == 0 ? clock_us(clock) : 0;
+    }
+    r->is_busy = (cpu_us - r->cpu_us) * 100 > (now_us - r->measured_us) * BUSY_PERCENT;
+    r->cpu_us = cpu_us;
+    r->measured_us = now_us;
+}
+
+/* Those that it holds now; what their callbacks submit waits for a turn of the loop. */
+static void serve_held(struct loop_runner *r, struct thread *queue)
+{
+    uint64_t began_us = clock_us(CLOCK_MONOTONIC);
+
+    for (size_t left = queue->in_flight; left > 0 && queue->holds && began_us >= r->pauses_until_us; left--) {
+        struct list *item = list_pop(&queue->held);
+
+        r->before_work(r->owner);
+        leave_loop(r, queue);
+        r->serve(item);
+        bool was_replaced = return_to_loop(r);
+        uint64_t now_us = clock_us(CLOCK_MONOTONIC);
+        pause_after(r, now_us, now_us - began_us, was_replaced);
+        uv_update_time(r->loop);
+        thread_served(queue, item);
+        began_us = left > 1 ? clock_us(CLOCK_MONOTONIC) : now_us;
+    }
+    if (began_us < r->pauses_until_us) {
+        thread_release(queue);
+    }
+}
+
+static bool holds_any(const struct loop_runner *r)
+{
+    bool any = false;
+
+    for (unsigned i = 0; i < LOOP_RUNNER_QUEUES; i++) {
+        any = any || r->queues[i]->holds;
+    }
+    return any;
+}
+
+void loop_runner_start(struct loop_runner *r)
+{
+    pthread_mutex_init(&r->lock, NULL);
+    thread_cond_init(&r->changed);
+    r->runs = thread_start(&r->spare, "quorate-spare", spare_main, r) == 0;
+}
+
+void loop_runner_run(struct loop_runner *r)
+{
+    while (uv_run(r->loop, UV_RUN_ONCE) != 0) {
+        for (unsigned i = 0; i < LOOP_RUNNER_QUEUES; i++) {
+            if (r->queues[i]->holds) {
+                serve_held(r, r->queues[i]);
+            }
+        }
+    }
+    if (r->runs) {
+        pthread_mutex_lock(&r->lock);
+        r->state = RUNNER_ENDED;
+        pthread_cond_broadcast(&r->changed);
+        pthread_mutex_unlock(&r->lock);
+        pthread_join(r->spare, NULL);
+    }
+    pthread_cond_destroy(&r->changed);
+    pthread_mutex_destroy(&r->lock);
+}
+
+void loop_runner_submit(struct loop_runner *r, struct thread *queue, struct list *item, bool is_urgent)
+{
+    if (!is_urgent && queue != r->serves) {
+        thread_release(queue);
+    } else if (r->runs && r->serves == NULL && queue->in_flight == 0) {
+        uint64_t now_us = clock_us(CLOCK_MONOTONIC);
+
+        if (now_us - r->measured_us >= MEASURE_US) {
+            measure_load(r, now_us);
+        }
+        if (!r->is_busy && now_us >= r->pauses_until_us) {
+            thread_hold(queue);
+        }
+    }
+    thread_submit(queue, item);
+}
+
+void loop_runner_before_wait(struct loop_runner *r)
+{
+    if (r->serves == NULL && holds_any(r)) {
+        uv_stop(r->loop);
+    }
+}

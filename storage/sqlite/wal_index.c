@@ -1,0 +1,86 @@
+#include "storage/sqlite/wal_index.h"
+
+#include <stdlib.h>
+
+#include "base/buf.h"
+#include "storage/sqlite/sql_error.h"
+
+/* Numbers are in the machine's byte order. */
+enum {
+    REGION_FRAMES = 4096,
+    HEADER_BYTES = 136, /* at the beginning of the first region, in place of some frames */
+    HEADER_FRAMES = HEADER_BYTES / 4,
+    LAST_FRAME_AT = 16,
+    SALTS_AT = 32, /* they change when the WAL begins anew */
+    SALTS_BYTES = 8,
+};
+
+/* One of the two is NULL. */
+struct source {
+    sqlite3_file *file;
+    const struct wal_index *copy;
+};
+
+void wal_index_close(struct wal_index *index)
+{
+    while (index->regions > 0) {
+        free(index->region[--index->regions]);
+    }
+    free((void *)index->region);
+}
+
+/* Returns SQLite's code. */
+static int copy_region(struct wal_index *index, struct source from, size_t i, size_t bytes)
+{
+    void volatile *region = from.copy != NULL ? from.copy->region[i] : NULL;
+    int rc = from.file != NULL
+                 ? from.file->pMethods->xShmMap(from.file, (int)i, WAL_INDEX_REGION_BYTES, 0, &region)
+                 : SQLITE_OK;
+
+    if (rc != SQLITE_OK || region == NULL) {
+        return rc != SQLITE_OK ? rc : SQLITE_IOERR_SHMMAP;
+    }
+    if (i == index->regions) {
+        if (!array_grow((void *)&index->region, index->regions, &index->cap, sizeof *index->region) ||
+            (index->region[i] = calloc(1, WAL_INDEX_REGION_BYTES)) == NULL) {
+            return SQLITE_NOMEM;
+        }
+        index->regions++;
+    }
+    memcpy(index->region[i], (const void *)(uintptr_t)region, bytes);
+    return SQLITE_OK;
+}
+
+static int copy_changed(struct wal_index *index, struct source from, struct error *e)
+{
+    uint8_t salts[SALTS_BYTES] = {0};
+    uint32_t frames = 0;
+
+    if (index->regions > 0) {
+        memcpy(salts, index->region[0] + SALTS_AT, sizeof salts);
+    }
+    int rc = copy_region(index, from, 0, HEADER_BYTES);
+    if (rc == SQLITE_OK) {
+        index->full = memcmp(salts, index->region[0] + SALTS_AT, sizeof salts) == 0 ? index->full : 0;
+        memcpy(&frames, index->region[0] + LAST_FRAME_AT, sizeof frames);
+    }
+    size_t last = ((size_t)frames + HEADER_FRAMES - 1) / REGION_FRAMES;
+    for (size_t i = index->full; rc == SQLITE_OK && i <= last; i++) {
+        rc = copy_region(index, from, i, WAL_INDEX_REGION_BYTES);
+    }
+    index->full = rc == SQLITE_OK ? last : 0;
+    return rc == SQLITE_OK ? 0 : sql_error(NULL, rc, "copying the index of the WAL", e);
+}
+
+int wal_index_take(struct wal_index *index, sqlite3 *pin, struct error *e)
+{
+    sqlite3_file *file = NULL;
+
+    sqlite3_file_control(pin, "main", SQLITE_FCNTL_FILE_POINTER, (void *)&file);
+    return copy_changed(index, (struct source){.file = file}, e);
+}
+
+int wal_index_copy(struct wal_index *index, const struct wal_index *from, struct error *e)
+{
+    return copy_changed(index, (struct source){.copy = from}, e);
+}

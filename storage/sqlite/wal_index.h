@@ -1,0 +1,34 @@
+/* wal_index: a copy of the index of a WAL (https://www.sqlite.org/walformat.html), which names one snapshot.
+ * A later copy into the same memory skips the parts that cannot have changed.
+ *
+ * Threads: one at a time; many may copy from it at once. */
+#ifndef QUORATE_STORAGE_SQLITE_WAL_INDEX_H
+#define QUORATE_STORAGE_SQLITE_WAL_INDEX_H
+
+#include <sqlite3.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/error.h"
+
+enum { WAL_INDEX_REGION_BYTES = 32768 };
+
+/* Memory of the caller; zeros at first. */
+struct wal_index {
+    uint8_t **region; /* to be read. SQLite keeps their addresses, so none is freed before the end */
+    size_t regions;
+
+    /* Private. */
+    size_t cap;
+    size_t full; /* regions that cannot change before the WAL begins anew */
+};
+
+void wal_index_close(struct wal_index *index);
+
+/* Copies that of PIN, which has just begun to read; no connection may commit or begin the WAL anew since
+ * then. Errors: SQLite's; Q_NOMEM. */
+int wal_index_take(struct wal_index *index, sqlite3 *pin, struct error *e);
+/* Errors: Q_NOMEM. */
+int wal_index_copy(struct wal_index *index, const struct wal_index *from, struct error *e);
+
+#endif
