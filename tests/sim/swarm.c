@@ -75,6 +75,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
     s->turn_ms = scaled(&rng, 200, 4);
     s->transaction_bytes = PICK(&rng, 0, 0, 1500);
     s->encrypted = rng_between(&rng, 1, ENCRYPTED_IN) == 1;
+    s->rules_2 = rng_between(&rng, 1, UPGRADE_IN) == 1 && s->transactions && !s->upgrade && !s->stores;
     if (s->ruthless) {
         s->faults |= UINT32_C(1) << FAULT_FLIP;
     }
@@ -97,7 +98,8 @@ void swarm_print(const struct swarm *s)
         }
     }
     if (s->transactions) {
-        printf("; transactions with a turn of %" PRIu64 " ms", s->turn_ms);
+        printf("; transactions with a turn of %" PRIu64 " ms%s", s->turn_ms,
+               s->rules_2 ? ", at first by rules 2" : "");
     }
     putchar('\n');
 }

@@ -21,6 +21,7 @@ struct swarm {
     uint32_t faults;    /* which kinds: one bit each */
     bool other_sqlite;  /* after some starts a node has a later SQLite */
     bool upgrade;       /* the founders begin as nodes of the first release */
+    bool rules_2;       /* or with the rules of the third, which has no concurrent transactions */
     bool stores;        /* there are workers (workers.h) */
     bool transactions;  /* there are clients with streams (stream_clients.h) */
     uint64_t turn_ms, transaction_bytes;

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import random
+import re
 from collections.abc import Callable
 
 from script import Step
@@ -12,7 +13,10 @@ from .sql import PLANTED, Sql
 
 FEATURES = ("case", "long_values", "without_rowid", "generated", "foreign_keys", "triggers", "fts5", "content", "rtree", "counters", "large",
             "transactions", "savepoints", "batches", "dry_runs", "repeats", "migrations", "follow", "imports", "jobs", "rules", "stores",
-            "backups", "losses", "encrypted", "clocks", "damage", "kills")
+            "backups", "losses", "encrypted", "clocks", "damage", "kills", "concurrent")
+# The earlier release has known faults with the others.
+OF_RELEASE = {"case", "long_values", "savepoints", "kills"}
+RELEASE = "5aa4fa1"
 STEPS = 70
 HOUR = 3600
 
@@ -130,6 +134,41 @@ class History(Sql):
     def repeat(self) -> None:
         self.add(f"repeat {self.one(1, 1, 1, 2, 2, 3, 4, 6, 10)} at={self.node()}")
 
+    def concurrent_write(self) -> str:
+        """The player must be able to name the id of a new row."""
+        while True:
+            sql = self.write()
+            if not sql.startswith(("INSERT", "REPLACE")) or (re.search(r"INTO \w+ \(", sql) and "), (" not in sql and "search" not in sql):
+                return sql
+
+    def concurrent_line(self) -> str:
+        if self.uses("savepoints", 0.2):
+            return f"{self.one('SAVEPOINT', 'SAVEPOINT', 'RELEASE', 'ROLLBACK TO')} {self.spell(self.one('s', 't'))}"
+        if self.uses("stores", 0.1):
+            return f"CALL queue.put('mail', '{self.words()}')"
+        if self.chance(0.15):
+            return f"INSERT INTO {self.table()} (name) VALUES ({self.text()}) RETURNING id"
+        return self.read() if self.chance(0.35) else self.concurrent_write()
+
+    def side_by_side(self, opening: str = "BEGIN CONCURRENT") -> None:
+        """Two or three concurrent transactions take turns with each other, with single writes, and with all other actions."""
+        requests: dict[str, list[list[str]]] = {}
+        for name in self.dice.sample("PQST", self.one(2, 2, 3)):
+            parts = [[self.concurrent_line() for _ in range(self.dice.randint(1, 2))] for _ in range(self.dice.randint(1, 3))]
+            parts[0].insert(0, opening)
+            change = self.one("ANALYZE", f"ALTER TABLE {self.table()} ADD extra{self.id()} DEFAULT {self.id()}")
+            end = [change, "COMMIT"] if self.uses("migrations", 0.15) else [self.one(*["COMMIT"] * 5, "ROLLBACK")]
+            requests[name] = [*parts, end] if self.chance(0.7) else [*parts[:-1], parts[-1] + end]
+        while names := [name for name, left in requests.items() if left]:
+            name = self.one(*names)
+            self.add(f"beside {name} {self.way()}", requests[name].pop(0))
+            if self.chance(0.2):
+                self.add(f"beside {self.way()}", [self.concurrent_write()])
+            if self.chance(0.1):
+                self.add(f"checkpoint {self.one('backup', 'reap')}")
+            if self.chance(0.25):
+                self.do_one([action for action in self.actions() if action[1] != "concurrent"])
+
     # ---- what writes on its own
 
     def record(self, fields: list[str], number: int) -> dict[str, object]:
@@ -180,7 +219,8 @@ class History(Sql):
             (0.5 * ("losses" in self.features), "lose_cluster"),
         ]))
         if self.steps[-1].verb == "lose_cluster":
-            self.begin()
+            self.add("request", self.schema())
+            self.follow_tables()
 
     def key_change(self) -> None:
         self.add(f"{self.one('rotate_data_key', 'change_master_key')} {self.node()}")
@@ -202,22 +242,41 @@ class History(Sql):
 
     # ---- the whole
 
-    def begin(self) -> None:
-        self.add("request", self.schema())
+    def follow_tables(self) -> None:
         for name in self.tables:
             if self.uses("follow", 0.7):
                 self.add(f"follow {name}")
 
-    def draw(self) -> list[Step]:
-        options = [feature for feature in ("encrypted", "foreign_keys") if feature in self.features] + [self.one("", "compacting")]
-        self.add(f"cluster {' '.join(options)}" + f" backups={self.one('1s', '1d')}" * ("backups" in self.features))
-        self.begin()
-        actions: list[Action] = [
+    def upgrade(self) -> None:
+        """One node after another, between transactions. Until the last one they are exclusive."""
+        features, self.features = self.features, self.features & OF_RELEASE
+        for node in self.dice.sample((1, 2, 3), 3):
+            self.side_by_side("BEGIN")
+            self.add(f"beside U at={self.node()}", ["BEGIN", self.concurrent_write()])
+            self.add(f"upgrade {node}")
+            self.add(f"beside U at={self.node()}", [self.concurrent_write(), "COMMIT"])
+            self.add(f"lead {self.node()}")
+        self.add("request", [self.table_write()])
+        self.features = features | {"concurrent"}
+
+    def actions(self) -> list[Action]:
+        return [
             (4, "", self.request), (3, "", self.send), (5, "transactions", self.transaction), (1, "transactions", self.read_only),
             (3, "batches", self.batch), (2, "dry_runs", self.dry_run), (5, "repeats", self.repeat), (2, "migrations", self.migrate),
             (0.7, "large", lambda: self.add("request", [self.fill()])), (3, "follow", self.follow), (1.5, "imports", self.import_),
             (0.7, "jobs", self.job), (0.4, "rules", lambda: self.add(f"rule {self.table()}")), (3, "stores", self.store), (4, "backups", self.backup),
-            (0.4, "encrypted", self.key_change), (1, "clocks", self.clock), (0.7, "damage", self.damage), (1, "kills", self.kill)]
-        while len(self.steps) < STEPS:
-            self.do_one(actions)
+            (0.4, "encrypted", self.key_change), (1, "clocks", self.clock), (0.7, "damage", self.damage), (1, "kills", self.kill),
+            (3, "concurrent", self.side_by_side)]
+
+    def draw(self, has_release: bool = True) -> list[Step]:
+        options = [feature for feature in ("encrypted", "foreign_keys") if feature in self.features] + [self.one("", "compacting")]
+        upgrades = self.chance(0.4) and has_release and not self.features & {"backups", "content"}
+        self.add(f"cluster {' '.join(options)}" + f" backups={self.one('1s', '1d')}" * ("backups" in self.features) + f" release={RELEASE}" * upgrades)
+        self.add("request", self.schema())
+        if upgrades:
+            self.upgrade()
+        self.follow_tables()
+        steps = len(self.steps) + STEPS
+        while len(self.steps) < steps:
+            self.do_one(self.actions())
         return self.steps

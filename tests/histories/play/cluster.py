@@ -69,6 +69,9 @@ class Cluster:
             new_key(key := self.directory / "backup.key")
             nodes.configure(f"--backup-key-file={key}")
             self.environment["QUORATE_BACKUP_KEY_FILE"] = str(key)
+        self.old: set[Node] = set(nodes) if first.option("release") else set()  # those that have not been upgraded
+        for node in self.old:
+            node.program = nodes.release(first.option("release")) / "quorated"
         nodes.start()
 
     def key_file(self, node: Node) -> Path:

@@ -32,6 +32,18 @@ def lead(world: World, step: Step) -> None:
 
 
 @verb
+def upgrade(world: World, step: Step) -> None:
+    """Restarts a node with today's program."""
+    if (node := world.cluster.node(step.words[0])) not in world.cluster.old:
+        return
+    world.nodes.start()
+    node.stop()
+    node.program = world.nodes.programs / "quorated"
+    world.nodes.start()
+    world.cluster.old.remove(node)
+
+
+@verb
 def clock(world: World, step: Step) -> None:
     """Restarts a node with a clock that is so many seconds ahead."""
     node, seconds = world.cluster.node(step.words[0]), int(step.words[1])

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 ENDS = ("COMMIT", "ROLLBACK", "SAVEPOINT", "RELEASE")
+QUEUE_PUT = re.compile(r"CALL queue\.put\('mail', '(.*)'\)")
 
 
 @dataclass

@@ -10,7 +10,7 @@ from pathlib import Path
 from kit import Nodes
 from script import Step
 
-from . import backups, bulk, changes, damage, nodes, repeats, requests, stores, streams  # noqa: F401 (they register their verbs)
+from . import backups, bulk, changes, concurrent, damage, nodes, repeats, requests, stores, streams  # noqa: F401 (they register their verbs)
 from .judge import Violation, compare, require
 from .world import VERBS, World
 

@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 import base64
-import re
 
 from script import Step
 
 from .cluster import Request, db_results
 from .judge import require, require_equal
-from .plain import Connection, Result, is_read
+from .plain import QUEUE_PUT, Connection, Result, is_read
 from .streams import SAME, end_turn
 from .world import World, verb
-
-QUEUE_PUT = re.compile(r"CALL queue\.put\('mail', '(.*)'\)")
 
 
 def as_json(value: object) -> object:

@@ -12,7 +12,7 @@ from script import Step
 from .cluster import Request
 from .judge import require, require_equal
 from .plain import Result, changes_rows, is_read
-from .world import Sent, Stream, Transaction, World, verb
+from .world import VERBS, Sent, Stream, Transaction, World, verb
 
 SAME = "a statement gives what plain SQLite gives"
 ABORT, BUSY = "SQLITE_ABORT", "SQLITE_BUSY"
@@ -71,11 +71,19 @@ def writer(world: World) -> str | None:
     return next((name for name, stream in world.streams.items() if stream.transaction and not stream.transaction.read_only), None)
 
 
-def end_turn(world: World, unless: str = "") -> None:
-    """Commits the open transaction that a write would wait for."""
+def end_exclusive(world: World, unless: str = "") -> None:
     for end in "COMMIT", "ROLLBACK":
         if (name := writer(world)) and name != unless:
-            send(world, Step(f"send {name}", (end,)))
+            stream = world.streams[name]
+            judge(world, stream, exchange(world, Step("send"), stream, (end,), pipeline(stream.baton, executes((end,)))))
+
+
+def end_turn(world: World, unless: str = "") -> None:
+    """Commits the open transaction that a write would wait for, and those whose reserved ids would give its rows other ids than SQLite's."""
+    end_exclusive(world, unless)
+    for name, transaction in list(world.concurrent.items()):
+        if transaction.has_inserted or transaction.is_exclusive:
+            VERBS["beside"](world, Step(f"beside {name}", ("ROLLBACK" if writer(world) else "COMMIT",)))
 
 
 def may_abort(world: World, transaction: Transaction | None) -> bool:
@@ -139,6 +147,7 @@ def blocked(world: World, step: Step) -> None:
     """A write that does not wait for the open transaction of another stream."""
     if not (name := writer(world)):
         return
+    end_turn(world, unless=name)
     holder, stream = world.streams[name], stream_of(world, step)
     sent = exchange(world, step, stream, step.lines[:1], pipeline(stream.baton, executes(step.lines[:1])).within("200ms"))
     if sent.results != [Result(BUSY)]:

@@ -45,6 +45,31 @@ class Sent:
 
 
 @dataclass
+class Seen:
+    """A statement of a concurrent transaction, its answer, and last_insert_rowid() behind it."""
+    sql: str
+    result: Result
+    rowid: int
+
+
+@dataclass
+class Concurrent:
+    """A concurrent transaction, on a stream of its own."""
+    baton: str
+    term: int  # before its BEGIN was sent
+    is_exclusive: bool  # it began during an upgrade
+    trail: list[Seen] = field(default_factory=list)
+    states: list[Plain] = field(default_factory=list)  # what was committed at each of its requests
+    version: int = -1  # of the last one
+    has_company: bool = False  # another one was open beside it
+    sent: list[Sent] = field(default_factory=list)
+
+    @property
+    def has_inserted(self) -> bool:
+        return any(seen.sql.startswith(("INSERT", "REPLACE")) for seen in self.trail)
+
+
+@dataclass
 class Moment:
     plain: Plain
     place: str  # the folder with the backups of its history
@@ -66,6 +91,7 @@ class World:
         self.numbers = itertools.count(1)
         self.plain = Plain(self.new_file("plain.db"), self.cluster.foreign_keys)
         self.streams: dict[str, Stream] = {}
+        self.concurrent: dict[str, Concurrent] = {}
         self.sent: list[Sent] = []
         self.copies: dict[str, Copy] = {}
         self.moments: dict[str, Moment] = {}
@@ -91,7 +117,7 @@ class World:
     def begin_history(self, plain: Plain) -> None:
         for stream in self.streams.values():
             stream.plain.close()
-        self.plain, self.streams, self.sent, self.place = plain, {}, [], ""
+        self.plain, self.streams, self.concurrent, self.sent, self.place = plain, {}, {}, [], ""
         self.history += 1
         self.term = self.cluster.term()
         if any(self.cluster.clocks.values()):

@@ -1,0 +1,173 @@
+"""Concurrent transactions. Their answers must be those of plain SQLite on one committed state. If they write, that is the state at their COMMIT."""
+
+from __future__ import annotations
+
+import re
+
+from script import Step
+
+from .judge import require
+from .plain import QUEUE_PUT, Connection, Plain, Result, is_read
+from .streams import ABORT, end_exclusive, executes, pipeline, results
+from .world import Concurrent, Seen, Sent, Stream, World, verb
+
+ONE_STATE = "a concurrent transaction sees one committed state"
+SERIAL = "a concurrent transaction commits with the answers of a run in the order of the log"
+NEEDED = "a conflict has a cause"
+CONFLICT = "SQLITE_BUSY_SNAPSHOT"
+INSERT = re.compile(r"((?:INSERT|REPLACE) .*?INTO \w+ )\(([^)]*)\) VALUES \(")
+CONCURRENT_RULES = 3
+SCHEMA = ("ALTER", "CREATE", "ANALYZE")
+
+
+def run_with_id(plain: Connection, seen: Seen) -> Result:
+    """The leader may give a new row another id than SQLite would. Then the statement runs with that id."""
+    if QUEUE_PUT.fullmatch(seen.sql):
+        return Result()
+    if not (insert := INSERT.match(seen.sql)) or not seen.result.changed:
+        return plain.run_as_client(seen.sql)
+    before = plain.counters()
+    plain.execute("SAVEPOINT own_id")
+    result = plain.run_as_client(seen.sql)
+    if not plain.in_transaction:
+        return result
+    if plain.counters()[1] != seen.rowid:
+        plain.execute("ROLLBACK TO own_id")
+        plain.set_counters(*before)
+        result = plain.run_as_client(f"{insert[1]}(rowid, {insert[2]}) VALUES ({seen.rowid}, {seen.sql[insert.end():]}")
+    plain.run_as_client("RELEASE own_id")
+    return result
+
+
+def difference(state: Plain, trail: list[Seen], commits: bool = False) -> str:
+    """Runs the trail on a state, and says which answer differs first. With COMMITS, it stays if none does."""
+    with state.connected() as plain:
+        plain.execute("BEGIN")
+        for seen in trail:
+            if (right := run_with_id(plain, seen)) != seen.result:
+                return f"{seen.sql}\n    came:  {seen.result}\n    right: {right}"
+        return plain.run("COMMIT").error if commits and plain.in_transaction else ""
+
+
+def kept_writes(trail: list[Seen]) -> list[str]:
+    """Those that have succeeded, and that no savepoint has taken back."""
+    kept: list[str] = []
+    savepoints: list[tuple[str, int]] = []
+    for sql in (seen.sql for seen in trail if not seen.result.error and not is_read(seen.sql)):
+        name = sql.split()[-1].lower()
+        if sql.startswith("SAVEPOINT"):
+            savepoints.append((name, len(kept)))
+        elif sql.startswith(("RELEASE", "ROLLBACK TO")):
+            depth = max(i for i, (saved, _) in enumerate(savepoints) if saved == name)
+            if sql.startswith("ROLLBACK"):
+                del kept[savepoints[depth][1]:]
+            del savepoints[depth + sql.startswith("ROLLBACK"):]
+        else:
+            kept.append(sql)
+    return kept
+
+
+def judge_statement(transaction: Concurrent, seen: Seen) -> None:
+    transaction.trail.append(seen)
+    differences = [difference(state, transaction.trail) for state in transaction.states]
+    require("" in differences, ONE_STATE, differences[-1])
+
+
+def judge_conflict(world: World, transaction: Concurrent, sql: str) -> None:
+    require(not all(is_read(line) for line in [sql, *(seen.sql for seen in transaction.trail)] if line != "COMMIT"), NEEDED, "it has only read")
+    trial = world.plain.copy(world.new_file("trial.db"))
+    require(transaction.has_inserted or difference(trial, transaction.trail, commits=True), NEEDED, "plain SQLite gives the same answers now")
+    require(len(transaction.states) > 1 or transaction.has_company, NEEDED, "nothing has changed since it began")
+
+
+def judge_commit(world: World, transaction: Concurrent, came: Result) -> None:
+    if came.error:
+        states = [state.copy(world.new_file("trial.db")) for state in transaction.states]
+        require(any(difference(state, transaction.trail, commits=True) == came.error for state in states), ONE_STATE, f"COMMIT: {came}")
+    elif kept := kept_writes(transaction.trail):
+        differs = difference(world.plain, transaction.trail, commits=True)
+        require(not differs, SERIAL, differs)
+        world.plain.stores.queue += [put[1] for put in map(QUEUE_PUT.fullmatch, kept) if put]
+
+
+def judge(world: World, transaction: Concurrent, seen: Seen) -> bool:
+    """False: the transaction is over."""
+    if seen.result.error == ABORT:
+        only_reads = all(is_read(each.sql) or each.sql.startswith(("SAVEPOINT", "RELEASE", "ROLLBACK")) for each in transaction.trail)
+        require(only_reads or transaction.is_exclusive or transaction.term != world.cluster.term(), "a transaction is ended for a stated cause", seen)
+    elif seen.result.error == CONFLICT:
+        judge_conflict(world, transaction, seen.sql)
+    elif seen.sql == "COMMIT":
+        judge_commit(world, transaction, seen.result)
+    elif seen.sql != "ROLLBACK":
+        judge_statement(transaction, seen)
+        return True
+    return False
+
+
+def exchange(world: World, step: Step, transaction: Concurrent) -> list[Seen]:
+    request = pipeline(transaction.baton, executes(step.lines))
+    answer = world.cluster.deliver(request, step)
+    came = results(step.lines, answer)
+    transaction.baton = answer.json["baton"]
+    transaction.sent.append(Sent(request, answer, Stream("", world.plain.keeper), step.lines))
+    rowids = [int(part.get("response", {}).get("result", {}).get("last_insert_rowid") or 0) for part in answer.json["results"]]
+    return [Seen(sql, result or Result(), rowid) for sql, result, rowid in zip(step.lines, came, rowids, strict=True)]
+
+
+def is_upgraded(world: World) -> bool:
+    return bool(world.nodes.leader().status()["rules"] >= CONCURRENT_RULES)
+
+
+def new_transaction(world: World) -> Concurrent:
+    baton = world.cluster.insist(pipeline(None, [{"type": "get_autocommit"}]), world.nodes.other()).json["baton"]
+    return Concurrent(baton, world.term, is_exclusive=not is_upgraded(world))
+
+
+def make_way(world: World, name: str, lines: tuple[str, ...]) -> None:
+    """Ends the transactions that these lines would wait for."""
+    mine = world.concurrent.get(name)
+    if not name or "COMMIT" in lines or (mine.is_exclusive if mine else not is_upgraded(world)):
+        end_exclusive(world)
+    for other, transaction in list(world.concurrent.items()):
+        if other != name and transaction.is_exclusive:
+            beside(world, Step(f"beside {other}", ("COMMIT",)))
+
+
+def write_alone(world: World, step: Step) -> None:
+    make_way(world, "", step.lines)
+    alone = new_transaction(world)
+    (seen,) = exchange(world, Step(step.head, step.lines[:1]), alone)
+    differs = difference(world.plain, [seen], commits=True)
+    if differs and seen.result.error:  # A deferred foreign key fails the statement itself.
+        with world.plain.connected() as plain:
+            differs = "" if plain.run(seen.sql) == seen.result else differs
+    require(not differs, SERIAL, differs)
+    world.sent += alone.sent
+
+
+@verb
+def beside(world: World, step: Step) -> None:
+    """Sends its lines in the concurrent transaction that it names, which the first of them begins. Without a name, it is one single write."""
+    if not step.lines or (step.words and step.words[0] not in world.concurrent and not step.lines[0].startswith("BEGIN")):
+        return
+    if not step.words:
+        write_alone(world, step)
+        return
+    name = step.words[0]
+    if name in world.concurrent and step.lines[0].startswith("BEGIN"):
+        return
+    if any(sql.startswith(SCHEMA) for sql in step.lines) and step.lines[-1] != "COMMIT":
+        return
+    make_way(world, name, step.lines)
+    transaction = world.concurrent.get(name) or new_transaction(world)
+    world.concurrent[name] = transaction
+    if (version := world.plain.keeper.value("PRAGMA data_version")) != transaction.version:
+        transaction.version = version
+        transaction.states.append(world.plain.copy(world.new_file("state.db")))
+    for other in world.concurrent.values():
+        other.has_company = other.has_company or len(world.concurrent) > 1
+    if not all(judge(world, transaction, seen) for seen in exchange(world, step, transaction) if not seen.sql.startswith("BEGIN")):
+        world.cluster.insist(pipeline(transaction.baton, [{"type": "close"}]), world.nodes.other())
+        del world.concurrent[name]
+        world.sent += transaction.sent
