@@ -49,6 +49,19 @@ class Dialect(unittest.TestCase):
             connection.execute(sa.delete(Order))
         self.assertEqual(self.names(), ["tea"])
 
+    def test_with_the_setting_two_sessions_write_side_by_side_and_the_later_one_has_the_conflict(self):
+        engine = sa.create_engine("quorate://?transactions=concurrent", future=True)
+        self.addCleanup(engine.dispose)
+        with orm.Session(engine) as first, orm.Session(engine) as second, orm.Session(engine) as third:
+            for session, name in (first, "tea"), (second, "milk"), (third, "tea"):
+                session.add(Order(name=name))
+                session.flush()
+            second.commit()
+            first.commit()
+            with self.assertRaises(sa.exc.OperationalError) as raised:
+                third.commit()
+        self.assertEqual((self.names(), quorate.is_conflict(raised.exception)), (["tea", "milk"], True))
+
     def test_tables_are_reflected(self):
         table = sa.Table("orders", sa.MetaData(), autoload_with=self.engine)
         self.assertEqual([(column.name, str(column.type)) for column in table.columns][:2], [("id", "INTEGER"), ("name", "VARCHAR(20)")])

@@ -1,8 +1,10 @@
 import datetime
 import decimal
 
-from django.db import IntegrityError, connection, transaction
+from django.db import IntegrityError, OperationalError, connection, connections, transaction
 from django.test import TestCase, TransactionTestCase
+
+import quorate
 
 from .models import Customer, Order
 
@@ -37,3 +39,24 @@ class Transactions(TransactionTestCase):
             Order.objects.create(customer_id=99)
             self.assertEqual(Order.objects.count(), 1)
         self.assertEqual(Order.objects.count(), 0)
+
+    def test_an_order_and_its_message_commit_together(self):
+        def place(name):
+            with transaction.atomic(), connection.cursor() as cursor:
+                cursor.execute("CALL queue.put('mail', %s)", [name])
+                Order.objects.create(customer=Customer.objects.create(name="Ada"))
+
+        place("first")
+        self.assertRaises(IntegrityError, place, "second")
+        with connection.cursor() as cursor:
+            self.assertEqual((Order.objects.count(), cursor.execute("SELECT count(*) FROM queue_messages").fetchall()), (1, [(1,)]))
+
+    def test_with_the_setting_a_block_has_a_conflict_if_another_write_changes_what_it_has_read(self):
+        connections["concurrent"] = other = connection.copy("concurrent")
+        other.settings_dict["OPTIONS"] = {"transactions": "concurrent"}
+        self.addCleanup(other.close)
+        with self.assertRaises(OperationalError) as raised, transaction.atomic("concurrent"):
+            customers = Customer.objects.using("concurrent")
+            customers.create(name=f"number {customers.count() + 1}")
+            Customer.objects.create(name="Ada")
+        self.assertEqual((quorate.is_conflict(raised.exception), [customer.name for customer in Customer.objects.all()]), (True, ["Ada"]))

@@ -6,7 +6,7 @@ import os
 def database(variable: str) -> dict[str, object]:
     if variable not in os.environ:
         return {"ENGINE": "django.db.backends.sqlite3", "TEST": {"NAME": f"{variable}.sqlite"}}
-    return {"ENGINE": "quorate.django", "TEST": {"NAME": os.environ[variable]}}
+    return {"ENGINE": "quorate.django", "OPTIONS": {"transactions": os.environ.get("TRANSACTIONS") or None}, "TEST": {"NAME": os.environ[variable]}}
 
 
 DATABASES = {"default": database("CLUSTER_1"), "other": database("CLUSTER_2")}
