@@ -46,13 +46,14 @@ last_round() { if [ -s "$1" ]; then awk '$3 > last { last = $3 } END { print las
 # show_table FIRST FILE [SECTION]: prints the medians of FILE, ratios of system FIRST to the others. With --document they also take the place
 # of what is in docs/performance.md between "<!-- SECTION" and "<!-- end -->".
 show_table() {
-    local page=docs/performance.md
-    awk -v first="$1" -v markdown=$markdown -f scripts/lib/pairs.awk "$2"
+    local page=docs/performance.md grid=0
+    [ "${3:-}" != transactions ] || grid=1
+    awk -v first="$1" -v markdown=$markdown -v grid=$grid -f scripts/lib/pairs.awk "$2"
     [ $document = 1 ] || return 0
     {
         echo "$(cut -d ' ' -f 3 "$2" | sort -u | wc -l) rounds, $seconds seconds for each figure." | sed 's/^1 rounds/1 round/'
         echo
-        awk -v first="$1" -v markdown=1 -f scripts/lib/pairs.awk "$2"
+        awk -v first="$1" -v markdown=1 -v grid=$grid -f scripts/lib/pairs.awk "$2"
     } >"$page.table"
     awk -v begin="<!-- $3" -v table="$page.table" '
         $0 == "<!-- end -->" { inside = 0 }

@@ -1,10 +1,11 @@
 # Summary of measurements of systems that ran in turn, round after round.
 #
-#   awk -v first=NAME [-v markdown=1] -f pairs.awk FILE...
+#   awk -v first=NAME [-v markdown=1] [-v grid=1] -f pairs.awk FILE...
 #
 # Each line of input: WORK CLIENTS ROUND SYSTEM RATE P50_MS P99_MS CPU_US CLIENT_CPU_US ERRORS, CPU for each operation.
 # Prints for each WORK and number of CLIENTS the medians of each system. Then the ratios of FIRST to each other system: the
 # median of the ratios of each round, in brackets the least and the most. Markdown has only the ratio of the rates, as a column.
+# GRID adds a table with a column for each number of clients, and the geometric means of the ratios. Markdown then has only that.
 function sort_numbers(a, n,   i, j, x) {
     for (i = 2; i <= n; i++) { x = a[i]; for (j = i - 1; j > 0 && a[j] > x; j--) a[j + 1] = a[j]; a[j + 1] = x }
 }
@@ -40,10 +41,38 @@ function print_system(label, row, name,   rate, p50, p99, cpu, client) {
     if (system_count > 1) rate = name " | " rate " | " (name == first ? "" : ratio(row, name, "rate"))
     printf "| %s | %s | %s | %s | %s | %s |\n", label, rate, p50, p99, cpu, client
 }
+function row_of(work, clients) { return work ", " clients (clients == 1 ? " client" : " clients") }
+# The rate of FIRST and its ratios to the others. The means have the works that were measured with each number of clients.
+function grid_cell(work, clients,   row, j, times, ratios) {
+    row = row_of(work, clients)
+    for (j = 1; j <= system_count && (row in has_row); j++) {
+        times = ratio(row, systems[j], "rate") + 0
+        if (systems[j] == first || times == 0) continue
+        ratios = ratios (ratios == "" ? "" : "; ") sprintf("%.2f", times)
+        if (columns_of[work] == column_count) { logs[clients, j] += log(times); factors[clients, j]++ }
+    }
+    return row in has_row ? sprintf("%.0f", middle(row, first, "rate")) (ratios == "" ? "" : " (" ratios ")") : ""
+}
+function print_grid(   i, j, line, rule) {
+    for (i = 1; i <= column_count; i++) { line = line " " columns[i] (columns[i] == 1 ? " client |" : " clients |"); rule = rule "---|" }
+    print "| work |" line "\n|---|" rule
+    for (j = 1; j <= work_count; j++) {
+        line = "| " works[j] " |"
+        for (i = 1; i <= column_count; i++) line = line " " grid_cell(works[j], columns[i]) " |"
+        print line
+    }
+    for (j = 1; j <= system_count; j++) {
+        line = "| geometric mean of the ratios to " systems[j] " |"
+        for (i = 1; i <= column_count; i++) line = line (factors[columns[i], j] ? sprintf(" %.2f |", exp(logs[columns[i], j] / factors[columns[i], j])) : " |")
+        if (systems[j] != first) print line
+    }
+}
 NF == 10 {
     gsub(/_/, " ", $1)
-    row = $2 == 1 ? $1 ", 1 client" : $1 ", " $2 " clients"
-    if (!(row in has_row)) { has_row[row] = 1; rows[++row_count] = row }
+    row = row_of($1, $2)
+    if (!($1 in columns_of)) works[++work_count] = $1
+    if (!($2 in has_column)) { has_column[$2] = 1; columns[++column_count] = $2 }
+    if (!(row in has_row)) { has_row[row] = 1; rows[++row_count] = row; columns_of[$1]++ }
     if (length(row) + 1 > width) width = length(row) + 1
     if (!($3 in has_round)) { has_round[$3] = 1; round[++rounds] = $3 }
     if (!($4 in has_system)) { has_system[$4] = 1; systems[++system_count] = $4 }
@@ -52,7 +81,9 @@ NF == 10 {
     errors[$4] += $10
 }
 END {
-    print_head()
+    grid = grid && (first in has_system)
+    if (markdown && grid) row_count = 0
+    else print_head()
     for (i = 1; i <= row_count; i++) {
         row = rows[i]
         label = row
@@ -68,5 +99,7 @@ END {
                 ratio(row, systems[j], "p99"), ratio(row, systems[j], "cpu"), ratio(row, systems[j], "client"))
         }
     }
-    for (name in errors) if (errors[name] > 0) printf "%s: %d requests failed\n", name, errors[name]
+    if (grid && !markdown) print ""
+    if (grid) print_grid()
+    for (name in errors) if (errors[name] > 0) printf grid ? "\n%s had %d conflicts.\n" : "%s: %d requests failed\n", name, errors[name]
 }

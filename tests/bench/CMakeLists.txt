@@ -22,8 +22,9 @@ target_link_libraries(writes_bench PRIVATE quorate_cli quorate_node quorate_warn
 # scripts/compare installs libpq's headers.
 pkg_check_modules(LIBPQ QUIET IMPORTED_TARGET libpq)
 if(LIBPQ_FOUND)
-    add_executable(transactions_bench EXCLUDE_FROM_ALL transactions_bench.c sql_client_quorate.c sql_client_postgresql.c)
+    add_executable(transactions_bench EXCLUDE_FROM_ALL transactions_bench.c sql_client_quorate.c sql_client_postgresql.c
+        sql_client_dqlite.c)
     target_include_directories(transactions_bench PRIVATE ${CMAKE_SOURCE_DIR})
     target_compile_definitions(transactions_bench PRIVATE _GNU_SOURCE)
-    target_link_libraries(transactions_bench PRIVATE quorate_base PkgConfig::LIBPQ Threads::Threads quorate_warnings)
+    target_link_libraries(transactions_bench PRIVATE quorate_base PkgConfig::LIBPQ PkgConfig::SQLITE Threads::Threads quorate_warnings)
 endif()

@@ -26,7 +26,7 @@ struct sql_client {
                         int64_t *ret_value);
 };
 
-extern const struct sql_client quorate_client, postgresql_client;
+extern const struct sql_client quorate_client, postgresql_client, dqlite_client;
 
 /* For the clients. ADDRESS: 127.0.0.1:PORT. */
 int sql_connect_socket(const char *address);

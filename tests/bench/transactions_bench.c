@@ -1,6 +1,6 @@
 /* transactions_bench: open transactions, statement by statement, for scripts/compare. Each client is a thread
  * with one connection. Prints: commits a second, p50 and p99 in ms, commits, its own CPU in us for each,
- * conflicts, single writes a second. */
+ * conflicts, commits a second of the clients beside. */
 #include <arpa/inet.h>
 #include <inttypes.h>
 #include <netinet/tcp.h>
@@ -40,12 +40,13 @@ struct client {
     struct rng rng;
     enum sql_end end; /* of its transaction so far */
     void (*work)(struct client *);
+    bool is_beside; /* it is only counted */
 };
 
 static const struct sql_client *database;
 static useconds_t pause_us;
 static atomic_bool measures, ends;
-static atomic_uint commits, conflicts, single_writes;
+static atomic_uint commits, conflicts, commits_beside;
 static uint32_t took_us[TIMES_MAX];
 
 void sql_die(const char *format, ...)
@@ -155,12 +156,22 @@ static void read_compute_insert(struct client *c)
     run(c, LOG, account, run(c, ORDER, account, 1));
 }
 
-/* False: it must run again. */
+static void single_insert(struct client *c)
+{
+    run(c, LOG, draw(c, ACCOUNTS), 0);
+}
+
+/* False: it must run again, and then draws the same numbers. */
 static bool run_transaction(struct client *c)
 {
+    const struct rng before = c->rng;
     int64_t ignored;
 
     c->end = SQL_DONE;
+    if (c->work == single_insert) {
+        single_insert(c);
+        return c->end == SQL_DONE;
+    }
     run(c, BEGIN, 0, 0);
     c->work(c);
     if (c->end != SQL_DONE) {
@@ -168,25 +179,23 @@ static bool run_transaction(struct client *c)
     }
     run(c, COMMIT, 0, 0);
     conflicts += measures && c->end == SQL_CONFLICT;
+    c->rng = c->end == SQL_DONE ? c->rng : before;
     return c->end == SQL_DONE;
 }
 
 static void *run_client(void *client)
 {
     struct client *c = client;
-    int64_t ignored;
 
-    while (!ends && c->work == NULL) {
-        database->run(c->connection, &statements[LOG], (const int64_t[]){draw(c, ACCOUNTS), 0}, &ignored);
-        single_writes += measures;
-    }
     while (!ends) {
         uint64_t began_us = time_us(CLOCK_MONOTONIC);
         bool done = false;
 
         while (!ends && !(done = run_transaction(c))) {
         }
-        if (done && measures) {
+        if (done && measures && c->is_beside) {
+            commits_beside++;
+        } else if (done && measures) {
             took_us[commits++ % TIMES_MAX] = (uint32_t)(time_us(CLOCK_MONOTONIC) - began_us);
         }
     }
@@ -246,10 +255,18 @@ static void measure(struct client *clients, unsigned count, unsigned seconds)
     qsort(took_us, n, sizeof *took_us, compare_times);
     uint32_t median_us = took_us[n / 2], slow_us = took_us[n - n / 100 - (n > 0)];
     printf("%.0f %.3f %.3f %u %.1f %u %.0f\n", commits / took, median_us / 1e3, slow_us / 1e3, commits,
-           (double)cpu_us / (commits + single_writes + 1), conflicts, single_writes / took);
+           (double)cpu_us / (commits + commits_beside + 1), conflicts, commits_beside / took);
 }
 
-int main(int argc, char **argv)
+__attribute__((noreturn)) static void usage(void)
+{
+    sql_die(
+        "usage: transactions_bench SYSTEM ADDRESS      makes the tables\n"
+        "       transactions_bench SYSTEM ADDRESS WORK CLIENTS PAUSE_US SECONDS [WORK_OF_AS_MANY_OTHERS]\n"
+        "SYSTEM: quorate, postgresql, dqlite. WORK: tpcb, update, reading, compute, single");
+}
+
+static void choose_work(struct client *c, const char *name)
 {
     static const struct {
         const char *name;
@@ -257,31 +274,47 @@ int main(int argc, char **argv)
     } works[] = {{"tpcb", tpcb},
                  {"update", simple_update},
                  {"reading", mostly_reading},
-                 {"compute", read_compute_insert}};
-    static struct client clients[CLIENTS_MAX];
-    void (*work)(struct client *) = NULL;
+                 {"compute", read_compute_insert},
+                 {"single", single_insert}};
 
-    for (size_t i = 0; argc == 8 && i < sizeof works / sizeof works[0]; i++) {
-        work = strcmp(argv[3], works[i].name) == 0 ? works[i].work : work;
+    for (size_t i = 0; i < sizeof works / sizeof works[0]; i++) {
+        if (strcmp(name, works[i].name) == 0) {
+            c->work = works[i].work;
+            return;
+        }
     }
-    unsigned count = work != NULL ? (unsigned)strtoul(argv[4], NULL, 10) : 0;
-    unsigned singles = work != NULL ? (unsigned)strtoul(argv[5], NULL, 10) : 0;
-    if (argc != 3 && (work == NULL || count + singles > CLIENTS_MAX)) {
-        sql_die("usage: transactions_bench quorate|postgresql ADDRESS      makes the tables\n"
-                "       transactions_bench quorate|postgresql ADDRESS tpcb|update|reading|compute CLIENTS "
-                "SINGLE_WRITERS PAUSE_US SECONDS");
+    usage();
+}
+
+static const struct sql_client *client_of(const char *system)
+{
+    if (strcmp(system, "postgresql") == 0) {
+        return &postgresql_client;
     }
-    database = strcmp(argv[1], "postgresql") == 0 ? &postgresql_client : &quorate_client;
+    return strcmp(system, "dqlite") == 0 ? &dqlite_client : &quorate_client;
+}
+
+int main(int argc, char **argv)
+{
+    static struct client clients[2 * CLIENTS_MAX];
+    unsigned count = argc >= 7 ? (unsigned)strtoul(argv[4], NULL, 10) : 0;
+
+    if ((argc != 3 && argc != 7 && argc != 8) || count > CLIENTS_MAX) {
+        usage();
+    }
+    database = client_of(argv[1]);
     if (argc == 3) {
         make_tables(argv[2], database == &postgresql_client ? "BIGSERIAL" : "INTEGER");
         return 0;
     }
-    pause_us = (useconds_t)strtoul(argv[6], NULL, 10);
-    for (unsigned i = 0; i < count + singles; i++) {
+    unsigned all = argc == 8 ? 2 * count : count;
+    pause_us = (useconds_t)strtoul(argv[5], NULL, 10);
+    for (unsigned i = 0; i < all; i++) {
+        clients[i].is_beside = i >= count;
+        choose_work(&clients[i], argv[i < count ? 3 : 7]);
         clients[i].connection = database->connect(argv[2]);
-        clients[i].work = i < count ? work : NULL;
         rng_init(&clients[i].rng, time_us(CLOCK_REALTIME) + i);
     }
-    measure(clients, count + singles, (unsigned)strtoul(argv[7], NULL, 10));
+    measure(clients, all, (unsigned)strtoul(argv[6], NULL, 10));
     return 0;
 }
