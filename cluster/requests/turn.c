@@ -5,8 +5,9 @@
 #include "storage/stores/stores.h"
 
 enum {
-    TURN_MS = 5000, /* if the settings do not say */
-    LONG_SHARE = 5, /* of a turn: others have waited for long */
+    TURN_MS = 5000,         /* if the settings do not say */
+    LONG_SHARE = 5,         /* of a turn: others have waited for long */
+    COMMITS_REST_US = 8000, /* at most */
 };
 
 enum counter { G_WAITING, H_WAITED };
@@ -80,11 +81,21 @@ static bool may_need_turn(const struct command *command)
 
 /* ---- taking and leaving ---- */
 
+static bool lets_writes_pass(const struct turn *t)
+{
+    return t->passing > 0 && now_us(t) < t->passing_until_us;
+}
+
+static bool rests(const struct turn *t, const struct turn_ticket *ticket)
+{
+    return ticket->of_commits ? lets_writes_pass(t) : ticket->not_before_us > now_us(t);
+}
+
 /* The transaction that has waited longest, of those that do not rest; NULL: there is none. */
 static struct turn_ticket *next_transaction(const struct turn *t)
 {
     LIST_EACH (&t->transactions, link) {
-        if (ticket_of(link)->not_before_us <= now_us(t)) {
+        if (!rests(t, ticket_of(link))) {
             return ticket_of(link);
         }
     }
@@ -113,6 +124,7 @@ bool turn_take_for(struct turn *t, struct turn_ticket *ticket, const struct comm
     if (t->holder == NULL && list_empty(&t->writes) && next_transaction(t) == NULL) {
         ticket->state = TICKET_HAS; /* to look at its statements would cost more */
         t->writing++;
+        t->passing -= t->passing > 0;
         return true;
     }
     if (is_for_stores(command)) {
@@ -149,7 +161,7 @@ void turn_wait(struct turn *t, struct turn_ticket *ticket)
 bool turn_take(struct turn *t, struct turn_ticket *ticket)
 {
     find_rest(t, ticket);
-    if (t->holder != NULL || t->waiting > 0 || ticket->not_before_us > now_us(t) || !is_settled(t) ||
+    if (t->holder != NULL || t->waiting > 0 || rests(t, ticket) || !is_settled(t) ||
         !consensus_leads(t->context->consensus)) {
         turn_wait(t, ticket);
         return false;
@@ -203,6 +215,20 @@ static void let_holder_rest(struct turn *t)
     }
     t->rest[oldest].party = t->holder->party;
     t->rest[oldest].until_us = now + (now - since < turn_us(t) ? now - since : turn_us(t));
+}
+
+/* Else each client of single writes would get only one into the log between two rounds of COMMITs. */
+void turn_let_writes_pass(struct turn *t, uint64_t commits)
+{
+    uint64_t writes = 0;
+
+    LIST_EACH (&t->writes, link) {
+        writes++;
+    }
+    if (2 * writes > commits && writes > 1) {
+        t->passing = writes;
+        t->passing_until_us = now_us(t) + COMMITS_REST_US;
+    }
 }
 
 void turn_leave(struct turn *t, struct turn_ticket *ticket)
@@ -288,6 +314,8 @@ void turn_poll(struct turn *t)
     }
     if (t->holder == NULL && is_settled(t) && next_transaction(t) != NULL) {
         call(t, next_transaction(t), true);
+    } else if (t->holder == NULL && list_empty(&t->writes) && lets_writes_pass(t)) {
+        env_timer_start(t->context->env, t->soon, t->passing_until_us);
     }
 }
 

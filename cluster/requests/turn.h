@@ -45,7 +45,8 @@ struct turn {
     uint64_t waiting, writing;        /* how many tickets wait; how many single writes have the turn */
     struct turn_ticket *holder;       /* the transaction that has it */
     bool writes_first;
-    uint64_t index; /* a write that was given up may be in the log up to here */
+    uint64_t passing, passing_until_us; /* single writes that may still go before the next COMMITs */
+    uint64_t index;                     /* a write that was given up may be in the log up to here */
     struct {
         uint64_t party, until_us;
     } rest[TURN_RESTS_MAX];
@@ -66,6 +67,9 @@ void turn_wait(struct turn *t, struct turn_ticket *ticket);
 bool turn_take(struct turn *t, struct turn_ticket *ticket);
 /* For the holder: TICKET, which has left, becomes that of a single write with the turn. */
 void turn_share(struct turn *t, struct turn_ticket *ticket);
+/* For the holder, before it leaves with so many COMMITS. If over half as many single writes wait, as many
+ * further ones may go before the next COMMITs, if they come within some milliseconds. */
+void turn_let_writes_pass(struct turn *t, uint64_t commits);
 static inline bool turn_is_asked_by(const struct turn_ticket *ticket)
 {
     return ticket->state != TICKET_OUT;

@@ -64,6 +64,7 @@ static void check_on_thread(struct env_work *work)
 static void give_up_turn(struct commits *cs)
 {
     cs->has_turn = cs->head_is_open = false;
+    turn_let_writes_pass(cs->context->turn, cs->flying);
     if (cs->flying > 0) {
         turn_share(cs->context->turn, &cs->writes);
     }

@@ -69,6 +69,8 @@ static int set_up(void **state)
     return turn_open(&scene.turn, NULL);
 }
 
+#define TURN_TEST(name) TEST_CASE_WITH(name, set_up, NULL)
+
 static void on_called(struct turn_ticket *ticket, bool has)
 {
     CONTAINER_OF(ticket, struct client, ticket)->state = has ? HAS_TURN : SENT_AWAY;
@@ -108,7 +110,7 @@ static void pass(unsigned seconds)
     turn_poll(&scene.turn);
 }
 
-static void a_transaction_waits_until_the_writes_before_it_have_ended(void **state)
+TURN_TEST(a_transaction_waits_until_the_writes_before_it_have_ended)
 {
     assert_true(send_write(0, "DELETE FROM t", false));
     begin(1, 1);
@@ -119,7 +121,7 @@ static void a_transaction_waits_until_the_writes_before_it_have_ended(void **sta
     assert_int_equal(scene.client[2].state, NOT_CALLED);
 }
 
-static void it_also_waits_for_a_write_that_was_given_up_in_the_log(void **state)
+TURN_TEST(it_also_waits_for_a_write_that_was_given_up_in_the_log)
 {
     assert_true(send_write(0, "DELETE FROM t", false));
     scene.consensus.last = 7;
@@ -132,7 +134,7 @@ static void it_also_waits_for_a_write_that_was_given_up_in_the_log(void **state)
     assert_int_equal(scene.client[1].state, HAS_TURN);
 }
 
-static void single_writes_go_before_the_next_transaction(void **state)
+TURN_TEST(single_writes_go_before_the_next_transaction)
 {
     begin(0, 1);
     begin(1, 2);
@@ -144,7 +146,7 @@ static void single_writes_go_before_the_next_transaction(void **state)
     assert_int_equal(scene.client[1].state, HAS_TURN);
 }
 
-static void reads_and_procedures_of_stores_need_no_turn(void **state)
+TURN_TEST(reads_and_procedures_of_stores_need_no_turn)
 {
     begin(0, 1);
     assert_true(send_write(1, "CALL queue.put('q', 1); SELECT 1", false));
@@ -153,7 +155,7 @@ static void reads_and_procedures_of_stores_need_no_turn(void **state)
     assert_false(send_write(2, "CALL my_procedure()", false));
 }
 
-static void a_turn_is_over_after_its_time_if_more_than_a_job_waits(void **state)
+TURN_TEST(a_turn_is_over_after_its_time_if_more_than_a_job_waits)
 {
     begin(0, 1);
     assert_false(send_write(1, "CALL nightly_job()", true));
@@ -166,7 +168,7 @@ static void a_turn_is_over_after_its_time_if_more_than_a_job_waits(void **state)
     assert_false(turn_is_over(&scene.turn));
 }
 
-static void a_party_rests_for_as_long_as_it_has_made_others_wait(void **state)
+TURN_TEST(a_party_rests_for_as_long_as_it_has_made_others_wait)
 {
     begin(0, 1);
     assert_false(send_write(1, "DELETE FROM t", false));
@@ -185,7 +187,7 @@ static void a_party_rests_for_as_long_as_it_has_made_others_wait(void **state)
     assert_int_equal(scene.client[0].state, HAS_TURN);
 }
 
-static void it_does_not_rest_for_its_own_transactions(void **state)
+TURN_TEST(it_does_not_rest_for_its_own_transactions)
 {
     begin(0, 1);
     begin(1, 1);
@@ -196,7 +198,7 @@ static void it_does_not_rest_for_its_own_transactions(void **state)
     assert_int_equal(scene.client[2].state, HAS_TURN);
 }
 
-static void all_that_wait_are_sent_away_when_the_node_leads_no_longer(void **state)
+TURN_TEST(all_that_wait_are_sent_away_when_the_node_leads_no_longer)
 {
     begin(0, 1);
     begin(1, 2);
@@ -208,19 +210,52 @@ static void all_that_wait_are_sent_away_when_the_node_leads_no_longer(void **sta
     assert_int_equal(turn_waiting(&scene.turn), 0);
 }
 
-int main(void)
+static void ask_for_commits(void)
 {
-#define TURN(test) cmocka_unit_test_setup(test, set_up)
-    const struct CMUnitTest tests[] = {
-        TURN(a_transaction_waits_until_the_writes_before_it_have_ended),
-        TURN(it_also_waits_for_a_write_that_was_given_up_in_the_log),
-        TURN(single_writes_go_before_the_next_transaction),
-        TURN(reads_and_procedures_of_stores_need_no_turn),
-        TURN(a_turn_is_over_after_its_time_if_more_than_a_job_waits),
-        TURN(a_party_rests_for_as_long_as_it_has_made_others_wait),
-        TURN(it_does_not_rest_for_its_own_transactions),
-        TURN(all_that_wait_are_sent_away_when_the_node_leads_no_longer),
-    };
+    scene.client[0] = (struct client){.ticket = {.called = on_called, .alone = true, .of_commits = true}};
+    turn_wait(&scene.turn, &scene.client[0].ticket);
+    turn_poll(&scene.turn);
+}
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+/* So many COMMITS leave the turn to two single writes. These end, and the next COMMITs ask for it. */
+static void alternate(uint64_t commits)
+{
+    ask_for_commits();
+    assert_false(send_write(1, "DELETE FROM t", false));
+    assert_false(send_write(2, "DELETE FROM t", false));
+    turn_let_writes_pass(&scene.turn, commits);
+    leave(0);
+    ask_for_commits();
+    leave(1);
+    leave(2);
+}
+
+TURN_TEST(many_single_writes_go_twice_between_two_rounds_of_commits)
+{
+    alternate(2);
+
+    assert_true(send_write(1, "DELETE FROM t", false));
+    assert_true(send_write(2, "DELETE FROM t", false));
+    assert_false(send_write(3, "DELETE FROM t", false));
+    leave(1);
+    leave(2);
+    assert_int_equal(scene.client[0].state, HAS_TURN);
+}
+
+TURN_TEST(commits_wait_only_briefly_for_single_writes_that_do_not_come)
+{
+    alternate(2);
+    assert_int_equal(scene.client[0].state, NOT_CALLED);
+
+    scene.now_us += SECOND_US / 100;
+    turn_poll(&scene.turn);
+
+    assert_int_equal(scene.client[0].state, HAS_TURN);
+}
+
+TURN_TEST(many_commits_do_not_wait_for_few_single_writes)
+{
+    alternate(8);
+
+    assert_int_equal(scene.client[0].state, HAS_TURN);
 }
