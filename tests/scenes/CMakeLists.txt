@@ -27,6 +27,7 @@ long_scene(upgrade "upgraded in turn under load")
 set_tests_properties(scene_upgrade_sample PROPERTIES FIXTURES_REQUIRED releases)
 quorate_move_to_nightly(scene_crash) # scripts/test runs it in the optimized build
 quorate_move_to_nightly(scene_away) # session_log_sample has a node that catches up, too
+quorate_move_to_nightly(scene_appends) # scene_transfers kills a leader among concurrent transactions, too
 
 add_executable(change_rows change_rows.c)
 target_compile_definitions(change_rows PRIVATE _GNU_SOURCE)
