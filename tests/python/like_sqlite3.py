@@ -5,6 +5,7 @@ import datetime
 import enum
 import gc
 import os
+import pickle
 import sqlite3
 import threading
 import unittest
@@ -46,6 +47,23 @@ class Both:
         self.db.executemany("INSERT INTO t (x) VALUES (?)", [(x,) for x in given])
         self.db.commit()
         self.assertEqual(repr(self.committed()), repr(given))
+
+    def test_connection_cursor_and_rows_are_instances_of_the_classes_of_sqlite3(self):
+        class Named(sqlite3.Row):
+            def __getattr__(self, name):
+                return self[name]
+
+        self.db.row_factory = sqlite3.Row
+        cursor = self.db.execute("SELECT 1 AS a UNION ALL SELECT 2")
+        first, second = cursor.fetchall()
+        self.assertEqual(list(map(isinstance, (self.db, cursor, first), (sqlite3.Connection, sqlite3.Cursor, sqlite3.Row))), [True] * 3)
+        self.assertEqual((first != second, dict(first)), (True, {"a": 1}))
+        self.db.row_factory = Named
+        self.assertEqual(self.db.execute("""SELECT 1 AS a, 2 AS 'b"'""").fetchone().a, 1)
+
+    def test_a_function_that_the_nodes_have_can_be_registered(self):
+        self.db.create_function("regexp", 2, lambda pattern, text: pattern in text)
+        self.assertEqual(self.db.execute("SELECT 'abc' REGEXP 'b'").fetchone(), (1,))
 
     def test_other_values_become_values_of_sqlite(self):
         given = (True, enum.IntEnum("E", "A B").B, enum.Enum("S", {"A": "a"}, type=str).A, float("nan"), bytearray(b"a"), memoryview(b"b"))
@@ -225,9 +243,15 @@ class Quorate(Both, Base):
         self.db.commit()
         self.assertEqual(self.committed(), [1])
 
+    def test_the_package_has_the_constants_of_sqlite3_and_rows_can_be_pickled(self):
+        self.assertEqual((quorate.SQLITE_BUSY, quorate.dbapi2.adapters), (5, sqlite3.adapters))
+        self.db.row_factory = sqlite3.Row
+        self.assertEqual(pickle.loads(pickle.dumps(self.db.execute("SELECT 1 AS a").fetchone()))["a"], 1)
+
     def test_what_cannot_work_says_what_does(self):
         self.assertIn("quorate dump", self.fails(sqlite3.NotSupportedError, "SQLITE_MISUSE", self.db.iterdump))
-        self.fails(sqlite3.NotSupportedError, "SQLITE_MISUSE", self.db.create_function, "f", 0, int)
+        self.db.create_function("Twice", 1, lambda x: 2 * x, deterministic=True)
+        self.assertRegex(self.fails(sqlite3.OperationalError, "SQLITE_ERROR", self.db.execute, "SELECT twice(1)"), "twice.*registered")
         for endpoint in "", "db.sqlite3", ":memory:", "ftp://db1:4001", "http://app:secret@db1:port":
             self.assertNotIn("secret", self.fails(sqlite3.ProgrammingError, "SQLITE_MISUSE", quorate.connect, endpoint))
 

@@ -3,10 +3,12 @@
 The exception classes and the registries of adapters and converters are those of sqlite3, so code that names them there keeps working.
 """
 
+import sqlite3
+import sys
 from datetime import datetime as Timestamp
 from sqlite3 import (PARSE_COLNAMES, PARSE_DECLTYPES, Binary, DatabaseError, DataError, Date, DateFromTicks, Error, IntegrityError, InterfaceError, InternalError,
                      NotSupportedError, OperationalError, PrepareProtocol, ProgrammingError, Time, TimeFromTicks, TimestampFromTicks, Warning,
-                     complete_statement, register_adapter, register_converter)
+                     adapters, complete_statement, converters, register_adapter, register_converter)
 
 from .client.client import Client
 from .client.follow import Subscription
@@ -26,9 +28,13 @@ threadsafety = 2
 sqlite_version = "3.40.0"
 sqlite_version_info = (3, 40, 0)
 
+dbapi2 = sys.modules[__name__]
+globals().update({name: value for name, value in vars(sqlite3).items() if name.startswith("SQLITE_")})
+
 __all__ = [
     "LEGACY_TRANSACTION_CONTROL", "PARSE_COLNAMES", "PARSE_DECLTYPES", "Binary", "Client", "ClientError", "Connection", "Cursor", "DataError", "DatabaseError",
     "Date", "DateFromTicks", "Entry", "Error", "IntegrityError", "InterfaceError", "InternalError", "NotSupportedError", "OperationalError",
     "OutcomeUnknown", "PrepareProtocol", "ProgrammingError", "Result", "Row", "Subscription", "Time", "TimeFromTicks", "Timestamp", "TimestampFromTicks", "Warning",
-    "apilevel", "complete_statement", "connect", "is_conflict", "paramstyle", "register_adapter", "register_converter", "sqlite_version", "sqlite_version_info", "threadsafety",
+    "adapters", "apilevel", "complete_statement", "connect", "converters", "dbapi2",
+    "is_conflict", "paramstyle", "register_adapter", "register_converter", "sqlite_version", "sqlite_version_info", "threadsafety",
 ]

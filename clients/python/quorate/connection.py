@@ -6,13 +6,14 @@ A deferred BEGIN does nothing in SQLite until the first statement, so the driver
 from __future__ import annotations
 
 import random
+import re
 import sqlite3
 import threading
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, NoReturn, TypeVar, overload
 
-from . import endpoints, values
+from . import endpoints, look_alike, values
 from .cursor import AnyCursor, Cursor, RowFactory
 from .endpoints import File
 from .errors import error, from_answer, is_conflict, misuse
@@ -33,10 +34,16 @@ def _unsupported(name: str, advice: str) -> Callable[..., NoReturn]:
     return method
 
 
+_MISSING = re.compile(r"no such (?:function|collation sequence): (\w+)")
 _IN_NODES = "statements run in the nodes; use their functions and collations (docs/use/sql.md), or compute the value in Python"
 
 
-class Connection:
+def pauses(attempts: int) -> Iterator[float]:
+    """Seconds before each further attempt at a transaction."""
+    return (random.uniform(0, min(0.002 * 2**attempt, 0.25)) for attempt in range(attempts - 1))
+
+
+class Connection(look_alike.Connection):
     """A connection to a cluster. DATABASE has the URLs of its nodes. docs/use/python.md explains the arguments."""
 
     DatabaseError, DataError, Error, IntegrityError = sqlite3.DatabaseError, sqlite3.DataError, sqlite3.Error, sqlite3.IntegrityError
@@ -63,6 +70,7 @@ class Connection:
         self._begin_is_deferred = False  # the program has executed BEGIN, and the cluster has not
         self._began_with_savepoint = False
         self._last_rowid = 0
+        self._registered: set[str] = set()  # names of functions and collations
         nodes = endpoints.resolve(database, user=user, password=password, token=token, ca_cert=ca_cert, cert=cert, cert_key=cert_key)
         self._stream = Stream(Transport(nodes, timeout))
         self._closed = False
@@ -131,9 +139,7 @@ class Connection:
         pairs = [(parse(each), ()) if isinstance(each, str) else (parse(each[0]), each[1]) for each in statements]
         steps = transaction_steps([{"sql": statement.sql, **values.arguments(statement.sql, row)} for statement, row in pairs])
         with self._lock:
-            self._check()
-            if self._stream.in_transaction:
-                raise misuse("batch() is a transaction of its own: call commit() or rollback() first")
+            self._check_no_transaction("batch")
             response, = self._stream.send([{"type": "batch", "batch": {"steps": steps}}], commits=True)
             cursors = [self.cursor() for _ in pairs]
             for cursor, (statement, _), result in zip(cursors, pairs, _results(response)[1:]):
@@ -145,29 +151,33 @@ class Connection:
     def transact(self: AnyConnection, work: Callable[[AnyConnection], Returned], /, attempts: int = 20) -> Returned:
         """Calls WORK in a concurrent transaction, commits, and returns its result. After a conflict it calls WORK again. Not in sqlite3."""
         with self._lock:
-            self._check()
-            if self._stream.in_transaction:
-                raise misuse("transact() is a transaction of its own: call commit() or rollback() first")
-            for attempt in range(attempts - 1):
+            self._check_no_transaction("transact")
+            for pause in pauses(attempts):
                 try:
                     return self._transact_once(work)
                 except sqlite3.OperationalError as failure:
                     if not is_conflict(failure):
                         raise
-                time.sleep(random.uniform(0, min(0.002 * 2**attempt, 0.25)))
+                time.sleep(pause)
             return self._transact_once(work)
 
     def _transact_once(self: AnyConnection, work: Callable[[AnyConnection], Returned]) -> Returned:
-        self._begin_is_deferred = False
         try:
-            self.execute("BEGIN CONCURRENT")
+            self._begin_concurrent()
             result = work(self)
             self.execute("COMMIT")
             return result
         finally:
-            if self.in_transaction:
-                self.execute("ROLLBACK")
-            self._keep_transaction_open()
+            self._end_concurrent()
+
+    def _begin_concurrent(self) -> None:
+        self._begin_is_deferred = False
+        self.execute("BEGIN CONCURRENT")
+
+    def _end_concurrent(self) -> None:
+        if self.in_transaction:
+            self.execute("ROLLBACK")
+        self._keep_transaction_open()
 
     def commit(self) -> None:
         self._end("COMMIT")
@@ -200,14 +210,18 @@ class Connection:
             self.rollback()
             raise
 
+    def create_function(self, name: str, *_arguments: object, **_options: object) -> None:
+        """Statements run in the nodes, and get the function or collation of this name that the nodes have. If there is none, they fail."""
+        self._check()
+        self._registered.add(name.lower())
+
+    create_aggregate = create_collation = create_window_function = create_function
+
     backup = _unsupported("backup", "run quorate dump FILE")
     blobopen = _unsupported("blobopen", "read a part with substr(), and write the whole value")
-    create_aggregate = _unsupported("create_aggregate", _IN_NODES)
-    create_collation = _unsupported("create_collation", _IN_NODES)
-    create_function = _unsupported("create_function", _IN_NODES)
-    create_window_function = _unsupported("create_window_function", _IN_NODES)
     deserialize = _unsupported("deserialize", "run quorate load FILE")
     enable_load_extension = _unsupported("enable_load_extension", _IN_NODES)
+    getconfig = _unsupported("getconfig", "read the PRAGMA, or the option of the nodes")
     getlimit = _unsupported("getlimit", "see docs/reference/limits.md")
     interrupt = _unsupported("interrupt", "limit statements with the timeout of connect()")
     iterdump = _unsupported("iterdump", "run quorate dump --sql FILE")
@@ -216,6 +230,7 @@ class Connection:
     set_authorizer = _unsupported("set_authorizer", "give permissions to accounts (docs/run/security.md)")
     set_progress_handler = _unsupported("set_progress_handler", "limit statements with the timeout of connect()")
     set_trace_callback = _unsupported("set_trace_callback", "override execute() in a subclass of Cursor")
+    setconfig = _unsupported("setconfig", "set the PRAGMA, or the option of the nodes")
     setlimit = _unsupported("setlimit", "see docs/reference/limits.md")
 
     def _check(self) -> None:
@@ -223,6 +238,16 @@ class Connection:
             raise misuse("Cannot operate on a closed database.")
         if self._thread is not None and self._thread != threading.get_ident():
             raise misuse("the connection belongs to another thread: pass check_same_thread=False to connect() to share it")
+
+    def _check_no_transaction(self, name: str) -> None:
+        self._check()
+        if self._stream.in_transaction:
+            raise misuse(f"{name}() is a transaction of its own: call commit() or rollback() first")
+
+    def _explain(self, failure: sqlite3.Error) -> None:
+        missing = _MISSING.match(str(failure))
+        if missing and missing[1].lower() in self._registered:
+            failure.args = (f"{failure}: the program has registered it, but {_IN_NODES}",)
 
     def _keep_transaction_open(self) -> None:
         if self._autocommit is False and not self.in_transaction:
@@ -253,7 +278,11 @@ class Connection:
             if not self._stream.in_transaction:
                 self._began_with_savepoint = outside and statement.keyword == "SAVEPOINT"
             commits = statement.may_write and not begins if outside else self._began_with_savepoint and statement.keyword == "RELEASE"
-            results = self._send(statement.sql, rows, begins, commits)
+            try:
+                results = self._send(statement.sql, rows, begins, commits)
+            except sqlite3.OperationalError as failure:
+                self._explain(failure)
+                raise
             if statement.setting and outside:
                 self._stream.settings[statement.setting] = statement.sql
             for result in results:

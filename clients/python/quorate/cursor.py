@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import itertools
 import sqlite3
+import types
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from . import values
+from . import look_alike, values
 from .errors import misuse
 from .statement import parse
 from .values import Json, Parameters
@@ -23,7 +24,7 @@ RowFactory = Callable[[Any, Any], Any]
 AnyCursor = TypeVar("AnyCursor", bound="Cursor")
 
 
-class Row(Sequence[Any]):
+class Row(look_alike.Row, Sequence[Any]):
     """A row whose values can also be read by the name of their column, in any case."""
 
     __slots__ = ("_description", "_values")
@@ -51,14 +52,20 @@ class Row(Sequence[Any]):
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Row) and (self._description, self._values) == (other._description, other._values)
 
+    def __ne__(self, other: object) -> bool:
+        return not self == other
+
     def __hash__(self) -> int:
         return hash((self._description, self._values))
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (types.SimpleNamespace(description=self._description), self._values)
 
     def __repr__(self) -> str:
         return f"<quorate.Row {dict(zip(self.keys(), self._values))}>"
 
 
-class Cursor:
+class Cursor(look_alike.Cursor):
     def __init__(self, connection: Connection) -> None:
         self.connection = connection
         self.arraysize = 1
@@ -144,7 +151,11 @@ class Cursor:
         row = values.row(encoded, self._converters, self.connection.text_factory)
         if self.row_factory is None:
             return row
-        return Row(self, row) if self.row_factory is sqlite3.Row else self.row_factory(self, row)  # sqlite3.Row accepts only its own cursors
+        factory: Any = self.row_factory
+        if factory is sqlite3.Row:
+            return Row(self, row)
+        needs_real_cursor = isinstance(factory, type) and sqlite3.Row in factory.__mro__ and Row not in factory.__mro__
+        return factory(look_alike.described_cursor(self.description) if needs_real_cursor else self, row)
 
 
 def _requests(sql: str, rows: Iterable[Parameters]) -> Iterator[list[Json]]:

@@ -1,4 +1,4 @@
-"""The SQLAlchemy dialect for quorate:// and quorate+https://. Its name is "sqlite", so SQLite's types, options and Alembic's operations apply."""
+"""The SQLAlchemy dialect for quorate://, quorate+https:// and the like. Its name is "sqlite", so SQLite's types, options and Alembic's operations apply."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _OPTIONS: dict[str, Callable[[str], object]] = {
 }
 
 # The connections that asked for READ UNCOMMITTED. As in SQLite without a shared cache, they get SERIALIZABLE.
-_read_uncommitted: weakref.WeakSet[quorate.Connection] = weakref.WeakSet()
+_read_uncommitted: weakref.WeakSet[Any] = weakref.WeakSet()
 
 
 class QuorateDialect(SQLiteDialect_pysqlite):
@@ -44,7 +44,7 @@ class QuorateDialect(SQLiteDialect_pysqlite):
     def create_connect_args(self, url: Any) -> tuple[list[Any], dict[str, Any]]:
         query = dict(url.normalized_query)
         hosts = [*(url.host.split(",") if url.host else ()), *query.pop("host", ())]
-        scheme = "https" if url.drivername.endswith("+https") else "http"
+        scheme = "https" if url.drivername.endswith("https") else "http"
         options = {"user": url.username, "password": url.password, "check_same_thread": False}
         for name, texts in query.items():
             if name not in _OPTIONS:
@@ -88,5 +88,7 @@ def _with_port(host: str, port: int) -> str:
 
 
 # For a package that is only on PYTHONPATH. An installed one has entry points.
-for _name in ("quorate", "quorate.http", "quorate.https"):
+for _name in ("quorate", "quorate.http", "quorate.https", "sqlite.quorate", "sqlite.quorate_https"):
     registry.register(_name, __name__, "QuorateDialect")
+for _name in ("quorate.aio", "quorate.aio_https", "sqlite.aioquorate", "sqlite.aioquorate_https"):
+    registry.register(_name, "quorate.sqlalchemy_aio", "QuorateAsyncDialect")
