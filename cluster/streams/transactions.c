@@ -525,9 +525,7 @@ static void finish_run(struct led_transaction *t)
     struct error e = not_leader;
 
     list_remove(&t->blocked);
-    /* A node that is fenced leads until another one has taken over, but its rows may be wrong. */
-    if (!is_in_its_term(t) || !requests_may_read(t->owner->context->requests) ||
-        stream_run_check(run, &e) != 0) {
+    if (!is_in_its_term(t) || stream_run_check(run, &e) != 0) {
         end_failed(t, e.code == Q_NOT_LEADER ? STREAM_OTHER_LEADER : STREAM_LOST);
         finish_part(part, &e);
         return;
