@@ -94,6 +94,11 @@ class Client(unittest.IsolatedAsyncioTestCase):
             await self.client.query("SELECT missing")
         self.assertEqual(raised.exception.reason, "no_such_column")
 
+    async def test_a_client_that_was_closed_connects_again_as_the_blocking_one_does(self):
+        await self.client.query("SELECT 1")
+        await self.client.close()
+        self.assertEqual(await self.client.query("SELECT 1 AS one"), [{"one": 1}])
+
     async def test_a_subscription_loses_no_change_if_its_task_is_cancelled(self):
         await self.client.log.append(log="events", body="first")
         changes = await self.client.follow(log="events")

@@ -242,7 +242,6 @@ class Client(_Calls):
     async def close(self) -> None:
         if self._blocking:
             self._blocking.close()
-        self._threads.shutdown(wait=False)
 
     async def __aenter__(self) -> Client:
         return self
