@@ -96,6 +96,8 @@ static const struct log_event events[] = {
     {"files_reloaded", "info", LOG_ALWAYS, "changed files, such as certificates, are in use", NULL},
     {"frame_refused", "warn", LOG_BY_REASON, "a malformed message of another member was ignored",
      "Use the same version on all members"},
+    {"handover_waiting", "info", LOG_HISTORY,
+     "the leader waits up to 3 s for open transactions before it transfers leadership", NULL},
     {"http_unprotected", "warn", LOG_ALWAYS,
      "clients on other machines may do everything, or can be overheard: `missing` names the options",
      "Set them, or let `http` be an address of loopback"},

@@ -665,10 +665,17 @@ static void stop_http(struct quorate *node)
     }
 }
 
+static void on_stepped_down(void *ctx)
+{
+    stop_http(node_of(ctx));
+}
+
 static void on_stop(struct loop_queue_item *visit)
 {
     struct quorate *node = CONTAINER_OF(visit, struct quorate, stop);
-    if (!node->falling) {
+    if (!node->falling && node->replica != NULL && node->started) {
+        replica_step_down(node->replica, on_stepped_down);
+    } else if (!node->falling) {
         stop_http(node);
     }
 }
@@ -1059,7 +1066,6 @@ static int open_api(struct quorate *node, struct error *e)
         .request_timeout_ms = node_request_timeout_ms(node),
         .command_max = (uint64_t)options_number(&node->options, OPTION_request_max),
         .body_max = (uint64_t)settings_body_max(&node->options),
-        .foreign_keys = options_number(&node->options, OPTION_foreign_keys) != 0,
         .allow_origin = options_text(&node->options, OPTION_http_allow_origin),
         .encrypts = encryption_is_used(node->encryption),
         .accounts = node->accounts,

@@ -103,7 +103,12 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(request_timeout, "request-timeout", OPTION_TIME, "10s", 10, 3600000,                                   \
       "time limit of requests that name none", "")                                                           \
     X(foreign_keys, "foreign-keys", OPTION_FLAG, "false", 0, 1,                                              \
-      "enforce foreign keys; the same on each node", "It cannot be changed after the first start.")          \
+      "enforce foreign keys for all clients, or for none; the same on each node",                            \
+      "Without it, only clients of libSQL have them on. After the first start, use [`PRAGMA "                \
+      "cluster_foreign_keys`](../use/sql.md#foreign-keys).")                                                 \
+    X(extensions, "extensions", OPTION_TEXT, "", 0, 4000,                                                    \
+      "files of SQLite extensions whose functions reads may call, with commas between them",                 \
+      "Set it on every node. See [extensions](../use/sql.md#extensions).")                                   \
     X(sql_instructions, "sql-instructions", OPTION_NUMBER, "1000000000", 100000, INT64_C(1) << 50,           \
       "SQLite instructions that one write may run; the same on each node",                                   \
       "It cannot be changed after the first start. The default is about 20 s of work.")                      \
@@ -120,9 +125,9 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "time after which an open transaction is rolled back if other writes wait for it",                     \
       "Keep it below `request-timeout`, or the writes that wait fail.")                                      \
     X(transaction_timeout, "transaction-timeout", OPTION_TIME, "30s", 10, 86400000,                          \
-      "time after which any open transaction is rolled back",                                                \
+      "time after which any open transaction is rolled back; it begins anew with each 1,000 changed rows",   \
       "Raise it, and `transaction-turn`, for a long migration.")                                             \
-    X(transaction_bytes, "transaction-bytes", OPTION_SIZE, "8M", 1024, 16 << 20,                             \
+    X(transaction_bytes, "transaction-bytes", OPTION_SIZE, "256M", 1024, INT64_C(1) << 30,                   \
       "bytes of the statements that write in one open transaction, with their values", "")                   \
     X(readers, "readers", OPTION_NUMBER, "2", 1, 16, "threads that run reads; one more runs short ones",     \
       "Raise it if reads wait for each other and processors are idle.")                                      \

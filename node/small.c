@@ -8,10 +8,10 @@ static const struct {
     {OPTION_ballast_bytes, "0", true},     {OPTION_segment_bytes, "256K", true},
     {OPTION_compact_bytes, "64K", true},   {OPTION_cache_bytes, "1M", false},
     {OPTION_log_keep_bytes, "16M", false}, {OPTION_space_min_bytes, "8M", false},
-    {OPTION_readers, "1", false},
+    {OPTION_readers, "1", false},          {OPTION_transaction_bytes, "8M", false},
 };
 
-/* The size of the log files is given, or that of an open transaction, which must fit into one. */
+/* The size of the log files is given, or that of an open transaction: by older rules it fits into one. */
 static bool has_other_files(const struct options *o)
 {
     return o->source[OPTION_segment_bytes] != FROM_DEFAULT ||

@@ -410,6 +410,7 @@ static void encode_batch(struct batcher *b, const struct store_position *positio
         .digest_index = position->index,
         .rules = position->rules,
         .budget = budget_of(b, f->count),
+        .keys_by_client = b->conditions.keys_by_client,
         .commands = f->count,
     };
 

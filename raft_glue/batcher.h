@@ -68,8 +68,9 @@ struct batcher_config {
 
 /* What the batcher needs to know of the cluster. The owner sets it whenever it may have changed. */
 struct batcher_conditions {
-    uint8_t rules;      /* that all members know. An entry gets these, or those in force if they are later */
-    bool short_of_room; /* refuses() may refuse */
+    uint8_t rules;       /* that all members know. An entry gets these, or those in force if they are later */
+    bool keys_by_client; /* the cluster is new, and no option says whether it enforces foreign keys */
+    bool short_of_room;  /* refuses() may refuse */
 };
 
 int batcher_new(const struct batcher_config *config, struct batcher **ret_batcher, struct error *e);

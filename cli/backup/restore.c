@@ -321,6 +321,7 @@ static int make_node(struct restore *r, struct error *e)
         .count = r->count,
         .cluster_name = r->name,
         .foreign_keys = r->foreign_keys,
+        .forgets_keys = r->foreign_keys,
         .instructions_max = r->instructions_max,
         .result_max = RESTORE_RESULT_MAX,
         .scan = r->scan,

@@ -64,6 +64,7 @@ struct context {
     struct drain *drain;
     struct trials *trials;
     struct turn *turn;
+    struct handover *handover;
     struct transactions *transactions;
     struct repair *repair;
     struct membership *membership;

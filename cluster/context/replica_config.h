@@ -38,18 +38,20 @@ struct replica_config {
     bool certificates;        /* members prove their identity by certificates; as in struct peers_self */
     const struct peers_secrets *secrets; /* copied */
     const char *vfs;
+    const char *extensions; /* kept; as in struct store_config */
     enum backup_role backup_role;
     bool first_release;    /* behave as the first release does (BATCH_RULES_0): for tests of upgrades */
     unsigned sqlite_later; /* tell the members that SQLite is so many versions later: for such tests, too */
     unsigned rules_held_back;  /* so many of the newest rules are not used yet (rules.h) */
     bool adopt_sqlite;         /* take what another SQLite has written, here and in snapshots: an upgrade */
     bool foreign_keys;         /* the same on all members */
+    bool keys_by_client;       /* no option names FOREIGN_KEYS: a new cluster begins with KEYS_BY_CLIENT */
     bool guards;               /* clients of this node have accounts */
     uint64_t instructions_max; /* of one command; the same on all members; 0: the store's default */
     uint64_t write_time_max_ms, write_memory_max, write_disk_max; /* of a write that this node tries as
                                         leader; 0: half of its request's time, 512 MiB, what is free */
     /* Of an open transaction: how long it keeps the turn if others wait, how long it lasts, and the bytes of
-     * its statements; 0: 5 s, 30 s, 8 MiB. */
+     * its statements; 0: 5 s, 30 s, 256 MiB. */
     uint64_t transaction_turn_ms, transaction_timeout_ms, transaction_bytes;
     bool concurrent;         /* a plain BEGIN opens a concurrent transaction */
     unsigned concurrent_max; /* of them that are open at once; 0: TRANSACTIONS_CONCURRENT_MAX */

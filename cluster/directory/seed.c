@@ -42,6 +42,7 @@ static int seed_settle(const struct found_config *config, struct store *s, struc
         memcpy(config->notes->differing, counted.tables, sizeof counted.tables);
     }
     rv = rv == 0 ? store_leave_cluster(s, e) : rv;
+    rv = rv == 0 && config->forgets_keys ? store_forget_keys(s, e) : rv;
     rv = rv == 0 ? store_checkpoint(s, &durable, e) : rv;
     store_position(s, ret_at);
     return rv;

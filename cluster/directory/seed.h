@@ -28,6 +28,7 @@ struct found_config {
     unsigned count;
     const char *cluster_name;
     bool foreign_keys;
+    bool forgets_keys; /* FOREIGN_KEYS counts, also if the database names another default */
     uint64_t instructions_max;
     uint64_t result_max;                  /* as the nodes have it */
     uint8_t origin[CLUSTER_ORIGIN_BYTES]; /* the same on all members */

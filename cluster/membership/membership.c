@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/context/handover.h"
 #include "cluster/context/sqlite_versions.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/integrity/fence.h"
@@ -152,17 +153,22 @@ uint64_t membership_next_leader(void *ctx)
     return next != NULL ? next->id : 0;
 }
 
+static int check_successor(struct membership *m, uint64_t to, struct error *e)
+{
+    if (!consensus_is_voter(m->context->consensus, to)) {
+        return 0; /* consensus says why not */
+    }
+    return membership_answers(m, to) ? sqlite_versions_check_leader(m->context->sqlite_versions, to, e)
+                                     : error_set(e, Q_CONFLICT, "node %" PRIu64 " does not answer", to);
+}
+
 int membership_transfer(struct membership *m, uint64_t to, struct error *e)
 {
     struct consensus *consensus = m->context->consensus;
 
     if (consensus_role(consensus) == CONSENSUS_LEADER) {
         to = to != 0 ? to : membership_next_leader(m->context);
-        if (consensus_is_voter(consensus, to) && !membership_answers(m, to)) {
-            return error_set(e, Q_CONFLICT, "node %" PRIu64 " does not answer", to);
-        }
-        if (consensus_is_voter(consensus, to) &&
-            sqlite_versions_check_leader(m->context->sqlite_versions, to, e)) {
+        if (check_successor(m, to, e)) {
             return (int)e->code;
         }
     }
@@ -171,6 +177,36 @@ int membership_transfer(struct membership *m, uint64_t to, struct error *e)
         context_log(m->context, "transfer_begun to=%" PRIu64, to);
     }
     return rv;
+}
+
+int membership_hand_over(struct membership *m, uint64_t to, struct error *e)
+{
+    const struct context *c = m->context;
+    uint64_t next = to == 0 && consensus_leads(c->consensus) ? membership_next_leader(m->context) : to;
+    bool can = consensus_leads(c->consensus) && next != c->id && consensus_is_voter(c->consensus, next) &&
+               check_successor(m, next, e) == 0;
+
+    if (!can || handover_may_begin(c)) {
+        return membership_transfer(m, to, e);
+    }
+    m->planned.term = consensus_term(c->consensus);
+    m->planned.to = to;
+    return 0;
+}
+
+static void continue_hand_over(struct membership *m)
+{
+    const struct context *c = m->context;
+    struct error e;
+
+    if (m->planned.term != consensus_term(c->consensus) || !consensus_leads(c->consensus)) {
+        m->planned.term = 0;
+    } else if (handover_may_begin(c)) {
+        m->planned.term = 0;
+        if (membership_transfer(m, m->planned.to, &e) != 0) {
+            context_log(c, "transfer_failed error=\"%s\"", e.text);
+        }
+    }
 }
 
 /* As in struct changes. */
@@ -531,6 +567,7 @@ void membership_tick(struct membership *m)
     if (m->save_again_ms != 0 && now_ms(m) >= m->save_again_ms) {
         m->save_again_ms = members_save(m->context->members, &e) != 0 ? now_ms(m) + SAVE_AGAIN_MS : 0;
     }
+    continue_hand_over(m);
 }
 
 bool membership_idle(const struct membership *m)

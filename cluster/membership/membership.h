@@ -43,6 +43,10 @@ struct membership {
     } reading;
     uint64_t save_again_ms; /* the list is not durable: try again then; 0: it is */
 
+    struct {               /* of membership_hand_over() */
+        uint64_t term, to; /* TERM 0: none */
+    } planned;
+
     struct replica_change move; /* of this node to another address */
     bool moving;
     uint64_t move_again_ms;
@@ -78,6 +82,13 @@ uint64_t membership_next_leader(void *ctx);
 /* Transfers leadership to member TO; 0: to the next leader, or, if there is none, to the voter with the
  * longest log. Q_CONFLICT: TO does not answer; others as consensus_transfer(). */
 int membership_transfer(struct membership *m, uint64_t to, struct error *e);
+/* The same, after open transactions have had their time (handover.h). A failure of that later transfer is
+ * only logged. */
+int membership_hand_over(struct membership *m, uint64_t to, struct error *e);
+static inline bool membership_will_transfer(const struct membership *m)
+{
+    return m->planned.term != 0;
+}
 /* Tells the operator of a node that was removed what to do with it. */
 void membership_log_removed(const struct membership *m);
 

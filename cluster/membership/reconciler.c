@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/context/handover.h"
+
 enum { AGAIN_MS = 500 /* after a step that failed */, RECORD_MS = 5000 };
 
 static const char *const step_names[] = {"rest", "record",   "remove",  "hand_over",
@@ -121,6 +123,9 @@ void reconciler_tick(struct reconciler *r)
     }
     policy_next_step(view, &step);
     snprintf(r->waits, sizeof r->waits, "%s", step.waits);
+    if (step.kind == POLICY_TRANSFER && !handover_may_begin(r->context)) {
+        return;
+    }
     int rv = take_step(r, &step, &e);
     if (rv != 0) {
         r->again_ms = now + AGAIN_MS;

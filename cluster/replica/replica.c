@@ -43,6 +43,7 @@ uint8_t replica_next_rules(const struct replica *r)
 static struct batcher_conditions write_conditions(struct replica *r)
 {
     return (struct batcher_conditions){.rules = rules_common(&r->context, NULL),
+                                       .keys_by_client = store_begins_keys_by_client(r->context.store),
                                        .short_of_room = capacity_refuses(r, NULL, NULL) != 0};
 }
 
@@ -482,6 +483,31 @@ void replica_stop(struct replica *r, void (*stopped)(void *ctx))
     env_timer_start(r->config.env, r->tick, 0); /* it ticks not yet if the start failed */
 }
 
+static void continue_step_down(struct replica *r)
+{
+    void (*done)(void *ctx) = r->stepped_down;
+    bool leads = consensus_role(r->context.consensus) == CONSENSUS_LEADER;
+    bool is_under_way = membership_will_transfer(&r->membership) || !consensus_leads(r->context.consensus);
+
+    if (!leads || !is_under_way || env_now_ms(r->config.env) >= r->step_down_ms) {
+        r->stepped_down = NULL;
+        done(r->config.ctx);
+    }
+}
+
+void replica_step_down(struct replica *r, void (*done)(void *ctx))
+{
+    struct error ignored; /* the stop tries again, and logs it */
+
+    if (context_ends(&r->context) || !consensus_leads(r->context.consensus) || other_voters(r) == 0 ||
+        membership_hand_over(&r->membership, 0, &ignored) != 0) {
+        done(r->config.ctx);
+        return;
+    }
+    r->stepped_down = done;
+    r->step_down_ms = env_now_ms(r->config.env) + HANDOVER_WAIT_MS + HANDOVER_TRANSFER_MS;
+}
+
 void replica_on_tick(void *owner)
 {
     struct replica *r = replica_of(owner);
@@ -518,6 +544,8 @@ void replica_on_tick(void *owner)
     reach_waits(r, false);
     if (r->context.stopping) {
         continue_stop(r);
+    } else if (r->stepped_down != NULL && !r->context.dead) {
+        continue_step_down(r);
     }
 }
 
@@ -704,7 +732,7 @@ void replica_transfer(struct replica *r, uint64_t to, struct peer_call *call)
     if (rv == 0 && consensus_removed(r->context.consensus)) {
         rv = members_refuse_removed(r->config.id, &call->ended);
     } else if (rv == 0 && leader == r->config.id) {
-        rv = membership_transfer(&r->membership, to, &call->ended);
+        rv = membership_hand_over(&r->membership, to, &call->ended);
     } else if (rv == 0) {
         if (leader != 0 && rpc_send(r->context.rpc, leader, RPC_TRANSFER, 0, body, sizeof body, &call->rpc)) {
             return;
@@ -721,7 +749,7 @@ static void serve_transfer(void *ctx, struct rpc_request *request)
     if (request->len != 8) {
         error_set(&reply.error, Q_CORRUPT, "malformed request of %zu bytes for a transfer", request->len);
     } else {
-        membership_transfer(&replica_of(ctx)->membership, get_le64(request->body), &reply.error);
+        membership_hand_over(&replica_of(ctx)->membership, get_le64(request->body), &reply.error);
     }
     rpc_reply(request, &reply);
 }

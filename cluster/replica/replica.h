@@ -49,6 +49,9 @@ int replica_start(struct replica *r, struct error *e);
 /* Refuses new work, transfers leadership if it leads, answers or fails what is pending, makes the database
  * durable and closes. STOPPED comes once; then replica_free(). */
 void replica_stop(struct replica *r, void (*stopped)(void *ctx));
+/* Before a stop, while the node still serves: a leader hands over as handover.h says. DONE comes once, maybe
+ * inside the call, also if the handover fails; not after FATAL or replica_stop(). */
+void replica_step_down(struct replica *r, void (*done)(void *ctx));
 /* After FATAL, in place of replica_stop() or in the middle of it: answers all requests, with Q_CLOSED, or
  * Q_UNKNOWN where it may have been done. It may be called again, for requests that have come since. When the
  * env has nothing in flight any more, replica_free(). */
@@ -116,6 +119,7 @@ struct replica_status {
     uint8_t cluster_id[CLUSTER_ID_BYTES];
     char cluster_name[256];
     uint64_t incarnation;
+    bool foreign_keys; /* they are enforced for all clients */
     uint64_t log_first, log_last, log_durable, commit, applied;
     uint64_t segment_bytes;          /* of a new file of the log */
     uint8_t digest[DIGEST_BYTES];    /* of the database at APPLIED */

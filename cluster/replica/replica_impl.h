@@ -9,6 +9,7 @@
 #include "base/object.h"
 #include "cluster/context/backup_roles.h"
 #include "cluster/context/context.h"
+#include "cluster/context/handover.h"
 #include "cluster/context/rules.h"
 #include "cluster/context/sqlite_versions.h"
 #include "cluster/disk/capacity.h"
@@ -91,6 +92,9 @@ struct replica {
     struct vacuum vacuum;
     atomic_bool readable;  /* by other threads than the loop's */
     uint64_t met_saved_ms; /* when what is known of the members was last saved */
+    struct handover handover;
+    void (*stepped_down)(void *ctx); /* of replica_step_down(); NULL: it is not under way */
+    uint64_t step_down_ms;           /* when that is given up */
     void (*stopped)(void *ctx);
     void *stopped_ctx;
     uint64_t stop_deadline_ms;

@@ -326,8 +326,11 @@ static int check_cluster_info(struct replica *r, const struct cluster_info *kept
         cluster_semantics_differ(kept->semantics, r->context.info.semantics, stored, given);
         return error_set(e, Q_MISMATCH,
                          "the cluster of %.200s works with %s, and this node is started with %s: the option "
-                         "is the same on all members and cannot be changed",
-                         r->dir, stored, given);
+                         "is the same on all members and cannot be changed%s",
+                         r->dir, stored, given,
+                         strstr(given, "foreign-keys") != NULL
+                             ? "; on the running cluster, set PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA
+                             : "");
     }
     if (kept->name[0] != '\0') {
         snprintf(r->context.info.name, sizeof r->context.info.name, "%s", kept->name);
@@ -394,6 +397,8 @@ static int open_store(struct replica *r, struct error *e)
         .readers = r->config.readers + 3, /* one each for ENV_SCAN, ENV_REQUEST and brief reads */
         .result_max = r->config.result_max,
         .foreign_keys = r->config.foreign_keys,
+        .extensions = r->config.extensions,
+        .keys_by_client = r->config.keys_by_client && r->config.joined == NULL,
         .instructions_max = r->config.instructions_max,
         .doubted = is_doubted(r),
         .has_peers = members_count(r->context.members) > 1,
@@ -648,6 +653,7 @@ int replica_open(const struct replica_config *config, struct replica **ret_repli
     r->context.waits_to_begin = replica_waits_to_begin;
     r->context.requests = &r->requests;
     r->context.turn = &r->turn;
+    r->context.handover = &r->handover;
     r->turn.context = &r->context;
     r->context.drain = &r->drain;
     r->drain = (struct drain){.context = &r->context, .ended = transactions_wake};

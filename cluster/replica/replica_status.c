@@ -327,6 +327,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     if (!r->fence.raised && fence_catches_up(&r->fence)) {
         s->behind = "its database was rebuilt, and is older than before";
     }
+    s->foreign_keys = store_foreign_keys(r->context.store) == KEYS_ON;
     s->ready = s->leader != 0 && s->behind == NULL && at->term == s->term && !r->fence.raised &&
                !r->divergence.suspect && !r->context.stopping &&
                strcmp(s->snapshot_transfer.role, "target") != 0 /* the log does not do */;

@@ -30,6 +30,7 @@ struct large {
 };
 
 static void large_go_on(struct large *l);
+static void on_run(struct replica_request *request, const struct replica_answer *answer);
 
 static bool is_abandoned(const struct replica_request *request)
 {
@@ -53,7 +54,11 @@ static void large_submit(struct slot *s,
         .abandoned = is_abandoned,
         .done = done,
     };
-    l->by->submit(l->by->context, &s->request);
+    if (done == on_run && l->whole->submit_last_step != NULL) {
+        l->whole->submit_last_step(l->whole, &s->request);
+    } else {
+        l->by->submit(l->by->context, &s->request);
+    }
 }
 
 static void send_step(struct slot *s, enum load_step step, uint64_t number, const uint8_t *p, size_t n,

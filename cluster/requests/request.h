@@ -92,6 +92,8 @@ struct replica_request {
     /* Optional: whether its client has left. What has not begun then is taken back, and ends
      * with Q_CLOSED or Q_TIMEOUT. */
     bool (*abandoned)(const struct replica_request *);
+    /* Optional, of a command in parts: takes the STEP that runs it, and calls the DONE of that step. */
+    void (*submit_last_step)(struct replica_request *, struct replica_request *step);
 
     /* Private to requests.c and origin.c. */
     struct list link;

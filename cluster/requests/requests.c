@@ -638,10 +638,22 @@ static size_t whole_max(const struct requests *rs)
     return max < REQUESTS_WHOLE_MAX ? max : REQUESTS_WHOLE_MAX;
 }
 
+bool requests_need_parts(const struct requests *rs, const struct command *command, size_t len)
+{
+    return command->op != COMMAND_LOAD &&
+           (len > whole_max(rs) || command->statements > COMMAND_STATEMENTS_ENTRY_MAX);
+}
+
 static bool is_large(const struct replica_request *q)
 {
-    return q->decoded.op != COMMAND_LOAD &&
-           (q->len > whole_max(q->owner) || q->decoded.statements > COMMAND_STATEMENTS_ENTRY_MAX);
+    return requests_need_parts(q->owner, &q->decoded, q->len);
+}
+
+int requests_send_in_parts(struct requests *rs, struct replica_request *whole,
+                           void (*done)(struct replica_request *, const struct replica_answer *),
+                           struct error *e)
+{
+    return large_send(&rs->large, &rs->sender, whole, whole_max(rs) / 2, done, e);
 }
 
 /* What no database may have: else every node would write it first, and refuse it then. */
@@ -699,7 +711,7 @@ static bool send_in_parts(struct replica_request *q)
         return true;
     }
     q->phase = REQUEST_IN_PARTS;
-    if (large_send(&q->owner->large, &q->owner->sender, q, whole_max(q->owner) / 2, came_in_parts, &e) != 0) {
+    if (requests_send_in_parts(q->owner, q, came_in_parts, &e) != 0) {
         finish_error(q, &e);
     }
     return true;

@@ -67,6 +67,12 @@ int requests_check(const struct context *c, struct error *e);
 bool requests_may_read(const struct requests *rs);
 /* As replica_submit() says. */
 void requests_submit(struct requests *rs, struct replica_request *request);
+/* Whether COMMAND, which has LEN bytes, is too large for one entry. */
+bool requests_need_parts(const struct requests *rs, const struct command *command, size_t len);
+/* As large_send(). */
+int requests_send_in_parts(struct requests *rs, struct replica_request *whole,
+                           void (*done)(struct replica_request *, const struct replica_answer *),
+                           struct error *e);
 /* More was applied: requests that wait for an index may go on. */
 void requests_advanced(struct requests *rs);
 /* Ends what is past its deadline; sends on what has waited for a leader. Call about every 50 ms. */

@@ -223,6 +223,17 @@ static int write(struct trials *t, struct trials_command *c, struct error *e)
     return 0;
 }
 
+/* Whether the run of its transaction can stand for a try. A bulk load would take a third longer with one, so
+ * it is enough that the disk has ROOM for its rows, their changes in the feed, and the same again in the WAL.
+ */
+static bool has_shown_enough(const struct trials_command *c, uint64_t room)
+{
+    if (c->runs_commit) {
+        return room >= COUNTED_BELOW + 8 * c->ran.bytes;
+    }
+    return room >= COUNTED_BELOW && c->ran.elapsed_ns / 1000 < LONG_US && c->ran.bytes < LARGE_BYTES;
+}
+
 /* C has the turn, or needs none. */
 static int admit(struct trials *t, struct trials_command *c, struct error *e)
 {
@@ -240,8 +251,7 @@ static int admit(struct trials *t, struct trials_command *c, struct error *e)
         c->writing.budget = budget_for(c->len * INSTRUCTIONS_PER_BYTE);
         return write(t, c, e);
     }
-    if (c->tried == TRIALS_BY_RUN && !full && room >= COUNTED_BELOW && c->ran.elapsed_ns / 1000 < LONG_US &&
-        c->ran.bytes < LARGE_BYTES) {
+    if (c->tried == TRIALS_BY_RUN && !full && has_shown_enough(c, room)) {
         c->writing.budget = budget_for(c->ran.instructions * 4);
         return write(t, c, e);
     }
@@ -273,7 +283,7 @@ static int take_turn(struct trials *t, struct trials_command *c, const struct co
 
     c->ticket = (struct turn_ticket){.called = on_turn, .patient = of_leader};
     c->stage = TRIALS_BEFORE_TURN;
-    int rc = turn_take_for(turn, &c->ticket, decoded) ? admit(t, c, e)
+    int rc = c->runs_commit || turn_take_for(turn, &c->ticket, decoded) ? admit(t, c, e)
              : turn_waiting(turn) > t->context->config->queue_commands
                  ? error_set(e, Q_BUSY,
                              TURN_LOCKED ": too many writes wait for an open transaction: try again later")
@@ -300,10 +310,10 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
                                           .budget = sql || parts ? 0 : BATCH_BUDGET_LEAST,
                                           .rules_0 = c->rules_0,
                                           .company = c->company};
-    c->tried = (!sql && !parts) || t->context->config->first_release ? TRIALS_NEVER
-               : (decoded->flags & COMMAND_RECORDED) != 0            ? TRIALS_BY_RUN
-               : sql && !c->dry                                      ? TRIALS_BY_SHAPE
-                                                                     : TRIALS_ALWAYS;
+    c->tried = (!sql && !parts) || t->context->config->first_release        ? TRIALS_NEVER
+               : (decoded->flags & COMMAND_RECORDED) != 0 || c->runs_commit ? TRIALS_BY_RUN
+               : sql && !c->dry                                             ? TRIALS_BY_SHAPE
+                                                                            : TRIALS_ALWAYS;
     list_init(&c->link);
     if ((decoded->flags & COMMAND_KEYED) != 0 && !idempotency_can_keep(decoded)) {
         return error_set(e, Q_INVALID,

@@ -47,6 +47,7 @@ struct trials_command {
     uint64_t deadline_ms; /* when its asker stops waiting */
     bool rules_0;         /* as in struct batcher_command, as is the next */
     uint32_t company;
+    bool runs_commit; /* it is the last step of a COMMAND_RECORDED in parts, whose transaction has the turn */
     struct {
         uint64_t instructions, elapsed_ns, bytes;
     } ran; /* of a COMMAND_RECORDED: what its transaction took. If that is little, it is not tried again */

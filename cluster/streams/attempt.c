@@ -17,9 +17,11 @@ void attempt_init(struct attempt *a, struct context *context, const struct strea
     a->may_have_written = false;
     a->replay = REPLAY_NONE;
     stream_run_init(&a->run, &order->stream, order->steps, order->has_rights ? &order->rights : NULL,
-                    context->config->foreign_keys, max);
+                    store_foreign_keys(context->store), max);
     a->run.is_concurrent = context->config->concurrent;
     a->run.knows_concurrent = rules_have(rules_next(context), ABILITY_CHAIN);
+    a->run.knows_more_flags = rules_have(rules_next(context), ABILITY_MORE_FLAGS);
+    a->run.unused_from = summary->unused_from;
     buf_init(&a->command, SIZE_MAX);
 }
 

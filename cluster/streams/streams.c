@@ -238,9 +238,16 @@ static void route(struct asking *q)
 
     if (requests_check(c, &e)) {
         streams_fail(q, &e);
-    } else if (!rules_have(rules_next(c), ABILITY_STREAMS)) {
+        return;
+    }
+    if (!rules_have(rules_next(c), ABILITY_STREAMS)) {
         wait_for_rules(q, leader);
-    } else if (q->summary.opens || q->request->order.stream.phase == STREAM_OPEN || frees_turn(q, leader)) {
+        return;
+    }
+    if (!rules_have(rules_next(c), ABILITY_MORE_FLAGS)) { /* an older node would take them for a count */
+        q->request->order.stream.settings.flags &= (uint16_t)~STREAM_MORE_FLAGS;
+    }
+    if (q->summary.opens || q->request->order.stream.phase == STREAM_OPEN || frees_turn(q, leader)) {
         send_to_leader(q, leader);
     } else {
         run_here(q);

@@ -4,10 +4,12 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "cluster/context/handover.h"
 #include "cluster/context/rules.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/drain.h"
 #include "cluster/requests/requests.h"
+#include "cluster/streams/large_commit.h"
 #include "cluster/streams/skip_record.h"
 #include "raft_glue/applier.h"
 #include "storage/execute/idempotency.h"
@@ -16,7 +18,7 @@
 enum {
     /* If the settings do not say. */
     TIMEOUT_MS = 30000,
-    BYTES_MAX = 8 * 1024 * 1024,
+    BYTES_MAX = 256 * 1024 * 1024,
     MEMORY_MAX = 512 * 1024 * 1024,
 
     WATCH_IDS_MS = 10000, /* after the last concurrent transaction (row_ids.h) */
@@ -54,7 +56,8 @@ struct led_transaction {
     uint8_t id[STREAM_ID_BYTES];
     uint64_t account, request; /* of its stream; REQUEST: the one that it runs or expects */
     uint64_t term, number;
-    uint64_t since_ms;  /* when it began to wait, then when it began */
+    uint64_t since_ms;                 /* when it began to wait, then when it began */
+    uint64_t renewed_ms, renewed_rows; /* when its time limit began, and the rows that it had changed then */
     uint64_t asked_ms;  /* when its request began to wait for the turn, a check or a majority */
     uint64_t active_ms; /* when its last request came */
     enum { READING, EXCLUSIVE, CONCURRENT } kind;
@@ -74,6 +77,7 @@ struct led_transaction {
     enum open_transaction_end end;
     struct commit check;
     struct trials_command commit;
+    struct large_commit *large; /* NULL: COMMIT fits into an entry */
 };
 
 static const struct error not_leader = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};
@@ -113,6 +117,7 @@ static void transactions_forget(struct led_transaction *t)
     list_remove(&t->same_id);
     list_remove(&t->blocked);
     open_transaction_free(t->open);
+    free(t->large);
     free(t);
 }
 
@@ -145,6 +150,7 @@ static void transactions_end(struct led_transaction *t, enum counter how)
 
     metric_add(&ts->counters[how], 1);
     metric_add(&ts->counters[G_OPEN], -1);
+    ts->context->handover->open--;
     ts->reading -= t->kind == READING;
     ts->concurrent -= t->has_place;
     ts->wakes_again = read_locks_release(&ts->locks, &t->locks, how == C_COMMITTED, t->entry) ||
@@ -421,6 +427,17 @@ static uint32_t company_of(const struct led_transaction *t)
     return (active + 1) / 2;
 }
 
+static int push_commit(struct led_transaction *t, const struct command *decoded, struct error *e)
+{
+    struct context *c = t->owner->context;
+
+    if (t->kind == EXCLUSIVE && rules_have(rules_next(c), ABILITY_BULK) &&
+        requests_need_parts(c->requests, decoded, t->commit.len)) {
+        return large_commit_send(c, &t->commit, transactions_timeout_ms(c), &t->large, e);
+    }
+    return trials_push(c->trials, &t->commit, decoded, e);
+}
+
 /* It is never given up: so this node knows its outcome for as long as it leads. */
 static void send_commit(struct led_transaction *t)
 {
@@ -445,7 +462,7 @@ static void send_commit(struct led_transaction *t)
         .done = on_committed,
     };
     if (rc != 0 || command_decode(a->command.data, a->command.len, &decoded, &refused.error) != 0 ||
-        trials_push(a->context->trials, &t->commit, &decoded, &refused.error) != 0) {
+        push_commit(t, &decoded, &refused.error) != 0) {
         on_committed(&t->commit, &refused);
     }
 }
@@ -577,8 +594,13 @@ static void run_on_thread(struct env_work *work)
 static void run_done(struct env_work *work)
 {
     struct led_transaction *t = CONTAINER_OF(work, struct led_transaction, work);
+    const struct open_transaction_work done = open_transaction_work(t->open);
 
-    attempt_saw(&t->part->attempt, open_transaction_work(t->open).index);
+    attempt_saw(&t->part->attempt, done.index);
+    if (t->kind == EXCLUSIVE && done.rows_affected >= t->renewed_rows + OPEN_TRANSACTION_BULK_ROWS) {
+        t->renewed_ms = now_ms(t);
+        t->renewed_rows = done.rows_affected;
+    }
     finish_run(t);
 }
 
@@ -668,8 +690,9 @@ static void transactions_begin(struct led_transaction *t)
     struct stream_run *steps = &t->part->attempt.run;
 
     list_remove(&t->blocked);
-    t->since_ms = now_ms(t);
+    t->since_ms = t->renewed_ms = now_ms(t);
     t->has_place = t->kind == CONCURRENT;
+    ts->context->handover->open++;
     ts->reading += t->kind == READING;
     ts->concurrent += t->has_place;
     metric_add(&ts->counters[G_OPEN], 1);
@@ -688,24 +711,54 @@ static void transactions_begin(struct led_transaction *t)
     run_transactions(t, t->part);
 }
 
+static bool is_held(struct led_transaction *t)
+{
+    struct transactions *ts = t->owner;
+
+    return handover_holds(ts->context) ||
+           (t->kind != READING && reruns_hold(&ts->reruns, ts->context, t->id));
+}
+
+static bool has_free_place(const struct led_transaction *t)
+{
+    const struct transactions *ts = t->owner;
+    unsigned max = ts->context->config->concurrent_max;
+
+    if (t->kind == CONCURRENT) {
+        return ts->concurrent < TRANSACTIONS_CONCURRENT_MAX && (max == 0 || ts->concurrent < max);
+    }
+    return t->kind != READING || ts->reading < TRANSACTIONS_READING_MAX;
+}
+
+/* T is WAITING, and has not asked for the turn. */
+static void try_to_begin(struct led_transaction *t)
+{
+    if (is_held(t) || !has_free_place(t)) {
+        if (list_empty(&t->blocked)) {
+            list_push(&t->owner->blocked, &t->blocked);
+        }
+        return;
+    }
+    list_remove(&t->blocked);
+    if (t->kind != EXCLUSIVE || turn_take(t->owner->context->turn, &t->ticket)) {
+        transactions_begin(t);
+    }
+}
+
 static void on_turn(struct turn_ticket *ticket, bool has)
 {
     struct led_transaction *t = CONTAINER_OF(ticket, struct led_transaction, ticket);
 
     if (!has || !is_in_its_term(t)) {
         stop(t, STREAM_OTHER_LEADER);
-    } else if (t->state == WAITING) {
-        transactions_begin(t);
-    } else {
+    } else if (t->state != WAITING) {
         make_exclusive(t);
+    } else if (is_held(t)) {
+        turn_leave(t->owner->context->turn, ticket);
+        try_to_begin(t);
+    } else {
+        transactions_begin(t);
     }
-}
-
-static bool has_free_place(const struct transactions *ts)
-{
-    unsigned max = ts->context->config->concurrent_max;
-
-    return ts->concurrent < TRANSACTIONS_CONCURRENT_MAX && (max == 0 || ts->concurrent < max);
 }
 
 /* The BEGIN fails. If its client is prepared for that, the stream goes on without a transaction. */
@@ -745,7 +798,8 @@ static int make(struct transaction_part *part, bool writes, struct error *e)
         .concurrent = writes && is_concurrent(part),
         .by_savepoint = next_kind(part) == STEP_SAVEPOINT,
         .rules = rules_next(c),
-        .bytes_max = bytes < room ? bytes : room,
+        .bytes_max = bytes < room || rules_have(rules_next(c), ABILITY_BULK) ? bytes : room,
+        .entry_bytes = room,
         .memory_max = c->config->write_memory_max > 0 ? c->config->write_memory_max : MEMORY_MAX,
     };
     struct led_transaction *t = calloc(1, sizeof *t);
@@ -797,11 +851,7 @@ static void open_new(struct transaction_part *part, bool is_confirmed)
     struct led_transaction *t = part->transaction;
     t->is_confirmed = is_confirmed;
     t->needs = is_confirmed ? 0 : t->needs;
-    if (t->kind == CONCURRENT && !has_free_place(ts)) {
-        list_push(&ts->blocked, &t->blocked);
-    } else if (t->kind != EXCLUSIVE || turn_take(ts->context->turn, &t->ticket)) {
-        transactions_begin(t);
-    }
+    try_to_begin(t);
 }
 
 /* Whether this node knows all that was committed before its term, and would serve a read. */
@@ -817,13 +867,16 @@ static bool may_begin_unconfirmed(const struct transaction_part *part)
 /* This node does not have the transaction of PART's stream. */
 static void fail_unknown(struct transaction_part *part)
 {
-    const struct transactions *ts = part->owner;
+    struct transactions *ts = part->owner;
     struct stream *stream = &part->attempt.run.stream;
     unsigned at = stream->transaction % TRANSACTIONS_FAILURES_KEPT;
 
     stream_fail(stream, stream->term != consensus_term(ts->context->consensus) ? STREAM_OTHER_LEADER
                         : ts->failed[at].number == stream->transaction         ? ts->failed[at].failure
                                                                                : STREAM_LOST);
+    if (stream->failure == STREAM_OTHER_LEADER) {
+        reruns_expect(&ts->reruns, ts->context, stream->id);
+    }
     part->done(part, NULL);
 }
 
@@ -935,8 +988,8 @@ static void wake_one(struct led_transaction *t)
         run_blocked(t);
     } else if (t->state == CONFIRMING && is_confirmed(t)) {
         finish_run(t);
-    } else if (t->state == WAITING && has_free_place(t->owner)) {
-        transactions_begin(t);
+    } else if (t->state == WAITING && is_in_its_term(t)) {
+        try_to_begin(t);
     }
 }
 
@@ -970,7 +1023,9 @@ static void refuse_waiting(struct led_transaction *t, uint64_t ms)
 {
     struct error e;
 
-    if (t->kind == CONCURRENT) {
+    if (is_held(t)) {
+        error_set(&e, Q_BUSY, TURN_LOCKED ": the leader was changing for %.1f s", (double)ms / 1000);
+    } else if (t->kind == CONCURRENT) {
         error_set(&e, Q_BUSY, TURN_LOCKED ": %u concurrent transactions, the limit, were open for %.1f s",
                   t->owner->concurrent, (double)ms / 1000);
     } else {
@@ -1021,7 +1076,7 @@ static bool end_if_over(struct led_transaction *t)
         stop(t, STREAM_OTHER_LEADER);
     } else if (t->state == WAITING && ms >= t->part->attempt.order->timeout_ms) {
         refuse_waiting(t, ms);
-    } else if (t->state != WAITING && ms >= transactions_timeout_ms(c)) {
+    } else if (t->state != WAITING && now_ms(t) - t->renewed_ms >= transactions_timeout_ms(c)) {
         stop(t, STREAM_TIME_OVER);
     } else if (t->state != WAITING && t->kind == EXCLUSIVE && turn_is_over(c->turn)) {
         stop(t, STREAM_TURN_OVER);
@@ -1037,6 +1092,7 @@ void transactions_poll(struct transactions *ts)
 {
     uint64_t now = env_now_ms(ts->context->env);
 
+    reruns_poll(&ts->reruns, ts->context);
     for (struct list *link = ts->all.next; link != &ts->all;) {
         /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a transaction leaves the list before it is freed */
         link = end_if_over(CONTAINER_OF(link, struct led_transaction, link)) ? ts->all.next : link->next;

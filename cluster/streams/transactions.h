@@ -8,6 +8,7 @@
  *     reading                                                               before its first answer
  *     concurrent   a free place           locks (read_locks.h), drain.h     before it ends without an entry
  *
+ * Each BEGIN also waits for a handover (handover.h), and at a new leader for reruns (reruns.h).
  * The first statement of each waits until all is applied that was committed at its BEGIN.
  *
  * A transaction lives in one term of one leader, and its COMMIT goes into that leader's log or none. So a
@@ -24,6 +25,7 @@
 #include "cluster/streams/conflicts.h"
 #include "cluster/streams/leader_check.h"
 #include "cluster/streams/read_locks.h"
+#include "cluster/streams/reruns.h"
 
 enum {
     TRANSACTIONS_READING_MAX = 32, /* that only read, at once */
@@ -47,6 +49,7 @@ struct transactions {
     struct commits commits;
     struct leader_check leader_check;
     struct read_locks locks;
+    struct reruns reruns;
     struct {
         uint64_t number;
         enum stream_failure failure;

@@ -232,7 +232,7 @@ static bool transfer(struct vacuum *v, uint64_t now)
     v->transferred_ms = now;
     v->transfer = (struct rpc_call){.timeout_ms = LEADER_MS, .done = on_transferred};
     if (leader == v->context->id) {
-        membership_transfer(v->context->membership, 0, &e);
+        membership_hand_over(v->context->membership, 0, &e);
     } else {
         v->transferring =
             rpc_send(v->context->rpc, leader, RPC_TRANSFER, 0, to_the_best, sizeof to_the_best, &v->transfer);

@@ -50,7 +50,6 @@ struct api_config {
     const char *allow_origin;
     struct accounts *accounts; /* taken, also on failure; NULL: everybody may do everything */
     struct uv_loop_s *loop;    /* kept; only with accounts */
-    bool foreign_keys;         /* they are enforced */
     bool encrypts;             /* the node has a key for its files or for backups */
     unsigned waiting_max;      /* reads that wait for a change; 0: WAITING_MAX (waiting.h) */
 };

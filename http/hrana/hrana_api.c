@@ -194,6 +194,14 @@ static void on_left(void *x)
     atomic_store(&h->overflow.unwanted, true);
 }
 
+/* The Python package and the shell stand in for SQLite, whose foreign keys are off; libSQL's are on. No
+ * release of these two names itself, but each sends a timeout and a key, and no User-Agent. */
+static bool is_own_client(const struct hrana_request *h)
+{
+    return h->has_key && http_param(h->x.http, "timeout") != NULL &&
+           http_header(h->x.http, "User-Agent") == NULL;
+}
+
 static void hrana_api_submit(struct hrana_request *h)
 {
     struct api *api = h->x.api;
@@ -202,6 +210,9 @@ static void hrana_api_submit(struct hrana_request *h)
 
     if (!h->has_key && !h->pipeline.has_baton) {
         env_random(api->config.env, h->pipeline.baton.stream.id, STREAM_ID_BYTES);
+    }
+    if (!h->pipeline.has_baton && !is_own_client(h)) {
+        h->pipeline.baton.stream.settings.flags = STREAM_EXPECTS_FOREIGN_KEYS;
     }
     h->request = (struct stream_request){
         .order = {.stream = h->pipeline.baton.stream,

@@ -313,7 +313,7 @@ static void put_uptime(struct json *j, uint64_t ms)
     js_put_string(j, "uptime", text);
 }
 
-static void put_store(struct json *j, const struct api *api, const struct replica_status *status)
+static void put_store(struct json *j, const struct replica_status *status)
 {
     const struct replica_member *own = api_member(status, status->id);
 
@@ -348,7 +348,7 @@ static void put_store(struct json *j, const struct api *api, const struct replic
     js_end_object(j);
     js_put_bool(j, "ready", status->ready);
     js_put_object(j, "sqlite3");
-    js_put_string(j, "fk_constraints", api->config.foreign_keys ? "enabled" : "disabled");
+    js_put_string(j, "fk_constraints", status->foreign_keys ? "enabled" : "disabled");
     js_put_string(j, "version", build_sqlite());
     js_end_object(j);
     js_end_object(j);
@@ -386,7 +386,7 @@ static void put_status(struct json *j, const struct api *api, const struct repli
     js_put_object(j, "runtime");
     js_put_string(j, "compiler", __VERSION__);
     js_end_object(j);
-    put_store(j, api, status);
+    put_store(j, status);
     js_end_object(j);
 }
 

@@ -122,7 +122,7 @@ char *db_copy_message(struct quorate_db *db)
 static void renew_stream(struct quorate_db *db)
 {
     db->stream = (struct stream){.settings = db->stream.settings};
-    db->stream.settings.flags &= (uint8_t)~STREAM_DEFER_FOREIGN_KEYS;
+    db->stream.settings.flags &= (uint16_t)~STREAM_DEFER_FOREIGN_KEYS;
     randombytes_buf(db->stream.id, sizeof db->stream.id);
     db->unknown = false;
 }

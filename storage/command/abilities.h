@@ -59,16 +59,22 @@ enum ability {
     ABILITY_STREAMS = BATCH_RULES_2,              /* streams, open transactions and their base */
     ABILITY_TUNING_PRAGMAS = BATCH_RULES_2,       /* PRAGMAs that succeed without effect */
 
-    ABILITY_CALLS_AT_COMMIT = BATCH_RULES_3,    /* a COMMIT may end with calls of the stores' procedures */
-    ABILITY_CHAIN = BATCH_RULES_3,              /* a COMMIT names the change that it follows */
-    ABILITY_CHECKED_COMMIT = BATCH_RULES_3,     /* a COMMIT whose effect differs does nothing */
-    ABILITY_FOLLOWED_TABLES = BATCH_RULES_3,    /* a change of the schema cannot end a feed unnoticed */
-    ABILITY_GIVEN_IDS = BATCH_RULES_3,          /* an INSERT can use reserved row ids (given_ids.h) */
-    ABILITY_HISTORY = BATCH_RULES_3,            /* the database has the random identity of its history */
-    ABILITY_KEPT_FAILURES = BATCH_RULES_3,      /* a repeated request gets its first failure or skip */
-    ABILITY_KEY_AGE = BATCH_RULES_3,            /* no wrong clock ends an idempotency key early */
-    ABILITY_PROTECTED_STORES = BATCH_RULES_3,   /* schema tools neither see nor drop the stores' tables */
-    ABILITY_REVISED_STORES = BATCH_RULES_3,     /* the stores' procedures, and not rules_2/ */
+    ABILITY_ADVICE = BATCH_RULES_3, /* an error names the SQLite that a statement needs */
+    ABILITY_BULK = BATCH_RULES_3,   /* COMMAND_MANY_PARAMETER; a COMMIT in parts, with shared texts */
+    ABILITY_CALLS_AT_COMMIT = BATCH_RULES_3,  /* a COMMIT may end with calls of the stores' procedures */
+    ABILITY_CHAIN = BATCH_RULES_3,            /* a COMMIT names the change that it follows */
+    ABILITY_CHECKED_COMMIT = BATCH_RULES_3,   /* a COMMIT whose effect differs does nothing */
+    ABILITY_FOLLOWED_TABLES = BATCH_RULES_3,  /* a change of the schema cannot end a feed unnoticed */
+    ABILITY_GIVEN_IDS = BATCH_RULES_3,        /* an INSERT can use reserved row ids (given_ids.h) */
+    ABILITY_HAZARDS = BATCH_RULES_3,          /* run_hazards.h; schema tools cannot drop the stores' tables */
+    ABILITY_HISTORY = BATCH_RULES_3,          /* the database has the random identity of its history */
+    ABILITY_KEPT_FAILURES = BATCH_RULES_3,    /* a repeated request gets its first failure or skip */
+    ABILITY_KEY_AGE = BATCH_RULES_3,          /* no wrong clock ends an idempotency key early */
+    ABILITY_KEYS_DEFAULT = BATCH_RULES_3,     /* foreign_keys_default.h */
+    ABILITY_MORE_FLAGS = BATCH_RULES_3,       /* STREAM_MORE_FLAGS */
+    ABILITY_NEWER_ARGUMENTS = BATCH_RULES_3,  /* 'subsec' and JSON paths of a later SQLite */
+    ABILITY_PROTECTED_STORES = BATCH_RULES_3, /* schema tools do not see the stores' tables */
+    ABILITY_REVISED_STORES = BATCH_RULES_3,   /* the stores' procedures, and not rules_2/ */
     ABILITY_SETTLED_STATEMENTS = BATCH_RULES_3, /* no state of a connection outlives its statement */
     ABILITY_STATE_SUM = BATCH_RULES_3,          /* quorate_state has a checksum of its own */
 };

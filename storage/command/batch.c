@@ -9,7 +9,7 @@ void batch_put_header(struct buf *b, const struct batch *batch)
     buf_put_u8(b, BATCH_VERSION);
     buf_put_u8(b, batch->rules);
     buf_put_u8(b, rules_have(batch->rules, ABILITY_BUDGET) ? batch->budget : 0);
-    buf_put_u8(b, 0);
+    buf_put_u8(b, rules_have(batch->rules, ABILITY_KEYS_DEFAULT) && batch->keys_by_client);
     buf_put_u32(b, batch->commands);
     buf_put_u64(b, batch->term);
     buf_put_u64(b, batch->index);
@@ -39,7 +39,10 @@ int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error 
     }
     batch.rules = cursor_u8(&c);
     batch.budget = cursor_u8(&c);
-    if (cursor_u8(&c) != 0 || batch.budget % BATCH_SAVES > BATCH_BUDGET_MAX ||
+    uint8_t flags = cursor_u8(&c);
+    batch.keys_by_client = flags != 0;
+    if (flags > rules_have(batch.rules, ABILITY_KEYS_DEFAULT) ||
+        batch.budget % BATCH_SAVES > BATCH_BUDGET_MAX ||
         (batch.budget > 0 && !rules_have(batch.rules, ABILITY_BUDGET))) {
         return error_set(e, Q_MISMATCH, "unknown flags in the header of a batch");
     }

@@ -7,6 +7,10 @@
 
 enum { FLAGS_AT = 2, KEY_BYTES = 1 + 2 * COMMAND_HASH_BYTES, RIGHTS_TAIL_BYTES = 6 };
 
+/* STREAM_MORE_FLAGS share a number with total_changes. */
+enum { MORE_FLAGS_SHIFT = 54 };
+#define TOTAL_CHANGES_MASK (UINT64_MAX >> 2)
+
 void value_put(struct buf *b, const struct value *v)
 {
     uint64_t bits;
@@ -115,9 +119,8 @@ int command_check_text(const struct cursor *sql, struct error *e)
     return !utf8_valid(sql->p, n) ? error_set(e, Q_INVALID, "the SQL text is not UTF-8") : 0;
 }
 
-bool command_check_statement(struct cursor *c)
+static bool check_parameters(struct cursor *c)
 {
-    cursor_blob(c); /* the SQL */
     uint32_t parameters = cursor_u32(c);
     bool good = !c->bad && parameters <= COMMAND_PARAMETERS_MAX;
 
@@ -130,10 +133,32 @@ bool command_check_statement(struct cursor *c)
     return good;
 }
 
-static int check_statements(struct cursor c, uint32_t statements, struct error *e)
+bool command_check_statement(struct cursor *c)
 {
+    cursor_blob(c); /* the SQL */
+    return check_parameters(c);
+}
+
+static bool has_shared_text(const struct cursor *statement)
+{
+    return cursor_left(statement) >= 4 && (get_le32(statement->p) & COMMAND_SHARED_TEXT) != 0;
+}
+
+/* BEFORE: bytes of the earlier statements. */
+static bool check_shared_statement(struct cursor *c, size_t before)
+{
+    uint32_t n = cursor_u32(c) - COMMAND_SHARED_TEXT, distance = cursor_u32(c);
+
+    return n <= distance && distance <= before && check_parameters(c);
+}
+
+static int check_statements(struct cursor c, uint32_t statements, bool shares, struct error *e)
+{
+    const uint8_t *first = c.p;
+
     for (uint32_t i = 0; i < statements; i++) {
-        if (!command_check_statement(&c)) {
+        if (!(shares && has_shared_text(&c) ? check_shared_statement(&c, (size_t)(c.p - first))
+                                            : command_check_statement(&c))) {
             return corrupt(e);
         }
     }
@@ -226,12 +251,14 @@ static int get_kv(struct cursor *c, enum command_op op, struct kv_command *kv, s
 
 static int get_sql(struct cursor *c, struct command *command, struct error *e)
 {
+    bool is_checked = (command->flags & COMMAND_CHECKED) != 0;
+
     command->statements = cursor_u32(c);
     command->statement = *c;
-    if (c->bad || command->statements < 1 || command->statements > COMMAND_STATEMENTS_MAX) {
+    if (c->bad || command->statements < 1 || (command->statements > COMMAND_STATEMENTS_MAX && !is_checked)) {
         return corrupt(e);
     }
-    return check_statements(*c, command->statements, e);
+    return check_statements(*c, command->statements, is_checked, e);
 }
 
 static int get_recount(struct cursor *c, struct recount_command *recount, struct error *e)
@@ -355,7 +382,9 @@ struct command_stream command_get_stream(struct cursor *c)
 
     stream.counters.last_rowid = (int64_t)cursor_u64(c);
     stream.counters.changes = (int64_t)cursor_u64(c);
-    stream.counters.total_changes = (int64_t)cursor_u64(c);
+    uint64_t last = cursor_u64(c);
+    stream.counters.total_changes = (int64_t)(last & TOTAL_CHANGES_MASK);
+    stream.flags |= (uint16_t)(last >> MORE_FLAGS_SHIFT & STREAM_MORE_FLAGS);
     return stream;
 }
 
@@ -432,9 +461,18 @@ int command_decode(const void *p, size_t n, struct command *ret_command, struct 
     return 0;
 }
 
+static struct cursor get_shared_text(struct cursor *statement)
+{
+    const uint8_t *at = statement->p;
+    uint32_t n = cursor_u32(statement) - COMMAND_SHARED_TEXT;
+
+    return cursor_of(at - cursor_u32(statement), n);
+}
+
 struct command_sql command_statement(struct cursor *statement)
 {
-    struct command_sql sql = {.sql = cursor_blob(statement)};
+    struct command_sql sql = {.sql = has_shared_text(statement) ? get_shared_text(statement)
+                                                                : cursor_blob(statement)};
 
     sql.parameters = cursor_u32(statement);
     sql.parameter = *statement;
@@ -461,6 +499,19 @@ struct value command_parameter(struct cursor *parameter, struct cursor *ret_name
 {
     *ret_name = cursor_blob(parameter);
     return value_get(parameter);
+}
+
+bool command_has_rows(const struct command_sql *statement, const char *name, struct cursor *ret_rows)
+{
+    struct cursor parameter = statement->parameter, given;
+
+    if (statement->parameters != 1) {
+        return false;
+    }
+    struct value v = command_parameter(&parameter, &given);
+    *ret_rows = v.bytes;
+    return v.type == VALUE_BLOB && cursor_left(&given) == strlen(name) &&
+           memcmp(given.p, name, strlen(name)) == 0;
 }
 
 static void put_header(struct buf *b, enum command_op op, unsigned flags)
@@ -541,10 +592,11 @@ void command_put_kv_list(struct buf *b, struct cursor ns, struct cursor prefix, 
 
 void command_put_stream(struct buf *b, const struct command_stream *stream)
 {
-    buf_put_u8(b, stream->flags);
+    buf_put_u8(b, (uint8_t)stream->flags);
     buf_put_u64(b, (uint64_t)stream->counters.last_rowid);
     buf_put_u64(b, (uint64_t)stream->counters.changes);
-    buf_put_u64(b, (uint64_t)stream->counters.total_changes);
+    buf_put_u64(b, ((uint64_t)stream->counters.total_changes & TOTAL_CHANGES_MASK) |
+                       (uint64_t)(stream->flags & STREAM_MORE_FLAGS) << MORE_FLAGS_SHIFT);
 }
 
 void command_put_record(struct buf *b, const struct command_record *record)

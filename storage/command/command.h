@@ -6,8 +6,10 @@
  *     u8  op              enum command_op; a reader refuses an unknown one with Q_MISMATCH
  *     u16 flags           enum command_flags; unknown bits are refused with Q_MISMATCH
  *   then for the SQL ops:
- *     u32 statements      1 to COMMAND_STATEMENTS_MAX; for each:
- *       blob sql          (u32 length, bytes) UTF-8 without NUL
+ *     u32 statements      1 to COMMAND_STATEMENTS_MAX, with COMMAND_CHECKED any number; for each:
+ *       blob sql          (u32 length, bytes) UTF-8 without NUL. With COMMAND_CHECKED the length may have
+ *                         COMMAND_SHARED_TEXT added; then u32 follows in place of the bytes: how far
+ *                         before the length they begin, among the earlier statements
  *       u32 parameters    0 to COMMAND_PARAMETERS_MAX; for each:
  *         blob name       without its sigil; empty for a positional one
  *         value           u8 enum value_type, then: null nothing; integer u64; real u64 (IEEE 754 bits);
@@ -45,7 +47,8 @@
  *                         statements
  *   or with COMMAND_STREAM (BATCH_RULES_2): the settings:
  *     u8  flags           enum stream_flags; unknown ones mean nothing
- *     u64 last_rowid, u64 changes, u64 total_changes
+ *     u64 last_rowid, u64 changes
+ *     u64 total_changes   in 62 bits; the two highest are STREAM_MORE_FLAGS, which older rules ignore
  *   then with COMMAND_RIGHTS (BATCH_RULES_1): what its sender may do (rights.h):
  *     text                the names of procedures, at most RIGHTS_CALLS_MAX bytes
  *     u16                 its length
@@ -94,7 +97,7 @@ enum command_flags {
         256, /* with COMMAND_RECORDED, from BATCH_RULES_3 on: it says what effect it must have */
 };
 
-/* PRAGMAs that a stream has set. Without one of the first two, the cluster's option counts. */
+/* PRAGMAs that a stream has set. Without one of the first two, the cluster's default counts. */
 enum stream_flags {
     STREAM_FOREIGN_KEYS_ON = 1,
     STREAM_FOREIGN_KEYS_OFF = 2,
@@ -104,6 +107,9 @@ enum stream_flags {
     STREAM_QUERY_ONLY = 32,
     STREAM_DESCRIBES = 64,    /* no PRAGMA: this statement is only compiled */
     STREAM_USES_STORES = 128, /* no PRAGMA, only in a record: this statement may use tables of the stores */
+    STREAM_CASE_SENSITIVE_LIKE = 256,
+    STREAM_EXPECTS_FOREIGN_KEYS = 512, /* no PRAGMA: its client has them on with a file, as libSQL does */
+    STREAM_MORE_FLAGS = STREAM_CASE_SENSITIVE_LIKE | STREAM_EXPECTS_FOREIGN_KEYS,
 };
 
 enum {
@@ -122,6 +128,9 @@ enum {
 
 /* The name of a parameter whose blob holds values for many runs of its statement (storage/execute/sql.h). */
 #define COMMAND_ROWS_PARAMETER "[]"
+/* The same for streams, with ABILITY_BULK: the statement's status counts the changes of all runs. */
+#define COMMAND_MANY_PARAMETER "[many]"
+#define COMMAND_SHARED_TEXT    UINT32_C(0x80000000)
 /* The Content-Type of a request for SQL whose body is the command itself. */
 #define COMMAND_MEDIA_TYPE "application/x-quorate-command"
 
@@ -188,7 +197,7 @@ struct command_counters {
 
 /* The settings of a stream. */
 struct command_stream {
-    uint8_t flags; /* enum stream_flags */
+    uint16_t flags; /* enum stream_flags */
     struct command_counters counters;
 };
 
@@ -261,6 +270,8 @@ bool command_check_statement(struct cursor *c);
 /* The next statement / parameter; moves the cursor on. Only on what command_decode() accepted. */
 struct command_sql command_statement(struct cursor *statement);
 struct value command_parameter(struct cursor *parameter, struct cursor *ret_name);
+/* Whether the only parameter of STATEMENT is a blob with this NAME. RET_ROWS: that blob. */
+bool command_has_rows(const struct command_sql *statement, const char *name, struct cursor *ret_rows);
 
 /* Encoders append to B; failures are B's sticky ones (buf_check).
  * SQL: command_put_sql(), then for each statement command_put_statement() followed by its parameters. */

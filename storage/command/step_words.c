@@ -37,6 +37,7 @@ static bool read_setting(const struct token_statement *s, struct step_setting *r
         {.name = "legacy_alter_table", .flag = STREAM_LEGACY_ALTER_TABLE},
         {.name = "recursive_triggers", .flag = STREAM_RECURSIVE_TRIGGERS},
         {.name = "query_only", .flag = STREAM_QUERY_ONLY},
+        {.name = "case_sensitive_like", .flag = STREAM_CASE_SENSITIVE_LIKE},
         {.name = "transactions"},
     };
 

@@ -5,6 +5,8 @@
 
 enum { NUMBERED_BYTES = 5 }; /* of an operation that names a step */
 
+static const uint8_t in_transaction[] = {CONDITION_AUTOCOMMIT, CONDITION_NOT};
+
 void condition_put(struct buf *condition, enum condition_op op, uint32_t step)
 {
     buf_put_u8(condition, (uint8_t)op);
@@ -39,7 +41,6 @@ void steps_add_script(struct steps *steps, unsigned options, struct cursor sql)
 
 void steps_add_close(struct steps *steps)
 {
-    static const uint8_t in_transaction[] = {CONDITION_AUTOCOMMIT, CONDITION_NOT};
     static const char sql[] = "ROLLBACK";
 
     steps_add(steps, 0, cursor_of(in_transaction, sizeof in_transaction), cursor_of(sql, sizeof sql - 1), 0);
@@ -144,10 +145,18 @@ static int count_steps(struct cursor steps, uint32_t *ret_count, struct error *e
     return 0;
 }
 
+/* Whether steps_add_close() has made it. */
+static bool closes(const struct step *step)
+{
+    return step->kind == STEP_ROLLBACK && cursor_left(&step->condition) == sizeof in_transaction &&
+           memcmp(step->condition.p, in_transaction, sizeof in_transaction) == 0;
+}
+
 int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct error *e)
 {
-    struct steps_summary summary = {.count = 0};
+    struct steps_summary summary = {.unused_from = UINT32_MAX};
     struct step step;
+    uint32_t settings_from = 0;
     bool ends = false;
     int rc = count_steps(steps, &summary.count, e);
 
@@ -158,6 +167,8 @@ int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct e
             summary.opens || step.kind == STEP_SAVEPOINT || (begins && steps_batch(steps, i) == 0);
         summary.commits = summary.commits || step.kind == STEP_COMMIT || step.kind == STEP_RELEASE;
         ends = ends || summary.commits || step.kind == STEP_ROLLBACK;
+        summary.unused_from = closes(&step) ? settings_from : UINT32_MAX;
+        settings_from = step.kind == STEP_SETTING || step.kind == STEP_NOTHING ? settings_from : i + 1;
         if (step_may_write(&step)) {
             summary.writes_before = i + 1;
             summary.writes_after_end = ends;

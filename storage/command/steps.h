@@ -65,6 +65,7 @@ struct steps_summary {
     bool opens;             /* a step may begin a transaction that is no batch */
     bool commits;           /* a step may commit one */
     uint32_t writes_before; /* no step of this number or a higher one may write */
+    uint32_t unused_from;   /* from this step on only settings, and then the stream closes; or UINT32_MAX */
     bool writes_after_end;  /* one that may write follows one that may end a transaction */
 };
 

@@ -7,6 +7,7 @@
 
 #include "storage/command/batch.h"
 #include "storage/command/command.h"
+#include "storage/command/foreign_keys_default.h"
 #include "storage/command/history_id.h"
 #include "storage/command/touched.h"
 
@@ -31,7 +32,10 @@ struct store_config {
     unsigned readers;    /* reader connections, 1 to STORE_READERS_MAX */
     uint64_t result_max; /* bytes of one result, from STORE_RESULT_MIN; a larger one becomes a Q_TOO_BIG error
                             result */
-    bool foreign_keys;   /* enforce them (rqlite's -fk) */
+    bool foreign_keys;   /* enforce them (rqlite's -fk), unless the database names a default */
+    bool keys_by_client; /* if the database has had no batch yet, its first ones ask for KEYS_BY_CLIENT */
+    const char
+        *extensions; /* files for sqlite3_load_extension(), with commas between them; kept. May be NULL */
     uint64_t instructions_max; /* of one command (budget.h), from STORE_INSTRUCTIONS_MIN; 0 for the default */
     bool doubted;   /* the database was found bad before: read all of it, and open it only if it is sound */
     bool has_peers; /* other nodes can replace the database, so a page in doubt counts as damaged */
@@ -65,9 +69,10 @@ struct store_shared {
     _Atomic uint64_t members_version; /* grows with each new writer and each change of quorate_members */
     _Atomic uint64_t schema_version;  /* another one with each new writer and each change of the schema */
     _Atomic uint64_t changes;         /* another number after each commit, before it is reported */
-    struct touched touched;           /* the tables that each entry changes */
-    struct touched rewritten;         /* those of clients that it writes without a change of the digest */
-    struct row_ids *row_ids;          /* storage/execute/row_ids.h */
+    _Atomic enum foreign_keys_default keys; /* store_foreign_keys() */
+    struct touched touched;                 /* the tables that each entry changes */
+    struct touched rewritten; /* those of clients that it writes without a change of the digest */
+    struct row_ids *row_ids;  /* storage/execute/row_ids.h */
 };
 
 /* Index of the last applied entry, its term, and the digest after it; 0 before the first. A read may return
@@ -77,6 +82,7 @@ struct store_position {
     uint8_t rules; /* in force (batch.h) */
     uint8_t digest[DIGEST_BYTES];
     struct history_id history;
+    enum foreign_keys_default keys;
 };
 /* An entry to be applied: the arguments of store_apply() and its outcome. */
 struct store_entry {

@@ -32,7 +32,7 @@ bool stream_get(struct cursor *c, struct stream *ret_stream)
     uint8_t begins = version == VERSION_WITH_BEGINS ? cursor_u8(c) : STREAM_BEGINS_AS_CLUSTER;
     if (c->bad || version != (begins == STREAM_BEGINS_AS_CLUSTER ? VERSION_PLAIN : VERSION_WITH_BEGINS) ||
         begins >= STREAM_BEGINS || phase >= STREAM_PHASES || failure >= STREAM_FAILURES ||
-        stream.settings.flags >= STREAM_DESCRIBES) {
+        (stream.settings.flags & (STREAM_DESCRIBES | STREAM_USES_STORES)) != 0) {
         return false;
     }
     memcpy(stream.id, id, sizeof stream.id);
@@ -67,8 +67,8 @@ const char *stream_failure_text(enum stream_failure failure)
         [STREAM_TURN_OVER] = ROLLED_BACK
         "other writes waited, and its turn was over (option transaction-turn): keep transactions short",
         [STREAM_TIME_OVER] = ROLLED_BACK "it was open for too long (option transaction-timeout)",
-        [STREAM_TOO_LARGE] = ROLLED_BACK "its statements have too many bytes (option transaction-bytes), or "
-                                         "are more than 100000: commit more often",
+        [STREAM_TOO_LARGE] =
+            ROLLED_BACK "its statements have too many bytes (option transaction-bytes): commit more often",
         [STREAM_TOO_MUCH_MEMORY] =
             ROLLED_BACK "it needs too much memory (option write-memory-max): commit more often",
         [STREAM_TOO_MANY_INSTRUCTIONS] = ROLLED_BACK

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "storage/command/token.h"
 #include "storage/engine/commit_call.h"
 #include "storage/engine/private_pool.h"
 #include "storage/engine/private_run.h"
@@ -18,7 +19,6 @@ enum {
     CHEAP_NS = 20 * MS,    /* statements that took no longer run again for a checkpoint, a lock or the head */
     BRIEF_NS = 25 * MS,    /* that a concurrent transaction may keep the thread which all of them share */
     LONG_READ_NS = 2 * MS, /* the tables of such a read are noted, so that it need not run again */
-    CONCURRENT_WRITES_MAX = 1000,
     CONCURRENT_BYTES_MAX = 4 * 1024 * 1024,  /* of its changed pages and its kept statements */
     CONCURRENT_ALL_BYTES = 32 * 1024 * 1024, /* the same, shared by all that are open */
     ANSWERS_BYTES_MAX = 8 * 1024 * 1024,     /* of a trail that has all answers */
@@ -79,6 +79,7 @@ int open_transaction_new(struct private_pool *pool, const struct open_transactio
                                      .memory_max = config->memory_max,
                                      .stopped = PRIVATE_NOT_STOPPED};
     t->is_concurrent = t->trail.has_answers = config->concurrent;
+    t->trail.shares_texts = rules_have(config->rules, ABILITY_BULK);
     t->base_covers = true;
     private_lease_init(&t->lease, pool);
     store_use_init(&t->use);
@@ -291,9 +292,14 @@ static int add_to_trail(struct open_transaction *t, const struct trail_item *ite
                         struct error *e)
 {
     size_t bytes = t->trail.kept_bytes + cursor_left(&statement) + COMMAND_RECORD_BYTES;
+    bool fits_entry = t->trail.kept < COMMAND_STATEMENTS_ENTRY_MAX;
 
-    if (item->kept && (bytes > t->config.bytes_max || t->trail.kept == COMMAND_STATEMENTS_ENTRY_MAX)) {
+    if (item->kept && (bytes > t->config.bytes_max || (!fits_entry && !t->trail.shares_texts))) {
         open_transaction_stop(t, STREAM_TOO_LARGE);
+        return 0;
+    }
+    if (trail_memory(&t->trail) > t->config.memory_max) {
+        open_transaction_stop(t, STREAM_TOO_MUCH_MEMORY);
         return 0;
     }
     int rc = trail_add(&t->trail, item, statement, e);
@@ -324,6 +330,16 @@ static int look_at_read(struct open_transaction *t, struct trail_item *item, con
     return 0;
 }
 
+/* Whether a bulk load can leave a write out of its COMMIT: Django tries an UPDATE before each INSERT. */
+static bool is_needless(const struct open_transaction *t, const struct trail_item *item,
+                        const struct step *step, const struct stream_result *result)
+{
+    return t->trail.kept >= OPEN_TRANSACTION_BULK_ROWS && !t->trail.has_answers &&
+           result->status.counters.total_changes == item->record.stream.counters.total_changes &&
+           token_first_is((const char *)step->statement.sql.p, (const char *)step->statement.sql.end,
+                          "update delete");
+}
+
 /* ITEM has run with RESULT. It names the ids that it has reserved, so that it gets them again. */
 static int remember(struct open_transaction *t, struct trail_item *item, const struct step *step,
                     const struct store_use *use, const struct stream_result *result, struct error *e)
@@ -332,7 +348,8 @@ static int remember(struct open_transaction *t, struct trail_item *item, const s
     int64_t first_id = item->kind == TRAIL_WRITE ? c->ids.reserved : 0;
     struct buf with_ids = {.max = SIZE_MAX};
 
-    item->kept = item->kind == TRAIL_WRITE && result->outcome.end == OUTCOME_DONE;
+    item->kept = item->kind == TRAIL_WRITE && result->outcome.end == OUTCOME_DONE &&
+                 !is_needless(t, item, step, result);
     item->record.stream.flags |= item->kept && use->stores ? STREAM_USES_STORES : 0;
     if (!item->kept && !t->trail.has_answers) {
         return 0;
@@ -391,7 +408,7 @@ static bool needs_to_write(const struct outcome *outcome)
 }
 
 /* Whether it would keep the other COMMITs from the head, or take too much of the memory of all. */
-static bool is_large(struct open_transaction *t)
+static bool is_large(struct open_transaction *t, const struct step *next)
 {
     uint64_t share = share_of(t, CONCURRENT_ALL_BYTES, CONCURRENT_BYTES_MAX);
 
@@ -400,13 +417,17 @@ static bool is_large(struct open_transaction *t)
         private_connection_shrink(t->lease.connection);
         t->memory = private_connection_memory(t->lease.connection);
     }
-    return !t->trail.has_answers || t->trail.kept >= CONCURRENT_WRITES_MAX ||
-           t->memory + t->trail.kept_bytes > share;
+    return !t->trail.has_answers || t->trail.kept >= OPEN_TRANSACTION_BULK_ROWS ||
+           t->memory + t->trail.kept_bytes + cursor_left(&next->bytes) > share;
 }
 
 static bool write_needs_turn(struct open_transaction *t, const struct step *step)
 {
-    return t->is_concurrent && (!step_counts_changes(STEP_WRITE, step->statement.sql) || is_large(t));
+    struct cursor rows;
+
+    return t->is_concurrent &&
+           (!step_counts_changes(STEP_WRITE, step->statement.sql) ||
+            command_has_rows(&step->statement, COMMAND_MANY_PARAMETER, &rows) || is_large(t, step));
 }
 
 static int run_statement(struct open_transaction *t, const struct step *step,
@@ -534,7 +555,7 @@ static int roll_back_to(struct open_transaction *t, size_t depth, struct error *
 static bool fits_head(const struct open_transaction *t)
 {
     return t->trail.has_answers && t->base_covers && t->elapsed_ns <= CHEAP_NS &&
-           t->memory <= CONCURRENT_BYTES_MAX;
+           t->memory <= CONCURRENT_BYTES_MAX && t->trail.kept_bytes <= t->config.entry_bytes;
 }
 
 /* A long trail runs once without the turn, so that one with a conflict holds up no other transaction. */

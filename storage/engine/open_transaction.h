@@ -22,6 +22,8 @@ struct open_transaction;
 struct private_connection;
 struct private_pool;
 
+enum { OPEN_TRANSACTION_BULK_ROWS = 1000 }; /* a transaction that writes so many is a bulk load */
+
 struct open_transaction_config {
     bool writes;                      /* else a statement that writes fails */
     bool concurrent;                  /* it WRITES without the turn. It needs ABILITY_CHAIN */
@@ -29,6 +31,7 @@ struct open_transaction_config {
     uint8_t rules;                    /* of the next entry, if that raises those in force */
     uint8_t seed[COMMAND_SEED_BYTES]; /* random */
     uint64_t bytes_max;               /* of the kept statements */
+    uint64_t entry_bytes;             /* with more of them, a concurrent one takes the turn for its COMMIT */
     uint64_t memory_max;              /* bytes */
 };
 

@@ -8,6 +8,7 @@
 #define QUORATE_STORAGE_ENGINE_PIN_H
 
 #include "base/list.h"
+#include "storage/command/foreign_keys_default.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/wal_index.h"
 
@@ -15,10 +16,11 @@ struct pin {
     struct wal_index wal_index;
 
     /* For its owner to use. */
-    uint64_t index;     /* that was applied */
-    uint8_t rules;      /* in force then */
-    uint64_t changes;   /* of the store then (store_types.h) */
-    uint64_t ids_clock; /* row_ids_clock() then */
+    uint64_t index;                 /* that was applied */
+    uint8_t rules;                  /* in force then */
+    enum foreign_keys_default keys; /* as well */
+    uint64_t changes;               /* of the store then (store_types.h) */
+    uint64_t ids_clock;             /* row_ids_clock() then */
     unsigned users;
     struct list link;
 

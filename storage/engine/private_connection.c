@@ -84,11 +84,11 @@ static int open_connection(struct private_connection *c, struct error *e)
         return (int)e->code;
     }
     place.vfs = determinism_vfs(c->determinism);
+    determinism_allow_reads(c->determinism);
     if (connection_open(&place, CONNECTION_PRIVATE, &c->db, e) ||
-        statement_once(
-            c->db, c->config->foreign_keys ? "PRAGMA foreign_keys = ON" : "PRAGMA foreign_keys = OFF", e) ||
-        determinism_attach(c->determinism, c->db, e) || determinism_set_rules(c->determinism, c->rules, e) ||
-        replace_functions(c, e) || digest_new_blind(c->db, &c->digest, e) ||
+        extensions_load(c->db, c->config->extensions, e) || determinism_attach(c->determinism, c->db, e) ||
+        determinism_set_rules(c->determinism, c->rules, e) || replace_functions(c, e) ||
+        digest_new_blind(c->db, &c->digest, e) ||
         transaction_init(&c->transaction, c->db, c->digest, NULL, e) ||
         budget_attach(&c->budget, c->db, UINT64_MAX, e) ||
         statement_new(c->db, STATE_INDEX_SQL, &c->read_index, e) ||
@@ -109,7 +109,7 @@ static int open_connection(struct private_connection *c, struct error *e)
     c->writes.transaction = &c->transaction;
     c->writes.budget = &c->budget;
     c->writes.stays_open = true;
-    stream_settings_init(&c->writes.settings, c->db, c->config->foreign_keys);
+    stream_settings_init(&c->writes.settings, c->db, c->pin->keys);
     return 0;
 }
 
@@ -146,6 +146,8 @@ static int begin_transaction(struct private_connection *c, struct error *e)
     }
     c->base = (uint64_t)base;
     c->kept.suspended = false;
+    stream_settings_use_default(&c->writes.settings, c->pin->keys);
+    c->reads.settings.keys = c->pin->keys;
     return digest_follow(c->digest, e) ? (int)e->code : transaction_begin(&c->transaction, e);
 }
 
@@ -198,6 +200,9 @@ int private_connection_run(struct private_connection *c, const struct command *c
     struct authorizer *authorizer = c->writes.authorizer;
     bool reads = command->op == COMMAND_SQL_QUERY;
 
+    if (reads && stream_settings_use_for_read(&c->writes.settings, command->stream.flags, e)) {
+        return (int)e->code;
+    }
     determinism_begin(c->determinism, record->time_ms, seed, record->number);
     if (!reads) {
         digest_begin_effect(c->digest);

@@ -194,6 +194,7 @@ static int take_pin(struct private_pool *pool, struct pin **ret_pin, struct erro
     }
     pin->index = pool->position->index;
     pin->rules = pool->position->rules;
+    pin->keys = atomic_load(&pool->shared->keys);
     pin->changes = atomic_load(&pool->shared->changes);
     pin->ids_clock = row_ids_clock(pool->shared->row_ids);
     pin->users = 1;

@@ -19,6 +19,7 @@
 #include "storage/execute/sql.h"
 #include "storage/execute/sql_inspect.h"
 #include "storage/functions/call_functions.h"
+#include "storage/functions/functions.h"
 #include "storage/integrity/convert.h"
 #include "storage/integrity/page_check.h"
 #include "storage/integrity/page_scan.h"
@@ -113,6 +114,20 @@ static void set_position(struct store *s)
     pthread_mutex_lock(&s->position_lock);
     writer_position(s->writer, &s->position, &s->recount);
     pthread_mutex_unlock(&s->position_lock);
+    bool will_be_by_client = s->config.keys_by_client && !rules_have(s->position.rules, ABILITY_STREAMS);
+    atomic_store(&s->shared.keys, will_be_by_client
+                                      ? KEYS_BY_CLIENT
+                                      : foreign_keys_default_or(s->position.keys, s->config.foreign_keys));
+}
+
+enum foreign_keys_default store_foreign_keys(const struct store *s)
+{
+    return atomic_load(&s->shared.keys);
+}
+
+bool store_begins_keys_by_client(const struct store *s)
+{
+    return s->config.keys_by_client;
 }
 
 void store_last_recount(struct store *s, struct store_recount *ret_recount)
@@ -160,6 +175,7 @@ static int make(const struct store_config *config, struct store **ret_store, str
     }
     s->magic = STORE_MAGIC;
     s->config = *config;
+    s->config.keys_by_client = false; /* until the database shows that it is new */
     s->why = "has no database yet";
     pthread_mutex_init(&s->position_lock, NULL);
     pthread_mutex_init(&s->apart_lock, NULL);
@@ -178,6 +194,7 @@ static int make(const struct store_config *config, struct store **ret_store, str
     private_pool_init(&s->transactions);
     row_ids_init(&s->row_ids);
     s->shared.row_ids = &s->row_ids;
+    s->shared.keys = foreign_keys_default_or(KEYS_AS_OPTION, config->foreign_keys);
     s->wal_max = UINT64_MAX;
     s->path = strdup(config->path);
     s->vfs = config->vfs != NULL ? strdup(config->vfs) : NULL;
@@ -234,8 +251,7 @@ static int open_reader(struct store *s, struct reader *r, struct error *e)
     const struct store_config *config = &s->config;
 
     if (connection_open(&s->place, CONNECTION_READ, &r->db, e) ||
-        statement_once(r->db, config->foreign_keys ? "PRAGMA foreign_keys = ON" : "PRAGMA foreign_keys = OFF",
-                       e) ||
+        extensions_load(r->db, config->extensions, e) ||
         determinism_attach_reader(&r->authorizer, r->db, e) ||
         (config->hash != NULL && call_functions_add_pseudonym(r->db, config->hash, config->hash_ctx, e)) ||
         stream_settings_attach_reader(r->db, &r->sql.counters, e) ||
@@ -249,6 +265,7 @@ static int open_reader(struct store *s, struct reader *r, struct error *e)
         .config = config,
         .ends = &s->shared.ends,
     };
+    stream_settings_init(&r->sql.settings, r->db, store_foreign_keys(s));
     procedures_init(&r->procedures, r->db);
     sql_allow_timeouts(&r->sql);
     return 0;
@@ -470,6 +487,8 @@ int store_open(const struct store_config *config, struct store **ret_store, stru
         store_close(s);
         return (int)e->code;
     }
+    s->config.keys_by_client = config->keys_by_client && s->position.time_ms == 0;
+    set_position(s);
     *ret_store = s;
     return 0;
 }
@@ -605,11 +624,28 @@ static int begin_snapshot(const struct store *s, struct reader *reader, struct e
     return reader->holds ? 0 : (int)e->code;
 }
 
+/* SQLite replaces no function while a statement holds a snapshot. */
+static int use_settings(const struct store *s, struct reader *reader, unsigned flags, struct error *e)
+{
+    struct stream_settings *settings = &reader->sql.settings;
+
+    if (settings->keys == store_foreign_keys(s) && stream_settings_fit_read(settings, flags)) {
+        return 0;
+    }
+    end_snapshot(reader);
+    stream_settings_use_default(settings, store_foreign_keys(s));
+    authorizer_trust(&reader->authorizer, true);
+    int rc = stream_settings_use_for_read(settings, flags, e);
+    authorizer_trust(&reader->authorizer, false);
+    return rc;
+}
+
 static int store_run(const struct store *s, struct reader *reader, const struct command *command,
                      uint64_t timeout_ms, struct buf *result, uint64_t *ret_index, struct error *e)
 {
-    int rc = begin_snapshot(s, reader, e);
+    int rc = use_settings(s, reader, command->stream.flags, e);
 
+    rc = rc == 0 ? begin_snapshot(s, reader, e) : rc;
     *ret_index = reader->held_index;
     if (rc == 0 && command_is_sql(command->op)) {
         rc = sql_run(&reader->sql, command, timeout_ms, result, e);
@@ -1181,4 +1217,14 @@ int store_count_anew(struct store *s, struct store_recount *ret_recount, struct 
 int store_verify(struct store *s, struct error *e)
 {
     return check_present(s, e) ? Q_CORRUPT : writer_verify(s->writer, e);
+}
+
+int store_forget_keys(struct store *s, struct error *e)
+{
+    int rc = writer_forget_keys(s->writer, e);
+
+    if (rc == 0) {
+        set_position(s);
+    }
+    return rc;
 }

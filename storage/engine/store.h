@@ -68,6 +68,10 @@ int store_try(struct store *s, const struct trial_limits *limits, const void *co
               struct trial *ret_trial, struct error *e);
 /* Changes with each change of the schema; earlier verdicts of TRIAL_BOUNDED are then void. */
 uint64_t store_schema_version(const struct store *s);
+/* The default that the next entry will have; never KEYS_AS_OPTION. Any thread. */
+enum foreign_keys_default store_foreign_keys(const struct store *s);
+/* Whether the database was new when it was opened, and the configuration has KEYS_BY_CLIENT. */
+bool store_begins_keys_by_client(const struct store *s);
 
 /* For open_transaction_new(). */
 struct private_pool *store_transactions(struct store *s);
@@ -173,6 +177,8 @@ uint64_t store_members_version(const struct store *s);
 /* Forgets the members of the cluster and ends its history, at the index that is applied: a new cluster begins
  * with this content. Nothing else may run. */
 int store_leave_cluster(struct store *s, struct error *e);
+/* In the same way: the database names no default of foreign keys any more, so the option counts. */
+int store_forget_keys(struct store *s, struct error *e);
 
 /* How often a page of the file or the WAL failed its checksum since the store was opened. */
 uint64_t store_bad_pages(const struct store *s);

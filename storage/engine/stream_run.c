@@ -5,15 +5,15 @@
 
 #include "storage/command/statement_rights.h"
 #include "storage/command/token.h"
-#include "storage/sql/stream_settings.h"
 #include "storage/sqlite/sql_error.h"
 
 enum { SPARE_SHARE = 16 }; /* of the outcomes' bytes stay free of rows, so that errors have room */
 
 void stream_run_init(struct stream_run *run, const struct stream *stream, struct cursor steps,
-                     const struct rights *rights, bool enforces, size_t max)
+                     const struct rights *rights, enum foreign_keys_default keys, size_t max)
 {
-    *run = (struct stream_run){.stream = *stream, .rights = rights, .enforces = enforces, .left = steps};
+    *run = (struct stream_run){
+        .stream = *stream, .rights = rights, .keys = keys, .unused_from = UINT32_MAX, .left = steps};
     buf_init(&run->ends, STEPS_MAX);
     buf_init(&run->outcomes, max);
 }
@@ -41,7 +41,7 @@ bool stream_run_may_call(const struct stream_run *run, struct cursor steps, uint
 {
     /* Other settings would change what a procedure does. */
     bool may = run->rights != NULL && cursor_left(&run->rights->calls) > 0 &&
-               (run->stream.settings.flags & ~STREAM_FOREIGN_KEYS_ON) == 0;
+               (run->stream.settings.flags & ~(STREAM_FOREIGN_KEYS_ON | STREAM_EXPECTS_FOREIGN_KEYS)) == 0;
     struct step step;
 
     for (uint32_t i = 0; may && i < count && steps_next(&steps, &step); i++) {
@@ -266,7 +266,7 @@ void stream_run_end_transaction(struct stream_run *run)
     run->stream.phase = STREAM_AUTOCOMMIT;
     run->stream.failure = STREAM_LOST;
     run->stream.term = run->stream.transaction = 0;
-    run->stream.settings.flags &= (uint8_t)~STREAM_DEFER_FOREIGN_KEYS;
+    run->stream.settings.flags &= (uint16_t)~STREAM_DEFER_FOREIGN_KEYS;
 }
 
 /* ---- steps that need no database ---- */
@@ -296,13 +296,23 @@ static void describe(struct stream_run *run, const struct step *step)
     succeed_with(run, &items);
 }
 
-static void read_setting(struct stream_run *run, const struct step_setting *setting)
+static bool is_on(const struct stream_run *run, enum stream_flags flag)
 {
     unsigned flags = run->stream.settings.flags;
-    bool on = setting->flag == STREAM_FOREIGN_KEYS_ON ? stream_settings_enforce(flags, run->enforces)
-                                                      : (flags & setting->flag) != 0;
+
+    return flag == STREAM_FOREIGN_KEYS_ON ? foreign_keys_default_enforces(run->keys, flags)
+                                          : (flags & flag) != 0;
+}
+
+/* As in SQLite, case_sensitive_like cannot be read. */
+static void read_setting(struct stream_run *run, const struct step_setting *setting)
+{
+    if (setting->flag == STREAM_CASE_SENSITIVE_LIKE) {
+        stream_run_succeed(run);
+        return;
+    }
     const char *word = is_concurrent(run, STREAM_BEGINS_AS_CLUSTER) ? "concurrent" : "exclusive";
-    const struct value number = {.type = VALUE_INTEGER, .integer = on},
+    const struct value number = {.type = VALUE_INTEGER, .integer = is_on(run, setting->flag)},
                        text = {.type = VALUE_TEXT, .bytes = cursor_of(word, strlen(word))};
     struct buf items = {.max = SIZE_MAX};
 
@@ -329,19 +339,55 @@ static void change_begins(struct stream_run *run, enum stream_begins begins)
     }
 }
 
+/* Whether SETTING would change the stream just before its end. A client that opens a stream for each
+ * statement would go on as if the setting held. One that only takes back its own setting loses nothing. */
+static bool is_in_vain(const struct stream_run *run, const struct step_setting *setting)
+{
+    bool at_first =
+        setting->flag == STREAM_FOREIGN_KEYS_ON &&
+        foreign_keys_default_enforces(run->keys, run->stream.settings.flags & STREAM_EXPECTS_FOREIGN_KEYS);
+
+    return run->number >= run->unused_from && run->stream.phase == STREAM_AUTOCOMMIT &&
+           setting->flag != STREAM_DEFER_FOREIGN_KEYS && setting->on != at_first &&
+           setting->on != is_on(run, setting->flag);
+}
+
+static void refuse_in_vain(struct stream_run *run, const struct step_setting *setting)
+{
+    const char *cure = "send it in one request with the statements that need it";
+
+    if (setting->flag == STREAM_FOREIGN_KEYS_ON) {
+        cure = setting->on ? "turn them on for all clients with PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA " = on"
+                           : "send the whole migration with migrate() or executeMultiple(); with "
+                             "drizzle-kit, run generate and migrate, not push";
+    }
+    stream_run_fail(run, SQLITE_ERROR,
+                    "PRAGMA %s = %s would have no effect, because its connection ends with this request: %s",
+                    setting->name, setting->on ? "ON" : "OFF", cure);
+}
+
 /* As in SQLite, foreign_keys does not change inside a transaction. */
 static void change_setting(struct stream_run *run, const struct step_setting *setting)
 {
-    uint8_t *flags = &run->stream.settings.flags;
+    uint16_t *flags = &run->stream.settings.flags;
 
     if (setting->flag == 0) {
         change_begins(run, setting->begins);
         return;
     }
+    if (setting->on && (setting->flag & STREAM_MORE_FLAGS) != 0 && !run->knows_more_flags) {
+        stream_run_fail(run, SQLITE_AUTH, "PRAGMA %s needs all members of the cluster to run this release",
+                        setting->name);
+        return;
+    }
+    if (is_in_vain(run, setting)) {
+        refuse_in_vain(run, setting);
+        return;
+    }
     if (setting->flag != STREAM_FOREIGN_KEYS_ON) {
-        *flags = (uint8_t)(setting->on ? *flags | setting->flag : *flags & ~setting->flag);
+        *flags = (uint16_t)(setting->on ? *flags | setting->flag : *flags & ~setting->flag);
     } else if (run->stream.phase == STREAM_AUTOCOMMIT) {
-        *flags &= (uint8_t) ~(STREAM_FOREIGN_KEYS_ON | STREAM_FOREIGN_KEYS_OFF);
+        *flags &= (uint16_t) ~(STREAM_FOREIGN_KEYS_ON | STREAM_FOREIGN_KEYS_OFF);
         *flags |= setting->on ? STREAM_FOREIGN_KEYS_ON : STREAM_FOREIGN_KEYS_OFF;
     }
     stream_run_succeed(run);

@@ -6,25 +6,28 @@
 #ifndef QUORATE_STORAGE_ENGINE_STREAM_RUN_H
 #define QUORATE_STORAGE_ENGINE_STREAM_RUN_H
 
+#include "storage/command/foreign_keys_default.h"
 #include "storage/command/outcome.h"
 #include "storage/command/steps.h"
 #include "storage/command/stream.h"
 
-/* Memory of the caller, which may read all of it, and change the phase of STREAM and the next two facts. */
+/* Memory of the caller, which may read all of it, and change the phase of STREAM and the next four facts. */
 struct stream_run {
     struct stream stream;
-    const struct rights *rights; /* NULL: all */
-    bool enforces;               /* the cluster's option foreign-keys */
-    bool is_concurrent;          /* its option transactions */
-    bool knows_concurrent;       /* all its members know that setting */
-    struct cursor left;          /* the next step and those behind it */
-    uint32_t number;             /* of the next step */
-    struct buf ends, outcomes;   /* of those before it: enum outcome_end; outcome.h */
+    const struct rights *rights;    /* NULL: all */
+    enum foreign_keys_default keys; /* the cluster's */
+    bool is_concurrent;             /* its option transactions */
+    bool knows_concurrent;          /* all its members know that setting */
+    bool knows_more_flags;          /* and STREAM_MORE_FLAGS */
+    uint32_t unused_from;           /* as in struct steps_summary */
+    struct cursor left;             /* the next step and those behind it */
+    uint32_t number;                /* of the next step */
+    struct buf ends, outcomes;      /* of those before it: enum outcome_end; outcome.h */
 };
 
 /* STEPS have passed steps_check(); they and RIGHTS are kept. MAX: bytes of the outcomes. */
 void stream_run_init(struct stream_run *run, const struct stream *stream, struct cursor steps,
-                     const struct rights *rights, bool enforces, size_t max);
+                     const struct rights *rights, enum foreign_keys_default keys, size_t max);
 void stream_run_close(struct stream_run *run);
 /* Errors: Q_TOO_BIG, Q_NOMEM: there are no outcomes. */
 int stream_run_check(const struct stream_run *run, struct error *e);

@@ -47,12 +47,22 @@ static void count_kept(struct trail *t, uint32_t i, uint64_t sign)
     t->cost.effect += sign * cost->effect;
 }
 
+static void put_statement(const struct trail *t, struct shared_texts *texts, struct buf *out,
+                          struct cursor statement)
+{
+    if (t->shares_texts) {
+        shared_texts_put(texts, out, statement);
+    } else {
+        buf_put_bytes(out, statement.p, cursor_left(&statement));
+    }
+}
+
 int trail_add(struct trail *t, const struct trail_item *item, struct cursor statement, struct error *e)
 {
     size_t at = t->statements.len;
 
     t->statements.max = SIZE_MAX;
-    buf_put_bytes(&t->statements, statement.p, cursor_left(&statement));
+    put_statement(t, &t->texts, &t->statements, statement);
     if (t->statements.failed != Q_OK || !array_grow(&t->item, t->count, &t->cap, sizeof *t->item)) {
         free(item->tables);
         t->statements.len = at;
@@ -132,11 +142,11 @@ void trail_undo(struct trail *t)
 
 static void put_kept(const struct trail *t, enum trail_kind kind, struct buf *command, struct buf *records)
 {
+    struct shared_texts texts = {.at = {0}};
+
     for (uint32_t i = 0; i < t->count; i++) {
         if (t->item[i].kept && t->item[i].kind == kind) {
-            const struct cursor statement = trail_statement(t, i);
-
-            buf_put_bytes(command, statement.p, cursor_left(&statement));
+            put_statement(t, &texts, command, trail_statement(t, i));
             command_put_record(records, &t->item[i].record);
         }
     }

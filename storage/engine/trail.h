@@ -8,6 +8,7 @@
 #ifndef QUORATE_STORAGE_ENGINE_TRAIL_H
 #define QUORATE_STORAGE_ENGINE_TRAIL_H
 
+#include "storage/command/shared_texts.h"
 #include "storage/engine/private_connection.h"
 
 /* What writes have taken and done. */
@@ -45,7 +46,8 @@ struct trail_savepoint {
 
 /* Memory of the caller, which may read all of it; zeros at first. */
 struct trail {
-    bool has_answers; /* to be set at first, and cleared later */
+    bool has_answers;  /* to be set at first, and cleared later */
+    bool shares_texts; /* to be set at first: ABILITY_BULK */
     struct trail_item *item;
     uint32_t count;
     struct trail_savepoint *savepoint; /* those that are open */
@@ -56,6 +58,7 @@ struct trail {
 
     /* Private. */
     struct buf statements;
+    struct shared_texts texts;
     size_t cap, savepoint_cap;
 };
 

@@ -15,8 +15,9 @@
 #include "storage/execute/member_table.h"
 #include "storage/execute/row_ids.h"
 #include "storage/execute/sql_inspect.h"
+#include "storage/execute/stream_settings.h"
+#include "storage/functions/functions.h"
 #include "storage/integrity/state_sum.h"
-#include "storage/sql/stream_settings.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/wal_sums.h"
@@ -100,9 +101,7 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
     w->authorizer = determinism_authorizer(w->determinism);
     place.vfs = determinism_vfs(w->determinism);
     if (connection_open(&place, CONNECTION_WRITE, &w->db, e) ||
-        statement_once(w->db, config->foreign_keys ? "PRAGMA foreign_keys = ON" : "PRAGMA foreign_keys = OFF",
-                       e) ||
-        determinism_attach(w->determinism, w->db, e)) {
+        extensions_load(w->db, config->extensions, e) || determinism_attach(w->determinism, w->db, e)) {
         return (int)e->code;
     }
     /* Some builds of SQLite leave deleted content in the file. */
@@ -142,7 +141,8 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
         .changes = &w->changes,
         .config = config,
     };
-    stream_settings_init(&w->sql.settings, w->db, config->foreign_keys);
+    stream_settings_init(&w->sql.settings, w->db,
+                         foreign_keys_default_or(w->state.keys, config->foreign_keys));
     procedures_init(&w->procedures, w->db);
     w->idempotency.w = w->audit.w = &w->sql;
     return audit_refresh(&w->audit, e);
@@ -268,6 +268,13 @@ static void doubt_settings(struct writer *w, uint8_t rules)
         rules_have(rules, ABILITY_SETTLED_STATEMENTS)) {
         w->authorizer->planner = true;
     }
+}
+
+static void use_keys_of(struct writer *w, const struct store_position *state)
+{
+    stream_settings_use_default(&w->sql.settings,
+                                foreign_keys_default_or(state->keys, w->sql.config->foreign_keys));
+    w->sql.has_set_keys = false;
 }
 
 /* Before the transaction of entries, or of a try, that are executed by RULES. SAVES: as in BATCH_SAVES.
@@ -684,6 +691,19 @@ static void note_recount(struct writer *w, uint64_t index)
     }
 }
 
+/* The statement that has set the default may have been taken back. */
+static int read_keys(struct writer *w, struct entry *entry, struct error *e)
+{
+    struct store_position saved;
+
+    w->state_sum.known = false;
+    if (state_read(w->db, &saved, NULL, NULL, e)) {
+        return (int)e->code;
+    }
+    entry->state.keys = saved.keys;
+    return 0;
+}
+
 /* Runs the commands of an entry in the transaction that is open, which may then be lost. */
 static int run_commands(struct writer *w, struct entry *entry, struct error *e)
 {
@@ -695,6 +715,7 @@ static int run_commands(struct writer *w, struct entry *entry, struct error *e)
     budget_limit(&w->budget, max < w->instructions_max ? max : w->instructions_max);
     w->sql.index = entry->state.index;
     w->sql.time_ms = entry->state.time_ms;
+    use_keys_of(w, &entry->state);
     for (uint32_t i = 0; i < entry->batch.commands && !transaction_lost(&w->transaction); i++) {
         struct cursor bytes = cursor_blob(&commands);
 
@@ -702,7 +723,12 @@ static int run_commands(struct writer *w, struct entry *entry, struct error *e)
             return error_wrap(e, "command %u", i);
         }
     }
-    return transaction_lost(&w->transaction) ? 0 : buf_check(entry->results, "the results of a batch", e);
+    if (transaction_lost(&w->transaction)) {
+        return 0;
+    }
+    return w->sql.has_set_keys && read_keys(w, entry, e)
+               ? (int)e->code
+               : buf_check(entry->results, "the results of a batch", e);
 }
 
 /* The transaction of entries that are executed by RULES. */
@@ -753,6 +779,7 @@ static int record_history(struct writer *w, struct entry *entry, struct error *e
 static int attempt(struct writer *w, struct entry *entry, bool *ret_done, struct error *e)
 {
     if (begin_writer(w, entry->state.rules, entry->batch.budget >= BATCH_SAVES, e) ||
+        (entry->state.keys != w->state.keys && state_save_keys(w->db, entry->state.keys, e)) ||
         (draws_history(entry) && record_history(w, entry, e)) || run_commands(w, entry, e)) {
         return (int)e->code;
     }
@@ -834,6 +861,14 @@ int writer_leave_cluster(struct writer *w, struct error *e)
     return rc;
 }
 
+int writer_forget_keys(struct writer *w, struct error *e)
+{
+    int rc = writer_change_alone(w, STATE_FORGET_KEYS_SQL, e);
+
+    w->state.keys = rc == 0 ? KEYS_AS_OPTION : w->state.keys;
+    return rc;
+}
+
 /* What FROM holds, to be applied behind BEFORE. */
 static int read_entry(const struct writer *w, const struct store_position *before,
                       const struct store_entry *from, struct entry *entry, struct error *e)
@@ -862,7 +897,12 @@ static int read_entry(const struct writer *w, const struct store_position *befor
         .time_ms = batch->time_ms,
         .rules = batch->rules > before->rules ? batch->rules : before->rules,
         .history = before->history,
+        .keys = before->keys,
     };
+    if (batch->keys_by_client &&
+        !rules_have(before->rules, ABILITY_STREAMS)) { /* no stream has had them off */
+        entry->state.keys = KEYS_BY_CLIENT;
+    }
     bool never_falls = !rules_have(entry->state.rules, ABILITY_FALLING_TIME);
     if (from->n == 0 || (never_falls && batch->time_ms < before->time_ms)) {
         entry->state.time_ms = before->time_ms;
@@ -1110,6 +1150,7 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
     }
     w->sql.index = w->state.index + 1;
     w->sql.time_ms = limits->time_ms;
+    use_keys_of(w, &w->state);
     if (writer_prepare(w, w->state.rules, limits->saves && rules_have(w->state.rules, ABILITY_BUDGET), e)) {
         return writer_judge(&watch, (int)e->code, false, ret_trial, e);
     }

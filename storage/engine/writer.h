@@ -42,6 +42,7 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
 /* Outside of entries: runs SQL of the store's own, or counts all tables anew if it is NULL. */
 int writer_change_alone(struct writer *w, const char *sql, struct error *e);
 int writer_leave_cluster(struct writer *w, struct error *e);
+int writer_forget_keys(struct writer *w, struct error *e);
 /* As store_position() and store_last_recount(). */
 void writer_position(const struct writer *w, struct store_position *ret_position,
                      struct store_recount *ret_recount);

@@ -37,10 +37,12 @@ struct run {
     bool may_only_follow;        /* the call's first argument must be a table that the sender may follow */
     bool skips_vacuum;           /* a dry run: VACUUM would work, and is not done */
     char *why;                   /* of RUN_FAILED; ours */
+    bool has_advice;             /* WHY has it from a string inside the one that is run */
 
     bool streams, describes;     /* COMMAND_STREAM or COMMAND_RECORDED; STREAM_DESCRIBES */
     int code;                    /* of RUN_FAILED: SQLite's */
     bool writes;                 /* the string is no read */
+    uint64_t changes_of_many;    /* by the string, if it has COMMAND_MANY_PARAMETER; else 0 */
     struct result_status status; /* of the last string */
     bool has_called;             /* a COMMIT has come to its calls */
     struct clients_mark before_calls;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "storage/execute/statistics.h"
+#include "storage/integrity/state.h"
 #include "storage/sqlite/statement.h"
 
 /* SQLite changes this only outside of a transaction, and an entry is one. Off lasts to the end of the
@@ -65,6 +66,25 @@ static int optimize(struct run *run, int mask, struct error *e)
     return rc == SQLITE_OK ? 0 : run_fail_sqlite(run, rc, e);
 }
 
+/* The writer takes the new default when the entry ends. */
+static int set_keys_default(struct run *run, enum foreign_keys_default keys, struct error *e)
+{
+    if (run->rights != NULL && !rights_have(run->rights, RIGHT_ALL)) {
+        return run_fail(run_coded(run, SQLITE_AUTH), e,
+                        "permission denied: PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA " needs the permission all");
+    }
+    if (keys == KEYS_AS_OPTION) {
+        return run_fail(run, e, "PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA " must be on, off or by_client");
+    }
+    const struct command_counters counters = determinism_counters(run->s->determinism);
+    run->s->has_set_keys = true;
+    sql_trust(run->s, true);
+    int rc = state_save_keys(run->s->db, keys, e);
+    int code = rc == 0 ? determinism_set_counters(run->s->determinism, &counters) : SQLITE_OK;
+    sql_trust(run->s, false);
+    return code == SQLITE_OK ? rc : run_fail_sqlite(run, code, e);
+}
+
 int run_pragma(struct run *run, const struct authorizer_pragma *pragma, bool followed, bool *ret_done,
                struct error *e)
 {
@@ -72,6 +92,9 @@ int run_pragma(struct run *run, const struct authorizer_pragma *pragma, bool fol
     run->writes = run->writes || pragma->changes;
     if (pragma->changes && run->t == NULL) {
         return run_refuse_write(run, e);
+    }
+    if (pragma->sets_keys) {
+        return set_keys_default(run, pragma->keys, e);
     }
     if (pragma->optimizes) {
         return optimize(run, pragma->mask, e);

@@ -8,6 +8,7 @@
 #include "storage/command/result_spill.h"
 #include "storage/command/token.h"
 #include "storage/execute/bounded.h"
+#include "storage/execute/run_hazards.h"
 #include "storage/execute/run_pragma.h"
 #include "storage/execute/run_rights.h"
 #include "storage/functions/functions.h"
@@ -58,9 +59,11 @@ int run_statement_compile(struct run *run, struct cursor *sql, const struct comm
 {
     const char *at = (const char *)sql->p, *end = (const char *)sql->end, *tail = at;
     struct buf changed = {.max = INT_MAX};
+    enum foreign_keys_default keys =
+        sql_can(run->s, ABILITY_KEYS_DEFAULT) ? run->s->settings.keys : KEYS_AS_OPTION;
     int rc;
 
-    if ((sql_can(run->s, ABILITY_TUNING_PRAGMAS) && tuning_replace(&at, end, &changed)) ||
+    if ((sql_can(run->s, ABILITY_TUNING_PRAGMAS) && tuning_replace(&at, end, keys, &changed)) ||
         (run->lists_schema && hide_tables(run, &at, end, given, &changed))) {
         rc = changed.failed != Q_OK ? SQLITE_NOMEM
                                     : sqlite3_prepare_v2(run->s->db, (const char *)changed.data,
@@ -214,8 +217,9 @@ bool run_statement_reads(sqlite3_stmt *statement)
            begins_with(statement, "pragma");
 }
 
-/* Runs STATEMENT, which writes, once for each of the ROWS of values. */
-static int run_for_rows(struct run *run, sqlite3_stmt *statement, struct cursor rows, struct error *e)
+/* Runs STATEMENT, which writes, once for each of the ROWS of values. MANY: COMMAND_MANY_PARAMETER. */
+static int run_for_rows(struct run *run, sqlite3_stmt *statement, struct cursor rows, bool many,
+                        struct error *e)
 {
     uint64_t changes = 0;
 
@@ -232,6 +236,7 @@ static int run_for_rows(struct run *run, sqlite3_stmt *statement, struct cursor 
         changes += (uint64_t)sqlite3_changes64(run->s->db);
         sqlite3_reset(statement);
     }
+    run->changes_of_many = many ? changes : 0;
     result_put_write(run->result, run_elapsed_ns(run), determinism_counters(run->s->determinism).last_rowid,
                      changes);
     return 0;
@@ -264,28 +269,9 @@ static int refuse_vacuum(struct run *run, struct error *e)
         "FILE`");
 }
 
-/* A migration that was generated while the tables of the stores were listed still drops them. */
-static int check_drop(struct run *run, sqlite3_stmt *statement, struct error *e)
+static int check_write(struct run *run, sqlite3_stmt *statement, struct error *e)
 {
-    const char *sql = sqlite3_sql(statement);
-    struct token_statement drop;
-    struct token name;
-
-    if (!sql_can(run->s, ABILITY_PROTECTED_STORES) || !token_next_statement(&sql, sql + strlen(sql), &drop)) {
-        return 0;
-    }
-    sql_trust(run->s, true);
-    int rc = store_tables_find_dropped(run->s->db, &drop, &name, e);
-    sql_trust(run->s, false);
-    if (rc != 0) {
-        return sql_error_is_nodes((enum error_code)rc) ? rc
-                                                       : run_fail_sqlite(run, sql_error_code(e->code), e);
-    }
-    return name.n == 0 ? 0
-                       : run_fail(run_coded(run, SQLITE_AUTH), e,
-                                  "%.*s is reserved: it is part of a built-in store or of the history of "
-                                  "imports; if you mean to drop it, write main.%.*s",
-                                  (int)name.n, name.p, (int)name.n, name.p);
+    return begins_with(statement, "vacuum") ? refuse_vacuum(run, e) : run_hazards_check(run, statement, e);
 }
 
 int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *given,
@@ -312,19 +298,20 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
     if (s->budget != NULL && budget_exceeded(s->budget)) {
         return run_fail_budget(run, e);
     }
-    if (!reads && begins_with(statement, "drop vacuum")) {
-        int refused = begins_with(statement, "drop") ? check_drop(run, statement, e) : refuse_vacuum(run, e);
-
-        if (refused != 0) {
-            return refused;
-        }
+    int rc = reads ? 0 : check_write(run, statement, e);
+    if (rc != 0) {
+        return rc;
     }
     struct cursor values;
-    if (!reads && sql_can(s, ABILITY_PACKED_ROWS) && sqlite3_column_count(statement) == 0 &&
-        sql_bind_has_rows(given, &values)) {
-        return run_for_rows(run, statement, values, e);
+    if (!reads && sql_can(s, ABILITY_PACKED_ROWS) && sqlite3_column_count(statement) == 0) {
+        bool many =
+            sql_can(s, ABILITY_BULK) && command_has_rows(&given->given, COMMAND_MANY_PARAMETER, &values);
+
+        if (many || command_has_rows(&given->given, COMMAND_ROWS_PARAMETER, &values)) {
+            return run_for_rows(run, statement, values, many, e);
+        }
     }
-    int rc = run_statement_bind(run, given, statement, e);
+    rc = run_statement_bind(run, given, statement, e);
     rc = rc == 0 && pragma != NULL ? run_pragma(run, pragma, followed, &done, e) : rc;
     if (rc != 0) {
         return rc;

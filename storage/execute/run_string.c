@@ -10,6 +10,7 @@
 #include "storage/execute/run_call.h"
 #include "storage/execute/run_statement.h"
 #include "storage/execute/statistics.h"
+#include "storage/sql/advice.h"
 #include "storage/sql/own_tables.h"
 #include "storage/sqlite/statement.h"
 
@@ -93,7 +94,7 @@ static bool find_key(const struct run *run, struct cursor sql, struct kept_key *
     const struct kept_conditions conditions = {
         .schema_version = (uint64_t)digest_schema_version(s->digest),
         .schema_sum = digest_schema_sum(s->digest),
-        .settings = (uint64_t)a->held << 32 | (uint64_t)s->rules << 16 | (uint64_t)s->settings.in_force << 8 |
+        .settings = (uint64_t)a->held << 32 | (uint64_t)s->rules << 24 | (uint64_t)s->settings.in_force << 8 |
                     (uint64_t)a->guards << 2 | (uint64_t)a->gives_ids << 1 | a->writer,
     };
     *ret_key = kept_key_of(sql, &conditions);
@@ -200,6 +201,18 @@ static bool is_script(const char *sql, const char *end)
            (sql + strspn(sql, " \t\r\n\f") < first.from || token_next_statement(&at, end, &second));
 }
 
+/* The statement at SQL has failed. */
+static int add_advice(struct run *run, const char *sql, const char *end, struct error *e)
+{
+    const char *advice = sql_can(run->s, ABILITY_ADVICE) ? advice_for(run->why, sql, end) : NULL;
+
+    if (advice == NULL || run->has_advice) {
+        return RUN_FAILED;
+    }
+    run->has_advice = true;
+    return run_fail(run, e, "%s (%s)", run->why, advice);
+}
+
 /* In a script, a failure says where: AT is behind the statement before the one that failed. */
 static int name_line(struct run *run, const char *sql, const char *at, const char *end, struct error *e)
 {
@@ -222,6 +235,7 @@ int run_string_statements(struct run *run, struct cursor sql, struct sql_bind *g
     bool ran = false;
     int rc = 0;
 
+    run->has_advice = false;
     while (rc == 0 && cursor_left(&sql) > 0) {
         bool another = false;
         size_t before = run->result->len;
@@ -238,6 +252,7 @@ int run_string_statements(struct run *run, struct cursor sql, struct sql_bind *g
     if (rc == 0 && !ran) {
         result_put_empty(run->result, run_elapsed_ns(run));
     }
+    rc = rc == RUN_FAILED ? add_advice(run, last, (const char *)sql.end, e) : rc;
     return rc == RUN_FAILED ? name_line(run, begin, last, (const char *)sql.end, e) : rc;
 }
 

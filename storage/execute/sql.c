@@ -32,7 +32,9 @@ static int use_stream(struct run *run, const struct command_stream *stream, stru
         sqlite3_set_last_insert_rowid(s->db, stream->counters.last_rowid);
         return 0;
     }
-    if (run->t != NULL && stream_settings_use(&s->settings, stream->flags, e)) {
+    unsigned flags =
+        sql_can(s, ABILITY_MORE_FLAGS) ? stream->flags : stream->flags & ~(unsigned)STREAM_MORE_FLAGS;
+    if (run->t != NULL && stream_settings_use(&s->settings, flags, e)) {
         return (int)e->code;
     }
     int rc = determinism_set_counters(s->determinism, &stream->counters);
@@ -92,6 +94,7 @@ static void put_status(struct run *run, bool has_failed, int64_t total)
     *status = (struct result_status){
         .code = has_failed ? (uint32_t)run->code : 0, .writes = run->writes, .counters = counters_of(run->s)};
     status->rows_affected = status->counters.total_changes != total ? (uint64_t)status->counters.changes : 0;
+    status->rows_affected = run->changes_of_many > 0 ? run->changes_of_many : status->rows_affected;
     result_put_status(run->result, run_elapsed_ns(run), status);
 }
 
@@ -142,6 +145,7 @@ static int run_item(struct run *run, const struct command_sql *text, uint64_t ti
     run->started_ns = store_now_ns(run->s->config);
     run->code = SQLITE_ERROR;
     run->writes = false;
+    run->changes_of_many = 0;
     if (savepoint && transaction_save(t, e)) {
         return (int)e->code;
     }

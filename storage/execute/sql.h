@@ -45,7 +45,8 @@
  * nothing so take the positional ones, in order; a further statement of the same string goes on where the one
  * before it stopped. Too few is an error, also none at all. With ABILITY_PACKED_ROWS the only parameter
  * of a statement that writes and returns no rows may be COMMAND_ROWS_PARAMETER, a blob of values (command.h):
- * the statement is compiled once, and runs with the next values until they are used up. */
+ * the statement is compiled once, and runs with the next values until they are used up. So may
+ * COMMAND_MANY_PARAMETER. */
 #ifndef QUORATE_STORAGE_EXECUTE_SQL_H
 #define QUORATE_STORAGE_EXECUTE_SQL_H
 

@@ -9,9 +9,9 @@
 #include "storage/execute/given_ids.h"
 #include "storage/execute/kept_statements.h"
 #include "storage/execute/reads.h"
+#include "storage/execute/stream_settings.h"
 #include "storage/execute/transaction.h"
 #include "storage/functions/determinism.h"
-#include "storage/sql/stream_settings.h"
 #include "storage/sqlite/budget.h"
 #include "storage/stores/procedures.h"
 
@@ -36,11 +36,13 @@ struct sql {
     uint64_t index, time_ms;           /* of the entry that the writer applies */
     const atomic_bool *ends; /* of a reader: each statement is stopped when it is set; NULL: none is */
     struct reading *reading; /* of a reader: when it is stopped, the command ends as one that is long */
-    struct stream_settings settings;  /* on a writer */
+    struct stream_settings settings;
     struct command_counters counters; /* on a reader: stream_settings_attach_reader() */
     /* The commands are parts of one transaction: deferred foreign keys are not checked, and settings stay. */
     bool stays_open;
-    uint64_t link; /* set by a COMMIT that the next one may follow (command_link()) */
+    bool has_set_keys;            /* set by a statement that may have changed the default of foreign keys */
+    uint64_t schema_without_like; /* the last digest_schema_sum() for which run_hazards.h found that */
+    uint64_t link;                /* set by a COMMIT that the next one may follow (command_link()) */
 
     uint64_t deadline_ns; /* of the string that is run; 0: none. Private */
     /* On a reader: the whole command must be over then; 0: none. What is later ends at once, with any result,

@@ -31,6 +31,7 @@ struct determinism {
     int64_t void_rows;
     int64_t restored, restored_at; /* that 1 stands for RESTORED, while SQLite's total is RESTORED_AT */
     int64_t version;               /* of the schema that the query planner knows */
+    bool reads_too;                /* determinism_allow_reads() */
     int rules;                     /* that were set last; -1: none, and the store's own statements run */
 };
 
@@ -448,6 +449,23 @@ static int begin_rules_2(struct determinism *d, struct error *e)
                : 0;
 }
 
+static int add_newer_arguments(sqlite3 *db, struct error *e)
+{
+    return newer_dates_attach(db, e) == 0 ? newer_paths_attach(db, e) : (int)e->code;
+}
+
+static int begin_rules_3(struct determinism *d, struct error *e)
+{
+    return add_newer_arguments(d->db, e) == 0
+               ? statement_new(d->db, "DELETE FROM quorate_void", &d->some_changes, e)
+               : (int)e->code;
+}
+
+void determinism_allow_reads(struct determinism *d)
+{
+    d->reads_too = true;
+}
+
 int determinism_set_rules(struct determinism *d, uint8_t rules, struct error *e)
 {
     bool trusted = rules_have(rules, ABILITY_PROCEDURES);
@@ -460,19 +478,19 @@ int determinism_set_rules(struct determinism *d, uint8_t rules, struct error *e)
         return sql_error(d->db, rc, "configuring the connection", e);
     }
     if (trusted && (d->rules < 0 || !rules_have((unsigned)d->rules, ABILITY_PROCEDURES)) &&
-        (hide_build(d->db, e) || restore_functions(d->db, e) || extensions_hide(d->db, e) ||
+        (hide_build(d->db, e) || restore_functions(d->db, e) || extensions_hide(d->db, d->reads_too, e) ||
          call_functions_attach(&d->call_functions, d->db, &d->authorizer, e))) {
         return (int)e->code;
     }
     if (rules_have(rules, ABILITY_NEWER_FUNCTIONS) && d->one_change == NULL && begin_rules_2(d, e)) {
         return (int)e->code;
     }
-    if (rules_have(rules, ABILITY_SETTLED_STATEMENTS) && d->some_changes == NULL &&
-        statement_new(d->db, "DELETE FROM quorate_void", &d->some_changes, e)) {
+    if (rules_have(rules, ABILITY_NEWER_ARGUMENTS) && d->some_changes == NULL && begin_rules_3(d, e)) {
         return (int)e->code;
     }
     d->authorizer.permits = rules_have(rules, ABILITY_PERMISSIONS);
     d->authorizer.sets_flags = rules_have(rules, ABILITY_FLAG_PRAGMAS);
+    d->authorizer.sets_keys = rules_have(rules, ABILITY_KEYS_DEFAULT);
     d->rules = rules;
     return 0;
 }
@@ -498,6 +516,7 @@ int determinism_attach_reader(struct authorizer *a, sqlite3 *db, struct error *e
 
     rc = rc == Q_OK ? restore_functions(db, e) : rc;
     rc = rc == Q_OK ? add_newer_functions(db, a, NULL, NULL, e) : rc;
+    rc = rc == Q_OK ? add_newer_arguments(db, e) : rc;
     rc = rc == Q_OK ? call_functions_attach_reader(db, e) : rc;
     return rc == Q_OK ? authorizer_attach(a, db, false, e) : rc;
 }

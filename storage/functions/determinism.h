@@ -58,6 +58,8 @@ int determinism_set_counters(struct determinism *d, const struct command_counter
  * statements. SQL is N bytes of UTF-8. Q_DENIED; the text is for the client. */
 int determinism_check(const char *sql, size_t n, struct error *e);
 
+/* Before the first rules are set: the connection also runs reads, which may call functions of extensions. */
+void determinism_allow_reads(struct determinism *d);
 /* Outside of a transaction: the entry that comes is executed by these rules (batch.h). By the first ones
  * functions and virtual tables that SQLite does not call harmless are refused in what the schema holds. */
 int determinism_set_rules(struct determinism *d, uint8_t rules, struct error *e);

@@ -32,7 +32,7 @@ static int hide_function(sqlite3 *db, const char *name, int arguments, int flags
 }
 
 /* The list must have ended before the first of them is replaced. */
-static int hide_functions(sqlite3 *db)
+static int hide_functions(sqlite3 *db, bool for_reads)
 {
     sqlite3_stmt *added;
     struct buf foreign = {.max = SIZE_MAX}; /* of each: u32 arguments, u32 flags, its name and a NUL */
@@ -43,7 +43,7 @@ static int hide_functions(sqlite3 *db)
         enum function_kind kind = name != NULL ? function_list_find(name) : FUNCTION_STORES;
 
         /* Those of SQLite are built in, and the store adds the newer ones afterwards. */
-        if (kind == FUNCTION_FOREIGN || kind == FUNCTION_SQLITES || kind == FUNCTION_NEWER ||
+        if ((kind == FUNCTION_FOREIGN && !for_reads) || kind == FUNCTION_SQLITES || kind == FUNCTION_NEWER ||
             kind == FUNCTION_CLIENTS) {
             buf_put_u32(&foreign, (uint32_t)sqlite3_column_int(added, 1));
             buf_put_u32(&foreign, (uint32_t)sqlite3_column_int(added, 2));
@@ -108,12 +108,48 @@ static int hide_modules(sqlite3 *db)
     return sqlite3_drop_modules(db, known);
 }
 
-int extensions_hide(sqlite3 *db, struct error *e)
+int extensions_hide(sqlite3 *db, bool for_reads, struct error *e)
 {
     int rc = hide_modules(db);
-    rc = rc == SQLITE_OK ? hide_functions(db) : rc;
+    rc = rc == SQLITE_OK ? hide_functions(db, for_reads) : rc;
     rc = rc == SQLITE_OK ? hide_collations(db) : rc;
     return rc == SQLITE_OK ? 0 : sql_error(db, rc, "hiding the functions of extensions", e);
+}
+
+static int load_file(sqlite3 *db, const char *name, size_t n, struct error *e)
+{
+    char *file = strndup(name, n), *why = NULL;
+    int rc = file != NULL ? sqlite3_load_extension(db, file, NULL, &why) : SQLITE_NOMEM;
+
+    if (rc != SQLITE_OK) {
+        rc = why == NULL ? error_set(e, Q_NOMEM, "out of memory for an extension")
+                         : error_set(e, Q_INVALID, "cannot load %.200s (option extensions): %s", file, why);
+    }
+    sqlite3_free(why);
+    free(file);
+    return rc;
+}
+
+int extensions_load(sqlite3 *db, const char *files, struct error *e)
+{
+    int rc = 0;
+
+    if (files == NULL || files[0] == '\0') {
+        return 0;
+    }
+    /* This does not enable SQL's load_extension(). */
+    sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION, 1, NULL);
+    for (files += strspn(files, ", "); rc == 0 && *files != '\0'; files += strspn(files, ", ")) {
+        size_t n = strcspn(files, ",");
+
+        while (files[n - 1] == ' ') {
+            n--;
+        }
+        rc = load_file(db, files, n, e);
+        files += n;
+    }
+    sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION, 0, NULL);
+    return rc;
 }
 
 static bool ends_argument(char c)

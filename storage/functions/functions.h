@@ -21,11 +21,20 @@ int text_functions_attach(sqlite3 *db, struct error *e);
 /* LIKE and GLOB match by text_pattern, and SQLite still uses an index for them
  * (docs/internals/decisions/0015-like.md); one that is not known keeps its own. */
 int like_attach(sqlite3 *db, struct error *e);
+/* As PRAGMA case_sensitive_like. The authorizer must trust the caller, and no statement may be running. */
+int like_heed_case(sqlite3 *db, bool heeds, struct error *e);
 /* json_patch(), which is an error if it would take more than a few seconds. UNESCAPES: keys that differ only
  * in their escapes are the same key, and the result has no more escapes in its keys than they need. */
 int json_patch_attach(sqlite3 *db, bool unescapes, struct error *e);
 /* unistr(), concat() and others that SQLite 3.40 lacks. */
 int newer_functions_attach(sqlite3 *db, struct error *e);
+/* On SQLite 3.40: the modifier 'subsec', and errors in place of NULL for other arguments of dates that later
+ * releases know; JSON paths that they know. Indexes, CHECKs and generated columns keep SQLite's own results,
+ * because stored rows may have them. */
+int newer_dates_attach(sqlite3 *db, struct error *e);
+int newer_paths_attach(sqlite3 *db, struct error *e);
+/* Q_INVALID: the table or index that SQL defines has such an argument of a date, outside of a DEFAULT. */
+int newer_dates_check_definition(const char *sql, const char *end, struct error *e);
 /* unix_ms(): a time in ISO 8601 as ms since 1970. Numbers, also as text, and NULL stay as they are. */
 int unix_ms_attach(sqlite3 *db, struct error *e);
 /* next_time(): when a time of the day, or a line of a crontab, comes next. RULES, which is kept, has those
@@ -52,8 +61,11 @@ int time_zone_attach(sqlite3 *db, struct error *e);
 
 /* Replaces functions of extensions, also those that took the place of one of SQLite's, by ones that fail, so
  * that columns' defaults and an older schema cannot call them, and removes collations and virtual tables of
- * extensions. No statement may be running. */
-int extensions_hide(sqlite3 *db, struct error *e);
+ * extensions. FOR_READS: the functions with names of their own stay. No statement may be running. */
+int extensions_hide(sqlite3 *db, bool for_reads, struct error *e);
+/* Loads FILES, which have commas between them, or are NULL. It comes before all other functions of this
+ * header. Errors: Q_INVALID, with the file and the cause; Q_NOMEM. */
+int extensions_load(sqlite3 *db, const char *files, struct error *e);
 /* NOCASE and RTRIM as SQLite has them, whatever an extension made of them. */
 int extensions_restore_collations(sqlite3 *db, struct error *e);
 /* Q_DENIED: the N bytes of SQL make a full text table with a tokenizer that is not FTS5's own. SQLite asks

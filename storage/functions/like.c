@@ -3,6 +3,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "storage/functions/builtin.h"
 #include "storage/functions/text_pattern.h"
 #include "storage/sqlite/statement.h"
 
@@ -21,33 +22,25 @@ enum {
 
 #define TOO_COMPLEX "LIKE or GLOB pattern too complex" /* SQLite's words */
 
-/* As SQLite describes a function; what follows does not matter. */
-struct known_function {
-    uint16_t arguments;
-    uint32_t flags;
-    const void *data;
-    struct known_function *next;
-    void (*call)(sqlite3_context *, int, sqlite3_value **);
-};
-
 static const struct text_wildcards of_like = {'%', '_', 0, true, 0};
-static const struct text_wildcards of_exact_like = {'%', '_', 0, false,
-                                                    0}; /* of a SQLite that was built so */
+static const struct text_wildcards of_exact_like = {'%', '_', 0, false, 0};
 static const struct text_wildcards of_glob = {'*', '?', '[', false, 0};
 
 #define PROBE "quorate_like" /* type of the pointer that asks a function to set its flag */
 
 static void sql_like(sqlite3_context *context, int n, sqlite3_value **arguments);
 
-static void set_flag(sqlite3_context *context, int arguments)
+/* The function matches by WANTED from now on. */
+static void set_flag(sqlite3_context *context, int arguments, const struct text_wildcards *wanted)
 {
-    const struct text_wildcards *w = sqlite3_user_data(context);
     struct known_function *known;
 
     memcpy(&known, (const char *)context + sizeof(void *), sizeof(void *));
-    if ((known->arguments & 0xff) == arguments && known->flags == FLAGS_OF_OURS && known->data == w &&
-        known->call == sql_like) {
-        known->flags |= FLAG_LIKE | (w->no_case ? 0 : FLAG_CASE);
+    if ((known->arguments & 0xff) == arguments &&
+        (known->flags & ~(uint32_t)(FLAG_LIKE | FLAG_CASE)) == FLAGS_OF_OURS &&
+        known->data == sqlite3_user_data(context) && known->call == sql_like) {
+        known->flags = FLAGS_OF_OURS | FLAG_LIKE | (wanted->no_case ? 0 : FLAG_CASE);
+        known->data = wanted;
         sqlite3_result_int(context, 1);
     }
 }
@@ -72,7 +65,7 @@ static bool read_escape(sqlite3_context *context, sqlite3_value *escape, struct 
 
 static bool same(const struct text_wildcards *a, const struct text_wildcards *b)
 {
-    return a->all == b->all && a->one == b->one && a->escape == b->escape;
+    return a->all == b->all && a->one == b->one && a->escape == b->escape && a->no_case == b->no_case;
 }
 
 static void match(sqlite3_context *context, const struct text_wildcards *w, const uint8_t *pattern,
@@ -106,7 +99,7 @@ static void sql_like(sqlite3_context *context, int n, sqlite3_value **arguments)
     int pattern_type = sqlite3_value_type(arguments[0]);
 
     if (pattern_type == SQLITE_NULL && sqlite3_value_pointer(arguments[0], PROBE) != NULL) {
-        set_flag(context, n);
+        set_flag(context, n, sqlite3_value_pointer(arguments[0], PROBE));
         return;
     }
     if ((pattern_type == SQLITE_BLOB || sqlite3_value_type(arguments[1]) == SQLITE_BLOB) &&
@@ -128,16 +121,16 @@ static void sql_like(sqlite3_context *context, int n, sqlite3_value **arguments)
     }
 }
 
-static int set_flags(sqlite3 *db, struct error *e)
+static int set_flags(sqlite3 *db, const struct text_wildcards *like, struct error *e)
 {
-    static int probe;
     sqlite3_stmt *statement;
     bool set = false;
 
-    if (statement_new(db, "SELECT like(?1, 1) + like(?1, 1, 1) + glob(?1, 1)", &statement, e)) {
+    if (statement_new(db, "SELECT like(?1, 1) + like(?1, 1, 1) + glob(?2, 1)", &statement, e)) {
         return (int)e->code;
     }
-    sqlite3_bind_pointer(statement, 1, &probe, PROBE, NULL);
+    sqlite3_bind_pointer(statement, 1, (void *)like, PROBE, NULL);
+    sqlite3_bind_pointer(statement, 2, (void *)&of_glob, PROBE, NULL);
     int rc = sqlite3_step(statement);
     if (rc == SQLITE_ROW) {
         set = sqlite3_column_int(statement, 0) == 3;
@@ -151,18 +144,35 @@ static int set_flags(sqlite3 *db, struct error *e)
                            sqlite3_libversion());
 }
 
+static bool is_known(void)
+{
+    return sqlite3_libversion_number() >= OLDEST_KNOWN && sqlite3_libversion_number() <= NEWEST_KNOWN;
+}
+
+/* To replace the functions would fail while R-tree has a blob open. A change of any option makes SQLite
+ * compile its statements again, whose plans may depend on the flag. */
+int like_heed_case(sqlite3 *db, bool heeds, struct error *e)
+{
+    heeds = heeds || sqlite3_compileoption_used("CASE_SENSITIVE_LIKE");
+    if (!is_known()) {
+        return statement_once(db, heeds ? "PRAGMA case_sensitive_like = 1" : "PRAGMA case_sensitive_like = 0",
+                              e);
+    }
+    sqlite3_db_config(db, SQLITE_DBCONFIG_TRIGGER_EQP, 1, NULL);
+    sqlite3_db_config(db, SQLITE_DBCONFIG_TRIGGER_EQP, 0, NULL);
+    return set_flags(db, heeds ? &of_exact_like : &of_like, e);
+}
+
 int like_attach(sqlite3 *db, struct error *e)
 {
-    const struct text_wildcards *like =
-        sqlite3_compileoption_used("CASE_SENSITIVE_LIKE") ? &of_exact_like : &of_like;
-    const struct sql_function replaced[] = {
-        {"like", 2, sql_like, like, 0}, {"like", 3, sql_like, like, 0}, {"glob", 2, sql_like, &of_glob, 0}};
-    const int version = sqlite3_libversion_number();
+    static const struct sql_function replaced[] = {{"like", 2, sql_like, &of_like, 0},
+                                                   {"like", 3, sql_like, &of_like, 0},
+                                                   {"glob", 2, sql_like, &of_glob, 0}};
 
-    if (version < OLDEST_KNOWN || version > NEWEST_KNOWN) {
+    if (!is_known()) {
         return 0;
     }
     return function_list_add(db, replaced, sizeof replaced / sizeof replaced[0], FUNCTION_PURE, e) == 0
-               ? set_flags(db, e)
+               ? like_heed_case(db, false, e)
                : (int)e->code;
 }

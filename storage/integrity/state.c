@@ -68,12 +68,26 @@ static int read_history(sqlite3_stmt *row, struct history_id *ret_history, struc
                : error_set(e, Q_CORRUPT, "quorate_state has an invalid history");
 }
 
+static int read_keys(sqlite3_stmt *row, enum foreign_keys_default *ret_keys, struct error *e)
+{
+    bool is_text = sqlite3_column_type(row, 1) == SQLITE_TEXT;
+    const char *text = is_text ? (const char *)sqlite3_column_text(row, 1) : "";
+
+    if (text == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory to read quorate_state");
+    }
+    *ret_keys = foreign_keys_default_read(text);
+    return *ret_keys != KEYS_AS_OPTION ? 0
+                                       : error_set(e, Q_CORRUPT, "quorate_state has invalid foreign_keys");
+}
+
 int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_digest, struct buf *ret_sqlite,
                struct error *e)
 {
     int64_t number[NUMBERS] = {0};
     unsigned seen = 0; /* one bit for each */
     struct history_id history = {.since = 0};
+    enum foreign_keys_default keys = KEYS_AS_OPTION;
     size_t digest_at = ret_digest != NULL ? ret_digest->len : 0;
     sqlite3_stmt *rows = NULL;
     int rc = statement_new(db, "SELECT key, value FROM quorate_state", &rows, e);
@@ -96,6 +110,8 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
             rc = buf_check(bytes, bytes == ret_digest ? "the saved digest" : "the recorded SQLite", e);
         } else if (key != NULL && strcmp(key, "history") == 0) {
             rc = read_history(rows, &history, e);
+        } else if (key != NULL && strcmp(key, "foreign_keys") == 0) {
+            rc = read_keys(rows, &keys, e);
         }
     }
     sqlite3_finalize(rows);
@@ -116,7 +132,8 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
                                          .term = (uint64_t)number[TERM],
                                          .time_ms = (uint64_t)number[TIME_MS],
                                          .rules = (uint8_t)(number[FORMAT] - 1),
-                                         .history = history};
+                                         .history = history,
+                                         .keys = keys};
     return 0;
 }
 
@@ -236,6 +253,12 @@ int state_save_history(sqlite3 *db, const struct history_id *history, struct err
     history_id_format(history, text);
     return statement_run_with(db, "REPLACE INTO quorate_state VALUES ('history', ?1)",
                               "writing quorate_state", e, "s", text);
+}
+
+int state_save_keys(sqlite3 *db, enum foreign_keys_default keys, struct error *e)
+{
+    return statement_run_with(db, "REPLACE INTO quorate_state VALUES ('foreign_keys', ?1)",
+                              "writing quorate_state", e, "s", foreign_keys_default_name(keys));
 }
 
 int state_save_rules(sqlite3 *db, uint8_t rules, struct error *e)

@@ -16,6 +16,8 @@
  *                    COMMIT that follows this change is done. No row: 0
  *         history    from BATCH_RULES_3 on: its identity, as text (history_id.h). NULL, by any rules: a
  *                    restore or a recovery has begun a history that has no id yet
+ *         foreign_keys  from BATCH_RULES_3 on: their default, as text (foreign_keys_default.h). No row: the
+ *                    option counts
  *     quorate_kv (ns, key, version, value): the KV store
  *     quorate_kv_floor (ns, version): the highest version that a deleted key of the namespace had
  * and, since it was first used:
@@ -66,6 +68,10 @@ int state_index(sqlite3_stmt *index, uint64_t *ret_index, struct error *e);
 #define STATE_END_HISTORY_SQL "REPLACE INTO quorate_state VALUES ('history', NULL)"
 /* Records HISTORY, which has an id, in the open transaction. */
 int state_save_history(sqlite3 *db, const struct history_id *history, struct error *e);
+
+/* Records KEYS, which is not KEYS_AS_OPTION, in the open transaction. */
+int state_save_keys(sqlite3 *db, enum foreign_keys_default keys, struct error *e);
+#define STATE_FORGET_KEYS_SQL "DELETE FROM quorate_state WHERE key = 'foreign_keys'"
 
 /* Records that RULES are in force from this entry on, in the open transaction. */
 int state_save_rules(sqlite3 *db, uint8_t rules, struct error *e);

@@ -207,14 +207,31 @@ static bool take_pragma(struct authorizer_pragma *taken, const struct pragma *p,
     return taken->defers || taken->changes;
 }
 
+static const char *why_unknown(const struct authorizer *a, const char *pragma)
+{
+    if (sqlite3_stricmp(pragma, FOREIGN_KEYS_DEFAULT_PRAGMA) == 0) {
+        return " can be set only by a write, and when all members of the cluster run this release";
+    }
+    if (sqlite3_stricmp(pragma, "transactions") == 0 && (a->sets_keys || !a->writer)) {
+        return " belongs to a connection, and this request has none: write BEGIN CONCURRENT";
+    }
+    return " is not allowed: it is unknown";
+}
+
 /* SQLITE_IGNORE: SQLite does nothing at all for it, and the statement succeeds. */
 static int judge_pragma(struct authorizer *a, const char *name, const char *value)
 {
     const struct pragma *p = find_pragma(name);
     bool replicated = a->writer && a->pragma == NULL;
 
+    if (a->pragma != NULL && a->sets_keys && value != NULL &&
+        sqlite3_stricmp(name, FOREIGN_KEYS_DEFAULT_PRAGMA) == 0) {
+        a->pragma->sets_keys = a->pragma->changes = true;
+        a->pragma->keys = foreign_keys_default_read(value);
+        return SQLITE_IGNORE;
+    }
     if (p == NULL && !replicated) {
-        return authorizer_refuse(a, "PRAGMA ", name, " is not allowed: it is unknown");
+        return authorizer_refuse(a, "PRAGMA ", name, why_unknown(a, name));
     }
     bool writes = p != NULL && p->setting == WRITES && (value != NULL || p->audience == NOBODY);
     if (a->pragma != NULL && writes && p->audience == NOBODY) {

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 
 #include "base/error.h"
+#include "storage/command/foreign_keys_default.h"
 #include "storage/command/rights.h"
 #include "storage/command/touched.h"
 
@@ -32,6 +33,8 @@ struct authorizer_pragma {
     bool defers;      /* it sets defer_foreign_keys, which SQLite has done when the statement is compiled */
     const char *flag; /* it sets this one, which lasts to the end of the request; static, or NULL */
     bool flag_on;
+    bool sets_keys; /* it makes KEYS the cluster's default; KEYS_AS_OPTION: its value is unknown */
+    enum foreign_keys_default keys;
     bool changes;   /* it changes the content */
     bool optimizes; /* it is PRAGMA optimize with this MASK, of which SQLite does nothing */
     int mask;
@@ -47,6 +50,7 @@ struct authorizer {
                      everywhere; by those of the first one, all that is not known to differ */
     bool sets_flags; /* BATCH_RULES_2: a request may turn on the PRAGMAs of AUTHORIZER_FLAGS_OFF, and call the
                         functions of FUNCTION_CLIENTS; REINDEX leaves out the store's own indexes */
+    bool sets_keys;  /* ABILITY_KEYS_DEFAULT */
     bool gives_ids;  /* the statement may call INSERT_ID_FUNCTION (insert_form.h) */
     bool planner;    /* saw a statement that changes the schema or the statistics of the query planner */
     bool statistics; /* saw one that changes the statistics */

@@ -48,20 +48,6 @@ bool sql_bind_column(sqlite3_stmt *row, int i, struct value *ret_value)
     return true;
 }
 
-bool sql_bind_has_rows(const struct sql_bind *b, struct cursor *ret_rows)
-{
-    static const char wanted[] = COMMAND_ROWS_PARAMETER;
-    struct cursor parameter = b->given.parameter, name;
-
-    if (b->given.parameters != 1) {
-        return false;
-    }
-    struct value v = command_parameter(&parameter, &name);
-    *ret_rows = v.bytes;
-    return v.type == VALUE_BLOB && cursor_left(&name) == strlen(wanted) &&
-           memcmp(name.p, wanted, strlen(wanted)) == 0;
-}
-
 int sql_bind_row(sqlite3_stmt *statement, struct cursor *rows)
 {
     int wanted = sqlite3_bind_parameter_count(statement), rc = wanted > 0 ? SQLITE_OK : SQLITE_RANGE;

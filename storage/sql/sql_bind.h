@@ -20,8 +20,6 @@ int sql_bind_value(sqlite3_stmt *statement, int at, const struct value *v);
 /* The value in column I, borrowed from ROW. False when SQLite had no memory for it. */
 bool sql_bind_column(sqlite3_stmt *row, int i, struct value *ret_value);
 
-/* Whether the string's only parameter is COMMAND_ROWS_PARAMETER. RET_ROWS: its blob. */
-bool sql_bind_has_rows(const struct sql_bind *b, struct cursor *ret_rows);
 /* Gives each parameter of STATEMENT the next value of ROWS. Returns SQLite's code; SQLITE_RANGE: they end
  * early, or the statement takes none. */
 int sql_bind_row(sqlite3_stmt *statement, struct cursor *rows);

@@ -75,7 +75,7 @@ static size_t count_digits(const struct token *t)
     return n;
 }
 
-bool tuning_replace(const char **sql, const char *end, struct buf *out)
+bool tuning_replace(const char **sql, const char *end, enum foreign_keys_default keys, struct buf *out)
 {
     const char *at = *sql;
     struct token first = next(&at, end), name, value = {TOKEN_WORD, "", 0};
@@ -83,6 +83,12 @@ bool tuning_replace(const char **sql, const char *end, struct buf *out)
 
     if (!token_is(&first, "pragma") || !read_pragma(&at, end, &name, &negative, &value)) {
         return false;
+    }
+    if (keys != KEYS_AS_OPTION && value.n == 0 && token_is(&name, FOREIGN_KEYS_DEFAULT_PRAGMA)) {
+        buf_printf(out, "SELECT '%s' AS " FOREIGN_KEYS_DEFAULT_PRAGMA "%c", foreign_keys_default_name(keys),
+                   0);
+        *sql = at;
+        return true;
     }
     for (size_t i = 0; i < sizeof tunings / sizeof tunings[0]; i++) {
         const struct tuning *t = &tunings[i];

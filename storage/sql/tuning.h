@@ -5,10 +5,12 @@
 #define QUORATE_STORAGE_SQL_TUNING_H
 
 #include "base/buf.h"
+#include "storage/command/foreign_keys_default.h"
 
 /* The first statement from *SQL to END. If it is such a PRAGMA: true, OUT is a statement without effect that
  * answers with SQLite's columns, with a NUL behind it, and *SQL moves behind the PRAGMA. OUT may have failed
- * (buf_check()). Otherwise false. */
-bool tuning_replace(const char **sql, const char *end, struct buf *out);
+ * (buf_check()). Otherwise false. The PRAGMA that reads the default of foreign keys is one, too, unless KEYS
+ * is KEYS_AS_OPTION. */
+bool tuning_replace(const char **sql, const char *end, enum foreign_keys_default keys, struct buf *out);
 
 #endif

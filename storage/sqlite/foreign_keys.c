@@ -58,6 +58,77 @@ int foreign_keys_check(sqlite3 *db, struct error *e)
     return rc;
 }
 
+/* ---- rebuilds ---- */
+
+/* SQL comes from sqlite3_mprintf(), and is given. */
+static int ask_made(sqlite3 *db, char *sql, int64_t *ret_answer, struct error *e)
+{
+    int rc =
+        sql != NULL ? statement_ask(db, sql, "looking at foreign keys", ret_answer, e) : out_of_memory(e);
+
+    sqlite3_free(sql);
+    return rc;
+}
+
+static int has_copy(sqlite3 *db, struct cursor table, int64_t *ret_has, struct error *e)
+{
+    static const char newest_sql[] = "SELECT name FROM (SELECT name FROM main.sqlite_schema WHERE type = "
+                                     "'table' AND name NOT GLOB 'sqlite_*'"
+                                     " AND name NOT GLOB 'quorate_*' ORDER BY rowid DESC LIMIT 1) AS newest "
+                                     "WHERE name <> ?1 COLLATE NOCASE"
+                                     " AND EXISTS (SELECT 1 FROM pragma_table_info(newest.name) WHERE name "
+                                     "IN (SELECT name FROM pragma_table_info(?1)))"
+                                     " AND NOT EXISTS (SELECT 1 FROM pragma_foreign_key_list(newest.name) "
+                                     "WHERE \"table\" = ?1 COLLATE NOCASE"
+                                     " AND \"from\" NOT IN (SELECT name FROM pragma_table_info(?1)))";
+    sqlite3_stmt *newest = NULL;
+    int rc = statement_with(db, newest_sql, &newest, e, "t", &table);
+
+    if (statement_next(newest, "reading the schema", &rc, e)) {
+        const char *name = (const char *)sqlite3_column_text(newest, 0);
+
+        rc = name == NULL ? out_of_memory(e)
+                          : ask_made(db,
+                                     sqlite3_mprintf("SELECT count(*) > 0 AND count(*) = (SELECT count(*) "
+                                                     "FROM main.\"%w\") FROM main.\"%.*w\"",
+                                                     name, (int)cursor_left(&table), table.p),
+                                     ret_has, e);
+    }
+    sqlite3_finalize(newest);
+    return rc;
+}
+
+int foreign_keys_find_loss(sqlite3 *db, struct cursor table, char ret_child[FOREIGN_KEYS_NAME_MAX],
+                           struct error *e)
+{
+    static const char acting_sql[] =
+        "SELECT m.name, k.\"from\" FROM main.sqlite_schema AS m, pragma_foreign_key_list(m.name) AS k"
+        " WHERE m.type = 'table' AND m.name <> ?1 COLLATE NOCASE AND k.\"table\" = ?1 COLLATE NOCASE"
+        " AND k.on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT') ORDER BY m.rowid";
+    sqlite3_stmt *children = NULL;
+    int64_t is_copied = 0, refers = 0;
+    int rc = statement_with(db, acting_sql, &children, e, "t", &table);
+
+    ret_child[0] = '\0';
+    while (refers == 0 && statement_next(children, "listing foreign keys", &rc, e)) {
+        const char *name = (const char *)sqlite3_column_text(children, 0),
+                   *column = (const char *)sqlite3_column_text(children, 1);
+
+        rc = name == NULL || column == NULL
+                 ? out_of_memory(e)
+                 : ask_made(db,
+                            sqlite3_mprintf("SELECT EXISTS (SELECT 1 FROM main.\"%w\" WHERE \"%w\" NOT NULL)",
+                                            name, column),
+                            &refers, e);
+        rc = rc == 0 && refers != 0 ? has_copy(db, table, &is_copied, e) : rc;
+        if (rc == 0 && is_copied != 0) {
+            sqlite3_snprintf(FOREIGN_KEYS_NAME_MAX, ret_child, "%s", name);
+        }
+    }
+    sqlite3_finalize(children);
+    return rc;
+}
+
 bool foreign_keys_are_unresolved(sqlite3 *db)
 {
     int unresolved = 0, highest;

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
 import test from "node:test";
 import { createClient } from "@libsql/client";
 import { openHttp } from "@libsql/hrana-client";
@@ -11,6 +12,7 @@ import { drizzle } from "drizzle-orm/libsql";
 import { migrate } from "drizzle-orm/libsql/migrator";
 import { integer, sqliteTable, text } from "drizzle-orm/sqlite-core";
 import { Kysely, Migrator } from "kysely";
+import { clusterFetch } from "quorate-fetch";
 
 const urls = process.env.QUORATE_ENDPOINT.split(",");
 const clients = urls.map((url) => createClient({ url, intMode: "bigint" }));
@@ -133,6 +135,51 @@ test("Kysely migrates, finds its tables, and runs transactions", async () => {
   assert.deepEqual({ ...await db.selectFrom("toy").selectAll().executeTakeFirst() }, { id: Number(insertId), name: "ball" });
 });
 
+test("foreign keys are on, and a migration keeps the children", async () => {
+  await client.batch(["CREATE TABLE p (id INTEGER PRIMARY KEY)", "CREATE TABLE c (p REFERENCES p ON DELETE CASCADE)", "INSERT INTO p VALUES (1), (2)", "INSERT INTO c VALUES (1), (2)"]);
+  await client.execute("DELETE FROM p WHERE id = 1");
+  await assert.rejects(client.execute("PRAGMA foreign_keys = OFF"), { code: "SQLITE_ERROR" });
+  await client.migrate(["CREATE TABLE q (id INTEGER PRIMARY KEY)", "INSERT INTO q SELECT * FROM p", "DROP TABLE p", "ALTER TABLE q RENAME TO p"]);
+  assert.deepEqual(await column(other, "SELECT p FROM c"), [2n]);
+});
+
+test("clusterFetch does each write once although its first answer gets lost", async () => {
+  const insert = await newTable("lost");
+  const seen = new Set();
+  const lossy = async (url, init) => {
+    const answer = await fetch(url, init);
+    const key = init.headers?.get("idempotency-key");
+    if (key && !seen.has(key) && seen.add(key)) throw new Error("lost");
+    return answer;
+  };
+  const db = createClient({ url: urls[0], fetch: clusterFetch(urls, { fetch: lossy }) });
+  await db.execute(insert("single"));
+  await db.batch([insert("batch")]);
+  const tx = await db.transaction("write");
+  await tx.execute(insert("open"));
+  await tx.commit();
+  assert.ok(seen.size >= 4);
+  assert.deepEqual(await column(other, "SELECT x FROM lost ORDER BY rowid"), ["single", "batch", "open"]);
+  assert.deepEqual(await column(db, "PRAGMA foreign_keys"), [1]);
+});
+
+test("clusterFetch leaves a node that hangs, and says whether a failed request may have run", async () => {
+  const silent = createServer(() => {});
+  await new Promise((listening) => silent.listen(0, "127.0.0.1", listening));
+  const url = `http://127.0.0.1:${silent.address().port}`;
+  const ask = (nodes, options) => column(createClient({ url, fetch: clusterFetch(nodes, options) }), "SELECT 7");
+  try {
+    assert.deepEqual(await ask([url, ...urls]), [7]);
+    await assert.rejects(ask([url], { timeout: 100 }), { code: "OUTCOME_UNKNOWN" });
+  } finally {
+    silent.closeAllConnections();
+    await new Promise((closed) => silent.close(closed));
+  }
+  const refusing = () => Promise.reject(new TypeError("fetch failed", { cause: { code: "ECONNREFUSED" } }));
+  await assert.rejects(ask([url], { timeout: 100, fetch: refusing }), { code: "UNAVAILABLE" });
+  assert.throws(() => clusterFetch("db1:4001"), TypeError);
+});
+
 test("when the leader dies, no half of a transaction is kept, and the other nodes go on", async () => {
   const insert = await newTable("halves");
   const { leader, members } = await (await fetch(`${urls[0]}/v1/cluster/members`)).json();
@@ -146,6 +193,6 @@ test("when the leader dies, no half of a transaction is kept, and the other node
   await assert.rejects(tx.execute(insert("second half")), { code: "SQLITE_ABORT" });
   await assert.rejects(tx.commit(), { code: "SQLITE_ABORT" });
   await assert.rejects(clients[dead].execute("SELECT 1"), /fetch failed/);
-  await alive.execute(insert("later"));
+  await createClient({ url: urls[dead], fetch: clusterFetch([urls[dead], ...urls]) }).execute(insert("later"));
   assert.deepEqual(await column(alive, "SELECT x FROM halves"), ["later"]);
 });

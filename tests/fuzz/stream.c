@@ -28,7 +28,7 @@ static void run_steps(const struct stream *stream, struct cursor steps, uint32_t
     struct stream_run run;
     struct step step;
 
-    stream_run_init(&run, stream, steps, NULL, false, OUTCOMES_MAX);
+    stream_run_init(&run, stream, steps, NULL, KEYS_OFF, OUTCOMES_MAX);
     while (stream_run_next(&run, &step)) {
         FUZZ_CHECK(run.stream.phase != STREAM_FAILED, "no step of a failed transaction reaches the database");
         stream_run_succeed(&run);

@@ -230,16 +230,47 @@ class DriverWithThreeNodes(Driver):
         db.commit()
         self.assertEqual((db.in_transaction, self.committed()), (False, [1]))
 
-    def test_nothing_of_a_transaction_is_kept_if_the_leader_dies_in_it(self):
-        db = self.connect([NODES[self.leader - 1], *self.followers])
+    def at_leader(self, **options):
+        return self.connect([NODES[self.leader - 1], *self.followers], **options)
+
+    def test_a_transaction_goes_on_at_the_next_leader_with_its_rows_errors_and_savepoints(self):
+        db = self.at_leader()
+        self.assertEqual(db.execute("INSERT INTO t VALUES (1)").lastrowid, 1)
+        self.assertRaises(quorate.IntegrityError, db.execute, "INSERT INTO t (rowid) VALUES (1)")
+        db.execute("SAVEPOINT s")
+        db.executemany("INSERT INTO t VALUES (?)", [(5,)] * 2000)
+        self.assertEqual(db.execute("SELECT count(*) FROM t").fetchone(), (2001,))
+        self.kill_leader()
+        db.execute("ROLLBACK TO s")
+        self.assertEqual(db.execute("INSERT INTO t VALUES (2)").lastrowid, 2)
+        db.commit()
+        self.assertEqual(self.committed(), [1, 2])
+
+    def test_a_commit_that_the_dead_leader_never_got_is_done_once_by_the_next(self):
+        db = self.at_leader()
         db.execute("INSERT INTO t VALUES (1)")
         self.kill_leader()
+        db.commit()
+        self.assertEqual((db.in_transaction, self.committed()), (False, [1]))
+
+    def test_nothing_of_a_transaction_is_kept_if_the_next_leader_gives_another_row_id(self):
+        db = self.at_leader()
+        db.execute("INSERT INTO t VALUES (1)")
+        self.kill_leader()
+        self.other.execute("INSERT INTO t VALUES (9)")
         for _ in range(2):
             self.fails("SQLITE_ABORT", db.execute, "INSERT INTO t VALUES (2)")
         self.fails("SQLITE_ABORT", db.commit)
         with db:
             db.execute("INSERT INTO t VALUES (3)")
-        self.assertEqual(self.committed(), [3])
+        self.assertEqual(self.committed(), [9, 3])
+
+    def test_a_commit_fails_if_the_next_leader_gives_other_rows(self):
+        db = self.at_leader()
+        db.execute("INSERT INTO t VALUES (random()) RETURNING x")
+        self.kill_leader()
+        self.fails("SQLITE_ABORT", db.commit)
+        self.assertEqual((db.in_transaction, self.committed()), (False, []))
 
     def test_the_driver_moves_to_the_leader_if_that_is_one_of_its_endpoints(self):
         def node_in_use(endpoints):

@@ -119,6 +119,27 @@ class Both:
         self.db.commit()
         self.assertEqual(self.committed(), [400_000, 400_001, 400_002, 400_003])
 
+    def test_many_rows_keep_their_types_and_stop_at_the_row_that_fails(self):
+        kinds = [lambda i: i, lambda i: i + 0.5, lambda i: f"é\0{i}", lambda i: b"\0%d" % i, lambda i: None]
+        given = [kinds[i % 5](i) for i in range(3000)]
+        cursor = self.db.executemany("INSERT INTO t (x) VALUES (:x)", ({"x": x} for x in given))
+        self.assertEqual((cursor.rowcount, self.db.total_changes), (3000, 3000))
+        more = [(i,) for i in range(5000, 7000)]
+        self.fails(sqlite3.IntegrityError, "SQLITE_CONSTRAINT_UNIQUE", self.db.executemany, "INSERT INTO t (x) VALUES (?)", [*more, (0,), (9000,)])
+        self.db.commit()
+        self.assertEqual((repr(self.committed()), self.db.total_changes), (repr(given + [x for x, in more]), 5000))
+
+    def test_numbered_parameters_take_a_mapping(self):
+        self.assertEqual(self.db.execute("SELECT ?2, ?1", {"1": 5, "2": 6}).fetchone(), (6, 5))
+
+    def test_two_statements_in_one_text_open_no_transaction(self):
+        self.fails(sqlite3.ProgrammingError, None, self.db.execute, "INSERT INTO t (x) VALUES (1); INSERT INTO t (x) VALUES (2)")
+        self.assertFalse(self.db.in_transaction)
+
+    def test_like_heeds_the_case_in_the_connection_that_asks(self):
+        self.db.execute("PRAGMA case_sensitive_like = true")
+        self.assertEqual([db.execute("SELECT 'a' LIKE 'A'").fetchone() for db in (self.db, self.connect(timeout=0))], [(0,), (1,)])
+
     def test_a_write_begins_a_transaction_that_others_do_not_see(self):
         self.db.execute("SELECT 1")
         self.assertFalse(self.db.in_transaction)

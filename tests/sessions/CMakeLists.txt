@@ -54,3 +54,8 @@ target_compile_definitions(wrong_clock PRIVATE _GNU_SOURCE)
 target_compile_options(wrong_clock PRIVATE -fno-sanitize=all)
 target_link_options(wrong_clock PRIVATE -fno-sanitize=all)
 target_link_libraries(wrong_clock PRIVATE quorate_warnings)
+
+add_library(twice MODULE twice.c)
+set_target_properties(twice PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+target_include_directories(twice PRIVATE ${PROJECT_SOURCE_DIR})
+target_link_libraries(twice PRIVATE quorate_warnings)

@@ -23,6 +23,8 @@ from .transport import Transport
 from .values import Json, Parameters
 
 LEGACY_TRANSACTION_CONTROL = -1
+_NO_WAIT_SECONDS = 1.0  # for timeout=0, which sqlite3 takes for "wait for no lock": a request needs some time
+_FACTORY_PLACE = 5  # among the arguments of connect()
 
 AnyConnection = TypeVar("AnyConnection", bound="Connection")
 Returned = TypeVar("Returned")
@@ -53,11 +55,12 @@ class Connection(look_alike.Connection):
     _closed = True  # until there is a stream
 
     def __init__(self, database: str | Sequence[str] | None = None, timeout: float = 30.0, detect_types: int = 0, isolation_level: str | None = "",
-                 check_same_thread: bool = True, *, autocommit: int = LEGACY_TRANSACTION_CONTROL, foreign_keys: bool | None = None, user: str | None = None,
+                 check_same_thread: bool = True, factory: object = None, cached_statements: int = 0, uri: bool = False, *,
+                 autocommit: int = LEGACY_TRANSACTION_CONTROL, foreign_keys: bool | None = None, user: str | None = None,
                  password: str | None = None, token: str | None = None, ca_cert: File | None = None, cert: File | None = None, cert_key: File | None = None,
-                 cached_statements: int = 0, uri: bool = False, transactions: str | None = None) -> None:
-        if not timeout > 0:
-            raise ValueError(f"invalid timeout {timeout}: must be above 0, because it limits each request")
+                 transactions: str | None = None) -> None:
+        if not timeout >= 0:
+            raise ValueError(f"invalid timeout {timeout}: must not be negative")
         if transactions not in (None, "concurrent", "exclusive"):
             raise ValueError(f"invalid transactions {transactions!r}: must be 'concurrent', 'exclusive' or None")
         self.row_factory: RowFactory | None = None
@@ -72,7 +75,7 @@ class Connection(look_alike.Connection):
         self._last_rowid = 0
         self._registered: set[str] = set()  # names of functions and collations
         nodes = endpoints.resolve(database, user=user, password=password, token=token, ca_cert=ca_cert, cert=cert, cert_key=cert_key)
-        self._stream = Stream(Transport(nodes, timeout))
+        self._stream = Stream(Transport(nodes, timeout or _NO_WAIT_SECONDS))
         self._closed = False
         self.isolation_level = isolation_level
         self.autocommit = autocommit
@@ -273,40 +276,46 @@ class Connection(look_alike.Connection):
             if statement.ends_transaction and self.in_transaction:
                 self._end_transaction(statement)
                 return []
+            if statement.is_several:
+                raise misuse("You can only execute one statement at a time: use executescript()")
             outside = not self.in_transaction
             begins = self._begin_is_deferred or (outside and statement.is_dml and self._isolation_level is not None and self._is_legacy())
             if not self._stream.in_transaction:
                 self._began_with_savepoint = outside and statement.keyword == "SAVEPOINT"
             commits = statement.may_write and not begins if outside else self._began_with_savepoint and statement.keyword == "RELEASE"
             try:
-                results = self._send(statement.sql, rows, begins, commits)
+                results = self._send(statement, rows, begins, commits)
             except sqlite3.OperationalError as failure:
                 self._explain(failure)
                 raise
             if statement.setting and outside:
                 self._stream.settings[statement.setting] = statement.sql
-            for result in results:
-                self._count(statement, result)
             return results
 
     def _is_legacy(self) -> bool:
         return self._autocommit == LEGACY_TRANSACTION_CONTROL
 
-    def _send(self, sql: str, rows: list[Json], begins: bool, commits: bool) -> list[Json]:
+    def _send(self, statement: Statement, rows: list[Json], begins: bool, commits: bool) -> list[Json]:
+        sql, inserts = statement.sql, statement.may_insert
         if len(rows) == 1 and not begins:
             request: Json = {"type": "execute", "stmt": {"sql": sql, **rows[0]}}
             if self._began_with_savepoint and (not self._stream.in_transaction or request == self._stream.unanswered_savepoint):
                 return [self._stream.open_savepoint(request)["result"]]
-            return [self._stream.send([request], commits)[0]["result"]]
+            result = self._stream.send([request], commits, inserts)[0]["result"]
+            self._count(statement, result)
+            return [result]
         source: Json = {"sql": sql} if len(rows) == 1 else {"sql_id": 1}
         steps = chain([{"sql": "BEGIN"}] * begins + [{**source, **row} for row in rows])
         batch = {"type": "batch", "batch": {"steps": steps}}
         if len(rows) == 1:
-            response, = self._stream.send([batch], commits)
+            response, = self._stream.send([batch], commits, inserts)
         else:
-            _, response, _ = self._stream.send([{"type": "store_sql", "sql_id": 1, "sql": sql}, batch, {"type": "close_sql", "sql_id": 1}], commits)
-        if begins and response["result"]["step_results"][0]:
+            _, response, _ = self._stream.send([{"type": "store_sql", "sql_id": 1, "sql": sql}, batch, {"type": "close_sql", "sql_id": 1}], commits, inserts)
+        done = response["result"]["step_results"]
+        if begins and done[0]:
             self._begin_is_deferred = False
+        for result in filter(None, done[begins:]):
+            self._count(statement, result)
         return _results(response)[begins:]
 
     def _end_transaction(self, statement: Statement) -> None:
@@ -332,7 +341,7 @@ class Connection(look_alike.Connection):
     def _count(self, statement: Statement, result: Json) -> None:
         if statement.is_dml or statement.keyword == "WITH":
             self.total_changes += result["affected_row_count"]
-        if statement.keyword in ("INSERT", "REPLACE", "WITH") and result["affected_row_count"] and result["last_insert_rowid"] is not None:
+        if statement.may_insert and result["affected_row_count"] and result["last_insert_rowid"] is not None:
             self._last_rowid = int(result["last_insert_rowid"])
 
 
@@ -346,4 +355,5 @@ def _results(response: Json) -> list[Json]:
 
 def connect(*arguments: Any, factory: Callable[..., Connection] = Connection, **options: Any) -> Connection:
     """Connects to a cluster. The arguments are those of Connection."""
-    return factory(*arguments, **options)
+    make: Callable[..., Connection] = arguments[_FACTORY_PLACE] if len(arguments) > _FACTORY_PLACE else factory
+    return make(*arguments, **options)

@@ -8,15 +8,15 @@ import types
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from . import look_alike, values
-from .errors import misuse
-from .statement import parse
+from . import look_alike, packed_rows, values
+from .errors import is_of_statement, misuse
+from .statement import Statement, parse
 from .values import Json, Parameters
 
 if TYPE_CHECKING:
     from .connection import Connection
 
-# executemany() sends a request when it has this many rows, or about this many bytes.
+# For rows that are not packed, executemany() sends a request when it has this many rows, or about this many bytes.
 _REQUEST_ROWS = 5000
 _REQUEST_BYTES = 1 << 20
 
@@ -91,9 +91,7 @@ class Cursor(look_alike.Cursor):
         statement = parse(sql)
         if not statement.may_write:
             raise misuse("executemany() can only execute statements that write")
-        count = 0
-        for arguments in _requests(sql, parameters):
-            count += sum(result["affected_row_count"] for result in self.connection._execute(statement, arguments))
+        count = sum(self._run_part(statement, part) for part in packed_rows.parts(sql, parameters))
         self.rowcount = count if statement.is_dml else -1
         return self
 
@@ -127,6 +125,23 @@ class Cursor(look_alike.Cursor):
 
     def setoutputsize(self, size: object, column: object = None, /) -> None:
         """Does nothing, as DB-API allows."""
+
+    def _run_part(self, statement: Statement, part: packed_rows.Part) -> int:
+        """The first row goes alone, so the node checks the number of values. Packed rows that fail leave nothing behind, and then run one by one."""
+        if part.blocks is None or not statement.is_dml:
+            return self._run_rows(statement, part.rows)
+        count = self._run_rows(statement, part.rows[:1])
+        was_open = self.connection.in_transaction
+        try:
+            result, = self.connection._execute(statement, [part.arguments()])
+        except sqlite3.Error as failure:
+            if self.connection.in_transaction != was_open or not is_of_statement(failure):
+                raise
+            return count + self._run_rows(statement, part.rows[1:])
+        return count + int(result["affected_row_count"])
+
+    def _run_rows(self, statement: Statement, rows: Iterable[Parameters]) -> int:
+        return sum(result["affected_row_count"] for request in _requests(statement.sql, rows) for result in self.connection._execute(statement, request))
 
     def _check(self) -> None:
         if self._closed:

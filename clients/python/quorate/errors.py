@@ -53,6 +53,11 @@ def is_conflict(failure: BaseException) -> bool:
     return any(getattr(each, "sqlite_errorname", None) == "SQLITE_BUSY_SNAPSHOT" for each in (failure, failure.__cause__))
 
 
+def is_of_statement(failure: BaseException) -> bool:
+    """Whether the statement or its values were refused, and not its transaction or its request."""
+    return getattr(failure, "sqlite_errorname", "").startswith(("SQLITE_CONSTRAINT", "SQLITE_ERROR", "SQLITE_MISMATCH", "SQLITE_RANGE", "SQLITE_TOOBIG"))
+
+
 def misuse(message: str) -> sqlite3.Error:
     return error("SQLITE_MISUSE", message)
 

@@ -12,8 +12,10 @@ _COMMENT = r"--[^\n]*|/\*.*?(?:\*/|\Z)"
 _TOKEN = re.compile(rf"""{_COMMENT}|([:@$][\w$]+|\?\d*|[\w$]+|'[^']*'|"[^"]*"|`[^`]*`|\[[^]]*]|[^\s;])""", re.DOTALL)
 _DEFERRED_BEGIN = re.compile("BEGIN( DEFERRED)?( TRANSACTION)?")
 _END = re.compile("(COMMIT|END|ROLLBACK)( TRANSACTION)?")
-_SETTING = re.compile(r"PRAGMA (?:MAIN \. )?(FOREIGN_KEYS|LEGACY_ALTER_TABLE|QUERY_ONLY|RECURSIVE_TRIGGERS|TRANSACTIONS) [=(].*")
+_SETTING = re.compile(r"PRAGMA (?:MAIN \. )?(CASE_SENSITIVE_LIKE|FOREIGN_KEYS|LEGACY_ALTER_TABLE|QUERY_ONLY|RECURSIVE_TRIGGERS|TRANSACTIONS) [=(].*")
+_DML = ("INSERT", "UPDATE", "DELETE", "REPLACE")
 _HEAD_TOKENS = 6
+_PARAMETERS_MAX = 32766
 
 
 class Statement(NamedTuple):
@@ -21,12 +23,17 @@ class Statement(NamedTuple):
     keyword: str  # the first word, in capitals; empty if the text has only comments
     is_deferred_begin: bool
     ends_transaction: bool
+    is_several: bool  # a write, and a further statement behind it: the node would refuse that only after the BEGIN
     setting: str | None  # the PRAGMA that it sets, if that holds for the stream
 
     @property
     def is_dml(self) -> bool:
         """sqlite3 begins a transaction before these statements, and counts their rows."""
-        return self.keyword in ("INSERT", "UPDATE", "DELETE", "REPLACE")
+        return self.keyword in _DML
+
+    @property
+    def may_insert(self) -> bool:
+        return self.keyword in ("INSERT", "REPLACE", "WITH")
 
     @property
     def may_write(self) -> bool:
@@ -50,13 +57,35 @@ def _parse(sql: str) -> Statement:
             break
     head = " ".join(words)
     setting = _SETTING.fullmatch(head)
-    return Statement(sql, words[0] if words else "", bool(_DEFERRED_BEGIN.fullmatch(head)), bool(_END.fullmatch(head)), setting[1] if setting else None)
+    keyword = words[0] if words else ""
+    is_several = keyword in _DML and ";" in sql and _has_second_statement(sql)
+    return Statement(sql, keyword, bool(_DEFERRED_BEGIN.fullmatch(head)), bool(_END.fullmatch(head)), is_several, setting[1] if setting else None)
+
+
+def _has_second_statement(sql: str) -> bool:
+    end = None  # of the last token or comment
+    has_ended = False
+    for token in _TOKEN.finditer(sql):
+        has_ended = has_ended or (end is not None and ";" in sql[end:token.start()])
+        if token[1] and has_ended:
+            return True
+        end = token.end() if token[1] or end is not None else None
+    return False
 
 
 _parse_cached = functools.lru_cache(maxsize=512)(_parse)
 
 
 @functools.lru_cache(maxsize=128)
-def parameter_names(sql: str) -> tuple[str, ...]:
-    """Each parameter once, with its first character: ":id", "?"."""
-    return tuple(dict.fromkeys(token for token in _TOKEN.findall(sql) if token.startswith(("?", ":", "@", "$"))))
+def parameter_names(sql: str) -> tuple[str | None, ...]:
+    """The parameters by their numbers, each with its first character: ":id", "?2", "?". None: no parameter has this number."""
+    names: list[str | None] = []
+    seen: set[str] = set()
+    for token in _TOKEN.findall(sql):
+        if token[1:].isdigit() and token[0] == "?" and 0 < (number := int(token[1:])) <= _PARAMETERS_MAX:
+            names += [None] * (number - len(names))
+            names[number - 1] = names[number - 1] or token
+        elif token == "?" or (token.startswith((":", "@", "$")) and token not in seen):
+            seen.add(token)
+            names.append(token)
+    return tuple(names)

@@ -3,6 +3,8 @@
 Nodes do a request once however often it comes: they recognize it by its baton, and the first of a stream by its idempotency key.
 After a request without results the baton is worthless. The next request then opens a new stream with the same settings. An open transaction is lost,
 and refuses all statements until the caller ends it: otherwise its second half would be committed alone.
+
+If a new leader says that it does not have the transaction, the stream runs that again, and goes on if all answers are the same.
 """
 
 from __future__ import annotations
@@ -12,10 +14,15 @@ import os
 from typing import Any
 
 from .errors import OutcomeUnknown, error, from_answer
+from .journal import Exchange, Journal, is_lost
 from .transport import RequestFailed, Transport
 from .values import Json
 
 _to_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False).encode
+
+_DIFFERS = "the leader has changed, and the new one gave other answers"
+_RERUNS = 3  # for one request
+_ROLLBACK = b'[{"type":"execute","stmt":{"sql":"ROLLBACK"}},{"type":"get_autocommit"}]'
 
 
 def chain(statements: list[Json]) -> list[Json]:
@@ -38,20 +45,60 @@ class Stream:
         self._transport = transport
         self._baton: str | None = None
         self._process = os.getpid()
+        self._journal = Journal()
 
-    def send(self, requests: list[Json], commits: bool) -> list[Any]:
-        """Returns the response to each request, or raises the first error. COMMITS says whether the requests can change the database for good."""
+    def send(self, requests: list[Json], commits: bool, inserts: bool = False) -> list[Any]:
+        """Returns the response to each request, or raises the first error. COMMITS says whether the requests can change the database for good, and
+        INSERTS whether the program learns row ids from them."""
         self._leave_parents_stream()
         if self.lost:
             raise error("SQLITE_ABORT", f"the transaction was rolled back: {self.lost}; call rollback() and repeat it")
+        was_open = self.in_transaction
         opening = [] if self._baton else [{"type": "execute", "stmt": {"sql": sql}} for sql in self.settings.values()]
-        body = _to_json({"baton": self._baton, "requests": [*opening, *requests, {"type": "get_autocommit"}]}).encode()
+        own = _to_json([*requests, {"type": "get_autocommit"}]).encode()
+        if any(request["type"] == "sequence" for request in requests):  # a script can end one transaction and begin another
+            self._journal.give_up()
+        elif not was_open:
+            self._journal = Journal()
+        results, answer = self._exchange(_to_json(opening)[:-1].encode() + b"," + own[1:] if opening else own, commits)
+        for _ in range(_RERUNS):
+            if not (was_open and is_lost(results) and self._journal.can_repeat(own)):
+                break
+            if self._run_again():
+                results, answer = self._exchange(own, commits)
+        if self.in_transaction:
+            self._journal.add(Exchange(own, answer, len(opening), inserts))
+        responses = [result.get("response") for result in results]
+        if None in responses:
+            raise from_answer(results[responses.index(None)]["error"])
+        return responses[len(opening):-1]
+
+    def _run_again(self) -> bool:
+        """False: this leader has lost the transaction, too. Raises SQLITE_ABORT if an answer differs."""
+        try:
+            if self.in_transaction:
+                self._exchange(_ROLLBACK, commits=False)
+            for exchange in self._journal:
+                results, _ = self._exchange(exchange.requests, commits=False)
+                if is_lost(results):
+                    return False
+                if not exchange.is_answered_by(results):
+                    self._roll_back()
+                    self._abandon(_DIFFERS)
+                    raise error("SQLITE_ABORT", f"the transaction was rolled back because {_DIFFERS}: run it again")
+        except BaseException:
+            self.in_transaction, self.lost = True, self.lost or _DIFFERS  # the program is still inside it
+            raise
+        return True
+
+    def _exchange(self, requests: bytes, commits: bool) -> tuple[list[Json], bytes]:
+        """Sends a JSON array of requests. Returns their results, and the body that has them."""
+        body = b'{"baton":%s,"requests":%s}' % (b'"%s"' % self._baton.encode() if self._baton else b"null", requests)
         try:
             answer = self._transport.post(body, "" if self._baton else f"Idempotency-Key: {os.urandom(16).hex()}\r\n")
-            responses = [result.get("response") for result in answer["results"]]
-            self._baton = answer["baton"]
-            if responses[-1]:
-                self.in_transaction = not responses[-1]["is_autocommit"]
+            results = answer.json["results"]
+            self._baton = answer.json["baton"]
+            self.in_transaction = not results[-1].get("response", {}).get("is_autocommit", not self.in_transaction)
         except RequestFailed as failure:
             if self.in_transaction and failure.code != "SQLITE_CANTOPEN":  # a node can be reached
                 self._roll_back()
@@ -65,9 +112,7 @@ class Stream:
             finally:
                 self._abandon("a request was interrupted")
             raise
-        if None in responses:
-            raise from_answer(answer["results"][responses.index(None)]["error"])
-        return responses[len(opening):-1]
+        return results, answer.body
 
     def open_savepoint(self, request: Json) -> Any:
         """Sends a SAVEPOINT that opens a transaction. It cannot fail in SQLite, so its statements are refused if it has no answer, until it is repeated."""

@@ -9,7 +9,6 @@ from typing import NamedTuple
 
 from .endpoints import Endpoint
 from .http import Answer, HttpConnection
-from .values import Json
 
 _CONNECT_SECONDS = 2.0  # doubles with each round of all endpoints
 _SILENCE_SECONDS = 1.0  # then the driver checks that the node is alive
@@ -75,9 +74,9 @@ class Transport:
         if self._http and self._http.has_ended():
             self.disconnect()
 
-    def post(self, body: bytes, headers: str) -> Json:
+    def post(self, body: bytes, headers: str) -> Answer:
         """Returns the answer to a pipeline."""
-        return self.send(Request("POST", "/v3/pipeline", "Content-Type: application/json\r\n" + headers, body, "results")).json
+        return self.send(Request("POST", "/v3/pipeline", "Content-Type: application/json\r\n" + headers, body, "results"))
 
     def send(self, request: Request) -> Answer:
         """Tries until the timeout, except that the first request fails at once if all endpoints refuse it."""

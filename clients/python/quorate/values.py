@@ -47,14 +47,24 @@ def _encode(value: Any, name: int | str) -> Json:
         raise _cannot_bind(f"cannot bind parameter {name}: type '{type(value).__name__}' is not supported; see register_adapter()") from None
 
 
+def in_order(sql: str, parameters: Parameters) -> Sequence[Any]:
+    """The values of PARAMETERS by their numbers in SQL. A mapping may have more keys than SQL has parameters."""
+    if isinstance(parameters, (tuple, list)):
+        return parameters
+    if isinstance(parameters, Mapping):
+        return [name and _look_up(parameters, name) for name in parameter_names(sql)]
+    if not hasattr(parameters, "__getitem__"):
+        raise _cannot_bind(f"parameters must be a sequence or a mapping, not {type(parameters).__name__}")
+    return list(parameters)
+
+
 def arguments(sql: str, parameters: Parameters) -> Json:
-    """The members of a Hrana statement that bind PARAMETERS. A mapping may have more keys than SQL has parameters."""
-    if not isinstance(parameters, (tuple, list)):
-        if isinstance(parameters, Mapping):
-            return {"named_args": [{"name": name, "value": _encode(_look_up(parameters, name), name)} for name in parameter_names(sql)]}
-        if not hasattr(parameters, "__getitem__"):
-            raise _cannot_bind(f"parameters must be a sequence or a mapping, not {type(parameters).__name__}")
-    return {"args": [_encode(value, number) for number, value in enumerate(parameters, 1)]}
+    """The members of a Hrana statement that bind PARAMETERS."""
+    if not isinstance(parameters, (tuple, list)) and isinstance(parameters, Mapping):
+        names = [name for name in parameter_names(sql) if name]
+        if not any(name.startswith("?") for name in names):
+            return {"named_args": [{"name": name, "value": _encode(_look_up(parameters, name), name)} for name in names]}
+    return {"args": [_encode(value, number) for number, value in enumerate(in_order(sql, parameters), 1)]}
 
 
 def _look_up(parameters: Mapping[str, Any], name: str) -> Any:

@@ -298,8 +298,8 @@ KIT_TEST(sqlites_own_functions_are_allowed_in_writes, kit_open_file)
     }
 }
 
-/* Else it is taken for one of an extension, and refused. The writer replaces changes() after it has looked.
- */
+/* Else it is taken for one of an extension, and refused. The writer replaces changes(), and the functions of
+ * dates and JSON paths, after it has looked. */
 KIT_TEST(functions_that_the_store_replaces_are_listed_as_its_own, kit_open_file)
 {
     char names[8192], *rest = names;
@@ -307,8 +307,10 @@ KIT_TEST(functions_that_the_store_replaces_are_listed_as_its_own, kit_open_file)
 
     snprintf(
         names, sizeof names, "%s",
-        kit_query(k,
-                  "SELECT DISTINCT name FROM pragma_function_list WHERE NOT builtin AND name <> 'changes'"));
+        kit_query(
+            k, "SELECT DISTINCT name FROM pragma_function_list WHERE NOT builtin AND name NOT IN ('changes', "
+               "'date', 'datetime', 'julianday', 'strftime', 'time', 'unixepoch', '->', '->>', "
+               "'json_extract', 'json_type')"));
     strsep(&rest, "'");
     for (const char *name; (name = strsep(&rest, "'")) != NULL && rest != NULL; strsep(&rest, "'")) {
         if (function_list_find(name) == FUNCTION_SQLITES) {

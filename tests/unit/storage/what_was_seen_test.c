@@ -58,7 +58,7 @@ static int64_t ask(struct client *c, const char *sql)
     struct result_sql item;
 
     steps_add_script(&steps, 0, kit_cursor(sql));
-    stream_run_init(&run, &c->stream, cursor_of(steps.bytes.data, steps.bytes.len), NULL, false, 65536);
+    stream_run_init(&run, &c->stream, cursor_of(steps.bytes.data, steps.bytes.len), NULL, KEYS_OFF, 65536);
     c->end = open_transaction_run(c->transaction, &run, 1000000, UINT64_MAX);
     c->stream = run.stream;
     for (struct cursor outcomes = cursor_of(run.outcomes.data, run.outcomes.len);

@@ -39,7 +39,7 @@ def statement(sql: str, positional: Sequence[Any], named: Mapping[str, Any]) -> 
             return {"sql": sql, **values.arguments(sql, [_value(value) for value in positional])}
         if positional:
             raise invalid("pass the parameters of a statement by position or by name, not both")
-        if unused := named.keys() - {name[1:] for name in parameter_names(sql)}:
+        if unused := named.keys() - {name[1:] for name in parameter_names(sql) if name}:
             raise invalid(f"the statement has no parameter :{min(unused)}")
         return {"sql": sql, **values.arguments(sql, {name: _value(value) for name, value in named.items()})}
     except (sqlite3.ProgrammingError, OverflowError, TypeError) as failure:

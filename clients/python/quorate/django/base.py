@@ -9,6 +9,7 @@ import sqlite3
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+import django
 from django.core.exceptions import ImproperlyConfigured
 from django.db.backends.base.client import BaseDatabaseClient
 from django.db.backends.sqlite3 import base, features
@@ -22,6 +23,9 @@ from .creation import DatabaseCreation
 from .zones import ZoneOperations
 
 _PLACEHOLDER = re.compile(r"%(?:%|s|\((\w+)\)s)")
+_QUOTES_TEST = "model_fields.test_jsonfield.TestQuerying.test_lookups_special_chars_double_quotes"
+_AUTO_FIELDS = ("AutoField", "BigAutoField", "SmallAutoField")
+_RANGE_TESTS = ("save", "max_value_lookups") if django.VERSION >= (5, 0) else ()
 
 
 def _convert(sql: str) -> str:
@@ -40,21 +44,31 @@ class Cursor(quorate.Cursor):
 
 
 class DatabaseFeatures(features.DatabaseFeatures):
+    """Django would ask the SQLite of this process. Each node has 3.40 or later, and the nodes are asked for what came after that."""
+
+    can_alter_table_drop_column = True
     can_clone_databases = False
     max_query_params = 999
     supports_json_field = True  # Django would open a transaction to find out
     supports_paramstyle_pyformat = True
 
+    if django.VERSION >= (4, 0):  # earlier releases cannot read the rows of RETURNING from SQLite
+        can_return_columns_from_insert = True
+
     @cached_property
     def django_test_skips(self) -> dict[str, set[str]]:
         """Tests of Django's own suite that pass on an SQLite file, and cannot pass here."""
+        skips = {reason: tests for reason, tests in super().django_test_skips.items() if _QUOTES_TEST not in tests}
+        if self.connection.get_database_version() < (3, 47):
+            skips["The nodes' SQLite has no escapes in JSON paths."] = {_QUOTES_TEST} if django.VERSION >= (5, 2) else set()
         return {
-            **super().django_test_skips,
+            **skips,
             "Each node has the JSON functions, so no statement checks for them.": {
                 "backends.sqlite.test_features.FeaturesTests.test_supports_json_field_operational_error",
             },
             "No row can have the largest rowid: SQLite would choose the next one at random.": {
                 "model_fields.test_autofield.BigAutoFieldTests.test_documented_range",
+                *(f"model_fields.test_autofield.{field}Tests.test_backend_range_{test}" for field in _AUTO_FIELDS for test in _RANGE_TESTS),
             },
         }
 

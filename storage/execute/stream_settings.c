@@ -1,9 +1,9 @@
-#include "storage/sql/stream_settings.h"
+#include "storage/execute/stream_settings.h"
 
 #include <stdio.h>
 
 #include "base/object.h"
-#include "storage/sql/function_list.h"
+#include "storage/functions/functions.h"
 #include "storage/sqlite/statement.h"
 
 static const struct {
@@ -15,18 +15,43 @@ static const struct {
     {STREAM_RECURSIVE_TRIGGERS, "recursive_triggers"},
 };
 
-void stream_settings_init(struct stream_settings *s, sqlite3 *db, bool enforces)
+/* The PRAGMA does nothing inside a transaction. */
+static void set_foreign_keys(const struct stream_settings *s, unsigned flags)
 {
-    *s = (struct stream_settings){.db = db, .enforces = enforces};
+    sqlite3_db_config(s->db, SQLITE_DBCONFIG_ENABLE_FKEY, foreign_keys_default_enforces(s->keys, flags),
+                      NULL);
 }
 
-bool stream_settings_enforce(unsigned flags, bool enforces)
+void stream_settings_init(struct stream_settings *s, sqlite3 *db, enum foreign_keys_default keys)
 {
-    return (flags & STREAM_FOREIGN_KEYS_ON) != 0 || (enforces && (flags & STREAM_FOREIGN_KEYS_OFF) == 0);
+    *s = (struct stream_settings){.db = db};
+    stream_settings_use_default(s, keys);
+}
+
+void stream_settings_use_default(struct stream_settings *s, enum foreign_keys_default keys)
+{
+    if (keys != s->keys) {
+        s->keys = keys;
+        set_foreign_keys(s, s->in_force);
+    }
+}
+
+int stream_settings_use_for_read(struct stream_settings *s, unsigned flags, struct error *e)
+{
+    if (stream_settings_fit_read(s, flags)) {
+        return 0;
+    }
+    s->like_failed = like_heed_case(s->db, (flags & STREAM_CASE_SENSITIVE_LIKE) != 0, e) != 0;
+    s->in_force =
+        (s->in_force & ~(unsigned)STREAM_CASE_SENSITIVE_LIKE) | (flags & STREAM_CASE_SENSITIVE_LIKE);
+    return s->like_failed ? (int)e->code : 0;
 }
 
 int stream_settings_use(struct stream_settings *s, unsigned flags, struct error *e)
 {
+    if (stream_settings_use_for_read(s, flags, e)) {
+        return (int)e->code;
+    }
     if (flags == s->in_force) {
         return 0;
     }
@@ -41,8 +66,7 @@ int stream_settings_use(struct stream_settings *s, unsigned flags, struct error 
             }
         }
     }
-    /* The PRAGMA does nothing inside a transaction. */
-    sqlite3_db_config(s->db, SQLITE_DBCONFIG_ENABLE_FKEY, stream_settings_enforce(flags, s->enforces), NULL);
+    set_foreign_keys(s, flags);
     s->in_force = flags;
     return 0;
 }

@@ -1,0 +1,9 @@
+export interface Options {
+  /** Milliseconds for one request with all its repetitions. The default is 30,000. */
+  timeout?: number;
+  /** Sends one attempt. The default is the global `fetch`. */
+  fetch?: typeof fetch;
+}
+
+/** Returns a `fetch` for `createClient()` of `@libsql/client`. `urls` names the nodes, as an array or with commas. */
+export function clusterFetch(urls: string | readonly string[], options?: Options): typeof fetch;

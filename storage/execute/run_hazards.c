@@ -1,0 +1,167 @@
+#include "storage/execute/run_hazards.h"
+
+#include <string.h>
+
+#include "storage/command/token.h"
+#include "storage/functions/functions.h"
+#include "storage/sqlite/foreign_keys.h"
+#include "storage/sqlite/statement.h"
+#include "storage/stores/store_tables.h"
+
+/* After a statement of the store's own, which ran in trust and returned RC. */
+static int end_trust(struct run *run, int rc, struct error *e)
+{
+    sql_trust(run->s, false);
+    if (rc == 0 || sql_error_is_nodes((enum error_code)rc)) {
+        return rc;
+    }
+    return run_fail_sqlite(run, sql_error_code(e->code), e);
+}
+
+/* ---- DROP ---- */
+
+/* A migration that was generated while the tables of the stores were listed still drops them. */
+static int check_store(struct run *run, const struct token_statement *drop, struct error *e)
+{
+    struct token name;
+
+    sql_trust(run->s, true);
+    int rc = end_trust(run, store_tables_find_dropped(run->s->db, drop, &name, e), e);
+    if (rc != 0 || name.n == 0) {
+        return rc;
+    }
+    return run_fail(run_coded(run, SQLITE_AUTH), e,
+                    "%.*s is reserved: it is part of a built-in store or of the history of imports; if you "
+                    "mean to drop it, write main.%.*s",
+                    (int)name.n, name.p, (int)name.n, name.p);
+}
+
+/* A tool that rebuilds a table relies on foreign keys being off, as they are on a file or after its PRAGMA:
+ * 1. It copies the table `users` to a new table.
+ * 2. It drops `users`. With the keys on, that deletes all rows first, and so the rows of `posts`.
+ * 3. It renames the copy, and reports success. */
+static int check_rebuild(struct run *run, const struct token_statement *drop, struct error *e)
+{
+    const struct stream_settings *settings = &run->s->settings;
+    const char *at = drop->from;
+    struct token name = {.n = 0}, t;
+    char child[FOREIGN_KEYS_NAME_MAX];
+    int enforced = 0;
+
+    sqlite3_db_config(run->s->db, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &enforced);
+    if (enforced == 0 || (settings->in_force & STREAM_FOREIGN_KEYS_ON) != 0 ||
+        !token_is(&drop->word[1], "table")) {
+        return 0;
+    }
+    while (token_next(&at, drop->to, &t)) {
+        name = t.kind != TOKEN_OTHER ? token_unquoted(t) : name;
+    }
+    sql_trust(run->s, true);
+    int rc = end_trust(run, foreign_keys_find_loss(run->s->db, cursor_of(name.p, name.n), child, e), e);
+    if (rc != 0 || child[0] == '\0') {
+        return rc;
+    }
+    return run_fail(run_coded(run, SQLITE_CONSTRAINT_FOREIGNKEY), e,
+                    "table %.*s was copied, and dropping it would delete or change the rows of %s that refer "
+                    "to it: to keep them, run the migration in one connection after PRAGMA foreign_keys = "
+                    "OFF; to cascade, after PRAGMA foreign_keys = ON",
+                    (int)name.n, name.p, child);
+}
+
+static int check_drop(struct run *run, const char *sql, const char *end, struct error *e)
+{
+    struct token_statement drop;
+
+    if (!token_next_statement(&sql, end, &drop)) {
+        return 0;
+    }
+    int rc = check_store(run, &drop, e);
+    return rc == 0 ? check_rebuild(run, &drop, e) : rc;
+}
+
+/* ---- definitions ---- */
+
+/* Whether SQL defines a table or an index. SQLite computes their expressions for stored rows. */
+static bool defines_rows(const char *sql, const char *end)
+{
+    struct token_statement s;
+    struct token t = {.kind = TOKEN_OTHER};
+
+    if (!token_first_is(sql, end, "create alter") || !token_next_statement(&sql, end, &s) ||
+        !token_is_one_of(&s.word[1], "table index unique")) {
+        return false;
+    }
+    for (const char *at = s.from; token_next(&at, s.to, &t) && !token_is_byte(&t, '(');) {
+        if (token_is(&t, "as")) {
+            return token_is(&s.word[0], "alter"); /* CREATE TABLE ... AS SELECT stores no expression */
+        }
+    }
+    return true;
+}
+
+static bool has_like(const char *sql, const char *end)
+{
+    struct token t;
+
+    while (token_next(&sql, end, &t)) {
+        if (token_is(&t, "like")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int find_like_in_schema(struct sql *s, bool *ret_found, struct error *e)
+{
+    sqlite3_stmt *rows = NULL;
+    int rc =
+        statement_new(s->db, "SELECT sql FROM main.sqlite_schema WHERE type IN ('table', 'index')", &rows, e);
+
+    while (!*ret_found && statement_next(rows, "reading the schema", &rc, e)) {
+        const struct cursor sql = statement_bytes(rows, 0);
+
+        *ret_found = has_like((const char *)sql.p, (const char *)sql.end);
+    }
+    sqlite3_finalize(rows);
+    return rc;
+}
+
+/* An index that connections with different settings write has other entries than its table has rows. */
+static int check_like(struct run *run, const char *sql, const char *end, struct error *e)
+{
+    struct sql *s = run->s;
+    bool found = defines_rows(sql, end) && has_like(sql, end);
+
+    if (!found && s->schema_without_like != digest_schema_sum(s->digest)) {
+        sql_trust(s, true);
+        int rc = end_trust(run, find_like_in_schema(s, &found, e), e);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    if (found) {
+        return run_fail(run, e,
+                        "PRAGMA case_sensitive_like = ON allows no writes while the definition of a table or "
+                        "an index has LIKE: turn it off, or use GLOB there");
+    }
+    s->schema_without_like = digest_schema_sum(s->digest);
+    return 0;
+}
+
+int run_hazards_check(struct run *run, sqlite3_stmt *statement, struct error *e)
+{
+    const char *sql = sqlite3_sql(statement), *end = sql + strlen(sql);
+    bool changes_schema = token_first_is(sql, end, "create alter drop");
+
+    if (!sql_can(run->s, ABILITY_HAZARDS)) {
+        return 0;
+    }
+    if (changes_schema && defines_rows(sql, end) && newer_dates_check_definition(sql, end, e)) {
+        return run_fail_with(run, e);
+    }
+    int rc = changes_schema && token_first_is(sql, end, "drop") ? check_drop(run, sql, end, e) : 0;
+    if (rc == 0 && (run->s->settings.in_force & STREAM_CASE_SENSITIVE_LIKE) != 0) {
+        rc = check_like(run, sql, end, e);
+    }
+    return rc;
+}

@@ -1,0 +1,54 @@
+#include "storage/sql/advice.h"
+
+#include <sqlite3.h>
+
+#include "storage/command/token.h"
+
+#define NEEDS(minor) 3000000 + (minor)*1000, "this needs SQLite 3." #minor " or later on the nodes"
+
+static const struct {
+    const char *message; /* a pattern of LIKE */
+    int version;
+    const char *advice;
+} newer[] = {
+    {"%function: json_error_position%", NEEDS(42)},
+    {"%function: timediff%", NEEDS(43)},
+    {"unrecognized option: \"contentless_delete\"", NEEDS(43)},
+    {"near \"ORDER\": syntax error", 3044000,
+     "ORDER BY inside a function needs SQLite 3.44 or later on the nodes"},
+    {"%function: jsonb%", NEEDS(45)},
+    {"wrong number of arguments to function json_valid()", NEEDS(45)},
+    {"unrecognized option: \"tokendata\"", NEEDS(45)},
+    {"%function: json_pretty%", NEEDS(46)},
+    {"unrecognized token: \"%\\_%\"", NEEDS(46)},
+    {"unrecognized option: \"contentless_unindexed\"", NEEDS(47)},
+    {"unrecognized option: \"locale\"", NEEDS(47)},
+    {"no such function: if", NEEDS(48)},
+    {"wrong number of arguments to function iif()", NEEDS(48)},
+    {"no such table: jsonb\\_each", NEEDS(51)},
+    {"no such table: jsonb\\_tree", NEEDS(51)},
+};
+
+/* ALTER TABLE NAME ALTER [COLUMN] ... */
+static bool alters_column(const char *sql, const char *end)
+{
+    struct token_statement s;
+
+    return token_next_statement(&sql, end, &s) && s.words > 4 && token_is(&s.word[0], "alter") &&
+           token_is(&s.word[3], "alter");
+}
+
+const char *advice_for(const char *message, const char *sql, const char *end)
+{
+    if (sqlite3_strlike("%: syntax error", message, 0) == 0 && alters_column(sql, end)) {
+        return "to change a column, copy the rows to a new table and rename it; with drizzle-kit, set "
+               "dialect: \"sqlite\", and run generate and migrate";
+    }
+    for (unsigned i = 0; i < sizeof newer / sizeof newer[0]; i++) {
+        if (sqlite3_libversion_number() < newer[i].version &&
+            sqlite3_strlike(newer[i].message, message, '\\') == 0) {
+            return newer[i].advice;
+        }
+    }
+    return NULL;
+}
