@@ -1,5 +1,9 @@
 #include "storage/functions/builtin.h"
 
+#include <dlfcn.h>
+#include <pthread.h>
+#include <string.h>
+
 enum {
     OLDEST_KNOWN = 3040000,
     NEWEST_KNOWN = 3040999,
@@ -21,10 +25,32 @@ struct known_instruction {
     uint16_t in_definition; /* of a call: P5 */
 };
 
-/* Debian's library exports these; the amalgamation does not. */
-extern const struct known_function *sqlite3FindFunction(sqlite3 *, const char *, int, uint8_t, uint8_t)
-    __attribute__((weak));
-extern const struct known_instruction *sqlite3VdbeGetOp(void *, int) __attribute__((weak));
+/* Debian's library exports these; other builds do not. */
+static const struct known_function *(*find_function)(sqlite3 *, const char *, int, uint8_t, uint8_t);
+static const struct known_instruction *(*get_instruction)(void *, int);
+static pthread_once_t looked_up = PTHREAD_ONCE_INIT;
+
+/* RET_FUNCTION stays NULL unless NAME is in the SQLite that we use: a process can have several. */
+static void look_up(const char *name, void *ret_function)
+{
+    void *found = dlsym(RTLD_DEFAULT, name);
+    Dl_info theirs, ours;
+
+    if (found != NULL && dladdr(found, &theirs) != 0 && dladdr(sqlite3_sourceid(), &ours) != 0 &&
+        theirs.dli_fbase == ours.dli_fbase) {
+        memcpy(ret_function, &found, sizeof found);
+    }
+}
+
+static void look_up_all(void)
+{
+    int version = sqlite3_libversion_number();
+
+    if (version >= OLDEST_KNOWN && version <= NEWEST_KNOWN) {
+        look_up("sqlite3FindFunction", (void *)&find_function);
+        look_up("sqlite3VdbeGetOp", (void *)&get_instruction);
+    }
+}
 
 static const struct known_context *known(sqlite3_context *context)
 {
@@ -33,13 +59,11 @@ static const struct known_context *known(sqlite3_context *context)
 
 const struct known_function *builtin_find(sqlite3 *db, const char *name, int arguments)
 {
-    int version = sqlite3_libversion_number();
-
-    if (version < OLDEST_KNOWN || version > NEWEST_KNOWN || sqlite3FindFunction == NULL ||
-        sqlite3VdbeGetOp == NULL) {
+    pthread_once(&looked_up, look_up_all);
+    if (find_function == NULL || get_instruction == NULL) {
         return NULL;
     }
-    const struct known_function *f = sqlite3FindFunction(db, name, arguments, SQLITE_UTF8, 0);
+    const struct known_function *f = find_function(db, name, arguments, SQLITE_UTF8, 0);
     return f != NULL && (f->flags & FLAG_BUILTIN) != 0 ? f : NULL;
 }
 
@@ -55,7 +79,7 @@ bool builtin_is_in_definition(sqlite3_context *context)
 {
     const struct known_context *c = known(context);
 
-    return c->program == NULL || sqlite3VdbeGetOp(c->program, c->instruction)->in_definition != 0;
+    return c->program == NULL || get_instruction(c->program, c->instruction)->in_definition != 0;
 }
 
 sqlite3_value *builtin_new_text(sqlite3_context *context, const char *text)
