@@ -5,6 +5,7 @@
 
 #include "storage/command/statement_rights.h"
 #include "storage/command/token.h"
+#include "storage/functions/functions.h"
 #include "storage/sqlite/sql_error.h"
 
 enum { SPARE_SHARE = 16 }; /* of the outcomes' bytes stay free of rows, so that errors have room */
@@ -378,6 +379,11 @@ static void change_setting(struct stream_run *run, const struct step_setting *se
     if (setting->on && (setting->flag & STREAM_MORE_FLAGS) != 0 && !run->knows_more_flags) {
         stream_run_fail(run, SQLITE_AUTH, "PRAGMA %s needs all members of the cluster to run this release",
                         setting->name);
+        return;
+    }
+    if (setting->on && setting->flag == STREAM_CASE_SENSITIVE_LIKE && !like_is_replaced()) {
+        stream_run_fail(run, SQLITE_ERROR, "PRAGMA %s is not supported with SQLite %s: use GLOB",
+                        setting->name, sqlite3_libversion());
         return;
     }
     if (is_in_vain(run, setting)) {

@@ -21,7 +21,10 @@ int text_functions_attach(sqlite3 *db, struct error *e);
 /* LIKE and GLOB match by text_pattern, and SQLite still uses an index for them
  * (docs/internals/decisions/0015-like.md); one that is not known keeps its own. */
 int like_attach(sqlite3 *db, struct error *e);
-/* As PRAGMA case_sensitive_like. The authorizer must trust the caller, and no statement may be running. */
+bool like_is_replaced(void);
+/* As PRAGMA case_sensitive_like, if like_is_replaced(). SQLite's own PRAGMA cannot be undone: afterwards this
+ * node alone would refuse LIKE in an index. The authorizer must trust the caller, and no statement may be
+ * running. */
 int like_heed_case(sqlite3 *db, bool heeds, struct error *e);
 /* json_patch(), which is an error if it would take more than a few seconds. UNESCAPES: keys that differ only
  * in their escapes are the same key, and the result has no more escapes in its keys than they need. */

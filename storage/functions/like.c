@@ -11,10 +11,10 @@
  * flag in SQLite's memory, which no call sets for functions of others. So the flag is set in that memory,
  * once for each function of a connection, by the function itself: a call gets a structure whose second
  * pointer leads to what SQLite knows of it. Its fields must be what they should be, and SQLite one of the
- * releases whose source was read. */
+ * releases that were checked. */
 enum {
     OLDEST_KNOWN = 3040000,
-    NEWEST_KNOWN = 3053999,
+    NEWEST_KNOWN = 3054999,
     FLAG_LIKE = 0x04,
     FLAG_CASE = 0x08,                                   /* letters match in one case only */
     FLAGS_OF_OURS = SQLITE_UTF8 | SQLITE_DETERMINISTIC, /* SQLITE_INNOCUOUS: the absence of a flag */
@@ -144,7 +144,7 @@ static int set_flags(sqlite3 *db, const struct text_wildcards *like, struct erro
                            sqlite3_libversion());
 }
 
-static bool is_known(void)
+bool like_is_replaced(void)
 {
     return sqlite3_libversion_number() >= OLDEST_KNOWN && sqlite3_libversion_number() <= NEWEST_KNOWN;
 }
@@ -153,11 +153,10 @@ static bool is_known(void)
  * compile its statements again, whose plans may depend on the flag. */
 int like_heed_case(sqlite3 *db, bool heeds, struct error *e)
 {
-    heeds = heeds || sqlite3_compileoption_used("CASE_SENSITIVE_LIKE");
-    if (!is_known()) {
-        return statement_once(db, heeds ? "PRAGMA case_sensitive_like = 1" : "PRAGMA case_sensitive_like = 0",
-                              e);
+    if (!like_is_replaced()) {
+        return 0;
     }
+    heeds = heeds || sqlite3_compileoption_used("CASE_SENSITIVE_LIKE");
     sqlite3_db_config(db, SQLITE_DBCONFIG_TRIGGER_EQP, 1, NULL);
     sqlite3_db_config(db, SQLITE_DBCONFIG_TRIGGER_EQP, 0, NULL);
     return set_flags(db, heeds ? &of_exact_like : &of_like, e);
@@ -169,7 +168,7 @@ int like_attach(sqlite3 *db, struct error *e)
                                                    {"like", 3, sql_like, &of_like, 0},
                                                    {"glob", 2, sql_like, &of_glob, 0}};
 
-    if (!is_known()) {
+    if (!like_is_replaced()) {
         return 0;
     }
     return function_list_add(db, replaced, sizeof replaced / sizeof replaced[0], FUNCTION_PURE, e) == 0

@@ -54,7 +54,8 @@ static const char *const modules[] = {"bm25",       "highlight", "match",   "rtr
                                       "rtreedepth", "rtreenode", "snippet", NULL};
 static const char *const local[] = {
     /* of full text tables */
-    "fts3_tokenizer", "fts5", "fts5_source_id", "matchinfo", "offsets", "optimize",
+    "fts3_tokenizer", "fts5", "fts5_get_locale", "fts5_insttoken", "fts5_locale", "fts5_source_id",
+    "matchinfo", "offsets", "optimize",
     /* of the process */
     "load_extension", "sqlite_compileoption_get", "sqlite_compileoption_used", "sqlite_log", "sqlite_offset",
     "sqlite_source_id", NULL};

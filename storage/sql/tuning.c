@@ -20,7 +20,7 @@ static const struct tuning {
     /* SQLite, too, answers with the old mode when it cannot change it. */
     {"journal_mode", .instead = "SELECT 'wal' AS journal_mode"},
     {"locking_mode", .instead = "SELECT 'normal' AS locking_mode", .value = "normal"},
-    {"secure_delete", .instead = "SELECT 1 AS secure_delete"},
+    {"secure_delete", .instead = "SELECT 1 AS secure_delete", .needs_no_value = true},
     {"wal_checkpoint", .instead = "SELECT 0 AS busy, 0 AS log, 0 AS checkpointed", .needs_no_value = true},
     /* SQLite, too, ignores these in a database that has tables. */
     {"auto_vacuum", .instead = "PRAGMA auto_vacuum = 0"},

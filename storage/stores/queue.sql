@@ -297,7 +297,7 @@ SELECT min(until) FROM stored_queue_results WHERE until IS NOT NULL;
 -- procedure queue.list(queue, state, after=null, max=100) reads new
 -- Each state is in the order of its index: by place, which is a time or the key, and then by id. A cursor is ID:PLACE. Where many messages can have
 -- one place, the rest of that place is a search of its own. Delayed messages share their index with running ones, which are skipped.
--- A page ends with the message that reaches 4 MiB.
+-- A page ends with the message that reaches 4 MiB. Without the + before a subquery, SQLite 3.54 sorts all messages of that place.
 SELECT assert(:state IN ('ready', 'delayed', 'running', 'blocked', 'failed'), 'invalid', 'state must be ready, delayed, running, blocked or failed'),
   assert(:after IS NULL OR (typeof(:after) = 'text' AND :after GLOB CAST(:after AS INTEGER) || ':*' AND (:state = 'blocked' OR
       :after = CAST(:after AS INTEGER) || ':' || CAST(substr(:after, instr(:after, ':') + 1) AS INTEGER))),
@@ -311,7 +311,7 @@ SELECT id, key, (SELECT body FROM queue_bodies b WHERE b.id = page.id) AS body,
         FROM (SELECT CAST(substr(CAST(:after AS BLOB), instr(:after, ':') + 1) AS TEXT) AS place))
       SELECT due_at AS place, id FROM queue_messages
         WHERE queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND (:state = 'ready' OR lease IS NULL)
-        AND due_at = (SELECT at FROM start WHERE :state = iif(at <= now_ms(), 'ready', 'delayed')) AND id > (SELECT id FROM start)
+        AND due_at = +(SELECT at FROM start WHERE :state = iif(at <= now_ms(), 'ready', 'delayed')) AND id > (SELECT id FROM start)
       UNION ALL SELECT due_at, id FROM queue_messages WHERE :state = 'ready'
         AND queue = :queue AND failed_at IS NULL AND blocked = 0 AND attempts < attempts_max AND due_at > (SELECT at FROM start) AND due_at <= now_ms()
       UNION ALL SELECT due_at, id FROM queue_messages WHERE :state = 'delayed'
@@ -320,11 +320,11 @@ SELECT id, key, (SELECT body FROM queue_bodies b WHERE b.id = page.id) AS body,
         AND queue = :queue AND failed_at IS NULL AND lease IS NOT NULL AND due_at >= max((SELECT at FROM start), now_ms() + 1)
         AND (+due_at, +id) > (SELECT at, id FROM start)
       UNION ALL SELECT key, id FROM queue_messages WHERE :state = 'blocked'
-        AND queue = :queue AND failed_at IS NULL AND blocked = 1 AND key = (SELECT key FROM start) AND id > (SELECT id FROM start)
+        AND queue = :queue AND failed_at IS NULL AND blocked = 1 AND key = +(SELECT key FROM start) AND id > (SELECT id FROM start)
       UNION ALL SELECT key, id FROM queue_messages WHERE :state = 'blocked'
         AND queue = :queue AND failed_at IS NULL AND blocked = 1 AND key > (SELECT key FROM start)
       UNION ALL SELECT failed_at, id FROM queue_messages WHERE :state = 'failed'
-        AND queue = :queue AND failed_at = (SELECT at FROM start) AND id > (SELECT id FROM start)
+        AND queue = :queue AND failed_at = +(SELECT at FROM start) AND id > (SELECT id FROM start)
       UNION ALL SELECT failed_at, id FROM queue_messages WHERE :state = 'failed' AND queue = :queue AND failed_at > (SELECT at FROM start)
       -- Dead letters that no take has marked yet.
       UNION ALL SELECT due_at, id FROM queue_messages WHERE :state = 'failed'

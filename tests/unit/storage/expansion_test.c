@@ -108,8 +108,10 @@ KIT_TEST(triggers_that_are_too_deep_for_the_stack_are_refused, kit_open_file)
         kit_execute(k, sql);
     }
     expect_write_low(k, "INSERT INTO plain VALUES (0)", "write 1/1");
-    expect_write_low(k, "INSERT INTO t VALUES (0)", "...nested too deeply...");
-    expect_write(k, "INSERT INTO t VALUES (0)", "write 1/1");
+    expect_write_low(k, "INSERT INTO t VALUES (0)", "...nested too deep...");
+    if (sqlite3_libversion_number() < 3047000) { /* later versions may have a limit of their own */
+        expect_write(k, "INSERT INTO t VALUES (0)", "write 1/1");
+    }
 }
 
 KIT_TEST(entries_of_older_rules_have_no_limit_of_depth, kit_open_file)

@@ -5,12 +5,16 @@
 
 #define STATISTICS "SELECT rowid, tbl, idx, stat FROM sqlite_stat1"
 
+#define ROWS_BEFORE_Z                                                                                        \
+    "rows rowid:INTEGER,tbl,idx,stat | 1,'a \"b',NULL,'3' | 2,'m','m_n','40 4' | 3,'m','m','40 1' | "
+
 /* Newer versions of SQLite write a row for the partial index z_b, which is empty. */
-#if SQLITE_VERSION_NUMBER < 3046000
-#define ROWS_OF_Z "4,'z','sqlite_autoindex_z_1','40 4 1'"
-#else
-#define ROWS_OF_Z "4,'z','z_b','0 0' | 5,'z','sqlite_autoindex_z_1','40 4 1'"
-#endif
+static const char *all_rows(void)
+{
+    return sqlite3_libversion_number() < 3046000 ? ROWS_BEFORE_Z "4,'z','sqlite_autoindex_z_1','40 4 1'"
+                                                 : ROWS_BEFORE_Z
+               "4,'z','z_b','0 0' | 5,'z','sqlite_autoindex_z_1','40 4 1'";
+}
 
 /* Its tables are made in this order, and the views between them. */
 static void make_tables(struct kit *k, bool views_last)
@@ -43,8 +47,7 @@ static void open_with_tables(struct kit *k)
 
 KIT_TEST(analyze_gives_the_same_rows_whatever_the_history, open_with_tables)
 {
-    static const char rows[] = "rows rowid:INTEGER,tbl,idx,stat | 1,'a \"b',NULL,'3' | 2,'m','m_n','40 4' | "
-                               "3,'m','m','40 1' | " ROWS_OF_Z;
+    const char *rows = all_rows();
     struct kit other;
 
     kit_put(k, "app", "key", "value");
@@ -154,9 +157,7 @@ KIT_TEST(optimize_analyzes_what_lacks_statistics_or_has_grown, open_with_tables)
 {
     char version[80];
     expect_write(k, "PRAGMA optimize", "write 0/0");
-    expect_read(k, STATISTICS,
-                "rows rowid:INTEGER,tbl,idx,stat | 1,'a \"b',NULL,'3' | 2,'m','m_n','40 4' | "
-                "3,'m','m','40 1' | " ROWS_OF_Z);
+    expect_read(k, STATISTICS, all_rows());
 
     snprintf(version, sizeof version, "%s", kit_query(k, "PRAGMA schema_version"));
     RUN(k, "INSERT INTO z SELECT 99, b + 100 FROM z; INSERT INTO \"a \"\"b\" SELECT 5 FROM z LIMIT 26");

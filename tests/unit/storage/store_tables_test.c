@@ -36,9 +36,13 @@ KIT_TEST(no_list_of_the_schema_has_an_object_of_a_store, set_up)
                 "... | 'users','id'");
     expect_both(k, "SELECT name FROM pragma_table_list WHERE name NOT LIKE 'sqlite%'", "rows name | 'users'");
     expect_both(k, "CALL queue.stats('mail'); SELECT name FROM sqlite_master", "rows name:TEXT | 'users'");
+    /* The order is that of a hash table, and depends on the version of SQLite. */
+    bool users_first = strstr(kit_query(k, "PRAGMA main.table_list"), "strict | 'main','users'") != NULL;
     expect_both(k, "PRAGMA main.table_list",
-                "rows schema,name,type,ncol,wr,strict | 'main','users','table',1,0,0"
-                " | 'main','sqlite_schema','table',5,0,0");
+                users_first ? "rows schema,name,type,ncol,wr,strict | 'main','users','table',1,0,0"
+                              " | 'main','sqlite_schema','table',5,0,0"
+                            : "rows schema,name,type,ncol,wr,strict | 'main','sqlite_schema','table',5,0,0"
+                              " | 'main','users','table',1,0,0");
 }
 
 KIT_TEST(a_statement_finds_the_table_of_a_store_that_it_names, set_up)

@@ -54,10 +54,10 @@ KIT_TEST(the_stores_own_tables_are_in_no_list, kit_open_file)
         {"SELECT count(*) FROM sqlite_temp_master", "rows count(*) | 0"},
         {"SELECT 'sqlite_master' AS a", "rows a | 'sqlite_master'"},
         {"PRAGMA table_list",
-         "rows schema,name,type,ncol,wr,strict | 'main','v','view',1,0,0 | 'main','t','table',1,0,0"
-         " | 'main','sqlite_schema','table',5,0,0 | 'temp','sqlite_temp_schema','table',5,0,0"},
-        {"PRAGMA main.table_list;", "rows schema,name,type,ncol,wr,strict | 'main','v','view',1,0,0"
-                                    " | 'main','t','table',1,0,0 | 'main','sqlite_schema','table',5,0,0"},
+         "rows schema,name,type,ncol,wr,strict | ...'main','v','view',1,0,0 | 'main','t','table',1,0,0"
+         " | ...'temp','sqlite_temp_schema','table',5,0,0"},
+        {"SELECT name FROM pragma_table_list ORDER BY 1",
+         "rows name | 'sqlite_schema' | 'sqlite_temp_schema' | 't' | 'v'"},
         {"SELECT name FROM pragma_table_list WHERE type = 'table' AND name NOT LIKE 'sqlite%'",
          "rows name | 't'"},
         {"SELECT name FROM pragma_table_list() WHERE type = 'view'", "rows name | 'v'"},
