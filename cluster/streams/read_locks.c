@@ -5,8 +5,11 @@
 #include "base/object.h"
 #include "storage/command/steps.h"
 #include "storage/command/token.h"
+#include "storage/execute/row_ids.h"
 
 enum { CREDIT_FULL = 255, STEPS_LOOKED_AT = 64 };
+/* A rank credit above these counts the INSERTs without a rank until the table is locked no longer. */
+enum { RANKS_UNKNOWN, RANKS_NONE };
 
 void read_locks_init(struct read_locks *l)
 {
@@ -20,17 +23,28 @@ static uint32_t find_table(struct cursor sql)
 {
     const char *at = (const char *)sql.p, *end = (const char *)sql.end;
     struct token before = {.kind = TOKEN_OTHER}, t;
-    uint32_t hash = 0;
 
     while (token_next(&at, end, &t) &&
            (t.kind == TOKEN_OTHER || !token_is_one_of(&before, "from into update"))) {
         before = t;
     }
     t = token_is_one_of(&before, "from into update") ? token_unquoted(t) : (struct token){.n = 0};
-    for (size_t i = 0; i < t.n; i++) {
-        hash = hash * 31 + (uint8_t)(t.p[i] | 0x20);
+    return row_ids_hash(t.p, t.n);
+}
+
+static bool counts_lower_rows(struct cursor sql)
+{
+    const char *at = (const char *)sql.p, *end = (const char *)sql.end;
+    bool counts = false;
+    struct token t;
+
+    while (token_next(&at, end, &t)) {
+        counts = counts || token_is(&t, "count");
+        if (counts && token_is_byte(&t, '<') && at < end && *at != '>') {
+            return true;
+        }
     }
-    return hash;
+    return false;
 }
 
 static bool returns_what_it_found(struct cursor sql)
@@ -50,8 +64,12 @@ static const struct text_habit *habit_of(struct read_locks *l, const struct step
     if (habit->text != text) {
         uint32_t table = find_table(sql);
 
-        *habit = (struct text_habit){text, table,
-                                     step->kind == STEP_READ ? table != 0 : returns_what_it_found(sql)};
+        *habit = (struct text_habit){
+            .text = text,
+            .table = table,
+            .credit = step->kind == STEP_READ ? table != 0 : returns_what_it_found(sql),
+            .inserts = token_first_is((const char *)sql.p, (const char *)sql.end, "insert replace"),
+            .ranks = step->kind == STEP_READ && counts_lower_rows(sql)};
     }
     return habit;
 }
@@ -66,8 +84,21 @@ static bool has_written(const struct lock_owner *owner, uint32_t table)
     return has;
 }
 
-static void note_step(struct lock_owner *owner, const struct step *step, const struct text_habit *habit)
+static uint8_t *rank_credit_of(struct read_locks *l, uint32_t table)
 {
+    return &l->rank_credit[table % READ_LOCKS_SLOTS];
+}
+
+static void note_step(struct read_locks *l, struct lock_owner *owner, const struct step *step,
+                      const struct text_habit *habit)
+{
+    uint64_t table = row_ids_bit(habit->table);
+
+    owner->inserted |= habit->inserts ? table : 0;
+    if (habit->ranks && (owner->inserted & table) != 0 && has_written(owner, habit->table)) {
+        owner->ranked |= table;
+        *rank_credit_of(l, habit->table) = CREDIT_FULL;
+    }
     if (step->kind == STEP_WRITE && owner->tables < READ_LOCKS_EACH && !has_written(owner, habit->table)) {
         owner->written[owner->tables++] = habit->table;
     }
@@ -86,6 +117,13 @@ static void learn(struct read_locks *l, const struct lock_owner *owner)
             habit->credit = CREDIT_FULL;
         } else if (habit->text == owner->read[i] && habit->credit > 0) {
             habit->credit--;
+        }
+    }
+    for (unsigned i = 0; i < owner->tables; i++) {
+        uint8_t *credit = rank_credit_of(l, owner->written[i]);
+
+        if ((owner->inserted & ~owner->ranked & row_ids_bit(owner->written[i])) != 0) {
+            *credit = *credit > RANKS_NONE ? *credit - 1 : RANKS_NONE;
         }
     }
 }
@@ -125,6 +163,16 @@ static bool waits_for(const struct lock_owner *holder, const struct lock_owner *
     return holder == owner;
 }
 
+static bool is_patient(const struct lock_owner *owner)
+{
+    return owner->waits_at != NULL && *owner->waits_at > RANKS_NONE;
+}
+
+static uint64_t all_ms(const struct lock_owner *owner)
+{
+    return is_patient(owner) ? READ_LOCKS_RANKED_ALL_MS : READ_LOCKS_ALL_MS;
+}
+
 /* OVERDUE: the holder that loses this lock, if it has it. False: OWNER waits. */
 static bool take_lock(struct read_locks *l, struct lock_owner *owner, uint64_t key,
                       const struct lock_owner *overdue)
@@ -132,7 +180,7 @@ static bool take_lock(struct read_locks *l, struct lock_owner *owner, uint64_t k
     struct read_lock *held = *place_of(l, key);
 
     if (held != NULL && held->owner != overdue) {
-        if (waits_for(held->owner, owner) || owner->waited_ms >= READ_LOCKS_ALL_MS) {
+        if (waits_for(held->owner, owner) || owner->waited_ms >= all_ms(owner)) {
             return true;
         }
         owner->waits_for = held->owner;
@@ -154,13 +202,13 @@ bool read_locks_take(struct read_locks *l, struct lock_owner *owner, struct curs
 {
     const struct lock_owner *overdue = owner->waits_for;
     uint64_t waited_ms = owner->since_ms != 0 ? now_ms + 1 - owner->since_ms : 0;
+    uint64_t holder_ms = is_patient(owner) ? READ_LOCKS_RANKED_HOLDER_MS : READ_LOCKS_HOLDER_MS;
     struct step step;
 
-    if (overdue != NULL && waited_ms < READ_LOCKS_HOLDER_MS &&
-        owner->waited_ms + waited_ms < READ_LOCKS_ALL_MS) {
+    if (overdue != NULL && waited_ms < holder_ms && owner->waited_ms + waited_ms < all_ms(owner)) {
         return false;
     }
-    overdue = waited_ms >= READ_LOCKS_HOLDER_MS ? overdue : NULL;
+    overdue = waited_ms >= holder_ms ? overdue : NULL;
     stop_waiting(owner);
     owner->waited_ms += waited_ms;
     owner->since_ms = 0;
@@ -169,11 +217,13 @@ bool read_locks_take(struct read_locks *l, struct lock_owner *owner, struct curs
             continue;
         }
         const struct text_habit *habit = habit_of(l, &step);
-        note_step(owner, &step, habit);
-        if (habit->credit == 0) {
+        note_step(l, owner, &step, habit);
+        bool locks_table = habit->inserts && *rank_credit_of(l, habit->table) != RANKS_NONE;
+        if (habit->credit == 0 && !locks_table) {
             continue;
         }
-        uint64_t key = XXH3_64bits(step.bytes.p, cursor_left(&step.bytes));
+        uint64_t key = locks_table ? habit->table : XXH3_64bits(step.bytes.p, cursor_left(&step.bytes));
+        owner->waits_at = locks_table ? rank_credit_of(l, habit->table) : NULL;
         if (!take_lock(l, owner, key, overdue)) {
             owner->since_ms = now_ms + 1;
             return false;

@@ -8,6 +8,10 @@
  * itself, or has waited READ_LOCKS_ALL_MS in all. It takes the lock from a holder for which it has waited
  * READ_LOCKS_HOLDER_MS.
  *
+ * A transaction *ranks* a row if it inserts it, and then counts the rows of that table with a `<`. Optuna
+ * numbers its trials so. That needs ids in the order of commits, so an INSERT locks its table if transactions
+ * have lately ranked there, and waits longer for it. It also locks a table until the first INSERT commits.
+ *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_STREAMS_READ_LOCKS_H
 #define QUORATE_CLUSTER_STREAMS_READ_LOCKS_H
@@ -18,6 +22,8 @@
 enum {
     READ_LOCKS_HOLDER_MS = 100,
     READ_LOCKS_ALL_MS = 1000,
+    READ_LOCKS_RANKED_HOLDER_MS = 1000,
+    READ_LOCKS_RANKED_ALL_MS = 5000,
     READ_LOCKS_EACH = 16, /* that one transaction holds; also its reads and tables that are learnt from */
     READ_LOCKS_SLOTS = 2048,
 };
@@ -28,8 +34,13 @@ struct read_lock {
     uint64_t key;
 };
 
-/* Of one transaction. Zeros at first; private. */
+/* Of one transaction. Zeros at first. */
 struct lock_owner {
+    uint64_t ranked; /* to be read: a set of tables (row_ids.h) */
+
+    /* Private. */
+    uint64_t inserted;       /* such a set, too */
+    const uint8_t *waits_at; /* the rank credit of the table whose lock it waits for; else NULL */
     struct read_lock lock[READ_LOCKS_EACH];
     uint64_t read[READ_LOCKS_EACH];    /* hashes of texts */
     uint32_t written[READ_LOCKS_EACH]; /* hashes of tables */
@@ -47,7 +58,9 @@ struct read_locks {
         uint64_t text;
         uint32_t table;
         uint8_t credit; /* commits without a write to TABLE until the text is locked no longer */
+        bool inserts, ranks;
     } habit[READ_LOCKS_SLOTS];
+    uint8_t rank_credit[READ_LOCKS_SLOTS]; /* of each table */
     struct list waiting;
 };
 

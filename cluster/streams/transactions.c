@@ -629,6 +629,7 @@ static bool may_run(struct led_transaction *t)
     bool may = t->has_entered &&
                read_locks_take(&ts->locks, &t->locks, t->part->attempt.run.left, now_ms(t), &needs);
     open_transaction_need(t->open, needs);
+    open_transaction_order_ids(t->open, t->locks.ranked);
     return may;
 }
 

@@ -221,7 +221,7 @@ static int move_to_newest(struct open_transaction *t, struct error *e)
     t->ids.seen = c->pin->ids_clock;
     t->use_is_old = t->use_is_old || has_use_changed(t, c);
     t->use_index = t->use_is_old ? t->use_index : c->index;
-    if (t->trail.has_answers && !t->is_concurrent && atomic_load(&t->ids.is_taken)) {
+    if (t->trail.has_answers && !t->is_concurrent && row_ids_are_lost(&t->ids)) {
         open_transaction_stop(t, STREAM_CONFLICT);
     }
     t->trail.has_answers = t->trail.has_answers && t->is_concurrent;
@@ -752,9 +752,14 @@ bool open_transaction_run_at_once(struct open_transaction *t, struct stream_run 
 
 /* ---- the check of a concurrent COMMIT ---- */
 
+void open_transaction_order_ids(struct open_transaction *t, uint64_t tables)
+{
+    atomic_store(&t->ids.ordered, tables);
+}
+
 bool open_transaction_is_current(const struct open_transaction *t, uint64_t index)
 {
-    return t->index == index && !t->was_checked && !atomic_load(&t->ids.is_taken);
+    return t->index == index && !t->was_checked && !row_ids_are_lost(&t->ids);
 }
 
 static void on_new_id(void *ctx, const char *table, int64_t id)
@@ -789,7 +794,7 @@ enum open_transaction_check open_transaction_check(struct open_transaction *t, c
         t->limits.is_late = false;
         return CHECK_NEEDS_TURN;
     }
-    if (!replay.is_same || atomic_load(&t->ids.is_taken) || private_connection_has_violations(head)) {
+    if (!replay.is_same || row_ids_are_lost(&t->ids) || private_connection_has_violations(head)) {
         return CHECK_CONFLICT;
     }
     head->base = command_link(t->config.seed, t->base);

@@ -93,7 +93,9 @@ enum open_transaction_check {
  * that. After CHECK_FAILED, HEAD cannot go on. */
 enum open_transaction_check open_transaction_check(struct open_transaction *t, const struct rights *rights,
                                                    struct private_connection *head);
-/* In place of that: whether its snapshot is the state at the applied INDEX. */
+/* It has a conflict if a higher id than one of its own commits first in one of these TABLES (row_ids.h). */
+void open_transaction_order_ids(struct open_transaction *t, uint64_t tables);
+/* In place of open_transaction_check(): whether its snapshot is the state at the applied INDEX. */
 bool open_transaction_is_current(const struct open_transaction *t, uint64_t index);
 
 /* Makes the command for an entry of these RULES. Its result has ANSWER if it is done. */

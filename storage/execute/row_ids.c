@@ -22,6 +22,7 @@ struct id_counter {
     struct id_range *range; /* those that are reserved, in ascending order */
     size_t ranges, cap;
     uint64_t drawn, undrawn; /* rows of single writes on their way: with ids from here, and with SQLite's */
+    uint64_t bit;            /* of TABLE */
     char table[];
 };
 
@@ -37,6 +38,16 @@ struct row_ids_write {
 };
 
 /* ---- counters ---- */
+
+uint32_t row_ids_hash(const char *table, size_t n)
+{
+    uint32_t hash = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        hash = hash * 31 + (uint8_t)(table[i] | 0x20);
+    }
+    return hash;
+}
 
 static struct id_counter *counter_at(struct list *link)
 {
@@ -56,6 +67,7 @@ static struct id_counter *counter_of(struct row_ids *ids, const char *table, siz
     struct id_counter *c = calloc(1, sizeof *c + n + 1);
     if (c != NULL) {
         memcpy(c->table, table, n);
+        c->bit = row_ids_bit(row_ids_hash(table, n));
         list_push(&ids->counters, &c->link);
     }
     return c;
@@ -122,6 +134,11 @@ void row_ids_note(struct row_ids *ids, const char *table, int64_t id, const stru
 
         if (r != NULL && r->holder != by) {
             atomic_store(&r->holder->is_taken, true);
+        }
+        for (size_t i = 0; i < c->ranges && c->range[i].last < id; i++) {
+            if (c->range[i].holder != by && (atomic_load(&c->range[i].holder->passed) & c->bit) == 0) {
+                atomic_fetch_or(&c->range[i].holder->passed, c->bit);
+            }
         }
         c->last = id > c->last ? id : c->last;
         c->noted_at = by == NULL ? atomic_fetch_add(&ids->clock, 1) + 1 : NOT_APPLIED;

@@ -27,13 +27,30 @@ struct row_ids {
 
 /* Of one transaction. Zeros at first. */
 struct row_ids_holder {
-    uint64_t seen;        /* to be set: row_ids_clock() at its snapshot */
-    atomic_bool is_taken; /* to be read: another row has got one of its ids */
+    uint64_t seen;            /* to be set: row_ids_clock() at its snapshot */
+    _Atomic uint64_t ordered; /* to be set: the tables in which no higher id may commit before its own */
 
     /* Private. */
+    atomic_bool is_taken;    /* another row has got one of its ids */
+    _Atomic uint64_t passed; /* the tables in which another row has got a higher id */
     bool has_some;
     struct id_counter *last; /* of the last row_ids_reserve() */
 };
+
+/* Of the name of a table, in any case of letters. */
+uint32_t row_ids_hash(const char *table, size_t n);
+/* A set of tables has this bit for each hash. It may seem to have other tables, too. */
+static inline uint64_t row_ids_bit(uint32_t hash)
+{
+    return UINT64_C(1) << hash % 64;
+}
+
+/* Whether HOLDER cannot commit with its ids. */
+static inline bool row_ids_are_lost(const struct row_ids_holder *holder)
+{
+    return atomic_load(&holder->is_taken) ||
+           (atomic_load(&holder->passed) & atomic_load(&holder->ordered)) != 0;
+}
 
 void row_ids_init(struct row_ids *ids);
 void row_ids_close(struct row_ids *ids);

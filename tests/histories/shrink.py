@@ -8,7 +8,7 @@ from typing import TypeVar
 from script import Step
 
 T = TypeVar("T")
-OPTIONAL = ("at=", "kill=", "encrypted", "foreign_keys", "compacting", "backups=")
+OPTIONAL = ("at=", "kill=", "padded", "encrypted", "foreign_keys", "compacting", "backups=")
 
 
 def fewest(items: list[T], fails: Callable[[list[T]], bool]) -> list[T]:

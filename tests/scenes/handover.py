@@ -67,3 +67,11 @@ def a_transaction_that_does_not_end_does_not_keep_the_leader_from_stopping(nodes
     except quorate.OperationalError as error:
         assert error.sqlite_errorname == "SQLITE_ABORT"
     assert nodes.leader().query("SELECT count(*) FROM t") == [[0]]
+
+
+@scene
+def a_transaction_that_does_not_end_does_not_prevent_a_transfer(nodes):
+    leader, db = begin_unrepeatable(nodes)
+    nodes.lead(nodes.other(leader))
+    db.rollback()
+    assert nodes.leader() is not leader

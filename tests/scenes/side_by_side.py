@@ -3,6 +3,7 @@
 import json
 import sqlite3
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from kit import scene
@@ -181,6 +182,31 @@ def a_reserved_id_that_a_trigger_has_used_is_a_conflict_even_if_that_row_is_gone
         assert (outcome(a), rows(single, "SELECT count(*) FROM item WHERE name != 'mine'")) == ("SQLITE_BUSY_SNAPSHOT", [(left,)])
 
 
+RANK = "UPDATE item SET name = ? WHERE id = last_insert_rowid()"
+LOWER = "SELECT count(*) FROM item WHERE id < last_insert_rowid()"
+
+
+@scene
+def two_rows_never_get_the_same_number_from_a_count_of_lower_ids(nodes):
+    a, b, single = start(nodes)
+    assert [begin(db, "INSERT INTO item DEFAULT VALUES", LOWER)[1] for db in (a, b)] == [[(0,)]] * 2  # B waits for A, and then takes its lock.
+    assert (outcome(b), outcome(a)) == ("done", "SQLITE_BUSY_SNAPSHOT")
+
+
+@scene
+def transactions_that_count_lower_ids_insert_one_after_another(nodes):
+    def number_rows(db):
+        for _ in range(25):
+            db.execute(RANK, begin(db, "INSERT INTO item DEFAULT VALUES", LOWER)[1][0])
+            db.execute("COMMIT")
+
+    *writers, single = start(nodes)
+    with ThreadPoolExecutor() as pool:
+        number_rows(single)
+        list(pool.map(number_rows, writers))
+    assert rows(single, "SELECT name FROM item ORDER BY id") == [(number,) for number in range(75)]
+
+
 @scene
 def a_reader_keeps_its_state_and_a_sleeper_its_lock_only_for_a_moment(nodes):
     a, b, single = start(nodes)
@@ -213,6 +239,15 @@ def a_long_statement_runs_once_and_commits_behind_the_writes_of_others(nodes):
         single.execute("UPDATE account SET balance = balance + 10")
         assert outcome(a) == "done"
     assert rows(single, "SELECT balance, name FROM account, item") == [(122, 600000)] * 2
+
+
+@scene
+def transactions_that_only_read_do_not_wait_for_each_other(nodes):
+    nodes.start_steady("--transactions=concurrent", "--transaction-turn=1h", "--transaction-timeout=1h")
+    nodes.leader().execute("CREATE TABLE t (x)", "INSERT INTO t VALUES (7)")
+    first, second = (quorate.connect(f"http://{nodes.leader().http}", autocommit=False) for _ in range(2))
+    assert [db.execute("SELECT x FROM t").fetchall() for db in (first, second, first)] == [[(7,)]] * 3
+    assert first.in_transaction and second.in_transaction
 
 
 @scene

@@ -255,7 +255,7 @@ static void hand_over(struct administrator *o)
     struct group_node *leader = group_leader(o->group);
     if (leader != NULL) {
         group_say(o->group, "operator: node %" PRIu64 " is to hand over", leader->id);
-        peek_transfer(leader->replica);
+        peek_transfer(leader->replica, leader->id % 2 != 0);
     }
 }
 

@@ -42,10 +42,15 @@ uint64_t peek_database_bytes(struct replica *r)
     return r->space.content + r->space.unused + store_wal_bytes(r->context.store);
 }
 
-void peek_transfer(struct replica *r)
+void peek_transfer(struct replica *r, bool planned)
 {
     struct error e;
-    consensus_transfer(r->context.consensus, 0, &e);
+
+    if (planned) {
+        membership_hand_over(&r->membership, 0, &e);
+    } else {
+        consensus_transfer(r->context.consensus, 0, &e);
+    }
 }
 
 static bool sends(const struct replica *r)

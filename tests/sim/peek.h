@@ -31,8 +31,8 @@ unsigned peek_voters(struct replica *r);
 bool peek_has_member(struct replica *r, uint64_t id);
 /* Of its database, file and WAL, as it has seen them last: more than a snapshot of it has. */
 uint64_t peek_database_bytes(struct replica *r);
-/* Has it hand leadership over. */
-void peek_transfer(struct replica *r);
+/* Has it hand leadership over. PLANNED: open transactions get their time first. */
+void peek_transfer(struct replica *r, bool planned);
 /* How often its node was started, this time included, and how often member ID was, as this one remembers it
  * durably (0: not at all). */
 uint64_t peek_boots(struct replica *r);

@@ -81,13 +81,14 @@ class History(Sql):
     def transaction(self) -> None:
         """An open transaction, and what others do meanwhile."""
         stream, lines = self.stream(), ["SAVEPOINT s" if self.uses("savepoints", 0.2) else self.one("BEGIN", "BEGIN IMMEDIATE")]
+        send = f"send {stream}" + " padded" * self.uses("large", 0.3)
         for _ in range(self.dice.randint(1, 4)):
             lines += self.transaction_lines()
             if self.chance(0.5):
-                self.add(f"send {stream} {self.way()}", lines)
+                self.add(f"{send} {self.way()}", lines)
                 lines = []
                 self.meanwhile(stream)
-        self.add(f"send {stream} {self.way()}", [*lines, self.one("COMMIT", "COMMIT", "COMMIT", "ROLLBACK")])
+        self.add(f"{send} {self.way()}", [*lines, self.one("COMMIT", "COMMIT", "COMMIT", "ROLLBACK")])
         if self.uses("repeats", 0.3):
             self.lose_answer()
 
@@ -266,7 +267,7 @@ class History(Sql):
             (0.7, "large", lambda: self.add("request", [self.fill()])), (3, "follow", self.follow), (1.5, "imports", self.import_),
             (0.7, "jobs", self.job), (0.4, "rules", lambda: self.add(f"rule {self.table()}")), (3, "stores", self.store), (4, "backups", self.backup),
             (0.4, "encrypted", self.key_change), (1, "clocks", self.clock), (0.7, "damage", self.damage), (1, "kills", self.kill),
-            (3, "concurrent", self.side_by_side)]
+            (3, "concurrent", self.side_by_side), (0.7, "foreign_keys", lambda: self.add(f"default_keys {self.one('on', 'off')} {self.way()}"))]
 
     def draw(self, has_release: bool = True) -> list[Step]:
         options = [feature for feature in ("encrypted", "foreign_keys") if feature in self.features] + [self.one("", "compacting")]

@@ -133,7 +133,9 @@ def restore_cluster(world: World, step: Step) -> None:
         cluster.command("restore", "--from", moment.place, "--before", moment.index + 1, "--dir", node.dir, "--id", node.number, world.nodes.members_option,
                         *["--foreign-keys"] * cluster.foreign_keys, *["--key-file", cluster.key_file(node)] * cluster.encrypted)
     world.nodes.start()
-    world.begin_history(moment.plain.copy(world.new_file("plain.db")))
+    plain = moment.plain.copy(world.new_file("plain.db"))
+    plain.foreign_keys = plain.foreign_keys or cluster.foreign_keys
+    world.begin_history(plain)
 
 
 @verb
@@ -141,4 +143,4 @@ def lose_cluster(world: World, step: Step) -> None:
     """All nodes start again with empty disks, and with the same options."""
     lose_nodes(world)
     world.nodes.start()
-    world.begin_history(Plain(world.new_file("plain.db"), world.plain.foreign_keys))
+    world.begin_history(Plain(world.new_file("plain.db"), world.cluster.foreign_keys))

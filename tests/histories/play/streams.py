@@ -9,13 +9,14 @@ from typing import Any
 from kit import Answer
 from script import Step
 
-from .cluster import Request
+from .cluster import Request, db_results
 from .judge import require, require_equal
 from .plain import Result, changes_rows, is_read
 from .world import VERBS, Sent, Stream, Transaction, World, verb
 
 SAME = "a statement gives what plain SQLite gives"
 ABORT, BUSY = "SQLITE_ABORT", "SQLITE_BUSY"
+PADDING = 70_000
 COUNT = {"queue": "SELECT count(*) FROM queue_messages", "keys": "SELECT count(*) FROM quorate_kv"}
 
 
@@ -120,10 +121,25 @@ def judge(world: World, stream: Stream, sent: Sent) -> None:
 
 @verb
 def send(world: World, step: Step) -> None:
+    """With `padded`, each line gets a long comment, so that its transaction does not fit into one entry of the log."""
     if not all(map(is_read, step.lines)) and step.words[0] != "R":
         end_turn(world, unless=step.words[0])
     stream = stream_of(world, step)
-    judge(world, stream, exchange(world, step, stream, step.lines, pipeline(stream.baton, executes(step.lines))))
+    lines = tuple(f"{sql} /*{' ' * PADDING}*/" if "padded" in step.words and changes_rows(sql) else sql for sql in step.lines)
+    judge(world, stream, exchange(world, step, stream, step.lines, pipeline(stream.baton, executes(lines))))
+
+
+@verb
+def default_keys(world: World, step: Step) -> None:
+    """Turns foreign keys on or off for all clients."""
+    if world.cluster.old:
+        return
+    end_turn(world)
+    for name in list(world.concurrent):
+        VERBS["beside"](world, Step(f"beside {name}", ("COMMIT",)))
+    (came,) = db_results(world.write(step, "POST", "/db/execute", [f"PRAGMA cluster_foreign_keys = {step.words[0]}"]))
+    require(not came.error, "the default of foreign keys can be changed", came)
+    world.plain.foreign_keys = step.words[0] == "on"
 
 
 @verb

@@ -15,7 +15,7 @@ from .nodes import Nodes
 from .process import Process, Skipped, clean_environment, end_with_parent
 
 SOURCE = Path(__file__).resolve().parents[3]
-RUN_SECONDS = 1800
+RUN_SECONDS = 3600
 SILENT = {"DO_NOT_TRACK": "1", "MLFLOW_DISABLE_TELEMETRY": "true", "BETTER_AUTH_TELEMETRY": "0", "no_proxy": "*"}
 
 
