@@ -19,8 +19,8 @@ struct served {
     uint64_t account, request, hash;
 
     struct run *run; /* NULL: it is answered */
-    bool
-        is_overtaken; /* a later request of its stream has come while it ran: only that one may be repeated */
+    bool is_kept;    /* among the answered ones */
+    bool is_void;    /* no repeat finds it: it has failed, or a later request of its stream has come */
     struct list waiters;
     struct buf answer;
     uint64_t index;
@@ -70,6 +70,7 @@ static void keep_answer(struct served *served)
 {
     struct stream_server *s = served->owner;
 
+    served->is_kept = true;
     list_push(&s->answered, &served->link);
     s->answers++;
     s->answer_bytes += served->answer.cap;
@@ -86,7 +87,8 @@ static void keep_answer(struct served *served)
     }
 }
 
-/* A failure is not kept: the next attempt may succeed. */
+/* A failure is not kept: the next attempt may succeed. A waiter may send that attempt, or its next request,
+ * from its callback. */
 static void on_run(struct runner *runner, const struct stream_answer *answer)
 {
     struct served *served = CONTAINER_OF(runner, struct run, runner)->served;
@@ -95,6 +97,7 @@ static void on_run(struct runner *runner, const struct stream_answer *answer)
 
     stream_answer_put(answer, &served->answer, &reply);
     served->index = reply.index;
+    served->is_void = served->is_void || reply.error.code != Q_OK;
     end_run(served);
     list_remove(&served->link);
     served->owner->runs--;
@@ -104,7 +107,7 @@ static void on_run(struct runner *runner, const struct stream_answer *answer)
         waiter->served = NULL;
         waiter->done(waiter, &reply);
     }
-    if (reply.error.code == Q_OK && !served->is_overtaken) {
+    if (!served->is_void) {
         keep_answer(served);
     } else {
         stream_server_forget(served);
@@ -169,7 +172,7 @@ static struct served *stream_server_find(const struct stream_server *s, const st
     LIST_EACH (&s->by_id[order->stream.id[0]], link) {
         struct served *served = CONTAINER_OF(link, struct served, same_id);
 
-        if (!served->is_overtaken && memcmp(served->id, order->stream.id, sizeof served->id) == 0 &&
+        if (!served->is_void && memcmp(served->id, order->stream.id, sizeof served->id) == 0 &&
             served->account == order->account) {
             return served;
         }
@@ -207,10 +210,10 @@ static int ask_stream_server(struct stream_server *s, struct cursor bytes, struc
         return error_set(e, Q_BUSY, "%d requests of transactions are under way, the limit: try again later",
                          RUNS_MAX);
     }
-    if (last != NULL && last->run == NULL) {
+    if (last != NULL && last->is_kept) {
         forget_answer(last);
     } else if (last != NULL) {
-        last->is_overtaken = true;
+        last->is_void = true;
     }
     return stream_server_start(s, bytes, hash, waiter, e);
 }

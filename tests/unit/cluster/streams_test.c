@@ -113,6 +113,21 @@ CLUSTER_TEST(a_write_waits_for_the_open_transaction_and_a_put_does_not, set_up)
     expect_rows("rows 20");
 }
 
+static void commit_at_once(struct stream_request *request, const struct stream_answer *answer)
+{
+    answered(request, answer);
+    send(&a, leader, "COMMIT");
+}
+
+CLUSTER_TEST(a_client_may_send_its_next_request_from_the_callback_of_an_answer, set_up)
+{
+    send(&a, leader, "BEGIN; INSERT INTO t VALUES (2)")->request.done = commit_at_once;
+
+    assert_int_equal(code_of(&a), 0);
+
+    expect_rows("rows 1,2");
+}
+
 CLUSTER_TEST(a_transaction_begins_after_the_writes_that_waited, set_up)
 {
     run(&a, leader, "BEGIN");
