@@ -47,6 +47,20 @@ static bool counts_lower_rows(struct cursor sql)
     return false;
 }
 
+static bool sums_up(struct cursor sql)
+{
+    const char *at = (const char *)sql.p, *end = (const char *)sql.end;
+    struct token before = {.kind = TOKEN_OTHER}, t;
+
+    while (token_next(&at, end, &t)) {
+        if (token_is_byte(&t, '(') && token_is_one_of(&before, "avg count max min sum total")) {
+            return true;
+        }
+        before = t;
+    }
+    return false;
+}
+
 static bool returns_what_it_found(struct cursor sql)
 {
     const char *at = (const char *)sql.p;
@@ -69,6 +83,7 @@ static const struct text_habit *habit_of(struct read_locks *l, const struct step
             .table = table,
             .credit = step->kind == STEP_READ ? table != 0 : returns_what_it_found(sql),
             .inserts = token_first_is((const char *)sql.p, (const char *)sql.end, "insert replace"),
+            .sums = step->kind == STEP_READ && sums_up(sql),
             .ranks = step->kind == STEP_READ && counts_lower_rows(sql)};
     }
     return habit;
@@ -165,12 +180,12 @@ static bool waits_for(const struct lock_owner *holder, const struct lock_owner *
 
 static bool is_patient(const struct lock_owner *owner)
 {
-    return owner->waits_at != NULL && *owner->waits_at > RANKS_NONE;
+    return owner->waits_to_sum || (owner->waits_at != NULL && *owner->waits_at > RANKS_NONE);
 }
 
 static uint64_t all_ms(const struct lock_owner *owner)
 {
-    return is_patient(owner) ? READ_LOCKS_RANKED_ALL_MS : READ_LOCKS_ALL_MS;
+    return is_patient(owner) ? READ_LOCKS_PATIENT_ALL_MS : READ_LOCKS_ALL_MS;
 }
 
 /* OVERDUE: the holder that loses this lock, if it has it. False: OWNER waits. */
@@ -202,13 +217,15 @@ bool read_locks_take(struct read_locks *l, struct lock_owner *owner, struct curs
 {
     const struct lock_owner *overdue = owner->waits_for;
     uint64_t waited_ms = owner->since_ms != 0 ? now_ms + 1 - owner->since_ms : 0;
-    uint64_t holder_ms = is_patient(owner) ? READ_LOCKS_RANKED_HOLDER_MS : READ_LOCKS_HOLDER_MS;
+    uint64_t holder_ms = is_patient(owner) ? READ_LOCKS_PATIENT_HOLDER_MS : READ_LOCKS_HOLDER_MS;
+    bool sleeps = overdue != NULL && waited_ms >= holder_ms && now_ms - overdue->active_ms >= holder_ms;
     struct step step;
 
-    if (overdue != NULL && waited_ms < holder_ms && owner->waited_ms + waited_ms < all_ms(owner)) {
+    owner->active_ms = now_ms;
+    if (overdue != NULL && !sleeps && owner->waited_ms + waited_ms < all_ms(owner)) {
         return false;
     }
-    overdue = waited_ms >= holder_ms ? overdue : NULL;
+    overdue = sleeps ? overdue : NULL;
     stop_waiting(owner);
     owner->waited_ms += waited_ms;
     owner->since_ms = 0;
@@ -224,6 +241,7 @@ bool read_locks_take(struct read_locks *l, struct lock_owner *owner, struct curs
         }
         uint64_t key = locks_table ? habit->table : XXH3_64bits(step.bytes.p, cursor_left(&step.bytes));
         owner->waits_at = locks_table ? rank_credit_of(l, habit->table) : NULL;
+        owner->waits_to_sum = habit->sums && has_written(owner, habit->table);
         if (!take_lock(l, owner, key, overdue)) {
             owner->since_ms = now_ms + 1;
             return false;

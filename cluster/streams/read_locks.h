@@ -5,8 +5,11 @@
  *
  * A read is locked if its text is new, or if transactions with that text have lately written to its table;
  * and so is an UPDATE or a DELETE with RETURNING. A transaction goes on without the lock if it would wait for
- * itself, or has waited READ_LOCKS_ALL_MS in all. It takes the lock from a holder for which it has waited
- * READ_LOCKS_HOLDER_MS.
+ * itself, or has waited READ_LOCKS_ALL_MS in all. It takes the lock from a holder that has sent
+ * nothing for READ_LOCKS_HOLDER_MS of that wait.
+ *
+ * A read that sums up a table to which its transaction has written waits longer: without the lock, a conflict
+ * is almost certain. Wagtail's search index has such a read.
  *
  * A transaction *ranks* a row if it inserts it, and then counts the rows of that table with a `<`. Optuna
  * numbers its trials so. That needs ids in the order of commits, so an INSERT locks its table if transactions
@@ -22,8 +25,8 @@
 enum {
     READ_LOCKS_HOLDER_MS = 100,
     READ_LOCKS_ALL_MS = 1000,
-    READ_LOCKS_RANKED_HOLDER_MS = 1000,
-    READ_LOCKS_RANKED_ALL_MS = 5000,
+    READ_LOCKS_PATIENT_HOLDER_MS = 1000,
+    READ_LOCKS_PATIENT_ALL_MS = 5000,
     READ_LOCKS_EACH = 16, /* that one transaction holds; also its reads and tables that are learnt from */
     READ_LOCKS_SLOTS = 2048,
 };
@@ -41,13 +44,14 @@ struct lock_owner {
     /* Private. */
     uint64_t inserted;       /* such a set, too */
     const uint8_t *waits_at; /* the rank credit of the table whose lock it waits for; else NULL */
+    bool waits_to_sum;
     struct read_lock lock[READ_LOCKS_EACH];
     uint64_t read[READ_LOCKS_EACH];    /* hashes of texts */
     uint32_t written[READ_LOCKS_EACH]; /* hashes of tables */
     unsigned locks, reads, tables;
     struct lock_owner *waits_for;
     struct list link; /* among those that wait */
-    uint64_t since_ms, waited_ms;
+    uint64_t since_ms, waited_ms, active_ms;
 };
 
 /* Zeros at first; private. */
@@ -58,7 +62,7 @@ struct read_locks {
         uint64_t text;
         uint32_t table;
         uint8_t credit; /* commits without a write to TABLE until the text is locked no longer */
-        bool inserts, ranks;
+        bool inserts, sums, ranks;
     } habit[READ_LOCKS_SLOTS];
     uint8_t rank_credit[READ_LOCKS_SLOTS]; /* of each table */
     struct list waiting;

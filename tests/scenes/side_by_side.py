@@ -3,6 +3,7 @@
 import json
 import sqlite3
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -205,6 +206,30 @@ def transactions_that_count_lower_ids_insert_one_after_another(nodes):
         number_rows(single)
         list(pool.map(number_rows, writers))
     assert rows(single, "SELECT name FROM item ORDER BY id") == [(number,) for number in range(75)]
+
+
+def commits_beside_a_slow_holder(nodes, statements, work):
+    """A runs STATEMENTS, and then does its WORK for longer than an ordinary lock lasts. B runs the same statements meanwhile."""
+    a, b, _ = start(nodes)
+    begin(a, *statements)
+    with ThreadPoolExecutor() as pool:
+        second = pool.submit(lambda: begin(b, *statements) and outcome(b))
+        until = time.monotonic() + 0.3
+        while time.monotonic() < until:
+            work(a)
+        return outcome(a), second.result()
+
+
+@scene
+def a_holder_that_is_at_work_keeps_its_lock(nodes):
+    change = "SELECT balance FROM account WHERE id = 1", "UPDATE account SET balance = balance + 1 WHERE id = 1"
+    assert commits_beside_a_slow_holder(nodes, change, lambda db: rows(db, "SELECT 1")) == ("done", "done")
+
+
+@scene
+def a_sum_over_a_table_that_was_written_waits_longer_for_a_sleeper(nodes):
+    change = "UPDATE account SET balance = balance + 1 WHERE id = 1", "SELECT avg(balance) FROM account"
+    assert commits_beside_a_slow_holder(nodes, change, lambda _: time.sleep(0.3)) == ("done", "done")
 
 
 @scene
