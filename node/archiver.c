@@ -80,7 +80,7 @@ struct archiver {
     uint64_t wanted_backup, newest_backup;
     uint64_t other_sqlite_backup; /* the index of a backup by another SQLite; 0: none */
     uint64_t new_until_ms;
-    uint8_t rules;
+    uint8_t command_version;
     /* What is told. */
     struct metric metrics[ARCHIVER_METRICS];
     uint64_t hole_first, hole_last;
@@ -147,7 +147,7 @@ static void want_backup(struct archiver *a, uint64_t index)
 }
 
 /* After a crash the node applies its log again: the rules in it are not new. */
-static uint8_t rules_at_start(struct replica *r, const struct replica_status *status)
+static uint8_t version_at_start(struct replica *r, const struct replica_status *status)
 {
     struct log_entry entry;
     struct batch batch;
@@ -158,19 +158,20 @@ static uint8_t rules_at_start(struct replica *r, const struct replica_status *st
             break;
         }
         if (entry.type == LOG_COMMANDS && batch_decode(entry.data, entry.len, &batch, &ignored) == 0) {
-            return batch.rules;
+            return batch.command_version;
         }
     }
-    return status->rules;
+    return status->command_version;
 }
 
 /* So that a restore of a later moment needs neither the old rules nor the old SQLite. */
 static void notice_upgrade(struct archiver *a, const struct replica_status *status)
 {
-    if (status->rules > a->rules && env_now_ms(a->env) >= a->new_until_ms) {
+    if (status->command_version > a->command_version && env_now_ms(a->env) >= a->new_until_ms) {
         want_backup(a, status->applied);
     }
-    a->rules = status->rules > a->rules ? status->rules : a->rules;
+    a->command_version =
+        status->command_version > a->command_version ? status->command_version : a->command_version;
     if (a->other_sqlite_backup != 0 && status->sqlite_differs[0] == '\0') {
         want_backup(a, a->other_sqlite_backup + 1);
     }
@@ -194,7 +195,7 @@ static bool needs_id(const struct archive_entry *entry)
     struct batch batch;
 
     return entry->type == ARCHIVE_COMMANDS && batch_decode(entry->data, entry->len, &batch, NULL) == 0 &&
-           rules_have(batch.rules, ABILITY_HISTORY);
+           command_version_has(batch.command_version, ABILITY_HISTORY);
 }
 
 /* COLLECTED is empty. It goes on behind INDEX; the entries up to there are lost. */
@@ -534,7 +535,7 @@ int archiver_new(const struct archiver_config *config, struct archiver **ret_arc
     a->magic = ARCHIVER_MAGIC;
     a->config = *config;
     a->env = env;
-    a->rules = rules_at_start(config->replica, &status);
+    a->command_version = version_at_start(config->replica, &status);
     a->new_until_ms = status.log_last <= 1 ? env_now_ms(env) + NEW_NODE_MS : 0;
     a->first_last = status.log_last;
     memcpy(a->metrics, archiver_metric_table, sizeof archiver_metric_table);

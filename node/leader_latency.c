@@ -10,29 +10,29 @@ static void on_latencies(struct peer_call *call, const struct error *failed)
     struct leader_latency *l = CONTAINER_OF(call, struct leader_latency, call);
 
     if (failed == NULL && l->answer.failed == Q_OK) {
-        curves_take_latencies(l->curves, l->answer.data, l->answer.len);
+        metric_history_take_latencies(l->metric_history, l->answer.data, l->answer.len);
     }
     buf_close(&l->answer);
-    l->curves = NULL;
+    l->metric_history = NULL;
 }
 
-void leader_latency_tick(struct leader_latency *l, struct curves *curves, struct replica *replica,
-                         uint64_t wall_ms)
+void leader_latency_tick(struct leader_latency *l, struct metric_history *metric_history,
+                         struct replica *replica, uint64_t wall_ms)
 {
-    const struct curves_point *last = curves_last(curves);
+    const struct metric_history_point *last = metric_history_last(metric_history);
     struct replica_role role;
 
-    if (l->curves != NULL || last == NULL || last->writes == 0 || last->time_ms == l->asked_ms ||
-        wall_ms % CURVES_STEP_MS < ASK_AFTER_MS) {
+    if (l->metric_history != NULL || last == NULL || last->writes == 0 || last->time_ms == l->asked_ms ||
+        wall_ms % METRIC_HISTORY_STEP_MS < ASK_AFTER_MS) {
         return;
     }
     replica_role(replica, &role);
     if (role.leads || role.leader == 0) {
         return;
     }
-    l->curves = curves;
+    l->metric_history = metric_history;
     l->asked_ms = last->time_ms;
-    buf_init(&l->answer, CURVES_LATENCIES_BYTES);
+    buf_init(&l->answer, METRIC_HISTORY_LATENCIES_BYTES);
     l->call = (struct peer_call){.timeout_ms = ASK_TIMEOUT_MS,
                                  .done = on_latencies,
                                  .report = &l->answer,

@@ -2,14 +2,15 @@
  * leader. Only a leader measures them. A node asks once after each point in which it has applied writes.
  *
  * The question is that for a report (replica_contact()) with the events after LEADER_LATENCY_ASK, and the
- * answer is that of curves_put_latencies(). Older releases answer with their report, which is ignored.
+ * answer is that of metric_history_put_latencies(). Older releases answer with their report, which is
+ * ignored.
  *
  * Threads: loop only. */
 #ifndef QUORATE_NODE_LEADER_LATENCY_H
 #define QUORATE_NODE_LEADER_LATENCY_H
 
 #include "cluster/replica/replica.h"
-#include "node/curves.h"
+#include "node/metric_history.h"
 
 #define LEADER_LATENCY_ASK (UINT64_MAX - 1)
 
@@ -17,12 +18,12 @@
 struct leader_latency {
     struct peer_call call;
     struct buf answer;
-    struct curves *curves; /* NULL: no question is under way */
-    uint64_t asked_ms;     /* the time of the last point that was asked for */
+    struct metric_history *metric_history; /* NULL: no question is under way */
+    uint64_t asked_ms;                     /* the time of the last point that was asked for */
 };
 
-/* After each curves_tick(). CURVES is kept as L is. */
-void leader_latency_tick(struct leader_latency *l, struct curves *curves, struct replica *replica,
-                         uint64_t wall_ms);
+/* After each metric_history_tick(). CURVES is kept as L is. */
+void leader_latency_tick(struct leader_latency *l, struct metric_history *metric_history,
+                         struct replica *replica, uint64_t wall_ms);
 
 #endif

@@ -34,13 +34,13 @@
 #include "node/caller_files.h"
 #include "node/certificates.h"
 #include "node/credentials_watch.h"
-#include "node/curves.h"
 #include "node/encryption.h"
 #include "node/events.h"
 #include "node/joining.h"
 #include "node/last_start.h"
 #include "node/leader_latency.h"
 #include "node/log_lines.h"
+#include "node/metric_history.h"
 #include "node/node_metrics.h"
 #include "node/path_advice.h"
 #include "node/quorate.h"
@@ -92,11 +92,11 @@ struct quorate {
     const struct options *given; /* while it starts */
     struct node_hooks hooks;
     struct log_lines *lines;
-    struct curves curves;
+    struct metric_history metric_history;
     struct leader_latency leader_latency;
     struct events *events; /* those lines that are kept */
-    struct env_timer *tick, *fall;
-    bool falling, http_closing, lost_rights;
+    struct env_timer *tick, *failure_timer;
+    bool has_failed, http_closing, lost_rights;
     uint64_t refusals, refusals_told_ms; /* of descriptors */
     uint64_t tick_ms;                    /* monotonic: of the last tick; 0: there was none */
     bool files_missing;
@@ -175,7 +175,7 @@ static void on_fatal(void *ctx, const struct error *why)
     pthread_mutex_unlock(&node->lock);
     log_lines_end(node->lines, &reason);
     if (!node->hooks.exits) {
-        env_timer_start(env_uv_env(node->env), node->fall, 0); /* not inside the part that failed */
+        env_timer_start(env_uv_env(node->env), node->failure_timer, 0); /* not inside the part that failed */
     }
 }
 
@@ -428,7 +428,7 @@ static void say_unless_replaced(struct quorate *node)
 /* While the node closes, the registry has the metrics of parts that are gone. */
 static bool can_read_metrics(const struct quorate *node)
 {
-    return node->api != NULL && !node->http_closing && !node->loop_queue.closed && !node->falling;
+    return node->api != NULL && !node->http_closing && !node->loop_queue.closed && !node->has_failed;
 }
 
 static void node_report(void *ctx, uint64_t after, struct buf *to)
@@ -436,7 +436,7 @@ static void node_report(void *ctx, uint64_t after, struct buf *to)
     const struct quorate *node = node_of(ctx);
 
     if (after == LEADER_LATENCY_ASK) {
-        curves_put_latencies(&node->curves, to);
+        metric_history_put_latencies(&node->metric_history, to);
     } else if (can_read_metrics(node)) {
         status_api_report(node->api, after, to);
     }
@@ -472,7 +472,7 @@ static int open_replica(struct quorate *node, struct error *e)
     }
     put_api_address(&node->options, 0, api);
     config = settings->replica;
-    config.guards = options_text(&node->options, OPTION_auth)[0] != '\0';
+    config.has_accounts = options_text(&node->options, OPTION_auth)[0] != '\0';
     config.env = encryption_env(node->encryption);
     config.vfs = encryption_vfs(node->encryption);
     config.api_address = api;
@@ -573,15 +573,16 @@ void node_leave(struct quorate *node)
     atomic_fetch_sub(&node->callers, 1);
 }
 
-int node_read_apart(struct quorate *node, struct cursor command, uint64_t min_index, unsigned brief_ms,
-                    struct buf *result, uint64_t *ret_index)
+int node_read_on_caller_thread(struct quorate *node, struct cursor command, uint64_t min_index,
+                               unsigned brief_ms, struct buf *result, uint64_t *ret_index)
 {
     int rv = Q_BUSY;
 
     if (is_ours(node)) {
         gate_share(&node->reading);
         if (node->read_by != NULL) {
-            rv = replica_read_apart(node->read_by, command, min_index, brief_ms, result, ret_index);
+            rv =
+                replica_read_on_caller_thread(node->read_by, command, min_index, brief_ms, result, ret_index);
         }
         gate_leave(&node->reading);
     }
@@ -605,7 +606,7 @@ static void on_replica_stopped(void *ctx)
     struct quorate *node = node_of(ctx);
 
     events_save(node->events);
-    curves_save(&node->curves, encryption_env(node->encryption), node->settings.replica.dir);
+    metric_history_save(&node->metric_history, encryption_env(node->encryption), node->settings.replica.dir);
     free_replica(node);
     env_uv_close(node->env, NULL, node);
 }
@@ -639,7 +640,7 @@ static void on_quiet(void *ctx)
 static void stop_replica(struct quorate *node)
 {
     close_interfaces(node);
-    if (!node->falling) {
+    if (!node->has_failed) {
         replica_stop(node->replica, on_replica_stopped);
         return;
     }
@@ -673,22 +674,22 @@ static void on_stepped_down(void *ctx)
 static void on_stop(struct loop_queue_item *visit)
 {
     struct quorate *node = CONTAINER_OF(visit, struct quorate, stop);
-    if (!node->falling && node->replica != NULL && node->started) {
+    if (!node->has_failed && node->replica != NULL && node->started) {
         replica_step_down(node->replica, on_stepped_down);
-    } else if (!node->falling) {
+    } else if (!node->has_failed) {
         stop_http(node);
     }
 }
 
 /* Also in the middle of a stop. */
-static void fall(void *ctx)
+static void shut_down_after_failure(void *ctx)
 {
     struct quorate *node = node_of(ctx);
 
-    if (node->falling) {
+    if (node->has_failed) {
         return;
     }
-    node->falling = true;
+    node->has_failed = true;
     if (node->replica != NULL) {
         replica_abandon(node->replica);
     }
@@ -749,8 +750,8 @@ static void on_tick(void *ctx)
     log_lines_tick(node->lines, node->settings.replica.id, call_now_ms(), false);
     events_tick(node->events);
     if (can_read_metrics(node)) {
-        curves_tick(&node->curves, &node->metrics, env_wall_ms(env));
-        leader_latency_tick(&node->leader_latency, &node->curves, node->replica, env_wall_ms(env));
+        metric_history_tick(&node->metric_history, &node->metrics, env_wall_ms(env));
+        leader_latency_tick(&node->leader_latency, &node->metric_history, node->replica, env_wall_ms(env));
     }
     if (atomic_exchange(&node->reload_asked, false) && node->reload != NULL) {
         reload_now(node->reload);
@@ -812,11 +813,11 @@ static void put_status(void *ctx, struct json *j)
     reload_put_status(node->reload, j);
 }
 
-static void put_curves(void *ctx, struct json *j)
+static void put_metric_history(void *ctx, struct json *j)
 {
     const struct quorate *node = node_of(ctx);
 
-    curves_put(&node->curves, j, env_wall_ms(env_uv_env(node->env)));
+    metric_history_put(&node->metric_history, j, env_wall_ms(env_uv_env(node->env)));
 }
 
 static int rotate_key(void *ctx, struct error *e)
@@ -1020,7 +1021,7 @@ static int open_events(struct quorate *node, UNUSED struct error *e)
 {
     uint64_t ended_ms;
 
-    curves_load(&node->curves, encryption_env(node->encryption), node->settings.replica.dir);
+    metric_history_load(&node->metric_history, encryption_env(node->encryption), node->settings.replica.dir);
     events_open(node->events, encryption_env(node->encryption), node->settings.replica.dir, &ended_ms);
     node->last_start.figures.after_crash = ended_ms != 0;
     if (ended_ms != 0) {
@@ -1049,9 +1050,9 @@ static int open_env(struct quorate *node, struct error *e)
         return rv;
     }
     node->tick = env_timer_new(env_uv_env(node->env), on_tick, node);
-    node->fall = env_timer_new(env_uv_env(node->env), fall, node);
+    node->failure_timer = env_timer_new(env_uv_env(node->env), shut_down_after_failure, node);
     node->reload = reload_new(env_uv_env(node->env), on_log, node);
-    return node->tick != NULL && node->fall != NULL && node->reload != NULL
+    return node->tick != NULL && node->failure_timer != NULL && node->reload != NULL
                ? 0
                : error_set(e, Q_NOMEM, "out of memory for a timer");
 }
@@ -1073,7 +1074,7 @@ static int open_api(struct quorate *node, struct error *e)
         .log = on_log,
         .put_status = put_status,
         .put_events = put_events,
-        .put_curves = put_curves,
+        .put_metric_history = put_metric_history,
         .rotate_key = rotate_key,
         .ctx = node,
     };
@@ -1128,7 +1129,7 @@ static int make_parts(struct quorate *node, struct error *e)
 static void undo(struct quorate *node)
 {
     if (node->ended) {
-        fall(node);
+        shut_down_after_failure(node);
     } else if (node->replica != NULL) {
         on_stop(&node->stop);
     } else {

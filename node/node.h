@@ -46,14 +46,14 @@ uint64_t node_request_timeout_ms(const struct quorate *node);
 /* From any thread: runs VISIT on the loop. False, and Q_CLOSED with the reason, if the node is stopping, has
  * ended, or belongs to the process that this one was forked from. */
 bool node_visit(struct quorate *node, struct loop_queue_item *visit, struct error *e);
-/* Whether node_read_apart() may succeed: the option caller-reads. From any thread. */
+/* Whether node_read_on_caller_thread() may succeed: the option caller-reads. From any thread. */
 bool node_reads_on_callers(const struct quorate *node);
 /* Around a call that tries one way and then another: node_stop() frees the node after it. */
 void node_enter(struct quorate *node);
 void node_leave(struct quorate *node);
-/* From any thread, on that thread: as replica_read_apart(). */
-int node_read_apart(struct quorate *node, struct cursor command, uint64_t min_index, unsigned brief_ms,
-                    struct buf *result, uint64_t *ret_index);
+/* From any thread, on that thread: as replica_read_on_caller_thread(). */
+int node_read_on_caller_thread(struct quorate *node, struct cursor command, uint64_t min_index,
+                               unsigned brief_ms, struct buf *result, uint64_t *ret_index);
 /* From any thread, while the node is held; borrowed. */
 struct caller_files *node_caller_files(struct quorate *node);
 const struct options *node_options(const struct quorate *node);

@@ -356,7 +356,8 @@ static int make(const struct options *o, struct settings *s, struct error *e)
     s->replaces = (uint64_t)options_number(o, OPTION_replace);
     s->replica.adopt_sqlite = options_number(o, OPTION_adopt_sqlite) != 0;
     int64_t max_rules = options_number(o, OPTION_max_rules);
-    s->replica.rules_held_back = max_rules < BATCH_RULES_MAX ? (unsigned)(BATCH_RULES_MAX - max_rules) : 0;
+    s->replica.versions_held_back =
+        max_rules < COMMAND_VERSION_MAX ? (unsigned)(COMMAND_VERSION_MAX - max_rules) : 0;
     s->replica.backup_role = options_number(o, OPTION_backup_every) == 0    ? BACKUP_ROLE_NONE
                              : options_number(o, OPTION_backup_leader) != 0 ? BACKUP_ROLE_LEADER
                                                                             : BACKUP_ROLE_FOLLOWER;

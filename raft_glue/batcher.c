@@ -54,19 +54,19 @@ struct batcher {
     struct list flights; /* struct batcher_flight, by index; stray ones may be among the others */
     uint64_t queued_bytes, queued_commands;
     uint64_t last_time_ms;
-    uint64_t stray_ms; /* since when flights have been stray; 0: there are none */
+    uint64_t lost_term_ms; /* since when flights have been stray; 0: there are none */
     uint64_t answered; /* commands of the last entry, whose clients may write again; 0: none is waited for */
     uint64_t gather_until_us;
     uint32_t company;          /* the least that a command has asked for since the queue was empty */
     uint64_t sent_us, took_us; /* of the last entry that was submitted; the mean until one is answered */
-    uint8_t rules;             /* of the next entry, at the last look */
+    uint8_t command_version;   /* of the next entry, at the last look */
     struct env_timer *grace, *soon;
     struct buf payload;
     struct histogram latency;
     struct metric counters[BATCHER_COUNTERS];
 };
 
-static void answer_batcher(struct batcher *b, struct batcher_command *command,
+static void answer_command(struct batcher *b, struct batcher_command *command,
                            const struct batcher_answer *with)
 {
     if (with->error.code == Q_OK) {
@@ -88,8 +88,9 @@ static void leave_queue(struct batcher *b, struct batcher_command *command)
 /* COMMAND NULL: any command at all. */
 static bool refuses(const struct batcher *b, const struct batcher_command *command, struct error *e)
 {
-    if (command != NULL && command->rules_0 && rules_have(b->rules, ABILITY_PERMISSIONS)) {
-        error_set(e, Q_BUSY, BATCHER_OTHER_RULES);
+    if (command != NULL && command->version_0 &&
+        command_version_has(b->command_version, ABILITY_PERMISSIONS)) {
+        error_set(e, Q_BUSY, BATCHER_OTHER_VERSION);
         return true;
     }
     return b->conditions.short_of_room && b->config.refuses(b->config.ctx, NULL, e) != 0 &&
@@ -114,7 +115,7 @@ static void sift_queue(struct batcher *b, const struct error *all)
             continue;
         }
         leave_queue(b, command);
-        answer_batcher(b, command, &with);
+        answer_command(b, command, &with);
     }
 }
 
@@ -136,8 +137,8 @@ static struct batcher_flight *first_flight(struct batcher *b)
 
 /* Answers the commands of a flight that is taken off its list: each with its own result, or all with FAILED.
  */
-static void land(struct batcher *b, struct batcher_flight *f, struct cursor results,
-                 const struct error *failed)
+static void complete_batch(struct batcher *b, struct batcher_flight *f, struct cursor results,
+                           const struct error *failed)
 {
     struct batcher_answer with = {.index = f->index};
     uint32_t single = 0;
@@ -152,7 +153,7 @@ static void land(struct batcher *b, struct batcher_flight *f, struct cursor resu
         with.len = cursor_left(&result);
         single += f->commands[i] == NULL || f->commands[i]->company == 0;
         if (f->commands[i] != NULL) {
-            answer_batcher(b, f->commands[i], &with);
+            answer_command(b, f->commands[i], &with);
         }
     }
     assert(failed != NULL || (!results.bad && cursor_left(&results) == 0));
@@ -181,7 +182,7 @@ static uint64_t gathers_until(struct batcher *b)
 }
 
 /* Whether it is for others to commit it: this node does not lead, or only since after it. */
-static bool stray(const struct batcher *b, const struct batcher_flight *f)
+static bool is_from_lost_term(const struct batcher *b, const struct batcher_flight *f)
 {
     return consensus_role(b->config.consensus) != CONSENSUS_LEADER ||
            f->term != consensus_term(b->config.consensus);
@@ -192,14 +193,14 @@ static void land_unknown(struct batcher *b, struct batcher_flight *f, const char
     struct error why;
 
     error_set(&why, Q_UNKNOWN, "%s: the outcome is unknown, the write may still be applied", reason);
-    land(b, f, (struct cursor){.p = NULL}, &why);
+    complete_batch(b, f, (struct cursor){.p = NULL}, &why);
 }
 
 static void give_up_flights(struct batcher *b, bool all, const char *reason)
 {
     LIST_EACH_SAFE (&b->flights, item) {
         struct batcher_flight *f = CONTAINER_OF(item, struct batcher_flight, link);
-        if (all || stray(b, f)) {
+        if (all || is_from_lost_term(b, f)) {
             land_unknown(b, f, reason);
         }
     }
@@ -208,8 +209,8 @@ static void give_up_flights(struct batcher *b, bool all, const char *reason)
 static void on_grace(void *owner)
 {
     struct batcher *b = CAST(struct batcher, owner, BATCHER_MAGIC);
-    if (b->stray_ms != 0) {
-        b->stray_ms = 0;
+    if (b->lost_term_ms != 0) {
+        b->lost_term_ms = 0;
         give_up_flights(b, false, "leadership lost while committing log");
     }
 }
@@ -219,13 +220,13 @@ static void watch_strays(struct batcher *b)
 {
     bool any = false;
     LIST_EACH (&b->flights, item) {
-        any = any || stray(b, CONTAINER_OF(item, struct batcher_flight, link));
+        any = any || is_from_lost_term(b, CONTAINER_OF(item, struct batcher_flight, link));
     }
     if (!any) {
-        b->stray_ms = 0;
-    } else if (b->stray_ms == 0) {
-        b->stray_ms = env_now_ms(b->config.env);
-        env_timer_start(b->config.env, b->grace, (b->stray_ms + b->config.grace_ms) * 1000);
+        b->lost_term_ms = 0;
+    } else if (b->lost_term_ms == 0) {
+        b->lost_term_ms = env_now_ms(b->config.env);
+        env_timer_start(b->config.env, b->grace, (b->lost_term_ms + b->config.grace_ms) * 1000);
     }
 }
 
@@ -339,7 +340,8 @@ int batcher_push(struct batcher *b, struct batcher_command *command, struct erro
 int batcher_give_up(struct batcher *b, struct batcher_command *command, struct error *e)
 {
     struct batcher_flight *f = command->flight;
-    bool committed = f != NULL && f->index <= consensus_commit(b->config.consensus) && !stray(b, f);
+    bool committed =
+        f != NULL && f->index <= consensus_commit(b->config.consensus) && !is_from_lost_term(b, f);
     double waited = (double)(env_now_us(b->config.env) - command->since_us) / 1e6;
 
     if (f == NULL) {
@@ -408,13 +410,13 @@ static void encode_batch(struct batcher *b, const struct store_position *positio
         .time_ms = env_wall_ms(b->config.env),
         .durable_index = consensus_floor(b->config.consensus),
         .digest_index = position->index,
-        .rules = position->rules,
+        .command_version = position->command_version,
         .budget = budget_of(b, f->count),
         .keys_by_client = b->conditions.keys_by_client,
         .commands = f->count,
     };
 
-    if (!rules_have(position->rules, ABILITY_FALLING_TIME)) { /* time never falls */
+    if (!command_version_has(position->command_version, ABILITY_FALLING_TIME)) { /* time never falls */
         uint64_t last_ms = b->last_time_ms;
 
         last_ms = last_ms > position->time_ms ? last_ms : position->time_ms;
@@ -477,7 +479,7 @@ static bool submit_batch(struct batcher *b, const struct store_position *positio
     metric_add(&b->counters[C_BATCHES], 1);
     metric_add(&b->counters[C_COMMANDS], count);
     if (consensus_submit(consensus, LOG_COMMANDS, b->payload.data, (uint32_t)b->payload.len, &e) != 0) {
-        land(b, f, (struct cursor){.p = NULL}, &e);
+        complete_batch(b, f, (struct cursor){.p = NULL}, &e);
         return false;
     }
     return true;
@@ -487,7 +489,7 @@ static unsigned own_flights(const struct batcher *b)
 {
     unsigned n = 0;
     LIST_EACH (&b->flights, item) {
-        n += !stray(b, CONTAINER_OF(item, struct batcher_flight, link)) ? 1 : 0;
+        n += !is_from_lost_term(b, CONTAINER_OF(item, struct batcher_flight, link)) ? 1 : 0;
     }
     return n;
 }
@@ -501,14 +503,17 @@ uint64_t batcher_poll(struct batcher *b)
     if (b->halted) {
         return 0;
     }
-    position.rules = b->conditions.rules > position.rules ? b->conditions.rules : position.rules;
+    position.command_version = b->conditions.command_version > position.command_version
+                                   ? b->conditions.command_version
+                                   : position.command_version;
     if (!consensus_leads(consensus)) {
         fail_queue(b, Q_NOT_LEADER, "this node does not lead any more");
-    } else if (!list_empty(&b->queue) && (position.rules != b->rules || refuses(b, NULL, &e))) {
-        b->rules = position.rules;
+    } else if (!list_empty(&b->queue) &&
+               (position.command_version != b->command_version || refuses(b, NULL, &e))) {
+        b->command_version = position.command_version;
         sift_queue(b, NULL);
     }
-    b->rules = position.rules;
+    b->command_version = position.command_version;
     while (!list_empty(&b->queue) && consensus_leads(consensus) && gathers_until(b) == 0 &&
            own_flights(b) < b->config.inflight_max &&
            consensus_last(consensus) < position.index + b->config.backlog_max && submit_batch(b, &position)) {
@@ -530,15 +535,15 @@ void batcher_applied(struct batcher *b, uint64_t index, uint64_t term, struct cu
     error_set(&why, Q_NOT_LEADER, "another leader's entry took the place of this one: nothing was done");
     while ((f = first_flight(b)) != NULL && f->index <= index) {
         if (f->index == index && f->term == term) {
-            land(b, f, results, NULL);
+            complete_batch(b, f, results, NULL);
         } else if (f->index == index) {
-            land(b, f, results, &why);
+            complete_batch(b, f, results, &why);
         } else {
             /* Skipped by the installation of a snapshot. */
             struct error unknown;
             error_set(&unknown, Q_UNKNOWN,
                       "the outcome is unknown: the entry was taken over inside a snapshot");
-            land(b, f, results, &unknown);
+            complete_batch(b, f, results, &unknown);
         }
     }
 }
@@ -595,7 +600,7 @@ static const char *check_flights(const struct batcher *b)
                 return "batcher: a command knows its batch and its place in it";
             }
         }
-        if (!stray(b, f) && f->index > consensus_last(b->config.consensus)) {
+        if (!is_from_lost_term(b, f) && f->index > consensus_last(b->config.consensus)) {
             return "batcher: a batch of this leader is in its log";
         }
     }

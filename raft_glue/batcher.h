@@ -19,8 +19,8 @@
 #include "storage/command/batch.h"
 #include "storage/engine/store.h"
 
-/* Why a command of BATCH_RULES_0 fails. */
-#define BATCHER_OTHER_RULES "a member has just been connected: try again; nothing was done"
+/* Why a command of COMMAND_VERSION_0 fails. */
+#define BATCHER_OTHER_VERSION "a member has just been connected: try again; nothing was done"
 
 struct batcher;
 struct batcher_flight;
@@ -41,7 +41,7 @@ struct batcher_command {
     uint8_t budget; /* what it may take (storage/command/batch.h), 0: as much as any; its entry allows what
                        one of its commands needs most */
     bool alone;     /* in an entry of its own */
-    bool rules_0;   /* only in an entry of BATCH_RULES_0; else it fails with Q_BUSY */
+    bool version_0; /* only in an entry of COMMAND_VERSION_0; else it fails with Q_BUSY */
     uint64_t cost;  /* bytes that it takes on the disk; 0: not known */
     /* 0, or how many commands it would like in its entry, with itself. It waits for them until the last entry
      * is twice as old as an entry takes, and at most BATCHER_COMPANY_US old. */
@@ -68,7 +68,8 @@ struct batcher_config {
 
 /* What the batcher needs to know of the cluster. The owner sets it whenever it may have changed. */
 struct batcher_conditions {
-    uint8_t rules;       /* that all members know. An entry gets these, or those in force if they are later */
+    uint8_t
+        command_version; /* that all members know. An entry gets these, or those in force if they are later */
     bool keys_by_client; /* the cluster is new, and no option says whether it enforces foreign keys */
     bool short_of_room;  /* refuses() may refuse */
 };

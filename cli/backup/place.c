@@ -89,11 +89,11 @@ struct history_mark place_owner(const json_t *own)
 {
     const json_t *told = json_object_get(own, "history_mark");
     const char *id = answer_text(own, "cluster_id");
-    struct history_mark mark = {.index = told != NULL ? answer_number(own, "applied") : 0,
-                                .time_ms = answer_number(told, "time_ms"),
-                                .first_ms = answer_number(told, "first_ms"),
-                                .past_rules_0 =
-                                    rules_have((unsigned)answer_number(own, "rules"), ABILITY_ARCHITECTURE)};
+    struct history_mark mark = {
+        .index = told != NULL ? answer_number(own, "applied") : 0,
+        .time_ms = answer_number(told, "time_ms"),
+        .first_ms = answer_number(told, "first_ms"),
+        .past_version_0 = command_version_has((unsigned)answer_number(own, "rules"), ABILITY_ARCHITECTURE)};
 
     sodium_hex2bin(mark.cluster_id, sizeof mark.cluster_id, id, strlen(id), NULL, NULL, NULL);
     mark.id.began = answer_flag(told, "began");

@@ -246,7 +246,7 @@ static int check_free(const struct cluster_schema *schema, const char *name, boo
 }
 
 /* RET_OLD: TARGET of /status names rules without packed rows. An account may have no right to ask. */
-static int ask_rules(struct client *client, const char *target, bool *ret_old, struct error *e)
+static int ask_command_version(struct client *client, const char *target, bool *ret_old, struct error *e)
 {
     const struct client_request request = {
         .method = "GET", .target = target, .policy = CLIENT_REPEATABLE, .own_time = true};
@@ -257,7 +257,7 @@ static int ask_rules(struct client *client, const char *target, bool *ret_old, s
         const char *text = response.status == 200 && response.body.len > 0 ? (char *)response.body.data : "0";
 
         *ret_old = response.status != 401 && response.status != 403 &&
-                   !rules_have((unsigned)strtoul(text, NULL, 10), ABILITY_PACKED_ROWS);
+                   !command_version_has((unsigned)strtoul(text, NULL, 10), ABILITY_PACKED_ROWS);
         client_response_close(&response);
     }
     return rv;
@@ -267,9 +267,9 @@ static int ask_rules(struct client *client, const char *target, bool *ret_old, s
 static int check_release(struct client *client, struct error *e)
 {
     bool old = false;
-    int rv = ask_rules(client, "/status?key=quorate.rules", &old, e);
+    int rv = ask_command_version(client, "/status?key=quorate.rules", &old, e);
 
-    rv = rv == 0 && old ? ask_rules(client, "/status?key=quorate.rules_next", &old, e) : rv;
+    rv = rv == 0 && old ? ask_command_version(client, "/status?key=quorate.rules_next", &old, e) : rv;
     return rv == 0 && old ? error_set(e, Q_MISMATCH,
                                       "--table needs this release on all members: finish the upgrade, or use "
                                       "quorate restore --file and quorate import")

@@ -34,7 +34,7 @@ static int check_members(struct cluster_view *view, struct error *e)
             continue;
         }
         if (!node->answered || answer_number(node->own, "segment_bytes") == 0 ||
-            !rules_have((unsigned)answer_number(node->own, "rules_next"), ABILITY_STORE_ADDITIONS)) {
+            !command_version_has((unsigned)answer_number(node->own, "rules_next"), ABILITY_STORE_ADDITIONS)) {
             buf_printf(&text, "node %" PRIu64 " %s; ", node->id,
                        node->answered ? "runs with an older release or its rules" : "is away");
         }

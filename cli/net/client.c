@@ -685,8 +685,8 @@ static bool nobody_there(struct client *c, const struct client_request *request,
 
 /* Learns whether the rules that TARGET names have idempotency keys. Errors: Q_NO_LEADER ENDPOINT does not
  * answer. */
-static int ask_rules(struct client *c, const struct client_request *request, const char *target,
-                     const char *endpoint, uint64_t timeout_ms, struct error *e)
+static int ask_command_version(struct client *c, const struct client_request *request, const char *target,
+                               const char *endpoint, uint64_t timeout_ms, struct error *e)
 {
     const struct client_request question = {.method = "GET",
                                             .target = target,
@@ -699,10 +699,10 @@ static int ask_rules(struct client *c, const struct client_request *request, con
     buf_init(&response.body, OUTCOME_BODY_MAX);
     int rv = attempt(c, &question, endpoint, timeout_ms, &response, &retry_after_ms, e);
     /* A node with accounts knows them, and refuses a key that others do not. */
-    c->knows_keys =
-        response.status == 401 ||
-        (response.status == 200 && response.body.failed == Q_OK &&
-         rules_have((unsigned)strtoul((const char *)response.body.data, NULL, 10), ABILITY_IDEMPOTENCY_KEYS));
+    c->knows_keys = response.status == 401 ||
+                    (response.status == 200 && response.body.failed == Q_OK &&
+                     command_version_has((unsigned)strtoul((const char *)response.body.data, NULL, 10),
+                                         ABILITY_IDEMPOTENCY_KEYS));
     client_response_close(&response);
     if (rv != 0) {
         e->code = Q_NO_LEADER; /* REQUEST has not left */
@@ -715,10 +715,10 @@ static int ask_rules(struct client *c, const struct client_request *request, con
 static int ask_for_keys(struct client *c, const struct client_request *request, const char *endpoint,
                         uint64_t timeout_ms, struct error *e)
 {
-    int rv = ask_rules(c, request, "/status?key=quorate.rules", endpoint, timeout_ms, e);
+    int rv = ask_command_version(c, request, "/status?key=quorate.rules", endpoint, timeout_ms, e);
 
     return rv == 0 && !c->knows_keys
-               ? ask_rules(c, request, "/status?key=quorate.rules_next", endpoint, timeout_ms, e)
+               ? ask_command_version(c, request, "/status?key=quorate.rules_next", endpoint, timeout_ms, e)
                : rv;
 }
 

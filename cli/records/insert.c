@@ -316,7 +316,7 @@ void insert_pack(struct buf *body)
 
 bool insert_is_packed(const struct buf *body)
 {
-    return body->len > 0 && body->data[0] == COMMAND_VERSION;
+    return body->len > 0 && body->data[0] == COMMAND_FORMAT;
 }
 
 unsigned insert_count(const struct buf *body)

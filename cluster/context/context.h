@@ -19,7 +19,7 @@ enum frame_type {
     FRAME_SPACE = 7,
     FRAME_SNAPSHOT_QUESTION = 8,
     FRAME_SNAPSHOT_ANSWER = 9,
-    FRAME_RULES = 10,
+    FRAME_COMMAND_VERSION = 10,
     FRAME_VACUUM = 11,
     FRAME_SQLITE = 12,
     FRAME_BACKUPS = 16,
@@ -49,7 +49,7 @@ struct context {
     struct batcher *batcher;
     struct rpc *rpc;
     struct requests *requests;
-    struct rules *rules;
+    struct member_versions *versions;
     struct sqlite_versions *sqlite_versions;
     struct confirmations *confirmations;
     struct divergence *divergence;

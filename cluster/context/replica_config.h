@@ -40,14 +40,14 @@ struct replica_config {
     const char *vfs;
     const char *extensions; /* kept; as in struct store_config */
     enum backup_role backup_role;
-    bool first_release;    /* behave as the first release does (BATCH_RULES_0): for tests of upgrades */
+    bool first_release;    /* behave as the first release does (COMMAND_VERSION_0): for tests of upgrades */
     unsigned sqlite_later; /* tell the members that SQLite is so many versions later: for such tests, too */
-    unsigned rules_held_back;  /* so many of the newest rules are not used yet (rules.h) */
-    bool adopt_sqlite;         /* take what another SQLite has written, here and in snapshots: an upgrade */
-    bool foreign_keys;         /* the same on all members */
-    bool keys_by_client;       /* no option names FOREIGN_KEYS: a new cluster begins with KEYS_BY_CLIENT */
-    bool guards;               /* clients of this node have accounts */
-    uint64_t instructions_max; /* of one command; the same on all members; 0: the store's default */
+    unsigned versions_held_back; /* so many of the newest rules are not used yet (command_version.h) */
+    bool adopt_sqlite;           /* take what another SQLite has written, here and in snapshots: an upgrade */
+    bool foreign_keys;           /* the same on all members */
+    bool keys_by_client;         /* no option names FOREIGN_KEYS: a new cluster begins with KEYS_BY_CLIENT */
+    bool has_accounts;           /* clients of this node have accounts */
+    uint64_t instructions_max;   /* of one command; the same on all members; 0: the store's default */
     uint64_t write_time_max_ms, write_memory_max, write_disk_max; /* of a write that this node tries as
                                         leader; 0: half of its request's time, 512 MiB, what is free */
     /* Of an open transaction: how long it keeps the turn if others wait, how long it lasts, and the bytes of

@@ -103,7 +103,7 @@ bool rpc_send(struct rpc *rpc, uint64_t to, enum rpc_kind kind, uint64_t within_
     }
     call->number = rpc->last.number;
     call->to = to;
-    call->kind = kind == RPC_COMMAND_RULES_0 ? RPC_COMMAND : kind;
+    call->kind = kind == RPC_COMMAND_VERSION_0 ? RPC_COMMAND : kind;
     call->deadline_ms = env_now_ms(rpc->context->env) + call->timeout_ms;
     call->lost = false;
     call->stray_ms = 0;
@@ -398,8 +398,8 @@ static int receive_request(struct rpc *rpc, uint64_t from, const uint8_t *body, 
     struct rpc_request request = {.from = from, .kind = (enum rpc_kind)cursor_u8(&c)};
     struct rpc_head head = rpc_get_head(&c);
 
-    if (request.kind == RPC_COMMAND_WITHIN || request.kind == RPC_COMMAND_RULES_0) {
-        request.rules_0 = request.kind == RPC_COMMAND_RULES_0;
+    if (request.kind == RPC_COMMAND_WITHIN || request.kind == RPC_COMMAND_VERSION_0) {
+        request.version_0 = request.kind == RPC_COMMAND_VERSION_0;
         request.kind = RPC_COMMAND;
         request.within_ms = cursor_u64(&c);
     }

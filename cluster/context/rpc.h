@@ -31,15 +31,15 @@ enum rpc_kind {
     RPC_MEMBER = 6,   /* a membership change (changes.h) */
     RPC_WITHDRAW = 7, /* u64 number: the client no longer waits for that request, which is not begun any more.
                          It has no reply of its own; that request may get one. The first release refuses it */
-    RPC_COMMAND_WITHIN = 8, /* only in frames, and to nodes that know BATCH_RULES_1: u64 milliseconds that the
-                               client waits, then a command. The server sees an RPC_COMMAND */
-    RPC_COMMAND_RULES_0 = 9, /* only in frames: as RPC_COMMAND_WITHIN, for a command that is right by
-                                BATCH_RULES_0 alone. The server sees an RPC_COMMAND */
+    RPC_COMMAND_WITHIN = 8, /* only in frames, and to nodes that know COMMAND_VERSION_1: u64 milliseconds that
+                               the client waits, then a command. The server sees an RPC_COMMAND */
+    RPC_COMMAND_VERSION_0 = 9, /* only in frames: as RPC_COMMAND_WITHIN, for a command that is right by
+                                COMMAND_VERSION_0 alone. The server sees an RPC_COMMAND */
     RPC_QUERY = 10,  /* to nodes with ABILITY_READ_HELP: u8 level (enum read_level), u64 milliseconds that the
                         client waits, u64 those of each statement or 0, then a command that only reads. Reply:
                         its result */
     RPC_STREAM = 11, /* to nodes with ABILITY_STREAMS: a request with an open transaction. Reply: its
-                        answer (both: cluster/streams/stream_order.h) */
+                        answer (both: cluster/streams/stream_request_body.h) */
     RPC_KINDS
 };
 
@@ -78,8 +78,8 @@ struct rpc_call {
 };
 
 /* Sends a request; false if it cannot be sent: nothing was done, and DONE does not follow. WITHIN_MS, of an
- * RPC_COMMAND to a node that knows BATCH_RULES_1: how long the client waits; else 0. An RPC_COMMAND_RULES_0
- * needs it. */
+ * RPC_COMMAND to a node that knows COMMAND_VERSION_1: how long the client waits; else 0. An
+ * RPC_COMMAND_VERSION_0 needs it. */
 bool rpc_send(struct rpc *rpc, uint64_t to, enum rpc_kind kind, uint64_t within_ms, const void *body,
               size_t n, struct rpc_call *call);
 /* DONE is not called any more. */
@@ -108,7 +108,7 @@ struct rpc_request {
     uint64_t from, session, number;
     enum rpc_kind kind;
     uint64_t within_ms;  /* how long the client waits; 0: it did not say */
-    bool rules_0;        /* it came as RPC_COMMAND_RULES_0 */
+    bool version_0;      /* it came as RPC_COMMAND_VERSION_0 */
     const uint8_t *body; /* behind the head */
     size_t len;
     /* Private. */

@@ -184,7 +184,7 @@ int sqlite_versions_open(struct sqlite_versions *v, struct error *e)
     v->gauge = (struct metric){.kind = METRIC_GAUGE,
                                .name = "quorate_sqlite_differs",
                                .help = "1 while members run different versions of SQLite."};
-    if (build_text(text, BATCH_RULES_MAX, e)) {
+    if (build_text(text, COMMAND_VERSION_MAX, e)) {
         return (int)e->code;
     }
     v->own = build_id_of(text);

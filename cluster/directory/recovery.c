@@ -346,8 +346,8 @@ static int apply_log(const struct recovery *r, struct store *s, struct error *e)
     return rv;
 }
 
-static void take_rules(const struct recovery *r, const struct recovery_options *options,
-                       struct found_config *ret_config)
+static void take_command_version(const struct recovery *r, const struct recovery_options *options,
+                                 struct found_config *ret_config)
 {
     bool known = r->cluster_info.name[0] != '\0';
 
@@ -404,7 +404,7 @@ static int make(const struct recovery *r, const struct recovery_options *options
     struct store_position at;
     int rv = recovery_prepare(r, dir, e);
 
-    take_rules(r, options, &config);
+    take_command_version(r, options, &config);
     /* So that it is another cluster than the old one, and than one made of another survivor. */
     env_random(r->env, config.origin, sizeof config.origin);
     for (unsigned i = 0; rv == 0 && i < sizeof database_files / sizeof database_files[0]; i++) {

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cluster/context/rules.h"
+#include "cluster/context/command_version.h"
 #include "cluster/requests/requests.h"
 #include "storage/command/abilities.h"
 
@@ -80,9 +80,9 @@ static void content_check_submit(struct content_check *c, enum correction_step s
 
 static void begin_content_check(struct content_check *c)
 {
-    if (rules_have(applier_position(c->context->applier)->rules, ABILITY_RECOUNT)) {
+    if (command_version_has(applier_position(c->context->applier)->command_version, ABILITY_RECOUNT)) {
         content_check_submit(c, CORRECTION_COUNTING);
-    } else if (rules_have(rules_next(c->context), ABILITY_RECOUNT)) {
+    } else if (command_version_has(command_version_next(c->context), ABILITY_RECOUNT)) {
         content_check_submit(c, CORRECTION_RAISING);
     } else {
         content_check_end(c, REPLICA_CONTENT_OPEN, OLDER_MEMBER);
@@ -96,7 +96,7 @@ static void content_check_go_on(struct content_check *c)
     if (c->wrong != NULL) {
         content_check_end(c, REPLICA_CONTENT_WRONG, c->wrong);
     } else if (c->step == CORRECTION_RAISED && applied) {
-        if (rules_have(applier_position(c->context->applier)->rules, ABILITY_RECOUNT)) {
+        if (command_version_has(applier_position(c->context->applier)->command_version, ABILITY_RECOUNT)) {
             content_check_submit(c, CORRECTION_COUNTING);
         } else {
             content_check_end(c, REPLICA_CONTENT_OPEN, OLDER_MEMBER);

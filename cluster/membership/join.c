@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "cluster/context/command_version.h"
 #include "cluster/context/context.h"
-#include "cluster/context/rules.h"
 #include "cluster/directory/members.h"
 #include "cluster/membership/changes.h"
 #include "cluster/transport/peers.h"
@@ -329,7 +329,7 @@ static int check_fits(const struct join_server *s, const struct join_ask *ask, s
             "the same options",
             s->context->info.semantics, ask->semantics);
     }
-    if (join_ask_rules(ask) < rules_next(s->context)) {
+    if (join_ask_command_version(ask) < command_version_next(s->context)) {
         return error_set(
             e, Q_MISMATCH,
             "this cluster has been upgraded, and the node that wants to join runs an older release, "

@@ -10,7 +10,7 @@
 enum {
     FOLLOWER_PACE_US = 10 * 1000, /* applier_pace() */
     STOP_MS = 2000,               /* for the transfer of leadership and for requests under way */
-    SAVE_MET_MS =
+    SAVE_PEER_STATE_MS =
         5000, /* between two saves of what is known of the members, which stop the loop for a moment */
 };
 
@@ -35,14 +35,14 @@ void replica_on_fatal(void *ctx, const struct error *why)
 
 /* The parts, tied together. */
 
-uint8_t replica_next_rules(const struct replica *r)
+uint8_t replica_next_command_version(const struct replica *r)
 {
-    return rules_next(&r->context);
+    return command_version_next(&r->context);
 }
 
 static struct batcher_conditions write_conditions(struct replica *r)
 {
-    return (struct batcher_conditions){.rules = rules_common(&r->context, NULL),
+    return (struct batcher_conditions){.command_version = command_version_common(&r->context, NULL),
                                        .keys_by_client = store_begins_keys_by_client(r->context.store),
                                        .short_of_room = capacity_refuses(r, NULL, NULL) != 0};
 }
@@ -115,9 +115,9 @@ void replica_on_advanced(void *ctx)
         return;
     }
     replica_clock_applied(r, at);
-    if (at->rules != r->told_rules) {
-        r->told_rules = at->rules;
-        replica_say(r, "rules_changed rules=%u index=%" PRIu64, r->told_rules, at->index);
+    if (at->command_version != r->logged_version) {
+        r->logged_version = at->command_version;
+        replica_log(r, "rules_changed rules=%u index=%" PRIu64, r->logged_version, at->index);
     }
     content_check_applied(&r->check);
     consensus_remember_floor(r->context.consensus, applier_floor(r->context.applier));
@@ -141,7 +141,7 @@ void replica_on_compacted(void *ctx, uint64_t index, const struct error *failed)
     } else if (failed != NULL) {
         replica_on_fatal(r, failed);
     } else {
-        replica_say(r, "compacted index=%" PRIu64 " log_first=%" PRIu64, index,
+        replica_log(r, "compacted index=%" PRIu64 " log_first=%" PRIu64, index,
                     consensus_first(r->context.consensus));
     }
 }
@@ -152,7 +152,7 @@ void replica_on_hanging_try(void *ctx)
     struct error e;
     int rv = membership_transfer(&r->membership, 0, &e);
 
-    replica_say(r, "write_hangs action=%s", rv == 0 ? "handed_over" : "none");
+    replica_log(r, "write_hangs action=%s", rv == 0 ? "handed_over" : "none");
 }
 
 bool replica_compact(struct replica *r)
@@ -211,10 +211,10 @@ static void replica_on_met(void *ctx, uint64_t id, const struct meta_peer *life)
     consensus_remember(replica_of(ctx)->context.consensus, &them);
 }
 
-static void save_met(struct replica *r)
+static void save_peer_state(struct replica *r)
 {
-    r->met_saved_ms = env_now_ms(r->config.env);
-    consensus_save_met(r->context.consensus);
+    r->peer_state_saved_ms = env_now_ms(r->config.env);
+    consensus_save_peer_state(r->context.consensus);
 }
 
 static void replica_on_received(void *ctx, uint64_t from, uint8_t type, const uint8_t *body, size_t n)
@@ -236,8 +236,8 @@ static void replica_on_received(void *ctx, uint64_t from, uint8_t type, const ui
         rv = backup_roles_received(&r->backup_roles, from, body, n, &e);
     } else if (type == FRAME_VACUUM && !r->config.first_release) {
         rv = vacuum_received(&r->vacuum, from, body, n, &e);
-    } else if (type == FRAME_RULES && !r->config.first_release) {
-        rv = rules_received(&r->rules, from, body, n, &e);
+    } else if (type == FRAME_COMMAND_VERSION && !r->config.first_release) {
+        rv = command_version_received(&r->versions, from, body, n, &e);
     } else if (type == FRAME_SQLITE && !r->config.first_release) {
         rv = sqlite_versions_received(&r->sqlite_versions, from, body, n, &e);
     } else if (type == FRAME_REPAIR_QUESTION || type == FRAME_REPAIR_ANSWER) {
@@ -251,17 +251,17 @@ static void replica_on_received(void *ctx, uint64_t from, uint8_t type, const ui
     } else {
         rv = error_set(&e, Q_MISMATCH, "frame type %u is not known", type);
     }
-    if (type == FRAME_SPACE || type == FRAME_RULES || type == FRAME_SQLITE) {
+    if (type == FRAME_SPACE || type == FRAME_COMMAND_VERSION || type == FRAME_SQLITE) {
         replica_update_writes(r);
     }
     if (rv != 0) {
-        replica_say(r, "frame_refused from=%" PRIu64 " error=\"%s\"", from, e.text);
+        replica_log(r, "frame_refused from=%" PRIu64 " error=\"%s\"", from, e.text);
     }
 }
 
 static void replica_on_moved(void *ctx, uint64_t id, const char *address)
 {
-    replica_say(replica_of(ctx), "peer_moved id=%" PRIu64 " address=%s", id, address);
+    replica_log(replica_of(ctx), "peer_moved id=%" PRIu64 " address=%s", id, address);
 }
 
 static uint64_t replica_on_removed(void *ctx, uint64_t id)
@@ -276,14 +276,14 @@ static void replica_on_up(void *ctx, uint64_t id)
     struct peers_protection now = peers_protection(r->context.peers, id);
     bool known = now.encryption[0] != '\0';
 
-    replica_say(r, "peer_up id=%" PRIu64 "%s%s%s%s", id, known ? " encryption=" : "", now.encryption,
+    replica_log(r, "peer_up id=%" PRIu64 "%s%s%s%s", id, known ? " encryption=" : "", now.encryption,
                 known ? " proof=" : "", known ? now.proof : "");
     if (now.refusal[0] != '\0') {
-        replica_say(r, "peer_certificate_refused id=%" PRIu64 " error=\"%s\" action=\"the secret counts\"",
+        replica_log(r, "peer_certificate_refused id=%" PRIu64 " error=\"%s\" action=\"the secret counts\"",
                     id, now.refusal);
     }
     if (!r->config.first_release) {
-        peers_send(r->context.peers, id, PEERS_URGENT, FRAME_RULES, &r->rules.own, 1);
+        peers_send(r->context.peers, id, PEERS_URGENT, FRAME_COMMAND_VERSION, &r->versions.own, 1);
         sqlite_versions_up(&r->sqlite_versions, id);
     }
     capacity_up(&r->capacity, id);
@@ -295,8 +295,8 @@ static void replica_on_up(void *ctx, uint64_t id)
 static void replica_on_down(void *ctx, uint64_t id)
 {
     struct replica *r = replica_of(ctx);
-    replica_say(r, "peer_down id=%" PRIu64, id);
-    save_met(r); /* it may come back with another disk */
+    replica_log(r, "peer_down id=%" PRIu64, id);
+    save_peer_state(r); /* it may come back with another disk */
     sqlite_versions_down(&r->sqlite_versions, id);
     replica_update_writes(r);
     rpc_down(r->context.rpc, id);
@@ -306,7 +306,7 @@ static void replica_on_down(void *ctx, uint64_t id)
 static void replica_on_reconnected(void *ctx, uint64_t id)
 {
     struct replica *r = replica_of(ctx);
-    rules_forget(&r->rules, id);
+    command_version_forget(&r->versions, id);
     sqlite_versions_down(&r->sqlite_versions, id);
     replica_update_writes(r);
     backup_roles_forget(&r->backup_roles, id);
@@ -316,7 +316,7 @@ static void replica_on_reconnected(void *ctx, uint64_t id)
 
 static void replica_on_refused(void *ctx, const char *address, uint64_t id, const struct error *why)
 {
-    replica_say(replica_of(ctx), "peer_refused who=%s id=%" PRIu64 " error=\"%s\"", address, id, why->text);
+    replica_log(replica_of(ctx), "peer_refused who=%s id=%" PRIu64 " error=\"%s\"", address, id, why->text);
 }
 
 int replica_start(struct replica *r, struct error *e)
@@ -357,7 +357,7 @@ int replica_start(struct replica *r, struct error *e)
 
     api_address_reachable(r->api, r->config.advertise != NULL ? r->config.advertise : self->address, api);
     memcpy(peers.self.cluster_id, r->context.cluster_id, CLUSTER_ID_BYTES);
-    replica_say(
+    replica_log(
         r, "start id=%" PRIu64 " cluster=%s members=%u applied=%" PRIu64 " last=%" PRIu64 " term=%" PRIu64,
         r->config.id, r->context.info.name, members_count(r->context.members), at->index,
         consensus_last(r->context.consensus), consensus_term(r->context.consensus));
@@ -387,7 +387,7 @@ static void after_checkpoint(void *ctx)
     if (r->context.dead) {
         return; /* replica_abandon() ends it */
     }
-    replica_say(r, "stopped applied=%" PRIu64, applier_position(r->context.applier)->index);
+    replica_log(r, "stopped applied=%" PRIu64, applier_position(r->context.applier)->index);
     requests_tell(&r->requests); /* the requests since its last event */
     rpc_tell(r->context.rpc);
     r->stopped(r->stopped_ctx);
@@ -473,12 +473,12 @@ void replica_stop(struct replica *r, void (*stopped)(void *ctx))
     r->stopped = stopped;
     r->stopped_ctx = r->config.ctx;
     r->stop_deadline_ms = env_now_ms(r->config.env) + STOP_MS;
-    replica_say(r, "stopping");
+    replica_log(r, "stopping");
     refuse_new_work(r);
     applier_need(r->context.applier, consensus_commit(r->context.consensus)); /* with this SQLite */
     if (consensus_leads(r->context.consensus) && other_voters(r) > 0 &&
         membership_transfer(&r->membership, 0, &e) != 0) {
-        replica_say(r, "transfer_failed error=\"%s\"", e.text);
+        replica_log(r, "transfer_failed error=\"%s\"", e.text);
     }
     env_timer_start(r->config.env, r->tick, 0); /* it ticks not yet if the start failed */
 }
@@ -530,8 +530,8 @@ void replica_on_tick(void *owner)
     repair_poll(&r->repair);
     divergence_tick(&r->divergence);
     confirmations_tick(&r->confirmations);
-    if (env_now_ms(r->config.env) - r->met_saved_ms >= SAVE_MET_MS) {
-        save_met(r);
+    if (env_now_ms(r->config.env) - r->peer_state_saved_ms >= SAVE_PEER_STATE_MS) {
+        save_peer_state(r);
     }
     fence_tick(&r->fence);
     content_check_tick(&r->check);
@@ -554,7 +554,7 @@ static const char *check_write_conditions(struct replica *r)
 {
     struct batcher_conditions set = batcher_conditions(r->context.batcher), now = write_conditions(r);
 
-    if (set.rules != now.rules || (now.short_of_room && !set.short_of_room)) {
+    if (set.command_version != now.command_version || (now.short_of_room && !set.short_of_room)) {
         return "replica: the batcher knows the rules of the members, and a lack of room";
     }
     if (!applier_is_diverted(r->context.applier) && confirmations_needed(&r->confirmations)) {
@@ -776,8 +776,8 @@ static bool only_reads(enum command_op op)
     return op == COMMAND_KV_GET || op == COMMAND_KV_LIST || op == COMMAND_SQL_QUERY;
 }
 
-int replica_read_apart(struct replica *r, struct cursor command, uint64_t min_index, unsigned brief_ms,
-                       struct buf *result, uint64_t *ret_index)
+int replica_read_on_caller_thread(struct replica *r, struct cursor command, uint64_t min_index,
+                                  unsigned brief_ms, struct buf *result, uint64_t *ret_index)
 {
     struct command decoded;
     struct error e;
@@ -786,7 +786,7 @@ int replica_read_apart(struct replica *r, struct cursor command, uint64_t min_in
         !only_reads(decoded.op)) {
         return Q_BUSY;
     }
-    int rv = store_read_apart(r->context.store, &decoded, brief_ms, result, ret_index, &e);
+    int rv = store_read_on_caller_thread(r->context.store, &decoded, brief_ms, result, ret_index, &e);
     if (rv == 0 && (*ret_index < min_index || !atomic_load(&r->readable))) {
         rv = Q_BUSY; /* another database came meanwhile, or it was found out that this one is wrong */
     }
@@ -871,7 +871,7 @@ static void on_done(struct env_work *work)
     bool failed = dump->error.code != Q_OK;
 
     r->dumps--;
-    replica_say(r, "dumped index=%" PRIu64 " bytes=%" PRIu64 "%s%s%s", dump->index, dump->bytes,
+    replica_log(r, "dumped index=%" PRIu64 " bytes=%" PRIu64 "%s%s%s", dump->index, dump->bytes,
                 failed ? " error=\"" : "", failed ? dump->error.text : "", failed ? "\"" : "");
     if (dump->error.code == Q_CORRUPT) {
         fence_page_bad(r, &dump->error);

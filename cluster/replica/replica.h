@@ -82,8 +82,8 @@ void replica_permit_reads(struct replica *r);
 /* Any thread, until replica_free() begins. Runs a command that reads, if it takes BRIEF_MS at most, and gives
  * what replica_submit() would give for READ_NONE, not older than MIN_INDEX. Any error means that nothing is
  * in RESULT, and that replica_submit() has to do it. */
-int replica_read_apart(struct replica *r, struct cursor command, uint64_t min_index, unsigned brief_ms,
-                       struct buf *result, uint64_t *ret_index);
+int replica_read_on_caller_thread(struct replica *r, struct cursor command, uint64_t min_index,
+                                  unsigned brief_ms, struct buf *result, uint64_t *ret_index);
 
 struct replica_member {
     uint64_t id;
@@ -139,9 +139,9 @@ struct replica_status {
     uint64_t log_lost, log_lost_first, log_lost_last;
     char log_damage[ERROR_TEXT_MAX];
     struct history_mark position;        /* of the last applied entry */
-    uint8_t rules;                       /* by which commands are executed (storage/command/batch.h) */
-    uint8_t rules_next;                  /* as replica_next_rules() */
-    uint64_t rules_waiting;              /* a member that does not know or use the newest ones; 0: none */
+    uint8_t command_version;             /* by which commands are executed (storage/command/batch.h) */
+    uint8_t command_version_next;        /* as replica_next_command_version() */
+    uint64_t version_waits_for;          /* a member that does not know or use the newest ones; 0: none */
     char sqlite_differs[ERROR_TEXT_MAX]; /* which member has which SQLite; "" if all have the same */
     unsigned voters;                     /* as many as there are to be */
     bool removed;                        /* this node was: it takes no part any more */
@@ -175,13 +175,13 @@ uint64_t replica_id(const struct replica *r);
 /* The part of the status that changes with every event; costs nothing. */
 struct replica_role {
     bool leads, fenced, removed;
-    bool audits;   /* commands must name their sender (storage/execute/audit.h) */
-    uint8_t rules; /* as in struct replica_status */
+    bool audits;             /* commands must name their sender (storage/execute/audit.h) */
+    uint8_t command_version; /* as in struct replica_status */
     uint64_t term, leader, last, commit, applied;
 };
 void replica_role(struct replica *r, struct replica_role *ret_role);
 /* The rules (storage/command/batch.h) that an entry has which is written now, as far as this node knows. */
-uint8_t replica_next_rules(const struct replica *r);
+uint8_t replica_next_command_version(const struct replica *r);
 
 /* As store_read_tables(); on a reader thread. */
 void replica_read_tables(struct replica *r, const uint8_t *command, size_t n,

@@ -8,9 +8,9 @@
 
 #include "base/object.h"
 #include "cluster/context/backup_roles.h"
+#include "cluster/context/command_version.h"
 #include "cluster/context/context.h"
 #include "cluster/context/handover.h"
-#include "cluster/context/rules.h"
 #include "cluster/context/sqlite_versions.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/compactor.h"
@@ -50,8 +50,8 @@ struct replica {
     struct jobs jobs;
     struct key_clock key_clock;
     struct membership membership;
-    struct rules rules;
-    uint8_t told_rules; /* in force, as the operator's log said last */
+    struct member_versions versions;
+    uint8_t logged_version; /* in force, as the operator's log said last */
     struct sqlite_versions sqlite_versions;
     struct confirmations confirmations;
     struct backup_roles backup_roles;
@@ -90,8 +90,8 @@ struct replica {
     unsigned dumps; /* of the database, under way */
     struct rewrite rewrite;
     struct vacuum vacuum;
-    atomic_bool readable;  /* by other threads than the loop's */
-    uint64_t met_saved_ms; /* when what is known of the members was last saved */
+    atomic_bool readable;         /* by other threads than the loop's */
+    uint64_t peer_state_saved_ms; /* when what is known of the members was last saved */
     struct handover handover;
     void (*stepped_down)(void *ctx); /* of replica_step_down(); NULL: it is not under way */
     uint64_t step_down_ms;           /* when that is given up */
@@ -107,7 +107,7 @@ static inline struct replica *replica_of(void *ctx)
 }
 
 /* A line for the operator. */
-#define replica_say(r, ...) context_log(&(r)->context, __VA_ARGS__)
+#define replica_log(r, ...) context_log(&(r)->context, __VA_ARGS__)
 
 /* Callbacks of the parts; the context is the replica. */
 void replica_on_fatal(void *ctx, const struct error *why);

@@ -210,7 +210,7 @@ static void say_ignored(struct replica *r)
         }
     }
     if (n > 0) {
-        replica_say(r,
+        replica_log(r,
                     "members_ignored differs=\"%s\" why=\"the directory has the list of members since the "
                     "first start: remove the option members; to move this node use advertise, for the others "
                     "quorate member\"",
@@ -289,7 +289,7 @@ static int replica_save_members(struct replica *r, struct error *e)
     int rv = r->config.joined != NULL ? 0 : members_save(r->context.members, e);
 
     if (members_damage(r->context.members)[0] != '\0') {
-        replica_say(r, "members_damaged error=\"%s\"", members_damage(r->context.members));
+        replica_log(r, "members_damaged error=\"%s\"", members_damage(r->context.members));
     }
     return rv == Q_NO_SPACE ? 0 : rv;
 }
@@ -352,7 +352,7 @@ static int replica_open_cluster_info(struct replica *r, struct error *e)
         return check_cluster_info(r, &kept, e);
     }
     if (rv == Q_CORRUPT) {
-        replica_say(r, "charter_damaged error=\"%s\"", e->text);
+        replica_log(r, "charter_damaged error=\"%s\"", e->text);
     }
     return rv == Q_NOT_FOUND || rv == Q_CORRUPT ? 0 : rv;
 }
@@ -414,7 +414,7 @@ static int open_store(struct replica *r, struct error *e)
     struct error absent = {.code = Q_OK};
     char notice[BUILD_NOTICE_MAX];
     if (build_notice(notice)) {
-        replica_say(r, "%s", notice);
+        replica_log(r, "%s", notice);
     }
     rewrite_sweep(&r->context);
     if (sqlite_versions_open(&r->sqlite_versions, e)) {
@@ -611,11 +611,12 @@ static int make_parts(struct replica *r, struct error *e)
     applier.batcher = r->context.batcher;
     rv = rv == 0 ? applier_new(&applier, &r->context.applier, e) : rv;
     if (rv == 0) {
-        r->rules.own =
-            r->config.first_release ? BATCH_RULES_0 : (uint8_t)(BATCH_RULES_MAX - r->config.rules_held_back);
+        r->versions.own = r->config.first_release
+                              ? COMMAND_VERSION_0
+                              : (uint8_t)(COMMAND_VERSION_MAX - r->config.versions_held_back);
         replica_clock_init(r);
         consensus_watch_applicable(r->context.consensus, applier_on_applicable, r->context.applier);
-        r->told_rules = applier_position(r->context.applier)->rules;
+        r->logged_version = applier_position(r->context.applier)->command_version;
     }
     rv = rv == 0 ? confirmations_open(&r->confirmations, e) : rv;
     rv = rv == 0 ? rpc_new(&r->context, &r->context.rpc, e) : rv;
@@ -665,7 +666,7 @@ int replica_open(const struct replica_config *config, struct replica **ret_repli
     r->context.repair = &r->repair;
     r->repair.context = &r->context;
     r->repair.run = replica_run;
-    r->context.rules = &r->rules;
+    r->context.versions = &r->versions;
     r->context.sqlite_versions = &r->sqlite_versions;
     r->sqlite_versions =
         (struct sqlite_versions){.context = &r->context, .next_leader = membership_next_leader};

@@ -112,7 +112,7 @@ void replica_bootstrap_tick(struct replica *r)
     if (now >= r->bootstrap_told_ms || what != r->bootstrap_told) {
         r->bootstrap_told_ms = now + TELL_MS;
         r->bootstrap_told = what;
-        replica_say(r, "%s why=\"%s\"", superseded ? "superseded" : "bootstrap_waiting", why.text);
+        replica_log(r, "%s why=\"%s\"", superseded ? "superseded" : "bootstrap_waiting", why.text);
     }
 }
 
@@ -162,7 +162,7 @@ void replica_log_role(struct replica *r)
         char why[WHY_MAX];
 
         explain_role(r, role, leader, why);
-        replica_say(r,
+        replica_log(r,
                     "role state=%s term=%" PRIu64 " leader=%" PRIu64 " last=%" PRIu64 " commit=%" PRIu64
                     " why=\"%s\"",
                     role_names[role], term, leader, consensus_last(c), consensus_commit(c), why);
@@ -213,11 +213,11 @@ void replica_clock_applied(struct replica *r, const struct store_position *at)
     c->entry_ms = at->time_ms;
     metric_set(&c->behind, (int64_t)behind_ms);
     if (behind && !c->told) {
-        replica_say(r, "clock_behind leader=%" PRIu64 " ms=%" PRIu64, leader, behind_ms);
+        replica_log(r, "clock_behind leader=%" PRIu64 " ms=%" PRIu64, leader, behind_ms);
     }
     c->told = behind;
     if (last_ms > at->time_ms + DIFFERENCE_MS) {
-        replica_say(r, "clock_went_back leader=%" PRIu64 " ms=%" PRIu64 " index=%" PRIu64, leader,
+        replica_log(r, "clock_went_back leader=%" PRIu64 " ms=%" PRIu64 " index=%" PRIu64, leader,
                     last_ms - at->time_ms, at->index);
     }
 }
@@ -271,7 +271,7 @@ void replica_role(struct replica *r, struct replica_role *ret_role)
         .fenced = r->fence.raised,
         .removed = consensus_removed(r->context.consensus),
         .audits = store_audits(r->context.store),
-        .rules = applier_position(r->context.applier)->rules,
+        .command_version = applier_position(r->context.applier)->command_version,
         .term = consensus_term(r->context.consensus),
         .leader = consensus_leader(r->context.consensus),
         .last = consensus_last(r->context.consensus),
@@ -317,7 +317,8 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
                                         .index = at->index,
                                         .time_ms = at->time_ms,
                                         .first_ms = applier_first_ms(r->context.applier),
-                                        .past_rules_0 = rules_have(at->rules, ABILITY_ARCHITECTURE)};
+                                        .past_version_0 =
+                                            command_version_has(at->command_version, ABILITY_ARCHITECTURE)};
     memcpy(s->position.cluster_id, r->context.cluster_id, sizeof s->position.cluster_id);
     memcpy(s->digest, at->digest, DIGEST_BYTES);
     s->snapshot_index = consensus_compacted_index(r->context.consensus);
@@ -360,9 +361,9 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
         s->taken_bytes = r->context.snapshots->progress.bytes_done;
         s->taking_bytes = r->context.snapshots->progress.bytes_all;
     }
-    s->rules = applier_position(r->context.applier)->rules;
-    s->rules_next = rules_next(&r->context);
-    rules_common(&r->context, &s->rules_waiting);
+    s->command_version = applier_position(r->context.applier)->command_version;
+    s->command_version_next = command_version_next(&r->context);
+    command_version_common(&r->context, &s->version_waits_for);
     sqlite_versions_describe(&r->sqlite_versions, s->sqlite_differs);
     s->count = members_count(r->context.members);
     for (unsigned i = 0; i < s->count; i++) {

@@ -1,8 +1,8 @@
 #include "cluster/requests/forwarded.h"
 
 #include "base/object.h"
+#include "cluster/context/command_version.h"
 #include "cluster/context/rpc.h"
-#include "cluster/context/rules.h"
 #include "cluster/requests/requests.h"
 #include "cluster/requests/trials.h"
 #include "raft_glue/member/consensus.h"
@@ -72,10 +72,10 @@ static void serve_command(void *ctx, struct rpc_request *request)
     q->writing = (struct trials_command){.bytes = request->body,
                                          .len = request->len,
                                          .deadline_ms = env_now_ms(q->context->env) + within_ms,
-                                         .rules_0 = request->rules_0,
+                                         .version_0 = request->version_0,
                                          .done = on_written};
-    if (request->rules_0 && rules_have(rules_next(q->context), ABILITY_PERMISSIONS)) {
-        error_set(&refused.error, Q_BUSY, BATCHER_OTHER_RULES);
+    if (request->version_0 && command_version_has(command_version_next(q->context), ABILITY_PERMISSIONS)) {
+        error_set(&refused.error, Q_BUSY, BATCHER_OTHER_VERSION);
         rpc_reply(request, &refused);
     } else if (command_decode(request->body, request->len, &decoded, &refused.error) != 0 ||
                trials_push(q->context->trials, &q->writing, &decoded, &refused.error) != 0) {

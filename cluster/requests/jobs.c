@@ -5,7 +5,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "cluster/context/rules.h"
+#include "cluster/context/command_version.h"
 #include "cluster/requests/job_times.h"
 #include "cluster/requests/requests.h"
 #include "raft_glue/applier.h"
@@ -77,7 +77,7 @@ static bool is_rule(const struct job *job)
 
 static bool has_figures(const struct jobs *j, const struct job *job)
 {
-    return is_rule(job) && rules_have(rules_next(j->context), ABILITY_CORRECTED_STORES);
+    return is_rule(job) && command_version_has(command_version_next(j->context), ABILITY_CORRECTED_STORES);
 }
 
 /* Begins the command with a call of JOB. The first call of a run fails unless the time of the job is due. */
@@ -130,7 +130,7 @@ static void jobs_submit(struct jobs *j, answered done)
 {
     const struct rights all = {.bits = RIGHT_ALL};
 
-    if (j->context->config->guards) {
+    if (j->context->config->has_accounts) {
         command_set_rights(&j->command, &all);
     }
     if (command_takes_key(&j->command)) {
@@ -600,7 +600,7 @@ static void jobs_look(struct jobs *j)
         " AND " OWN_TABLES_WITH_STORES;
     static const char times[] =
         "SELECT j.name, " JOB_TIMES_DUE " FROM stored_jobs j JOIN stored_job_times t ON " JOB_TIMES_JOIN;
-    bool knows_times = rules_have(rules_next(j->context), ABILITY_DEPLOYMENTS);
+    bool knows_times = command_version_has(command_version_next(j->context), ABILITY_DEPLOYMENTS);
 
     j->look_ms = now_ms(j) + LOOK_MS;
     j->looked_at = applier_position(j->context->applier)->index;
@@ -652,7 +652,8 @@ static void begin_to_lead(struct jobs *j)
 void jobs_tick(struct jobs *j)
 {
     if (j->context->stopping || !consensus_leads(j->context->consensus) ||
-        !rules_have(rules_next(j->context), ABILITY_PROCEDURES)) { /* else all members know procedures */
+        !command_version_has(command_version_next(j->context),
+                             ABILITY_PROCEDURES)) { /* else all members know procedures */
         j->leads = false;
         rule_metrics_clear(&j->rule_metrics);
         return;

@@ -1,6 +1,6 @@
 #include "cluster/requests/key_clock.h"
 
-#include "cluster/context/rules.h"
+#include "cluster/context/command_version.h"
 #include "cluster/requests/requests.h"
 
 enum { TIMEOUT_MS = 60000 };
@@ -67,7 +67,7 @@ void key_clock_tick(struct key_clock *k, struct context *context)
     k->context = context;
     k->due_ms = now + KEY_CLOCK_INTERVAL_MS;
     if (started && consensus_leads(context->consensus) && !context_ends(context) &&
-        rules_have(rules_next(context), ABILITY_KEY_AGE)) {
+        command_version_has(command_version_next(context), ABILITY_KEY_AGE)) {
         struct buf command = key_clock_command(
             k, COMMAND_SQL_QUERY, "SELECT 1 FROM quorate_answers WHERE key > zeroblob(16) LIMIT 1");
 

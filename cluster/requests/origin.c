@@ -12,16 +12,16 @@ int origin_check_key(const char *key, struct error *e)
                : 0;
 }
 
-static void add_rights(const struct rights *rights, uint8_t rules, struct buf *command,
+static void add_rights(const struct rights *rights, uint8_t command_version, struct buf *command,
                        struct replica_request *request)
 {
-    if (command_reads(request->decoded.op) || rules_have(rules, ABILITY_PERMISSIONS)) {
+    if (command_reads(request->decoded.op) || command_version_has(command_version, ABILITY_PERMISSIONS)) {
         command_set_rights(command, rights);
-        request->rules_0 = false;
+        request->version_0 = false;
     } else {
         /* By the first rules there are no procedures and no audit, so nothing that the permission to write is
          * not enough for. */
-        request->rules_0 = (rights->bits & RIGHT_ALL) == 0;
+        request->version_0 = (rights->bits & RIGHT_ALL) == 0;
     }
 }
 
@@ -47,7 +47,7 @@ static int add_key(const struct origin *origin, struct buf *command, struct erro
     return rv;
 }
 
-int origin_apply(const struct origin *origin, uint8_t rules, struct buf *command,
+int origin_apply(const struct origin *origin, uint8_t command_version, struct buf *command,
                  struct replica_request *request, enum command_op *ret_op, struct error *e)
 {
     const struct command *given = &request->decoded; /* its cursors end with the first addition */
@@ -60,7 +60,7 @@ int origin_apply(const struct origin *origin, uint8_t rules, struct buf *command
     bool has_rights = origin->rights != NULL && given->statements > 0 &&
                       (given->flags & (COMMAND_KEYED | COMMAND_SENT)) == 0;
     if (has_rights) {
-        add_rights(origin->rights, rules, command, request);
+        add_rights(origin->rights, command_version, command, request);
     }
     bool dry = origin->dry && command_make_dry(command), writes = command_takes_key(command);
     bool has_key = origin->key != NULL && writes && !dry && (given->flags & COMMAND_KEYED) == 0;

@@ -80,8 +80,9 @@ struct replica_request {
     uint64_t sql_timeout_ms;   /* of each reading statement, if that is less; 0: not */
     bool only_index; /* of a read that does not go through the log: it ends when this node may read, without a
                         result, and INDEX is applied here */
-    bool rules_0;    /* the command is right by BATCH_RULES_0 alone: it does not say what its sender may do */
-    bool only_here;  /* Q_NOT_LEADER instead of forwarding to the leader (the caller redirects) */
+    bool version_0; /* the command is right by COMMAND_VERSION_0 alone: it does not say what its sender may do
+                     */
+    bool only_here; /* Q_NOT_LEADER instead of forwarding to the leader (the caller redirects) */
     /* Optional. For answers computed on a reader: called there with the result, so that turning rows into
      * reply bytes is not the loop's work. */
     void (*format)(struct replica_request *, const uint8_t *result, size_t n);

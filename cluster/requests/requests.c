@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/object.h"
-#include "cluster/context/rules.h"
+#include "cluster/context/command_version.h"
 #include "cluster/directory/members.h"
 #include "cluster/requests/large.h"
 #include "cluster/requests/split.h"
@@ -65,7 +65,7 @@ static uint64_t applied(const struct requests *rs)
 /* All members know how a command comes in parts (storage/command/parts.h), and idempotency keys. */
 static bool takes_parts(const struct requests *rs)
 {
-    return rules_have(rules_next(rs->context), ABILITY_PARTS);
+    return command_version_has(command_version_next(rs->context), ABILITY_PARTS);
 }
 
 /* Ending. */
@@ -78,7 +78,7 @@ static enum request_counter failures_of(const struct replica_request *q)
                                    : C_FAILED_LINEARIZABLE;
 }
 
-static void tell_requests(struct replica_request *q)
+static void complete_request(struct replica_request *q)
 {
     struct requests *rs = q->owner;
     struct buf result = q->result;
@@ -103,7 +103,7 @@ static void requests_finish(struct replica_request *q)
         list_push(&rs->answered, &q->link);
         env_timer_start(rs->context->env, rs->soon, 0);
     } else {
-        tell_requests(q);
+        complete_request(q);
     }
 }
 
@@ -142,7 +142,7 @@ void requests_tell(struct requests *rs)
     struct list mine;
     list_take(&mine, &rs->answered);
     while (!list_empty(&mine)) {
-        tell_requests(CONTAINER_OF(mine.next, struct replica_request, link));
+        complete_request(CONTAINER_OF(mine.next, struct replica_request, link));
     }
 }
 
@@ -286,7 +286,7 @@ static bool send_to_leader(struct replica_request *q)
     struct error why;
 
     if (q->sent_to_leader || q->only_here || q->only_index || leader == 0 || leader == rs->context->id ||
-        now >= q->deadline_ms || !rules_have(rules_next(rs->context), ABILITY_READ_HELP) ||
+        now >= q->deadline_ms || !command_version_has(command_version_next(rs->context), ABILITY_READ_HELP) ||
         !may_answer(rs, &why)) {
         return false;
     }
@@ -539,8 +539,8 @@ static void route_read(struct replica_request *q)
                     leader ? "this node does not lead" : "leader not found");
     } else {
         enum rpc_kind kind = q->level == READ_WEAK ? RPC_READ_WEAK : RPC_READ_LINEARIZABLE;
-        bool says_term =
-            kind == RPC_READ_LINEARIZABLE && rules_have(rules_next(rs->context), ABILITY_READ_HELP);
+        bool says_term = kind == RPC_READ_LINEARIZABLE &&
+                         command_version_has(command_version_next(rs->context), ABILITY_READ_HELP);
         uint8_t term[8];
 
         metric_add(&rs->counters[q->level == READ_WEAK ? C_READS_WEAK : C_READS_LINEARIZABLE], 1);
@@ -722,8 +722,8 @@ static bool forward_command(struct replica_request *q, uint64_t leader)
     const struct requests *rs = q->owner;
     uint64_t now = env_now_ms(rs->context->env), left = q->deadline_ms > now ? q->deadline_ms - now : 1;
 
-    left = takes_parts(rs) || q->rules_0 ? left : 0; /* the leader knows the rules that came with this */
-    return rpc_send(rs->context->rpc, leader, q->rules_0 ? RPC_COMMAND_RULES_0 : RPC_COMMAND, left,
+    left = takes_parts(rs) || q->version_0 ? left : 0; /* the leader knows the rules that came with this */
+    return rpc_send(rs->context->rpc, leader, q->version_0 ? RPC_COMMAND_VERSION_0 : RPC_COMMAND, left,
                     q->command, q->len, &q->call);
 }
 
@@ -743,11 +743,11 @@ static bool may_be_dry(struct replica_request *q)
 
 /* The rules of the cluster may only be unknown here, as in its first seconds. True: Q waits, or has failed
  * for lack of a leader. */
-static bool waits_for_rules(struct replica_request *q, uint64_t leader)
+static bool waits_for_version(struct replica_request *q, uint64_t leader)
 {
     const struct context *c = q->owner->context;
     bool has_time = q->seek_until_ms == 0 || env_now_ms(c->env) < q->seek_until_ms;
-    bool waits = !takes_parts(q->owner) && (leader == 0 || (has_time && rules_are_unknown(c)));
+    bool waits = !takes_parts(q->owner) && (leader == 0 || (has_time && command_version_is_unknown(c)));
 
     if (waits) {
         no_leader(q);
@@ -762,7 +762,7 @@ static void route_write(struct replica_request *q)
     struct error e;
 
     if (((q->decoded.flags & (COMMAND_KEYED | COMMAND_DRY)) != 0 || is_large(q)) &&
-        waits_for_rules(q, leader)) {
+        waits_for_version(q, leader)) {
         return;
     }
     if ((q->decoded.flags & COMMAND_KEYED) != 0 && !takes_parts(rs)) {
@@ -771,8 +771,8 @@ static void route_write(struct replica_request *q)
                        "was done");
         return;
     }
-    if (q->rules_0 && takes_parts(rs)) {
-        finish_code(q, Q_BUSY, BATCHER_OTHER_RULES);
+    if (q->version_0 && takes_parts(rs)) {
+        finish_code(q, Q_BUSY, BATCHER_OTHER_VERSION);
         return;
     }
     if ((q->decoded.flags & COMMAND_DRY) != 0 && !may_be_dry(q)) {
@@ -789,7 +789,7 @@ static void route_write(struct replica_request *q)
     q->writing = (struct trials_command){.bytes = q->command,
                                          .len = q->len,
                                          .deadline_ms = q->deadline_ms,
-                                         .rules_0 = q->rules_0,
+                                         .version_0 = q->version_0,
                                          .done = written};
     q->phase = REQUEST_WRITING;
     int rv = trials_push(rs->context->trials, &q->writing, &q->decoded, &e);
@@ -802,7 +802,7 @@ static void route_write(struct replica_request *q)
         no_leader(q);
     } else if (q->only_here) {
         finish_code(q, Q_NOT_LEADER, "this node does not lead");
-    } else if (q->rules_0 && !rules_has_announced(rs->context->rules, leader)) {
+    } else if (q->version_0 && !command_version_has_announced(rs->context->versions, leader)) {
         finish_because(
             q, Q_BUSY, REASON_OLD_MEMBER,
             "the leader runs the first release, which knows no accounts: upgrade it; nothing was done");

@@ -99,7 +99,7 @@ static void split_submit(struct split *s)
         .len = s->command.len,
         .level = s->whole->level,
         .timeout_ms = s->vacuums ? left : s->timeout_ms,
-        .rules_0 = s->whole->rules_0,
+        .version_0 = s->whole->version_0,
         .only_here = s->whole->only_here,
         .abandoned = is_abandoned,
         .done = on_done,

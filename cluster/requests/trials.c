@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/object.h"
-#include "cluster/context/rules.h"
+#include "cluster/context/command_version.h"
 #include "cluster/disk/capacity.h"
 #include "raft_glue/applier.h"
 #include "storage/execute/bounded.h"
@@ -78,8 +78,8 @@ struct trials {
         struct batcher_command writing;
         struct buf bytes;
         bool is_pending;
-        uint8_t rules; /* the last that it was sent for, in this term */
-    } raising;         /* see waits_for_rules() */
+        uint8_t command_version; /* the last that it was sent for, in this term */
+    } raising;                   /* see waits_for_version() */
     struct trials_run run;
     uint64_t bounded[BOUNDED_MAX]; /* shapes, mixed with the version of the schema */
     struct histogram time;
@@ -308,7 +308,7 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
                                           .len = c->len,
                                           .done = on_written,
                                           .budget = sql || parts ? 0 : BATCH_BUDGET_LEAST,
-                                          .rules_0 = c->rules_0,
+                                          .version_0 = c->version_0,
                                           .company = c->company};
     c->tried = (!sql && !parts) || t->context->config->first_release        ? TRIALS_NEVER
                : (decoded->flags & COMMAND_RECORDED) != 0 || c->runs_commit ? TRIALS_BY_RUN
@@ -589,12 +589,12 @@ static bool has_caught_up(struct trials *t)
     if (term != t->term) {
         t->term = term;
         t->from_index = consensus_last(t->context->consensus);
-        t->raising.rules = BATCH_RULES_0;
+        t->raising.command_version = COMMAND_VERSION_0;
     }
     return applier_position(t->context->applier)->index >= t->from_index;
 }
 
-static void on_rules_raised(struct batcher_command *writing, const struct batcher_answer *answer)
+static void on_version_raised(struct batcher_command *writing, const struct batcher_answer *answer)
 {
     struct trials *t = CONTAINER_OF(writing, struct trials, raising.writing);
 
@@ -614,24 +614,24 @@ static bool has_dry_run(const struct list *waiting)
 }
 
 /* Newer rules begin with an entry, and a dry run makes none. So a write that does nothing goes first. */
-static bool waits_for_rules(struct trials *t)
+static bool waits_for_version(struct trials *t)
 {
     static const char nothing[] = "SELECT 1";
-    uint8_t next = rules_next(t->context);
+    uint8_t next = command_version_next(t->context);
     struct buf *bytes = &t->raising.bytes;
     struct error ignored;
 
-    if (t->raising.is_pending || next == applier_position(t->context->applier)->rules ||
-        next == t->raising.rules || !has_dry_run(&t->waiting)) {
+    if (t->raising.is_pending || next == applier_position(t->context->applier)->command_version ||
+        next == t->raising.command_version || !has_dry_run(&t->waiting)) {
         return t->raising.is_pending;
     }
     buf_clear(bytes);
     command_put_sql(bytes, COMMAND_SQL_EXECUTE, 0, 1);
     command_put_statement(bytes, nothing, sizeof nothing - 1, 0);
     command_add_sender(bytes, "", 0); /* no sender: it is not in the audit */
-    t->raising.rules = next;
+    t->raising.command_version = next;
     t->raising.writing =
-        (struct batcher_command){.bytes = bytes->data, .len = bytes->len, .done = on_rules_raised};
+        (struct batcher_command){.bytes = bytes->data, .len = bytes->len, .done = on_version_raised};
     t->raising.is_pending =
         bytes->failed == Q_OK && batcher_push(t->context->batcher, &t->raising.writing, &ignored) == 0;
     return t->raising.is_pending;
@@ -647,7 +647,7 @@ void trials_poll(struct trials *t)
         fail_waiting(t, &t->waiting_long);
         return;
     }
-    bool free = !t->run.on_thread && has_caught_up(t) && !waits_for_rules(t);
+    bool free = !t->run.on_thread && has_caught_up(t) && !waits_for_version(t);
     if (free && !list_empty(&t->waiting)) {
         start_run(t, &t->waiting);
     } else if (free && !list_empty(&t->waiting_long) && t->large == NULL) {

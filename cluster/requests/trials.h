@@ -45,7 +45,7 @@ struct trials_command {
     const uint8_t *bytes; /* kept until DONE */
     size_t len;
     uint64_t deadline_ms; /* when its asker stops waiting */
-    bool rules_0;         /* as in struct batcher_command, as is the next */
+    bool version_0;       /* as in struct batcher_command, as is the next */
     uint32_t company;
     bool runs_commit; /* it is the last step of a COMMAND_RECORDED in parts, whose transaction has the turn */
     struct {

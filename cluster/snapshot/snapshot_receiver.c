@@ -321,7 +321,7 @@ static void again(struct snapshot_flight *f)
     buf_clear(&f->bytes);
 }
 
-static void land(struct snapshot_receiver *t, struct snapshot_flight *f)
+static void complete_fetch(struct snapshot_receiver *t, struct snapshot_flight *f)
 {
     bool put = f->state == FLIGHT_PUTTING;
 
@@ -344,7 +344,7 @@ static void fetch_done(struct snapshot_receiver *t)
 {
     for (struct snapshot_flight *f = t->flights; f < t->flights + SNAPSHOT_FLIGHTS; f++) {
         if (f->state == FLIGHT_PUTTING || f->state == FLIGHT_FILLING) {
-            land(t, f);
+            complete_fetch(t, f);
         }
     }
 }

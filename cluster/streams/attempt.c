@@ -2,11 +2,11 @@
 
 #include <xxhash.h>
 
-#include "cluster/context/rules.h"
+#include "cluster/context/command_version.h"
 #include "cluster/requests/requests.h"
 #include "cluster/streams/skip_record.h"
 
-void attempt_init(struct attempt *a, struct context *context, const struct stream_order *order,
+void attempt_init(struct attempt *a, struct context *context, const struct stream_request_body *order,
                   const struct steps_summary *summary, size_t max)
 {
     a->context = context;
@@ -19,8 +19,8 @@ void attempt_init(struct attempt *a, struct context *context, const struct strea
     stream_run_init(&a->run, &order->stream, order->steps, order->has_rights ? &order->rights : NULL,
                     store_foreign_keys(context->store), max);
     a->run.is_concurrent = context->config->concurrent;
-    a->run.knows_concurrent = rules_have(rules_next(context), ABILITY_CHAIN);
-    a->run.knows_more_flags = rules_have(rules_next(context), ABILITY_MORE_FLAGS);
+    a->run.knows_concurrent = command_version_has(command_version_next(context), ABILITY_CHAIN);
+    a->run.knows_more_flags = command_version_has(command_version_next(context), ABILITY_MORE_FLAGS);
     a->run.unused_from = summary->unused_from;
     buf_init(&a->command, SIZE_MAX);
 }
@@ -54,7 +54,7 @@ static struct command_key key_of(const struct attempt *a, uint32_t step)
 
 int attempt_seal(struct attempt *a, bool writes, uint32_t step, struct error *e)
 {
-    const struct stream_order *order = a->order;
+    const struct stream_request_body *order = a->order;
 
     if (order->has_rights) {
         command_set_rights(&a->command, &order->rights);
@@ -225,7 +225,7 @@ bool attempt_may_skip(const struct attempt *a)
     const struct rights *rights = a->run.rights;
 
     return (rights == NULL || rights_have(rights, RIGHT_EXECUTE) || cursor_left(&rights->calls) > 0) &&
-           rules_have(rules_next(a->context), ABILITY_KEPT_FAILURES);
+           command_version_has(command_version_next(a->context), ABILITY_KEPT_FAILURES);
 }
 
 void attempt_skip(struct attempt *a, uint32_t step, const struct stream_run_mark *since,

@@ -9,13 +9,13 @@
 #ifndef QUORATE_CLUSTER_STREAMS_ATTEMPT_H
 #define QUORATE_CLUSTER_STREAMS_ATTEMPT_H
 
-#include "cluster/streams/stream_order.h"
+#include "cluster/streams/stream_request_body.h"
 #include "storage/engine/stream_run.h"
 
 /* Memory of the caller. */
 struct attempt {
     struct context *context;
-    const struct stream_order *order;
+    const struct stream_request_body *order;
     struct steps_summary summary;
     uint64_t hash; /* of the steps */
     struct stream_run run;
@@ -32,7 +32,7 @@ struct attempt {
 };
 
 /* ORDER is kept; SUMMARY is that of its steps. MAX: bytes of the outcomes. */
-void attempt_init(struct attempt *a, struct context *context, const struct stream_order *order,
+void attempt_init(struct attempt *a, struct context *context, const struct stream_request_body *order,
                   const struct steps_summary *summary, size_t max);
 void attempt_close(struct attempt *a);
 void attempt_saw(struct attempt *a, uint64_t index);

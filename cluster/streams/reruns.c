@@ -7,7 +7,8 @@ void reruns_poll(struct reruns *r, const struct context *c)
     uint64_t now = env_now_ms(c->env), term = consensus_term(c->consensus);
 
     if (term != r->term && consensus_leads(c->consensus)) {
-        bool had_streams = rules_have(applier_position(c->applier)->rules, ABILITY_STREAMS);
+        bool had_streams =
+            command_version_has(applier_position(c->applier)->command_version, ABILITY_STREAMS);
 
         *r = (struct reruns){
             .term = term, .since_ms = now, .until_ms = had_streams ? now + RERUNS_WAIT_MS : 0};

@@ -29,7 +29,7 @@ struct served {
 struct run {
     struct runner runner;
     struct served *served;
-    struct stream_order order;
+    struct stream_request_body order;
     uint8_t bytes[]; /* of ORDER */
 };
 
@@ -136,7 +136,7 @@ static int stream_server_start(struct stream_server *s, struct cursor bytes, uin
 
     if (rc == 0) {
         memcpy(run->bytes, bytes.p, cursor_left(&bytes));
-        rc = stream_order_get(cursor_of(run->bytes, cursor_left(&bytes)), &run->order, e);
+        rc = stream_request_body_get(cursor_of(run->bytes, cursor_left(&bytes)), &run->order, e);
     } else {
         error_set(e, Q_NOMEM, "out of memory for a request");
     }
@@ -167,7 +167,8 @@ static int stream_server_start(struct stream_server *s, struct cursor bytes, uin
 }
 
 /* The newest one of the stream of ORDER; NULL: there is none. */
-static struct served *stream_server_find(const struct stream_server *s, const struct stream_order *order)
+static struct served *stream_server_find(const struct stream_server *s,
+                                         const struct stream_request_body *order)
 {
     LIST_EACH (&s->by_id[order->stream.id[0]], link) {
         struct served *served = CONTAINER_OF(link, struct served, same_id);
@@ -183,9 +184,9 @@ static struct served *stream_server_find(const struct stream_server *s, const st
 static int ask_stream_server(struct stream_server *s, struct cursor bytes, struct stream_waiter *waiter,
                              struct error *e)
 {
-    struct stream_order order;
+    struct stream_request_body order;
 
-    if (stream_order_get(bytes, &order, e)) {
+    if (stream_request_body_get(bytes, &order, e)) {
         return (int)e->code;
     }
     uint64_t hash = XXH3_64bits(order.steps.p, cursor_left(&order.steps));

@@ -6,7 +6,7 @@
 #ifndef QUORATE_CLUSTER_STREAMS_STREAM_SERVER_H
 #define QUORATE_CLUSTER_STREAMS_STREAM_SERVER_H
 
-#include "cluster/streams/stream_order.h"
+#include "cluster/streams/stream_request_body.h"
 
 /* Memory of the owner, which sets the first part; the rest begins as zeros. */
 struct stream_server {
@@ -34,7 +34,7 @@ struct stream_waiter {
     struct served *served;
 };
 
-/* ORDER: its bytes (stream_order.h); copied. */
+/* ORDER: its bytes (stream_request_body.h); copied. */
 void stream_server_ask(struct stream_server *s, struct cursor order, struct stream_waiter *waiter);
 /* DONE does not come any more. A request whose client has left does not go on waiting for the turn. */
 void stream_server_leave(struct stream_waiter *waiter);

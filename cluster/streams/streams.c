@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "cluster/context/rules.h"
+#include "cluster/context/command_version.h"
 #include "cluster/requests/requests.h"
 #include "cluster/streams/runner.h"
 #include "storage/command/result_spill.h"
@@ -182,7 +182,7 @@ static void send_to_leader(struct asking *q, uint64_t leader)
     struct error e;
 
     if (q->bytes.len == 0) {
-        stream_order_put(&q->bytes, &q->request->order);
+        stream_request_body_put(&q->bytes, &q->request->order);
     }
     if (buf_check(&q->bytes, "a request with an open transaction", &e)) {
         streams_fail(q, &e);
@@ -213,17 +213,17 @@ static bool frees_turn(const struct asking *q, uint64_t leader)
 }
 
 /* A member that has not announced its rules may only be unknown here, as after a start. */
-static void wait_for_rules(struct asking *q, uint64_t leader)
+static void wait_for_version(struct asking *q, uint64_t leader)
 {
     const struct context *c = q->owner->context;
     uint64_t member;
     struct error e;
 
-    rules_common(c, &member);
+    command_version_common(c, &member);
     error_set(&e, Q_BUSY, "%s (member %" PRIu64 " is older or away, or has max-rules)", STREAM_NEEDS_RELEASE,
               member);
     error_because(&e, REASON_OLD_MEMBER, 0);
-    if (member == c->id || rules_has_announced(c->rules, member)) {
+    if (member == c->id || command_version_has_announced(c->versions, member)) {
         streams_fail(q, &e);
     } else {
         seek(q, leader != 0 ? &e : &not_found);
@@ -240,11 +240,12 @@ static void route(struct asking *q)
         streams_fail(q, &e);
         return;
     }
-    if (!rules_have(rules_next(c), ABILITY_STREAMS)) {
-        wait_for_rules(q, leader);
+    if (!command_version_has(command_version_next(c), ABILITY_STREAMS)) {
+        wait_for_version(q, leader);
         return;
     }
-    if (!rules_have(rules_next(c), ABILITY_MORE_FLAGS)) { /* an older node would take them for a count */
+    if (!command_version_has(command_version_next(c),
+                             ABILITY_MORE_FLAGS)) { /* an older node would take them for a count */
         q->request->order.stream.settings.flags &= (uint16_t)~STREAM_MORE_FLAGS;
     }
     if (q->summary.opens || q->request->order.stream.phase == STREAM_OPEN || frees_turn(q, leader)) {

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "cluster/context/command_version.h"
 #include "cluster/context/handover.h"
-#include "cluster/context/rules.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/drain.h"
 #include "cluster/requests/requests.h"
@@ -364,7 +364,7 @@ static bool end_as_replay(struct led_transaction *t, const struct batcher_answer
 
 /* Tells the head how a concurrent COMMIT has ended. True: it is checked again, as what it follows was not
  * done. */
-static bool land(struct led_transaction *t, const struct batcher_answer *answer)
+static bool complete_check(struct led_transaction *t, const struct batcher_answer *answer)
 {
     struct stream_result result;
     struct cursor body;
@@ -391,7 +391,7 @@ static void on_committed(struct trials_command *command, const struct batcher_an
     if (is_lost) {
         turn_wait_for_log(t->owner->context->turn);
     }
-    if (t->kind == CONCURRENT && land(t, answer)) {
+    if (t->kind == CONCURRENT && complete_check(t, answer)) {
         return;
     }
     if (is_lost) {
@@ -431,7 +431,7 @@ static int push_commit(struct led_transaction *t, const struct command *decoded,
 {
     struct context *c = t->owner->context;
 
-    if (t->kind == EXCLUSIVE && rules_have(rules_next(c), ABILITY_BULK) &&
+    if (t->kind == EXCLUSIVE && command_version_has(command_version_next(c), ABILITY_BULK) &&
         requests_need_parts(c->requests, decoded, t->commit.len)) {
         return large_commit_send(c, &t->commit, transactions_timeout_ms(c), &t->large, e);
     }
@@ -449,7 +449,7 @@ static void send_commit(struct led_transaction *t)
 
     put_answer(t->part, &answer);
     buf_clear(&a->command);
-    open_transaction_put_commit(t->open, rules_next(a->context),
+    open_transaction_put_commit(t->open, command_version_next(a->context),
                                 cursor_of(answer.data, answer.failed == Q_OK ? answer.len : 0), &a->command);
     buf_close(&answer);
     int rc = attempt_seal(a, true, t->part->key_step, &refused.error);
@@ -658,18 +658,19 @@ static void run_blocked(struct led_transaction *t)
     if (confirms_early(t) && !is_confirmed(t)) {
         leader_check_ask(&t->owner->leader_check, &t->began);
     }
-    bool is_apart = t->kind == READING || (t->kind == CONCURRENT && open_transaction_work(t->open).is_long);
+    bool runs_on_reader =
+        t->kind == READING || (t->kind == CONCURRENT && open_transaction_work(t->open).is_long);
     t->state = RUNNING;
     t->time_ms = env_wall_ms(c->env);
     t->disk_bytes = capacity_for_write(c, &full);
     t->work = (struct env_work){.run = run_on_thread,
                                 .done = run_done,
-                                .thread = is_apart ? ENV_READER : ENV_TRANSACTION,
-                                .is_urgent = !is_apart};
+                                .thread = runs_on_reader ? ENV_READER : ENV_TRANSACTION,
+                                .is_urgent = !runs_on_reader};
     env_run(c->env, &t->work);
 }
 
-static void run_transactions(struct led_transaction *t, struct transaction_part *part)
+static void run_statements(struct led_transaction *t, struct transaction_part *part)
 {
     t->state = RUNNING;
     t->part = part;
@@ -709,7 +710,7 @@ static void transactions_begin(struct led_transaction *t)
     if (next_kind(t->part) != STEP_SAVEPOINT) {
         stream_run_succeed(steps);
     }
-    run_transactions(t, t->part);
+    run_statements(t, t->part);
 }
 
 static bool is_held(struct led_transaction *t)
@@ -769,7 +770,7 @@ static void refuse_begin(struct transaction_part *part, const struct error *why)
     struct cursor left = run->left;
     struct step step;
 
-    if (rules_have(rules_next(part->attempt.context), ABILITY_KEPT_FAILURES) &&
+    if (command_version_has(command_version_next(part->attempt.context), ABILITY_KEPT_FAILURES) &&
         steps_trust_begin(left, run->number) && steps_next(&left, &step)) {
         stream_run_fail_begin(&run->stream, &step);
     }
@@ -783,7 +784,8 @@ static bool is_concurrent(const struct transaction_part *part)
     struct cursor left = part->attempt.run.left;
     struct step step;
 
-    return rules_have(applier_position(part->owner->context->applier)->rules, ABILITY_CHAIN) &&
+    return command_version_has(applier_position(part->owner->context->applier)->command_version,
+                               ABILITY_CHAIN) &&
            steps_next(&left, &step) && stream_run_begins_concurrent(&part->attempt.run, &step);
 }
 
@@ -791,15 +793,16 @@ static int make(struct transaction_part *part, bool writes, struct error *e)
 {
     struct transactions *ts = part->owner;
     const struct context *c = ts->context;
-    const struct stream_order *order = part->attempt.order;
+    const struct stream_request_body *order = part->attempt.order;
     uint64_t entry = consensus_entry_max(c->consensus), room = entry > ENTRY_EXTRA ? entry - ENTRY_EXTRA : 0;
     uint64_t bytes = c->config->transaction_bytes > 0 ? c->config->transaction_bytes : BYTES_MAX;
     struct open_transaction_config config = {
         .writes = writes,
         .concurrent = writes && is_concurrent(part),
         .by_savepoint = next_kind(part) == STEP_SAVEPOINT,
-        .rules = rules_next(c),
-        .bytes_max = bytes < room || rules_have(rules_next(c), ABILITY_BULK) ? bytes : room,
+        .command_version = command_version_next(c),
+        .bytes_max =
+            bytes < room || command_version_has(command_version_next(c), ABILITY_BULK) ? bytes : room,
         .entry_bytes = room,
         .memory_max = c->config->write_memory_max > 0 ? c->config->write_memory_max : MEMORY_MAX,
     };
@@ -942,7 +945,7 @@ void transactions_run(struct transactions *ts, struct transaction_part *part)
         part->done(part, &e);
     } else if (t != NULL && open && t->state == IDLE && t->request == stream->request &&
                t->term == stream->term && t->number == stream->transaction) {
-        run_transactions(t, part);
+        run_statements(t, part);
     } else {
         if (t != NULL) {
             stop(t, STREAM_LOST); /* its client has gone on without it */
@@ -972,7 +975,7 @@ void transactions_abandon(struct transaction_part *part)
     }
 }
 
-void transactions_break(struct transactions *ts, const struct stream_order *order)
+void transactions_break(struct transactions *ts, const struct stream_request_body *order)
 {
     struct led_transaction *t = transactions_find(ts, order->stream.id, order->account);
 

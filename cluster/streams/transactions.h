@@ -88,7 +88,7 @@ bool transactions_has(const struct transactions *ts, const uint8_t id[STREAM_ID_
 /* The client of PART has left: if it waits for the turn, it ends now, with Q_TIMEOUT. */
 void transactions_abandon(struct transaction_part *part);
 /* The client of this stream has lost its way: its transaction is FAILED. */
-void transactions_break(struct transactions *ts, const struct stream_order *order);
+void transactions_break(struct transactions *ts, const struct stream_request_body *order);
 
 /* When more was applied, and after a drain: those that wait may go on. */
 void transactions_wake(struct context *c);

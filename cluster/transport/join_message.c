@@ -14,20 +14,20 @@ static void put_string(struct buf *out, const char *text)
     buf_put_blob(out, text, strlen(text));
 }
 
-void join_ask_set_rules(struct join_ask *ask, uint8_t rules)
+void join_ask_set_command_version(struct join_ask *ask, uint8_t command_version)
 {
-    snprintf(ask->rules, sizeof ask->rules, "rules=%u", rules);
+    snprintf(ask->command_version, sizeof ask->command_version, "rules=%u", command_version);
 }
 
-uint8_t join_ask_rules(const struct join_ask *ask)
+uint8_t join_ask_command_version(const struct join_ask *ask)
 {
     static const char name[] = "rules=";
-    unsigned long rules = BATCH_RULES_0;
+    unsigned long command_version = COMMAND_VERSION_0;
 
-    if (strncmp(ask->rules, name, sizeof name - 1) == 0) {
-        rules = strtoul(ask->rules + sizeof name - 1, NULL, 10);
+    if (strncmp(ask->command_version, name, sizeof name - 1) == 0) {
+        command_version = strtoul(ask->command_version + sizeof name - 1, NULL, 10);
     }
-    return rules <= UINT8_MAX ? (uint8_t)rules : BATCH_RULES_0;
+    return command_version <= UINT8_MAX ? (uint8_t)command_version : COMMAND_VERSION_0;
 }
 
 void join_ask_put(struct buf *out, const struct join_ask *ask)
@@ -37,7 +37,7 @@ void join_ask_put(struct buf *out, const struct join_ask *ask)
     buf_put_u64(out, ask->incarnation);
     buf_put_u64(out, ask->replaces);
     put_string(out, ask->address);
-    put_string(out, ask->rules);
+    put_string(out, ask->command_version);
     put_string(out, ask->cluster_name);
     put_string(out, ask->semantics);
 }
@@ -102,7 +102,7 @@ int join_ask_get(const void *p, size_t n, struct join_ask *ret_ask, struct error
     ask.incarnation = cursor_u64(&c);
     ask.replaces = cursor_u64(&c);
     hello_get_address(&c, ask.address);
-    hello_get_address(&c, ask.rules);
+    hello_get_address(&c, ask.command_version);
     get_string(&c, ask.cluster_name, JOIN_NAME_MAX);
     get_string(&c, ask.semantics, JOIN_SEMANTICS_MAX);
     if (c.bad || cursor_left(&c) != 0 || (ask.address[0] == '\0' && ask.incarnation != 0)) {

@@ -39,7 +39,7 @@ struct join_ask {
     uint64_t id;          /* 0: any that is free */
     uint64_t incarnation; /* 0: it only asks whose cluster this is */
     uint64_t replaces;    /* a member that is to leave; 0: none */
-    char address[PEERS_ADDRESS_MAX + 1], rules[PEERS_ADDRESS_MAX + 1];
+    char address[PEERS_ADDRESS_MAX + 1], command_version[PEERS_ADDRESS_MAX + 1];
     char cluster_name[JOIN_NAME_MAX + 1], semantics[JOIN_SEMANTICS_MAX + 1];
 };
 
@@ -53,8 +53,9 @@ struct join_answer {
     struct member members[PEERS_MAX];
 };
 
-void join_ask_set_rules(struct join_ask *ask, uint8_t rules);
-uint8_t join_ask_rules(const struct join_ask *ask); /* BATCH_RULES_0 for a node of the first release */
+void join_ask_set_command_version(struct join_ask *ask, uint8_t command_version);
+uint8_t join_ask_command_version(
+    const struct join_ask *ask); /* COMMAND_VERSION_0 for a node of the first release */
 
 /* Bodies, appended to OUT; failure is sticky in it. */
 void join_ask_put(struct buf *out, const struct join_ask *ask);

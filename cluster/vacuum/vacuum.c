@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/context/rules.h"
+#include "cluster/context/command_version.h"
 #include "cluster/membership/membership.h"
 
 enum {
@@ -278,7 +278,7 @@ static void vacuum_choose(struct vacuum *v, uint64_t now)
 /* Of the first release, as far as it is known by now. */
 static bool is_old(const struct vacuum *v, uint64_t id)
 {
-    return id != v->context->id && !rules_has_announced(v->context->rules, id);
+    return id != v->context->id && !command_version_has_announced(v->context->versions, id);
 }
 
 static void ask(struct vacuum *v, uint64_t now)

@@ -42,7 +42,7 @@ struct api_config {
     /* Adds the member "events": those with an id above AFTER. NULL: there are none. */
     void (*put_events)(void *ctx, struct json *j, uint64_t after);
     /* Adds the member "curves" to a report that has events. NULL: there are none. */
-    void (*put_curves)(void *ctx, struct json *j);
+    void (*put_metric_history)(void *ctx, struct json *j);
     /* Begins the rotation of the node's data key. NULL: it has none. */
     int (*rotate_key)(void *ctx, struct error *e);
     void *ctx; /* the owner's; see api_owner() */

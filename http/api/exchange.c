@@ -393,7 +393,7 @@ static void understood(struct env_work *work)
     }
 }
 
-void exchange_understand(struct exchange *x, int (*how)(struct exchange *x, struct error *e),
+void exchange_parse_body(struct exchange *x, int (*how)(struct exchange *x, struct error *e),
                          void (*done)(struct exchange *x, int rv, const struct error *e))
 {
     size_t n;
@@ -653,8 +653,8 @@ void exchange_submit(struct exchange *x)
         return;
     }
     struct origin origin = origin_of(x, sender);
-    if (origin_apply(&origin, replica_next_rules(x->api->config.replica), &x->command, &x->request, &op,
-                     &e) != 0) {
+    if (origin_apply(&origin, replica_next_command_version(x->api->config.replica), &x->command, &x->request,
+                     &op, &e) != 0) {
         exchange_refuse(x, &e);
         return;
     }

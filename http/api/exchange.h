@@ -60,7 +60,7 @@ struct exchange {
     uint64_t index; /* of the last answer */
     void (*again)(struct exchange *x);
     struct waiting_request waiting;
-    struct env_work work; /* of exchange_understand(), or of a render on a thread, and what that is given */
+    struct env_work work; /* of exchange_parse_body(), or of a render on a thread, and what that is given */
     struct buf result;
     struct replica_answer answer;
     int rv; /* of UNDERSTAND */
@@ -93,7 +93,7 @@ void exchange_refuse(struct exchange *x, const struct error *why);
 void exchange_free(struct exchange *x);
 /* UNDERSTAND makes the command out of the request's body, on another thread if that is long; then UNDERSTOOD
  * gets what it returned, on the loop. */
-void exchange_understand(struct exchange *x, int (*understand)(struct exchange *x, struct error *e),
+void exchange_parse_body(struct exchange *x, int (*understand)(struct exchange *x, struct error *e),
                          void (*understood)(struct exchange *x, int rv, const struct error *e));
 /* Checks the command and hands it to the replica. */
 void exchange_submit(struct exchange *x);

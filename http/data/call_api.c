@@ -105,7 +105,8 @@ static void explain_new_parameters(struct call_exchange *c)
     const void *body = http_body(c->x.http, &n);
 
     if (c->adds_rule && c->failed.reason == Q_INVALID && n > 0 &&
-        !rules_have(replica_next_rules(c->x.api->config.replica), ABILITY_CORRECTED_STORES) &&
+        !command_version_has(replica_next_command_version(c->x.api->config.replica),
+                             ABILITY_CORRECTED_STORES) &&
         (memmem(body, n, confirm, sizeof confirm - 1) != NULL ||
          memmem(body, n, every, sizeof every - 1) != NULL)) {
         snprintf(c->failed.text + len, sizeof c->failed.text - len,
@@ -117,11 +118,11 @@ static void explain_new_parameters(struct call_exchange *c)
 /* Whether the call is of a store's procedure that the rules in force lack. */
 static bool is_too_new(const struct call_exchange *c)
 {
-    uint8_t rules = replica_next_rules(c->x.api->config.replica);
+    uint8_t command_version = replica_next_command_version(c->x.api->config.replica);
     struct stores_procedure one;
 
     return stores_find(c->name, strlen(c->name), &one) &&
-           !stores_find_by_rules(c->name, strlen(c->name), rules, &one);
+           !stores_find_by_version(c->name, strlen(c->name), command_version, &one);
 }
 
 /* Each entry of the log is executed as all members know it. */
@@ -302,7 +303,7 @@ static void call_api_submit(struct call_exchange *c, bool asks)
     buf_clear(&c->x.command);
     buf_clear(&c->x.body);
     exchange_set_level(&c->x, asks ? READ_NONE : c->level);
-    exchange_understand(&c->x, put_call, exchange_submit_if);
+    exchange_parse_body(&c->x, put_call, exchange_submit_if);
 }
 
 /* Whose time is over gets the answer of one more call. */

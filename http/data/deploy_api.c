@@ -8,7 +8,7 @@
 #include "http/api/exchange.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
-#include "http/api/rules_wait.h"
+#include "http/api/version_wait.h"
 #include "http/data/call_sql.h"
 #include "http/data/procedure_api.h"
 #include "http/data/procedure_file.h"
@@ -28,7 +28,7 @@ enum step_role { ROLE_NONE, ROLE_BEFORE, ROLE_AFTER, ROLE_DELETE };
 
 struct deploy_exchange {
     struct exchange x;
-    uint8_t rules;
+    uint8_t command_version;
     bool several;        /* the body is an array */
     struct error failed; /* a statement did, or a file is wrong, and nothing was done */
     unsigned failed_at;  /* which procedure, from 0; NO_PROCEDURE: none */
@@ -109,7 +109,7 @@ static void put_storing(struct deploy_exchange *d, unsigned i, const struct proc
                                    call_sql_number(procedure_file_schedules(f))};
     const struct value job[] = {name, value_of(f->setting[PROCEDURE_EVERY]),
                                 value_of(f->setting[PROCEDURE_AT]), value_of(f->setting[PROCEDURE_CRON])};
-    bool is_new = rules_have(d->rules, ABILITY_DEPLOYMENTS);
+    bool is_new = command_version_has(d->command_version, ABILITY_DEPLOYMENTS);
 
     if (is_new) {
         put_step(d, ROLE_NONE, i, "CALL job.deploy(?, ?, ?, ?, ?, ?)", values, 6);
@@ -143,7 +143,7 @@ static void put_checks(struct deploy_exchange *d, unsigned i, const struct proce
         "SELECT " PROCEDURE_API_ETAG " AS etag, NULL AS version FROM " PROCEDURES_TABLE " p WHERE name = ?1";
     const struct value values[] = {call_sql_text(d->procedure[i].name), value_of(procedure_file_required(f)),
                                    call_sql_number(f->setting[PROCEDURE_PARAMETERS].p != NULL)};
-    bool is_new = rules_have(d->rules, ABILITY_DEPLOYMENTS);
+    bool is_new = command_version_has(d->command_version, ABILITY_DEPLOYMENTS);
     char explain[PROCEDURES_NAME_MAX + 20];
 
     snprintf(explain, sizeof explain, "EXPLAIN CALL \"%s\"", d->procedure[i].name);
@@ -195,11 +195,11 @@ static int put_definition(struct deploy_exchange *d, unsigned i, const struct de
     if (rc != 0) {
         return rc;
     }
-    if (!rules_have(d->rules, ABILITY_DEPLOYMENTS) &&
+    if (!command_version_has(d->command_version, ABILITY_DEPLOYMENTS) &&
         (f->setting[PROCEDURE_AT].p != NULL || f->setting[PROCEDURE_CRON].p != NULL)) {
         return refuse_for_old_member("jobs with at or cron", e);
     }
-    if (!rules_have(d->rules, ABILITY_NESTED_CALLS) && procedure_file_calls(f)) {
+    if (!command_version_has(d->command_version, ABILITY_NESTED_CALLS) && procedure_file_calls(f)) {
         return refuse_for_old_member("CALL in a procedure", e);
     }
     put_condition(d, i, def);
@@ -333,7 +333,7 @@ static struct deploy_exchange *deploy_api_new(struct api *api, struct http_reque
     struct deploy_exchange *d = exchange_new(sizeof *d, api, r, EXCHANGE_JSON);
 
     if (d != NULL) {
-        d->rules = replica_next_rules(api->config.replica);
+        d->command_version = replica_next_command_version(api->config.replica);
         d->x.render = deploy_api_render;
         d->x.finish = deploy_api_finish;
         begin_steps(d);
@@ -387,7 +387,7 @@ static void begin_put(void *ctx, struct http_request *r)
     struct deploy_exchange *d = deploy_api_new(ctx, r);
 
     if (d != NULL) {
-        exchange_understand(&d->x, put_one, deploy_api_submit);
+        exchange_parse_body(&d->x, put_one, deploy_api_submit);
     }
 }
 
@@ -406,7 +406,7 @@ static void begin_delete(void *ctx, struct http_request *r)
 
         put_condition(d, 0, &def);
         put_step(d, ROLE_DELETE, 0, "DELETE FROM " PROCEDURES_TABLE " WHERE name = ?", &name, 1);
-        if (rules_have(d->rules, ABILITY_DEPLOYMENTS)) {
+        if (command_version_has(d->command_version, ABILITY_DEPLOYMENTS)) {
             put_step(d, ROLE_NONE, 0, "CALL job.prune", NULL, 0);
         }
         rc = end_steps(d, &e);
@@ -524,7 +524,7 @@ static void begin_post(void *ctx, struct http_request *r)
 
     if (d != NULL) {
         d->several = true;
-        exchange_understand(&d->x, put_several, deploy_api_submit);
+        exchange_parse_body(&d->x, put_several, deploy_api_submit);
     }
 }
 
@@ -532,15 +532,15 @@ static void begin_post(void *ctx, struct http_request *r)
 
 void deploy_api_put(void *ctx, struct http_request *r)
 {
-    rules_wait(ctx, r, ABILITY_DEPLOYMENTS, begin_put);
+    version_wait(ctx, r, ABILITY_DEPLOYMENTS, begin_put);
 }
 
 void deploy_api_delete(void *ctx, struct http_request *r)
 {
-    rules_wait(ctx, r, ABILITY_DEPLOYMENTS, begin_delete);
+    version_wait(ctx, r, ABILITY_DEPLOYMENTS, begin_delete);
 }
 
 void deploy_api_post(void *ctx, struct http_request *r)
 {
-    rules_wait(ctx, r, ABILITY_DEPLOYMENTS, begin_post);
+    version_wait(ctx, r, ABILITY_DEPLOYMENTS, begin_post);
 }

@@ -627,8 +627,8 @@ void kv_api_handle(void *ctx, struct http_request *r)
     k = exchange_new(sizeof *k, ctx, r, EXCHANGE_JSON);
     if (k != NULL) {
         k->touches = touches;
-        k->can_touch =
-            touches && rules_have(replica_next_rules(k->x.api->config.replica), ABILITY_CORRECTED_STORES);
-        exchange_understand(&k->x, put_command, exchange_submit_if);
+        k->can_touch = touches && command_version_has(replica_next_command_version(k->x.api->config.replica),
+                                                      ABILITY_CORRECTED_STORES);
+        exchange_parse_body(&k->x, put_command, exchange_submit_if);
     }
 }

@@ -211,8 +211,8 @@ static int begin_read(struct feed_read *read, uint64_t from, struct error *e)
     buf_clear(&read->command);
     follow_page_put_command(&read->feed->source, from, &read->command);
     if (buf_check(&read->command, "the read of changes", e) ||
-        origin_apply(&origin, replica_next_rules(api->config.replica), &read->command, &read->request, &op,
-                     e)) {
+        origin_apply(&origin, replica_next_command_version(api->config.replica), &read->command,
+                     &read->request, &op, e)) {
         return (int)e->code;
     }
     read->runs = true;

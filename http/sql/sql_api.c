@@ -292,13 +292,14 @@ static void sql_api_run(struct api *api, struct http_request *r, enum command_op
         return;
     }
     if (op != COMMAND_SQL_EXECUTE && params_flag(r, "qualify_columns")) {
-        s->qualifies = rules_have(replica_next_rules(api->config.replica), ABILITY_QUALIFIED_COLUMNS);
+        s->qualifies =
+            command_version_has(replica_next_command_version(api->config.replica), ABILITY_QUALIFIED_COLUMNS);
     }
     if (op == COMMAND_SQL_EXECUTE && params_flag(r, "queue")) {
         s->sequence = next_sequence(api);
         s->x.queued = true;
     }
-    exchange_understand(&s->x, understand, understood);
+    exchange_parse_body(&s->x, understand, understood);
 }
 
 void sql_api_script(struct api *api, struct http_request *r, const void *sql, size_t n)

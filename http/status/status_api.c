@@ -260,10 +260,10 @@ static void put_quorate(struct json *j, const struct api *api, const struct repl
     js_put_unsigned(j, "snapshot_index", status->snapshot_index);
     put_finite(j, "last_leader_contact_ms", status->last_leader_contact_ms);
     put_history(j, &status->position);
-    js_put_unsigned(j, "rules", status->rules);
-    js_put_unsigned(j, "rules_next", status->rules_next);
-    if (status->rules_waiting != 0) {
-        js_put_unsigned(j, "rules_wait_for_member", status->rules_waiting);
+    js_put_unsigned(j, "rules", status->command_version);
+    js_put_unsigned(j, "rules_next", status->command_version_next);
+    if (status->version_waits_for != 0) {
+        js_put_unsigned(j, "rules_wait_for_member", status->version_waits_for);
     }
     if (status->sqlite_differs[0] != '\0') {
         js_put_string(j, "sqlite_differs", status->sqlite_differs);
@@ -509,8 +509,8 @@ void status_api_report(const struct api *api, uint64_t after, struct buf *to)
     if (api->config.put_events != NULL && after != UINT64_MAX) {
         api->config.put_events(api->config.ctx, &j, after);
     }
-    if (api->config.put_curves != NULL && after != UINT64_MAX) {
-        api->config.put_curves(api->config.ctx, &j);
+    if (api->config.put_metric_history != NULL && after != UINT64_MAX) {
+        api->config.put_metric_history(api->config.ctx, &j);
     }
     js_end_object(&j);
 }

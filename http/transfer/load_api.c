@@ -11,7 +11,7 @@
 #include "http/api/params.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
-#include "http/api/rules_wait.h"
+#include "http/api/version_wait.h"
 #include "http/sql/sql_api.h"
 #include "http/transfer/spool.h"
 #include "storage/command/abilities.h"
@@ -50,9 +50,9 @@ struct load {
     struct deferred x;
     struct spool *spool;
     enum kind kind;
-    bool boots;        /* it came to /boot */
-    uint8_t rules;     /* of the next entry */
-    struct buf script; /* a small one */
+    bool boots;              /* it came to /boot */
+    uint8_t command_version; /* of the next entry */
+    struct buf script;       /* a small one */
     /* Of a large script: */
     struct script_reader reader;
     struct buf taken;          /* the names in the schema */
@@ -591,7 +591,8 @@ static int read_script(void *x, struct error *e)
     int rv = whole_file_read(r->x.api->config.env, r->spool->path, &r->script, e);
     rv = rv == 0 ? script_keep_counters(&r->script, e) : rv;
     if (rv == 0) {
-        script_clean((char *)r->script.data, r->script.len, rules_have(r->rules, ABILITY_PRAGMAS));
+        script_clean((char *)r->script.data, r->script.len,
+                     command_version_has(r->command_version, ABILITY_PRAGMAS));
     }
     return rv;
 }
@@ -611,8 +612,9 @@ static void script_was_read(void *x, const struct error *failed)
 /* NULL, or why the script cannot go in pieces. */
 static const char *needs_one_request(const struct load *r)
 {
-    return !rules_have(r->rules, ABILITY_SCRIPT_IN_PARTS) ? "until all members have connected and run this "
-                                                            "release (see rules_wait_for_member in /status)"
+    return !command_version_has(r->command_version, ABILITY_SCRIPT_IN_PARTS)
+               ? "until all members have connected and run this "
+                 "release (see rules_wait_for_member in /status)"
            : http_header(r->x.http, "Idempotency-Key") != NULL ? "with an Idempotency-Key"
            : deferred_find(r->x.api, on_close, NULL) != NULL
                ? "while another file is being loaded at this node"
@@ -679,7 +681,7 @@ static void receive(void *ctx, struct http_request *http, bool boots)
     }
     replica_status(r->x.api->config.replica, &status);
     r->boots = boots;
-    r->rules = status.rules_next;
+    r->command_version = status.command_version_next;
     if (r->boots && status.count > 1) {
         load_api_refuse(r, ERROR_OF(Q_INVALID, "not single-node: use /db/load"));
     } else {
@@ -694,7 +696,7 @@ static void receive_load(void *ctx, struct http_request *r)
 
 void load_api_load(void *ctx, struct http_request *r)
 {
-    rules_wait(ctx, r, ABILITY_SCRIPT_IN_PARTS, receive_load);
+    version_wait(ctx, r, ABILITY_SCRIPT_IN_PARTS, receive_load);
 }
 
 void load_api_boot(void *ctx, struct http_request *r)

@@ -209,7 +209,7 @@ int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct
 
 static _Thread_local unsigned skipped, skips; /* reads, as long ones come in rows */
 
-static bool may_read_apart(const struct quorate *node, const struct buf *command)
+static bool may_read_on_caller_thread(const struct quorate *node, const struct buf *command)
 {
     struct command decoded;
 
@@ -225,8 +225,8 @@ static bool may_read_apart(const struct quorate *node, const struct buf *command
 }
 
 /* Runs COMMAND on this thread. False: the loop has to do it. */
-static bool read_apart(struct quorate *node, const struct buf *command, uint64_t min_index,
-                       struct call_result *ret_result)
+static bool read_on_caller_thread(struct quorate *node, const struct buf *command, uint64_t min_index,
+                                  struct call_result *ret_result)
 {
     struct thread_state state;
     struct buf result;
@@ -236,8 +236,8 @@ static bool read_apart(struct quorate *node, const struct buf *command, uint64_t
     buf_init(&result, SIZE_MAX);
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
     thread_state_enter(&state);
-    int rv =
-        node_read_apart(node, cursor_of(command->data, command->len), min_index, APART_MS, &result, &index);
+    int rv = node_read_on_caller_thread(node, cursor_of(command->data, command->len), min_index, APART_MS,
+                                        &result, &index);
     thread_state_leave(&state);
     buf_put_u8(&result, 0); /* the last text in it is terminated there */
     if (rv == 0 && result.failed == Q_OK) {
@@ -296,8 +296,9 @@ static int read_or_run(struct quorate *node, struct buf *command, enum read_leve
         return rv;
     }
     free(at.bytes);
-    return read_apart(node, command, at.index, ret_result) ? 0
-                                                           : run(node, command, level, false, ret_result, e);
+    return read_on_caller_thread(node, command, at.index, ret_result)
+               ? 0
+               : run(node, command, level, false, ret_result, e);
 }
 
 int call_run(struct quorate *node, struct buf *command, enum read_level level, struct call_result *ret_result,
@@ -310,7 +311,7 @@ int call_run(struct quorate *node, struct buf *command, enum read_level level, s
     if (rv != 0) {
         return rv;
     }
-    if ((level != READ_NONE && level != READ_LINEARIZABLE) || !may_read_apart(node, command)) {
+    if ((level != READ_NONE && level != READ_LINEARIZABLE) || !may_read_on_caller_thread(node, command)) {
         return run(node, command, level, false, ret_result, e);
     }
     node_enter(node);

@@ -1188,7 +1188,7 @@ void consensus_step_down(struct consensus *c)
     }
 }
 
-void consensus_save_met(struct consensus *c)
+void consensus_save_peer_state(struct consensus *c)
 {
     struct error e;
 

@@ -247,7 +247,7 @@ void consensus_remember(struct consensus *c, const struct meta_peer *life);
 void consensus_remember_floor(struct consensus *c, uint64_t floor);
 /* What is remembered is saved with whatever else is saved, and here if it has changed: call every few
  * seconds, and when a connection ended. Blocks for two small writes. */
-void consensus_save_met(struct consensus *c);
+void consensus_save_peer_state(struct consensus *c);
 
 /* Makes durable that this node's database was found wrong at INDEX, and why: from now on, over restarts, it
  * does not campaign and does not count as leading; it goes on voting and keeping the log, which are as good

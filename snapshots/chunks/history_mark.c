@@ -10,7 +10,7 @@ struct history_mark history_mark_of(const struct manifest *m)
     struct history_mark mark = {.id = m->history,
                                 .index = m->index,
                                 .time_ms = m->time_ms,
-                                .past_rules_0 = build_names_architecture(m->sqlite)};
+                                .past_version_0 = build_names_architecture(m->sqlite)};
 
     memcpy(mark.cluster_id, m->cluster_id, sizeof mark.cluster_id);
     return mark;
@@ -21,7 +21,7 @@ struct history_mark history_mark_of(const struct manifest *m)
 static bool precedes(const struct history_mark *mark, const struct history_id *id)
 {
     return mark->index < id->since && (!id->began || mark->time_ms <= id->before_ms) &&
-           (!mark->past_rules_0 || rules_have(id->before_rules, ABILITY_ARCHITECTURE));
+           (!mark->past_version_0 || command_version_has(id->before_version, ABILITY_ARCHITECTURE));
 }
 
 bool history_mark_shares_cluster(const struct history_mark *a, const struct history_mark *b)

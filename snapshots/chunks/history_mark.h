@@ -14,10 +14,10 @@
 struct history_mark {
     uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES];
     struct history_id id;
-    uint64_t index;    /* of the last entry; 0: unknown */
-    uint64_t time_ms;  /* of the last batch; 0: there is none */
-    uint64_t first_ms; /* no batch of the history is earlier; 0: unknown */
-    bool past_rules_0; /* false also if that is unknown */
+    uint64_t index;      /* of the last entry; 0: unknown */
+    uint64_t time_ms;    /* of the last batch; 0: there is none */
+    uint64_t first_ms;   /* no batch of the history is earlier; 0: unknown */
+    bool past_version_0; /* false also if that is unknown */
 };
 
 struct history_mark history_mark_of(const struct manifest *m);

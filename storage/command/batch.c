@@ -7,9 +7,9 @@ void batch_put_header(struct buf *b, const struct batch *batch)
 {
     assert(batch->commands >= 1 && batch->commands <= BATCH_COMMANDS_MAX);
     buf_put_u8(b, BATCH_VERSION);
-    buf_put_u8(b, batch->rules);
-    buf_put_u8(b, rules_have(batch->rules, ABILITY_BUDGET) ? batch->budget : 0);
-    buf_put_u8(b, rules_have(batch->rules, ABILITY_KEYS_DEFAULT) && batch->keys_by_client);
+    buf_put_u8(b, batch->command_version);
+    buf_put_u8(b, command_version_has(batch->command_version, ABILITY_BUDGET) ? batch->budget : 0);
+    buf_put_u8(b, command_version_has(batch->command_version, ABILITY_KEYS_DEFAULT) && batch->keys_by_client);
     buf_put_u32(b, batch->commands);
     buf_put_u64(b, batch->term);
     buf_put_u64(b, batch->index);
@@ -37,19 +37,19 @@ int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error 
     if (n < BATCH_HEADER_BYTES) {
         return corrupt(e);
     }
-    batch.rules = cursor_u8(&c);
+    batch.command_version = cursor_u8(&c);
     batch.budget = cursor_u8(&c);
     uint8_t flags = cursor_u8(&c);
     batch.keys_by_client = flags != 0;
-    if (flags > rules_have(batch.rules, ABILITY_KEYS_DEFAULT) ||
+    if (flags > command_version_has(batch.command_version, ABILITY_KEYS_DEFAULT) ||
         batch.budget % BATCH_SAVES > BATCH_BUDGET_MAX ||
-        (batch.budget > 0 && !rules_have(batch.rules, ABILITY_BUDGET))) {
+        (batch.budget > 0 && !command_version_has(batch.command_version, ABILITY_BUDGET))) {
         return error_set(e, Q_MISMATCH, "unknown flags in the header of a batch");
     }
-    if (batch.rules > BATCH_RULES_MAX) {
+    if (batch.command_version > COMMAND_VERSION_MAX) {
         return error_set(e, Q_MISMATCH,
                          "the entry needs a newer release of quorated (rules %u, this one knows up to %u)",
-                         batch.rules, BATCH_RULES_MAX);
+                         batch.command_version, COMMAND_VERSION_MAX);
     }
     batch.commands = cursor_u32(&c);
     batch.term = cursor_u64(&c);

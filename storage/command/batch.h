@@ -39,7 +39,7 @@ enum {
 
 struct batch {
     uint64_t term, index, time_ms;
-    uint8_t rules, budget;
+    uint8_t command_version, budget;
     bool keys_by_client;
     uint8_t seed[BATCH_SEED_BYTES];
     uint64_t durable_index;

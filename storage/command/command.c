@@ -434,7 +434,7 @@ int command_decode(const void *p, size_t n, struct command *ret_command, struct 
         e = &mine;
     }
     uint8_t version = cursor_u8(&c);
-    if (!c.bad && version != COMMAND_VERSION) {
+    if (!c.bad && version != COMMAND_FORMAT) {
         return error_set(e, Q_MISMATCH, "unknown version %u of a command", version);
     }
     uint8_t op = cursor_u8(&c);
@@ -516,7 +516,7 @@ bool command_has_rows(const struct command_sql *statement, const char *name, str
 
 static void put_header(struct buf *b, enum command_op op, unsigned flags)
 {
-    buf_put_u8(b, COMMAND_VERSION);
+    buf_put_u8(b, COMMAND_FORMAT);
     buf_put_u8(b, (uint8_t)op);
     buf_put_u16(b, (uint16_t)flags);
 }

@@ -34,30 +34,23 @@
  *             blob        1 to LOAD_PART_BYTES bytes of the command
  *     RUN:    u64 parts   as many as there are
  *     DROP: nothing
- *   for COMMAND_RECOUNT (BATCH_RULES_1): u32 tables, 0 to RECOUNT_TABLES_MAX, and XXH3-64 of the name of each
- *                         as u64; none: all tables
- *   then with COMMAND_RECORDED (BATCH_RULES_2): how its statements ran in their open transaction:
- *     for each statement  u32 number, u64 time_ms, the settings
- *     text                what the command answers if it is done; it means nothing here
- *     u32                 its length
- *     16 bytes seed
- *     u64 follows         with COMMAND_CHECKED the base (state.h) on which its statements ran last; else
- *                         the index that the transaction has read
- *     u64 effect          only with COMMAND_CHECKED (BATCH_RULES_3): the sum of digest_effect() of its
- *                         statements
- *   or with COMMAND_STREAM (BATCH_RULES_2): the settings:
- *     u8  flags           enum stream_flags; unknown ones mean nothing
- *     u64 last_rowid, u64 changes
- *     u64 total_changes   in 62 bits; the two highest are STREAM_MORE_FLAGS, which older rules ignore
- *   then with COMMAND_RIGHTS (BATCH_RULES_1): what its sender may do (rights.h):
- *     text                the names of procedures, at most RIGHTS_CALLS_MAX bytes
+ *   for COMMAND_RECOUNT (COMMAND_VERSION_1): u32 tables, 0 to RECOUNT_TABLES_MAX, and XXH3-64 of the name of
+ * each as u64; none: all tables then with COMMAND_RECORDED (COMMAND_VERSION_2): how its statements ran in
+ * their open transaction: for each statement  u32 number, u64 time_ms, the settings text                what
+ * the command answers if it is done; it means nothing here u32                 its length 16 bytes seed u64
+ * follows         with COMMAND_CHECKED the base (state.h) on which its statements ran last; else the index
+ * that the transaction has read u64 effect          only with COMMAND_CHECKED (COMMAND_VERSION_3): the sum of
+ * digest_effect() of its statements or with COMMAND_STREAM (COMMAND_VERSION_2): the settings: u8  flags enum
+ * stream_flags; unknown ones mean nothing u64 last_rowid, u64 changes u64 total_changes   in 62 bits; the two
+ * highest are STREAM_MORE_FLAGS, which older rules ignore then with COMMAND_RIGHTS (COMMAND_VERSION_1): what
+ * its sender may do (rights.h): text                the names of procedures, at most RIGHTS_CALLS_MAX bytes
  *     u16                 its length
  *     u32                 the permissions; unknown ones permit nothing
  *   then with COMMAND_KEYED: the idempotency key (idempotency.h):
  *     u8  only_rows       1: an answer without a row is not kept, else 0
  *     16 bytes name       XXH3-128 of what the key belongs to, a NUL, and the key
  *     16 bytes request    XXH3-128 of the command without the key
- *   then with COMMAND_SENT (BATCH_RULES_1): its sender, for the audit (audit.h):
+ *   then with COMMAND_SENT (COMMAND_VERSION_1): its sender, for the audit (audit.h):
  *     text                client, method and path with blanks between them, at most COMMAND_SENDER_MAX;
  *                         client: its address, behind the name of its account and @ if it has one
  *     u16                 its length
@@ -85,16 +78,17 @@ enum command_op {
 enum command_flags {
     COMMAND_TRANSACTION = 1, /* SQL: all statements or none; results stop at the first that fails */
     COMMAND_QUALIFY = 2,     /* but for COMMAND_SQL_EXECUTE: columns are called "table.column". Only while
-                                BATCH_RULES_1 are in force: the first release refuses it */
+                                COMMAND_VERSION_1 are in force: the first release refuses it */
     COMMAND_KEYED = 4,       /* writes of clients: it has an idempotency key. As well */
     COMMAND_SENT = 8,        /* writes of clients: it names its sender. As well */
     COMMAND_DRY = 16,        /* SQL: the leader tries it and answers; it never gets into the log. As well */
     COMMAND_RIGHTS = 32,     /* SQL: it says what its sender may do. Without it everything. As well */
-    /* SQL, only while BATCH_RULES_2 are in force. Each item of the result has a RESULT_STATUS behind it. */
+    /* SQL, only while COMMAND_VERSION_2 are in force. Each item of the result has a RESULT_STATUS behind it.
+     */
     COMMAND_STREAM = 64,    /* it runs with the settings of a stream (storage/command/stream.h) */
     COMMAND_RECORDED = 128, /* with COMMAND_TRANSACTION: it is the COMMIT of an open transaction (sql.h) */
     COMMAND_CHECKED =
-        256, /* with COMMAND_RECORDED, from BATCH_RULES_3 on: it says what effect it must have */
+        256, /* with COMMAND_RECORDED, from COMMAND_VERSION_3 on: it says what effect it must have */
 };
 
 /* PRAGMAs that a stream has set. Without one of the first two, the cluster's default counts. */
@@ -113,7 +107,7 @@ enum stream_flags {
 };
 
 enum {
-    COMMAND_VERSION = 1,
+    COMMAND_FORMAT = 1,
     COMMAND_STATEMENTS_MAX = 800000,       /* their results fit into a frame between nodes */
     COMMAND_STATEMENTS_ENTRY_MAX = 100000, /* of a command that does not come in parts (parts.h) */
     COMMAND_PARAMETERS_MAX = 32766,        /* SQLite's own */
@@ -167,7 +161,7 @@ enum load_step {
     LOAD_PIECE = 2,
     LOAD_FINISH = 3,
     LOAD_ABORT = 4,
-    LOAD_ADD = 5, /* only while BATCH_RULES_2 are in force */
+    LOAD_ADD = 5, /* only while COMMAND_VERSION_2 are in force */
     /* Not known to the first release. */
     LOAD_PART = 16,
     LOAD_RUN = 17,

@@ -8,8 +8,8 @@
 
 enum { ID_DIGITS = 2 * HISTORY_ID_BYTES };
 
-int history_id_draw(struct history_id *h, const struct batch *batch, uint64_t before_ms, uint8_t before_rules,
-                    struct error *e)
+int history_id_draw(struct history_id *h, const struct batch *batch, uint64_t before_ms,
+                    uint8_t before_version, struct error *e)
 {
     uint8_t hash[SHA256_DIGEST_LENGTH];
 
@@ -19,8 +19,8 @@ int history_id_draw(struct history_id *h, const struct batch *batch, uint64_t be
     memcpy(h->bytes, hash, sizeof h->bytes);
     h->since = batch->index;
     h->before_ms = before_ms;
-    h->before_rules = before_rules;
-    h->began = h->began || !rules_have(before_rules, ABILITY_CHANGE_FEED);
+    h->before_version = before_version;
+    h->began = h->began || !command_version_has(before_version, ABILITY_CHANGE_FEED);
     return 0;
 }
 
@@ -30,7 +30,7 @@ void history_id_format(const struct history_id *h, char ret_text[HISTORY_ID_TEXT
         snprintf(ret_text + 2 * i, 3, "%02x", h->bytes[i]);
     }
     snprintf(ret_text + ID_DIGITS, HISTORY_ID_TEXT_MAX - ID_DIGITS, " %" PRIu64 " %" PRIu64 " %u %d",
-             h->since, h->before_ms, h->before_rules, h->began);
+             h->since, h->before_ms, h->before_version, h->began);
 }
 
 /* The comparison at the end refuses whatever strtoull() has skipped or cut. */
@@ -47,7 +47,7 @@ bool history_id_parse(const char *text, struct history_id *ret_history)
     }
     h.since = strtoull(text + ID_DIGITS, &end, 10);
     h.before_ms = strtoull(end, &end, 10);
-    h.before_rules = (uint8_t)strtoull(end, &end, 10);
+    h.before_version = (uint8_t)strtoull(end, &end, 10);
     h.began = strtoull(end, &end, 10) != 0;
     history_id_format(&h, again);
     if (!history_id_is_drawn(&h) || strcmp(text, again) != 0) {

@@ -18,9 +18,9 @@ enum { HISTORY_ID_BYTES = 16, HISTORY_ID_TEXT_MAX = 96 };
 
 struct history_id {
     uint8_t bytes[HISTORY_ID_BYTES];
-    uint64_t since;       /* index of the entry that drew the id; 0: it has no id yet */
-    uint64_t before_ms;   /* time of the last batch before that entry; 0: there was none */
-    uint8_t before_rules; /* in force before that entry */
+    uint64_t since;         /* index of the entry that drew the id; 0: it has no id yet */
+    uint64_t before_ms;     /* time of the last batch before that entry; 0: there was none */
+    uint8_t before_version; /* in force before that entry */
     /* The cluster was restored, recovered or started empty. False: it ran by the rules 1 or 2, and got its id
      * in an upgrade. A new cluster runs by rules 0 until all members have met, so one that comes straight
      * from rules 0 counts as begun. Without an id, only a restore or recovery is known. */
@@ -33,8 +33,8 @@ static inline bool history_id_is_drawn(const struct history_id *h)
 }
 
 /* Gives H the id that BATCH draws. The id does not reveal the seed. Errors: Q_NOMEM. */
-int history_id_draw(struct history_id *h, const struct batch *batch, uint64_t before_ms, uint8_t before_rules,
-                    struct error *e);
+int history_id_draw(struct history_id *h, const struct batch *batch, uint64_t before_ms,
+                    uint8_t before_version, struct error *e);
 
 /* H has an id. */
 void history_id_format(const struct history_id *h, char ret_text[HISTORY_ID_TEXT_MAX]);

@@ -39,8 +39,8 @@ struct store_config {
     uint64_t instructions_max; /* of one command (budget.h), from STORE_INSTRUCTIONS_MIN; 0 for the default */
     bool doubted;   /* the database was found bad before: read all of it, and open it only if it is sound */
     bool has_peers; /* other nodes can replace the database, so a page in doubt counts as damaged */
-    bool first_release; /* refuse entries of any but BATCH_RULES_0, as the first release does: for tests of
-                           upgrades */
+    bool first_release; /* refuse entries of any but COMMAND_VERSION_0, as the first release does: for tests
+                           of upgrades */
     bool adopt_sqlite;  /* record this SQLite where another is recorded, instead of Q_MISMATCH: an upgrade */
     uint64_t (*elapsed_ns)(void *ctx); /* a monotonic clock, any thread, for timings and for the timeouts of
                                           readers; NULL: all timings are 0 and nothing times out */
@@ -79,7 +79,7 @@ struct store_shared {
  * an index that is not here yet; a checkpoint does not. */
 struct store_position {
     uint64_t index, term, time_ms;
-    uint8_t rules; /* in force (batch.h) */
+    uint8_t command_version; /* in force (batch.h) */
     uint8_t digest[DIGEST_BYTES];
     struct history_id history;
     enum foreign_keys_default keys;

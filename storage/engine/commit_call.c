@@ -22,14 +22,14 @@ static bool answers(const struct stores_procedure *p)
     return is;
 }
 
-int commit_call_check(struct cursor sql, uint8_t rules, struct error *e)
+int commit_call_check(struct cursor sql, uint8_t command_version, struct error *e)
 {
     const char *at = (const char *)sql.p;
     struct token_statement statement;
     struct stores_procedure procedure;
     struct call_statement call;
 
-    if (!rules_have(rules, ABILITY_CALLS_AT_COMMIT)) {
+    if (!command_version_has(command_version, ABILITY_CALLS_AT_COMMIT)) {
         return error_set(
             e, Q_SQL,
             "CALL does not work in an open transaction until all members run this release: " OTHER_WAYS);
@@ -38,7 +38,7 @@ int commit_call_check(struct cursor sql, uint8_t rules, struct error *e)
         !call_statement_read(&statement, &call)) {
         return error_set(e, Q_SQL, "invalid: write CALL NAME or CALL NAME(ARGUMENT, ...)");
     }
-    if (call.explains || !stores_find_by_rules(call.name, call.name_len, rules, &procedure)) {
+    if (call.explains || !stores_find_by_version(call.name, call.name_len, command_version, &procedure)) {
         return error_set(e, Q_SQL,
                          "CALL does not work in an open transaction, except for the procedures of the "
                          "stores: " OTHER_WAYS);

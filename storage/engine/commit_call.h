@@ -7,6 +7,6 @@
 #include "base/error.h"
 
 /* SQL is a STEP_CALL, for an entry of these RULES. Errors: Q_SQL, with the reason and the way that works. */
-int commit_call_check(struct cursor sql, uint8_t rules, struct error *e);
+int commit_call_check(struct cursor sql, uint8_t command_version, struct error *e);
 
 #endif

@@ -79,7 +79,7 @@ int open_transaction_new(struct private_pool *pool, const struct open_transactio
                                      .memory_max = config->memory_max,
                                      .stopped = PRIVATE_NOT_STOPPED};
     t->is_concurrent = t->trail.has_answers = config->concurrent;
-    t->trail.shares_texts = rules_have(config->rules, ABILITY_BULK);
+    t->trail.shares_texts = command_version_has(config->command_version, ABILITY_BULK);
     t->base_covers = true;
     private_lease_init(&t->lease, pool);
     store_use_init(&t->use);
@@ -128,10 +128,10 @@ struct open_transaction_work open_transaction_work(const struct open_transaction
                                           .conflict = t->conflict};
 }
 
-void open_transaction_put_commit(const struct open_transaction *t, uint8_t rules, struct cursor answer,
-                                 struct buf *command)
+void open_transaction_put_commit(const struct open_transaction *t, uint8_t command_version,
+                                 struct cursor answer, struct buf *command)
 {
-    bool checked = rules_have(rules, ABILITY_CHECKED_COMMIT);
+    bool checked = command_version_has(command_version, ABILITY_CHECKED_COMMIT);
     struct command_recorded recorded = {
         .answer = answer, .follows = checked ? t->base : t->index, .checked = checked};
 
@@ -200,7 +200,7 @@ static int move_to_newest(struct open_transaction *t, struct error *e)
     struct trail_replay replay = {.has_savepoints = true, .read_at = t->was_checked ? 0 : t->index};
     struct private_connection *c;
 
-    if (private_lease_borrow(&t->lease, t->config.rules, &c, e)) {
+    if (private_lease_borrow(&t->lease, t->config.command_version, &c, e)) {
         return (int)e->code;
     }
     begin_brief_time(t);
@@ -485,7 +485,7 @@ static int add_call(struct open_transaction *t, const struct step *step, struct 
 {
     struct error why;
 
-    if (commit_call_check(step->statement.sql, t->lease.connection->rules, &why)) {
+    if (commit_call_check(step->statement.sql, t->lease.connection->command_version, &why)) {
         stream_run_fail(t->run, SQLITE_ERROR, "%s", why.text);
         return 0;
     }
@@ -586,8 +586,8 @@ static int commit(struct open_transaction *t, enum open_transaction_end *ret_end
     if (rc != 0 || is_stopped(t) || t->limits.is_late) {
         return rc;
     }
-    if (!rules_have(t->lease.connection->rules, ABILITY_CHECKED_COMMIT) && t->writes_use_stores &&
-        touched_since(&t->limits.shared->touched, &t->use.tables, t->use_index)) {
+    if (!command_version_has(t->lease.connection->command_version, ABILITY_CHECKED_COMMIT) &&
+        t->writes_use_stores && touched_since(&t->limits.shared->touched, &t->use.tables, t->use_index)) {
         open_transaction_stop(t, STREAM_CHANGED); /* its entry would not notice */
     } else if (private_connection_has_violations(t->lease.connection)) {
         stream_run_fail(t->run, SQLITE_CONSTRAINT_FOREIGNKEY, FOREIGN_KEYS_FAILED);
@@ -719,7 +719,7 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
 /* Its snapshot stays until the transaction is freed or checked, so it must be small. */
 static bool commits_at_once(const struct open_transaction *t)
 {
-    return rules_have(t->config.rules, ABILITY_CHECKED_COMMIT) && !t->has_violations &&
+    return command_version_has(t->config.command_version, ABILITY_CHECKED_COMMIT) && !t->has_violations &&
            t->memory <= CONCURRENT_BYTES_MAX && (t->is_concurrent ? fits_head(t) : !t->trail.has_answers);
 }
 

@@ -28,7 +28,7 @@ struct open_transaction_config {
     bool writes;                      /* else a statement that writes fails */
     bool concurrent;                  /* it WRITES without the turn. It needs ABILITY_CHAIN */
     bool by_savepoint;                /* it began with SAVEPOINT, whose RELEASE is its COMMIT */
-    uint8_t rules;                    /* of the next entry, if that raises those in force */
+    uint8_t command_version;          /* of the next entry, if that raises those in force */
     uint8_t seed[COMMAND_SEED_BYTES]; /* random */
     uint64_t bytes_max;               /* of the kept statements */
     uint64_t entry_bytes;             /* with more of them, a concurrent one takes the turn for its COMMIT */
@@ -99,7 +99,7 @@ void open_transaction_order_ids(struct open_transaction *t, uint64_t tables);
 bool open_transaction_is_current(const struct open_transaction *t, uint64_t index);
 
 /* Makes the command for an entry of these RULES. Its result has ANSWER if it is done. */
-void open_transaction_put_commit(const struct open_transaction *t, uint8_t rules, struct cursor answer,
-                                 struct buf *command);
+void open_transaction_put_commit(const struct open_transaction *t, uint8_t command_version,
+                                 struct cursor answer, struct buf *command);
 
 #endif

@@ -17,7 +17,7 @@ struct pin {
 
     /* For its owner to use. */
     uint64_t index;                 /* that was applied */
-    uint8_t rules;                  /* in force then */
+    uint8_t command_version;        /* in force then */
     enum foreign_keys_default keys; /* as well */
     uint64_t changes;               /* of the store then (store_types.h) */
     uint64_t ids_clock;             /* row_ids_clock() then */

@@ -87,7 +87,7 @@ static int open_connection(struct private_connection *c, struct error *e)
     determinism_allow_reads(c->determinism);
     if (connection_open(&place, CONNECTION_PRIVATE, &c->db, e) ||
         extensions_load(c->db, c->config->extensions, e) || determinism_attach(c->determinism, c->db, e) ||
-        determinism_set_rules(c->determinism, c->rules, e) || replace_functions(c, e) ||
+        determinism_set_version(c->determinism, c->command_version, e) || replace_functions(c, e) ||
         digest_new_blind(c->db, &c->digest, e) ||
         transaction_init(&c->transaction, c->db, c->digest, NULL, e) ||
         budget_attach(&c->budget, c->db, UINT64_MAX, e) ||
@@ -114,18 +114,18 @@ static int open_connection(struct private_connection *c, struct error *e)
 }
 
 /* A connection is used again, and the rules may have been raised since. */
-static int use_rules(struct private_connection *c, struct error *e)
+static int use_version(struct private_connection *c, struct error *e)
 {
-    if (c->writes.rules == c->rules) {
+    if (c->writes.command_version == c->command_version) {
         return 0;
     }
-    c->writes.rules = c->rules;
-    c->writes.ids = rules_have(c->rules, ABILITY_GIVEN_IDS) ? &c->ids : NULL;
-    procedures_use_rules(&c->procedures, c->rules);
-    return determinism_set_rules(c->determinism, c->rules, e) ||
+    c->writes.command_version = c->command_version;
+    c->writes.ids = command_version_has(c->command_version, ABILITY_GIVEN_IDS) ? &c->ids : NULL;
+    procedures_use_version(&c->procedures, c->command_version);
+    return determinism_set_version(c->determinism, c->command_version, e) ||
                    (c->writes.ids != NULL && given_ids_attach(&c->ids, c->db, c->digest, e))
                ? (int)e->code
-               : digest_use_rules(c->digest, c->rules, NULL, e);
+               : digest_use_version(c->digest, c->command_version, NULL, e);
 }
 
 /* The first read also makes SQLite notice a new schema, which a PRAGMA would not. */
@@ -133,7 +133,7 @@ static int begin_transaction(struct private_connection *c, struct error *e)
 {
     int64_t index = 0, base = 0;
 
-    if ((c->db == NULL && open_connection(c, e)) || use_rules(c, e) ||
+    if ((c->db == NULL && open_connection(c, e)) || use_version(c, e) ||
         determinism_refresh(c->determinism, 0, e) || statement_integer(c->read_index, &index, e) ||
         statement_integer(c->read_base, &base, e)) {
         return (int)e->code;
@@ -151,11 +151,12 @@ static int begin_transaction(struct private_connection *c, struct error *e)
     return digest_follow(c->digest, e) ? (int)e->code : transaction_begin(&c->transaction, e);
 }
 
-int private_connection_begin(struct private_connection *c, uint8_t rules, struct error *e)
+int private_connection_begin(struct private_connection *c, uint8_t command_version, struct error *e)
 {
-    rules = rules > c->pin->rules ? rules : c->pin->rules;
+    command_version = command_version > c->pin->command_version ? command_version : c->pin->command_version;
     /* Older rules have no transactions, and raising them would undo replace_functions(). */
-    c->rules = rules_have(rules, ABILITY_STREAMS) ? rules : (uint8_t)ABILITY_STREAMS;
+    c->command_version =
+        command_version_has(command_version, ABILITY_STREAMS) ? command_version : (uint8_t)ABILITY_STREAMS;
     c->index = c->pin->index;
     return private_vfs_show(c->vfs, &c->pin->wal_index, e) ? (int)e->code : begin_transaction(c, e);
 }

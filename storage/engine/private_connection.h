@@ -21,9 +21,9 @@ struct private_connection {
     struct list link;
     struct transaction transaction;
     struct budget budget;
-    uint64_t index, base; /* of the snapshot (state.h) */
-    struct pin *pin;      /* to be set before it begins */
-    uint8_t rules;        /* by which its statements run */
+    uint64_t index, base;    /* of the snapshot (state.h) */
+    struct pin *pin;         /* to be set before it begins */
+    uint8_t command_version; /* by which its statements run */
     struct given_ids ids;
 
     /* Private. */
@@ -50,7 +50,7 @@ void private_connection_free(struct private_connection *c);
 
 /* On the snapshot of its pin, for statements that run by RULES, or by those in force if they are higher.
  * Errors: also Q_MISMATCH: with this SQLite it does not see what its pin sees. */
-int private_connection_begin(struct private_connection *c, uint8_t rules, struct error *e);
+int private_connection_begin(struct private_connection *c, uint8_t command_version, struct error *e);
 /* Takes everything back, and begins again on the same snapshot. */
 int private_connection_restart(struct private_connection *c, struct error *e);
 /* Takes everything back. It needs its pin no longer. */

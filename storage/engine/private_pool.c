@@ -193,7 +193,7 @@ static int take_pin(struct private_pool *pool, struct pin **ret_pin, struct erro
         return (int)e->code;
     }
     pin->index = pool->position->index;
-    pin->rules = pool->position->rules;
+    pin->command_version = pool->position->command_version;
     pin->keys = atomic_load(&pool->shared->keys);
     pin->changes = atomic_load(&pool->shared->changes);
     pin->ids_clock = row_ids_clock(pool->shared->row_ids);
@@ -232,7 +232,7 @@ static int pin_newest(struct private_lease *lease, struct pin **ret_pin, struct 
     return rc;
 }
 
-int private_lease_borrow(struct private_lease *lease, uint8_t rules,
+int private_lease_borrow(struct private_lease *lease, uint8_t command_version,
                          struct private_connection **ret_connection, struct error *e)
 {
     struct private_pool *pool = lease->pool;
@@ -246,7 +246,7 @@ int private_lease_borrow(struct private_lease *lease, uint8_t rules,
     pthread_mutex_unlock(&pool->lock);
     if (connection != NULL || private_connection_new(pool->config, pool->place, &connection, e) == 0) {
         connection->pin = pin;
-        if (private_connection_begin(connection, rules, e) == 0) {
+        if (private_connection_begin(connection, command_version, e) == 0) {
             *ret_connection = connection;
             return 0;
         }

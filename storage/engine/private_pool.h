@@ -74,7 +74,7 @@ void private_lease_leave(struct private_lease *lease);
 /* During a run: a connection that has begun on the newest snapshot, for statements that run by RULES or by
  * higher ones. The lease may lose its own meanwhile. Give it to one of the next two functions in this run.
  * Errors: this node's. */
-int private_lease_borrow(struct private_lease *lease, uint8_t rules,
+int private_lease_borrow(struct private_lease *lease, uint8_t command_version,
                          struct private_connection **ret_connection, struct error *e);
 /* CONNECTION takes the place of the lease's own. */
 void private_lease_keep(struct private_lease *lease, struct private_connection *connection);

@@ -34,7 +34,7 @@
 
 enum {
     STORE_MAGIC = 0x51535452,
-    APART_PATIENCE_MS = 5,
+    CALLER_PATIENCE_MS = 5,
     /* With a patience, a thread that waits is woken after so many reads of the others, or when its patience
      * ends: to wake a thread takes longer than to read a key. */
     TURNS = 16,
@@ -86,8 +86,8 @@ struct store {
     struct writer *writer;
     struct checkpoint *checkpoint;
     struct readers *readers;
-    pthread_mutex_t apart_lock;      /* while the next are made */
-    _Atomic(struct readers *) apart; /* of store_read_apart(); NULL until it is called */
+    pthread_mutex_t caller_readers_lock;      /* while the next are made */
+    _Atomic(struct readers *) caller_readers; /* of store_read_on_caller_thread(); NULL until it is called */
     const char *why;
 
     struct gate writing; /* shared by an entry; alone: the end of a checkpoint, a swap. Before READS */
@@ -114,7 +114,8 @@ static void set_position(struct store *s)
     pthread_mutex_lock(&s->position_lock);
     writer_position(s->writer, &s->position, &s->recount);
     pthread_mutex_unlock(&s->position_lock);
-    bool will_be_by_client = s->config.keys_by_client && !rules_have(s->position.rules, ABILITY_STREAMS);
+    bool will_be_by_client =
+        s->config.keys_by_client && !command_version_has(s->position.command_version, ABILITY_STREAMS);
     atomic_store(&s->shared.keys, will_be_by_client
                                       ? KEYS_BY_CLIENT
                                       : foreign_keys_default_or(s->position.keys, s->config.foreign_keys));
@@ -178,7 +179,7 @@ static int make(const struct store_config *config, struct store **ret_store, str
     s->config.keys_by_client = false; /* until the database shows that it is new */
     s->why = "has no database yet";
     pthread_mutex_init(&s->position_lock, NULL);
-    pthread_mutex_init(&s->apart_lock, NULL);
+    pthread_mutex_init(&s->caller_readers_lock, NULL);
     slow_list_init(&s->slow, &s->config);
     if (gate_init(&s->writing) != 0) {
         free(s);
@@ -380,7 +381,7 @@ static void close_connections(struct store *s)
 {
     private_pool_disconnect(&s->transactions);
     close_readers(s->readers);
-    close_readers(atomic_exchange(&s->apart, NULL));
+    close_readers(atomic_exchange(&s->caller_readers, NULL));
     checkpoint_free(s->checkpoint);
     writer_free(s->writer);
     s->readers = NULL;
@@ -441,7 +442,9 @@ static int fill_blank_pages(struct store *s, struct error *e)
 {
     const struct connection_place plain = plain_place(s);
     bool found = false;
-    int rc = rules_have(s->position.rules, ABILITY_STATE_SUM) ? 0 : page_check_find_blank(&plain, &found, e);
+    int rc = command_version_has(s->position.command_version, ABILITY_STATE_SUM)
+                 ? 0
+                 : page_check_find_blank(&plain, &found, e);
 
     if (rc == 0 && !found) {
         return 0;
@@ -515,7 +518,7 @@ void store_close(struct store *s)
     gate_close(&s->writing);
     reads_close(&s->reads);
     pthread_mutex_destroy(&s->position_lock);
-    pthread_mutex_destroy(&s->apart_lock);
+    pthread_mutex_destroy(&s->caller_readers_lock);
     slow_list_close(&s->slow);
     free(s->path);
     free(s->vfs);
@@ -661,19 +664,19 @@ static int store_run(const struct store *s, struct reader *reader, const struct 
 }
 
 /* In a run of a read. NULL after an error. */
-static struct readers *readers_apart(struct store *s, struct error *e)
+static struct readers *caller_readers(struct store *s, struct error *e)
 {
-    struct readers *apart = atomic_load(&s->apart);
+    struct readers *readers = atomic_load(&s->caller_readers);
 
-    if (apart == NULL) {
-        pthread_mutex_lock(&s->apart_lock);
-        apart = atomic_load(&s->apart);
-        if (apart == NULL && open_readers(s, STORE_READERS_APART, APART_PATIENCE_MS, &apart, e) == 0) {
-            atomic_store(&s->apart, apart);
+    if (readers == NULL) {
+        pthread_mutex_lock(&s->caller_readers_lock);
+        readers = atomic_load(&s->caller_readers);
+        if (readers == NULL && open_readers(s, STORE_CALLER_READERS, CALLER_PATIENCE_MS, &readers, e) == 0) {
+            atomic_store(&s->caller_readers, readers);
         }
-        pthread_mutex_unlock(&s->apart_lock);
+        pthread_mutex_unlock(&s->caller_readers_lock);
     }
-    return apart;
+    return readers;
 }
 
 /* A client's command that only reads. */
@@ -681,7 +684,7 @@ struct query {
     const struct command *command;
     uint64_t timeout_ms;
     unsigned brief_ms;
-    bool apart, may_overrun;
+    bool on_caller_thread, may_overrun;
     struct reading reading;
     struct buf answer;
     uint64_t index; /* of ANSWER */
@@ -690,7 +693,9 @@ struct query {
 /* Between reading_enter() and reading_leave(). */
 static int run_query(struct store *s, struct query *q, struct error *e)
 {
-    struct readers *readers = check_present(s, e) ? NULL : q->apart ? readers_apart(s, e) : s->readers;
+    struct readers *readers = check_present(s, e)   ? NULL
+                              : q->on_caller_thread ? caller_readers(s, e)
+                                                    : s->readers;
 
     if (readers == NULL) {
         return (int)e->code;
@@ -798,10 +803,10 @@ int store_try_read(struct store *s, const struct command *command, uint64_t time
     return answer_query(s, &q, result, ret_index, e);
 }
 
-int store_read_apart(struct store *s, const struct command *command, unsigned brief_ms, struct buf *result,
-                     uint64_t *ret_index, struct error *e)
+int store_read_on_caller_thread(struct store *s, const struct command *command, unsigned brief_ms,
+                                struct buf *result, uint64_t *ret_index, struct error *e)
 {
-    struct query q = {.command = command, .brief_ms = brief_ms, .apart = true};
+    struct query q = {.command = command, .brief_ms = brief_ms, .on_caller_thread = true};
 
     return answer_query(s, &q, result, ret_index, e);
 }
@@ -1049,7 +1054,7 @@ static int copy_back(struct store *s, bool insists, struct checkpoint_end *ret_e
         return rc;
     }
     keep_snapshots(s->readers, false);
-    keep_snapshots(atomic_load(&s->apart), false);
+    keep_snapshots(atomic_load(&s->caller_readers), false);
     private_pool_trim(&s->transactions);
     rc = copy_most(s, insists, &alone, e);
     store_position(s, ret_position);
@@ -1065,7 +1070,7 @@ static int copy_back(struct store *s, bool insists, struct checkpoint_end *ret_e
     }
     reads_resume(&s->reads);
     keep_snapshots(s->readers, true);
-    keep_snapshots(atomic_load(&s->apart), true);
+    keep_snapshots(atomic_load(&s->caller_readers), true);
     /* The WAL holds the pages that a reader keeps from being copied: it must be durable. */
     rc = rc == 0 && !ret_end->whole ? checkpoint_sync_wal(s->checkpoint, e) : rc;
     if (rc == 0) {
@@ -1130,7 +1135,7 @@ int store_hold(struct store *s, bool insists, struct store_snapshot *ret_snapsho
     struct checkpoint_end end;
     assert(!s->held);
     if (copy_back(s, insists, &end, &snapshot.position, e) ||
-        build_text(snapshot.sqlite, snapshot.position.rules, e)) {
+        build_text(snapshot.sqlite, snapshot.position.command_version, e)) {
         return (int)e->code;
     }
     if (!end.whole) {

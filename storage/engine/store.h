@@ -25,7 +25,7 @@
 
 struct store;
 
-enum { STORE_READERS_MAX = 19, STORE_READERS_APART = 4, STORE_RESULT_MIN = 64 * 1024 };
+enum { STORE_READERS_MAX = 19, STORE_CALLER_READERS = 4, STORE_RESULT_MIN = 64 * 1024 };
 
 /* Opens or creates; restores applied index and digest; recovers SQLite's own journal; converts a file whose
  * pages have no room for checksums (convert.h), which takes a while and is said first. Blocking. Errors:
@@ -100,8 +100,8 @@ int store_try_read(struct store *s, const struct command *command, uint64_t time
 
 /* A read on the thread of a program that has the store inside, and on connections of its own: no other read
  * waits for it. Q_BUSY also if none is free soon. */
-int store_read_apart(struct store *s, const struct command *command, unsigned brief_ms, struct buf *result,
-                     uint64_t *ret_index, struct error *e);
+int store_read_on_caller_thread(struct store *s, const struct command *command, unsigned brief_ms,
+                                struct buf *result, uint64_t *ret_index, struct error *e);
 
 /* Whether every statement of an SQL command only reads, as SQLite's compiler sees it. One that does not
  * compile counts as writing: this node may lag behind the one that made its table, and the log gives the

@@ -35,7 +35,7 @@ struct writer {
     int64_t wal_frames;  /* in use, as of the last commit; 0: none since it was opened */
     bool saving_room;
     bool tries; /* what runs is a trial */
-    uint8_t rules_max;
+    uint8_t command_version_max;
     struct determinism *determinism;
     struct authorizer *authorizer; /* its */
     sqlite3 *db;
@@ -111,10 +111,10 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
     sqlite3_wal_hook(w->db, on_commit, w);
     if (state_open(w->db, config->adopt_sqlite, &w->state, &w->sums, e) ||
         /* The digest reads generated columns, which may call the functions of these rules. */
-        (rules_have(w->state.rules, ABILITY_NEWER_FUNCTIONS) &&
-         determinism_set_rules(w->determinism, w->state.rules, e)) ||
+        (command_version_has(w->state.command_version, ABILITY_NEWER_FUNCTIONS) &&
+         determinism_set_version(w->determinism, w->state.command_version, e)) ||
         digest_new(w->db, w->sums.len > 0 ? w->sums.data : NULL, w->sums.len, &w->digest, e) ||
-        digest_use_rules(w->digest, w->state.rules, NULL, e) ||
+        digest_use_version(w->digest, w->state.command_version, NULL, e) ||
         transaction_init(&w->transaction, w->db, w->digest, &w->changes, e) ||
         budget_attach(&w->budget, w->db, w->instructions_max, e) || kv_init(&w->kv, w->db, true, e) ||
         statement_new(w->db, save_sql, &w->save, e) ||
@@ -122,9 +122,9 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
         statement_new(w->db, "REPLACE INTO quorate_state VALUES ('base', ?1)", &w->save_base, e)) {
         return (int)e->code;
     }
-    if (w->state.rules > w->rules_max) {
-        return error_set(e, Q_MISMATCH, "its rules are %u, this node knows up to %u", w->state.rules,
-                         w->rules_max);
+    if (w->state.command_version > w->command_version_max) {
+        return error_set(e, Q_MISMATCH, "its rules are %u, this node knows up to %u",
+                         w->state.command_version, w->command_version_max);
     }
     changes_init(&w->changes, w->db, w->digest);
     digest_watch_ids(w->digest, on_new_id, w);
@@ -188,7 +188,7 @@ int writer_new(const struct store_config *config, const struct connection_place 
     w->shared = shared;
     w->instructions_max =
         config->instructions_max != 0 ? config->instructions_max : STORE_INSTRUCTIONS_DEFAULT;
-    w->rules_max = config->first_release ? BATCH_RULES_0 : BATCH_RULES_MAX;
+    w->command_version_max = config->first_release ? COMMAND_VERSION_0 : COMMAND_VERSION_MAX;
     buf_init(&w->result, config->result_max);
     buf_init(&w->sums, SIZE_MAX);
     buf_init(&w->refused, SIZE_MAX);
@@ -262,10 +262,10 @@ int writer_verify(struct writer *w, struct error *e)
 
 /* Before an entry of these RULES: the schema is to be read again if the last one wrote settings of FTS5, as
  * its transaction may have been lost, or had older rules, which leave them in the connection. */
-static void doubt_settings(struct writer *w, uint8_t rules)
+static void doubt_settings(struct writer *w, uint8_t command_version)
 {
-    if ((digest_take_settings(w->digest) || rules != w->sql.rules) &&
-        rules_have(rules, ABILITY_SETTLED_STATEMENTS)) {
+    if ((digest_take_settings(w->digest) || command_version != w->sql.command_version) &&
+        command_version_has(command_version, ABILITY_SETTLED_STATEMENTS)) {
         w->authorizer->planner = true;
     }
 }
@@ -279,24 +279,24 @@ static void use_keys_of(struct writer *w, const struct store_position *state)
 
 /* Before the transaction of entries, or of a try, that are executed by RULES. SAVES: as in BATCH_SAVES.
  * Errors: this node's. */
-static int writer_prepare(struct writer *w, uint8_t rules, bool saves, struct error *e)
+static int writer_prepare(struct writer *w, uint8_t command_version, bool saves, struct error *e)
 {
     saves |= atomic_load(&w->shared->saves_room);
     int rc = 0;
 
-    doubt_settings(w, rules);
-    w->sql.rules = rules;
-    procedures_use_rules(&w->procedures, rules);
-    changes_use_rules(&w->changes, rules);
+    doubt_settings(w, command_version);
+    w->sql.command_version = command_version;
+    procedures_use_version(&w->procedures, command_version);
+    changes_use_version(&w->changes, command_version);
     if (saves != w->saving_room) {
         w->saving_room = saves;
         rc = statement_once(w->db, saves ? "PRAGMA secure_delete = FAST" : "PRAGMA secure_delete = ON", e);
     }
     rc = rc == 0 ? stream_settings_use(&w->sql.settings, 0, e) : rc; /* which a failure may have left */
-    rc = rc == 0 ? determinism_set_rules(w->determinism, rules, e) : rc;
+    rc = rc == 0 ? determinism_set_version(w->determinism, command_version, e) : rc;
     rc = rc == 0 ? determinism_refresh(w->determinism, digest_schema_version(w->digest), e) : rc;
     w->kept.suspended = false;
-    w->sql.ids = rules_have(rules, ABILITY_GIVEN_IDS) ? &w->ids : NULL;
+    w->sql.ids = command_version_has(command_version, ABILITY_GIVEN_IDS) ? &w->ids : NULL;
     rc = rc == 0 && w->sql.ids != NULL ? given_ids_attach(&w->ids, w->db, w->digest, e) : rc;
     return rc;
 }
@@ -336,7 +336,7 @@ static int run_whole(struct writer *w, const struct buf *bytes, struct error *e)
     if (rc == Q_MISMATCH) {
         return rc;
     }
-    if (rc == 0 && !rules_have(w->sql.rules, ABILITY_ANY_TEXT)) {
+    if (rc == 0 && !command_version_has(w->sql.command_version, ABILITY_ANY_TEXT)) {
         rc = command_check_texts(&whole, e);
     }
     if (rc == 0 && (whole.op == COMMAND_MEMBER || whole.op == COMMAND_LOAD || whole.op == COMMAND_RECOUNT)) {
@@ -383,7 +383,9 @@ static int follow_on(struct writer *w, struct error *e)
 
 static int run_load(struct writer *w, const struct load_command *step, struct error *e)
 {
-    bool replaces = step->step == LOAD_FINISH && rules_have(w->sql.rules, ABILITY_CHANGE_FEED), changed;
+    bool replaces =
+             step->step == LOAD_FINISH && command_version_has(w->sql.command_version, ABILITY_CHANGE_FEED),
+         changed;
 
     if (step->step == LOAD_RUN) {
         return run_parts(w, step, e);
@@ -411,7 +413,7 @@ static int run_sql(struct writer *w, const struct command *command, struct error
     int64_t base = 0;
 
     if ((command->flags & (COMMAND_STREAM | COMMAND_RECORDED)) != 0 &&
-        !rules_have(w->sql.rules, ABILITY_STREAMS)) {
+        !command_version_has(w->sql.command_version, ABILITY_STREAMS)) {
         result_refuse(&w->result, Q_MISMATCH, STREAM_NEEDS_RELEASE);
         return 0;
     }
@@ -425,7 +427,7 @@ static int run_sql(struct writer *w, const struct command *command, struct error
         return 0;
     }
     if ((command->flags & COMMAND_RECORDED) != 0 && !command->recorded.checked &&
-        rules_have(w->sql.rules, ABILITY_CHECKED_COMMIT)) {
+        command_version_has(w->sql.command_version, ABILITY_CHECKED_COMMIT)) {
         result_refuse(
             &w->result, Q_CONFLICT,
             "the transaction was rolled back because the cluster was upgraded meanwhile: run it again");
@@ -474,7 +476,7 @@ static int run_op(struct writer *w, const struct command *command, struct error 
     case COMMAND_LOAD: return run_load(w, &command->load, e);
     case COMMAND_RECOUNT: break;
     }
-    if (rules_have(w->sql.rules, ABILITY_RECOUNT)) {
+    if (command_version_has(w->sql.command_version, ABILITY_RECOUNT)) {
         return recount(w, &command->recount, e);
     }
     result_refuse(&w->result, Q_INVALID, SQL_WRITE_REFUSED);
@@ -487,7 +489,7 @@ static int run_once(struct writer *w, const struct command *command, struct erro
 {
     bool found = false, changed = false;
 
-    if (!rules_have(w->sql.rules, ABILITY_IDEMPOTENCY_KEYS)) {
+    if (!command_version_has(w->sql.command_version, ABILITY_IDEMPOTENCY_KEYS)) {
         result_refuse(&w->result, Q_INVALID, SQL_WRITE_REFUSED);
         return 0;
     }
@@ -524,7 +526,7 @@ static int run_command(struct writer *w, const struct cursor *bytes, struct erro
     if (rc == 0 && command.statements > COMMAND_STATEMENTS_ENTRY_MAX) {
         rc = error_set(e, Q_CORRUPT, "the command's bytes do not follow its format"); /* as it ever was */
     }
-    if (rc == 0 && !rules_have(w->sql.rules, ABILITY_ANY_TEXT)) {
+    if (rc == 0 && !command_version_has(w->sql.command_version, ABILITY_ANY_TEXT)) {
         rc = command_check_texts(&command, e);
     }
     if (rc != 0) {
@@ -596,7 +598,8 @@ static int run_keeping_base(struct writer *w, struct entry *entry, const struct 
 {
     uint8_t op = op_of(*bytes);
 
-    if (!rules_have(w->sql.rules, ABILITY_STREAMS) || op == COMMAND_KV_PUT || op == COMMAND_KV_DELETE) {
+    if (!command_version_has(w->sql.command_version, ABILITY_STREAMS) || op == COMMAND_KV_PUT ||
+        op == COMMAND_KV_DELETE) {
         return run_command(w, bytes, e);
     }
     const struct clients_mark before = digest_mark_clients(w->digest);
@@ -607,7 +610,7 @@ static int run_keeping_base(struct writer *w, struct entry *entry, const struct 
     if (transaction_lost(&w->transaction) || (entry->is_base && w->sql.link == 0)) {
         return 0;
     }
-    bool has_changed = rules_have(w->sql.rules, ABILITY_CHAIN)
+    bool has_changed = command_version_has(w->sql.command_version, ABILITY_CHAIN)
                            ? digest_clients_changed(w->digest, &before)
                            : digest_clients_version(w->digest) != before.version;
     if (w->sql.link == 0 && !has_changed && op != COMMAND_RECOUNT) {
@@ -667,7 +670,7 @@ static int save_state(struct writer *w, const struct store_position *state, stru
     }
     buf_clear(&w->sums);
     digest_save(w->digest, &w->sums);
-    if (rules_have(state->rules, ABILITY_STATE_SUM) &&
+    if (command_version_has(state->command_version, ABILITY_STATE_SUM) &&
         state_sum_append(&w->state_sum, w->db, state, determinism_ids_drawn(w->determinism), &w->sums, e)) {
         return (int)e->code;
     }
@@ -732,18 +735,18 @@ static int run_commands(struct writer *w, struct entry *entry, struct error *e)
 }
 
 /* The transaction of entries that are executed by RULES. */
-static int begin_writer(struct writer *w, uint8_t rules, bool saves, struct error *e)
+static int begin_writer(struct writer *w, uint8_t command_version, bool saves, struct error *e)
 {
     w->recounts = w->asked = false;
     buf_clear(&w->recounted);
-    if (writer_prepare(w, rules, saves, e) || transaction_begin(&w->transaction, e)) {
+    if (writer_prepare(w, command_version, saves, e) || transaction_begin(&w->transaction, e)) {
         return (int)e->code;
     }
-    if (rules > w->state.rules) {
-        w->recounts = !rules_have(w->state.rules, ABILITY_EXACT_DIGEST);
+    if (command_version > w->state.command_version) {
+        w->recounts = !command_version_has(w->state.command_version, ABILITY_EXACT_DIGEST);
         w->state_sum.known = false;
-        if (state_save_rules(w->db, rules, e) ||
-            digest_use_rules(w->digest, rules, w->recounts ? &w->recounted : NULL, e)) {
+        if (state_save_command_version(w->db, command_version, e) ||
+            digest_use_version(w->digest, command_version, w->recounts ? &w->recounted : NULL, e)) {
             return (int)e->code;
         }
     }
@@ -778,7 +781,7 @@ static int record_history(struct writer *w, struct entry *entry, struct error *e
 /* One attempt at the whole entry. ret_done: it is committed; else the transaction was lost on the way. */
 static int attempt(struct writer *w, struct entry *entry, bool *ret_done, struct error *e)
 {
-    if (begin_writer(w, entry->state.rules, entry->batch.budget >= BATCH_SAVES, e) ||
+    if (begin_writer(w, entry->state.command_version, entry->batch.budget >= BATCH_SAVES, e) ||
         (entry->state.keys != w->state.keys && state_save_keys(w->db, entry->state.keys, e)) ||
         (draws_history(entry) && record_history(w, entry, e)) || run_commands(w, entry, e)) {
         return (int)e->code;
@@ -881,9 +884,9 @@ static int read_entry(const struct writer *w, const struct store_position *befor
         if (batch_decode(from->p, from->n, batch, e)) {
             return (int)e->code;
         }
-        if (batch->rules > w->rules_max) {
-            return error_set(e, Q_MISMATCH, "it has rules %u, this node knows up to %u", batch->rules,
-                             w->rules_max);
+        if (batch->command_version > w->command_version_max) {
+            return error_set(e, Q_MISMATCH, "it has rules %u, this node knows up to %u",
+                             batch->command_version, w->command_version_max);
         }
         if (batch->index != from->index || batch->term != from->term) {
             return error_set(e, Q_CORRUPT, "it has term %llu, and the batch of entry %llu of term %llu",
@@ -895,21 +898,22 @@ static int read_entry(const struct writer *w, const struct store_position *befor
         .index = from->index,
         .term = from->term,
         .time_ms = batch->time_ms,
-        .rules = batch->rules > before->rules ? batch->rules : before->rules,
+        .command_version = batch->command_version > before->command_version ? batch->command_version
+                                                                            : before->command_version,
         .history = before->history,
         .keys = before->keys,
     };
     if (batch->keys_by_client &&
-        !rules_have(before->rules, ABILITY_STREAMS)) { /* no stream has had them off */
+        !command_version_has(before->command_version, ABILITY_STREAMS)) { /* no stream has had them off */
         entry->state.keys = KEYS_BY_CLIENT;
     }
-    bool never_falls = !rules_have(entry->state.rules, ABILITY_FALLING_TIME);
+    bool never_falls = !command_version_has(entry->state.command_version, ABILITY_FALLING_TIME);
     if (from->n == 0 || (never_falls && batch->time_ms < before->time_ms)) {
         entry->state.time_ms = before->time_ms;
     }
     if (!history_id_is_drawn(&before->history) && from->n > 0 &&
-        rules_have(entry->state.rules, ABILITY_HISTORY)) {
-        return history_id_draw(&entry->state.history, batch, before->time_ms, before->rules, e);
+        command_version_has(entry->state.command_version, ABILITY_HISTORY)) {
+        return history_id_draw(&entry->state.history, batch, before->time_ms, before->command_version, e);
     }
     return 0;
 }
@@ -930,7 +934,8 @@ static bool shares(const struct writer *w, const struct entry *entry, bool *ret_
     struct cursor commands = entry->batch.command;
 
     *ret_sql = false;
-    if (entry->batch.commands == 0 || entry->state.rules != w->state.rules || draws_history(entry)) {
+    if (entry->batch.commands == 0 || entry->state.command_version != w->state.command_version ||
+        draws_history(entry)) {
         return false;
     }
     for (uint32_t i = 0; i < entry->batch.commands; i++) {
@@ -958,14 +963,14 @@ static unsigned run_together(struct writer *w, struct store_entry *entries, unsi
            shares(w, &entry, &sql)) {
         size_t at = results->len;
 
-        if ((n == 0 && begin_writer(w, state->rules, false, e)) ||
+        if ((n == 0 && begin_writer(w, state->command_version, false, e)) ||
             (n > 0 && sql && save_state(w, state, e)) || run_commands(w, &entry, e) ||
             transaction_lost(&w->transaction)) {
             return 0;
         }
         *state = entry.state;
         note_applied(w, state, at, &entries[n++], results);
-        doubt_settings(w, state->rules);
+        doubt_settings(w, state->command_version);
         stale = w->authorizer->planner || digest_schema_version(w->digest) != schema;
     }
     return n;
@@ -1151,7 +1156,8 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
     w->sql.index = w->state.index + 1;
     w->sql.time_ms = limits->time_ms;
     use_keys_of(w, &w->state);
-    if (writer_prepare(w, w->state.rules, limits->saves && rules_have(w->state.rules, ABILITY_BUDGET), e)) {
+    if (writer_prepare(w, w->state.command_version,
+                       limits->saves && command_version_has(w->state.command_version, ABILITY_BUDGET), e)) {
         return writer_judge(&watch, (int)e->code, false, ret_trial, e);
     }
     authorizer_watch(w->authorizer, ends, &watch);

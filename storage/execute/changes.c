@@ -741,11 +741,11 @@ void changes_close(struct changes *c)
     memset(c, 0, sizeof *c);
 }
 
-void changes_use_rules(struct changes *c, uint8_t rules)
+void changes_use_version(struct changes *c, uint8_t command_version)
 {
-    c->with_keys = rules_have(rules, ABILITY_KEY_CHANGES);
-    c->checks = rules_have(rules, ABILITY_FOLLOWED_TABLES);
-    c->jumps = rules_have(rules, ABILITY_HISTORY);
+    c->with_keys = command_version_has(command_version, ABILITY_KEY_CHANGES);
+    c->checks = command_version_has(command_version, ABILITY_FOLLOWED_TABLES);
+    c->jumps = command_version_has(command_version, ABILITY_HISTORY);
 }
 
 int changes_has_namespace(struct changes *c, const struct cursor *ns, bool *ret_has, struct error *e)

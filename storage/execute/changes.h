@@ -66,7 +66,7 @@ void changes_init(struct changes *c, sqlite3 *db, struct digest *digest);
 void changes_close(struct changes *c);
 
 /* Commands are executed by these RULES (batch.h) from now on. */
-void changes_use_rules(struct changes *c, uint8_t rules);
+void changes_use_version(struct changes *c, uint8_t command_version);
 /* Whether writes in the namespace NS are recorded. Not during a command. Errors: this node's. */
 int changes_has_namespace(struct changes *c, const struct cursor *ns, bool *ret_has, struct error *e);
 

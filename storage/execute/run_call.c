@@ -368,7 +368,8 @@ static int make_store(struct run *run, const struct call_statement *call, struct
     struct sql_bind given = sql_bind_of(&nothing);
     struct stores_procedure one;
 
-    if (run->t == NULL || !stores_find_by_rules(call->name, call->name_len, run->s->rules, &one)) {
+    if (run->t == NULL ||
+        !stores_find_by_version(call->name, call->name_len, run->s->command_version, &one)) {
         return run_fail_with(run, e);
     }
     size_t at = run->result->len;
@@ -525,7 +526,7 @@ static int try_rule(struct run *run, const struct buf *values, struct error *e)
     const struct command_sql nothing = {.parameters = 0};
     struct sql_bind given = sql_bind_of(&nothing);
     size_t at = run->result->len;
-    char *sql = retention_trial(cursor_of(values->data, values->len), run->s->rules);
+    char *sql = retention_trial(cursor_of(values->data, values->len), run->s->command_version);
 
     if (sql == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for a rule");

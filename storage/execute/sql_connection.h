@@ -29,7 +29,7 @@ struct sql {
     struct budget *budget;
     struct kept_statements *kept;      /* NULL: none are. It needs DIGEST */
     struct given_ids *ids;             /* NULL on a reader, and without ABILITY_GIVEN_IDS */
-    uint8_t rules;                     /* by which the command is executed (abilities.h); 0 on a reader */
+    uint8_t command_version;           /* by which the command is executed (abilities.h); 0 on a reader */
     const struct store_config *config; /* for its clock */
     struct procedures *procedures;     /* of this connection */
     struct changes *changes;           /* of the writer; NULL on a reader */
@@ -71,7 +71,7 @@ void sql_trust(const struct sql *s, bool trusted);
 /* A reader has all abilities: its results are in no log. */
 static inline bool sql_can(const struct sql *s, enum ability ability)
 {
-    return s->transaction == NULL || rules_have(s->rules, ability);
+    return s->transaction == NULL || command_version_has(s->command_version, ability);
 }
 
 /* sqlite3_step(), within the budget if there is one. */

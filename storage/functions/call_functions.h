@@ -1,5 +1,5 @@
 /* call_functions: the SQL functions that procedures are made of. Every statement may use them while
- * BATCH_RULES_1 are in force.
+ * COMMAND_VERSION_1 are in force.
  *
  *     now_ms()                        Unix time in ms: of the log entry in a write, of the machine in a read
  *     ms(VALUE)                       a duration such as '30s', '1.5h' or -250 in ms; NULL for NULL

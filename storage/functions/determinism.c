@@ -21,7 +21,7 @@ struct determinism {
     OBJECT_MAGIC;
     struct vfs_layer *clock;
     struct authorizer authorizer;
-    struct call_functions call_functions; /* from BATCH_RULES_1 on */
+    struct call_functions call_functions; /* from COMMAND_VERSION_1 on */
     sqlite3 *db;                          /* NULL: not attached */
     struct rng rng;                       /* of random() and randomblob() */
     sqlite3_int64 changes_before;         /* total_changes() counts from here */
@@ -32,7 +32,7 @@ struct determinism {
     int64_t restored, restored_at; /* that 1 stands for RESTORED, while SQLite's total is RESTORED_AT */
     int64_t version;               /* of the schema that the query planner knows */
     bool reads_too;                /* determinism_allow_reads() */
-    int rules;                     /* that were set last; -1: none, and the store's own statements run */
+    int command_version;           /* that were set last; -1: none, and the store's own statements run */
 };
 
 /* What a client can make SQLite do has the same bounds on every node. */
@@ -271,7 +271,7 @@ int determinism_attach(struct determinism *d, sqlite3 *db, struct error *e)
     if (configure(db, e) || authorizer_attach(&d->authorizer, db, true, e)) {
         return (int)e->code;
     }
-    d->rules = -1;
+    d->command_version = -1;
     d->db = db;
     authorizer_trust(&d->authorizer, true);
     int rc = replace_functions(d, e);
@@ -366,7 +366,7 @@ int determinism_restore_counters(struct determinism *d, const struct command_cou
         return statement_run(d->no_change);
     }
     if (counters->changes > 1 && counters->changes <= VOID_ROWS_MAX &&
-        rules_have((unsigned)d->rules, ABILITY_SETTLED_STATEMENTS)) {
+        command_version_has((unsigned)d->command_version, ABILITY_SETTLED_STATEMENTS)) {
         return change_rows(d, counters->changes);
     }
     int rc = statement_run(d->one_change);
@@ -426,22 +426,22 @@ static int restore_functions(sqlite3 *db, struct error *e)
                : 0;
 }
 
-/* What BATCH_RULES_2 add, on the writer and on readers. RNG and RULES: NULL on a reader. */
-static int add_newer_functions(sqlite3 *db, const struct authorizer *a, struct rng *rng, const int *rules,
-                               struct error *e)
+/* What COMMAND_VERSION_2 add, on the writer and on readers. RNG and RULES: NULL on a reader. */
+static int add_newer_functions(sqlite3 *db, const struct authorizer *a, struct rng *rng,
+                               const int *command_version, struct error *e)
 {
     return newer_functions_attach(db, e) || json_patch_attach(db, true, e) || django_dates_attach(db, a, e) ||
                    django_functions_attach(db, rng, e) || regexp_attach(db, a, e) || unix_ms_attach(db, e) ||
-                   next_time_attach(db, rules, e)
+                   next_time_attach(db, command_version, e)
                ? (int)e->code
                : 0;
 }
 
-static int begin_rules_2(struct determinism *d, struct error *e)
+static int begin_version_2(struct determinism *d, struct error *e)
 {
     const struct sql_function changes = {"changes", 0, sql_changes, d, 0};
 
-    return add_newer_functions(d->db, &d->authorizer, &d->rng, &d->rules, e) ||
+    return add_newer_functions(d->db, &d->authorizer, &d->rng, &d->command_version, e) ||
                    function_list_add(d->db, &changes, 1, SQLITE_UTF8 | SQLITE_INNOCUOUS, e) ||
                    statement_new(d->db, "UPDATE quorate_state SET value = value WHERE key = 'format'",
                                  &d->one_change, e)
@@ -454,7 +454,7 @@ static int add_newer_arguments(sqlite3 *db, struct error *e)
     return newer_dates_attach(db, e) == 0 ? newer_paths_attach(db, e) : (int)e->code;
 }
 
-static int begin_rules_3(struct determinism *d, struct error *e)
+static int begin_version_3(struct determinism *d, struct error *e)
 {
     return add_newer_arguments(d->db, e) == 0
                ? statement_new(d->db, "DELETE FROM quorate_void", &d->some_changes, e)
@@ -466,32 +466,35 @@ void determinism_allow_reads(struct determinism *d)
     d->reads_too = true;
 }
 
-int determinism_set_rules(struct determinism *d, uint8_t rules, struct error *e)
+int determinism_set_version(struct determinism *d, uint8_t command_version, struct error *e)
 {
-    bool trusted = rules_have(rules, ABILITY_PROCEDURES);
+    bool trusted = command_version_has(command_version, ABILITY_PROCEDURES);
 
-    if (d->rules == rules) {
+    if (d->command_version == command_version) {
         return 0;
     }
     int rc = sqlite3_db_config(d->db, SQLITE_DBCONFIG_TRUSTED_SCHEMA, trusted, NULL);
     if (rc != SQLITE_OK) {
         return sql_error(d->db, rc, "configuring the connection", e);
     }
-    if (trusted && (d->rules < 0 || !rules_have((unsigned)d->rules, ABILITY_PROCEDURES)) &&
+    if (trusted &&
+        (d->command_version < 0 || !command_version_has((unsigned)d->command_version, ABILITY_PROCEDURES)) &&
         (hide_build(d->db, e) || restore_functions(d->db, e) || extensions_hide(d->db, d->reads_too, e) ||
          call_functions_attach(&d->call_functions, d->db, &d->authorizer, e))) {
         return (int)e->code;
     }
-    if (rules_have(rules, ABILITY_NEWER_FUNCTIONS) && d->one_change == NULL && begin_rules_2(d, e)) {
+    if (command_version_has(command_version, ABILITY_NEWER_FUNCTIONS) && d->one_change == NULL &&
+        begin_version_2(d, e)) {
         return (int)e->code;
     }
-    if (rules_have(rules, ABILITY_NEWER_ARGUMENTS) && d->some_changes == NULL && begin_rules_3(d, e)) {
+    if (command_version_has(command_version, ABILITY_NEWER_ARGUMENTS) && d->some_changes == NULL &&
+        begin_version_3(d, e)) {
         return (int)e->code;
     }
-    d->authorizer.permits = rules_have(rules, ABILITY_PERMISSIONS);
-    d->authorizer.sets_flags = rules_have(rules, ABILITY_FLAG_PRAGMAS);
-    d->authorizer.sets_keys = rules_have(rules, ABILITY_KEYS_DEFAULT);
-    d->rules = rules;
+    d->authorizer.permits = command_version_has(command_version, ABILITY_PERMISSIONS);
+    d->authorizer.sets_flags = command_version_has(command_version, ABILITY_FLAG_PRAGMAS);
+    d->authorizer.sets_keys = command_version_has(command_version, ABILITY_KEYS_DEFAULT);
+    d->command_version = command_version;
     return 0;
 }
 

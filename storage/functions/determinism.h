@@ -47,7 +47,7 @@ int determinism_count_anew(struct determinism *d, struct error *e);
 
 /* What last_insert_rowid(), changes() and total_changes() answer. */
 struct command_counters determinism_counters(const struct determinism *d);
-/* Makes the first two answer as they did; from BATCH_RULES_2 on, inside the entry's transaction. The
+/* Makes the first two answer as they did; from COMMAND_VERSION_2 on, inside the entry's transaction. The
  * authorizer must trust the caller. Returns SQLite's code. */
 int determinism_restore_counters(struct determinism *d, const struct command_counters *counters);
 /* The same for all three. */
@@ -62,9 +62,9 @@ int determinism_check(const char *sql, size_t n, struct error *e);
 void determinism_allow_reads(struct determinism *d);
 /* Outside of a transaction: the entry that comes is executed by these rules (batch.h). By the first ones
  * functions and virtual tables that SQLite does not call harmless are refused in what the schema holds. */
-int determinism_set_rules(struct determinism *d, uint8_t rules, struct error *e);
+int determinism_set_version(struct determinism *d, uint8_t command_version, struct error *e);
 
-/* As call_functions_next_id(). From BATCH_RULES_1 on. */
+/* As call_functions_next_id(). From COMMAND_VERSION_1 on. */
 int determinism_next_id(struct determinism *d, int64_t *ret_id);
 /* Grows with each id that is drawn. */
 uint64_t determinism_ids_drawn(const struct determinism *d);

@@ -42,7 +42,7 @@ int newer_dates_check_definition(const char *sql, const char *end, struct error 
 int unix_ms_attach(sqlite3 *db, struct error *e);
 /* next_time(): when a time of the day, or a line of a crontab, comes next. RULES, which is kept, has those
  * that are in force at each call; NULL: the newest. */
-int next_time_attach(sqlite3 *db, const int *rules, struct error *e);
+int next_time_attach(sqlite3 *db, const int *command_version, struct error *e);
 
 /* What Django and SQLAlchemy register in their own process. A, which is kept, says at each call whether the
  * result is replicated: then what depends on the machine's tzdata or Unicode tables is an error. */

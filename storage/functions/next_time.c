@@ -272,10 +272,10 @@ static void sql_next_time(sqlite3_context *context, int n, sqlite3_value **argum
     int64_t after = is_integer ? sqlite3_value_int64(arguments[1]) : -1, minute = 0;
     const char *text = (const char *)sqlite3_value_text(arguments[0]);
     size_t len = (size_t)sqlite3_value_bytes(arguments[0]);
-    const int *rules = sqlite3_user_data(context);
+    const int *command_version = sqlite3_user_data(context);
     struct parser p = {.at = text != NULL ? text : "",
-                       .is_revised = rules == NULL || *rules < 0 ||
-                                     rules_have((unsigned)*rules, ABILITY_REVISED_STORES)};
+                       .is_revised = command_version == NULL || *command_version < 0 ||
+                                     command_version_has((unsigned)*command_version, ABILITY_REVISED_STORES)};
     struct schedule s = {.offset = 0};
 
     if (text == NULL && sqlite3_errcode(sqlite3_context_db_handle(context)) == SQLITE_NOMEM) {
@@ -298,9 +298,9 @@ static void sql_next_time(sqlite3_context *context, int n, sqlite3_value **argum
     }
 }
 
-int next_time_attach(sqlite3 *db, const int *rules, struct error *e)
+int next_time_attach(sqlite3 *db, const int *command_version, struct error *e)
 {
-    const struct sql_function function = {"next_time", 2, sql_next_time, rules, 0};
+    const struct sql_function function = {"next_time", 2, sql_next_time, command_version, 0};
 
     return function_list_add(db, &function, 1, FUNCTION_PURE, e);
 }

@@ -41,7 +41,7 @@ struct digest {
     bool hooked, blind;
     bool settings;     /* of FTS5 were written, and digest_settle() has not dealt with that */
     bool had_settings; /* it has, since digest_take_settings() */
-    uint8_t rules;
+    uint8_t command_version;
     sqlite3 *db;
     struct digest_table **table; /* sorted by name */
     size_t count, cap;
@@ -365,7 +365,7 @@ static int follow_table(struct digest *d, const char *name, digest_sum schema, c
     t->seen = true;
     t->made = ++d->made;
     t->of_store = stores_has_name(name);
-    digest_table_use_rules(t, d->rules);
+    digest_table_use_version(t, d->command_version);
     int rc = saved->tables != NULL ? find_saved(saved, t, e) : scan_changed(d, t, e);
     return rc == Q_OK && d->hooked && !d->blind ? check_names(d, t, e) : rc;
 }
@@ -537,7 +537,8 @@ int digest_settle(struct digest *d, struct error *e)
     }
     int rc = statement_run(d->settle);
     rc = rc == SQLITE_OK ? statement_run(d->settled) : rc;
-    if (rc == SQLITE_OK && d->settings && (d->blind || rules_have(d->rules, ABILITY_SETTLED_STATEMENTS))) {
+    if (rc == SQLITE_OK && d->settings &&
+        (d->blind || command_version_has(d->command_version, ABILITY_SETTLED_STATEMENTS))) {
         rc = sqlite3_exec(d->db, "CREATE VIEW quorate_settings AS SELECT 1; DROP VIEW quorate_settings", NULL,
                           NULL, NULL);
         d->settings = rc != SQLITE_OK;
@@ -659,15 +660,15 @@ static int recount_table(struct digest *d, struct digest_table *t, struct buf *w
     return rc;
 }
 
-int digest_use_rules(struct digest *d, uint8_t rules, struct buf *wrong, struct error *e)
+int digest_use_version(struct digest *d, uint8_t command_version, struct buf *wrong, struct error *e)
 {
     int rc = Q_OK;
 
-    d->rules = rules;
+    d->command_version = command_version;
     for (size_t i = 0; rc == Q_OK && i < d->count; i++) {
         struct digest_table *t = d->table[i];
 
-        digest_table_use_rules(t, rules);
+        digest_table_use_version(t, command_version);
         if (wrong != NULL && t->source == DIGEST_BY_GROUP) {
             rc = recount_table(d, t, wrong, e);
         }

@@ -42,7 +42,7 @@ struct digest;
 /* What digest_check() found beside the names. */
 struct digest_difference {
     struct recount_command recount; /* counts anew what differs */
-    bool miscounted; /* all of it are tables that BATCH_RULES_0 may have counted wrongly: under these it
+    bool miscounted; /* all of it are tables that COMMAND_VERSION_0 may have counted wrongly: under these it
                         proves nothing */
 };
 
@@ -55,10 +55,10 @@ int digest_new(sqlite3 *db, const void *saved, size_t n, struct digest **ret_dig
  * table. So its sums mean nothing, but digest_effect() does. */
 int digest_new_blind(sqlite3 *db, struct digest **ret_digest, struct error *e);
 /* Rows are counted as RULES (batch.h) have it from now on, also if what is open is rolled back; at first as
- * BATCH_RULES_0. Older rules never come back. WRONG: tables that older rules may have counted wrongly are
+ * COMMAND_VERSION_0. Older rules never come back. WRONG: tables that older rules may have counted wrongly are
  * scanned, and it gets the names of those that were, as in digest_check(); NULL: none is. Errors: as
  * digest_recount(). */
-int digest_use_rules(struct digest *d, uint8_t rules, struct buf *wrong, struct error *e);
+int digest_use_version(struct digest *d, uint8_t command_version, struct buf *wrong, struct error *e);
 /* The sums become those of the rows that are there, of tables whose names have a hash in TABLES (XXH3-64), or
  * of all if COUNT is 0, and of the schema. WRONG gets the names of those that change, as in digest_check().
  * Errors: SQLite's; Q_NOMEM. */

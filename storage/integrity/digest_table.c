@@ -253,9 +253,10 @@ static void put_key(const struct digest_table *t, bool group, sqlite3_str *condi
     }
 }
 
-void digest_table_use_rules(struct digest_table *t, uint8_t rules)
+void digest_table_use_version(struct digest_table *t, uint8_t command_version)
 {
-    if (rules_have(rules, ABILITY_EXACT_DIGEST) && t->misread && t->source != DIGEST_BY_GROUP) {
+    if (command_version_has(command_version, ABILITY_EXACT_DIGEST) && t->misread &&
+        t->source != DIGEST_BY_GROUP) {
         sqlite3_finalize(t->by_key);
         t->by_key = NULL;
         t->source = DIGEST_BY_GROUP;

@@ -65,7 +65,7 @@ struct digest_table {
     struct digest_column *column;
     enum digest_source source;
     enum digest_shadow shadow;
-    bool misread;         /* wants DIGEST_BY_GROUP, which BATCH_RULES_0 does not know */
+    bool misread;         /* wants DIGEST_BY_GROUP, which COMMAND_VERSION_0 does not know */
     bool of_store;        /* stores_has_name(); set by the digest */
     bool sequence;        /* it is sqlite_sequence */
     const char *rowid;    /* SQL's name for the rowid; NULL if there is none or columns hide it. Static */
@@ -96,8 +96,9 @@ int digest_table_new(sqlite3 *db, const char *name, digest_sum schema, struct di
 void digest_table_free(struct digest_table *t);
 /* The name that clients know: without DIGEST_TWIN_PREFIX. Borrowed. */
 const char *digest_table_shown(const struct digest_table *t);
-/* T's rows are read as RULES (batch.h) have it; at first as BATCH_RULES_0, and never as older ones again. */
-void digest_table_use_rules(struct digest_table *t, uint8_t rules);
+/* T's rows are read as RULES (batch.h) have it; at first as COMMAND_VERSION_0, and never as older ones again.
+ */
+void digest_table_use_version(struct digest_table *t, uint8_t command_version);
 
 /* Whether SQLite drew the names of some columns at random: CREATE TABLE AS with six columns of one name "a"
  * calls them "a", "a:1" to "a:4", and then "a:" with any number above. Errors: SQLite's. */

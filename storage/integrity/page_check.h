@@ -2,7 +2,7 @@
  * that opens the file writes pages without one: the sqlite3 shell that looks at it after a crash copies the
  * WAL into the file, and VACUUM or a statement writes pages of its own.
  *
- * Releases before BATCH_RULES_3 left blank pages without one, also such that are in use.
+ * Releases before COMMAND_VERSION_3 left blank pages without one, also such that are in use.
  *
  *   1. A page that is what its checksum says but for one bit is damaged. In an encrypted file, which no other
  *      program writes, so is each page that is not blank.

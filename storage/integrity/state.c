@@ -131,7 +131,7 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
     *ret_state = (struct store_position){.index = (uint64_t)number[INDEX],
                                          .term = (uint64_t)number[TERM],
                                          .time_ms = (uint64_t)number[TIME_MS],
-                                         .rules = (uint8_t)(number[FORMAT] - 1),
+                                         .command_version = (uint8_t)(number[FORMAT] - 1),
                                          .history = history,
                                          .keys = keys};
     return 0;
@@ -147,11 +147,12 @@ static int record_build(sqlite3 *db, const char *text, struct error *e)
     return end_transaction(db, rc == 0 ? state_sum_renew(db, e) : rc, e);
 }
 
-static int check_build(sqlite3 *db, bool adopt, const char *recorded, uint8_t rules, struct error *e)
+static int check_build(sqlite3 *db, bool adopt, const char *recorded, uint8_t command_version,
+                       struct error *e)
 {
     char mine[BUILD_TEXT_MAX];
     bool known = false;
-    int rc = build_text(mine, rules, e);
+    int rc = build_text(mine, command_version, e);
 
     if (rc == 0 && recorded[0] != '\0' && !adopt) {
         rc = build_compare(recorded, mine, e);
@@ -172,7 +173,7 @@ int state_open(sqlite3 *db, bool adopt, struct store_position *ret_state, struct
     buf_put_u8(&recorded, 0);
     rc = rc == 0 ? buf_check(&recorded, "the recorded SQLite", e) : rc;
     adopt = adopt || (rc == 0 && ret_state->index == 0); /* no SQL has run */
-    rc = rc == 0 ? check_build(db, adopt, (const char *)recorded.data, ret_state->rules, e) : rc;
+    rc = rc == 0 ? check_build(db, adopt, (const char *)recorded.data, ret_state->command_version, e) : rc;
     buf_close(&recorded);
     return rc;
 }
@@ -261,7 +262,7 @@ int state_save_keys(sqlite3 *db, enum foreign_keys_default keys, struct error *e
                               "writing quorate_state", e, "s", foreign_keys_default_name(keys));
 }
 
-int state_save_rules(sqlite3 *db, uint8_t rules, struct error *e)
+int state_save_command_version(sqlite3 *db, uint8_t command_version, struct error *e)
 {
     char sql[200];
 
@@ -269,6 +270,6 @@ int state_save_rules(sqlite3 *db, uint8_t rules, struct error *e)
         sql, sizeof sql,
         "UPDATE quorate_state SET value = %d WHERE key = 'format';"
         "UPDATE quorate_state SET value = value || ' %s' WHERE key = 'sqlite' AND NOT instr(value, '%s')",
-        1 + rules, build_architecture, build_architecture);
+        1 + command_version, build_architecture, build_architecture);
     return statement_once(db, sql, e);
 }

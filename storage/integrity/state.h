@@ -8,20 +8,17 @@
  *         index      of the last entry that is applied; 0 before the first
  *         term       of that entry
  *         time_ms    Unix time that the last batch ran at
- *         digest     what digest_save() gave after that entry; NULL: scan. From BATCH_RULES_3 on, the
+ *         digest     what digest_save() gave after that entry; NULL: scan. From COMMAND_VERSION_3 on, the
  *                    checksum of all rows follows (state_sum.h)
  *         sqlite     which SQLite wrote it (build.h)
- *         base       from BATCH_RULES_2 on: names the last change of a table or the schema of clients. It is
- *                    the index of that entry, or with ABILITY_CHAIN the link of a COMMIT (command.h). Only a
- *                    COMMIT that follows this change is done. No row: 0
- *         history    from BATCH_RULES_3 on: its identity, as text (history_id.h). NULL, by any rules: a
- *                    restore or a recovery has begun a history that has no id yet
- *         foreign_keys  from BATCH_RULES_3 on: their default, as text (foreign_keys_default.h). No row: the
- *                    option counts
- *     quorate_kv (ns, key, version, value): the KV store
- *     quorate_kv_floor (ns, version): the highest version that a deleted key of the namespace had
- * and, since it was first used:
- *     quorate_kv_expiry (ns, key, until): when keys expire, Unix time in ms (stores/kv.sql) */
+ *         base       from COMMAND_VERSION_2 on: names the last change of a table or the schema of clients. It
+ * is the index of that entry, or with ABILITY_CHAIN the link of a COMMIT (command.h). Only a COMMIT that
+ * follows this change is done. No row: 0 history    from COMMAND_VERSION_3 on: its identity, as text
+ * (history_id.h). NULL, by any rules: a restore or a recovery has begun a history that has no id yet
+ *         foreign_keys  from COMMAND_VERSION_3 on: their default, as text (foreign_keys_default.h). No row:
+ * the option counts quorate_kv (ns, key, version, value): the KV store quorate_kv_floor (ns, version): the
+ * highest version that a deleted key of the namespace had and, since it was first used: quorate_kv_expiry
+ * (ns, key, until): when keys expire, Unix time in ms (stores/kv.sql) */
 #ifndef QUORATE_STORAGE_INTEGRITY_STATE_H
 #define QUORATE_STORAGE_INTEGRITY_STATE_H
 
@@ -30,7 +27,7 @@
 #include "storage/command/store_types.h"
 #include "storage/integrity/digest.h"
 
-enum { STATE_FORMAT = 1 + BATCH_RULES_MAX };
+enum { STATE_FORMAT = 1 + COMMAND_VERSION_MAX };
 
 /* Makes the tables, in one transaction, if DB is empty; checks format and SQLite otherwise. ADOPT: records
  * this SQLite whatever was recorded. RET_STATE has no digest: ret_digest gets the saved one, if any
@@ -74,6 +71,6 @@ int state_save_keys(sqlite3 *db, enum foreign_keys_default keys, struct error *e
 #define STATE_FORGET_KEYS_SQL "DELETE FROM quorate_state WHERE key = 'foreign_keys'"
 
 /* Records that RULES are in force from this entry on, in the open transaction. */
-int state_save_rules(sqlite3 *db, uint8_t rules, struct error *e);
+int state_save_command_version(sqlite3 *db, uint8_t command_version, struct error *e);
 
 #endif

@@ -126,7 +126,7 @@ int state_sum_append(struct state_sum *s, sqlite3 *db, const struct store_positi
 size_t state_sum_digest_bytes(int64_t format, size_t n)
 {
     bool has_sum =
-        format > 0 && rules_have((unsigned)(format - 1), ABILITY_STATE_SUM) && n >= STATE_SUM_BYTES;
+        format > 0 && command_version_has((unsigned)(format - 1), ABILITY_STATE_SUM) && n >= STATE_SUM_BYTES;
 
     return has_sum ? n - STATE_SUM_BYTES : n;
 }

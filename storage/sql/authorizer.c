@@ -490,7 +490,7 @@ static int authorizer_judge(void *context, int action, const char *third, const 
     if (authorizer_ends(a)) {
         return authorizer_refuse(a, "compiling this statement", NULL, " takes too long");
     }
-    if (a->guards && guard(a, action, third, fourth, inside) != SQLITE_OK) {
+    if (a->checks_rights && guard(a, action, third, fourth, inside) != SQLITE_OK) {
         return SQLITE_DENY;
     }
     switch (action) {
@@ -555,7 +555,7 @@ int authorizer_attach(struct authorizer *a, sqlite3 *db, bool writer, struct err
 
 void authorizer_guard(struct authorizer *a, const uint32_t *held)
 {
-    a->guards = held != NULL;
+    a->checks_rights = held != NULL;
     a->held = held != NULL ? *held : 0;
 }
 

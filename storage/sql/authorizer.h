@@ -48,8 +48,8 @@ struct authorizer {
     /* For others to set. */
     bool permits; /* by the rules of this release (batch.h) a writer may use only what is known to be the same
                      everywhere; by those of the first one, all that is not known to differ */
-    bool sets_flags; /* BATCH_RULES_2: a request may turn on the PRAGMAs of AUTHORIZER_FLAGS_OFF, and call the
-                        functions of FUNCTION_CLIENTS; REINDEX leaves out the store's own indexes */
+    bool sets_flags; /* COMMAND_VERSION_2: a request may turn on the PRAGMAs of AUTHORIZER_FLAGS_OFF, and call
+                        the functions of FUNCTION_CLIENTS; REINDEX leaves out the store's own indexes */
     bool sets_keys;  /* ABILITY_KEYS_DEFAULT */
     bool gives_ids;  /* the statement may call INSERT_ID_FUNCTION (insert_form.h) */
     bool planner;    /* saw a statement that changes the schema or the statistics of the query planner */
@@ -66,7 +66,7 @@ struct authorizer {
     bool trusted; /* refuses nothing */
     bool owns;    /* the store's own names are no reason to refuse */
     bool refused;
-    bool guards;             /* looks at what the client may do */
+    bool checks_rights;      /* looks at what the client may do */
     uint32_t held;           /* of enum right */
     bool (*ends)(void *ctx); /* NULL: it is never stopped */
     void *ctx;
@@ -89,7 +89,7 @@ bool authorizer_replicates(const struct authorizer *a);
 /* While trusted, everything passes: for the store's own statements. They must be compiled again after a
  * change of the schema, and step does that by itself: so step them in trust too. */
 void authorizer_trust(struct authorizer *a, bool trusted);
-/* A writer's, from BATCH_RULES_1 on: while READS, it judges as that of a reader. */
+/* A writer's, from COMMAND_VERSION_1 on: while READS, it judges as that of a reader. */
 void authorizer_as_reader(struct authorizer *a, bool reads);
 /* While OWNS, judges what clients wrote as ever, but under names of the store's own; afterwards it trusts. */
 void authorizer_make_own(struct authorizer *a, bool owns);

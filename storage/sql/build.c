@@ -51,7 +51,7 @@ bool build_names_architecture(const char *text)
     return strstr(text, ARCHITECTURE) != NULL;
 }
 
-int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t rules, struct error *e)
+int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t command_version, struct error *e)
 {
     int version = sqlite3_libversion_number();
     struct buf text = {.max = BUILD_TEXT_MAX};
@@ -68,7 +68,7 @@ int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t rules, struct error *e)
             buf_printf(&text, " %s", option);
         }
     }
-    if (rules_have(rules, ABILITY_ARCHITECTURE)) {
+    if (command_version_has(command_version, ABILITY_ARCHITECTURE)) {
         buf_printf(&text, " %s", build_architecture);
     }
     buf_put_u8(&text, 0);
@@ -171,7 +171,7 @@ int build_check(const char *text, struct error *e)
     if (text[0] == '\0') {
         return 0;
     }
-    return build_text(mine, BATCH_RULES_MAX, e) ? (int)e->code : build_compare(text, mine, e);
+    return build_text(mine, COMMAND_VERSION_MAX, e) ? (int)e->code : build_compare(text, mine, e);
 }
 
 /* The program or library that FUNCTION is in; NULL: not known. A program that takes the address of a function

@@ -20,7 +20,7 @@ extern const char build_architecture[];
 /* Whether TEXT has such a word, of any architecture. */
 bool build_names_architecture(const char *text);
 /* The text as it is by RULES. Errors: Q_NOMEM; Q_TOO_BIG it has BUILD_TEXT_MAX bytes or more. */
-int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t rules, struct error *e);
+int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t command_version, struct error *e);
 /* Compares two such texts. Q_MISMATCH names the first word that only one of them has. An architecture is
  * compared if both have one. */
 int build_compare(const char *recorded, const char *mine, struct error *e);

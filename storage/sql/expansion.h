@@ -22,7 +22,7 @@ enum {
 
 /* Of the first statement from SQL to END, which is to be compiled on DB. If it makes a view, all views are
  * counted with it. Q_SQL: it becomes larger than that; the text is for the client. Others: SQLite's.
- * LIMITS_DEPTH is false only for entries before BATCH_RULES_2. */
+ * LIMITS_DEPTH is false only for entries before COMMAND_VERSION_2. */
 int expansion_check(sqlite3 *db, const char *sql, const char *end, bool limits_depth, struct error *e);
 
 #endif

@@ -15,8 +15,8 @@ enum function_kind {
     FUNCTION_FOREIGN, /* not known: of an extension that the program around the node has loaded */
     FUNCTION_LOCAL,   /* SQLite's; it depends on the connection, the file or the build: refused */
     FUNCTION_SQLITES, /* SQLite's own */
-    FUNCTION_NEWER,   /* of later releases of SQLite; from BATCH_RULES_2 on the store has them itself */
-    FUNCTION_CLIENTS, /* for client libraries and procedures; the store has them from BATCH_RULES_2 on */
+    FUNCTION_NEWER,   /* of later releases of SQLite; from COMMAND_VERSION_2 on the store has them itself */
+    FUNCTION_CLIENTS, /* for client libraries and procedures; the store has them from COMMAND_VERSION_2 on */
     FUNCTION_MODULES, /* of FTS5 and R-tree, which register theirs as extensions do */
     FUNCTION_STORES,  /* the store registers its own version over SQLite's */
 };

@@ -42,14 +42,14 @@ static void procedures_forget(struct procedure *p)
 
 void procedures_init(struct procedures *p, sqlite3 *db)
 {
-    *p = (struct procedures){.db = db, .rules = BATCH_RULES_MAX};
+    *p = (struct procedures){.db = db, .command_version = COMMAND_VERSION_MAX};
 }
 
-void procedures_use_rules(struct procedures *p, uint8_t rules)
+void procedures_use_version(struct procedures *p, uint8_t command_version)
 {
-    if (rules != p->rules) {
+    if (command_version != p->command_version) {
         procedures_close(p);
-        p->rules = rules;
+        p->command_version = command_version;
     }
 }
 
@@ -224,9 +224,10 @@ static int procedures_load(const struct procedures *all, const char *name, size_
 
     if (p != NULL) {
         p->name = strndup(name, n);
-        p->words = parameters.p != NULL
-                       ? strndup(parameters.p, parameters.n)
-                       : list_used(body.p, body.n, rules_have(all->rules, ABILITY_NESTED_CALLS));
+        p->words =
+            parameters.p != NULL
+                ? strndup(parameters.p, parameters.n)
+                : list_used(body.p, body.n, command_version_has(all->command_version, ABILITY_NESTED_CALLS));
         p->source = calloc(1, parameters.n + body.n + 2);
     }
     if (p == NULL || p->name == NULL || p->words == NULL || p->source == NULL) {
@@ -303,7 +304,7 @@ static int not_found(const struct procedures *p, const char *name, size_t n, str
     struct stores_procedure one;
 
     for (unsigned i = 0; stores_procedure(i, &one); i++) {
-        if (stores_find_by_rules(one.name.p, one.name.n, p->rules, &one)) {
+        if (stores_find_by_version(one.name.p, one.name.n, p->command_version, &one)) {
             buf_put_bytes(&names, one.name.p, one.name.n);
             buf_put_u8(&names, 0);
         }
@@ -344,8 +345,8 @@ static bool has_tables(sqlite3 *db, char names[2][STORES_NAME_MAX])
 
 static struct stores_text additions_of(const struct procedures *p, const struct stores_procedure *one)
 {
-    return rules_have(p->rules, ABILITY_STORE_ADDITIONS) ? stores_additions(one)
-                                                         : (struct stores_text){.p = NULL};
+    return command_version_has(p->command_version, ABILITY_STORE_ADDITIONS) ? stores_additions(one)
+                                                                            : (struct stores_text){.p = NULL};
 }
 
 struct stores_text procedures_lack(const struct procedures *p, const struct stores_procedure *one)
@@ -367,7 +368,7 @@ static int load_of_store(const struct procedures *p, struct stores_text name, bo
 
     procedures_forget(*place);
     *place = NULL;
-    stores_find_by_rules(name.p, name.n, p->rules, &one);
+    stores_find_by_version(name.p, name.n, p->command_version, &one);
     if (lacks_additions) {
         additions_put_as_empty(additions_of(p, &one), one.body, &body);
         one.body = (struct stores_text){(const char *)body.data, body.len};
@@ -382,7 +383,7 @@ static int load_of_store(const struct procedures *p, struct stores_text name, bo
         (*place)->reads = one.reads;
         (*place)->is_new = one.is_new;
         (*place)->lacks_additions = lacks_additions;
-        (*place)->null_is_default = rules_have(p->rules, ABILITY_CORRECTED_STORES);
+        (*place)->null_is_default = command_version_has(p->command_version, ABILITY_CORRECTED_STORES);
     }
     return rc;
 }
@@ -467,7 +468,7 @@ int procedures_find(struct procedures *p, const char *name, size_t n, struct pro
     struct procedure **place = place_of(p, name, n);
     struct stores_procedure one;
     bool is_there = is_kept(*place, name, n) && (*place)->tables[0][0] != '\0';
-    bool of_store = is_there || stores_find_by_rules(name, n, p->rules, &one);
+    bool of_store = is_there || stores_find_by_version(name, n, p->command_version, &one);
 
     of_store = of_store && !((is_there ? (*place)->is_new : one.is_new) && may_be_in_table(p, name, n));
     int rc = of_store ? find_in_stores(p, (struct stores_text){name, n}, place, e)

@@ -6,7 +6,7 @@
  *
  * PARAMETERS is a list such as "queue, max=1, delay=5m, note='a, b', id number, key=null": one without a
  * value must be given, to a store's procedure also not as NULL; for the others of a store's procedure NULL is
- * their value, from BATCH_RULES_2 on. One that is a number, or has a number as its
+ * their value, from COMMAND_VERSION_2 on. One that is a number, or has a number as its
  * value, takes numbers, also as text, and NULL. PARAMETERS NULL: those that BODY uses, all of them required.
  * BODY is statements, which use them as :queue, :max, ...; :call stands for a number that is drawn for each
  * call (call_functions.h). The statements are compiled when they first run, and kept as long as the table
@@ -87,8 +87,8 @@ struct procedure {
 /* Those of one connection; memory of the caller, its fields are private. Zeroed until init. */
 struct procedures {
     sqlite3 *db;
-    sqlite3_stmt *find; /* NULL: there was no table yet */
-    uint8_t rules;      /* of the stores' procedures */
+    sqlite3_stmt *find;      /* NULL: there was no table yet */
+    uint8_t command_version; /* of the stores' procedures */
     uint64_t calls;
     struct procedure *kept[PROCEDURES_KEPT];
 };
@@ -97,7 +97,7 @@ struct procedures {
 void procedures_init(struct procedures *p, sqlite3 *db);
 /* The stores' procedures are from now on those of these RULES (batch.h); at first of the newest. Not during a
  * call. */
-void procedures_use_rules(struct procedures *p, uint8_t rules);
+void procedures_use_version(struct procedures *p, uint8_t command_version);
 /* A zeroed struct may be closed. */
 void procedures_close(struct procedures *p);
 

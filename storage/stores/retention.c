@@ -19,7 +19,7 @@
 
 #define TEXT_OF(value) (int)cursor_left(&(value).bytes), (const char *)(value).bytes.p
 
-char *retention_trial(struct cursor parameters, uint8_t rules)
+char *retention_trial(struct cursor parameters, uint8_t command_version)
 {
     struct cursor ignored;
     struct value name = command_parameter(&parameters, &ignored);
@@ -28,7 +28,8 @@ char *retention_trial(struct cursor parameters, uint8_t rules)
     struct value unit = command_parameter(&parameters, &ignored);
     sqlite3_str *sql = sqlite3_str_new(NULL);
 
-    if (rules_have(rules, ABILITY_CORRECTED_STORES) && time.type == VALUE_TEXT && source.type == VALUE_TEXT) {
+    if (command_version_has(command_version, ABILITY_CORRECTED_STORES) && time.type == VALUE_TEXT &&
+        source.type == VALUE_TEXT) {
         sqlite3_str_appendf(sql, UNIT_SQL, TEXT_OF(unit), TEXT_OF(time), TEXT_OF(time), TEXT_OF(source));
     }
     sqlite3_str_appendf(sql, "CALL \"rule:%.*s.check\"; EXPLAIN CALL \"rule:%.*s.ready\"", TEXT_OF(name),

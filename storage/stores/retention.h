@@ -12,9 +12,9 @@
 bool retention_has_procedure(const char *name, size_t n);
 
 /* Statements that apply the rule to the first rows of its table, and that the caller takes back. They fail
- * for a column that is not there, for a constraint, and from BATCH_RULES_2 on for times of another unit.
+ * for a column that is not there, for a constraint, and from COMMAND_VERSION_2 on for times of another unit.
  * PARAMETERS: those of a call of rule.add that has succeeded, in their order. To be freed with
  * sqlite3_free(); NULL: no memory. */
-char *retention_trial(struct cursor parameters, uint8_t rules);
+char *retention_trial(struct cursor parameters, uint8_t command_version);
 
 #endif

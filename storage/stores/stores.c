@@ -148,15 +148,16 @@ static void use_older_text(const char *file, struct stores_procedure *p)
     }
 }
 
-bool stores_find_by_rules(const char *name, size_t n, uint8_t rules, struct stores_procedure *ret_procedure)
+bool stores_find_by_version(const char *name, size_t n, uint8_t command_version,
+                            struct stores_procedure *ret_procedure)
 {
     size_t k = find_stores(name, n, ret_procedure);
 
-    if (k == STORES || rules_have(rules, ABILITY_REVISED_STORES)) {
+    if (k == STORES || command_version_has(command_version, ABILITY_REVISED_STORES)) {
         return k < STORES;
     }
     use_older_text(stores[k].rules_2, ret_procedure);
-    if (rules_have(rules, ABILITY_CORRECTED_STORES)) {
+    if (command_version_has(command_version, ABILITY_CORRECTED_STORES)) {
         return ret_procedure->body.n > 0;
     }
     use_older_text(stores[k].rules_1, ret_procedure);

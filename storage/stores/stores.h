@@ -41,7 +41,8 @@ bool stores_procedure(unsigned i, struct stores_procedure *ret_procedure);
 /* The one of this name. False: no store has it. */
 bool stores_find(const char *name, size_t n, struct stores_procedure *ret_procedure);
 /* The same for an entry of the log, which may have older RULES (batch.h). */
-bool stores_find_by_rules(const char *name, size_t n, uint8_t rules, struct stores_procedure *ret_procedure);
+bool stores_find_by_version(const char *name, size_t n, uint8_t command_version,
+                            struct stores_procedure *ret_procedure);
 /* Whether NAME is that of a procedure that says when to call another one: NAME.ready. */
 bool stores_asks(const char *name, size_t n);
 /* Whether the procedure NAME is rule.add, whose call also tries the rule with rows of a client's table. */

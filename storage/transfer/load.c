@@ -334,7 +334,8 @@ static int run_schema(struct stream *s, struct cursor *c, struct error *e)
         return malformed(e);
     }
     if (determinism_check(sql, n, e) ||
-        (rules_have(s->w->rules, ABILITY_TOKENIZER_CHECK) && extensions_check_tokenizers(sql, n, e))) {
+        (command_version_has(s->w->command_version, ABILITY_TOKENIZER_CHECK) &&
+         extensions_check_tokenizers(sql, n, e))) {
         return (int)e->code;
     }
     authorizer_trust(s->w->authorizer, false);
@@ -828,7 +829,7 @@ static int run_step(struct sql *w, const struct load_command *command, bool fore
     *ret_changed = command->step == LOAD_BEGIN ? !mine : open;
     if (command->step == LOAD_BEGIN) {
         return !mine && (make_table(w, command->load, false, e) ||
-                         (rules_have(w->rules, ABILITY_STAGED_LOAD) &&
+                         (command_version_has(w->command_version, ABILITY_STAGED_LOAD) &&
                           write_stage(w, &(struct stage){.need = RECORD_HEADER}, e)))
                    ? (int)e->code
                    : 0;

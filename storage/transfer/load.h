@@ -3,13 +3,11 @@
  *
  *     BEGIN     makes the table quorate_load, in place of that of an earlier load that never ended: until
  *               then, the pieces of one whose sender died stay
- *     PIECE     keeps a piece there; in any order, also twice. From BATCH_RULES_1 on its rows are written at
- *               once, to tables that no client sees
- *     FINISH    the old tables, indexes, views and triggers go, what the pieces say comes, all in this one
- *               entry; or, if that fails, nothing changes
- *     ADD       in place of FINISH, from BATCH_RULES_2 on: nothing goes, so the names must be new.
- *               sqlite_sequence keeps its rows, and a setting of the HEADER that is 0 its value
- *     ABORT     throws the pieces away
+ *     PIECE     keeps a piece there; in any order, also twice. From COMMAND_VERSION_1 on its rows are written
+ * at once, to tables that no client sees FINISH    the old tables, indexes, views and triggers go, what the
+ * pieces say comes, all in this one entry; or, if that fails, nothing changes ADD       in place of FINISH,
+ * from COMMAND_VERSION_2 on: nothing goes, so the names must be new. sqlite_sequence keeps its rows, and a
+ * setting of the HEADER that is 0 its value ABORT     throws the pieces away
  *
  * So readers see the old content, all of it, and then the new one, all of it. Every step may be sent again
  * when it is not known whether it was done. The load that begins later wins: the other one's next step is
@@ -29,12 +27,11 @@
  *
  *     quorate_load (number INTEGER PRIMARY KEY, data BLOB)
  *         0            u64 load, u8 1 when it is finished, and then there are no pieces
- *         1, 2, ...    the pieces; from BATCH_RULES_1 on what is left of those up to the last one without a
- *                      gap, and pieces behind a gap
- *         -1           by BATCH_RULES_1: u64 the last piece of those without a gap, u64 bytes that are left
- *                      of them, u64 bytes that the next record needs, u64 kept rows, u8 1 when END came, blob
- *                      the TABLE record whose rows are under way
- *         -2, -3, ...  records that wait for the end, in the order of the stream
+ *         1, 2, ...    the pieces; from COMMAND_VERSION_1 on what is left of those up to the last one without
+ * a gap, and pieces behind a gap -1           by COMMAND_VERSION_1: u64 the last piece of those without a
+ * gap, u64 bytes that are left of them, u64 bytes that the next record needs, u64 kept rows, u8 1 when END
+ * came, blob the TABLE record whose rows are under way -2, -3, ...  records that wait for the end, in the
+ * order of the stream
  *
  * The old content's pages are used again, but the file does not get smaller. */
 #ifndef QUORATE_STORAGE_TRANSFER_LOAD_H

@@ -248,9 +248,9 @@ const char *replica_snapshot_dir(const struct replica *r)
     return NULL;
 }
 
-uint8_t replica_next_rules(const struct replica *r)
+uint8_t replica_next_command_version(const struct replica *r)
 {
-    return BATCH_RULES_MAX;
+    return COMMAND_VERSION_MAX;
 }
 
 void replica_role(struct replica *r, struct replica_role *ret_role)

@@ -36,7 +36,7 @@ static void write_and_read_a_question(struct cursor *input)
     ask.incarnation = cursor_u64(input);
     ask.replaces = cursor_u64(input);
     copy_address(input, ask.address, "a:1");
-    copy_address(input, ask.rules, "");
+    copy_address(input, ask.command_version, "");
     copy_string(input, ask.cluster_name, JOIN_NAME_MAX);
     copy_string(input, ask.semantics, JOIN_SEMANTICS_MAX);
     buf_init(&b, JOIN_ASK_BYTES_MAX);
@@ -45,7 +45,8 @@ static void write_and_read_a_question(struct cursor *input)
     memset(&again, 0, sizeof again);
     FUZZ_CHECK(join_ask_get(b.data, b.len, &again, &e) == 0, "what was written is understood");
     FUZZ_CHECK(again.id == ask.id && again.incarnation == ask.incarnation && again.replaces == ask.replaces &&
-                   strcmp(again.address, ask.address) == 0 && strcmp(again.rules, ask.rules) == 0 &&
+                   strcmp(again.address, ask.address) == 0 &&
+                   strcmp(again.command_version, ask.command_version) == 0 &&
                    strcmp(again.cluster_name, ask.cluster_name) == 0 &&
                    strcmp(again.semantics, ask.semantics) == 0,
                "as it was");

@@ -179,7 +179,7 @@ static bool knows_calls(const struct client *client, const struct group_node *no
     struct replica_role role;
 
     replica_role(node->replica, &role);
-    return client->all->config.calls && role.rules >= BATCH_RULES_1;
+    return client->all->config.calls && role.command_version >= COMMAND_VERSION_1;
 }
 
 static void choose(struct client *client, const struct group_node *node, struct op *op)

@@ -229,7 +229,7 @@ static void tune(struct group_node *node, struct replica_config *config)
     config->transaction_bytes = life->swarm.transaction_bytes;
     bool is_old = node->founder && node->boots < 1 + node->id % 3;
     config->first_release = life->swarm.upgrade && is_old;
-    config->rules_held_back = life->swarm.rules_2 && is_old ? BATCH_RULES_MAX - 2 : 0;
+    config->versions_held_back = life->swarm.rules_2 && is_old ? COMMAND_VERSION_MAX - 2 : 0;
     config->sqlite_later = life->swarm.other_sqlite && life->ledger.commit > 1 && node->boots > node->id % 3;
     config->backup_role = life->swarm.ruthless ? BACKUP_ROLE_NONE : BACKUP_ROLE_FOLLOWER;
     config->voters = life->swarm.member_request_us > 0 ? life->swarm.voters : life->swarm.nodes;

@@ -69,7 +69,7 @@ void newcomer_start(struct group_node *node, uint64_t replaces)
     newcomer->ask =
         (struct join_ask){.replaces = replaces, .incarnation = sim_random(node->group->sim, 1, UINT64_MAX)};
     snprintf(newcomer->ask.address, sizeof newcomer->ask.address, "%s", node->address);
-    join_ask_set_rules(&newcomer->ask, BATCH_RULES_MAX);
+    join_ask_set_command_version(&newcomer->ask, COMMAND_VERSION_MAX);
     snprintf(newcomer->ask.cluster_name, sizeof newcomer->ask.cluster_name, "%s", GROUP_NAME);
     cluster_semantics(false, node->group->instructions_max, newcomer->ask.semantics);
     group_say(node->group, "%s asks to be let in, in place of node %" PRIu64, sim_node_name(node->machine),

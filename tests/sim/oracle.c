@@ -100,11 +100,12 @@ static bool play_put(struct oracle *o, const struct op *op, uint64_t index)
     return true;
 }
 
-static bool play(struct oracle *o, const struct op *op, uint64_t index, uint8_t rules)
+static bool play(struct oracle *o, const struct op *op, uint64_t index, uint8_t command_version)
 {
     switch (op->kind) {
     case OP_RUNAWAY: /* a leader of the first release does not know better */
-        return rules < BATCH_RULES_1 || say(o, "entry %" PRIu64 " holds a write without an end", index);
+        return command_version < COMMAND_VERSION_1 ||
+               say(o, "entry %" PRIu64 " holds a write without an end", index);
     case OP_PUT:
     case OP_CAS: return play_put(o, op, index);
     case OP_APPEND: append(&o->model, op->key, op->value); return true;
@@ -121,7 +122,8 @@ static bool play(struct oracle *o, const struct op *op, uint64_t index, uint8_t 
     return say(o, "entry %" PRIu64 " holds a write of an operation that reads", index);
 }
 
-static bool play_write(struct oracle *o, uint64_t value, struct cursor command, uint64_t index, uint8_t rules)
+static bool play_write(struct oracle *o, uint64_t value, struct cursor command, uint64_t index,
+                       uint8_t command_version)
 {
     const struct op *op = value <= o->history->count ? &o->history->ops[value - 1] : NULL;
 
@@ -142,7 +144,7 @@ static bool play_write(struct oracle *o, uint64_t value, struct cursor command, 
     if (o->found[value - 1] == 0 || index == op->index) {
         o->found[value - 1] = index;
     }
-    bool right = play(o, op, index, rules);
+    bool right = play(o, op, index, command_version);
     /* A compare-and-set whose condition does not hold does nothing, and leaves nothing under its key. */
     o->took[value - 1] = !op_is_put(op) || o->model.keys[op->key].value == op->value;
     return right;
@@ -179,7 +181,7 @@ static bool play_entry(struct oracle *o, uint64_t index)
     for (uint32_t i = 0; i < batch.commands; i++) {
         struct cursor command = cursor_blob(&batch.command);
         uint64_t value = question_value(command);
-        if (value != 0 && !play_write(o, value, command, index, batch.rules)) {
+        if (value != 0 && !play_write(o, value, command, index, batch.command_version)) {
             return false;
         }
         if (value == 0 && o->next_read < o->n_reads && o->reads[o->next_read]->index == index) {

@@ -50,7 +50,7 @@ quorate_threaded(node_http_blob_api_test)
 foreach(test joining log_lines options settings)
     quorate_test(node_${test}_test LABEL unit SOURCES node/${test}_test.c LINKS quorate_node)
 endforeach()
-foreach(test curves incarnation events reload)
+foreach(test metric_history incarnation events reload)
     quorate_test(node_${test}_test LABEL unit SOURCES node/${test}_test.c LINKS quorate_node quorate_testlib)
 endforeach()
 quorate_test(node_certificates_test LABEL unit

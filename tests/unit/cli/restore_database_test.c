@@ -34,7 +34,7 @@ static void write_sql(struct scene *s, const char *sql)
     const struct store_position before = kit_position(&s->kit);
     struct batch batch = {.index = before.index + 1,
                           .term = 1,
-                          .rules = BATCH_RULES_MAX,
+                          .command_version = COMMAND_VERSION_MAX,
                           .commands = 1,
                           .time_ms = (uint64_t)((int64_t)before.index * 1000 + 1000 + s->clock_ms),
                           .digest_index = before.index};

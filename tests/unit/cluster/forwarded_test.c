@@ -1,8 +1,8 @@
 /* What other nodes forward, answered. The test plays trials, consensus and rpc. */
 #include "cluster/requests/forwarded.h"
 
+#include "cluster/context/command_version.h"
 #include "cluster/context/rpc.h"
-#include "cluster/context/rules.h"
 #include "cluster/requests/requests.h"
 #include "cluster/requests/trials.h"
 #include "raft_glue/member/consensus.h"
@@ -20,7 +20,7 @@ struct trials {
     struct trials_command *command;
 };
 
-static uint8_t rules; /* in force */
+static uint8_t command_version; /* in force */
 
 struct rpc {
     struct rpc_handler handlers[RPC_KINDS];
@@ -29,9 +29,9 @@ struct rpc {
     char result[32];
 };
 
-uint8_t rules_next(const struct context *c)
+uint8_t command_version_next(const struct context *c)
 {
-    return rules;
+    return command_version;
 }
 
 enum consensus_role consensus_role(const struct consensus *c)
@@ -117,7 +117,7 @@ static struct scene {
 static int set_up(void **state)
 {
     scene = (struct scene){.env.ops = &clock_only};
-    rules = BATCH_RULES_0;
+    command_version = COMMAND_VERSION_0;
     scene.context = (struct context){
         .env = &scene.env, .consensus = &scene.consensus, .trials = &scene.trials, .rpc = &scene.rpc};
     forwarded_serve(&scene.context);
@@ -139,8 +139,11 @@ static struct rpc_request *serve(enum rpc_kind kind, const void *body, size_t n)
     const struct rpc_handler *handler = &scene.rpc.handlers[kind];
     struct rpc_request *request = calloc(1, handler->size);
 
-    *request = (struct rpc_request){
-        .kind = kind, .body = body, .len = n, .owner = &scene.rpc, .rules_0 = rules != BATCH_RULES_0};
+    *request = (struct rpc_request){.kind = kind,
+                                    .body = body,
+                                    .len = n,
+                                    .owner = &scene.rpc,
+                                    .version_0 = command_version != COMMAND_VERSION_0};
     handler->serve(handler->ctx, request);
     return request;
 }
@@ -158,7 +161,7 @@ TEST_CASE_WITH(a_command_is_put_into_the_log_and_its_result_sent_back, set_up, t
     serve(RPC_COMMAND, scene.command.data, scene.command.len);
     assert_int_equal(scene.rpc.replies, 0);
     assert_int_equal(scene.trials.command->len, scene.command.len);
-    assert_int_equal(scene.trials.command->bytes[0], COMMAND_VERSION);
+    assert_int_equal(scene.trials.command->bytes[0], COMMAND_FORMAT);
 
     scene.trials.command->done(scene.trials.command, &answer);
     expect_reply(Q_OK);
@@ -256,7 +259,7 @@ TEST_CASE_WITH(a_withdrawn_command_is_given_up, set_up, tear_down)
 
 TEST_CASE_WITH(a_command_that_is_right_by_the_first_rules_is_refused_after_them, set_up, tear_down)
 {
-    rules = BATCH_RULES_1;
+    command_version = COMMAND_VERSION_1;
     serve(RPC_COMMAND, scene.command.data, scene.command.len);
     expect_reply(Q_BUSY);
     assert_null(scene.trials.command);

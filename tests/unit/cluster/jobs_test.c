@@ -344,7 +344,7 @@ CLUSTER_TEST(nodes_give_equal_pseudonyms_after_the_secret_has_changed, set_up)
 
 static void set_guards(struct group_node *node, struct replica_config *config)
 {
-    config->guards = true;
+    config->has_accounts = true;
 }
 
 /* The leader may do everything; the one who made the procedure may not. */

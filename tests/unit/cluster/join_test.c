@@ -39,7 +39,7 @@ static const struct join_ask question = {.id = 4,
                                          .incarnation = 0x1234567890,
                                          .replaces = 2,
                                          .address = "n3:9000",
-                                         .rules = "rules=1",
+                                         .command_version = "rules=1",
                                          .cluster_name = "orders \xc3\xa9",
                                          .semantics = "foreign-keys=on"};
 

@@ -259,9 +259,9 @@ NEWCOMERS_TEST(a_node_of_another_cluster_or_other_semantics_is_refused)
 NEWCOMERS_TEST(a_node_of_the_first_release_is_refused_by_an_upgraded_cluster)
 {
     newcomers_start(10, 3);
-    CLUSTER_UNTIL(status_of(machine(1)).rules >= BATCH_RULES_1);
+    CLUSTER_UNTIL(status_of(machine(1)).command_version >= COMMAND_VERSION_1);
 
-    snprintf(joining_of(machine(4))->ask.rules, PEERS_ADDRESS_MAX, "http://simulated");
+    snprintf(joining_of(machine(4))->ask.command_version, PEERS_ADDRESS_MAX, "http://simulated");
     machine_join(machine(4), machine(1), 0, 0);
     expect_refused(machine(4), Q_MISMATCH, "runs an older release");
     assert_int_equal(status_of(cluster_leader()).count, 3);

@@ -68,7 +68,7 @@ void newcomers_begin(uint64_t seed, unsigned founders)
         joining[i] = (struct joining){.join = NULL};
         snprintf(ask->cluster_name, sizeof ask->cluster_name, "%s", GROUP_NAME);
         cluster_semantics(false, 0, ask->semantics);
-        join_ask_set_rules(ask, BATCH_RULES_MAX);
+        join_ask_set_command_version(ask, COMMAND_VERSION_MAX);
     }
     for (unsigned i = 0; i < ATTEMPTS; i++) {
         attempts[i] = (struct write_attempt){.key = 0};

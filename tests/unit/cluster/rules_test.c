@@ -1,5 +1,5 @@
 /* An upgrade, node by node: by which rules the cluster executes commands. */
-#include "cluster/context/rules.h"
+#include "cluster/context/command_version.h"
 
 #include "tests/unit/cluster/cluster.h"
 
@@ -10,7 +10,7 @@ static unsigned held_back[GROUP_MAX + 1]; /* by id: so many rules are not used y
 static void tune(struct group_node *node, struct replica_config *config)
 {
     config->first_release = first_release[node->id];
-    config->rules_held_back = held_back[node->id];
+    config->versions_held_back = held_back[node->id];
 }
 
 static int set_up(void **state)
@@ -31,20 +31,20 @@ static void restart(unsigned id, bool old)
 }
 
 /* By which rules the next write is executed, on all nodes that run. */
-static unsigned rules_of_a_write(void)
+static unsigned version_of_a_write(void)
 {
     struct group_node *leader = cluster_settled();
 
     expect_shown(ask_put(&client.a, leader, "key", "value"), client.a.shown);
     assert_int_equal(client.a.code, Q_OK);
     cluster_settled();
-    unsigned rules = status_of(leader).rules;
+    unsigned command_version = status_of(leader).command_version;
     for (unsigned i = 0; i < cluster.count; i++) {
         if (cluster.nodes[i].replica != NULL) {
-            assert_int_equal(status_of(&cluster.nodes[i]).rules, rules);
+            assert_int_equal(status_of(&cluster.nodes[i]).command_version, command_version);
         }
     }
-    return rules;
+    return command_version;
 }
 
 CLUSTER_TEST(new_rules_wait_for_the_last_member_that_is_upgraded, set_up)
@@ -52,41 +52,41 @@ CLUSTER_TEST(new_rules_wait_for_the_last_member_that_is_upgraded, set_up)
     first_release[1] = first_release[2] = first_release[3] = true;
     group_init(&cluster, cluster.sim, 3);
 
-    assert_int_equal(rules_of_a_write(), BATCH_RULES_0);
+    assert_int_equal(version_of_a_write(), COMMAND_VERSION_0);
     restart(1, false);
-    assert_int_equal(rules_of_a_write(), BATCH_RULES_0);
+    assert_int_equal(version_of_a_write(), COMMAND_VERSION_0);
     restart(2, false);
-    assert_int_equal(rules_of_a_write(), BATCH_RULES_0);
-    assert_int_equal(status_of(&cluster.nodes[0]).rules_waiting, 3);
+    assert_int_equal(version_of_a_write(), COMMAND_VERSION_0);
+    assert_int_equal(status_of(&cluster.nodes[0]).version_waits_for, 3);
     restart(3, false);
-    assert_int_equal(rules_of_a_write(), BATCH_RULES_MAX);
-    assert_int_equal(status_of(&cluster.nodes[0]).rules_waiting, 0);
+    assert_int_equal(version_of_a_write(), COMMAND_VERSION_MAX);
+    assert_int_equal(status_of(&cluster.nodes[0]).version_waits_for, 0);
 }
 
 CLUSTER_TEST(one_member_holds_the_new_rules_back_until_the_operator_agrees, set_up)
 {
     held_back[2] = 1;
     group_init(&cluster, cluster.sim, 3);
-    assert_int_equal(rules_of_a_write(), BATCH_RULES_MAX - 1);
+    assert_int_equal(version_of_a_write(), COMMAND_VERSION_MAX - 1);
     for (unsigned i = 0; i < 3; i++) {
-        assert_int_equal(status_of(&cluster.nodes[i]).rules_waiting, 2);
+        assert_int_equal(status_of(&cluster.nodes[i]).version_waits_for, 2);
     }
 
     held_back[2] = 0;
     restart(2, false);
-    assert_int_equal(rules_of_a_write(), BATCH_RULES_MAX);
+    assert_int_equal(version_of_a_write(), COMMAND_VERSION_MAX);
 
     held_back[2] = 1; /* too late */
     restart(2, false);
-    assert_int_equal(rules_of_a_write(), BATCH_RULES_MAX);
-    assert_int_equal(status_of(&cluster.nodes[1]).rules_waiting, 0);
+    assert_int_equal(version_of_a_write(), COMMAND_VERSION_MAX);
+    assert_int_equal(status_of(&cluster.nodes[1]).version_waits_for, 0);
 }
 
 CLUSTER_TEST(a_member_that_goes_back_to_the_old_release_before_that_can_still_take_part, set_up)
 {
     first_release[3] = true;
     group_init(&cluster, cluster.sim, 3);
-    assert_int_equal(rules_of_a_write(), BATCH_RULES_0);
+    assert_int_equal(version_of_a_write(), COMMAND_VERSION_0);
 
     restart(2, true);
     restart(3, false);
@@ -95,25 +95,25 @@ CLUSTER_TEST(a_member_that_goes_back_to_the_old_release_before_that_can_still_ta
         CLUSTER_UNTIL(cluster_leader() == &cluster.nodes[0]);
     }
 
-    assert_int_equal(rules_of_a_write(), BATCH_RULES_0);
+    assert_int_equal(version_of_a_write(), COMMAND_VERSION_0);
 }
 
 CLUSTER_TEST(new_rules_stay_while_a_member_is_away_and_when_all_start_again, set_up)
 {
     group_init(&cluster, cluster.sim, 3);
-    assert_int_equal(rules_of_a_write(), BATCH_RULES_MAX);
+    assert_int_equal(version_of_a_write(), COMMAND_VERSION_MAX);
 
     cluster_kill();
     group_boot(&cluster.nodes[0]);
     group_boot(&cluster.nodes[1]);
 
-    assert_int_equal(rules_of_a_write(), BATCH_RULES_MAX);
+    assert_int_equal(version_of_a_write(), COMMAND_VERSION_MAX);
 }
 
 /* While a member has never been connected, a follower does not know by which rules the leader writes. */
 CLUSTER_TEST(a_command_for_the_first_rules_alone_is_written_only_by_them, set_up)
 {
-    client.a.request.rules_0 = true;
+    client.a.request.version_0 = true;
     first_release[3] = true;
     group_init(&cluster, cluster.sim, 3);
     if (cluster_settled() != &cluster.nodes[0]) {
@@ -131,7 +131,7 @@ CLUSTER_TEST(a_command_for_the_first_rules_alone_is_written_only_by_them, set_up
 
 CLUSTER_TEST(a_leader_of_the_first_release_gets_no_command_that_its_rules_cannot_judge, set_up)
 {
-    client.a.request.rules_0 = true;
+    client.a.request.version_0 = true;
     first_release[1] = first_release[2] = first_release[3] = true;
     group_init(&cluster, cluster.sim, 3);
     struct group_node *follower =

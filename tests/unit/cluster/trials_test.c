@@ -1,7 +1,7 @@
 /* Writes on their way into the log. Store, batcher, consensus and clock are played by the test. */
 #include "cluster/requests/trials.h"
 
-#include "cluster/context/rules.h"
+#include "cluster/context/command_version.h"
 #include "cluster/disk/capacity.h"
 #include "raft_glue/applier.h"
 #include "storage/execute/row_ids.h"
@@ -56,7 +56,7 @@ static struct scene {
     uint64_t room;
     bool full;
     unsigned hangs;
-    uint8_t next_rules;
+    uint8_t next_version;
     struct store_position at;
     struct context context;
 } scene;
@@ -174,9 +174,9 @@ const struct store_position *applier_position(const struct applier *a)
     return &scene.at;
 }
 
-uint8_t rules_next(const struct context *c)
+uint8_t command_version_next(const struct context *c)
 {
-    return scene.next_rules;
+    return scene.next_version;
 }
 
 static void note_hang(void *ctx)
@@ -354,7 +354,7 @@ TEST_CASE_WITH(a_dry_run_ends_with_what_its_try_answered, set_up, tear_down)
 
 TEST_CASE_WITH(a_dry_run_waits_for_one_attempt_to_raise_the_rules, set_up, tear_down)
 {
-    scene.next_rules = BATCH_RULES_MAX;
+    scene.next_version = COMMAND_VERSION_MAX;
     scene.write[0].dry = true;
     push(0, "UPDATE t SET a = 1");
     fire();

@@ -17,7 +17,7 @@ static struct scene {
     struct backups *backups[NODES];
     const char *dirs[NODES];
     uint64_t keep_bytes;
-    uint8_t rules_held_back;
+    uint8_t versions_held_back;
     struct error e;
 } scene;
 
@@ -25,7 +25,7 @@ static void tune(struct group_node *node, struct replica_config *config)
 {
     config->backup_role = BACKUP_ROLE_FOLLOWER;
     config->log_keep_bytes = scene.keep_bytes;
-    config->rules_held_back = scene.rules_held_back;
+    config->versions_held_back = scene.versions_held_back;
     /* Fewer events in ten minutes. */
     config->heartbeat_ms = 250;
     config->election_ms = 1000;
@@ -459,16 +459,16 @@ ARCHIVER_TEST(a_compaction_that_is_asked_for_does_not_wait_for_the_archive)
 
 ARCHIVER_TEST(new_rules_are_followed_by_a_backup)
 {
-    scene.rules_held_back = 1;
+    scene.versions_held_back = 1;
     begin_with_backup();
     put(10);
-    scene.rules_held_back = 0;
+    scene.versions_held_back = 0;
     crash_all();
     boot_all();
-    uint8_t old_rules = status_of(cluster_leader()).rules;
+    uint8_t old_version = status_of(cluster_leader()).command_version;
 
     write_for_seconds(10, 10);
-    assert_true(status_of(cluster_leader()).rules > old_rules);
+    assert_true(status_of(cluster_leader()).command_version > old_version);
     assert_int_equal(contents_of("/b").backups, 2);
 }
 

@@ -201,7 +201,7 @@ static void apply(struct job *job)
     struct replica *r = job->replica;
     struct store_position at;
     struct batch batch = {.term = 1,
-                          .rules = r->first_release ? BATCH_RULES_0 : BATCH_RULES_MAX,
+                          .command_version = r->first_release ? COMMAND_VERSION_0 : COMMAND_VERSION_MAX,
                           .commands = 1,
                           .time_ms = wall_ms(&r->env)};
     struct buf entry, results;
@@ -401,7 +401,7 @@ void replica_submit(struct replica *r, struct replica_request *request)
         r->asked(r, &command);
     }
     r->submitted++;
-    r->rules_0 = request->rules_0;
+    r->version_0 = request->version_0;
     r->seen = *request;
     r->seen_op = command.op;
     job->request = request;
@@ -554,15 +554,15 @@ void replica_role(struct replica *r, struct replica_role *ret_role)
     *ret_role = (struct replica_role){.leads = r->status.leader == r->status.id,
                                       .removed = r->status.removed,
                                       .audits = store_audits(r->store),
-                                      .rules = r->status.rules,
+                                      .command_version = r->status.command_version,
                                       .term = r->status.term,
                                       .leader = r->status.leader,
                                       .applied = at.index};
 }
 
-uint8_t replica_next_rules(const struct replica *r)
+uint8_t replica_next_command_version(const struct replica *r)
 {
-    return r->first_release ? BATCH_RULES_0 : BATCH_RULES_MAX;
+    return r->first_release ? COMMAND_VERSION_0 : COMMAND_VERSION_MAX;
 }
 
 bool replica_member(struct replica *r, uint64_t id, struct replica_member *ret_member)

@@ -19,7 +19,7 @@ struct replica {
     struct replica_status status; /* what replica_status() says; applied follows the store */
     /* What the test sets. */
     uint64_t clock_goes_from_us;    /* of env_now_us(); 0: the wall clock stands still */
-    bool first_release;             /* entries are executed by BATCH_RULES_0 */
+    bool first_release;             /* entries are executed by COMMAND_VERSION_0 */
     struct error fail;              /* the next requests get this error, if its code is not Q_OK */
     uint64_t served_by;             /* 0: this node */
     struct error transfer_fails;    /* leadership is not handed over, if its code is not Q_OK */
@@ -35,7 +35,7 @@ struct replica {
     void (*change_decided)(struct replica *r); /* called when a change is; may be NULL */
     struct member removed[2];                  /* those of them that have an id */
     /* What the test looks at. */
-    bool rules_0; /* of the last request */
+    bool version_0; /* of the last request */
     unsigned submitted, formatted;
     unsigned statuses;           /* times that the whole status was asked for */
     struct replica_request seen; /* the last one's public part; its command is not kept */

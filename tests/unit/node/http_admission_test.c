@@ -514,11 +514,11 @@ RIG_TEST(a_write_says_what_its_account_may_do_or_that_only_the_first_rules_fit)
     api_world_handler = NULL;
     open_for_a("\"query\",\"execute\"");
     assert_memory_equal(send_request("POST", "/db/execute", basic("a", "p"), write), "HTTP/1.1 200 ", 13);
-    assert_false(rig.w.replica.rules_0);
+    assert_false(rig.w.replica.version_0);
     rig.w.replica.first_release = true; /* as long as members of a new cluster have not been connected */
     assert_memory_equal(send_request("POST", "/db/execute", basic("a", "p"), write), "HTTP/1.1 200 ", 13);
-    assert_true(rig.w.replica.rules_0);
+    assert_true(rig.w.replica.version_0);
     set_accounts("[{\"username\":\"a\",\"password\":\"p\",\"perms\":[\"all\"]}]");
     assert_memory_equal(send_request("POST", "/db/execute", basic("a", "p"), write), "HTTP/1.1 200 ", 13);
-    assert_false(rig.w.replica.rules_0);
+    assert_false(rig.w.replica.version_0);
 }

@@ -160,7 +160,7 @@ API_TEST(a_forwarded_answer_names_who_served_it)
 /* It has a place for each of 64 members: a request that needs one fact does not pay for it. */
 API_TEST(no_request_builds_the_whole_status)
 {
-    w->replica.status.rules = BATCH_RULES_1;
+    w->replica.status.command_version = COMMAND_VERSION_1;
     w->replica.statuses = 0;
 
     w->replica.served_by = 2;

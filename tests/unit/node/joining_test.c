@@ -172,7 +172,7 @@ SCENE_TEST(a_machine_says_who_and_where_it_is_and_gets_the_answer)
     assert_int_equal(other.asked.id, 0);
     assert_int_equal(other.asked.replaces, 3);
     assert_string_equal(other.asked.address, "10.0.0.4:7001");
-    assert_int_equal(join_ask_rules(&other.asked), BATCH_RULES_MAX);
+    assert_int_equal(join_ask_command_version(&other.asked), COMMAND_VERSION_MAX);
     assert_string_equal(other.asked.cluster_name, "orders");
     assert_string_equal(other.asked.semantics, "foreign-keys=on");
     assert_int_not_equal(s->incarnation, 0);

@@ -388,7 +388,7 @@ BATCHER_TEST(the_header_says_what_the_leader_knows)
 
 BATCHER_TEST(each_entry_has_the_leaders_time_though_it_fell)
 {
-    s->position.rules = BATCH_RULES_1;
+    s->position.command_version = COMMAND_VERSION_1;
     submit(s, 1);
     uint64_t first = batch_at(s, 1).time_ms;
     assert_true(first + 1000 > env_wall_ms(s->env) && first <= env_wall_ms(s->env));
@@ -403,7 +403,7 @@ BATCHER_TEST(each_entry_has_the_leaders_time_though_it_fell)
 
 BATCHER_TEST(time_never_falls_by_the_first_rules)
 {
-    s->position.rules = BATCH_RULES_0;
+    s->position.command_version = COMMAND_VERSION_0;
 
     submit(s, 1);
     uint64_t first = batch_at(s, 1).time_ms;
@@ -430,28 +430,28 @@ BATCHER_TEST(time_never_falls_by_the_first_rules)
 
 BATCHER_TEST(a_command_of_the_first_rules_is_in_no_entry_of_later_ones)
 {
-    s->callers[0].command.rules_0 = true;
+    s->callers[0].command.version_0 = true;
     assert_int_equal(push(s, 0, NULL), 0);
     assert_int_equal(push(s, 1, NULL), 0);
-    s->position.rules = BATCH_RULES_1; /* while they wait */
+    s->position.command_version = COMMAND_VERSION_1; /* while they wait */
     batcher_poll(s->batcher);
 
     assert_int_equal(s->callers[0].code, Q_BUSY);
     assert_int_equal(s->callers[0].done, 1);
     assert_int_equal(s->callers[1].done, 0);
-    s->callers[2].command.rules_0 = true;
+    s->callers[2].command.version_0 = true;
     assert_int_equal(push(s, 2, &s->error), Q_BUSY);
 }
 
 BATCHER_TEST(an_entry_has_the_rules_of_all_members_or_later_ones_in_force)
 {
-    batcher_set_conditions(s->batcher, (struct batcher_conditions){.rules = BATCH_RULES_1});
+    batcher_set_conditions(s->batcher, (struct batcher_conditions){.command_version = COMMAND_VERSION_1});
     submit(s, 1);
-    assert_int_equal(batch_at(s, 1).rules, BATCH_RULES_1);
+    assert_int_equal(batch_at(s, 1).command_version, COMMAND_VERSION_1);
 
-    s->position.rules = BATCH_RULES_2;
+    s->position.command_version = COMMAND_VERSION_2;
     submit(s, 1);
-    assert_int_equal(batch_at(s, 2).rules, BATCH_RULES_2);
+    assert_int_equal(batch_at(s, 2).command_version, COMMAND_VERSION_2);
 }
 
 BATCHER_TEST(a_halted_batcher_writes_no_entry)

@@ -5,7 +5,7 @@
 
 static struct history_mark without_id(uint64_t index, uint64_t time_ms)
 {
-    return (struct history_mark){.index = index, .time_ms = time_ms, .past_rules_0 = time_ms != 0};
+    return (struct history_mark){.index = index, .time_ms = time_ms, .past_version_0 = time_ms != 0};
 }
 
 /* Of a cluster whose first write, entry 2, drew the id. */
@@ -22,8 +22,8 @@ static struct history_mark upgraded(uint64_t index, uint64_t time_ms)
 {
     struct history_mark mark = without_id(index, time_ms);
 
-    mark.id =
-        (struct history_id){.bytes = {9}, .since = 100, .before_ms = 5000, .before_rules = BATCH_RULES_2};
+    mark.id = (struct history_id){
+        .bytes = {9}, .since = 100, .before_ms = 5000, .before_version = COMMAND_VERSION_2};
     return mark;
 }
 
@@ -59,7 +59,7 @@ TEST_CASE(elections_before_the_first_write_do_not_let_it_adopt_backups)
     struct history_mark owner = begun(1, 50, 9000), found = without_id(3, 1000);
 
     owner.id.since = 10;
-    found.past_rules_0 = false;
+    found.past_version_0 = false;
     assert_int_equal(judge(owner, found), HISTORY_OTHER);
     assert_int_equal(judge(without_id(9, 0), found), HISTORY_OTHER);
 }
@@ -70,7 +70,7 @@ TEST_CASE(writes_by_rules_0_do_not_let_it_adopt_backups)
 
     owner.id.since = 30;
     owner.id.before_ms = 8500;
-    own.past_rules_0 = false;
+    own.past_version_0 = false;
     assert_int_equal(judge(owner, own), HISTORY_SAME);
     assert_int_equal(judge(owner, without_id(20, 1000)), HISTORY_OTHER);
 }

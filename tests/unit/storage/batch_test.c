@@ -85,7 +85,7 @@ SCENE_TEST(unknown_versions_and_reserved_bits_are_a_mismatch)
     }
     for (size_t at = 1; at < 4; at++) {
         put_example(&s->b);
-        s->b.data[at] = BATCH_RULES_MAX + 1;
+        s->b.data[at] = COMMAND_VERSION_MAX + 1;
         assert_int_equal(decode(&s->b, &s->batch, &s->e), Q_MISMATCH);
     }
 }
@@ -93,15 +93,15 @@ SCENE_TEST(unknown_versions_and_reserved_bits_are_a_mismatch)
 SCENE_TEST(a_budget_says_whether_deletes_save_room)
 {
     static const struct {
-        uint8_t rules, budget;
+        uint8_t command_version, budget;
         int code;
-    } cases[] = {{BATCH_RULES_1, BATCH_SAVES + BATCH_BUDGET_LEAST, 0},
-                 {BATCH_RULES_1, BATCH_SAVES + BATCH_BUDGET_MAX + 1, Q_MISMATCH},
-                 {BATCH_RULES_0, BATCH_SAVES, Q_MISMATCH}};
+    } cases[] = {{COMMAND_VERSION_1, BATCH_SAVES + BATCH_BUDGET_LEAST, 0},
+                 {COMMAND_VERSION_1, BATCH_SAVES + BATCH_BUDGET_MAX + 1, Q_MISMATCH},
+                 {COMMAND_VERSION_0, BATCH_SAVES, Q_MISMATCH}};
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         put_example(&s->b);
-        s->b.data[1] = cases[i].rules;
+        s->b.data[1] = cases[i].command_version;
         s->b.data[2] = cases[i].budget;
         assert_int_equal(decode(&s->b, &s->batch, &s->e), cases[i].code);
     }

@@ -9,7 +9,7 @@ TEST_CASE(this_sqlite_equals_itself)
     char text[BUILD_TEXT_MAX];
     struct error e;
 
-    assert_int_equal(build_text(text, BATCH_RULES_MAX, &e), 0);
+    assert_int_equal(build_text(text, COMMAND_VERSION_MAX, &e), 0);
 
     assert_true(strlen(text) > 4 && memcmp(text, "3.", 2) == 0);
     assert_non_null(strstr(text, " ENABLE_PREUPDATE_HOOK"));

@@ -141,7 +141,7 @@ SCENE_TEST(every_unknown_version_op_and_flag_is_a_mismatch)
         for (unsigned byte = 0; byte < 256; byte++) {
             put_example(&s->b, which);
             s->b.data[0] = (uint8_t)byte;
-            assert_int_equal(decode(&s->b, &s->command, &s->e), byte == COMMAND_VERSION ? 0 : Q_MISMATCH);
+            assert_int_equal(decode(&s->b, &s->command, &s->e), byte == COMMAND_FORMAT ? 0 : Q_MISMATCH);
 
             put_example(&s->b, which);
             s->b.data[1] = (uint8_t)byte;

@@ -73,10 +73,10 @@ static void kill_and_look(struct kit *k)
 }
 
 /* Pages of each kind: of a table, of an index, overflow pages, also of zeros, and free ones. */
-static void fill_by(struct kit *k, uint8_t rules)
+static void fill_by(struct kit *k, uint8_t command_version)
 {
     kit_open_file(k);
-    k->rules = rules;
+    k->command_version = command_version;
     RUN(k, "CREATE TABLE t (id INTEGER PRIMARY KEY, x)", "CREATE INDEX i ON t (x)",
         "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c LIMIT 40)"
         " INSERT INTO t SELECT x, hex(randomblob(60)) FROM c",
@@ -87,12 +87,12 @@ static void fill_by(struct kit *k, uint8_t rules)
 
 static void fill(struct kit *k)
 {
-    fill_by(k, BATCH_RULES_MAX);
+    fill_by(k, COMMAND_VERSION_MAX);
 }
 
 static void fill_by_rules_2(struct kit *k)
 {
-    fill_by(k, BATCH_RULES_2);
+    fill_by(k, COMMAND_VERSION_2);
 }
 
 /* What the start or a check of the stopped store ends with. */

@@ -152,14 +152,14 @@ KIT_TEST(a_list_and_a_schedule_stay_unless_they_came_from_the_file, open_with_pr
 
 KIT_TEST(a_store_of_older_rules_keeps_its_answers_and_then_gets_times_and_versions, kit_open_file)
 {
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     RUN(k, "CALL job.set('none')", "INSERT INTO stored_procedures VALUES ('p', NULL, 'SELECT 1')",
         "CALL job.set('p', '1h')", "CALL job.ran('p', 'why', 1)");
     expect_write(k, "CALL job.list", "... | 'p','1h',NULL,'why'");
     expect_write(k, "CALL job.set('p', NULL, '03:30')", "error invalid...2 parameters...");
     expect_write(k, "CALL job.deploy('p', 'SELECT 2')", "error not_found...");
 
-    k->rules = BATCH_RULES_2;
+    k->command_version = COMMAND_VERSION_2;
     RUN(k, "CREATE TABLE t(x)");
     expect_read(k, "CALL job.list", "... | 'p','1h',NULL,'why',NULL,NULL,NULL");
     RUN(k, "CALL job.deploy('p', 'SELECT 2')", "CALL job.set('p', NULL, '03:30')");

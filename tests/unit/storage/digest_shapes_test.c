@@ -198,11 +198,11 @@ HASHED_TEST(the_first_entry_of_newer_rules_counts_such_tables_anew)
     assert_int_equal(digest_verify(h->digest, h->db, &e), Q_CORRUPT);
 
     assert_int_equal(digest_savepoint(h->digest, &e), Q_OK);
-    assert_int_equal(digest_use_rules(h->digest, BATCH_RULES_1, &wrong, &e), Q_OK);
+    assert_int_equal(digest_use_version(h->digest, COMMAND_VERSION_1, &wrong, &e), Q_OK);
     assert_int_equal(digest_verify(h->digest, h->db, &e), Q_OK);
     digest_rollback(h->digest);
     assert_int_equal(digest_verify(h->digest, h->db, &e), Q_CORRUPT);
-    assert_int_equal(digest_use_rules(h->digest, BATCH_RULES_1, &wrong, &e), Q_OK);
+    assert_int_equal(digest_use_version(h->digest, COMMAND_VERSION_1, &wrong, &e), Q_OK);
     digest_release(h->digest);
     buf_close(&wrong);
 

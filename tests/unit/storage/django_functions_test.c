@@ -132,7 +132,7 @@ KIT_TEST(rand_is_the_same_on_every_node, kit_open_file)
 
 KIT_TEST(writes_of_older_rules_lack_them, kit_open_file)
 {
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     expect_in(k, true, "md5('')", "error no such function: md5");
     expect_in(k, true, "'a' REGEXP 'a'", "error no such function: REGEXP");
     expect_in(k, false, "'a' REGEXP 'a'", "1");

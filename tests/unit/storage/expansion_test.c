@@ -118,10 +118,10 @@ KIT_TEST(entries_of_older_rules_have_no_limit_of_depth, kit_open_file)
 {
     char *deep = nested("SELECT x FROM (", 7, 499), *write = sqlite3_mprintf("INSERT INTO t %s", deep);
 
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     kit_execute(k, "CREATE TABLE t (x)");
     expect_write(k, write, "write 1/1");
-    k->rules = BATCH_RULES_2;
+    k->command_version = COMMAND_VERSION_2;
     expect_write(k, write, "...nested too deeply...");
     sqlite3_free(write);
     free(deep);

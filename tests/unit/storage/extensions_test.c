@@ -88,11 +88,11 @@ static void close_extended(struct kit *k)
 /* A newer SQLite shows the functions of a DEFAULT to the authorizer, which would refuse the definition. */
 static void define_as_first_release(struct kit *k, const char *sql)
 {
-    uint8_t rules = k->rules;
+    uint8_t command_version = k->command_version;
 
-    k->rules = BATCH_RULES_0;
+    k->command_version = COMMAND_VERSION_0;
     RUN(k, sql);
-    k->rules = rules;
+    k->command_version = command_version;
 }
 
 EXTENDED_TEST(what_an_extension_adds_is_refused_in_what_is_replicated, add_functions)
@@ -141,12 +141,12 @@ EXTENDED_TEST(what_an_extension_replaces_is_sqlites_own_to_the_store, add_functi
 
 EXTENDED_TEST(regexp_of_an_extension_is_refused_by_older_rules_and_then_the_stores_own, add_functions)
 {
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     define_as_first_release(k, "CREATE TABLE t (a, b DEFAULT ('a' REGEXP 'a'))");
     expect_write(k, "DELETE FROM t WHERE a REGEXP 'b'", "error function regexp is not allowed...");
     expect_write(k, "INSERT INTO t (a) VALUES (1)", "error function ... is not allowed...");
 
-    k->rules = BATCH_RULES_2;
+    k->command_version = COMMAND_VERSION_2;
     RUN(k, "INSERT INTO t (a) VALUES ('a' REGEXP 'b')");
     expect_read(k, "SELECT a, b, 'a' REGEXP 'a' AS c FROM t", "rows a,b,c | 0,1,1");
 }
@@ -206,11 +206,11 @@ EXTENDED_TEST(a_vacuum_needs_no_function_that_an_extension_may_replace, replace_
 /* The members that still run it do so. */
 EXTENDED_TEST(entries_of_the_first_release_may_call_what_they_could, add_functions)
 {
-    k->rules = BATCH_RULES_0;
+    k->command_version = COMMAND_VERSION_0;
     kit_execute(k, "CREATE TABLE t (a, b DEFAULT (answer()), c COLLATE german)");
     expect_write(k, "INSERT INTO t (a) VALUES (answer())", "write 1/1");
     expect_write(k, "INSERT INTO t (a) SELECT name FROM pragma_table_info('t')", "write 4/3");
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     expect_write(k, "INSERT INTO t (a) VALUES (1)", "...function answer...");
     expect_write(k, "INSERT INTO t (a, b) VALUES (1, 2)", "write 5/1");
     expect_read(k, "SELECT a, b FROM t WHERE rowid IN (1, 5)", "rows a,b | 42,42 | 1,2");

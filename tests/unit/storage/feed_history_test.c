@@ -117,10 +117,10 @@ KIT_TEST(a_group_gets_a_reset_and_then_the_changes_of_the_new_history, kit_open_
 
 KIT_TEST(an_upgrade_keeps_positions_and_a_later_restore_does_not, kit_open_file)
 {
-    k->rules = BATCH_RULES_2;
+    k->command_version = COMMAND_VERSION_2;
     assert_int_equal(fill(k), 3);
 
-    k->rules = BATCH_RULES_3;
+    k->command_version = COMMAND_VERSION_3;
     RUN(k, "INSERT INTO t VALUES (2)");
     expect_ops(k, "'t'", 3, "put end");
 

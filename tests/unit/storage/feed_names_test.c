@@ -5,21 +5,21 @@
     "SELECT group_concat(body ->> 'op', ' ') AS ops FROM (SELECT body FROM log_records ORDER BY position)"
 #define NEXT "(SELECT last + 1 FROM log_ends)"
 
-static void follow_by_rules(struct kit *k, uint8_t rules)
+static void follow_by_version(struct kit *k, uint8_t command_version)
 {
     kit_open_file(k);
-    k->rules = rules;
+    k->command_version = command_version;
     RUN(k, "CREATE TABLE Orders(id INTEGER PRIMARY KEY, x)", "CALL changes.enable('orders')");
 }
 
 static void set_up(struct kit *k)
 {
-    follow_by_rules(k, BATCH_RULES_MAX);
+    follow_by_version(k, COMMAND_VERSION_MAX);
 }
 
 static void set_up_old(struct kit *k)
 {
-    follow_by_rules(k, BATCH_RULES_2);
+    follow_by_version(k, COMMAND_VERSION_2);
 }
 
 KIT_TEST(a_table_that_is_rebuilt_in_another_case_is_still_followed, set_up)
@@ -70,7 +70,7 @@ KIT_TEST(a_feed_that_older_rules_have_lost_goes_on_with_a_reset, set_up_old)
     RUN(k, "DROP TABLE orders; CREATE TABLE orders(a)", "INSERT INTO orders VALUES (1)");
     expect_read(k, OPS, "rows ops | 'reset reset'");
 
-    k->rules = BATCH_RULES_3;
+    k->command_version = COMMAND_VERSION_3;
     RUN(k, "INSERT INTO orders VALUES (2)");
 
     expect_read(k, OPS, "rows ops | 'reset reset reset put'");
@@ -81,7 +81,7 @@ KIT_TEST(a_table_that_older_rules_have_left_without_rowids_takes_writes_again, s
     RUN(k, "DROP TABLE orders; CREATE TABLE Orders(a PRIMARY KEY) WITHOUT ROWID");
     expect_write(k, "INSERT INTO orders VALUES (1)", "failed ...rowids...");
 
-    k->rules = BATCH_RULES_3;
+    k->command_version = COMMAND_VERSION_3;
     RUN(k, "INSERT INTO orders VALUES (1)");
 
     expect_read(k, "CALL changes.follow('orders')", "error not_found: ...changes.enable");
@@ -99,7 +99,7 @@ KIT_TEST(a_rule_in_another_case_finds_the_changes_of_its_subject, set_up)
 KIT_TEST(an_infinity_is_a_word_from_rules_3_on, set_up_old)
 {
     RUN(k, "INSERT INTO orders VALUES (1, 9e999)");
-    k->rules = BATCH_RULES_3;
+    k->command_version = COMMAND_VERSION_3;
     RUN(k, "INSERT INTO orders VALUES (2, 9e999), (3, -9e999)");
 
     expect_read(k, "SELECT body ->> '$.row.x' AS x FROM log_records WHERE position > 1",

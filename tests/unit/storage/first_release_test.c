@@ -41,7 +41,7 @@ KIT_TEST(entries_of_the_first_release_give_the_same_content, kit_open_file)
     }
     struct store_position position;
     char text[400], digest[2 * DIGEST_BYTES + 1];
-    k->rules = BATCH_RULES_0;
+    k->command_version = COMMAND_VERSION_0;
     k->config.foreign_keys = true;
     kit_reopen(k);
 

@@ -19,7 +19,7 @@ static inline void hashed_open(struct hashed *h)
 
     h->db = plain_open(":memory:");
     must(digest_new(h->db, NULL, 0, &h->digest, &e), &e);
-    must(digest_use_rules(h->digest, BATCH_RULES_MAX, NULL, &e), &e);
+    must(digest_use_version(h->digest, COMMAND_VERSION_MAX, NULL, &e), &e);
 }
 
 static inline void hashed_close(struct hashed *h)

@@ -204,7 +204,7 @@ KIT_TEST(keys_are_free_again_after_an_hour, set_up)
 static void set_up_rules_2(struct kit *k)
 {
     kit_open_file(k);
-    k->rules = BATCH_RULES_2;
+    k->command_version = COMMAND_VERSION_2;
     kit_execute(k, "CREATE TABLE t (a UNIQUE)");
 }
 
@@ -288,7 +288,7 @@ KIT_TEST(the_digest_is_that_of_the_rows, set_up)
 
 KIT_TEST(the_first_release_refuses_a_key, kit_open_file)
 {
-    k->rules = BATCH_RULES_0;
+    k->command_version = COMMAND_VERSION_0;
     expect_answer(k, keyed_in("", "a", put_command("ns", "k", "x", KV_ALWAYS, 0)), "...failed...");
     assert_string_equal(kit_put(k, "ns", "k", "x"), "put done v1");
 }

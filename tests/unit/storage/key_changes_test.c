@@ -108,14 +108,14 @@ KIT_TEST(a_put_whose_record_cannot_be_written_changes_nothing, set_up)
 
 KIT_TEST(older_rules_record_no_keys_and_their_store_does_after_the_upgrade, kit_open_file)
 {
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     RUN(k, "CALL log.append('l', 'x')", "INSERT INTO log_changes VALUES('quorate_kv/617070')");
     expect_write(k, "CALL changes.enable_keys('app')", "error not_found: ...");
     kit_put(k, "app", "a", "x");
     RUN(k, "CALL kv.put('app', 'b', 'x')");
     expect_records(k, "");
 
-    k->rules = BATCH_RULES_2;
+    k->command_version = COMMAND_VERSION_2;
     kit_put(k, "app", "c", "x");
     expect_records(k, "{op:put,key:c,version:1,value:eA==}");
 }

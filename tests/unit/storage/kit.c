@@ -47,7 +47,7 @@ static void init(struct kit *k)
     k->term = 1;
     k->time_ms = 1700000000000;
     k->tick_ms = 1000;
-    k->rules = BATCH_RULES_MAX;
+    k->command_version = COMMAND_VERSION_MAX;
     k->seed = 7;
     buf_init(&k->commands, SIZE_MAX);
     buf_init(&k->results, SIZE_MAX);
@@ -226,7 +226,7 @@ void kit_add(struct kit *k, struct buf command)
 void expect_same_position(const struct store_position *a, const struct store_position *b)
 {
     assert_true(a->index == b->index && a->term == b->term && a->time_ms == b->time_ms &&
-                a->rules == b->rules);
+                a->command_version == b->command_version);
     assert_memory_equal(a->digest, b->digest, DIGEST_BYTES);
     assert_memory_equal(&a->history, &b->history, offsetof(struct history_id, began) + sizeof(bool));
 }
@@ -284,7 +284,7 @@ void kit_build(struct kit *k, uint64_t index, struct buf *entry)
     struct batch batch = {.term = k->term,
                           .index = index,
                           .time_ms = k->time_ms,
-                          .rules = k->rules,
+                          .command_version = k->command_version,
                           .budget = k->budget,
                           .commands = k->count};
 

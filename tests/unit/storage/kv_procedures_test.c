@@ -221,11 +221,11 @@ KIT_TEST(keys_of_the_first_release_can_expire_and_do_so_after_a_restart, kit_ope
 {
     k->time_ms = 1800000000000;
     k->tick_ms = 0;
-    k->rules = BATCH_RULES_0;
+    k->command_version = COMMAND_VERSION_0;
     kit_put(k, "ns", "a", "old");
     kit_put(k, "ns", "b", "old");
     kit_reopen(k);
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     kit_execute(k, "CALL kv.patch('ns', 'a', '1', 0)"); /* refused: the table of expiries goes again */
     expect_answer(k, get_command("ns", "a"), "get v1 'old'");
     kit_execute(k, "CALL kv.put('ns', 'a', 'new', 1, '1h')");

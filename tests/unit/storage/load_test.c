@@ -285,9 +285,9 @@ SCENE_TEST(the_rules_of_foreign_keys_hold)
     expect_write(&s->kit, "INSERT INTO c VALUES (6)", "error FOREIGN KEY constraint failed");
 }
 
-static void finish_without_all_pieces(struct scene *s, uint8_t rules)
+static void finish_without_all_pieces(struct scene *s, uint8_t command_version)
 {
-    s->kit.rules = rules;
+    s->kit.command_version = command_version;
     kit_execute(&s->kit, "CREATE TABLE old (a)");
     make_source(s, nasty_sql);
     step(s, LOAD_BEGIN, 0, NULL, 0);
@@ -300,12 +300,12 @@ static void finish_without_all_pieces(struct scene *s, uint8_t rules)
 
 SCENE_TEST(a_load_with_pieces_missing_is_not_finished)
 {
-    finish_without_all_pieces(s, BATCH_RULES_MAX);
+    finish_without_all_pieces(s, COMMAND_VERSION_MAX);
 }
 
 SCENE_TEST(the_first_release_finishes_no_load_with_pieces_missing)
 {
-    finish_without_all_pieces(s, BATCH_RULES_0);
+    finish_without_all_pieces(s, COMMAND_VERSION_0);
 }
 
 SCENE_TEST(bytes_that_are_no_stream_change_nothing)
@@ -412,10 +412,10 @@ SCENE_TEST(a_load_goes_on_after_a_restart)
 SCENE_TEST(a_load_that_began_by_the_first_rules_ends_by_newer_ones)
 {
     make_source(s, nasty_sql);
-    s->kit.rules = BATCH_RULES_0;
+    s->kit.command_version = COMMAND_VERSION_0;
     step(s, LOAD_BEGIN, 0, NULL, 0);
     send_pieces(s, 1000);
-    s->kit.rules = BATCH_RULES_MAX;
+    s->kit.command_version = COMMAND_VERSION_MAX;
 
     expect_step(s, LOAD_FINISH, s->pieces, NULL, 0, "load changed");
 

@@ -330,12 +330,12 @@ KIT_TEST(the_log_of_a_followed_table_is_not_deleted, set_up)
 
 KIT_TEST(groups_of_a_log_of_rules_1_go_on_at_their_positions, set_up)
 {
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     append(k, "---");
     RUN(k, "CALL log.commit('l', 'g', 1)", "CALL log.sweep()");
     expect_write(k, "CALL log.take('l', 'g')", "error not_found: ...");
     expect_write(k, "CALL log.delete('l')", "error not_found: ...");
-    k->rules = BATCH_RULES_MAX;
+    k->command_version = COMMAND_VERSION_MAX;
     RUN(k, "CREATE TABLE upgraded(a)");
 
     expect_read(k, "CALL log.groups('l')", "... | 'g',1,2,0");

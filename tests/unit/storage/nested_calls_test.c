@@ -26,7 +26,7 @@ static void set_up_ticking(struct kit *k)
 static void set_up_by_rules_1(struct kit *k)
 {
     kit_open_file(k);
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     make_tables(k);
 }
 
@@ -295,7 +295,7 @@ KIT_TEST(by_the_rules_before_a_call_in_a_procedure_is_a_syntax_error, set_up_by_
     expect_write(k, "CALL f", "error invalid: f needs...\"n\"");
     expect_write(k, "CALL f(1)", "error near \"CALL\": syntax error");
 
-    k->rules = BATCH_RULES_2;
+    k->command_version = COMMAND_VERSION_2;
 
     expect_write(k, "CALL f", "rows n | 1");
 }

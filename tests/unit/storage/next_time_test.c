@@ -100,15 +100,15 @@ KIT_TEST(a_schedule_that_is_wrong_or_never_comes_is_refused_with_its_cause, kit_
 
 KIT_TEST(a_write_by_older_rules_has_no_next_time, kit_open_file)
 {
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     expect_write(k, "CREATE TABLE t AS SELECT next_time('03:30', 0) AS x", "error no such function...");
 
-    k->rules = BATCH_RULES_2;
+    k->command_version = COMMAND_VERSION_2;
     RUN(k, "CREATE TABLE t AS SELECT next_time('03:30', 0) AS x");
     expect_read(k, "SELECT x FROM t", "... | 12600000");
     expect_write(k, "INSERT INTO t VALUES (next_time('@midnight', 0))", "error invalid...");
     expect_write(k, "INSERT INTO t VALUES (next_time('0 */24 * * *', 0))", "error invalid...");
 
-    k->rules = BATCH_RULES_3;
+    k->command_version = COMMAND_VERSION_3;
     RUN(k, "INSERT INTO t VALUES (next_time('@midnight', 0))");
 }

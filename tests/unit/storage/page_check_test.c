@@ -133,13 +133,13 @@ KIT_TEST(what_is_refused_can_be_taken_elsewhere_as_one_file, fill)
 /* Its digest was wrong before anybody looked. */
 KIT_TEST(a_look_at_a_table_that_the_first_release_miscounted_does_no_harm, kit_open_file)
 {
-    k->rules = BATCH_RULES_0;
+    k->command_version = COMMAND_VERSION_0;
     RUN(k, "CREATE TABLE m (id INTEGER, price REAL, day TEXT, PRIMARY KEY (day, id)) WITHOUT ROWID",
         "INSERT INTO m VALUES (1790000000000000001, 9.99, 1)", "UPDATE m SET price = 8.5");
     kill_store(k);
     plain_run_file(k->path, "SELECT * FROM m");
 
     kit_start(k);
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     kit_execute(k, "INSERT INTO m VALUES (1, 1, 1)");
 }

@@ -109,7 +109,7 @@ KIT_TEST(tuning_is_answered_as_sqlite_does_and_has_no_effect, kit_open_file)
 
 KIT_TEST(older_rules_refuse_another_journal_mode_as_their_release_does, kit_open_file)
 {
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     expect_write(k, "PRAGMA journal_mode = DELETE", "error ...may be read but not set...");
     expect_answer(k, REQUEST("PRAGMA busy_timeout = 5"), "empty");
 }

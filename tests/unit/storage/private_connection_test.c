@@ -82,7 +82,7 @@ static struct buf commit(struct client *c)
 
     ask(c, "COMMIT");
     CHECK(c->end == OPEN_COMMITS);
-    open_transaction_put_commit(c->transaction, BATCH_RULES_MAX, kit_cursor(""), &command);
+    open_transaction_put_commit(c->transaction, COMMAND_VERSION_MAX, kit_cursor(""), &command);
     open_transaction_free(c->transaction);
     return command;
 }

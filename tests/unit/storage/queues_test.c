@@ -505,7 +505,7 @@ KIT_TEST(a_queue_of_the_last_release_gets_priorities_and_results, set_up)
 {
     char sql[SQL_MAX];
 
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     int64_t dead = put(k, "'a', NULL, 0, NULL, '5m', 1"), old = put(k, "'b'");
     take(k, 1);
     as_consumer(k, "retry", dead, ", 0, 'broken'");
@@ -514,7 +514,7 @@ KIT_TEST(a_queue_of_the_last_release_gets_priorities_and_results, set_up)
     expect_write(k, "CALL queue.drop('q')", "error not_found...");
     expect_read(k, "SELECT count(*) FROM sqlite_schema WHERE name = 'stored_queue_results'", "... | 0");
 
-    k->rules = BATCH_RULES_2;
+    k->command_version = COMMAND_VERSION_2;
     snprintf(sql, sizeof sql, "CALL queue.result(%" PRId64 ")", dead);
     expect_read(k, sql, "...,'failed',NULL,'broken',...");
     expect_read(k, "CALL queue.list('q', 'failed')", "...,'a',0,1,...,'broken',...");
@@ -598,10 +598,10 @@ KIT_TEST(a_message_without_options_takes_no_more_steps_than_before_there_were_an
 {
     uint64_t before[3], now[3];
 
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     RUN(k, "CALL queue.configure('q')");
     measure(k, "'x'", before);
-    k->rules = BATCH_RULES_MAX;
+    k->command_version = COMMAND_VERSION_MAX;
     RUN(k, "CALL queue.configure('q')");
     measure(k, "'x'", now);
 

@@ -117,10 +117,10 @@ KIT_TEST(a_thread_of_the_program_reads_what_is_applied_or_leaves_it_to_others, k
     buf_init(&result, SIZE_MAX);
     for (unsigned i = 1; i < 4; i++) {
         kit_put(k, "ns", "key", "value");
-        must(store_read_apart(k->s, &first, 50, &result, &index, &e), &e);
+        must(store_read_on_caller_thread(k->s, &first, 50, &result, &index, &e), &e);
         assert_int_equal(index, i);
         buf_clear(&result);
-        assert_int_equal(store_read_apart(k->s, &second, 50, &result, &index, &e), Q_BUSY);
+        assert_int_equal(store_read_on_caller_thread(k->s, &second, 50, &result, &index, &e), Q_BUSY);
         assert_int_equal(result.len, 0);
     }
     buf_close(&brief);

@@ -52,7 +52,7 @@ KIT_TEST(a_wrong_digest_becomes_that_of_the_rows, kit_open_file)
 KIT_TEST(what_the_first_release_counted_wrongly_is_right_from_the_first_entry_of_newer_rules, kit_open_file)
 {
     const struct recount_command none = {.count = 0};
-    k->rules = BATCH_RULES_0;
+    k->command_version = COMMAND_VERSION_0;
     RUN(k, "CREATE TABLE m (id INTEGER, price REAL, day TEXT, PRIMARY KEY (day, id)) WITHOUT ROWID",
         "CREATE TABLE t (a)", "INSERT INTO m VALUES (1790000000000000001, 9.99, 1)",
         "UPDATE m SET price = 8.5");
@@ -64,7 +64,7 @@ KIT_TEST(what_the_first_release_counted_wrongly_is_right_from_the_first_entry_of
     expect_answer(k, recount(&none), "...failed...");
     assert_int_equal(store_verify(k->s, NULL), Q_CORRUPT);
 
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     kit_execute(k, "INSERT INTO t VALUES (1)");
 
     kit_check(k);

@@ -119,7 +119,7 @@ WRITER_TEST(the_steps_of_a_match_in_a_write_are_the_same_with_each_pcre2)
 
     writer_own(w, "CREATE TABLE quorate_state (key, value); COMMIT");
     authorizer_trust(determinism_authorizer(w->d), true);
-    must(determinism_set_rules(w->d, BATCH_RULES_2, &e), &e);
+    must(determinism_set_version(w->d, COMMAND_VERSION_2, &e), &e);
     must(budget_attach(&budget, w->db, UINT32_MAX, &e), &e);
     budget_begin(&budget);
     for (size_t i = 0; i < sizeof patterns / sizeof patterns[0]; i++) {

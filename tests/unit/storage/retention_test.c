@@ -13,10 +13,10 @@
 #define JOBS       "SELECT name, every, ran_at IS NOT NULL FROM stored_jobs"
 #define MINUTE_MS  UINT64_C(60000)
 
-static void open_with(struct kit *k, uint8_t rules)
+static void open_with(struct kit *k, uint8_t command_version)
 {
     kit_open_file(k);
-    k->rules = rules;
+    k->command_version = command_version;
     k->time_ms = 1800000000000;
     k->tick_ms = 0;
     RUN(k, "CREATE TABLE t(at, other, who)", "CREATE TABLE u(at, other, who)");
@@ -24,12 +24,12 @@ static void open_with(struct kit *k, uint8_t rules)
 
 static void set_up(struct kit *k)
 {
-    open_with(k, BATCH_RULES_MAX);
+    open_with(k, COMMAND_VERSION_MAX);
 }
 
 static void set_up_older(struct kit *k)
 {
-    open_with(k, BATCH_RULES_1);
+    open_with(k, COMMAND_VERSION_1);
 }
 
 KIT_TEST(a_rule_that_is_added_again_keeps_its_confirmation_interval_and_figures, set_up)
@@ -138,7 +138,7 @@ KIT_TEST(a_rule_of_older_entries_is_listed_and_gets_figures_with_the_newest, set
     expect_read(k, "CALL rule.list", "... | 'r',...,1,NULL,NULL,'1h','ok',0,NULL,NULL,NULL,0,0");
     expect_read(k, "SELECT count(*) FROM sqlite_schema WHERE name = 'stored_rule_status'", "... | 0");
 
-    k->rules = BATCH_RULES_MAX;
+    k->command_version = COMMAND_VERSION_MAX;
     expect_write(k, RULE ", 'nobody')", "error ..."); /* makes the table, and takes that back */
     expect_write(k, RULE ")", "... | 'r','unchanged',1,'1h',NULL");
     RUN(k, STEP(2), END_OF_RUN);
@@ -160,7 +160,7 @@ KIT_TEST(figures_are_changed_only_with_the_permission_privacy, set_up_older)
     expect_answer(k, with_rights("CREATE TABLE stored_rule_status(a); DROP TABLE stored_rule_status", 0),
                   "write ...");
 
-    k->rules = BATCH_RULES_MAX;
+    k->command_version = COMMAND_VERSION_MAX;
     expect_answer(k, with_rights(RULE ")", RIGHT_PRIVACY), "...'added'...");
     expect_answer(k, with_rights("UPDATE stored_rule_status SET runs = 9", 0), "error permission denied...");
     expect_answer(k, with_rights("UPDATE stored_rule_status SET runs = 9", RIGHT_PRIVACY), "write ...");

@@ -275,7 +275,7 @@ static const char *answer_to_follower(struct kit *k, const char *sql)
 static void set_up_feeds_by_rules_1(struct kit *k)
 {
     kit_open_file(k);
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     RUN(k, "CREATE TABLE t (a); CREATE TABLE u (a)", "CALL changes.enable('t'); CALL changes.enable('u')",
         "INSERT INTO t VALUES ('mine')");
 }
@@ -284,7 +284,7 @@ KIT_TEST(an_account_reads_the_changes_of_the_table_that_it_may_follow, set_up_fe
 {
     assert_true(denied(answer_to_follower(k, "CALL changes.read('t')")));
 
-    k->rules = BATCH_RULES_2;
+    k->command_version = COMMAND_VERSION_2;
 
     assert_says(answer_to_follower(k, "CALL changes.read(max => 9, table => 'T')"), "mine");
     assert_says(answer_to_follower(k, "CALL changes.read.ready('t')"), "rows");

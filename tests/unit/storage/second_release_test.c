@@ -55,7 +55,7 @@ KIT_TEST(entries_of_rules_1_give_the_same_content_and_answers, kit_open_file)
     if (sqlite3_libversion_number() != 3040001) {
         skip(); /* the sums were taken with this one; later ones have some of the functions */
     }
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     k->time_ms = 1800000000000;
     for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++) {
         const char *answer = kit_answer(k, REQUEST(requests[i]));
@@ -68,9 +68,9 @@ KIT_TEST(entries_of_rules_1_give_the_same_content_and_answers, kit_open_file)
 
 KIT_TEST(stores_of_rules_1_go_on_with_the_newest_procedures, kit_open_file)
 {
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     RUN(k, "CALL log.append('l', 'a')", "CALL log.read('l', 900)", "CALL kv.put('n', 'k', 'v')");
-    k->rules = BATCH_RULES_MAX;
+    k->command_version = COMMAND_VERSION_MAX;
     expect_write(k, "CALL log.read('l', 900)", "error gone: ...");
     expect_write(k, "CALL log.append('l', 'b')", "... | 2");
     expect_write(k, "CALL kv.touch('n', 'k', '1h')", "rows until...");
@@ -96,12 +96,12 @@ KIT_TEST(versions_times_and_limits_wait_for_the_newest_rules, kit_open_file)
         {"REINDEX", "...is reserved...", "write ..."},
     };
 
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     RUN(k, "CALL kv.put('n', 'k', 'v', NULL, '1h')", "CALL audit.configure()", "CREATE TABLE t(a)");
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         expect_answer(k, REQUEST(rows[i].sql), rows[i].before);
     }
-    k->rules = BATCH_RULES_MAX;
+    k->command_version = COMMAND_VERSION_MAX;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         expect_answer(k, REQUEST(rows[i].sql), rows[i].after);
     }

@@ -67,7 +67,7 @@ KIT_TEST(a_comment_in_the_procedure_of_a_client_skips_nothing, kit_open_file)
 
 KIT_TEST(entries_of_rules_2_keep_their_results, kit_open_file)
 {
-    k->rules = BATCH_RULES_2;
+    k->command_version = COMMAND_VERSION_2;
 
     RUN(k, PUT_ONCE, "CALL queue.cancel(" ID ")", PUT_ONCE,
         "CALL usage.record('r', 'a', '{\"usd\":0.0000004}')");

@@ -72,26 +72,26 @@ KIT_TEST(a_database_of_another_architecture_is_refused_until_it_is_adopted, kit_
     adopt_sqlite(k);
 }
 
-static void put_by_rules(struct kit *k, uint8_t rules)
+static void put_by_version(struct kit *k, uint8_t command_version)
 {
-    k->rules = rules;
+    k->command_version = command_version;
     kit_put(k, "a", "key", "value");
 }
 
 KIT_TEST(rules_that_an_entry_had_stay_in_force, kit_open_file)
 {
-    put_by_rules(k, BATCH_RULES_0);
-    assert_int_equal(kit_position(k).rules, BATCH_RULES_0);
+    put_by_version(k, COMMAND_VERSION_0);
+    assert_int_equal(kit_position(k).command_version, COMMAND_VERSION_0);
     expect_read(k, "SELECT value FROM quorate_state WHERE key = 'format'", "rows value | 1");
-    put_by_rules(k, BATCH_RULES_1);
-    put_by_rules(k, BATCH_RULES_0);
+    put_by_version(k, COMMAND_VERSION_1);
+    put_by_version(k, COMMAND_VERSION_0);
     kit_reopen(k);
 
-    assert_int_equal(kit_position(k).rules, BATCH_RULES_1);
+    assert_int_equal(kit_position(k).command_version, COMMAND_VERSION_1);
     expect_read(k, "SELECT value FROM quorate_state WHERE key = 'format'", "rows value | 2");
-    put_by_rules(k, BATCH_RULES_1);
-    put_by_rules(k, BATCH_RULES_2);
-    put_by_rules(k, BATCH_RULES_1);
+    put_by_version(k, COMMAND_VERSION_1);
+    put_by_version(k, COMMAND_VERSION_2);
+    put_by_version(k, COMMAND_VERSION_1);
     expect_read(k, "SELECT value FROM quorate_state WHERE key = 'format'", "rows value | 3");
     kit_stop(k);
     k->config.first_release = true;
@@ -104,13 +104,13 @@ KIT_TEST(the_architecture_is_recorded_with_the_first_entry_of_newer_rules, kit_o
     struct store_snapshot snapshot;
     struct error e;
 
-    k->rules = BATCH_RULES_0;
+    k->command_version = COMMAND_VERSION_0;
     kit_put(k, "a", "b", "c");
     kit_reopen(k);
     must(store_hold(k->s, false, &snapshot, &e), &e);
     assert_null(strstr(snapshot.sqlite, build_architecture));
     store_release(k->s);
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     kit_put(k, "a", "b", "d");
     must(store_hold(k->s, false, &snapshot, &e), &e);
     assert_says(snapshot.sqlite, build_architecture);

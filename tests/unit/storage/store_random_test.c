@@ -123,8 +123,8 @@ static void add_kv(struct kit *a, struct kit *b, struct rng *r)
 
 static bool same_position(const struct store_position *a, const struct store_position *b)
 {
-    return a->index == b->index && a->term == b->term && a->time_ms == b->time_ms && a->rules == b->rules &&
-           memcmp(a->digest, b->digest, sizeof a->digest) == 0;
+    return a->index == b->index && a->term == b->term && a->time_ms == b->time_ms &&
+           a->command_version == b->command_version && memcmp(a->digest, b->digest, sizeof a->digest) == 0;
 }
 
 static void check_equal(struct kit *a, struct kit *b, uint64_t seed, unsigned step)

@@ -125,7 +125,7 @@ KIT_TEST(an_object_of_a_store_is_dropped_only_with_the_name_of_its_schema, set_u
 
 KIT_TEST(entries_of_rules_2_list_and_drop_the_tables_of_stores, kit_open_file)
 {
-    k->rules = BATCH_RULES_2;
+    k->command_version = COMMAND_VERSION_2;
     RUN(k, "CALL task.claim('t', 'a')");
 
     expect_answer(k, REQUEST(TABLES), "... | 'task_owners,task_states,stored_task_leases'");

@@ -258,7 +258,7 @@ KIT_TEST(each_entry_runs_at_its_own_time_though_one_was_ahead, kit_open_file)
 
 KIT_TEST(time_never_falls_by_the_first_rules, kit_open_file)
 {
-    k->rules = BATCH_RULES_0;
+    k->command_version = COMMAND_VERSION_0;
     kit_execute(k, "CREATE TABLE t (at)");
     k->time_ms = 1600000000000;
     kit_reopen(k);

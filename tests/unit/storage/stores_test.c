@@ -607,10 +607,10 @@ KIT_TEST(a_lease_is_renewed_for_as_long_as_the_claim_has_asked, set_up)
 
 KIT_TEST(a_claim_of_rules_1_is_renewed_for_a_minute, set_up)
 {
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     RUN(k, "CALL task.claim('t', 'a', '5s')");
     expect_write(k, "CALL task.save('t', " TOKEN ", 'x')", "... | 1,1800000060000");
-    k->rules = BATCH_RULES_MAX;
+    k->command_version = COMMAND_VERSION_MAX;
     k->time_ms += 1000;
 
     expect_write(k, "CALL task.save('t', " TOKEN ", 'x')", "... | 1,1800000061000");

@@ -312,7 +312,7 @@ KIT_TEST(a_schema_may_not_use_what_differs_between_nodes, kit_open_file)
 KIT_TEST(an_entry_of_the_first_release_does_what_it_did_there, kit_open_file)
 {
     struct buf b;
-    k->rules = BATCH_RULES_0;
+    k->command_version = COMMAND_VERSION_0;
     k->config.foreign_keys = true;
     kit_reopen(k);
     buf_init(&b, SIZE_MAX);

@@ -167,11 +167,11 @@ KIT_TEST(roll_ups_beyond_64_bits_do_not_overflow, set_up)
 
 KIT_TEST(records_of_rules_1_are_added_corrected_and_rolled_up, set_up)
 {
-    k->rules = BATCH_RULES_1;
+    k->command_version = COMMAND_VERSION_1;
     RUN(k, "CALL usage.record('r', 'a', '{\"tokens\":1}')",
         "CALL usage.record('early', 'a', '{\"tokens\":9}', NULL, NULL, -1)");
     expect_write(k, "CALL usage.delete('r')", "error not_found: ...");
-    k->rules = BATCH_RULES_MAX;
+    k->command_version = COMMAND_VERSION_MAX;
     RUN(k, "CREATE TABLE upgraded(a)");
 
     expect_read(k, "CALL usage.total()", "...tasks | NULL,'tokens',1,1,NULL,0");

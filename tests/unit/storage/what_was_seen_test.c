@@ -32,7 +32,7 @@ static void open_shop(struct kit *k)
 static void open_by_rules_2(struct kit *k)
 {
     kit_open_file(k);
-    k->rules = BATCH_RULES_2;
+    k->command_version = COMMAND_VERSION_2;
     RUN(k, "CREATE VIRTUAL TABLE f USING fts5(title, body)", "CREATE TABLE t (x UNIQUE)",
         "INSERT INTO f VALUES ('tea', 'x y z'), ('x', 'tea y z'), ('a', 'b'), ('c', 'd'), ('e', 'f')");
     kit_put(k, "test", "k", "10");
@@ -79,7 +79,7 @@ static struct buf commit(struct client *c)
 
     ask(c, "COMMIT");
     assert_int_equal(c->end, OPEN_COMMITS);
-    open_transaction_put_commit(c->transaction, c->k->rules, kit_cursor(""), &command);
+    open_transaction_put_commit(c->transaction, c->k->command_version, kit_cursor(""), &command);
     open_transaction_free(c->transaction);
     return command;
 }
@@ -201,7 +201,7 @@ KIT_TEST(a_transaction_is_checked_if_the_rules_are_raised_before_its_commit, ope
     c = begin(k, true);
     ask(&c, "INSERT INTO f VALUES ('Ada', 'asks'); INSERT INTO t VALUES (3)");
 
-    k->rules = BATCH_RULES_3;
+    k->command_version = COMMAND_VERSION_3;
 
     expect_answer(k, unchecked, "failed ...run it again");
     expect_answer(k, commit(&c), COMMITTED);
@@ -326,7 +326,7 @@ KIT_TEST(a_setting_that_older_rules_have_left_goes_when_they_are_raised, open_by
     expect_write(k, SET_RANK "; INSERT INTO t VALUES (1), (1)", "error ...");
     expect_answer(k, REQUEST(BEST), "rows rowid... | 2");
 
-    k->rules = BATCH_RULES_3;
+    k->command_version = COMMAND_VERSION_3;
 
     expect_default_rank(k);
 }

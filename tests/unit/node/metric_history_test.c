@@ -1,5 +1,5 @@
 /* The last hour of a node's rates. */
-#include "node/curves.h"
+#include "node/metric_history.h"
 
 #include "base/whole_file.h"
 #include "storage/command/json.h"
@@ -16,7 +16,7 @@ struct scene {
     struct metrics metrics;
     struct metric metric[METRICS];
     struct histogram latency;
-    struct curves curves;
+    struct metric_history metric_history;
     struct buf answer;
 };
 
@@ -39,7 +39,7 @@ static void open_scene(struct scene *s)
     metrics_register(&s->metrics, s->metric, METRICS);
     buf_init(&s->answer, ANSWER_MAX);
     metric_add(&s->metric[WRITES], 1000); /* replayed at the start */
-    curves_tick(&s->curves, &s->metrics, START_MS);
+    metric_history_tick(&s->metric_history, &s->metrics, START_MS);
 }
 
 static void close_scene(struct scene *s)
@@ -56,11 +56,11 @@ static const char *points_at(struct scene *s, uint64_t wall_ms)
 {
     struct json j;
 
-    curves_tick(&s->curves, &s->metrics, wall_ms);
+    metric_history_tick(&s->metric_history, &s->metrics, wall_ms);
     buf_clear(&s->answer);
     js_init(&j, &s->answer, false);
     js_begin_object(&j);
-    curves_put(&s->curves, &j, wall_ms);
+    metric_history_put(&s->metric_history, &j, wall_ms);
     js_end_object(&j);
     buf_put_u8(&s->answer, 0);
     return (const char *)s->answer.data;
@@ -90,17 +90,17 @@ SCENE_TEST(the_latency_of_a_point_leaves_out_the_slowest_hundredth_and_earlier_w
 
 SCENE_TEST(a_follower_takes_the_latencies_of_the_leader_and_no_other_answer)
 {
-    static struct curves leader;
-    struct buf told = {.max = CURVES_LATENCIES_BYTES};
-    curves_tick(&leader, &s->metrics, START_MS);
+    static struct metric_history leader;
+    struct buf told = {.max = METRIC_HISTORY_LATENCIES_BYTES};
+    metric_history_tick(&leader, &s->metrics, START_MS);
     points_at(s, START_MS + 10000);
     histogram_add(&s->latency, 2000);
-    curves_tick(&leader, &s->metrics, START_MS + 10000);
-    curves_put_latencies(&leader, &told);
+    metric_history_tick(&leader, &s->metrics, START_MS + 10000);
+    metric_history_put_latencies(&leader, &told);
 
-    curves_take_latencies(&s->curves, told.data, told.len - 1);
+    metric_history_take_latencies(&s->metric_history, told.data, told.len - 1);
     assert_string_equal(points_at(s, START_MS + 10000), POINTS("[100000000,0,0,null]"));
-    curves_take_latencies(&s->curves, told.data, told.len);
+    metric_history_take_latencies(&s->metric_history, told.data, told.len);
     assert_string_equal(points_at(s, START_MS + 10000), POINTS("[100000000,0,0,2500]"));
     buf_close(&told);
 }
@@ -125,15 +125,15 @@ SCENE_TEST(the_points_outlast_a_restart_unless_their_file_is_damaged)
 
     metric_add(&s->metric[WRITES], 7);
     points_at(s, START_MS + 10000);
-    curves_save(&s->curves, s->env, "data");
-    memset(&s->curves, 0, sizeof s->curves);
-    curves_load(&s->curves, s->env, "data");
+    metric_history_save(&s->metric_history, s->env, "data");
+    memset(&s->metric_history, 0, sizeof s->metric_history);
+    metric_history_load(&s->metric_history, s->env, "data");
     assert_string_equal(points_at(s, START_MS + 50000), POINTS("[100000000,7,0,null]"));
 
     assert_int_equal(env_open(s->env, "data/curves", ENV_WRITE, &file, NULL), 0);
     assert_int_equal(env_write(s->env, file, 100, "x", 1, NULL), 0);
     env_close(s->env, file);
-    memset(&s->curves, 0, sizeof s->curves);
-    curves_load(&s->curves, s->env, "data");
+    memset(&s->metric_history, 0, sizeof s->metric_history);
+    metric_history_load(&s->metric_history, s->env, "data");
     assert_string_equal(points_at(s, START_MS + 50000), POINTS(""));
 }

@@ -1,4 +1,4 @@
-#include "node/curves.h"
+#include "node/metric_history.h"
 
 #include <string.h>
 
@@ -6,18 +6,18 @@
 #include "base/whole_file.h"
 #include "storage/command/json.h"
 
-enum { MAGIC_BYTES = 8, POINT_BYTES = 32, FILE_MAX = MAGIC_BYTES + CURVES_POINTS * POINT_BYTES + 4 };
+enum { MAGIC_BYTES = 8, POINT_BYTES = 32, FILE_MAX = MAGIC_BYTES + METRIC_HISTORY_POINTS * POINT_BYTES + 4 };
 
 static const char magic[] = "QRTCURV1", file_name[] = "curves";
 
 static size_t slot_of(uint64_t time_ms)
 {
-    return (size_t)(time_ms / CURVES_STEP_MS % CURVES_POINTS);
+    return (size_t)(time_ms / METRIC_HISTORY_STEP_MS % METRIC_HISTORY_POINTS);
 }
 
-static struct curves_counts read_counts(const struct metrics *metrics)
+static struct metric_history_counts read_counts(const struct metrics *metrics)
 {
-    struct curves_counts counts = {.writes = 0};
+    struct metric_history_counts counts = {.writes = 0};
 
     LIST_EACH (&metrics->all, item) {
         const struct metric *m = CONTAINER_OF(item, struct metric, link);
@@ -35,7 +35,7 @@ static struct curves_counts read_counts(const struct metrics *metrics)
     return counts;
 }
 
-static uint64_t write99_us(const struct curves_counts *from, const struct curves_counts *to)
+static uint64_t write99_us(const struct metric_history_counts *from, const struct metric_history_counts *to)
 {
     uint64_t all = 0, seen = 0;
 
@@ -51,25 +51,27 @@ static uint64_t write99_us(const struct curves_counts *from, const struct curves
     return 0;
 }
 
-void curves_tick(struct curves *c, const struct metrics *metrics, uint64_t wall_ms)
+void metric_history_tick(struct metric_history *c, const struct metrics *metrics, uint64_t wall_ms)
 {
-    uint64_t begin_ms = wall_ms - wall_ms % CURVES_STEP_MS;
+    uint64_t begin_ms = wall_ms - wall_ms % METRIC_HISTORY_STEP_MS;
 
     if (begin_ms == c->open_ms) {
         return;
     }
-    struct curves_counts now = read_counts(metrics);
-    if (begin_ms == c->open_ms + CURVES_STEP_MS) { /* else the node was paused, or its clock has jumped */
-        c->point[slot_of(c->open_ms)] = (struct curves_point){.time_ms = c->open_ms,
-                                                              .writes = now.writes - c->at_open.writes,
-                                                              .reads = now.reads - c->at_open.reads,
-                                                              .write99_us = write99_us(&c->at_open, &now)};
+    struct metric_history_counts now = read_counts(metrics);
+    if (begin_ms ==
+        c->open_ms + METRIC_HISTORY_STEP_MS) { /* else the node was paused, or its clock has jumped */
+        c->point[slot_of(c->open_ms)] =
+            (struct metric_history_point){.time_ms = c->open_ms,
+                                          .writes = now.writes - c->at_open.writes,
+                                          .reads = now.reads - c->at_open.reads,
+                                          .write99_us = write99_us(&c->at_open, &now)};
     }
     c->open_ms = begin_ms;
     c->at_open = now;
 }
 
-static void put_point(struct json *j, const struct curves_point *p)
+static void put_point(struct json *j, const struct metric_history_point *p)
 {
     js_begin_array(j);
     js_unsigned(j, p->time_ms);
@@ -83,15 +85,15 @@ static void put_point(struct json *j, const struct curves_point *p)
     js_end_array(j);
 }
 
-void curves_put(const struct curves *c, struct json *j, uint64_t wall_ms)
+void metric_history_put(const struct metric_history *c, struct json *j, uint64_t wall_ms)
 {
-    uint64_t begin_ms = wall_ms - wall_ms % CURVES_STEP_MS;
+    uint64_t begin_ms = wall_ms - wall_ms % METRIC_HISTORY_STEP_MS;
 
     js_put_object(j, "curves");
-    js_put_unsigned(j, "step_ms", CURVES_STEP_MS);
+    js_put_unsigned(j, "step_ms", METRIC_HISTORY_STEP_MS);
     js_put_array(j, "points");
-    for (uint64_t back = CURVES_POINTS; back > 0; back--) {
-        uint64_t time_ms = begin_ms - back * CURVES_STEP_MS;
+    for (uint64_t back = METRIC_HISTORY_POINTS; back > 0; back--) {
+        uint64_t time_ms = begin_ms - back * METRIC_HISTORY_STEP_MS;
 
         if (time_ms != 0 && c->point[slot_of(time_ms)].time_ms == time_ms) {
             put_point(j, &c->point[slot_of(time_ms)]);
@@ -101,33 +103,33 @@ void curves_put(const struct curves *c, struct json *j, uint64_t wall_ms)
     js_end_object(j);
 }
 
-static const struct curves_point *point_at(const struct curves *c, uint64_t time_ms)
+static const struct metric_history_point *point_at(const struct metric_history *c, uint64_t time_ms)
 {
-    const struct curves_point *p = &c->point[slot_of(time_ms)];
+    const struct metric_history_point *p = &c->point[slot_of(time_ms)];
 
     return time_ms != 0 && p->time_ms == time_ms ? p : NULL;
 }
 
-const struct curves_point *curves_last(const struct curves *c)
+const struct metric_history_point *metric_history_last(const struct metric_history *c)
 {
-    return point_at(c, c->open_ms - CURVES_STEP_MS);
+    return point_at(c, c->open_ms - METRIC_HISTORY_STEP_MS);
 }
 
-void curves_put_latencies(const struct curves *c, struct buf *out)
+void metric_history_put_latencies(const struct metric_history *c, struct buf *out)
 {
-    for (uint64_t back = 1; back <= CURVES_LATENCIES; back++) {
-        const struct curves_point *p = point_at(c, c->open_ms - back * CURVES_STEP_MS);
+    for (uint64_t back = 1; back <= METRIC_HISTORY_LATENCIES; back++) {
+        const struct metric_history_point *p = point_at(c, c->open_ms - back * METRIC_HISTORY_STEP_MS);
 
         buf_put_u64(out, p != NULL ? p->time_ms : 0);
         buf_put_u64(out, p != NULL ? p->write99_us : 0);
     }
 }
 
-void curves_take_latencies(struct curves *c, const uint8_t *p, size_t n)
+void metric_history_take_latencies(struct metric_history *c, const uint8_t *p, size_t n)
 {
-    for (size_t at = 0; n == CURVES_LATENCIES_BYTES && at < n; at += 2 * sizeof(uint64_t)) {
+    for (size_t at = 0; n == METRIC_HISTORY_LATENCIES_BYTES && at < n; at += 2 * sizeof(uint64_t)) {
         uint64_t time_ms = get_le64(p + at), write99_us = get_le64(p + at + sizeof time_ms);
-        const struct curves_point *own = point_at(c, time_ms);
+        const struct metric_history_point *own = point_at(c, time_ms);
 
         if (own != NULL && own->write99_us < write99_us) {
             c->point[slot_of(time_ms)].write99_us = write99_us;
@@ -141,7 +143,7 @@ static bool is_whole(const struct buf *file)
            get_le32(file->data + FILE_MAX - 4) == crc32c(0, file->data, FILE_MAX - 4);
 }
 
-void curves_load(struct curves *c, struct env *env, const char *dir)
+void metric_history_load(struct metric_history *c, struct env *env, const char *dir)
 {
     char path[WHOLE_FILE_PATH_MAX];
     struct buf file;
@@ -151,7 +153,7 @@ void curves_load(struct curves *c, struct env *env, const char *dir)
         is_whole(&file)) {
         struct cursor in = cursor_of(file.data + MAGIC_BYTES, file.len - MAGIC_BYTES);
 
-        for (struct curves_point *p = c->point; p < c->point + CURVES_POINTS; p++) {
+        for (struct metric_history_point *p = c->point; p < c->point + METRIC_HISTORY_POINTS; p++) {
             p->time_ms = cursor_u64(&in);
             p->writes = cursor_u64(&in);
             p->reads = cursor_u64(&in);
@@ -161,14 +163,14 @@ void curves_load(struct curves *c, struct env *env, const char *dir)
     buf_close(&file);
 }
 
-void curves_save(const struct curves *c, struct env *env, const char *dir)
+void metric_history_save(const struct metric_history *c, struct env *env, const char *dir)
 {
     struct buf file;
     bool any = false;
 
     buf_init(&file, FILE_MAX);
     buf_put_text(&file, magic);
-    for (const struct curves_point *p = c->point; p < c->point + CURVES_POINTS; p++) {
+    for (const struct metric_history_point *p = c->point; p < c->point + METRIC_HISTORY_POINTS; p++) {
         any = any || p->time_ms != 0;
         buf_put_u64(&file, p->time_ms);
         buf_put_u64(&file, p->writes);

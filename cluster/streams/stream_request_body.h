@@ -1,11 +1,11 @@
-/* stream_order: what a request of a stream asks for, and its answer; also as bytes, between nodes.
+/* stream_request_body: what a request of a stream asks for, and its answer; also as bytes, between nodes.
  *
  * Format, little-endian. An order:
  *     the stream (storage/command/stream.h), u64 account, u8 has_rights, u32 the permissions, blob the
  * procedures, blob sender, u8 level, u64 timeout_ms, then the steps An answer without an error: the stream,
  * then the outcomes */
-#ifndef QUORATE_CLUSTER_STREAMS_STREAM_ORDER_H
-#define QUORATE_CLUSTER_STREAMS_STREAM_ORDER_H
+#ifndef QUORATE_CLUSTER_STREAMS_STREAM_REQUEST_BODY_H
+#define QUORATE_CLUSTER_STREAMS_STREAM_REQUEST_BODY_H
 
 #include "cluster/requests/request.h"
 #include "storage/command/outcome.h"
@@ -20,7 +20,7 @@
 enum { STREAM_REQUEST_BYTES_MAX = 22 * 1024 * 1024 };
 
 /* What a request asks for. Cursors are borrowed. */
-struct stream_order {
+struct stream_request_body {
     struct stream stream;
     struct cursor steps;
     uint64_t account;      /* a hash of its name, not 0; 0: none. An account cannot reach another's streams */
@@ -45,9 +45,9 @@ struct stream_answer {
     uint64_t index;         /* the highest log index that it reflects */
 };
 
-void stream_order_put(struct buf *b, const struct stream_order *order);
+void stream_request_body_put(struct buf *b, const struct stream_request_body *order);
 /* RET_ORDER is borrowed from BYTES. Its steps are not checked. Errors: Q_CORRUPT. */
-int stream_order_get(struct cursor bytes, struct stream_order *ret_order, struct error *e);
+int stream_request_body_get(struct cursor bytes, struct stream_request_body *ret_order, struct error *e);
 
 /* RET_REPLY is borrowed from B. Its index tells of REPLAY_NO_ANSWER where there is an error. */
 void stream_answer_put(const struct stream_answer *answer, struct buf *b, struct rpc_reply *ret_reply);

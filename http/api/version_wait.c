@@ -1,4 +1,4 @@
-#include "http/api/rules_wait.h"
+#include "http/api/version_wait.h"
 
 #include "http/api/deferred.h"
 #include "http/api/refusal.h"
@@ -17,11 +17,11 @@ static bool may_still_come(const struct api *api, enum ability ability)
 {
     struct replica_status status;
 
-    if (rules_have(replica_next_rules(api->config.replica), ability)) {
+    if (command_version_has(replica_next_command_version(api->config.replica), ability)) {
         return false;
     }
     replica_status(api->config.replica, &status);
-    const struct replica_member *member = api_member(&status, status.rules_waiting);
+    const struct replica_member *member = api_member(&status, status.version_waits_for);
     return member != NULL && member->id != status.id && (!member->reachable || status.leader == 0);
 }
 
@@ -48,7 +48,7 @@ static void look_again(void *x)
     }
 }
 
-void rules_wait(struct api *api, struct http_request *r, enum ability ability, http_handler handler)
+void version_wait(struct api *api, struct http_request *r, enum ability ability, http_handler handler)
 {
     if (!may_still_come(api, ability)) {
         handler(api, r);
@@ -58,7 +58,7 @@ void rules_wait(struct api *api, struct http_request *r, enum ability ability, h
     if (k != NULL) {
         k->ability = ability;
         k->handler = handler;
-        k->until_ms = env_now_ms(api->config.env) + RULES_WAIT_MS;
+        k->until_ms = env_now_ms(api->config.env) + VERSION_WAIT_MS;
         deferred_on_close(&k->x, give_up);
         deferred_start_timer(&k->x, LOOK_MS);
     }

@@ -1,8 +1,8 @@
-#include "cluster/streams/stream_order.h"
+#include "cluster/streams/stream_request_body.h"
 
 enum { TIMEOUT_MAX_MS = 31 * 24 * 3600 * 1000u };
 
-void stream_order_put(struct buf *b, const struct stream_order *order)
+void stream_request_body_put(struct buf *b, const struct stream_request_body *order)
 {
     stream_put(b, &order->stream);
     buf_put_u64(b, order->account);
@@ -15,9 +15,9 @@ void stream_order_put(struct buf *b, const struct stream_order *order)
     buf_put_bytes(b, order->steps.p, cursor_left(&order->steps));
 }
 
-int stream_order_get(struct cursor bytes, struct stream_order *ret_order, struct error *e)
+int stream_request_body_get(struct cursor bytes, struct stream_request_body *ret_order, struct error *e)
 {
-    struct stream_order order;
+    struct stream_request_body order;
     bool good = stream_get(&bytes, &order.stream);
 
     order.account = cursor_u64(&bytes);

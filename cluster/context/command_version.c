@@ -1,0 +1,83 @@
+#include "cluster/context/command_version.h"
+
+#include "cluster/directory/members.h"
+#include "raft_glue/applier.h"
+
+static unsigned place_of(const struct member_versions *r, uint64_t id)
+{
+    unsigned i = 0;
+
+    while (i < PEERS_MAX && r->member[i].id != id) {
+        i++;
+    }
+    return i;
+}
+
+void command_version_forget(struct member_versions *r, uint64_t id)
+{
+    unsigned i = place_of(r, id);
+
+    if (i < PEERS_MAX) {
+        r->member[i].id = 0;
+    }
+}
+
+int command_version_received(struct member_versions *r, uint64_t id, const uint8_t *body, size_t n,
+                             struct error *e)
+{
+    unsigned i = place_of(r, id);
+
+    if (n != 1) {
+        return error_set(e, Q_CORRUPT, "a frame of %zu bytes about rules is not understood", n);
+    }
+    i = i < PEERS_MAX ? i : place_of(r, 0);
+    if (i < PEERS_MAX) { /* else more members came and went than there can be at once: they count as old */
+        r->member[i].id = id;
+        r->member[i].max = body[0];
+    }
+    return 0;
+}
+
+bool command_version_has_announced(const struct member_versions *r, uint64_t id)
+{
+    return place_of(r, id) < PEERS_MAX;
+}
+
+uint8_t command_version_common(const struct context *c, uint64_t *ret_waiting)
+{
+    const struct member_versions *r = c->versions;
+    uint8_t common = r->own;
+    uint64_t waiting = c->config->versions_held_back > 0 ? c->id : 0;
+
+    for (unsigned i = 0; i < members_count(c->members); i++) {
+        uint64_t id = members_at(c->members, i)->id;
+        unsigned place = place_of(r, id);
+        uint8_t max = place < PEERS_MAX ? r->member[place].max : COMMAND_VERSION_0;
+
+        if (id != c->id && max < common) {
+            common = max;
+            waiting = id;
+        }
+    }
+    if (ret_waiting != NULL) {
+        *ret_waiting = applier_position(c->applier)->command_version < COMMAND_VERSION_MAX ? waiting : 0;
+    }
+    return common;
+}
+
+uint8_t command_version_next(const struct context *c)
+{
+    uint8_t common = command_version_common(c, NULL),
+            in_force = applier_position(c->applier)->command_version;
+
+    return common > in_force ? common : in_force;
+}
+
+bool command_version_is_unknown(const struct context *c)
+{
+    uint64_t member;
+
+    command_version_common(c, &member);
+    return member != 0 && member != c->id && !command_version_has_announced(c->versions, member) &&
+           c->peers != NULL && !peers_connected(c->peers, member);
+}

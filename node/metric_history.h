@@ -1,0 +1,56 @@
+/* metric_history: the last hour of a node's rates and latency, for the status page. A point covers
+ * METRIC_HISTORY_STEP_MS and begins at a multiple of that in Unix time, so that the points of all nodes fit
+ * together.
+ *
+ * File DIR/curves, written at a stop: "QRTCURV1"; for each point u64 time, u64 writes, u64 reads, u64
+ * latency; u32 CRC32C of all before it. A damaged file is ignored.
+ *
+ * Threads: the loop. */
+#ifndef QUORATE_NODE_METRIC_HISTORY_H
+#define QUORATE_NODE_METRIC_HISTORY_H
+
+#include "base/env.h"
+#include "base/metrics.h"
+
+struct json;
+
+enum { METRIC_HISTORY_STEP_MS = 10000, METRIC_HISTORY_POINTS = 360 };
+enum { METRIC_HISTORY_LATENCIES = 3, METRIC_HISTORY_LATENCIES_BYTES = METRIC_HISTORY_LATENCIES * 16 };
+
+struct metric_history_point {
+    uint64_t time_ms;    /* when it begins; 0: there is no point */
+    uint64_t writes;     /* commands that this node has applied */
+    uint64_t reads;      /* requests to this node */
+    uint64_t write99_us; /* 99 % of the leader's writes took at most so long; 0: none */
+};
+
+struct metric_history_counts {
+    uint64_t writes, reads, latencies[HISTOGRAM_BUCKETS];
+};
+
+/* A zeroed struct has no points. */
+struct metric_history {
+    struct metric_history_point point[METRIC_HISTORY_POINTS]; /* a ring, by time */
+    uint64_t open_ms; /* the time of the point that is not complete yet */
+    struct metric_history_counts at_open;
+};
+
+/* Call it several times in each step. */
+void metric_history_tick(struct metric_history *c, const struct metrics *metrics, uint64_t wall_ms);
+/* Appends "curves":{"step_ms":N,"points":[[TIME_MS,WRITES,READS,WRITE99_US],...]} to the open object of J,
+ * the oldest point first. WRITE99_US is null without writes, and -1 above the histogram's last limit. */
+void metric_history_put(const struct metric_history *c, struct json *j, uint64_t wall_ms);
+
+/* The point that was completed last; NULL: there is none. Borrowed. */
+const struct metric_history_point *metric_history_last(const struct metric_history *c);
+/* Appends u64 time and u64 latency of each of the last METRIC_HISTORY_LATENCIES points; zeros for a missing
+ * one. */
+void metric_history_put_latencies(const struct metric_history *c, struct buf *out);
+/* Such bytes of another node raise the latencies of the points with the same times. Others are ignored. */
+void metric_history_take_latencies(struct metric_history *c, const uint8_t *p, size_t n);
+
+/* Both block, and ignore a failure. */
+void metric_history_load(struct metric_history *c, struct env *env, const char *dir);
+void metric_history_save(const struct metric_history *c, struct env *env, const char *dir);
+
+#endif
