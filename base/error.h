@@ -73,6 +73,17 @@ struct error {
 /* An error with a constant text, as an argument. */
 #define ERROR_OF(its_code, its_text) (&(const struct error){.code = (its_code), .text = its_text})
 
+/* Passes an error on: returns from the calling function with the code of the call, unless that is 0. A
+ * function that must release something first gives its steps to a second function, and keeps their code in
+ * `rv`. */
+#define TRY(...)                                                                                             \
+    do {                                                                                                     \
+        int try_rv = _Generic((__VA_ARGS__), int : (__VA_ARGS__));                                           \
+        if (try_rv != 0) {                                                                                   \
+            return try_rv;                                                                                   \
+        }                                                                                                    \
+    } while (0)
+
 /* Sets code and text, without a reason, and returns the code, so that `return error_set(e, ...)` reads well.
  * E may be NULL. A text that is too long is cut. */
 int error_set(struct error *e, enum error_code code, const char *format, ...)

@@ -114,8 +114,8 @@ int whole_file_write(struct env *env, const char *dir, const char *name, const v
                      struct error *e)
 {
     struct env_file *file;
-    int rc = whole_file_begin(env, dir, name, p, n, &file, e);
-    return rc == 0 ? whole_file_end(env, dir, name, file, e) : rc;
+    TRY(whole_file_begin(env, dir, name, p, n, &file, e));
+    return whole_file_end(env, dir, name, file, e);
 }
 
 int dir_make(struct env *env, const char *path, struct error *e)
@@ -124,17 +124,17 @@ int dir_make(struct env *env, const char *path, struct error *e)
     if ((size_t)snprintf(parent, sizeof parent, "%s", path) >= sizeof parent) {
         return error_set(e, Q_INVALID, "the directory's name is longer than %d bytes", WHOLE_FILE_PATH_MAX);
     }
-    int rc = env_make_dir(env, path, e);
-    return rc == 0 ? env_sync_dir(env, dirname(parent), e) : rc;
+    TRY(env_make_dir(env, path, e));
+    return env_sync_dir(env, dirname(parent), e);
 }
 
 int dir_rename(struct env *env, const char *dir, const char *from, const char *to, struct error *e)
 {
     char source[WHOLE_FILE_PATH_MAX], target[WHOLE_FILE_PATH_MAX];
-    int rc = whole_file_path(dir, from, source, e);
-    rc = rc == 0 ? whole_file_path(dir, to, target, e) : rc;
-    rc = rc == 0 ? env_rename(env, source, target, e) : rc;
-    return rc != 0 ? rc : env_sync_dir(env, dir, e);
+    TRY(whole_file_path(dir, from, source, e));
+    TRY(whole_file_path(dir, to, target, e));
+    TRY(env_rename(env, source, target, e));
+    return env_sync_dir(env, dir, e);
 }
 
 struct listing {

@@ -307,11 +307,7 @@ int env_disk_unlink(struct env *env, const char *path, struct error *e)
 int env_disk_make_dir(struct env *env, const char *path, struct error *e)
 {
     struct stat st;
-    int rv = env_disk_check(disk_of(env), "make directory", path, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(env_disk_check(disk_of(env), "make directory", path, e));
     if (mkdir(path, DIR_MODE) == 0) {
         if (stat(path, &st) == 0 && (st.st_mode & DIR_MODE) != DIR_MODE) {
             (void)chmod(path, st.st_mode | DIR_MODE); /* the umask of the program took rights away */
@@ -522,14 +518,11 @@ static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync_dir)
 
 int env_disk_open_vfs(struct env_disk *d, struct error *e)
 {
-    int rc = vfs_layer_new(sizeof(struct disk_vfs), NULL, "node", vfs_open, sizeof(struct vfs_layer_file),
-                           &methods, &d->vfs, e);
-
-    if (rc == 0) {
-        d->vfs->vfs.xDelete = vfs_delete;
-        ((struct disk_vfs *)(void *)d->vfs)->disk = d;
-    }
-    return rc;
+    TRY(vfs_layer_new(sizeof(struct disk_vfs), NULL, "node", vfs_open, sizeof(struct vfs_layer_file),
+                      &methods, &d->vfs, e));
+    d->vfs->vfs.xDelete = vfs_delete;
+    ((struct disk_vfs *)(void *)d->vfs)->disk = d;
+    return 0;
 }
 
 void env_disk_end(struct env_disk *d)

@@ -770,9 +770,11 @@ void env_net_protection(struct env_conn *c, struct env_protection *ret_protectio
 
 int env_net_open(struct env_net *net, struct error *e)
 {
-    int rv = env_names_new(net->loop, &net->names, e);
-
-    return rv == 0 && net->encrypts ? net_tls_open(&net->tls, &net->disk->env, e) : rv;
+    TRY(env_names_new(net->loop, &net->names, e));
+    if (net->encrypts) {
+        return net_tls_open(&net->tls, &net->disk->env, e);
+    }
+    return 0;
 }
 
 void env_net_close(struct env_net *net)

@@ -149,9 +149,9 @@ int ini_parse(struct buf *text, const char *path,
     size_t skip = 0;
 
     buf_put_u8(text, 0);
-    int rv = buf_check(text, path, e);
-    rv = rv == 0 ? text_file_mark(text->data, text->len - 1, path, &skip, e) : rv;
-    return rv == 0 ? read_lines((char *)text->data + skip, text->len - 1 - skip, &reading, path, e) : rv;
+    TRY(buf_check(text, path, e));
+    TRY(text_file_mark(text->data, text->len - 1, path, &skip, e));
+    return read_lines((char *)text->data + skip, text->len - 1 - skip, &reading, path, e);
 }
 
 int ini_read(const char *path, int (*pair)(void *ctx, const struct ini_pair *pair, struct error *e),

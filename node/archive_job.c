@@ -46,10 +46,7 @@ static int look_at_archive(struct job_memory *m)
     struct archive_writer *w = &m->job.writer;
 
     close_archive_place(m);
-    int rv = backup_target_open(&m->target, &w->owner, BACKUP_CREATE, &m->place, &m->failed);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(backup_target_open(&m->target, &w->owner, BACKUP_CREATE, &m->place, &m->failed));
     assert(m->place != NULL);
     m->job.ahead = backup_place_ahead(m->place, &w->owner);
     w->env = m->place->env;

@@ -249,9 +249,7 @@ static int check_history(struct archiver *a, const struct replica_committed *log
         return a->ahead_ms >= AHEAD_MS ? refuse_other_history(a, last, e) : 0;
     }
     if (expected->index > log->before && expected->index != a->unreadable) {
-        if (read_entry(a, expected->index, &entry, e) != 0) {
-            return (int)e->code;
-        }
+        TRY(read_entry(a, expected->index, &entry, e));
         struct archive_mark own = archive_mark_of(&entry);
         if (own.term != expected->term || own.sum != expected->sum) {
             return refuse_other_history(a, expected->index, e);

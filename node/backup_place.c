@@ -55,11 +55,7 @@ int backup_place_check_name(const char *dir, struct error *e)
 static int open_object_store(const struct backup_place_config *config, struct backup_place *place,
                              struct error *e)
 {
-    int rv = object_store_open(config->env, place->dir, config->credentials_file, &place->objects, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(object_store_open(config->env, place->dir, config->credentials_file, &place->objects, e));
     assert(place->objects != NULL);
     place->env = place->objects;
     for (size_t n = strlen(place->dir); place->dir[n - 1] == '/'; n--) {

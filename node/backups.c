@@ -241,11 +241,9 @@ static int prune(struct dir *d)
 {
     d->prune = (struct backup_prune){.keep = d->prune.keep};
     find_oldest(d);
-    int rv = backup_prune(d->backup, &d->prune, &d->failed);
-    if (rv == 0) {
-        find_oldest(d);
-    }
-    return rv;
+    TRY(backup_prune(d->backup, &d->prune, &d->failed));
+    find_oldest(d);
+    return 0;
 }
 
 static int close_all(struct dir *d)

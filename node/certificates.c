@@ -104,11 +104,7 @@ static int check_node(const struct certificates *c, const struct tls_context *co
                       struct error *e)
 {
     char identity[ENV_IDENTITY_MAX];
-    int rv = read_identity(&c->config, context, identity, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(read_identity(&c->config, context, identity, e));
     return strcmp(identity, c->identity) == 0 ? check_accepted(c, context, now, e)
                                               : error_set(e, Q_MISMATCH, "%s is for %s, but this node is %s",
                                                           c->config.certificate, identity, c->identity);

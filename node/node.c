@@ -452,9 +452,8 @@ static int open_encryption(struct quorate *node, struct error *e)
         .log = on_log,
         .ctx = node,
     };
-    int rv = restoring_check(env_uv_env(node->env), config.dir, e);
-
-    return rv == 0 ? encryption_open(&config, &node->encryption, e) : rv;
+    TRY(restoring_check(env_uv_env(node->env), config.dir, e));
+    return encryption_open(&config, &node->encryption, e);
 }
 
 static int open_replica(struct quorate *node, struct error *e)
@@ -1043,12 +1042,8 @@ static int open_env(struct quorate *node, struct error *e)
                                                                                        : ENV_UV_TLS,
         .descriptors_kept = DESCRIPTORS_KEPT,
     };
-    int rv = build_check_threads(e);
-
-    rv = rv == 0 ? env_uv_new(&config, &node->env, e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(build_check_threads(e));
+    TRY(env_uv_new(&config, &node->env, e));
     node->tick = env_timer_new(env_uv_env(node->env), on_tick, node);
     node->failure_timer = env_timer_new(env_uv_env(node->env), shut_down_after_failure, node);
     node->reload = reload_new(env_uv_env(node->env), on_log, node);
@@ -1086,10 +1081,7 @@ static int open_api(struct quorate *node, struct error *e)
 static int start_replica(struct quorate *node, struct error *e)
 {
     watch_start(node);
-    int rv = replica_start(node->replica, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(replica_start(node->replica, e));
     replica_metrics(node->replica, &node->metrics);
     node->reloads |= encryption_start(node->encryption, node->replica, node->reload, &node->metrics);
     return node_metrics_new(node->settings.replica.dir, node->replica, &node->metrics, &node->own_metrics, e);

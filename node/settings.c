@@ -274,11 +274,7 @@ static int settings_check(const struct options *o, struct settings *s, struct er
 {
     int64_t election = options_number(o, OPTION_election), heartbeat = options_number(o, OPTION_heartbeat);
     int64_t snapshot_rate = options_number(o, OPTION_snapshot_rate);
-    int rv = check_identity(o, s->settled, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(check_identity(o, s->settled, e));
     if (options_number(o, OPTION_backup_every) != 0 && !is_given(o, OPTION_backup_dir)) {
         return error_set(e, Q_INVALID, "option backup-every needs backup-dir, where the backups go");
     }
@@ -314,11 +310,11 @@ static int settings_check(const struct options *o, struct settings *s, struct er
             "of loopback)",
             options_text(o, OPTION_http), s->unprotected);
     }
-    rv = check_https(o, e);
-    rv = rv == 0 ? check_node_certificates(o, e) : rv;
-    rv = rv == 0 ? check_address(o, OPTION_listen, e) : rv;
-    rv = rv == 0 ? check_address(o, OPTION_http, e) : rv;
-    return rv == 0 ? check_http_advertise(o, e) : rv;
+    TRY(check_https(o, e));
+    TRY(check_node_certificates(o, e));
+    TRY(check_address(o, OPTION_listen, e));
+    TRY(check_address(o, OPTION_http, e));
+    return check_http_advertise(o, e);
 }
 
 static int make(const struct options *o, struct settings *s, struct error *e)

@@ -317,9 +317,7 @@ int batcher_may(struct batcher *b, const struct batcher_command *command, struct
 
 int batcher_push(struct batcher *b, struct batcher_command *command, struct error *e)
 {
-    if (batcher_may(b, command, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(batcher_may(b, command, e));
     if (b->queued_commands > 0 && (b->queued_commands + 1 > b->config.queue_commands ||
                                    b->queued_bytes + command->len > b->config.queue_bytes)) {
         metric_add(&b->counters[C_REFUSED], 1);

@@ -228,11 +228,9 @@ bool backup_missing(const struct backup *b, uint32_t from, uint32_t *ret_chunk)
 /* Into b->base. */
 static int load_base(struct backup *b, uint32_t chunk, size_t *ret_n, struct error *e)
 {
-    int rv = chunk < b->before.chunks ? chunk_store_get(b->chunks, &b->before.chunk[chunk], &b->encoded, e)
-                                      : error_set(e, Q_CONFLICT, "there is no chunk before it");
-
-    return rv == 0 ? chunk_decode(b->encoded.data, b->encoded.len, &b->before.chunk[chunk], b->base, ret_n, e)
-                   : rv;
+    TRY(chunk < b->before.chunks ? chunk_store_get(b->chunks, &b->before.chunk[chunk], &b->encoded, e)
+                                 : error_set(e, Q_CONFLICT, "there is no chunk before it"));
+    return chunk_decode(b->encoded.data, b->encoded.len, &b->before.chunk[chunk], b->base, ret_n, e);
 }
 
 bool backup_base_sums(struct backup *b, uint32_t chunk, uint8_t ret_sums[DELTA_SUMS_BYTES])
@@ -310,10 +308,7 @@ int backup_commit(struct backup *b, struct error *e)
         return error_set(e, Q_CONFLICT, "chunk %" PRIu32 " of backup %" PRIu64 "-%" PRIu64 " is missing",
                          chunk, b->manifest.index, b->manifest.term);
     }
-    int rv = chunk_store_sync(b->chunks, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(chunk_store_sync(b->chunks, e));
     return is_lockless(b) ? commit_lockless(b, e) : catalog_save(b->catalog, &b->manifest, e);
 }
 
@@ -533,17 +528,10 @@ static int check_chunk(struct run *r, const struct manifest *m, uint32_t i, stru
 {
     struct backup *b = r->backup;
     size_t n;
-    int rv = chunk_store_get(b->chunks, &m->chunk[i], &b->encoded, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(chunk_store_get(b->chunks, &m->chunk[i], &b->encoded, e));
     r->verify->chunks_read++;
     r->verify->bytes_read += b->encoded.len;
-    rv = chunk_decode(b->encoded.data, b->encoded.len, &m->chunk[i], b->plain, &n, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(chunk_decode(b->encoded.data, b->encoded.len, &m->chunk[i], b->plain, &n, e));
     if (n != manifest_chunk_bytes(m, i)) {
         return error_set(e, Q_CORRUPT, "it has %zu bytes instead of %zu", n, manifest_chunk_bytes(m, i));
     }

@@ -63,8 +63,8 @@ static int read_bytes(struct env *env, const char *manifests, uint64_t index, ui
 {
     char name[CATALOG_FILE_MAX], path[WHOLE_FILE_PATH_MAX];
     file_name(index, term, name);
-    int rc = whole_file_path(manifests, name, path, e);
-    return rc != 0 ? rc : whole_file_read(env, path, ret_bytes, e);
+    TRY(whole_file_path(manifests, name, path, e));
+    return whole_file_read(env, path, ret_bytes, e);
 }
 
 static int catalog_decode(const struct buf *bytes, uint64_t index, uint64_t term, struct manifest *ret_m,

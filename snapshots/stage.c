@@ -39,8 +39,8 @@ static bool is_no_marker(UNUSED void *ctx, const char *name)
 static int clear(struct env *env, const char *stage, bool (*keep)(void *ctx, const char *name),
                  struct error *e)
 {
-    int rc = dir_list(env, stage, false, keep, NULL, e);
-    return rc != 0 ? rc : env_sync_dir(env, stage, e);
+    TRY(dir_list(env, stage, false, keep, NULL, e));
+    return env_sync_dir(env, stage, e);
 }
 
 /* The file that is there, or a new one. One that is longer than the snapshot cannot be made shorter. */
@@ -281,13 +281,11 @@ static bool load_base(struct stage *s, uint32_t chunk, size_t n)
 int stage_base_sums(struct stage *s, uint32_t chunk, uint8_t ret_sums[DELTA_SUMS_BYTES], bool *ret_has_base,
                     struct error *e)
 {
-    int rc = check_chunk(s, chunk, e);
-    if (rc == 0) {
-        size_t n = manifest_chunk_bytes(&s->manifest, chunk);
-        *ret_has_base = load_base(s, chunk, n);
-        delta_sums(s->base, n, &s->manifest.chunk[chunk], ret_sums);
-    }
-    return rc;
+    TRY(check_chunk(s, chunk, e));
+    size_t n = manifest_chunk_bytes(&s->manifest, chunk);
+    *ret_has_base = load_base(s, chunk, n);
+    delta_sums(s->base, n, &s->manifest.chunk[chunk], ret_sums);
+    return 0;
 }
 
 int stage_put(struct stage *s, uint32_t chunk, bool is_delta, const void *p, size_t n, struct error *e)
@@ -378,11 +376,13 @@ int stage_unlink_database(struct env *env, const char *path, bool itself, struct
 int stage_replace_database(struct env *env, const char *dir, const char *from, struct error *e)
 {
     char to[WHOLE_FILE_PATH_MAX];
-    int rc = whole_file_path(dir, database_name, to, e);
-    rc = rc == 0 ? stage_unlink_database(env, to, false, e) : rc;
-    rc = rc == 0 ? env_sync_dir(env, dir, e) : rc;
-    rc = rc == 0 && from != NULL ? env_rename(env, from, to, e) : rc;
-    return rc == 0 ? env_sync_dir(env, dir, e) : rc;
+    TRY(whole_file_path(dir, database_name, to, e));
+    TRY(stage_unlink_database(env, to, false, e));
+    TRY(env_sync_dir(env, dir, e));
+    if (from != NULL) {
+        TRY(env_rename(env, from, to, e));
+    }
+    return env_sync_dir(env, dir, e);
 }
 
 static int check_snapshot(struct env *env, const char *dir, uint64_t index, uint64_t term, struct error *e)

@@ -103,6 +103,6 @@ int take_step(struct take *t, unsigned chunks_max, bool *ret_copied, struct erro
 int take_finish(struct take *t, struct catalog *catalog, struct error *e)
 {
     assert(t->config.manifest.chunks == t->chunks_all);
-    int rc = chunk_store_sync(t->config.store, e);
-    return rc != 0 ? rc : catalog_save(catalog, &t->config.manifest, e);
+    TRY(chunk_store_sync(t->config.store, e));
+    return catalog_save(catalog, &t->config.manifest, e);
 }

@@ -494,14 +494,16 @@ static int remove_older(struct copy *c, struct error *e)
 {
     c->prune =
         (struct backup_prune){.keep = c->config->purges ? 1 : c->config->keep, .purge = c->config->purges};
-    int rv = c->prune.keep > 0 ? pruning_run(c->backup, &c->prune, e) : 0;
-
-    return rv == 0 && c->config->purges && c->prune.damaged > 0
-               ? error_set(e, Q_CORRUPT,
-                           "%s is not purged: delete the damaged manifests that quorate backup verify names, "
-                           "and repeat the command",
-                           c->place->dir)
-               : rv;
+    if (c->prune.keep > 0) {
+        TRY(pruning_run(c->backup, &c->prune, e));
+    }
+    if (c->config->purges && c->prune.damaged > 0) {
+        return error_set(e, Q_CORRUPT,
+                         "%s is not purged: delete the damaged manifests that quorate backup verify names, "
+                         "and repeat the command",
+                         c->place->dir);
+    }
+    return 0;
 }
 
 /* ---- all steps ---- */

@@ -256,10 +256,8 @@ static int list_source(struct listing *l, const struct restore_source *s, struct
 
 static int take_options(const struct args *a, uint64_t now_ms, struct listing *l, struct error *e)
 {
-    if (time_option(a, "since", now_ms, &l->since_ms, e) != 0 ||
-        time_option(a, "until", now_ms, &l->until_ms, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(time_option(a, "since", now_ms, &l->since_ms, e));
+    TRY(time_option(a, "until", now_ms, &l->until_ms, e));
     l->until_ms = l->until_ms != 0 ? l->until_ms : UINT64_MAX;
     return l->since_ms <= l->until_ms ? 0
                                       : error_set(e, Q_INVALID, "--since %s is later than --until %s",

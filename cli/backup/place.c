@@ -116,9 +116,10 @@ int place_open_for(const struct args *a, struct env *env, const char *dir, const
     if (is_plain && is_set(args_text(a, "backup-key-file"))) {
         return error_set(e, Q_INVALID, "use only one of --plain and --backup-key-file");
     }
-    int rv = owner == NULL ? place_note_folders(&config, e) : 0;
-
-    return rv == 0 ? backup_place_open(&config, use, ret_place, e) : rv;
+    if (owner == NULL) {
+        TRY(place_note_folders(&config, e));
+    }
+    return backup_place_open(&config, use, ret_place, e);
 }
 
 int place_open(const struct args *a, struct env *env, const char *dir, enum backup_use use,

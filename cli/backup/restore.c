@@ -154,16 +154,13 @@ static void note_old_options(struct restore *r)
 static int from_backup(struct restore *r, struct found_config *config, struct error *e)
 {
     struct restore_database *d = r->database;
-    int rv = prepare_dir(r, config, e);
-
-    rv = rv == 0 ? restore_database_make(d, r->files.env, r->files.vfs, r->dir, e) : rv;
-    if (rv == 0) {
-        config->digest = d->at.digest;
-        name_origin(d, config->origin);
-        note_old_options(r);
-        snprintf(r->name, sizeof r->name, "%s", d->manifest.cluster_name);
-    }
-    return rv;
+    TRY(prepare_dir(r, config, e));
+    TRY(restore_database_make(d, r->files.env, r->files.vfs, r->dir, e));
+    config->digest = d->at.digest;
+    name_origin(d, config->origin);
+    note_old_options(r);
+    snprintf(r->name, sizeof r->name, "%s", d->manifest.cluster_name);
+    return 0;
 }
 
 /* ---- out of a plain file ---- */

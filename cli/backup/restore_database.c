@@ -27,9 +27,8 @@ void restore_note(struct restore_notes *notes, const char *format, ...)
 
 int restore_database_open(struct restore_database *d, const struct backup_place *place, struct error *e)
 {
-    int rv = restore_source_open(place, BACKUP_READ, &d->source, e);
-
-    return rv == 0 ? restore_point_find(&d->source, &d->target, &d->point, e) : rv;
+    TRY(restore_source_open(place, BACKUP_READ, &d->source, e));
+    return restore_point_find(&d->source, &d->target, &d->point, e);
 }
 
 void restore_database_close(struct restore_database *d)
@@ -91,9 +90,7 @@ static int put_backup(struct restore_database *d, struct env *env, const char *d
     const struct catalog_entry *entry = &catalog->entry[d->point.backup];
 
     manifest_close(&d->manifest);
-    if (catalog_load(catalog, entry->index, entry->term, &d->manifest, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(catalog_load(catalog, entry->index, entry->term, &d->manifest, e));
     return assemble(d, env, dir, e) == 0
                ? 0
                : error_wrap(e, "backup %" PRIu64 "-%" PRIu64, entry->index, entry->term);
@@ -189,9 +186,7 @@ static int apply_entries(struct replaying *r, struct error *e)
     int rv = 0;
 
     while (rv == 0 && r->index < r->database->point.index) {
-        if (read_entry(r, &entry, e) != 0) {
-            return (int)e->code;
-        }
+        TRY(read_entry(r, &entry, e));
         rv = replay_add(r->replay, entry.index, entry.term, entry.data,
                         entry.type == ARCHIVE_COMMANDS ? entry.len : 0, e);
         show_progress(r);
@@ -269,18 +264,14 @@ int restore_database_make(struct restore_database *d, struct env *env, const cha
                           struct error *e)
 {
     const struct manifest *m = &d->manifest;
-    int rv = put_whole_backup(d, env, dir, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(put_whole_backup(d, env, dir, e));
     d->at.index = m->index;
     d->at.term = m->term;
     d->at.time_ms = catalog_entry_of(m).time_ms;
     memcpy(d->at.digest, m->digest, sizeof d->at.digest);
-    rv = d->point.index > m->index ? apply_archive(d, vfs, dir, e) : 0;
-    if (rv == 0) {
-        note_fit(d);
+    if (d->point.index > m->index) {
+        TRY(apply_archive(d, vfs, dir, e));
     }
-    return rv;
+    note_fit(d);
+    return 0;
 }

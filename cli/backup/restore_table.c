@@ -97,9 +97,8 @@ static int execute(struct client *client, const struct buf *body, enum client_po
                                            .timeout_ms = timeout_ms};
     struct client_response response;
 
-    if (buf_check(body, "a request", e) || client_call(client, &request, &response, e)) {
-        return (int)e->code;
-    }
+    TRY(buf_check(body, "a request", e));
+    TRY(client_call(client, &request, &response, e));
     int rv = response.reason == REASON_ALREADY_DONE ? 0
              : client_refusal(&response, e) != 0    ? (int)e->code
                                                     : sql_result_check(&response.body, e);
@@ -251,29 +250,29 @@ static int ask_command_version(struct client *client, const char *target, bool *
     const struct client_request request = {
         .method = "GET", .target = target, .policy = CLIENT_REPEATABLE, .own_time = true};
     struct client_response response;
-    int rv = client_call(client, &request, &response, e);
+    TRY(client_call(client, &request, &response, e));
+    const char *text = response.status == 200 && response.body.len > 0 ? (char *)response.body.data : "0";
 
-    if (rv == 0) {
-        const char *text = response.status == 200 && response.body.len > 0 ? (char *)response.body.data : "0";
-
-        *ret_old = response.status != 401 && response.status != 403 &&
-                   !command_version_has((unsigned)strtoul(text, NULL, 10), ABILITY_PACKED_ROWS);
-        client_response_close(&response);
-    }
-    return rv;
+    *ret_old = response.status != 401 && response.status != 403 &&
+               !command_version_has((unsigned)strtoul(text, NULL, 10), ABILITY_PACKED_ROWS);
+    client_response_close(&response);
+    return 0;
 }
 
 /* A new cluster takes the newest rules with its first write. */
 static int check_release(struct client *client, struct error *e)
 {
     bool old = false;
-    int rv = ask_command_version(client, "/status?key=quorate.rules", &old, e);
-
-    rv = rv == 0 && old ? ask_command_version(client, "/status?key=quorate.rules_next", &old, e) : rv;
-    return rv == 0 && old ? error_set(e, Q_MISMATCH,
-                                      "--table needs this release on all members: finish the upgrade, or use "
-                                      "quorate restore --file and quorate import")
-                          : rv;
+    TRY(ask_command_version(client, "/status?key=quorate.rules", &old, e));
+    if (old) {
+        TRY(ask_command_version(client, "/status?key=quorate.rules_next", &old, e));
+    }
+    if (old) {
+        return error_set(e, Q_MISMATCH,
+                         "--table needs this release on all members: finish the upgrade, or use "
+                         "quorate restore --file and quorate import");
+    }
+    return 0;
 }
 
 static int check_table(const struct restore_table *r, const struct cluster_schema *schema, const char *table,

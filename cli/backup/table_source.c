@@ -173,9 +173,7 @@ int table_source_open(struct table_source *s, const char *path, const char *name
 {
     *s = (struct table_source){
         .settings = {.max = SIZE_MAX}, .parents = {.max = SIZE_MAX}, .batch = {.max = SIZE_MAX}};
-    if (input_check_alone(path, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(input_check_alone(path, e));
     if (connection_open_alone(path, NULL, &s->db, e) || determinism_attach_own(&s->authorizer, s->db, e)) {
         return error_wrap(e, "%s", path);
     }

@@ -37,9 +37,7 @@ static int wait_for_node(struct client *client, const char *url, json_t **ret_st
         clock_pause(LOOK_MS);
         json_decref(*ret_status);
         *ret_status = NULL;
-        if (answer_probe(client, url, "GET", "/status", 0, ret_status, e) != 0) {
-            return (int)e->code;
-        }
+        TRY(answer_probe(client, url, "GET", "/status", 0, ret_status, e));
         disk = encryption_of(json_object_get(*ret_status, "quorate"));
     } while (answer_flag(disk, "rotating"));
     if (answer_text(disk, "error")[0] != '\0') {

@@ -341,10 +341,7 @@ static int transfer(const struct args *a, struct client *client, struct error *e
     snprintf(target, sizeof target, "/v1/cluster/transfer?timeout=%" PRIu64 "ms%s",
              timeout_ms > 1 ? timeout_ms / 2 : 1, wait ? "&wait" : "");
     request.json = to != 0 ? json_pack("{s:I}", "to", (json_int_t)to) : NULL;
-    int rv = answer_fetch(client, &request, &root, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(answer_fetch(client, &request, &root, e));
     return wait ? answer_tell(a, root, "member %" PRIu64 " leads", answer_number(root, "leader"))
                 : answer_tell(a, root, "leadership is being handed over");
 }

@@ -232,10 +232,7 @@ static int print_table(const struct cluster_view *view, struct error *e)
     for (unsigned i = 0; i < view->count; i++) {
         add_row(&t, &view->nodes[i]);
     }
-    int rv = table_end(&t, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(table_end(&t, e));
     print_history(view);
     for (unsigned i = 0; i < view->count; i++) {
         print_notes(&view->nodes[i]);

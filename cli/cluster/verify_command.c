@@ -173,13 +173,11 @@ static int decide(struct client *client, const struct cluster_view *view, const 
         return error_set(e, Q_NOT_FOUND, "node %" PRIu64 " is no member that answers", id);
     }
     snprintf(target, sizeof target, "/v1/verify?content=%s", content);
-    int rv = answer_probe(client, url, "POST", target, JUDGE_MS, NULL, e);
-    if (rv == 0) {
-        printf("node %" PRIu64 " %s\n", id,
-               strcmp(content, "keep") == 0 ? "answers out of its own content again"
-                                            : "gets the content of the others");
-    }
-    return rv;
+    TRY(answer_probe(client, url, "POST", target, JUDGE_MS, NULL, e));
+    printf("node %" PRIu64 " %s\n", id,
+           strcmp(content, "keep") == 0 ? "answers out of its own content again"
+                                        : "gets the content of the others");
+    return 0;
 }
 
 static int verify_run(const struct args *a, struct client *client, struct error *e)

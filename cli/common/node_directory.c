@@ -26,9 +26,7 @@ int node_directory_open(const struct args *a, struct env *env, const char *dir, 
                                        .command = args_variable("QUORATE_KEY_COMMAND")};
     int rv = Q_DENIED;
 
-    if (directory_refuse_backups(env, dir, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(directory_refuse_backups(env, dir, e));
     if (!args_given(a, "key-file")) {
         return open_with(&source, config, ret_dir, e);
     }

@@ -162,11 +162,7 @@ int table_print(const struct table *t, FILE *to, struct error *e)
     unsigned shown = t->columns;
     bool tail = !t->brief;
     struct place place = {.line = NULL};
-    int rv = check_cells(t, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(check_cells(t, e));
     width = memory_or_end(calloc(t->columns, sizeof *width));
     go_to_first(t, &place);
     for (size_t i = 0; i < rows * t->columns; i++) {

@@ -16,11 +16,11 @@ enum { TARGET_MAX = 8 * 1024, ANSWER_MAX = 64 * 1024, LINE_MAX_BYTES = 300, LIST
 static int read_condition(const struct args *a, char line[COMMAND_CONDITION_MAX], struct error *e)
 {
     const char *sha256 = args_text(a, "if-sha256");
-    int rv = command_condition(a, "if-sha256", line, e);
-
-    return rv == 0 && sha256 != NULL && (strlen(sha256) != 64 || strspn(sha256, "0123456789abcdef") != 64)
-               ? error_set(e, Q_INVALID, "--if-sha256 takes 64 digits, 0 to 9 and a to f")
-               : rv;
+    TRY(command_condition(a, "if-sha256", line, e));
+    if (sha256 != NULL && (strlen(sha256) != 64 || strspn(sha256, "0123456789abcdef") != 64)) {
+        return error_set(e, Q_INVALID, "--if-sha256 takes 64 digits, 0 to 9 and a to f");
+    }
+    return 0;
 }
 
 /* To be closed also after an error. */
@@ -166,19 +166,17 @@ static int delete_blob(const struct args *a, struct client *client, struct error
         .key = args_text(a, "idempotency-key"),
         .repeats = condition[0] == '\0',
     };
-    int rv = client_ask(client, &request, &response, e);
-    if (rv == 0) {
-        json_t *root = answer_read(&response);
+    TRY(client_ask(client, &request, &response, e));
+    json_t *root = answer_read(&response);
 
-        if (args_flag(a, "json")) {
-            printf("%s\n", (const char *)response.body.data);
-        } else {
-            printf(answer_flag(root, "deleted") ? "deleted %s\n" : "there is no blob %s\n", a->words[0]);
-        }
-        json_decref(root);
-        client_response_close(&response);
+    if (args_flag(a, "json")) {
+        printf("%s\n", (const char *)response.body.data);
+    } else {
+        printf(answer_flag(root, "deleted") ? "deleted %s\n" : "there is no blob %s\n", a->words[0]);
     }
-    return rv;
+    json_decref(root);
+    client_response_close(&response);
+    return 0;
 }
 
 static const struct args_option list_options[] = {

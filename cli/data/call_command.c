@@ -89,8 +89,8 @@ static int call(const struct args *a, struct client *client, struct error *e)
                                            .timeout_ms = client->timeout_ms + (uint64_t)wait_ms,
                                            .policy = CLIENT_KEYED,
                                            .key = args_text(a, "idempotency-key")};
-    int rv = answer_fetch(client, &request, &root, e);
-    return rv == 0 ? answer_print_member(a, root, "rows", NULL, "NULL", e) : rv;
+    TRY(answer_fetch(client, &request, &root, e));
+    return answer_print_member(a, root, "rows", NULL, "NULL", e);
 }
 
 static const struct args_option audit_options[] = {
@@ -137,8 +137,8 @@ static int audit(const struct args *a, struct client *client, struct error *e)
     percent_add(&target, "&like=", args_text(a, "like"));
     const struct client_request request = {
         .method = "GET", .path = &target, .named = "the name", .policy = CLIENT_REPEATABLE};
-    int rv = answer_fetch(client, &request, &root, e);
-    return rv == 0 ? answer_print_member(a, root, "rows", "at", "NULL", e) : rv;
+    TRY(answer_fetch(client, &request, &root, e));
+    return answer_print_member(a, root, "rows", "at", "NULL", e);
 }
 
 const struct command call_commands[] = {

@@ -160,8 +160,11 @@ static int hand_over(struct follow *f, const json_t *root, struct error *e)
     if (json_array_size(changes) == 0) {
         return f->group != NULL && args_given(f->args, "prefix") && f->from != before ? commit(f, e) : 0;
     }
-    int rv = command != NULL ? give_to(command, changes, e) : write_to(stdout, changes, e);
-    return rv == 0 && f->group != NULL ? commit(f, e) : rv;
+    TRY(command != NULL ? give_to(command, changes, e) : write_to(stdout, changes, e));
+    if (f->group != NULL) {
+        return commit(f, e);
+    }
+    return 0;
 }
 
 static int read_from(struct follow *f, struct error *e)

@@ -40,12 +40,9 @@ static int ask_to_compact(struct client *client, const struct node_view *node, s
     const struct client_request request = {
         .method = "POST", .target = "/snapshot", .policy = CLIENT_REPEATABLE, .endpoint = node->url};
     struct client_response response;
-    int rv = client_ask(client, &request, &response, e);
-
-    if (rv == 0) {
-        client_response_close(&response);
-    }
-    return rv;
+    TRY(client_ask(client, &request, &response, e));
+    client_response_close(&response);
+    return 0;
 }
 
 struct round {

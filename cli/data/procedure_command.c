@@ -39,9 +39,8 @@ static int print_procedures(const struct args *a, json_t *root, const char *time
 static int list_procedures(const struct args *a, struct client *client, struct error *e)
 {
     json_t *root;
-    int rv = answer_manage(client, "GET", "/v1/procedures", NULL, NULL, &root, e);
-
-    return rv == 0 ? print_procedures(a, root, "ran_at", e) : rv;
+    TRY(answer_manage(client, "GET", "/v1/procedures", NULL, NULL, &root, e));
+    return print_procedures(a, root, "ran_at", e);
 }
 
 /* QUERY: "", or one that asks for versions, which release 0.2 ignores. */
@@ -88,9 +87,8 @@ static int show_procedure(const struct args *a, struct client *client, struct er
 static int list_versions(const struct args *a, struct client *client, struct error *e)
 {
     json_t *root;
-    int rv = fetch_procedure(a, client, "?versions", &root, e);
-
-    return rv == 0 ? print_procedures(a, root, "put_at", e) : rv;
+    TRY(fetch_procedure(a, client, "?versions", &root, e));
+    return print_procedures(a, root, "put_at", e);
 }
 
 /* ---- one procedure by its name ---- */

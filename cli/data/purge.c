@@ -164,9 +164,8 @@ static json_t *older_backups(const struct catalog *catalog, uint64_t index)
 static int open_backups(const struct directories *d, const char *dir, const struct history_mark *owner,
                         struct backup_place **ret_place, struct backup **ret_backup, struct error *e)
 {
-    int rv = place_open_for(d->args, d->env, dir, owner, BACKUP_READ, ret_place, e);
-
-    return rv == 0 ? backup_open((*ret_place)->env, (*ret_place)->dir, BACKUP_READ, ret_backup, e) : rv;
+    TRY(place_open_for(d->args, d->env, dir, owner, BACKUP_READ, ret_place, e));
+    return backup_open((*ret_place)->env, (*ret_place)->dir, BACKUP_READ, ret_backup, e);
 }
 
 /* The indexes of another history say nothing of this one. A directory that is to be purged must have backups
@@ -225,13 +224,10 @@ static int write_marker(struct client *client, uint64_t *ret_index, struct error
                                            .json = json_pack("{s:s}", "bytes", "."),
                                            .policy = CLIENT_REPEATABLE};
     struct client_response response;
-    int rv = client_ask(client, &request, &response, e);
-
-    if (rv == 0) {
-        *ret_index = response.index;
-        client_response_close(&response);
-    }
-    return rv;
+    TRY(client_ask(client, &request, &response, e));
+    *ret_index = response.index;
+    client_response_close(&response);
+    return 0;
 }
 
 static int purge_directory(struct directories *d, const struct backup_copy *copy, struct error *e)

@@ -160,9 +160,8 @@ static int rule_add(const struct args *a, struct client *client, struct error *e
 static int rule_list(const struct args *a, struct client *client, struct error *e)
 {
     json_t *root;
-    int rv = answer_manage(client, "GET", "/v1/rules", NULL, NULL, &root, e);
-
-    return rv == 0 ? answer_print_member(a, root, "rows", "ran_at", "", e) : rv;
+    TRY(answer_manage(client, "GET", "/v1/rules", NULL, NULL, &root, e));
+    return answer_print_member(a, root, "rows", "ran_at", "", e);
 }
 
 static int show(const struct args *a, struct client *client, struct error *e)
@@ -270,9 +269,7 @@ static int ask_to_forget(const struct args *a, struct client *client, json_t **r
         error_set(e, Q_INVALID, "the subject is not UTF-8");
         return OUTCOME_USAGE;
     }
-    if (client_call(client, &request, &response, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(client_call(client, &request, &response, e));
     *ret_root = answer_read(&response);
     int rv = client_refusal(&response, e);
     if (rv == 0 && *ret_root == NULL) {

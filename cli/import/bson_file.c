@@ -80,9 +80,7 @@ static int put_wrapped(struct reader *r, const bson_iter_t *at, struct error *e)
     bool good = json != NULL && utf8_valid(json, n) && js_copy(&r->wrapped, json, n) != 0;
     bson_free(json);
     bson_destroy(&one);
-    if (buf_check(&r->wrapped, "a value", e) != 0) {
-        return (int)e->code;
-    }
+    TRY(buf_check(&r->wrapped, "a value", e));
     if (!good || r->wrapped.len <= before) {
         return error_set(e, Q_INVALID, "a value of type 0x%02x is not valid", bson_iter_type(at));
     }

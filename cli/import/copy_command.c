@@ -513,9 +513,7 @@ static int copy_put(void *ctx, const void *p, size_t n, struct error *e)
 int import_sqlite(const struct args *a, const char *path, const char *tables,
                   struct dump_file_facts *ret_facts, uint64_t *ret_bytes, struct error *e)
 {
-    if (input_check_alone(path, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(input_check_alone(path, e));
     struct dump_out out = {.put = copy_put, .ctx = input_temporary()};
     if (out.ctx == NULL) {
         return error_errno(e, errno, "creating a temporary file");

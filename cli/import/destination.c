@@ -199,24 +199,18 @@ int destination_look(const struct destination *t, struct destination_facts *ret_
 {
     struct destination_facts facts;
     json_t *results;
-    int rv = read_schema(t, &results, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(read_schema(t, &results, e));
     facts.rowid = name_of_rowid(t, results);
     facts.never_reuses = has_word(import_text_at(import_result_row(results, 0), 2), "autoincrement");
     json_decref(results);
-    rv = import_statement(t->im, &results, e, "SELECT EXISTS (SELECT 1 FROM %w), (SELECT max(%s) FROM %w%s)",
-                          t->im->table, facts.rowid != NULL ? facts.rowid : "0", t->im->table,
-                          facts.rowid != NULL ? "" : " WHERE 0");
-    if (rv == 0) {
-        facts.has_rows = import_integer_at(import_result_row(results, 0), 0) != 0;
-        facts.last = import_integer_at(import_result_row(results, 0), 1);
-        *ret_facts = facts;
-        json_decref(results);
-    }
-    return rv;
+    TRY(import_statement(t->im, &results, e, "SELECT EXISTS (SELECT 1 FROM %w), (SELECT max(%s) FROM %w%s)",
+                         t->im->table, facts.rowid != NULL ? facts.rowid : "0", t->im->table,
+                         facts.rowid != NULL ? "" : " WHERE 0"));
+    facts.has_rows = import_integer_at(import_result_row(results, 0), 0) != 0;
+    facts.last = import_integer_at(import_result_row(results, 0), 1);
+    *ret_facts = facts;
+    json_decref(results);
+    return 0;
 }
 
 int destination_check_unreferenced(const struct destination *t, struct error *e)

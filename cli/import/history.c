@@ -99,16 +99,12 @@ int history_is_at(const struct history *h, const struct fingerprint *to, bool *r
 {
     char digest[FINGERPRINT_TEXT];
     json_t *results;
-    int rv =
-        import_statement(h->table->im, &results, e, "SELECT digest FROM _imports WHERE tbl = %Q AND n = %d",
-                         h->table->im->table, h->number);
-
-    if (rv == 0) {
-        fingerprint_digest(to, digest);
-        *ret_is = strcmp(import_text_at(import_result_row(results, 0), 0), digest) == 0;
-        json_decref(results);
-    }
-    return rv;
+    TRY(import_statement(h->table->im, &results, e, "SELECT digest FROM _imports WHERE tbl = %Q AND n = %d",
+                         h->table->im->table, h->number));
+    fingerprint_digest(to, digest);
+    *ret_is = strcmp(import_text_at(import_result_row(results, 0), 0), digest) == 0;
+    json_decref(results);
+    return 0;
 }
 
 void history_advance(struct history *h, const struct fingerprint *to, unsigned rows,
@@ -125,19 +121,16 @@ int history_hash_last_row(const struct history *h, int64_t number, char ret_text
 {
     struct import *im = h->table->im;
     json_t *results;
-    int rv = import_statement(
+    TRY(import_statement(
         im, &results, e,
         "SELECT * FROM %w WHERE %s = (SELECT max(last) FROM _import_rows WHERE tbl = %Q AND n = %d)",
-        im->table, h->facts.rowid, im->table, number);
+        im->table, h->facts.rowid, im->table, number));
+    char *row = json_text(import_result_row(results, 0));
 
-    if (rv == 0) {
-        char *row = json_text(import_result_row(results, 0));
-
-        fingerprint_text(row, ret_text);
-        free(row);
-        json_decref(results);
-    }
-    return rv;
+    fingerprint_text(row, ret_text);
+    free(row);
+    json_decref(results);
+    return 0;
 }
 
 int history_finish(const struct history *h, bool stopped, struct error *e)

@@ -393,6 +393,6 @@ int import_wrote(struct import *im, unsigned rows, size_t input_bytes, struct er
 {
     im->rows += rows;
     loader_count(im->loader, rows, input_bytes);
-    int rv = turn(im, 0, e);
-    return rv == 0 ? keep_pace(im, e) : rv;
+    TRY(turn(im, 0, e));
+    return keep_pace(im, e);
 }

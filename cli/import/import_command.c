@@ -111,9 +111,8 @@ static bool is_database(const struct request *r)
 
 static int import_check(const struct args *a, struct request *r, struct error *e)
 {
-    if (read_path(a, r, e) != 0 || records_options_read(a, &r->reading, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(read_path(a, r, e));
+    TRY(records_options_read(a, &r->reading, e));
     if (args_given(a, "on-conflict") && merge_read_rule(args_text(a, "on-conflict"), &r->merging, e) != 0) {
         return (int)e->code;
     }
@@ -301,12 +300,10 @@ static int look_at_namespace(struct import *im, struct error *e)
     buf_put_text(&target, "?limit=1");
     const struct client_request request = {
         .method = "GET", .path = &target, .named = "the name of the namespace", .policy = CLIENT_REPEATABLE};
-    int rv = answer_fetch(im->client, &request, &root, e);
-    if (rv == 0) {
-        im->ns_has_entries = json_array_size(json_object_get(root, "keys")) > 0;
-        json_decref(root);
-    }
-    return rv;
+    TRY(answer_fetch(im->client, &request, &root, e));
+    im->ns_has_entries = json_array_size(json_object_get(root, "keys")) > 0;
+    json_decref(root);
+    return 0;
 }
 
 /* RECORDS: NULL for a merge. */

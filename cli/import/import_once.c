@@ -131,8 +131,8 @@ static int fit_table(struct once *x, struct error *e)
         return error_set(e, Q_INVALID, "the file has %u columns without names, and table %s has %u", fields,
                          x->im->table, columns);
     }
-    int rv = check_columns(x, e);
-    return rv == 0 ? destination_create(&x->table, x->from, e) : rv;
+    TRY(check_columns(x, e));
+    return destination_create(&x->table, x->from, e);
 }
 
 /* Sets x->row to that of RECORD. It has all columns but those whose default it leaves to the table. */
@@ -141,10 +141,8 @@ static int make_row(struct once *x, const struct record *record, struct error *e
     const struct fields *f = &x->table.fields;
     struct row *row = &x->row;
     bool given[INSERT_COLUMNS_MAX];
-    int rv = x->from->columns.count == 0 ? match_fields(x, record, e) : 0;
-
-    if (rv != 0) {
-        return rv;
+    if (x->from->columns.count == 0) {
+        TRY(match_fields(x, record, e));
     }
     memset(given, false, f->column_count);
     for (unsigned i = 0; i < record->count; i++) {
@@ -231,9 +229,9 @@ static int make_body(struct once *x, struct sending *s, struct error *e)
     if (s->packed) {
         insert_pack(&s->body);
     }
-    int rv = history_put_before(&x->history, &b->end.print, &s->body, e);
-    rv = rv == 0 ? insert_finish(&x->insert, INSERT_ROWS, &s->body, e) : rv;
-    return rv == 0 ? history_put_behind(&x->history, &b->end.print, b->rows, &b->ids, &s->body, e) : rv;
+    TRY(history_put_before(&x->history, &b->end.print, &s->body, e));
+    TRY(insert_finish(&x->insert, INSERT_ROWS, &s->body, e));
+    return history_put_behind(&x->history, &b->end.print, b->rows, &b->ids, &s->body, e);
 }
 
 static void *send_body(void *ctx)
@@ -331,9 +329,8 @@ static int write_batch(struct once *x, struct sending *s, struct error *e)
     pthread_t thread;
     bool written;
 
-    if (fit_table(x, e) != 0 || make_body(x, s, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(fit_table(x, e));
+    TRY(make_body(x, s, e));
     done_or_end(pthread_create(&thread, NULL, send_body, s) == 0);
     bool is_ready = !s->batch.is_last && read_batch(x, &s->batch.end, &unread) == 0;
     pthread_join(thread, NULL);

@@ -209,8 +209,8 @@ static int key_of(struct rows *r, const struct insert_value **ret_key, struct er
     if (r->by_line && fields_value_of(&r->now, r->key) == NULL) {
         return 0;
     }
-    int rv = fields_key(&r->now, r->key, ret_key, e);
-    return rv == 0 ? key_forms_check(&r->forms, &r->now, r->key, r->im->ns != NULL, e) : rv;
+    TRY(fields_key(&r->now, r->key, ret_key, e));
+    return key_forms_check(&r->forms, &r->now, r->key, r->im->ns != NULL, e);
 }
 
 /* Requests overtake each other, and the last record of a key must win. */
@@ -234,9 +234,7 @@ static int take_entry(struct rows *r, const struct insert_value *key, size_t byt
     char number[FIELDS_NUMBER_MAX];
     size_t len;
 
-    if (former_keys_of_namespace(&r->former_entries, r->im, NULL, &r->now, &key, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(former_keys_of_namespace(&r->former_entries, r->im, NULL, &r->now, &key, e));
     const char *text = fields_text(key, number, &len);
     return import_entry(r->im, text, len, r->now.text, r->now.text_len, bytes, e);
 }
@@ -246,11 +244,15 @@ static int take_record(struct rows *r, struct error *e)
     const struct import *im = r->im;
     const struct insert_value *key;
     size_t n = r->now.bytes, entry_bytes = im->ns == NULL ? 0 : im->table == NULL ? n : n / 2;
-    int rv = key_of(r, &key, e);
-
-    rv = rv == 0 ? await_same_key(r, key, e) : rv;
-    rv = rv == 0 && im->table != NULL ? take_row(r, key, n - entry_bytes, e) : rv;
-    return rv == 0 && im->ns != NULL && key != NULL ? take_entry(r, key, entry_bytes, e) : rv;
+    TRY(key_of(r, &key, e));
+    TRY(await_same_key(r, key, e));
+    if (im->table != NULL) {
+        TRY(take_row(r, key, n - entry_bytes, e));
+    }
+    if (im->ns != NULL && key != NULL) {
+        return take_entry(r, key, entry_bytes, e);
+    }
+    return 0;
 }
 
 static int check_record(void *ctx, const struct record *record, struct error *e)
@@ -274,12 +276,12 @@ static int check_record(void *ctx, const struct record *record, struct error *e)
 static int survey(struct rows *r, struct error *e)
 {
     uint64_t records;
-    int rv = destination_read(&r->table, r->from, e);
-
-    rv = rv == 0 ? match(r, &r->from->columns, e) : rv;
-    return rv == 0 && r->from->columns.count == 0 && ftello(r->from->from) >= 0
-               ? destination_survey(&r->table, r->from, check_record, r, &records, e)
-               : rv;
+    TRY(destination_read(&r->table, r->from, e));
+    TRY(match(r, &r->from->columns, e));
+    if (r->from->columns.count == 0 && ftello(r->from->from) >= 0) {
+        return destination_survey(&r->table, r->from, check_record, r, &records, e);
+    }
+    return 0;
 }
 
 /* The same without a table: a record that cannot be read is an error before any entry is written. */

@@ -81,8 +81,11 @@ static int compare(struct merge *m, unsigned part, struct target *target, struct
         .kind = target->kind, .name = target->name, .prefix = target->prefix, .is_new = target->is_new};
     m->steps[m->count++] =
         (struct step){.part = part, .target = target, .decisions_at = ftello(m->decisions)};
-    int rv = source_read(m->source, part, true, &records, e);
-    return rv == 0 && comparison_run(&c, records, e) != 0 ? name_target(target, e) : rv;
+    TRY(source_read(m->source, part, true, &records, e));
+    if (comparison_run(&c, records, e) != 0) {
+        return name_target(target, e);
+    }
+    return 0;
 }
 
 static int discard(void *ctx, const void *p, size_t n, struct error *e)

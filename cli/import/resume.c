@@ -32,15 +32,11 @@ static int explain_unknown_rows(const struct history *h, bool *ret_by_line, stru
 {
     struct import *im = h->table->im;
     json_t *results;
-    int rv = import_statement(
+    TRY(import_statement(
         im, &results, e,
         "SELECT tbl FROM _imports WHERE tbl NOT IN (SELECT name FROM sqlite_schema WHERE %s) GROUP BY tbl "
         "HAVING %d BETWEEN max(records) AND sum(records)",
-        OWN_TABLES_WITH_STORES, h->facts.last);
-
-    if (rv != 0) {
-        return rv;
-    }
+        OWN_TABLES_WITH_STORES, h->facts.last));
     *ret_by_line = import_result_row(results, 0) == NULL && !h->facts.never_reuses && h->table->line == 0 &&
                    h->from->columns.count == 0;
     json_decref(results);

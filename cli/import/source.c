@@ -439,12 +439,12 @@ int source_read(struct source *s, unsigned part, bool again, struct records **re
     records_free(s->records);
     s->records = NULL;
     s->current = part;
-    int rv = open_part(s, source_name(s, part), e);
-    rv = rv == 0 && again ? records_keep(s->records, e) : rv;
-    if (rv == 0) {
-        s->begin = s->records->place;
-        s->begin.at = ftello(s->records->from);
-        *ret_records = s->records;
+    TRY(open_part(s, source_name(s, part), e));
+    if (again) {
+        TRY(records_keep(s->records, e));
     }
-    return rv;
+    s->begin = s->records->place;
+    s->begin.at = ftello(s->records->from);
+    *ret_records = s->records;
+    return 0;
 }

@@ -24,10 +24,8 @@ static int survey(struct target *t, const struct record *record, struct error *e
     const struct insert_value *value;
     size_t len;
 
-    if (fields_key(record, x->field, &value, e) != 0 ||
-        former_keys_of_namespace(&x->former, t->im, t->prefix, record, &value, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(fields_key(record, x->field, &value, e));
+    TRY(former_keys_of_namespace(&x->former, t->im, t->prefix, record, &value, e));
     const char *key = fields_text(value, number, &len);
     buf_clear(&x->key);
     if (t->prefix != NULL) {
@@ -136,8 +134,8 @@ static int write_entry(struct target *t, const struct record *record, const char
         snprintf(put.condition, sizeof put.condition,
                  guard == NULL ? "If-None-Match: *" : "If-Match: \"%.20s\"", guard);
     }
-    int rv = survey(t, record, e);
-    return rv == 0 ? import_put(t->im, x->key.data, x->key.len, record->text, record->text_len, &put, e) : rv;
+    TRY(survey(t, record, e));
+    return import_put(t->im, x->key.data, x->key.len, record->text, record->text_len, &put, e);
 }
 
 static int target_namespace_flush(struct target *t, struct error *e)

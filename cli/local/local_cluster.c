@@ -369,15 +369,12 @@ static int choose_ports(const struct local_cluster *c, struct local_node *n, str
 {
     const struct local_node *last = &c->nodes[c->count - 1];
     unsigned any[2];
-    int rv = local_ports_free(2, any, e);
-
-    if (rv == 0) {
-        bool http = last->http_port < 65535 && check_port(last->http_port + 1, NULL) == 0;
-        bool peer = last->peer_port < 65535 && check_port(last->peer_port + 1, NULL) == 0;
-        n->http_port = http ? last->http_port + 1 : any[0];
-        n->peer_port = peer ? last->peer_port + 1 : any[1];
-    }
-    return rv;
+    TRY(local_ports_free(2, any, e));
+    bool http = last->http_port < 65535 && check_port(last->http_port + 1, NULL) == 0;
+    bool peer = last->peer_port < 65535 && check_port(last->peer_port + 1, NULL) == 0;
+    n->http_port = http ? last->http_port + 1 : any[0];
+    n->peer_port = peer ? last->peer_port + 1 : any[1];
+    return 0;
 }
 
 int local_cluster_add(struct local_cluster *c, unsigned id, struct local_node **ret_node, struct error *e)
@@ -588,9 +585,7 @@ int local_node_start(const struct local_cluster *c, struct local_node *node, str
     if (local_node_find(c, node, &pid, NULL, NULL) == 0) {
         return error_set(e, Q_CONFLICT, "node %u is already running (process %d)", node->id, (int)pid);
     }
-    if (local_node_check_ports(node, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(local_node_check_ports(node, e));
     rv = write_program(c, node, e);
     rv = rv == 0 ? spawn(c, node, &pid, e) : rv;
     node->started = rv == 0;

@@ -101,11 +101,11 @@ int local_run(const struct command *command, const struct args *a, struct error 
 /* SIGKILL to NODE, whose process is FD, and waits. */
 static int kill_node(const struct local_node *node, int fd, struct error *e)
 {
-    int rv = process_signal(fd, SIGKILL, e);
-
-    return rv == 0 && !process_wait_end(fd, KILL_MS)
-               ? error_set(e, Q_TIMEOUT, "node %u did not stop in time", node->id)
-               : rv;
+    TRY(process_signal(fd, SIGKILL, e));
+    if (!process_wait_end(fd, KILL_MS)) {
+        return error_set(e, Q_TIMEOUT, "node %u did not stop in time", node->id);
+    }
+    return 0;
 }
 
 /* SIGTERM, and SIGKILL for what has not ended after a while. STOPPED, if not NULL, counts it if it ran. */
@@ -347,9 +347,7 @@ static int stop(const struct args *a, struct local_cluster *c, const struct loca
     unsigned stopped = 0;
 
     for (unsigned i = 0; i < c->count; i++) {
-        if (stop_node(c, &c->nodes[i], &stopped, e) != 0) {
-            return (int)e->code;
-        }
+        TRY(stop_node(c, &c->nodes[i], &stopped, e));
     }
     local_access_forget(c);
     json_t *root = json_pack("{s:i}", "stopped", (int)stopped);
@@ -412,13 +410,9 @@ static int signal_node(const struct args *a, struct local_cluster *c, const stru
 static int restart(const struct args *a, struct local_cluster *c, const struct local_node *node,
                    struct error *e)
 {
-    if (stop_node(c, node, NULL, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(stop_node(c, node, NULL, e));
     uint64_t begin = clock_us();
-    if (start_node(c, node, (uint64_t)args_number(a, "timeout"), e) != 0) {
-        return (int)e->code;
-    }
+    TRY(start_node(c, node, (uint64_t)args_number(a, "timeout"), e));
     printf(args_flag(a, "json") ? "{\"node\":%u,\"ready_ms\":%.1f}\n"
                                 : "node %u is ready, %.1f ms after it was started\n",
            node->id, (double)(clock_us() - begin) / 1000);

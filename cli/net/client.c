@@ -715,11 +715,11 @@ static int ask_command_version(struct client *c, const struct client_request *re
 static int ask_for_keys(struct client *c, const struct client_request *request, const char *endpoint,
                         uint64_t timeout_ms, struct error *e)
 {
-    int rv = ask_command_version(c, request, "/status?key=quorate.rules", endpoint, timeout_ms, e);
-
-    return rv == 0 && !c->knows_keys
-               ? ask_command_version(c, request, "/status?key=quorate.rules_next", endpoint, timeout_ms, e)
-               : rv;
+    TRY(ask_command_version(c, request, "/status?key=quorate.rules", endpoint, timeout_ms, e));
+    if (!c->knows_keys) {
+        return ask_command_version(c, request, "/status?key=quorate.rules_next", endpoint, timeout_ms, e);
+    }
+    return 0;
 }
 
 /* REQUEST as it is sent to ENDPOINT. KEY is a new one. What cannot be repeated goes only to a node that has

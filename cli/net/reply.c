@@ -73,9 +73,7 @@ int reply_parse(const char *p, size_t n, bool *ret_whole, struct reply *ret_repl
                    : error_set(e, Q_TOO_BIG, "the head of an answer is longer than %d bytes", REPLY_HEAD_MAX);
     }
     size_t head = (size_t)(blank - p) + 4;
-    if (parse_head(p, head - 2, &reply, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(parse_head(p, head - 2, &reply, e));
     *ret_whole = n - head >= reply.len;
     if (*ret_whole) {
         reply.body = p + head;

@@ -210,9 +210,7 @@ static int read_value(struct json_fields *f, const char *p, size_t n, struct err
         found = mongo_put_plain(&f->plain, p, n, f->dates);
         f->unwrapped = f->unwrapped || found.any;
         f->has_former = f->has_former || found.has_former;
-        if (buf_check(&f->plain, "a value", e) != 0) {
-            return (int)e->code;
-        }
+        TRY(buf_check(&f->plain, "a value", e));
         p = text_of(&f->plain);
         n = f->plain.len;
     }

@@ -74,12 +74,10 @@ int records_options_read(const struct args *a, struct records_options *ret_optio
                                                       .is_plain = args_flag(a, "plain-json"),
                                                       .wants_text = csv->wants_text,
                                                       .again = again};
-    if (read_character(a, "separator", "tab", '\t', &csv->separator, e) != 0 ||
-        read_character(a, "quote", "none", -1, &csv->quote, e) != 0 ||
-        read_character(a, "escape", "none", 0, &csv->escape, e) != 0 ||
-        read_character(a, "decimal", ".", '.', &csv->decimal, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(read_character(a, "separator", "tab", '\t', &csv->separator, e));
+    TRY(read_character(a, "quote", "none", -1, &csv->quote, e));
+    TRY(read_character(a, "escape", "none", 0, &csv->escape, e));
+    TRY(read_character(a, "decimal", ".", '.', &csv->decimal, e));
     if (csv->decimal != 0 && csv->decimal != '.' && csv->decimal != ',') {
         return error_set(e, Q_INVALID, "--decimal \"%c\" is neither . nor ,", csv->decimal);
     }

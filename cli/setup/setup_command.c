@@ -162,9 +162,7 @@ static int check_host(const struct setup *s, const struct setup_node *node, stru
 
 static int add_node(struct setup *s, struct setup_node node, struct error *e)
 {
-    if (check_host(s, &node, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(check_host(s, &node, e));
     if (s->count == NODES_MAX) {
         return error_set(e, Q_TOO_BIG, "a cluster has at most %d nodes", NODES_MAX);
     }
@@ -224,9 +222,7 @@ static int take_word(struct setup *s, const char *word, bool joins, struct error
     bool renews = args_flag(s->args, "renew");
     struct setup_node node, *end = s->node + s->count;
 
-    if (read_word(word, &node, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(read_word(word, &node, e));
     struct setup_node *old = find_node(s, node.name, replaces || removes || renews);
     if (old < end) {
         memcpy(node.name, old->name, sizeof node.name);
@@ -258,9 +254,7 @@ static int take_word(struct setup *s, const char *word, bool joins, struct error
                          "%s=%s",
                          old->name, old->host, s->files.dir, old->name, node.host);
     }
-    if (check_host(s, &node, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(check_host(s, &node, e));
     memcpy(old->host, node.host, sizeof old->host);
     old->renewed = renews;
     if (removes) {
@@ -476,9 +470,7 @@ static int put_node_certificate(struct setup *s, const struct setup_node *node, 
     struct address address;
 
     snprintf(with_port, sizeof with_port, "%s:1", node->host);
-    if (address_parse(with_port, &address, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(address_parse(with_port, &address, e));
     snprintf(identity, sizeof identity, "URI:" NODE_IDENTITY_PREFIX "quorate/%u", node->id);
     snprintf(by_name, sizeof by_name, "DNS:%s", node->name);
     snprintf(by_host, sizeof by_host, "%s:%.*s", address_numeric(&address, &ignored) ? "IP" : "DNS",

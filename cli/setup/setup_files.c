@@ -55,17 +55,13 @@ int setup_files_put(struct setup_files *f, const char *name, mode_t mode, bool r
     bool done;
     int fd, n = (int)text->len;
 
-    if (buf_check(text, name, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(buf_check(text, name, e));
     if (setup_files_has(f, name) && (!replaces || is_same(f, name, text))) {
         f->kept++;
         return 0;
     }
     put_path(f, name, path);
-    if (make_folders(f, path, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(make_folders(f, path, e));
     snprintf(next, sizeof next, "%s.new", path);
     unlink(next); /* of a run that was interrupted */
     fd = open(next, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);

@@ -184,13 +184,14 @@ int sqlite_versions_open(struct sqlite_versions *v, struct error *e)
     v->gauge = (struct metric){.kind = METRIC_GAUGE,
                                .name = "quorate_sqlite_differs",
                                .help = "1 while members run different versions of SQLite."};
-    if (build_text(text, COMMAND_VERSION_MAX, e)) {
-        return (int)e->code;
-    }
+    TRY(build_text(text, COMMAND_VERSION_MAX, e));
     v->own = build_id_of(text);
     v->own.number += config->sqlite_later;
-    int rv = config->first_release ? 0 : sqlite_versions_load(v, e);
-    return rv == 0 && config->adopt_sqlite ? assume_last_sqlite(v, e) : rv;
+    TRY(config->first_release ? 0 : sqlite_versions_load(v, e));
+    if (config->adopt_sqlite) {
+        return assume_last_sqlite(v, e);
+    }
+    return 0;
 }
 
 /* ---- What follows from it ---- */
@@ -476,9 +477,7 @@ int sqlite_versions_received(struct sqlite_versions *v, uint64_t from, const uin
     struct error failed;
     bool changed = false;
 
-    if (merge(v, from, cursor_of(body, n), &changed, e)) {
-        return (int)e->code;
-    }
+    TRY(merge(v, from, cursor_of(body, n), &changed, e));
     if (save(v, &failed) != 0) {
         v->context->fatal(v->context, &failed);
         return 0;

@@ -382,9 +382,9 @@ static int recovery_prepare(const struct recovery *r, char ret_dir[PATH_BYTES], 
                          " holds the data from before an earlier recovery: move it away, or remove it",
                          r->dir);
     }
-    int rv = env_make_dir(r->env, ret_dir, e);
-    rv = rv == 0 ? dir_list(r->env, ret_dir, false, NULL, NULL, e) : rv;
-    return rv == 0 ? env_sync_dir(r->env, r->dir, e) : rv;
+    TRY(env_make_dir(r->env, ret_dir, e));
+    TRY(dir_list(r->env, ret_dir, false, NULL, NULL, e));
+    return env_sync_dir(r->env, r->dir, e);
 }
 
 static int make(const struct recovery *r, const struct recovery_options *options, struct error *e)

@@ -125,9 +125,7 @@ int replay_add(struct replayer *r, uint64_t index, uint64_t term, const void *p,
     if (n > 0) {
         buf_put_bytes(&r->payloads, p, n);
     }
-    if (buf_check(&r->payloads, "a log entry", e) != 0) {
-        return (int)e->code;
-    }
+    TRY(buf_check(&r->payloads, "a log entry", e));
     r->run[r->count++] = (struct store_entry){.index = index, .term = term, .n = n};
     return r->count == RUN_ENTRIES || r->payloads.len >= RUN_BYTES ? replay_finish(r, e) : 0;
 }

@@ -8,12 +8,8 @@ int restoring_begin(struct env *env, const char *dir, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
     struct env_file *f;
-    int rv = whole_file_path(dir, RESTORING_NAME, path, e);
-
-    rv = rv == 0 ? env_open(env, path, ENV_CREATE | ENV_WRITE, &f, e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(whole_file_path(dir, RESTORING_NAME, path, e));
+    TRY(env_open(env, path, ENV_CREATE | ENV_WRITE, &f, e));
     env_close(env, f);
     return env_sync_dir(env, dir, e);
 }

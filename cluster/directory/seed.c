@@ -127,9 +127,9 @@ static int make_meta(const struct found_config *config, const struct cluster_inf
     for (unsigned i = 0; i < config->count; i++) {
         servers[i] = (struct consensus_server){config->members[i].id, config->members[i].address};
     }
-    int rv = cluster_id_make(config->cluster_name, config->members, config->count, info->semantics,
-                             config->origin, found.cluster_id, e);
-    return rv == 0 ? consensus_seed(&found, e) : rv;
+    TRY(cluster_id_make(config->cluster_name, config->members, config->count, info->semantics, config->origin,
+                        found.cluster_id, e));
+    return consensus_seed(&found, e);
 }
 
 int seed_make(const struct found_config *config, struct store_position *ret_at, struct error *e)

@@ -11,10 +11,9 @@ enum {
 int spill_dir_clear(struct env *env, const char *dir, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
-    int rv = whole_file_path(dir, "spool", path, e);
-
-    rv = rv == 0 ? env_make_dir(env, path, e) : rv;
-    return rv == 0 ? dir_list(env, path, false, NULL, NULL, e) : rv;
+    TRY(whole_file_path(dir, "spool", path, e));
+    TRY(env_make_dir(env, path, e));
+    return dir_list(env, path, false, NULL, NULL, e);
 }
 
 void spill_file_name(const struct spill_dir *d, struct spill_file *f, char ret_path[WHOLE_FILE_PATH_MAX])
@@ -58,10 +57,12 @@ int spill_file_read(const struct spill_dir *d, struct spill_file *f, uint64_t at
     if (buf_reserve(to, n) == NULL) {
         return buf_check(to, "a piece of the answer", e);
     }
-    int rv = open_once(d, f, 0, e);
-
-    rv = rv == 0 ? env_read(d->env, f->file, at, to->data, n, &to->len, e) : rv;
-    return rv == 0 && to->len < n ? error_set(e, Q_IO, "a file in spool/ is shorter than it was") : rv;
+    TRY(open_once(d, f, 0, e));
+    TRY(env_read(d->env, f->file, at, to->data, n, &to->len, e));
+    if (to->len < n) {
+        return error_set(e, Q_IO, "a file in spool/ is shorter than it was");
+    }
+    return 0;
 }
 
 /* 0 if it is not known. */

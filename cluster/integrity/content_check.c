@@ -193,9 +193,7 @@ static void check_done(struct env_work *work)
 
 int content_check_begin(struct content_check *c, struct replica_check *check, struct error *e)
 {
-    if (context_check(c->context, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(context_check(c->context, e));
     if (c->busy || c->step != CORRECTION_NOT) {
         return error_set(e, Q_BUSY, "the database is being checked already");
     }

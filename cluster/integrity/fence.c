@@ -459,15 +459,11 @@ int fence_may_copy_at(void *ctx, uint64_t index, struct error *e)
 
 int fence_may_copy(struct context *c, struct error *e)
 {
-    if (context_check(c, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(context_check(c, e));
     if (consensus_removed(c->consensus)) { /* what it has is old */
         return members_refuse_removed(c->id, e);
     }
-    if (fence_may_copy_at(c, 1, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(fence_may_copy_at(c, 1, e));
     return fence_catches_up(c->fence) ? refuse_older(c->fence, e) : 0;
 }
 

@@ -59,9 +59,7 @@ static int write(struct proposal *p, const struct member_change *changes, unsign
 {
     buf_init(&p->bytes, COMMAND_MAX);
     command_put_member(&p->bytes, changes, count);
-    if (buf_check(&p->bytes, "a change of the members", e)) {
-        return (int)e->code;
-    }
+    TRY(buf_check(&p->bytes, "a change of the members", e));
     p->writing = (struct batcher_command){
         .bytes = p->bytes.data, .len = p->bytes.len, .done = on_written, .budget = BATCH_BUDGET_LEAST};
     return batcher_push(p->owner->context->batcher, &p->writing, e);

@@ -168,15 +168,11 @@ int membership_transfer(struct membership *m, uint64_t to, struct error *e)
 
     if (consensus_role(consensus) == CONSENSUS_LEADER) {
         to = to != 0 ? to : membership_next_leader(m->context);
-        if (check_successor(m, to, e)) {
-            return (int)e->code;
-        }
+        TRY(check_successor(m, to, e));
     }
-    int rv = consensus_transfer(consensus, to, e);
-    if (rv == 0) {
-        context_log(m->context, "transfer_begun to=%" PRIu64, to);
-    }
-    return rv;
+    TRY(consensus_transfer(consensus, to, e));
+    context_log(m->context, "transfer_begun to=%" PRIu64, to);
+    return 0;
 }
 
 int membership_hand_over(struct membership *m, uint64_t to, struct error *e)
@@ -600,8 +596,8 @@ int membership_open(struct membership *m, struct error *e)
     m->join_server =
         (struct join_server){.context = m->context, .changes = &m->changes, .answers = member_answers};
     join_server_init(&m->join_server);
-    int rv = changes_serve(&m->changes, e);
-    return rv == 0 ? read_table(m, e) : rv;
+    TRY(changes_serve(&m->changes, e));
+    return read_table(m, e);
 }
 
 void membership_close(struct membership *m)

@@ -170,9 +170,7 @@ static int check_remove(struct check *c, uint64_t id, struct error *e)
     if (is_leaving(m)) {
         return fulfilled(c, m);
     }
-    if (check_may_lose_vote(c, m, "remove", e)) {
-        return (int)e->code;
-    }
+    TRY(check_may_lose_vote(c, m, "remove", e));
     change(c, MEMBER_STATE, m, MEMBER_LEAVING, m->address);
     return 0;
 }
@@ -192,9 +190,7 @@ static int check_same_node(const struct check *c, const struct policy_member *m,
 {
     uint64_t incarnation = c->request->incarnation;
 
-    if (find_staying(c, m->id, &m, e)) {
-        return (int)e->code;
-    }
+    TRY(find_staying(c, m->id, &m, e));
     if (incarnation != 0 && m->incarnation != incarnation && (m->incarnation != 0 || m->changed == 0)) {
         return error_set(e, Q_CONFLICT,
                          "id %" PRIu64 " belongs to the node at %s, and an id is used once. " LOST_FILES
@@ -231,9 +227,8 @@ static int check_add(struct check *c, uint64_t id, uint64_t replaced, struct err
                          "%" PRIu64 " is not a valid id for a new member: must be between 1 and %" PRIu32, id,
                          MEMBER_ID_MAX);
     }
-    if (check_address(c, c->plan.id, replaced, e) || check_voters_answer(c, replaced, e)) {
-        return (int)e->code;
-    }
+    TRY(check_address(c, c->plan.id, replaced, e));
+    TRY(check_voters_answer(c, replaced, e));
     if (m == NULL && c->view->count - (replaced != 0) >= c->view->max) {
         return error_set(e, Q_CONFLICT, "a cluster has at most %u members: remove one first", c->view->max);
     }
@@ -262,9 +257,7 @@ static int check_promote(struct check *c, uint64_t id, struct error *e)
 {
     const struct policy_member *m;
 
-    if (find_staying(c, id, &m, e)) {
-        return (int)e->code;
-    }
+    TRY(find_staying(c, id, &m, e));
     if (m->wanted == MEMBER_VOTER || (m->wanted == MEMBER_AUTO && m->role == ROLE_VOTER)) {
         return fulfilled(c, m);
     }
@@ -286,15 +279,11 @@ static int check_demote(struct check *c, uint64_t id, struct error *e)
 {
     const struct policy_member *m;
 
-    if (find_staying(c, id, &m, e)) {
-        return (int)e->code;
-    }
+    TRY(find_staying(c, id, &m, e));
     if (m->wanted == MEMBER_STANDBY) {
         return fulfilled(c, m);
     }
-    if (check_may_lose_vote(c, m, "demote", e)) {
-        return (int)e->code;
-    }
+    TRY(check_may_lose_vote(c, m, "demote", e));
     change(c, MEMBER_STATE, m, MEMBER_STANDBY, m->address);
     return 0;
 }
@@ -303,9 +292,8 @@ static int check_move(struct check *c, uint64_t id, struct error *e)
 {
     const struct policy_member *m;
 
-    if (find_staying(c, id, &m, e) || check_address(c, id, 0, e)) {
-        return (int)e->code;
-    }
+    TRY(find_staying(c, id, &m, e));
+    TRY(check_address(c, id, 0, e));
     if (strcmp(m->address, c->request->address) == 0) {
         return fulfilled(c, m);
     }

@@ -804,12 +804,9 @@ int replica_read_on_caller_thread(struct replica *r, struct cursor command, uint
 static int find_room(const struct replica_dump *dump, uint64_t *ret_room, struct error *e)
 {
     uint64_t free;
-    int rv = env_space(dump->owner->config.env, dump->owner->dir, &free, e);
-
-    if (rv == 0) {
-        *ret_room = free > dump->spare ? free - dump->spare : 0;
-    }
-    return rv;
+    TRY(env_space(dump->owner->config.env, dump->owner->dir, &free, e));
+    *ret_room = free > dump->spare ? free - dump->spare : 0;
+    return 0;
 }
 
 static int replica_refuse(const struct replica_dump *dump, struct error *e)
@@ -881,9 +878,7 @@ static void on_done(struct env_work *work)
 
 int replica_dump(struct replica *r, struct replica_dump *dump, struct error *e)
 {
-    if (context_check(&r->context, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(context_check(&r->context, e));
     if (consensus_removed(r->context.consensus)) { /* what it has is old */
         return members_refuse_removed(r->config.id, e);
     }
@@ -907,8 +902,8 @@ int replica_dump(struct replica *r, struct replica_dump *dump, struct error *e)
 
 int replica_lend_file(struct replica *r, struct file_loan *loan, struct error *e)
 {
-    int rv = fence_may_copy(&r->context, e);
-    return rv == 0 ? snapshots_lend(r->context.snapshots, loan, e) : rv;
+    TRY(fence_may_copy(&r->context, e));
+    return snapshots_lend(r->context.snapshots, loan, e);
 }
 
 void replica_return_file(struct replica *r, struct file_loan *loan)

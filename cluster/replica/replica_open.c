@@ -146,9 +146,7 @@ static int replica_copy_config(struct replica *r, const struct replica_config *c
 {
     r->config = *config;
     r->config.voters = config->voters != 0 ? config->voters : VOTERS_DEFAULT;
-    if (copy_list(r, config, e)) {
-        return (int)e->code;
-    }
+    TRY(copy_list(r, config, e));
     r->secrets = *config->secrets;
     if (r->secrets.secret[0].len > PEERS_SECRET_MAX) {
         return error_set(e, Q_INVALID, "the cluster secret is longer than %d bytes", PEERS_SECRET_MAX);
@@ -253,9 +251,7 @@ static int replica_find_self(struct replica *r, struct error *e)
     if (self == NULL) {
         return error_set(e, Q_INVALID, "node id %" PRIu64 " is not in the list of members", r->config.id);
     }
-    if (check_never_worked(r, e)) {
-        return (int)e->code;
-    }
+    TRY(check_never_worked(r, e));
     find_new_place(r);
     say_ignored(r);
     if (r->listen[0] == '\0') {
@@ -417,9 +413,7 @@ static int open_store(struct replica *r, struct error *e)
         replica_log(r, "%s", notice);
     }
     rewrite_sweep(&r->context);
-    if (sqlite_versions_open(&r->sqlite_versions, e)) {
-        return (int)e->code;
-    }
+    TRY(sqlite_versions_open(&r->sqlite_versions, e));
     int rv = store_open(&config, &r->context.store, e);
     if (rv == Q_CORRUPT && config.has_peers) {
         absent = *e; /* the others have it */
@@ -437,13 +431,11 @@ static int open_database(void *ctx, uint64_t *ret_index, uint64_t *ret_term, str
 {
     struct replica *r = replica_of(ctx);
     struct store_position at;
-    int rv = open_store(r, e);
-    if (rv == 0) {
-        store_position(r->context.store, &at);
-        *ret_index = at.index;
-        *ret_term = at.term;
-    }
-    return rv;
+    TRY(open_store(r, e));
+    store_position(r->context.store, &at);
+    *ret_index = at.index;
+    *ret_term = at.term;
+    return 0;
 }
 
 int replica_run(void *ctx, struct error *e)
@@ -495,13 +487,11 @@ static int open_consensus(struct replica *r, struct error *e)
 
     memcpy(config.cluster_id, r->context.cluster_id, CLUSTER_ID_BYTES);
     config.count = replica_first_servers(r, servers);
-    int rv = consensus_open(&config, &r->context.consensus, &report, e);
-    if (rv == 0) {
-        r->config.id = r->context.id = consensus_meta(r->context.consensus)->node_id;
-        memcpy(r->context.cluster_id, consensus_meta(r->context.consensus)->cluster_id, CLUSTER_ID_BYTES);
-        repair_opened(&r->repair, &report);
-    }
-    return rv;
+    TRY(consensus_open(&config, &r->context.consensus, &report, e));
+    r->config.id = r->context.id = consensus_meta(r->context.consensus)->node_id;
+    memcpy(r->context.cluster_id, consensus_meta(r->context.consensus)->cluster_id, CLUSTER_ID_BYTES);
+    repair_opened(&r->repair, &report);
+    return 0;
 }
 
 static int transfer(void *ctx, struct error *e)
@@ -547,10 +537,9 @@ static int open_snapshots(struct replica *r, struct error *e)
 {
     const struct snapshots_config config = {
         .context = &r->context, .spare = replica_spare_bytes, .done = takes_ended, .corrupt = fence_page_bad};
-    int rv = snapshots_open(&config, &r->context.snapshots, e);
-
-    rv = rv == 0 ? snapshot_sender_new(&r->context, &r->snapshot_sender, e) : rv;
-    return rv == 0 ? snapshot_receiver_new(&r->context, &r->installer.receiver, e) : rv;
+    TRY(snapshots_open(&config, &r->context.snapshots, e));
+    TRY(snapshot_sender_new(&r->context, &r->snapshot_sender, e));
+    return snapshot_receiver_new(&r->context, &r->installer.receiver, e);
 }
 
 static int make_parts(struct replica *r, struct error *e)

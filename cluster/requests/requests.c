@@ -826,9 +826,7 @@ bool requests_may_read(const struct requests *rs)
 
 int requests_check(const struct context *c, struct error *e)
 {
-    if (context_check(c, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(context_check(c, e));
     if (consensus_removed(c->consensus)) {
         return members_refuse_removed(c->id, e);
     }

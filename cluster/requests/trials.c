@@ -242,9 +242,7 @@ static int admit(struct trials *t, struct trials_command *c, struct error *e)
     if (c->tried == TRIALS_NEVER) {
         return write(t, c, e);
     }
-    if (batcher_may(t->context->batcher, &c->writing, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(batcher_may(t->context->batcher, &c->writing, e));
     uint64_t room = capacity_for_write(t->context, &full);
     if (c->tried == TRIALS_BY_SHAPE && !full && is_known(t, c->shape)) {
         metric_add(&t->counters[C_BOUNDED], 1);

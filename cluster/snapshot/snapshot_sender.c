@@ -96,11 +96,7 @@ static int load_manifest(struct snapshot_sender *s, const struct snapshot_questi
 static int read_manifest(struct snapshot_sender *s, const struct snapshot_question *q, struct error *e)
 {
     const struct buf *bytes = &s->manifest_bytes;
-    int rv = load_manifest(s, q, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(load_manifest(s, q, e));
     if (q->offset > bytes->len) {
         return error_set(e, Q_INVALID, "the manifest of index %" PRIu64 " ends before byte %" PRIu64,
                          q->index, q->offset);

@@ -85,9 +85,7 @@ static int read_kept(struct attempt *a, const struct replica_answer *answer, str
     struct result_sql item;
     struct cursor body;
 
-    if (result_open(answer->result, answer->len, RESULT_SQL, &body, e)) {
-        return (int)e->code;
-    }
+    TRY(result_open(answer->result, answer->len, RESULT_SQL, &body, e));
     if (!stream_result_next(&body, &read) ||
         (read.outcome.end == OUTCOME_FAILED && !outcome_is_plain_error(&read.outcome))) {
         return error_set(e, Q_TIMEOUT, "the answers of earlier requests could not be read: try again");

@@ -186,9 +186,7 @@ static int ask_stream_server(struct stream_server *s, struct cursor bytes, struc
 {
     struct stream_request_body order;
 
-    if (stream_request_body_get(bytes, &order, e)) {
-        return (int)e->code;
-    }
+    TRY(stream_request_body_get(bytes, &order, e));
     uint64_t hash = XXH3_64bits(order.steps.p, cursor_left(&order.steps));
     struct served *last = stream_server_find(s, &order);
     if (last != NULL && last->request == order.stream.request && last->hash == hash) {

@@ -196,9 +196,7 @@ static int check_mac(struct handshake *h, const char *label, uint64_t index, con
         return 0;
     }
     for (unsigned i = 0; i < (h->mutual ? 1 : h->self->secrets->count) && !*ret_right; i++) {
-        if (make_mac_with(h, i, label, index, wanted, e) != 0) {
-            return (int)e->code;
-        }
+        TRY(make_mac_with(h, i, label, index, wanted, e));
         if (CRYPTO_memcmp(wanted, mac, sizeof wanted) == 0) {
             h->secret = i;
             *ret_right = true;
@@ -348,9 +346,7 @@ static int admit(struct handshake *h, struct buf *out, struct error *e)
         }
         return (int)e->code;
     }
-    if (check_wanted(h, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(check_wanted(h, e));
     if (self->admit(self->ctx, h->other.id, h->other.life.incarnation, e) != 0) {
         return error_wrap(e, "node %" PRIu64 " does not admit node %" PRIu64 " of incarnation %" PRIu64,
                           self->id, h->other.id, h->other.life.incarnation);
@@ -424,9 +420,7 @@ static int authenticate(struct handshake *h, enum handshake_role role, const uin
 {
     bool right;
 
-    if (check_certificate(h, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(check_certificate(h, e));
     if (!h->mutual && proves_nothing(mac)) {
         char why[ENV_REFUSAL_MAX];
 
@@ -458,11 +452,7 @@ static int on_hello(struct handshake *h, struct cursor in, struct buf *out, stru
 {
     uint8_t mac[HANDSHAKE_MAC_BYTES];
     struct buf body;
-    int rc = take_hello(h, HANDSHAKE_HELLO, in, e);
-
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(take_hello(h, HANDSHAKE_HELLO, in, e));
     make_hello(h, h->other.id);
     if (next_secret(h) != NULL) {
         h->secret = *next_secret(h) % h->self->secrets->count;

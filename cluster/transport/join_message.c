@@ -93,11 +93,7 @@ int join_ask_get(const void *p, size_t n, struct join_ask *ret_ask, struct error
 {
     struct cursor c = cursor_of(p, n);
     struct join_ask ask = {.id = 0};
-    int rv = check_version(&c, "JOIN", e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(check_version(&c, "JOIN", e));
     ask.id = cursor_u64(&c);
     ask.incarnation = cursor_u64(&c);
     ask.replaces = cursor_u64(&c);
@@ -127,11 +123,7 @@ int join_answer_get(const void *p, size_t n, struct join_answer *ret_answer, str
 {
     struct cursor c = cursor_of(p, n);
     struct join_answer a = {.count = 0};
-    int rv = check_version(&c, "JOINED", e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(check_version(&c, "JOINED", e));
     uint16_t code = cursor_u16(&c);
     get_string(&c, a.error.text, ERROR_TEXT_MAX - 1);
     a.id = cursor_u64(&c);

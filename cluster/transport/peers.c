@@ -108,15 +108,12 @@ static void take_secrets(struct peers *p, const struct peers_secrets *secrets)
 int transport_init_guest(struct peers *p, struct env *env, bool certificates,
                          const struct peers_secrets *secrets, struct error *e)
 {
-    int rc = check_secret(secrets, certificates, e);
-
-    if (rc == 0) {
-        init(p, env);
-        p->self = (struct peers_self){
-            .guest = true, .certificates = certificates, .api_address = "", .address = ""};
-        take_secrets(p, secrets);
-    }
-    return rc;
+    TRY(check_secret(secrets, certificates, e));
+    init(p, env);
+    p->self =
+        (struct peers_self){.guest = true, .certificates = certificates, .api_address = "", .address = ""};
+    take_secrets(p, secrets);
+    return 0;
 }
 
 /* Checks C and copies what it says, but for the members. */

@@ -347,11 +347,7 @@ static const struct env_conn_callbacks conn_callbacks = {
 int session_dial(struct session *s, struct peers *peers, uint64_t wanted, const char *address,
                  const struct session_callbacks *callbacks, void *owner, struct error *e)
 {
-    int rc = session_start(s, peers, HANDSHAKE_DIALLER, wanted, callbacks, owner, e);
-
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(session_start(s, peers, HANDSHAKE_DIALLER, wanted, callbacks, owner, e));
     snprintf(s->address, sizeof s->address, "%s", address);
     s->conn = env_connect(peers->env, s->address, &conn_callbacks, s);
     if (s->conn == NULL) {

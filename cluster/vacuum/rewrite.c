@@ -98,9 +98,7 @@ static int check_equal(struct rewrite *w, struct error *e)
     struct store_snapshot new;
     struct store_position old;
 
-    if (store_hold(w->fresh, true, &new, e)) {
-        return (int)e->code;
-    }
+    TRY(store_hold(w->fresh, true, &new, e));
     store_release(w->fresh);
     store_position(w->context->store, &old);
     if (old.index != w->last || new.position.index != w->last ||
@@ -518,9 +516,7 @@ int rewrite_begin(struct rewrite *w, uint64_t run, struct error *e)
     if (w->step != REWRITE_IDLE) {
         return error_set(e, Q_BUSY, "node %" PRIu64 " rewrites its database file already", c->id);
     }
-    if (context_check(c, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(context_check(c, e));
     w->run = run;
     w->report = (struct vacuum_node){.state = VACUUM_RUNNING};
     w->why = (struct error){.code = Q_OK};

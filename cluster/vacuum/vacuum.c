@@ -359,9 +359,7 @@ int vacuum_ask(void *ctx, struct vacuum_wait *wait, struct error *e)
 {
     struct vacuum *v = ((struct context *)ctx)->vacuum;
 
-    if (context_check(v->context, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(context_check(v->context, e));
     if (consensus_removed(v->context->consensus)) {
         return members_refuse_removed(v->context->id, e);
     }

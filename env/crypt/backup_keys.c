@@ -153,11 +153,10 @@ static int add_keyring(struct backup_keys *k, uint32_t changes, const struct mas
 
 int backup_keys_begin(struct backup_keys *k, const struct master_keys *masters, struct error *e)
 {
-    int rv = dir_make(k->env, k->keys_dir, e);
-
-    rv = rv == 0 ? add_keyring(k, 0, masters, e) : rv;
-    rv = rv == 0 ? backup_keys_list(k, e) : rv;
-    return rv == 0 ? backup_keys_open(k, masters, e) : rv;
+    TRY(dir_make(k->env, k->keys_dir, e));
+    TRY(add_keyring(k, 0, masters, e));
+    TRY(backup_keys_list(k, e));
+    return backup_keys_open(k, masters, e);
 }
 
 static int lock_keys(struct backup_keys *k, struct env_file **ret_lock, struct error *e)

@@ -126,13 +126,12 @@ static uint64_t plain_size(const struct block_file *f, uint64_t stored)
 int block_file_size(struct block_file *f, uint64_t *ret_size, struct error *e)
 {
     uint64_t stored = 0;
-    int rv = identify(f, &stored, e);
-
-    rv = rv == 0 && is_known(f) ? f->ops->size(f->raw, &stored, e) : rv;
-    if (rv == 0) {
-        *ret_size = plain_size(f, stored);
+    TRY(identify(f, &stored, e));
+    if (is_known(f)) {
+        TRY(f->ops->size(f->raw, &stored, e));
     }
-    return rv;
+    *ret_size = plain_size(f, stored);
+    return 0;
 }
 
 /* An encrypted file keeps its header, and a plain WAL its first bytes: other objects have the file open, and
@@ -140,11 +139,7 @@ int block_file_size(struct block_file *f, uint64_t *ret_size, struct error *e)
 int block_file_truncation(struct block_file *f, uint64_t size, uint64_t *ret_stored, struct error *e)
 {
     uint64_t stored = 0;
-    int rv = size > 0 ? prepare_write(f, e) : identify(f, &stored, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(size > 0 ? prepare_write(f, e) : identify(f, &stored, e));
     if (f->xts != NULL) {
         *ret_stored = f->header_bytes + block_layout_stored_size(f->shape, size);
     } else if (f->plain && f->shape == FILE_WAL && size < PLAIN_WAL_KEPT) {
@@ -212,11 +207,9 @@ static int decrypt_part(struct block_file *f, const struct part *part, uint8_t *
     }
     memset(stored, 0, part->first);
     memcpy(stored + part->first, part->stored, part->last - part->first);
-    int rv = xts_decrypt(f->xts, part->tweak, stored, part->last, plain, e);
-    if (rv == 0) {
-        memcpy(p, plain + part->skip, part->n);
-    }
-    return rv;
+    TRY(xts_decrypt(f->xts, part->tweak, stored, part->last, plain, e));
+    memcpy(p, plain + part->skip, part->n);
+    return 0;
 }
 
 /* At the end of the file S becomes shorter. */
@@ -261,11 +254,7 @@ static int read_encrypted(struct block_file *f, uint64_t offset, uint8_t *p, siz
 int block_file_read(struct block_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e)
 {
     uint64_t stored = 0;
-    int rv = identify(f, &stored, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(identify(f, &stored, e));
     if (is_known(f)) {
         return f->plain ? f->ops->read(f->raw, offset, p, n, ret_n, e)
                         : read_encrypted(f, offset, p, n, ret_n, e);
@@ -293,8 +282,8 @@ static int read_edges(struct block_file *f, uint64_t offset, uint64_t end, struc
     size_t after = least(xts_ceiling(used), last.plain_bytes) - used;
 
     *edges = (struct edges){.end = end};
-    int rv = read_encrypted(f, offset - before, edges->before, before, &n, e);
-    return rv == 0 ? read_encrypted(f, end, edges->after, after, &n, e) : rv;
+    TRY(read_encrypted(f, offset - before, edges->before, before, &n, e));
+    return read_encrypted(f, end, edges->after, after, &n, e);
 }
 
 /* AFTER is NULL unless the write ends with PART. */
@@ -313,11 +302,9 @@ static int encrypt_part(struct block_file *f, const struct part *part, const uin
     if (after != NULL) {
         memcpy(plain + end, after, part->last - end);
     }
-    int rv = xts_encrypt(f->xts, part->tweak, plain, part->last, stored, e);
-    if (rv == 0) {
-        memcpy(part->stored, stored + part->first, part->last - part->first);
-    }
-    return rv;
+    TRY(xts_encrypt(f->xts, part->tweak, plain, part->last, stored, e));
+    memcpy(part->stored, stored + part->first, part->last - part->first);
+    return 0;
 }
 
 /* The zeros that end a FILE_LOOSE are written only where the file grows. */

@@ -140,19 +140,19 @@ static int find_keyring(struct crypt_dir *d, const struct crypt_dir_config *conf
                    ? keyring_create(&path, &config->masters, KEYRING_ENCRYPTING, FIRST_KEY, &d->ring, e)
                    : 0;
     }
-    int rv = open_keyring(d, &config->masters, e);
-    return rv == 0 && config->use != CRYPT_DIR_AS_IT_IS ? update_keyring(d, config, e) : rv;
+    TRY(open_keyring(d, &config->masters, e));
+    if (config->use != CRYPT_DIR_AS_IT_IS) {
+        return update_keyring(d, config, e);
+    }
+    return 0;
 }
 
 static int add_layers(struct crypt_dir *d, struct error *e)
 {
-    int rv = crypt_env_new(d->below, d->ring, &d->env, e);
-
-    rv = rv == 0 ? crypt_vfs_new(d->vfs, d->below, d->ring, &d->layer, e) : rv;
-    if (rv == 0) {
-        d->vfs = d->layer->name;
-    }
-    return rv;
+    TRY(crypt_env_new(d->below, d->ring, &d->env, e));
+    TRY(crypt_vfs_new(d->vfs, d->below, d->ring, &d->layer, e));
+    d->vfs = d->layer->name;
+    return 0;
 }
 
 static int open_locked(struct crypt_dir *d, const struct crypt_dir_config *config, struct error *e)

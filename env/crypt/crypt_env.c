@@ -93,11 +93,9 @@ static int stored_path(const struct crypt_env *c, const char *path, char ret_pat
     if (c->hidden == NULL || name == NULL || !node_files_is_chunk(path) || !hidden_names_applies(name + 1)) {
         return 0;
     }
-    int rv = hidden_names_hide(c->hidden, name + 1, hidden, e);
-    if (rv == 0) {
-        memcpy(name + 1, hidden, strlen(hidden) + 1); /* it has the same length */
-    }
-    return rv;
+    TRY(hidden_names_hide(c->hidden, name + 1, hidden, e));
+    memcpy(name + 1, hidden, strlen(hidden) + 1); /* it has the same length */
+    return 0;
 }
 
 /* FROM, a file or a directory, is now called TO; NULL: it is gone. */
@@ -457,8 +455,8 @@ static int crypt_env_lock(struct env *env, const char *path, struct env_file **r
         *ret_file = lock;
         return 0;
     }
-    int rv = env_lock(c->layer.below, path, &lock, e);
-    return rv == 0 ? wrap_file(c, path, ENV_WRITE, lock, ret_file, e) : rv;
+    TRY(env_lock(c->layer.below, path, &lock, e));
+    return wrap_file(c, path, ENV_WRITE, lock, ret_file, e);
 }
 
 /* ---- a copy takes the place of a file ---- */

@@ -135,13 +135,10 @@ static int read_unreadable(struct crypt_file *f, uint64_t offset, void *p, size_
                            struct error *e)
 {
     uint64_t size = 0;
-    int rv = crypt_file_size(f, &size, e);
-
-    if (rv == 0) {
-        *ret_n = offset >= size ? 0 : size - offset < n ? (size_t)(size - offset) : n;
-        memset(p, UNREADABLE_BYTE, *ret_n);
-    }
-    return rv;
+    TRY(crypt_file_size(f, &size, e));
+    *ret_n = offset >= size ? 0 : size - offset < n ? (size_t)(size - offset) : n;
+    memset(p, UNREADABLE_BYTE, *ret_n);
+    return 0;
 }
 
 int crypt_file_read(struct crypt_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e)

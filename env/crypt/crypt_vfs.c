@@ -197,14 +197,11 @@ static int crypt_vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file
 int crypt_vfs_new(const char *under, struct env *env, struct keyring *ring, struct vfs_layer **ret_vfs,
                   struct error *e)
 {
-    int rv = vfs_layer_new(sizeof(struct crypt_vfs), under, "crypt", crypt_vfs_open,
-                           sizeof(struct crypt_vfs_file), &methods, ret_vfs, e);
+    TRY(vfs_layer_new(sizeof(struct crypt_vfs), under, "crypt", crypt_vfs_open, sizeof(struct crypt_vfs_file),
+                      &methods, ret_vfs, e));
+    struct crypt_vfs *v = (struct crypt_vfs *)(void *)*ret_vfs;
 
-    if (rv == 0) {
-        struct crypt_vfs *v = (struct crypt_vfs *)(void *)*ret_vfs;
-
-        v->env = env;
-        v->ring = ring;
-    }
-    return rv;
+    v->env = env;
+    v->ring = ring;
+    return 0;
 }

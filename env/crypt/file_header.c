@@ -92,10 +92,8 @@ int file_header_make(struct env *env, enum file_shape shape, const struct data_k
     put_le32(header + AT_SHAPE, shape);
     put_le32(header + AT_KEY_NUMBER, key->number);
     env_random(env, header + AT_SALT, AT_CHECK - AT_SALT);
-    int rv = derive_file_key(header, key, ret_key, check, e);
-    if (rv == 0) {
-        memcpy(header + AT_CHECK, check, CHECK_BYTES);
-        memcpy(ret_header, header, sizeof header);
-    }
-    return rv;
+    TRY(derive_file_key(header, key, ret_key, check, e));
+    memcpy(header + AT_CHECK, check, CHECK_BYTES);
+    memcpy(ret_header, header, sizeof header);
+    return 0;
 }

@@ -114,8 +114,8 @@ int file_survey_add(struct file_survey *s, bool chunks, struct error *e)
         keyring_summary(s->ring, &s->keys);
         buf_init(&s->to_copy, PATHS_MAX);
     }
-    int rv = node_files_walk(&walk, s->dir, e);
-    return rv == 0 ? buf_check(&s->to_copy, "the list of files that get a new key", e) : rv;
+    TRY(node_files_walk(&walk, s->dir, e));
+    return buf_check(&s->to_copy, "the list of files that get a new key", e);
 }
 
 void file_survey_reset(struct file_survey *s)

@@ -61,11 +61,7 @@ static int parse_keyring(const uint8_t *p, size_t n, struct keyring_summary *ret
                          struct sealed_parts *ret_parts, struct error *e)
 {
     struct keyring_summary summary = {.generation = 0};
-    int rv = check_frame(p, n, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(check_frame(p, n, e));
     struct cursor c = cursor_of(p + sizeof keyring_magic, n - sizeof keyring_magic - CRYPT_HASH_BYTES);
     if (!parse_fields(&c, &summary, ret_parts)) {
         error_set(e, Q_CORRUPT, "the keyring has invalid fields");

@@ -255,9 +255,9 @@ static int sealed_rename(struct env *env, const char *from, const char *to, stru
     if (strcmp(old_label, new_label) != 0) {
         return error_set(e, Q_INVALID, "%.300s is sealed, and cannot get another name", from);
     }
-    int rv = stored_path(&s->naming, from, source, e);
-    rv = rv == 0 ? stored_path(&s->naming, to, target, e) : rv;
-    return rv == 0 ? env_rename(s->layer.below, source, target, e) : rv;
+    TRY(stored_path(&s->naming, from, source, e));
+    TRY(stored_path(&s->naming, to, target, e));
+    return env_rename(s->layer.below, source, target, e);
 }
 
 static int sealed_unlink(struct env *env, const char *path, struct error *e)
@@ -351,10 +351,9 @@ static int open_existing(struct sealed_env *s, const char *path, unsigned flags,
 static int open_new(struct sealed_env *s, const char *path, unsigned flags,
                     char ret_stored[WHOLE_FILE_PATH_MAX], struct env_file **ret_file, struct error *e)
 {
-    int rv = is_chunk(path) ? 0 : follow_keyring(s, e); /* chunks count only with the manifest after them */
-
-    rv = rv == 0 ? stored_path(&s->naming, path, ret_stored, e) : rv;
-    return rv == 0 ? env_open(s->layer.below, ret_stored, flags, ret_file, e) : rv;
+    TRY(is_chunk(path) ? 0 : follow_keyring(s, e)); /* chunks count only with the manifest after them */
+    TRY(stored_path(&s->naming, path, ret_stored, e));
+    return env_open(s->layer.below, ret_stored, flags, ret_file, e);
 }
 
 static bool is_own_name(const char *name)
@@ -383,9 +382,8 @@ static int sealed_lock(struct env *env, const char *path, struct env_file **ret_
 {
     struct sealed_env *s = sealed_env_of(env);
     struct env_file *file;
-    int rv = env_lock(s->layer.below, path, &file, e);
-
-    return rv == 0 ? wrap_file(s, file, path, path, false, ret_file, e) : rv;
+    TRY(env_lock(s->layer.below, path, &file, e));
+    return wrap_file(s, file, path, path, false, ret_file, e);
 }
 
 /* ---- listing ---- */

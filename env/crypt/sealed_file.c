@@ -50,10 +50,11 @@ static int fetch_pieces(struct sealed_file *s, uint64_t first, size_t count, uin
     uint64_t from = first * STORED_PIECE_BYTES;
     uint64_t left = s->size + count_pieces(s->size) * GCM_TAG_BYTES - from;
     size_t wanted = left < count * STORED_PIECE_BYTES ? (size_t)left : count * STORED_PIECE_BYTES, n = 0;
-    int rv = env_read(s->below, s->file, FILE_HEADER_BYTES + from, stored, wanted, &n, e);
-
-    return rv == 0 && n < wanted ? error_set(e, Q_CORRUPT, "the encrypted file was cut off while it was read")
-                                 : rv;
+    TRY(env_read(s->below, s->file, FILE_HEADER_BYTES + from, stored, wanted, &n, e));
+    if (n < wanted) {
+        return error_set(e, Q_CORRUPT, "the encrypted file was cut off while it was read");
+    }
+    return 0;
 }
 
 static int open_piece(struct sealed_file *s, uint64_t piece, const uint8_t *stored,
@@ -110,12 +111,11 @@ int sealed_file_read(struct sealed_file *s, uint64_t offset, void *p, size_t n, 
 {
     uint64_t size = sealed_file_size(s), left = offset < size ? size - offset : 0;
     size_t wanted = n < left ? n : (size_t)left;
-    int rv = wanted > 0 ? read_pieces(s, offset, p, wanted, e) : 0;
-
-    if (rv == 0) {
-        *ret_n = wanted;
+    if (wanted > 0) {
+        TRY(read_pieces(s, offset, p, wanted, e));
     }
-    return rv;
+    *ret_n = wanted;
+    return 0;
 }
 
 /* ---- writing ---- */
@@ -153,9 +153,8 @@ int sealed_file_write(struct sealed_file *s, uint64_t offset, const void *p, siz
 
 int sealed_file_sync(struct sealed_file *s, struct error *e)
 {
-    int rv = s->state == SEALED_COMPLETE ? 0 : sealed_file_write(s, 0, NULL, 0, e);
-
-    return rv == 0 ? env_sync(s->below, s->file, e) : rv;
+    TRY(s->state == SEALED_COMPLETE ? 0 : sealed_file_write(s, 0, NULL, 0, e));
+    return env_sync(s->below, s->file, e);
 }
 
 /* ---- opening ---- */
@@ -192,11 +191,7 @@ static int check_size(struct sealed_file *s, struct error *e)
 {
     uint8_t stored[STORED_PIECE_BYTES], plain[SEALED_PIECE_BYTES];
     uint64_t bytes = 0;
-    int rv = env_size(s->below, s->file, &bytes, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(env_size(s->below, s->file, &bytes, e));
     uint64_t body = bytes > FILE_HEADER_BYTES ? bytes - FILE_HEADER_BYTES : 0;
     uint64_t last = body > 0 ? (body - 1) / STORED_PIECE_BYTES : 0;
     /* Only the first piece may be without bytes. */
@@ -205,8 +200,8 @@ static int check_size(struct sealed_file *s, struct error *e)
     }
     s->size = body - (last + 1) * GCM_TAG_BYTES;
     s->state = SEALED_COMPLETE;
-    rv = fetch_pieces(s, last, 1, stored, e);
-    return rv == 0 ? open_piece(s, last, stored, plain, e) : rv;
+    TRY(fetch_pieces(s, last, 1, stored, e));
+    return open_piece(s, last, stored, plain, e);
 }
 
 static int sealed_file_new(struct env *below, struct env_file *file, const struct data_key *key,

@@ -143,10 +143,7 @@ static int start_change(struct object_store *s, const char *key, struct buf *bod
     while (collect_changes(s, key, body != NULL ? body->len : 0)) {
         s3_poll(s->client);
     }
-    int rv = report_changes(s, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(report_changes(s, e));
     struct s3_request *r = s3_request_new(body != NULL ? S3_PUT : S3_DELETE, key, REFUSAL_MAX);
     if (r == NULL) {
         return no_memory(e);

@@ -141,8 +141,8 @@ int s3_xml_listing(const void *p, size_t n, const char *prefix, void (*each)(voi
         (!element_text(in, "NextContinuationToken", ret_token, S3_TOKEN_MAX) || ret_token[0] == '\0')) {
         return error_set(e, Q_IO, "its listing is cut and has no continuation token: it lacks ListObjectsV2");
     }
-    int rv = list_entries(in, "Contents", "Key", prefix, each, ctx, e);
-    return rv == 0 ? list_entries(in, "CommonPrefixes", "Prefix", prefix, each, ctx, e) : rv;
+    TRY(list_entries(in, "Contents", "Key", prefix, each, ctx, e));
+    return list_entries(in, "CommonPrefixes", "Prefix", prefix, each, ctx, e);
 }
 
 void s3_xml_make_printable(char *text)

@@ -160,11 +160,7 @@ static void blob_api_end(struct download *d)
 static int read_piece(struct download *d, const uint8_t *result, size_t n, struct error *e)
 {
     struct cursor data;
-    int rc = blob_calls_read_piece(result, n, d->at, &data, e);
-
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(blob_calls_read_piece(result, n, d->at, &data, e));
     buf_put_bytes(&d->piece, data.p, cursor_left(&data) < d->left ? cursor_left(&data) : (size_t)d->left);
     return buf_check(&d->piece, "a piece of a blob", e);
 }
@@ -767,11 +763,7 @@ static int render_list(struct exchange *x, const uint8_t *result, size_t n, stru
     struct json *j = exchange_begin_json(x);
     struct cursor rows;
     bool more = false;
-    int rc = read_rows(result, n, &rows, e);
-
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(read_rows(result, n, &rows, e));
     js_put_array(j, "blobs");
     for (uint64_t i = 0; !more && result_next_row(&rows); i++) {
         struct value name = value_get(&rows), size = value_get(&rows), sha256 = value_get(&rows),

@@ -97,11 +97,7 @@ int blob_calls_read_piece(const uint8_t *result, size_t n, uint64_t at, struct c
                           struct error *e)
 {
     struct cursor rows;
-    int rc = blob_calls_open(result, n, &rows, e);
-
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(blob_calls_open(result, n, &rows, e));
     if (!result_next_row(&rows)) {
         return error_set(e, Q_NOT_FOUND, "the piece is not there");
     }

@@ -179,11 +179,7 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
     struct call_exchange *c = (struct call_exchange *)x;
     struct result_sql item;
     struct cursor body;
-    int rc = result_open(result, n, RESULT_SQL, &body, e);
-
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(result_open(result, n, RESULT_SQL, &body, e));
     c->rows = 0;
     if (c->events) {
         return render_events(c, &body, e);
@@ -285,10 +281,11 @@ static int put_call(struct exchange *x, struct error *e)
 
     c->adds_rule = stores_adds_rule(c->name, strlen(c->name));
     snprintf(name, sizeof name, "%s%s", c->name, c->asks ? ".ready" : "");
-    int rv = call_sql_put_json(name, body, n, &x->command, &c->several, e);
-    return rv == 0 && c->several && c->until_us != 0
-               ? error_set(e, Q_INVALID, "wait is for one call, not for an array of them")
-               : rv;
+    TRY(call_sql_put_json(name, body, n, &x->command, &c->several, e));
+    if (c->several && c->until_us != 0) {
+        return error_set(e, Q_INVALID, "wait is for one call, not for an array of them");
+    }
+    return 0;
 }
 
 /* The call, or the question when it can find something. */

@@ -68,12 +68,9 @@ static void begin_steps(struct deploy_exchange *d)
 
 static int end_steps(struct deploy_exchange *d, struct error *e)
 {
-    int rc = buf_check(&d->x.command, "the procedures", e);
-
-    if (rc == 0) {
-        command_set_statements(&d->x.command, 0, d->steps);
-    }
-    return rc;
+    TRY(buf_check(&d->x.command, "the procedures", e));
+    command_set_statements(&d->x.command, 0, d->steps);
+    return 0;
 }
 
 static struct value value_of(struct cursor text)
@@ -253,11 +250,7 @@ static int deploy_api_render(struct exchange *x, const uint8_t *result, size_t n
     struct json *j = exchange_begin_json(x);
     struct result_sql item;
     struct cursor body;
-    int rc = result_open(result, n, RESULT_SQL, &body, e);
-
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(result_open(result, n, RESULT_SQL, &body, e));
     if (d->several) {
         js_put_array(j, "procedures");
     }
@@ -503,9 +496,7 @@ static int put_several(struct exchange *x, struct error *e)
     if (http_header(x->http, "If-Match") != NULL || http_header(x->http, "If-None-Match") != NULL) {
         return error_set(e, Q_INVALID, "conditions stand in each element here, as etag or exists");
     }
-    if (sql_json_text(n > 0 ? body : "", n, &text, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(sql_json_text(n > 0 ? body : "", n, &text, e));
     if (count_values(text) > SQL_JSON_VALUES_MAX) {
         return error_set(e, Q_TOO_BIG, "the body holds more than %d values", SQL_JSON_VALUES_MAX);
     }

@@ -204,11 +204,7 @@ static int render_get(struct exchange *x, const uint8_t *result, size_t n, struc
     struct kv_exchange *k = (struct kv_exchange *)x;
     const char *none = http_header(x->http, "If-None-Match");
     struct cursor body, value;
-    int rc = result_open(result, n, RESULT_KV_GET, &body, e);
-
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(result_open(result, n, RESULT_KV_GET, &body, e));
     k->found = cursor_u8(&body) != 0;
     k->version = cursor_u64(&body);
     value = cursor_blob(&body);
@@ -303,11 +299,7 @@ static int render_list(struct exchange *x, const uint8_t *result, size_t n, stru
     struct result_key key = {.version = 0};
     struct json *j = exchange_begin_json(x);
     bool more;
-    int rc = result_open(result, n, RESULT_KV_LIST, &body, e);
-
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(result_open(result, n, RESULT_KV_LIST, &body, e));
     js_put_array(j, "keys");
     x->due_ms = 0;
     while (j->out->failed == Q_OK && result_next_key(result_spill_next(x->request.spill, &body), &key)) {
@@ -356,11 +348,7 @@ static int render_count(struct exchange *x, const uint8_t *result, size_t n, str
 {
     struct result_sql item;
     struct cursor body;
-    int rc = open_rows(result, n, "counting", &item, &body, e);
-
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(open_rows(result, n, "counting", &item, &body, e));
     if (!result_next_row(&body)) {
         return error_set(e, Q_CORRUPT, "the result is not one of this command");
     }
@@ -374,11 +362,7 @@ static int render_namespaces(struct exchange *x, const uint8_t *result, size_t n
     struct result_sql item;
     struct cursor body;
     struct json *j = exchange_begin_json(x);
-    int rc = open_rows(result, n, "listing the namespaces", &item, &body, e);
-
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(open_rows(result, n, "listing the namespaces", &item, &body, e));
     js_put_array(j, "namespaces");
     while (result_next_row(&body)) {
         struct value name = value_get(&body);
@@ -470,11 +454,7 @@ static int put_list(struct exchange *x, const struct kv_path *path, struct error
 
 static int put_read(struct exchange *x, const struct kv_path *path, struct error *e)
 {
-    int rc = exchange_begin_read(x, e);
-
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(exchange_begin_read(x, e));
     x->tags = !path->has_key;
     if (!path->has_key && cursor_left(&path->ns) == 0) {
         put_namespaces(x);
@@ -546,11 +526,7 @@ static int put_write(struct exchange *x, const struct kv_path *path, struct erro
     const void *value = http_body(x->http, &n);
     bool touches = ((struct kv_exchange *)x)->touches;
     enum http_method method = http_method(x->http);
-    int rc = read_condition(x->http, &condition, &version, e);
-
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(read_condition(x->http, &condition, &version, e));
     if (method == HTTP_METHOD_POST && !touches && condition != KV_ALWAYS) {
         return error_set(e, Q_INVALID, "POST knows no conditions: it never changes the value of a key");
     }

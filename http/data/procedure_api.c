@@ -123,11 +123,7 @@ static int render_list(struct exchange *x, const uint8_t *result, size_t n, stru
     bool one = *p->name != '\0';
     struct cursor body;
     unsigned count = 0;
-    int rc = result_open(result, n, RESULT_SQL, &body, e);
-
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(result_open(result, n, RESULT_SQL, &body, e));
     struct cursor jobs = rows_of_either(&body), rows = rows_of_either(&body);
     struct json *j = exchange_begin_json(x);
     js_put_array(j, "procedures");

@@ -44,9 +44,7 @@ static int read_text(struct procedure_file *f, const char *text, size_t n, struc
 {
     size_t skip = 0;
 
-    if (text_file_mark(text, n, "the SQL", &skip, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(text_file_mark(text, n, "the SQL", &skip, e));
     if (n > 0 && memchr(text, '\0', n) != NULL) {
         return error_set(e, Q_INVALID, "the SQL has zero bytes: if it is text in UTF-16, make it UTF-8");
     }
@@ -162,9 +160,9 @@ int procedure_file_read(struct procedure_file *f, const void *text, size_t n,
                         const char *const given[PROCEDURE_SETTINGS], struct error *e)
 {
     *f = (struct procedure_file){.body = {.max = SIZE_MAX}};
-    if (read_text(f, text, n, e) != 0 || read_comments(f, e) != 0 || check_statements(f, e) != 0) {
-        return (int)e->code;
-    }
+    TRY(read_text(f, text, n, e));
+    TRY(read_comments(f, e));
+    TRY(check_statements(f, e));
     take_given(f, given);
     return count_schedules(f) > 1 ? error_set(e, Q_INVALID, "only one of every, at and cron can be given")
                                   : 0;

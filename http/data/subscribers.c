@@ -210,11 +210,9 @@ static int begin_read(struct feed_read *read, uint64_t from, struct error *e)
                                              .done = on_done};
     buf_clear(&read->command);
     follow_page_put_command(&read->feed->source, from, &read->command);
-    if (buf_check(&read->command, "the read of changes", e) ||
-        origin_apply(&origin, replica_next_command_version(api->config.replica), &read->command,
-                     &read->request, &op, e)) {
-        return (int)e->code;
-    }
+    TRY(buf_check(&read->command, "the read of changes", e));
+    TRY(origin_apply(&origin, replica_next_command_version(api->config.replica), &read->command,
+                     &read->request, &op, e));
     read->runs = true;
     metric_add(&api->metrics[API_FOLLOW_READS], 1);
     replica_submit(api->config.replica, &read->request);

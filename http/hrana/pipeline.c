@@ -119,11 +119,9 @@ static int put_argument(struct parser *p, struct cursor view, bool named)
     if (cursor_left(&name) > 1 && (*name.p == ':' || *name.p == '@' || *name.p == '$')) {
         name.p++;
     }
-    int rv = read_value(p, view, &value);
-    if (rv == 0) {
-        command_put_parameter(&p->pipeline->steps.bytes, name.p, cursor_left(&name), &value);
-    }
-    return rv;
+    TRY(read_value(p, view, &value));
+    command_put_parameter(&p->pipeline->steps.bytes, name.p, cursor_left(&name), &value);
+    return 0;
 }
 
 /* At most COMMAND_PARAMETERS_MAX: SQLite refuses a statement that takes more, with its own error. */
@@ -289,8 +287,10 @@ static int put_step(struct parser *p, struct cursor view, uint32_t first)
         return invalid(p, "a step must be an object with stmt");
     }
     p->condition.len = 0;
-    int rv = json_view_exists(condition) ? put_condition(p, condition, first, 0) : 0;
-    return rv == 0 ? put_statement(p, stmt, cursor_of(p->condition.data, p->condition.len)) : rv;
+    if (json_view_exists(condition)) {
+        TRY(put_condition(p, condition, first, 0));
+    }
+    return put_statement(p, stmt, cursor_of(p->condition.data, p->condition.len));
 }
 
 static int put_batch(struct parser *p, struct cursor view)
@@ -315,24 +315,18 @@ static int put_batch(struct parser *p, struct cursor view)
 static int put_sequence(struct parser *p, const struct members *m)
 {
     struct cursor sql;
-    int rv = read_sql(p, m->sql, m->sql_id, &sql);
-
-    if (rv == 0) {
-        steps_add_script(&p->pipeline->steps, STEP_DROPS_ROWS, sql);
-    }
-    return rv;
+    TRY(read_sql(p, m->sql, m->sql_id, &sql));
+    steps_add_script(&p->pipeline->steps, STEP_DROPS_ROWS, sql);
+    return 0;
 }
 
 static int put_describe(struct parser *p, const struct members *m)
 {
     struct cursor sql;
-    int rv = read_sql(p, m->sql, m->sql_id, &sql);
-
-    if (rv == 0) {
-        steps_add(&p->pipeline->steps, STEP_DESCRIBES, cursor_of(NULL, 0), sql, 0);
-        p->request.explains = token_first_is((const char *)sql.p, (const char *)sql.end, "explain");
-    }
-    return rv;
+    TRY(read_sql(p, m->sql, m->sql_id, &sql));
+    steps_add(&p->pipeline->steps, STEP_DESCRIBES, cursor_of(NULL, 0), sql, 0);
+    p->request.explains = token_first_is((const char *)sql.p, (const char *)sql.end, "explain");
+    return 0;
 }
 
 static int store_sql(struct parser *p, const struct members *m)
@@ -355,12 +349,9 @@ static int store_sql(struct parser *p, const struct members *m)
 static int close_sql(struct parser *p, const struct members *m)
 {
     int32_t id = 0;
-    int rv = read_sql_id(p, m->sql_id, &id);
-
-    if (rv == 0) {
-        baton_forget_sql(&p->pipeline->baton, id);
-    }
-    return rv;
+    TRY(read_sql_id(p, m->sql_id, &id));
+    baton_forget_sql(&p->pipeline->baton, id);
+    return 0;
 }
 
 static int put_steps_of(struct parser *p, const struct members *m)
@@ -398,10 +389,7 @@ static int add_request(struct parser *p, enum pipeline_type type, const struct m
         return error_set(p->e, Q_NOMEM, "out of memory for the pipeline");
     }
     p->request = (struct pipeline_request){.type = type};
-    int rv = put_steps_of(p, m);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(put_steps_of(p, m));
     if (p->request.refusal != PIPELINE_ACCEPTED) {
         steps->count = first;
         steps->bytes.len = at;

@@ -105,11 +105,7 @@ static int analyze(void *x, struct error *e)
     struct analysis *a = x;
     struct command command = {.statements = 0};
     struct cursor next;
-    int rv = read_statements(a, &command, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(read_statements(a, &command, e));
     js_begin_object(&a->json);
     js_put_array(&a->json, "results");
     next = command.statement;

@@ -67,11 +67,7 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
     struct cursor body = cursor_of(result, n);
     enum result_kind kind;
     struct error failed;
-    int rc = result_decode(&body, &kind, &failed, e);
-
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(result_decode(&body, &kind, &failed, e));
     s->failed.code = Q_OK;
     begin_answer(s);
     if (kind == RESULT_SQL && s->sequence == 0) {
@@ -269,11 +265,11 @@ static void understood(struct exchange *x, int rv, const struct error *e)
 
 static int read_wait(struct sql_exchange *s, struct error *e)
 {
-    int rv = exchange_read_wait(&s->x, e);
-
-    return rv == 0 && s->x.wait_until_us != 0 && s->options.timings
-               ? error_set(e, Q_INVALID, "wait is for answers that stay the same: leave out timings")
-               : rv;
+    TRY(exchange_read_wait(&s->x, e));
+    if (s->x.wait_until_us != 0 && s->options.timings) {
+        return error_set(e, Q_INVALID, "wait is for answers that stay the same: leave out timings");
+    }
+    return 0;
 }
 
 static void sql_api_run(struct api *api, struct http_request *r, enum command_op op)

@@ -17,10 +17,7 @@ int sql_json_text(const void *body, size_t n, struct cursor *ret_text, struct er
     if (n > 2 && memcmp(body, "\x1f\x8b", 2) == 0) {
         return error_set(e, Q_INVALID, "the body is compressed with gzip: send it as it is");
     }
-    int rc = text_file_mark(body, n, "the body", &skip, e);
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(text_file_mark(body, n, "the body", &skip, e));
     *ret_text = cursor_of((const uint8_t *)body + skip, n - skip);
     return 0;
 }
@@ -444,13 +441,11 @@ static int takes_objects(const uint8_t *p, size_t n, size_t i, bool *ret_takes, 
         (memchr(p + i, '?', end - i) == NULL && memmem(p + i, end - i, "\\u003", 5) == NULL)) {
         return 0;
     }
-    int rc = read_value(p, end, &i, 0, &sql, e);
-    if (rc == 0) {
-        *ret_takes = token_parameters(json_string_value(sql), json_string_length(sql)) > values &&
-                     !has_named_parameter(json_string_value(sql), json_string_length(sql));
-        json_decref(sql);
-    }
-    return rc;
+    TRY(read_value(p, end, &i, 0, &sql, e));
+    *ret_takes = token_parameters(json_string_value(sql), json_string_length(sql)) > values &&
+                 !has_named_parameter(json_string_value(sql), json_string_length(sql));
+    json_decref(sql);
+    return 0;
 }
 
 /* The parameters behind the SQL at I. */
@@ -546,11 +541,7 @@ int sql_json_parse(const void *body, size_t n, enum command_op op, unsigned flag
 {
     struct cursor text;
     uint32_t statements = 0;
-    int rc = sql_json_text(body, n, &text, e);
-
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(sql_json_text(body, n, &text, e));
     const uint8_t *p = text.p;
     n = cursor_left(&text);
     size_t at = command->len, first = skip_space(p, n, 0);
@@ -559,12 +550,9 @@ int sql_json_parse(const void *body, size_t n, enum command_op op, unsigned flag
         return sql_json_refuse(p, n, e);
     }
     first = skip_space(p, n, first + 1);
-    rc = first < n && p[first] == ']' ? error_set(e, Q_NOT_FOUND, "no statements")
-                                      : put_statements(command, p, n, first, &statements, e);
-    rc = rc == 0 ? buf_check(command, "the command", e) : rc;
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(first < n && p[first] == ']' ? error_set(e, Q_NOT_FOUND, "no statements")
+                                     : put_statements(command, p, n, first, &statements, e));
+    TRY(buf_check(command, "the command", e));
     if (statements == 0) {
         command->len = at;
     } else {

@@ -299,9 +299,7 @@ static int read_spool(void *ctx, uint64_t offset, void *p, size_t n, size_t *ret
         return error_set(e, Q_NO_SPACE,
                          "the disk of this node has no room for the tables of the script: free space on it");
     }
-    if (env_open(env, r->spool->path, 0, &file, e)) {
-        return (int)e->code;
-    }
+    TRY(env_open(env, r->spool->path, 0, &file, e));
     int rv = env_read(env, file, offset, p, n, ret_n, e);
     env_close(env, file);
     return rv;
@@ -339,9 +337,7 @@ static int read_source(void *x, struct error *e)
     if (r->kind != KIND_SCRIPT) {
         return load_source_read(r->source, LOAD_API_PIECE_BYTES, &r->stream, &r->read_all, e);
     }
-    if (script_reader_next(&r->reader, &piece, e)) {
-        return (int)e->code;
-    }
+    TRY(script_reader_next(&r->reader, &piece, e));
     r->read_all = cursor_left(&piece) == 0;
     buf_put_blob(&r->stream, piece.p, cursor_left(&piece));
     return buf_check(&r->stream, "a piece of the script", e);
@@ -573,9 +569,7 @@ static int read_head(void *x, struct error *e)
     char head[sizeof file_head - 1];
     size_t n = 0;
 
-    if (read_spool(r, 0, head, sizeof head, &n, e)) {
-        return (int)e->code;
-    }
+    TRY(read_spool(r, 0, head, sizeof head, &n, e));
     r->kind = n == sizeof head && memcmp(head, file_head, n) == 0 ? KIND_FILE : KIND_SCRIPT;
     if (n >= sizeof gzip_head - 1 && memcmp(head, gzip_head, sizeof gzip_head - 1) == 0) {
         return error_set(e, Q_INVALID, "this is a gzip file: unpack it first");
@@ -588,13 +582,11 @@ static int read_script(void *x, struct error *e)
     struct load *r = x;
 
     buf_reserve(&r->script, 1); /* an empty one has an address, too */
-    int rv = whole_file_read(r->x.api->config.env, r->spool->path, &r->script, e);
-    rv = rv == 0 ? script_keep_counters(&r->script, e) : rv;
-    if (rv == 0) {
-        script_clean((char *)r->script.data, r->script.len,
-                     command_version_has(r->command_version, ABILITY_PRAGMAS));
-    }
-    return rv;
+    TRY(whole_file_read(r->x.api->config.env, r->spool->path, &r->script, e));
+    TRY(script_keep_counters(&r->script, e));
+    script_clean((char *)r->script.data, r->script.len,
+                 command_version_has(r->command_version, ABILITY_PRAGMAS));
+    return 0;
 }
 
 static void script_was_read(void *x, const struct error *failed)

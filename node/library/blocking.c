@@ -10,10 +10,9 @@
 /* Fills R, whose raw bytes are to be freed in any case. An error is that of OP. */
 static int run_operation(struct quorate *node, struct operation *op, struct quorate_result *r)
 {
-    int rv = (int)op->error.code;
-
-    rv = rv == 0 ? call_run(node, &op->command, op->level, &r->raw, &op->error) : rv;
-    return rv == 0 ? op->parse(r, &op->error) : rv;
+    TRY((int)op->error.code);
+    TRY(call_run(node, &op->command, op->level, &r->raw, &op->error));
+    return op->parse(r, &op->error);
 }
 
 static int run_for_result(struct quorate *node, struct operation *op, struct quorate_result **ret_result,

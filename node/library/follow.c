@@ -63,9 +63,7 @@ static int take_change(struct quorate_follower *f, const struct quorate_change *
     buf_clear(&f->json);
     buf_put_bytes(&f->json, f->page.text.data + event->json, event->json_len);
     buf_put_u8(&f->json, 0);
-    if (buf_check(&f->json, "a change", e) != 0) {
-        return (int)e->code;
-    }
+    TRY(buf_check(&f->json, "a change", e));
     f->change = (struct quorate_change){
         .position = event->position, .reset = event->reset, .json = (const char *)f->json.data};
     f->event++;

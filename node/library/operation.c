@@ -204,11 +204,7 @@ static int refuse_version(uint64_t version, struct error *e)
 static int parse_put(struct quorate_result *r, struct error *e)
 {
     struct cursor body;
-    int rv = result_open(r->raw.bytes, r->raw.len, RESULT_KV_PUT, &body, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(result_open(r->raw.bytes, r->raw.len, RESULT_KV_PUT, &body, e));
     bool done = cursor_u8(&body) != 0;
     r->key_version = cursor_u64(&body);
     return done ? 0 : refuse_version(r->key_version, e);
@@ -240,11 +236,7 @@ void operation_create(struct operation *op, const char *ns, const void *key, siz
 static int parse_get(struct quorate_result *r, struct error *e)
 {
     struct cursor body;
-    int rv = result_open(r->raw.bytes, r->raw.len, RESULT_KV_GET, &body, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(result_open(r->raw.bytes, r->raw.len, RESULT_KV_GET, &body, e));
     if (cursor_u8(&body) == 0) {
         return error_set(e, Q_NOT_FOUND, "there is no such key");
     }
@@ -264,11 +256,7 @@ void operation_get(struct operation *op, enum quorate_level level, const char *n
 /* The row of kv.touch has the time of expiry and the version, and that of kv.get_and_touch the value, too. */
 static int parse_touch(struct quorate_result *r, struct error *e)
 {
-    int rv = parse_sql(r, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(parse_sql(r, e));
     if (r->rows != 1 || r->columns < 2) {
         return error_set(e, Q_CORRUPT, "the result is not one of this command");
     }

@@ -89,9 +89,8 @@ static int take_description(struct quorate_stmt *s, struct cursor outcomes, stru
         s->kind = STEP_READ;
     }
     s->reads = s->kind == STEP_OTHER && !outcome.writes;
-    int rv = rows_set_columns(&s->rows, &columns, e);
-
-    return rv == 0 ? bindings_open(&s->bindings, parameters.columns, parameters.column, e) : rv;
+    TRY(rows_set_columns(&s->rows, &columns, e));
+    return bindings_open(&s->bindings, parameters.columns, parameters.column, e);
 }
 
 static int describe(struct quorate_stmt *s)

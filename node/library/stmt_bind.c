@@ -23,12 +23,9 @@ static int check_index(struct quorate_stmt *s, int index)
 
 static int bind_value(struct quorate_stmt *s, int index, struct value value)
 {
-    int rv = check_index(s, index);
-
-    if (rv == 0) {
-        bindings_set(stmt_bindings(s), (uint32_t)index - 1, &value, NULL);
-    }
-    return rv;
+    TRY(check_index(s, index));
+    bindings_set(stmt_bindings(s), (uint32_t)index - 1, &value, NULL);
+    return 0;
 }
 
 int quorate_bind_null(struct quorate_stmt *s, int index)

@@ -262,10 +262,7 @@ static int step(struct driver *d, struct raft_event *event)
 
     event->time = d->now_ms;
     event->capacity = 0;
-    int rv = d->failed ? RAFT_IOERR : raft_step(&d->raft, event, &update);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(d->failed ? RAFT_IOERR : raft_step(&d->raft, event, &update));
     bool leads = d->raft.state == RAFT_LEADER;
     if (was_leader != leads) {
         progress_reset(&d->progress);
@@ -356,14 +353,14 @@ static int follow_up(struct driver *d)
 
 static int submit_driver(struct driver *d, enum raft_entry_type type, const void *p, uint32_t len)
 {
-    int rv = submit_entry(d, type, p, len);
-    return rv == 0 ? follow_up(d) : rv;
+    TRY(submit_entry(d, type, p, len));
+    return follow_up(d);
 }
 
 static int driver_run(struct driver *d, struct raft_event *event)
 {
-    int rv = step(d, event);
-    return rv == 0 ? follow_up(d) : rv;
+    TRY(step(d, event));
+    return follow_up(d);
 }
 
 /* Start and end */
@@ -668,8 +665,8 @@ static int hold_snapshot(struct driver *d, const struct raft_message *message)
     if (d->install.state == INSTALL_FETCHING) {
         d->ready.fetch = (struct driver_fetch){message->server_id, held->last_index, held->last_term};
     }
-    int rv = receive_heartbeat_of(d, message);
-    return rv == 0 ? deliver_snapshot(d) : rv;
+    TRY(receive_heartbeat_of(d, message));
+    return deliver_snapshot(d);
 }
 
 static int receive_install(struct driver *d, struct raft_message *message)

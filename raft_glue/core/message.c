@@ -214,9 +214,7 @@ static int decode_entries(struct cursor *c, struct raft_append_entries *ae, stru
     }
     for (; ae->n_entries < n; ae->n_entries++) {
         struct raft_entry *entry = &ae->entries[ae->n_entries];
-        if (decode_entry(c, term_min, ae->term, entry, e) != 0) {
-            return (int)e->code;
-        }
+        TRY(decode_entry(c, term_min, ae->term, entry, e));
         term_min = entry->term;
     }
     return 0;
@@ -243,9 +241,7 @@ static int decode_configuration(struct cursor *c, struct raft_install_snapshot *
         if (c->bad) {
             return error_set(e, Q_CORRUPT, "message: servers cut short");
         }
-        if (configuration_add(&is->conf, id, address.p, cursor_left(&address), role, e) != 0) {
-            return (int)e->code;
-        }
+        TRY(configuration_add(&is->conf, id, address.p, cursor_left(&address), role, e));
     }
     return 0;
 }

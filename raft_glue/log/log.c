@@ -177,11 +177,9 @@ static int save_mark_blocking(struct log *l, const struct format_mark *at, struc
 {
     struct mark *m = &l->mark;
     prepare_mark(l, at);
-    int rc = env_write(l->env, m->file, m->write.offset, m->block, ENV_BLOCK, e);
-    if (rc == 0) {
-        m->slots[m->write.offset / ENV_BLOCK] = m->saving;
-    }
-    return rc;
+    TRY(env_write(l->env, m->file, m->write.offset, m->block, ENV_BLOCK, e));
+    m->slots[m->write.offset / ENV_BLOCK] = m->saving;
+    return 0;
 }
 
 static void save_mark(struct log *l)
@@ -608,10 +606,7 @@ static int begin_anew(struct log *l, uint64_t next, uint64_t before_term, struct
     struct format_segment head = {.number = l->number + 2, .first = next, .before_term = before_term};
     struct segment *s;
     env_random(l->env, &head.chain, sizeof head.chain);
-    int rc = segment_pool_begin(&l->pool, &head, &s, e);
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(segment_pool_begin(&l->pool, &head, &s, e));
     struct list *segments = &l->segments, *item;
     while ((item = list_pop(segments)) != NULL) {
         struct segment *before = CONTAINER_OF(item, struct segment, link);
@@ -677,10 +672,7 @@ static int fit_to_snapshot(struct log *l, const struct log_config *config, struc
 /* Makes what was read the start of what comes. */
 static int continue_log(struct log *l, const struct log_scan *r, struct error *e)
 {
-    int rc = segment_pool_keep_ready(&l->pool, &l->segments, r->end, e);
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(segment_pool_keep_ready(&l->pool, &l->segments, r->end, e));
     continue_behind(l, &r->at);
     /* Also puts a damaged slot right. */
     return covered(l) < r->at.number ? save_mark_blocking(l, &r->at, e) : 0;
@@ -730,20 +722,17 @@ static int log_begin(struct opening *o, bool marked, struct error *e)
     if (l->frozen) {
         return 0;
     }
-    int rc = marked ? 0 : make_mark(l, e);
-    return rc != 0 ? rc : begin_anew(l, o->config->first_index, o->config->before_term, e);
+    TRY(marked ? 0 : make_mark(l, e));
+    return begin_anew(l, o->config->first_index, o->config->before_term, e);
 }
 
 static int log_load(struct opening *o, struct error *e)
 {
     struct log *l = o->log;
     bool marked = false;
-    int rc = l->frozen ? 0 : dir_make(l->env, l->dir, e);
-    rc = rc == 0 ? open_mark(l, &marked, e) : rc;
-    rc = rc == 0 ? segment_pool_load(&l->pool, l->frozen, &l->segments, on_damage, o, e) : rc;
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(l->frozen ? 0 : dir_make(l->env, l->dir, e));
+    TRY(open_mark(l, &marked, e));
+    TRY(segment_pool_load(&l->pool, l->frozen, &l->segments, on_damage, o, e));
     if (list_empty(&l->segments)) {
         return log_begin(o, marked, e);
     }
@@ -1041,11 +1030,9 @@ int log_reset(struct log *l, uint64_t next, uint64_t before_term, struct error *
     if (l->failed) {
         return error_set(e, Q_CLOSED, "the log has failed");
     }
-    int rc = begin_anew(l, next, before_term, e);
-    if (rc == 0) {
-        retire_segments(l);
-    }
-    return rc;
+    TRY(begin_anew(l, next, before_term, e));
+    retire_segments(l);
+    return 0;
 }
 
 bool log_lacks_room(const struct log *l)

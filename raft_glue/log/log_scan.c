@@ -244,12 +244,12 @@ static int join(struct log_scan *r, uint64_t index, uint64_t term, struct error 
         log_table_truncate(t, index);
         from = index;
     }
-    int rc = push_lost_below(t, index, e);
-    rc = rc == 0 && t->last < index ? log_table_push_lost(t, term, e) : rc;
-    if (rc == 0) {
-        log_table_at(t, from)->detached = from > t->first; /* what is before the log is committed */
+    TRY(push_lost_below(t, index, e));
+    if (t->last < index) {
+        TRY(log_table_push_lost(t, term, e));
     }
-    return rc;
+    log_table_at(t, from)->detached = from > t->first; /* what is before the log is committed */
+    return 0;
 }
 
 /* What stands in a group that is next: entries, or the holes that they have left. */
@@ -301,10 +301,7 @@ static int log_scan_take(struct log_scan *r, const struct found_group *found, bo
         log_table_truncate(t, head->first);
         learn_term(t, head->first - 1, head->before_term);
     }
-    int rc = take_records(r, found, known ? &chain : NULL, e);
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(take_records(r, found, known ? &chain : NULL, e));
     log_table_evict(t, r->cache_bytes, t->last);
     s->last_number = head->number;
     s->last_index = t->last > s->last_index ? t->last : s->last_index;

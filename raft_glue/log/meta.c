@@ -303,12 +303,10 @@ int meta_open(struct env *env, const char *dir, struct meta **ret_meta, struct e
 int meta_read(struct env *env, const char *dir, struct meta_state *ret_state, struct error *e)
 {
     struct meta *m;
-    int rc = open_file(env, dir, true, &m, e);
-    if (rc == 0) {
-        *ret_state = m->state;
-        meta_close(m);
-    }
-    return rc;
+    TRY(open_file(env, dir, true, &m, e));
+    *ret_state = m->state;
+    meta_close(m);
+    return 0;
 }
 
 int meta_create(struct env *env, const char *dir, const struct meta_state *state, struct meta **ret_meta,

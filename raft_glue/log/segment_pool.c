@@ -193,8 +193,8 @@ static int to_spare(struct segment_pool *p, const struct segment *s, uint64_t nu
     char path[SEGMENT_PATH_MAX], spare[SEGMENT_PATH_MAX];
     segment_path(p->dir, s->head.sequence, path);
     spare_path(p->dir, number, spare);
-    int rc = env_rename(p->env, path, spare, e);
-    return rc != 0 ? rc : env_sync_dir(p->env, p->dir, e);
+    TRY(env_rename(p->env, path, spare, e));
+    return env_sync_dir(p->env, p->dir, e);
 }
 
 void segment_pool_init(struct segment_pool *p)
@@ -292,10 +292,7 @@ static int load_segment(struct segment_pool *p, uint64_t sequence, bool read_onl
                         struct error *e)
 {
     struct segment *s;
-    int rc = segment_open(p, sequence, read_only, &s, e);
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(segment_open(p, sequence, read_only, &s, e));
     struct list *item;
     while (s->head.begins && (item = list_pop(in_use)) != NULL) {
         list_push(&p->old, item);
@@ -418,15 +415,9 @@ int segment_pool_begin(struct segment_pool *p, struct format_segment *head, stru
     bool zero, renew;
     fill_head(p, p->bytes, head);
     head->begins = true;
-    int rc = ready_to_spare(p, e);
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(ready_to_spare(p, e));
     choose_spare(p, &spare, &zero, &renew);
-    rc = segment_pool_prepare(p, spare, zero, renew, head, ret_segment, e);
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(segment_pool_prepare(p, spare, zero, renew, head, ret_segment, e));
     (*ret_segment)->last_number = head->number - 1;
     LIST_EACH_SAFE (&p->ready, item) {
         list_remove(item);

@@ -21,12 +21,8 @@ int compaction_plan(const struct compaction *c, uint64_t index, uint64_t keep_fr
     struct log *log = c->files->log;
     struct meta_state state = *meta_state(c->files->meta);
     uint64_t from = keep_from > log_first(log) ? keep_from : log_first(log);
-    int rv = snapshot_meta_set(&state, log, index, e);
-
-    rv = rv == 0 ? snapshot_meta_get(&state, &ret_plan->metadata, e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(snapshot_meta_set(&state, log, index, e));
+    TRY(snapshot_meta_get(&state, &ret_plan->metadata, e));
     if (from <= state.snapshot_index) {
         state.log_first = from;
         state.log_before_term = log_term(log, from - 1);
@@ -38,12 +34,9 @@ int compaction_plan(const struct compaction *c, uint64_t index, uint64_t keep_fr
 
 int compaction_commit(struct compaction *c, const struct compaction_plan *plan, struct error *e)
 {
-    int rv = meta_save(c->files->meta, &plan->state, e);
-
-    if (rv == 0) {
-        log_trim(c->files->log, plan->state.log_first);
-    }
-    return rv;
+    TRY(meta_save(c->files->meta, &plan->state, e));
+    log_trim(c->files->log, plan->state.log_first);
+    return 0;
 }
 
 int compaction_last(struct compaction *c, uint64_t term, struct consensus_snapshot *ret_snapshot,
@@ -64,8 +57,8 @@ int compaction_at(struct compaction *c, uint64_t index, uint64_t term,
     if (index == 0 || log_term(c->files->log, index) == 0 || index < state.snapshot_index) {
         return error_set(e, Q_NOT_FOUND, "the log does not go back to index %" PRIu64, index);
     }
-    int rv = snapshot_meta_set(&state, c->files->log, index, e);
-    return rv == 0 ? snapshot_meta_encode(&state, term, &c->configuration, ret_snapshot, e) : rv;
+    TRY(snapshot_meta_set(&state, c->files->log, index, e));
+    return snapshot_meta_encode(&state, term, &c->configuration, ret_snapshot, e);
 }
 
 int compaction_alone(struct compaction *c, uint64_t index, uint64_t term,
@@ -76,10 +69,7 @@ int compaction_alone(struct compaction *c, uint64_t index, uint64_t term,
     if (log_term(c->files->log, index) == 0 || index <= meta_state(c->files->meta)->snapshot_index) {
         return error_set(e, Q_NOT_FOUND, "the log has no whole entry %" PRIu64, index);
     }
-    int rv = compaction_plan(c, index, index + 1, &plan, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(compaction_plan(c, index, index + 1, &plan, e));
     unsigned members = plan.metadata.configuration.n;
     raft_configuration_close(&plan.metadata.configuration);
     return members == 1 ? snapshot_meta_encode(&plan.state, term, &c->configuration, ret_snapshot, e)

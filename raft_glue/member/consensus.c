@@ -442,14 +442,11 @@ static int boot(struct consensus *c, struct error *e)
 int consensus_start(struct consensus *c, uint64_t applied, uint64_t applied_term, struct error *e)
 {
     assert(!log_damaged(c->files.log));
-    int rv = member_files_check_database(&c->files, applied, applied_term, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(member_files_check_database(&c->files, applied, applied_term, e));
     c->applied = applied;
     c->phase = has_failed(c) ? PHASE_FAILED : PHASE_STARTING;
-    rv = begin_waiting(c, e);
-    return rv == 0 ? boot(c, e) : rv;
+    TRY(begin_waiting(c, e));
+    return boot(c, e);
 }
 
 static void on_timer(void *owner)

@@ -110,16 +110,11 @@ int consensus_seed(const struct consensus_seed *seed, struct error *e)
         .log_before_term = seed->term,
     };
     struct meta *meta;
-    int rv = consensus_seed_check(seed, e);
-
-    rv = rv == 0 ? put_members(seed, &state, e) : rv;
-    rv = rv == 0
-             ? consensus_seed_create(seed->env, seed->dir, &state, seed->cluster_id, seed->origin, &meta, e)
-             : rv;
-    if (rv == 0) {
-        meta_close(meta);
-    }
-    return rv;
+    TRY(consensus_seed_check(seed, e));
+    TRY(put_members(seed, &state, e));
+    TRY(consensus_seed_create(seed->env, seed->dir, &state, seed->cluster_id, seed->origin, &meta, e));
+    meta_close(meta);
+    return 0;
 }
 
 /* What is made only after meta was durable. */

@@ -8,12 +8,9 @@
 /* Blocking: the damaged log begins behind the snapshot of STATE. */
 static int begin_behind(struct member_files *f, const struct meta_state *state, struct error *e)
 {
-    int rv = meta_save(f->meta, state, e);
-
-    if (rv == 0) {
-        log_skip(f->log, state->snapshot_index, state->snapshot_term);
-    }
-    return rv;
+    TRY(meta_save(f->meta, state, e));
+    log_skip(f->log, state->snapshot_index, state->snapshot_term);
+    return 0;
 }
 
 /* Entries that the log kept only for other members are not worth a repair. */
@@ -37,11 +34,7 @@ static int drop_kept(struct member_files *f, struct error *e)
 
 int log_recovery_begin(struct log_recovery *r, struct error *e)
 {
-    int rv = drop_kept(r->files, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(drop_kept(r->files, e));
     if (r->repair != NULL) {
         return log_repair_restart(r->repair, e);
     }
@@ -73,15 +66,12 @@ int log_recovery_adopt(struct log_recovery *r, struct log_report *ret_report, ui
 {
     struct log *damaged = r->files->log;
     uint64_t given = log_repair_added(r->repair);
-    int rv = log_swap_finish(r->files->config.env, r->files->config.dir, e);
-
-    rv = rv == 0 ? member_files_open_log(r->files, ret_report, e) : rv;
-    if (rv == 0) {
-        log_recovery_end(r);
-        log_close(damaged);
-        *ret_given = given;
-    }
-    return rv;
+    TRY(log_swap_finish(r->files->config.env, r->files->config.dir, e));
+    TRY(member_files_open_log(r->files, ret_report, e));
+    log_recovery_end(r);
+    log_close(damaged);
+    *ret_given = given;
+    return 0;
 }
 
 void log_recovery_end(struct log_recovery *r)

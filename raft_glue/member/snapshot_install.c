@@ -98,19 +98,17 @@ int snapshot_install_end_beside(struct snapshot_install *i, struct error *e)
 int snapshot_install_end(struct snapshot_install *i, struct error *e)
 {
     const struct meta_state *state = meta_state(i->files->meta);
-    int rv = log_reset(i->files->log, state->snapshot_index + 1, state->snapshot_term, e);
-
-    return rv == 0 ? snapshot_install_end_beside(i, e) : rv;
+    TRY(log_reset(i->files->log, state->snapshot_index + 1, state->snapshot_term, e));
+    return snapshot_install_end_beside(i, e);
 }
 
 /* Removes the files of the log: the next one that is opened begins behind the snapshot. */
 static int end_without_log(struct snapshot_install *i, struct error *e)
 {
     const struct log_config *config = &i->files->config;
-    int rv = log_swap_recover(config->env, config->dir, e);
-
-    rv = rv == 0 ? log_swap_clear(config->env, config->dir, e) : rv;
-    return rv == 0 ? snapshot_install_end_beside(i, e) : rv;
+    TRY(log_swap_recover(config->env, config->dir, e));
+    TRY(log_swap_clear(config->env, config->dir, e));
+    return snapshot_install_end_beside(i, e);
 }
 
 int snapshot_install_end_damaged(struct snapshot_install *i, struct error *e)
@@ -127,12 +125,10 @@ int snapshot_install_end_damaged(struct snapshot_install *i, struct error *e)
         return snapshot_install_end_beside(i, e);
     }
     log_recovery_end(i->recovery);
-    int rv = end_without_log(i, e);
-    rv = rv == 0 ? member_files_open_log(f, &report, e) : rv;
-    if (rv == 0) {
-        log_close(damaged);
-    }
-    return rv;
+    TRY(end_without_log(i, e));
+    TRY(member_files_open_log(f, &report, e));
+    log_close(damaged);
+    return 0;
 }
 
 int snapshot_install_resume(struct snapshot_install *i, const struct consensus_config *config,
@@ -148,10 +144,7 @@ int snapshot_install_resume(struct snapshot_install *i, const struct consensus_c
         return error_set(e, Q_CORRUPT, "%s: a snapshot was being installed, and there is nobody to finish it",
                          config->dir);
     }
-    int rv = config->swap(config->ctx, &snapshot, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(config->swap(config->ctx, &snapshot, e));
     return state->installing == META_INSTALLING_LOG ? end_without_log(i, e)
                                                     : snapshot_install_end_beside(i, e);
 }

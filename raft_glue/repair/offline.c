@@ -16,11 +16,7 @@ static int open_log(struct log_config config, const struct meta_state *meta, str
                     struct log_report *ret_report, struct error *e)
 {
     bool swapping;
-    int rv = log_swap_under_way(config.env, config.dir, &swapping, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(log_swap_under_way(config.env, config.dir, &swapping, e));
     config.name = swapping ? LOG_SWAP_REPAIRED : NULL;
     config.segment_bytes = SEGMENT_BYTES;
     config.cluster = get_le64(meta->cluster_id);
@@ -46,11 +42,7 @@ static void find_end(struct offline *o, uint64_t known_index, uint64_t known_ter
 static int take_voters(struct offline *o, const void *p, size_t n, struct error *e)
 {
     struct raft_configuration c;
-    int rv = configuration_decode(p, n, &c, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(configuration_decode(p, n, &c, e));
     for (unsigned i = 0; i < c.n && o->voters < OFFLINE_VOTERS_MAX; i++) {
         if (c.servers[i].role == RAFT_VOTER) {
             struct offline_voter *voter = &o->voter[o->voters++];

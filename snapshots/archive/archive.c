@@ -283,9 +283,8 @@ int archive_find_end(struct env *env, const char *dir, struct history_mark *ret_
 static int sync_log_dir(struct env *env, const char *dir, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
-    int rv = log_dir_of(dir, path, e);
-
-    return rv == 0 ? env_sync_dir(env, path, e) : rv;
+    TRY(log_dir_of(dir, path, e));
+    return env_sync_dir(env, path, e);
 }
 
 int archive_cut(struct env *env, const char *dir, struct archive_name *name, uint64_t index, uint64_t node,

@@ -311,8 +311,8 @@ static int decode_fields(struct cursor *c, struct archive_object *o, struct erro
     memcpy(o->cluster_id, cluster_id, sizeof o->cluster_id);
     o->history = history;
     o->sqlite_version = sqlite_version;
-    int rv = unpack_records(block, plain, &o->records, e);
-    return rv == 0 ? count_records(o, last, e) : rv;
+    TRY(unpack_records(block, plain, &o->records, e));
+    return count_records(o, last, e);
 }
 
 int archive_object_decode(const void *p, size_t n, struct archive_object *o, struct error *e)

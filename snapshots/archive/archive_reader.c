@@ -32,11 +32,7 @@ struct archive_reader {
 static int list_objects(struct archive_reader *r, struct error *e)
 {
     struct archive_list list;
-    int rv = archive_list_read(r->env, r->dir, &list, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(archive_list_read(r->env, r->dir, &list, e));
     archive_list_close(&r->list);
     r->list = list;
     r->tried = r->announced = 0;
@@ -124,11 +120,7 @@ static bool any_contradicts_backup(const struct archive_reader *r)
 static int enter_object(struct archive_reader *r, const struct archive_name *name, struct error *e)
 {
     struct archive_entry entry;
-    int rv = archive_load(r->env, r->dir, name, &r->object, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(archive_load(r->env, r->dir, name, &r->object, e));
     r->name = *name;
     r->entries = archive_object_entries(&r->object);
     uint64_t term = r->object.before_term;
@@ -219,11 +211,7 @@ static int enter_next_object(struct archive_reader *r, struct error *e)
 
 int archive_reader_next(struct archive_reader *r, struct archive_entry *ret_entry, struct error *e)
 {
-    int rv = cursor_left(&r->entries.records) > 0 ? 0 : enter_next_object(r, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(cursor_left(&r->entries.records) > 0 ? 0 : enter_next_object(r, e));
     if (archive_cursor_next(&r->entries, ret_entry)) {
         r->index = ret_entry->index;
         r->term = ret_entry->term;

@@ -109,10 +109,7 @@ static int put_chunk_store(struct chunk_store *s, const struct chunk_name *name,
     s->waiting[s->waiting_count].name = *name;
     s->waiting[s->waiting_count].replaces = chunk_store_has(s, name);
     /* First: what cannot be remembered is not written. */
-    int rc = name_set_add(&s->names, name, e);
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(name_set_add(&s->names, name, e));
     chunk_name_text(name, text);
     struct env_file *file;
     if (whole_file_begin(s->env, s->dir, text, bytes, n, &file, e) != 0) {
@@ -145,16 +142,16 @@ static int path_of(struct chunk_store *s, const struct chunk_name *name, char re
 {
     char text[CHUNK_HEX];
     chunk_name_text(name, text);
-    int rc = chunk_store_settle(s, e);
-    return rc != 0 ? rc : whole_file_path(s->dir, text, ret_path, e);
+    TRY(chunk_store_settle(s, e));
+    return whole_file_path(s->dir, text, ret_path, e);
 }
 
 static int open_chunk(struct chunk_store *s, const struct chunk_name *name, struct env_file **ret_file,
                       struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
-    int rc = path_of(s, name, path, e);
-    return rc != 0 ? rc : env_open(s->env, path, 0, ret_file, e);
+    TRY(path_of(s, name, path, e));
+    return env_open(s->env, path, 0, ret_file, e);
 }
 
 /* BYTES is emptied first. */
@@ -283,8 +280,8 @@ int chunk_store_read(struct env *env, const char *dir, const struct chunk_name *
                      struct error *e)
 {
     char chunks[WHOLE_FILE_PATH_MAX];
-    int rc = whole_file_path(dir, "chunks", chunks, e);
-    return rc != 0 ? rc : read_chunk(env, chunks, name, 0, ret_encoded, e);
+    TRY(whole_file_path(dir, "chunks", chunks, e));
+    return read_chunk(env, chunks, name, 0, ret_encoded, e);
 }
 
 bool chunk_store_is_damage(int rc)

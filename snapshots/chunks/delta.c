@@ -243,8 +243,8 @@ int delta_encode(const void *plain, size_t n, const struct chunk_name *name,
     buf_put_bytes(out, magic, sizeof magic);
     buf_put_u32(out, (uint32_t)n);
     buf_put_u64(out, sum_of_sums(base_sums));
-    int rc = buf_check(out, "a delta", e);
-    return rc != 0 ? rc : chunk_encode(body, 8 + parts.copies_len + parts.fresh_len, out, e);
+    TRY(buf_check(out, "a delta", e));
+    return chunk_encode(body, 8 + parts.copies_len + parts.fresh_len, out, e);
 }
 
 /* ---- and back ---- */

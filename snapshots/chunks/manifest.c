@@ -47,11 +47,9 @@ static int take_chunks(struct manifest *m, const void *names, struct error *e)
 int manifest_copy(const struct manifest *m, struct manifest *ret_m, struct error *e)
 {
     struct manifest copy = *m;
-    int rc = take_chunks(&copy, m->chunk, e);
-    if (rc == 0) {
-        *ret_m = copy;
-    }
-    return rc;
+    TRY(take_chunks(&copy, m->chunk, e));
+    *ret_m = copy;
+    return 0;
 }
 
 static void put_text(struct buf *out, const char *text, size_t room)

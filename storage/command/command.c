@@ -237,9 +237,8 @@ static int get_kv(struct cursor *c, enum command_op op, struct kv_command *kv, s
     if (c->bad) {
         return corrupt(e);
     }
-    if (check_namespace(&kv->ns, e) || check_key(list ? "prefix" : "key", &kv->key, list ? 0 : 1, e)) {
-        return (int)e->code;
-    }
+    TRY(check_namespace(&kv->ns, e));
+    TRY(check_key(list ? "prefix" : "key", &kv->key, list ? 0 : 1, e));
     if ((!command_reads(op) && get_condition(c, kv, e)) || (list && get_list(c, kv, e))) {
         return (int)e->code;
     }

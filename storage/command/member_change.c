@@ -47,9 +47,7 @@ int member_changes_get(struct cursor *c, struct member_change ret_changes[MEMBER
         return error_set(e, Q_CORRUPT, "%u changes of members in one command", count);
     }
     for (unsigned i = 0; i < count; i++) {
-        if (get(c, &ret_changes[i], e)) {
-            return (int)e->code;
-        }
+        TRY(get(c, &ret_changes[i], e));
     }
     if (cursor_left(c) > 0) {
         return error_set(e, Q_CORRUPT, "bytes follow the changes of members");

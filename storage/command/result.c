@@ -172,11 +172,7 @@ int result_open(const void *p, size_t n, enum result_kind kind, struct cursor *r
     struct cursor body = cursor_of(p, n);
     enum result_kind found;
     struct error failed;
-    int rv = result_decode(&body, &found, &failed, e);
-
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(result_decode(&body, &found, &failed, e));
     if (found == RESULT_ERROR) {
         return error_copy(e, &failed);
     }

@@ -194,9 +194,8 @@ int checkpoint_finish(struct checkpoint *c, struct checkpoint_end *ret_end, stru
     int pages, copied;
     struct checkpoint_end end = {.index = 0};
 
-    if (read_index(c, &end.index, e) || checkpoint_copy(c, SQLITE_CHECKPOINT_PASSIVE, &pages, &copied, e)) {
-        return (int)e->code;
-    }
+    TRY(read_index(c, &end.index, e));
+    TRY(checkpoint_copy(c, SQLITE_CHECKPOINT_PASSIVE, &pages, &copied, e));
     sqlite3_busy_timeout(c->db, 0);
     int rc = checkpoint_copy(c, SQLITE_CHECKPOINT_RESTART, &pages, &copied, e);
     sqlite3_busy_timeout(c->db, CONNECTION_BUSY_MS);

@@ -200,9 +200,7 @@ static int move_to_newest(struct open_transaction *t, struct error *e)
     struct trail_replay replay = {.has_savepoints = true, .read_at = t->was_checked ? 0 : t->index};
     struct private_connection *c;
 
-    if (private_lease_borrow(&t->lease, t->config.command_version, &c, e)) {
-        return (int)e->code;
-    }
+    TRY(private_lease_borrow(&t->lease, t->config.command_version, &c, e));
     begin_brief_time(t);
     int rc = replay_on(t, c, &replay, e);
     if (rc != 0 || !replay.is_same) {
@@ -233,10 +231,8 @@ static int restart(struct open_transaction *t, struct error *e)
     struct trail_replay replay = {.has_savepoints = true};
 
     t->is_interrupted = false;
-    if (private_connection_restart(t->lease.connection, e) ||
-        private_run_replay(&t->limits, t->lease.connection, &t->trail, &replay, e)) {
-        return (int)e->code;
-    }
+    TRY(private_connection_restart(t->lease.connection, e));
+    TRY(private_run_replay(&t->limits, t->lease.connection, &t->trail, &replay, e));
     if (!replay.is_same) {
         open_transaction_stop(t, STREAM_CHANGED);
     }
@@ -319,9 +315,7 @@ static int look_at_read(struct open_transaction *t, struct trail_item *item, con
     if (outcome->end != OUTCOME_DONE || (!is_long && !use->stores)) {
         return 0;
     }
-    if (private_connection_find_tables(t->lease.connection, step->statement.sql, &read, e)) {
-        return (int)e->code;
-    }
+    TRY(private_connection_find_tables(t->lease.connection, step->statement.sql, &read, e));
     item->is_unchecked = use->stores && !read.of_clients;
     item->tables = is_long && !read.tables.any ? malloc(sizeof *item->tables) : NULL;
     if (item->tables != NULL) {
@@ -441,9 +435,7 @@ static int run_statement(struct open_transaction *t, const struct step *step,
     struct stream_result result = {.outcome.end = OUTCOME_SKIPPED};
     struct store_use use;
 
-    if (private_connection_find_use(c, step->statement.sql, may_write && step->kind != STEP_READ, &use, e)) {
-        return (int)e->code;
-    }
+    TRY(private_connection_find_use(c, step->statement.sql, may_write && step->kind != STEP_READ, &use, e));
     if (t->use_is_old && (use.stores || use.schema || use.header)) {
         open_transaction_stop(t, STREAM_CHANGED);
         return 0;
@@ -540,9 +532,7 @@ static int open_transaction_release(struct open_transaction *t, size_t left, str
 /* The savepoint itself stays. */
 static int roll_back_to(struct open_transaction *t, size_t depth, struct error *e)
 {
-    if (open_transaction_release(t, depth, e)) {
-        return (int)e->code;
-    }
+    TRY(open_transaction_release(t, depth, e));
     trail_undo(&t->trail);
     t->has_violations = true; /* not known */
     return is_in_step(t) && (transaction_undo(&t->lease.connection->transaction, e) ||
@@ -609,12 +599,9 @@ static int end_savepoint(struct open_transaction *t, const struct step *step,
     if (step->kind == STEP_RELEASE && depth == 1 && t->config.by_savepoint) {
         return commit(t, ret_end, e);
     }
-    int rc =
-        step->kind == STEP_RELEASE ? open_transaction_release(t, depth - 1, e) : roll_back_to(t, depth, e);
-    if (rc == 0) {
-        stream_run_succeed(t->run);
-    }
-    return rc;
+    TRY(step->kind == STEP_RELEASE ? open_transaction_release(t, depth - 1, e) : roll_back_to(t, depth, e));
+    stream_run_succeed(t->run);
+    return 0;
 }
 
 /* ---- requests ---- */

@@ -7,9 +7,7 @@
 /* Its statement needs no schema, which would take long to read while the writer is stopped. */
 static int open_pin(struct pin *pin, const struct connection_place *place, struct error *e)
 {
-    if (connection_open_file(place->name, place->vfs, SQLITE_OPEN_READONLY, place->name, &pin->db, e)) {
-        return (int)e->code;
-    }
+    TRY(connection_open_file(place->name, place->vfs, SQLITE_OPEN_READONLY, place->name, &pin->db, e));
     connection_keep_wal(pin->db);
     return statement_new(pin->db, "PRAGMA schema_version", &pin->read, e);
 }

@@ -80,21 +80,19 @@ static int open_connection(struct private_connection *c, struct error *e)
 {
     struct connection_place place = *c->place;
 
-    if (determinism_new(private_vfs_name(c->vfs), &c->determinism, e)) {
-        return (int)e->code;
-    }
+    TRY(determinism_new(private_vfs_name(c->vfs), &c->determinism, e));
     place.vfs = determinism_vfs(c->determinism);
     determinism_allow_reads(c->determinism);
-    if (connection_open(&place, CONNECTION_PRIVATE, &c->db, e) ||
-        extensions_load(c->db, c->config->extensions, e) || determinism_attach(c->determinism, c->db, e) ||
-        determinism_set_version(c->determinism, c->command_version, e) || replace_functions(c, e) ||
-        digest_new_blind(c->db, &c->digest, e) ||
-        transaction_init(&c->transaction, c->db, c->digest, NULL, e) ||
-        budget_attach(&c->budget, c->db, UINT64_MAX, e) ||
-        statement_new(c->db, STATE_INDEX_SQL, &c->read_index, e) ||
-        statement_new(c->db, STATE_BASE_SQL, &c->read_base, e)) {
-        return (int)e->code;
-    }
+    TRY(connection_open(&place, CONNECTION_PRIVATE, &c->db, e));
+    TRY(extensions_load(c->db, c->config->extensions, e));
+    TRY(determinism_attach(c->determinism, c->db, e));
+    TRY(determinism_set_version(c->determinism, c->command_version, e));
+    TRY(replace_functions(c, e));
+    TRY(digest_new_blind(c->db, &c->digest, e));
+    TRY(transaction_init(&c->transaction, c->db, c->digest, NULL, e));
+    TRY(budget_attach(&c->budget, c->db, UINT64_MAX, e));
+    TRY(statement_new(c->db, STATE_INDEX_SQL, &c->read_index, e));
+    TRY(statement_new(c->db, STATE_BASE_SQL, &c->read_base, e));
     procedures_init(&c->procedures, c->db);
     c->reads = (struct sql){
         .db = c->db,
@@ -229,9 +227,7 @@ int private_connection_effect(struct private_connection *c, unsigned flags,
 int private_connection_find_use(struct private_connection *c, struct cursor sql, bool writes,
                                 struct store_use *ret_use, struct error *e)
 {
-    if (store_names_update(&c->names, c->db, digest_schema_sum(c->digest), e)) {
-        return (int)e->code;
-    }
+    TRY(store_names_update(&c->names, c->db, digest_schema_sum(c->digest), e));
     *ret_use = store_names_find(&c->names, sql, writes);
     return 0;
 }

@@ -238,9 +238,7 @@ int private_lease_borrow(struct private_lease *lease, uint8_t command_version,
     struct private_pool *pool = lease->pool;
     struct pin *pin = NULL;
 
-    if (pin_newest(lease, &pin, e)) {
-        return (int)e->code;
-    }
+    TRY(pin_newest(lease, &pin, e));
     pthread_mutex_lock(&pool->lock);
     struct private_connection *connection = pool->spares > 0 ? take_spare(pool, pool->spare.prev) : NULL;
     pthread_mutex_unlock(&pool->lock);

@@ -147,9 +147,7 @@ void store_position(struct store *s, struct store_position *ret_position)
 
 static int check_config(const struct store_config *config, struct error *e)
 {
-    if (build_check_linked(e)) {
-        return (int)e->code;
-    }
+    TRY(build_check_linked(e));
     if (config->readers < 1 || config->readers > STORE_READERS_MAX) {
         return error_set(e, Q_INVALID, "a store has 1 to %d readers, not %u", STORE_READERS_MAX,
                          config->readers);
@@ -482,9 +480,8 @@ int store_open(const struct store_config *config, struct store **ret_store, stru
 {
     struct store *s = NULL;
 
-    if (check_config(config, e) || make(config, &s, e)) {
-        return (int)e->code;
-    }
+    TRY(check_config(config, e));
+    TRY(make(config, &s, e));
     assert(s != NULL);
     if (open_connections(s, e)) {
         store_close(s);
@@ -498,9 +495,7 @@ int store_open(const struct store_config *config, struct store **ret_store, stru
 
 int store_open_absent(const struct store_config *config, struct store **ret_store, struct error *e)
 {
-    if (check_config(config, e)) {
-        return (int)e->code;
-    }
+    TRY(check_config(config, e));
     return make(config, ret_store, e);
 }
 
@@ -1035,9 +1030,7 @@ static int copy_most(struct store *s, bool insists, bool *ret_alone, struct erro
         if (last) {
             return 0;
         }
-        if (checkpoint_step(s->checkpoint, e)) {
-            return (int)e->code;
-        }
+        TRY(checkpoint_step(s->checkpoint, e));
         before = left;
     }
 }
@@ -1097,9 +1090,7 @@ int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e)
         *ret_index = s->held_index;
         return 0;
     }
-    if (copy_back(s, store_wal_is_full(s), &end, &position, e)) {
-        return (int)e->code;
-    }
+    TRY(copy_back(s, store_wal_is_full(s), &end, &position, e));
     *ret_index = end.index;
     return 0;
 }
@@ -1134,10 +1125,8 @@ int store_hold(struct store *s, bool insists, struct store_snapshot *ret_snapsho
     struct store_snapshot snapshot = {.path = s->path};
     struct checkpoint_end end;
     assert(!s->held);
-    if (copy_back(s, insists, &end, &snapshot.position, e) ||
-        build_text(snapshot.sqlite, snapshot.position.command_version, e)) {
-        return (int)e->code;
-    }
+    TRY(copy_back(s, insists, &end, &snapshot.position, e));
+    TRY(build_text(snapshot.sqlite, snapshot.position.command_version, e));
     if (!end.whole) {
         return error_set(e, Q_BUSY, "a reader of an older snapshot keeps the file from holding index %llu",
                          (unsigned long long)end.index);
@@ -1200,23 +1189,17 @@ int store_swap(struct store *s, unsigned patience_ms, int (*swap)(void *ctx, str
 
 int store_leave_cluster(struct store *s, struct error *e)
 {
-    int rc = writer_leave_cluster(s->writer, e);
-
-    if (rc == 0) {
-        set_position(s);
-    }
-    return rc;
+    TRY(writer_leave_cluster(s->writer, e));
+    set_position(s);
+    return 0;
 }
 
 int store_count_anew(struct store *s, struct store_recount *ret_recount, struct error *e)
 {
-    int rc = writer_change_alone(s->writer, NULL, e);
-
-    if (rc == 0) {
-        set_position(s);
-        store_last_recount(s, ret_recount);
-    }
-    return rc;
+    TRY(writer_change_alone(s->writer, NULL, e));
+    set_position(s);
+    store_last_recount(s, ret_recount);
+    return 0;
 }
 
 int store_verify(struct store *s, struct error *e)
@@ -1226,10 +1209,7 @@ int store_verify(struct store *s, struct error *e)
 
 int store_forget_keys(struct store *s, struct error *e)
 {
-    int rc = writer_forget_keys(s->writer, e);
-
-    if (rc == 0) {
-        set_position(s);
-    }
-    return rc;
+    TRY(writer_forget_keys(s->writer, e));
+    set_position(s);
+    return 0;
 }

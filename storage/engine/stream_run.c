@@ -27,9 +27,8 @@ void stream_run_close(struct stream_run *run)
 
 int stream_run_check(const struct stream_run *run, struct error *e)
 {
-    int rc = buf_check(&run->ends, "the answer", e);
-
-    return rc == 0 ? buf_check(&run->outcomes, "the answer", e) : rc;
+    TRY(buf_check(&run->ends, "the answer", e));
+    return buf_check(&run->outcomes, "the answer", e);
 }
 
 bool stream_run_may_write(const struct stream_run *run)

@@ -95,19 +95,14 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
 {
     struct connection_place place = *at;
 
-    if (determinism_new(place.vfs, &w->determinism, e)) {
-        return (int)e->code;
-    }
+    TRY(determinism_new(place.vfs, &w->determinism, e));
     w->authorizer = determinism_authorizer(w->determinism);
     place.vfs = determinism_vfs(w->determinism);
-    if (connection_open(&place, CONNECTION_WRITE, &w->db, e) ||
-        extensions_load(w->db, config->extensions, e) || determinism_attach(w->determinism, w->db, e)) {
-        return (int)e->code;
-    }
+    TRY(connection_open(&place, CONNECTION_WRITE, &w->db, e));
+    TRY(extensions_load(w->db, config->extensions, e));
+    TRY(determinism_attach(w->determinism, w->db, e));
     /* Some builds of SQLite leave deleted content in the file. */
-    if (statement_once(w->db, "PRAGMA secure_delete = ON", e)) {
-        return (int)e->code;
-    }
+    TRY(statement_once(w->db, "PRAGMA secure_delete = ON", e));
     sqlite3_wal_hook(w->db, on_commit, w);
     if (state_open(w->db, config->adopt_sqlite, &w->state, &w->sums, e) ||
         /* The digest reads generated columns, which may call the functions of these rules. */
@@ -255,9 +250,8 @@ void writer_position(const struct writer *w, struct store_position *ret_position
 
 int writer_verify(struct writer *w, struct error *e)
 {
-    int rc = digest_verify(w->digest, w->db, e);
-
-    return rc == 0 ? state_sum_check(w->db, NULL, e) : rc;
+    TRY(digest_verify(w->digest, w->db, e));
+    return state_sum_check(w->db, NULL, e);
 }
 
 /* Before an entry of these RULES: the schema is to be read again if the last one wrote settings of FTS5, as
@@ -308,9 +302,7 @@ static int run_step(struct writer *w, const struct load_command *step, struct bu
                     struct error *e)
 {
     *ret_changed = true;
-    if (transaction_save(&w->transaction, e)) {
-        return (int)e->code;
-    }
+    TRY(transaction_save(&w->transaction, e));
     int rc = step->step == LOAD_PART                             ? parts_keep(w->db, step, e)
              : step->step == LOAD_DROP || step->step == LOAD_RUN ? parts_drop(w->db, step, e)
                                                                  : load_run(&w->sql, step, ret_changed, e);
@@ -373,9 +365,7 @@ static int run_parts(struct writer *w, const struct load_command *step, struct e
 /* The tables that were followed are followed in the new content, too, if it lets them. */
 static int follow_on(struct writer *w, struct error *e)
 {
-    if (transaction_save(&w->transaction, e)) {
-        return (int)e->code;
-    }
+    TRY(transaction_save(&w->transaction, e));
     int rc = changes_carry_over(&w->changes, e);
     rc = rc == 0 ? digest_settle(w->digest, e) : rc;
     return transaction_settle(&w->transaction, rc, e);
@@ -393,8 +383,11 @@ static int run_load(struct writer *w, const struct load_command *step, struct er
     if (replaces && changes_keep(&w->changes, e)) {
         return (int)e->code;
     }
-    int rc = run_step(w, step, &w->result, &changed, e);
-    return rc == 0 && replaces && changed && !transaction_lost(&w->transaction) ? follow_on(w, e) : rc;
+    TRY(run_step(w, step, &w->result, &changed, e));
+    if (replaces && changed && !transaction_lost(&w->transaction)) {
+        return follow_on(w, e);
+    }
+    return 0;
 }
 
 static int recount(struct writer *w, const struct recount_command *command, struct error *e)
@@ -441,9 +434,7 @@ static int write_key(struct writer *w, const struct command *command, struct err
 {
     bool followed = false;
 
-    if (changes_has_namespace(&w->changes, &command->kv.ns, &followed, e)) {
-        return (int)e->code;
-    }
+    TRY(changes_has_namespace(&w->changes, &command->kv.ns, &followed, e));
     if (!followed) {
         return kv_run(&w->kv, command, &w->result, e);
     }
@@ -578,9 +569,7 @@ static int audit(struct writer *w, const struct cursor *bytes, const struct curs
 {
     bool on = audit_is_on(&w->audit);
 
-    if (audit_refresh(&w->audit, e)) {
-        return (int)e->code;
-    }
+    TRY(audit_refresh(&w->audit, e));
     return on || audit_is_on(&w->audit) ? audit_write(&w->audit, bytes->p, cursor_left(bytes), result, e) : 0;
 }
 
@@ -604,9 +593,7 @@ static int run_keeping_base(struct writer *w, struct entry *entry, const struct 
     }
     const struct clients_mark before = digest_mark_clients(w->digest);
     w->sql.link = 0;
-    if (run_command(w, bytes, e)) {
-        return (int)e->code;
-    }
+    TRY(run_command(w, bytes, e));
     if (transaction_lost(&w->transaction) || (entry->is_base && w->sql.link == 0)) {
         return 0;
     }
@@ -633,9 +620,7 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
     buf_clear(&w->result);
     budget_begin(&w->budget);
     determinism_begin(w->determinism, entry->state.time_ms, entry->batch.seed, position);
-    if (run_keeping_base(w, entry, bytes, e)) {
-        return (int)e->code;
-    }
+    TRY(run_keeping_base(w, entry, bytes, e));
     if (budget_exceeded(&w->budget) && w->budget.max < w->instructions_max) {
         /* It took more than its entry allows: what it is about has changed since the leader tried it. */
         buf_clear(&w->result);
@@ -654,9 +639,7 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
     assert(w->transaction.depth == 1);
     buf_put_blob(entry->results, w->result.data, w->result.len);
     const struct cursor result = cursor_of(w->result.data, w->result.len);
-    if (audit(w, bytes, &result, e)) {
-        return (int)e->code;
-    }
+    TRY(audit(w, bytes, &result, e));
     if (w->result.cap > RESULT_KEPT_BYTES) {
         buf_close(&w->result);
     }
@@ -700,9 +683,7 @@ static int read_keys(struct writer *w, struct entry *entry, struct error *e)
     struct store_position saved;
 
     w->state_sum.known = false;
-    if (state_read(w->db, &saved, NULL, NULL, e)) {
-        return (int)e->code;
-    }
+    TRY(state_read(w->db, &saved, NULL, NULL, e));
     entry->state.keys = saved.keys;
     return 0;
 }
@@ -739,16 +720,13 @@ static int begin_writer(struct writer *w, uint8_t command_version, bool saves, s
 {
     w->recounts = w->asked = false;
     buf_clear(&w->recounted);
-    if (writer_prepare(w, command_version, saves, e) || transaction_begin(&w->transaction, e)) {
-        return (int)e->code;
-    }
+    TRY(writer_prepare(w, command_version, saves, e));
+    TRY(transaction_begin(&w->transaction, e));
     if (command_version > w->state.command_version) {
         w->recounts = !command_version_has(w->state.command_version, ABILITY_EXACT_DIGEST);
         w->state_sum.known = false;
-        if (state_save_command_version(w->db, command_version, e) ||
-            digest_use_version(w->digest, command_version, w->recounts ? &w->recounted : NULL, e)) {
-            return (int)e->code;
-        }
+        TRY(state_save_command_version(w->db, command_version, e));
+        TRY(digest_use_version(w->digest, command_version, w->recounts ? &w->recounted : NULL, e));
     }
     return audit_refresh(&w->audit, e);
 }
@@ -769,9 +747,8 @@ static int record_history(struct writer *w, struct entry *entry, struct error *e
         return rc;
     }
     determinism_begin(w->determinism, entry->state.time_ms, entry->batch.seed, UINT32_MAX);
-    if (determinism_count_anew(w->determinism, e) || transaction_save(&w->transaction, e)) {
-        return (int)e->code;
-    }
+    TRY(determinism_count_anew(w->determinism, e));
+    TRY(transaction_save(&w->transaction, e));
     rc = changes_enter_history(&w->changes, entry->state.history.began, e);
     rc = rc == 0 ? digest_settle(w->digest, e) : rc;
     entry->keeps_feeds = transaction_lost(&w->transaction);
@@ -790,10 +767,9 @@ static int attempt(struct writer *w, struct entry *entry, bool *ret_done, struct
         *ret_done = false;
         return 0;
     }
-    if (buf_check(&w->recounted, "the names of tables", e) || save_state(w, &entry->state, e) ||
-        transaction_commit(&w->transaction, e)) {
-        return (int)e->code;
-    }
+    TRY(buf_check(&w->recounted, "the names of tables", e));
+    TRY(save_state(w, &entry->state, e));
+    TRY(transaction_commit(&w->transaction, e));
     *ret_done = true;
     return 0;
 }
@@ -856,12 +832,9 @@ int writer_change_alone(struct writer *w, const char *sql, struct error *e)
 
 int writer_leave_cluster(struct writer *w, struct error *e)
 {
-    int rc = writer_change_alone(w, "DROP TABLE IF EXISTS " MEMBER_TABLE ";" STATE_END_HISTORY_SQL, e);
-
-    if (rc == 0) {
-        w->state.history = (struct history_id){.began = true};
-    }
-    return rc;
+    TRY(writer_change_alone(w, "DROP TABLE IF EXISTS " MEMBER_TABLE ";" STATE_END_HISTORY_SQL, e));
+    w->state.history = (struct history_id){.began = true};
+    return 0;
 }
 
 int writer_forget_keys(struct writer *w, struct error *e)
@@ -881,9 +854,7 @@ static int read_entry(const struct writer *w, const struct store_position *befor
     assert(from->index == before->index + 1);
     *batch = (struct batch){.commands = 0};
     if (from->n > 0) {
-        if (batch_decode(from->p, from->n, batch, e)) {
-            return (int)e->code;
-        }
+        TRY(batch_decode(from->p, from->n, batch, e));
         if (batch->command_version > w->command_version_max) {
             return error_set(e, Q_MISMATCH, "it has rules %u, this node knows up to %u",
                              batch->command_version, w->command_version_max);
@@ -1099,15 +1070,11 @@ static int run_trial(struct writer *w, const struct trial_limits *limits, const 
 {
     static const uint8_t seed[BATCH_SEED_BYTES];
 
-    if (transaction_begin(&w->transaction, e)) {
-        return (int)e->code;
-    }
+    TRY(transaction_begin(&w->transaction, e));
     determinism_begin(w->determinism, limits->time_ms, seed, 0);
     buf_clear(&w->result);
     budget_begin(&w->budget);
-    if (run_command(w, bytes, e)) {
-        return (int)e->code;
-    }
+    TRY(run_command(w, bytes, e));
     int rc = limits->exact && !transaction_lost(&w->transaction) ? sqlite3_db_cacheflush(w->db) : SQLITE_OK;
     return rc == SQLITE_OK ? 0 : sql_error(w->db, rc, "writing what it changed", e);
 }
@@ -1128,9 +1095,7 @@ static void shorten_wal(struct writer *w)
 /* With the foreign keys and triggers that its stream has turned on. */
 static int find_bounded(struct writer *w, const struct command *command, bool *ret_bounded, struct error *e)
 {
-    if (stream_settings_use(&w->sql.settings, command->stream.flags, e)) {
-        return (int)e->code;
-    }
+    TRY(stream_settings_use(&w->sql.settings, command->stream.flags, e));
     int sequence = bounded_sequence(w->db);
     authorizer_trust(w->authorizer, false);
     *ret_bounded = bounded_command(w->db, command, sequence);

@@ -168,9 +168,7 @@ static int read_tables(struct changes *c, bool new_ones, struct error *e)
     if (version == 0) {
         return 0;
     }
-    if (statement_new(c->db, "SELECT name FROM main." FOLLOWED " ORDER BY name", &rows, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_new(c->db, "SELECT name FROM main." FOLLOWED " ORDER BY name", &rows, e));
     while (statement_next(rows, "reading " FOLLOWED, &rc, e)) {
         const char *name = (const char *)sqlite3_column_text(rows, 0);
         struct changes_table *t = name != NULL ? changes_find(c, name) : NULL;
@@ -344,9 +342,7 @@ static bool put_object(const struct changes *c, const struct changes_table *t, b
 static int read_row(struct changes *c, struct changes_table *t, int64_t rowid, struct buf *key,
                     struct buf *row, bool *ret_found, struct error *e)
 {
-    if (compile_row(c, t, e)) {
-        return (int)e->code;
-    }
+    TRY(compile_row(c, t, e));
     int rc = 0;
     sqlite3_bind_int64(t->row, 1, rowid);
     *ret_found = statement_next(t->row, "reading a row that changed", &rc, e);
@@ -694,9 +690,8 @@ static int jump_ahead(struct changes *c, struct error *e)
 static int reset_all(struct changes *c, struct error *e)
 {
     c->old = true;
-    if (digest_follow(c->digest, e) || read_tables(c, true, e)) {
-        return (int)e->code;
-    }
+    TRY(digest_follow(c->digest, e));
+    TRY(read_tables(c, true, e));
     for (unsigned i = 0; i < c->tables; i++) {
         c->table[i].reset = true;
     }
@@ -762,15 +757,11 @@ int changes_begin(struct changes *c, struct error *e)
     c->count = 0;
     buf_clear(&c->keys);
     c->failed.code = Q_OK;
-    if (refresh_tables(c, e)) {
-        return (int)e->code;
-    }
+    TRY(refresh_tables(c, e));
     c->schema = digest_schema_version(c->digest);
     c->made = digest_table_made(c->digest, FOLLOWED);
     for (unsigned i = 0; i < c->tables; i++) {
-        if (look_up(c, &c->table[i], &c->table[i].made, e)) {
-            return (int)e->code;
-        }
+        TRY(look_up(c, &c->table[i], &c->table[i].made, e));
         c->table[i].reset = false;
         c->table[i].notes = 0;
     }
@@ -801,9 +792,7 @@ int changes_end(struct changes *c, struct error *e)
     }
     if (digest_table_version(c->digest, FOLLOWED) != c->version) {
         c->old = altered = true;
-        if (read_tables(c, true, e)) {
-            return (int)e->code;
-        }
+        TRY(read_tables(c, true, e));
     }
     if (altered && c->checks && c->version != 0 && check_tables(c, false, e)) {
         return (int)e->code;

@@ -153,9 +153,7 @@ static int compile_highest(sqlite3 *db, struct id_table *t, struct error *e)
 static int describe_table(const struct given_ids *ids, struct id_table *t, struct error *e)
 {
     buf_init(&t->columns, SIZE_MAX);
-    if (find_name(ids->db, t, e)) {
-        return (int)e->code;
-    }
+    TRY(find_name(ids->db, t, e));
     t->target.rowid = t->name != NULL ? digest_table_rowid(ids->digest, t->name) : NULL;
     if (t->target.rowid == NULL) {
         return 0;

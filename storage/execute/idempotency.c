@@ -226,9 +226,7 @@ static int sweep(struct idempotency *i, const struct end *last, struct error *e)
     for (unsigned k = 0; k < DROPPED_AT_ONCE; k++) {
         struct end first;
 
-        if (read_end(i->statement[FIRST], &first, e)) {
-            return (int)e->code;
-        }
+        TRY(read_end(i->statement[FIRST], &first, e));
         bool fits = last->number - first.number < IDEMPOTENCY_ROWS_MAX &&
                     last->total - first.total < IDEMPOTENCY_BYTES_MAX;
         if (!first.found || (fits && !is_over(i, last, first.made, first.clock))) {
@@ -266,9 +264,8 @@ static int write_row(struct idempotency *i, const struct command_key *key, const
     bool kept = answer->len <= IDEMPOTENCY_ANSWER_MAX;
     struct end last;
 
-    if (read_end(i->statement[LAST], &last, e) || sweep(i, &last, e)) {
-        return (int)e->code;
-    }
+    TRY(read_end(i->statement[LAST], &last, e));
+    TRY(sweep(i, &last, e));
     int64_t clock = (int64_t)clock_of(i, &last);
     if (is_tick(i, key) && count_tick(i, &name, &clock, e)) {
         return (int)e->code;

@@ -106,9 +106,7 @@ static int move(struct draft *d, struct member *m, const struct member_change *c
     if (same_address(m, &change->address)) {
         return 0;
     }
-    if (check_address(d, change, e)) {
-        return (int)e->code;
-    }
+    TRY(check_address(d, change, e));
     set_address(m, &change->address);
     d->touched[m - d->members] = true;
     return 0;
@@ -172,9 +170,7 @@ static int admit(struct draft *d, struct member *m, const struct member_change *
         return error_set(e, Q_CONFLICT, "id %llu is that of the member at %s", (unsigned long long)m->id,
                          m->address);
     }
-    if (move(d, m, change, e)) {
-        return (int)e->code;
-    }
+    TRY(move(d, m, change, e));
     if (m->incarnation == 0 && change->incarnation != 0) {
         m->incarnation = change->incarnation;
         d->touched[m - d->members] = true;
@@ -189,9 +185,7 @@ static int decide(struct draft *d, const struct member_change *change, struct er
     if (m == NULL) {
         return insert(d, change, e);
     }
-    if (check_change(m, change, e)) {
-        return (int)e->code;
-    }
+    TRY(check_change(m, change, e));
     switch (change->kind) {
     case MEMBER_ADMIT: return admit(d, m, change, e);
     case MEMBER_STATE:
@@ -231,9 +225,7 @@ static int run_member_table(struct sql *w, const struct command *command, struct
     struct error why;
     bool changed = false;
 
-    if (member_table_list(w->db, d->members, STORE_MEMBERS_MAX, &d->count, e)) {
-        return (int)e->code;
-    }
+    TRY(member_table_list(w->db, d->members, STORE_MEMBERS_MAX, &d->count, e));
     bool there = d->count > 0;
     for (unsigned i = 0; i < command->changes; i++) {
         if (decide(d, &command->change[i], &why)) {
@@ -241,9 +233,7 @@ static int run_member_table(struct sql *w, const struct command *command, struct
             return 0;
         }
     }
-    if (write_rows(w, d, there, &changed, e)) {
-        return (int)e->code;
-    }
+    TRY(write_rows(w, d, there, &changed, e));
     result_put_header(result, RESULT_MEMBER);
     buf_put_u8(result, changed);
     return 0;

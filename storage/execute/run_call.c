@@ -472,10 +472,13 @@ static int explain_statement(struct run *run, unsigned i, struct error *e)
                    ? run_fail_with(run, e)
                    : 0;
     }
-    int rc = run_rights_check_call(run, &statement->call, e);
-    rc = rc == 0 ? find_procedure(run, &statement->call, &callee, e) : rc;
-    rc = rc == 0 ? check_arguments(run, i, &statement->call, callee, e) : rc;
-    return rc == 0 && callee->tables[0][0] == '\0' ? explain_procedure(run, callee, e) : rc;
+    TRY(run_rights_check_call(run, &statement->call, e));
+    TRY(find_procedure(run, &statement->call, &callee, e));
+    TRY(check_arguments(run, i, &statement->call, callee, e));
+    if (callee->tables[0][0] == '\0') {
+        return explain_procedure(run, callee, e);
+    }
+    return 0;
 }
 
 /* EXPLAIN CALL: compiles P, and the clients' procedures that it calls. A kept statement may name a table that
@@ -493,9 +496,8 @@ static int check_statement_reads(struct run *run, unsigned i, struct error *e);
 static int check_call_reads(struct run *run, const struct call_statement *call, struct error *e)
 {
     struct procedure *p;
-    int rc = find_procedure(run, call, &p, e);
-
-    return rc == 0 ? check_body(run, p, check_statement_reads, e) : rc;
+    TRY(find_procedure(run, call, &p, e));
+    return check_body(run, p, check_statement_reads, e);
 }
 
 static int check_statement_reads(struct run *run, unsigned i, struct error *e)

@@ -75,8 +75,8 @@ static int check_drop(struct run *run, const char *sql, const char *end, struct 
     if (!token_next_statement(&sql, end, &drop)) {
         return 0;
     }
-    int rc = check_store(run, &drop, e);
-    return rc == 0 ? check_rebuild(run, &drop, e) : rc;
+    TRY(check_store(run, &drop, e));
+    return check_rebuild(run, &drop, e);
 }
 
 /* ---- definitions ---- */

@@ -65,9 +65,7 @@ int sql_effect(struct sql *s, unsigned flags, const struct result_status *status
     bool whole = (flags & STREAM_USES_STORES) != 0;
     uint64_t effect = 0;
 
-    if (digest_effect(s->digest, whole, &effect, e)) {
-        return (int)e->code;
-    }
+    TRY(digest_effect(s->digest, whole, &effect, e));
     *ret_effect = effect + (whole ? status->rows_affected : 0);
     return 0;
 }
@@ -78,10 +76,8 @@ static int end_record(struct run *run, struct command_record record, uint64_t *s
 {
     uint64_t effect = 0;
 
-    if (digest_settle(run->s->digest, e) ||
-        sql_effect(run->s, record.stream.flags, &run->status, &effect, e)) {
-        return (int)e->code;
-    }
+    TRY(digest_settle(run->s->digest, e));
+    TRY(sql_effect(run->s, record.stream.flags, &run->status, &effect, e));
     *sum += run->has_called ? 0 : effect;
     return 0;
 }
@@ -195,9 +191,7 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
         if (commits) {
             run_cut_result(run, at);
             record = command_get_record(&records);
-            if (use_record(run, &command->recorded, record, text.sql, e)) {
-                return (int)e->code;
-            }
+            TRY(use_record(run, &command->recorded, record, text.sql, e));
         }
         if (cursor_left(&text.sql) == 0) {
             continue;
@@ -206,9 +200,7 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
             result_put_write(run->result, 0, 0, 0);
             continue;
         }
-        if (run_item(run, &text, timeout_ms, savepoints, together, &item_failed, e)) {
-            return (int)e->code;
-        }
+        TRY(run_item(run, &text, timeout_ms, savepoints, together, &item_failed, e));
         if (t != NULL && transaction_lost(t)) {
             if (savepoints) {
                 result_refuse(run->result, Q_SQL, "%s: this rolled back the whole request", run->why);

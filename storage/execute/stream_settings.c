@@ -49,9 +49,7 @@ int stream_settings_use_for_read(struct stream_settings *s, unsigned flags, stru
 
 int stream_settings_use(struct stream_settings *s, unsigned flags, struct error *e)
 {
-    if (stream_settings_use_for_read(s, flags, e)) {
-        return (int)e->code;
-    }
+    TRY(stream_settings_use_for_read(s, flags, e));
     if (flags == s->in_force) {
         return 0;
     }

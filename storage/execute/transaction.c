@@ -67,9 +67,7 @@ static int run_at(struct transaction *t, unsigned first, unsigned depth, struct 
 int transaction_begin(struct transaction *t, struct error *e)
 {
     assert(t->depth == 0);
-    if (run_transaction(t, BEGIN, e)) {
-        return (int)e->code;
-    }
+    TRY(run_transaction(t, BEGIN, e));
     if (digest_savepoint(t->digest, e)) {
         run_transaction(t, ROLLBACK, NULL);
         return (int)e->code;
@@ -81,9 +79,8 @@ int transaction_begin(struct transaction *t, struct error *e)
 int transaction_save(struct transaction *t, struct error *e)
 {
     assert(t->depth >= 1 && (t->changes == NULL || t->depth <= TRANSACTION_SAVEPOINTS));
-    if (run_at(t, SAVE, t->depth + 1, e) || digest_savepoint(t->digest, e)) {
-        return (int)e->code;
-    }
+    TRY(run_at(t, SAVE, t->depth + 1, e));
+    TRY(digest_savepoint(t->digest, e));
     t->depth++;
     if (t->changes != NULL) {
         changes_save(t->changes, t->depth);
@@ -94,9 +91,7 @@ int transaction_save(struct transaction *t, struct error *e)
 int transaction_release(struct transaction *t, struct error *e)
 {
     assert(t->depth >= 2 && !transaction_lost(t));
-    if (run_at(t, RELEASE, t->depth, e)) {
-        return (int)e->code;
-    }
+    TRY(run_at(t, RELEASE, t->depth, e));
     digest_release(t->digest);
     t->depth--;
     return 0;
@@ -110,9 +105,7 @@ int transaction_undo(struct transaction *t, struct error *e)
     if (digest_settle(t->digest, e) && sql_error_is_nodes(e->code)) {
         return (int)e->code;
     }
-    if (run_at(t, UNDO, t->depth, e)) {
-        return (int)e->code;
-    }
+    TRY(run_at(t, UNDO, t->depth, e));
     digest_rollback(t->digest);
     if (t->changes != NULL) {
         changes_undo(t->changes, t->depth);
@@ -131,9 +124,7 @@ int transaction_settle(struct transaction *t, int rc, struct error *e)
 int transaction_commit(struct transaction *t, struct error *e)
 {
     assert(t->depth == 1 && !transaction_lost(t));
-    if (run_transaction(t, COMMIT, e)) {
-        return (int)e->code;
-    }
+    TRY(run_transaction(t, COMMIT, e));
     digest_release(t->digest);
     t->depth = 0;
     return 0;

@@ -234,9 +234,7 @@ static int replace_functions(struct determinism *d, struct error *e)
     d->restored_at = -1;
     rng_init(&d->rng, 0);
     /* Innocuous: they work in defaults, triggers and views where the schema is not trusted. */
-    if (function_list_add(d->db, replaced, 3, SQLITE_UTF8 | SQLITE_INNOCUOUS, e)) {
-        return (int)e->code;
-    }
+    TRY(function_list_add(d->db, replaced, 3, SQLITE_UTF8 | SQLITE_INNOCUOUS, e));
     int rc = sqlite3_create_module_v2(d->db, "quorate_void", &void_module, &d->void_rows, NULL);
     return rc == SQLITE_OK ? statement_new(d->db, "DELETE FROM quorate_void WHERE 0", &d->no_change, e)
                            : sql_error(d->db, rc, "replacing functions", e);
@@ -268,9 +266,8 @@ const char *determinism_vfs(const struct determinism *d)
 
 int determinism_attach(struct determinism *d, sqlite3 *db, struct error *e)
 {
-    if (configure(db, e) || authorizer_attach(&d->authorizer, db, true, e)) {
-        return (int)e->code;
-    }
+    TRY(configure(db, e));
+    TRY(authorizer_attach(&d->authorizer, db, true, e));
     d->command_version = -1;
     d->db = db;
     authorizer_trust(&d->authorizer, true);

@@ -126,9 +126,7 @@ static int set_flags(sqlite3 *db, const struct text_wildcards *like, struct erro
     sqlite3_stmt *statement;
     bool set = false;
 
-    if (statement_new(db, "SELECT like(?1, 1) + like(?1, 1, 1) + glob(?2, 1)", &statement, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_new(db, "SELECT like(?1, 1) + like(?1, 1, 1) + glob(?2, 1)", &statement, e));
     sqlite3_bind_pointer(statement, 1, (void *)like, PROBE, NULL);
     sqlite3_bind_pointer(statement, 2, (void *)&of_glob, PROBE, NULL);
     int rc = sqlite3_step(statement);

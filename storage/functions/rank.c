@@ -130,9 +130,7 @@ int rank_attach(sqlite3 *db, struct error *e)
     if (sqlite3_compileoption_used("ENABLE_FTS5") == 0) {
         return 0;
     }
-    if (statement_new(db, "SELECT fts5(?1)", &statement, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_new(db, "SELECT fts5(?1)", &statement, e));
     sqlite3_bind_pointer(statement, 1, (void *)&api, "fts5_api_ptr", NULL);
     int rc = sqlite3_step(statement);
     sqlite3_finalize(statement);

@@ -65,9 +65,8 @@ static int check_not_damaged(sqlite3 *db, const char *name, struct error *e)
     uint8_t first[PAGE_BYTES], second[PAGE_BYTES];
     static const uint8_t none[PAGE_BYTES];
 
-    if (read_file(db, first, PAGE_BYTES, 0, e) || read_file(db, second, PAGE_BYTES, PAGE_BYTES, e)) {
-        return (int)e->code;
-    }
+    TRY(read_file(db, first, PAGE_BYTES, 0, e));
+    TRY(read_file(db, second, PAGE_BYTES, PAGE_BYTES, e));
     first[RESERVED_AT] = PAGE_SUM_BYTES;
     bool has_sums =
         page_sum_ok(first, 1) || (memcmp(second, none, PAGE_BYTES) != 0 && page_sum_ok(second, 2));
@@ -79,11 +78,9 @@ static int check_is_store(sqlite3 *db, bool *ret_empty, struct error *e)
 {
     int64_t all, own;
 
-    if (statement_ask(db, "SELECT count(*) FROM sqlite_schema", "reading the schema", &all, e) ||
-        statement_ask(db, "SELECT count(*) FROM sqlite_schema WHERE name = 'quorate_state'",
-                      "reading the schema", &own, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_ask(db, "SELECT count(*) FROM sqlite_schema", "reading the schema", &all, e));
+    TRY(statement_ask(db, "SELECT count(*) FROM sqlite_schema WHERE name = 'quorate_state'",
+                      "reading the schema", &own, e));
     *ret_empty = all == 0;
     return all == 0 || own > 0 ? 0 : error_set(e, Q_MISMATCH, "it has tables, but not those of a store");
 }
@@ -136,10 +133,8 @@ static int write_new(struct conversion *c, struct error *e)
 
 static int open_new(struct conversion *c, struct error *e)
 {
-    if (connection_open(&c->new_place, CONNECTION_READ, &c->new, e) ||
-        determinism_attach_reader(&c->authorizer, c->new, e)) {
-        return (int)e->code;
-    }
+    TRY(connection_open(&c->new_place, CONNECTION_READ, &c->new, e));
+    TRY(determinism_attach_reader(&c->authorizer, c->new, e));
     authorizer_trust(&c->authorizer, true);
     return 0;
 }
@@ -158,12 +153,13 @@ static int copy_over(struct conversion *c, struct error *e)
 
 static int rewrite(struct conversion *c, bool empty, struct error *e)
 {
-    int rc = remove_new(c, e);
-
-    rc = rc == 0 ? write_new(c, e) : rc;
-    rc = rc == 0 ? open_new(c, e) : rc;
-    rc = rc == 0 && !empty ? compare(c->new, e) : rc;
-    return rc == 0 ? copy_over(c, e) : rc;
+    TRY(remove_new(c, e));
+    TRY(write_new(c, e));
+    TRY(open_new(c, e));
+    if (!empty) {
+        TRY(compare(c->new, e));
+    }
+    return copy_over(c, e);
 }
 
 static int convert(struct conversion *c, void (*say)(void *ctx, const char *line), void *ctx, struct error *e)
@@ -172,16 +168,12 @@ static int convert(struct conversion *c, void (*say)(void *ctx, const char *line
     int64_t pages;
     bool empty = false;
 
-    if (check_is_store(c->old, &empty, e)) {
-        return (int)e->code;
-    }
+    TRY(check_is_store(c->old, &empty, e));
     if (reserved(c->old) == PAGE_SUM_BYTES) { /* in the WAL, by an earlier process */
         return remove_new(c, e);
     }
-    if (check_not_damaged(c->old, c->place.name, e) ||
-        statement_ask(c->old, "PRAGMA page_count", "counting its pages", &pages, e)) {
-        return (int)e->code;
-    }
+    TRY(check_not_damaged(c->old, c->place.name, e));
+    TRY(statement_ask(c->old, "PRAGMA page_count", "counting its pages", &pages, e));
     snprintf(line, sizeof line, "converting database=%s bytes=%lld", c->place.name,
              (long long)pages * PAGE_BYTES);
     if (say != NULL) {
@@ -203,16 +195,11 @@ static int convert(struct conversion *c, void (*say)(void *ctx, const char *line
 /* The writer's kind of connection: indexes on expressions are built anew, too. */
 static int open_old(struct conversion *c, struct error *e)
 {
-    int rc = connection_open(&c->place, CONNECTION_WRITE, &c->old, e);
-
-    if (rc == 0) {
-        connection_keep_wal(c->old);
-    }
-    rc = rc == 0 ? determinism_attach(c->determinism, c->old, e) : rc;
-    if (rc == 0) {
-        authorizer_trust(determinism_authorizer(c->determinism), true);
-    }
-    return rc;
+    TRY(connection_open(&c->place, CONNECTION_WRITE, &c->old, e));
+    connection_keep_wal(c->old);
+    TRY(determinism_attach(c->determinism, c->old, e));
+    authorizer_trust(determinism_authorizer(c->determinism), true);
+    return 0;
 }
 
 int convert_if_needed(const struct connection_place *plain, void (*say)(void *ctx, const char *line),

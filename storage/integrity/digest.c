@@ -590,9 +590,8 @@ int digest_swap(struct digest *d, const char *a, const char *b, struct error *e)
     if (first == NULL || second == NULL || first->seed != second->seed) {
         return error_set(e, Q_CORRUPT, "the digest does not know tables %s and %s as a pair", a, b);
     }
-    if (touch(d, first, e) || touch(d, second, e)) {
-        return (int)e->code;
-    }
+    TRY(touch(d, first, e));
+    TRY(touch(d, second, e));
     digest_sum sum = first->sum;
     first->sum = second->sum;
     second->sum = sum;

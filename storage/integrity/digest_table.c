@@ -383,9 +383,7 @@ static int compile(struct digest_table *t, sqlite3 *db, const char *condition, u
     for (int i = 0; i < t->columns; i++) {
         stored += t->column[i].stored;
     }
-    if (schema_check_width(db, t->name, stored, e)) {
-        return (int)e->code;
-    }
+    TRY(schema_check_width(db, t->name, stored, e));
     char *sql =
         sqlite3_mprintf("SELECT %s%s FROM main.\"%w\" NOT INDEXED%s%s", t->rowid != NULL ? t->rowid : "0",
                         t->columns_sql != NULL ? t->columns_sql : "", t->name,

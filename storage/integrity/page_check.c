@@ -45,9 +45,7 @@ static int open_file(const struct connection_place *place, bool writes, sqlite3 
     int flags = writes ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY;
     sqlite3 *db;
 
-    if (connection_open_file(place->name, place->vfs, flags, place->name, &db, e)) {
-        return (int)e->code;
-    }
+    TRY(connection_open_file(place->name, place->vfs, flags, place->name, &db, e));
     int rc = sqlite3_file_control(db, "main", SQLITE_FCNTL_FILE_POINTER, ret_file);
     if (rc != SQLITE_OK) {
         rc = sql_error(db, rc, place->name, e);
@@ -164,10 +162,8 @@ static int check_pages(const struct check *c, sqlite3 *db, struct error *e)
     int64_t tables, page_bytes;
     int reserved = -1;
 
-    if (statement_ask(db, STATE_EXISTS_SQL, NULL, &tables, e) ||
-        statement_ask(db, "PRAGMA page_size", NULL, &page_bytes, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_ask(db, STATE_EXISTS_SQL, NULL, &tables, e));
+    TRY(statement_ask(db, "PRAGMA page_size", NULL, &page_bytes, e));
     if (tables == 0) {
         return c->bad.count * PAGE_BYTES < c->bytes /* a store has written the other pages */
                    ? error_set(e, Q_CORRUPT, "it has no table quorate_state; " CURE)
@@ -190,10 +186,8 @@ static int check_content(const struct check *c, sqlite3 *db, struct error *e)
 {
     char value[VALUE_MAX];
 
-    if (check_pages(c, db, e) ||
-        statement_ask_text(db, "PRAGMA integrity_check(1)", NULL, value, VALUE_MAX, e)) {
-        return (int)e->code;
-    }
+    TRY(check_pages(c, db, e));
+    TRY(statement_ask_text(db, "PRAGMA integrity_check(1)", NULL, value, VALUE_MAX, e));
     if (strcmp(value, "ok") != 0) {
         return error_set(e, Q_CORRUPT, "%s is damaged: %s", c->place->name, value);
     }
@@ -207,10 +201,8 @@ static int check_lone_page(const struct check *c, sqlite3 *db, bool state_has_su
 {
     int64_t state_page;
 
-    if (statement_ask(db, "SELECT rootpage FROM sqlite_schema WHERE name = 'quorate_state'", NULL,
-                      &state_page, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_ask(db, "SELECT rootpage FROM sqlite_schema WHERE name = 'quorate_state'", NULL,
+                      &state_page, e));
     if (c->bad.first == (uint64_t)state_page) {
         return c->config->doubted || (c->config->has_peers && !state_has_sum)
                    ? error_set(e, Q_CORRUPT, "it holds quorate_state; " CURE)
@@ -268,9 +260,8 @@ int page_check(const struct connection_place *plain, const struct store_config *
     char line[LINE_MAX_BYTES];
     sqlite3 *db = NULL;
 
-    if (walk(&c, false, e) || check_bytes(&c, e)) {
-        return (int)e->code;
-    }
+    TRY(walk(&c, false, e));
+    TRY(check_bytes(&c, e));
     if (config->say != NULL) {
         snprintf(line, sizeof line,
                  "database_checked_whole database=%s bytes=%" PRIu64 " pages_without_checksum=%" PRIu64,

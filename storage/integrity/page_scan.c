@@ -136,9 +136,7 @@ int page_scan_all(sqlite3 *db, const char *vfs, int (*stops)(void *ctx), void *c
     struct vfs_layer *layer;
     sqlite3 *sink = NULL;
 
-    if (vfs_layer_new(sizeof *layer, vfs, "sink", sink_open, sizeof(sqlite3_file), &unused, &layer, e)) {
-        return (int)e->code;
-    }
+    TRY(vfs_layer_new(sizeof *layer, vfs, "sink", sink_open, sizeof(sqlite3_file), &unused, &layer, e));
     layer->vfs.xDelete = sink_delete;
     layer->vfs.xAccess = sink_access;
     layer->vfs.xFullPathname = sink_path;

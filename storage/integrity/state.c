@@ -40,9 +40,7 @@ static int state_create(sqlite3 *db, struct error *e)
 {
     int64_t tables;
 
-    if (statement_ask(db, "SELECT count(*) FROM sqlite_schema", NULL, &tables, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_ask(db, "SELECT count(*) FROM sqlite_schema", NULL, &tables, e));
     if (tables > 0) {
         return error_set(e, Q_MISMATCH, "it has tables, but not those of a store");
     }

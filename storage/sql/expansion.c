@@ -472,9 +472,7 @@ static int add_views(sqlite3 *db, struct reader *r, struct buf *texts, struct er
         "SELECT group_concat(sql, char(10) || ';') FROM sqlite_schema WHERE type = 'view'";
     struct token_statement s;
 
-    if (statement_ask_long(db, sql, "reading the views", texts, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_ask_long(db, sql, "reading the views", texts, e));
     const char *at = (const char *)texts->data, *end = at + texts->len - 1;
     while (token_next_statement(&at, end, &s)) {
         add_view(r, s.from, s.to);

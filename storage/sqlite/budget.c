@@ -66,12 +66,10 @@ static int measure(struct budget *b, sqlite3 *db, struct error *e)
 {
     sqlite3_stmt *statement;
 
-    if (statement_new(db,
+    TRY(statement_new(db,
                       "WITH RECURSIVE c(x) AS (VALUES(1) UNION ALL SELECT x + 1 FROM c LIMIT 2000) "
                       "SELECT count(x) FROM c",
-                      &statement, e)) {
-        return (int)e->code;
-    }
+                      &statement, e));
     int rc = budget_step(b, statement);
     assert(rc != SQLITE_ROW || b->depth > 0);
     rc = rc == SQLITE_ROW ? 0 : sql_error(db, rc, "measuring the depth of a statement", e);

@@ -26,9 +26,7 @@ static int use_wal(sqlite3 *db, struct error *e)
 {
     char mode[10];
 
-    if (statement_ask_text(db, "PRAGMA journal_mode = WAL", NULL, mode, sizeof mode, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_ask_text(db, "PRAGMA journal_mode = WAL", NULL, mode, sizeof mode, e));
     if (strcmp(mode, "wal") != 0) {
         return error_set(e, Q_IO, "the file system cannot hold a WAL");
     }
@@ -49,9 +47,7 @@ static int configure(sqlite3 *db, const struct connection_place *place, enum con
 {
     switch (use) {
     case CONNECTION_WRITE:
-        if (statement_once(db, write_settings, e)) {
-            return (int)e->code;
-        }
+        TRY(statement_once(db, write_settings, e));
         return connection_reserve(db, place->reserved, e) ? (int)e->code : use_wal(db, e);
     case CONNECTION_READ: return statement_once(db, read_settings, e);
     case CONNECTION_PRIVATE: connection_keep_wal(db); return statement_once(db, private_settings, e);
@@ -84,9 +80,7 @@ int connection_open(const struct connection_place *place, enum connection_use us
                                          : SQLITE_OPEN_READWRITE;
     sqlite3 *db = NULL;
 
-    if (connection_open_file(place->name, place->vfs, flags, place->name, &db, e)) {
-        return (int)e->code;
-    }
+    TRY(connection_open_file(place->name, place->vfs, flags, place->name, &db, e));
     sqlite3_busy_timeout(db, CONNECTION_BUSY_MS);
     /* An extension that the program around the node loads for all connections may have set some, and one of
      * them can refuse each commit. */

@@ -276,15 +276,12 @@ static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int 
 int page_vfs_new(const char *under, struct page_vfs **ret_vfs, struct error *e)
 {
     struct vfs_layer *layer;
-    int rc = vfs_layer_new(sizeof(struct page_vfs), under, "page", vfs_open, sizeof(struct page_file),
-                           &methods, &layer, e);
-
-    if (rc == 0) {
-        *ret_vfs = (struct page_vfs *)(void *)layer;
-        pthread_mutex_init(&(*ret_vfs)->lock, NULL);
-        wal_sums_init(&(*ret_vfs)->wal);
-    }
-    return rc;
+    TRY(vfs_layer_new(sizeof(struct page_vfs), under, "page", vfs_open, sizeof(struct page_file), &methods,
+                      &layer, e));
+    *ret_vfs = (struct page_vfs *)(void *)layer;
+    pthread_mutex_init(&(*ret_vfs)->lock, NULL);
+    wal_sums_init(&(*ret_vfs)->wal);
+    return 0;
 }
 
 void page_vfs_free(struct page_vfs *v)

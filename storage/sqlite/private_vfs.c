@@ -95,14 +95,11 @@ int private_vfs_new(const char *under, struct private_vfs **ret_vfs, struct erro
         .xShmUnmap = do_nothing,
     };
     struct vfs_layer *layer;
-    int rc = vfs_layer_new(sizeof(struct private_vfs), under, "private", open_file,
-                           sizeof(struct vfs_layer_file), &own, &layer, e);
-
-    if (rc == 0) {
-        layer->vfs.xDelete = delete_nothing;
-        *ret_vfs = (struct private_vfs *)(void *)layer;
-    }
-    return rc;
+    TRY(vfs_layer_new(sizeof(struct private_vfs), under, "private", open_file, sizeof(struct vfs_layer_file),
+                      &own, &layer, e));
+    layer->vfs.xDelete = delete_nothing;
+    *ret_vfs = (struct private_vfs *)(void *)layer;
+    return 0;
 }
 
 void private_vfs_free(struct private_vfs *v)

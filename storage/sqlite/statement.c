@@ -137,9 +137,7 @@ int statement_with(sqlite3 *db, const char *sql, sqlite3_stmt **ret_statement, s
 {
     va_list values;
 
-    if (statement_new(db, sql, ret_statement, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_new(db, sql, ret_statement, e));
     va_start(values, format);
     int rc = bind_all(*ret_statement, format, values);
     va_end(values);
@@ -152,9 +150,7 @@ int statement_run_with(sqlite3 *db, const char *sql, const char *what, struct er
     sqlite3_stmt *statement = NULL;
     va_list values;
 
-    if (statement_new(db, sql, &statement, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_new(db, sql, &statement, e));
     va_start(values, format);
     int rc = write_all(statement, what, e, format, values);
     va_end(values);

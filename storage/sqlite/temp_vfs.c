@@ -90,17 +90,14 @@ int temp_vfs_new(const char *under, const char *path, struct vfs_layer **ret_vfs
 {
     sqlite3_vfs *below = sqlite3_vfs_find(under);
     size_t room = below != NULL ? (size_t)below->mxPathname + 1 : 1;
-    int rc = vfs_layer_new(sizeof(struct temp_vfs) + room, under, "temp", vfs_open, sizeof(struct temp_file),
-                           &methods, ret_vfs, e);
-
-    if (rc == 0) {
-        struct temp_vfs *v = (struct temp_vfs *)(void *)*ret_vfs;
-        /* Where this fails, opening the database does as well, and says why. */
-        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): vfs_layer_new() fails without BELOW */
-        if ((below->xFullPathname(below, path, (int)room, v->path) & 0xff) != SQLITE_OK) {
-            snprintf(v->path, room, "%s", path);
-        }
-        remove_old(v);
+    TRY(vfs_layer_new(sizeof(struct temp_vfs) + room, under, "temp", vfs_open, sizeof(struct temp_file),
+                      &methods, ret_vfs, e));
+    struct temp_vfs *v = (struct temp_vfs *)(void *)*ret_vfs;
+    /* Where this fails, opening the database does as well, and says why. */
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): vfs_layer_new() fails without BELOW */
+    if ((below->xFullPathname(below, path, (int)room, v->path) & 0xff) != SQLITE_OK) {
+        snprintf(v->path, room, "%s", path);
     }
-    return rc;
+    remove_old(v);
+    return 0;
 }

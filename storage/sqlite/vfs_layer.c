@@ -364,13 +364,10 @@ void vfs_layer_set_clock(struct vfs_layer *clock, uint64_t time_ms)
 int vfs_layer_new_clock(const char *under, struct vfs_layer **ret_layer, struct error *e)
 {
     static const sqlite3_io_methods same = {.iVersion = 0};
-    int rc = vfs_layer_new(sizeof(struct clock), under, "clock", clock_open, sizeof(struct vfs_layer_file),
-                           &same, ret_layer, e);
-
-    if (rc == 0) {
-        (*ret_layer)->vfs.xCurrentTimeInt64 = clock_time;
-        (*ret_layer)->failure = &((struct clock *)(void *)*ret_layer)->failure;
-        vfs_layer_set_clock(*ret_layer, 0);
-    }
-    return rc;
+    TRY(vfs_layer_new(sizeof(struct clock), under, "clock", clock_open, sizeof(struct vfs_layer_file), &same,
+                      ret_layer, e));
+    (*ret_layer)->vfs.xCurrentTimeInt64 = clock_time;
+    (*ret_layer)->failure = &((struct clock *)(void *)*ret_layer)->failure;
+    vfs_layer_set_clock(*ret_layer, 0);
+    return 0;
 }

@@ -471,11 +471,8 @@ int procedures_find(struct procedures *p, const char *name, size_t n, struct pro
     bool of_store = is_there || stores_find_by_version(name, n, p->command_version, &one);
 
     of_store = of_store && !((is_there ? (*place)->is_new : one.is_new) && may_be_in_table(p, name, n));
-    int rc = of_store ? find_in_stores(p, (struct stores_text){name, n}, place, e)
-                      : find_in_table(p, name, n, place, e);
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(of_store ? find_in_stores(p, (struct stores_text){name, n}, place, e)
+                 : find_in_table(p, name, n, place, e));
     /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a search that succeeds has filled the place */
     (*place)->used = ++p->calls;
     *ret_procedure = *place;

@@ -72,9 +72,7 @@ static int check_source(sqlite3 *db, struct error *e)
 {
     char value[VALUE_MAX];
 
-    if (statement_ask_text(db, "PRAGMA encoding", NULL, value, VALUE_MAX, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_ask_text(db, "PRAGMA encoding", NULL, value, VALUE_MAX, e));
     if (strcmp(value, "UTF-8") != 0) {
         return error_set(e, Q_MISMATCH, "its text is %s, and a store's is UTF-8: dump it and load the dump",
                          value);
@@ -85,9 +83,7 @@ static int check_source(sqlite3 *db, struct error *e)
 /* Page after page, as they are. */
 static int copy_pages(struct adopt *a, const char *to, const char *vfs, struct error *e)
 {
-    if (open_made(a, to, vfs, e)) {
-        return (int)e->code;
-    }
+    TRY(open_made(a, to, vfs, e));
     sqlite3_backup *backup = sqlite3_backup_init(a->made, "main", a->source, "main");
     if (backup == NULL) {
         return sql_error(a->made, sqlite3_errcode(a->made), "copying it", e);
@@ -104,11 +100,9 @@ static int copy_pages(struct adopt *a, const char *to, const char *vfs, struct e
  * then takes the new table for a different one, and counts its rowids anew. The settings are the copy's. */
 static int vacuum(struct adopt *a, struct error *e)
 {
-    if (determinism_attach_own(&a->authorizer, a->made, e) ||
-        statement_once(a->made, "PRAGMA page_size = 4096; PRAGMA auto_vacuum = NONE", e) ||
-        connection_reserve(a->made, PAGE_SUM_BYTES, e)) {
-        return (int)e->code;
-    }
+    TRY(determinism_attach_own(&a->authorizer, a->made, e));
+    TRY(statement_once(a->made, "PRAGMA page_size = 4096; PRAGMA auto_vacuum = NONE", e));
+    TRY(connection_reserve(a->made, PAGE_SUM_BYTES, e));
     sqlite3_limit(a->made, SQLITE_LIMIT_ATTACHED, 1); /* the new one, meanwhile */
     return statement_run_with(a->made, "VACUUM INTO ?1", "copying it", e, "s", a->to);
 }
@@ -144,10 +138,8 @@ static int adopt_copy(struct adopt *a, struct error *e)
                          "another program keeps %d bytes of its own in each page: dump it and load the dump",
                          reserved);
     }
-    if (statement_ask(a->source, "PRAGMA page_size", NULL, &page_bytes, e) ||
-        statement_ask(a->source, "PRAGMA auto_vacuum", NULL, &auto_vacuum, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_ask(a->source, "PRAGMA page_size", NULL, &page_bytes, e));
+    TRY(statement_ask(a->source, "PRAGMA auto_vacuum", NULL, &auto_vacuum, e));
     if (reserved == PAGE_SUM_BYTES && page_bytes == PAGE_BYTES && auto_vacuum == 0) {
         rc = page_vfs_new(a->vfs, &a->writes, e);
         rc = rc == 0 ? copy_pages(a, a->to, page_vfs_name(a->writes), e) : rc;
@@ -164,9 +156,7 @@ static int check_copy(sqlite3 *db, bool foreign_keys, struct error *e)
 {
     char value[VALUE_MAX];
 
-    if (statement_ask_text(db, "PRAGMA integrity_check(1)", NULL, value, VALUE_MAX, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_ask_text(db, "PRAGMA integrity_check(1)", NULL, value, VALUE_MAX, e));
     if (strcmp(value, "ok") != 0) {
         return error_set(e, Q_CORRUPT, "it is damaged: %s", value);
     }

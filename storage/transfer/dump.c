@@ -269,8 +269,13 @@ static int dump_virtual(struct dump *d, const struct schema_list *l, const struc
             "name the other tables, and fill it again",
             o->name);
     }
-    int rc = has_rows ? dump_rows(d, o) : 0;
-    return rc == 0 && has_settings ? dump_settings(d, o->name) : rc;
+    if (has_rows) {
+        TRY(dump_rows(d, o));
+    }
+    if (has_settings) {
+        return dump_settings(d, o->name);
+    }
+    return 0;
 }
 
 /* Whether the names in TABLES have NAME among them; NULL asks for all. */

@@ -152,9 +152,8 @@ static int run_twin(struct sql *w, const struct buf *sql, struct error *e)
     sqlite3_stmt *statement = NULL;
 
     /* The digest may have a row to read back, or to refuse: a savepoint that is undone would forget it. */
-    if (digest_follow(w->digest, e) || transaction_save(w->transaction, e)) {
-        return (int)e->code;
-    }
+    TRY(digest_follow(w->digest, e));
+    TRY(transaction_save(w->transaction, e));
     authorizer_make_own(w->authorizer, true);
     int rc = sqlite3_prepare_v2(w->db, (const char *)sql->data, (int)sql->len, &statement, NULL);
     rc = rc == SQLITE_OK ? sqlite3_step(statement) : rc;
@@ -301,8 +300,8 @@ static int run_header(struct stream *s, struct cursor *c, struct error *e)
         return malformed(e);
     }
     s->begun = true;
-    int rc = run_setting(s, "user_version", user_version, e);
-    return rc == 0 ? run_setting(s, "application_id", application_id, e) : rc;
+    TRY(run_setting(s, "user_version", user_version, e));
+    return run_setting(s, "application_id", application_id, e);
 }
 
 /* The words of SQLite, or of the authorizer, which it cannot say. Keeps a failure of this node as it is. */

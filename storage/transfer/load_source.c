@@ -44,9 +44,7 @@ static int load_source_check(struct load_source *s, struct error *e)
 {
     char answer[201];
 
-    if (statement_ask_text(s->db, "PRAGMA integrity_check(1)", "checking it", answer, sizeof answer, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_ask_text(s->db, "PRAGMA integrity_check(1)", "checking it", answer, sizeof answer, e));
     return strcmp(answer, "ok") == 0 ? 0 : error_set(e, Q_INVALID, "invalid SQLite data: %s", answer);
 }
 
@@ -77,9 +75,8 @@ static int check_whole(const struct load_source *s, struct error *e)
 static int open_file(struct load_source *s, const char *path, const char *vfs, atomic_bool *gives_up,
                      struct error *e)
 {
-    if (temp_vfs_new(vfs, path, &s->temps, e) || connection_open_alone(path, s->temps->name, &s->db, e)) {
-        return (int)e->code;
-    }
+    TRY(temp_vfs_new(vfs, path, &s->temps, e));
+    TRY(connection_open_alone(path, s->temps->name, &s->db, e));
     connection_may_give_up(s->db, gives_up);
     /* Its CHECKs and generated columns run here, also those with JSON functions: nothing can be written, and
      * this connection has no function that reaches out of the database. */
@@ -143,10 +140,8 @@ static int put_header(struct load_source *s, struct buf *out, struct error *e)
 {
     int64_t user_version, application_id;
 
-    if (statement_ask(s->db, "PRAGMA user_version", NULL, &user_version, e) ||
-        statement_ask(s->db, "PRAGMA application_id", NULL, &application_id, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_ask(s->db, "PRAGMA user_version", NULL, &user_version, e));
+    TRY(statement_ask(s->db, "PRAGMA application_id", NULL, &application_id, e));
     size_t at = begin_record(out, LOAD_HEADER);
     buf_put_u8(out, LOAD_STREAM_VERSION);
     buf_put_u32(out, (uint32_t)user_version);
@@ -228,9 +223,7 @@ static int walk_rows(struct load_source *s, struct buf *out, struct error *e)
         return 0;
     }
     if (!s->in_rows) {
-        if (schema_rows_open(s->db, o, &s->rows, e)) {
-            return (int)e->code;
-        }
+        TRY(schema_rows_open(s->db, o, &s->rows, e));
         s->in_rows = true;
         s->told = false;
     }

@@ -187,9 +187,8 @@ int script_reader_next(struct script_reader *r, struct cursor *ret_piece, struct
     if (n > 0) {
         buf_put_bytes(&r->piece, r->text.data + r->at, n);
         r->at += n;
-        if (buf_check(&r->piece, "a piece of the script", e) || keep_counters(&r->piece, &r->dump, e)) {
-            return (int)e->code;
-        }
+        TRY(buf_check(&r->piece, "a piece of the script", e));
+        TRY(keep_counters(&r->piece, &r->dump, e));
         script_clean_piece((char *)r->piece.data, r->piece.len, &r->keys_off);
     }
     *ret_piece = cursor_of(r->piece.data, r->piece.len);

@@ -54,9 +54,7 @@ static int next_blob(void *ctx, struct cursor *ret_blob, struct error *e)
 {
     struct source *r = ctx;
 
-    if (need(r, LENGTH_BYTES, e)) {
-        return (int)e->code;
-    }
+    TRY(need(r, LENGTH_BYTES, e));
     size_t n = get_le32(r->bytes.data + r->at);
     r->at += LENGTH_BYTES;
     if (n > DETERMINISM_LENGTH_MAX ? malformed(e) : need(r, n, e)) {
@@ -72,13 +70,9 @@ static int read_command(struct source *r, struct buf *kept, struct command *ret_
 {
     struct cursor bytes = {.p = NULL};
 
-    if (next_blob(r, &bytes, e)) {
-        return (int)e->code;
-    }
+    TRY(next_blob(r, &bytes, e));
     buf_put_bytes(kept, bytes.p, cursor_left(&bytes));
-    if (buf_check(kept, "a command", e)) {
-        return (int)e->code;
-    }
+    TRY(buf_check(kept, "a command", e));
     bool fits = command_decode(kept->data, kept->len, ret_command, NULL) == 0 &&
                 ret_command->op == COMMAND_SQL_EXECUTE && ret_command->statements == 1 &&
                 (ret_command->flags & ~(unsigned)COMMAND_RIGHTS) == COMMAND_TRANSACTION;

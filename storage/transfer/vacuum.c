@@ -75,9 +75,7 @@ static int schema_order_restore(sqlite3 *made, const struct schema_order *order,
         "CREATE TABLE temp.places (type, name, place, PRIMARY KEY (type, name)) WITHOUT ROWID";
     int64_t version = 0;
 
-    if (statement_ask(made, version_sql, NULL, &version, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_ask(made, version_sql, NULL, &version, e));
     if (version != order->version + 1) { /* which VACUUM adds */
         return error_set(e, Q_BUSY, "the schema changed when the copy began: try again");
     }
@@ -119,9 +117,8 @@ static int write_file(sqlite3 *db, const char *path, struct error *e)
     sqlite3_stmt *vacuum;
 
     sqlite3_limit(db, SQLITE_LIMIT_ATTACHED, 1); /* the new one, meanwhile */
-    if (statement_once(db, PAGE_NO_HOLES_SQL, e) || statement_new(db, "VACUUM INTO ?1", &vacuum, e)) {
-        return (int)e->code;
-    }
+    TRY(statement_once(db, PAGE_NO_HOLES_SQL, e));
+    TRY(statement_new(db, "VACUUM INTO ?1", &vacuum, e));
     int rc = sqlite3_bind_text(vacuum, 1, path, -1, SQLITE_STATIC);
     rc = rc == SQLITE_OK ? statement_run(vacuum) : rc;
     rc = rc == SQLITE_OK ? 0 : explain(db, rc, path, e);
@@ -136,9 +133,7 @@ static int vacuum_settle(const struct connection_place *made, const struct schem
     int64_t index = 0;
     sqlite3 *db;
 
-    if (connection_open(made, CONNECTION_CHECKPOINT, &db, e)) {
-        return (int)e->code;
-    }
+    TRY(connection_open(made, CONNECTION_CHECKPOINT, &db, e));
     int rc = statement_once(db, PAGE_NO_HOLES_SQL, e);
     rc = rc == 0 ? schema_order_restore(db, order, e) : rc;
     rc = rc == 0 ? statement_ask(db, STATE_INDEX_SQL, "reading the applied index", &index, e) : rc;
@@ -155,9 +150,7 @@ int vacuum_into(const struct connection_place *place, const char *path, uint64_t
     struct authorizer authorizer;
     sqlite3 *db;
 
-    if (connection_open(place, CONNECTION_CHECKPOINT, &db, e)) {
-        return (int)e->code;
-    }
+    TRY(connection_open(place, CONNECTION_CHECKPOINT, &db, e));
     int rc = determinism_attach_own(&authorizer, db, e);
     if (rc == 0) {
         connection_watch(db, stops, ctx);
