@@ -4,6 +4,7 @@
 #ifndef QUORATE_BASE_ERROR_H
 #define QUORATE_BASE_ERROR_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum error_code {
@@ -106,6 +107,37 @@ int error_append(struct error *e, const char *format, ...) __attribute__((format
  * Q_NOT_FOUND, everything else Q_IO. The text ends in strerror(), and the reason is REASON_ERRNO. */
 int error_errno(struct error *e, int errno_value, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+
+/* ---- which errors may be retried; each caller bounds its attempts by a deadline ---- */
+
+/* True if the request has reached no leader. Nothing was done. */
+static inline bool error_lacks_leader(enum error_code code)
+{
+    return code == Q_NO_LEADER || code == Q_NOT_LEADER;
+}
+
+/* True if nothing was done, and the same request may succeed a moment later. A member with an old release is
+ * not upgraded in a moment. */
+static inline bool error_is_retryable(const struct error *e)
+{
+    return error_lacks_leader(e->code) || e->code == Q_TIMEOUT ||
+           (e->code == Q_BUSY && e->reason != REASON_OLD_MEMBER);
+}
+
+/* The same for a request that has one effect however often it is sent: it may also have been done. */
+static inline bool error_is_retryable_if_idempotent(const struct error *e)
+{
+    return error_is_retryable(e) || e->code == Q_UNKNOWN;
+}
+
+/* True if a node that forwards an idempotent request should send it to the next leader: the last one is gone,
+ * stops, or no longer leads. */
+static inline bool error_needs_next_leader(enum error_code code)
+{
+    return error_lacks_leader(code) || code == Q_UNKNOWN || code == Q_CLOSED;
+}
+
+/* ---- for users ---- */
 
 /* The reason and the number that users get: a public reason, or else the code. An unknown outcome hides any
  * other reason. */

@@ -150,13 +150,6 @@ static void end_changes(struct replica_change *change)
     rpc_end(change->owner->context->rpc, &change->call, &change->ended);
 }
 
-/* Whether another attempt may succeed where this error came from. */
-static bool passes(enum error_code code)
-{
-    return code == Q_NO_LEADER || code == Q_NOT_LEADER || code == Q_UNKNOWN || code == Q_CLOSED ||
-           code == Q_TIMEOUT;
-}
-
 /* What is to be told of a change that did not come to an end: ENDED is the last trouble. */
 static void conclude(struct replica_change *change)
 {
@@ -177,14 +170,14 @@ static void tried(struct replica_change *change, const struct error *failed)
         return;
     }
     uint64_t now = env_now_ms(change->owner->context->env);
-    bool leaderless = failed->code == Q_NO_LEADER || failed->code == Q_NOT_LEADER;
+    bool leaderless = error_lacks_leader(failed->code);
 
     change->ended = *failed;
     change->unknown = change->unknown || failed->code == Q_UNKNOWN;
     change->phase = CHANGE_WAITING;
     change->again_ms = now + AGAIN_MS;
     change->leaderless_ms = !leaderless ? 0 : change->leaderless_ms != 0 ? change->leaderless_ms : now;
-    if (!passes(failed->code)) {
+    if (!error_needs_next_leader(failed->code) && failed->code != Q_TIMEOUT) {
         end_changes(change);
     } else if (change->withdrawn) {
         conclude(change);

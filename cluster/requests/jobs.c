@@ -239,8 +239,7 @@ static struct outcome take_answer(struct jobs *j, const struct replica_answer *a
     struct result_sql item;
 
     j->busy = false;
-    o.is_nodes = failed.code == Q_NOT_LEADER || failed.code == Q_NO_LEADER || failed.code == Q_CLOSED ||
-                 failed.code == Q_BUSY ||
+    o.is_nodes = error_lacks_leader(failed.code) || failed.code == Q_CLOSED || failed.code == Q_BUSY ||
                  (failed.code == Q_UNKNOWN && j->checks_time); /* the table will tell */
     if (failed.code == Q_OK && result_decode(&body, &kind, &failed, &e) != 0) {
         failed = e;

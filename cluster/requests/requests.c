@@ -484,7 +484,7 @@ static void asked_leader(struct rpc_call *call, const struct rpc_reply *answer)
     if (take_answer(q, call->to, answer->error.code == Q_OK, answer->index)) {
         return;
     }
-    if (answer->error.code == Q_NOT_LEADER || answer->error.code == Q_NO_LEADER) {
+    if (error_lacks_leader(answer->error.code)) {
         follow_leader(q, call->to);
     } else {
         finish_error(q, &answer->error);

@@ -203,11 +203,12 @@ static void on_vacuumed(struct vacuum_wait *wait, const struct error *failed)
     buf_close(&item);
 }
 
-/* Nothing was done, and a moment later it may be. */
-static bool may_try_again(const struct split *s, enum error_code code)
+/* Before the first part is done, the client can repeat the whole request itself. The next attempt begins
+ * without a pause, so it would find a full queue still full. */
+static bool may_try_again(const struct split *s, const struct error *e)
 {
-    return s->finished > 0 && (code == Q_NO_LEADER || code == Q_NOT_LEADER || code == Q_TIMEOUT) &&
-           !is_abandoned(&s->request) && env_now_ms(s->by->context->env) < s->progress_ms + s->timeout_ms;
+    return s->finished > 0 && error_is_retryable(e) && e->code != Q_BUSY && !is_abandoned(&s->request) &&
+           env_now_ms(s->by->context->env) < s->progress_ms + s->timeout_ms;
 }
 
 static void on_done(struct replica_request *request, const struct replica_answer *with)
@@ -217,7 +218,7 @@ static void on_done(struct replica_request *request, const struct replica_answer
     struct error why = with->error, e;
     enum result_kind kind;
 
-    if (may_try_again(s, why.code)) {
+    if (may_try_again(s, &why)) {
         split_submit(s);
         return;
     }

@@ -158,7 +158,7 @@ static void on_reply(struct asking *q, const struct rpc_reply *reply)
     if (code == Q_UNKNOWN && !may_write(q)) {
         answer.error = not_found;
     }
-    if (code == Q_NOT_LEADER || code == Q_NO_LEADER || code == Q_UNKNOWN || code == Q_CLOSED) {
+    if (error_needs_next_leader(code)) {
         seek(q, &answer.error);
     } else {
         streams_finish(q, &answer);

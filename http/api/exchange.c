@@ -255,7 +255,7 @@ static void refuse_in_results(struct exchange *x, const struct error *why)
 void exchange_refuse(struct exchange *x, const struct error *why)
 {
     bool in_band = why->code == Q_UNKNOWN || why->code == Q_CONFLICT || why->code == Q_SQL;
-    bool no_leader = why->code == Q_NO_LEADER || why->code == Q_NOT_LEADER;
+    bool no_leader = error_lacks_leader(why->code);
 
     if (why->code == Q_BUSY) {
         http_set_header(x->http, "Retry-After", "1");

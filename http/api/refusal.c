@@ -56,7 +56,7 @@ void refusal_complete(struct http_request *r)
 
 void refuse_text(struct http_request *r, int status, const struct error *why)
 {
-    why = why->code == Q_NO_LEADER || why->code == Q_NOT_LEADER ? refusal_without_leader(why) : why;
+    why = error_lacks_leader(why->code) ? refusal_without_leader(why) : why;
     refusal_mark(r, why);
     http_respond_text(r, status, why->text);
 }

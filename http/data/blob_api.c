@@ -440,13 +440,6 @@ static void blob_api_fail(struct blob_upload *u, const struct error *why)
 
 /* ---- an upload: its pieces ---- */
 
-/* What may be otherwise a moment later. A piece may be sent twice. */
-static bool passes(enum error_code code)
-{
-    return code == Q_NO_LEADER || code == Q_NOT_LEADER || code == Q_BUSY || code == Q_TIMEOUT ||
-           code == Q_UNKNOWN;
-}
-
 static void on_answer(struct replica_request *request, const struct replica_answer *answer)
 {
     struct slot *s = CONTAINER_OF(request, struct slot, request);
@@ -458,7 +451,8 @@ static void on_answer(struct replica_request *request, const struct replica_answ
         blob_calls_open(answer->result, answer->len, &rows, &e);
     }
     bool in_time = now_ms(u) - s->since_ms < u->patience_ms;
-    if (passes(e.code) && in_time && !u->gone && !u->x.api->closed && u->failed.code == Q_OK) {
+    if (error_is_retryable_if_idempotent(&e) && in_time && !u->gone && !u->x.api->closed &&
+        u->failed.code == Q_OK) {
         s->again = true;
         deferred_start_timer(&u->x, BLOB_UPLOAD_AGAIN_MS);
         return;

@@ -193,15 +193,13 @@ static void ask_for_names(struct slot *s)
     fill_slot(s);
 }
 
-/* What may be otherwise a moment later. An unknown outcome is made known by asking once more. A node that was
- * removed stays it. */
-static bool passes(const struct load *r, enum error_code code)
+/* A part of a load is idempotent. A node that was removed never finds a leader. */
+static bool is_retryable(const struct load *r, const struct error *e)
 {
     struct replica_role role;
 
     replica_role(r->x.api->config.replica, &role);
-    return !role.removed && (code == Q_NO_LEADER || code == Q_NOT_LEADER || code == Q_BUSY ||
-                             code == Q_TIMEOUT || code == Q_UNKNOWN);
+    return !role.removed && error_is_retryable_if_idempotent(e);
 }
 
 /* BODY answers ask_for_names(), or is that of a script. */
@@ -254,7 +252,7 @@ static void on_answer(struct replica_request *request, const struct replica_answ
     if ((r->phase != PHASE_FINISH || answer->error.code != Q_OK) && is_for_nobody(r)) {
         load_api_fail(r, Q_CLOSED, "the client has gone: nothing was changed");
     }
-    if (passes(r, answer->error.code) && in_time && !r->stopped &&
+    if (is_retryable(r, &answer->error) && in_time && !r->stopped &&
         (r->failed.code == Q_OK || r->phase == PHASE_ABORT)) {
         s->again = true;
         deferred_start_timer(&r->x, LOAD_API_AGAIN_MS);

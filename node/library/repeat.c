@@ -24,18 +24,13 @@ void repeat_begin(struct repeat *r, const struct quorate *node, const struct cal
     }
 }
 
-static bool passes(int rv, const struct error *e)
-{
-    return rv == Q_NO_LEADER || rv == Q_NOT_LEADER || rv == Q_TIMEOUT || rv == Q_UNKNOWN ||
-           (rv == Q_BUSY && e->reason != REASON_OLD_MEMBER);
-}
-
 bool repeat_again(struct repeat *r, int rv, const struct error *e)
 {
     uint64_t next_ms = call_now_ms() + PAUSE_MS;
     int before;
 
-    if (!passes(rv, e) || call_is_cancelled() || next_ms + ATTEMPT_MS_MIN > r->deadline_ms) {
+    if (rv == 0 || !error_is_retryable_if_idempotent(e) || call_is_cancelled() ||
+        next_ms + ATTEMPT_MS_MIN > r->deadline_ms) {
         return false;
     }
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
