@@ -17,5 +17,5 @@ quorate_constants(ui ui ui/index.html ui/page.css ui/page.js)
 
 quorate_folder(http
     GENERATED ${ui}
-    LINKS quorate_base quorate_storage quorate_cluster PkgConfig::UV
+    LINKS quorate_base quorate_storage quorate_cluster quorate_stores PkgConfig::UV
     PRIVATE quorate_env quorate_snapshots quorate_http_parser PkgConfig::JANSSON PkgConfig::XXHASH PkgConfig::ZLIB PkgConfig::CRYPTO PkgConfig::SODIUM PkgConfig::XCRYPT m)

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/log_line.h"
 #include "base/object.h"
 #include "cluster/transport/node_identity.h"
 #include "env/text_file.h"
-#include "node/log_lines.h"
 
 enum {
     CERTIFICATES_MAGIC = 0x43455254,
@@ -113,11 +113,10 @@ static int check_node(const struct certificates *c, const struct tls_context *co
 static void certificates_tell(struct certificates *c, int64_t seconds)
 {
     if (seconds <= 0) {
-        log_lines_format(c->config.log, c->config.ctx, "certificate_expired file=\"%s\"",
-                         c->config.certificate);
+        log_line(c->config.log, c->config.ctx, "certificate_expired file=\"%s\"", c->config.certificate);
     } else {
-        log_lines_format(c->config.log, c->config.ctx, "certificate_expires file=\"%s\" days=%" PRId64,
-                         c->config.certificate, seconds / DAY_S);
+        log_line(c->config.log, c->config.ctx, "certificate_expires file=\"%s\" days=%" PRId64,
+                 c->config.certificate, seconds / DAY_S);
     }
 }
 
@@ -236,7 +235,7 @@ int certificates_new(const struct certificates_config *config, struct certificat
     now = (int64_t)(env_wall_ms(config->env) / 1000);
     if (config->is_node && tls_context_expires(c->context) > now &&
         check_accepted(c, c->context, now, &why) != 0) {
-        log_lines_format(config->log, config->ctx, "certificate_refused error=\"%s\"", why.text);
+        log_line(config->log, config->ctx, "certificate_refused error=\"%s\"", why.text);
         refused(c, &why);
     }
     *ret_certificates = c;

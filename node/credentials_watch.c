@@ -2,8 +2,8 @@
 
 #include <string.h>
 
+#include "backup/s3/credentials.h"
 #include "base/object.h"
-#include "env/objects/credentials.h"
 
 static int check_credentials(void *file, void **ret_content, struct error *e)
 {

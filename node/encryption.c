@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "backup/sealed/sealed_backups.h"
+#include "base/log_line.h"
 #include "cluster/replica/replica.h"
 #include "env/crypt/key_rotation.h"
-#include "env/crypt/sealed_backups.h"
-#include "node/log_lines.h"
 #include "storage/sqlite/vfs_layer.h"
 
 enum { G_ENCRYPTED, G_STALE, G_KEY_TIME, G_ROTATING, ENCRYPTION_METRICS };
@@ -42,7 +42,7 @@ struct encryption {
     struct metric metrics[ENCRYPTION_METRICS];
 };
 
-#define say(c, ...) log_lines_format((c)->config.log, (c)->config.ctx, __VA_ARGS__)
+#define say(c, ...) log_line((c)->config.log, (c)->config.ctx, __VA_ARGS__)
 
 /* ---- the master keys ---- */
 

@@ -7,7 +7,7 @@
 
 #include "base/metrics.h"
 #include "env/env_disk.h"
-#include "node/options.h"
+#include "node/options/options.h"
 #include "node/reload.h"
 
 struct encryption;

@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "base/crc32c.h"
+#include "base/log_line.h"
 #include "base/object.h"
 #include "base/whole_file.h"
 #include "cluster/directory/cluster_info.h"
-#include "node/log_lines.h"
 #include "raft_glue/log/meta.h"
 
 enum {
@@ -21,7 +21,7 @@ enum {
     HEX_BYTES = 2 * CLUSTER_ID_BYTES + 1,
 };
 
-#define say(j, ...) log_lines_format((j)->config->log, (j)->config->ctx, __VA_ARGS__)
+#define say(j, ...) log_line((j)->config->log, (j)->config->ctx, __VA_ARGS__)
 
 /* ---- the identity of the new node ---- */
 

@@ -20,7 +20,7 @@
 #include <uv.h>
 
 #include "cluster/membership/join.h"
-#include "node/settings.h"
+#include "node/options/settings.h"
 
 enum { JOINING_CHECK_MS = 3000 };
 

@@ -313,17 +313,6 @@ int log_lines_new(const struct log_lines_config *config, struct log_lines **ret_
     return 0;
 }
 
-void log_lines_format(void (*log)(void *ctx, const char *line), void *ctx, const char *format, ...)
-{
-    char line[4096 + ERROR_TEXT_MAX];
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(line, sizeof line, format, args);
-    va_end(args);
-    log(ctx, line);
-}
-
 void log_lines_put(struct log_lines *l, uint64_t node, const char *line, uint64_t now_ms)
 {
     const struct log_event *event = find_event(line);

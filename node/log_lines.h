@@ -39,9 +39,6 @@ struct log_lines_config {
 
 /* Starts the thread, with all signals blocked. Q_NOMEM, Q_IO. */
 int log_lines_new(const struct log_lines_config *config, struct log_lines **ret_lines, struct error *e);
-/* Formats a line for LOG, as the modules of a node are given it. */
-void log_lines_format(void (*log)(void *ctx, const char *line), void *ctx, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
 /* Never waits. NODE 0: not known yet. */
 void log_lines_put(struct log_lines *l, uint64_t node, const char *line, uint64_t now_ms);
 /* Writes what has been held back for a minute: call it now and then. ALL: whatever is held back, as the node

@@ -14,6 +14,9 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "backup/backup_place.h"
+#include "backup/backups.h"
+#include "base/log_line.h"
 #include "base/object.h"
 #include "base/whole_file.h"
 #include "cluster/directory/recovery.h"
@@ -22,14 +25,13 @@
 #include "env/env_listener.h"
 #include "env/env_thread.h"
 #include "env/env_uv.h"
+#include "env/path_advice.h"
 #include "env/tls.h"
 #include "http/access/accounts.h"
 #include "http/api/admission.h"
 #include "http/server/server.h"
 #include "http/service.h"
 #include "http/status/status_api.h"
-#include "node/backup_place.h"
-#include "node/backups.h"
 #include "node/call_limits.h"
 #include "node/caller_files.h"
 #include "node/certificates.h"
@@ -42,12 +44,11 @@
 #include "node/log_lines.h"
 #include "node/metric_history.h"
 #include "node/node_metrics.h"
-#include "node/path_advice.h"
+#include "node/options/settings.h"
+#include "node/options/small.h"
+#include "node/options/temporary.h"
 #include "node/quorate.h"
 #include "node/reload.h"
-#include "node/settings.h"
-#include "node/small.h"
-#include "node/temporary.h"
 #include "node/version.h"
 #include "storage/engine/gate.h"
 #include "storage/sql/build.h"
@@ -151,7 +152,7 @@ static void on_log(void *ctx, const char *line)
     log_lines_put(node->lines, node->settings.replica.id, line, call_now_ms());
 }
 
-#define say(node, ...) log_lines_format(on_log, (node), __VA_ARGS__)
+#define say(node, ...) log_line(on_log, (node), __VA_ARGS__)
 
 /* What the disk holds after a failed write is unknown: nothing is tried again, and from here on nothing is
  * written, sent or acknowledged. The node can start again from what is durable. */

@@ -7,7 +7,7 @@
 #include "env/loop_queue.h"
 #include "node/last_start.h"
 #include "node/log_lines.h"
-#include "node/options.h"
+#include "node/options/options.h"
 
 struct caller_files;
 struct quorate;

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "node/options.h"
+#include "node/options/options.h"
 
 enum { NUMBER_AT = ERROR_TEXT_MAX - 8, REASON_AT = NUMBER_AT - 1 };
 

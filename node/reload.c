@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "base/log_line.h"
 #include "base/object.h"
-#include "node/log_lines.h"
 
 enum { RELOAD_MAGIC = 0x524c4431 };
 
@@ -90,10 +90,10 @@ static void on_run(struct env_work *work)
 static void reload_tell(const struct reload *r, const struct watched *w)
 {
     if (w->content != NULL) {
-        log_lines_format(r->log, r->ctx, "files_reloaded files=%s", w->set.name);
+        log_line(r->log, r->ctx, "files_reloaded files=%s", w->set.name);
     } else {
-        log_lines_format(r->log, r->ctx, "files_refused files=%s error=\"%s\" action=\"the old ones count\"",
-                         w->set.name, w->why.text);
+        log_line(r->log, r->ctx, "files_refused files=%s error=\"%s\" action=\"the old ones count\"",
+                 w->set.name, w->why.text);
     }
 }
 

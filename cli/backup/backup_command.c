@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "backup/format/backup.h"
 #include "base/object.h"
 #include "cli/backup/place.h"
 #include "cli/backup/pruning.h"
@@ -15,7 +16,6 @@
 #include "cli/common/progress.h"
 #include "cli/common/table.h"
 #include "cli/net/answer.h"
-#include "snapshots/backup.h"
 
 /* The clock of the node that made it counts only where the log's time does not show it to be wrong. */
 static uint64_t made_ms_of(const struct restore_source *s, const struct catalog_entry *entry)

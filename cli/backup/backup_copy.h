@@ -3,9 +3,9 @@
 #ifndef QUORATE_CLI_BACKUP_BACKUP_COPY_H
 #define QUORATE_CLI_BACKUP_BACKUP_COPY_H
 
+#include "backup/format/backup.h"
 #include "cli/common/args.h"
 #include "cli/net/client.h"
-#include "snapshots/backup.h"
 
 struct backup_copy {
     const struct args *args; /* has PLACE_OPTIONS and PLACE_PLAIN_OPTION */

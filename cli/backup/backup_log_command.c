@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "backup/format/archive_reader.h"
 #include "cli/backup/backup_log_text.h"
 #include "cli/backup/place.h"
 #include "cli/backup/restore_point.h"
@@ -12,7 +13,6 @@
 #include "cli/common/command.h"
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
-#include "snapshots/archive/archive_reader.h"
 #include "storage/command/utf8.h"
 
 enum {

@@ -8,13 +8,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "backup/sealed/backup_keys.h"
+#include "backup/sealed/sealed_backups.h"
 #include "cli/backup/place.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
 #include "cli/common/memory.h"
 #include "cli/net/answer.h"
-#include "env/crypt/backup_keys.h"
-#include "env/crypt/sealed_backups.h"
 
 /* ---- key new ---- */
 

@@ -2,9 +2,9 @@
 #ifndef QUORATE_CLI_BACKUP_PLACE_H
 #define QUORATE_CLI_BACKUP_PLACE_H
 
+#include "backup/backup_place.h"
 #include "cli/common/args.h"
 #include "cli/net/cluster_view.h"
-#include "node/backup_place.h"
 
 /* For the table of each command that calls place_open(). */
 #define PLACE_OPTIONS                                                                                        \

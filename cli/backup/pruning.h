@@ -2,7 +2,7 @@
 #ifndef QUORATE_CLI_BACKUP_PRUNING_H
 #define QUORATE_CLI_BACKUP_PRUNING_H
 
-#include "snapshots/backup.h"
+#include "backup/format/backup.h"
 
 /* Notes it if damaged manifests keep the chunks from being removed. Errors: as backup_prune(). */
 int pruning_run(struct backup *backup, struct backup_prune *prune, struct error *e);

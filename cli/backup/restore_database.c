@@ -4,10 +4,10 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "backup/format/archive_reader.h"
 #include "cli/backup/time_option.h"
 #include "cluster/directory/replay.h"
 #include "cluster/directory/seed.h"
-#include "snapshots/archive/archive_reader.h"
 #include "snapshots/stage.h"
 
 enum { STEP_CHUNKS = 16 };

@@ -2,8 +2,8 @@
 
 #include <inttypes.h>
 
+#include "backup/format/archive_reader.h"
 #include "cli/backup/time_option.h"
-#include "snapshots/archive/archive_reader.h"
 
 /* ---- what a directory has ---- */
 

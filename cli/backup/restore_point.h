@@ -3,9 +3,9 @@
 #ifndef QUORATE_CLI_BACKUP_RESTORE_POINT_H
 #define QUORATE_CLI_BACKUP_RESTORE_POINT_H
 
-#include "node/backup_place.h"
-#include "snapshots/archive/archive.h"
-#include "snapshots/backup.h"
+#include "backup/backup_place.h"
+#include "backup/format/archive.h"
+#include "backup/format/backup.h"
 
 /* A directory of backups, with the names of its archived log. */
 struct restore_source {

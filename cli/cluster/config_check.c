@@ -6,7 +6,7 @@
 
 #include "http/access/accounts.h"
 #include "node/certificates.h"
-#include "node/settings.h"
+#include "node/options/settings.h"
 
 /* Whether this user may not read the file, which says nothing about the user of the node. */
 static bool is_hidden(const struct options *o, enum option option)

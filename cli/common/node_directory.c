@@ -1,6 +1,6 @@
 #include "cli/common/node_directory.h"
 
-#include "env/crypt/sealed_backups.h"
+#include "backup/sealed/sealed_backups.h"
 
 static int open_with(const struct master_key_source *source, struct crypt_dir_config config,
                      struct crypt_dir *ret_dir, struct error *e)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/format/archive.h"
 #include "cli/backup/backup_copy.h"
 #include "cli/backup/place.h"
 #include "cli/common/clock.h"
@@ -14,7 +15,6 @@
 #include "cli/data/audit_search.h"
 #include "cli/data/log_filler.h"
 #include "cli/net/answer.h"
-#include "snapshots/archive/archive.h"
 #include "storage/command/abilities.h"
 
 enum { PROBE_MS = 10000, LOOK_MS = 100 };

@@ -18,6 +18,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "backup/backup_place.h"
 #include "base/object.h"
 #include "cli/backup/time_option.h"
 #include "cli/common/command.h"
@@ -30,8 +31,7 @@
 #include "env/crypt/master_key.h"
 #include "env/ini.h"
 #include "env/tls_certificate.h"
-#include "node/backup_place.h"
-#include "node/options.h"
+#include "node/options/options.h"
 
 #define ETC      "/etc/quorate"
 #define DROP_INS "/etc/systemd/system/quorated.service.d"

@@ -1,4 +1,4 @@
-/* backup_roles: which members make backups, so that all nodes can choose the same one (node/backups.h).
+/* backup_roles: which members make backups, so that all nodes can choose the same one (backup/backups.h).
  *
  * A node that makes backups announces it on each connection: FRAME_BACKUPS, whose body is its enum
  * backup_role in one byte. Older releases announce nothing and log the frame as unknown. They count as nodes

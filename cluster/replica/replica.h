@@ -33,6 +33,9 @@
 
 struct replica;
 
+/* A read that waits for a change reports a missing leader after this time. */
+enum { REPLICA_LEADERLESS_MS = 3000 };
+
 /* Blocking: locks the directory, opens meta, log and database, verifies them, replays nothing. Errors name
  * what is wrong and where: Q_INVALID, Q_CONFLICT (the directory is in use), Q_MISMATCH (another cluster, id,
  * version), Q_CORRUPT, Q_IO, Q_NO_SPACE, Q_NOMEM. */

@@ -12,6 +12,7 @@
 #include "http/api/refusal.h"
 #include "storage/command/follow_rights.h"
 #include "storage/command/statement_rights.h"
+#include "storage/command/utf8.h"
 #include "storage/stores/procedures.h"
 
 /* As rqlite's clients see it. */
@@ -342,7 +343,7 @@ static void name_missing(struct http_request *r, const struct account *account, 
         char name[CALLED_MAX];
         size_t n = read_called(r, name);
         bool printable =
-            n > 0 && http_is_plain(name, n, true) && memchr(name, '"', n) == NULL; /* in the log */
+            n > 0 && utf8_is_plain(name, n, true) && memchr(name, '"', n) == NULL; /* in the log */
 
         snprintf(names, sizeof names, RIGHTS_CALL "%.*s", printable ? (int)n : 1, printable ? name : "*");
     }

@@ -37,21 +37,11 @@ void *api_owner(void *api)
     return ((struct api *)api)->config.ctx;
 }
 
-const struct replica_member *api_member(const struct replica_status *status, uint64_t id)
-{
-    for (unsigned i = 0; i < status->count; i++) {
-        if (status->members[i].id == id) {
-            return &status->members[i];
-        }
-    }
-    return NULL;
-}
-
 /* False: its URL is not known. The leader told the URL itself, so it must not break a header. */
 static bool find_leader(struct api *api, uint64_t id, struct replica_member *ret_leader)
 {
     return replica_member(api->config.replica, id, ret_leader) && ret_leader->api_address[0] != '\0' &&
-           http_is_plain(ret_leader->api_address, strlen(ret_leader->api_address), false);
+           utf8_is_plain(ret_leader->api_address, strlen(ret_leader->api_address), false);
 }
 
 void api_name_leader(struct api *api, struct http_request *r)

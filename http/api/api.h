@@ -99,8 +99,6 @@ void api_release(struct api *api);
 /* The config's ctx, of what the HTTP server has as its ctx. */
 void *api_owner(void *api);
 
-/* The member with this id, or NULL. Borrowed from STATUS. */
-const struct replica_member *api_member(const struct replica_status *status, uint64_t id);
 /* A node that does not lead names the leader's URL in a header of the answer, if it knows it. */
 void api_name_leader(struct api *api, struct http_request *r);
 /* Answers with 301 to the leader, with the request's path and query. False, and no answer, if it is not known

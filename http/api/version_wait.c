@@ -1,5 +1,6 @@
 #include "http/api/version_wait.h"
 
+#include "cluster/replica/member_status.h"
 #include "http/api/deferred.h"
 #include "http/api/refusal.h"
 
@@ -21,7 +22,7 @@ static bool may_still_come(const struct api *api, enum ability ability)
         return false;
     }
     replica_status(api->config.replica, &status);
-    const struct replica_member *member = api_member(&status, status.version_waits_for);
+    const struct replica_member *member = member_status_find(&status, status.version_waits_for);
     return member != NULL && member->id != status.id && (!member->reachable || status.leader == 0);
 }
 

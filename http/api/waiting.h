@@ -14,9 +14,8 @@
 #include "cluster/replica/replica.h"
 
 enum {
-    WAITING_MAX = 10000,         /* requests */
-    WAITING_PAUSE_MS = 10,       /* at least, between two looks */
-    WAITING_LEADERLESS_MS = 3000 /* without a leader, until requests are told */
+    WAITING_MAX = 10000,   /* requests */
+    WAITING_PAUSE_MS = 10, /* at least, between two looks */
 };
 
 enum waiting_why {

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/replica/member_status.h"
 #include "env/address.h"
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"
@@ -108,7 +109,7 @@ static void on_look(void *x)
 
     replica_status(c->x.api->config.replica, &status);
     done = c->transfers ? status.leader != 0 && status.leader != c->leader
-                        : member_list_shows(&status, &c->change);
+                        : member_status_shows(&status, &c->change);
     if (!done && env_now_us(c->x.api->config.env) < c->deadline_us) {
         deferred_start_timer(&c->x, LOOK_MS);
     } else if (!done && c->transfers) {

@@ -1,5 +1,6 @@
 #include "http/cluster/member_list.h"
 
+#include "cluster/replica/member_status.h"
 #include "http/api/api.h"
 
 const char *const member_list_roles[] = {
@@ -8,58 +9,6 @@ const char *const member_list_states[] = {
     [MEMBER_AUTO] = "auto",       [MEMBER_VOTER] = "voter",     [MEMBER_STANDBY] = "standby",
     [MEMBER_LEAVING] = "leaving", [MEMBER_REMOVED] = "removed",
 };
-
-static bool has_room(const struct replica_status *status)
-{
-    unsigned voters = 0;
-
-    for (unsigned i = 0; i < status->count; i++) {
-        voters += status->members[i].role == ROLE_VOTER;
-    }
-    return voters < status->voters;
-}
-
-/* Whether M, one of STATUS's members, is what is wanted of it. One that becomes a voter when there is room is
- * settled as a standby while there is none; one that is to go never is. */
-static bool is_settled(const struct replica_status *status, const struct replica_member *m)
-{
-    switch (m->wanted) {
-    case MEMBER_VOTER: return m->role == ROLE_VOTER;
-    case MEMBER_STANDBY: return m->role == ROLE_STANDBY;
-    case MEMBER_LEAVING:
-    case MEMBER_REMOVED: return false;
-    case MEMBER_AUTO: break;
-    }
-    return m->role == ROLE_VOTER || (m->role == ROLE_STANDBY && !has_room(status));
-}
-
-/* Whether member ID is in and what was wanted of it at INDEX or later. */
-static bool settled_since(const struct replica_status *status, uint64_t id, uint64_t index)
-{
-    const struct replica_member *m = api_member(status, id);
-    bool known = m != NULL && m->changed >= index;
-    return known && is_settled(status, m);
-}
-
-bool member_list_shows(const struct replica_status *status, const struct replica_change *change)
-{
-    bool goes = change->verb == REPLICA_REMOVE || change->verb == REPLICA_REPLACE;
-
-    if (goes && status->removed && status->id == change->id) {
-        return true; /* it hears no more of the log; the node that takes its place had caught up before */
-    }
-    if (status->applied < change->index) {
-        return false; /* what this node knows of the members is older than the change */
-    }
-    if (change->verb == REPLICA_REMOVE) {
-        return api_member(status, change->id) == NULL;
-    }
-    if (change->verb == REPLICA_REPLACE) {
-        return api_member(status, change->id) == NULL &&
-               (change->with == 0 || settled_since(status, change->with, 0));
-    }
-    return settled_since(status, change->id, change->index);
-}
 
 static void put_progress(struct json *j, const struct replica_status *status, const struct replica_member *m)
 {
@@ -85,7 +34,7 @@ static void put_member(struct json *j, const struct replica_status *status, cons
     js_put_string(j, "api_address", m->api_address);
     js_put_string(j, "role", member_list_roles[m->role]);
     js_put_string(j, "state", member_list_states[m->wanted]);
-    js_put_bool(j, "settled", is_settled(status, m));
+    js_put_bool(j, "settled", member_status_is_settled(status, m));
     js_put_bool(j, "leader", m->leader);
     js_put_bool(j, "reachable", m->reachable);
     put_progress(j, status, m);

@@ -1,4 +1,4 @@
-/* member_list: the members of the cluster as JSON, and whether what is wanted of one of them is so. */
+/* member_list: the members of the cluster as JSON. */
 #ifndef QUORATE_HTTP_CLUSTER_MEMBER_LIST_H
 #define QUORATE_HTTP_CLUSTER_MEMBER_LIST_H
 
@@ -7,9 +7,6 @@
 
 extern const char *const member_list_roles[];  /* "voter", "standby", "out", by enum member_role */
 extern const char *const member_list_states[]; /* "auto", "voter", "standby", "leaving", "removed" */
-
-/* Whether STATUS shows that CHANGE, which is decided, is done. */
-bool member_list_shows(const struct replica_status *status, const struct replica_change *change);
 
 /* Into an open object: "cluster":NAME,"leader":ID,"term":N,"applied":N,"voters":N,"members":[...], as R knows
  * it, with those that were removed if REMOVED_TOO. "match", "lag" and "caught_up" are null where they are not

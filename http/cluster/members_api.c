@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/replica/member_status.h"
 #include "http/api/deferred.h"
 #include "http/api/params.h"
 #include "http/api/refusal.h"
@@ -163,7 +164,7 @@ static bool put_members(struct json *j, const struct contacts *c, const struct r
         js_put_array(j, "nodes");
     }
     for (unsigned i = 0; i < c->count; i++) {
-        const struct replica_member *m = api_member(status, c->contact[i].id);
+        const struct replica_member *m = member_status_find(status, c->contact[i].id);
         char id[24];
         if (m != NULL) {
             snprintf(id, sizeof id, "%" PRIu64, m->id);
@@ -184,7 +185,7 @@ static bool put_members(struct json *j, const struct contacts *c, const struct r
 
 static bool put_leader(struct json *j, const struct contacts *c, const struct replica_status *status)
 {
-    const struct replica_member *leader = c->count > 0 ? api_member(status, c->contact[0].id) : NULL;
+    const struct replica_member *leader = c->count > 0 ? member_status_find(status, c->contact[0].id) : NULL;
 
     if (leader != NULL) {
         put_member(j, leader, &c->contact[0]);
@@ -222,7 +223,7 @@ static bool put_overview(struct json *j, const struct contacts *c, const struct 
     js_put_array(j, "nodes");
     for (unsigned i = 0; i < c->count; i++) {
         const struct contact *contact = &c->contact[i];
-        const struct replica_member *m = api_member(status, contact->id);
+        const struct replica_member *m = member_status_find(status, contact->id);
         bool reachable = contact->failed.code == Q_OK;
 
         if (m == NULL) {

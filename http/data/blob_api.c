@@ -12,8 +12,8 @@
 #include "http/api/params.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
-#include "http/data/call_sql.h"
 #include "storage/command/utf8.h"
+#include "stores/call_sql.h"
 
 enum { LIST_MAX = 1000, LIST_DEFAULT = 100, COMMAND_BYTES = 256 };
 
@@ -30,7 +30,7 @@ struct blob_exchange {
 
 static int read_name(struct http_request *r, char name[BLOB_NAME_MAX + 1], struct error *e)
 {
-    return api_read_name(r, BLOB_NAME_MAX, name) && http_is_plain(name, strlen(name), true)
+    return api_read_name(r, BLOB_NAME_MAX, name) && utf8_is_plain(name, strlen(name), true)
                ? 0
                : error_set(e, Q_INVALID,
                            "the name of a blob has 1 to %d bytes of UTF-8, without control characters",

@@ -11,7 +11,7 @@
 #define QUORATE_HTTP_DATA_BLOB_API_H
 
 #include "http/api/api.h"
-#include "http/data/blob_calls.h"
+#include "stores/blob_calls.h"
 
 enum {
     BLOB_UPLOAD_WINDOW = 2, /* pieces on their way */

@@ -8,12 +8,12 @@
 #include "http/api/params.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
-#include "http/data/call_sql.h"
 #include "http/data/procedure_api.h"
 #include "storage/command/abilities.h"
 #include "storage/command/batch.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/stores.h"
+#include "stores/call_sql.h"
 
 enum {
     EVENTS_RETRY_MS = 100,             /* until a client connects again */

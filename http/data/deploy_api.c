@@ -9,12 +9,13 @@
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/api/version_wait.h"
-#include "http/data/call_sql.h"
 #include "http/data/procedure_api.h"
 #include "http/data/procedure_file.h"
 #include "http/sql/sql_json.h"
 #include "storage/command/abilities.h"
 #include "storage/stores/stores.h"
+#include "stores/call_sql.h"
+#include "stores/json_input.h"
 
 enum {
     DEPLOY_MAX = 1000, /* procedures in one request */
@@ -496,9 +497,9 @@ static int put_several(struct exchange *x, struct error *e)
     if (http_header(x->http, "If-Match") != NULL || http_header(x->http, "If-None-Match") != NULL) {
         return error_set(e, Q_INVALID, "conditions stand in each element here, as etag or exists");
     }
-    TRY(sql_json_text(n > 0 ? body : "", n, &text, e));
-    if (count_values(text) > SQL_JSON_VALUES_MAX) {
-        return error_set(e, Q_TOO_BIG, "the body holds more than %d values", SQL_JSON_VALUES_MAX);
+    TRY(json_input_text(n > 0 ? body : "", n, &text, e));
+    if (count_values(text) > JSON_INPUT_VALUES_MAX) {
+        return error_set(e, Q_TOO_BIG, "the body holds more than %d values", JSON_INPUT_VALUES_MAX);
     }
     json_t *root = json_loadb((const char *)text.p, cursor_left(&text), JSON_REJECT_DUPLICATES, &why);
     int rc = root != NULL ? put_elements((struct deploy_exchange *)x, root, e)

@@ -7,9 +7,9 @@
 
 #include "http/api/exchange.h"
 #include "http/api/routes.h"
-#include "http/data/call_sql.h"
-#include "http/sql/sql_json.h"
 #include "storage/stores/procedures.h"
+#include "stores/call_sql.h"
+#include "stores/json_input.h"
 
 enum { RULES_MAX = 200, SUBJECT_MAX = 1000, FORMS_MAX = 3, FAILURE_MAX = 200 };
 
@@ -370,7 +370,7 @@ static void set_subject(struct forget_exchange *f, const struct buf *subject)
     f->form[f->forms++] = (struct value){.type = VALUE_BLOB, .bytes = bytes};
     put_number(&text, number);
     if (text.len == subject->len && memcmp(text.data, subject->data, text.len) == 0) {
-        sql_json_scalar(number, &f->form[f->forms++]);
+        json_input_scalar(number, &f->form[f->forms++]);
     }
     buf_close(&text);
     json_decref(number);

@@ -12,11 +12,11 @@
 #include "http/api/params.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
-#include "http/data/call_sql.h"
 #include "storage/command/abilities.h"
 #include "storage/command/result.h"
 #include "storage/command/utf8.h"
 #include "storage/stores/kv.h"
+#include "stores/call_sql.h"
 
 enum { KV_LIST_DEFAULT = 100, KV_ID_MAX = 65 };
 

@@ -6,9 +6,9 @@
 #include "http/api/exchange.h"
 #include "http/api/params.h"
 #include "http/api/routes.h"
-#include "http/data/call_sql.h"
 #include "http/sql/result_json.h"
 #include "storage/stores/stores.h"
+#include "stores/call_sql.h"
 
 struct procedure_exchange {
     struct exchange x;
@@ -35,7 +35,7 @@ void procedure_api_put_row(struct json *j, const struct result_sql *item, struct
 
         cursor_blob(&column); /* the declared type */
         js_key_bytes(j, name.p, cursor_left(&name));
-        result_json_value(j, &v);
+        js_value(j, &v);
     }
 }
 
@@ -70,7 +70,7 @@ static void put_procedure(struct json *j, struct value v[KEYS], bool with_body, 
     for (unsigned i = 0; i < KEYS; i++) {
         if (keys[i].value != BODY || with_body) {
             js_key(j, keys[i].name);
-            result_json_value(j, &v[keys[i].value]);
+            js_value(j, &v[keys[i].value]);
         }
     }
 }

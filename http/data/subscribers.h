@@ -12,7 +12,7 @@
 #define QUORATE_HTTP_DATA_SUBSCRIBERS_H
 
 #include "http/api/api.h"
-#include "http/data/follow_page.h"
+#include "stores/follow_page.h"
 
 struct feed;
 

@@ -1,4 +1,5 @@
 #include "http/server/answer.h"
+#include "storage/command/utf8.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -95,7 +96,7 @@ static struct buf *begin_line(struct http_request *r, const char *name)
     struct buf *b = &CAST(struct http_request, r, HTTP_REQUEST_MAGIC)->answer_headers;
     size_t at, len = find_line(r, name, &at);
 
-    assert(http_is_plain(name, strlen(name), true));
+    assert(utf8_is_plain(name, strlen(name), true));
     if (b->cap == 0) {
         buf_reserve(b, ANSWER_HEADERS);
     }

@@ -47,9 +47,6 @@ const uint8_t *http_body(const struct http_request *r, size_t *ret_len);
  * same. */
 const char *http_query_error(const struct http_request *r);
 
-/* Whether N bytes may be in a header: they have no control characters, and blanks only where BLANKS may be.
- */
-bool http_is_plain(const char *p, size_t n, bool blanks);
 /* Decodes %XX in N bytes of a path segment; TO needs N bytes. False on a malformed escape. */
 bool http_decode_segment(const char *from, size_t n, char *to, size_t *ret_len);
 

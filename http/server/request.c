@@ -8,6 +8,7 @@
 
 #include "http/server/framing.h"
 #include "http/server/query.h"
+#include "storage/command/utf8.h"
 
 #define NO_ROOM "the server has no memory for this request now"
 
@@ -279,16 +280,6 @@ static bool is_token(const char *s)
     return p > s && *p == '\0';
 }
 
-bool http_is_plain(const char *p, size_t n, bool blanks)
-{
-    for (size_t i = 0; i < n; i++) {
-        if ((unsigned char)p[i] < (blanks ? ' ' : '!') || p[i] == 0x7f) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* Splits the target in place: origin-form, the absolute-form that proxies send, or '*'. */
 static bool split_target(struct http_request *r)
 {
@@ -310,8 +301,8 @@ static bool split_target(struct http_request *r)
         *question = '\0';
     }
     r->path = *target != '\0' ? target : root;
-    if (!http_is_plain(r->path, strlen(r->path), false) ||
-        !http_is_plain(r->query, strlen(r->query), false)) {
+    if (!utf8_is_plain(r->path, strlen(r->path), false) ||
+        !utf8_is_plain(r->query, strlen(r->query), false)) {
         return false;
     }
     return r->path[0] == '/' || (strcmp(r->path, "*") == 0 && r->method == HTTP_METHOD_OPTIONS);

@@ -239,13 +239,7 @@ static void put_value(struct json *j, const struct value *v, enum look look,
             js_integer(j, v->integer);
         }
         break;
-    case VALUE_REAL:
-        if (isinf(v->real)) {
-            js_string(j, v->real > 0 ? "Infinity" : "-Infinity"); /* JSON has no such number */
-        } else {
-            js_real(j, v->real);
-        }
-        break;
+    case VALUE_REAL: js_value(j, v); break;
     case VALUE_TEXT:
         if (look == LOOK_TIME && timestamp_of_text(v->bytes.p, cursor_left(&v->bytes), text)) {
             js_string(j, text);
@@ -261,11 +255,6 @@ static void put_value(struct json *j, const struct value *v, enum look look,
         }
         break;
     }
-}
-
-void result_json_value(struct json *j, const struct value *v)
-{
-    put_value(j, v, LOOK_PLAIN, &(struct result_json_options){.blob_array = false});
 }
 
 static void put_time(struct json *j, uint64_t elapsed_ns, const struct result_json_options *options)

@@ -28,8 +28,6 @@ struct result_json_options {
     struct error *failed; /* gets the first error of a statement, if its code is Q_OK; NULL: nobody asks */
 };
 
-/* A value of a column without a type: a blob is base64, an infinity the string "Infinity" or "-Infinity". */
-void result_json_value(struct json *j, const struct value *v);
 /* Writes the array of entries that the body of a RESULT_SQL holds. Any thread. Errors: Q_CORRUPT (the bytes
  * do not follow the format), Q_NOMEM; what was written so far is of no use then. */
 int result_json_write(struct json *j, struct cursor body, const struct result_json_options *options,

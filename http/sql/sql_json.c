@@ -6,21 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "env/text_file.h"
 #include "storage/command/json.h"
 #include "storage/command/token.h"
-
-int sql_json_text(const void *body, size_t n, struct cursor *ret_text, struct error *e)
-{
-    size_t skip;
-
-    if (n > 2 && memcmp(body, "\x1f\x8b", 2) == 0) {
-        return error_set(e, Q_INVALID, "the body is compressed with gzip: send it as it is");
-    }
-    TRY(text_file_mark(body, n, "the body", &skip, e));
-    *ret_text = cursor_of((const uint8_t *)body + skip, n - skip);
-    return 0;
-}
+#include "stores/json_input.h"
 
 /* ---- before jansson, which refuses them: integers beyond int64 become reals, halves of a pair U+FFFD ----
  */
@@ -116,8 +104,8 @@ static int widen(const uint8_t *p, size_t n, size_t *at, struct buf *widened, st
             depth -= depth > 0 && (p[i] == ']' || p[i] == '}');
             i++;
         }
-        if (values > SQL_JSON_VALUES_MAX) {
-            return error_set(e, Q_TOO_BIG, "the body holds more than %d values", SQL_JSON_VALUES_MAX);
+        if (values > JSON_INPUT_VALUES_MAX) {
+            return error_set(e, Q_TOO_BIG, "the body holds more than %d values", JSON_INPUT_VALUES_MAX);
         }
         if (beyond) {
             buf_put_bytes(widened, p + copied, i - copied);
@@ -176,26 +164,6 @@ static int read_bytes(const json_t *array, struct buf *blob, struct error *e)
     return 0;
 }
 
-bool sql_json_scalar(const json_t *v, struct value *ret_value)
-{
-    struct value value = {.type = VALUE_NULL};
-
-    if (json_is_boolean(v) || json_is_integer(v)) {
-        value.type = VALUE_INTEGER;
-        value.integer = json_is_integer(v) ? json_integer_value(v) : json_is_true(v);
-    } else if (json_is_real(v)) {
-        value.type = VALUE_REAL;
-        value.real = json_real_value(v);
-    } else if (json_is_string(v)) {
-        value.type = VALUE_TEXT;
-        value.bytes = cursor_of(json_string_value(v), json_string_length(v));
-    } else if (!json_is_null(v)) {
-        return false;
-    }
-    *ret_value = value;
-    return true;
-}
-
 static int put_parameter(struct buf *command, const char *name, size_t name_len, const json_t *v,
                          struct error *e)
 {
@@ -206,7 +174,7 @@ static int put_parameter(struct buf *command, const char *name, size_t name_len,
     buf_init(&blob, command->max);
     if (json_is_array(v)) {
         rc = read_bytes(v, &blob, e);
-    } else if (!sql_json_scalar(v, &value)) {
+    } else if (!json_input_scalar(v, &value)) {
         rc = too_deep(e);
     }
     if (json_is_array(v) ||
@@ -541,7 +509,7 @@ int sql_json_parse(const void *body, size_t n, enum command_op op, unsigned flag
 {
     struct cursor text;
     uint32_t statements = 0;
-    TRY(sql_json_text(body, n, &text, e));
+    TRY(json_input_text(body, n, &text, e));
     const uint8_t *p = text.p;
     n = cursor_left(&text);
     size_t at = command->len, first = skip_space(p, n, 0);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/replica/member_status.h"
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"
@@ -77,7 +78,7 @@ static void put_rebuild(const struct replica_status *status, char *to, size_t ro
 /* Why this node is not ready, into the SIZE bytes of TEXT. False: it is. */
 static bool put_trouble(const struct replica_status *status, char *text, size_t size)
 {
-    const struct replica_member *leader = api_member(status, status->leader);
+    const struct replica_member *leader = member_status_find(status, status->leader);
     char rebuild[200];
 
     if (status->removed) {

@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cluster/replica/member_status.h"
 #include "http/access/login.h"
 #include "http/api/api.h"
 #include "http/api/params.h"
@@ -50,7 +51,7 @@ static void put_finite(struct json *j, const char *key, uint64_t v)
 
 static const char *raft_address(const struct replica_status *status, uint64_t id)
 {
-    const struct replica_member *member = api_member(status, id);
+    const struct replica_member *member = member_status_find(status, id);
     return member != NULL ? member->address : "";
 }
 
@@ -315,7 +316,7 @@ static void put_uptime(struct json *j, uint64_t ms)
 
 static void put_store(struct json *j, const struct replica_status *status)
 {
-    const struct replica_member *own = api_member(status, status->id);
+    const struct replica_member *own = member_status_find(status, status->id);
 
     js_put_object(j, "store");
     js_put_string(j, "addr", raft_address(status, status->id));

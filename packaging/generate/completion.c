@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "node/options.h"
+#include "node/options/options.h"
 
 static const char source[] = "Written by quorate-generate from the tables of the programs.";
 

@@ -3,7 +3,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "node/options.h"
+#include "node/options/options.h"
 #include "node/version.h"
 
 /* ---- text in roff ---- */

@@ -35,6 +35,9 @@ void js_string(struct json *j, const char *text);
 void js_text(struct json *j, const void *p, size_t n);
 /* Standard base64, padded, as a string. */
 void js_base64(struct json *j, const void *p, size_t n);
+struct value;
+/* A value of SQL: a blob is base64, an infinity the string "Infinity" or "-Infinity". */
+void js_value(struct json *j, const struct value *v);
 
 /* A key and its value at once; of an object or array the beginning. */
 void js_put_object(struct json *j, const char *key);

@@ -76,3 +76,13 @@ void utf8_put(struct buf *b, uint32_t code)
         buf_put_u8(b, (uint8_t)(0x80 | (code >> 6 * more & 0x3f)));
     }
 }
+
+bool utf8_is_plain(const char *p, size_t n, bool blanks)
+{
+    for (size_t i = 0; i < n; i++) {
+        if ((unsigned char)p[i] < (blanks ? ' ' : '!') || p[i] == 0x7f) {
+            return false;
+        }
+    }
+    return true;
+}

@@ -12,5 +12,7 @@ bool utf8_valid(const void *p, size_t n);
 bool utf8_read_hex(const char *p, unsigned digits, uint32_t *ret_code);
 /* Appends the character CODE, in 1 to 4 bytes. It need not be a valid one. */
 void utf8_put(struct buf *b, uint32_t code);
+/* True if the N bytes at P hold no control character of ASCII, and no space unless BLANKS. */
+bool utf8_is_plain(const char *p, size_t n, bool blanks);
 
 #endif

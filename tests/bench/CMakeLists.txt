@@ -12,12 +12,12 @@ target_link_libraries(etcd_bench PRIVATE quorate_cli quorate_warnings)
 add_executable(embedded_bench embedded_bench.c)
 target_include_directories(embedded_bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(embedded_bench PRIVATE _GNU_SOURCE)
-target_link_libraries(embedded_bench PRIVATE quorate_cli quorate_node quorate_warnings)
+target_link_libraries(embedded_bench PRIVATE quorate_cli quorate_library quorate_warnings)
 
 add_executable(writes_bench writes_bench.c)
 target_include_directories(writes_bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(writes_bench PRIVATE _GNU_SOURCE)
-target_link_libraries(writes_bench PRIVATE quorate_cli quorate_node quorate_warnings ${CMAKE_DL_LIBS})
+target_link_libraries(writes_bench PRIVATE quorate_cli quorate_library quorate_warnings ${CMAKE_DL_LIBS})
 
 # scripts/compare installs libpq's headers.
 pkg_check_modules(LIBPQ QUIET IMPORTED_TARGET libpq)

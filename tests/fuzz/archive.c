@@ -2,7 +2,7 @@
  * object that is taken has the entries of its header, and is the same after it was written again. */
 #include <string.h>
 
-#include "snapshots/archive/archive_object.h"
+#include "backup/format/archive_object.h"
 #include "tests/fuzz/target.h"
 
 static void check_entries(const struct archive_object *o)

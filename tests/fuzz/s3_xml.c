@@ -1,6 +1,6 @@
 /* s3_xml: any bytes as a listing and as a refusal of an object store: names are those of files, and texts are
  * fit for a log line. */
-#include "env/objects/s3_xml.h"
+#include "backup/s3/s3_xml.h"
 
 #include "tests/fuzz/target.h"
 

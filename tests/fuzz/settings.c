@@ -1,5 +1,5 @@
 /* settings: the configuration file: lines (node/ini.h), options, and what they mean together
- * (node/settings.h). What was written as name = value is read as that. */
+ * (node/options/settings.h). What was written as name = value is read as that. */
 #include <ctype.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -8,7 +8,7 @@
 
 #include "env/address.h"
 #include "env/ini.h"
-#include "node/settings.h"
+#include "node/options/settings.h"
 #include "tests/fuzz/target.h"
 
 enum { PATH_BYTES = 64, NAME_MAX_BYTES = 12, VALUE_MAX = 40 };

@@ -17,7 +17,7 @@
 #include "http/access/accounts.h"
 #include "http/api/routes.h"
 #include "node/log_events.h"
-#include "node/options.h"
+#include "node/options/options.h"
 #include "node/quorate.h"
 #include "tests/reference/tables.h"
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/format/archive_reader.h"
 #include "base/crc32c.h"
-#include "snapshots/archive/archive_reader.h"
 
 enum { EVERY_MS_MAX = 10000, HERE_US_MAX = 60000000, AWAY_US_MAX = 20000000 };
 

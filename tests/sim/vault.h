@@ -5,7 +5,7 @@
 #ifndef QUORATE_TESTS_SIM_VAULT_H
 #define QUORATE_TESTS_SIM_VAULT_H
 
-#include "snapshots/backup.h"
+#include "backup/format/backup.h"
 #include "tests/sim/archivers.h"
 #include "tests/sim/coverage.h"
 #include "tests/sim/group.h"

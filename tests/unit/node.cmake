@@ -1,6 +1,6 @@
 set(http_world node/http_world.c node/tls_relay.c node/tls_kit.c)
 quorate_test(node_address_test LABEL unit SOURCES node/address_test.c LINKS quorate_env)
-quorate_test(node_object_store_test LABEL unit SOURCES node/object_store_test.c LINKS quorate_env)
+quorate_test(node_object_store_test LABEL unit SOURCES node/object_store_test.c LINKS quorate_backup)
 quorate_test(node_tls_test LABEL unit SOURCES node/tls_test.c node/tls_kit.c LINKS quorate_env)
 foreach(test connect cut database disk threads runner net timers tls writes writes_error)
     quorate_test(node_env_${test}_test LABEL unit SOURCES node/env_${test}_test.c LINKS quorate_env)
@@ -59,7 +59,7 @@ quorate_test(node_certificates_test LABEL unit
 # The library, with threads of its own and of its callers.
 quorate_test(node_loop_queue_test LABEL unit SOURCES node/loop_queue_test.c LINKS quorate_node)
 foreach(test library library_calls library_encryption library_end library_host library_inherit library_join library_life library_members library_misuse library_queue library_statements library_threads library_transactions library_transfer)
-    quorate_test(node_${test}_test LABEL unit SOURCES node/${test}_test.c node/embedded.c LINKS quorate_node storage_kit m)
+    quorate_test(node_${test}_test LABEL unit SOURCES node/${test}_test.c node/embedded.c LINKS quorate_library storage_kit m)
 endforeach()
 foreach(test loop_queue library library_calls library_encryption library_end library_host library_inherit library_join library_life library_members library_misuse library_queue library_statements library_threads library_transactions library_transfer)
     quorate_threaded(node_${test}_test)

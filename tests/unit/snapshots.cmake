@@ -1,7 +1,7 @@
 add_library(snapshots_kit STATIC snapshots/kit.c snapshots/difference.c)
 target_include_directories(snapshots_kit PUBLIC ${CMAKE_SOURCE_DIR})
 target_compile_definitions(snapshots_kit PRIVATE _GNU_SOURCE)
-target_link_libraries(snapshots_kit PUBLIC quorate_snapshots quorate_testlib PRIVATE PkgConfig::CMOCKA PkgConfig::LZ4 quorate_warnings)
+target_link_libraries(snapshots_kit PUBLIC quorate_backup quorate_testlib PRIVATE PkgConfig::CMOCKA PkgConfig::LZ4 quorate_warnings)
 
 foreach(test backup backup_crash backup_history backup_verify claims)
     quorate_test(snapshots_${test}_test LABEL unit

@@ -1,12 +1,12 @@
 /* Encrypted backups in the directory "backups" of the simulator's disk. */
-#include "env/crypt/sealed_backups.h"
+#include "backup/sealed/sealed_backups.h"
 
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "backup/format/backup.h"
+#include "backup/sealed/backup_keys.h"
 #include "base/env_layer.h"
-#include "env/crypt/backup_keys.h"
-#include "snapshots/backup.h"
 #include "tests/unit/crypt/known_keys.h"
 #include "tests/unit/snapshots/kit.h"
 

@@ -1,11 +1,11 @@
 /* Backups that a node makes by itself: when, by whom, of what, and what happens when it goes wrong. The
  * replica is a fake one whose database is a file of the simulated disk. */
-#include "node/backups.h"
+#include "backup/backups.h"
 
 #include <jansson.h>
 
+#include "backup/backup_turn.h"
 #include "cluster/replica/replica_backups.h"
-#include "node/backup_turn.h"
 #include "tests/unit/snapshots/backup_kit.h"
 
 enum { PAGES = 40 * CHUNK_PAGES, EVERY_MS = 60000 };

@@ -1,5 +1,6 @@
 #include "http/sql/sql_json.h"
 
+#include "stores/json_input.h"
 #include "tests/unit/test.h"
 
 /* What a body becomes: SQL(parameters) SQL(parameters) ..., or CODE: text. */
@@ -265,10 +266,10 @@ TEST_CASE(counts_have_limits)
     char *text = repeat("[", "\"a\",", COMMAND_STATEMENTS_MAX, "\"a\"]");
     assert_string_equal(parse(text), "too_big: the request has more than 800000 statements");
     free(text);
-    text = repeat("[[\"a\",[1", ",1", SQL_JSON_VALUES_MAX, "]]]");
+    text = repeat("[[\"a\",[1", ",1", JSON_INPUT_VALUES_MAX, "]]]");
     assert_string_equal(parse(text), "too_big: the body holds more than 2000000 values");
     free(text);
-    text = repeat("[\"a\"]", ",1", SQL_JSON_VALUES_MAX, "");
+    text = repeat("[\"a\"]", ",1", JSON_INPUT_VALUES_MAX, "");
     assert_string_equal(parse(text), "a()"); /* what is ignored does not count */
     free(text);
     text = repeat("[[\"a\",", "[", 100000, "");

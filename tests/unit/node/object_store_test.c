@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "env/objects/bucket.h"
-#include "env/objects/s3_xml.h"
+#include "backup/s3/bucket.h"
+#include "backup/s3/s3_xml.h"
 #include "tests/unit/errors.h"
 
 static struct error e;

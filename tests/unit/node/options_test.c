@@ -1,6 +1,6 @@
 /* Options from flags, environment and file: which one counts, and with what value. What is refused is in
  * tests/sessions/settings.session. */
-#include "node/options.h"
+#include "node/options/options.h"
 
 #include <limits.h>
 

@@ -1,6 +1,6 @@
 /* What the options mean together, as the replica gets it. Most refusals are in
  * tests/sessions/settings.session. */
-#include "node/settings.h"
+#include "node/options/settings.h"
 
 #include "tests/unit/node/scratch.h"
 

@@ -1,6 +1,6 @@
 /* The archive gives back each entry once and in order, names holes and damage, and keeps nothing that is
  * older than the oldest backup. */
-#include "snapshots/archive/archive_reader.h"
+#include "backup/format/archive_reader.h"
 #include "storage/command/batch.h"
 #include "tests/unit/snapshots/kit.h"
 

@@ -2,7 +2,7 @@
 #ifndef QUORATE_TESTS_UNIT_SNAPSHOTS_BACKUP_KIT_H
 #define QUORATE_TESTS_UNIT_SNAPSHOTS_BACKUP_KIT_H
 
-#include "snapshots/backup.h"
+#include "backup/format/backup.h"
 #include "tests/unit/snapshots/kit.h"
 #include "tests/unit/test.h"
 

@@ -1,0 +1,618 @@
+#include "backup/archiver.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/archive_job.h"
+#include "backup/backup_turn.h"
+#include "base/log_line.h"
+#include "base/object.h"
+#include "cluster/replica/replica_backups.h"
+#include "env/path_advice.h"
+#include "storage/command/batch.h"
+
+static_assert((int)ARCHIVE_COMMANDS == (int)LOG_COMMANDS, "an entry keeps its type");
+
+enum {
+    ARCHIVER_MAGIC = 0x41524331,
+    ARCHIVER_TICK_MS = 500,
+    ARCHIVER_RETRY_MS = 3000,
+    ARCHIVER_HANGS_MS = 20000, /* then the turn passes on, well before the other nodes drop the entries */
+    AHEAD_MS = 10000,          /* a follower hears of each commit much sooner */
+    TAKE_OVER_MS = 50000,      /* out of turn, the log keeps the entries of this time and of one interval */
+    NEW_NODE_MS = 60000,       /* a new node gets the rules of its cluster within this time */
+    IDLE_INTERVALS = 30,       /* without a write; then the node looks whether the archive is still there */
+    MARKS = 64,
+    /* What the loop copies before it serves clients again: the log may have to read it from the disk. */
+    STEP_ENTRIES = 256,
+    STEP_BYTES = 256 * 1024,
+};
+
+#define say(a, ...) log_line((a)->config.log, (a)->config.ctx, __VA_ARGS__)
+
+enum archiver_metric { M_OBJECTS, M_BYTES, M_FAILURES, M_HOLES, M_INDEX, M_COMPLETE, ARCHIVER_METRICS };
+
+static const struct metric archiver_metric_table[ARCHIVER_METRICS] = {
+    [M_OBJECTS] = {METRIC_COUNTER, "quorate_archive_written_objects_total", NULL,
+                   "Objects that this node wrote to the archive of the log."},
+    [M_BYTES] = {METRIC_COUNTER, "quorate_archive_written_bytes_total", NULL, "Bytes of these objects."},
+    [M_FAILURES] = {METRIC_COUNTER, "quorate_archive_failures_total", NULL,
+                    "Attempts to archive the log that failed, or got no answer."},
+    [M_HOLES] = {METRIC_COUNTER, "quorate_archive_holes_total", NULL,
+                 "Holes that this node had to leave in the archive of the log."},
+    [M_INDEX] = {METRIC_GAUGE, "quorate_archive_last_index", NULL,
+                 "Last log entry that this node knows to be archived."},
+    [M_COMPLETE] = {METRIC_GAUGE_MILLI, "quorate_archive_complete_timestamp_seconds", NULL,
+                    "Unix time up to which this node knows the archive to have all writes; 0: never."},
+};
+
+enum archiver_state { ARCHIVER_IDLE, ARCHIVER_LOOKING, ARCHIVER_ARCHIVING };
+
+struct archiver {
+    OBJECT_MAGIC;
+    struct archiver_config config;
+    struct env *env;
+    struct env_timer *timer;
+    struct archive_job *job;
+    enum archiver_state state;
+    bool turn, hangs;
+    struct history_mark position; /* of the node, as of the last tick */
+    uint64_t drawing;   /* an entry that draws the id of the history, or is later; 0: none is known */
+    bool other_history; /* ERROR says that */
+    uint64_t due_ms;    /* monotonic, as the next one: no LOOK, or no object that has room, before */
+    uint64_t step_ms;   /* when the job's last step began */
+    /* While ARCHIVING. */
+    struct archive_object collected; /* behind what the job has got */
+    struct archive_mark expected;    /* the archive's last entry, until the log has shown the same */
+    uint64_t ahead;                  /* backup_place_ahead(): nothing is collected before the next LOOK */
+    uint64_t ahead_ms;               /* for so long the archive has had more than the cluster has committed */
+    bool has_entries;                /* the archive has had some: missing ones are a hole */
+    uint64_t first_last;             /* of the log, when this archiver began */
+    bool puts_again;                 /* as archive_writer_put() demands after an object */
+    uint64_t collected_ms, put_ms;   /* Unix time at which COLLECTED, and the job's object, had all */
+    uint64_t unreadable;             /* an entry that the log failed to give */
+    /* The log keeps the entries behind KEPT. MARKS are its ends of the last minute or so. */
+    uint64_t kept, marks[MARKS], marked_ms;
+    unsigned mark;
+    /* A backup is wanted while the newest one is before WANTED_BACKUP. */
+    uint64_t wanted_backup, newest_backup;
+    uint64_t other_sqlite_backup; /* the index of a backup by another SQLite; 0: none */
+    uint64_t new_until_ms;
+    uint8_t command_version;
+    /* What is told. */
+    struct metric metrics[ARCHIVER_METRICS];
+    uint64_t hole_first, hole_last;
+    char error[ERROR_TEXT_MAX];
+};
+
+static uint64_t tick_ms_of(const struct archiver *a)
+{
+    return a->config.every_ms < ARCHIVER_TICK_MS ? a->config.every_ms : ARCHIVER_TICK_MS;
+}
+
+/* ---- failures ---- */
+
+static void report_failure(struct archiver *a, const struct error *why)
+{
+    struct error advised = *why;
+
+    path_advice_add(&advised, a->config.target.dir, true);
+    snprintf(a->error, sizeof a->error, "%s", advised.text);
+    a->other_history = false;
+    metric_add(&a->metrics[M_FAILURES], 1);
+    say(a, "archive_failed error=\"%s\"", a->error);
+}
+
+static void report_success(struct archiver *a)
+{
+    if (a->error[0] != '\0') {
+        a->error[0] = '\0';
+        say(a, "archive_resumed index=%" PRId64, metric_get(&a->metrics[M_INDEX]));
+    }
+}
+
+static void become_idle(struct archiver *a, uint64_t for_ms)
+{
+    a->state = ARCHIVER_IDLE;
+    a->due_ms = env_now_ms(a->env) + for_ms;
+    archive_object_close(&a->collected);
+}
+
+/* The log still has what is dropped here. */
+static void fail_attempt(struct archiver *a, const struct error *why)
+{
+    report_failure(a, why);
+    become_idle(a, a->config.every_ms < ARCHIVER_RETRY_MS ? a->config.every_ms : ARCHIVER_RETRY_MS);
+}
+
+static void notice_hanging(struct archiver *a)
+{
+    struct error why;
+
+    if (a->job->busy && !a->hangs && env_now_ms(a->env) - a->step_ms >= ARCHIVER_HANGS_MS) {
+        a->hangs = true;
+        error_set(&why, Q_TIMEOUT, "%s has not answered for %d s", a->config.target.dir,
+                  ARCHIVER_HANGS_MS / 1000);
+        report_failure(a, &why);
+    }
+}
+
+/* ---- backups that the archive needs ---- */
+
+static void want_backup(struct archiver *a, uint64_t index)
+{
+    a->wanted_backup = index > a->wanted_backup ? index : a->wanted_backup;
+}
+
+/* After a crash the node applies its log again: the rules in it are not new. */
+static uint8_t version_at_start(struct replica *r, const struct replica_status *status)
+{
+    struct log_entry entry;
+    struct batch batch;
+    struct error ignored;
+
+    for (uint64_t index = status->log_last; index > status->applied; index--) {
+        if (replica_entry(r, index, &entry, &ignored) != 0) {
+            break;
+        }
+        if (entry.type == LOG_COMMANDS && batch_decode(entry.data, entry.len, &batch, &ignored) == 0) {
+            return batch.command_version;
+        }
+    }
+    return status->command_version;
+}
+
+/* So that a restore of a later moment needs neither the old rules nor the old SQLite. */
+static void notice_upgrade(struct archiver *a, const struct replica_status *status)
+{
+    if (status->command_version > a->command_version && env_now_ms(a->env) >= a->new_until_ms) {
+        want_backup(a, status->applied);
+    }
+    a->command_version =
+        status->command_version > a->command_version ? status->command_version : a->command_version;
+    if (a->other_sqlite_backup != 0 && status->sqlite_differs[0] == '\0') {
+        want_backup(a, a->other_sqlite_backup + 1);
+    }
+}
+
+/* ---- from the log to an object ---- */
+
+/* The committed entries that may be archived now. An object must have the id that its entries draw. */
+static struct replica_committed archivable(const struct archiver *a)
+{
+    struct replica_committed log = replica_committed(a->config.replica);
+
+    if (a->drawing != 0 && !history_id_is_drawn(&a->position.id) && log.last >= a->drawing) {
+        log.last = a->drawing - 1;
+    }
+    return log;
+}
+
+static bool needs_id(const struct archive_entry *entry)
+{
+    struct batch batch;
+
+    return entry->type == ARCHIVE_COMMANDS && batch_decode(entry->data, entry->len, &batch, NULL) == 0 &&
+           command_version_has(batch.command_version, ABILITY_HISTORY);
+}
+
+/* COLLECTED is empty. It goes on behind INDEX; the entries up to there are lost. */
+static void leave_hole(struct archiver *a, uint64_t index)
+{
+    if (a->has_entries) {
+        a->hole_first = a->collected.last + 1;
+        a->hole_last = index;
+        metric_add(&a->metrics[M_HOLES], 1);
+        say(a, "archive_hole first=%" PRIu64 " last=%" PRIu64 " dir=\"%s\"", a->hole_first, a->hole_last,
+            a->config.target.dir);
+    }
+    want_backup(a, index);
+    archive_object_begin(&a->collected, index, 0);
+}
+
+static int read_entry(struct archiver *a, uint64_t index, struct archive_entry *ret_entry, struct error *e)
+{
+    struct log_entry entry;
+
+    if (replica_entry(a->config.replica, index, &entry, e) != 0) {
+        a->unreadable = index;
+        return error_wrap(e, "cannot read entry %" PRIu64 " of the log", index);
+    }
+    *ret_entry = (struct archive_entry){.index = index,
+                                        .term = entry.term,
+                                        .type = (uint8_t)entry.type,
+                                        .data = entry.data,
+                                        .len = entry.len};
+    return 0;
+}
+
+static int refuse_other_history(const struct archiver *a, uint64_t index, struct error *e)
+{
+    struct history_mark found = a->position;
+
+    found.index = index;
+    return history_mark_refuse(&a->position, &found, a->config.target.dir, e);
+}
+
+/* Where ids do not tell, an entry that both the archive and the log have does. */
+static int check_history(struct archiver *a, const struct replica_committed *log, struct error *e)
+{
+    const struct archive_mark *expected = &a->expected;
+    struct archive_entry entry = {.index = 0};
+    uint64_t last = a->ahead != 0 ? a->ahead : a->collected.last;
+
+    if (a->ahead != 0 || last > log->last) {
+        /* By ticks, not by the clock: the process may have been paused. */
+        a->ahead_ms += last > log->leader_commit ? tick_ms_of(a) : 0;
+        return a->ahead_ms >= AHEAD_MS ? refuse_other_history(a, last, e) : 0;
+    }
+    if (expected->index > log->before && expected->index != a->unreadable) {
+        TRY(read_entry(a, expected->index, &entry, e));
+        struct archive_mark own = archive_mark_of(&entry);
+        if (own.term != expected->term || own.sum != expected->sum) {
+            return refuse_other_history(a, expected->index, e);
+        }
+    }
+    a->expected.index = 0;
+    a->ahead_ms = 0;
+    return 0;
+}
+
+static bool is_full(const struct archive_object *o)
+{
+    return o->records.len >= ARCHIVE_FULL_BYTES;
+}
+
+/* Whether the next entry is not to be had. One that was unreadable has had its chance at another node. */
+static bool is_before_hole(const struct archiver *a, const struct replica_committed *log)
+{
+    return a->collected.last < log->before || a->collected.last + 1 == a->unreadable;
+}
+
+static bool can_collect(const struct archiver *a, const struct replica_committed *log)
+{
+    return a->ahead == 0 && a->collected.last < log->last && !is_full(&a->collected) &&
+           !is_before_hole(a, log);
+}
+
+static int copy_entries(struct archiver *a, const struct replica_committed *log, struct error *e)
+{
+    struct archive_object *o = &a->collected;
+    size_t until = o->records.len + STEP_BYTES;
+    struct archive_entry entry;
+    int rv = 0;
+
+    if (can_collect(a, log) && archive_object_is_empty(o)) {
+        archive_object_begin(o, o->last, replica_entry_term(a->config.replica, o->last));
+    }
+    for (unsigned i = 0; rv == 0 && i < STEP_ENTRIES && o->records.len < until && can_collect(a, log); i++) {
+        rv = read_entry(a, o->last + 1, &entry, e);
+        if (rv == 0 && !history_id_is_drawn(&a->position.id) && needs_id(&entry)) {
+            a->drawing = entry.index;
+            break;
+        }
+        rv = rv == 0 ? archive_object_add(o, &entry, e) : rv;
+    }
+    o->history = a->position.id;
+    return rv;
+}
+
+/* One step of it. */
+static int collect_entries(struct archiver *a, const struct replica_committed *log, struct error *e)
+{
+    int rv = check_history(a, log, e);
+
+    if (rv != 0 || a->ahead != 0) {
+        return rv;
+    }
+    if (is_before_hole(a, log) && archive_object_is_empty(&a->collected)) {
+        leave_hole(a, a->collected.last < log->before ? log->before : a->unreadable);
+    }
+    rv = copy_entries(a, log, e);
+    if (rv == 0 && a->turn && a->collected.last == replica_committed(a->config.replica).last) {
+        a->collected_ms = env_wall_ms(a->env);
+    }
+    return rv;
+}
+
+/* ---- the steps of the job ---- */
+
+static void run_step(struct archiver *a, enum archive_step step)
+{
+    a->step_ms = env_now_ms(a->env);
+    archive_job_run(a->job, step);
+}
+
+static void start_look(struct archiver *a, const struct replica_status *status)
+{
+    a->job->writer.node = status->id;
+    a->job->writer.owner = a->position;
+    a->state = ARCHIVER_LOOKING;
+    run_step(a, ARCHIVE_LOOK);
+}
+
+/* The two objects change places, so their memory is used again. */
+static void start_put(struct archiver *a)
+{
+    struct archive_object spare = a->job->object;
+
+    a->job->object = a->collected;
+    a->collected = spare;
+    archive_object_begin(&a->collected, a->job->object.last, 0);
+    a->puts_again = !archive_object_is_empty(&a->job->object);
+    a->put_ms = a->collected_ms;
+    if (a->puts_again) {
+        a->due_ms = env_now_ms(a->env) + a->config.every_ms;
+    }
+    run_step(a, ARCHIVE_PUT);
+}
+
+static void note_archived(struct archiver *a, uint64_t index)
+{
+    metric_set(&a->metrics[M_INDEX], (int64_t)index);
+    a->kept = index > 0 ? index - 1 : 0; /* the last entry stays for check_history() */
+}
+
+static void after_archive_look(struct archiver *a)
+{
+    const struct archive_writer *w = &a->job->writer;
+    bool has_range = w->range.last > w->oldest_backup;
+    uint64_t last = has_range ? w->range.last : w->oldest_backup;
+
+    a->state = ARCHIVER_ARCHIVING;
+    a->due_ms = 0;
+    a->puts_again = false;
+    a->ahead = a->job->ahead;
+    a->ahead_ms = 0;
+    a->expected = has_range ? w->last_entry : (struct archive_mark){.index = 0};
+    a->other_sqlite_backup = w->other_sqlite && a->ahead == 0 ? w->newest_backup : 0;
+    archive_object_begin(&a->collected, last, 0);
+    if (a->ahead == 0) {
+        /* A prune may have emptied an archive that another node has written since this one runs. */
+        a->has_entries = a->has_entries || w->range.last > 0 || w->oldest_backup > a->first_last;
+        want_backup(a, has_range && w->range.first > 1 ? w->range.first - 1 : 1);
+        note_archived(a, last);
+    }
+}
+
+static void after_archive_put(struct archiver *a)
+{
+    const struct archive_job *job = a->job;
+
+    a->has_entries = true;
+    metric_add(&a->metrics[M_OBJECTS], job->bytes > 0);
+    metric_add(&a->metrics[M_BYTES], (int64_t)job->bytes);
+    metric_set(&a->metrics[M_COMPLETE], (int64_t)a->put_ms);
+    note_archived(a, job->object.last);
+    report_success(a);
+}
+
+/* ---- what is done next ---- */
+
+static bool is_put_due(const struct archiver *a, const struct replica_committed *log)
+{
+    bool is_time = env_now_ms(a->env) >= a->due_ms;
+
+    if (can_collect(a, log)) {
+        return false;
+    }
+    if (archive_object_is_empty(&a->collected)) {
+        return a->puts_again && is_time;
+    }
+    return is_time || !a->turn || is_full(&a->collected) || is_before_hole(a, log);
+}
+
+/* Returns whether there is more to collect at once. */
+static bool archive_some(struct archiver *a)
+{
+    struct replica_committed log = archivable(a);
+    struct error e;
+
+    if (collect_entries(a, &log, &e) != 0) {
+        fail_attempt(a, &e);
+        a->other_history = e.code == Q_MISMATCH;
+        return false;
+    }
+    if (a->job->busy) {
+        return can_collect(a, &log);
+    }
+    if (is_put_due(a, &log)) {
+        start_put(a);
+        if (!a->turn) {
+            become_idle(a, 0);
+        }
+    } else if (archive_object_is_empty(&a->collected) && !a->turn) {
+        become_idle(a, 0);
+    } else if (archive_object_is_empty(&a->collected) && a->ahead == 0 && a->collected.last == log.last) {
+        metric_set(&a->metrics[M_COMPLETE], (int64_t)a->collected_ms);
+        report_success(a);
+        if (env_now_ms(a->env) - a->step_ms >= IDLE_INTERVALS * a->config.every_ms) {
+            become_idle(a, 0);
+        }
+    }
+    return a->state == ARCHIVER_ARCHIVING && can_collect(a, &log);
+}
+
+/* Time counts only while the cluster works: without a leader no node archives. */
+static void mark_log_end(struct archiver *a, const struct replica_status *status)
+{
+    uint64_t now = env_now_ms(a->env);
+
+    if (!status->ready || now - a->marked_ms < (a->config.every_ms + TAKE_OVER_MS) / (MARKS - 1)) {
+        return;
+    }
+    a->marked_ms = now;
+    a->marks[a->mark] = status->applied;
+    a->mark = (a->mark + 1) % MARKS;
+    if (!a->turn && a->marks[a->mark] > a->kept) {
+        a->kept = a->marks[a->mark];
+    }
+}
+
+/* A purge of the log waits until the entries are copied, but not for a directory that fails. */
+static void keep_entries(struct archiver *a)
+{
+    bool copies = a->state == ARCHIVER_ARCHIVING && a->ahead == 0 && !archiver_fails(a);
+
+    replica_keep_log(a->config.replica, a->kept, copies ? a->collected.last : UINT64_MAX);
+}
+
+static void go_on_archiving(struct archiver *a)
+{
+    bool more = a->state == ARCHIVER_ARCHIVING && archive_some(a);
+
+    keep_entries(a);
+    /* A millisecond, so that the loop looks at its sockets in between. */
+    env_timer_start(a->env, a->timer, env_now_us(a->env) + (more ? 1 : tick_ms_of(a)) * 1000);
+}
+
+/* Whether the node knows more of its history than at the last LOOK, so that it may belong elsewhere. */
+static bool looks_again(const struct archiver *a)
+{
+    const struct history_mark *then = &a->job->writer.owner;
+
+    return history_id_is_drawn(&a->position.id) != history_id_is_drawn(&then->id) ||
+           (a->ahead != 0 && a->position.index != then->index);
+}
+
+static void on_archiver_tick(void *owner)
+{
+    struct archiver *a = CAST(struct archiver, owner, ARCHIVER_MAGIC);
+    struct replica_status status;
+
+    replica_status(a->config.replica, &status);
+    a->turn = backups_is_turn(&status);
+    a->position = status.position;
+    notice_upgrade(a, &status);
+    notice_hanging(a);
+    mark_log_end(a, &status);
+    if (a->state == ARCHIVER_ARCHIVING && a->turn && !a->job->busy && looks_again(a)) {
+        become_idle(a, 0);
+    }
+    if (a->state == ARCHIVER_IDLE && !a->job->busy) {
+        if (a->turn && env_now_ms(a->env) >= a->due_ms) {
+            start_look(a, &status);
+        } else if (!a->turn && status.ready) {
+            a->error[0] = '\0'; /* it is the task of another node now */
+        }
+    }
+    go_on_archiving(a);
+}
+
+static void on_job_done(void *owner, const struct error *failed)
+{
+    struct archiver *a = CAST(struct archiver, owner, ARCHIVER_MAGIC);
+
+    a->hangs = false;
+    if (failed != NULL) {
+        fail_attempt(a, failed);
+    } else {
+        a->newest_backup = a->job->writer.newest_backup;
+        (a->job->step == ARCHIVE_LOOK ? after_archive_look : after_archive_put)(a);
+    }
+    go_on_archiving(a);
+}
+
+/* ---- the interface ---- */
+
+int archiver_new(const struct archiver_config *config, struct archiver **ret_archiver, struct error *e)
+{
+    struct archiver *a = calloc(1, sizeof *a);
+    struct env *env = config->env;
+    struct replica_status status;
+
+    if (a == NULL || (a->timer = env_timer_new(env, on_archiver_tick, a)) == NULL ||
+        (a->job = archive_job_new(env, &config->target, on_job_done, a)) == NULL) {
+        env_timer_free(env, a != NULL ? a->timer : NULL);
+        free(a);
+        return error_set(e, Q_NOMEM, "out of memory for the archive of the log");
+    }
+    replica_status(config->replica, &status);
+    a->magic = ARCHIVER_MAGIC;
+    a->config = *config;
+    a->env = env;
+    a->command_version = version_at_start(config->replica, &status);
+    a->new_until_ms = status.log_last <= 1 ? env_now_ms(env) + NEW_NODE_MS : 0;
+    a->first_last = status.log_last;
+    memcpy(a->metrics, archiver_metric_table, sizeof archiver_metric_table);
+    go_on_archiving(a);
+    *ret_archiver = a;
+    return 0;
+}
+
+void archiver_finish(struct archiver *a)
+{
+    struct replica_status status;
+    struct error ignored;
+
+    replica_status(a->config.replica, &status);
+    a->position = status.position;
+    struct replica_committed log = archivable(a);
+    bool copies = a->state == ARCHIVER_ARCHIVING && check_history(a, &log, &ignored) == 0;
+    while (copies && can_collect(a, &log)) {
+        copies = copy_entries(a, &log, &ignored) == 0;
+        log = archivable(a);
+    }
+}
+
+void archiver_free(struct archiver *a)
+{
+    if (a == NULL) {
+        return;
+    }
+    for (unsigned i = 0; i < ARCHIVER_METRICS && a->metrics[i].link.next != NULL; i++) {
+        list_remove(&a->metrics[i].link);
+    }
+    archive_job_leave(a->job, &a->collected);
+    env_timer_free(a->env, a->timer);
+    a->magic = 0;
+    free(a);
+}
+
+bool archiver_fails(const struct archiver *a)
+{
+    return a->error[0] != '\0';
+}
+
+int archiver_check_history(const struct archiver *a, struct error *e)
+{
+    return archiver_fails(a) && a->other_history && a->ahead == 0 ? error_set(e, Q_MISMATCH, "%s", a->error)
+                                                                  : 0;
+}
+
+uint64_t archiver_wanted_backup(const struct archiver *a)
+{
+    return a->state == ARCHIVER_ARCHIVING && a->wanted_backup > a->newest_backup ? a->wanted_backup : 0;
+}
+
+void archiver_note_backup(struct archiver *a, uint64_t index)
+{
+    a->newest_backup = index > a->newest_backup ? index : a->newest_backup;
+}
+
+static void put_metric(const struct archiver *a, struct json *j, const char *key, enum archiver_metric metric)
+{
+    js_put_unsigned(j, key, (uint64_t)metric_get(&a->metrics[metric]));
+}
+
+void archiver_put_status(const struct archiver *a, struct json *j)
+{
+    js_put_object(j, "log");
+    put_metric(a, j, "last_index", M_INDEX);
+    put_metric(a, j, "complete_ms", M_COMPLETE);
+    put_metric(a, j, "objects", M_OBJECTS);
+    put_metric(a, j, "bytes", M_BYTES);
+    put_metric(a, j, "failures", M_FAILURES);
+    put_metric(a, j, "holes", M_HOLES);
+    js_put_unsigned(j, "hole_first", a->hole_first);
+    js_put_unsigned(j, "hole_last", a->hole_last);
+    js_put_string(j, "error", a->error);
+    js_end_object(j);
+}
+
+void archiver_metrics(struct archiver *a, struct metrics *metrics)
+{
+    metrics_register(metrics, a->metrics, ARCHIVER_METRICS);
+}

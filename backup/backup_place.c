@@ -1,0 +1,368 @@
+#include "backup/backup_place.h"
+
+#include <assert.h>
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "backup/format/archive.h"
+#include "backup/own_folders.h"
+#include "backup/s3/bucket.h"
+#include "backup/s3/object_store.h"
+#include "backup/sealed/sealed_backups.h"
+
+enum { FOLDER_DIGITS = 8, FOLDER_BYTES = FOLDER_DIGITS + 1, FOLDERS_MAX = 100000 };
+
+bool backup_place_is_object_store(const char *dir)
+{
+    return bucket_is_named(dir);
+}
+
+/* Such as b2:bucket:path, remote:path or user@host:path. The colon of a time, as in backup-03:00, is none. */
+static bool is_remote_name(const char *dir)
+{
+    size_t n = strcspn(dir, ":/");
+    const unsigned char *colon = (const unsigned char *)dir + n;
+
+    return *colon == ':' &&
+           !(n >= 2 && isdigit(colon[-2]) && isdigit(colon[-1]) && isdigit(colon[1]) && isdigit(colon[2]));
+}
+
+static int check_directory_name(const char *dir, struct error *e)
+{
+    bool is_url = strstr(dir, "://") != NULL;
+
+    if (!is_url && (!is_remote_name(dir) || access(dir, F_OK) == 0)) {
+        return 0;
+    }
+    return error_set(e, Q_INVALID,
+                     "backups go to a directory, to s3://BUCKET/PREFIX or to s3:https://HOST/BUCKET/PREFIX, "
+                     "and to no other %s",
+                     is_url ? "URL" : "remote place; for a directory with a colon in its name, write ./NAME");
+}
+
+int backup_place_check_name(const char *dir, struct error *e)
+{
+    struct bucket bucket;
+
+    return bucket_is_named(dir) ? bucket_parse(dir, &(struct credentials){.timeout_s = 0}, &bucket, e)
+                                : check_directory_name(dir, e);
+}
+
+static int open_object_store(const struct backup_place_config *config, struct backup_place *place,
+                             struct error *e)
+{
+    TRY(object_store_open(config->env, place->dir, config->credentials_file, &place->objects, e));
+    assert(place->objects != NULL);
+    place->env = place->objects;
+    for (size_t n = strlen(place->dir); place->dir[n - 1] == '/'; n--) {
+        place->dir[n - 1] = '\0';
+    }
+    return 0;
+}
+
+/* The directory or the object store, as it is. *RET_PLACE is the caller's to close, also after a failure. */
+static int open_storage(const struct backup_place_config *config, struct backup_place **ret_place,
+                        struct error *e)
+{
+    size_t n = strlen(config->dir);
+
+    if (n >= WHOLE_FILE_PATH_MAX) {
+        return error_set(e, Q_TOO_BIG, "the name of the backup directory is longer than %d bytes",
+                         WHOLE_FILE_PATH_MAX - 1);
+    }
+    if (!bucket_is_named(config->dir) && check_directory_name(config->dir, e) != 0) {
+        return Q_INVALID;
+    }
+    struct backup_place *place = calloc(1, sizeof *place);
+    if (place == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for a backup directory");
+    }
+    place->env = config->env;
+    memcpy(place->dir, config->dir, n);
+    *ret_place = place;
+    return bucket_is_named(config->dir) ? open_object_store(config, place, e) : 0;
+}
+
+static int open_sealing(const struct backup_place_config *config, enum backup_use use,
+                        struct backup_place *place, struct error *e)
+{
+    const struct sealed_backups_config sealing = {.below = place->env,
+                                                  .dir = place->dir,
+                                                  .key_file = config->key_file,
+                                                  .creates = use == BACKUP_CREATE,
+                                                  .writes = use != BACKUP_READ};
+    int rv = sealed_backups_open(&sealing, &place->sealed, e);
+
+    if (place->sealed != NULL) {
+        place->env = place->sealed;
+    }
+    return rv;
+}
+
+/* ---- the folder of a history ---- */
+
+static void collect_folder(void *ctx, const char *name)
+{
+    if (strlen(name) == FOLDER_DIGITS && strspn(name, "0123456789abcdef") == FOLDER_DIGITS) {
+        buf_put_bytes(ctx, name, FOLDER_BYTES);
+    }
+}
+
+/* Initializes RET_NAMES, also after a failure. */
+static int list_folders(const struct backup_place *place, struct buf *ret_names, struct error *e)
+{
+    buf_init(ret_names, (size_t)FOLDERS_MAX * FOLDER_BYTES);
+    int rv = env_list_dir(place->env, place->dir, collect_folder, ret_names, e);
+
+    if (rv != 0 && rv != Q_NOT_FOUND) {
+        return error_wrap(e, "backup directory %s", place->dir);
+    }
+    return buf_check(ret_names, "the folders of a backup directory", e);
+}
+
+static bool has_folder(const struct buf *names, const char *name)
+{
+    for (size_t at = 0; at < names->len; at += FOLDER_BYTES) {
+        if (strcmp((const char *)names->data + at, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void note_file(void *ctx, UNUSED const char *name)
+{
+    *(bool *)ctx = true;
+}
+
+/* It needs no key. What cannot be listed may hold anything. */
+static bool holds_data(struct env *env, const char *dir)
+{
+    static const char *const parts[] = {"manifests", "log", "chunks"};
+    char path[WHOLE_FILE_PATH_MAX];
+    bool found = false;
+
+    for (size_t i = 0; !found && i < sizeof parts / sizeof parts[0]; i++) {
+        int rv = whole_file_path(dir, parts[i], path, NULL);
+
+        rv = rv == 0 ? env_list_dir(env, path, note_file, &found, NULL) : rv;
+        found = found || (rv != 0 && rv != Q_NOT_FOUND);
+    }
+    return found;
+}
+
+/* The snapshots of a node are no backups: its directory is refused where it is opened. */
+static int read_ends(struct backup_place *place, struct error *e)
+{
+    struct manifest newest;
+
+    if (place->objects == NULL && whole_file_is_there(place->env, place->dir, "meta")) {
+        return 0;
+    }
+    int rv = catalog_read_newest(place->env, place->dir, &newest, e);
+    if (rv == 0) {
+        place->backup = history_mark_of(&newest);
+        manifest_close(&newest);
+    }
+    rv = rv == 0 || rv == Q_NOT_FOUND ? archive_find_end(place->env, place->dir, &place->archive, e) : rv;
+    return rv == 0 ? 0 : error_wrap(e, "backup directory %s", place->dir);
+}
+
+/* NULL: nothing in PLACE has this verdict. */
+static const struct history_mark *find_verdict(const struct backup_place *place,
+                                               const struct history_mark *owner, enum history_verdict verdict)
+{
+    const struct history_mark *const ends[] = {&place->archive, &place->backup};
+
+    for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++) {
+        if (ends[i]->index != 0 && history_mark_judge(owner, ends[i]) == verdict) {
+            return ends[i];
+        }
+    }
+    return NULL;
+}
+
+/* Moves PLACE, which is not sealed yet, to FOLDER of TOP, or with NULL to TOP, and reads where its backups
+ * and its archive end. It changes nothing there. Errors: also Q_MISMATCH they are not the owner's. */
+static int try_folder(const struct backup_place_config *config, const char *top, const char *folder,
+                      struct backup_place *place, struct error *e)
+{
+    struct env *stored = place->env;
+    int rv = 0;
+
+    place->backup = place->archive = (struct history_mark){.index = 0};
+    if (folder != NULL) {
+        rv = whole_file_path(top, folder, place->dir, e);
+    } else {
+        snprintf(place->dir, sizeof place->dir, "%s", top);
+    }
+    rv = rv == 0 ? open_sealing(config, BACKUP_READ, place, e) : rv;
+    rv = rv == 0 ? read_ends(place, e) : rv;
+    sealed_backups_close(place->sealed);
+    place->sealed = NULL;
+    place->env = stored;
+    if (rv != 0) {
+        return rv == Q_NOT_FOUND ? 0 : rv;
+    }
+    const struct history_mark *other = find_verdict(place, config->owner, HISTORY_OTHER);
+    return other != NULL ? history_mark_refuse(config->owner, other, place->dir, e) : 0;
+}
+
+/* PLACE has another history. A cluster that has other members and began empty was more likely given the wrong
+ * directory, and is refused. Clusters may share the prefix of an object store. */
+static bool gets_folder(const struct backup_place *place, const struct history_mark *owner)
+{
+    const struct history_id *id = &owner->id;
+    bool has_restored_data = id->began && (!history_id_is_drawn(id) || id->before_ms != 0);
+
+    return place->objects != NULL || has_restored_data ||
+           history_mark_shares_cluster(owner, &place->backup) ||
+           history_mark_shares_cluster(owner, &place->archive);
+}
+
+/* A history that has a folder keeps it, also after the backups above it were deleted. */
+static int try_folders(const struct backup_place_config *config, const char *top, const struct buf *names,
+                       struct backup_place *place, struct error *e)
+{
+    const struct history_mark *owner = config->owner;
+    bool has_id = history_id_is_drawn(&owner->id);
+    char of_history[FOLDER_BYTES], of_cluster[FOLDER_BYTES];
+    const uint8_t *id = owner->id.bytes;
+    int rv = Q_MISMATCH;
+
+    snprintf(of_history, sizeof of_history, "%02x%02x%02x%02x", id[0], id[1], id[2], id[3]);
+    snprintf(of_cluster, sizeof of_cluster, "%08" PRIx32, get_le32(owner->cluster_id));
+    if (!has_id || !has_folder(names, of_history)) {
+        bool cluster_has_one = has_folder(names, of_cluster);
+
+        rv = cluster_has_one ? try_folder(config, top, of_cluster, place, e) : rv;
+        rv = rv == Q_MISMATCH ? try_folder(config, top, NULL, place, e) : rv;
+        if (rv == Q_MISMATCH && !cluster_has_one && !gets_folder(place, owner)) {
+            return rv;
+        }
+    }
+    return rv == Q_MISMATCH ? try_folder(config, top, has_id ? of_history : of_cluster, place, e) : rv;
+}
+
+static bool has_others(const struct backup_place *place, const char *top, const struct buf *names)
+{
+    char folder[WHOLE_FILE_PATH_MAX];
+
+    for (size_t at = 0; at < names->len; at += FOLDER_BYTES) {
+        if (whole_file_path(top, (const char *)names->data + at, folder, NULL) == 0 &&
+            strcmp(folder, place->dir) != 0 && holds_data(place->env, folder)) {
+            return true;
+        }
+    }
+    return strcmp(top, place->dir) != 0 && holds_data(place->env, top);
+}
+
+static int choose_folder(const struct backup_place_config *config, struct backup_place *place,
+                         struct error *e)
+{
+    char top[WHOLE_FILE_PATH_MAX];
+    struct buf names;
+    int rv = list_folders(place, &names, e);
+
+    memcpy(top, place->dir, sizeof top);
+    rv = rv == 0 ? try_folders(config, top, &names, place, e) : rv;
+    place->has_others = rv == 0 && has_others(place, top, &names);
+    buf_close(&names);
+    return rv;
+}
+
+/* ---- the interface ---- */
+
+int backup_place_open(const struct backup_place_config *config, enum backup_use use,
+                      struct backup_place **ret_place, struct error *e)
+{
+    struct backup_place *place = NULL;
+    int rv = open_storage(config, &place, e);
+
+    if (rv == 0 && use == BACKUP_CREATE && place->objects == NULL) {
+        rv = own_folders_refuse(config->env, config->dir, Q_CONFLICT, e);
+    }
+    rv = rv == 0 && config->owner != NULL ? choose_folder(config, place, e) : rv;
+    rv = rv == 0 && !config->as_stored ? open_sealing(config, use, place, e) : rv;
+    if (rv != 0) {
+        backup_place_close(place);
+        return rv;
+    }
+    *ret_place = place;
+    return 0;
+}
+
+uint64_t backup_place_ahead(const struct backup_place *place, const struct history_mark *owner)
+{
+    uint64_t last = place->archive.index > place->backup.index ? place->archive.index : place->backup.index;
+
+    return find_verdict(place, owner, HISTORY_AHEAD) != NULL ? last : 0;
+}
+
+int backup_place_check(const struct backup_place *place, const struct manifest *m, uint64_t commit,
+                       struct error *e)
+{
+    const struct history_mark own = history_mark_of(m), *other = find_verdict(place, &own, HISTORY_OTHER);
+
+    if (other == NULL && backup_place_ahead(place, &own) > commit) {
+        other = find_verdict(place, &own, HISTORY_AHEAD);
+    }
+    return other != NULL ? history_mark_refuse(&own, other, place->dir, e) : 0;
+}
+
+bool backup_place_keeps_versions(const struct backup_place *place)
+{
+    return place->objects != NULL && object_store_keeps_versions(place->objects);
+}
+
+void backup_place_close(struct backup_place *place)
+{
+    if (place != NULL) {
+        sealed_backups_close(place->sealed);
+        object_store_close(place->objects);
+        free(place);
+    }
+}
+
+/* The manifest of the newest backup in DIR. */
+static int read_newest(const struct backup_place_config *config, const char *dir, struct manifest *ret_m,
+                       struct error *e)
+{
+    struct backup_place_config there = *config;
+    struct backup_place *place = NULL;
+
+    there.dir = dir;
+    int rv = backup_place_open(&there, BACKUP_READ, &place, e);
+    rv = rv == 0 ? catalog_read_newest(place->env, place->dir, ret_m, e) : rv;
+    backup_place_close(place);
+    return rv;
+}
+
+int backup_place_list_folders(const struct backup_place_config *config,
+                              void (*each)(void *ctx, const char *dir, const struct manifest *newest),
+                              void *ctx, struct error *e)
+{
+    struct backup_place *place = NULL;
+    struct buf names = {.len = 0};
+    int rv = open_storage(config, &place, e);
+
+    rv = rv == 0 ? list_folders(place, &names, e) : rv;
+    for (size_t at = 0; rv == 0 && at < names.len; at += FOLDER_BYTES) {
+        struct manifest newest = {.chunks = 0};
+        char folder[WHOLE_FILE_PATH_MAX];
+        struct error unreadable;
+
+        rv = whole_file_path(place->dir, (const char *)names.data + at, folder, e);
+        if (rv == 0 && holds_data(place->env, folder)) {
+            each(ctx, folder, read_newest(config, folder, &newest, &unreadable) == 0 ? &newest : NULL);
+        }
+        manifest_close(&newest);
+    }
+    buf_close(&names);
+    backup_place_close(place);
+    return rv;
+}

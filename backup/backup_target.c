@@ -1,0 +1,31 @@
+#include "backup/backup_target.h"
+
+#include <stdio.h>
+
+static int copy_option(char to[WHOLE_FILE_PATH_MAX], const char *text, const char *option, struct error *e)
+{
+    return snprintf(to, WHOLE_FILE_PATH_MAX, "%s", text != NULL ? text : "") < WHOLE_FILE_PATH_MAX
+               ? 0
+               : error_set(e, Q_TOO_BIG, "%s is longer than %d bytes", option, WHOLE_FILE_PATH_MAX - 1);
+}
+
+int backup_target_init(struct backup_target *t, const struct backup_place_config *config, struct error *e)
+{
+    int rv = copy_option(t->dir, config->dir, "backup-dir", e);
+
+    t->files_env = config->env;
+    rv = rv == 0 ? copy_option(t->credentials_file, config->credentials_file, "backup-credentials", e) : rv;
+    return rv == 0 ? copy_option(t->key_file, config->key_file, "backup-key-file", e) : rv;
+}
+
+int backup_target_open(const struct backup_target *t, const struct history_mark *owner, enum backup_use use,
+                       struct backup_place **ret_place, struct error *e)
+{
+    const struct backup_place_config config = {.env = t->files_env,
+                                               .dir = t->dir,
+                                               .credentials_file = t->credentials_file,
+                                               .key_file = t->key_file,
+                                               .owner = owner};
+
+    return backup_place_open(&config, use, ret_place, e);
+}

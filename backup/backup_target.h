@@ -1,0 +1,21 @@
+/* backup_target: a copy of the options that say where a node's backups go. A thread that waits for the
+ * directory may outlive the node and its options.
+ *
+ * Threads: any thread; backup_target_open() blocks. */
+#ifndef QUORATE_BACKUP_BACKUP_TARGET_H
+#define QUORATE_BACKUP_BACKUP_TARGET_H
+
+#include "backup/backup_place.h"
+
+struct backup_target {
+    struct env *files_env;
+    char dir[WHOLE_FILE_PATH_MAX], credentials_file[WHOLE_FILE_PATH_MAX], key_file[WHOLE_FILE_PATH_MAX];
+};
+
+/* The owner of CONFIG is not used. Errors: Q_TOO_BIG. */
+int backup_target_init(struct backup_target *t, const struct backup_place_config *config, struct error *e);
+/* As backup_place_open(). */
+int backup_target_open(const struct backup_target *t, const struct history_mark *owner, enum backup_use use,
+                       struct backup_place **ret_place, struct error *e);
+
+#endif

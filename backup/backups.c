@@ -1,0 +1,721 @@
+#include "backup/backups.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/archiver.h"
+#include "backup/backup_turn.h"
+#include "backup/format/backup.h"
+#include "base/log_line.h"
+#include "base/object.h"
+#include "base/whole_file.h"
+#include "cluster/replica/replica_backups.h"
+#include "env/path_advice.h"
+
+enum {
+    BACKUPS_MAGIC = 0x424b5532,
+    DIR_MAGIC = 0x424b5533,
+    TICK_MS = 1000,
+    RETRY_MS = 30000,
+    SNAPSHOT_KEEP_MS = 10 * 60 * 1000,
+    HANGS_MS = 5 * 60 * 1000, /* a step that takes longer is told; to prune a large directory takes a while */
+    STEP_CHUNKS = 8,          /* 2 MiB: the snapshot is asked for in between, and a stop waits for one step */
+};
+
+#define say(b, ...) log_line((b)->config.log, (b)->config.ctx, __VA_ARGS__)
+
+enum counter {
+    C_MADE,
+    C_FAILURES,
+    C_BYTES_NEW,
+    C_CHUNKS_NEW,
+    G_LAST_MS,
+    G_LAST_SECONDS, /* the same in the unit that Prometheus' own functions count in */
+    G_SINCE_MS,
+    G_SINCE_SECONDS,
+    G_RUNNING,
+    COUNTERS
+};
+
+static const struct metric counter_table[COUNTERS] = {
+    [C_MADE] = {METRIC_COUNTER, "quorate_backup_made_total", NULL, "Backups that this node made."},
+    [C_FAILURES] = {METRIC_COUNTER, "quorate_backup_failures_total", NULL,
+                    "Backups that failed, or whose directory does not answer."},
+    [C_BYTES_NEW] = {METRIC_COUNTER, "quorate_backup_written_bytes_total", NULL, "Bytes that backups wrote."},
+    [C_CHUNKS_NEW] = {METRIC_COUNTER, "quorate_backup_written_chunks_total", NULL,
+                      "Chunks that backups wrote."},
+    [G_LAST_MS] = {METRIC_GAUGE, "quorate_backup_last_success_timestamp_ms", NULL,
+                   "Unix time of the newest known backup; 0: none."},
+    [G_RUNNING] = {METRIC_GAUGE, "quorate_backup_running", NULL, "1 while this node makes a backup."},
+    [G_SINCE_MS] = {METRIC_GAUGE, "quorate_backup_running_since_timestamp_ms", NULL,
+                    "Unix time when the running backup began; 0: none."},
+    [G_LAST_SECONDS] = {METRIC_GAUGE_MILLI, "quorate_backup_last_success_timestamp_seconds", NULL,
+                        "Unix time of the newest known backup; 0: none."},
+    [G_SINCE_SECONDS] = {METRIC_GAUGE_MILLI, "quorate_backup_running_since_timestamp_seconds", NULL,
+                         "Unix time when the running backup began; 0: none."},
+};
+
+enum backup_step {
+    PEEK,  /* out of turn: reads NEWEST_MS, and changes nothing; always succeeds */
+    LOOK,  /* opens and locks it, as the place of POSITION: NEWEST_MS */
+    BEGIN, /* a backup of the snapshot INDEX-TERM in SOURCE: MANIFEST; EXISTS if it is there already */
+    COPY,  /* some of the chunks that it lacks; after the last one the backup is there: COMPLETE */
+    PRUNE, /* all but the newest PRUNE.KEEP go */
+    CLOSE, /* always succeeds */
+};
+
+/* The directory, and all that the thread touches: so the owner can leave it, when it closes the directory and
+ * frees itself as soon as the thread has come back. */
+struct dir {
+    OBJECT_MAGIC;
+    struct env *env;
+    struct env_work work;
+    enum backup_step step;
+    /* The loop's. */
+    bool busy;
+    uint64_t began_ms;     /* monotonic: when the step began */
+    struct backups *owner; /* NULL: it has left */
+    /* While BUSY the thread's. */
+    struct backup_target target;
+    struct backup_place *place; /* NULL, as the next one: it is not open */
+    struct backup *backup;
+    struct history_mark position; /* of the node */
+    uint64_t commit;              /* of the cluster, as the node knew last */
+    /* What is to become a backup, and what has become of it. */
+    char source[WHOLE_FILE_PATH_MAX];
+    uint64_t index, term;
+    struct manifest manifest;
+    struct buf encoded;
+    uint32_t next_chunk;
+    bool exists, complete;
+    bool source_bad; /* chunk NEXT_CHUNK of the snapshot, or before that its manifest, is damaged in SOURCE */
+    uint64_t newest_ms;                  /* the newest backup was made then; 0: there is none */
+    uint64_t oldest_index, newest_index; /* of the backups; 0: there is none */
+    bool has_others;                     /* as in struct backup_place */
+    struct backup_prune prune;
+    int rc; /* of the last step */
+    struct error failed;
+};
+
+struct backups {
+    OBJECT_MAGIC;
+    struct backups_config config;
+    struct env_timer *timer;
+    bool running;      /* not IDLE; DIR is busy then, or a snapshot is being taken */
+    uint64_t next_ms;  /* monotonic: not before */
+    uint64_t peek_ms;  /* the same for PEEK */
+    uint64_t began_ms; /* monotonic: when the backup under way began */
+    bool hangs;        /* so it was told of this step */
+    bool waits;        /* after a failure: until NEXT_MS, whatever the archive wants */
+    bool fails;        /* in this turn, for a reason that another node may not have */
+    struct backup_turn turn;
+    struct archiver *archiver; /* NULL: none */
+    struct replica_take take;
+    struct dir *dir;
+    /* What is told. */
+    struct metric counters[COUNTERS];
+    uint64_t last_index, last_bytes_new, oldest_index;
+    bool has_others;
+    char error[ERROR_TEXT_MAX];
+};
+
+/* ---- on the thread ---- */
+
+static void find_oldest(struct dir *d)
+{
+    d->oldest_index = d->backup->catalog->count > 0 ? d->backup->catalog->entry[0].index : 0;
+}
+
+static void close_backup_dir(struct dir *d)
+{
+    backup_close(d->backup);
+    backup_place_close(d->place);
+    d->backup = NULL;
+    d->place = NULL;
+}
+
+static int open_backup_dir(struct dir *d, enum backup_use use)
+{
+    int rv = backup_target_open(&d->target, &d->position, use, &d->place, &d->failed);
+
+    if (rv == 0) {
+        d->has_others = d->place->has_others || backup_place_ahead(d->place, &d->position) > d->commit;
+    }
+    rv = rv == 0 ? backup_open(d->place->env, d->place->dir, use, &d->backup, &d->failed) : rv;
+    if (rv != 0) {
+        close_backup_dir(d);
+    }
+    return rv;
+}
+
+/* A clock that was ahead must not make a backup look fresh until that time has come. */
+static uint64_t made_ms_of(const struct dir *d, const struct catalog_entry *entry)
+{
+    uint64_t now = env_wall_ms(d->env);
+
+    if (entry->made_ms <= now + BACKUP_CLOCKS_DIFFER_MS) {
+        return entry->made_ms;
+    }
+    return entry->time_ms <= now ? entry->time_ms : 0;
+}
+
+/* Backups that may be those of a lost cluster do not count. */
+static int open_and_find_newest(struct dir *d, enum backup_use use)
+{
+    d->newest_ms = d->oldest_index = d->newest_index = 0;
+    if (open_backup_dir(d, use) != 0) {
+        return (int)d->failed.code;
+    }
+    if (backup_place_ahead(d->place, &d->position) > d->commit) {
+        return 0;
+    }
+    find_oldest(d);
+    const struct catalog *catalog = d->backup->catalog;
+    for (const struct catalog_entry *entry = catalog->entry; entry < catalog->entry + catalog->count;
+         entry++) {
+        if (!entry->damaged) {
+            d->newest_ms = made_ms_of(d, entry);
+            d->newest_index = entry->index;
+        }
+    }
+    return 0;
+}
+
+static int backups_look(struct dir *d)
+{
+    return open_and_find_newest(d, BACKUP_CREATE);
+}
+
+/* The node whose turn it is reports what is wrong with the directory. */
+static int peek(struct dir *d)
+{
+    open_and_find_newest(d, BACKUP_READ);
+    close_backup_dir(d);
+    return 0;
+}
+
+static int backups_begin(struct dir *d)
+{
+    int rv = catalog_read(d->env, d->source, d->index, d->term, &d->encoded, &d->manifest, &d->failed);
+
+    d->source_bad = chunk_store_is_damage(rv);
+    rv = rv == 0 ? backup_place_check(d->place, &d->manifest, d->commit, &d->failed) : rv;
+    rv = rv == 0 ? backup_begin(d->backup, &d->manifest, &d->failed) : rv;
+    d->exists = rv == Q_CONFLICT; /* nothing has changed since the last one */
+    return d->exists ? 0 : rv;
+}
+
+static int copy_backups(struct dir *d)
+{
+    unsigned left = STEP_CHUNKS;
+    int rv = 0;
+
+    while (rv == 0 && left > 0 && backup_missing(d->backup, d->next_chunk, &d->next_chunk)) {
+        rv = chunk_store_read(d->env, d->source, &d->manifest.chunk[d->next_chunk], &d->encoded, &d->failed);
+        d->source_bad = chunk_store_is_damage(rv);
+        if (rv == 0) {
+            rv = backup_put(d->backup, d->next_chunk, false, d->encoded.data, d->encoded.len, &d->failed);
+            d->source_bad = rv == Q_CORRUPT;
+        }
+        if (rv != 0) {
+            error_wrap(&d->failed, "chunk %" PRIu32 " of snapshot %" PRIu64 "-%" PRIu64, d->next_chunk,
+                       d->index, d->term);
+        }
+        left--;
+    }
+    if (rv == 0 && left > 0) {
+        rv = backup_commit(d->backup, &d->failed);
+        d->complete = rv == 0;
+    }
+    if (rv == Q_NO_SPACE && backup_make_room(d->backup)) {
+        d->next_chunk = 0;
+        rv = 0;
+    }
+    return rv;
+}
+
+/* Also if no backup is too many: an interrupted run may have left chunks with data that was deleted since. */
+static int prune(struct dir *d)
+{
+    d->prune = (struct backup_prune){.keep = d->prune.keep};
+    find_oldest(d);
+    TRY(backup_prune(d->backup, &d->prune, &d->failed));
+    find_oldest(d);
+    return 0;
+}
+
+static int close_all(struct dir *d)
+{
+    close_backup_dir(d);
+    manifest_close(&d->manifest);
+    buf_close(&d->encoded);
+    d->next_chunk = 0;
+    d->exists = d->complete = d->source_bad = false;
+    return 0;
+}
+
+static struct dir *dir_of(struct env_work *work)
+{
+    return CAST(struct dir, CONTAINER_OF(work, struct dir, work), DIR_MAGIC);
+}
+
+static void on_thread(struct env_work *work)
+{
+    static int (*const steps[])(struct dir *) = {
+        [PEEK] = peek,         [LOOK] = backups_look, [BEGIN] = backups_begin,
+        [COPY] = copy_backups, [PRUNE] = prune,       [CLOSE] = close_all};
+    struct dir *d = dir_of(work);
+
+    d->rc = steps[d->step](d);
+}
+
+static void on_left(struct env_work *work)
+{
+    struct dir *d = dir_of(work);
+
+    close_all(d);
+    d->magic = 0;
+    free(d);
+}
+
+/* ---- on the loop ---- */
+
+static void on_step_done(struct backups *b);
+
+static void backups_run(struct dir *d, enum backup_step step)
+{
+    assert(!d->busy);
+    d->began_ms = env_now_ms(d->env);
+    d->step = step;
+    d->busy = true;
+    env_run(d->env, &d->work);
+}
+
+static void backups_leave(struct dir *d)
+{
+    d->owner = NULL;
+    if (d->busy) {
+        return; /* on_done() or on_left() goes on */
+    }
+    if (d->backup != NULL) {
+        backups_run(d, CLOSE);
+    } else {
+        on_left(&d->work);
+    }
+}
+
+static void on_done(struct env_work *work)
+{
+    struct dir *d = dir_of(work);
+
+    d->busy = false;
+    if (d->owner != NULL) {
+        on_step_done(d->owner);
+    } else {
+        backups_leave(d);
+    }
+}
+
+/* AT is the gauge in ms; that in seconds follows it. */
+static void set_time(struct backups *b, enum counter at, uint64_t ms)
+{
+    metric_set(&b->counters[at], (int64_t)ms);
+    metric_set(&b->counters[at + 1], (int64_t)ms);
+}
+
+static void set_running(struct backups *b, bool running)
+{
+    b->running = running;
+    metric_set(&b->counters[G_RUNNING], running);
+    set_time(b, G_SINCE_MS, running ? env_wall_ms(b->config.env) : 0);
+}
+
+static void rest(struct backups *b, uint64_t ms)
+{
+    b->next_ms = env_now_ms(b->config.env) + ms;
+    if (b->dir->backup != NULL) {
+        backups_run(b->dir, CLOSE);
+    } else {
+        set_running(b, false);
+    }
+}
+
+static uint64_t retry_ms(const struct backups *b)
+{
+    return b->config.every_ms < RETRY_MS ? b->config.every_ms : RETRY_MS;
+}
+
+static void backups_fail(struct backups *b, const struct error *why)
+{
+    struct error advised = *why;
+
+    path_advice_add(&advised, b->config.dir, true);
+    snprintf(b->error, sizeof b->error, "%s", advised.text);
+    b->waits = true;
+    b->fails = why->code != Q_CONFLICT; /* the lock would be as busy for another node */
+    metric_add(&b->counters[C_FAILURES], 1);
+    say(b, "backup_failed error=\"%s\" retry_ms=%" PRIu64, b->error, retry_ms(b));
+    rest(b, retry_ms(b));
+}
+
+/* The directory is not busy. */
+static void note_position(struct backups *b)
+{
+    struct replica_status status;
+    uint64_t leader_commit = replica_committed(b->config.replica).leader_commit;
+
+    replica_status(b->config.replica, &status);
+    b->dir->position = status.position;
+    b->dir->commit = status.commit > leader_commit ? status.commit : leader_commit;
+}
+
+static void start_looking(struct backups *b, enum backup_step step)
+{
+    note_position(b);
+    backups_run(b->dir, step);
+}
+
+/* The archiver compares entries, and so finds another history where ids do not tell. */
+static bool fail_for_archive(struct backups *b)
+{
+    struct error e;
+    bool fails = b->archiver != NULL && archiver_check_history(b->archiver, &e) != 0;
+
+    if (fails) {
+        backups_fail(b, &e);
+    }
+    return fails;
+}
+
+static void on_taken(struct replica_take *take, const struct error *failed)
+{
+    struct backups *b = CAST(struct backups, CONTAINER_OF(take, struct backups, take), BACKUPS_MAGIC);
+
+    if (failed != NULL) {
+        backups_fail(b, failed);
+        return;
+    }
+    if (fail_for_archive(b)) {
+        return;
+    }
+    note_position(b);
+    b->dir->index = take->index;
+    b->dir->term = take->term;
+    snprintf(b->dir->source, sizeof b->dir->source, "%s", replica_snapshot_dir(b->config.replica));
+    backups_run(b->dir, BEGIN);
+}
+
+static void clear_failure(struct backups *b)
+{
+    b->error[0] = 0;
+    b->fails = false;
+}
+
+static void note_backup_at(struct backups *b, uint64_t index)
+{
+    if (b->archiver != NULL) {
+        archiver_note_backup(b->archiver, index);
+    }
+}
+
+/* A snapshot that is taken now must reach the index that it wants. */
+static bool archive_needs_backup(const struct backups *b)
+{
+    uint64_t wanted = b->archiver != NULL ? archiver_wanted_backup(b->archiver) : 0;
+    struct replica_role role;
+
+    replica_role(b->config.replica, &role);
+    return wanted != 0 && role.applied >= wanted;
+}
+
+/* A backup of an unchanged database counts, though the directory does not show it. */
+static void after_peek(struct backups *b)
+{
+    uint64_t newest = b->dir->newest_ms, known = (uint64_t)metric_get(&b->counters[G_LAST_MS]);
+
+    if (newest > known || known > env_wall_ms(b->config.env) + BACKUP_CLOCKS_DIFFER_MS) {
+        set_time(b, G_LAST_MS, newest);
+    }
+    b->peek_ms = env_now_ms(b->config.env) + (newest != 0 ? b->config.every_ms : retry_ms(b));
+    if (b->running) {
+        start_looking(b, LOOK);
+    }
+}
+
+/* The directory is open: is its newest backup old enough? A clock that was put back must not stop backups. */
+static void after_look(struct backups *b)
+{
+    uint64_t now = env_wall_ms(b->config.env), newest = b->dir->newest_ms;
+    uint64_t apart = now > newest ? now - newest : newest - now;
+    struct error e;
+
+    if (fail_for_archive(b)) {
+        return;
+    }
+    set_time(b, G_LAST_MS, newest);
+    note_backup_at(b, b->dir->newest_index);
+    if (newest != 0 && apart < b->config.every_ms && !archive_needs_backup(b)) {
+        clear_failure(b);
+        rest(b, b->config.every_ms - (now > newest ? apart : 0));
+        return;
+    }
+    b->take = (struct replica_take){.keep_ms = SNAPSHOT_KEEP_MS, .done = on_taken};
+    if (replica_take(b->config.replica, &b->take, &e) != 0) {
+        backups_fail(b, &e);
+    }
+}
+
+static void made(struct backups *b)
+{
+    const struct dir *d = b->dir;
+    struct backup_totals totals = {0};
+
+    if (!d->exists) {
+        totals = d->backup->totals;
+    }
+    b->last_index = d->index;
+    b->last_bytes_new = totals.bytes_new;
+    clear_failure(b);
+    note_backup_at(b, d->index);
+    metric_add(&b->counters[C_MADE], d->exists ? 0 : 1);
+    metric_add(&b->counters[C_BYTES_NEW], (int64_t)totals.bytes_new);
+    metric_add(&b->counters[C_CHUNKS_NEW], totals.chunks_new);
+    set_time(b, G_LAST_MS, env_wall_ms(b->config.env));
+    say(b,
+        "%s index=%" PRIu64 " term=%" PRIu64 " bytes=%" PRIu64 " chunks=%" PRIu32 " chunks_new=%" PRIu32
+        " bytes_new=%" PRIu64 " ms=%" PRIu64 " dir=\"%s\"",
+        d->exists ? "backup_unchanged" : "backup_made", d->index, d->term, d->manifest.snapshot_bytes,
+        d->manifest.chunks, totals.chunks_new, totals.bytes_new, env_now_ms(b->config.env) - b->began_ms,
+        d->place->dir);
+}
+
+static void after_copy(struct backups *b)
+{
+    if (fail_for_archive(b)) {
+        return;
+    }
+    if (b->dir->exists || b->dir->complete) {
+        made(b);
+        b->dir->prune.keep = b->config.keep;
+        backups_run(b->dir, PRUNE);
+    } else if (replica_touch_snapshot(b->config.replica, b->dir->index, b->dir->term)) {
+        backups_run(b->dir, COPY);
+    } else {
+        backups_fail(b, ERROR_OF(Q_NOT_FOUND, "the snapshot was dropped before it was copied"));
+    }
+}
+
+static void after_prune(struct backups *b)
+{
+    const struct backup_prune *prune = &b->dir->prune;
+    uint64_t spent_ms = env_now_ms(b->config.env) - b->began_ms;
+
+    if (prune->backups > 0 || prune->chunks > 0) {
+        say(b, "backups_pruned removed=%u kept=%u chunks=%" PRIu64 " bytes=%" PRIu64 " damaged=%u",
+            prune->backups, prune->kept, prune->chunks, prune->bytes, prune->damaged);
+    }
+    rest(b, b->config.every_ms > spent_ms ? b->config.every_ms - spent_ms : 0);
+}
+
+static void on_step_done(struct backups *b)
+{
+    const struct dir *d = b->dir;
+
+    b->oldest_index = d->oldest_index;
+    b->has_others = d->has_others;
+    if (b->hangs) {
+        b->hangs = false;
+        b->error[0] = 0;
+        say(b, "backup_goes_on dir=\"%s\"", b->config.dir);
+    }
+    if (d->rc != 0) {
+        if (d->source_bad) {
+            replica_snapshot_damaged(b->config.replica, d->index, d->term,
+                                     d->manifest.chunks > 0 ? &d->manifest.chunk[d->next_chunk] : NULL,
+                                     &d->failed);
+        }
+        backups_fail(b, &d->failed);
+        return;
+    }
+    switch (d->step) {
+    case PEEK: after_peek(b); break;
+    case LOOK: after_look(b); break;
+    case BEGIN:
+    case COPY: after_copy(b); break;
+    case PRUNE: after_prune(b); break;
+    case CLOSE: set_running(b, false); break;
+    }
+}
+
+/* The node cannot end a step that the directory does not answer; the operator can make it answer. */
+static void look_for_hanging(struct backups *b, uint64_t now)
+{
+    if (!b->dir->busy || b->hangs || now - b->dir->began_ms < HANGS_MS) {
+        return;
+    }
+    b->hangs = true;
+    snprintf(b->error, sizeof b->error, "%s has not answered for %d s: is its file system still there?",
+             b->config.dir, HANGS_MS / 1000);
+    metric_add(&b->counters[C_FAILURES], 1);
+    say(b, "backup_hangs error=\"%s\"", b->error);
+}
+
+static void start_backup(struct backups *b, uint64_t now)
+{
+    b->began_ms = now;
+    b->waits = false;
+    set_running(b, true);
+    if (!b->dir->busy) { /* else after_peek() goes on */
+        start_looking(b, LOOK);
+    }
+}
+
+/* A new cluster that was refused gets a folder with its first write. */
+static bool has_begun_since(const struct history_mark *then, const struct history_mark *now)
+{
+    return (then->time_ms == 0 && now->time_ms != 0) ||
+           history_id_is_drawn(&then->id) != history_id_is_drawn(&now->id);
+}
+
+static void on_tick(void *owner)
+{
+    struct backups *b = CAST(struct backups, owner, BACKUPS_MAGIC);
+    struct replica_status status;
+    uint64_t now = env_now_ms(b->config.env);
+
+    env_timer_start(b->config.env, b->timer, env_now_us(b->config.env) + TICK_MS * UINT64_C(1000));
+    look_for_hanging(b, now);
+    replica_status(b->config.replica, &status);
+    bool turn = backups_is_turn(&status);
+    if (b->fails && !turn && status.ready) {
+        clear_failure(b); /* it is the task of another node now */
+    }
+    backup_turn_tick(&b->turn, b->config.replica, &status,
+                     b->fails || b->hangs || (b->archiver != NULL && archiver_fails(b->archiver)));
+    if (b->running) {
+        return;
+    }
+    if (turn && (now >= b->next_ms || (b->waits ? has_begun_since(&b->dir->position, &status.position)
+                                                : archive_needs_backup(b)))) {
+        start_backup(b, now);
+    } else if (!turn && now >= b->peek_ms && !b->dir->busy) {
+        start_looking(b, PEEK);
+    }
+}
+
+static int open_target_and_archiver(struct backups *b, struct backup_target *target, struct error *e)
+{
+    const struct backups_config *config = &b->config;
+    const struct backup_place_config place = {.env = config->files_env,
+                                              .dir = config->dir,
+                                              .credentials_file = config->credentials_file,
+                                              .key_file = config->key_file};
+    int rv = backup_target_init(target, &place, e);
+
+    if (rv != 0 || config->log_every_ms == 0) {
+        return rv;
+    }
+    const struct archiver_config archiver = {.env = config->env,
+                                             .replica = config->replica,
+                                             .target = *target,
+                                             .every_ms = config->log_every_ms,
+                                             .log = config->log,
+                                             .ctx = config->ctx};
+    return archiver_new(&archiver, &b->archiver, e);
+}
+
+int backups_new(const struct backups_config *config, struct backups **ret_backups, struct error *e)
+{
+    struct backups *b = calloc(1, sizeof *b);
+    struct dir *d = calloc(1, sizeof *d);
+
+    if (b == NULL || d == NULL || (b->timer = env_timer_new(config->env, on_tick, b)) == NULL) {
+        free(b);
+        free(d);
+        return error_set(e, Q_NOMEM, "out of memory for backups");
+    }
+    b->config = *config;
+    int rv = open_target_and_archiver(b, &d->target, e);
+    if (rv != 0) {
+        env_timer_free(config->env, b->timer);
+        free(b);
+        free(d);
+        return rv;
+    }
+    d->magic = DIR_MAGIC;
+    d->env = config->env;
+    d->work = (struct env_work){.run = on_thread, .done = on_done, .left = on_left, .thread = ENV_BACKUP};
+    d->owner = b;
+    buf_init(&d->encoded, MANIFEST_BYTES_MAX);
+    b->magic = BACKUPS_MAGIC;
+    b->dir = d;
+    memcpy(b->counters, counter_table, sizeof counter_table);
+    env_timer_start(config->env, b->timer, env_now_us(config->env) + TICK_MS * UINT64_C(1000));
+    start_looking(b, PEEK);
+    *ret_backups = b;
+    return 0;
+}
+
+void backups_free(struct backups *b)
+{
+    if (b == NULL) {
+        return;
+    }
+    if (b->running && !b->dir->busy) {
+        replica_forget_take(&b->take);
+    }
+    if (b->archiver != NULL) {
+        archiver_finish(b->archiver);
+        archiver_free(b->archiver);
+    }
+    for (unsigned i = 0; i < COUNTERS && b->counters[i].link.next != NULL; i++) {
+        list_remove(&b->counters[i].link);
+    }
+    env_timer_free(b->config.env, b->timer);
+    backups_leave(b->dir);
+    b->magic = 0;
+    free(b);
+}
+
+static void put_counter(const struct backups *b, struct json *j, const char *key, enum counter at)
+{
+    js_put_unsigned(j, key, (uint64_t)metric_get(&b->counters[at]));
+}
+
+void backups_put_status(const struct backups *b, struct json *j)
+{
+    struct replica_status status;
+
+    replica_status(b->config.replica, &status);
+    js_put_object(j, "backup");
+    js_put_string(j, "dir", b->config.dir);
+    js_put_bool(j, "turn", backups_is_turn(&status));
+    js_put_bool(j, "running", b->running);
+    js_put_unsigned(j, "every_ms", b->config.every_ms);
+    js_put_unsigned(j, "log_every_ms", b->config.log_every_ms);
+    js_put_unsigned(j, "keep", b->config.keep);
+    js_put_bool(j, "encrypted", b->config.key_file != NULL && b->config.key_file[0] != 0);
+    put_counter(b, j, "running_since_ms", G_SINCE_MS);
+    put_counter(b, j, "made", C_MADE);
+    put_counter(b, j, "failures", C_FAILURES);
+    put_counter(b, j, "last_success_ms", G_LAST_MS);
+    js_put_unsigned(j, "oldest_index", b->oldest_index);
+    js_put_bool(j, "other_histories", b->has_others);
+    js_put_unsigned(j, "last_index", b->last_index);
+    js_put_unsigned(j, "last_bytes_new", b->last_bytes_new);
+    js_put_string(j, "error", b->error);
+    if (b->archiver != NULL) {
+        archiver_put_status(b->archiver, j);
+    }
+    js_end_object(j);
+}
+
+void backups_metrics(struct backups *b, struct metrics *metrics)
+{
+    metrics_register(metrics, b->counters, COUNTERS);
+    if (b->archiver != NULL) {
+        archiver_metrics(b->archiver, metrics);
+    }
+}

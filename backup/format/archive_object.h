@@ -1,0 +1,92 @@
+/* archive_object: one file of the archive of the log: consecutive committed entries, and the file's name.
+ *
+ * Name: FIRST-LAST-TIME-NODE. FIRST and LAST are indexes, as 16 hex digits. TIME (Unix ms) and NODE are
+ * decimal. So two nodes never write the same name, and a listing shows what can be restored.
+ *
+ * Format, little-endian:
+ *    8 bytes  "QRTARCH1" or "QRTARCH2"; the last character is the version
+ *   16 bytes  cluster id
+ *    blob     only in version 2, which a history with an id writes: that id (storage/command/history_id.h)
+ *    u64 u64  indexes of the first and of the last entry
+ *    u64      term of the entry before the first
+ *    u32      SQLite of the node that wrote it: 3040 for 3.40
+ *    u32 u32  length of the records, and of the block that follows
+ *             the records, as one LZ4 block. A record is: u8 type, u64 term, u32 length, payload
+ *   16 bytes  XXH3-128 of all before it, in its canonical form; in every version
+ *
+ * Threads: any thread; one at a time per object. */
+#ifndef QUORATE_BACKUP_FORMAT_ARCHIVE_OBJECT_H
+#define QUORATE_BACKUP_FORMAT_ARCHIVE_OBJECT_H
+
+#include "snapshots/chunks/history_mark.h"
+
+enum {
+    ARCHIVE_NAME_MAX = 80,                  /* with its end */
+    ARCHIVE_FULL_BYTES = 4 * 1024 * 1024,   /* an object with so many bytes of records gets no more */
+    ARCHIVE_RECORDS_MAX = 32 * 1024 * 1024, /* the last entry may pass ARCHIVE_FULL_BYTES */
+    ARCHIVE_FILE_MAX = ARCHIVE_RECORDS_MAX + ARCHIVE_RECORDS_MAX / 128,
+    ARCHIVE_SUM_BYTES = 16,
+    ARCHIVE_COMMANDS = 1, /* the type of a batch (storage/command/batch.h); other entries change no data */
+};
+
+struct archive_name {
+    uint64_t first, last;
+    /* The latest time of a batch in it, by the clock of the leader that made the batch; 0: it has no batch.
+     * It is not the time of the upload. While no client writes, no object is written: the archive then ends
+     * at the last write and is complete all the same. Only a running node can confirm that
+     * (backup/archiver.h). */
+    uint64_t time_ms;
+    uint64_t node; /* that wrote it; 0: a prune */
+};
+void archive_name_text(const struct archive_name *name, char ret_text[ARCHIVE_NAME_MAX]);
+/* False: TEXT is not what archive_name_text() makes. */
+bool archive_name_parse(const char *text, struct archive_name *ret_name);
+
+struct archive_entry {
+    uint64_t index, term;
+    uint8_t type;        /* as in the log */
+    const uint8_t *data; /* borrowed */
+    uint32_t len;
+    uint64_t time_ms; /* of a batch, else 0. Ignored by archive_object_add() */
+};
+
+/* All of it may be read. */
+struct archive_object {
+    uint8_t cluster_id[MANIFEST_CLUSTER_ID_BYTES];
+    struct history_id history;
+    uint32_t sqlite_version;
+    uint64_t first, last; /* last = first - 1: it is empty */
+    uint64_t before_term, last_term;
+    uint64_t time_ms; /* as in the name */
+    struct buf records;
+};
+
+/* Empties O, keeps its memory, and lets it begin behind the entry INDEX of TERM. O begins as zeros. */
+void archive_object_begin(struct archive_object *o, uint64_t index, uint64_t term);
+void archive_object_close(struct archive_object *o);
+/* ENTRY has the index last + 1; it is copied. Errors, and nothing is added: Q_TOO_BIG, Q_NOMEM. */
+int archive_object_add(struct archive_object *o, const struct archive_entry *entry, struct error *e);
+/* Drops the entries up to INDEX, if it has any. */
+void archive_object_cut(struct archive_object *o, uint64_t index);
+bool archive_object_is_empty(const struct archive_object *o);
+struct archive_name archive_object_name(const struct archive_object *o, uint64_t node);
+/* The position of its last entry. */
+struct history_mark archive_object_mark(const struct archive_object *o);
+/* The checksum that follows N bytes of a file. */
+void archive_sum(const void *p, size_t n, uint8_t ret_sum[ARCHIVE_SUM_BYTES]);
+/* Appends the file's bytes to OUT. O is not empty. Errors: Q_TOO_BIG, Q_NOMEM. */
+int archive_object_encode(const struct archive_object *o, struct buf *out, struct error *e);
+/* Replaces the content of O; after an error O is empty. Errors: Q_CORRUPT; Q_MISMATCH an unknown version;
+ * Q_NOMEM. */
+int archive_object_decode(const void *p, size_t n, struct archive_object *o, struct error *e);
+
+/* A position among the entries of an object, valid until the object changes. */
+struct archive_cursor {
+    struct cursor records;
+    uint64_t index;
+};
+struct archive_cursor archive_object_entries(const struct archive_object *o);
+/* False behind the last one. */
+bool archive_cursor_next(struct archive_cursor *c, struct archive_entry *ret_entry);
+
+#endif

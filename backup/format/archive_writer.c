@@ -1,0 +1,168 @@
+#include "backup/format/archive_writer.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/crc32c.h"
+#include "snapshots/catalog.h"
+#include "storage/sql/build.h"
+
+struct backup_names {
+    uint64_t oldest, newest, newest_term;
+};
+
+static void note_backup(void *ctx, const char *name)
+{
+    struct backup_names *names = ctx;
+    uint64_t index, term;
+
+    if (!catalog_parse_name(name, &index, &term)) {
+        return;
+    }
+    if (names->oldest == 0 || index < names->oldest) {
+        names->oldest = index;
+    }
+    if (index > names->newest) {
+        names->newest = index;
+        names->newest_term = term;
+    }
+}
+
+/* By their names alone: a catalog would read each manifest. */
+static int list_backups(struct archive_writer *w, uint64_t *ret_newest_term, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    struct backup_names names = {.oldest = 0};
+    struct error why;
+    int rv = whole_file_path(w->dir, "manifests", path, &why);
+
+    rv = rv == 0 ? env_list_dir(w->env, path, note_backup, &names, &why) : rv;
+    if (rv != 0 && rv != Q_NOT_FOUND) {
+        return error_copy(e, &why);
+    }
+    w->oldest_backup = names.oldest;
+    w->newest_backup = names.newest;
+    *ret_newest_term = names.newest_term;
+    return 0;
+}
+
+static int check_mark(const struct archive_writer *w, struct history_mark found, struct error *e)
+{
+    return history_mark_differs(&w->owner, &found) ? history_mark_refuse(&w->owner, &found, w->dir, e) : 0;
+}
+
+/* One that is damaged, or was pruned meanwhile, tells nothing. */
+static int check_newest_backup(struct archive_writer *w, uint64_t term, struct error *e)
+{
+    struct manifest m;
+    struct error why;
+    int rv = catalog_read(w->env, w->dir, w->newest_backup, term, NULL, &m, &why);
+
+    if (rv != 0) {
+        return rv == Q_CORRUPT || rv == Q_TOO_BIG || rv == Q_NOT_FOUND ? 0 : error_copy(e, &why);
+    }
+    w->other_sqlite = build_check(m.sqlite, &why) == Q_MISMATCH;
+    rv = check_mark(w, history_mark_of(&m), e);
+    manifest_close(&m);
+    return rv;
+}
+
+struct archive_mark archive_mark_of(const struct archive_entry *entry)
+{
+    /* A batch has random bytes, so no other cluster has the same one. */
+    uint32_t sum = entry->type == ARCHIVE_COMMANDS ? crc32c(0, entry->data, entry->len) : 0;
+
+    return (struct archive_mark){.index = entry->index, .term = entry->term, .sum = sum};
+}
+
+static struct archive_mark mark_last_entry(const struct archive_object *o)
+{
+    struct archive_cursor entries = archive_object_entries(o);
+    struct archive_entry entry = {.index = 0};
+
+    while (entry.index < o->last && archive_cursor_next(&entries, &entry)) {
+    }
+    return archive_mark_of(&entry);
+}
+
+/* Reads the object with the last entry. If it is damaged, the archive ends before it. */
+static int check_last_object(struct archive_writer *w, const struct archive_list *list, struct error *e)
+{
+    struct archive_object o = {.first = 0};
+    const struct archive_name *name = &list->object[list->objects - 1];
+    struct error why;
+
+    w->range = list->range[list->ranges - 1];
+    while (name->last != w->range.last) {
+        name--;
+    }
+    int rv = archive_load(w->env, w->dir, name, &o, &why);
+    if (rv == 0) {
+        w->last_object = *name;
+        w->last_entry = mark_last_entry(&o);
+        rv = check_mark(w, archive_object_mark(&o), e);
+    } else if (rv == Q_CORRUPT || rv == Q_NOT_FOUND) {
+        w->range.last = name->first - 1;
+        rv = 0;
+    } else {
+        error_copy(e, &why);
+    }
+    archive_object_close(&o);
+    return rv;
+}
+
+static int find_end(struct archive_writer *w, struct error *e)
+{
+    struct archive_list list;
+    int rv = archive_list_read(w->env, w->dir, &list, e);
+
+    if (rv == 0) {
+        rv = list.objects > 0 ? check_last_object(w, &list, e) : 0;
+        archive_list_close(&list);
+    }
+    return rv;
+}
+
+static int cut_last_object(struct archive_writer *w, struct error *e)
+{
+    return w->last_object.first != 0 && w->last_object.first <= w->oldest_backup
+               ? archive_cut(w->env, w->dir, &w->last_object, w->oldest_backup, w->node, e)
+               : 0;
+}
+
+int archive_writer_begin(struct archive_writer *w, struct error *e)
+{
+    uint64_t term = 0;
+    int rv = dir_make(w->env, w->dir, e);
+
+    w->other_sqlite = false;
+    w->range = (struct archive_range){.first = 0};
+    w->last_entry = (struct archive_mark){.index = 0};
+    w->last_object = (struct archive_name){.first = 0};
+    if (rv == 0 && whole_file_is_there(w->env, w->dir, "meta")) {
+        rv = error_set(e, Q_CONFLICT, "%s is the directory of a node", w->dir);
+    }
+    rv = rv == 0 ? list_backups(w, &term, e) : rv;
+    rv = rv == 0 && w->newest_backup != 0 ? check_newest_backup(w, term, e) : rv;
+    rv = rv == 0 ? archive_prepare(w->env, w->dir, w->node, e) : rv;
+    rv = rv == 0 ? find_end(w, e) : rv;
+    return rv == 0 ? cut_last_object(w, e) : rv;
+}
+
+int archive_writer_put(struct archive_writer *w, struct archive_object *o, uint64_t *ret_bytes,
+                       struct error *e)
+{
+    uint64_t term;
+    int rv = list_backups(w, &term, e);
+
+    *ret_bytes = 0;
+    rv = rv == 0 ? cut_last_object(w, e) : rv;
+    archive_object_cut(o, w->oldest_backup);
+    if (rv != 0 || archive_object_is_empty(o)) {
+        return rv;
+    }
+    memcpy(o->cluster_id, w->owner.cluster_id, sizeof o->cluster_id);
+    o->sqlite_version = build_id_of(build_sqlite()).number;
+    w->last_object = archive_object_name(o, w->node);
+    return archive_write(w->env, w->dir, o, w->node, ret_bytes, e);
+}

@@ -1,0 +1,769 @@
+#include "backup/format/backup.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/format/archive.h"
+#include "backup/format/rebase.h"
+#include "base/object.h"
+#include "snapshots/chunks/sweep.h"
+#include "storage/sqlite/page_sum.h"
+
+static bool is_lockless(const struct backup *b)
+{
+    return b->env->ops->lockless;
+}
+
+/* A prune of an object store reads no chunk, and so would remove the bases of differences. A directory of an
+ * earlier release that was copied there has such chunks. */
+static int ensure_whole_chunks(struct backup *b, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    struct env_file *mark = NULL;
+    int rv = whole_file_path(b->dir, "whole", path, e);
+
+    rv = rv == 0 ? env_open(b->env, path, 0, &mark, e) : rv;
+    env_close(b->env, mark);
+    if (rv != Q_NOT_FOUND) {
+        return rv;
+    }
+    rv = rebase_all(b->chunks, e);
+    rv = rv == 0 ? whole_file_write(b->env, b->dir, "whole", NULL, 0, e) : rv;
+    return rv == 0 ? env_sync_dir(b->env, b->dir, e) : rv;
+}
+
+static int open_lockless(struct backup *b, bool reads, struct error *e)
+{
+    int rv = reads ? 0 : env_make_dir(b->env, b->dir, e);
+
+    rv = rv == 0 ? catalog_open(b->env, b->dir, reads, &b->catalog, e) : rv;
+    rv = rv == 0 ? chunk_store_open(b->env, b->dir, reads, &b->chunks, e) : rv;
+    b->claims = (struct claims){.env = b->env, .dir = b->dir, .store = b->chunks};
+    return rv == 0 && !reads ? ensure_whole_chunks(b, e) : rv;
+}
+
+static int open_dir(struct backup *b, const char *dir, bool reads, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    int rv = reads ? 0 : dir_make(b->env, dir, e);
+
+    if (rv == 0 && whole_file_is_there(b->env, dir, "meta")) {
+        rv = error_set(e, Q_CONFLICT, "it is the directory of a node");
+    }
+    if (rv == 0 && !reads && (rv = whole_file_path(dir, "lock", path, e)) == 0) {
+        rv = env_lock(b->env, path, &b->lock, e);
+        rv = rv == Q_CONFLICT ? error_set(e, Q_CONFLICT, "another process works on it") : rv;
+    }
+    /* A reader lists the manifests first: a writer stores the chunks of a manifest before it. */
+    rv = rv == 0 && reads ? catalog_open(b->env, dir, true, &b->catalog, e) : rv;
+    rv = rv == 0 ? chunk_store_open(b->env, dir, reads, &b->chunks, e) : rv;
+    return rv == 0 && !reads ? catalog_open(b->env, dir, false, &b->catalog, e) : rv;
+}
+
+static int check_existing(struct env *env, const char *dir, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    int rv = whole_file_path(dir, "manifests", path, e);
+
+    rv = rv == 0 ? dir_list(env, path, true, NULL, NULL, e) : rv;
+    return rv == Q_NOT_FOUND ? error_set(e, Q_NOT_FOUND, "%s holds no backups", dir) : rv;
+}
+
+int backup_open(struct env *env, const char *dir, enum backup_use use, struct backup **ret_backup,
+                struct error *e)
+{
+    int rv = use == BACKUP_CREATE ? 0 : check_existing(env, dir, e);
+    struct backup *b = rv == 0 ? calloc(1, sizeof *b) : NULL;
+    struct error mine;
+
+    e = e != NULL ? e : &mine;
+    if (b == NULL) {
+        return rv != 0 ? rv : error_set(e, Q_NOMEM, "out of memory for a backup");
+    }
+    b->env = env;
+    buf_init(&b->encoded, CHUNK_ENCODED_MAX);
+    snprintf(b->dir, sizeof b->dir, "%s", dir);
+    if ((is_lockless(b) ? open_lockless(b, use == BACKUP_READ, e)
+                        : open_dir(b, dir, use == BACKUP_READ, e)) != 0) {
+        backup_close(b);
+        return error_wrap(e, "backup directory %s", dir);
+    }
+    *ret_backup = b;
+    return 0;
+}
+
+void backup_close(struct backup *b)
+{
+    if (b == NULL) {
+        return;
+    }
+    manifest_close(&b->manifest);
+    manifest_close(&b->before);
+    buf_close(&b->encoded);
+    catalog_close(b->catalog);
+    if (b->totals.chunks_new > 0) {
+        /* If this one was broken off, the next need not get again what is here. */
+        chunk_store_sync(b->chunks, NULL);
+    }
+    claims_drop(&b->claims);
+    chunk_store_close(b->chunks);
+    env_close(b->env, b->lock);
+    free(b);
+}
+
+/* ---- making one ---- */
+
+/* The newest whole manifest says whose backups these are. */
+static int load_before(struct backup *b, struct error *e)
+{
+    unsigned i = b->catalog->count;
+
+    manifest_close(&b->before);
+    while (i > 0 && b->catalog->entry[i - 1].damaged) {
+        i--;
+    }
+    if (i == 0) {
+        return 0;
+    }
+    const struct catalog_entry *newest = &b->catalog->entry[i - 1];
+    int rv = catalog_load(b->catalog, newest->index, newest->term, &b->before, e);
+    /* Another process has made a newer one since this one opened the directory, and has pruned. */
+    rv = rv == Q_NOT_FOUND ? catalog_read_newest(b->env, b->dir, &b->before, e) : rv;
+    return rv == Q_NOT_FOUND ? 0 : rv;
+}
+
+static int check_history(struct backup *b, const struct manifest *m, struct error *e)
+{
+    int rv = load_before(b, e);
+
+    if (rv != 0 || b->before.chunks == 0) {
+        return rv;
+    }
+    const struct history_mark own = history_mark_of(m), found = history_mark_of(&b->before);
+    return history_mark_judge(&own, &found) == HISTORY_OTHER ? history_mark_refuse(&own, &found, b->dir, e)
+                                                             : 0;
+}
+
+/* The first chunk of M at or behind *CHUNK that is not here; false when there is none. */
+static bool lacks(const struct backup *b, const struct manifest *m, uint32_t *chunk)
+{
+    while (*chunk < m->chunks && chunk_store_has(b->chunks, &m->chunk[*chunk])) {
+        ++*chunk;
+    }
+    return *chunk < m->chunks;
+}
+
+/* What is stored as the difference to a chunk that is gone is nothing any more: it goes, too, and is fetched
+ * whole. Only its file says what it is a difference to, and after a prune no manifest names that. */
+static int drop_broken(struct backup *b, const struct manifest *m, struct error *e)
+{
+    int rv = 0;
+
+    for (uint32_t i = 0; rv == 0 && i < m->chunks; i++) {
+        const struct chunk_name *name = &m->chunk[i];
+
+        if (chunk_store_has(b->chunks, name) && chunk_store_is_broken(b->chunks, name)) {
+            rv = chunk_store_remove(b->chunks, name, e);
+        }
+    }
+    return rv;
+}
+
+/* Histories without an id may differ only in their content. */
+static int check_new(struct backup *b, const struct manifest *m, struct error *e)
+{
+    const struct catalog_entry *entry = catalog_find(b->catalog, m->index, m->term);
+    struct manifest there;
+
+    if (entry == NULL || entry->damaged) {
+        return 0;
+    }
+    if (catalog_load(b->catalog, m->index, m->term, &there, e) != 0) {
+        return e->code == Q_NOT_FOUND ? 0 : (int)e->code;
+    }
+    bool same = memcmp(there.digest, m->digest, sizeof m->digest) == 0;
+    uint32_t first = 0;
+    bool whole = !lacks(b, &there, &first);
+    manifest_close(&there);
+    if (!same) {
+        const struct history_mark own = history_mark_of(m);
+        return history_mark_refuse(&own, &entry->mark, b->dir, e);
+    }
+    return whole ? error_set(e, Q_CONFLICT, "backup %" PRIu64 "-%" PRIu64 " is there already", m->index,
+                             m->term)
+                 : 0;
+}
+
+int backup_begin(struct backup *b, const struct manifest *m, struct error *e)
+{
+    int rv = check_history(b, m, e);
+
+    if (rv == 0 && is_lockless(b)) {
+        rv = chunk_store_sync(b->chunks, e); /* what an earlier attempt has put */
+        rv = rv == 0 ? claims_keep(&b->claims, m, e) : rv;
+    } else if (rv == 0) {
+        rv = drop_broken(b, m, e);
+    }
+    rv = rv == 0 ? check_new(b, m, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    manifest_close(&b->manifest);
+    b->totals = (struct backup_totals){.chunks_all = m->chunks};
+    /* One that is completed keeps its manifest: the hash names the clusters that are restored from it. */
+    const struct manifest *old = &b->before;
+    bool same = old->index == m->index && old->term == m->term && old->chunks == m->chunks &&
+                memcmp(old->chunk, m->chunk, m->chunks * sizeof *m->chunk) == 0;
+    return manifest_copy(same ? old : m, &b->manifest, e);
+}
+
+bool backup_missing(const struct backup *b, uint32_t from, uint32_t *ret_chunk)
+{
+    *ret_chunk = from;
+    return lacks(b, &b->manifest, ret_chunk);
+}
+
+/* Into b->base. */
+static int load_base(struct backup *b, uint32_t chunk, size_t *ret_n, struct error *e)
+{
+    TRY(chunk < b->before.chunks ? chunk_store_get(b->chunks, &b->before.chunk[chunk], &b->encoded, e)
+                                 : error_set(e, Q_CONFLICT, "there is no chunk before it"));
+    return chunk_decode(b->encoded.data, b->encoded.len, &b->before.chunk[chunk], b->base, ret_n, e);
+}
+
+bool backup_base_sums(struct backup *b, uint32_t chunk, uint8_t ret_sums[DELTA_SUMS_BYTES])
+{
+    size_t n;
+
+    /* A base from an object store costs more than the whole chunk from a node. */
+    if (is_lockless(b) || chunk >= b->manifest.chunks || load_base(b, chunk, &n, NULL) != 0) {
+        return false;
+    }
+    delta_sums(b->base, n, &b->manifest.chunk[chunk], ret_sums);
+    return true;
+}
+
+int backup_put(struct backup *b, uint32_t chunk, bool is_delta, const void *p, size_t n, struct error *e)
+{
+    const struct chunk_name *name = &b->manifest.chunk[chunk];
+    size_t base_n, plain = 0;
+    int rv = 0;
+
+    if (chunk_store_has(b->chunks, name)) {
+        return 0;
+    }
+    if (is_delta) {
+        rv = load_base(b, chunk, &base_n, e);
+        rv = rv == 0 ? delta_apply(p, n, b->base, base_n, chunk, name, b->plain, &plain, e) : rv;
+    } else {
+        rv = chunk_decode(p, n, name, b->plain, &plain, e);
+    }
+    if (rv == 0 && plain != manifest_chunk_bytes(&b->manifest, chunk)) {
+        rv = error_set(e, Q_CORRUPT, "it has %zu bytes instead of %zu", plain,
+                       manifest_chunk_bytes(&b->manifest, chunk));
+    }
+    if (rv == 0 && is_delta) {
+        buf_clear(&b->encoded);
+        rv = chunk_encode(b->plain, plain, &b->encoded, e);
+        p = b->encoded.data;
+        n = b->encoded.len;
+    }
+    rv = rv == 0 ? chunk_store_put(b->chunks, name, p, n, e) : rv;
+    if (rv == 0) {
+        b->totals.chunks_new++;
+        b->totals.bytes_new += n;
+    }
+    return rv;
+}
+
+/* The listing also finds what the store's own rules, or an operator, have removed. If the claim is gone after
+ * the manifest was written, a prune may have missed both. */
+static int commit_lockless(struct backup *b, struct error *e)
+{
+    uint32_t chunk;
+    int rv = chunk_store_list(b->chunks, e);
+
+    rv = rv == 0 ? claims_check(&b->claims, e) : rv;
+    if (rv == 0 && backup_missing(b, 0, &chunk)) {
+        return error_set(e, Q_BUSY, "chunk %" PRIu32 " was removed from the object store meanwhile", chunk);
+    }
+    if (rv != 0 || (rv = catalog_save(b->catalog, &b->manifest, e)) != 0) {
+        return rv;
+    }
+    rv = claims_check(&b->claims, e);
+    if (rv == Q_BUSY && catalog_remove(b->catalog, b->manifest.index, b->manifest.term, e) != 0) {
+        return (int)e->code;
+    }
+    claims_drop(&b->claims);
+    return rv;
+}
+
+int backup_commit(struct backup *b, struct error *e)
+{
+    uint32_t chunk;
+
+    if (backup_missing(b, 0, &chunk)) {
+        return error_set(e, Q_CONFLICT, "chunk %" PRIu32 " of backup %" PRIu64 "-%" PRIu64 " is missing",
+                         chunk, b->manifest.index, b->manifest.term);
+    }
+    TRY(chunk_store_sync(b->chunks, e));
+    return is_lockless(b) ? commit_lockless(b, e) : catalog_save(b->catalog, &b->manifest, e);
+}
+
+/* ---- removing some ---- */
+
+/* When backup I was made. Its node's clock counts only as far as the log allows: the backup came after its
+ * own last write, and before the next write that another backup has. */
+static uint64_t made_by_log(const struct catalog *catalog, unsigned i)
+{
+    const struct catalog_entry *entry = &catalog->entry[i];
+    uint64_t written_ms = entry->mark.time_ms,
+             made_ms = entry->made_ms > written_ms ? entry->made_ms : written_ms;
+
+    while (++i < catalog->count) {
+        if (catalog->entry[i].mark.time_ms > written_ms) {
+            return made_ms < catalog->entry[i].mark.time_ms ? made_ms : catalog->entry[i].mark.time_ms;
+        }
+    }
+    return made_ms;
+}
+
+/* How many entries lead up to the last one that is too old. A clock that was behind must not remove the
+ * backups before its own, so it ends at a young one; not at one from the future, which would end it for good.
+ */
+static unsigned count_aged(const struct backup *b, uint64_t before_ms)
+{
+    uint64_t now_ms = env_wall_ms(b->env);
+    unsigned aged = 0;
+
+    for (unsigned i = 0; i < b->catalog->count; i++) {
+        if (b->catalog->entry[i].damaged) {
+            continue;
+        }
+        uint64_t made_ms = made_by_log(b->catalog, i);
+        if (made_ms < before_ms) {
+            aged = i + 1;
+        } else if (made_ms <= now_ms + BACKUP_CLOCKS_DIFFER_MS) {
+            break;
+        }
+    }
+    return aged;
+}
+
+/* How many of the oldest entries go: all behind the oldest backup that stays, if one of them is a backup. */
+static unsigned count_old(const struct backup *b, const struct backup_prune *prune)
+{
+    unsigned newer = 0, stays = 0, old = prune->before_ms > 0 ? count_aged(b, prune->before_ms) : 0;
+
+    for (unsigned i = b->catalog->count; i > 0; i--) {
+        const struct catalog_entry *entry = &b->catalog->entry[i - 1];
+        bool aged = i <= old;
+        bool many = prune->keep > 0 && newer >= prune->keep;
+
+        if (entry->damaged) {
+            continue;
+        }
+        if (newer > 0 && (aged || many)) {
+            return stays;
+        }
+        newer++;
+        stays = i - 1;
+    }
+    return 0;
+}
+
+/* What the backup that was begun needs stays as well. */
+static int sweep(struct backup *b, struct backup_prune *prune, struct error *e)
+{
+    struct sweep sweep = {.store = b->chunks};
+    uint64_t chunks, bytes;
+    /* A chunk that was rewritten, also by an earlier process, needs its old base until that is durable. */
+    int rv = chunk_store_sync(b->chunks, e);
+
+    rv = rv == 0 ? sweep_keep(&sweep, &b->manifest, e) : rv;
+    for (unsigned i = 0; rv == 0 && i < b->catalog->count; i++) {
+        const struct catalog_entry *entry = &b->catalog->entry[i];
+        struct manifest m;
+        rv = catalog_load(b->catalog, entry->index, entry->term, &m, e);
+        if (rv == 0) {
+            rv = sweep_keep(&sweep, &m, e);
+            manifest_close(&m);
+        }
+    }
+    rv = sweep_end(&sweep, rv, &chunks, &bytes, e);
+    prune->chunks += chunks;
+    prune->bytes += bytes;
+    return rv;
+}
+
+static int rebase(struct backup *b, const struct backup_prune *prune, struct error *e)
+{
+    struct rebase rebase = {.store = b->chunks, .progress = prune->progress, .ctx = prune->ctx};
+    int rv = 0;
+
+    for (unsigned i = b->catalog->count; rv == 0 && i > 0; i--) {
+        const struct catalog_entry *entry = &b->catalog->entry[i - 1];
+        struct manifest m;
+        rv = catalog_load(b->catalog, entry->index, entry->term, &m, e);
+        if (rv == 0) {
+            rv = rebase_keep(&rebase, &m, e);
+            manifest_close(&m);
+        }
+    }
+    return rebase_end(&rebase, rv, e);
+}
+
+/* On a full disk it takes turns: each sweep makes room for more. */
+static int rebase_and_sweep(struct backup *b, struct backup_prune *prune, struct error *e)
+{
+    uint64_t removed;
+    int rv;
+
+    do {
+        removed = prune->chunks;
+        rv = rebase(b, prune, e);
+        if (rv == 0 || rv == Q_NO_SPACE) {
+            int swept = sweep(b, prune, e);
+            rv = swept != 0 ? swept : rv;
+        }
+    } while (rv == Q_NO_SPACE && prune->chunks > removed);
+    return rv == 0 ? chunk_store_sync(b->chunks, e) : rv;
+}
+
+/* Leaves only the chunks that backups name. */
+static int remove_unnamed(struct backup *b, struct backup_prune *prune, struct error *e)
+{
+    const struct catalog *catalog = b->catalog;
+    uint64_t newest = catalog->count > 0 ? catalog->entry[catalog->count - 1].index : 0;
+    int rv = is_lockless(b) ? claims_sweep(&b->claims, prune->purge ? newest : 0, &prune->chunks, e)
+                            : rebase_and_sweep(b, prune, e);
+
+    return rv == 0 ? 0 : error_wrap(e, "data of removed backups is left until a prune succeeds");
+}
+
+static unsigned count_damaged(const struct backup *b)
+{
+    unsigned damaged = 0;
+
+    for (unsigned i = 0; i < b->catalog->count; i++) {
+        damaged += b->catalog->entry[i].damaged;
+    }
+    return damaged;
+}
+
+bool backup_make_room(struct backup *b)
+{
+    struct backup_prune prune = {.chunks = 0};
+
+    if (is_lockless(b)) {
+        return false;
+    }
+    return count_damaged(b) == 0 && sweep(b, &prune, NULL) == 0 && prune.chunks > 0;
+}
+
+static int prune_archive(struct backup *b, struct backup_prune *prune, struct error *e)
+{
+    if (b->catalog->count == 0) {
+        return 0;
+    }
+    int rv = archive_prune(b->env, b->dir, b->catalog->entry[0].index, 0, &prune->log_objects, e);
+    return rv == 0 ? 0 : error_wrap(e, "old entries of the log are left until a prune succeeds");
+}
+
+int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e)
+{
+    unsigned old = count_old(b, prune);
+    int rv = 0;
+
+    prune->backups = prune->kept = 0;
+    prune->chunks = prune->bytes = prune->log_objects = 0;
+    if (catalog_check_one_history(b->catalog, e) != 0) {
+        return error_append(e, "; nothing was removed: move the manifests of one of them away");
+    }
+    for (; rv == 0 && old > 0; old--) {
+        const struct catalog_entry *entry = &b->catalog->entry[0];
+        bool damaged = entry->damaged;
+        rv = catalog_remove(b->catalog, entry->index, entry->term, e);
+        prune->backups += rv == 0 && !damaged;
+    }
+    if (rv != 0) {
+        return rv;
+    }
+    prune->damaged = count_damaged(b);
+    prune->kept = b->catalog->count - prune->damaged;
+    rv = prune->damaged == 0 ? remove_unnamed(b, prune, e) : 0;
+    /* Also after a failure: on a full disk it makes room for the next attempt. */
+    struct error unreported;
+    int archive_rv = prune_archive(b, prune, rv == 0 ? e : &unreported);
+    return rv != 0 ? rv : archive_rv;
+}
+
+/* ---- verifying all ---- */
+
+enum { FILES_MAX = 5 }; /* that one chunk is made of: chunk_store.c */
+
+/* The manifest that was looked at last, and what was wrong with its chunks. */
+struct seen {
+    struct manifest manifest;
+    bool *bad;
+};
+
+struct run {
+    struct backup *backup;
+    struct backup_verify *verify;
+    struct seen last;
+    bool pruned; /* the backup that is looked at is not there any more */
+    uint64_t bytes_done, bytes_all;
+};
+
+static void backup_tell(struct run *r, const struct catalog_entry *entry, struct error *what)
+{
+    error_wrap(what, "backup %" PRIu64 "-%" PRIu64, entry->index, entry->term);
+    r->verify->damage(r->verify->ctx, what);
+}
+
+static int check_chunk(struct run *r, const struct manifest *m, uint32_t i, struct error *e)
+{
+    struct backup *b = r->backup;
+    size_t n;
+    TRY(chunk_store_get(b->chunks, &m->chunk[i], &b->encoded, e));
+    r->verify->chunks_read++;
+    r->verify->bytes_read += b->encoded.len;
+    TRY(chunk_decode(b->encoded.data, b->encoded.len, &m->chunk[i], b->plain, &n, e));
+    if (n != manifest_chunk_bytes(m, i)) {
+        return error_set(e, Q_CORRUPT, "it has %zu bytes instead of %zu", n, manifest_chunk_bytes(m, i));
+    }
+    uint64_t bad = page_sum_find_bad(b->plain, n, (uint64_t)i * (CHUNK_BYTES / PAGE_BYTES) + 1);
+    return bad == 0 ? 0 : error_set(e, Q_CORRUPT, "page %" PRIu64 " of the snapshot fails its checksum", bad);
+}
+
+/* After Q_IO: whether the disk has lost something of the chunk, or of what it is stored as a difference to. A
+ * file that cannot even be opened says more of this machine, or of its user, than of the chunk. */
+static bool is_unreadable(struct run *r, const struct chunk_name *name)
+{
+    struct chunk_store *chunks = r->backup->chunks;
+    struct chunk_name file = *name;
+    bool is_over = true;
+    uint64_t bytes;
+
+    for (unsigned i = 0; i < FILES_MAX && is_over; i++) {
+        if (chunk_store_bytes(chunks, &file, &bytes, NULL) != 0) {
+            return false;
+        }
+        if (chunk_store_base(chunks, &file, &is_over, &file, NULL) != 0) {
+            return true;
+        }
+    }
+    return true;
+}
+
+static bool is_damage(struct run *r, const struct chunk_name *name, int rv)
+{
+    if (chunk_store_is_away(r->backup->chunks, rv)) {
+        return false;
+    }
+    return rv == Q_CORRUPT || rv == Q_NOT_FOUND || rv == Q_TOO_BIG || (rv == Q_IO && is_unreadable(r, name));
+}
+
+/* A prune takes the manifest first: while that is there, what is missing was lost. */
+static bool was_pruned(struct run *r, const struct catalog_entry *entry)
+{
+    r->pruned = !catalog_is_there(r->backup->catalog, entry->index, entry->term);
+    return r->pruned;
+}
+
+static void backup_judge(struct run *r, const struct catalog_entry *entry, bool whole)
+{
+    r->verify->backups++;
+    r->verify->damaged_backups += !whole;
+    if (r->verify->backup != NULL) {
+        r->verify->backup(r->verify->ctx, entry, whole);
+    }
+}
+
+/* One that was lost has no file. */
+static int remove_chunk(struct run *r, const struct chunk_name *name, struct error *e)
+{
+    struct chunk_store *chunks = r->backup->chunks;
+    uint64_t bytes;
+    bool there = chunk_store_bytes(chunks, name, &bytes, NULL) != Q_NOT_FOUND;
+    int rv = chunk_store_remove(chunks, name, e);
+
+    rv = rv == 0 ? chunk_store_sync(chunks, e) : rv;
+    r->verify->chunks_removed += rv == 0 && there;
+    return rv;
+}
+
+static bool was_seen(const struct run *r, const struct manifest *m, uint32_t i)
+{
+    return i < r->last.manifest.chunks && chunk_name_equal(&r->last.manifest.chunk[i], &m->chunk[i]);
+}
+
+/* Expects the next chunk at or behind FROM that has to be read. Returns the place behind it. */
+static uint32_t expect_next(const struct run *r, const struct manifest *m, uint32_t from)
+{
+    while (from < m->chunks && was_seen(r, m, from)) {
+        from++;
+    }
+    if (from < m->chunks) {
+        chunk_store_expect(r->backup->chunks, &m->chunk[from++]);
+    }
+    return from;
+}
+
+/* *RET_BAD: it is damaged, and that has been told. */
+static int look_at_chunk(struct run *r, const struct catalog_entry *entry, const struct manifest *m,
+                         uint32_t i, bool *ret_bad, struct error *e)
+{
+    struct error what;
+    char name[CHUNK_HEX];
+
+    if (was_seen(r, m, i)) {
+        *ret_bad = r->last.bad[i];
+        return 0;
+    }
+    int rv = check_chunk(r, m, i, &what);
+    *ret_bad = rv != 0;
+    if (rv != 0 && !is_damage(r, &m->chunk[i], rv)) {
+        *e = what;
+        return rv;
+    }
+    if (!*ret_bad || was_pruned(r, entry)) {
+        return 0;
+    }
+    chunk_name_text(&m->chunk[i], name);
+    error_wrap(&what, "chunk %" PRIu32 ", chunks/%s", i, name);
+    backup_tell(r, entry, &what);
+    r->verify->chunks_damaged++;
+    return r->verify->remove_damaged ? remove_chunk(r, &m->chunk[i], e) : 0;
+}
+
+static int look_at(struct run *r, const struct catalog_entry *entry, const struct manifest *m, bool *bad,
+                   struct error *e)
+{
+    unsigned damaged = 0;
+    uint32_t expected = 0;
+    int rv = 0;
+
+    for (unsigned i = 0; i < CHUNK_STORE_AHEAD; i++) {
+        expected = expect_next(r, m, expected);
+    }
+    for (uint32_t i = 0; rv == 0 && !r->pruned && i < m->chunks; i++) {
+        expected = was_seen(r, m, i) ? expected : expect_next(r, m, expected);
+        rv = look_at_chunk(r, entry, m, i, &bad[i], e);
+        damaged += bad[i];
+        r->bytes_done += manifest_chunk_bytes(m, i);
+        if (r->verify->progress != NULL) {
+            r->verify->progress(r->verify->ctx, r->bytes_done, r->bytes_all);
+        }
+    }
+    if (rv == 0 && !r->pruned) {
+        backup_judge(r, entry, damaged == 0);
+    }
+    return rv;
+}
+
+static int verify_one(struct run *r, const struct catalog_entry *entry, struct error *e)
+{
+    struct seen next = {.bad = NULL};
+    struct error what;
+    int rv = catalog_load(r->backup->catalog, entry->index, entry->term, &next.manifest, &what);
+
+    r->pruned = false;
+    if (rv == Q_NOT_FOUND && was_pruned(r, entry)) {
+        return 0;
+    }
+    if (rv == Q_CORRUPT || rv == Q_MISMATCH || rv == Q_TOO_BIG || (rv == Q_IO && !is_lockless(r->backup))) {
+        backup_tell(r, entry, &what);
+        backup_judge(r, entry, false);
+        return 0;
+    }
+    if (rv != 0) {
+        *e = what;
+        return rv;
+    }
+    next.bad = calloc(next.manifest.chunks + 1, sizeof *next.bad);
+    rv = next.bad != NULL ? look_at(r, entry, &next.manifest, next.bad, e)
+                          : error_set(e, Q_NOMEM, "out of memory to verify a backup");
+    if (r->pruned) { /* it was not looked at to its end */
+        manifest_close(&next.manifest);
+        free(next.bad);
+        return rv;
+    }
+    manifest_close(&r->last.manifest);
+    free(r->last.bad);
+    r->last = next;
+    return rv;
+}
+
+/* A process that has just ended has saved its manifest before it gave the lock back. */
+static bool has_manifests(const struct backup *b)
+{
+    struct catalog *now;
+
+    if (catalog_open(b->env, b->dir, true, &now, NULL) != 0) {
+        return false;
+    }
+    bool has = now->count > 0;
+    catalog_close(now);
+    return has;
+}
+
+/* Of one that only reads, and found no manifest: whether another process is making the first backup, or has
+ * made it since. The lock tells; where it cannot be taken for a moment, as in a place that cannot be written,
+ * the answer is no. */
+static bool is_being_made(const struct backup *b)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    struct env_file *lock;
+
+    /* The lock's file would be made where there is none: then no process has it. */
+    if (b->lock != NULL || b->catalog->count > 0 || !whole_file_is_there(b->env, b->dir, "lock") ||
+        whole_file_path(b->dir, "lock", path, NULL) != 0) {
+        return false;
+    }
+    int rv = env_lock(b->env, path, &lock, NULL);
+    if (rv == 0) {
+        env_close(b->env, lock);
+    }
+    return rv == Q_CONFLICT || has_manifests(b);
+}
+
+/* What is left of the directory when its manifests are lost, or when the first backup was broken off; or the
+ * first one is not there yet. */
+static void check_manifests(struct run *r)
+{
+    size_t chunks = r->backup->chunks->names.count;
+    struct error what;
+
+    r->verify->being_made = is_being_made(r->backup);
+    if (chunks > 0 && r->backup->catalog->count == 0 && !r->verify->being_made) {
+        error_set(&what, Q_NOT_FOUND,
+                  "%zu chunks, but no manifest: manifests/ was lost, or the first backup was broken off",
+                  chunks);
+        r->verify->damage(r->verify->ctx, &what);
+    }
+}
+
+int backup_verify(struct backup *b, struct backup_verify *verify, struct error *e)
+{
+    struct run r = {.backup = b, .verify = verify};
+    struct error mixed;
+    int rv = 0;
+
+    for (unsigned i = 0; i < b->catalog->count; i++) {
+        r.bytes_all += b->catalog->entry[i].snapshot_bytes;
+    }
+    check_manifests(&r);
+    if (catalog_check_one_history(b->catalog, &mixed) != 0) {
+        verify->damage(verify->ctx, &mixed);
+    }
+    for (unsigned i = b->catalog->count; rv == 0 && i > 0; i--) {
+        rv = verify_one(&r, &b->catalog->entry[i - 1], e);
+    }
+    manifest_close(&r.last.manifest);
+    free(r.last.bad);
+    return rv;
+}

@@ -1,0 +1,42 @@
+#include "backup/own_folders.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/whole_file.h"
+#include "cluster/directory/recovery.h"
+
+const char *const own_folders[] = {"chunks", "log",   "log.new",    "log.mended",  "log.damaged", "manifests",
+                                   "spool",  "stage", RECOVERY_NEW, RECOVERY_DONE, RECOVERY_OLD,  NULL};
+
+static bool is_own_folder(const char *name, size_t n)
+{
+    for (size_t i = 0; own_folders[i] != NULL; i++) {
+        if (strlen(own_folders[i]) == n && memcmp(own_folders[i], name, n) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Of the first N bytes of PATH. It opens no file that is locked: a close would drop the locks of a node in
+ * this process. */
+static bool is_node_directory(struct env *env, const char *path, size_t n)
+{
+    char dir[WHOLE_FILE_PATH_MAX];
+
+    snprintf(dir, sizeof dir, "%.*s.", (int)n, path);
+    return whole_file_is_there(env, dir, "meta") && whole_file_is_there(env, dir, "members");
+}
+
+int own_folders_refuse(struct env *env, const char *path, enum error_code code, struct error *e)
+{
+    for (size_t at = 0, n; path[at] != '\0'; at += n + strspn(path + at + n, "/")) {
+        n = strcspn(path + at, "/");
+        if (is_own_folder(path + at, n) && is_node_directory(env, path, at)) {
+            return error_set(e, code, "%.*s is a folder that a node uses itself: choose another place",
+                             (int)(at + n), path);
+        }
+    }
+    return 0;
+}

@@ -1,0 +1,16 @@
+/* own_folders: the folders that a node makes, empties and renames in its directory. Any other folder there
+ * is the operator's.
+ *
+ * Threads: any thread; calls block. */
+#ifndef QUORATE_BACKUP_OWN_FOLDERS_H
+#define QUORATE_BACKUP_OWN_FOLDERS_H
+
+#include "base/env.h"
+
+/* A NULL ends the names. */
+extern const char *const own_folders[];
+
+/* Fails with CODE if PATH names such a folder of any node, or something in one. PATH need not exist. */
+int own_folders_refuse(struct env *env, const char *path, enum error_code code, struct error *e);
+
+#endif

@@ -1,0 +1,35 @@
+/* bucket: where the objects of a name such as s3://BUCKET/PREFIX are.
+ *
+ *     s3:https://HOST[:PORT]/BUCKET[/PREFIX]     also with http
+ *     s3://BUCKET[/PREFIX]                       at the endpoint of the credentials, which may have a path;
+ * else at Amazon
+ *
+ * Threads: any thread. */
+#ifndef QUORATE_BACKUP_S3_BUCKET_H
+#define QUORATE_BACKUP_S3_BUCKET_H
+
+#include <stdbool.h>
+
+#include "backup/s3/credentials.h"
+
+enum { BUCKET_NAME_MAX = 256, BUCKET_HOST_MAX = 400, BUCKET_BASE_MAX = 512, BUCKET_PREFIX_MAX = 700 };
+
+struct bucket {
+    bool tls;
+    bool in_host;               /* the host's name selects the bucket; else the path begins with it */
+    char host[BUCKET_HOST_MAX]; /* with the port, if one was given */
+    char base[BUCKET_BASE_MAX]; /* the path of the endpoint: "", or a slash and no slash at its end */
+    char name[BUCKET_NAME_MAX];
+    char prefix[BUCKET_PREFIX_MAX]; /* of all keys: "", or it ends with a slash */
+    char region[CREDENTIALS_REGION_MAX];
+};
+
+/* Whether TEXT is meant as such a name, and not as a path. */
+bool bucket_is_named(const char *text);
+/* Errors: Q_INVALID; they do not repeat TEXT. */
+int bucket_parse(const char *text, const struct credentials *credentials, struct bucket *ret_bucket,
+                 struct error *e);
+/* Whether its host is this machine, so that no proxy can reach it. */
+bool bucket_is_local(const struct bucket *b);
+
+#endif

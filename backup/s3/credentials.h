@@ -1,0 +1,41 @@
+/* credentials: the keys and settings for an object store, from a file in the format of ~/.aws/credentials or
+ * from the AWS_ variables. It asks no other source, such as a cloud's metadata service.
+ *
+ * Of a file count the lines before any section, and those of the section that AWS_PROFILE names, or
+ * [default]. Unknown names mean nothing. With a file, keys and token come only from there; a variable fills
+ * in a setting that the file lacks. No error shows a value.
+ *
+ * Settings that are still missing come from the configuration of AWS tools: AWS_CONFIG_FILE, else .aws/config
+ * beside a file .aws/credentials, else ~/.aws/config if there is no file.
+ *
+ * Threads: any thread; blocks. */
+#ifndef QUORATE_BACKUP_S3_CREDENTIALS_H
+#define QUORATE_BACKUP_S3_CREDENTIALS_H
+
+#include "base/error.h"
+
+enum {
+    CREDENTIALS_KEY_MAX = 256,
+    CREDENTIALS_REGION_MAX = 64,
+    CREDENTIALS_TOKEN_MAX = 8192,
+    CREDENTIALS_TIMEOUT_S = 20,
+    CREDENTIALS_TIMEOUT_MAX_S = 120,
+};
+
+/* "" is not set. All but CA_FILE are printable ASCII without blanks. */
+struct credentials {
+    char key_id[CREDENTIALS_KEY_MAX], secret[CREDENTIALS_KEY_MAX], token[CREDENTIALS_TOKEN_MAX];
+    char region[CREDENTIALS_REGION_MAX], endpoint[512], ca_file[4096];
+    char configured_region[CREDENTIALS_REGION_MAX]; /* of .aws/config: a host that names a region counts more
+                                                     */
+    char addressing[16];                            /* "virtual", "path" or "auto" */
+    char encryption[32], kms_key[2048];             /* what the store shall encrypt new objects with */
+    unsigned timeout_s;                             /* of silence, until an attempt fails */
+};
+
+/* FILE may be NULL or "". Errors: Q_INVALID a key is missing, a value is malformed, or the file cannot be
+ * opened; Q_DENIED other users can read it; Q_IO, Q_NOMEM. The caller wipes RET_CREDENTIALS, also after a
+ * failure. */
+int credentials_read(const char *file, struct credentials *ret_credentials, struct error *e);
+
+#endif

@@ -1,0 +1,60 @@
+#include "backup/s3/libcurl.h"
+
+#include <assert.h>
+#include <dlfcn.h>
+#include <pthread.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <string.h>
+
+#define FUNCTION(name) "curl_" #name, offsetof(struct libcurl, name)
+
+static const struct {
+    const char *name;
+    size_t offset;
+} functions[] = {
+    {FUNCTION(global_init)},         {FUNCTION(easy_init)},     {FUNCTION(easy_setopt)},
+    {FUNCTION(easy_getinfo)},        {FUNCTION(easy_header)},   {FUNCTION(easy_strerror)},
+    {FUNCTION(easy_cleanup)},        {FUNCTION(slist_append)},  {FUNCTION(slist_free_all)},
+    {FUNCTION(multi_init)},          {FUNCTION(multi_setopt)},  {FUNCTION(multi_add_handle)},
+    {FUNCTION(multi_remove_handle)}, {FUNCTION(multi_perform)}, {FUNCTION(multi_poll)},
+    {FUNCTION(multi_info_read)},     {FUNCTION(multi_cleanup)},
+};
+
+static_assert(sizeof functions / sizeof functions[0] == sizeof(struct libcurl) / sizeof(void *),
+              "each function has a row");
+
+/* The library stays loaded until the process ends. */
+static int load_functions(struct libcurl *ret_table, struct error *e)
+{
+    void *library = dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
+
+    if (library == NULL) {
+        return error_set(e, Q_IO, "an object store needs libcurl (apt install libcurl4): %s", dlerror());
+    }
+    for (size_t i = 0; i < sizeof functions / sizeof functions[0]; i++) {
+        void *function = dlsym(library, functions[i].name);
+
+        if (function == NULL) {
+            return error_set(e, Q_IO, "an object store needs libcurl 7.84 or later: this one lacks %s()",
+                             functions[i].name);
+        }
+        memcpy((char *)ret_table + functions[i].offset, (const void *)&function, sizeof function);
+    }
+    return ret_table->global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK
+               ? 0
+               : error_set(e, Q_IO, "cannot initialize libcurl");
+}
+
+const struct libcurl *libcurl_load(struct error *e)
+{
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+    static struct libcurl table;
+    static bool loaded;
+
+    pthread_mutex_lock(&mutex);
+    loaded = loaded || load_functions(&table, e) == 0;
+    const struct libcurl *result = loaded ? &table : NULL;
+    pthread_mutex_unlock(&mutex);
+    return result;
+}

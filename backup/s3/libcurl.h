@@ -1,0 +1,36 @@
+/* libcurl: the functions of libcurl that s3_client needs, loaded by dlopen() at the first use. So a node that
+ * uses no object store needs no libcurl, and neither does a program that embeds one.
+ *
+ * Threads: any thread. */
+#ifndef QUORATE_BACKUP_S3_LIBCURL_H
+#define QUORATE_BACKUP_S3_LIBCURL_H
+
+#include <curl/curl.h>
+
+#include "base/error.h"
+
+struct libcurl {
+    __typeof__(curl_global_init) *global_init;
+    __typeof__(curl_easy_init) *easy_init;
+    __typeof__(curl_easy_setopt) *easy_setopt;
+    __typeof__(curl_easy_getinfo) *easy_getinfo;
+    __typeof__(curl_easy_header) *easy_header;
+    __typeof__(curl_easy_strerror) *easy_strerror;
+    __typeof__(curl_easy_cleanup) *easy_cleanup;
+    __typeof__(curl_slist_append) *slist_append;
+    __typeof__(curl_slist_free_all) *slist_free_all;
+    __typeof__(curl_multi_init) *multi_init;
+    __typeof__(curl_multi_setopt) *multi_setopt;
+    __typeof__(curl_multi_add_handle) *multi_add_handle;
+    __typeof__(curl_multi_remove_handle) *multi_remove_handle;
+    __typeof__(curl_multi_perform) *multi_perform;
+    __typeof__(curl_multi_poll) *multi_poll;
+    __typeof__(curl_multi_info_read) *multi_info_read;
+    __typeof__(curl_multi_cleanup) *multi_cleanup;
+};
+
+/* The table is static. NULL with Q_IO: the library is not installed, or is too old; a later call tries again.
+ */
+const struct libcurl *libcurl_load(struct error *e);
+
+#endif

@@ -1,0 +1,26 @@
+/* s3_failure: what a failed attempt at a request means: whether another one may succeed, and what the
+ * operator should change.
+ *
+ * Threads: any thread. */
+#ifndef QUORATE_BACKUP_S3_S3_FAILURE_H
+#define QUORATE_BACKUP_S3_S3_FAILURE_H
+
+#include <time.h>
+
+#include "backup/s3/bucket.h"
+#include "base/buf.h"
+
+struct s3_answer {
+    long status;
+    const struct buf *body;
+    const char *date, *region; /* the headers Date and x-amz-bucket-region; "": none */
+    time_t now;                /* on this machine */
+};
+
+/* Both set E, and return whether to try again. Q_NOT_FOUND says that the object does not exist, and nothing
+ * else; all other failures are Q_IO. */
+bool s3_failure_of_answer(const struct bucket *bucket, const struct s3_answer *answer, struct error *e);
+/* CODE is a CURLcode, and TEXT what libcurl says. */
+bool s3_failure_of_transfer(int code, const char *text, struct error *e);
+
+#endif

@@ -1,0 +1,167 @@
+#include "backup/s3/s3_xml.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { TAG_MAX = 40, ENTITY_MAX = 12 };
+
+static const uint8_t *find_text(const struct cursor *in, const char *text)
+{
+    return cursor_left(in) == 0 ? NULL : memmem(in->p, cursor_left(in), text, strlen(text));
+}
+
+/* The content of the next element NAME, behind which IN goes on. Only the root has attributes. */
+static bool next_element(struct cursor *in, const char *name, struct cursor *ret_content)
+{
+    char tag[TAG_MAX];
+
+    snprintf(tag, sizeof tag, "<%s>", name);
+    const uint8_t *begin = find_text(in, tag);
+    if (begin == NULL) {
+        return false;
+    }
+    in->p = begin + strlen(tag);
+    snprintf(tag, sizeof tag, "</%s>", name);
+    const uint8_t *end = find_text(in, tag);
+    if (end == NULL) {
+        return false;
+    }
+    *ret_content = cursor_of(in->p, (size_t)(end - in->p));
+    in->p = end + strlen(tag);
+    return true;
+}
+
+/* The character of the entity behind an &, or 0. */
+static unsigned long take_entity(struct cursor *in)
+{
+    static const char *const named[] = {"&amp", "<lt", ">gt", "\"quot", "'apos"};
+    char name[ENTITY_MAX] = "";
+
+    for (size_t n = 0; n + 1 < sizeof name && cursor_left(in) > 0 && *in->p != ';'; n++) {
+        name[n] = (char)cursor_u8(in);
+    }
+    if (cursor_u8(in) != ';') {
+        return 0;
+    }
+    for (size_t i = 0; i < sizeof named / sizeof named[0]; i++) {
+        if (strcmp(name, named[i] + 1) == 0) {
+            return (unsigned char)named[i][0];
+        }
+    }
+    if (name[0] != '#') {
+        return 0;
+    }
+    return name[1] == 'x' ? strtoul(name + 2, NULL, 16) : strtoul(name + 1, NULL, 10);
+}
+
+/* As UTF-8. Returns its length; 0: it is no character. */
+static size_t encode_character(unsigned long c, uint8_t ret_bytes[4])
+{
+    static const uint8_t first[] = {0, 0, 0xc0, 0xe0, 0xf0};
+    size_t n = 1U + (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
+
+    if (c == 0 || c > 0x10ffff) {
+        return 0;
+    }
+    for (size_t i = n - 1; i > 0; i--, c >>= 6) {
+        ret_bytes[i] = (uint8_t)(0x80 | (c & 0x3f));
+    }
+    ret_bytes[0] = (uint8_t)(first[n] | c);
+    return n;
+}
+
+/* The text of the first element NAME. False: there is none, or RET_TEXT has only its beginning. */
+static bool element_text(struct cursor in, const char *name, char *ret_text, size_t room)
+{
+    struct cursor content;
+    size_t len = 0;
+
+    ret_text[0] = '\0';
+    if (!next_element(&in, name, &content)) {
+        return false;
+    }
+    while (cursor_left(&content) > 0) {
+        uint8_t bytes[4] = {cursor_u8(&content)};
+        size_t n = bytes[0] == '&' ? encode_character(take_entity(&content), bytes) : bytes[0] != 0;
+
+        if (n == 0 || len + n >= room) {
+            return false;
+        }
+        memcpy(ret_text + len, bytes, n);
+        len += n;
+        ret_text[len] = '\0';
+    }
+    return true;
+}
+
+static bool is_file_name(const char *name)
+{
+    return name[0] != '\0' && strlen(name) <= NAME_MAX && strchr(name, '/') == NULL &&
+           strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
+}
+
+/* Each element OUTER has its key in an element INNER. */
+static int list_entries(struct cursor in, const char *outer, const char *inner, const char *prefix,
+                        void (*each)(void *ctx, const char *name), void *ctx, struct error *e)
+{
+    struct cursor entry;
+    char key[S3_KEY_MAX];
+
+    while (next_element(&in, outer, &entry)) {
+        if (!element_text(entry, inner, key, sizeof key)) {
+            continue;
+        }
+        if (strncmp(key, prefix, strlen(prefix)) != 0) {
+            return error_set(e, Q_IO, "its listing has keys outside of the prefix");
+        }
+        char *name = key + strlen(prefix);
+        size_t n = strlen(name);
+        if (n > 0 && name[n - 1] == '/') {
+            name[n - 1] = '\0';
+        }
+        if (is_file_name(name)) {
+            each(ctx, name);
+        }
+    }
+    return 0;
+}
+
+int s3_xml_listing(const void *p, size_t n, const char *prefix, void (*each)(void *ctx, const char *name),
+                   void *ctx, char ret_token[S3_TOKEN_MAX], struct error *e)
+{
+    struct cursor in = cursor_of(p, n);
+    char truncated[8];
+
+    if (find_text(&in, "<ListBucketResult") == NULL || find_text(&in, "</ListBucketResult>") == NULL) {
+        return error_set(e, Q_IO, "its answer is no listing of S3: check host, port and bucket");
+    }
+    ret_token[0] = '\0';
+    if (element_text(in, "IsTruncated", truncated, sizeof truncated) && strcmp(truncated, "true") == 0 &&
+        (!element_text(in, "NextContinuationToken", ret_token, S3_TOKEN_MAX) || ret_token[0] == '\0')) {
+        return error_set(e, Q_IO, "its listing is cut and has no continuation token: it lacks ListObjectsV2");
+    }
+    TRY(list_entries(in, "Contents", "Key", prefix, each, ctx, e));
+    return list_entries(in, "CommonPrefixes", "Prefix", prefix, each, ctx, e);
+}
+
+void s3_xml_make_printable(char *text)
+{
+    for (; *text != '\0'; text++) {
+        if ((unsigned char)*text < ' ' || (unsigned char)*text > '~' || *text == '"') {
+            *text = ' ';
+        }
+    }
+}
+
+void s3_xml_refusal(const void *p, size_t n, struct s3_refusal *ret_refusal)
+{
+    struct cursor in = cursor_of(p, n);
+
+    element_text(in, "Code", ret_refusal->code, sizeof ret_refusal->code);
+    element_text(in, "Message", ret_refusal->message, sizeof ret_refusal->message);
+    element_text(in, "Region", ret_refusal->region, sizeof ret_refusal->region);
+    s3_xml_make_printable(ret_refusal->code);
+    s3_xml_make_printable(ret_refusal->message);
+    s3_xml_make_printable(ret_refusal->region);
+}

@@ -1,0 +1,484 @@
+#include "backup/sealed/sealed_env.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/env_layer.h"
+#include "env/crypt/sealed_file.h"
+
+enum { LISTING_MAX = 1024 * 1024 * 1024 }; /* bytes of the names in one directory */
+
+struct sealed_env {
+    struct env_layer layer;
+    struct backup_keys *keys;
+    char key_file[WHOLE_FILE_PATH_MAX];
+    struct backup_keyring naming; /* of new chunks; it stays while other keyrings appear */
+    uint32_t sealing;             /* the keyring of new files */
+    uint64_t sealing_generation;  /* of its file, when the keys were last listed; 0: unknown */
+};
+
+/* What the layer gives out as a struct env_file. */
+struct sealed_handle {
+    struct sealed_env *owner;
+    struct env_file *file;
+    struct sealed_file *sealed; /* of a file that was there: NULL until its first use */
+    char label[SEALED_LABEL_MAX];
+    char path[]; /* as it is stored */
+};
+
+static struct sealed_env *sealed_env_of(struct env *env)
+{
+    return (struct sealed_env *)env;
+}
+
+/* Another process may have added a keyring since they were read, and the key file may have a new key. */
+static int reload_keys(struct sealed_env *s, struct error *e)
+{
+    struct master_key *master = NULL;
+    struct error why;
+    int rv = master_key_read(&(struct master_key_source){.file = s->key_file}, &master, &why);
+
+    rv = rv == 0 ? backup_keys_list(s->keys, &why) : rv;
+    rv = rv == 0 ? backup_keys_open(s->keys, &(struct master_keys){{master}}, &why) : rv;
+    master_key_free(master);
+    return rv == 0 ? 0 : error_set(e, Q_CLOSED, "%s", why.text);
+}
+
+static int refuse_lost_keyring(const struct sealed_env *s, uint32_t number, struct error *e)
+{
+    return error_set(e, Q_CLOSED,
+                     "the keyring %.200s/%08" PRIx32 " is missing: put it back, or remove the files that "
+                     "were copied from another directory",
+                     s->keys->keys_dir, number);
+}
+
+/* ---- names ---- */
+
+static const char *base_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash != NULL ? slash + 1 : path;
+}
+
+static bool is_chunk(const char *path)
+{
+    return hidden_names_applies(base_name(path));
+}
+
+static void label_of(const char *path, char ret_label[SEALED_LABEL_MAX])
+{
+    const char *name = base_name(path), *dot = strrchr(name, '.');
+    size_t n = dot != NULL && strcmp(dot, ".new") == 0 ? (size_t)(dot - name) : strlen(name);
+
+    snprintf(ret_label, SEALED_LABEL_MAX, "%.*s", (int)n, name);
+}
+
+/* Where PATH is stored if KEYRING has named it. */
+static int stored_path(const struct backup_keyring *keyring, const char *path,
+                       char ret_path[WHOLE_FILE_PATH_MAX], struct error *e)
+{
+    const char *name = base_name(path);
+    char hidden[HIDDEN_NAME_MAX];
+    int n;
+
+    if (!is_chunk(path)) {
+        n = snprintf(ret_path, WHOLE_FILE_PATH_MAX, "%s", path);
+    } else if (hidden_names_hide(keyring->names, name, hidden, e) == 0) {
+        n = snprintf(ret_path, WHOLE_FILE_PATH_MAX, "%.*s%08" PRIx32 "-%s", (int)(name - path), path,
+                     keyring->number, hidden);
+    } else {
+        return Q_NOMEM;
+    }
+    return n < WHOLE_FILE_PATH_MAX ? 0 : error_set(e, Q_TOO_BIG, "the path of %.100s is too long", name);
+}
+
+/* Under how many names PATH may be stored: those of the first entries of the keys. */
+static unsigned count_places(const struct sealed_env *s, const char *path)
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < s->keys->count; i++) {
+        count = s->keys->entry[i].names != NULL ? i + 1 : count;
+    }
+    return is_chunk(path) ? count : 1;
+}
+
+/* Q_NOT_FOUND: entry I could not be opened. */
+static int place_path(const struct sealed_env *s, unsigned i, const char *path,
+                      char ret_path[WHOLE_FILE_PATH_MAX], struct error *e)
+{
+    const struct backup_keyring *keyring = &s->keys->entry[i];
+
+    return keyring->names != NULL || !is_chunk(path) ? stored_path(keyring, path, ret_path, e)
+                                                     : error_set(e, Q_NOT_FOUND, "%.300s is not there", path);
+}
+
+/* ---- reading ---- */
+
+/* Whether HEADER would be intact with the number of a known key: then its number is damaged. */
+static bool has_damaged_number(const struct sealed_env *s, const uint8_t header[FILE_HEADER_BYTES])
+{
+    struct data_key key;
+    bool fits = false;
+
+    for (unsigned i = 0; !fits && i < s->keys->count; i++) {
+        keyring_newest(s->keys->entry[i].ring, &key);
+        fits = file_header_was_made_with(header, &key);
+    }
+    explicit_bzero(&key, sizeof key);
+    return fits;
+}
+
+/* The data key that FILE's header names. */
+static int find_data_key(struct sealed_env *s, struct env_file *file, struct data_key *ret_key,
+                         struct error *e)
+{
+    uint8_t bytes[FILE_HEADER_BYTES];
+    struct file_header header;
+    size_t n = 0;
+    int rv = env_read(s->layer.below, file, 0, bytes, sizeof bytes, &n, e);
+
+    rv = rv == 0 ? file_header_decode(bytes, n, &header, e) : rv;
+    if (rv == 0 && backup_keys_find(s->keys, header.key_number) == NULL) {
+        rv = reload_keys(s, e);
+    }
+    if (rv != 0) {
+        return rv;
+    }
+    const struct backup_keyring *keyring = backup_keys_find(s->keys, header.key_number);
+    if (keyring == NULL) {
+        return has_damaged_number(s, bytes)
+                   ? error_set(e, Q_CORRUPT, "the encryption header is damaged: wrong number of a data key")
+                   : refuse_lost_keyring(s, header.key_number, e);
+    }
+    keyring_newest(keyring->ring, ret_key);
+    return 0;
+}
+
+static int begin_reading(struct sealed_handle *h, struct error *e)
+{
+    struct data_key key;
+    int rv = find_data_key(h->owner, h->file, &key, e);
+
+    rv = rv == 0 ? sealed_file_open(h->owner->layer.below, h->file, &key, h->label, &h->sealed, e) : rv;
+    explicit_bzero(&key, sizeof key);
+    return rv;
+}
+
+/* The env below names the file in its own errors. */
+static int name_file(const struct sealed_handle *h, int rv, struct error *e)
+{
+    if (rv == Q_CORRUPT || rv == Q_CLOSED) {
+        error_wrap(e, "%.200s", h->path);
+    }
+    return rv;
+}
+
+static int sealed_size(struct env_file *file, uint64_t *ret_size, struct error *e)
+{
+    struct sealed_handle *h = (struct sealed_handle *)file;
+    int rv = h->sealed == NULL ? begin_reading(h, e) : 0;
+
+    if (rv == 0) {
+        *ret_size = sealed_file_size(h->sealed);
+    }
+    return name_file(h, rv, e);
+}
+
+static int sealed_read(struct env_file *file, uint64_t offset, void *p, size_t n, size_t *ret_n,
+                       struct error *e)
+{
+    struct sealed_handle *h = (struct sealed_handle *)file;
+    int rv = h->sealed == NULL ? begin_reading(h, e) : 0;
+
+    return name_file(h, rv == 0 ? sealed_file_read(h->sealed, offset, p, n, ret_n, e) : rv, e);
+}
+
+static void sealed_expect(struct env *env, const char *path)
+{
+    struct sealed_env *s = sealed_env_of(env);
+    char stored[WHOLE_FILE_PATH_MAX];
+
+    for (unsigned i = 0; i < count_places(s, path); i++) {
+        if (place_path(s, i, path, stored, NULL) == 0) {
+            env_expect(s->layer.below, stored);
+        }
+    }
+}
+
+/* ---- writing ---- */
+
+/* The archiver keeps the layer for months. Meanwhile the key may be changed, or the directory be emptied. */
+static int follow_keyring(struct sealed_env *s, struct error *e)
+{
+    struct keyring_summary stored;
+    int rv = backup_keys_inspect(s->keys, s->sealing, &stored, e);
+
+    if (rv != 0) {
+        return rv == Q_NOT_FOUND ? refuse_lost_keyring(s, s->sealing, e) : rv;
+    }
+    if (stored.generation != s->sealing_generation && (rv = reload_keys(s, e)) == 0) {
+        uint32_t newest = s->keys->entry[s->keys->count - 1].number;
+
+        s->sealing_generation = newest == s->sealing ? stored.generation : 0;
+        s->sealing = newest;
+    }
+    return rv;
+}
+
+static int sealed_write(struct env_file *file, uint64_t offset, const void *p, size_t n, struct error *e)
+{
+    struct sealed_handle *h = (struct sealed_handle *)file;
+
+    return h->sealed != NULL ? sealed_file_write(h->sealed, offset, p, n, e)
+                             : error_set(e, Q_INVALID, "%.300s is sealed, and cannot be changed", h->path);
+}
+
+static int sealed_sync(struct env_file *file, struct error *e)
+{
+    struct sealed_handle *h = (struct sealed_handle *)file;
+
+    return h->sealed != NULL ? sealed_file_sync(h->sealed, e) : env_sync(h->owner->layer.below, h->file, e);
+}
+
+static int sealed_rename(struct env *env, const char *from, const char *to, struct error *e)
+{
+    struct sealed_env *s = sealed_env_of(env);
+    char source[WHOLE_FILE_PATH_MAX], target[WHOLE_FILE_PATH_MAX];
+    char old_label[SEALED_LABEL_MAX], new_label[SEALED_LABEL_MAX];
+
+    label_of(from, old_label);
+    label_of(to, new_label);
+    if (strcmp(old_label, new_label) != 0) {
+        return error_set(e, Q_INVALID, "%.300s is sealed, and cannot get another name", from);
+    }
+    TRY(stored_path(&s->naming, from, source, e));
+    TRY(stored_path(&s->naming, to, target, e));
+    return env_rename(s->layer.below, source, target, e);
+}
+
+static int sealed_unlink(struct env *env, const char *path, struct error *e)
+{
+    struct sealed_env *s = sealed_env_of(env);
+    char stored[WHOLE_FILE_PATH_MAX];
+    bool removed = false;
+    struct error why;
+
+    for (unsigned i = 0; i < count_places(s, path); i++) {
+        int rv = place_path(s, i, path, stored, &why);
+
+        rv = rv == 0 ? env_unlink(s->layer.below, stored, &why) : rv;
+        if (rv != 0 && rv != Q_NOT_FOUND) {
+            return error_copy(e, &why);
+        }
+        removed |= rv == 0;
+    }
+    return removed ? 0 : error_copy(e, &why);
+}
+
+/* ---- opening ---- */
+
+static void sealed_close(struct env_file *file)
+{
+    struct sealed_handle *h = (struct sealed_handle *)file;
+
+    if (h != NULL) {
+        sealed_file_free(h->sealed);
+        env_close(h->owner->layer.below, h->file);
+        free(h);
+    }
+}
+
+/* FILE, which is STORED below and PATH above the layer, is given. IS_NEW: it gets a header. */
+static int wrap_file(struct sealed_env *s, struct env_file *file, const char *stored, const char *path,
+                     bool is_new, struct env_file **ret_file, struct error *e)
+{
+    struct sealed_handle *h = calloc(1, sizeof *h + strlen(stored) + 1);
+    struct data_key key;
+    int rv = 0;
+
+    if (h == NULL) {
+        env_close(s->layer.below, file);
+        return error_set(e, Q_NOMEM, "out of memory for an encrypted file");
+    }
+    h->owner = s;
+    h->file = file;
+    label_of(path, h->label);
+    memcpy(h->path, stored, strlen(stored) + 1);
+    if (is_new) {
+        keyring_newest(backup_keys_find(s->keys, s->sealing)->ring, &key);
+        rv = sealed_file_create(s->layer.below, file, &key, h->label, &h->sealed, e);
+        explicit_bzero(&key, sizeof key);
+    }
+    if (rv != 0) {
+        sealed_close((struct env_file *)h);
+        return rv;
+    }
+    *ret_file = (struct env_file *)h;
+    return 0;
+}
+
+static int open_any_place(struct sealed_env *s, const char *path, unsigned flags,
+                          char ret_stored[WHOLE_FILE_PATH_MAX], struct env_file **ret_file, struct error *e)
+{
+    int rv = Q_NOT_FOUND;
+
+    for (unsigned i = 0; rv == Q_NOT_FOUND && i < count_places(s, path); i++) {
+        rv = place_path(s, i, path, ret_stored, e);
+        rv = rv == 0 ? env_open(s->layer.below, ret_stored, flags, ret_file, e) : rv;
+    }
+    return rv;
+}
+
+static int open_existing(struct sealed_env *s, const char *path, unsigned flags,
+                         char ret_stored[WHOLE_FILE_PATH_MAX], struct env_file **ret_file, struct error *e)
+{
+    unsigned known = s->keys->count;
+    int rv = open_any_place(s, path, flags, ret_stored, ret_file, e);
+
+    if (rv != Q_NOT_FOUND || !is_chunk(path)) {
+        return rv;
+    }
+    if (reload_keys(s, e) != 0) {
+        return Q_CLOSED;
+    }
+    return s->keys->count > known ? open_any_place(s, path, flags, ret_stored, ret_file, e) : rv;
+}
+
+static int open_new(struct sealed_env *s, const char *path, unsigned flags,
+                    char ret_stored[WHOLE_FILE_PATH_MAX], struct env_file **ret_file, struct error *e)
+{
+    TRY(is_chunk(path) ? 0 : follow_keyring(s, e)); /* chunks count only with the manifest after them */
+    TRY(stored_path(&s->naming, path, ret_stored, e));
+    return env_open(s->layer.below, ret_stored, flags, ret_file, e);
+}
+
+static bool is_own_name(const char *name)
+{
+    return strcmp(name, "meta") == 0 || strcmp(name, "keys") == 0;
+}
+
+static int sealed_open(struct env *env, const char *path, unsigned flags, struct env_file **ret_file,
+                       struct error *e)
+{
+    struct sealed_env *s = sealed_env_of(env);
+    char stored[WHOLE_FILE_PATH_MAX];
+    struct env_file *file = NULL;
+    bool is_new = (flags & ENV_CREATE) != 0;
+    struct error why;
+
+    if (is_own_name(base_name(path))) {
+        return error_set(e, Q_NOT_FOUND, "%.300s is not a file of the backups", path);
+    }
+    int rv = is_new ? open_new(s, path, flags, stored, &file, &why)
+                    : open_existing(s, path, flags, stored, &file, &why);
+    return rv == 0 ? wrap_file(s, file, stored, path, is_new, ret_file, e) : error_copy(e, &why);
+}
+
+static int sealed_lock(struct env *env, const char *path, struct env_file **ret_file, struct error *e)
+{
+    struct sealed_env *s = sealed_env_of(env);
+    struct env_file *file;
+    TRY(env_lock(s->layer.below, path, &file, e));
+    return wrap_file(s, file, path, path, false, ret_file, e);
+}
+
+/* ---- listing ---- */
+
+static void collect_name(void *ctx, const char *name)
+{
+    if (!is_own_name(name)) {
+        buf_put_bytes(ctx, name, strlen(name) + 1);
+    }
+}
+
+/* NAME, of a file in the directory PATH, becomes what users of the layer see. That is never longer. */
+static int reveal_name(struct sealed_env *s, const char *path, char *name, struct error *e)
+{
+    uint32_t number = backup_keys_parse_number(name);
+
+    if (hidden_names_applies(name)) {
+        return error_set(e, Q_DENIED,
+                         "%.200s/%s is not encrypted, but the directory is: move the plain backups to a "
+                         "directory of their own",
+                         path, name);
+    }
+    if (number == 0 || name[BACKUP_KEY_DIGITS] != '-' ||
+        !hidden_names_applies(name + BACKUP_KEY_DIGITS + 1)) {
+        return 0;
+    }
+    if (backup_keys_find(s->keys, number) == NULL && reload_keys(s, e) != 0) {
+        return Q_CLOSED;
+    }
+    const struct backup_keyring *keyring = backup_keys_find(s->keys, number);
+    return keyring != NULL && keyring->names != NULL
+               ? hidden_names_reveal(keyring->names, name + BACKUP_KEY_DIGITS + 1, name, e)
+               : refuse_lost_keyring(s, number, e);
+}
+
+/* All names come first, as revealing one may need the env below. A chunk that two keyrings have named is
+ * listed twice. */
+static int sealed_list_dir(struct env *env, const char *path, void (*each)(void *ctx, const char *name),
+                           void *ctx, struct error *e)
+{
+    struct sealed_env *s = sealed_env_of(env);
+    struct buf names;
+
+    buf_init(&names, LISTING_MAX);
+    int rv = env_list_dir(s->layer.below, path, collect_name, &names, e);
+    rv = rv == 0 ? buf_check(&names, "the list of files", e) : rv;
+    for (size_t at = 0; rv == 0 && at < names.len;) {
+        char *name = (char *)names.data + at;
+
+        at += strlen(name) + 1;
+        rv = reveal_name(s, path, name, e);
+        if (rv == 0) {
+            each(ctx, name);
+        }
+    }
+    buf_close(&names);
+    return rv;
+}
+
+int sealed_env_new(struct backup_keys *keys, const char *key_file, struct env **ret_env, struct error *e)
+{
+    if (keys->entry[0].names == NULL) {
+        return error_set(e, Q_CORRUPT, "the first keyring in %.300s is missing: put it back", keys->keys_dir);
+    }
+    struct sealed_env *s = calloc(1, sizeof *s);
+    if (s == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for encrypted backups");
+    }
+    env_layer_init(&s->layer, keys->env);
+    s->layer.ops.open = sealed_open;
+    s->layer.ops.close = sealed_close;
+    s->layer.ops.size = sealed_size;
+    s->layer.ops.read = sealed_read;
+    s->layer.ops.write = sealed_write;
+    s->layer.ops.sync = sealed_sync;
+    s->layer.ops.rename = sealed_rename;
+    s->layer.ops.unlink = sealed_unlink;
+    s->layer.ops.list_dir = sealed_list_dir;
+    s->layer.ops.lock = sealed_lock;
+    s->layer.ops.expect = sealed_expect;
+    s->keys = keys;
+    snprintf(s->key_file, sizeof s->key_file, "%s", key_file);
+    s->naming = keys->entry[0];
+    s->sealing = keys->entry[keys->count - 1].number;
+    *ret_env = &s->layer.env;
+    return 0;
+}
+
+void sealed_env_free(struct env *env)
+{
+    struct sealed_env *s = sealed_env_of(env);
+
+    if (s != NULL) {
+        backup_keys_close(s->keys);
+        free(s->keys);
+        free(s);
+    }
+}

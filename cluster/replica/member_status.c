@@ -1,0 +1,61 @@
+#include "cluster/replica/member_status.h"
+
+const struct replica_member *member_status_find(const struct replica_status *status, uint64_t id)
+{
+    for (unsigned i = 0; i < status->count; i++) {
+        if (status->members[i].id == id) {
+            return &status->members[i];
+        }
+    }
+    return NULL;
+}
+
+static bool has_room(const struct replica_status *status)
+{
+    unsigned voters = 0;
+
+    for (unsigned i = 0; i < status->count; i++) {
+        voters += status->members[i].role == ROLE_VOTER;
+    }
+    return voters < status->voters;
+}
+
+bool member_status_is_settled(const struct replica_status *status, const struct replica_member *m)
+{
+    switch (m->wanted) {
+    case MEMBER_VOTER: return m->role == ROLE_VOTER;
+    case MEMBER_STANDBY: return m->role == ROLE_STANDBY;
+    case MEMBER_LEAVING:
+    case MEMBER_REMOVED: return false;
+    case MEMBER_AUTO: break;
+    }
+    return m->role == ROLE_VOTER || (m->role == ROLE_STANDBY && !has_room(status));
+}
+
+/* Whether member ID is in and what was wanted of it at INDEX or later. */
+static bool settled_since(const struct replica_status *status, uint64_t id, uint64_t index)
+{
+    const struct replica_member *m = member_status_find(status, id);
+    bool known = m != NULL && m->changed >= index;
+    return known && member_status_is_settled(status, m);
+}
+
+bool member_status_shows(const struct replica_status *status, const struct replica_change *change)
+{
+    bool goes = change->verb == REPLICA_REMOVE || change->verb == REPLICA_REPLACE;
+
+    if (goes && status->removed && status->id == change->id) {
+        return true; /* it hears no more of the log; the node that takes its place had caught up before */
+    }
+    if (status->applied < change->index) {
+        return false; /* what this node knows of the members is older than the change */
+    }
+    if (change->verb == REPLICA_REMOVE) {
+        return member_status_find(status, change->id) == NULL;
+    }
+    if (change->verb == REPLICA_REPLACE) {
+        return member_status_find(status, change->id) == NULL &&
+               (change->with == 0 || settled_since(status, change->with, 0));
+    }
+    return settled_since(status, change->id, change->index);
+}

@@ -1,0 +1,3 @@
+add_executable(quorated main.c)
+target_compile_definitions(quorated PRIVATE _GNU_SOURCE)
+target_link_libraries(quorated PRIVATE quorate_library quorate_warnings)

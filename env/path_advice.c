@@ -1,0 +1,50 @@
+#include "env/path_advice.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static bool has_errno(const struct error *e, int errno_value)
+{
+    return e->reason == REASON_ERRNO && e->number == (uint64_t)errno_value;
+}
+
+/* By ProtectHome and PrivateTmp. systemd sets INVOCATION_ID for each service. */
+static bool is_hidden_by_systemd(const char *path)
+{
+    static const char *const hidden[] = {"/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"};
+    bool found = false;
+
+    for (size_t i = 0; i < sizeof hidden / sizeof hidden[0]; i++) {
+        found = found || strncmp(path, hidden[i], strlen(hidden[i])) == 0;
+    }
+    return found && getenv("INVOCATION_ID") != NULL;
+}
+
+bool path_advice_add(struct error *e, const char *path, bool writes)
+{
+    bool denied = has_errno(e, EACCES) || has_errno(e, EROFS),
+         missing = has_errno(e, ENOENT) && access(path, F_OK) != 0;
+    size_t n = strlen(e->text);
+    char *end = e->text + n;
+
+    if (path[0] == '\0' || strstr(e->text, path) == NULL || (!denied && !missing)) {
+        return false;
+    }
+    if (is_hidden_by_systemd(path)) {
+        snprintf(end, sizeof e->text - n,
+                 "; the systemd unit hides /home, /root, /tmp and /var/tmp: choose a path %s",
+                 writes ? "elsewhere" : "in /etc/quorate");
+    } else if (writes) {
+        snprintf(end, sizeof e->text - n,
+                 "; the node's user must be its owner: install -d -o %u %s; under systemd, also add "
+                 "ReadWritePaths=%s with systemctl edit quorated, and restart",
+                 (unsigned)geteuid(), path, path);
+    } else if (denied) {
+        snprintf(end, sizeof e->text - n, "; the node's user must be able to read it: chown %u %s",
+                 (unsigned)geteuid(), path);
+    }
+    return *end != '\0';
+}

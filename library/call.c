@@ -1,0 +1,581 @@
+#include "library/call.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/stack.h"
+#include "cluster/replica/member_status.h"
+#include "cluster/vacuum/vacuum.h"
+#include "env/env_thread.h"
+#include "env/thread_state.h"
+#include "node/encryption.h"
+#include "storage/sql/expansion.h"
+
+/* The loop ends calls at their deadline, with the better words, so their callers leave a moment later. */
+enum { LEAVE_MS = 500 };
+
+/* Bytes of its stack that each caller has to spare: half of what quorate.h asks for. */
+enum { CALLER_STACK = 32 * 1024 };
+
+/* Reads on the calling thread. */
+enum {
+    APART_MS = 5,             /* one that takes longer is a reader's, which the thread can leave */
+    APART_STACK = 256 * 1024, /* bytes that a read of keys may need; SQL needs EXPANSION_STACK_BYTES */
+    APART_SKIPPED_MAX = 63,   /* reads, after one that took longer */
+};
+
+static uint64_t later(uint64_t at_ms, uint64_t by_ms)
+{
+    return by_ms < UINT64_MAX - at_ms ? at_ms + by_ms : UINT64_MAX;
+}
+
+void call_prolong(struct call *call, uint64_t timeout_ms)
+{
+    atomic_store(&call->leave_ms, later(call_now_ms(), later(timeout_ms, LEAVE_MS)));
+}
+
+bool call_is_left(const struct call *call)
+{
+    return __atomic_load_n(&call->left, __ATOMIC_ACQUIRE) != 0;
+}
+
+int call_check(struct error *e)
+{
+    if (call_limits()->in_callback) {
+        error_set(e, Q_INVALID,
+                  "this call waits, which is not allowed in a callback: submit it, or make it afterwards");
+        error_because(e, QUORATE_IN_CALLBACK, 0);
+        return Q_INVALID;
+    }
+    return call_limits()->invalid != NULL ? error_set(e, Q_INVALID, "%s", call_limits()->invalid) : 0;
+}
+
+int call_check_node(const struct quorate *node, struct error *e)
+{
+    return node != NULL ? 0 : error_set(e, Q_INVALID, "the node is NULL: quorate_start() has not succeeded");
+}
+
+void *call_new(size_t size, struct quorate *node, void (*enter)(struct loop_queue_item *),
+               uint64_t timeout_ms, struct error *e)
+{
+    struct call *call = calloc(1, size);
+
+    if (call == NULL) {
+        error_set(e, Q_NOMEM, "out of memory for a call");
+        return NULL;
+    }
+    call->visit.enter = enter;
+    call->node = node;
+    call_prolong(call, timeout_ms);
+    atomic_init(&call->uses, 2);
+    pthread_mutex_init(&call->lock, NULL);
+    thread_cond_init(&call->over);
+    return call;
+}
+
+void call_release(struct call *call)
+{
+    if (atomic_fetch_sub(&call->uses, 1) == 1) {
+        pthread_mutex_destroy(&call->lock);
+        pthread_cond_destroy(&call->over);
+        if (call->close != NULL) {
+            call->close(call);
+        }
+        free(call);
+    }
+}
+
+void call_end(struct call *call)
+{
+    node_explain(call->node, &call->error);
+    pthread_mutex_lock(&call->lock);
+    call->done = true;
+    pthread_cond_signal(&call->over);
+    pthread_mutex_unlock(&call->lock);
+    call_release(call);
+}
+
+static int call_leave(struct call *call, bool cancelled, struct error *e)
+{
+    __atomic_store_n(&call->left, 1, __ATOMIC_RELEASE);
+    int rv = error_set(e, call->changes ? Q_UNKNOWN : Q_TIMEOUT, "the call %s%s",
+                       cancelled ? "was cancelled" : "had no answer in time",
+                       call->changes ? ": the outcome is unknown, it may still be done" : "");
+
+    error_because(e, cancelled ? QUORATE_CANCELLED : 0, 0);
+    return rv;
+}
+
+static int call_submit(struct call *call, struct error *e)
+{
+    if (call_check_node(call->node, e) != 0 || call_check(e) != 0) {
+        return Q_INVALID;
+    }
+    if (call_is_cancelled()) {
+        error_set(e, Q_TIMEOUT, "the call was cancelled before it began");
+        error_because(e, QUORATE_CANCELLED, 0);
+        return Q_TIMEOUT;
+    }
+    return node_visit(call->node, &call->visit, e) ? 0 : Q_CLOSED;
+}
+
+static int wait_for_end(struct call *call, struct error *e)
+{
+    bool cancelled = false;
+
+    pthread_mutex_lock(&call->lock);
+    while (!call->done && !cancelled && call_now_ms() < atomic_load(&call->leave_ms)) {
+        struct timespec look = call_next_look(atomic_load(&call->leave_ms));
+        pthread_cond_timedwait(&call->over, &call->lock, &look);
+        cancelled = !call->done && call_is_cancelled();
+    }
+    int rv = !call->done                ? call_leave(call, cancelled, e)
+             : call->error.code != Q_OK ? error_copy(e, &call->error)
+                                        : 0;
+    pthread_mutex_unlock(&call->lock);
+    return rv;
+}
+
+/* A thread that is cancelled in here would leave its locks. */
+int call_wait(struct call *call, struct error *e)
+{
+    int before;
+
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    int rv = call_submit(call, e);
+    if (rv == 0) {
+        rv = wait_for_end(call, e);
+    } else {
+        atomic_store(&call->uses, 1); /* the loop never had it */
+    }
+    pthread_setcancelstate(before, NULL);
+    return rv;
+}
+
+uint64_t call_timeout_ms(const struct quorate *node)
+{
+    return call_limits()->timeout_ms != 0 || node == NULL ? call_limits()->timeout_ms
+                                                          : node_request_timeout_ms(node);
+}
+
+struct command_call {
+    struct call call;
+    struct submission submission;
+};
+
+static void command_close(struct call *call)
+{
+    submission_close(&CONTAINER_OF(call, struct command_call, call)->submission);
+}
+
+static void command_ended(struct submission *s)
+{
+    struct call *call = &CONTAINER_OF(s, struct command_call, submission)->call;
+
+    if (s->error.code != Q_OK) {
+        call->error = s->error;
+    }
+    call_end(call);
+}
+
+static void command_enter(struct loop_queue_item *visit)
+{
+    submission_begin(&CONTAINER_OF(visit, struct command_call, call.visit)->submission);
+}
+
+int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct error *e)
+{
+    struct thread_state state;
+    pthread_t thread;
+    int rc, before;
+
+    if (stack_bytes <= CALLER_STACK || stack_left() >= stack_bytes) {
+        thread_state_enter(&state);
+        main(arg);
+        thread_state_leave(&state);
+        return 0;
+    }
+    rc = thread_start(&thread, "quorate-call", main, arg);
+    if (rc != 0) {
+        return error_errno(e, rc, "cannot start a thread for a caller with a small stack");
+    }
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    pthread_join(thread, NULL);
+    pthread_setcancelstate(before, NULL);
+    return 0;
+}
+
+static _Thread_local unsigned skipped, skips; /* reads, as long ones come in rows */
+
+static bool may_read_on_caller_thread(const struct quorate *node, const struct buf *command)
+{
+    struct command decoded;
+
+    if (!node_reads_on_callers(node)) {
+        return false;
+    }
+    if (skips > 0) {
+        skips--;
+        return false;
+    }
+    return !call_is_cancelled() && command_decode(command->data, command->len, &decoded, NULL) == 0 &&
+           stack_left() >= (size_t)(command_is_sql(decoded.op) ? EXPANSION_STACK_BYTES : APART_STACK);
+}
+
+/* Runs COMMAND on this thread. False: the loop has to do it. */
+static bool read_on_caller_thread(struct quorate *node, const struct buf *command, uint64_t min_index,
+                                  struct call_result *ret_result)
+{
+    struct thread_state state;
+    struct buf result;
+    uint64_t index = 0;
+    int before;
+
+    buf_init(&result, SIZE_MAX);
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    thread_state_enter(&state);
+    int rv = node_read_on_caller_thread(node, cursor_of(command->data, command->len), min_index, APART_MS,
+                                        &result, &index);
+    thread_state_leave(&state);
+    buf_put_u8(&result, 0); /* the last text in it is terminated there */
+    if (rv == 0 && result.failed == Q_OK) {
+        skipped = 0;
+        ret_result->bytes = buf_detach(&result, &ret_result->len);
+        ret_result->len--;
+        ret_result->index = index;
+    } else {
+        skipped = skipped < APART_SKIPPED_MAX ? 2 * skipped + 1 : skipped;
+        skips = skipped;
+        rv = Q_BUSY;
+    }
+    buf_close(&result);
+    pthread_setcancelstate(before, NULL);
+    return rv == 0;
+}
+
+/* ONLY_INDEX: as in struct replica_request. Then COMMAND gets its bytes back after success. */
+static int run(struct quorate *node, struct buf *command, enum read_level level, bool only_index,
+               struct call_result *ret_result, struct error *e)
+{
+    struct command_call *c = call_new(sizeof *c, node, command_enter, call_timeout_ms(node), e);
+    int rv;
+
+    if (c == NULL) {
+        return Q_NOMEM;
+    }
+    struct submission *s = &c->submission;
+    submission_init(s, node, command, level, call_timeout_ms(node));
+    s->request.only_index = only_index;
+    s->cancel = &c->call.left;
+    s->ended = command_ended;
+    c->call.close = command_close;
+    c->call.changes = level == READ_STRONG;
+    rv = call_wait(&c->call, e);
+    if (rv == 0) {
+        *ret_result = s->result;
+        s->result.bytes = NULL;
+    }
+    if (rv == 0 && only_index) {
+        *command = s->command;
+        buf_init(&s->command, 0);
+    }
+    call_release(&c->call);
+    return rv;
+}
+
+static int read_or_run(struct quorate *node, struct buf *command, enum read_level level,
+                       struct call_result *ret_result, struct error *e)
+{
+    struct call_result at = {.bytes = NULL};
+    int rv = level == READ_LINEARIZABLE ? run(node, command, level, true, &at, e) : 0;
+
+    if (rv != 0 || at.len > 0) { /* it went through the log: that is the result */
+        *ret_result = at;
+        return rv;
+    }
+    free(at.bytes);
+    return read_on_caller_thread(node, command, at.index, ret_result)
+               ? 0
+               : run(node, command, level, false, ret_result, e);
+}
+
+int call_run(struct quorate *node, struct buf *command, enum read_level level, struct call_result *ret_result,
+             struct error *e)
+{
+    int rv = call_check(e);
+
+    rv = rv == 0 ? call_check_node(node, e) : rv;
+    rv = rv == 0 ? submission_prepare(command, call_limits(), e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    if ((level != READ_NONE && level != READ_LINEARIZABLE) || !may_read_on_caller_thread(node, command)) {
+        return run(node, command, level, false, ret_result, e);
+    }
+    node_enter(node);
+    rv = read_or_run(node, command, level, ret_result, e);
+    node_leave(node);
+    return rv;
+}
+
+/* Waits until the members have changed, or the node is ready: asked again on every entry that is applied, and
+ * by the replica's tick. */
+
+struct progress_call {
+    struct call call;
+    struct replica_change change; /* DONE NULL: none, but readiness */
+    uint64_t wait_ms, deadline_ms;
+    struct replica_wait wait;
+};
+
+static void call_look(struct progress_call *c);
+
+static void on_progress(struct replica_wait *wait, const struct error *failed)
+{
+    struct progress_call *c = CONTAINER_OF(wait, struct progress_call, wait);
+
+    if (failed != NULL && failed->code == Q_CLOSED) {
+        c->call.error = *failed;
+        call_end(&c->call);
+    } else {
+        call_look(c); /* an index was applied, or the short deadline is over */
+    }
+}
+
+static void call_look(struct progress_call *c)
+{
+    bool changes = c->change.done != NULL;
+    struct replica_status status;
+
+    replica_status(node_replica(c->call.node), &status);
+    bool done = changes ? member_status_shows(&status, &c->change) : status.ready;
+    if (!done && call_now_ms() < c->deadline_ms) {
+        c->wait =
+            (struct replica_wait){.index = status.applied + 1, .deadline_ms = 0, .reached = on_progress};
+        replica_wait(node_replica(c->call.node), &c->wait);
+        return;
+    }
+    if (!done && changes) {
+        error_set(&c->call.error, Q_TIMEOUT,
+                  "the change of the members is decided (index %" PRIu64 ") but not done after %" PRIu64
+                  " ms; it goes on",
+                  c->change.index, c->wait_ms);
+    } else if (!done) {
+        error_set(&c->call.error, Q_TIMEOUT, "this node is not ready: %s",
+                  status.leader ? "it has not caught up with the leader" : "no leader is known");
+    }
+    call_end(&c->call);
+}
+
+/* Ends a call that was answered by a callback. */
+static void end_with(struct call *call, const struct error *failed)
+{
+    if (failed != NULL) {
+        call->error = *failed;
+    }
+    call_end(call);
+}
+
+/* Waits for CALL, and ends this side of it. After success N bytes at FROM, which is in it, go to TO. */
+static int call_finish(struct call *call, const void *from, void *to, size_t n, struct error *e)
+{
+    int rv = call_wait(call, e);
+
+    if (rv == 0 && n > 0) {
+        memcpy(to, from, n);
+    }
+    call_release(call);
+    return rv;
+}
+
+static void on_decided(struct replica_change *change, const struct error *failed)
+{
+    struct progress_call *c = CONTAINER_OF(change, struct progress_call, change);
+
+    if (failed == NULL && c->wait_ms > 0) {
+        call_look(c);
+    } else {
+        end_with(&c->call, failed);
+    }
+}
+
+static bool change_is_left(const struct replica_change *change)
+{
+    return call_is_left(&CONTAINER_OF(change, struct progress_call, change)->call);
+}
+
+static void progress_enter(struct loop_queue_item *visit)
+{
+    struct progress_call *c = CONTAINER_OF(visit, struct progress_call, call.visit);
+
+    if (c->change.done != NULL) {
+        replica_change_member(node_replica(c->call.node), &c->change);
+    } else {
+        call_look(c);
+    }
+}
+
+int call_change(struct quorate *node, const struct replica_change *change, uint64_t wait_ms, struct error *e)
+{
+    struct progress_call *c =
+        call_new(sizeof *c, node, progress_enter, later(wait_ms, call_timeout_ms(node)), e);
+
+    if (c == NULL) {
+        return Q_NOMEM;
+    }
+    c->change = *change;
+    c->wait_ms = wait_ms;
+    c->deadline_ms = later(call_now_ms(), wait_ms);
+    c->change.timeout_ms = call_timeout_ms(node);
+    c->change.done = on_decided;
+    c->change.abandoned = change_is_left;
+    c->call.changes = true;
+    return call_finish(&c->call, NULL, NULL, 0, e);
+}
+
+int call_wait_ready(struct quorate *node, uint64_t timeout_ms, struct error *e)
+{
+    struct progress_call *c = call_new(sizeof *c, node, progress_enter, timeout_ms, e);
+
+    if (c == NULL) {
+        return Q_NOMEM;
+    }
+    c->deadline_ms = later(call_now_ms(), timeout_ms);
+    return call_finish(&c->call, NULL, NULL, 0, e);
+}
+
+struct transfer_call {
+    struct call call;
+    uint64_t to;
+    struct peer_call asked;
+};
+
+static void on_transferred(struct peer_call *asked, const struct error *failed)
+{
+    end_with(&CONTAINER_OF(asked, struct transfer_call, asked)->call, failed);
+}
+
+static void transfer_enter(struct loop_queue_item *visit)
+{
+    struct transfer_call *c = CONTAINER_OF(visit, struct transfer_call, call.visit);
+    struct replica_role role;
+
+    replica_role(node_replica(c->call.node), &role);
+    if (c->to != 0 && role.leader == c->to) {
+        call_end(&c->call); /* it is so already */
+        return;
+    }
+    replica_transfer(node_replica(c->call.node), c->to, &c->asked);
+}
+
+int call_transfer(struct quorate *node, uint64_t to, struct error *e)
+{
+    struct transfer_call *c = call_new(sizeof *c, node, transfer_enter, call_timeout_ms(node), e);
+
+    if (c == NULL) {
+        return Q_NOMEM;
+    }
+    c->to = to;
+    c->asked = (struct peer_call){.timeout_ms = call_timeout_ms(node), .done = on_transferred};
+    c->call.changes = true;
+    return call_finish(&c->call, NULL, NULL, 0, e);
+}
+
+struct vacuum_call {
+    struct call call;
+    struct vacuum_wait wait;
+    struct vacuum_view view;
+};
+
+static void on_vacuumed(struct vacuum_wait *wait, const struct error *failed)
+{
+    struct vacuum_call *c = CONTAINER_OF(wait, struct vacuum_call, wait);
+
+    c->view = *replica_vacuum_view(node_replica(c->call.node));
+    end_with(&c->call, failed);
+}
+
+static void vacuum_enter(struct loop_queue_item *visit)
+{
+    struct vacuum_call *c = CONTAINER_OF(visit, struct vacuum_call, call.visit);
+
+    if (replica_vacuum(node_replica(c->call.node), &c->wait, &c->call.error) != 0) {
+        call_end(&c->call);
+    }
+}
+
+int call_vacuum(struct quorate *node, uint64_t wait_ms, struct vacuum_view *ret_view, struct error *e)
+{
+    struct vacuum_call *c = call_new(sizeof *c, node, vacuum_enter, wait_ms, e);
+
+    if (c == NULL) {
+        return Q_NOMEM;
+    }
+    c->wait.done = on_vacuumed;
+    int rv = call_wait(&c->call, e);
+    if (rv == 0) {
+        *ret_view = c->view;
+    } else if (call_is_left(&c->call)) {
+        rv = error_set(e, Q_TIMEOUT, "the vacuum is not over yet: it goes on");
+    }
+    call_release(&c->call);
+    return rv;
+}
+
+struct rotation_call {
+    struct call call;
+    struct rotation_wait wait;
+};
+
+static void on_rotated(struct rotation_wait *wait, const struct error *failed)
+{
+    end_with(&CONTAINER_OF(wait, struct rotation_call, wait)->call, failed);
+}
+
+static void rotation_enter(struct loop_queue_item *visit)
+{
+    struct rotation_call *c = CONTAINER_OF(visit, struct rotation_call, call.visit);
+
+    if (encryption_rotate(node_encryption(c->call.node), &c->wait, &c->call.error) != 0) {
+        call_end(&c->call);
+    }
+}
+
+int call_rotate_key(struct quorate *node, uint64_t wait_ms, struct error *e)
+{
+    struct rotation_call *c = call_new(sizeof *c, node, rotation_enter, wait_ms, e);
+
+    if (c == NULL) {
+        return Q_NOMEM;
+    }
+    c->wait.done = on_rotated;
+    int rv = call_wait(&c->call, e);
+    if (rv != 0 && call_is_left(&c->call)) {
+        rv = error_set(e, Q_TIMEOUT, "the rotation of the key is not over yet: it goes on");
+    }
+    call_release(&c->call);
+    return rv;
+}
+
+struct status_call {
+    struct call call;
+    struct node_status status;
+};
+
+static void status_enter(struct loop_queue_item *visit)
+{
+    struct status_call *c = CONTAINER_OF(visit, struct status_call, call.visit);
+
+    replica_status(node_replica(c->call.node), &c->status.replica);
+    c->status.start = *node_start_figures(c->call.node);
+    call_end(&c->call);
+}
+
+int call_status(struct quorate *node, struct node_status *ret_status, struct error *e)
+{
+    struct status_call *c = call_new(sizeof *c, node, status_enter, call_timeout_ms(node), e);
+
+    return c != NULL ? call_finish(&c->call, &c->status, ret_status, sizeof *ret_status, e) : Q_NOMEM;
+}

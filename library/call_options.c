@@ -1,0 +1,197 @@
+#include "library/call_options.h"
+
+#include <string.h>
+
+#include "library/library.h"
+
+/* A program that was compiled with a later header has more members. */
+static bool sets_unknown_member(const struct quorate_call_options *options)
+{
+    for (size_t i = sizeof *options; i < options->size; i++) {
+        if (((const unsigned char *)options)[i] != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void set_time(struct call_limits *limits, uint64_t timeout_ms, const volatile int *cancel)
+{
+    const uint64_t most = UINT64_C(1) << 40; /* 34 years: a time may be added to it */
+
+    limits->timeout_ms = timeout_ms < most ? timeout_ms : most;
+    limits->cancel = cancel;
+}
+
+/* False: KEY is empty or too long, and LIMITS have none. */
+static bool set_key(struct call_limits *limits, const char *key)
+{
+    size_t n = key != NULL ? strlen(key) : 0;
+    bool fits = n > 0 && n <= IDEMPOTENCY_KEY_MAX;
+
+    memcpy(limits->key, fits ? key : "", fits ? n + 1 : 1);
+    return fits || key == NULL;
+}
+
+void quorate_limit_calls(uint64_t timeout_ms, const volatile int *cancel)
+{
+    set_time(call_limits(), timeout_ms, cancel);
+}
+
+int quorate_idempotency_key(const char *key, struct quorate_error *error)
+{
+    struct error e;
+    int rv = set_key(call_limits(), key)
+                 ? 0
+                 : error_set(&e, Q_INVALID, "an idempotency key has 1 to %d bytes, this one has %zu",
+                             IDEMPOTENCY_KEY_MAX, strlen(key));
+
+    return library_report(error, rv, &e);
+}
+
+void call_options_read(const struct quorate_call_options *options, struct call_limits *ret_limits)
+{
+    *ret_limits = (struct call_limits){.timeout_ms = 0};
+    if (options == NULL) {
+        return;
+    }
+    if (options->size < sizeof *options) {
+        ret_limits->invalid =
+            "invalid size of the call options: set it to sizeof(struct quorate_call_options)";
+    } else if (sets_unknown_member(options)) {
+        ret_limits->invalid = "the call options set a member that this version of the library does not have";
+    } else if (!set_key(ret_limits, options->idempotency_key)) {
+        ret_limits->invalid = "invalid idempotency key: it must have 1 to 255 bytes";
+    } else {
+        set_time(ret_limits, options->timeout_ms, options->cancel);
+    }
+}
+
+struct call_limits call_options_use(const struct quorate_call_options *options)
+{
+    struct call_limits before = *call_limits();
+
+    call_options_read(options, call_limits());
+    call_limits()->in_callback = before.in_callback;
+    return before;
+}
+
+/* The same for a call of a transaction. A key would not prevent that the transaction is done twice. */
+static struct call_limits use_without_key(const struct quorate_call_options *options)
+{
+    struct call_limits before = call_options_use(options);
+
+    if (call_limits()->key[0] != '\0') {
+        call_limits()->invalid =
+            "an open transaction takes no idempotency key: after QUORATE_UNKNOWN call quorate_commit() again";
+    }
+    return before;
+}
+
+int call_options_restore(const struct call_limits *before, int rv)
+{
+    *call_limits() = *before;
+    return rv;
+}
+
+int quorate_execute_with(struct quorate *node, const struct quorate_call_options *options, const char *sql,
+                         const struct quorate_value *parameters, size_t count,
+                         struct quorate_result **ret_result, struct quorate_error *error)
+{
+    struct call_limits before = call_options_use(options);
+    return call_options_restore(&before, quorate_execute(node, sql, parameters, count, ret_result, error));
+}
+
+int quorate_query_with(struct quorate *node, const struct quorate_call_options *options,
+                       enum quorate_level level, const char *sql, const struct quorate_value *parameters,
+                       size_t count, struct quorate_result **ret_result, struct quorate_error *error)
+{
+    struct call_limits before = call_options_use(options);
+    return call_options_restore(&before,
+                                quorate_query(node, level, sql, parameters, count, ret_result, error));
+}
+
+int quorate_call_with(struct quorate *node, const struct quorate_call_options *options, const char *procedure,
+                      const char *parameters, struct quorate_result **ret_result, struct quorate_error *error)
+{
+    struct call_limits before = call_options_use(options);
+    return call_options_restore(&before, quorate_call(node, procedure, parameters, ret_result, error));
+}
+
+int quorate_kv_put_with(struct quorate *node, const struct quorate_call_options *options, const char *ns,
+                        const void *key, size_t key_len, const void *value, size_t len, uint64_t if_version,
+                        uint64_t *ret_version, struct quorate_error *error)
+{
+    struct call_limits before = call_options_use(options);
+    return call_options_restore(
+        &before, quorate_kv_put(node, ns, key, key_len, value, len, if_version, ret_version, error));
+}
+
+int quorate_kv_create_with(struct quorate *node, const struct quorate_call_options *options, const char *ns,
+                           const void *key, size_t key_len, const void *value, size_t len,
+                           uint64_t *ret_version, struct quorate_error *error)
+{
+    struct call_limits before = call_options_use(options);
+    return call_options_restore(&before,
+                                quorate_kv_create(node, ns, key, key_len, value, len, ret_version, error));
+}
+
+int quorate_kv_get_with(struct quorate *node, const struct quorate_call_options *options,
+                        enum quorate_level level, const char *ns, const void *key, size_t key_len,
+                        void **ret_value, size_t *ret_len, uint64_t *ret_version, struct quorate_error *error)
+{
+    struct call_limits before = call_options_use(options);
+    return call_options_restore(
+        &before, quorate_kv_get(node, level, ns, key, key_len, ret_value, ret_len, ret_version, error));
+}
+
+int quorate_kv_touch_with(struct quorate *node, const struct quorate_call_options *options, const char *ns,
+                          const void *key, size_t key_len, uint64_t ttl_ms, uint64_t if_version,
+                          void **ret_value, size_t *ret_len, uint64_t *ret_version,
+                          struct quorate_error *error)
+{
+    struct call_limits before = call_options_use(options);
+    return call_options_restore(&before, quorate_kv_touch(node, ns, key, key_len, ttl_ms, if_version,
+                                                          ret_value, ret_len, ret_version, error));
+}
+
+int quorate_kv_delete_with(struct quorate *node, const struct quorate_call_options *options, const char *ns,
+                           const void *key, size_t key_len, uint64_t if_version, struct quorate_error *error)
+{
+    struct call_limits before = call_options_use(options);
+    return call_options_restore(&before, quorate_kv_delete(node, ns, key, key_len, if_version, error));
+}
+
+int quorate_kv_list_with(struct quorate *node, const struct quorate_call_options *options,
+                         enum quorate_level level, const char *ns, const void *prefix, size_t prefix_len,
+                         const void *after, size_t after_len, size_t limit,
+                         struct quorate_result **ret_result, struct quorate_error *error)
+{
+    struct call_limits before = call_options_use(options);
+    return call_options_restore(&before, quorate_kv_list(node, level, ns, prefix, prefix_len, after,
+                                                         after_len, limit, ret_result, error));
+}
+
+int quorate_begin_with(struct quorate *node, const struct quorate_call_options *options, unsigned flags,
+                       struct quorate_transaction **ret_transaction, struct quorate_error *error)
+{
+    struct call_limits before = use_without_key(options);
+    return call_options_restore(&before, quorate_begin(node, flags, ret_transaction, error));
+}
+
+int quorate_transaction_execute_with(struct quorate_transaction *transaction,
+                                     const struct quorate_call_options *options, const char *sql,
+                                     const struct quorate_value *parameters, size_t count,
+                                     struct quorate_result **ret_result, struct quorate_error *error)
+{
+    struct call_limits before = use_without_key(options);
+    return call_options_restore(
+        &before, quorate_transaction_execute(transaction, sql, parameters, count, ret_result, error));
+}
+
+int quorate_commit_with(struct quorate_transaction *transaction, const struct quorate_call_options *options,
+                        struct quorate_error *error)
+{
+    struct call_limits before = use_without_key(options);
+    return call_options_restore(&before, quorate_commit(transaction, error));
+}

@@ -1,0 +1,657 @@
+#include "library/db.h"
+
+#include <sodium.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <xxhash.h>
+
+#include "library/descriptions.h"
+#include "library/repeat.h"
+#include "node/public_error.h"
+#include "storage/command/token.h"
+#include "storage/engine/stream_run.h"
+
+enum { ROLLBACK_MS = 1000 };
+
+struct quorate_db {
+    struct quorate *node; /* held; NULL: it has not started */
+    bool stops_node;
+    atomic_uint holders;
+    atomic_bool closed;
+
+    pthread_mutex_t lock; /* guards what follows; held during a request */
+    struct stream stream;
+    enum read_level level;
+    struct call_limits limits;
+    uint64_t index;        /* the highest one that an answer reflected */
+    bool unknown;          /* the last request may have written, and the stream still has its number */
+    uint64_t unknown_hash; /* of its steps */
+    bool own_schema;       /* the open transaction may have changed tables, which only the leader knows */
+    int code;              /* SQLite's extended one */
+    struct quorate_error error;
+    struct descriptions descriptions; /* of the open transaction */
+};
+
+/* ---- errors ---- */
+
+static int code_of(const struct error *e)
+{
+    switch (e->code) {
+    case Q_OK: return QUORATE_DB_OK;
+    case Q_NO_LEADER:
+    case Q_NOT_LEADER:
+    case Q_BUSY: return QUORATE_DB_BUSY;
+    case Q_TIMEOUT: return QUORATE_DB_INTERRUPT;
+    case Q_UNKNOWN:
+    case Q_IO: return QUORATE_DB_IOERR;
+    case Q_CLOSED: return QUORATE_DB_CANTOPEN;
+    case Q_NOMEM: return QUORATE_DB_NOMEM;
+    case Q_NO_SPACE: return QUORATE_DB_FULL;
+    case Q_CORRUPT: return QUORATE_DB_CORRUPT;
+    case Q_TOO_BIG: return QUORATE_DB_TOOBIG;
+    default: return QUORATE_DB_ERROR;
+    }
+}
+
+static int set_error(struct quorate_db *db, int code, const struct error *e)
+{
+    db->code = code;
+    public_error_put(&db->error, e);
+    return code & OUTCOME_PRIMARY;
+}
+
+static int set_no_error(struct quorate_db *db)
+{
+    if (db->code != QUORATE_DB_OK && db->node != NULL) { /* why a node has not started stays */
+        set_error(db, QUORATE_DB_OK, ERROR_OF(Q_OK, "not an error"));
+    }
+    return QUORATE_DB_OK;
+}
+
+static int set_error_locked(struct quorate_db *db, int code, const struct error *e)
+{
+    pthread_mutex_lock(&db->lock);
+    int rv = code != QUORATE_DB_OK ? set_error(db, code, e) : set_no_error(db);
+    pthread_mutex_unlock(&db->lock);
+    return rv;
+}
+
+int db_succeed(struct quorate_db *db)
+{
+    return set_error_locked(db, QUORATE_DB_OK, NULL);
+}
+
+void db_note_step(struct quorate_db *db, enum quorate_db_code code)
+{
+    pthread_mutex_lock(&db->lock);
+    if (db->code == QUORATE_DB_OK || db->code == QUORATE_DB_ROW || db->code == QUORATE_DB_DONE) {
+        db->code = (int)code;
+    }
+    pthread_mutex_unlock(&db->lock);
+}
+
+int db_fail(struct quorate_db *db, const struct error *e)
+{
+    return set_error_locked(db, code_of(e), e);
+}
+
+int db_refuse(struct quorate_db *db, enum quorate_db_code code, const char *format, ...)
+{
+    struct error e = {.code = code == QUORATE_DB_TOOBIG ? Q_TOO_BIG : Q_INVALID};
+    va_list values;
+
+    va_start(values, format);
+    vsnprintf(e.text, sizeof e.text, format, values);
+    va_end(values);
+    return set_error_locked(db, (int)code, &e);
+}
+
+char *db_copy_message(struct quorate_db *db)
+{
+    pthread_mutex_lock(&db->lock);
+    char *text = strdup(db->error.text);
+    pthread_mutex_unlock(&db->lock);
+    return text;
+}
+
+/* ---- requests; the lock is held ---- */
+
+/* Another stream with the same settings, outside of a transaction. A late request of the old one, such as the
+ * rollback of a BEGIN whose caller has left, cannot meet it. */
+static void renew_stream(struct quorate_db *db)
+{
+    db->stream = (struct stream){.settings = db->stream.settings};
+    db->stream.settings.flags &= (uint16_t)~STREAM_DEFER_FOREIGN_KEYS;
+    randombytes_buf(db->stream.id, sizeof db->stream.id);
+    db->unknown = false;
+}
+
+/* The last request had no answer, and is not repeated. */
+static void skip_request(struct quorate_db *db)
+{
+    db->unknown = false;
+    if (db->stream.phase == STREAM_AUTOCOMMIT) {
+        renew_stream(db);
+    } else {
+        stream_skip_request(&db->stream);
+    }
+}
+
+/* Repeats ORDER within the time of a statement. Errors: Q_UNKNOWN if it changes, and any attempt may have. */
+static int send_order(struct quorate_db *db, struct stream *stream, const struct stream_call_order *order,
+                      struct stream_reply *ret_reply, struct error *e)
+{
+    struct repeat repeat;
+    bool unknown = false;
+    int rv;
+
+    repeat_begin(&repeat, db->node, &db->limits);
+    do {
+        rv = stream_call_run(db->node, stream, order, ret_reply, e);
+        unknown = unknown || (rv == Q_UNKNOWN && order->changes);
+    } while (repeat_again(&repeat, rv, e));
+    if (rv == 0) {
+        db->index = ret_reply->outcomes.index > db->index ? ret_reply->outcomes.index : db->index;
+    } else if (unknown && rv != Q_UNKNOWN) {
+        e->code = Q_UNKNOWN;
+        error_wrap(e, "the outcome is unknown");
+    } else if (!unknown && (rv == Q_UNKNOWN || rv == Q_TIMEOUT)) {
+        e->code = call_is_cancelled() ? Q_TIMEOUT : Q_BUSY;
+    }
+    repeat_end(&repeat);
+    return rv == 0 ? 0 : (int)e->code;
+}
+
+/* Sets the error of the first step that has failed, and closes REPLY then. */
+static int check_outcomes(struct quorate_db *db, struct stream_reply *reply)
+{
+    struct cursor c = cursor_of(reply->outcomes.bytes, reply->outcomes.len);
+    struct outcome outcome = {.end = OUTCOME_DONE};
+    struct error e;
+    int code;
+
+    while (outcome.end != OUTCOME_FAILED && outcome_next(&c, &outcome)) {
+    }
+    if (outcome.end != OUTCOME_FAILED) {
+        return set_no_error(db);
+    }
+    if (reply->file_failed.code != Q_OK) {
+        e = reply->file_failed;
+        error_wrap(&e, "the rows are too large for memory, and this node cannot keep them in spool/");
+        code = code_of(&e);
+    } else {
+        outcome_error(&outcome, &e);
+        code = outcome.code != 0 ? (int)outcome.code : QUORATE_DB_ERROR;
+    }
+    stream_reply_close(reply);
+    return set_error(db, code, &e);
+}
+
+/* Tells the leader, so that the next writer need not wait. Nothing depends on the answer. A program rolls
+ * back after it has cancelled a statement, so the limits of the connection do not count. A callback may close
+ * a connection, so it may wait here. */
+static void end_transaction(struct quorate_db *db)
+{
+    struct steps steps = {.bytes = {.max = SIZE_MAX}};
+    struct stream_reply reply;
+    struct repeat once;
+    struct error ignored;
+
+    if (db->unknown) {
+        skip_request(db); /* its COMMIT may not have arrived */
+    }
+    if (db->stream.failure == STREAM_NOT_BEGUN) {
+        renew_stream(db);
+        return;
+    }
+    steps_add_close(&steps);
+    repeat_begin(&once, db->node, &(struct call_limits){.timeout_ms = ROLLBACK_MS});
+    call_limits()->in_callback = false;
+    if (stream_call_run(db->node, &db->stream, &(struct stream_call_order){.steps = &steps}, &reply,
+                        &ignored) == 0) {
+        stream_reply_close(&reply);
+    }
+    repeat_end(&once);
+    buf_close(&steps.bytes);
+    renew_stream(db);
+}
+
+static int roll_back(struct quorate_db *db)
+{
+    bool unknown = db->unknown;
+
+    end_transaction(db);
+    return !unknown ? set_no_error(db)
+                    : set_error(db, QUORATE_DB_IOERR,
+                                ERROR_OF(Q_UNKNOWN,
+                                         "the transaction has ended, but its COMMIT may have been done"));
+}
+
+static bool may_write(const struct quorate_db *db, enum step_kind kind)
+{
+    return db->stream.phase == STREAM_OPEN
+               ? kind == STEP_COMMIT || kind == STEP_RELEASE
+               : db->stream.phase == STREAM_AUTOCOMMIT && kind != STEP_READ && step_is_statement(kind);
+}
+
+static uint64_t hash_of(const struct steps *steps)
+{
+    return XXH3_64bits(steps->bytes.data, steps->bytes.len);
+}
+
+/* Errors leave the transaction as it is. */
+static int check_request(const struct quorate_db *db, const struct steps *steps, struct error *e)
+{
+    if (db->stream.phase != STREAM_OPEN) {
+        return buf_check(&steps->bytes, "the SQL with its parameters", e);
+    }
+    if (db->unknown && hash_of(steps) != db->unknown_hash) {
+        return error_set(e, Q_UNKNOWN, "the outcome of the COMMIT is unknown: run it again");
+    }
+    if (steps->bytes.len > STREAM_REQUEST_BYTES_MAX) {
+        return error_set(e, Q_TOO_BIG,
+                         "the SQL with its parameters is larger than %d bytes, the limit in a transaction",
+                         STREAM_REQUEST_BYTES_MAX);
+    }
+    return buf_check(&steps->bytes, "the SQL with its parameters", e);
+}
+
+static int run(struct quorate_db *db, const struct steps *steps, enum step_kind kind,
+               struct stream_reply *ret_reply)
+{
+    const struct stream_call_order order = {.steps = steps,
+                                            .level = db->level,
+                                            .changes = may_write(db, kind),
+                                            .spills = step_is_statement(kind)};
+    struct error e;
+
+    if (check_request(db, steps, &e) != 0) {
+        return set_error(db, code_of(&e), &e);
+    }
+    if (db->unknown && hash_of(steps) != db->unknown_hash) {
+        skip_request(db);
+    }
+    int rv = send_order(db, &db->stream, &order, ret_reply, &e);
+    if (rv == 0) {
+        db->unknown = false;
+        return check_outcomes(db, ret_reply);
+    }
+    if (db->unknown && rv != Q_UNKNOWN && rv != Q_CONFLICT) {
+        e.code = rv == Q_CLOSED ? Q_CLOSED : Q_UNKNOWN; /* no repeat helps with a closed node */
+        error_wrap(&e, "the outcome is still unknown");
+    } else if (rv == Q_UNKNOWN) {
+        db->unknown = true;
+        db->unknown_hash = hash_of(steps);
+    } else {
+        skip_request(db);
+    }
+    return set_error(db, code_of(&e), &e);
+}
+
+/* A request can fail without an answer, and an older leader leaves the stream as it is after a BEGIN that has
+ * failed. So the connection itself does what the answer would do. */
+static int run_statement(struct quorate_db *db, const struct steps *steps, enum step_kind kind,
+                         struct stream_reply *ret_reply)
+{
+    struct cursor c = cursor_of(steps->bytes.data, steps->bytes.failed == Q_OK ? steps->bytes.len : 0);
+    struct step step = {.kind = STEP_NOTHING};
+    bool alone = steps_next(&c, &step) && cursor_left(&c) == 0;
+
+    if (alone && stream_run_begins_again(&db->stream, &step)) {
+        renew_stream(db);
+    }
+    bool outside = db->stream.phase == STREAM_AUTOCOMMIT;
+    int rv = run(db, steps, kind, ret_reply);
+
+    if (rv != 0 && alone && outside && step_opens_without_lock(step.statement.sql)) {
+        stream_run_fail_begin(&db->stream, &step);
+    }
+    if (rv != 0 && rv != QUORATE_DB_ERROR && alone && step_counts_changes(kind, step.statement.sql)) {
+        db->stream.settings.counters.changes = 0;
+    }
+    return rv;
+}
+
+/* On a stream of its own, outside of any transaction: a request may need the connection's number again. */
+static int describe_at(struct quorate_db *db, const struct steps *steps, enum read_level level,
+                       struct stream_reply *ret_reply)
+{
+    struct stream stream = {.settings = db->stream.settings};
+    struct error e;
+    int rv = check_request(db, steps, &e);
+
+    rv = rv == 0 ? send_order(db, &stream, &(struct stream_call_order){.steps = steps, .level = level},
+                              ret_reply, &e)
+                 : rv;
+    return rv == 0 ? check_outcomes(db, ret_reply) : set_error(db, code_of(&e), &e);
+}
+
+/* This node's own tables will do, unless it is behind the connection or lacks something. That saves the way
+ * to the leader. */
+static int describe(struct quorate_db *db, const struct steps *steps, struct stream_reply *ret_reply)
+{
+    /* A program may prepare its statements before it repeats a BEGIN that has failed. */
+    const bool in_transaction =
+        db->stream.phase != STREAM_AUTOCOMMIT && db->stream.failure != STREAM_NOT_BEGUN;
+    const uint64_t seen = db->index;
+
+    if (in_transaction && (db->own_schema || db->stream.phase == STREAM_FAILED)) {
+        return run(db, steps, STEP_READ, ret_reply);
+    }
+    int rv = describe_at(db, steps, READ_NONE, ret_reply);
+
+    if ((db->level == READ_NONE && !in_transaction) ||
+        (rv == 0 ? ret_reply->outcomes.index >= seen : rv != QUORATE_DB_ERROR)) {
+        return rv;
+    }
+    stream_reply_close(ret_reply);
+    return in_transaction
+               ? run(db, steps, STEP_READ, ret_reply)
+               : describe_at(db, steps, db->level == READ_WEAK ? READ_WEAK : READ_LINEARIZABLE, ret_reply);
+}
+
+/* In a transaction only its own statements change tables. */
+static int describe_once(struct quorate_db *db, const struct steps *steps, struct stream_reply *ret_reply)
+{
+    const bool lasts = db->stream.phase == STREAM_OPEN && !db->own_schema && !db->unknown;
+
+    if (lasts && descriptions_find(&db->descriptions, steps, &ret_reply->outcomes)) {
+        return set_no_error(db);
+    }
+    int rv = describe(db, steps, ret_reply);
+
+    if (lasts && rv == 0) {
+        descriptions_keep(&db->descriptions, steps, &ret_reply->outcomes);
+    }
+    return rv;
+}
+
+static bool changes_schema(const struct steps *steps)
+{
+    struct cursor c = cursor_of(steps->bytes.data, steps->bytes.failed == Q_OK ? steps->bytes.len : 0);
+    struct step step;
+
+    return steps_next(&c, &step) && token_first_is((const char *)step.statement.sql.p,
+                                                   (const char *)step.statement.sql.end, "create drop alter");
+}
+
+/* Takes the lock for a request. A thread that is cancelled would keep it. Returns the state for leave(). */
+static int enter(struct quorate_db *db)
+{
+    int cancel_state;
+
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
+    pthread_mutex_lock(&db->lock);
+    return cancel_state;
+}
+
+static int leave(struct quorate_db *db, int cancel_state, int rv)
+{
+    pthread_mutex_unlock(&db->lock);
+    pthread_setcancelstate(cancel_state, NULL);
+    return rv;
+}
+
+static int check_open(struct quorate_db *db, struct stream_reply *ret_reply)
+{
+    struct error e;
+
+    *ret_reply = (struct stream_reply){.file = NULL};
+    if (db_is_closed(db)) {
+        return set_error(db, QUORATE_DB_MISUSE, ERROR_OF(Q_INVALID, "the connection is closed"));
+    }
+    if (call_limits()->in_callback && call_check(&e) != 0) {
+        return set_error(db, QUORATE_DB_MISUSE, &e);
+    }
+    return db->node != NULL ? 0 : QUORATE_DB_CANTOPEN;
+}
+
+int db_run(struct quorate_db *db, const struct steps *steps, enum step_kind kind,
+           struct stream_reply *ret_reply)
+{
+    int state = enter(db), rv = check_open(db, ret_reply);
+
+    if (db->stream.phase != STREAM_OPEN) {
+        descriptions_clear(&db->descriptions);
+    }
+    if (rv == 0) {
+        db->own_schema = db->stream.phase == STREAM_OPEN && (db->own_schema || changes_schema(steps));
+        rv = kind == STEP_ROLLBACK && db->stream.phase != STREAM_AUTOCOMMIT
+                 ? roll_back(db)
+                 : run_statement(db, steps, kind, ret_reply);
+    }
+    return leave(db, state, rv);
+}
+
+int db_describe(struct quorate_db *db, const struct steps *steps, struct stream_reply *ret_reply)
+{
+    int state = enter(db), rv = check_open(db, ret_reply);
+
+    return leave(db, state, rv == 0 ? describe_once(db, steps, ret_reply) : rv);
+}
+
+/* ---- open and close ---- */
+
+static struct quorate_db *db_new(struct quorate *node)
+{
+    struct quorate_db *db = malloc(sizeof *db);
+
+    if (db == NULL) {
+        return NULL;
+    }
+    *db = (struct quorate_db){
+        .node = node, .holders = 1, .lock = PTHREAD_MUTEX_INITIALIZER, .level = READ_LINEARIZABLE};
+    set_error(db, QUORATE_DB_OK, ERROR_OF(Q_OK, "not an error"));
+    if (node != NULL) {
+        node_hold(node);
+        renew_stream(db);
+    }
+    return db;
+}
+
+int quorate_db_open(struct quorate *node, struct quorate_db **ret_db)
+{
+    if (ret_db == NULL) {
+        return QUORATE_DB_MISUSE;
+    }
+    *ret_db = node != NULL ? db_new(node) : NULL;
+    return node == NULL ? QUORATE_DB_MISUSE : *ret_db == NULL ? QUORATE_DB_NOMEM : QUORATE_DB_OK;
+}
+
+static int start_node(const char *config, struct quorate **ret_node, struct quorate_error *error)
+{
+    struct quorate_options *options = quorate_options_new();
+
+    if (options == NULL) {
+        public_error_put(error, ERROR_OF(Q_NOMEM, "out of memory for options"));
+        return QUORATE_NOMEM;
+    }
+    int rv = quorate_options_file(options, config, error);
+
+    rv = rv == 0 ? quorate_start(options, ret_node, error) : rv;
+    if (rv == 0) {
+        quorate_wait_ready(*ret_node, node_request_timeout_ms(*ret_node), NULL);
+    }
+    quorate_options_free(options);
+    return rv;
+}
+
+int quorate_db_start(const char *config, struct quorate_db **ret_db)
+{
+    struct quorate *node = NULL;
+    struct quorate_error error;
+
+    if (config == NULL || ret_db == NULL) {
+        return quorate_db_open(NULL, ret_db);
+    }
+    int rv = start_node(config, &node, &error);
+    struct quorate_db *db = *ret_db = db_new(node);
+
+    if (db == NULL) {
+        quorate_stop(node);
+        return QUORATE_DB_NOMEM;
+    }
+    db->stops_node = true;
+    if (rv != 0) {
+        db->code = QUORATE_DB_CANTOPEN;
+        db->error = error;
+    }
+    return db->code;
+}
+
+struct quorate_db *db_hold(struct quorate_db *db)
+{
+    atomic_fetch_add(&db->holders, 1);
+    return db;
+}
+
+void db_release(struct quorate_db *db)
+{
+    if (atomic_fetch_sub(&db->holders, 1) == 1) {
+        if (db->node != NULL) {
+            node_release(db->node);
+        }
+        descriptions_clear(&db->descriptions);
+        pthread_mutex_destroy(&db->lock);
+        free(db);
+    }
+}
+
+bool db_is_closed(const struct quorate_db *db)
+{
+    return atomic_load(&db->closed);
+}
+
+int quorate_db_close(struct quorate_db *db)
+{
+    if (db == NULL) {
+        return QUORATE_DB_OK;
+    }
+    if (db->stops_node && db->node != NULL && call_limits()->in_callback) {
+        return db_refuse(
+            db, QUORATE_DB_MISUSE,
+            "this connection stops its node, which is not allowed in a callback: close it afterwards");
+    }
+    if (atomic_exchange(&db->closed, true)) {
+        return QUORATE_DB_MISUSE; /* a statement has kept it in memory */
+    }
+    int state = enter(db);
+    if (db->stream.phase != STREAM_AUTOCOMMIT) {
+        end_transaction(db);
+    }
+    leave(db, state, 0);
+    if (db->stops_node) {
+        quorate_stop(db->node);
+    }
+    db_release(db);
+    return QUORATE_DB_OK;
+}
+
+struct quorate *quorate_db_node(struct quorate_db *db)
+{
+    return db != NULL ? db->node : NULL;
+}
+
+/* ---- settings ---- */
+
+int quorate_db_level(struct quorate_db *db, enum quorate_level level)
+{
+    if (db == NULL) {
+        return QUORATE_DB_MISUSE;
+    }
+    if ((unsigned)level > QUORATE_STRONG) {
+        return db_refuse(db, QUORATE_DB_MISUSE, "%d is not a read level", (int)level);
+    }
+    int state = enter(db);
+    db->level = (enum read_level)level;
+    return leave(db, state, QUORATE_DB_OK);
+}
+
+struct call_limits db_limits(struct quorate_db *db)
+{
+    pthread_mutex_lock(&db->lock);
+    struct call_limits limits = db->limits;
+    pthread_mutex_unlock(&db->lock);
+    return limits;
+}
+
+int quorate_db_limit(struct quorate_db *db, uint64_t timeout_ms, const volatile int *cancel)
+{
+    if (db == NULL) {
+        return QUORATE_DB_MISUSE;
+    }
+    int state = enter(db);
+    db->limits = (struct call_limits){.timeout_ms = timeout_ms, .cancel = cancel};
+    return leave(db, state, QUORATE_DB_OK);
+}
+
+int quorate_busy_timeout(struct quorate_db *db, int ms)
+{
+    if (db == NULL || db->node == NULL) {
+        return QUORATE_DB_MISUSE;
+    }
+    int state = enter(db);
+    db->limits.timeout_ms = ms > 0 && (uint64_t)ms > node_request_timeout_ms(db->node) ? (uint64_t)ms : 0;
+    return leave(db, state, QUORATE_DB_OK);
+}
+
+/* ---- what the last calls have left ---- */
+
+int quorate_extended_errcode(struct quorate_db *db)
+{
+    if (db == NULL) {
+        return QUORATE_DB_MISUSE;
+    }
+    int state = enter(db);
+    return leave(db, state, db->code);
+}
+
+int quorate_errcode(struct quorate_db *db)
+{
+    return quorate_extended_errcode(db) & OUTCOME_PRIMARY;
+}
+
+const struct quorate_error *quorate_db_error(struct quorate_db *db)
+{
+    static const struct quorate_error none = {.code = QUORATE_INVALID, .text = "there is no connection"};
+
+    return db != NULL ? &db->error : &none;
+}
+
+const char *quorate_errmsg(struct quorate_db *db)
+{
+    return quorate_db_error(db)->text;
+}
+
+static struct stream stream_of(struct quorate_db *db)
+{
+    struct stream stream = {.phase = STREAM_AUTOCOMMIT};
+
+    if (db != NULL) {
+        pthread_mutex_lock(&db->lock);
+        stream = db->stream;
+        pthread_mutex_unlock(&db->lock);
+    }
+    return stream;
+}
+
+long long quorate_last_insert_rowid(struct quorate_db *db)
+{
+    return stream_of(db).settings.counters.last_rowid;
+}
+
+int quorate_changes(struct quorate_db *db)
+{
+    return (int)stream_of(db).settings.counters.changes;
+}
+
+int quorate_total_changes(struct quorate_db *db)
+{
+    return (int)stream_of(db).settings.counters.total_changes;
+}
+
+int quorate_get_autocommit(struct quorate_db *db)
+{
+    return db != NULL && stream_of(db).phase == STREAM_AUTOCOMMIT;
+}

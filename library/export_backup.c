@@ -1,0 +1,212 @@
+/* quorate_backup(): the node takes a snapshot, and the chunks that the backup directory lacks are copied
+ * there. */
+#include <stdlib.h>
+
+#include "backup/backup_place.h"
+#include "library/export.h"
+#include "library/library.h"
+#include "node/caller_files.h"
+#include "node/encryption.h"
+
+enum { SNAPSHOT_KEEP_MS = 10 * 60 * 1000 }; /* after the last chunk that was copied */
+
+struct backup_job {
+    struct quorate *node;
+    const char *dir;
+    struct backup *backup;
+    uint64_t index, term; /* of the snapshot; 0: there is none yet */
+    struct manifest manifest;
+    uint32_t chunk;
+    struct buf encoded; /* that chunk, or the manifest */
+};
+
+/* ---- on the loop ---- */
+
+struct snapshot_call {
+    struct call call;
+    struct replica_take take;
+    struct chunk_name chunk;
+    bool of_chunk;
+    struct error damage; /* of CHUNK, or else of the manifest */
+};
+
+static void on_taken(struct replica_take *take, const struct error *failed)
+{
+    struct snapshot_call *c = CONTAINER_OF(take, struct snapshot_call, take);
+
+    if (failed != NULL) {
+        c->call.error = *failed;
+    }
+    call_end(&c->call);
+}
+
+static void take_enter(struct loop_queue_item *visit)
+{
+    struct snapshot_call *c = CONTAINER_OF(visit, struct snapshot_call, call.visit);
+
+    encryption_check_backups(node_encryption(c->call.node));
+    c->take = (struct replica_take){.keep_ms = SNAPSHOT_KEEP_MS, .done = on_taken};
+    if (replica_take(node_replica(c->call.node), &c->take, &c->call.error) != 0) {
+        call_end(&c->call);
+    }
+}
+
+static void touch_enter(struct loop_queue_item *visit)
+{
+    struct snapshot_call *c = CONTAINER_OF(visit, struct snapshot_call, call.visit);
+
+    if (!replica_touch_snapshot(node_replica(c->call.node), c->take.index, c->take.term)) {
+        error_set(&c->call.error, Q_BUSY, "the snapshot was dropped before it was copied: try again");
+    }
+    call_end(&c->call);
+}
+
+static void damaged_enter(struct loop_queue_item *visit)
+{
+    struct snapshot_call *c = CONTAINER_OF(visit, struct snapshot_call, call.visit);
+
+    replica_snapshot_damaged(node_replica(c->call.node), c->take.index, c->take.term,
+                             c->of_chunk ? &c->chunk : NULL, &c->damage);
+    call_end(&c->call);
+}
+
+/* ---- on the thread of the export ---- */
+
+/* Runs ENTER for the snapshot of JOB. DAMAGE may be NULL. */
+static int call_snapshot(struct backup_job *job, void (*enter)(struct loop_queue_item *),
+                         const struct error *damage, struct error *e)
+{
+    struct snapshot_call *c = call_new(sizeof *c, job->node, enter, EXPORT_NO_TIMEOUT, e);
+
+    if (c == NULL) {
+        return Q_NOMEM;
+    }
+    c->take = (struct replica_take){.index = job->index, .term = job->term};
+    c->of_chunk = job->chunk < job->manifest.chunks;
+    if (c->of_chunk) {
+        c->chunk = job->manifest.chunk[job->chunk];
+    }
+    if (damage != NULL) {
+        c->damage = *damage;
+    }
+    int rv = call_wait(&c->call, e);
+    if (rv == 0) {
+        job->index = c->take.index;
+        job->term = c->take.term;
+    }
+    call_release(&c->call);
+    return rv;
+}
+
+/* The next snapshot must not use what is damaged. Returns the code of E. */
+static int tell_damage(struct backup_job *job, const struct error *e)
+{
+    struct error ignored;
+
+    call_snapshot(job, damaged_enter, e, &ignored);
+    return (int)e->code;
+}
+
+static int read_manifest(void *ctx, struct env *env, const char *dir, struct error *e)
+{
+    struct backup_job *job = ctx;
+
+    return catalog_read(env, dir, job->index, job->term, &job->encoded, &job->manifest, e);
+}
+
+static int read_chunk(void *ctx, struct env *env, const char *dir, struct error *e)
+{
+    struct backup_job *job = ctx;
+
+    return chunk_store_read(env, dir, &job->manifest.chunk[job->chunk], &job->encoded, e);
+}
+
+static int read_snapshot(struct backup_job *job,
+                         int (*read)(void *, struct env *, const char *, struct error *), struct error *e)
+{
+    int rv = caller_files_use(node_caller_files(job->node), read, job, e);
+
+    return chunk_store_is_damage(rv) ? tell_damage(job, e) : rv;
+}
+
+static int copy_chunk(struct backup_job *job, struct error *e)
+{
+    int rv = call_snapshot(job, touch_enter, NULL, e);
+
+    rv = rv == 0 ? read_snapshot(job, read_chunk, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    rv = backup_put(job->backup, job->chunk, false, job->encoded.data, job->encoded.len, e);
+    return rv == Q_CORRUPT ? tell_damage(job, e) : rv;
+}
+
+static int copy_snapshot(struct backup_job *job, struct error *e)
+{
+    int rv;
+
+    do {
+        job->chunk = 0;
+        rv = 0;
+        while (rv == 0 && backup_missing(job->backup, job->chunk, &job->chunk)) {
+            rv = copy_chunk(job, e);
+        }
+        rv = rv == 0 ? backup_commit(job->backup, e) : rv;
+    } while (rv == Q_NO_SPACE && backup_make_room(job->backup));
+    return rv;
+}
+
+static int add_backup(struct backup_job *job, const struct backup_place *place, struct error *e)
+{
+    struct node_status status;
+    int rv = call_snapshot(job, take_enter, NULL, e);
+
+    rv = rv == 0 ? read_snapshot(job, read_manifest, e) : rv;
+    rv = rv == 0 ? call_status(job->node, &status, e) : rv;
+    rv = rv == 0 ? backup_place_check(place, &job->manifest, status.replica.commit, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    rv = backup_begin(job->backup, &job->manifest, e);
+    return rv == Q_CONFLICT ? 0 /* it is there already */ : rv == 0 ? copy_snapshot(job, e) : rv;
+}
+
+/* The directory is opened first, so that a wrong one costs no snapshot. */
+static int write_backup(void *ctx, struct env *files, struct error *e)
+{
+    struct backup_job *job = ctx;
+    const struct options *options = node_options(job->node);
+    struct backup_place *place = NULL;
+    struct node_status status;
+    const struct backup_place_config config = {.env = files,
+                                               .dir = job->dir,
+                                               .credentials_file =
+                                                   options_text(options, OPTION_backup_credentials),
+                                               .key_file = options_text(options, OPTION_backup_key_file),
+                                               .owner = &status.replica.position};
+    int rv = call_status(job->node, &status, e);
+
+    rv = rv == 0 ? backup_place_open(&config, BACKUP_CREATE, &place, e) : rv;
+    rv = rv == 0 ? backup_open(place->env, place->dir, BACKUP_CREATE, &job->backup, e) : rv;
+    rv = rv == 0 ? add_backup(job, place, e) : rv;
+    backup_close(job->backup);
+    backup_place_close(place);
+    manifest_close(&job->manifest);
+    buf_close(&job->encoded);
+    return rv;
+}
+
+int quorate_backup(struct quorate *node, const struct quorate_call_options *options, const char *dir,
+                   uint64_t *ret_index, struct quorate_error *error)
+{
+    struct backup_job job = {.node = node, .dir = dir, .encoded = {.max = MANIFEST_BYTES_MAX}};
+    struct error e;
+    int rv = node != NULL && dir != NULL && dir[0] != '\0'
+                 ? export_run(node, options, write_backup, &job, &e)
+                 : error_set(&e, Q_INVALID, "there is no node, or no directory for the backup");
+
+    if (ret_index != NULL) {
+        *ret_index = rv == 0 ? job.index : 0;
+    }
+    return library_report(error, rv, &e);
+}

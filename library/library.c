@@ -1,0 +1,485 @@
+/* The functions of quorate.h for errors, options, a node and its members. */
+#include "library/library.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/vacuum/vacuum.h"
+#include "env/address.h"
+#include "node/node.h"
+#include "node/public_error.h"
+#include "node/version.h"
+#include "storage/command/command.h"
+#include "storage/command/token.h"
+#include "storage/functions/determinism.h"
+#include "stores/call_sql.h"
+
+#define SAME_CODE(a, b) _Static_assert((int)(a) == (int)(b), "the public codes are the internal ones")
+SAME_CODE(QUORATE_INVALID, Q_INVALID);
+SAME_CODE(QUORATE_TOO_BIG, Q_TOO_BIG);
+SAME_CODE(QUORATE_NO_SPACE, Q_NO_SPACE);
+SAME_CODE(QUORATE_CORRUPT, Q_CORRUPT);
+SAME_CODE(QUORATE_NOT_FOUND, Q_NOT_FOUND);
+SAME_CODE(QUORATE_CONFLICT, Q_CONFLICT);
+SAME_CODE(QUORATE_NO_LEADER, Q_NO_LEADER);
+SAME_CODE(QUORATE_NOT_LEADER, Q_NOT_LEADER);
+SAME_CODE(QUORATE_BUSY, Q_BUSY);
+SAME_CODE(QUORATE_TIMEOUT, Q_TIMEOUT);
+SAME_CODE(QUORATE_UNKNOWN, Q_UNKNOWN);
+SAME_CODE(QUORATE_CLOSED, Q_CLOSED);
+SAME_CODE(QUORATE_SQL, Q_SQL);
+SAME_CODE(QUORATE_NONE, READ_NONE);
+SAME_CODE(QUORATE_WEAK, READ_WEAK);
+SAME_CODE(QUORATE_LINEARIZABLE, READ_LINEARIZABLE);
+SAME_CODE(QUORATE_STRONG, READ_STRONG);
+SAME_CODE(QUORATE_BLOB, VALUE_BLOB);
+SAME_CODE(QUORATE_MEMBER_ADD, REPLICA_ADD);
+SAME_CODE(QUORATE_MEMBER_REMOVE, REPLICA_REMOVE);
+SAME_CODE(QUORATE_MEMBER_PROMOTE, REPLICA_PROMOTE);
+SAME_CODE(QUORATE_MEMBER_DEMOTE, REPLICA_DEMOTE);
+SAME_CODE(QUORATE_MEMBER_MOVE, REPLICA_MOVE);
+SAME_CODE(QUORATE_MEMBER_REPLACE, REPLICA_REPLACE);
+_Static_assert(sizeof((struct quorate_error *)0)->text == ERROR_TEXT_MAX,
+               "the public text is the internal one");
+
+int library_report(struct quorate_error *to, int rv, const struct error *e)
+{
+    if (rv != 0 && to != NULL) {
+        public_error_put(to, e);
+    }
+    return rv;
+}
+
+/* The same for an error that may name flags of quorated. */
+static int report_with_options(struct quorate_error *to, int rv, struct error *e)
+{
+    if (rv != 0) {
+        public_error_name_options(e->text);
+    }
+    return library_report(to, rv, e);
+}
+
+const char *quorate_version(void)
+{
+    return QUORATE_VERSION;
+}
+
+void quorate_free(void *memory)
+{
+    free(memory);
+}
+
+const char *quorate_errstr(int code)
+{
+    return public_error_name(code);
+}
+
+const char *quorate_type_name(int type)
+{
+    static const char *const names[] = {"null", "integer", "real", "text", "blob"};
+
+    return type >= QUORATE_NULL && type <= QUORATE_BLOB ? names[type] : "unheard_of";
+}
+
+int quorate_may_retry(int code)
+{
+    switch (code) {
+    case QUORATE_NO_SPACE:
+    case QUORATE_NO_LEADER:
+    case QUORATE_NOT_LEADER:
+    case QUORATE_BUSY:
+    case QUORATE_TIMEOUT: return 1;
+    default: return 0;
+    }
+}
+
+int quorate_sqlite_code(const struct quorate_error *error)
+{
+    struct error e;
+
+    if (error->code != QUORATE_SQL) {
+        return 0;
+    }
+    statement_error_of(&e, error->text);
+    switch (e.reason) { /* sqlite.org/rescode.html */
+    case REASON_UNIQUE: return 2067;
+    case REASON_NOT_NULL: return 1299;
+    case REASON_CHECK: return 275;
+    case REASON_FOREIGN_KEY: return 787;
+    case REASON_WRONG_TYPE: return 3091;
+    case REASON_CONSTRAINT: return 19;
+    case REASON_WRONG_ROWID: return 20;
+    case Q_TOO_BIG: return 18;
+    default: return 1;
+    }
+}
+
+int quorate_reason(const struct quorate_error *error)
+{
+    return public_error_reason(error);
+}
+
+uint64_t quorate_reason_number(const struct quorate_error *error)
+{
+    return public_error_number(error);
+}
+
+/* ---- a node ---- */
+
+struct quorate_options {
+    struct options options;
+    struct log_lines_config log;
+};
+
+struct quorate_options *quorate_options_new(void)
+{
+    struct quorate_options *o = calloc(1, sizeof *o);
+    if (o != NULL) {
+        options_init(&o->options);
+    }
+    return o;
+}
+
+void quorate_options_free(struct quorate_options *options)
+{
+    if (options != NULL) {
+        options_close(&options->options);
+        free(options);
+    }
+}
+
+int quorate_options_set(struct quorate_options *options, const char *name, const char *value,
+                        struct quorate_error *error)
+{
+    struct error e;
+    int rv;
+
+    if (name == NULL || value == NULL) {
+        return library_report(error, error_set(&e, Q_INVALID, "an option needs a name and a value"), &e);
+    }
+    rv = options_set(&options->options, name, value, FROM_FLAG, &e);
+    if (rv == 0 && strcmp(name, "config") == 0 && value[0] != '\0') {
+        rv = options_file(&options->options, value, &e); /* as quorated does */
+    }
+    return library_report(error, rv, &e);
+}
+
+int quorate_options_file(struct quorate_options *options, const char *path, struct quorate_error *error)
+{
+    struct error e;
+    return library_report(error, options_file(&options->options, path, &e), &e);
+}
+
+/* The help texts are in the raw bytes of R. */
+static int list_options(struct quorate_result *r, struct error *e)
+{
+    static const char *const names[] = {"name", "kind", "default", "min", "max", "help"};
+    static const char *const kinds[] = {[OPTION_TEXT] = "text",
+                                        [OPTION_NUMBER] = "number",
+                                        [OPTION_SIZE] = "size",
+                                        [OPTION_TIME] = "time",
+                                        [OPTION_FLAG] = "boolean"};
+
+    if ((r->raw.bytes = calloc(OPTION_COUNT, ERROR_TEXT_MAX)) == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for the list of options");
+    }
+    int rv = library_result_make_table(r, names, sizeof names / sizeof names[0], OPTION_COUNT, e);
+    for (; rv == 0 && r->rows < OPTION_COUNT; r->rows++) {
+        const struct option_row *option = options_row((enum option)r->rows);
+        struct quorate_value *row = &r->values[r->rows * r->columns];
+        char *help = (char *)r->raw.bytes + r->rows * ERROR_TEXT_MAX;
+
+        memcpy(help, option->help, strnlen(option->help, ERROR_TEXT_MAX - 1));
+        public_error_name_options(help);
+        row[0] = library_result_text(option->name);
+        row[1] = library_result_text(kinds[option->kind]);
+        row[2] = library_result_text(option->initial);
+        row[3] = library_result_integer(option->min);
+        row[4] = library_result_integer(option->max);
+        row[5] = library_result_text(help);
+    }
+    return rv;
+}
+
+int quorate_options_list(struct quorate_result **ret_result, struct quorate_error *error)
+{
+    struct quorate_result *r = NULL;
+    struct error e;
+    int rv = library_result_new(&r, &e);
+
+    rv = rv == 0 ? list_options(r, &e) : rv;
+    return library_report(error, library_result_give(r, rv, ret_result), &e);
+}
+
+void quorate_options_on_log(struct quorate_options *options, void (*log)(void *ctx, const char *line),
+                            void *ctx)
+{
+    options->log.line = log;
+    options->log.line_ctx = ctx;
+}
+
+void quorate_options_on_end(struct quorate_options *options,
+                            void (*ended)(void *ctx, const struct quorate_error *reason), void *ctx)
+{
+    options->log.ended = ended;
+    options->log.ended_ctx = ctx;
+}
+
+int quorate_start(const struct quorate_options *options, struct quorate **ret_node,
+                  struct quorate_error *error)
+{
+    const struct node_hooks hooks = {.log = options->log, .cancel_fd = -1};
+    struct error e;
+    int rv = call_check(&e);
+
+    *ret_node = NULL;
+    rv = rv == 0 ? node_start(&options->options, &hooks, ret_node, &e) : rv;
+    return report_with_options(error, rv, &e);
+}
+
+void quorate_stop(struct quorate *node)
+{
+    if (node != NULL) {
+        node_stop(node);
+    }
+}
+
+int quorate_wait_ready(struct quorate *node, uint64_t timeout_ms, struct quorate_error *error)
+{
+    struct error e;
+    return library_report(error, call_wait_ready(node, timeout_ms, &e), &e);
+}
+
+int quorate_wait_end(struct quorate *node, uint64_t timeout_ms, struct quorate_error *ret_reason)
+{
+    struct error why = {.code = Q_OK}, e;
+    int rv = call_check(&e);
+
+    rv = rv == 0 ? call_check_node(node, &e) : rv;
+    rv = rv == 0 ? node_wait_end(node, timeout_ms, &why, &e) : rv;
+    if (rv == 0 && ret_reason != NULL) {
+        public_error_put(ret_reason, &why);
+    }
+    return library_report(ret_reason, rv, &e);
+}
+
+int quorate_http_port(struct quorate *node)
+{
+    return node != NULL ? node_http_port(node) : 0;
+}
+
+/* The status and all that it points to, in one piece. */
+struct told {
+    struct quorate_status status;
+    struct node_status from;
+    const struct quorate_member *pointers[PEERS_MAX];
+    struct quorate_member members[PEERS_MAX];
+};
+
+static void library_tell(struct told *t)
+{
+    const struct replica_status *from = &t->from.replica;
+
+    t->status = (struct quorate_status){
+        .id = from->id,
+        .leader = from->leader,
+        .term = from->term,
+        .applied = from->applied,
+        .committed = from->commit,
+        .state = from->state,
+        .cluster = from->cluster_name,
+        .ready = from->ready,
+        .fenced = from->fenced,
+        .disk_full = from->disk_full,
+        .disk_free = from->disk_free,
+        .disk_needed = from->disk_needed,
+        .count = from->count,
+        .members = t->pointers,
+        .disputed = from->dispute.open,
+        .start_ready_ms = t->from.start.ready_ms,
+        .start_replayed_entries = t->from.start.replayed,
+        .start_after_crash = t->from.start.after_crash,
+    };
+    for (unsigned i = 0; i < from->count; i++) {
+        const struct replica_member *m = &from->members[i];
+
+        t->members[i] = (struct quorate_member){
+            .id = m->id,
+            .address = m->address,
+            .http = m->api_address,
+            .votes = m->voter,
+            .leads = m->id == from->leader,
+            .reachable = m->reachable || m->id == from->id,
+            .disk_full = m->disk_full,
+        };
+        t->pointers[i] = &t->members[i];
+    }
+}
+
+int quorate_get_status(struct quorate *node, struct quorate_status **ret_status, struct quorate_error *error)
+{
+    struct told *t = calloc(1, sizeof *t);
+    struct error e;
+    int rv =
+        t != NULL ? call_status(node, &t->from, &e) : error_set(&e, Q_NOMEM, "out of memory for the status");
+
+    *ret_status = NULL;
+    if (rv == 0) {
+        library_tell(t);
+        *ret_status = &t->status;
+    } else {
+        free(t);
+    }
+    return library_report(error, rv, &e);
+}
+
+void quorate_status_free(struct quorate_status *status)
+{
+    free(status); /* the first member of what library_tell() made */
+}
+
+/* Takes CHANGE apart, and refuses what has no meaning. */
+static int read_change(const struct quorate_member_change *change, struct replica_change *ret,
+                       struct error *e)
+{
+    bool needs_address = change->verb == QUORATE_MEMBER_ADD || change->verb == QUORATE_MEMBER_MOVE;
+    const char *address = change->address != NULL ? change->address : "";
+
+    if ((unsigned)change->verb > QUORATE_MEMBER_REPLACE) {
+        return error_set(e, Q_INVALID, "unknown member action %d", (int)change->verb);
+    }
+    if (change->id == 0 || change->id > INT64_MAX) {
+        return error_set(e, Q_INVALID, "invalid member id %llu: must be between 1 and 9223372036854775807",
+                         (unsigned long long)change->id);
+    }
+    if (!needs_address && address[0] != 0) {
+        return error_set(e, Q_INVALID, "this member action takes no address");
+    }
+    if (strlen(address) > PEERS_ADDRESS_MAX) {
+        return error_set(e, Q_TOO_BIG, "the address is longer than %d bytes", PEERS_ADDRESS_MAX);
+    }
+    if (change->verb == QUORATE_MEMBER_REPLACE ? change->with == change->id : change->with != 0) {
+        return error_set(e, Q_INVALID, "member %llu cannot be the one that takes a place here",
+                         (unsigned long long)change->with);
+    }
+    *ret = (struct replica_change){
+        .verb = (enum replica_verb)change->verb, .id = change->id, .with = change->with};
+    memcpy(ret->address, address, strlen(address) + 1);
+    return needs_address ? address_dialable(address, e) : 0;
+}
+
+int quorate_member_change(struct quorate *node, const struct quorate_member_change *change, uint64_t wait_ms,
+                          struct quorate_error *error)
+{
+    struct replica_change asked;
+    struct error e;
+    int rv = read_change(change, &asked, &e);
+
+    rv = rv == 0 ? call_change(node, &asked, wait_ms, &e) : rv;
+    return report_with_options(error, rv, &e);
+}
+
+int quorate_transfer(struct quorate *node, uint64_t to, struct quorate_error *error)
+{
+    struct error e;
+    return library_report(error, call_transfer(node, to, &e), &e);
+}
+
+static int tell_vacuum(const struct vacuum_view *view, struct quorate_result *r, struct error *e)
+{
+    static const char *const names[] = {"node", "bytes_before", "bytes_after", "error"};
+    int rv = library_result_make_table(r, names, sizeof names / sizeof names[0], view->count, e);
+
+    for (; rv == 0 && r->rows < view->count; r->rows++) {
+        const struct vacuum_node *n = &view->nodes[r->rows];
+        struct quorate_value *row = &r->values[r->rows * r->columns];
+
+        row[0] = library_result_integer((int64_t)n->id);
+        row[1] = library_result_integer((int64_t)n->before);
+        row[2] = library_result_integer((int64_t)n->after);
+        row[3] = library_result_text(n->why);
+    }
+    return rv;
+}
+
+int quorate_vacuum(struct quorate *node, uint64_t wait_ms, struct quorate_result **ret_result,
+                   struct quorate_error *error)
+{
+    struct vacuum_view *view = calloc(1, sizeof *view);
+    struct quorate_result *r = NULL;
+    struct error e;
+    int rv = view != NULL ? library_result_new(&r, &e) : error_set(&e, Q_NOMEM, "out of memory for a result");
+
+    if (r != NULL) {
+        r->raw.bytes = (uint8_t *)view; /* the texts are in there */
+        rv = call_vacuum(node, wait_ms, view, &e);
+        rv = rv == 0 ? tell_vacuum(view, r, &e) : rv;
+    } else {
+        free(view);
+    }
+    return library_report(error, library_result_give(r, rv, ret_result), &e);
+}
+
+int quorate_rotate_key(struct quorate *node, uint64_t wait_ms, struct quorate_error *error)
+{
+    struct error e;
+
+    return library_report(error, call_rotate_key(node, wait_ms, &e), &e);
+}
+
+/* ---- SQL ---- */
+
+int library_check_sql(const char *sql, const struct quorate_value *parameters, size_t count, struct error *e)
+{
+    if (sql == NULL || (parameters == NULL && count > 0)) {
+        return error_set(e, Q_INVALID, "there is no %s", sql == NULL ? "SQL" : "list of parameters");
+    }
+    size_t wanted = count > 0 ? token_parameters(sql, strlen(sql)) : 0;
+
+    if (count > COMMAND_PARAMETERS_MAX) {
+        return error_set(e, Q_TOO_BIG, "%zu parameters are over the limit of %d", count,
+                         COMMAND_PARAMETERS_MAX);
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct quorate_value *v = &parameters[i];
+        if ((unsigned)v->type > QUORATE_BLOB) {
+            return error_set(e, Q_INVALID, "parameter %zu has the unknown type %d", i + 1, (int)v->type);
+        }
+        if ((v->type == QUORATE_TEXT || v->type == QUORATE_BLOB) && v->bytes == NULL && v->len > 0) {
+            return error_set(e, Q_INVALID, "parameter %zu has %zu bytes and no address", i + 1, v->len);
+        }
+        if ((v->type == QUORATE_TEXT || v->type == QUORATE_BLOB) && v->len >= DETERMINISM_LENGTH_MAX) {
+            return error_set(e, Q_TOO_BIG,
+                             "parameter %zu has %zu bytes: a row cannot be larger than %d bytes", i + 1,
+                             v->len, DETERMINISM_LENGTH_MAX);
+        }
+    }
+    if (count > wanted) {
+        return error_set(e, Q_INVALID, "too many parameters: the SQL takes %zu, and %zu were given", wanted,
+                         count);
+    }
+    return 0;
+}
+
+void library_put_parameter(struct buf *b, const struct quorate_value *v)
+{
+    struct value value = {
+        .type = (enum value_type)v->type,
+        .integer = v->integer,
+        .real = v->real,
+        .bytes = cursor_of(v->bytes, v->type == QUORATE_TEXT || v->type == QUORATE_BLOB ? v->len : 0),
+    };
+    command_put_parameter(b, "", 0, &value);
+}
+
+int library_explain_sql(const char *sql, size_t count, struct error *e)
+{
+    const struct call_refusal *refusal = call_sql_refusal(e);
+
+    if (refusal != NULL) {
+        e->code = refusal->code;
+    } else if (count < token_parameters(sql, strlen(sql))) {
+        e->code = Q_INVALID;
+    }
+    return (int)e->code;
+}

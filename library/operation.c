@@ -1,0 +1,356 @@
+#include "library/operation.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "library/library.h"
+#include "storage/command/token.h"
+#include "storage/command/transaction_control.h"
+#include "storage/sql/authorizer.h"
+#include "storage/stores/kv.h"
+#include "stores/call_sql.h"
+
+enum { OPERATION_COMMAND_MAX = 65 * 1024 * 1024 }; /* a value of 64 MiB, and what stands around it */
+
+/* Errors: Q_INVALID. */
+static int operation_init(struct operation *op, enum quorate_level level, operation_parser *parse)
+{
+    buf_init(&op->command, OPERATION_COMMAND_MAX);
+    op->level = (enum read_level)level;
+    op->parse = parse;
+    op->error.code = Q_OK;
+    return (unsigned)level <= QUORATE_STRONG
+               ? 0
+               : error_set(&op->error, Q_INVALID, "%d is not a read level", (int)level);
+}
+
+/* ---- SQL ---- */
+
+static int parse_statements(struct quorate_result *r, struct error *e)
+{
+    struct cursor c;
+    int rv = result_open(r->raw.bytes, r->raw.len, RESULT_SQL, &c, e);
+
+    if (rv == Q_TOO_BIG) {
+        return error_append(e, ": read it in parts (WHERE id > ? ORDER BY id LIMIT n)");
+    }
+    return rv == 0 ? library_result_parse(r, c, e) : rv;
+}
+
+static int parse_sql(struct quorate_result *r, struct error *e)
+{
+    int rv = parse_statements(r, e);
+
+    if (rv != Q_SQL) {
+        return rv;
+    }
+    const struct call_refusal *refusal = call_sql_refusal(e);
+    e->code = refusal != NULL ? refusal->code : e->reason == REASON_MISSING_PARAMETER ? Q_INVALID : Q_SQL;
+    return (int)e->code;
+}
+
+static bool is_local_pragma(const struct token *name)
+{
+    const struct token word = token_unquoted(*name);
+    char text[32];
+
+    snprintf(text, sizeof text, "%.*s", (int)word.n, word.p);
+    return authorizer_pragma_is_local(text);
+}
+
+/* COMMAND_SQL_EXECUTE drops the rows of a statement that reads, so SQL that ends with one is a request. All
+ * other SQL stays the command that earlier releases made of it, which its idempotency key is compared with.
+ */
+static enum command_op op_of_write(const char *sql)
+{
+    const char *end = sql + strlen(sql);
+    struct token_statement s;
+    bool reads = false;
+
+    while (token_next_statement(&sql, end, &s)) {
+        if (token_is(&s.word[0], "pragma")) {
+            unsigned at = s.words > 3 && token_is_byte(&s.word[2], '.') ? 3 : 1; /* of its name */
+
+            if (s.words == at + 1 && is_local_pragma(&s.word[at])) {
+                return COMMAND_SQL_EXECUTE; /* which ignores it, where a request would fail */
+            }
+            reads = s.words == at + 1 || (s.words > at + 1 && token_is_byte(&s.word[at + 1], '('));
+        } else if (!token_is_one_of(&s.word[0], "commit end rollback")) {
+            reads = token_is_one_of(&s.word[0], "select values with");
+        }
+    }
+    return reads ? COMMAND_SQL_REQUEST : COMMAND_SQL_EXECUTE;
+}
+
+/* Takes BEGIN and COMMIT out of COMMAND, as each call is a transaction. */
+static int settle_transaction(struct buf *command, struct error *e)
+{
+    int rv = transaction_control_settle(command, e);
+
+    return rv != Q_SQL ? rv
+                       : error_set(e, Q_SQL,
+                                   "BEGIN, COMMIT and ROLLBACK are not allowed here, and nothing was done: "
+                                   "this call is a whole transaction. quorate_begin() opens one that stays "
+                                   "open between calls");
+}
+
+static void put_sql(struct operation *op, bool writes, const char *sql,
+                    const struct quorate_value *parameters, size_t count)
+{
+    if (library_check_sql(sql, parameters, count, &op->error) != 0) {
+        return;
+    }
+    command_put_sql(&op->command, writes ? op_of_write(sql) : COMMAND_SQL_QUERY, COMMAND_TRANSACTION, 1);
+    command_put_statement(&op->command, sql, strlen(sql), (uint32_t)count);
+    for (size_t i = 0; i < count; i++) {
+        library_put_parameter(&op->command, &parameters[i]);
+    }
+    op->error.code = (enum error_code)settle_transaction(&op->command, &op->error);
+}
+
+void operation_execute(struct operation *op, const char *sql, const struct quorate_value *parameters,
+                       size_t count)
+{
+    operation_init(op, QUORATE_STRONG, parse_sql);
+    put_sql(op, true, sql, parameters, count);
+}
+
+void operation_query(struct operation *op, enum quorate_level level, const char *sql,
+                     const struct quorate_value *parameters, size_t count)
+{
+    if (operation_init(op, level, parse_sql) == 0) {
+        put_sql(op, false, sql, parameters, count);
+    }
+}
+
+/* ---- procedures ---- */
+
+struct procedure_call {
+    const char *name, *parameters;
+    struct buf *command;
+    struct error *e;
+    int rv;
+};
+
+static void *put_procedure_call(void *arg)
+{
+    struct procedure_call *c = arg;
+    bool several;
+
+    c->rv = call_sql_put_json(c->name, c->parameters, strlen(c->parameters), c->command, &several, c->e);
+    return NULL;
+}
+
+/* The most stack that the parsers need: they recurse for each object and array, up to their limit. */
+static size_t stack_for_json(const char *json)
+{
+    enum { LEVEL_BYTES = 512, LEVELS_MAX = 2048 };
+    size_t levels = 0;
+
+    while (levels < LEVELS_MAX && (json = strpbrk(json, "[{")) != NULL) {
+        json++;
+        levels++;
+    }
+    return levels * LEVEL_BYTES;
+}
+
+static int parse_call(struct quorate_result *r, struct error *e)
+{
+    int rv = parse_statements(r, e);
+
+    return rv == Q_SQL ? call_sql_explain(e, "procedures") : rv;
+}
+
+void operation_call(struct operation *op, const char *procedure, const char *parameters)
+{
+    struct procedure_call c = {procedure, parameters != NULL ? parameters : "", &op->command, &op->error, 0};
+
+    operation_init(op, QUORATE_LINEARIZABLE, parse_call);
+    if (procedure == NULL) {
+        error_set(&op->error, Q_INVALID, "there is no name of a procedure");
+    } else if (call_compute(stack_for_json(c.parameters), put_procedure_call, &c, &op->error) == 0) {
+        op->error.code = (enum error_code)c.rv;
+    }
+}
+
+/* ---- keys ---- */
+
+static int check_bytes(const char *what, const void *bytes, size_t len, struct error *e)
+{
+    return bytes != NULL || len == 0
+               ? 0
+               : error_set(e, Q_INVALID, "the %s has %zu bytes and no address", what, len);
+}
+
+/* Those of a key: its namespace, too. */
+static int check_key(const char *ns, const void *key, size_t len, struct error *e)
+{
+    return ns != NULL ? check_bytes("key", key, len, e) : error_set(e, Q_INVALID, "there is no namespace");
+}
+
+/* VERSION: that of the key; 0: there is none. */
+static int refuse_version(uint64_t version, struct error *e)
+{
+    if (version != 0) {
+        error_set(e, Q_CONFLICT, "the key has version %" PRIu64, version);
+    } else {
+        error_set(e, Q_CONFLICT, "there is no such key");
+    }
+    error_because(e, REASON_CONDITION_FAILED, version);
+    return Q_CONFLICT;
+}
+
+static int parse_put(struct quorate_result *r, struct error *e)
+{
+    struct cursor body;
+    TRY(result_open(r->raw.bytes, r->raw.len, RESULT_KV_PUT, &body, e));
+    bool done = cursor_u8(&body) != 0;
+    r->key_version = cursor_u64(&body);
+    return done ? 0 : refuse_version(r->key_version, e);
+}
+
+static void put_key(struct operation *op, const char *ns, const void *key, size_t key_len, const void *value,
+                    size_t len, enum kv_condition condition, uint64_t version)
+{
+    operation_init(op, QUORATE_STRONG, parse_put);
+    if (check_key(ns, key, key_len, &op->error) == 0 && check_bytes("value", value, len, &op->error) == 0) {
+        command_put_kv_put(&op->command, cursor_of(ns, strlen(ns)), cursor_of(key, key_len),
+                           cursor_of(value, len), condition, version);
+    }
+}
+
+void operation_put(struct operation *op, const char *ns, const void *key, size_t key_len, const void *value,
+                   size_t len, uint64_t if_version)
+{
+    put_key(op, ns, key, key_len, value, len, if_version == QUORATE_ANY_VERSION ? KV_ALWAYS : KV_IF_VERSION,
+            if_version);
+}
+
+void operation_create(struct operation *op, const char *ns, const void *key, size_t key_len,
+                      const void *value, size_t len)
+{
+    put_key(op, ns, key, key_len, value, len, KV_IF_ABSENT, 0);
+}
+
+static int parse_get(struct quorate_result *r, struct error *e)
+{
+    struct cursor body;
+    TRY(result_open(r->raw.bytes, r->raw.len, RESULT_KV_GET, &body, e));
+    if (cursor_u8(&body) == 0) {
+        return error_set(e, Q_NOT_FOUND, "there is no such key");
+    }
+    r->key_version = cursor_u64(&body);
+    r->key_value = library_result_blob(cursor_blob(&body));
+    return library_result_finish(r, &body, e);
+}
+
+void operation_get(struct operation *op, enum quorate_level level, const char *ns, const void *key,
+                   size_t key_len)
+{
+    if (operation_init(op, level, parse_get) == 0 && check_key(ns, key, key_len, &op->error) == 0) {
+        command_put_kv_get(&op->command, cursor_of(ns, strlen(ns)), cursor_of(key, key_len));
+    }
+}
+
+/* The row of kv.touch has the time of expiry and the version, and that of kv.get_and_touch the value, too. */
+static int parse_touch(struct quorate_result *r, struct error *e)
+{
+    TRY(parse_sql(r, e));
+    if (r->rows != 1 || r->columns < 2) {
+        return error_set(e, Q_CORRUPT, "the result is not one of this command");
+    }
+    r->key_version = (uint64_t)r->values[1].integer;
+    if (r->columns > 2) {
+        r->key_value = r->values[2];
+    }
+    return 0;
+}
+
+void operation_touch(struct operation *op, const char *ns, const void *key, size_t key_len, uint64_t ttl_ms,
+                     uint64_t if_version, bool with_value)
+{
+    operation_init(op, QUORATE_STRONG, parse_touch);
+    if (check_key(ns, key, key_len, &op->error) != 0) {
+        return;
+    }
+    const struct quorate_value values[] = {
+        library_result_text(ns),
+        {.type = QUORATE_BLOB, .bytes = key, .len = key_len},
+        {.type = QUORATE_REAL, .real = (double)ttl_ms},
+        {.type = if_version == QUORATE_ANY_VERSION ? QUORATE_NULL : QUORATE_INTEGER,
+         .integer = (int64_t)if_version},
+    };
+    put_sql(op, true, with_value ? "CALL kv.get_and_touch(?, ?, ?, ?)" : "CALL kv.touch(?, ?, ?, ?)", values,
+            sizeof values / sizeof values[0]);
+}
+
+static int parse_delete(struct quorate_result *r, struct error *e)
+{
+    struct cursor body;
+    int rv = result_open(r->raw.bytes, r->raw.len, RESULT_KV_DELETE, &body, e);
+
+    if (rv != 0 || cursor_u8(&body) != 0) {
+        return rv;
+    }
+    uint64_t version = cursor_u64(&body);
+    return version == 0 ? error_set(e, Q_NOT_FOUND, "there is no such key") : refuse_version(version, e);
+}
+
+void operation_delete(struct operation *op, const char *ns, const void *key, size_t key_len,
+                      uint64_t if_version)
+{
+    operation_init(op, QUORATE_STRONG, parse_delete);
+    if (check_key(ns, key, key_len, &op->error) == 0) {
+        command_put_kv_delete(&op->command, cursor_of(ns, strlen(ns)), cursor_of(key, key_len),
+                              if_version == QUORATE_ANY_VERSION ? KV_IF_PRESENT : KV_IF_VERSION, if_version);
+    }
+}
+
+static size_t count_keys(struct cursor c)
+{
+    size_t count = 0;
+
+    for (struct result_key key; result_next_key(&c, &key);) {
+        count++;
+    }
+    return count;
+}
+
+static int parse_list(struct quorate_result *r, struct error *e)
+{
+    static const char *const names[] = {"key", "version", "value"};
+    struct cursor c;
+    int rv = result_open(r->raw.bytes, r->raw.len, RESULT_KV_LIST, &c, e);
+
+    if (rv == Q_TOO_BIG) {
+        return error_append(e, ": use a smaller limit, and go on behind the last key");
+    }
+    rv = rv == 0 ? library_result_make_table(r, names, sizeof names / sizeof names[0], count_keys(c), e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    for (struct result_key key; result_next_key(&c, &key); r->rows++) {
+        struct quorate_value *row = &r->values[r->rows * r->columns];
+
+        row[0] = library_result_blob(key.key);
+        row[1] = library_result_integer((int64_t)key.version);
+        row[2] = library_result_blob(key.value);
+    }
+    return library_result_finish(r, &c, e);
+}
+
+void operation_list(struct operation *op, enum quorate_level level, const char *ns, const void *prefix,
+                    size_t prefix_len, const void *after, size_t after_len, size_t limit)
+{
+    struct cursor behind = cursor_of(after, after_len);
+    int rv = operation_init(op, level, parse_list);
+
+    if (ns == NULL || limit == 0 || limit > KV_LIST_MAX) {
+        error_set(&op->error, Q_INVALID, "a list needs a namespace, and a limit from 1 to %d", KV_LIST_MAX);
+    } else if (rv == 0 && check_bytes("prefix", prefix, prefix_len, &op->error) == 0 &&
+               check_bytes("key to begin after", after, after_len, &op->error) == 0) {
+        command_put_kv_list(&op->command, cursor_of(ns, strlen(ns)), cursor_of(prefix, prefix_len),
+                            after_len > 0 ? &behind : NULL, (uint32_t)limit, true);
+    }
+}

@@ -1,0 +1,39 @@
+/* operation: the arguments of a function of quorate.h as a command, and how its answer is read. The calls
+ * that wait and those of a queue use the same ones.
+ *
+ * Each function fills the whole of OP, and copies its arguments. Wrong ones leave Q_INVALID or Q_TOO_BIG in
+ * its ERROR. The caller closes its COMMAND in any case. */
+#ifndef QUORATE_LIBRARY_OPERATION_H
+#define QUORATE_LIBRARY_OPERATION_H
+
+#include "library/library_result.h"
+
+/* Fills R from its raw bytes. Errors: those that quorate.h names for the function. */
+typedef int operation_parser(struct quorate_result *r, struct error *e);
+
+struct operation {
+    struct buf command;
+    enum read_level level;
+    operation_parser *parse;
+    struct error error;
+};
+
+void operation_execute(struct operation *op, const char *sql, const struct quorate_value *parameters,
+                       size_t count);
+void operation_query(struct operation *op, enum quorate_level level, const char *sql,
+                     const struct quorate_value *parameters, size_t count);
+void operation_call(struct operation *op, const char *procedure, const char *parameters);
+void operation_put(struct operation *op, const char *ns, const void *key, size_t key_len, const void *value,
+                   size_t len, uint64_t if_version);
+void operation_create(struct operation *op, const char *ns, const void *key, size_t key_len,
+                      const void *value, size_t len);
+void operation_get(struct operation *op, enum quorate_level level, const char *ns, const void *key,
+                   size_t key_len);
+void operation_touch(struct operation *op, const char *ns, const void *key, size_t key_len, uint64_t ttl_ms,
+                     uint64_t if_version, bool with_value);
+void operation_delete(struct operation *op, const char *ns, const void *key, size_t key_len,
+                      uint64_t if_version);
+void operation_list(struct operation *op, enum quorate_level level, const char *ns, const void *prefix,
+                    size_t prefix_len, const void *after, size_t after_len, size_t limit);
+
+#endif

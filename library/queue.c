@@ -1,0 +1,524 @@
+/* The calls of quorate.h that do not wait. A call is in one list at a time:
+ *
+ *     submit --> (waiting) --> the node's loop --> gathered --> ended --> its callback
+ *     any thread, with the lock   |  on the loop, without it  |  with the lock: the thread that runs the
+ * queue
+ *
+ * The loop only moves links: it neither parses answers nor runs the program's code. It gathers all answers of
+ * one turn, and hands them over with one lock and one wake-up. */
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "cluster/replica/replica.h"
+#include "env/descriptors.h"
+#include "env/env_thread.h"
+#include "library/call_options.h"
+#include "library/library.h"
+#include "library/operation.h"
+
+enum { CAPACITY_DEFAULT = 4096, CAPACITY_MAX = 65536 };
+
+struct quorate_queue {
+    struct quorate *node; /* held */
+    pid_t process;        /* that it belongs to */
+    unsigned flags;
+    size_t capacity;
+    atomic_size_t pending; /* calls whose callback has not returned */
+    int fd;                /* readable while ENDED has calls; -1 with a thread */
+    pthread_t thread;
+
+    struct list gathered;             /* on the loop */
+    struct loop_queue_item hand_over; /* in the loop's queue while GATHERED has calls */
+    struct replica_wait watch;        /* on the loop, while a call of an ordered queue runs */
+    uint64_t watch_ms;                /* when it looks next at the flags of WAITING */
+
+    pthread_mutex_t lock; /* guards what follows */
+    pthread_cond_t changed;
+    struct list waiting; /* QUORATE_QUEUE_ORDERED: for the call that runs */
+    struct list ended;
+    bool runs; /* QUORATE_QUEUE_ORDERED: the loop has a call */
+    bool closing;
+};
+
+struct queued_call {
+    struct loop_queue_item visit;
+    struct list link;
+    struct quorate_queue *queue;
+    operation_parser *parse;
+    quorate_callback *done;
+    void *ctx;
+    struct submission submission;
+};
+
+static _Thread_local const struct quorate_queue *calling; /* the queue whose callback this thread is in */
+
+/* A child has neither the threads nor a lock that it can trust, and shares the descriptor. */
+static int check_process(const struct quorate_queue *q, struct error *e)
+{
+    return getpid() == q->process ? 0 : node_explain_fork(e);
+}
+
+/* ---- on the loop ---- */
+
+/* With the lock. */
+static void begin_next(struct quorate_queue *q)
+{
+    struct list *link;
+
+    q->runs = false;
+    while (!q->runs && (link = list_pop(&q->waiting)) != NULL) {
+        struct queued_call *c = CONTAINER_OF(link, struct queued_call, link);
+
+        q->runs = node_visit(q->node, &c->visit, &c->submission.error);
+        if (!q->runs) {
+            list_push(&q->ended, link);
+        }
+    }
+}
+
+/* With the lock, before a call goes to ENDED. */
+static void wake_callbacks(struct quorate_queue *q)
+{
+    if (list_empty(&q->ended) && q->fd >= 0) {
+        eventfd_write(q->fd, 1);
+    }
+    pthread_cond_signal(&q->changed);
+}
+
+/* The queue may be freed as soon as the lock is free. */
+static void on_hand_over(struct loop_queue_item *visit)
+{
+    struct quorate_queue *q = CONTAINER_OF(visit, struct quorate_queue, hand_over);
+    struct list *link;
+
+    pthread_mutex_lock(&q->lock);
+    wake_callbacks(q);
+    while ((link = list_pop(&q->gathered)) != NULL) {
+        list_push(&q->ended, link);
+    }
+    begin_next(q);
+    pthread_mutex_unlock(&q->lock);
+}
+
+/* The queue lives on, because it has the call that runs. */
+static void end_cancelled_calls(struct quorate_queue *q)
+{
+    pthread_mutex_lock(&q->lock);
+    LIST_EACH_SAFE (&q->waiting, link) {
+        if (submission_cancel_early(&CONTAINER_OF(link, struct queued_call, link)->submission)) {
+            list_remove(link);
+            wake_callbacks(q);
+            list_push(&q->ended, link);
+        }
+    }
+    pthread_mutex_unlock(&q->lock);
+}
+
+/* It waits for index 0, so it comes with each tick and each entry. */
+static void on_watch(struct replica_wait *watch, UNUSED const struct error *failed)
+{
+    struct quorate_queue *q = CONTAINER_OF(watch, struct quorate_queue, watch);
+    uint64_t now = call_now_ms();
+
+    if (now >= q->watch_ms) {
+        q->watch_ms = now + CALL_LOOK_MS;
+        end_cancelled_calls(q);
+    }
+    replica_wait(node_replica(q->node), watch);
+}
+
+static void on_call_ended(struct submission *s)
+{
+    struct queued_call *c = CONTAINER_OF(s, struct queued_call, submission);
+    struct quorate_queue *q = c->queue;
+    bool first = list_empty(&q->gathered);
+    struct error closed;
+
+    if ((q->flags & QUORATE_QUEUE_ORDERED) != 0) {
+        replica_end_wait(&q->watch);
+    }
+    list_push(&q->gathered, &c->link);
+    if (first && !node_visit(q->node, &q->hand_over, &closed)) {
+        on_hand_over(&q->hand_over); /* the node stops, and its loop may have no next turn */
+    }
+}
+
+static void on_call_entered(struct loop_queue_item *visit)
+{
+    struct queued_call *c = CONTAINER_OF(visit, struct queued_call, visit);
+
+    if ((c->queue->flags & QUORATE_QUEUE_ORDERED) != 0) {
+        replica_wait(node_replica(c->queue->node), &c->queue->watch);
+    }
+    submission_begin(&c->submission);
+}
+
+/* ---- callbacks ---- */
+
+static void queued_call_free(struct queued_call *c)
+{
+    submission_close(&c->submission);
+    free(c);
+}
+
+/* Frees C. */
+static void call_back(struct queued_call *c)
+{
+    struct error *e = &c->submission.error;
+    struct quorate_result *r = NULL;
+    struct quorate_error error;
+    int rv = (int)e->code;
+
+    if (rv == 0 && library_result_new(&r, e) != 0) {
+        rv = error_append(e, "; the command was done");
+    }
+    if (rv == 0) {
+        r->raw = c->submission.result;
+        c->submission.result.bytes = NULL;
+        rv = c->parse(r, e);
+    }
+    library_report(&error, library_result_give(r, rv, &r), e);
+    c->done(c->ctx, r, rv != 0 ? &error : NULL);
+    queued_call_free(c);
+}
+
+static bool is_drained(const struct quorate_queue *q)
+{
+    return q->closing && atomic_load(&q->pending) == 0;
+}
+
+/* Only quorate_queue_run() heeds the cancel flag of its thread. */
+static bool is_run_cancelled(const struct quorate_queue *q)
+{
+    return !q->closing && (q->flags & QUORATE_QUEUE_THREAD) == 0 && call_is_cancelled();
+}
+
+/* Waits until calls have ended, the queue is drained, or until DEADLINE_MS, and takes those calls. */
+static void take_ended(struct quorate_queue *q, uint64_t deadline_ms, struct list *ret_calls)
+{
+    eventfd_t ignored;
+
+    pthread_mutex_lock(&q->lock);
+    while (list_empty(&q->ended) && !is_drained(q) && call_now_ms() < deadline_ms && !is_run_cancelled(q)) {
+        struct timespec look = call_next_look(deadline_ms);
+        pthread_cond_timedwait(&q->changed, &q->lock, &look);
+    }
+    if (!list_empty(&q->ended) && q->fd >= 0) {
+        eventfd_read(q->fd, &ignored);
+    }
+    list_take(ret_calls, &q->ended);
+    pthread_mutex_unlock(&q->lock);
+}
+
+/* False: no call had ended. */
+static bool run_callbacks(struct quorate_queue *q, uint64_t deadline_ms)
+{
+    struct list calls, *link;
+    int before;
+
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    take_ended(q, deadline_ms, &calls);
+    bool any = !list_empty(&calls);
+    calling = q;
+    call_limits()->in_callback = true;
+    while ((link = list_pop(&calls)) != NULL) {
+        call_back(CONTAINER_OF(link, struct queued_call, link));
+        atomic_fetch_sub(&q->pending, 1);
+    }
+    call_limits()->in_callback = false;
+    calling = NULL;
+    pthread_setcancelstate(before, NULL);
+    return any;
+}
+
+/* Until the queue is drained. */
+static void *run_all_callbacks(void *queue)
+{
+    while (run_callbacks(queue, UINT64_MAX)) {
+    }
+    return NULL;
+}
+
+int quorate_queue_run(struct quorate_queue *q, uint64_t timeout_ms, struct quorate_error *error)
+{
+    uint64_t now = call_now_ms();
+    struct error e;
+    int rv = call_check(&e);
+
+    rv = rv == 0 ? check_process(q, &e) : rv;
+    if (rv == 0 && (q->flags & QUORATE_QUEUE_THREAD) != 0) {
+        rv = error_set(&e, Q_INVALID, "this queue runs its callbacks on a thread of its own");
+    }
+    if (rv == 0 && !run_callbacks(q, timeout_ms < UINT64_MAX - now ? now + timeout_ms : UINT64_MAX)) {
+        rv = error_set(&e, Q_TIMEOUT, "no call of the queue has ended");
+    }
+    return library_report(error, rv, &e);
+}
+
+int quorate_queue_fd(const struct quorate_queue *q)
+{
+    return q->fd;
+}
+
+size_t quorate_queue_pending(const struct quorate_queue *q)
+{
+    return atomic_load(&q->pending);
+}
+
+/* ---- the queue ---- */
+
+static void queue_destroy(struct quorate_queue *q)
+{
+    if (q->fd >= 0) {
+        close(q->fd);
+    }
+    pthread_cond_destroy(&q->changed);
+    pthread_mutex_destroy(&q->lock);
+    node_release(q->node);
+    free(q);
+}
+
+/* Gives Q its thread or its descriptor. */
+static int queue_open(struct quorate_queue *q, struct error *e)
+{
+    if ((q->flags & QUORATE_QUEUE_THREAD) != 0) {
+        int rc = thread_start(&q->thread, "quorate-queue", run_all_callbacks, q);
+        return rc == 0 ? 0 : error_errno(e, rc, "cannot start the thread of a queue");
+    }
+    q->fd = descriptor_above(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+    return q->fd >= 0 ? 0 : error_errno(e, errno, "cannot make the descriptor of a queue");
+}
+
+static int queue_new(struct quorate *node, unsigned flags, size_t capacity, struct quorate_queue **ret_queue,
+                     struct error *e)
+{
+    if ((flags & ~(unsigned)(QUORATE_QUEUE_THREAD | QUORATE_QUEUE_ORDERED)) != 0) {
+        return error_set(e, Q_INVALID,
+                         "invalid flags %u: combine QUORATE_QUEUE_THREAD and QUORATE_QUEUE_ORDERED", flags);
+    }
+    if (call_check_node(node, e) != 0) {
+        return Q_INVALID;
+    }
+    if (capacity > CAPACITY_MAX) {
+        return error_set(e, Q_INVALID, "invalid capacity %zu: must be at most %d", capacity, CAPACITY_MAX);
+    }
+    struct quorate_queue *q = malloc(sizeof *q);
+    if (q == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for a queue");
+    }
+    *q = (struct quorate_queue){.node = node,
+                                .process = getpid(),
+                                .flags = flags,
+                                .capacity = capacity > 0 ? capacity : CAPACITY_DEFAULT,
+                                .fd = -1,
+                                .hand_over.enter = on_hand_over,
+                                .watch.reached = on_watch};
+    list_init(&q->gathered);
+    list_init(&q->waiting);
+    list_init(&q->ended);
+    pthread_mutex_init(&q->lock, NULL);
+    thread_cond_init(&q->changed);
+    node_hold(node);
+    if (queue_open(q, e) != 0) {
+        queue_destroy(q);
+        return (int)e->code;
+    }
+    *ret_queue = q;
+    return 0;
+}
+
+int quorate_queue_new(struct quorate *node, unsigned flags, size_t capacity, struct quorate_queue **ret_queue,
+                      struct quorate_error *error)
+{
+    struct error e;
+
+    *ret_queue = NULL;
+    return library_report(error, queue_new(node, flags, capacity, ret_queue, &e), &e);
+}
+
+int quorate_queue_free(struct quorate_queue *q)
+{
+    int before;
+
+    if (q == NULL || check_process(q, NULL) != 0) {
+        return 0;
+    }
+    if (call_check(NULL) != 0) {
+        return Q_INVALID;
+    }
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    pthread_mutex_lock(&q->lock);
+    q->closing = true;
+    pthread_cond_signal(&q->changed);
+    pthread_mutex_unlock(&q->lock);
+    if ((q->flags & QUORATE_QUEUE_THREAD) != 0) {
+        pthread_join(q->thread, NULL);
+    } else {
+        run_all_callbacks(q);
+    }
+    queue_destroy(q);
+    pthread_setcancelstate(before, NULL);
+    return 0;
+}
+
+/* ---- submitting ---- */
+
+/* With the lock. A callback has the place of its own call. */
+static int admit_call(struct quorate_queue *q, struct queued_call *c, struct error *e)
+{
+    if (q->closing) {
+        return error_set(e, Q_CLOSED, "this queue is being freed");
+    }
+    if (atomic_load(&q->pending) >= q->capacity + (calling == q ? 1 : 0)) {
+        error_set(e, Q_BUSY, "the queue has its capacity of %zu calls: submit again after a callback",
+                  q->capacity);
+        error_because(e, QUORATE_QUEUE_FULL, q->capacity);
+        return Q_BUSY;
+    }
+    if (q->runs) {
+        list_push(&q->waiting, &c->link);
+    } else if (!node_visit(q->node, &c->visit, e)) {
+        return Q_CLOSED;
+    }
+    q->runs = (q->flags & QUORATE_QUEUE_ORDERED) != 0;
+    atomic_fetch_add(&q->pending, 1);
+    return 0;
+}
+
+static int push_call(struct quorate_queue *q, const struct call_limits *limits, struct operation *op,
+                     quorate_callback *done, void *ctx)
+{
+    struct queued_call *c = calloc(1, sizeof *c);
+    int before;
+
+    if (c == NULL) {
+        return error_set(&op->error, Q_NOMEM, "out of memory for a call");
+    }
+    c->visit.enter = on_call_entered;
+    c->queue = q;
+    c->parse = op->parse;
+    c->done = done;
+    c->ctx = ctx;
+    submission_init(&c->submission, q->node, &op->command, op->level, limits->timeout_ms);
+    c->submission.cancel = limits->cancel;
+    c->submission.ended = on_call_ended;
+
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    pthread_mutex_lock(&q->lock);
+    int rv = admit_call(q, c, &op->error);
+    pthread_mutex_unlock(&q->lock);
+    pthread_setcancelstate(before, NULL);
+    if (rv != 0) {
+        queued_call_free(c);
+    }
+    return rv;
+}
+
+static int submit_operation(struct quorate_queue *q, const struct quorate_call_options *options,
+                            struct operation *op, quorate_callback *done, void *ctx,
+                            struct quorate_error *error)
+{
+    struct call_limits limits;
+    int rv = done != NULL ? (int)op->error.code : error_set(&op->error, Q_INVALID, "there is no callback");
+
+    call_options_read(options, &limits);
+    rv = rv == 0 ? check_process(q, &op->error) : rv;
+    rv = rv == 0 ? submission_prepare(&op->command, &limits, &op->error) : rv;
+    rv = rv == 0 ? push_call(q, &limits, op, done, ctx) : rv;
+    buf_close(&op->command);
+    return library_report(error, rv, &op->error);
+}
+
+int quorate_submit_execute(struct quorate_queue *queue, const struct quorate_call_options *options,
+                           const char *sql, const struct quorate_value *parameters, size_t count,
+                           quorate_callback *done, void *ctx, struct quorate_error *error)
+{
+    struct operation op;
+
+    operation_execute(&op, sql, parameters, count);
+    return submit_operation(queue, options, &op, done, ctx, error);
+}
+
+int quorate_submit_query(struct quorate_queue *queue, const struct quorate_call_options *options,
+                         enum quorate_level level, const char *sql, const struct quorate_value *parameters,
+                         size_t count, quorate_callback *done, void *ctx, struct quorate_error *error)
+{
+    struct operation op;
+
+    operation_query(&op, level, sql, parameters, count);
+    return submit_operation(queue, options, &op, done, ctx, error);
+}
+
+int quorate_submit_call(struct quorate_queue *queue, const struct quorate_call_options *options,
+                        const char *procedure, const char *parameters, quorate_callback *done, void *ctx,
+                        struct quorate_error *error)
+{
+    struct operation op;
+
+    operation_call(&op, procedure, parameters);
+    return submit_operation(queue, options, &op, done, ctx, error);
+}
+
+int quorate_submit_kv_put(struct quorate_queue *queue, const struct quorate_call_options *options,
+                          const char *ns, const void *key, size_t key_len, const void *value, size_t len,
+                          uint64_t if_version, quorate_callback *done, void *ctx, struct quorate_error *error)
+{
+    struct operation op;
+
+    operation_put(&op, ns, key, key_len, value, len, if_version);
+    return submit_operation(queue, options, &op, done, ctx, error);
+}
+
+int quorate_submit_kv_create(struct quorate_queue *queue, const struct quorate_call_options *options,
+                             const char *ns, const void *key, size_t key_len, const void *value, size_t len,
+                             quorate_callback *done, void *ctx, struct quorate_error *error)
+{
+    struct operation op;
+
+    operation_create(&op, ns, key, key_len, value, len);
+    return submit_operation(queue, options, &op, done, ctx, error);
+}
+
+int quorate_submit_kv_get(struct quorate_queue *queue, const struct quorate_call_options *options,
+                          enum quorate_level level, const char *ns, const void *key, size_t key_len,
+                          quorate_callback *done, void *ctx, struct quorate_error *error)
+{
+    struct operation op;
+
+    operation_get(&op, level, ns, key, key_len);
+    return submit_operation(queue, options, &op, done, ctx, error);
+}
+
+int quorate_submit_kv_touch(struct quorate_queue *queue, const struct quorate_call_options *options,
+                            const char *ns, const void *key, size_t key_len, uint64_t ttl_ms,
+                            uint64_t if_version, int with_value, quorate_callback *done, void *ctx,
+                            struct quorate_error *error)
+{
+    struct operation op;
+
+    operation_touch(&op, ns, key, key_len, ttl_ms, if_version, with_value != 0);
+    return submit_operation(queue, options, &op, done, ctx, error);
+}
+
+int quorate_submit_kv_delete(struct quorate_queue *queue, const struct quorate_call_options *options,
+                             const char *ns, const void *key, size_t key_len, uint64_t if_version,
+                             quorate_callback *done, void *ctx, struct quorate_error *error)
+{
+    struct operation op;
+
+    operation_delete(&op, ns, key, key_len, if_version);
+    return submit_operation(queue, options, &op, done, ctx, error);
+}
+
+int quorate_submit_kv_list(struct quorate_queue *queue, const struct quorate_call_options *options,
+                           enum quorate_level level, const char *ns, const void *prefix, size_t prefix_len,
+                           const void *after, size_t after_len, size_t limit, quorate_callback *done,
+                           void *ctx, struct quorate_error *error)
+{
+    struct operation op;
+
+    operation_list(&op, level, ns, prefix, prefix_len, after, after_len, limit);
+    return submit_operation(queue, options, &op, done, ctx, error);
+}

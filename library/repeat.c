@@ -1,0 +1,80 @@
+#include "library/repeat.h"
+
+#include <time.h>
+
+enum { PAUSE_MS = 20, ATTEMPT_MS_MIN = 100 };
+
+uint64_t repeat_deadline_ms(uint64_t timeout_ms)
+{
+    const uint64_t most = UINT64_C(1) << 40; /* 34 years: a time may be added to it */
+
+    return call_now_ms() + (timeout_ms < most ? timeout_ms : most);
+}
+
+void repeat_begin(struct repeat *r, const struct quorate *node, const struct call_limits *limits)
+{
+    r->before = *call_limits();
+    *call_limits() = (struct call_limits){.timeout_ms = limits->timeout_ms,
+                                          .cancel = limits->cancel,
+                                          .invalid = limits->invalid,
+                                          .in_callback = r->before.in_callback};
+    r->deadline_ms = repeat_deadline_ms(call_timeout_ms(node));
+    if (call_limits()->timeout_ms > r->deadline_ms) {
+        call_limits()->timeout_ms = r->deadline_ms - call_now_ms();
+    }
+}
+
+bool repeat_again(struct repeat *r, int rv, const struct error *e)
+{
+    uint64_t next_ms = call_now_ms() + PAUSE_MS;
+    int before;
+
+    if (rv == 0 || !error_is_retryable_if_idempotent(e) || call_is_cancelled() ||
+        next_ms + ATTEMPT_MS_MIN > r->deadline_ms) {
+        return false;
+    }
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000000L}, NULL);
+    pthread_setcancelstate(before, NULL);
+    call_limits()->timeout_ms = r->deadline_ms - next_ms;
+    return true;
+}
+
+void repeat_end(const struct repeat *r)
+{
+    *call_limits() = r->before;
+}
+
+static int attempt(struct quorate *node, const struct buf *command, enum read_level level,
+                   struct call_result *ret_result, struct error *e)
+{
+    struct buf copy = {.max = SIZE_MAX, .failed = command->failed};
+
+    buf_put_bytes(&copy, command->data, command->len);
+    int rv = call_run(node, &copy, level, ret_result, e);
+
+    buf_close(&copy);
+    return rv;
+}
+
+int repeat_command(struct quorate *node, const struct call_limits *limits, struct buf *command,
+                   enum read_level level, struct call_result *ret_result, struct error *e)
+{
+    struct repeat repeat;
+    bool unknown = false;
+    int rv;
+
+    *ret_result = (struct call_result){.bytes = NULL};
+    repeat_begin(&repeat, node, limits);
+    do {
+        rv = attempt(node, command, level, ret_result, e);
+        unknown = unknown || rv == Q_UNKNOWN;
+    } while (repeat_again(&repeat, rv, e));
+    repeat_end(&repeat);
+    buf_close(command);
+    if (rv != 0 && rv != Q_UNKNOWN && unknown) {
+        e->code = Q_UNKNOWN;
+        rv = error_wrap(e, "the outcome is unknown");
+    }
+    return rv;
+}

@@ -1,0 +1,49 @@
+/* rows: the columns of a statement, and the rows of its last run, one at a time. Rows that are in a file
+ * (result_spill.h) come into memory piece by piece.
+ *
+ * Threads: one at a time. */
+#ifndef QUORATE_LIBRARY_ROWS_H
+#define QUORATE_LIBRARY_ROWS_H
+
+#include "node/caller_files.h"
+#include "storage/command/result.h"
+#include "storage/command/result_spill.h"
+#include "storage/sqlite/sql_text.h"
+
+struct rows_column {
+    char *name, *declared;            /* DECLARED "": no type */
+    struct value value;               /* in the current row; a zero follows its bytes */
+    char digits[SQL_TEXT_NUMBER_MAX]; /* room for a number as text */
+};
+
+struct rows {
+    uint32_t columns;
+    struct rows_column *column;
+    bool has_row;
+    /* Private. */
+    struct buf header; /* the columns as a result has them */
+    struct buf items, piece, row;
+    struct cursor left;       /* of ITEMS; no bytes: there are no more rows */
+    struct caller_file *file; /* held; NULL: none */
+    struct result_spill spill;
+    struct error *failed; /* during rows_next() */
+};
+
+void rows_init(struct rows *r);
+void rows_close(struct rows *r);
+
+/* Takes the columns of ITEM, a RESULT_ROWS. Names stay where they are if they are the same. Errors: Q_NOMEM.
+ */
+int rows_set_columns(struct rows *r, const struct result_sql *item, struct error *e);
+/* Takes the columns and rows of the last RESULT_ROWS in ITEMS, which are copied. FILE may be NULL. Errors:
+ * Q_NOMEM, Q_CORRUPT. */
+int rows_open(struct rows *r, struct cursor items, struct caller_file *file, struct error *e);
+/* Goes to the next row; HAS_ROW is false behind the last one, and after an error. Errors: those of
+ * caller_file_read(); Q_NOMEM, Q_CORRUPT. */
+int rows_next(struct rows *r, struct error *e);
+/* Frees the rows; the columns stay. */
+void rows_drop(struct rows *r);
+/* Before the first rows_next(): a hash of the columns and of the rows that are not in the file. */
+uint64_t rows_hash(const struct rows *r, uint64_t seed);
+
+#endif

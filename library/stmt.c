@@ -1,0 +1,378 @@
+#include "library/stmt.h"
+
+#include <stdlib.h>
+
+#include "storage/command/token.h"
+
+enum { STEPS_BYTES_MAX = 65 * 1024 * 1024 }; /* a value of 64 MiB, and what stands around it */
+
+struct quorate_stmt {
+    struct quorate_db *db; /* held */
+    enum { READY, RAN, STEPPED, ENDED } state;
+    int failed;          /* ENDED: the error of the last step, or 0 */
+    enum step_kind kind; /* STEP_READ also where only SQLite knows that it reads */
+    bool reads;          /* a PRAGMA: SQLite says that it changes nothing */
+    struct bindings bindings;
+    struct rows rows;
+    struct stmt_seen seen;
+    char sql[];
+};
+
+static struct steps no_steps(void)
+{
+    return (struct steps){.bytes = {.max = STEPS_BYTES_MAX}};
+}
+
+static struct cursor text_of(const char *text)
+{
+    return cursor_of(text, strlen(text));
+}
+
+static struct cursor outcomes_of(const struct stream_reply *reply)
+{
+    return cursor_of(reply->outcomes.bytes, reply->outcomes.len);
+}
+
+/* ---- prepare ---- */
+
+/* NULL: out of memory. */
+static struct quorate_stmt *allocate(struct quorate_db *db, const char *sql, size_t n)
+{
+    struct quorate_stmt *s = calloc(1, sizeof *s + n + 1);
+
+    if (s != NULL) {
+        s->db = db_hold(db);
+        s->kind = step_kind_of(cursor_of(sql, n));
+        rows_init(&s->rows);
+        memcpy(s->sql, sql, n);
+    }
+    return s;
+}
+
+static int refuse_memory(struct quorate_db *db)
+{
+    return db_fail(db, ERROR_OF(Q_NOMEM, "out of memory for a statement"));
+}
+
+int stmt_new(struct quorate_db *db, const char *sql, size_t n, struct quorate_stmt **ret_stmt)
+{
+    struct quorate_stmt *s = allocate(db, sql, n);
+    size_t parameters = token_parameters(sql, n);
+    struct error e;
+
+    /* Of a statement with too many, SQLite says so. */
+    if (s == NULL ||
+        bindings_open(&s->bindings, parameters <= COMMAND_PARAMETERS_MAX ? (uint32_t)parameters : 0,
+                      cursor_of(NULL, 0), &e) != 0) {
+        quorate_finalize(s);
+        return refuse_memory(db);
+    }
+    *ret_stmt = s;
+    return 0;
+}
+
+static bool is_pragma(const struct quorate_stmt *s)
+{
+    return token_first_is(s->sql, s->sql + strlen(s->sql), "pragma");
+}
+
+static int take_description(struct quorate_stmt *s, struct cursor outcomes, struct error *e)
+{
+    struct outcome outcome = {.end = OUTCOME_SKIPPED};
+    struct result_sql columns = {.columns = 0}, parameters = {.columns = 0};
+
+    if (outcome_next(&outcomes, &outcome) && result_next_item(&outcome.items, &columns)) {
+        result_skip_rows(&outcome.items, &columns);
+        result_next_item(&outcome.items, &parameters);
+    }
+    if (s->kind == STEP_OTHER && !outcome.writes && !is_pragma(s)) {
+        s->kind = STEP_READ;
+    }
+    s->reads = s->kind == STEP_OTHER && !outcome.writes;
+    TRY(rows_set_columns(&s->rows, &columns, e));
+    return bindings_open(&s->bindings, parameters.columns, parameters.column, e);
+}
+
+static int describe(struct quorate_stmt *s)
+{
+    struct steps steps = no_steps();
+    struct stream_reply reply;
+    struct error e;
+
+    steps_add(&steps, STEP_DESCRIBES, cursor_of(NULL, 0), text_of(s->sql), 0);
+    int rv = db_describe(s->db, &steps, &reply);
+
+    if (rv == 0 && take_description(s, outcomes_of(&reply), &e) != 0) {
+        rv = db_fail(s->db, &e);
+    } else if (rv == QUORATE_DB_AUTH &&
+               is_pragma(s)) { /* a reader compiles none that writes: its step decides */
+        rv = db_succeed(s->db);
+    }
+    stream_reply_close(&reply);
+    buf_close(&steps.bytes);
+    return rv;
+}
+
+/* BEGIN, COMMIT and the like need no request, so they can be prepared in a transaction that has failed. */
+int stmt_prepare(struct quorate_db *db, const char *sql, size_t n, struct quorate_stmt **ret_stmt)
+{
+    struct quorate_stmt *s = allocate(db, sql, n);
+
+    if (s == NULL) {
+        return refuse_memory(db);
+    }
+    int rv = step_is_statement(s->kind) ? describe(s) : db_succeed(db);
+
+    if (rv != 0) {
+        quorate_finalize(s);
+        return rv;
+    }
+    *ret_stmt = s;
+    return 0;
+}
+
+int quorate_prepare(struct quorate_db *db, const char *sql, int len, struct quorate_stmt **ret_stmt,
+                    const char **ret_tail)
+{
+    if (ret_stmt != NULL) {
+        *ret_stmt = NULL;
+    }
+    if (db == NULL) {
+        return QUORATE_DB_MISUSE;
+    }
+    if (sql == NULL || ret_stmt == NULL) {
+        return db_refuse(db, QUORATE_DB_MISUSE, "there is no %s",
+                         sql == NULL ? "SQL" : "place for the statement");
+    }
+    const char *tail = sql, *end = sql + (len < 0 ? strlen(sql) : strnlen(sql, (size_t)len));
+    struct token_statement first;
+    bool found = token_next_statement(&tail, end, &first);
+
+    if (ret_tail != NULL) {
+        *ret_tail = found ? tail : end;
+    }
+    return found ? stmt_prepare(db, first.from, (size_t)(first.to - first.from), ret_stmt) : db_succeed(db);
+}
+
+/* ---- runs ---- */
+
+/* Each COMMIT is the same request, however it is written, so that any can repeat one whose outcome is
+ * unknown. */
+static void add_step(const struct quorate_stmt *s, struct steps *steps, struct cursor condition)
+{
+    size_t at = steps->bytes.len;
+
+    steps_add(steps, 0, condition, text_of(s->kind == STEP_COMMIT ? "COMMIT" : s->sql), s->bindings.count);
+    if (steps->bytes.failed == Q_OK) {
+        steps->bytes.data[at] =
+            (uint8_t)s->kind; /* a step begins with it; the words of a WITH do not tell it */
+    }
+    bindings_put(&s->bindings, &steps->bytes);
+}
+
+/* The next of OUTCOMES, which are those of REPLY, is that of S. */
+static int take_outcome(struct quorate_stmt *s, const struct stream_reply *reply, struct cursor *outcomes)
+{
+    struct outcome outcome = {.end = OUTCOME_SKIPPED};
+    struct error e;
+
+    outcome_next(outcomes, &outcome);
+    if (rows_open(&s->rows, outcome.items, reply->file, &e) != 0) {
+        error_append(&e, "; the statement was done");
+        return db_fail(s->db, &e);
+    }
+    s->state = RAN;
+    s->seen = (struct stmt_seen){
+        .ran = true, .index = reply->outcomes.index, .hash = rows_hash(&s->rows, reply->file_hash)};
+    return 0;
+}
+
+int stmt_run(struct quorate_stmt *s)
+{
+    struct steps steps = no_steps();
+    struct stream_reply reply;
+
+    quorate_reset(s);
+    add_step(s, &steps, cursor_of(NULL, 0));
+    int rv = db_run(s->db, &steps, s->kind, &reply);
+    struct cursor outcomes = outcomes_of(&reply);
+
+    rv = rv == 0 ? take_outcome(s, &reply, &outcomes) : rv;
+    stream_reply_close(&reply);
+    buf_close(&steps.bytes);
+    return rv;
+}
+
+int quorate_step(struct quorate_stmt *s)
+{
+    struct error e;
+
+    if (s == NULL) {
+        return QUORATE_DB_MISUSE;
+    }
+    int rv = s->state == READY || s->state == ENDED || db_is_closed(s->db) ? stmt_run(s) : 0;
+
+    if (rv == 0 && rows_next(&s->rows, &e) != 0) {
+        rv = db_fail(s->db, &e);
+    }
+    s->state = s->rows.has_row ? STEPPED : ENDED;
+    s->failed = rv;
+    if (rv != 0) {
+        return rv;
+    }
+    enum quorate_db_code code = s->rows.has_row ? QUORATE_DB_ROW : QUORATE_DB_DONE;
+    db_note_step(s->db, code);
+    return (int)code;
+}
+
+int quorate_reset(struct quorate_stmt *s)
+{
+    if (s == NULL) {
+        return QUORATE_DB_OK;
+    }
+    int rv = s->failed;
+
+    if (s->state != READY) {
+        db_note_step(s->db, QUORATE_DB_OK);
+    }
+    rows_drop(&s->rows);
+    s->state = READY;
+    s->failed = 0;
+    return rv;
+}
+
+int quorate_finalize(struct quorate_stmt *s)
+{
+    int rv = quorate_reset(s);
+
+    if (s != NULL) {
+        rows_close(&s->rows);
+        bindings_close(&s->bindings);
+        db_release(s->db);
+        free(s);
+    }
+    return rv;
+}
+
+/* ---- several reads of one state ---- */
+
+static int check_together(struct quorate_stmt *const *stmts, int count)
+{
+    struct quorate_db *db = stmts[0]->db;
+
+    for (int i = 0; i < count; i++) {
+        if (stmts[i] == NULL || stmts[i]->db != db ||
+            (stmts[i]->kind != STEP_READ && stmts[i]->kind != STEP_CALL)) {
+            return db_refuse(db, QUORATE_DB_MISUSE, "statement %d is no query of this connection", i);
+        }
+    }
+    return quorate_get_autocommit(db)
+               ? 0
+               : db_refuse(db, QUORATE_DB_MISUSE,
+                           "a transaction is open, and reads one state already: step each statement");
+}
+
+/* A batch (steps_batch()), which runs as one command at this node. */
+static void add_batch(struct steps *steps, struct quorate_stmt *const *stmts, int count)
+{
+    struct buf condition = {.max = SIZE_MAX};
+
+    steps_add(steps, 0, cursor_of(NULL, 0), text_of("BEGIN READONLY"), 0);
+    for (int i = 0; i <= count; i++) {
+        buf_clear(&condition);
+        condition_put(&condition, CONDITION_DONE, steps->count - 1);
+        if (i < count) {
+            add_step(stmts[i], steps, cursor_of(condition.data, condition.len));
+        } else {
+            steps_add(steps, 0, cursor_of(condition.data, condition.len), text_of("COMMIT"), 0);
+        }
+        steps->bytes.failed = condition.failed != Q_OK ? condition.failed : steps->bytes.failed;
+    }
+    buf_clear(&condition);
+    condition_put(&condition, CONDITION_DONE, steps->count - 1);
+    condition_put(&condition, CONDITION_NOT, 0);
+    steps_add(steps, 0, cursor_of(condition.data, condition.len), text_of("ROLLBACK"), 0);
+    buf_close(&condition);
+}
+
+static void reset_all(struct quorate_stmt *const *stmts, int count)
+{
+    for (int i = 0; i < count; i++) {
+        quorate_reset(stmts[i]);
+    }
+}
+
+static int run_together(struct quorate_stmt *const *stmts, int count)
+{
+    struct steps steps = no_steps();
+    struct stream_reply reply;
+    struct outcome begin;
+
+    add_batch(&steps, stmts, count);
+    int rv = db_run(stmts[0]->db, &steps, STEP_READ, &reply);
+    struct cursor outcomes = outcomes_of(&reply);
+
+    outcome_next(&outcomes, &begin);
+    for (int i = 0; rv == 0 && i < count; i++) {
+        rv = take_outcome(stmts[i], &reply, &outcomes);
+    }
+    stream_reply_close(&reply);
+    buf_close(&steps.bytes);
+    return rv;
+}
+
+int quorate_read_together(struct quorate_stmt *const *stmts, int count)
+{
+    if (stmts == NULL || count < 1 || stmts[0] == NULL) {
+        return QUORATE_DB_MISUSE;
+    }
+    reset_all(stmts, count);
+    int rv = check_together(stmts, count);
+
+    rv = rv == 0 ? run_together(stmts, count) : rv;
+    if (rv != 0) {
+        reset_all(stmts, count);
+    }
+    return rv;
+}
+
+/* ---- what it is ---- */
+
+struct rows *stmt_rows(struct quorate_stmt *s)
+{
+    return &s->rows;
+}
+
+struct bindings *stmt_bindings(struct quorate_stmt *s)
+{
+    return &s->bindings;
+}
+
+bool stmt_is_reset(const struct quorate_stmt *s)
+{
+    return s->state == READY;
+}
+
+struct stmt_seen stmt_seen(const struct quorate_stmt *s)
+{
+    return s->seen;
+}
+
+const char *quorate_sql(struct quorate_stmt *s)
+{
+    return s != NULL ? s->sql : NULL;
+}
+
+int quorate_stmt_readonly(struct quorate_stmt *s)
+{
+    if (s == NULL) {
+        return 0;
+    }
+    return s->kind == STEP_BEGIN ? step_opens_without_lock(text_of(s->sql))
+                                 : s->kind == STEP_READ || s->reads || !step_is_statement(s->kind);
+}
+
+struct quorate_db *quorate_db_handle(struct quorate_stmt *s)
+{
+    return s != NULL ? s->db : NULL;
+}

@@ -1,0 +1,36 @@
+/* stmt: a prepared statement of quorate.h. The node keeps nothing of it: each run sends its SQL and values.
+ *
+ *     READY -- a run --> RAN -- step --> STEPPED -- no more rows, or an error --> ENDED
+ *       ^                                                                           |
+ *       `------------------------ reset, or the next step --------------------------'
+ *
+ * Functions that return an int return an enum quorate_db_code, as those of db.h. Threads: one at a time. */
+#ifndef QUORATE_LIBRARY_STMT_H
+#define QUORATE_LIBRARY_STMT_H
+
+#include "library/bindings.h"
+#include "library/db.h"
+#include "library/rows.h"
+
+/* The statement of the N bytes of SQL, without a request: it has no names of parameters, and no columns
+ * before its first step. Returned: quorate_finalize(). */
+int stmt_new(struct quorate_db *db, const char *sql, size_t n, struct quorate_stmt **ret_stmt);
+/* The same with a request, which compiles it. */
+int stmt_prepare(struct quorate_db *db, const char *sql, size_t n, struct quorate_stmt **ret_stmt);
+
+struct rows *stmt_rows(struct quorate_stmt *s);
+struct bindings *stmt_bindings(struct quorate_stmt *s);
+bool stmt_is_reset(const struct quorate_stmt *s);
+
+/* Resets S and runs it. Its next step gives the first row. */
+int stmt_run(struct quorate_stmt *s);
+
+/* What the last run that succeeded has found. */
+struct stmt_seen {
+    bool ran;
+    uint64_t index; /* of the log */
+    uint64_t hash;  /* of its columns and rows */
+};
+struct stmt_seen stmt_seen(const struct quorate_stmt *s);
+
+#endif

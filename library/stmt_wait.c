@@ -1,0 +1,47 @@
+/* quorate_wait_change(): runs a query again until it has other rows. */
+#include "library/repeat.h"
+#include "library/stmt.h"
+#include "library/table_wait.h"
+
+/* Another thread may begin a transaction at any time. */
+static int run_query(struct quorate_stmt *s)
+{
+    struct quorate_db *db = quorate_db_handle(s);
+
+    if (!quorate_stmt_readonly(s)) {
+        return db_refuse(db, QUORATE_DB_MISUSE, "only a query can wait for a change");
+    }
+    if (!quorate_get_autocommit(db)) {
+        return db_refuse(db, QUORATE_DB_MISUSE, "a transaction sees no changes: end it before the wait");
+    }
+    return stmt_run(s);
+}
+
+int quorate_wait_change(struct quorate_stmt *s, uint64_t timeout_ms)
+{
+    if (s == NULL) {
+        return QUORATE_DB_MISUSE;
+    }
+    struct quorate_db *db = quorate_db_handle(s);
+    const struct call_limits limits = db_limits(db);
+    const struct stmt_seen before = stmt_seen(s);
+    struct table_wait wait = {.sql = quorate_sql(s), .until_ms = repeat_deadline_ms(timeout_ms)};
+    struct error e;
+
+    quorate_reset(s);
+    for (bool again = true; again;) {
+        uint64_t began_ms = call_now_ms();
+        int rv = run_query(s);
+
+        if (rv != 0 || !before.ran || stmt_seen(s).hash != before.hash) {
+            return rv;
+        }
+        quorate_reset(s);
+        wait.index = stmt_seen(s).index;
+        wait.read_ms = call_now_ms() - began_ms;
+        if (table_wait(quorate_db_node(db), &limits, &wait, &again, &e) != 0) {
+            return db_fail(db, &e);
+        }
+    }
+    return QUORATE_DB_DONE;
+}

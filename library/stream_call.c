@@ -1,0 +1,148 @@
+#include "library/stream_call.h"
+
+#include <stdlib.h>
+#include <xxhash.h>
+
+#include "storage/command/result_spill.h"
+
+struct stream_call {
+    struct call call;
+    struct steps steps;
+    struct stream_request request;
+    struct result_spill spill;
+    struct stream stream; /* of the answer */
+    struct stream_reply reply;
+    bool has_spilled;
+};
+
+void stream_reply_close(struct stream_reply *reply)
+{
+    free(reply->outcomes.bytes);
+    caller_file_release(reply->file);
+    *reply = (struct stream_reply){.file = NULL};
+}
+
+static void stream_call_close(struct call *call)
+{
+    struct stream_call *c = CONTAINER_OF(call, struct stream_call, call);
+
+    buf_close(&c->steps.bytes);
+    stream_reply_close(&c->reply);
+}
+
+/* On a reader. */
+static bool put_rows(struct result_spill *spill, const void *p, size_t n, uint64_t *ret_at)
+{
+    struct stream_call *c = CONTAINER_OF(spill, struct stream_call, spill);
+
+    if (call_is_left(&c->call) ||
+        caller_file_append(c->reply.file, p, n, ret_at, &spill->renews, &c->reply.file_failed) != 0) {
+        return false;
+    }
+    c->has_spilled = true;
+    c->reply.file_hash = XXH3_64bits_withSeed(p, n, c->reply.file_hash);
+    if (spill->renews) {
+        call_prolong(&c->call, c->request.order.timeout_ms);
+    }
+    return true;
+}
+
+static bool stream_call_is_left(const struct stream_request *request)
+{
+    return call_is_left(&CONTAINER_OF(request, struct stream_call, request)->call);
+}
+
+static void submit(struct stream_call *c)
+{
+    c->request.order.steps = cursor_of(c->steps.bytes.data, c->steps.bytes.len);
+    replica_submit_stream(node_replica(c->call.node), &c->request);
+}
+
+static void stream_call_enter(struct loop_queue_item *visit)
+{
+    struct stream_call *c = CONTAINER_OF(visit, struct stream_call, call.visit);
+
+    if (c->spill.put != NULL) {
+        c->reply.file = caller_file_new(node_caller_files(c->call.node), node_replica(c->call.node), NULL);
+        c->request.spill = c->reply.file != NULL ? &c->spill : NULL;
+    }
+    submit(c);
+}
+
+/* The caller has left before its transaction began, so nobody else can end it. False: out of memory. */
+static bool roll_back(struct stream_call *c)
+{
+    buf_clear(&c->steps.bytes);
+    steps_add_close(&c->steps);
+    if (c->steps.bytes.failed != Q_OK) {
+        return false;
+    }
+    c->request.order.stream = c->stream;
+    c->request.abandoned = NULL;
+    submit(c);
+    return true;
+}
+
+static void stream_call_done(struct stream_request *request, const struct stream_answer *answer)
+{
+    struct stream_call *c = CONTAINER_OF(request, struct stream_call, request);
+    bool answered = answer->error.code == Q_OK;
+
+    c->call.error = answer->error;
+    c->stream = answer->stream;
+    if (answered && request->order.stream.phase == STREAM_AUTOCOMMIT && c->stream.phase == STREAM_OPEN &&
+        stream_call_is_left(request) && roll_back(c)) {
+        return;
+    }
+    if (answered && !submission_copy_result(&c->reply.outcomes, answer->outcomes.p,
+                                            cursor_left(&answer->outcomes), answer->index)) {
+        error_set(&c->call.error, c->call.changes ? Q_UNKNOWN : Q_NOMEM, "out of memory for the result");
+    }
+    if (!c->has_spilled || call_is_left(&c->call)) {
+        caller_file_release_later(c->reply.file);
+        c->reply.file = NULL;
+    }
+    call_end(&c->call);
+}
+
+/* NULL: E says why. */
+static struct stream_call *stream_call_new(struct quorate *node, const struct steps *steps, struct error *e)
+{
+    struct steps copy = {.bytes = {.max = steps->bytes.max, .failed = steps->bytes.failed}};
+
+    buf_put_bytes(&copy.bytes, steps->bytes.data, steps->bytes.len);
+    struct stream_call *c = buf_check(&copy.bytes, "the request", e) == 0
+                                ? call_new(sizeof *c, node, stream_call_enter, call_timeout_ms(node), e)
+                                : NULL;
+    if (c == NULL) {
+        buf_close(&copy.bytes);
+        return NULL;
+    }
+    c->call.close = stream_call_close;
+    c->steps = copy;
+    return c;
+}
+
+int stream_call_run(struct quorate *node, struct stream *stream, const struct stream_call_order *order,
+                    struct stream_reply *ret_reply, struct error *e)
+{
+    struct stream_call *c = stream_call_new(node, order->steps, e);
+
+    if (c == NULL) {
+        return (int)e->code;
+    }
+    c->call.changes = order->changes;
+    c->spill.put = order->spills ? put_rows : NULL;
+    c->request = (struct stream_request){
+        .order = {.stream = *stream, .level = order->level, .timeout_ms = call_timeout_ms(node)},
+        .done = stream_call_done,
+        .abandoned = stream_call_is_left};
+    int rv = call_wait(&c->call, e);
+    if (rv == 0) {
+        *stream = c->stream;
+        *ret_reply = c->reply;
+        c->reply = (struct stream_reply){.file = NULL};
+    }
+    call_release(&c->call);
+    return rv;
+}

@@ -1,0 +1,93 @@
+#include "library/submission.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+int submission_prepare(struct buf *command, const struct call_limits *limits, struct error *e)
+{
+    if (limits->invalid != NULL) {
+        return error_set(e, Q_INVALID, "%s", limits->invalid);
+    }
+    if (limits->key[0] != '\0' && command->failed == Q_OK && command_takes_key(command)) {
+        command_add_key(command, "library", limits->key, strlen(limits->key), false);
+    }
+    return buf_check(command, "the command", e);
+}
+
+bool submission_copy_result(struct call_result *to, const uint8_t *bytes, size_t len, uint64_t index)
+{
+    /* The last text in it is terminated in the additional byte. */
+    *to = (struct call_result){.bytes = malloc(len + 1), .len = len, .index = index};
+    if (to->bytes != NULL && len > 0) {
+        memcpy(to->bytes, bytes, len);
+    }
+    return to->bytes != NULL;
+}
+
+static bool is_cancelled(const struct replica_request *request)
+{
+    const struct submission *s = CONTAINER_OF(request, struct submission, request);
+
+    return s->cancel != NULL && __atomic_load_n(s->cancel, __ATOMIC_ACQUIRE) != 0;
+}
+
+bool submission_cancel_early(struct submission *s)
+{
+    if (!is_cancelled(&s->request)) {
+        return false;
+    }
+    error_set(&s->error, Q_TIMEOUT, "the call was cancelled: nothing was done");
+    error_because(&s->error, QUORATE_CANCELLED, 0);
+    return true;
+}
+
+static void on_answer(struct replica_request *request, const struct replica_answer *answer)
+{
+    struct submission *s = CONTAINER_OF(request, struct submission, request);
+    enum error_code code = answer->error.code;
+
+    if ((code == Q_TIMEOUT || code == Q_NO_LEADER || code == Q_BUSY) && submission_cancel_early(s)) {
+        s->ended(s); /* the replica has named what it waited for */
+        return;
+    }
+    if (code != Q_OK) {
+        s->error = answer->error;
+        if (code == Q_SQL && s->error.reason == 0) {
+            error_because(&s->error, QUORATE_LIMIT_EXCEEDED, 0);
+        }
+        node_explain(s->node, &s->error);
+    } else if (!submission_copy_result(&s->result, answer->result, answer->len, answer->index)) {
+        error_set(&s->error, Q_NOMEM, "out of memory for the result; the command was done");
+    }
+    s->ended(s);
+}
+
+void submission_init(struct submission *s, struct quorate *node, struct buf *command, enum read_level level,
+                     uint64_t timeout_ms)
+{
+    s->node = node;
+    s->command = *command;
+    buf_init(command, 0);
+    s->request.command = s->command.data;
+    s->request.len = s->command.len;
+    s->request.level = level;
+    s->request.timeout_ms = timeout_ms != 0 ? timeout_ms : node_request_timeout_ms(node);
+    s->request.sql_timeout_ms = s->request.timeout_ms;
+    s->request.done = on_answer;
+    s->request.abandoned = is_cancelled;
+}
+
+void submission_begin(struct submission *s)
+{
+    if (submission_cancel_early(s)) {
+        s->ended(s);
+    } else {
+        replica_submit(node_replica(s->node), &s->request);
+    }
+}
+
+void submission_close(struct submission *s)
+{
+    buf_close(&s->command);
+    free(s->result.bytes);
+}

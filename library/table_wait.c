@@ -1,0 +1,132 @@
+#include "library/table_wait.h"
+
+#include "cluster/replica/replica.h"
+#include "library/repeat.h"
+#include "stores/call_sql.h"
+
+enum { PAUSE_TIMES = 4 }; /* as long as the last read took */
+
+/*     enter --> [SQL: a reader finds its tables] --> look <--> the next entry, or the next tick
+ *                                                     `--> end */
+struct wait_call {
+    struct call call;
+    struct table_wait wait;
+    struct buf query, nothing; /* commands: the SQL; one that only gets a reader */
+    struct replica_request request;
+    struct replica_wait entry;
+    uint64_t pause_until_ms, led_ms;
+    bool again;
+};
+
+static void wait_call_close(struct call *call)
+{
+    struct wait_call *c = CONTAINER_OF(call, struct wait_call, call);
+
+    buf_close(&c->query);
+    buf_close(&c->nothing);
+}
+
+static void look(struct wait_call *c);
+
+static void on_entry(struct replica_wait *entry, const struct error *failed)
+{
+    struct wait_call *c = CONTAINER_OF(entry, struct wait_call, entry);
+
+    if (failed != NULL && failed->code == Q_CLOSED) {
+        c->call.error = *failed;
+        call_end(&c->call);
+    } else {
+        look(c);
+    }
+}
+
+static void look(struct wait_call *c)
+{
+    struct replica *replica = node_replica(c->call.node);
+    uint64_t now = call_now_ms();
+    struct replica_role role;
+
+    replica_role(replica, &role);
+    c->led_ms = role.leader != 0 && !role.fenced && !role.removed ? now : c->led_ms;
+    c->again = now - c->led_ms > REPLICA_LEADERLESS_MS ||
+               (role.applied > c->wait.index && replica_touched(replica, &c->wait.tables, c->wait.index));
+    if ((c->again && now >= c->pause_until_ms) || now >= c->wait.until_ms || call_is_left(&c->call)) {
+        call_end(&c->call);
+        return;
+    }
+    c->entry = (struct replica_wait){.index = role.applied + 1, .reached = on_entry};
+    replica_wait(replica, &c->entry);
+}
+
+static void on_reader(struct replica_request *request, UNUSED const uint8_t *result, UNUSED size_t n)
+{
+    struct wait_call *c = CONTAINER_OF(request, struct wait_call, request);
+
+    replica_read_tables(node_replica(c->call.node), c->query.data, c->query.len, &c->wait.tables);
+}
+
+/* After another error it waits for any table. */
+static void on_tables(struct replica_request *request, const struct replica_answer *answer)
+{
+    on_entry(&CONTAINER_OF(request, struct wait_call, request)->entry, &answer->error);
+}
+
+static void wait_call_enter(struct loop_queue_item *visit)
+{
+    struct wait_call *c = CONTAINER_OF(visit, struct wait_call, call.visit);
+
+    if (c->query.len == 0) {
+        look(c);
+        return;
+    }
+    c->request = (struct replica_request){.command = c->nothing.data,
+                                          .len = c->nothing.len,
+                                          .level = READ_NONE,
+                                          .timeout_ms = node_request_timeout_ms(c->call.node),
+                                          .format = on_reader,
+                                          .done = on_tables};
+    replica_submit(node_replica(c->call.node), &c->request);
+}
+
+/* Without memory it waits for any table. */
+static void put_commands(struct wait_call *c, const char *sql)
+{
+    c->wait.tables = (struct touched_tables){.any = true};
+    buf_init(&c->query, SIZE_MAX);
+    buf_init(&c->nothing, SIZE_MAX);
+    call_sql_put(&c->query, COMMAND_SQL_QUERY, sql, NULL, 0);
+    call_sql_put(&c->nothing, COMMAND_SQL_QUERY, "SELECT 1", NULL, 0);
+    if (c->query.failed != Q_OK || c->nothing.failed != Q_OK) {
+        buf_close(&c->query);
+    }
+}
+
+int table_wait(struct quorate *node, const struct call_limits *limits, const struct table_wait *wait,
+               bool *ret_again, struct error *e)
+{
+    uint64_t now = call_now_ms();
+    struct repeat once;
+
+    *ret_again = false;
+    if (now >= wait->until_ms) {
+        return 0;
+    }
+    struct wait_call *c = call_new(sizeof *c, node, wait_call_enter, wait->until_ms - now, e);
+    if (c == NULL) {
+        return Q_NOMEM;
+    }
+    c->call.close = wait_call_close;
+    c->wait = *wait;
+    c->led_ms = now;
+    c->pause_until_ms = now + wait->read_ms * PAUSE_TIMES;
+    if (wait->sql != NULL) {
+        put_commands(c, wait->sql);
+    }
+    repeat_begin(&once, node, limits);
+    int rv = call_wait(&c->call, e);
+    *ret_again = rv == 0 && c->again;
+    rv = rv == Q_TIMEOUT && !call_is_cancelled() ? 0 : rv; /* the loop is late */
+    repeat_end(&once);
+    call_release(&c->call);
+    return rv;
+}

@@ -1,0 +1,351 @@
+/* The open transactions of quorate.h. Each is a stream (storage/command/stream.h) that begins with BEGIN and
+ * is not used behind the end of its transaction. */
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "library/library.h"
+#include "library/stream_call.h"
+#include "storage/command/token.h"
+
+enum { ROLLBACK_MS = 1000, CODE_BUSY = 5 /* SQLITE_BUSY */ };
+
+struct quorate_transaction {
+    struct quorate *node; /* held */
+    struct stream stream;
+    enum quorate_transaction_state state;
+    int sqlite_code; /* of the last call */
+};
+
+static struct steps no_steps(void)
+{
+    return (struct steps){.bytes = {.max = STREAM_REQUEST_BYTES_MAX}};
+}
+
+static struct steps one_step(const char *sql)
+{
+    struct steps steps = no_steps();
+
+    steps_add(&steps, 0, cursor_of(NULL, 0), cursor_of(sql, strlen(sql)), 0);
+    return steps;
+}
+
+/* One request. STEPS are closed. Errors: those of stream_call_run(). */
+static int send_steps(struct quorate_transaction *t, struct steps *steps, bool commits,
+                      struct call_result *ret_raw, struct error *e)
+{
+    const struct stream_call_order order = {.steps = steps, .level = READ_LINEARIZABLE, .changes = commits};
+    struct stream_reply reply = {.file = NULL};
+    int rv = stream_call_run(t->node, &t->stream, &order, &reply, e);
+
+    buf_close(&steps->bytes);
+    *ret_raw = reply.outcomes;
+    return rv;
+}
+
+/* Finds the last step that ran. Errors: Q_SQL it has failed; Q_CORRUPT. */
+static int last_outcome(struct quorate_transaction *t, const struct call_result *raw,
+                        struct outcome *ret_last, struct error *e)
+{
+    struct cursor c = cursor_of(raw->bytes, raw->len);
+    struct outcome one;
+
+    *ret_last = (struct outcome){.end = OUTCOME_SKIPPED};
+    while (outcome_next(&c, &one) && one.end != OUTCOME_SKIPPED) {
+        *ret_last = one;
+    }
+    if (c.bad) {
+        return error_set(e, Q_CORRUPT, "the result does not follow its format");
+    }
+    if (ret_last->end != OUTCOME_FAILED) {
+        return 0;
+    }
+    t->sqlite_code = (int)ret_last->code;
+    return outcome_error(ret_last, e);
+}
+
+/* After a request that had no answer, for the reason E, and that has not committed. */
+static int transaction_fail(struct quorate_transaction *t, struct error *e)
+{
+    stream_skip_request(&t->stream);
+    t->state = QUORATE_TRANSACTION_FAILED;
+    e->code = e->code == Q_UNKNOWN ? Q_TIMEOUT : e->code;
+    return (int)e->code;
+}
+
+/* Runs STEPS, which are taken and commit nothing. RET_RESULT may be NULL. */
+static int transaction_run(struct quorate_transaction *t, struct steps *steps,
+                           struct quorate_result **ret_result, struct error *e)
+{
+    struct call_result raw = {.bytes = NULL};
+    struct outcome last;
+    int rv = send_steps(t, steps, false, &raw, e);
+
+    if (rv != 0) {
+        return transaction_fail(t, e);
+    }
+    if (t->stream.phase != STREAM_OPEN && t->state == QUORATE_TRANSACTION_OPEN) {
+        t->state =
+            t->stream.phase == STREAM_FAILED ? QUORATE_TRANSACTION_FAILED : QUORATE_TRANSACTION_ROLLED_BACK;
+    }
+    rv = last_outcome(t, &raw, &last, e);
+    if (rv == 0 && ret_result != NULL) {
+        return library_result_of(&raw, &last, ret_result, e);
+    }
+    free(raw.bytes);
+    return rv;
+}
+
+/* ---- begin ---- */
+
+static int check_flags(unsigned flags, struct error *e)
+{
+    const unsigned keys = QUORATE_FOREIGN_KEYS_ON | QUORATE_FOREIGN_KEYS_OFF;
+
+    const unsigned kind = flags & (QUORATE_READ_ONLY | QUORATE_CONCURRENT | QUORATE_EXCLUSIVE);
+
+    return (flags & ~keys) == kind && (kind & (kind - 1)) == 0 && (flags & keys) != keys
+               ? call_check(e)
+               : error_set(e, Q_INVALID,
+                           "invalid flags %u: combine one of QUORATE_READ_ONLY, QUORATE_CONCURRENT and "
+                           "QUORATE_EXCLUSIVE with one of QUORATE_FOREIGN_KEYS_ON "
+                           "and QUORATE_FOREIGN_KEYS_OFF",
+                           flags);
+}
+
+static const char *begin_sql(unsigned flags)
+{
+    switch (flags & (QUORATE_READ_ONLY | QUORATE_CONCURRENT | QUORATE_EXCLUSIVE)) {
+    case QUORATE_READ_ONLY: return "BEGIN READONLY";
+    case QUORATE_CONCURRENT: return "BEGIN CONCURRENT";
+    case QUORATE_EXCLUSIVE: return "BEGIN IMMEDIATE";
+    default: return "BEGIN";
+    }
+}
+
+static int begin(struct quorate *node, unsigned flags, struct quorate_transaction **ret_transaction,
+                 struct error *e)
+{
+    struct quorate_transaction *t = calloc(1, sizeof *t);
+
+    if (t == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for a transaction");
+    }
+    node_hold(node);
+    t->node = node;
+    randombytes_buf(t->stream.id, sizeof t->stream.id);
+    t->stream.settings.flags = (flags & QUORATE_FOREIGN_KEYS_ON) != 0    ? STREAM_FOREIGN_KEYS_ON
+                               : (flags & QUORATE_FOREIGN_KEYS_OFF) != 0 ? STREAM_FOREIGN_KEYS_OFF
+                                                                         : 0;
+    struct steps steps = one_step(begin_sql(flags));
+    if (transaction_run(t, &steps, NULL, e) != 0) {
+        e->code = (t->sqlite_code & OUTCOME_PRIMARY) == CODE_BUSY ? Q_BUSY : e->code;
+        quorate_transaction_free(t);
+        return (int)e->code;
+    }
+    *ret_transaction = t;
+    return 0;
+}
+
+int quorate_begin(struct quorate *node, unsigned flags, struct quorate_transaction **ret_transaction,
+                  struct quorate_error *error)
+{
+    struct error e;
+    int rv = check_flags(flags, &e);
+
+    *ret_transaction = NULL;
+    rv = rv == 0 ? call_check_node(node, &e) : rv;
+    rv = rv == 0 ? begin(node, flags, ret_transaction, &e) : rv;
+    return library_report(error, rv, &e);
+}
+
+/* ---- statements ---- */
+
+/* Errors: Q_INVALID: the stream has left its transaction, and would run statements one by one. */
+static int check_not_ended(const struct quorate_transaction *t, struct error *e)
+{
+    if (t->stream.phase != STREAM_AUTOCOMMIT && t->state != QUORATE_TRANSACTION_UNKNOWN) {
+        return 0;
+    }
+    return error_set(e, Q_INVALID, "the transaction has ended: %s",
+                     t->state == QUORATE_TRANSACTION_COMMITTED ? "it is committed"
+                     : t->state == QUORATE_TRANSACTION_UNKNOWN ? "call quorate_commit() again for its outcome"
+                                                               : "it was rolled back");
+}
+
+/* A step for each statement, which runs if the one before it succeeded. */
+static void add_statements(struct steps *steps, const char *sql, const struct quorate_value *parameters,
+                           size_t count)
+{
+    const char *end = sql + strlen(sql);
+    struct buf condition = {.max = SIZE_MAX};
+    struct token_statement s;
+
+    for (size_t used = 0; token_next_statement(&sql, end, &s);) {
+        size_t n = (size_t)(s.to - s.from), wanted = token_parameters(s.from, n);
+        size_t given = wanted < count - used ? wanted : count - used;
+
+        steps_add(steps, 0, cursor_of(condition.data, condition.len), cursor_of(s.from, n), (uint32_t)given);
+        while (given-- > 0) {
+            library_put_parameter(&steps->bytes, &parameters[used++]);
+        }
+        buf_clear(&condition);
+        condition_put(&condition, CONDITION_DONE, steps->count - 1);
+        steps->bytes.failed = condition.failed != Q_OK ? condition.failed : steps->bytes.failed;
+    }
+    buf_close(&condition);
+}
+
+static int check_statements(const struct steps *steps, struct error *e)
+{
+    struct cursor c = cursor_of(steps->bytes.data, steps->bytes.len);
+    struct steps_summary summary;
+    struct step step;
+    int rv = buf_check(&steps->bytes, "the SQL with its parameters", e);
+
+    rv = rv == 0 ? steps_check(c, &summary, e) : rv;
+    while (rv == 0 && steps_next(&c, &step)) {
+        if (step.kind == STEP_COMMIT || step.kind == STEP_ROLLBACK) {
+            rv = error_set(e, Q_INVALID,
+                           "COMMIT and ROLLBACK are not allowed here, and nothing was done: call "
+                           "quorate_commit() or quorate_rollback()");
+        }
+    }
+    return rv;
+}
+
+int quorate_transaction_execute(struct quorate_transaction *t, const char *sql,
+                                const struct quorate_value *parameters, size_t count,
+                                struct quorate_result **ret_result, struct quorate_error *error)
+{
+    struct steps steps = no_steps();
+    struct error e;
+    int rv = call_check(&e);
+
+    if (ret_result != NULL) {
+        *ret_result = NULL;
+    }
+    t->sqlite_code = 0;
+    rv = rv == 0 ? check_not_ended(t, &e) : rv;
+    rv = rv == 0 ? library_check_sql(sql, parameters, count, &e) : rv;
+    if (rv == 0) {
+        add_statements(&steps, sql, parameters, count);
+        rv = check_statements(&steps, &e);
+    }
+    rv = rv == 0 ? transaction_run(t, &steps, ret_result, &e) : rv;
+    if (rv == Q_SQL && t->state != QUORATE_TRANSACTION_FAILED) {
+        rv = library_explain_sql(sql, count, &e);
+    }
+    buf_close(&steps.bytes);
+    return library_report(error, rv, &e);
+}
+
+/* ---- the end ---- */
+
+/* A COMMIT without an answer. While its outcome is unknown, the stream stays as it is: the next COMMIT is the
+ * same request. */
+static int commit_unanswered(struct quorate_transaction *t, struct error *e)
+{
+    if (t->state == QUORATE_TRANSACTION_UNKNOWN) {
+        e->code = e->code == Q_CLOSED ? Q_CLOSED : Q_UNKNOWN; /* no repeat helps with a closed node */
+        return error_wrap(e, "the outcome of the commit is still unknown");
+    }
+    if (e->code == Q_UNKNOWN && t->state == QUORATE_TRANSACTION_OPEN) {
+        t->state = QUORATE_TRANSACTION_UNKNOWN;
+        return Q_UNKNOWN;
+    }
+    return transaction_fail(t, e);
+}
+
+static int commit(struct quorate_transaction *t, struct error *e)
+{
+    struct steps steps = one_step("COMMIT");
+    struct call_result raw = {.bytes = NULL};
+    struct outcome outcome;
+    int rv = send_steps(t, &steps, true, &raw, e);
+
+    if (rv != 0) {
+        return commit_unanswered(t, e);
+    }
+    rv = last_outcome(t, &raw, &outcome, e);
+    free(raw.bytes);
+    t->state = rv == 0                          ? QUORATE_TRANSACTION_COMMITTED
+               : t->stream.phase == STREAM_OPEN ? QUORATE_TRANSACTION_OPEN
+                                                : QUORATE_TRANSACTION_FAILED;
+    return rv;
+}
+
+int quorate_commit(struct quorate_transaction *t, struct quorate_error *error)
+{
+    struct error e;
+    int rv = call_check(&e);
+
+    t->sqlite_code = 0;
+    if (rv == 0 && t->state != QUORATE_TRANSACTION_COMMITTED) {
+        rv = t->state == QUORATE_TRANSACTION_UNKNOWN ? 0 : check_not_ended(t, &e);
+        rv = rv == 0 ? commit(t, &e) : rv;
+    }
+    return library_report(error, rv, &e);
+}
+
+/* Tells the leader, so that the next writer need not wait. A program rolls back after it has cancelled a
+ * call, so the limits of the thread do not count. Nothing depends on the answer. */
+static void close_stream(struct quorate_transaction *t)
+{
+    const struct call_limits before = *call_limits();
+    struct call_result raw = {.bytes = NULL};
+    struct steps steps = no_steps();
+    struct error ignored;
+
+    steps_add_close(&steps);
+    *call_limits() = (struct call_limits){.timeout_ms = ROLLBACK_MS};
+    send_steps(t, &steps, false, &raw, &ignored);
+    *call_limits() = before;
+    free(raw.bytes);
+    t->stream.phase = STREAM_AUTOCOMMIT;
+}
+
+int quorate_rollback(struct quorate_transaction *t, struct quorate_error *error)
+{
+    struct error e;
+
+    t->sqlite_code = 0;
+    if (call_check(&e) != 0) {
+        return library_report(error, Q_INVALID, &e);
+    }
+    if (t->state == QUORATE_TRANSACTION_COMMITTED || t->state == QUORATE_TRANSACTION_UNKNOWN) {
+        check_not_ended(t, &e);
+        e.code = t->state == QUORATE_TRANSACTION_UNKNOWN ? Q_UNKNOWN : e.code;
+        return library_report(error, (int)e.code, &e);
+    }
+    if (t->stream.phase != STREAM_AUTOCOMMIT) {
+        close_stream(t);
+    }
+    t->state = t->state == QUORATE_TRANSACTION_OPEN ? QUORATE_TRANSACTION_ROLLED_BACK : t->state;
+    return 0;
+}
+
+void quorate_transaction_free(struct quorate_transaction *t)
+{
+    if (t == NULL) {
+        return;
+    }
+    if (t->state == QUORATE_TRANSACTION_UNKNOWN) {
+        stream_skip_request(&t->stream); /* its COMMIT may not have arrived */
+    }
+    if (t->stream.phase != STREAM_AUTOCOMMIT) {
+        close_stream(t);
+    }
+    node_release(t->node);
+    free(t);
+}
+
+enum quorate_transaction_state quorate_transaction_get_state(const struct quorate_transaction *t)
+{
+    return t->state;
+}
+
+int quorate_transaction_sqlite_code(const struct quorate_transaction *t)
+{
+    return t->sqlite_code;
+}

@@ -1,0 +1,265 @@
+/* options: one table of everything that can be set, which feeds flags, environment, configuration file,
+ * --help and the library. It does not know what the options do.
+ *
+ * Precedence: flags, then environment (QUORATE_ and the name in capitals, '-' as '_'), then the INI file (its
+ * keys are the names; sections are ignored), then the default. Sizes take K, M, G; times take ms, s, m, h, d,
+ * and are milliseconds without. The secret and the key never come from the command line: everybody on the
+ * machine can read that. */
+#ifndef QUORATE_NODE_OPTIONS_OPTIONS_H
+#define QUORATE_NODE_OPTIONS_OPTIONS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include "base/error.h"
+
+enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_FLAG };
+
+/* X(field, name, kind, default, min, max, help, change): min and max are bytes of a text, or bounds of a
+ * number. HELP says what it does, CHANGE when to change it ("": nothing to say), in Markdown. */
+#define OPTIONS(X)                                                                                           \
+    X(config, "config", OPTION_TEXT, "", 0, 4000, "read options from this INI file", "")                     \
+    X(id, "id", OPTION_NUMBER, "0", 1, INT64_MAX, "id of this node in --members, or any free id",            \
+      "With `--join`, the cluster chooses one if it is not given.")                                          \
+    X(dir, "dir", OPTION_TEXT, "", 1, 4000, "directory for the data of this node alone", "")                 \
+    X(temporary, "temporary", OPTION_FLAG, "false", 0, 1,                                                    \
+      "for tests: a single node in a directory of its own, which is deleted when the node stops",            \
+      "See [for your tests](../use/http.md#for-your-tests).")                                                \
+    X(small, "small", OPTION_FLAG, "false", 0, 1,                                                            \
+      "for small hosts: defaults that need less disk, memory and threads",                                   \
+      "See [small hosts](../run/small-hosts.md).")                                                           \
+    X(members, "members", OPTION_TEXT, "", 1, 16384,                                                         \
+      "first members of a new cluster, the same list on each: 1=host:port,2=host:port,3=host:port",          \
+      "Ignored after the first start: use `quorate member`.")                                                \
+    X(join, "join", OPTION_TEXT, "", 0, 4096, "host:port of members of the cluster that this machine joins", \
+      "A member also looks for the others there, such as when all have new addresses.")                      \
+    X(replace, "replace", OPTION_NUMBER, "0", 1, INT64_MAX,                                                  \
+      "with --join: id of a lost member that this machine replaces", "")                                     \
+    X(join_timeout, "join-timeout", OPTION_TIME, "0", 0, 86400000,                                           \
+      "with --join: give up after this long without an answer; 0: never", "")                                \
+    X(bootstrap_wait, "bootstrap-wait", OPTION_TIME, "15s", 0, INT64_C(365) * 86400000,                      \
+      "new cluster: how long a majority waits for missing members", "")                                      \
+    X(cluster_name, "cluster-name", OPTION_TEXT, "quorate", 1, 255,                                          \
+      "name of the cluster, the same on each node",                                                          \
+      "Clusters with the same network and secret need different names.")                                     \
+    X(listen, "listen", OPTION_TEXT, "", 0, 255,                                                             \
+      "host:port to listen on for the other members (default: the address in --members)", "")                \
+    X(advertise, "advertise", OPTION_TEXT, "", 0, 255,                                                       \
+      "host:port where the other members reach this node (default: the address to listen on)",               \
+      "Needed behind address translation, and with `--listen 0.0.0.0:PORT`.")                                \
+    X(voters, "voters", OPTION_NUMBER, "3", 1, 63,                                                           \
+      "number of members that vote; further members are standbys",                                           \
+      "With 5, the cluster survives the loss of two machines.")                                              \
+    X(secret_file, "secret-file", OPTION_TEXT, "", 0, 4000,                                                  \
+      "file with the secret that all members share (or set QUORATE_SECRET)", "")                             \
+    X(secret_file_2, "secret-file-2", OPTION_TEXT, "", 0, 4000,                                              \
+      "file with another secret that is accepted, if it is there; with this option both are read again",     \
+      "Set it to be able to [change the secret](../run/node-security.md) without a restart.")                \
+    X(secret, "secret", OPTION_TEXT, "", 16, 1024,                                                           \
+      "the secret itself; only in the environment or the INI file", "")                                      \
+    X(peer_security, "peer-security", OPTION_TEXT, "auto", 1, 16,                                            \
+      "how connections between nodes are protected: auto, tls, or certificate",                              \
+      "`auto` uses plain connections with nodes of older releases, which do not know TLS; `tls` never. "     \
+      "`certificate` also refuses nodes without a [certificate](../run/node-security.md).")                  \
+    X(node_cert, "node-cert", OPTION_TEXT, "", 0, 4000,                                                      \
+      "PEM file with the certificate that this node shows to other nodes, and those of its issuers",         \
+      "Needed with `node-key` and `node-ca-cert`. See [certificates of nodes](../run/node-security.md).")    \
+    X(node_key, "node-key", OPTION_TEXT, "", 0, 4000, "PEM file with the key of --node-cert", "")            \
+    X(node_ca_cert, "node-ca-cert", OPTION_TEXT, "", 0, 4000,                                                \
+      "PEM file with the CA that signs the certificates of all nodes", "")                                   \
+    X(http, "http", OPTION_TEXT, "127.0.0.1:4001", 0, 255, "host:port for clients; empty: no HTTP",          \
+      "Clients on other machines need an address of this one.")                                              \
+    X(http_advertise, "http-advertise", OPTION_TEXT, "", 0, 255,                                             \
+      "URL or host:port where clients reach this node (default: --http, or the host of --advertise)",        \
+      "Needed behind a proxy or address translation.")                                                       \
+    X(http_allow_origin, "http-allow-origin", OPTION_TEXT, "", 0, 4096,                                      \
+      "origins of web pages that may send requests, such as https://app.example.com; *: all", "")            \
+    X(auth, "auth", OPTION_TEXT, "", 0, 4000,                                                                \
+      "file with the accounts of clients; empty: all may do everything",                                     \
+      "See [accounts](../run/security.md). Changes count within 10 s.")                                      \
+    X(http_cert, "http-cert", OPTION_TEXT, "", 0, 4000,                                                      \
+      "PEM file with the certificate for HTTPS, and those of its issuers; without it: plain HTTP",           \
+      "Needed with `http-key`. The files are [read again](../run/security.md#renew-certificates) when they " \
+      "change.")                                                                                             \
+    X(http_key, "http-key", OPTION_TEXT, "", 0, 4000, "PEM file with the key of --http-cert", "")            \
+    X(http_ca_cert, "http-ca-cert", OPTION_TEXT, "", 0, 4000,                                                \
+      "PEM file with the CA of the clients' certificates; others are refused", "")                           \
+    X(http_verify_client, "http-verify-client", OPTION_FLAG, "false", 0, 1,                                  \
+      "refuse clients without a certificate", "Needs `http-ca-cert`.")                                       \
+    X(secure, "secure", OPTION_FLAG, "false", 0, 1,                                                          \
+      "do not start if clients on other machines need no certificate or account",                            \
+      "Checks that `http` is on loopback, or has `http-cert` and `auth`. `quorate setup` sets it.")          \
+    X(connections_max, "http-connections", OPTION_NUMBER, "4096", 1, 100000,                                 \
+      "maximum number of client connections",                                                                \
+      "Raise it after `clients_crowded` in the log, with the limit on open files.")                          \
+    X(http_memory, "http-memory", OPTION_SIZE, "256M", 1 << 20, INT64_C(1) << 40,                            \
+      "memory for requests and unread answers", "Raise it if `quorate_http_memory_refused_total` grows.")    \
+    X(idle, "http-idle-timeout", OPTION_TIME, "60s", 100, 86400000,                                          \
+      "close a client connection after this long without a request",                                         \
+      "Keep it above that of a proxy before the node.")                                                      \
+    X(request_max, "request-max", OPTION_SIZE, "256M", 1024, INT64_C(1) << 30,                               \
+      "largest body of a request; files to load have no limit", "")                                          \
+    X(request_timeout, "request-timeout", OPTION_TIME, "10s", 10, 3600000,                                   \
+      "time limit of requests that name none", "")                                                           \
+    X(foreign_keys, "foreign-keys", OPTION_FLAG, "false", 0, 1,                                              \
+      "enforce foreign keys for all clients, or for none; the same on each node",                            \
+      "Without it, only clients of libSQL have them on. After the first start, use [`PRAGMA "                \
+      "cluster_foreign_keys`](../use/sql.md#foreign-keys).")                                                 \
+    X(extensions, "extensions", OPTION_TEXT, "", 0, 4000,                                                    \
+      "files of SQLite extensions whose functions reads may call, with commas between them",                 \
+      "Set it on every node. See [extensions](../use/sql.md#extensions).")                                   \
+    X(sql_instructions, "sql-instructions", OPTION_NUMBER, "1000000000", 100000, INT64_C(1) << 50,           \
+      "SQLite instructions that one write may run; the same on each node",                                   \
+      "It cannot be changed after the first start. The default is about 20 s of work.")                      \
+    X(write_time_max, "write-time-max", OPTION_TIME, "0", 0, INT64_C(31) * 86400000,                         \
+      "time that a write may take when the leader tries it; 0: half of the request's time limit", "")        \
+    X(write_memory_max, "write-memory-max", OPTION_SIZE, "512M", 1 << 20, INT64_C(1) << 50,                  \
+      "memory that a write may need when the leader tries it", "Lower it on a machine with little memory.")  \
+    X(write_disk_max, "write-disk-max", OPTION_SIZE, "0", 0, INT64_C(1) << 50,                               \
+      "bytes that a write may put on the disk when the leader tries it; 0: all that are free", "")           \
+    X(transactions, "transactions", OPTION_TEXT, "exclusive", 1, 16,                                         \
+      "what a plain BEGIN opens: exclusive, or concurrent",                                                  \
+      "See [concurrent transactions](../use/concurrent.md). Set it on every node.")                          \
+    X(transaction_turn, "transaction-turn", OPTION_TIME, "5s", 10, 3600000,                                  \
+      "time after which an open transaction is rolled back if other writes wait for it",                     \
+      "Keep it below `request-timeout`, or the writes that wait fail.")                                      \
+    X(transaction_timeout, "transaction-timeout", OPTION_TIME, "30s", 10, 86400000,                          \
+      "time after which any open transaction is rolled back; it begins anew with each 1,000 changed rows",   \
+      "Raise it, and `transaction-turn`, for a long migration.")                                             \
+    X(transaction_bytes, "transaction-bytes", OPTION_SIZE, "256M", 1024, INT64_C(1) << 30,                   \
+      "bytes of the statements that write in one open transaction, with their values", "")                   \
+    X(readers, "readers", OPTION_NUMBER, "2", 1, 16, "threads that run reads; one more runs short ones",     \
+      "Raise it if reads wait for each other and processors are idle.")                                      \
+    X(wal_max, "wal-max", OPTION_SIZE, "1G", 1 << 20, INT64_C(1) << 40,                                      \
+      "size of the WAL at which a long read that keeps it from being emptied is ended",                      \
+      "Raise it if `quorate_reads_ended_total` grows. See [long reads](limits.md#long-reads).")              \
+    X(caller_reads, "caller-reads", OPTION_FLAG, "false", 0, 1,                                              \
+      "C library: run short reads on the calling thread", "")                                                \
+    X(adopt_sqlite, "adopt-sqlite", OPTION_FLAG, "false", 0, 1,                                              \
+      "accept a database that another version of SQLite has written",                                        \
+      "Set it only during an [upgrade](../run/upgrade.md#another-version-of-sqlite).")                       \
+    X(max_rules, "max-rules", OPTION_NUMBER, "255", 0, 255,                                                  \
+      "keep the cluster at these rules for log entries, though all members know newer ones",                 \
+      "Set it during an [upgrade](../run/upgrade.md#go-back-to-the-older-version), to be able to go back.")  \
+    X(storage, "storage", OPTION_TEXT, "sqlite", 1, 16, "sqlite, or memory, which also writes files",        \
+      "For a node that leaves no files, use `temporary`.")                                                   \
+    X(election, "election-timeout", OPTION_TIME, "300ms", 50, 60000,                                         \
+      "start an election after this long without a leader",                                                  \
+      "Raise it if the leader changes though no node has failed.")                                           \
+    X(heartbeat, "heartbeat-interval", OPTION_TIME, "75ms", 5, 10000,                                        \
+      "interval between the leader's heartbeats; at most half of --election-timeout", "")                    \
+    X(inflight, "batches-inflight", OPTION_NUMBER, "2", 1, 4,                                                \
+      "log entries that the leader replicates at the same time", "")                                         \
+    X(queue_bytes, "queue-bytes", OPTION_SIZE, "64M", 65536, INT64_C(1) << 34,                               \
+      "bytes of writes that may wait; further ones are refused",                                             \
+      "Raise it if `quorate_batcher_refused_total` grows.")                                                  \
+    X(queue_commands, "queue-commands", OPTION_NUMBER, "100000", 1, 10000000,                                \
+      "number of writes that may wait; further ones are refused",                                            \
+      "Raise it if `quorate_batcher_refused_total` grows.")                                                  \
+    X(snapshot_rate, "ship-rate", OPTION_SIZE, "0", 0, INT64_C(1) << 40,                                     \
+      "bytes a second of snapshots that this node sends, at least 128K; 0: no limit", "")                    \
+    X(verify_installs, "verify-installs", OPTION_FLAG, "false", 0, 1,                                        \
+      "read the whole database after a snapshot was installed, before it is served", "")                     \
+    X(segment_bytes, "segment-bytes", OPTION_SIZE, "16M", 65536, INT64_C(1) << 30,                           \
+      "size of a log file; a multiple of 4K", "Members may differ: a larger entry gets a larger file.")      \
+    X(cache_bytes, "log-cache-bytes", OPTION_SIZE, "32M", 65536, INT64_C(1) << 34,                           \
+      "log entries that are kept in memory", "Raise it if `quorate_log_cold_reads_total` grows fast.")       \
+    X(compact_bytes, "compact-bytes", OPTION_SIZE, "32M", 65536, INT64_C(1) << 40,                           \
+      "bytes of new log after which the log is compacted", "")                                               \
+    X(log_keep_bytes, "log-keep-bytes", OPTION_SIZE, "256M", 0, INT64_C(1) << 40,                            \
+      "log kept for members that lack it; beyond that they get a snapshot; 0: no limit",                     \
+      "Raise it if members of a large database are away for long.")                                          \
+    X(ballast_bytes, "ballast-bytes", OPTION_SIZE, "64M", 0, INT64_C(1) << 40,                               \
+      "disk space to reserve, and to free when the disk is full; 0: none", "Lower it on a small disk.")      \
+    X(space_min_bytes, "space-min-bytes", OPTION_SIZE, "0", 0, INT64_C(1) << 50,                             \
+      "refuse writes when fewer bytes are free on the disk; 0: two log files and 32M, 64M by default",       \
+      "Lower it on a small disk.")                                                                           \
+    X(io_uring, "io-uring", OPTION_FLAG, "true", 0, 1, "write the log with io_uring if the kernel has it",   \
+      "")                                                                                                    \
+    X(key_file, "key-file", OPTION_TEXT, "", 0, 4000,                                                        \
+      "file with the master key that encrypts the files of this node (or set QUORATE_KEY)", "")              \
+    X(key_file_2, "key-file-2", OPTION_TEXT, "", 0, 4000,                                                    \
+      "file with another master key, if it is there; with this option both are read again", "")              \
+    X(key, "key", OPTION_TEXT, "", 0, 1024,                                                                  \
+      "the master key itself; only in the environment or the INI file", "")                                  \
+    X(key_command, "key-command", OPTION_TEXT, "", 0, 4000, "shell command that prints the master key", "")  \
+    X(encrypt, "encrypt", OPTION_FLAG, "true", 0, 1,                                                         \
+      "with a master key: encrypt new files; false goes back to plain files", "")                            \
+    X(backup_dir, "backup-dir", OPTION_TEXT, "", 0, 4000,                                                    \
+      "directory, or s3://BUCKET/PREFIX, for the backups that this node makes", "")                          \
+    X(backup_every, "backup-every", OPTION_TIME, "0", 0, INT64_C(31) * 86400000,                             \
+      "interval between backups; 0: none", "")                                                               \
+    X(backup_keep, "backup-keep", OPTION_NUMBER, "24", 1, 100000, "number of backups to keep", "")           \
+    X(backup_leader, "backup-leader", OPTION_FLAG, "false", 0, 1,                                            \
+      "make the backups on the leader, not on a follower", "")                                               \
+    X(backup_log_every, "backup-log-every", OPTION_TIME, "10s", 0, 86400000,                                 \
+      "interval at which new log entries are archived beside the backups; 0: never", "")                     \
+    X(backup_key_file, "backup-key-file", OPTION_TEXT, "", 0, 4000,                                          \
+      "file with the master key that encrypts the backups", "")                                              \
+    X(backup_credentials, "backup-credentials", OPTION_TEXT, "", 0, 4000,                                    \
+      "file with the keys for an object store (default: AWS_ACCESS_KEY_ID and so on)", "")
+
+#define OPTIONS_FIELD(field, name, kind, default_, min, max, help, change) OPTION_##field,
+enum option { OPTIONS(OPTIONS_FIELD) OPTION_COUNT };
+#undef OPTIONS_FIELD
+
+enum option_source { FROM_DEFAULT, FROM_FILE, FROM_ENVIRONMENT, FROM_FLAG };
+
+enum { OPTIONS_NOTICE_MAX = 512 };
+
+struct options {
+    char *text[OPTION_COUNT];     /* owned; NULL until something but the default was set */
+    int64_t number[OPTION_COUNT]; /* numbers, sizes in bytes, times in milliseconds, flags as 0 or 1 */
+    enum option_source source[OPTION_COUNT];
+    unsigned cut[OPTION_COUNT]; /* line of a file where a ; ends a list though more of it follows; or 0 */
+    char notice[OPTIONS_NOTICE_MAX]; /* options that a file gives twice, for the operator; "" if none */
+};
+
+/* All defaults. */
+void options_init(struct options *o);
+void options_close(struct options *o);
+/* Q_NOMEM. ret_copy is to be closed by the caller. */
+int options_copy(const struct options *from, struct options *ret_copy, struct error *e);
+
+/* Sets one option by name, in which _ stands for -, too, unless a stronger source has set it. Errors:
+ * Q_INVALID (unknown name, or a value that is refused: the text names the option, the value and the limits),
+ * Q_NOMEM. */
+int options_set(struct options *o, const char *name, const char *value, enum option_source source,
+                struct error *e);
+/* Reads an INI file (ini.h); errors name file and line. Q_DENIED: it holds the secret, and others may read
+ * it. */
+int options_file(struct options *o, const char *path, struct error *e);
+/* Reads all QUORATE_ variables that name an option. */
+int options_environment(struct options *o, struct error *e);
+/* Reads flags (--name value, --name=value; flags of kind OPTION_FLAG also as --name and --no-name), then the
+ * environment, then the file that either of them names. ret_help is true if --help was asked for. Q_INVALID
+ * also for a bare word. */
+int options_arguments(struct options *o, int argc, char **argv, bool *ret_help, bool *ret_version,
+                      struct error *e);
+
+/* A text option's value, never NULL. */
+const char *options_text(const struct options *o, enum option option);
+int64_t options_number(const struct options *o, enum option option);
+const char *options_name(enum option option);
+/* Whether its value must not be shown, and is no flag. */
+bool options_is_secret(enum option option);
+
+struct option_row {
+    const char *name;
+    enum option_kind kind;
+    const char *initial;
+    int64_t min, max;
+    const char *help, *change;
+};
+
+/* The row of the table; static. */
+const struct option_row *options_row(enum option option);
+/* What options of this kind take, such as "BYTES". */
+const char *options_value(enum option_kind kind);
+/* The title of the options from this one on, such as "Backups"; NULL if no group begins here. */
+const char *options_group(enum option option);
+/* The table for people. */
+void options_help(FILE *to);
+
+#endif

@@ -1,0 +1,407 @@
+#include "node/options/settings.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "backup/backup_place.h"
+#include "cluster/directory/members.h"
+#include "cluster/directory/restoring.h"
+#include "env/address.h"
+
+enum {
+    HEARTBEATS_PER_ELECTION_MIN = 2,
+    SNAPSHOT_RATE_MIN = 128 * 1024, /* SNAPSHOT_PART_BYTES within SNAPSHOT_ASK_MS, with room to spare */
+};
+
+/* A new node would found a cluster of its own with the members before the ; alone. */
+static int check_cut(const struct options *o, enum option option, struct error *e)
+{
+    return o->source[option] == FROM_FILE && o->cut[option] != 0
+               ? error_set(e, Q_INVALID,
+                           "option %s in line %u of the configuration file: a ; behind a blank begins a "
+                           "comment, and cuts off what follows \"%.100s\": put commas into the list",
+                           options_name(option), o->cut[option], options_text(o, option))
+               : 0;
+}
+
+/* A wildcard is let through among the members: a sole one may have no better name. */
+static int parse_members(const struct options *o, struct settings *s, struct error *e)
+{
+    if (!s->settled && (check_cut(o, OPTION_members, e) != 0 || check_cut(o, OPTION_join, e) != 0)) {
+        return Q_INVALID;
+    }
+    if (members_parse(options_text(o, OPTION_members), address_with_port, s->members, &s->replica.count, e) !=
+        0) {
+        return error_wrap(e, "option members");
+    }
+    if (members_parse_addresses(options_text(o, OPTION_join), address_dialable, s->join, SETTINGS_JOIN_MAX,
+                                &s->joins, e) != 0) {
+        return error_wrap(e, "option join");
+    }
+    return 0;
+}
+
+static bool needs_certificates(const struct options *o)
+{
+    return strcmp(options_text(o, OPTION_peer_security), "certificate") == 0;
+}
+
+/* A transaction has four descriptors. All of them may take half of those that the process may have. */
+static unsigned concurrent_max(void)
+{
+    struct rlimit limit = {.rlim_cur = RLIM_INFINITY};
+
+    getrlimit(RLIMIT_NOFILE, &limit);
+    return limit.rlim_cur / 8 < UINT16_MAX ? (unsigned)(limit.rlim_cur / 8) : 0;
+}
+
+/* With certificates there may be none. */
+static int first_secrets(const struct options *o, struct peers_secrets *ret_secrets, struct error *e)
+{
+    const char *file = options_text(o, OPTION_secret_file), *text = options_text(o, OPTION_secret);
+
+    if (file[0] != 0) {
+        return secrets_read(file, ret_secrets, e);
+    }
+    if (text[0] != 0) {
+        return o->source[OPTION_secret] == FROM_FILE
+                   ? secrets_take_value(text, ret_secrets, e)
+                   : secrets_take(text, strlen(text), "option secret", ret_secrets, e);
+    }
+    if (needs_certificates(o)) {
+        *ret_secrets = (struct peers_secrets){.count = 0};
+        return 0;
+    }
+    return error_set(e, Q_INVALID,
+                     "no secret is given: set the option secret-file, or QUORATE_SECRET for quorated");
+}
+
+/* The second file has the newer secret. It is proved first: when it has replaced the first one on some nodes,
+ * these know only that, and the others know both. */
+int settings_secrets(const struct options *o, struct peers_secrets *ret_secrets, struct error *e)
+{
+    const char *file = options_text(o, OPTION_secret_file_2);
+    struct peers_secrets first;
+    int rv = first_secrets(o, &first, e);
+
+    if (rv == 0 && file[0] != 0 && (access(file, F_OK) == 0 || errno != ENOENT)) {
+        rv = secrets_read(file, ret_secrets, e);
+    } else {
+        *ret_secrets = (struct peers_secrets){.count = 0};
+    }
+    if (rv == 0) {
+        secrets_add(ret_secrets, &first);
+    }
+    explicit_bzero(&first, sizeof first);
+    return rv;
+}
+
+/* The option's address, unless it is empty. */
+static int check_address(const struct options *o, enum option option, struct error *e)
+{
+    const char *text = options_text(o, option);
+    struct address address;
+
+    return text[0] == 0 || address_parse(text, &address, e) == 0
+               ? 0
+               : error_wrap(e, "option %s", options_name(option));
+}
+
+static bool is_given(const struct options *o, enum option option)
+{
+    return options_text(o, option)[0] != 0;
+}
+
+/* What cannot be looked at counts as there: opening it says what is wrong. */
+static bool settings_has(const char *dir, const char *name)
+{
+    char path[4096];
+
+    return (size_t)snprintf(path, sizeof path, "%s/%s", dir, name) < sizeof path &&
+           (access(path, F_OK) == 0 || errno != ENOENT);
+}
+
+/* Whether this node's id and cluster can be known. */
+static int check_identity(const struct options *o, bool settled, struct error *e)
+{
+    bool members = is_given(o, OPTION_members), join = is_given(o, OPTION_join);
+
+    if (!is_given(o, OPTION_dir)) {
+        return error_set(e, Q_INVALID, "option dir is missing: the directory for the data of this node");
+    }
+    if (options_number(o, OPTION_id) == 0 && !join && !settled) {
+        return error_set(e, Q_INVALID, "option id is missing: which of the members this node is");
+    }
+    if (!members && !join && !settled) {
+        return error_set(e, Q_INVALID,
+                         "option members is missing: name the first members of a new cluster, or with join a "
+                         "member of the cluster that this machine is to join");
+    }
+    if (members && join && !settled) {
+        return error_set(
+            e, Q_INVALID,
+            "options members and join do not go together: a new machine is one of the first "
+            "members or it joins them (for one with a new disk, use quorate setup DIR --replace NAME)");
+    }
+    if (options_number(o, OPTION_replace) != 0 && !join) {
+        return error_set(e, Q_INVALID,
+                         "option replace goes with join only: it says whose place a new machine takes");
+    }
+    if (options_number(o, OPTION_replace) != 0 &&
+        options_number(o, OPTION_replace) == options_number(o, OPTION_id)) {
+        return error_set(
+            e, Q_INVALID,
+            "options replace and id are the same: a machine that takes the place of another one "
+            "has an id of its own (leave id out, and it gets one, or use quorate setup DIR --replace "
+            "NAME)");
+    }
+    return 0;
+}
+
+/* Works out where the others reach this node. What one listens on says so, too, unless it is a wildcard, or
+ * the list of the first members has its own answer. */
+static int find_advertised(const struct options *o, struct settings *s, struct error *e)
+{
+    bool told = is_given(o, OPTION_advertise);
+    const char *text = options_text(o, told ? OPTION_advertise : OPTION_listen);
+    struct address address;
+
+    if (s->joins > 0 && text[0] == 0) {
+        return error_set(e, Q_INVALID,
+                         "option listen is missing: a machine that joins says at which host:port the other "
+                         "members reach it (or by option advertise)");
+    }
+    if (text[0] == 0 || (!told && is_given(o, OPTION_members))) {
+        return 0; /* it is where they know it to be */
+    }
+    if (!told && s->joins == 0 && address_parse(text, &address, NULL) == 0 && address_is_wildcard(&address)) {
+        return 0;
+    }
+    s->replica.advertise = text;
+    if (address_dialable(text, e) == 0) {
+        return 0;
+    }
+    return told ? error_wrap(e, "option advertise")
+                : error_wrap(
+                      e, "option listen (advertise says where the others reach this machine, if not there)");
+}
+
+/* A URL or host:port, by which others reach this machine. */
+static int check_http_advertise(const struct options *o, struct error *e)
+{
+    const char *text = options_text(o, OPTION_http_advertise), *scheme = strstr(text, "://");
+    char host[ADDRESS_TEXT_MAX];
+    struct address address;
+
+    if (text[0] == 0) {
+        return 0;
+    }
+    if (scheme == NULL) {
+        return address_dialable(text, e) == 0 ? 0 : error_wrap(e, "option http-advertise");
+    }
+    snprintf(host, sizeof host, "%.*s", (int)strcspn(scheme + 3, "/?#"), scheme + 3);
+    return address_parse(host, &address, NULL) == 0 && address_is_wildcard(&address)
+               ? error_set(
+                     e, Q_INVALID,
+                     "option http-advertise: \"%s\" is an address to listen on: nobody reaches a machine "
+                     "by it",
+                     text)
+               : 0;
+}
+
+static int check_https(const struct options *o, struct error *e)
+{
+    static const enum option others[] = {OPTION_http_key, OPTION_http_ca_cert};
+
+    for (size_t i = 0; !is_given(o, OPTION_http_cert) && i < sizeof others / sizeof others[0]; i++) {
+        if (is_given(o, others[i])) {
+            return error_set(e, Q_INVALID, "option %s needs http-cert", options_name(others[i]));
+        }
+    }
+    if (is_given(o, OPTION_http_cert) && !is_given(o, OPTION_http_key)) {
+        return error_set(e, Q_INVALID, "option http-cert needs http-key, the file with its key");
+    }
+    return options_number(o, OPTION_http_verify_client) != 0 && !is_given(o, OPTION_http_ca_cert)
+               ? error_set(e, Q_INVALID,
+                           "option http-verify-client needs http-ca-cert, which signs the clients' "
+                           "certificates")
+               : 0;
+}
+
+/* The certificates between nodes: all three files, or none. */
+static int check_node_certificates(const struct options *o, struct error *e)
+{
+    static const enum option files[] = {OPTION_node_cert, OPTION_node_key, OPTION_node_ca_cert};
+    const char *missing = NULL, *given = NULL;
+
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        const char **which = is_given(o, files[i]) ? &given : &missing;
+        *which = *which == NULL ? options_name(files[i]) : *which;
+    }
+    if (missing == NULL || (given == NULL && !needs_certificates(o))) {
+        return 0;
+    }
+    return given != NULL ? error_set(e, Q_INVALID, "option %s needs %s", given, missing)
+                         : error_set(e, Q_INVALID, "option peer-security = certificate needs %s", missing);
+}
+
+/* What protects clients on other machines and is missing; NULL: nothing is, or there are none. */
+static const char *unprotected(const struct options *o)
+{
+    struct address address;
+    bool cert = is_given(o, OPTION_http_cert), auth = is_given(o, OPTION_auth);
+
+    if (!is_given(o, OPTION_http) || (cert && auth) ||
+        (address_parse(options_text(o, OPTION_http), &address, NULL) == 0 && address_is_loopback(&address))) {
+        return NULL;
+    }
+    return cert ? "auth" : auth ? "http-cert" : "http-cert and auth";
+}
+
+int64_t settings_body_max(const struct options *o)
+{
+    bool in_memory = strcmp(options_text(o, OPTION_storage), "memory") == 0;
+    int64_t most = in_memory ? options_number(o, OPTION_http_memory) / 2 : SETTINGS_BODY_MAX;
+
+    return options_number(o, OPTION_request_max) < most ? options_number(o, OPTION_request_max) : most;
+}
+
+static int settings_check(const struct options *o, struct settings *s, struct error *e)
+{
+    int64_t election = options_number(o, OPTION_election), heartbeat = options_number(o, OPTION_heartbeat);
+    int64_t snapshot_rate = options_number(o, OPTION_snapshot_rate);
+    TRY(check_identity(o, s->settled, e));
+    if (options_number(o, OPTION_backup_every) != 0 && !is_given(o, OPTION_backup_dir)) {
+        return error_set(e, Q_INVALID, "option backup-every needs backup-dir, where the backups go");
+    }
+    if (backup_place_check_name(options_text(o, OPTION_backup_dir), e) != 0) {
+        return error_wrap(e, "option backup-dir");
+    }
+    if (heartbeat * HEARTBEATS_PER_ELECTION_MIN > election) {
+        return error_set(e, Q_INVALID,
+                         "heartbeat-interval (%" PRId64
+                         " ms) must be at most half of election-timeout (%" PRId64 " ms)",
+                         heartbeat, election);
+    }
+    if (options_number(o, OPTION_segment_bytes) % ENV_BLOCK != 0) {
+        return error_set(e, Q_INVALID, "segment-bytes (%" PRId64 ") is not a multiple of %d",
+                         options_number(o, OPTION_segment_bytes), ENV_BLOCK);
+    }
+    if (settings_body_max(o) * 2 > options_number(o, OPTION_http_memory)) {
+        return error_set(e, Q_INVALID,
+                         "http-memory (%" PRId64 " bytes) must be at least twice what a request may have in "
+                         "memory (%" PRId64 " bytes)",
+                         options_number(o, OPTION_http_memory), settings_body_max(o));
+    }
+    if (snapshot_rate != 0 && snapshot_rate < SNAPSHOT_RATE_MIN) {
+        return error_set(e, Q_INVALID,
+                         "ship-rate (%" PRId64 " bytes a second) must be at least %d, or 0 for no limit",
+                         snapshot_rate, SNAPSHOT_RATE_MIN);
+    }
+    s->unprotected = unprotected(o);
+    if (options_number(o, OPTION_secure) != 0 && s->unprotected != NULL) {
+        return error_set(
+            e, Q_INVALID,
+            "option secure: clients on other machines reach http = %s, which needs %s (or an address "
+            "of loopback)",
+            options_text(o, OPTION_http), s->unprotected);
+    }
+    TRY(check_https(o, e));
+    TRY(check_node_certificates(o, e));
+    TRY(check_address(o, OPTION_listen, e));
+    TRY(check_address(o, OPTION_http, e));
+    return check_http_advertise(o, e);
+}
+
+static int make(const struct options *o, struct settings *s, struct error *e)
+{
+    int rv;
+
+    /* The directory knows whose it is, or would, had its restore not been killed: opening it says that. */
+    s->settled = settings_has(options_text(o, OPTION_dir), "meta") ||
+                 settings_has(options_text(o, OPTION_dir), RESTORING_NAME);
+    rv = settings_check(o, s, e);
+    rv = rv == 0 ? parse_members(o, s, e) : rv;
+    if (s->settled) {
+        s->replica.elsewhere_count = s->joins;
+        s->joins = 0;
+    }
+    rv = rv == 0 ? find_advertised(o, s, e) : rv;
+    rv = rv == 0 ? settings_secrets(o, &s->secrets, e) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    s->replica.dir = options_text(o, OPTION_dir);
+    s->replica.certificates = needs_certificates(o);
+    s->replica.id = (uint64_t)options_number(o, OPTION_id);
+    s->replica.cluster_name =
+        s->settled && o->source[OPTION_cluster_name] == FROM_DEFAULT && !is_given(o, OPTION_members)
+            ? NULL /* the directory knows */
+            : options_text(o, OPTION_cluster_name);
+    s->replica.listen = is_given(o, OPTION_listen) ? options_text(o, OPTION_listen)
+                        : s->joins > 0             ? s->replica.advertise
+                                                   : NULL;
+    s->replica.any_name = o->source[OPTION_cluster_name] == FROM_DEFAULT;
+    s->replica.listen_is_address =
+        is_given(o, OPTION_listen) && address_dialable(options_text(o, OPTION_listen), NULL) == 0;
+    s->replica.voters = (unsigned)options_number(o, OPTION_voters);
+    s->replaces = (uint64_t)options_number(o, OPTION_replace);
+    s->replica.adopt_sqlite = options_number(o, OPTION_adopt_sqlite) != 0;
+    int64_t max_rules = options_number(o, OPTION_max_rules);
+    s->replica.versions_held_back =
+        max_rules < COMMAND_VERSION_MAX ? (unsigned)(COMMAND_VERSION_MAX - max_rules) : 0;
+    s->replica.backup_role = options_number(o, OPTION_backup_every) == 0    ? BACKUP_ROLE_NONE
+                             : options_number(o, OPTION_backup_leader) != 0 ? BACKUP_ROLE_LEADER
+                                                                            : BACKUP_ROLE_FOLLOWER;
+    s->replica.foreign_keys = options_number(o, OPTION_foreign_keys) != 0;
+    s->replica.keys_by_client = o->source[OPTION_foreign_keys] == FROM_DEFAULT;
+    s->replica.extensions = options_text(o, OPTION_extensions);
+    s->replica.instructions_max = (uint64_t)options_number(o, OPTION_sql_instructions);
+    s->replica.write_time_max_ms = (uint64_t)options_number(o, OPTION_write_time_max);
+    s->replica.write_memory_max = (uint64_t)options_number(o, OPTION_write_memory_max);
+    s->replica.write_disk_max = (uint64_t)options_number(o, OPTION_write_disk_max);
+    s->replica.concurrent = strcmp(options_text(o, OPTION_transactions), "concurrent") == 0;
+    s->replica.concurrent_max = concurrent_max();
+    s->replica.transaction_turn_ms = (uint64_t)options_number(o, OPTION_transaction_turn);
+    s->replica.transaction_timeout_ms = (uint64_t)options_number(o, OPTION_transaction_timeout);
+    s->replica.transaction_bytes = (uint64_t)options_number(o, OPTION_transaction_bytes);
+    s->replica.wal_max = (uint64_t)options_number(o, OPTION_wal_max);
+    s->replica.readers = (unsigned)options_number(o, OPTION_readers);
+    s->replica.bootstrap_ms = (uint64_t)options_number(o, OPTION_bootstrap_wait);
+    s->replica.election_ms = (unsigned)options_number(o, OPTION_election);
+    s->replica.heartbeat_ms = (unsigned)options_number(o, OPTION_heartbeat);
+    s->replica.batches_inflight = (unsigned)options_number(o, OPTION_inflight);
+    s->replica.queue_bytes = (uint64_t)options_number(o, OPTION_queue_bytes);
+    s->replica.queue_commands = (uint64_t)options_number(o, OPTION_queue_commands);
+    s->replica.result_max = SETTINGS_RESULT_MAX;
+    s->replica.segment_bytes = (uint64_t)options_number(o, OPTION_segment_bytes);
+    s->replica.cache_bytes = (uint64_t)options_number(o, OPTION_cache_bytes);
+    s->replica.compact_bytes = (uint64_t)options_number(o, OPTION_compact_bytes);
+    s->replica.log_keep_bytes = (uint64_t)options_number(o, OPTION_log_keep_bytes);
+    s->replica.verify_installs = options_number(o, OPTION_verify_installs) != 0;
+    s->replica.snapshot_rate = (uint64_t)options_number(o, OPTION_snapshot_rate);
+    s->replica.ballast_bytes = (uint64_t)options_number(o, OPTION_ballast_bytes);
+    s->replica.space_min_bytes = (uint64_t)options_number(o, OPTION_space_min_bytes);
+    return 0;
+}
+
+int settings_make(const struct options *o, struct settings *ret_settings, struct error *e)
+{
+    struct settings made;
+    int rv;
+
+    memset(&made, 0, sizeof made);
+    rv = make(o, &made, e);
+    if (rv == 0) {
+        *ret_settings = made;
+        ret_settings->replica.members = ret_settings->members;
+        ret_settings->replica.elsewhere = ret_settings->join;
+        ret_settings->replica.secrets = &ret_settings->secrets;
+    }
+    explicit_bzero(&made, sizeof made);
+    return rv;
+}

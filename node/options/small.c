@@ -1,0 +1,35 @@
+#include "node/options/small.h"
+
+static const struct {
+    enum option option;
+    const char *value;
+    bool temporary; /* a temporary node has it, too */
+} defaults[] = {
+    {OPTION_ballast_bytes, "0", true},     {OPTION_segment_bytes, "256K", true},
+    {OPTION_compact_bytes, "64K", true},   {OPTION_cache_bytes, "1M", false},
+    {OPTION_log_keep_bytes, "16M", false}, {OPTION_space_min_bytes, "8M", false},
+    {OPTION_readers, "1", false},          {OPTION_transaction_bytes, "8M", false},
+};
+
+/* The size of the log files is given, or that of an open transaction: by older rules it fits into one. */
+static bool has_other_files(const struct options *o)
+{
+    return o->source[OPTION_segment_bytes] != FROM_DEFAULT ||
+           o->source[OPTION_transaction_bytes] != FROM_DEFAULT;
+}
+
+int small_set_options(struct options *o, struct error *e)
+{
+    bool small = options_number(o, OPTION_small) != 0, temporary = options_number(o, OPTION_temporary) != 0;
+    int rv = 0;
+
+    for (size_t i = 0; rv == 0 && i < sizeof defaults / sizeof defaults[0]; i++) {
+        enum option option = defaults[i].option;
+        bool by_size_of_files = option == OPTION_segment_bytes || option == OPTION_space_min_bytes;
+
+        if ((small || (temporary && defaults[i].temporary)) && !(by_size_of_files && has_other_files(o))) {
+            rv = options_set(o, options_name(option), defaults[i].value, FROM_DEFAULT, e);
+        }
+    }
+    return rv;
+}

@@ -1,0 +1,10 @@
+/* small: the defaults of a node with the option small or temporary. Options that are given win. */
+#ifndef QUORATE_NODE_OPTIONS_SMALL_H
+#define QUORATE_NODE_OPTIONS_SMALL_H
+
+#include "node/options/options.h"
+
+/* Without these options it does nothing. Errors: Q_NOMEM. */
+int small_set_options(struct options *o, struct error *e);
+
+#endif

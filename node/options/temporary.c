@@ -1,0 +1,271 @@
+#include "node/options/temporary.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "backup/own_folders.h"
+
+#define PREFIX    "quorate-temporary-"
+#define MARK_NAME "temporary"
+#define COUNT(a)  (sizeof(a) / sizeof((a)[0]))
+
+enum { MARK_MAX = 48, SECRET_BYTES = 16 };
+
+struct temporary {
+    char path[PATH_MAX]; /* absolute; "" until it is made */
+    int dir, mark;       /* descriptors; -1: not open */
+};
+
+/* They would make it a member of a cluster that outlasts it. */
+static const enum option refused[] = {OPTION_dir,     OPTION_id,     OPTION_members,  OPTION_join,
+                                      OPTION_replace, OPTION_listen, OPTION_advertise};
+
+/* Options that are given win. No node dials the address of the only member. */
+static const struct {
+    enum option option;
+    const char *value;
+} defaults[] = {
+    {OPTION_id, "1"},
+    {OPTION_members, "1=127.0.0.1:1"},
+    {OPTION_listen, "127.0.0.1:0"},
+};
+
+/* What a node makes in its directory, as patterns. Its directories hold only files. */
+static const char *const own_files[] = {"ballast",
+                                        "charter",
+                                        "charter.new",
+                                        "curves",
+                                        "curves.new",
+                                        "db.sqlite",
+                                        "db.sqlite-*",
+                                        "events",
+                                        "events.new",
+                                        "keys",
+                                        "keys.*",
+                                        "*.new.new",
+                                        "lock",
+                                        "members",
+                                        "members.new",
+                                        "meta",
+                                        "meta.new",
+                                        "sqlite-versions",
+                                        "sqlite-versions.new"};
+
+static int open_dir(int at, const char *name)
+{
+    return openat(at, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+static int open_file(int dir, const char *name)
+{
+    return openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+}
+
+static void close_if_open(int fd)
+{
+    if (fd >= 0) {
+        close(fd);
+    }
+}
+
+/* Calls VISIT for each name in the directory NAME of AT, unless that is a link. */
+static void visit_names(int at, const char *name, void (*visit)(int dir, const char *name))
+{
+    int fd = open_dir(at, name);
+    DIR *list = fd >= 0 ? fdopendir(fd) : NULL;
+
+    if (list == NULL) {
+        close_if_open(fd);
+        return;
+    }
+    for (const struct dirent *entry; (entry = readdir(list)) != NULL;) {
+        visit(fd, entry->d_name);
+    }
+    closedir(list);
+}
+
+/* ---- the mark ---- */
+
+/* Returns the length of the line for DIR; 0 if DIR is another user's. */
+static size_t mark_line(int dir, char ret_line[MARK_MAX])
+{
+    struct stat st;
+
+    return fstat(dir, &st) == 0 && st.st_uid == geteuid()
+               ? (size_t)snprintf(ret_line, MARK_MAX, "quorate temporary %" PRIu64 "\n", (uint64_t)st.st_ino)
+               : 0;
+}
+
+static bool is_marked(int dir, int mark)
+{
+    char wanted[MARK_MAX], found[MARK_MAX];
+    size_t n = mark_line(dir, wanted);
+
+    return n > 0 && pread(mark, found, sizeof found, 0) == (ssize_t)n && memcmp(found, wanted, n) == 0;
+}
+
+/* The lock comes before the line: a directory that is being made is no leftover. */
+static int write_mark(struct temporary *t, struct error *e)
+{
+    char line[MARK_MAX];
+    size_t n = mark_line(t->dir, line);
+
+    t->mark = openat(t->dir, MARK_NAME, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    return t->mark >= 0 && flock(t->mark, LOCK_EX) == 0 && write(t->mark, line, n) == (ssize_t)n
+               ? 0
+               : error_errno(e, errno, "option temporary: cannot write %s/" MARK_NAME, t->path);
+}
+
+/* ---- removing ---- */
+
+static void remove_file(int dir, const char *name)
+{
+    unlinkat(dir, name, 0);
+}
+
+static void remove_own_file(int dir, const char *name)
+{
+    for (size_t i = 0; i < COUNT(own_files); i++) {
+        if (fnmatch(own_files[i], name, 0) == 0) {
+            remove_file(dir, name);
+        }
+    }
+}
+
+/* DIR is NAME in AT. The mark goes last, so that the next node finishes an interrupted removal. */
+static void remove_dir(int at, const char *name, int dir)
+{
+    for (size_t i = 0; own_folders[i] != NULL; i++) {
+        visit_names(dir, own_folders[i], remove_file);
+        unlinkat(dir, own_folders[i], AT_REMOVEDIR);
+    }
+    visit_names(dir, ".", remove_own_file);
+    remove_file(dir, MARK_NAME);
+    unlinkat(at, name, AT_REMOVEDIR);
+}
+
+static void remove_leftover(int at, const char *name)
+{
+    int dir = fnmatch(PREFIX "??????", name, 0) == 0 ? open_dir(at, name) : -1;
+    int mark = dir >= 0 ? open_file(dir, MARK_NAME) : -1, lock = -1;
+
+    if (mark >= 0 && is_marked(dir, mark) && flock(mark, LOCK_EX | LOCK_NB) == 0) {
+        lock = open_file(dir, "lock"); /* a command such as quorate log verify holds it */
+        if (lock >= 0 ? flock(lock, LOCK_EX | LOCK_NB) == 0 : errno == ENOENT) {
+            remove_dir(at, name, dir);
+        }
+    }
+    close_if_open(lock);
+    close_if_open(mark);
+    close_if_open(dir);
+}
+
+void temporary_free(struct temporary *t)
+{
+    if (t == NULL) {
+        return;
+    }
+    if (t->dir >= 0) {
+        remove_dir(AT_FDCWD, t->path, t->dir);
+    } else if (t->path[0] != '\0') {
+        rmdir(t->path);
+    }
+    close_if_open(t->mark);
+    close_if_open(t->dir);
+    free(t);
+}
+
+/* ---- making ---- */
+
+static int make_dir(struct temporary *t, struct error *e)
+{
+    const char *given = secure_getenv("TMPDIR");
+    char parent[PATH_MAX], path[PATH_MAX + sizeof PREFIX + 8];
+
+    given = given != NULL && given[0] != '\0' ? given : "/tmp";
+    if (realpath(given, parent) != NULL) {
+        visit_names(AT_FDCWD, parent, remove_leftover);
+        snprintf(path, sizeof path, "%s/" PREFIX "XXXXXX", parent);
+        if (mkdtemp(path) != NULL) { /* it refuses a path above PATH_MAX */
+            memcpy(t->path, path, strlen(path) + 1);
+            t->dir = open_dir(AT_FDCWD, path);
+        }
+    }
+    return t->dir >= 0
+               ? write_mark(t, e)
+               : error_errno(e, errno, "option temporary: cannot make a directory in %s (TMPDIR)", given);
+}
+
+static int set_default(struct options *o, enum option option, const char *value, struct error *e)
+{
+    return options_set(o, options_name(option), value, FROM_DEFAULT, e);
+}
+
+static int set_options(struct options *o, const char *dir, struct error *e)
+{
+    uint8_t bytes[SECRET_BYTES];
+    char secret[2 * SECRET_BYTES + 1];
+    int rv = getentropy(bytes, sizeof bytes) == 0 ? 0 : error_errno(e, errno, "cannot make a random secret");
+
+    for (size_t i = 0; rv == 0 && i < COUNT(defaults); i++) {
+        rv = set_default(o, defaults[i].option, defaults[i].value, e);
+    }
+    rv = rv == 0 ? set_default(o, OPTION_dir, dir, e) : rv;
+    return rv == 0
+               ? set_default(o, OPTION_secret, sodium_bin2hex(secret, sizeof secret, bytes, sizeof bytes), e)
+               : rv;
+}
+
+/* The next temporary node would delete what a node writes there. */
+static int check_lasting(const char *path, struct error *e)
+{
+    int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int mark = dir >= 0 ? open_file(dir, MARK_NAME) : -1;
+    bool marked = mark >= 0 && is_marked(dir, mark);
+
+    close_if_open(mark);
+    close_if_open(dir);
+    return marked
+               ? error_set(e, Q_INVALID,
+                           "option dir: %.300s belongs to a temporary node, and will be deleted: use a copy",
+                           path)
+               : 0;
+}
+
+int temporary_new(struct options *o, struct temporary **ret_temporary, struct error *e)
+{
+    if (options_number(o, OPTION_temporary) == 0) {
+        *ret_temporary = NULL;
+        return check_lasting(options_text(o, OPTION_dir), e);
+    }
+    for (size_t i = 0; i < COUNT(refused); i++) {
+        if (o->source[refused[i]] != FROM_DEFAULT) {
+            return error_set(e, Q_INVALID,
+                             "options temporary and %s do not go together: a temporary node is a single node "
+                             "in a directory of its own",
+                             options_name(refused[i]));
+        }
+    }
+    struct temporary *t = malloc(sizeof *t);
+    if (t == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for a temporary directory");
+    }
+    *t = (struct temporary){.dir = -1, .mark = -1};
+    if (make_dir(t, e) != 0 || set_options(o, t->path, e) != 0) {
+        temporary_free(t);
+        return (int)e->code;
+    }
+    *ret_temporary = t;
+    return 0;
+}

@@ -1,0 +1,259 @@
+#include "stores/call_sql.h"
+
+#include <ctype.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "storage/command/json.h"
+#include "storage/stores/procedures.h"
+#include "storage/stores/stores.h"
+#include "stores/json_input.h"
+
+void call_sql_put_statement(struct buf *command, const char *sql, const struct value *values, uint32_t count)
+{
+    command_put_statement(command, sql, strlen(sql), count);
+    for (uint32_t i = 0; i < count; i++) {
+        command_put_parameter(command, "", 0, &values[i]);
+    }
+}
+
+void call_sql_put(struct buf *command, enum command_op op, const char *sql, const struct value *values,
+                  uint32_t count)
+{
+    command_put_sql(command, op, COMMAND_TRANSACTION, 1);
+    call_sql_put_statement(command, sql, values, count);
+}
+
+struct value call_sql_text(const char *text)
+{
+    return text == NULL ? (struct value){.type = VALUE_NULL}
+                        : (struct value){.type = VALUE_TEXT, .bytes = cursor_of(text, strlen(text))};
+}
+
+struct value call_sql_number(uint64_t number)
+{
+    return (struct value){.type = VALUE_INTEGER, .integer = (int64_t)number};
+}
+
+int call_sql_open(const uint8_t *result, size_t n, struct result_sql *ret_item, struct cursor *ret_rows,
+                  struct error *e)
+{
+    int rc = result_open(result, n, RESULT_SQL, ret_rows, e);
+
+    ret_item->item = 0;
+    if (rc != 0) {
+        return rc;
+    }
+    if (!result_next_item(ret_rows, ret_item)) {
+        return error_set(e, Q_CORRUPT, "the result is not one of this command");
+    }
+    return ret_item->item != RESULT_STATEMENT_ERROR ? 0 : statement_error(e, ret_item->text);
+}
+
+const struct call_refusal *call_sql_refusal(const struct error *e)
+{
+    static const struct call_refusal refusals[] = {
+        {Q_INVALID, "invalid", Q_INVALID, 422},    {Q_NOT_FOUND, "not_found", Q_NOT_FOUND, 404},
+        {Q_CONFLICT, "conflict", Q_CONFLICT, 409}, {REASON_CONDITION_FAILED, "conflict", Q_CONFLICT, 409},
+        {REASON_GONE, "gone", Q_NOT_FOUND, 410},
+    };
+
+    for (size_t i = 0; e->code == Q_SQL && i < sizeof refusals / sizeof refusals[0]; i++) {
+        if (refusals[i].reason == e->reason) {
+            return &refusals[i];
+        }
+    }
+    return NULL;
+}
+
+int call_sql_explain(struct error *e, const char *what)
+{
+    const struct call_refusal *refusal = call_sql_refusal(e);
+
+    if (e->reason == REASON_UNKNOWN_CALL) {
+        error_set(e, Q_BUSY, "a member does not know %s yet, or the cluster has just started: try again",
+                  what);
+        error_because(e, REASON_OLD_MEMBER, 0);
+    } else if (refusal != NULL) {
+        const char *rest = e->text + strlen(refusal->name);
+
+        rest += strspn(rest, ": ");
+        memmove(e->text, rest, strlen(rest) + 1);
+        e->code = refusal->code;
+    }
+    return (int)e->code;
+}
+
+/* ---- calls with parameters in JSON ---- */
+
+/* JSON text, which has no control characters, as a string. */
+static void put_string(struct buf *b, const struct buf *text)
+{
+    uint8_t *first = buf_reserve(b, 2 * text->len + 2), *to = first;
+
+    if (first != NULL) {
+        *to++ = '"';
+        for (size_t i = 0; i < text->len; i++) {
+            if (text->data[i] == '"' || text->data[i] == '\\') {
+                *to++ = '\\';
+            }
+            *to++ = text->data[i];
+        }
+        *to++ = '"';
+        b->len += (size_t)(to - first);
+    }
+}
+
+/* Copies the N bytes at P with each object and array that is a parameter as a string of its text: a JSON tree
+ * would change numbers in it, or refuse them. Copies nothing if there is none. What is not JSON stays.
+ * Returns at least the number of values that the tree will have. */
+static size_t quote_nested(const uint8_t *p, size_t n, struct buf *quoted)
+{
+    bool is_value = false;
+    size_t copied = 0, values = 1;
+    struct buf text;
+
+    buf_init(&text, SIZE_MAX);
+    for (size_t at = 0, taken; at < n; at += taken) {
+        bool nested = is_value && (p[at] == '{' || p[at] == '[');
+
+        buf_clear(&text);
+        taken = nested || p[at] == '"' ? js_copy(&text, p + at, n - at) : 1;
+        if (taken == 0) {
+            break;
+        }
+        if (nested) {
+            buf_put_bytes(quoted, p + copied, at - copied);
+            put_string(quoted, &text);
+            quoted->failed = text.failed != Q_OK ? text.failed : quoted->failed;
+            copied = at + taken;
+            for (size_t i = at; i < copied; i++) { /* an error behind it names its line */
+                if (p[i] == '\n') {
+                    buf_put_u8(quoted, '\n');
+                }
+            }
+        }
+        is_value = p[at] == ':' || (is_value && isspace(p[at]));
+        values += p[at] == ',' || p[at] == '[' || p[at] == '{';
+    }
+    if (copied > 0) {
+        buf_put_bytes(quoted, p + copied, n - copied);
+    }
+    buf_close(&text);
+    return values;
+}
+
+static int put_call(struct buf *command, const char *name, json_t *parameters, struct error *e)
+{
+    char sql[PROCEDURES_NAME_MAX + 10];
+    struct value parameter;
+    const char *key;
+    json_t *value;
+
+    if (!json_is_object(parameters)) {
+        return error_set(e, Q_INVALID, "the parameters must be a JSON object such as {\"queue\":\"mail\"}");
+    }
+    if (json_object_size(parameters) > PROCEDURES_PARAMETERS_MAX) {
+        return error_set(e, Q_INVALID, "a call has at most %d parameters", PROCEDURES_PARAMETERS_MAX);
+    }
+    int n = snprintf(sql, sizeof sql, "CALL \"%s\"", name);
+    command_put_statement(command, sql, (size_t)n, (uint32_t)json_object_size(parameters));
+    json_object_foreach(parameters, key, value)
+    {
+        if (*key == '\0') {
+            return error_set(e, Q_INVALID, "a parameter has no name");
+        }
+        if (!json_input_scalar(value, &parameter)) {
+            return error_set(e, Q_INVALID, "the parameter %s is nested too deeply", key);
+        }
+        command_put_parameter(command, key, strlen(key), &parameter);
+    }
+    return 0;
+}
+
+static int put_calls(struct buf *command, const char *name, json_t *root, struct error *e)
+{
+    size_t count = json_is_array(root) ? json_array_size(root) : 1;
+    struct stores_procedure one;
+    bool writes = stores_find(name, strlen(name), &one) && !one.reads; /* else a reader has to find out */
+    int rc = 0;
+
+    if (count == 0 || count > CALL_SQL_CALLS_MAX) {
+        return error_set(e, Q_INVALID, "an array must have 1 to %d objects, not %zu", CALL_SQL_CALLS_MAX,
+                         count);
+    }
+    command_put_sql(command, writes ? COMMAND_SQL_EXECUTE : COMMAND_SQL_REQUEST, COMMAND_TRANSACTION,
+                    (uint32_t)count);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        rc = put_call(command, name, json_is_array(root) ? json_array_get(root, i) : root, e);
+    }
+    return rc;
+}
+
+static int call_sql_parse(const void *body, size_t n, json_t **ret_root, struct error *e)
+{
+    struct buf quoted;
+    struct cursor text;
+    json_error_t why;
+
+    int rc = json_input_text(body, n, &text, e);
+    if (rc != 0) {
+        return rc;
+    }
+    body = text.p;
+    n = cursor_left(&text);
+    buf_init(&quoted, SIZE_MAX);
+    rc = quote_nested(body, n, &quoted) > JSON_INPUT_VALUES_MAX
+             ? error_set(e, Q_TOO_BIG, "the body holds more than %d values", JSON_INPUT_VALUES_MAX)
+             : buf_check(&quoted, "the body", e);
+    if (rc == 0) {
+        bool same = quoted.len == 0;
+        *ret_root = n == 0 ? json_object()
+                           : json_loadb(same ? body : (const char *)quoted.data, same ? n : quoted.len,
+                                        JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &why);
+        rc = *ret_root != NULL ? 0
+             : n == 0 || json_error_code(&why) == json_error_out_of_memory
+                 ? error_set(e, Q_NOMEM, "out of memory for the parameters")
+             : json_error_code(&why) == json_error_numeric_overflow
+                 ? error_set(e, Q_INVALID, "%s (line %d): write it as a string", why.text, why.line)
+                 : error_set(e, Q_INVALID, "the parameters are no JSON: %s (line %d)", why.text, why.line);
+    }
+    buf_close(&quoted);
+    return rc;
+}
+
+int call_sql_put_rule(const char *name, const void *body, size_t n, struct buf *command, struct error *e)
+{
+    json_t *root;
+
+    int rc = call_sql_parse(body, n, &root, e);
+    if (rc != 0) {
+        return rc;
+    }
+    command_put_sql(command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, 1);
+    rc = !json_is_object(root) || json_object_set_new(root, "name", json_string(name)) == 0
+             ? put_call(command, "rule.add", root, e)
+             : error_set(e, Q_NOMEM, "out of memory for a name");
+    json_decref(root);
+    return rc == 0 ? buf_check(command, "the rule", e) : rc;
+}
+
+int call_sql_put_json(const char *name, const void *body, size_t n, struct buf *command, bool *ret_several,
+                      struct error *e)
+{
+    json_t *root;
+
+    if (*name == '\0' || strlen(name) > PROCEDURES_NAME_MAX || strchr(name, '"') != NULL) {
+        return error_set(e, Q_INVALID, "the name of a procedure has 1 to %d bytes, and no quotes",
+                         PROCEDURES_NAME_MAX);
+    }
+    int rc = call_sql_parse(body, n, &root, e);
+    if (rc != 0) {
+        return rc;
+    }
+    *ret_several = json_is_array(root);
+    rc = put_calls(command, name, root, e);
+    json_decref(root);
+    return rc == 0 ? buf_check(command, "the call", e) : rc;
+}

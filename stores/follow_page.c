@@ -1,0 +1,239 @@
+#include "stores/follow_page.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "storage/command/json.h"
+#include "storage/command/statement_error.h"
+#include "stores/call_sql.h"
+
+enum { POSITION, AT, OP, KEY, BODY, COLUMNS }; /* of changes.follow */
+
+void follow_page_put_command(const struct follow_source *source, uint64_t from, struct buf *command)
+{
+    const struct value name = call_sql_text(source->name);
+    const struct value values[] = {name,
+                                   from == FOLLOW_LATEST ? call_sql_text("latest") : call_sql_number(from),
+                                   call_sql_number(FOLLOW_PAGE_RECORDS), call_sql_number(FOLLOW_PAGE_BYTES),
+                                   call_sql_text(source->group)};
+    static const char *const parameters[][sizeof values / sizeof values[0]] = {
+        [SOURCE_TABLE] = {"table", "from", "max", "bytes", "group"},
+        [SOURCE_KEYS] = {"ns", "from", "max", "bytes", "group"},
+        [SOURCE_LOG] = {"log", "from", "max", "bytes", "group"},
+        [SOURCE_QUEUE] = {"queue"},
+    };
+    bool is_queue = source->kind == SOURCE_QUEUE;
+    const char *sql = is_queue ? "CALL queue.take.ready" : "CALL changes.follow";
+    uint32_t count = is_queue ? 1 : sizeof values / sizeof values[0] - !source->has_group;
+
+    command_put_sql(command, COMMAND_SQL_QUERY, COMMAND_TRANSACTION, 1);
+    command_put_statement(command, sql, strlen(sql), count);
+    for (uint32_t i = 0; i < count; i++) {
+        const char *parameter = parameters[source->kind][i];
+
+        command_put_parameter(command, parameter, strlen(parameter), &values[i]);
+    }
+}
+
+void follow_page_tables(const struct follow_source *source, struct touched_tables *ret_tables)
+{
+    touched_init_tables(ret_tables);
+    touched_add_table(ret_tables, source->kind == SOURCE_QUEUE ? "queue_messages" : "log_ends");
+    touched_add_table(ret_tables, source->kind == SOURCE_QUEUE ? "queue_settings" : "log_changes");
+}
+
+void follow_page_close(struct follow_page *page)
+{
+    free(page->event);
+    buf_close(&page->text);
+    *page = (struct follow_page){.event = NULL};
+}
+
+/* ---- rows as events ---- */
+
+static bool is_text(const struct value *v, const char *text)
+{
+    return v->type == VALUE_TEXT && cursor_left(&v->bytes) == strlen(text) &&
+           memcmp(v->bytes.p, text, strlen(text)) == 0;
+}
+
+/* Appends the members of the JSON object BODY, on one line. False, and nothing is appended: BODY is something
+ * else, which a client has written into the log of changes. */
+static bool put_members(struct buf *text, const struct value *body)
+{
+    size_t at = text->len, n = body->type == VALUE_TEXT ? cursor_left(&body->bytes) : 0;
+
+    if (n == 0 || js_copy(text, body->bytes.p, n) != n || text->len - at <= strlen("{}") ||
+        text->data[at] != '{') {
+        text->len = at;
+        return false;
+    }
+    text->data[at] = ',';
+    text->len--;
+    return true;
+}
+
+/* Returns whether it is a reset. */
+static bool put_record(struct buf *text, const struct value row[COLUMNS], uint64_t now_ms)
+{
+    bool reset = false;
+    struct json j;
+
+    js_init(&j, text, false);
+    js_begin_object(&j);
+    js_put_unsigned(&j, "position", (uint64_t)row[POSITION].integer);
+    js_put_unsigned(&j, "at", row[AT].type == VALUE_INTEGER ? (uint64_t)row[AT].integer : now_ms);
+    if (is_text(&row[OP], "append")) {
+        js_put_string(&j, "op", "append");
+        js_key(&j, "key");
+        js_value(&j, &row[KEY]);
+        js_key(&j, "body");
+        js_value(&j, &row[BODY]);
+    } else if (is_text(&row[OP], "reset") || !put_members(text, &row[BODY])) {
+        js_put_string(&j, "op", "reset");
+        reset = true;
+    }
+    js_end_object(&j);
+    return reset;
+}
+
+/* The event is what the text of PAGE has from JSON on. KEY may be NULL. */
+static void add_event(struct follow_page *page, uint64_t position, bool reset, size_t json,
+                      const struct cursor *key)
+{
+    struct follow_event event = {.position = position,
+                                 .reset = reset,
+                                 .json = json,
+                                 .json_len = page->text.len - json,
+                                 .key = page->text.len};
+
+    if (key != NULL) {
+        event.key_len = cursor_left(key);
+        buf_put_bytes(&page->text, key->p, event.key_len);
+    }
+    if (array_grow(&page->event, page->events, &page->cap, sizeof *page->event)) {
+        page->event[page->events++] = event;
+    } else {
+        page->text.failed = Q_NOMEM;
+    }
+}
+
+static void add_record(struct follow_page *page, enum follow_source_kind kind,
+                       const struct value row[COLUMNS], uint64_t now_ms)
+{
+    size_t json = page->text.len;
+    bool reset = put_record(&page->text, row, now_ms);
+
+    add_event(page, (uint64_t)row[POSITION].integer, reset, json,
+              kind == SOURCE_KEYS && row[KEY].type == VALUE_TEXT ? &row[KEY].bytes : NULL);
+    page->lost = page->lost || row[BODY].type == VALUE_NULL;
+}
+
+static int read_records(struct follow_page *page, enum follow_source_kind kind, struct cursor *rows,
+                        uint32_t columns, uint64_t now_ms, struct error *e)
+{
+    while (columns == COLUMNS && result_next_row(rows)) {
+        struct value row[COLUMNS];
+
+        for (unsigned i = 0; i < COLUMNS; i++) {
+            row[i] = value_get(rows);
+        }
+        if (row[POSITION].type != VALUE_INTEGER || row[POSITION].integer < 0) {
+            break;
+        }
+        page->more = is_text(&row[OP], "more");
+        if (page->more || is_text(&row[OP], "end")) {
+            page->next = (uint64_t)row[POSITION].integer + 1;
+            return 0;
+        }
+        add_record(page, kind, row, now_ms);
+    }
+    return error_set(e, Q_INVALID,
+                     "changes.follow has other rows than expected: delete your own procedure of this name");
+}
+
+static void read_ready(struct follow_page *page, struct cursor *rows, uint64_t now_ms)
+{
+    struct value at = result_next_row(rows) ? value_get(rows) : (struct value){.type = VALUE_NULL};
+
+    if (at.type == VALUE_INTEGER) {
+        page->ready_ms = at.integer > 0 ? (uint64_t)at.integer : 0;
+    }
+    if (page->ready_ms <= now_ms) {
+        buf_put_text(&page->text, "{\"op\":\"ready\"}");
+        add_event(page, 0, false, 0, NULL);
+    }
+}
+
+/* The tables of a store are made by its first write. Until then its logs and queues are empty. */
+static int read_unused(struct follow_page *page, const struct follow_source *source, uint64_t now_ms,
+                       struct error *e)
+{
+    const struct value reset[COLUMNS] = {call_sql_number(0), call_sql_text(NULL), call_sql_text("reset"),
+                                         call_sql_text(NULL), call_sql_text(NULL)};
+
+    if (source->kind == SOURCE_TABLE) {
+        return error_set(e, Q_NOT_FOUND, "the table %s is not followed: call changes.enable", source->name);
+    }
+    if (source->kind == SOURCE_KEYS) {
+        return error_set(e, Q_NOT_FOUND, "the namespace %s is not followed: call changes.enable_keys",
+                         source->name);
+    }
+    if (source->kind == SOURCE_LOG) {
+        page->next = 1;
+        if (page->from > 1 && page->from != FOLLOW_LATEST) {
+            add_record(page, source->kind, reset, now_ms);
+        }
+    }
+    return 0;
+}
+
+/* E is the failure of the call. */
+static int read_failure(struct follow_page *page, const struct follow_source *source, uint64_t now_ms,
+                        struct error *e)
+{
+    if (e->reason == Q_NOT_FOUND && !statement_error_is_of_dropped_table(e)) {
+        return read_unused(page, source, now_ms, e);
+    }
+    if (call_sql_explain(e, "/v1/follow") == Q_SQL) {
+        e->code = Q_BUSY; /* such as a timeout: the client is not at fault */
+    }
+    return (int)e->code;
+}
+
+int follow_page_read(struct follow_page *page, const struct follow_source *source, uint64_t from,
+                     uint64_t now_ms, const uint8_t *result, size_t n, struct error *e)
+{
+    struct result_sql item;
+    struct cursor rows;
+
+    follow_page_close(page);
+    *page = (struct follow_page){.from = from, .ready_ms = UINT64_MAX, .text = {.max = SIZE_MAX}};
+    int rc = call_sql_open(result, n, &item, &rows, e);
+    if (item.item == RESULT_STATEMENT_ERROR) {
+        rc = read_failure(page, source, now_ms, e);
+    } else if (rc == 0 && source->kind == SOURCE_QUEUE) {
+        read_ready(page, &rows, now_ms);
+    } else if (rc == 0) {
+        rc = read_records(page, source->kind, &rows, item.item == RESULT_ROWS ? item.columns : 0, now_ms, e);
+    }
+    return rc == 0 ? buf_check(&page->text, "the changes", e) : rc;
+}
+
+/* ---- what a client gets ---- */
+
+bool follow_page_covers(const struct follow_page *page, uint64_t from)
+{
+    return from == page->from ||
+           (!page->lost && page->from != FOLLOW_FIRST && from > page->from && from <= page->next);
+}
+
+bool follow_page_selects(const struct follow_page *page, size_t i, uint64_t from, const char *prefix)
+{
+    const struct follow_event *event = &page->event[i];
+    size_t n = strlen(prefix);
+
+    return (from == page->from || event->position >= from) &&
+           (event->key_len == 0 ||
+            (event->key_len >= n && memcmp(page->text.data + event->key, prefix, n) == 0));
+}
