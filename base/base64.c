@@ -32,11 +32,20 @@ void base64_put(struct buf *b, const void *bytes, size_t n)
     b->len += len;
 }
 
-/* Above 24 bits if one of the four characters is no letter. */
+/* Decodes four characters into 24 bits. Higher bits are set if a character is not in the alphabet. */
 static uint32_t bits_of(const int8_t places[256], const uint8_t *four)
 {
     return (uint32_t)places[four[0]] << 18 | (uint32_t)places[four[1]] << 12 |
            (uint32_t)places[four[2]] << 6 | (uint32_t)places[four[3]];
+}
+
+/* The number of '=' at the end of the N characters at P: at most 2. */
+static size_t count_padding(const uint8_t *p, size_t n)
+{
+    if (p[n - 1] != '=') {
+        return 0;
+    }
+    return p[n - 2] == '=' ? 2 : 1;
 }
 
 bool base64_put_decoded(struct buf *b, const char *text, size_t n)
@@ -53,8 +62,8 @@ bool base64_put_decoded(struct buf *b, const char *text, size_t n)
     for (size_t i = 0; i < sizeof letters - 1; i++) {
         places[(uint8_t)letters[i]] = (int8_t)i;
     }
-    size_t pads = p[n - 1] != '=' ? 0 : p[n - 2] != '=' ? 1 : 2, len = n / 4 * 3 - pads;
-    uint8_t *to = buf_reserve(b, len); /* NULL: B tells its owner, and the text is still checked */
+    size_t pads = count_padding(p, n), len = n / 4 * 3 - pads;
+    uint8_t *to = buf_reserve(b, len); /* if NULL, B records the failure, and the text is still checked */
 
     for (size_t i = 0; i < n - 4; i += 4) {
         seen |= bits = bits_of(places, p + i);
@@ -68,7 +77,7 @@ bool base64_put_decoded(struct buf *b, const char *text, size_t n)
     memcpy(last, p + n - 4, 4 - pads);
     bits = bits_of(places, last);
     if ((seen | bits) >> 24 != 0 || (bits & ((1u << 8 * pads) - 1)) != 0) {
-        return false; /* the second: another spelling of the same bytes */
+        return false; /* the second condition: the encoding is not canonical */
     }
     if (to != NULL) {
         memcpy(to, (const uint8_t[]){(uint8_t)(bits >> 16), (uint8_t)(bits >> 8), (uint8_t)bits}, 3 - pads);

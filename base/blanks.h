@@ -5,7 +5,8 @@
 
 #include <stddef.h>
 
-/* Of the N bytes of UTF-8 at TEXT: the number of bytes of the blanks at their beginning, and at their end. */
+/* Return the number of bytes that are blanks at the beginning, and at the end, of the N bytes of UTF-8 at
+ * TEXT. */
 size_t blanks_before(const char *text, size_t n);
 size_t blanks_behind(const char *text, size_t n);
 

@@ -41,12 +41,12 @@ uint8_t *buf_detach(struct buf *b, size_t *ret_len)
     return data;
 }
 
-static bool passes_max(const struct buf *b, size_t n)
+static bool exceeds_max(const struct buf *b, size_t n)
 {
     return n > b->max || b->len > b->max - n;
 }
 
-/* What cap must be for N more bytes, which do not pass the maximum. */
+/* The capacity that N more bytes need. They must not exceed the maximum. */
 static size_t cap_for(const struct buf *b, size_t n)
 {
     size_t cap = b->cap ? b->cap : BUF_FIRST;
@@ -58,7 +58,7 @@ static size_t cap_for(const struct buf *b, size_t n)
 
 size_t buf_growth(const struct buf *b, size_t n)
 {
-    bool none = b->failed != Q_OK || passes_max(b, n) || b->len + n <= b->cap;
+    bool none = b->failed != Q_OK || exceeds_max(b, n) || b->len + n <= b->cap;
     return none ? 0 : cap_for(b, n) - b->cap;
 }
 
@@ -67,7 +67,7 @@ __attribute__((noinline)) static uint8_t *grow(struct buf *b, size_t n)
     if (b->failed != Q_OK) {
         return NULL;
     }
-    if (passes_max(b, n)) {
+    if (exceeds_max(b, n)) {
         b->failed = Q_TOO_BIG;
         return NULL;
     }

@@ -1,8 +1,8 @@
-/* buf: a byte buffer that grows up to a fixed maximum, and a cursor that reads such bytes back.
- * Integers are little-endian. They do not know what the bytes mean.
+/* buf: a byte buffer that grows up to a fixed maximum, and a cursor that reads such bytes back. Integers are
+ * little-endian.
  *
  * Errors are sticky: after the first put that would pass the maximum, or the first get past the end, every
- * further call does nothing (gets return 0), and the caller asks once, at the end. */
+ * further call does nothing (gets return 0). The caller checks once, at the end. */
 #ifndef QUORATE_BASE_BUF_H
 #define QUORATE_BASE_BUF_H
 
@@ -64,17 +64,17 @@ struct buf {
 void buf_init(struct buf *b, size_t max);
 /* Frees the bytes; the buffer is then as after buf_init(). A zeroed struct may be closed. */
 void buf_close(struct buf *b);
-/* The same for one that held a secret. */
+/* Like buf_close(), but first zeroes the content. Use it for secrets. */
 void buf_wipe(struct buf *b);
-/* Empties it and forgets a failure; keeps the memory. */
+/* Empties the buffer and clears a failure; keeps the memory. */
 void buf_clear(struct buf *b);
 /* The bytes are returned (caller frees with free()); the buffer is then empty. NULL when nothing was ever
  * put. */
 uint8_t *buf_detach(struct buf *b, size_t *ret_len);
-/* Makes room for N more bytes and returns where they go, NULL on failure. The caller adds what it wrote to
- * len. */
+/* Reserves N more bytes and returns their address, or NULL on failure. The caller adds the number of bytes
+ * that it wrote to len. */
 uint8_t *buf_reserve(struct buf *b, size_t n);
-/* How much cap would grow by if N more bytes were put now; 0 where that would be refused. */
+/* How much cap would grow if N more bytes were put now; 0 if that put would fail. */
 size_t buf_growth(const struct buf *b, size_t n);
 
 void buf_put_u8(struct buf *b, uint8_t v);
@@ -85,22 +85,22 @@ void buf_put_bytes(struct buf *b, const void *p, size_t n);
 void buf_put_zeros(struct buf *b, size_t n);
 /* A length (u32) and that many bytes. */
 void buf_put_blob(struct buf *b, const void *p, size_t n);
-/* Without the NUL behind it. */
+/* Appends TEXT without its NUL. */
 void buf_put_text(struct buf *b, const char *text);
 void buf_put_decimal(struct buf *b, uint64_t v);
 void buf_printf(struct buf *b, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Overwrites bytes that are already there; AT + 4 must be within len. For lengths known only at the end. */
 void buf_set_u32(struct buf *b, size_t at, uint32_t v);
-/* 0, or explains what failed: "WHAT is larger than N bytes" or out of memory. */
+/* Returns 0, or the buffer's failure: "WHAT is larger than N bytes", or out of memory. */
 int buf_check(const struct buf *b, const char *what, struct error *e);
 
-/* For arrays of other things: makes room for one more item of SIZE bytes. ARRAY is the address of the pointer
- * to them, COUNT how many there are, CAP how many have room. False: no memory, and all is as it was. */
+/* Makes space for one more item of SIZE bytes in an array. ARRAY is the address of the pointer to the items,
+ * COUNT is their number, and CAP the capacity. Returns false, and changes nothing, if out of memory. */
 bool array_grow(void *array, size_t count, size_t *cap, size_t size);
 
 struct cursor {
     const uint8_t *p, *end;
-    bool bad; /* a get went past the end */
+    bool bad; /* true if a get went past the end */
 };
 
 /* The bytes are borrowed for the cursor's life. */
@@ -115,7 +115,7 @@ static inline size_t cursor_left(const struct cursor *c)
     return c->bad || c->p == NULL ? 0 : (size_t)(c->end - c->p);
 }
 
-/* N bytes inside the cursor's memory, NULL and bad if there are fewer. */
+/* Returns the next N bytes, inside the cursor's memory. If fewer are left, returns NULL and sets BAD. */
 static inline const uint8_t *cursor_bytes(struct cursor *c, size_t n)
 {
     static const uint8_t nothing[1];
@@ -135,7 +135,7 @@ uint8_t cursor_u8(struct cursor *c);
 uint16_t cursor_u16(struct cursor *c);
 uint32_t cursor_u32(struct cursor *c);
 uint64_t cursor_u64(struct cursor *c);
-/* What buf_put_blob() wrote: a cursor over the bytes, empty when bad. */
+/* Reads a blob of buf_put_blob(). Returns a cursor over its bytes, which is empty if C is bad. */
 struct cursor cursor_blob(struct cursor *c);
 
 #endif

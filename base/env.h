@@ -1,5 +1,5 @@
-/* env: the outside world as one table of functions: clock, random, disk, network and "run this elsewhere".
- * Everything below node/ touches the world only through it, so that a whole cluster can run in one thread in
+/* env: the outside world as one table of functions: clock, random numbers, disk, network and threads. All
+ * code below node/ reaches the outside only through it, so that a whole cluster can run in one thread in
  * virtual time. The daemon's table is in env/env_uv.c, the simulator's in tests/lib/sim_env.c.
  *
  * Threads: unless a line says "any thread", a function is called on the loop thread only, and every callback
@@ -21,7 +21,7 @@ struct env_file;
 struct env_listener;
 struct env_conn;
 
-/* Where work runs besides the loop. */
+/* The threads that run work besides the loop. */
 enum env_thread {
     ENV_APPLY,   /* one thread, first in first out: the SQLite writer */
     ENV_READER,  /* a pool, no order: read-only SQLite connections; see BRIEF_MS */
@@ -29,35 +29,33 @@ enum env_thread {
                   */
     ENV_WORKER,  /* one thread, first in first out: checkpoints, segments, hashing; may take seconds */
     ENV_SCAN,    /* one thread, first in first out: reads of a whole database; may take minutes */
-    ENV_BACKUP,  /* one thread, first in first out: a directory that may never answer; see LEFT */
+    ENV_BACKUP,  /* one thread, first in first out: I/O on a directory that may hang; see LEFT */
     ENV_ARCHIVE, /* as ENV_BACKUP, for the archive of the log, which must not wait for a backup */
     ENV_TRANSACTION, /* one thread, first in first out: the statements of open transactions that may write */
     ENV_THREADS
 };
 
-/* Whether the env may end without waiting for this thread. */
+/* True if the env may end without waiting for this thread. */
 static inline bool env_may_leave(unsigned thread)
 {
     return thread == ENV_BACKUP || thread == ENV_ARCHIVE;
 }
 
-/* A piece of work for another thread. The caller embeds it, fills RUN and DONE, and leaves it alone until
- * DONE.
- */
+/* A piece of work for another thread. The caller embeds it, sets RUN and DONE, and does not touch it until
+ * DONE. */
 struct env_work {
     void (*run)(struct env_work *);  /* on the thread */
-    void (*done)(struct env_work *); /* on the loop, in submission order for the threads of one thread */
-    /* Only where env_may_leave(), and a must there: instead of DONE, on the thread, when the env has ended
-     * before RUN has, as it does not wait for this thread. Until LEFT returns the env can be used for files.
-     */
+    void (*done)(struct env_work *); /* on the loop; in submission order, except for the pools */
+    /* Required if env_may_leave(), and unused otherwise. Called instead of DONE, on the thread, if the env
+     * has ended before RUN has. The env's file functions work until LEFT returns. */
     void (*left)(struct env_work *);
     enum env_thread thread;
-    /* ENV_APPLY, ENV_TRANSACTION: a client waits for it, and it is probably short. The env may then spare the
-     * time of waking the thread, and run it between two turns of the loop. */
+    /* ENV_APPLY, ENV_TRANSACTION: true if a client waits for the work, and it is probably short. The env may
+     * then run it between two turns of the loop, to save the time of waking the thread. */
     bool is_urgent;
-    /* ENV_READER: a part of the pool is kept for short work. There BRIEF_MS is more than 0 when RUN is
-     * called. RUN that is not over after so many milliseconds should stop, undo what it did and set AGAIN: it
-     * is then called again, with BRIEF_MS = 0, as soon as another thread is free. */
+    /* ENV_READER: a part of the pool is reserved for short work. On those threads BRIEF_MS is above 0 when
+     * RUN is called. If RUN has not finished after that many milliseconds, it should stop, undo its effects
+     * and set AGAIN. It is then called again, with BRIEF_MS = 0, as soon as another thread is free. */
     unsigned brief_ms;
     bool again;
     struct list link; /* private to the env */
@@ -83,7 +81,7 @@ enum env_open_flags {
     ENV_CREATE = 1,  /* make the file; it must not exist */
     ENV_WRITE = 2,   /* read and write; without it read only */
     ENV_DURABLE = 4, /* a write is durable when it completes (O_DSYNC) */
-    ENV_DIRECT = 8,  /* past the page cache where the file system can; a hint that may be ignored */
+    ENV_DIRECT = 8,  /* bypass the page cache if the file system can; a hint that may be ignored */
     /* SQLite may have the file open as well, and keeps its locks when this is closed. Read only. */
     ENV_DATABASE = 16,
     /* With ENV_CREATE: the file is written once, from its beginning, then synced, and never changed. */
@@ -95,7 +93,7 @@ struct env_conn_callbacks {
     void (*opened)(void *owner);
     /* Bytes arrived. Borrowed. */
     void (*received)(void *owner, const uint8_t *bytes, size_t n);
-    /* Everything given to env_send() has been handed to the network. */
+    /* All bytes given to env_send() have been passed to the network. */
     void (*drained)(void *owner);
     /* The last callback, once, also after env_conn_close(). WHY is NULL when this side closed it. The
      * connection is freed when it returns. */
@@ -104,15 +102,16 @@ struct env_conn_callbacks {
 
 enum { ENV_BINDING_BYTES = 32, ENV_IDENTITY_MAX = 320, ENV_REFUSAL_MAX = 320 };
 
-/* How a connection is protected on its way. */
+/* The encryption and authentication of a connection. */
 struct env_protection {
-    bool possible;  /* this env can encrypt */
-    bool encrypted; /* this connection is */
-    /* Encrypted: known to both ends of this connection, and to no other. Else zeros. */
+    bool possible;  /* true if this env can encrypt */
+    bool encrypted; /* true if this connection is encrypted */
+    /* If encrypted: a value that only the two ends of this connection know. Otherwise zeros. */
     uint8_t binding[ENV_BINDING_BYTES];
-    /* With certificates of a CA: the subject of this end's; "" without. */
+    /* With certificates of a CA: the subject of this end's certificate. Otherwise "". */
     char own_identity[ENV_IDENTITY_MAX];
-    /* The subject of the other end's certificate, if it is valid; else "", and REFUSAL says why. */
+    /* The subject of the other end's certificate, if it is valid. Otherwise "", and REFUSAL has the
+     * reason. */
     char identity[ENV_IDENTITY_MAX];
     char refusal[ENV_REFUSAL_MAX];
 };
@@ -124,20 +123,20 @@ struct env_ops {
 
     /* NULL when out of memory. */
     struct env_timer *(*timer_new)(struct env *, void (*fire)(void *owner), void *owner);
-    /* Once; replaces an earlier start; past times fire soon. */
+    /* Fires once, at AT_US, or soon if that is past. Replaces an earlier start. */
     void (*timer_start)(struct env_timer *, uint64_t at_us);
     void (*timer_stop)(struct env_timer *);
-    void (*timer_free)(struct env_timer *); /* NULL is fine */
+    void (*timer_free)(struct env_timer *); /* accepts NULL */
 
     void (*run)(struct env *, struct env_work *);
 
     /* Blocking file operations: any thread; on the loop only while starting, or where a caller's contract
-     * says so. Errors: Q_NOT_FOUND, Q_NO_SPACE, Q_NOMEM, else Q_IO; and Q_CONFLICT where the name is taken:
-     * by anything for open() with ENV_CREATE, by a file for make_dir(). */
+     * allows it. Errors: Q_NOT_FOUND, Q_NO_SPACE, Q_NOMEM, else Q_IO. Q_CONFLICT if the name exists: as
+     * anything for open() with ENV_CREATE, as a file for make_dir(). */
     int (*open)(struct env *, const char *path, unsigned flags, struct env_file **ret_file, struct error *);
-    void (*close)(struct env_file *); /* no write in flight; NULL is fine */
+    void (*close)(struct env_file *); /* no write may be in flight; accepts NULL */
     int (*size)(struct env_file *, uint64_t *ret_size, struct error *);
-    /* Reads exactly N bytes, or fewer only at the end of the file; *ret_n says how many. */
+    /* Reads exactly N bytes, or fewer only at the end of the file; *ret_n is the number. */
     int (*read)(struct env_file *, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *);
     int (*write)(struct env_file *, uint64_t offset, const void *p, size_t n, struct error *);
     int (*sync)(struct env_file *, struct error *);
@@ -149,15 +148,15 @@ struct env_ops {
     /* Calls EACH for every entry but . and .., in no order. */
     int (*list_dir)(struct env *, const char *path, void (*each)(void *ctx, const char *name), void *ctx,
                     struct error *);
-    /* Takes an exclusive lock that dies with the process, kept until env_close(); Q_CONFLICT if another holds
-     * it. The file is made if need be. */
+    /* Takes an exclusive lock, until env_close() or the end of the process; Q_CONFLICT if it is already held.
+     * Creates the file if necessary. */
     int (*lock)(struct env *, const char *path, struct env_file **ret_file, struct error *);
-    /* How many bytes the file system that holds PATH still takes from this process; UINT64_MAX if nothing
-     * limits it. Others may take them before the next write does. */
+    /* Returns how many more bytes this process can write to the file system of PATH; UINT64_MAX if there is
+     * no limit. Other processes may use that space before the next write. */
     int (*space)(struct env *, const char *path, uint64_t *ret_free, struct error *);
     /* A hint that the file is read soon. May be NULL. */
     void (*expect)(struct env *, const char *path);
-    /* The files are in an object store: lock() succeeds, and excludes nobody. */
+    /* True if the files are in an object store: lock() succeeds, but excludes no other process. */
     bool lockless;
 
     void (*submit_write)(struct env *, struct env_write *);
@@ -166,8 +165,9 @@ struct env_ops {
      */
     int (*listen)(struct env *, const char *address, void (*accepted)(void *owner, struct env_conn *),
                   void *owner, struct env_listener **ret_listener, struct error *);
-    void (*listener_close)(struct env_listener *); /* no callback after it; NULL is fine */
-    /* Any failure, also a malformed address, comes as closed(). NULL when out of memory, and no closed(). */
+    void (*listener_close)(struct env_listener *); /* no callback follows; accepts NULL */
+    /* closed() reports any failure, also a malformed address. Returns NULL if out of memory; closed() is then
+     * not called. */
     struct env_conn *(*connect)(struct env *, const char *address, const struct env_conn_callbacks *,
                                 void *owner);
     void (*conn_accept)(struct env_conn *, const struct env_conn_callbacks *, void *owner);
@@ -177,7 +177,7 @@ struct env_ops {
     void (*conn_close)(struct env_conn *);
     /* The other end's address for log lines; copied into P, always terminated. */
     void (*conn_peer)(struct env_conn *, char *p, size_t n);
-    /* From opened(), or the first received(), to closed(). NULL: the env never encrypts. */
+    /* Valid from opened(), or the first received(), until closed(). NULL if the env never encrypts. */
     void (*conn_protection)(struct env_conn *, struct env_protection *ret_protection);
 };
 
@@ -186,7 +186,7 @@ struct env {
     const struct env_ops *ops;
 };
 
-/* Thin calls, so that callers read as sentences. Contracts are in the table above. */
+/* Wrappers for the functions in the table, which has their contracts. */
 static inline uint64_t env_now_us(struct env *env)
 {
     return env->ops->now_us(env);

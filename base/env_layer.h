@@ -8,7 +8,7 @@
 #include "base/env.h"
 
 struct env_layer {
-    struct env env; /* the one to use */
+    struct env env; /* the env that callers use */
     struct env_ops ops;
     struct env *below;
 };

@@ -37,7 +37,7 @@ static inline void list_remove(struct list *item)
     list_init(item);
 }
 
-/* The first link, taken out; NULL when the list is empty. */
+/* Removes and returns the first link; NULL if the list is empty. */
 static inline struct list *list_pop(struct list *l)
 {
     struct list *item = l->next;

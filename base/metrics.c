@@ -54,7 +54,7 @@ static const char *const kind_names[] = {
     [METRIC_COUNTER_MILLI] = "counter", [METRIC_GAUGE_MILLI] = "gauge",
 };
 
-/* The metric's name and labels, if it has some, and a blank. */
+/* Renders the metric's name, its labels if it has any, and a space. */
 static void render_name(const struct metric *m, const char *suffix, struct buf *out)
 {
     bool labelled = m->labels != NULL;

@@ -11,7 +11,7 @@
 #include "base/buf.h"
 #include "base/list.h"
 
-/* Of the last two the value is in thousandths, and rendered with its fraction. */
+/* The value of a _MILLI kind is in thousandths, and is rendered with three decimals. */
 enum metric_kind { METRIC_COUNTER, METRIC_GAUGE, METRIC_HISTOGRAM, METRIC_COUNTER_MILLI, METRIC_GAUGE_MILLI };
 
 enum { HISTOGRAM_BUCKETS = 16 };
@@ -24,14 +24,14 @@ struct histogram {
 struct metric {
     enum metric_kind kind;
     const char *name;   /* full Prometheus name, such as "quorate_raft_term"; histograms end in "_seconds" */
-    const char *labels; /* such as `code="200"`, or NULL. Metrics of one name stand together in their table */
+    const char *labels; /* such as `code="200"`, or NULL. Metrics of one name are adjacent in their table */
     const char *help;
     _Atomic int64_t value; /* counters and gauges */
     struct histogram *histogram;
     struct list link;
 };
 
-/* Brings metrics up to date that cost something to know. */
+/* Updates metrics that are too expensive to keep current. */
 struct metrics_source {
     void (*refresh)(void *ctx); /* at the beginning of each metrics_render(), on its thread */
     void *ctx;

@@ -12,7 +12,8 @@
 /* First member of the struct. Set to the struct's own magic at init, to 0 at close. */
 #define OBJECT_MAGIC unsigned magic
 
-/* CAST(type, pointer, MAGIC): the checked pointer. Stops the process on a wrong or dead object. */
+/* CAST(type, pointer, MAGIC): the checked pointer. Stops the process if the object has another type or is
+ * freed. */
 #define CAST(type, pointer, wanted)                                                                          \
     ({                                                                                                       \
         type *cast_ = (type *)(pointer);                                                                     \

@@ -1,6 +1,6 @@
-/* pace: how fast bytes may leave: so many a second, and after a rest no more at once than a quarter of that.
- * An amount may be spent whole, however large; the next one waits until it is paid for. It does not know a
- * clock. */
+/* pace: a rate limit in bytes per second. After an idle time it allows a burst of a quarter of the rate. An
+ * amount of any size may be spent at once; the next one then waits until the rate has caught up. The caller
+ * supplies the time. */
 #ifndef QUORATE_BASE_PACE_H
 #define QUORATE_BASE_PACE_H
 
@@ -8,13 +8,13 @@
 #include <stdint.h>
 
 struct pace {
-    uint64_t rate; /* bytes a second; 0: no limit */
-    double left;   /* bytes that may leave now; below 0 while some are not paid for */
+    uint64_t rate; /* bytes per second; 0: no limit */
+    double left;   /* bytes that may be sent now; negative while the sender is ahead of the rate */
     uint64_t seen_us;
 };
 
 void pace_init(struct pace *p, uint64_t rate, uint64_t now_us);
-/* Whether more may leave. */
+/* True if more bytes may be sent now. */
 bool pace_allows(struct pace *p, uint64_t now_us);
 void pace_spend(struct pace *p, uint64_t bytes);
 

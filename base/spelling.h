@@ -1,11 +1,11 @@
-/* spelling: finds the name that a mistyped one was meant to be. */
+/* spelling: finds the closest known name for a mistyped word. */
 #ifndef QUORATE_BASE_SPELLING_H
 #define QUORATE_BASE_SPELLING_H
 
 #include <stddef.h>
 
-/* How many letters must be added, removed, replaced or swapped to make NAME of the N bytes at WORD. Words of
- * more than 32 bytes are far from everything. */
+/* The number of letters that must be added, removed, replaced or swapped to turn the N bytes at WORD into
+ * NAME. Returns a very large distance if either is longer than 32 bytes. */
 unsigned spelling_distance(const char *word, size_t n, const char *name);
 
 struct spelling {
@@ -15,7 +15,7 @@ struct spelling {
     unsigned distance;
 };
 
-/* Offers one NAME, which is kept, for the WORD in S. */
+/* Compares NAME with the WORD in S, and keeps it as BEST if it is the closest so far and near enough. */
 void spelling_try(struct spelling *s, const char *name);
 
 #endif

@@ -4,7 +4,7 @@
 
 #include <stddef.h>
 
-/* Bytes. 0: unknown, as on the stack of a coroutine. */
+/* Returns the number of bytes; 0 if it is unknown, as on the stack of a coroutine. */
 size_t stack_left(void);
 
 #endif

@@ -6,7 +6,7 @@
 
 enum { NAMES_MAX = 256 * 1024 * 1024 };
 
-static const char fresh_end[] = ".new";
+static const char temporary_suffix[] = ".new";
 
 int whole_file_path(const char *dir, const char *name, char ret_path[WHOLE_FILE_PATH_MAX], struct error *e)
 {
@@ -30,84 +30,104 @@ bool whole_file_is_there(struct env *env, const char *dir, const char *name)
     return true;
 }
 
+static int read_open_file(struct env *env, struct env_file *file, const char *path, struct buf *ret_bytes,
+                          struct error *e)
+{
+    uint64_t size;
+    size_t n = 0;
+    TRY(env_size(env, file, &size, e));
+    if (size > ret_bytes->max - ret_bytes->len) {
+        return error_set(e, Q_TOO_BIG, "%s has %llu bytes", path, (unsigned long long)size);
+    }
+    if (size == 0) {
+        return 0;
+    }
+    uint8_t *p = buf_reserve(ret_bytes, (size_t)size);
+    if (p == NULL) {
+        return buf_check(ret_bytes, path, e);
+    }
+    TRY(env_read(env, file, 0, p, (size_t)size, &n, e));
+    ret_bytes->len += n;
+    return 0;
+}
+
 int whole_file_read(struct env *env, const char *path, struct buf *ret_bytes, struct error *e)
 {
     struct env_file *file;
-    uint64_t size;
-    int rc = env_open(env, path, 0, &file, e);
-    if (rc != 0) {
-        return rc;
-    }
-    rc = env_size(env, file, &size, e);
-    if (rc == 0 && size > ret_bytes->max - ret_bytes->len) {
-        rc = error_set(e, Q_TOO_BIG, "%s has %llu bytes", path, (unsigned long long)size);
-    } else if (rc == 0 && size > 0) {
-        uint8_t *p = buf_reserve(ret_bytes, (size_t)size);
-        size_t n = 0;
-        rc = p == NULL ? buf_check(ret_bytes, path, e) : env_read(env, file, 0, p, (size_t)size, &n, e);
-        ret_bytes->len += rc == 0 ? n : 0;
-    }
+    TRY(env_open(env, path, 0, &file, e));
+    int rv = read_open_file(env, file, path, ret_bytes, e);
     env_close(env, file);
-    return rc;
+    return rv;
 }
 
-/* One that a crash left is in the way. */
+/* Creates PATH. Replaces a file of that name that a crash left. */
 static int whole_file_create(struct env *env, const char *path, struct env_file **ret_file, struct error *e)
 {
-    int rc = env_open(env, path, ENV_CREATE | ENV_WRITE | ENV_WHOLE, ret_file, e);
-    if (rc == Q_CONFLICT && (rc = env_unlink(env, path, e)) == 0) {
-        rc = env_open(env, path, ENV_CREATE | ENV_WRITE | ENV_WHOLE, ret_file, e);
+    int rv = env_open(env, path, ENV_CREATE | ENV_WRITE | ENV_WHOLE, ret_file, e);
+    if (rv != Q_CONFLICT) {
+        return rv;
     }
-    return rc;
+    TRY(env_unlink(env, path, e));
+    return env_open(env, path, ENV_CREATE | ENV_WRITE | ENV_WHOLE, ret_file, e);
 }
 
-/* What DIR/NAME is called while it is being written. */
-static int fresh_path(const char *dir, const char *name, char ret_path[WHOLE_FILE_PATH_MAX], struct error *e)
+/* The path of DIR/NAME while it is being written. */
+static int temporary_path(const char *dir, const char *name, char ret_path[WHOLE_FILE_PATH_MAX],
+                          struct error *e)
 {
-    char fresh[WHOLE_FILE_PATH_MAX];
-    snprintf(fresh, sizeof fresh, "%.*s%s", WHOLE_FILE_PATH_MAX - (int)sizeof fresh_end, name, fresh_end);
-    return whole_file_path(dir, fresh, ret_path, e);
+    char temporary[WHOLE_FILE_PATH_MAX];
+    snprintf(temporary, sizeof temporary, "%.*s%s", WHOLE_FILE_PATH_MAX - (int)sizeof temporary_suffix, name,
+             temporary_suffix);
+    return whole_file_path(dir, temporary, ret_path, e);
 }
 
 void whole_file_drop(struct env *env, const char *dir, const char *name, struct env_file *file)
 {
-    char fresh[WHOLE_FILE_PATH_MAX];
+    char temporary[WHOLE_FILE_PATH_MAX];
     env_close(env, file);
-    if (fresh_path(dir, name, fresh, NULL) == 0) {
-        env_unlink(env, fresh, NULL); /* a start finds what is left */
+    if (temporary_path(dir, name, temporary, NULL) == 0) {
+        env_unlink(env, temporary, NULL); /* after a failure, the next start finds the file */
     }
 }
 
 int whole_file_begin(struct env *env, const char *dir, const char *name, const void *p, size_t n,
                      struct env_file **ret_file, struct error *e)
 {
-    char fresh[WHOLE_FILE_PATH_MAX];
+    char temporary[WHOLE_FILE_PATH_MAX];
     struct env_file *file;
-    int rc = fresh_path(dir, name, fresh, e);
-    if (rc != 0 || (rc = whole_file_create(env, fresh, &file, e)) != 0) {
-        return rc;
-    }
-    if (n > 0 && (rc = env_write(env, file, 0, p, n, e)) != 0) {
+    TRY(temporary_path(dir, name, temporary, e));
+    TRY(whole_file_create(env, temporary, &file, e));
+    int rv = n > 0 ? env_write(env, file, 0, p, n, e) : 0;
+    if (rv != 0) {
         whole_file_drop(env, dir, name, file);
-        return rc;
+        return rv;
     }
     *ret_file = file;
     return 0;
 }
 
+/* The content is durable before the rename. Otherwise:
+ * 1. The rename reaches the disk, and the machine loses power before the content does.
+ * 2. The file is incomplete, and its old content is gone. */
+static int sync_and_rename(struct env *env, const char *dir, const char *name, struct env_file *file,
+                           struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX], temporary[WHOLE_FILE_PATH_MAX];
+    TRY(whole_file_path(dir, name, path, e));
+    TRY(temporary_path(dir, name, temporary, e));
+    TRY(env_sync(env, file, e));
+    return env_rename(env, temporary, path, e);
+}
+
 int whole_file_end(struct env *env, const char *dir, const char *name, struct env_file *file, struct error *e)
 {
-    char path[WHOLE_FILE_PATH_MAX], fresh[WHOLE_FILE_PATH_MAX];
-    int rc = whole_file_path(dir, name, path, e);
-    rc = rc == 0 ? fresh_path(dir, name, fresh, e) : rc;
-    rc = rc == 0 ? env_sync(env, file, e) : rc;
-    rc = rc == 0 ? env_rename(env, fresh, path, e) : rc;
-    if (rc == 0) {
+    int rv = sync_and_rename(env, dir, name, file, e);
+    if (rv == 0) {
         env_close(env, file);
     } else {
         whole_file_drop(env, dir, name, file);
     }
-    return rc;
+    return rv;
 }
 
 int whole_file_write(struct env *env, const char *dir, const char *name, const void *p, size_t n,
@@ -140,33 +160,39 @@ int dir_rename(struct env *env, const char *dir, const char *from, const char *t
 struct listing {
     bool (*keep)(void *ctx, const char *name);
     void *ctx;
-    struct buf unwanted; /* names, each with its end: files that go are not listed at the same time */
+    struct buf unwanted; /* names with their NULs; the files are unlinked after the listing */
 };
 
-static void whole_file_look(void *ctx, const char *name)
+static void note_unwanted(void *ctx, const char *name)
 {
     struct listing *l = ctx;
-    size_t n = strlen(name), end = sizeof fresh_end - 1;
-    bool left = n > end && strcmp(name + n - end, fresh_end) == 0;
-    if (left || l->keep == NULL || !l->keep(l->ctx, name)) {
+    size_t n = strlen(name), end = sizeof temporary_suffix - 1;
+    bool is_temporary = n > end && strcmp(name + n - end, temporary_suffix) == 0;
+    if (is_temporary || l->keep == NULL || !l->keep(l->ctx, name)) {
         buf_put_bytes(&l->unwanted, name, n + 1);
     }
+}
+
+static int list_and_unlink(struct env *env, const char *dir, bool reads, struct listing *l, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    TRY(env_list_dir(env, dir, note_unwanted, l, e));
+    TRY(buf_check(&l->unwanted, "the list of files that a crash left", e));
+    for (size_t at = 0; !reads && at < l->unwanted.len;) {
+        const char *name = (const char *)l->unwanted.data + at;
+        TRY(whole_file_path(dir, name, path, e));
+        TRY(env_unlink(env, path, e));
+        at += strlen(name) + 1;
+    }
+    return 0;
 }
 
 int dir_list(struct env *env, const char *dir, bool reads, bool (*keep)(void *ctx, const char *name),
              void *ctx, struct error *e)
 {
-    char path[WHOLE_FILE_PATH_MAX];
     struct listing l = {.keep = keep, .ctx = ctx};
     buf_init(&l.unwanted, NAMES_MAX);
-    int rc = env_list_dir(env, dir, whole_file_look, &l, e);
-    rc = rc == 0 ? buf_check(&l.unwanted, "the list of files that a crash left", e) : rc;
-    for (size_t at = 0; rc == 0 && !reads && at < l.unwanted.len;) {
-        const char *name = (const char *)l.unwanted.data + at;
-        rc = whole_file_path(dir, name, path, e);
-        rc = rc == 0 ? env_unlink(env, path, e) : rc;
-        at += strlen(name) + 1;
-    }
+    int rv = list_and_unlink(env, dir, reads, &l, e);
     buf_close(&l.unwanted);
-    return rc;
+    return rv;
 }

@@ -1,5 +1,5 @@
-/* whole_file: small files that are read and replaced as a whole: under another name first, so that a crash
- * leaves the old content or the new one; and directories, whose names outlast a power loss.
+/* whole_file: small files that are read and replaced as a whole, and durable directory operations. A file is
+ * written under a temporary name first, so that a crash leaves the old content or the new one.
  *
  * Threads: any thread; calls block. */
 #ifndef QUORATE_BASE_WHOLE_FILE_H
@@ -10,35 +10,36 @@
 
 enum { WHOLE_FILE_PATH_MAX = 4096 };
 
-/* DIR/NAME; Q_TOO_BIG. */
+/* Builds the path DIR/NAME. Errors: Q_TOO_BIG. */
 int whole_file_path(const char *dir, const char *name, char ret_path[WHOLE_FILE_PATH_MAX], struct error *e);
-/* Whether DIR/NAME can be opened. */
+/* True if DIR/NAME can be opened. */
 bool whole_file_is_there(struct env *env, const char *dir, const char *name);
-/* Appends all of the file to RET_BYTES, whose maximum holds. Q_NOT_FOUND, Q_TOO_BIG, Q_NOMEM, Q_IO. */
+/* Appends the whole file to RET_BYTES, within its maximum. Errors: Q_NOT_FOUND, Q_TOO_BIG, Q_NOMEM, Q_IO. */
 int whole_file_read(struct env *env, const char *path, struct buf *ret_bytes, struct error *e);
-/* The halves of whole_file_write(), for a caller that writes many: once the first of them is synced, the
- * others cost little. BEGIN writes the content under the temporary name; END makes it durable and gives it
- * its name. FILE is closed by END and by DROP, which leaves nothing behind, as END does after a failure.
- * Errors: those of whole_file_write(). */
+/* The halves of whole_file_write(), for a caller that writes many files: once the first is synced, the others
+ * cost little. BEGIN writes the content under the temporary name; END makes it durable and renames it. END
+ * and DROP close FILE. DROP removes the temporary file, and so does END after a failure. Errors: those of
+ * whole_file_write(). */
 int whole_file_begin(struct env *env, const char *dir, const char *name, const void *p, size_t n,
                      struct env_file **ret_file, struct error *e);
 int whole_file_end(struct env *env, const char *dir, const char *name, struct env_file *file,
                    struct error *e);
 void whole_file_drop(struct env *env, const char *dir, const char *name, struct env_file *file);
-/* Makes or replaces DIR/NAME. The content is durable before the name is there; the name is durable after
- * env_sync_dir(DIR), which is the caller's. After a failure nothing has changed, and nothing is left. Errors:
+/* Creates or replaces DIR/NAME. The content is durable before the name exists. The caller makes the name
+ * durable with env_sync_dir(DIR). After a failure nothing has changed, and no temporary file is left. Errors:
  * Q_NO_SPACE, Q_IO, Q_TOO_BIG. */
 int whole_file_write(struct env *env, const char *dir, const char *name, const void *p, size_t n,
                      struct error *e);
 
-/* Makes the directory PATH in one that is there, durably. Errors: those of env_make_dir() and env_sync_dir();
- * Q_INVALID PATH is too long. */
+/* Creates the directory PATH durably; its parent must exist. Errors: those of env_make_dir() and
+ * env_sync_dir(); Q_INVALID PATH is too long. */
 int dir_make(struct env *env, const char *path, struct error *e);
 /* Renames DIR/FROM to DIR/TO, durably. */
 int dir_rename(struct env *env, const char *dir, const char *from, const char *to, struct error *e);
-/* Calls KEEP for each name in DIR and unlinks those that it does not want, with NULL all, and what a crash
- * left under a temporary name; but nothing if READS. KEEP does not change the directory. The caller syncs it.
- * Errors: Q_NOT_FOUND, Q_IO, Q_NOMEM; Q_TOO_BIG too many names. */
+/* Calls KEEP for each name in DIR, and unlinks the files for which it returns false (all files if KEEP is
+ * NULL) and the temporary files that a crash left. If READS is true, unlinks nothing. KEEP must not change
+ * the directory. The caller syncs the directory. Errors: Q_NOT_FOUND, Q_IO, Q_NOMEM; Q_TOO_BIG too many
+ * names. */
 int dir_list(struct env *env, const char *dir, bool reads, bool (*keep)(void *ctx, const char *name),
              void *ctx, struct error *e);
 
