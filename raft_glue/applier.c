@@ -11,9 +11,9 @@ enum {
     APPLIER_MAGIC = 0x51c0de03,
     RUNS = 2,
     RUN_ENTRIES_MAX = 64,
-    RUN_BYTES_MAX = 1024 * 1024, /* of payload, or one larger entry */
-    URGENT_BYTES_MAX = 8 * 1024, /* of the payload of a run that is probably short */
-    DIGESTS = 1024,              /* how far back the leader's digest may lie */
+    RUN_BYTES_MAX = 1024 * 1024, /* payload limit of a run; one larger entry may exceed it */
+    URGENT_BYTES_MAX = 8 * 1024, /* a run with at most this much payload is probably short */
+    DIGESTS = 1024,              /* number of recent digests that are kept for comparison */
 };
 
 enum counter { C_ENTRIES, C_COMMANDS, C_RUNS, C_DIGESTS_CHECKED, G_APPLIED, H_APPLY, APPLIER_COUNTERS };
@@ -34,21 +34,21 @@ static const struct metric counter_table[APPLIER_COUNTERS] = {
 struct run_entry {
     uint64_t digest_index, floor;
     uint32_t commands;
-    size_t payload;               /* in the run's payload buffer */
-    uint8_t digest[DIGEST_BYTES]; /* the leader's, at digest_index */
+    size_t payload;               /* offset in the run's payload buffer */
+    uint8_t digest[DIGEST_BYTES]; /* the leader's digest at digest_index */
 };
 
 struct run {
     struct env_work work;
     struct applier *applier;
-    bool busy;      /* from its start until all of it is applied, or the end */
-    bool on_thread; /* not while it waits for room */
-    unsigned count; /* entries: */
-    unsigned next;  /* ... the first that the thread has not applied; its own while ON_THREAD */
-    unsigned told;  /* ... the first that was not told */
-    int rc;         /* of the entry before which the thread stopped */
+    bool busy;         /* true from the start until all entries are applied, or the applier fails */
+    bool on_thread;    /* false while the run waits for disk space */
+    unsigned count;    /* number of entries */
+    unsigned next;     /* first entry that is not applied; the thread owns it while ON_THREAD */
+    unsigned reported; /* first entry whose result is not reported */
+    int rv;            /* error of the entry at which the thread stopped */
     struct run_entry entries[RUN_ENTRIES_MAX];
-    struct store_entry given[RUN_ENTRIES_MAX]; /* the same ones to the store */
+    struct store_entry store_entries[RUN_ENTRIES_MAX]; /* the same entries, as the store takes them */
     struct buf payload, results;
     struct error error;
 };
@@ -62,16 +62,16 @@ struct applier {
     OBJECT_MAGIC;
     struct applier_config config;
     struct run runs[RUNS];
-    uint64_t handed;            /* last index given to the thread */
+    uint64_t last_queued;       /* last index given to the thread */
     uint64_t limit;             /* applier_limit() */
     uint64_t needed;            /* applier_need() */
     uint64_t pace_us, began_us; /* applier_pace(); when the last run began */
-    struct env_timer *again;
+    struct env_timer *pace_timer;
     struct store_position position;
     uint64_t first_ms; /* applier_first_ms() */
     uint64_t floor;
-    bool stopped, dead, diverted;
-    int broken; /* the thread's while a run is on it: an entry failed so, and none may follow */
+    bool stopped, failed, diverted;
+    int store_rv; /* error of a failed entry, after which none is applied. The thread owns it during a run */
     struct own_digest own[DIGESTS]; /* by index modulo DIGESTS */
     struct histogram apply;
     struct metric counters[APPLIER_COUNTERS];
@@ -83,21 +83,24 @@ static void run_on_thread(struct env_work *work)
     struct applier *a = run->applier;
 
     for (unsigned i = run->next; i < run->count; i++) {
-        run->given[i].p = run->given[i].n > 0 ? run->payload.data + run->entries[i].payload : NULL;
+        run->store_entries[i].p =
+            run->store_entries[i].n > 0 ? run->payload.data + run->entries[i].payload : NULL;
     }
-    while (run->next < run->count && a->broken == 0) {
+    /* The second run may already be queued when an entry of the first fails. It must not be applied: the
+     * database would skip an entry. */
+    while (run->next < run->count && a->store_rv == 0) {
         uint64_t from = env_now_us(a->config.env);
         unsigned applied = 0;
 
-        a->broken = store_apply_some(a->config.store, &run->given[run->next], run->count - run->next,
-                                     &run->results, &applied, &run->error);
-        if (a->broken != 0) {
+        a->store_rv = store_apply_some(a->config.store, &run->store_entries[run->next],
+                                       run->count - run->next, &run->results, &applied, &run->error);
+        if (a->store_rv != 0) {
             break;
         }
         run->next += applied;
         histogram_add(&a->apply, env_now_us(a->config.env) - from);
     }
-    run->rc = a->broken;
+    run->rv = a->store_rv;
 }
 
 static void note_digest(struct applier *a, const struct store_position *at)
@@ -111,7 +114,7 @@ static void compare_digest(struct applier *a, const struct run_entry *entry)
 {
     const struct own_digest *own = &a->own[entry->digest_index % DIGESTS];
     if (entry->digest_index == 0 || own->index != entry->digest_index) {
-        return; /* none given, or from before this node's start */
+        return; /* the header has no digest, or this node has none for that index */
     }
     metric_add(&a->counters[C_DIGESTS_CHECKED], 1);
     if (memcmp(own->digest, entry->digest, DIGEST_BYTES) != 0) {
@@ -122,40 +125,41 @@ static void compare_digest(struct applier *a, const struct run_entry *entry)
 static void finish_entry(struct applier *a, struct run *run, unsigned i)
 {
     const struct run_entry *entry = &run->entries[i];
-    const struct store_entry *given = &run->given[i];
-    struct cursor results =
-        cursor_of(run->results.data + (run->results.data ? given->results : 0), given->results_len);
+    const struct store_entry *store_entry = &run->store_entries[i];
+    struct cursor results = cursor_of(run->results.data + (run->results.data ? store_entry->results : 0),
+                                      store_entry->results_len);
 
     metric_add(&a->counters[C_COMMANDS], entry->commands);
     compare_digest(a, entry);
-    note_digest(a, &given->after);
-    if (a->position.time_ms == 0 || given->after.time_ms < a->first_ms) {
-        a->first_ms = given->after.time_ms;
+    note_digest(a, &store_entry->after);
+    if (a->position.time_ms == 0 || store_entry->after.time_ms < a->first_ms) {
+        a->first_ms = store_entry->after.time_ms;
     }
-    a->position = given->after;
+    a->position = store_entry->after;
     a->floor = entry->floor > a->floor ? entry->floor : a->floor;
     if (a->config.batcher != NULL && !a->diverted) {
-        batcher_applied(a->config.batcher, given->index, given->term, results);
+        batcher_applied(a->config.batcher, store_entry->index, store_entry->term, results);
     } else {
-        a->config.applied(a->config.ctx, given->index, given->term, results);
+        a->config.applied(a->config.ctx, store_entry->index, store_entry->term, results);
     }
 }
 
-/* The process must stop, and what it does not know to be right is not told any more. */
+/* Reports a fatal error, once. No result is reported after it, because it may be wrong. */
 static void die(struct applier *a, const struct error *why)
 {
-    if (!a->dead) {
-        a->dead = true;
+    if (!a->failed) {
+        a->failed = true;
         a->config.fatal(a->config.ctx, why);
     }
 }
 
-/* What the thread has applied and the loop has not reported. */
+/* Reports the entries that the thread has applied since the last call. */
 static void finish_entries(struct applier *a, struct run *run)
 {
-    metric_add(&a->counters[C_ENTRIES], run->next - run->told);
-    while (run->told < run->next) {
-        finish_entry(a, run, run->told++);
+    assert(run->reported <= run->next);
+    metric_add(&a->counters[C_ENTRIES], run->next - run->reported);
+    while (run->reported < run->next) {
+        finish_entry(a, run, run->reported++);
     }
     metric_set(&a->counters[G_APPLIED], (int64_t)a->position.index);
 }
@@ -165,8 +169,9 @@ static void run_done(struct env_work *work)
     struct run *run = CONTAINER_OF(work, struct run, work);
     struct applier *a = CAST(struct applier, run->applier, APPLIER_MAGIC);
 
+    assert(run->on_thread);
     run->on_thread = false;
-    if (a->dead || (run->rc != 0 && run->rc != Q_NO_SPACE)) {
+    if (a->failed || (run->rv != 0 && run->rv != Q_NO_SPACE)) {
         run->busy = false;
         die(a, &run->error);
         return;
@@ -190,14 +195,14 @@ int applier_new(const struct applier_config *config, struct applier **ret_applie
     }
     a->magic = APPLIER_MAGIC;
     a->config = *config;
-    a->again = env_timer_new(config->env, applier_on_applicable, a);
-    if (a->again == NULL) {
+    a->pace_timer = env_timer_new(config->env, applier_on_applicable, a);
+    if (a->pace_timer == NULL) {
         free(a);
         return error_set(e, Q_NOMEM, "out of memory for the applier");
     }
     a->limit = UINT64_MAX;
     store_position(config->store, &a->position);
-    a->handed = a->position.index;
+    a->last_queued = a->position.index;
     note_digest(a, &a->position);
     memcpy(a->counters, counter_table, sizeof counter_table);
     a->counters[H_APPLY].histogram = &a->apply;
@@ -221,7 +226,7 @@ void applier_free(struct applier *a)
     if (a == NULL) {
         return;
     }
-    env_timer_free(a->config.env, a->again);
+    env_timer_free(a->config.env, a->pace_timer);
     for (unsigned i = 0; i < RUNS; i++) {
         buf_close(&a->runs[i].payload);
         buf_close(&a->runs[i].results);
@@ -230,7 +235,7 @@ void applier_free(struct applier *a)
     free(a);
 }
 
-/* Copies one entry into the run; false when it does not fit any more, or (after telling) cannot be had. */
+/* Copies one entry into the run. Returns false if the run is full, or after a fatal error. */
 static bool add_entry(struct applier *a, struct run *run, uint64_t index)
 {
     struct run_entry *to = &run->entries[run->count];
@@ -238,6 +243,8 @@ static bool add_entry(struct applier *a, struct run *run, uint64_t index)
     struct batch batch;
     struct error e;
 
+    assert(!run->busy);
+    assert(run->count < RUN_ENTRIES_MAX);
     if (consensus_entry(a->config.consensus, index, &entry, &e) != 0) {
         error_wrap(&e, "entry %" PRIu64 " to be applied", index);
         die(a, &e);
@@ -247,10 +254,10 @@ static bool add_entry(struct applier *a, struct run *run, uint64_t index)
         return false;
     }
     *to = (struct run_entry){.payload = run->payload.len};
-    run->given[run->count] = (struct store_entry){.index = index, .term = entry.term};
+    run->store_entries[run->count] = (struct store_entry){.index = index, .term = entry.term};
     if (entry.type == LOG_COMMANDS) {
-        run->given[run->count].n = entry.len;
-        if (batch_decode(entry.data, entry.len, &batch, &e) == 0) { /* if not, the store says so */
+        run->store_entries[run->count].n = entry.len;
+        if (batch_decode(entry.data, entry.len, &batch, &e) == 0) { /* the store reports a bad batch */
             to->digest_index = batch.digest_index;
             to->commands = batch.commands;
             to->floor = batch.durable_index;
@@ -266,8 +273,10 @@ static bool add_entry(struct applier *a, struct run *run, uint64_t index)
     return true;
 }
 
-static void give_to_thread(struct applier *a, struct run *run)
+static void submit_run(struct applier *a, struct run *run)
 {
+    assert(run->busy);
+    assert(!run->on_thread);
     run->on_thread = true;
     run->work.is_urgent = a->pace_us == 0 && run->payload.len <= URGENT_BYTES_MAX;
     env_run(a->config.env, &run->work);
@@ -279,27 +288,27 @@ static uint64_t last_wanted(const struct applier *a)
     return applicable < a->limit ? applicable : a->limit;
 }
 
-/* More entries may come to share the transaction, and no request waits for these. */
+/* True if the next run is delayed so that more entries share its transaction. Starts the timer for it. */
 static bool waits_for_more(struct applier *a)
 {
     uint64_t wanted = last_wanted(a), next_us = a->began_us + a->pace_us;
 
-    if (a->pace_us == 0 || a->needed > a->handed || wanted >= a->handed + RUN_ENTRIES_MAX ||
+    if (a->pace_us == 0 || a->needed > a->last_queued || wanted >= a->last_queued + RUN_ENTRIES_MAX ||
         env_now_us(a->config.env) >= next_us) {
         return false;
     }
-    if (wanted > a->handed) {
-        env_timer_start(a->config.env, a->again, next_us);
+    if (wanted > a->last_queued) {
+        env_timer_start(a->config.env, a->pace_timer, next_us);
     }
     return true;
 }
 
 void applier_poll(struct applier *a)
 {
-    if (a->stopped || a->dead || waits_for_more(a)) {
+    if (a->stopped || a->failed || waits_for_more(a)) {
         return;
     }
-    for (unsigned i = 0; i < RUNS && !a->stopped && !a->dead; i++) {
+    for (unsigned i = 0; i < RUNS && !a->stopped && !a->failed; i++) {
         struct run *run = &a->runs[i];
         if (run->busy) {
             continue;
@@ -307,16 +316,16 @@ void applier_poll(struct applier *a)
         run->count = 0;
         buf_clear(&run->payload);
         buf_clear(&run->results);
-        while (a->handed < last_wanted(a) && run->count < RUN_ENTRIES_MAX &&
-               add_entry(a, run, a->handed + 1)) {
-            a->handed++;
+        while (a->last_queued < last_wanted(a) && run->count < RUN_ENTRIES_MAX &&
+               add_entry(a, run, a->last_queued + 1)) {
+            a->last_queued++;
         }
-        if (run->count > 0 && !a->dead) {
+        if (run->count > 0 && !a->failed) {
             run->busy = true;
-            run->next = run->told = 0;
+            run->next = run->reported = 0;
             a->began_us = env_now_us(a->config.env);
             metric_add(&a->counters[C_RUNS], 1);
-            give_to_thread(a, run);
+            submit_run(a, run);
         }
     }
 }
@@ -335,19 +344,21 @@ void applier_retry(struct applier *a)
 {
     struct run *first = &a->runs[0];
 
-    if (a->stopped || a->dead || !applier_lacks_room(a) || !applier_idle(a)) {
+    if (a->stopped || a->failed || !applier_lacks_room(a) || !applier_idle(a)) {
         return;
     }
-    a->broken = 0;
+    a->store_rv = 0;
+    /* The thread works first in, first out: submit the run with the lowest index first. */
     for (unsigned i = 1; i < RUNS; i++) {
-        if (a->runs[i].busy && (!first->busy || a->runs[i].given[0].index < first->given[0].index)) {
+        if (a->runs[i].busy &&
+            (!first->busy || a->runs[i].store_entries[0].index < first->store_entries[0].index)) {
             first = &a->runs[i];
         }
     }
-    give_to_thread(a, first);
+    submit_run(a, first);
     for (unsigned i = 0; i < RUNS; i++) {
         if (a->runs[i].busy && !a->runs[i].on_thread) {
-            give_to_thread(a, &a->runs[i]);
+            submit_run(a, &a->runs[i]);
         }
     }
 }
@@ -392,9 +403,9 @@ void applier_moved(struct applier *a)
         a->runs[i].busy = false;
     }
     store_position(a->config.store, &a->position);
-    a->handed = a->position.index;
-    a->broken = 0;
-    a->stopped = a->dead = false;
+    a->last_queued = a->position.index;
+    a->store_rv = 0;
+    a->stopped = a->failed = false;
     memset(a->own, 0, sizeof a->own);
     note_digest(a, &a->position);
     metric_set(&a->counters[G_APPLIED], (int64_t)a->position.index);
@@ -440,20 +451,20 @@ const char *applier_check_state(const struct applier *a)
 {
     uint64_t index = a->position.index, pending = 0;
 
-    if (a->dead) {
+    if (a->failed) {
         return NULL;
     }
     for (const struct run *run = a->runs; run < a->runs + RUNS; run++) {
         if (run->on_thread && !run->busy) {
             return "applier: a run on the thread is not used again";
         }
-        if (run->busy && (run->told >= run->count || run->given[run->told].index <= index ||
-                          run->given[run->count - 1].index > a->handed)) {
+        if (run->busy && (run->reported >= run->count || run->store_entries[run->reported].index <= index ||
+                          run->store_entries[run->count - 1].index > a->last_queued)) {
             return "applier: a busy run has entries between the position and the last handed index";
         }
-        pending += run->busy ? run->count - run->told : 0;
+        pending += run->busy ? run->count - run->reported : 0;
     }
-    if (index + pending != a->handed) {
+    if (index + pending != a->last_queued) {
         return "applier: each entry that was handed over is applied, or in a run";
     }
     return a->own[index % DIGESTS].index != index ? "applier: the digest at the position is remembered"

@@ -1,13 +1,13 @@
 /* applier: applies committed entries to the store, in order, on the apply thread, and gives their results
  * to the batcher, on the loop.
  *
- * Entries are applied in runs, and a second run is prepared while the first is applied: so there is one
- * wake-up for each run, and the writer does not wait for the loop. Where no request waits for results,
- * applier_pace() makes the runs longer: their entries share transactions. Every batch header carries the
- * leader's digest at an earlier index: it is compared with what this node had there.
+ * Entries are applied in runs. The loop prepares a second run while the thread applies the first, so the
+ * thread wakes once for each run and does not wait for the loop. If no request waits for results,
+ * applier_pace() makes the runs longer, and their entries share transactions. Every batch header carries the
+ * leader's digest at an earlier index; the applier compares it with this node's digest at that index.
  *
- * An entry for which the disk has no room leaves the database as it was and waits, with all that follow it,
- * for applier_retry(). Every other failure of the store is fatal.
+ * If the disk is too full for an entry, the database stays unchanged. That entry and all later ones wait for
+ * applier_retry(). Every other failure of the store is fatal.
  *
  * Threads: loop only; the work runs on the apply thread. */
 #ifndef QUORATE_RAFT_GLUE_APPLIER_H
@@ -24,59 +24,60 @@ struct applier_config {
     struct consensus *consensus;
     struct store *store;
     struct batcher *batcher; /* gets the position and the results; may be NULL */
-    /* In place of batcher_applied(), without a batcher or after applier_divert(): entry INDEX of TERM is
-     * applied; RESULTS holds one blob a command. Borrowed. */
+    /* Called instead of batcher_applied() if there is no batcher, or after applier_divert(). Entry INDEX of
+     * TERM has been applied. RESULTS is borrowed, and holds one blob for each command. */
     void (*applied)(void *ctx, uint64_t index, uint64_t term, struct cursor results);
-    /* After each run of entries: the position has moved. */
+    /* Called after each run of entries, when the position has advanced. */
     void (*advanced)(void *ctx);
-    /* The digest that a leader had at INDEX is not this node's: one of them has the wrong content. */
+    /* Called if a leader's digest at INDEX differs from this node's. One of the two databases is wrong. */
     void (*differs)(void *ctx, uint64_t index);
     void (*fatal)(void *ctx, const struct error *why); /* the disk or the database failed */
     void *ctx;
 };
 
 int applier_new(const struct applier_config *config, struct applier **ret_applier, struct error *e);
-/* No run may be under way (applier_idle()), or the world has crashed. NULL is fine. */
+/* No run may be in progress (applier_idle()), unless the env has ended. Accepts NULL. */
 void applier_free(struct applier *a);
 
-/* Starts what can be started: call when more has become applicable. */
+/* Starts as many runs as possible. Call it when the applicable index has advanced. */
 void applier_poll(struct applier *a);
 /* The same as a callback, for consensus_watch_applicable(). */
 void applier_on_applicable(void *applier);
-/* Runs begin at least this far apart while no request needs them, so that entries share transactions. At
- * first 0: each is applied as soon as it may be. */
+/* Sets the minimum interval between runs that no request waits for, so that entries share transactions. The
+ * default, 0, applies each entry as soon as possible. */
 void applier_pace(struct applier *a, uint64_t us);
-/* A request waits for INDEX. */
+/* Records that a request waits for INDEX, so that the interval does not delay it. */
 void applier_need(struct applier *a, uint64_t index);
-/* While DIVERTED, results go to applied(), not to the batcher. At first they are not. */
+/* While DIVERTED is true, results go to applied() instead of the batcher. The default is false. */
 void applier_divert(struct applier *a, bool diverted);
 bool applier_is_diverted(const struct applier *a);
-/* No further runs; those under way finish. */
+/* Starts no further runs. Runs in progress finish. */
 void applier_stop(struct applier *a);
-/* No entry behind INDEX is applied until there is another limit; UINT64_MAX: none. At least what is
- * applicable now, so that nothing behind INDEX is on its way already. */
+/* Applies no entry after INDEX until the limit changes; UINT64_MAX removes the limit. INDEX must be at least
+ * the applicable index, because entries up to that index may already be in a run. */
 void applier_limit(struct applier *a, uint64_t index);
-/* Nothing is on the apply thread. */
+/* True if no run is on the apply thread. */
 bool applier_idle(const struct applier *a);
-/* Whether an entry waits for room on the disk, and all others behind it. */
+/* True if an entry waits for disk space. All later entries wait too. */
 bool applier_lacks_room(const struct applier *a);
-/* There may be room now: call about every second while it is lacking. */
+/* Retries the entries that wait for disk space. Call it about every second while applier_lacks_room(). */
 void applier_retry(struct applier *a);
 
-/* The store holds another database, which was put in place while nothing was on the thread: goes on, also
- * after applier_stop() or a failure, behind where that one is. Entries that waited are forgotten. */
+/* Call it after the store's database was replaced while the applier was idle. Continues at the position of
+ * the new database, even after applier_stop() or a failure, and discards the entries that waited. */
 void applier_moved(struct applier *a);
 
-/* As of the last run that came back. */
+/* The position of the database as of the last completed run. */
 const struct store_position *applier_position(const struct applier *a);
 /* The earliest time of a batch in the database, if this applier has applied its first batch; else 0. */
 uint64_t applier_first_ms(const struct applier *a);
-/* This node's digest after INDEX; false if INDEX is not applied yet, or too long ago, or before the start. */
+/* Returns this node's digest after entry INDEX. False if INDEX is not applied yet, is too old, or was applied
+ * before the applier started. */
 bool applier_digest(const struct applier *a, uint64_t index, uint8_t ret_digest[DIGEST_BYTES]);
-/* The lowest index that the newest applied batch header says is durable on every member. */
+/* The index up to which the log is durable on every member, according to the applied batch headers. */
 uint64_t applier_floor(const struct applier *a);
 
-/* Between two events: the invariant that is broken, as a static text; NULL: all hold. */
+/* Returns a static text that names a broken invariant, or NULL if all hold. Call it between two events. */
 const char *applier_check_state(const struct applier *a);
 void applier_metrics(struct applier *a, struct metrics *metrics);
 

@@ -36,8 +36,8 @@ static const struct metric counter_table[BATCHER_COUNTERS] = {
                    "Time from the arrival of a write at the leader to its result."},
 };
 
-/* A batch that was submitted: its commands as they stand in the entry, NULL for those that were forgotten. */
-struct batcher_flight {
+/* A batch that was submitted. COMMANDS is in the order of the entry; a cancelled command is NULL. */
+struct batcher_batch {
     struct list link;
     uint64_t index, term, sent_us;
     uint32_t count;
@@ -51,42 +51,43 @@ struct batcher {
     const struct store_position *position;
     bool halted;
     struct list queue;   /* struct batcher_command */
-    struct list flights; /* struct batcher_flight, by index; stray ones may be among the others */
+    struct list batches; /* struct batcher_batch, by index; those of lost terms may be among the others */
     uint64_t queued_bytes, queued_commands;
     uint64_t last_time_ms;
-    uint64_t lost_term_ms; /* since when flights have been stray; 0: there are none */
-    uint64_t answered; /* commands of the last entry, whose clients may write again; 0: none is waited for */
+    uint64_t lost_term_ms; /* when the grace period began; 0: there is no batch of a lost term */
+    uint64_t answered; /* commands of the last entry whose clients may write again; 0: do not wait for them */
     uint64_t gather_until_us;
-    uint32_t company;          /* the least that a command has asked for since the queue was empty */
-    uint64_t sent_us, took_us; /* of the last entry that was submitted; the mean until one is answered */
-    uint8_t command_version;   /* of the next entry, at the last look */
-    struct env_timer *grace, *soon;
+    uint32_t company;          /* the lowest `company` of a command since the queue was empty */
+    uint64_t sent_us, took_us; /* when the last entry was submitted; mean time until an entry is answered */
+    uint8_t command_version;   /* of the next entry, as of the last poll */
+    struct env_timer *grace_timer, *poll_timer;
     struct buf payload;
     struct histogram latency;
     struct metric counters[BATCHER_COUNTERS];
 };
 
 static void answer_command(struct batcher *b, struct batcher_command *command,
-                           const struct batcher_answer *with)
+                           const struct batcher_answer *answer)
 {
-    if (with->error.code == Q_OK) {
+    if (answer->error.code == Q_OK) {
         histogram_add(&b->latency, env_now_us(b->config.env) - command->since_us);
     }
-    metric_add(&b->counters[C_UNKNOWN], with->error.code == Q_UNKNOWN);
-    metric_add(&b->counters[C_NO_SPACE], with->error.code == Q_NO_SPACE);
+    metric_add(&b->counters[C_UNKNOWN], answer->error.code == Q_UNKNOWN);
+    metric_add(&b->counters[C_NO_SPACE], answer->error.code == Q_NO_SPACE);
     command->flight = NULL;
-    command->done(command, with);
+    command->done(command, answer);
 }
 
-static void leave_queue(struct batcher *b, struct batcher_command *command)
+static void dequeue(struct batcher *b, struct batcher_command *command)
 {
+    assert(b->queued_commands > 0);
     list_remove(&command->link);
     b->queued_commands--;
     b->queued_bytes -= command->len;
 }
 
-/* COMMAND NULL: any command at all. */
-static bool refuses(const struct batcher *b, const struct batcher_command *command, struct error *e)
+/* True if COMMAND is refused now; E gets the reason. With COMMAND NULL: true if some commands may be. */
+static bool is_refused(const struct batcher *b, const struct batcher_command *command, struct error *e)
 {
     if (command != NULL && command->version_0 &&
         command_version_has(b->command_version, ABILITY_PERMISSIONS)) {
@@ -97,25 +98,25 @@ static bool refuses(const struct batcher *b, const struct batcher_command *comma
            b->config.refuses(b->config.ctx, command, e) != 0;
 }
 
-/* Fails all commands that wait now with ALL, or, if that is NULL, those that are refused now. Callbacks may
- * push new commands. */
-static void sift_queue(struct batcher *b, const struct error *all)
+/* Fails all queued commands with the error ALL. If ALL is NULL, fails only those that are refused now.
+ * Callbacks may push new commands. */
+static void filter_queue(struct batcher *b, const struct error *all)
 {
-    struct batcher_answer with = {.result = NULL};
-    struct list mine, *link;
+    struct batcher_answer answer = {.result = NULL};
+    struct list pending, *link;
 
-    list_take(&mine, &b->queue);
-    while ((link = list_pop(&mine)) != NULL) {
+    list_take(&pending, &b->queue);
+    while ((link = list_pop(&pending)) != NULL) {
         struct batcher_command *command = CONTAINER_OF(link, struct batcher_command, link);
 
         if (all != NULL) {
-            with.error = *all;
-        } else if (!refuses(b, command, &with.error)) {
+            answer.error = *all;
+        } else if (!is_refused(b, command, &answer.error)) {
             list_push(&b->queue, link);
             continue;
         }
-        leave_queue(b, command);
-        answer_command(b, command, &with);
+        dequeue(b, command);
+        answer_command(b, command, &answer);
     }
 }
 
@@ -125,47 +126,48 @@ static void fail_queue(struct batcher *b, enum error_code code, const char *text
 
     if (!list_empty(&b->queue)) {
         error_set(&why, code, "%s", text);
-        sift_queue(b, &why);
+        filter_queue(b, &why);
     }
 }
 
-static struct batcher_flight *first_flight(struct batcher *b)
+static struct batcher_batch *first_batch(struct batcher *b)
 {
-    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a flight leaves the list before it is freed */
-    return list_empty(&b->flights) ? NULL : CONTAINER_OF(b->flights.next, struct batcher_flight, link);
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a batch leaves the list before it is freed */
+    return list_empty(&b->batches) ? NULL : CONTAINER_OF(b->batches.next, struct batcher_batch, link);
 }
 
-/* Answers the commands of a flight that is taken off its list: each with its own result, or all with FAILED.
- */
-static void complete_batch(struct batcher *b, struct batcher_flight *f, struct cursor results,
+/* Removes and frees a batch. Answers each command with its result, or all with FAILED if that is set. */
+static void complete_batch(struct batcher *b, struct batcher_batch *sent, struct cursor results,
                            const struct error *failed)
 {
-    struct batcher_answer with = {.index = f->index};
+    struct batcher_answer answer = {.index = sent->index};
     uint32_t single = 0;
 
-    list_remove(&f->link);
+    assert(!list_empty(&sent->link));
+    list_remove(&sent->link);
     if (failed != NULL) {
-        with.error = *failed;
+        answer.error = *failed;
     }
-    for (uint32_t i = 0; i < f->count; i++) {
+    for (uint32_t i = 0; i < sent->count; i++) {
         struct cursor result = failed ? (struct cursor){.p = NULL} : cursor_blob(&results);
-        with.result = result.p;
-        with.len = cursor_left(&result);
-        single += f->commands[i] == NULL || f->commands[i]->company == 0;
-        if (f->commands[i] != NULL) {
-            answer_command(b, f->commands[i], &with);
+        answer.result = result.p;
+        answer.len = cursor_left(&result);
+        single += sent->commands[i] == NULL || sent->commands[i]->company == 0;
+        if (sent->commands[i] != NULL) {
+            answer_command(b, sent->commands[i], &answer);
         }
     }
     assert(failed != NULL || (!results.bad && cursor_left(&results) == 0));
     uint64_t now = env_now_us(b->config.env);
     b->answered = failed == NULL ? single : 0;
     b->gather_until_us = now + BATCHER_GATHER_US;
-    b->took_us = (3 * b->took_us + now - f->sent_us) / 4;
-    free(f);
+    b->took_us = (3 * b->took_us + now - sent->sent_us) / 4;
+    free(sent);
 }
 
-/* Until when the commands wait for others; 0: they do not. Most of those that were answered last have not
- * written again yet, or each lacks its company. */
+/* Returns the time until which the queued commands wait for others, or 0 if they do not wait. They wait if
+ * most clients of the last entry have not written again yet, or if the queue is shorter than every command
+ * wants. */
 static uint64_t gathers_until(struct batcher *b)
 {
     if (4 * b->queued_commands >= 3 * b->answered || env_now_us(b->config.env) >= b->gather_until_us) {
@@ -181,56 +183,56 @@ static uint64_t gathers_until(struct batcher *b)
     return b->queued_commands < b->company && env_now_us(b->config.env) < until ? until : 0;
 }
 
-/* Whether it is for others to commit it: this node does not lead, or only since after it. */
-static bool is_from_lost_term(const struct batcher *b, const struct batcher_flight *f)
+/* True if this node no longer leads the batch's term, so that another leader decides its outcome. */
+static bool is_from_lost_term(const struct batcher *b, const struct batcher_batch *sent)
 {
     return consensus_role(b->config.consensus) != CONSENSUS_LEADER ||
-           f->term != consensus_term(b->config.consensus);
+           sent->term != consensus_term(b->config.consensus);
 }
 
-static void land_unknown(struct batcher *b, struct batcher_flight *f, const char *reason)
+static void complete_as_unknown(struct batcher *b, struct batcher_batch *sent, const char *reason)
 {
     struct error why;
 
     error_set(&why, Q_UNKNOWN, "%s: the outcome is unknown, the write may still be applied", reason);
-    complete_batch(b, f, (struct cursor){.p = NULL}, &why);
+    complete_batch(b, sent, (struct cursor){.p = NULL}, &why);
 }
 
-static void give_up_flights(struct batcher *b, bool all, const char *reason)
+static void give_up_batches(struct batcher *b, bool all, const char *reason)
 {
-    LIST_EACH_SAFE (&b->flights, item) {
-        struct batcher_flight *f = CONTAINER_OF(item, struct batcher_flight, link);
-        if (all || is_from_lost_term(b, f)) {
-            land_unknown(b, f, reason);
+    LIST_EACH_SAFE (&b->batches, item) {
+        struct batcher_batch *sent = CONTAINER_OF(item, struct batcher_batch, link);
+        if (all || is_from_lost_term(b, sent)) {
+            complete_as_unknown(b, sent, reason);
         }
     }
 }
 
-static void on_grace(void *owner)
+static void on_grace_timer(void *owner)
 {
     struct batcher *b = CAST(struct batcher, owner, BATCHER_MAGIC);
     if (b->lost_term_ms != 0) {
         b->lost_term_ms = 0;
-        give_up_flights(b, false, "leadership lost while committing log");
+        give_up_batches(b, false, "leadership lost while committing log");
     }
 }
 
-/* Gives stray flights their grace time. */
-static void watch_strays(struct batcher *b)
+/* Starts the grace period if there is a batch of a lost term, and cancels it if there is none. */
+static void start_grace_period(struct batcher *b)
 {
     bool any = false;
-    LIST_EACH (&b->flights, item) {
-        any = any || is_from_lost_term(b, CONTAINER_OF(item, struct batcher_flight, link));
+    LIST_EACH (&b->batches, item) {
+        any = any || is_from_lost_term(b, CONTAINER_OF(item, struct batcher_batch, link));
     }
     if (!any) {
         b->lost_term_ms = 0;
     } else if (b->lost_term_ms == 0) {
         b->lost_term_ms = env_now_ms(b->config.env);
-        env_timer_start(b->config.env, b->grace, (b->lost_term_ms + b->config.grace_ms) * 1000);
+        env_timer_start(b->config.env, b->grace_timer, (b->lost_term_ms + b->config.grace_ms) * 1000);
     }
 }
 
-static void on_soon(void *owner)
+static void on_poll_timer(void *owner)
 {
     batcher_poll(CAST(struct batcher, owner, BATCHER_MAGIC));
 }
@@ -244,15 +246,15 @@ int batcher_new(const struct batcher_config *config, struct batcher **ret_batche
     b->magic = BATCHER_MAGIC;
     b->config = *config;
     list_init(&b->queue);
-    list_init(&b->flights);
+    list_init(&b->batches);
     memcpy(b->counters, counter_table, sizeof counter_table);
     b->counters[H_LATENCY].histogram = &b->latency;
     buf_init(&b->payload, consensus_entry_max(config->consensus));
-    b->grace = env_timer_new(config->env, on_grace, b);
-    b->soon = env_timer_new(config->env, on_soon, b);
-    if (b->grace == NULL || b->soon == NULL) {
-        env_timer_free(config->env, b->grace);
-        env_timer_free(config->env, b->soon);
+    b->grace_timer = env_timer_new(config->env, on_grace_timer, b);
+    b->poll_timer = env_timer_new(config->env, on_poll_timer, b);
+    if (b->grace_timer == NULL || b->poll_timer == NULL) {
+        env_timer_free(config->env, b->grace_timer);
+        env_timer_free(config->env, b->poll_timer);
         free(b);
         return error_set(e, Q_NOMEM, "out of memory for the batcher");
     }
@@ -262,16 +264,16 @@ int batcher_new(const struct batcher_config *config, struct batcher **ret_batche
 
 void batcher_free(struct batcher *b)
 {
-    struct batcher_flight *f;
+    struct batcher_batch *sent;
     if (b == NULL) {
         return;
     }
-    while ((f = first_flight(b)) != NULL) {
-        list_remove(&f->link);
-        free(f);
+    while ((sent = first_batch(b)) != NULL) {
+        list_remove(&sent->link);
+        free(sent);
     }
-    env_timer_free(b->config.env, b->grace);
-    env_timer_free(b->config.env, b->soon);
+    env_timer_free(b->config.env, b->grace_timer);
+    env_timer_free(b->config.env, b->poll_timer);
     buf_close(&b->payload);
     b->magic = 0;
     free(b);
@@ -304,7 +306,7 @@ int batcher_may(struct batcher *b, const struct batcher_command *command, struct
     if (!consensus_leads(b->config.consensus)) {
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
-    if (refuses(b, command, e)) {
+    if (is_refused(b, command, e)) {
         metric_add(&b->counters[C_NO_SPACE], e->code == Q_NO_SPACE);
         return (int)e->code;
     }
@@ -331,37 +333,38 @@ int batcher_push(struct batcher *b, struct batcher_command *command, struct erro
     list_push(&b->queue, &command->link);
     b->queued_commands++;
     b->queued_bytes += command->len;
-    env_timer_start(b->config.env, b->soon, 0);
+    env_timer_start(b->config.env, b->poll_timer, 0);
     return 0;
 }
 
 int batcher_give_up(struct batcher *b, struct batcher_command *command, struct error *e)
 {
-    struct batcher_flight *f = command->flight;
+    struct batcher_batch *sent = command->flight;
     bool committed =
-        f != NULL && f->index <= consensus_commit(b->config.consensus) && !is_from_lost_term(b, f);
+        sent != NULL && sent->index <= consensus_commit(b->config.consensus) && !is_from_lost_term(b, sent);
     double waited = (double)(env_now_us(b->config.env) - command->since_us) / 1e6;
 
-    if (f == NULL) {
-        leave_queue(b, command);
+    if (sent == NULL) {
+        dequeue(b, command);
         return error_set(e, Q_TIMEOUT, "the write waited for %.1f s and had not begun: nothing was done",
                          waited);
     }
-    f->commands[command->position] = NULL;
+    sent->commands[command->position] = NULL;
     command->flight = NULL;
-    return committed
-               ? error_set(e, Q_UNKNOWN,
-                           "the write is still running after %.1f s: it will be completed or refused; a "
-                           "longer timeout waits for its result",
-                           waited)
-               : error_set(e, Q_UNKNOWN,
-                           "no majority confirmed the write within %.1f s: the outcome is unknown, it may "
-                           "still be done",
-                           waited);
+    if (committed) {
+        return error_set(e, Q_UNKNOWN,
+                         "the write is still running after %.1f s: it will be completed or refused; a "
+                         "longer timeout waits for its result",
+                         waited);
+    }
+    return error_set(e, Q_UNKNOWN,
+                     "no majority confirmed the write within %.1f s: the outcome is unknown, it may "
+                     "still be done",
+                     waited);
 }
 
 /* How many of the waiting commands go into the next batch. */
-static uint32_t next_batch(const struct batcher *b)
+static uint32_t next_batch_size(const struct batcher *b)
 {
     size_t max = b->payload.max < BATCH_BYTES_MAX ? b->payload.max : BATCH_BYTES_MAX;
     uint32_t count = 0;
@@ -380,7 +383,7 @@ static uint32_t next_batch(const struct batcher *b)
     return count;
 }
 
-/* Of the next COUNT commands. */
+/* The budget of an entry with the next COUNT commands. */
 static uint8_t budget_of(const struct batcher *b, uint32_t count)
 {
     uint8_t most = 0;
@@ -400,18 +403,18 @@ static uint8_t budget_of(const struct batcher *b, uint32_t count)
 }
 
 static void encode_batch(struct batcher *b, const struct store_position *position,
-                         const struct batcher_flight *f)
+                         const struct batcher_batch *sent)
 {
     struct batch batch = {
-        .term = f->term,
-        .index = f->index,
+        .term = sent->term,
+        .index = sent->index,
         .time_ms = env_wall_ms(b->config.env),
         .durable_index = consensus_floor(b->config.consensus),
         .digest_index = position->index,
         .command_version = position->command_version,
-        .budget = budget_of(b, f->count),
+        .budget = budget_of(b, sent->count),
         .keys_by_client = b->conditions.keys_by_client,
-        .commands = f->count,
+        .commands = sent->count,
     };
 
     if (!command_version_has(position->command_version, ABILITY_FALLING_TIME)) { /* time never falls */
@@ -434,60 +437,62 @@ static void encode_batch(struct batcher *b, const struct store_position *positio
     }
 }
 
-/* Behind all of its index and below: a leader may have to write anew what it wrote in an older term. */
-static void add_flight(struct batcher *b, struct batcher_flight *f)
+/* Inserts the batch after all batches with the same or a lower index. A leader may reuse an index that it
+ * wrote in an older term. */
+static void add_batch(struct batcher *b, struct batcher_batch *sent)
 {
-    struct list *before = b->flights.prev;
-    while (before != &b->flights && CONTAINER_OF(before, struct batcher_flight, link)->index > f->index) {
+    struct list *before = b->batches.prev;
+    while (before != &b->batches && CONTAINER_OF(before, struct batcher_batch, link)->index > sent->index) {
         before = before->prev;
     }
-    list_push(before->next, &f->link);
+    list_push(before->next, &sent->link);
 }
 
-/* Submits one batch; false if nothing can go now. */
+/* Submits one batch. Returns false if that failed. */
 static bool submit_batch(struct batcher *b, const struct store_position *position)
 {
     struct consensus *consensus = b->config.consensus;
-    uint32_t count = next_batch(b);
-    struct batcher_flight *f = malloc(sizeof *f + count * sizeof f->commands[0]);
+    uint32_t count = next_batch_size(b);
+    struct batcher_batch *sent = malloc(sizeof *sent + count * sizeof sent->commands[0]);
     struct error e;
 
-    if (f == NULL) {
+    assert(count > 0);
+    if (sent == NULL) {
         fail_queue(b, Q_NOMEM, "out of memory for a batch");
         return false;
     }
     b->sent_us = env_now_us(b->config.env);
-    *f = (struct batcher_flight){.index = consensus_last(consensus) + 1,
-                                 .term = consensus_term(consensus),
-                                 .sent_us = b->sent_us,
-                                 .count = count};
-    encode_batch(b, position, f);
+    *sent = (struct batcher_batch){.index = consensus_last(consensus) + 1,
+                                   .term = consensus_term(consensus),
+                                   .sent_us = b->sent_us,
+                                   .count = count};
+    encode_batch(b, position, sent);
     if (buf_check(&b->payload, "a batch", &e) != 0) {
-        free(f);
+        free(sent);
         fail_queue(b, e.code, e.text);
         return false;
     }
     for (uint32_t i = 0; i < count; i++) {
-        f->commands[i] = CONTAINER_OF(list_pop(&b->queue), struct batcher_command, link);
-        leave_queue(b, f->commands[i]);
-        f->commands[i]->flight = f;
-        f->commands[i]->position = i;
+        sent->commands[i] = CONTAINER_OF(list_pop(&b->queue), struct batcher_command, link);
+        dequeue(b, sent->commands[i]);
+        sent->commands[i]->flight = sent;
+        sent->commands[i]->position = i;
     }
-    add_flight(b, f);
+    add_batch(b, sent);
     metric_add(&b->counters[C_BATCHES], 1);
     metric_add(&b->counters[C_COMMANDS], count);
     if (consensus_submit(consensus, LOG_COMMANDS, b->payload.data, (uint32_t)b->payload.len, &e) != 0) {
-        complete_batch(b, f, (struct cursor){.p = NULL}, &e);
+        complete_batch(b, sent, (struct cursor){.p = NULL}, &e);
         return false;
     }
     return true;
 }
 
-static unsigned own_flights(const struct batcher *b)
+static unsigned count_own_batches(const struct batcher *b)
 {
     unsigned n = 0;
-    LIST_EACH (&b->flights, item) {
-        n += !is_from_lost_term(b, CONTAINER_OF(item, struct batcher_flight, link)) ? 1 : 0;
+    LIST_EACH (&b->batches, item) {
+        n += !is_from_lost_term(b, CONTAINER_OF(item, struct batcher_batch, link)) ? 1 : 0;
     }
     return n;
 }
@@ -507,50 +512,54 @@ uint64_t batcher_poll(struct batcher *b)
     if (!consensus_leads(consensus)) {
         fail_queue(b, Q_NOT_LEADER, "this node does not lead any more");
     } else if (!list_empty(&b->queue) &&
-               (position.command_version != b->command_version || refuses(b, NULL, &e))) {
+               (position.command_version != b->command_version || is_refused(b, NULL, &e))) {
         b->command_version = position.command_version;
-        sift_queue(b, NULL);
+        filter_queue(b, NULL);
     }
     b->command_version = position.command_version;
     while (!list_empty(&b->queue) && consensus_leads(consensus) && gathers_until(b) == 0 &&
-           own_flights(b) < b->config.inflight_max &&
+           count_own_batches(b) < b->config.inflight_max &&
            consensus_last(consensus) < position.index + b->config.backlog_max && submit_batch(b, &position)) {
     }
-    watch_strays(b);
+    start_grace_period(b);
     metric_set(&b->counters[G_QUEUED], (int64_t)b->queued_commands);
     uint64_t until = gathers_until(b);
     if (until != 0) {
-        env_timer_start(b->config.env, b->soon, until);
+        env_timer_start(b->config.env, b->poll_timer, until);
     }
     return until;
 }
 
+/* A batch gets the results only if index and term both match. Otherwise:
+ * 1. This node leads term 5, and submits a write as entry 42. No other node receives it.
+ * 2. The leader of term 6 commits another entry 42, and this node applies it.
+ * 3. The client gets that entry's result as the acknowledgement of a write that was never executed. */
 void batcher_applied(struct batcher *b, uint64_t index, uint64_t term, struct cursor results)
 {
-    struct batcher_flight *f;
+    struct batcher_batch *sent;
     struct error why;
 
     error_set(&why, Q_NOT_LEADER, "another leader's entry took the place of this one: nothing was done");
-    while ((f = first_flight(b)) != NULL && f->index <= index) {
-        if (f->index == index && f->term == term) {
-            complete_batch(b, f, results, NULL);
-        } else if (f->index == index) {
-            complete_batch(b, f, results, &why);
+    while ((sent = first_batch(b)) != NULL && sent->index <= index) {
+        if (sent->index == index && sent->term == term) {
+            complete_batch(b, sent, results, NULL);
+        } else if (sent->index == index) {
+            complete_batch(b, sent, results, &why);
         } else {
             /* Skipped by the installation of a snapshot. */
             struct error unknown;
             error_set(&unknown, Q_UNKNOWN,
                       "the outcome is unknown: the entry was taken over inside a snapshot");
-            complete_batch(b, f, results, &unknown);
+            complete_batch(b, sent, results, &unknown);
         }
     }
 }
 
-static struct batcher_flight *flight_at(const struct batcher *b, uint64_t index)
+static struct batcher_batch *batch_at(const struct batcher *b, uint64_t index)
 {
-    LIST_EACH (&b->flights, item) {
-        if (CONTAINER_OF(item, struct batcher_flight, link)->index == index) {
-            return CONTAINER_OF(item, struct batcher_flight, link);
+    LIST_EACH (&b->batches, item) {
+        if (CONTAINER_OF(item, struct batcher_batch, link)->index == index) {
+            return CONTAINER_OF(item, struct batcher_batch, link);
         }
     }
     return NULL;
@@ -558,52 +567,55 @@ static struct batcher_flight *flight_at(const struct batcher *b, uint64_t index)
 
 bool batcher_waits_for(const struct batcher *b, uint64_t index)
 {
-    return flight_at(b, index) != NULL;
+    return batch_at(b, index) != NULL;
 }
 
 void batcher_doubt(struct batcher *b, uint64_t index, const char *reason)
 {
-    struct batcher_flight *f;
+    struct batcher_batch *sent;
 
-    while ((f = flight_at(b, index)) != NULL) {
-        land_unknown(b, f, reason);
+    while ((sent = batch_at(b, index)) != NULL) {
+        complete_as_unknown(b, sent, reason);
     }
 }
 
 void batcher_stop(struct batcher *b)
 {
     fail_queue(b, Q_CLOSED, "this node is stopping");
-    give_up_flights(b, true, "this node is stopping");
+    give_up_batches(b, true, "this node is stopping");
 }
 
 void batcher_abandon(struct batcher *b)
 {
     fail_queue(b, Q_NOT_LEADER, "this node does not lead any more");
-    give_up_flights(b, true, "the database of this node is damaged");
+    give_up_batches(b, true, "the database of this node is damaged");
 }
 
-static const char *check_flights(const struct batcher *b)
+static const char *check_batches(const struct batcher *b)
 {
     uint64_t index = 0;
 
-    LIST_EACH (&b->flights, item) {
-        const struct batcher_flight *f = CONTAINER_OF(item, struct batcher_flight, link);
+    LIST_EACH (&b->batches, item) {
+        const struct batcher_batch *sent = CONTAINER_OF(item, struct batcher_batch, link);
 
-        if (f->index < index) {
+        if (sent->index < index) {
             return "batcher: batches are in the order of their indexes";
         }
-        index = f->index;
-        for (uint32_t i = 0; i < f->count; i++) {
-            if (f->commands[i] != NULL && (f->commands[i]->flight != f || f->commands[i]->position != i)) {
+        index = sent->index;
+        for (uint32_t i = 0; i < sent->count; i++) {
+            if (sent->commands[i] != NULL &&
+                (sent->commands[i]->flight != sent || sent->commands[i]->position != i)) {
                 return "batcher: a command knows its batch and its place in it";
             }
         }
-        if (!is_from_lost_term(b, f) && f->index > consensus_last(b->config.consensus)) {
+        if (!is_from_lost_term(b, sent) && sent->index > consensus_last(b->config.consensus)) {
             return "batcher: a batch of this leader is in its log";
         }
     }
-    return own_flights(b) > b->config.inflight_max ? "batcher: at most inflight_max batches are on their way"
-                                                   : NULL;
+    if (count_own_batches(b) > b->config.inflight_max) {
+        return "batcher: at most inflight_max batches are on their way";
+    }
+    return NULL;
 }
 
 const char *batcher_check_state(const struct batcher *b)
@@ -622,7 +634,7 @@ const char *batcher_check_state(const struct batcher *b)
     if (commands != b->queued_commands || bytes != b->queued_bytes) {
         return "batcher: the counts of commands and bytes are those of the queue";
     }
-    return check_flights(b);
+    return check_batches(b);
 }
 
 void batcher_metrics(struct batcher *b, struct metrics *metrics)

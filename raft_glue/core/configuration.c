@@ -6,13 +6,13 @@
 
 enum { CONFIGURATION_FORMAT = 1 };
 
-static int add_error(int rv, uint64_t id, struct error *e)
+static int add_error(int rc, uint64_t id, struct error *e)
 {
-    if (rv == RAFT_NOMEM) {
+    if (rc == RAFT_NOMEM) {
         return error_set(e, Q_NOMEM, "out of memory for a configuration");
     }
     return error_set(e, Q_CORRUPT, "configuration: server %llu: %s", (unsigned long long)id,
-                     raft_strerror(rv));
+                     raft_strerror(rc));
 }
 
 int configuration_copy(const struct raft_configuration *from, struct raft_configuration *ret_copy,
@@ -23,10 +23,10 @@ int configuration_copy(const struct raft_configuration *from, struct raft_config
     raft_configuration_init(&copy);
     for (unsigned i = 0; i < from->n; i++) {
         const struct raft_server *s = &from->servers[i];
-        int rv = raft_configuration_add(&copy, s->id, s->address, s->role);
-        if (rv != 0) {
+        int rc = raft_configuration_add(&copy, s->id, s->address, s->role);
+        if (rc != 0) {
             raft_configuration_close(&copy);
-            return add_error(rv, s->id, e);
+            return add_error(rc, s->id, e);
         }
     }
     *ret_copy = copy;
@@ -71,8 +71,8 @@ int configuration_add(struct raft_configuration *c, uint64_t id, const void *add
     }
     memcpy(text, address, address_len);
     text[address_len] = 0;
-    int rv = raft_configuration_add(c, id, text, role);
-    return rv == 0 ? 0 : add_error(rv, id, e);
+    int rc = raft_configuration_add(c, id, text, role);
+    return rc == 0 ? 0 : add_error(rc, id, e);
 }
 
 static int decode_server(struct cursor *c, struct raft_configuration *configuration, struct error *e)

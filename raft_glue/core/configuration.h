@@ -16,30 +16,29 @@ enum { CONFIGURATION_SERVERS_MAX = 64, CONFIGURATION_ADDRESS_MAX = 255 };
 /* A deep copy; close with raft_configuration_close(). Errors: Q_NOMEM. */
 int configuration_copy(const struct raft_configuration *from, struct raft_configuration *ret_copy,
                        struct error *e);
-/* Every length is checked before it is believed. Errors: Q_CORRUPT (also: id 0, a name or id twice, an
- * unknown role, no server), Q_TOO_BIG (over CONFIGURATION_SERVERS_MAX or CONFIGURATION_ADDRESS_MAX), Q_NOMEM.
- */
+/* Checks every length before it uses it. Errors: Q_CORRUPT (also: id 0, a name or id twice, an unknown role,
+ * no server), Q_TOO_BIG (over CONFIGURATION_SERVERS_MAX or CONFIGURATION_ADDRESS_MAX), Q_NOMEM. */
 int configuration_decode(const void *p, size_t n, struct raft_configuration *ret_configuration,
                          struct error *e);
-/* Encodes C, which every member has to be able to decode, in at most MAX bytes. Free with raft_free().
- * Errors: Q_INVALID, Q_TOO_BIG, Q_NOMEM. */
+/* Encodes C in at most MAX bytes, and checks that the result decodes. Free it with raft_free(). Errors:
+ * Q_INVALID, Q_TOO_BIG, Q_NOMEM. */
 int configuration_encode(const struct raft_configuration *c, size_t max, struct raft_buffer *ret_encoded,
                          struct error *e);
 /* Adds a server whose fields come from outside, under the limits above. ADDRESS has no NUL at its end. */
 int configuration_add(struct raft_configuration *c, uint64_t id, const void *address, size_t address_len,
                       int role, struct error *e);
 
-/* NULL: no such member. */
+/* Returns NULL if there is no such member. */
 const struct raft_server *configuration_find(const struct raft_configuration *c, uint64_t id);
 bool configuration_is_voter(const struct raft_configuration *c, uint64_t id);
 unsigned configuration_voters(const struct raft_configuration *c);
-/* ID is the only voter. */
+/* True if ID is the only voter. */
 bool configuration_sole_voter(const struct raft_configuration *c, uint64_t id);
 
-/* Whether the core can go from one configuration to the other in one step: at most one voter comes or goes
- * (with two, the old and the new majority may have no common member), and a list of unchanged length names
- * the same servers in the same order (the core then keeps what it knows of them by position). Errors:
- * Q_INVALID. */
+/* Checks that libraft can change from one configuration to the other in one step. At most one voter may be
+ * added or removed: with two, the old and the new majority may have no common member. A list of unchanged
+ * length must name the same servers in the same order, because libraft then keeps their progress by position.
+ * Errors: Q_INVALID. */
 int configuration_check_step(const struct raft_configuration *from, const struct raft_configuration *to,
                              struct error *e);
 

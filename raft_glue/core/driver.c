@@ -18,7 +18,7 @@ enum {
     CONTACTS_PER_HEARTBEAT = 4,
 };
 
-/* What driver_ready.changed and .advanced speak of. */
+/* The state whose changes set driver_ready.changed and .advanced. */
 struct view {
     int state;
     uint64_t term, leader, applicable, configuration_index;
@@ -43,30 +43,30 @@ struct driver {
 
     struct driver_ready ready;
     struct message_list messages; /* of READY */
-    struct view told;             /* up to the last event */
+    struct view reported;         /* as of the last event */
     struct error cause;           /* of FAILED */
-    bool failed;                  /* libraft has decided something that could not be done */
-    bool taken;                   /* READY was given out */
-    bool barrier_due;             /* this node just became leader */
+    bool failed;                  /* true if a decision of libraft could not be carried out */
+    bool is_ready_taken;          /* true if READY was returned to the caller */
+    bool needs_barrier;           /* true if this node has just become leader */
     enum driver_campaigns campaigns;
 };
 
-/* RV is a code of libraft, not 0. */
-static int translate(int rv, const char *what, struct error *e)
+/* Translates RC, an error code of libraft. */
+static int translate(int rc, const char *what, struct error *e)
 {
     enum error_code code = Q_CORRUPT;
 
-    switch (rv) {
+    switch (rc) {
     case RAFT_NOMEM: code = Q_NOMEM; break;
     case RAFT_NOTLEADER: code = Q_NOT_LEADER; break;
     case RAFT_CANTCHANGE: code = Q_BUSY; break;
     case RAFT_NOTFOUND: code = Q_NOT_FOUND; break;
     case RAFT_BADID: code = Q_INVALID; break;
     }
-    return error_set(e, code, "%s: %s", what, raft_strerror(rv));
+    return error_set(e, code, "%s: %s", what, raft_strerror(rc));
 }
 
-/* The frame of an event */
+/* The beginning and the end of an event */
 
 static bool has_work(const struct driver_ready *r)
 {
@@ -78,13 +78,14 @@ static void clear_ready(struct driver *d)
     raft_configuration_close(&d->ready.install.configuration);
     d->ready = (struct driver_ready){.replaced = 0};
     d->messages.n = 0;
-    d->taken = false;
+    d->is_ready_taken = false;
 }
 
-static void enter(struct driver *d, uint64_t now_ms)
+static void begin_event(struct driver *d, uint64_t now_ms)
 {
-    assert(d->magic == DRIVER_MAGIC && (d->taken || !has_work(&d->ready)));
-    if (d->taken) {
+    assert(d->magic == DRIVER_MAGIC);
+    assert(d->is_ready_taken || !has_work(&d->ready));
+    if (d->is_ready_taken) {
         clear_ready(d);
     }
     d->now_ms = now_ms;
@@ -105,11 +106,12 @@ static struct view view(const struct driver *d)
     };
 }
 
-/* Ends what enter() began. RV: the code of libraft for it. */
-static int driver_leave(struct driver *d, int rv, const char *what, struct error *e)
+/* Completes READY for the event that begin_event() began. RC is libraft's code for the event. */
+static int end_event(struct driver *d, int rc, const char *what, struct error *e)
 {
     struct view now = view(d);
 
+    assert(!d->is_ready_taken);
     if (d->messages.failed && !d->failed) {
         d->failed = true;
         error_set(&d->cause, Q_NOMEM, "out of memory for messages");
@@ -121,27 +123,27 @@ static int driver_leave(struct driver *d, int rv, const char *what, struct error
     d->ready.messages = d->messages.messages;
     d->ready.n_messages = d->messages.n;
     d->ready.changed =
-        d->ready.changed || now.state != d->told.state || now.term != d->told.term ||
-        now.leader != d->told.leader || now.configuration_index != d->told.configuration_index ||
-        now.proposed_index != d->told.proposed_index || now.proposed_term != d->told.proposed_term;
-    d->ready.advanced = d->ready.advanced || now.applicable != d->told.applicable;
-    d->told = now;
-    return rv == 0 ? 0 : translate(rv, what, e);
+        d->ready.changed || now.state != d->reported.state || now.term != d->reported.term ||
+        now.leader != d->reported.leader || now.configuration_index != d->reported.configuration_index ||
+        now.proposed_index != d->reported.proposed_index || now.proposed_term != d->reported.proposed_term;
+    d->ready.advanced = d->ready.advanced || now.applicable != d->reported.applicable;
+    d->reported = now;
+    return rc == 0 ? 0 : translate(rc, what, e);
 }
 
 const struct driver_ready *driver_ready(struct driver *d)
 {
-    if (d->taken) {
+    if (d->is_ready_taken) {
         clear_ready(d); /* the event was refused, and changed nothing */
     }
-    d->taken = true;
+    d->is_ready_taken = true;
     return &d->ready;
 }
 
-/* One step of libraft, and what it asks for */
+/* One step of libraft, and the work that it requires */
 
 /* The update flags of raft.h are not parenthesised. */
-static bool driver_has(const struct raft_update *update, int flags)
+static bool update_has(const struct raft_update *update, int flags)
 {
     return (update->flags & (unsigned)flags) != 0;
 }
@@ -153,7 +155,7 @@ static void save_vote(struct driver *d, uint64_t term, uint64_t vote)
     d->ready.vote = vote;
 }
 
-/* libraft truncates by giving entries at or below the last index. */
+/* libraft truncates by appending at or below the last index. */
 static void truncate_log(struct driver *d, uint64_t index)
 {
     if (index > log_last(d->log)) {
@@ -163,6 +165,7 @@ static void truncate_log(struct driver *d, uint64_t index)
         d->ready.replaced = index;
     }
     log_truncate(d->log, index);
+    /* The new entries at these indexes are not durable yet, and must not be acknowledged or applied. */
     if (d->durable >= index) {
         d->durable = index - 1;
     }
@@ -196,8 +199,8 @@ static void send_result(struct driver *d, const struct raft_message *message)
     message_list_add(&d->messages, message);
 }
 
-/* libraft fills in only the term and the receiver. What is asked for is the oldest snapshot that will do: one
- * that our log continues, and not older than the configuration that we name. */
+/* libraft fills in only the term and the receiver. The message names the oldest sufficient snapshot: this log
+ * must continue it, and it must not be older than the configuration in the message. */
 static void send_install_snapshot(struct driver *d, struct raft_message message)
 {
     struct raft_install_snapshot *is = &message.install_snapshot;
@@ -233,33 +236,34 @@ static void send_message(struct driver *d, struct raft_message message)
     message_list_add(&d->messages, &message);
 }
 
-static void take_update(struct driver *d, const struct raft_update *update)
+static void handle_update(struct driver *d, const struct raft_update *update)
 {
-    if (driver_has(update, RAFT_UPDATE_CURRENT_TERM) || driver_has(update, RAFT_UPDATE_VOTED_FOR)) {
+    if (update_has(update, RAFT_UPDATE_CURRENT_TERM) || update_has(update, RAFT_UPDATE_VOTED_FOR)) {
         save_vote(d, d->raft.current_term, d->raft.voted_for);
     }
-    if (driver_has(update, RAFT_UPDATE_SNAPSHOT)) {
+    if (update_has(update, RAFT_UPDATE_SNAPSHOT)) {
         install_begin(&d->install);
         raft_configuration_close(&d->ready.install.configuration);
         d->ready.install = update->snapshot.metadata;
     }
-    if (driver_has(update, RAFT_UPDATE_ENTRIES)) {
+    if (update_has(update, RAFT_UPDATE_ENTRIES)) {
         append_entries(d, update);
     }
     if (d->failed) {
-        return; /* the messages may be of entries that are not in the log */
+        return; /* the messages may refer to entries that are not in the log */
     }
-    for (unsigned i = 0; driver_has(update, RAFT_UPDATE_MESSAGES) && i < update->messages.n; i++) {
+    for (unsigned i = 0; update_has(update, RAFT_UPDATE_MESSAGES) && i < update->messages.n; i++) {
         send_message(d, update->messages.batch[i]);
     }
 }
 
-/* A code of libraft: 0 if it has taken the event, and what the event holds, even if D failed on it. */
+/* Returns a code of libraft. After 0, libraft owns what the event holds, even if the driver has failed. */
 static int step(struct driver *d, struct raft_event *event)
 {
     bool was_leader = d->raft.state == RAFT_LEADER;
     struct raft_update update;
 
+    assert(!d->is_ready_taken);
     event->time = d->now_ms;
     event->capacity = 0;
     TRY(d->failed ? RAFT_IOERR : raft_step(&d->raft, event, &update));
@@ -267,15 +271,15 @@ static int step(struct driver *d, struct raft_event *event)
     if (was_leader != leads) {
         progress_reset(&d->progress);
     }
-    take_update(d, &update);
-    d->barrier_due = guard_acts(&d->guards, GUARD_BARRIER,
-                                !was_leader && leads && !driver_has(&update, RAFT_UPDATE_ENTRIES));
+    handle_update(d, &update);
+    d->needs_barrier = guard_acts(&d->guards, GUARD_BARRIER,
+                                  !was_leader && leads && !update_has(&update, RAFT_UPDATE_ENTRIES));
     return 0;
 }
 
 /* Steps that follow from a step */
 
-/* libraft gives the batch back with the update, and append_entries() frees it. */
+/* libraft returns the batch with the update, and append_entries() frees it. */
 static int submit_entry(struct driver *d, enum raft_entry_type type, const void *p, uint32_t len)
 {
     struct raft_entry entry = {
@@ -289,14 +293,14 @@ static int submit_entry(struct driver *d, enum raft_entry_type type, const void 
     if (entry.batch == NULL) {
         return RAFT_NOMEM;
     }
-    int rv = step(d, &event);
-    if (rv != 0) {
+    int rc = step(d, &event);
+    if (rc != 0) {
         raft_free(entry.batch);
     }
-    return rv;
+    return rc;
 }
 
-/* The configuration at INDEX is committed. One that is not understood is left for later. */
+/* Notifies libraft that the configuration at INDEX is committed. Skips an entry that does not decode. */
 static int commit_configuration(struct driver *d, uint64_t index)
 {
     struct raft_event event = {.type = RAFT_CONFIGURATION, .configuration = {.index = index}};
@@ -304,7 +308,7 @@ static int commit_configuration(struct driver *d, uint64_t index)
 
     d->failed = d->failed || log_get(d->log, index, &entry, &d->cause) != 0;
     if (d->failed) {
-        return RAFT_IOERR; /* libraft is not asked any more, so nobody would free the configuration */
+        return RAFT_IOERR; /* step() would not call libraft, and the configuration would leak */
     }
     if (entry.type != LOG_CONFIGURATION ||
         configuration_decode(entry.data, entry.len, &event.configuration.conf, NULL) != 0) {
@@ -313,7 +317,7 @@ static int commit_configuration(struct driver *d, uint64_t index)
     return step(d, &event);
 }
 
-static bool configuration_due(struct driver *d)
+static bool is_configuration_due(struct driver *d)
 {
     uint64_t index = d->raft.configuration_uncommitted_index;
     return index != 0 && !install_running(&d->install) && index <= d->raft.commit_index &&
@@ -338,20 +342,20 @@ static void update_applicable(struct driver *d)
 /* Steps that libraft needs before the next event. */
 static int follow_up(struct driver *d)
 {
-    int rv = 0;
+    int rc = 0;
 
-    if (d->barrier_due) {
-        d->barrier_due = false;
-        rv = submit_entry(d, RAFT_BARRIER, NULL, 0);
+    if (d->needs_barrier) {
+        d->needs_barrier = false;
+        rc = submit_entry(d, RAFT_BARRIER, NULL, 0);
     }
-    if (rv == 0 && configuration_due(d)) {
-        rv = commit_configuration(d, d->raft.configuration_uncommitted_index);
+    if (rc == 0 && is_configuration_due(d)) {
+        rc = commit_configuration(d, d->raft.configuration_uncommitted_index);
     }
     update_applicable(d);
-    return rv;
+    return rc;
 }
 
-static int submit_driver(struct driver *d, enum raft_entry_type type, const void *p, uint32_t len)
+static int submit_and_follow_up(struct driver *d, enum raft_entry_type type, const void *p, uint32_t len)
 {
     TRY(submit_entry(d, type, p, len));
     return follow_up(d);
@@ -367,10 +371,10 @@ static int driver_run(struct driver *d, struct raft_event *event)
 
 static int init_raft(struct driver *d, const struct driver_config *config, struct error *e)
 {
-    int rv = raft_init(&d->raft, NULL, NULL, config->id, config->address);
+    int rc = raft_init(&d->raft, NULL, NULL, config->id, config->address);
 
-    if (rv != 0) {
-        return translate(rv, "init", e);
+    if (rc != 0) {
+        return translate(rc, "init", e);
     }
     d->raft.tracer = NULL; /* the default one formats a text in every step */
     raft_seed(&d->raft, config->seed);
@@ -392,7 +396,8 @@ static int init(struct driver *d, const struct driver_config *config, struct err
     d->heartbeat_ms = config->heartbeat_ms;
     d->durable = log_last(d->log);
     d->applicable = config->state.applied;
-    d->told = (struct view){.state = RAFT_FOLLOWER, .term = config->state.term, .applicable = d->applicable};
+    d->reported =
+        (struct view){.state = RAFT_FOLLOWER, .term = config->state.term, .applicable = d->applicable};
     guards_init(&d->guards, config->guards);
     d->progress.raft = &d->raft;
     d->progress.guards = &d->guards;
@@ -412,34 +417,38 @@ static int init(struct driver *d, const struct driver_config *config, struct err
 static int driver_start(struct driver *d, const struct driver_config *config, struct error *e)
 {
     struct start start;
-    int rv = start_load(&start, &config->state, e);
 
-    if (rv != 0) {
-        return rv;
-    }
-    enter(d, config->now_ms);
+    TRY(start_load(&start, &config->state, e));
+    begin_event(d, config->now_ms);
     if (guard_acts(&d->guards, GUARD_BUMP, configuration_sole_voter(&start.configuration, config->id))) {
         start.event.start.term++;
         start.event.start.voted_for = config->id;
         save_vote(d, start.event.start.term, config->id);
     }
-    rv = step(d, &start.event);
-    raft_configuration_init(&start.snapshot.configuration); /* libraft has it, whatever happened */
-    start_close(&start, rv != 0);
-    d->told.configuration_index = d->raft.configuration_committed_index;
-    return driver_leave(d, rv == 0 ? follow_up(d) : rv, "start", e);
+    int rc = step(d, &start.event);
+    raft_configuration_init(&start.snapshot.configuration); /* libraft owns it, even after an error */
+    start_close(&start, rc != 0);
+    d->reported.configuration_index = d->raft.configuration_committed_index;
+    if (rc == 0) {
+        rc = follow_up(d);
+    }
+    return end_event(d, rc, "start", e);
 }
 
 int driver_new(const struct driver_config *config, struct driver **ret_driver, struct error *e)
 {
-    assert(config->id != 0 && config->message_bytes > 0 && config->inflight_max > 0);
+    assert(config->id != 0);
+    assert(config->message_bytes > 0);
+    assert(config->inflight_max > 0);
     struct driver *d = calloc(1, sizeof *d);
     if (d == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for the driver");
     }
     d->magic = DRIVER_MAGIC;
     int rv = init(d, config, e);
-    rv = rv == 0 ? driver_start(d, config, e) : rv;
+    if (rv == 0) {
+        rv = driver_start(d, config, e);
+    }
     if (rv != 0) {
         driver_free(d);
         return rv;
@@ -479,9 +488,10 @@ static int receive_vote_request(struct driver *d, struct raft_message *message)
     struct guard_ballot ballot;
 
     guard_vote_begin(&d->guards, &d->raft, &ballot);
-    int rv = step(d, &event);
+    int rc = step(d, &event);
     guard_vote_end(&d->raft, &ballot);
-    return rv == 0 ? follow_up(d) : rv;
+    TRY(rc);
+    return follow_up(d);
 }
 
 static int receive_append_result(struct driver *d, struct raft_message *message)
@@ -496,21 +506,22 @@ static int receive_append_result(struct driver *d, struct raft_message *message)
             progress_forget(&d->progress, message->server_id);
         }
     }
-    int rv = receive(d, message);
+    int rc = receive(d, message);
     progress_continue(&d->progress, d->now_ms, d->durable);
-    return rv;
+    return rc;
 }
 
-/* Receives N entries after FROM as a message of their own. libraft frees the batch, or gives it back with the
- * update; the payloads stay the caller's. */
+/* Passes N entries, from number FROM on, to libraft as a message of their own. libraft frees the batch, or
+ * returns it with the update. The caller still owns the payloads. */
 static int receive_part(struct driver *d, const struct raft_message *message, unsigned from, unsigned n)
 {
     struct raft_message part = *message;
     struct raft_append_entries *ae = &part.append_entries;
     void *batch;
 
+    assert(from + n <= ae->n_entries);
     if (d->failed) {
-        return RAFT_IOERR; /* libraft is not asked any more, so nobody would free the batch */
+        return RAFT_IOERR; /* step() would not call libraft, and the batch would leak */
     }
     batch = n > 0 ? raft_malloc(1) : NULL;
     if (n > 0 && batch == NULL) {
@@ -528,21 +539,22 @@ static int receive_part(struct driver *d, const struct raft_message *message, un
     return receive(d, &part);
 }
 
-/* Our log holds the entry that comes before number FROM of this message. */
-static bool holds_before(struct driver *d, const struct raft_append_entries *ae, unsigned from)
+/* True if this node follows, and its log has the entry that precedes entry number FROM of the message. */
+static bool has_entry_before(struct driver *d, const struct raft_append_entries *ae, unsigned from)
 {
     uint64_t term = from > 0 ? ae->entries[from - 1].term : ae->prev_log_term;
     return d->raft.state == RAFT_FOLLOWER && !install_running(&d->install) &&
            log_term(d->log, ae->prev_log_index + from) == term;
 }
 
-/* A leader proposes a configuration only after the one before is committed. So if the entry after FROM is
- * one, and our log agrees up to there, the configuration before it is committed. */
-static int commit_followed(struct driver *d, const struct raft_append_entries *ae, unsigned from)
+/* A leader proposes a configuration only after the previous one is committed. So if entry number FROM is a
+ * configuration, and this log matches up to it, the previous configuration is committed. */
+static int commit_previous_configuration(struct driver *d, const struct raft_append_entries *ae,
+                                         unsigned from)
 {
     uint64_t index = d->raft.configuration_uncommitted_index;
 
-    if (from == ae->n_entries || ae->entries[from].type != RAFT_CHANGE || !holds_before(d, ae, from) ||
+    if (from == ae->n_entries || ae->entries[from].type != RAFT_CHANGE || !has_entry_before(d, ae, from) ||
         !guard_acts(&d->guards, GUARD_CFGEARLY, index != 0 && index <= ae->prev_log_index + from)) {
         return 0;
     }
@@ -553,17 +565,16 @@ static int receive_parts(struct driver *d, const struct raft_message *message)
 {
     const struct raft_append_entries *ae = &message->append_entries;
     unsigned from = 0, parts = 0;
-    int rv = 0;
 
     do {
         unsigned n = guard_split(&d->guards, ae, from, parts++ == 0);
         if (n > 0) {
-            rv = commit_followed(d, ae, from);
+            TRY(commit_previous_configuration(d, ae, from));
         }
-        rv = rv == 0 ? receive_part(d, message, from, n) : rv;
+        TRY(receive_part(d, message, from, n));
         from += n;
-    } while (rv == 0 && from < ae->n_entries && holds_before(d, ae, from));
-    return rv;
+    } while (from < ae->n_entries && has_entry_before(d, ae, from));
+    return 0;
 }
 
 static int receive_append(struct driver *d, const struct raft_message *original)
@@ -576,29 +587,31 @@ static int receive_append(struct driver *d, const struct raft_message *original)
         uint64_t commit = d->raft.commit_index;
         guard_oldae(&d->guards, commit, log_term(d->log, commit), &message.append_entries);
     }
-    int rv = receive_parts(d, &message);
-    bool quiet = d->now_ms - d->result_ms >= d->heartbeat_ms / CONTACTS_PER_HEARTBEAT;
-    bool followed = d->raft.state == RAFT_FOLLOWER && d->raft.current_term == message.append_entries.term &&
-                    d->raft.follower_state.current_leader.id == message.server_id;
-    d->leader_commit = followed ? original->append_entries.leader_commit : d->leader_commit;
+    int rc = receive_parts(d, &message);
+    bool is_contact_due = d->now_ms - d->result_ms >= d->heartbeat_ms / CONTACTS_PER_HEARTBEAT;
+    bool is_from_leader = d->raft.state == RAFT_FOLLOWER &&
+                          d->raft.current_term == message.append_entries.term &&
+                          d->raft.follower_state.current_leader.id == message.server_id;
+    d->leader_commit = is_from_leader ? original->append_entries.leader_commit : d->leader_commit;
     if (guard_acts(&d->guards, GUARD_CONTACT,
-                   rv == 0 && followed && waiting && quiet && message.append_entries.n_entries > 0)) {
+                   rc == 0 && is_from_leader && waiting && is_contact_due &&
+                       message.append_entries.n_entries > 0)) {
         struct raft_message contact = contact_result(&d->raft, message.server_id, message.server_address);
         send_result(d, &contact);
     }
-    return rv;
+    return rc;
 }
 
 /* Snapshots */
 
 /* Makes METADATA (copied) the snapshot that followers are offered; the second copy goes to libraft. */
-static int take_snapshot(struct driver *d, const struct raft_snapshot_metadata *metadata,
-                         struct raft_snapshot_metadata *ret_for_raft)
+static int set_snapshot(struct driver *d, const struct raft_snapshot_metadata *metadata,
+                        struct raft_snapshot_metadata *ret_for_raft)
 {
     struct raft_snapshot_metadata ours = *metadata, theirs = *metadata;
 
     if (d->failed) {
-        return RAFT_IOERR; /* libraft is not asked any more, so nobody would free its copy */
+        return RAFT_IOERR; /* step() would not call libraft, and its copy would leak */
     }
     if (configuration_copy(&metadata->configuration, &ours.configuration, NULL) != 0) {
         return RAFT_NOMEM;
@@ -633,7 +646,8 @@ static int deliver_snapshot(struct driver *d)
     if (!install_due(&d->install, d->raft.current_term)) {
         return 0;
     }
-    /* Entries may have come meanwhile that make do without it, or this node may lead the sender's term. */
+    /* Entries that arrived meanwhile may make the snapshot unnecessary, or this node may lead the sender's
+     * term. */
     if (guard_acts(&d->guards, GUARD_SAMETERM,
                    d->raft.state == RAFT_LEADER && is->term == d->raft.current_term) ||
         !needs_snapshot(d, is->last_index, is->last_term) ||
@@ -682,7 +696,8 @@ static int receive_install(struct driver *d, struct raft_message *message)
     return guard_acts(&d->guards, GUARD_HOLD, needed) ? hold_snapshot(d, message) : receive(d, message);
 }
 
-/* The message comes from a leader of an old term, which is answered, or from a second one of this term. */
+/* True if the message is dropped: it is from the leader of an old term, which gets an answer, or from a
+ * second leader of this term. */
 static bool refuse_leader(struct driver *d, struct raft_message *message)
 {
     bool install = message->type == RAFT_INSTALL_SNAPSHOT;
@@ -714,8 +729,10 @@ static int dispatch(struct driver *d, struct raft_message *message)
     case RAFT_APPEND_ENTRIES_RESULT: return receive_append_result(d, message);
     case RAFT_REQUEST_VOTE: return receive_vote_request(d, message);
     case RAFT_REQUEST_VOTE_RESULT:
-        return guard_acts(&d->guards, GUARD_VOTERES, d->raft.state != RAFT_CANDIDATE) ? 0
-                                                                                      : receive(d, message);
+        if (guard_acts(&d->guards, GUARD_VOTERES, d->raft.state != RAFT_CANDIDATE)) {
+            return 0;
+        }
+        return receive(d, message);
     case RAFT_INSTALL_SNAPSHOT: return receive_install(d, message);
     case RAFT_TIMEOUT_NOW: return receive(d, message);
     }
@@ -727,8 +744,8 @@ int driver_receive(struct driver *d, uint64_t now_ms, struct raft_message *messa
     if (message->type == RAFT_TIMEOUT_NOW && d->campaigns == DRIVER_CAMPAIGNS_NEVER) {
         return 0;
     }
-    enter(d, now_ms);
-    return driver_leave(d, dispatch(d, message), "receive", e);
+    begin_event(d, now_ms);
+    return end_event(d, dispatch(d, message), "receive", e);
 }
 
 int driver_snapshot_staged(struct driver *d, uint64_t now_ms, const struct raft_snapshot_metadata *metadata,
@@ -750,9 +767,9 @@ int driver_snapshot_staged(struct driver *d, uint64_t now_ms, const struct raft_
     if (configuration_copy(&metadata->configuration, &snapshot.configuration, e) != 0) {
         return Q_NOMEM;
     }
-    enter(d, now_ms);
+    begin_event(d, now_ms);
     install_staged(&d->install, &snapshot, known_in > snapshot.term ? known_in : snapshot.term);
-    return driver_leave(d, deliver_snapshot(d), "snapshot staged", e);
+    return end_event(d, deliver_snapshot(d), "snapshot staged", e);
 }
 
 int driver_snapshot_installed(struct driver *d, uint64_t now_ms,
@@ -760,14 +777,17 @@ int driver_snapshot_installed(struct driver *d, uint64_t now_ms,
 {
     struct raft_event event = {.type = RAFT_PERSISTED_SNAPSHOT, .persisted_snapshot = {.last = true}};
 
-    enter(d, now_ms);
+    begin_event(d, now_ms);
     assert(metadata->index == d->raft.trail.snapshot.index);
-    assert(log_last(d->log) == metadata->index && log_term(d->log, metadata->index) == metadata->term);
+    assert(log_last(d->log) == metadata->index);
+    assert(log_term(d->log, metadata->index) == metadata->term);
     install_finish(&d->install);
     d->durable = d->applicable = metadata->index;
-    int rv = take_snapshot(d, metadata, &event.persisted_snapshot.metadata);
-    rv = rv == 0 ? driver_run(d, &event) : rv;
-    return driver_leave(d, rv, "snapshot installed", e);
+    int rc = set_snapshot(d, metadata, &event.persisted_snapshot.metadata);
+    if (rc == 0) {
+        rc = driver_run(d, &event);
+    }
+    return end_event(d, rc, "snapshot installed", e);
 }
 
 static int check_compaction(struct driver *d, const struct raft_snapshot_metadata *metadata, struct error *e)
@@ -780,9 +800,9 @@ static int check_compaction(struct driver *d, const struct raft_snapshot_metadat
                          "installed",
                          (unsigned long long)index);
     }
-    /* A snapshot at 1 cannot be had: libraft takes its term for that of entry 1, thinks that it still has
-     * the entry, and neither sends it to a blank follower nor the snapshot (replication.c:
-     * replicationProgress). */
+    /* libraft cannot handle a snapshot at index 1. It takes the snapshot's term for that of entry 1, assumes
+     * that it still has the entry, and sends an empty follower neither the entry nor the snapshot
+     * (replication.c: replicationProgress). */
     if (index <= 1 || index <= d->snapshot.index || log_term(d->log, index) != metadata->term ||
         metadata->configuration_index > index) {
         return error_set(e, Q_INVALID, "compaction at %llu of term %llu: does not continue the one at %llu",
@@ -796,22 +816,21 @@ int driver_compacted(struct driver *d, uint64_t now_ms, const struct raft_snapsh
                      uint64_t trailing, struct error *e)
 {
     struct raft_event event = {.type = RAFT_SNAPSHOT};
-    int rv = check_compaction(d, metadata, e);
 
-    if (rv != 0) {
-        return rv;
-    }
-    enter(d, now_ms);
+    TRY(check_compaction(d, metadata, e));
+    begin_event(d, now_ms);
     event.snapshot.trailing = trailing < UINT_MAX ? (unsigned)trailing : UINT_MAX;
-    rv = take_snapshot(d, metadata, &event.snapshot.metadata);
-    rv = rv == 0 ? driver_run(d, &event) : rv;
-    return driver_leave(d, rv, "compaction", e);
+    int rc = set_snapshot(d, metadata, &event.snapshot.metadata);
+    if (rc == 0) {
+        rc = driver_run(d, &event);
+    }
+    return end_event(d, rc, "compaction", e);
 }
 
 /* Time, disk and requests */
 
-/* libraft waits for the member that it sent to least recently, also for one it never sends to any more (a
- * spare after its catch-up), and would ask to be called again at once, for ever. */
+/* libraft derives its deadline from the member that it sent to least recently, even if it no longer sends to
+ * that member (a spare after its catch-up). The deadline would then stay in the past for ever. */
 static void clamp_deadline(struct driver *d)
 {
     if (raft_timeout(&d->raft) <= d->now_ms) {
@@ -819,35 +838,37 @@ static void clamp_deadline(struct driver *d)
     }
 }
 
-/* A follower that is no voter does not campaign (timeout.c: timeoutFollower). */
+/* Gives this node the role of a spare for one timeout: only a voter campaigns (timeout.c:
+ * timeoutFollower). */
 static int timeout_without_campaign(struct driver *d, struct raft_event *event)
 {
     struct raft_server *self = (struct raft_server *)configuration_find(&d->raft.configuration, d->raft.id);
-    int role = self != NULL ? self->role : 0, rv;
+    int role = self != NULL ? self->role : 0, rc;
 
     if (self == NULL || d->raft.state != RAFT_FOLLOWER) {
         return driver_run(d, event);
     }
     self->role = RAFT_SPARE;
-    rv = step(d, event);
+    rc = step(d, event);
     self->role = role;
-    return rv == 0 ? follow_up(d) : rv;
+    TRY(rc);
+    return follow_up(d);
 }
 
 int driver_timeout(struct driver *d, uint64_t now_ms, struct error *e)
 {
     struct raft_event event = {.type = RAFT_TIMEOUT};
 
-    enter(d, now_ms);
+    begin_event(d, now_ms);
     bool expired = d->raft.state == RAFT_FOLLOWER && raft_timeout(&d->raft) <= now_ms;
     guard_prevote(&d->guards, &d->raft, now_ms);
-    int rv =
+    int rc =
         d->campaigns == DRIVER_CAMPAIGNS_ALWAYS ? driver_run(d, &event) : timeout_without_campaign(d, &event);
-    if (rv == 0 && expired) {
+    if (rc == 0 && expired) {
         guard_vote_expired(&d->guards, &d->raft);
     }
     clamp_deadline(d);
-    return driver_leave(d, rv, "timeout", e);
+    return end_event(d, rc, "timeout", e);
 }
 
 uint64_t driver_deadline(const struct driver *d)
@@ -860,31 +881,31 @@ int driver_durable(struct driver *d, uint64_t now_ms, uint64_t index, struct err
 {
     struct raft_event event = {.type = RAFT_PERSISTED_ENTRIES, .persisted_entries = {.index = index}};
 
-    enter(d, now_ms);
+    begin_event(d, now_ms);
     if (install_running(&d->install) || index <= d->durable) {
-        return driver_leave(d, 0, "durable", e);
+        return end_event(d, 0, "durable", e);
     }
     assert(index <= log_last(d->log));
     d->durable = index;
-    int rv = driver_run(d, &event);
+    int rc = driver_run(d, &event);
     progress_continue(&d->progress, d->now_ms, d->durable);
-    return driver_leave(d, rv, "durable", e);
+    return end_event(d, rc, "durable", e);
 }
 
 int driver_tell_commit(struct driver *d, uint64_t now_ms, uint64_t id, uint64_t index, struct error *e)
 {
-    enter(d, now_ms);
-    progress_tell_commit(&d->progress, d->now_ms, id, index); /* only a leader has followers there */
-    return driver_leave(d, 0, "commit index", e);
+    begin_event(d, now_ms);
+    progress_tell_commit(&d->progress, d->now_ms, id, index); /* does nothing unless this node leads */
+    return end_event(d, 0, "commit index", e);
 }
 
 int driver_submit(struct driver *d, uint64_t now_ms, enum log_entry_type type, const void *p, uint32_t len,
                   struct error *e)
 {
     assert(type == LOG_COMMANDS || type == LOG_BARRIER);
-    enter(d, now_ms);
-    int rv = submit_driver(d, (enum raft_entry_type)type, p, len);
-    return driver_leave(d, rv, "submit", e);
+    begin_event(d, now_ms);
+    int rc = submit_and_follow_up(d, (enum raft_entry_type)type, p, len);
+    return end_event(d, rc, "submit", e);
 }
 
 static int check_change(struct driver *d, const struct raft_configuration *configuration, struct error *e)
@@ -913,24 +934,21 @@ int driver_change(struct driver *d, uint64_t now_ms, const struct raft_configura
                   struct error *e)
 {
     struct raft_buffer encoded;
-    int rv = check_change(d, configuration, e);
 
-    rv = rv == 0 ? configuration_encode(configuration, META_CONFIGURATION_MAX, &encoded, e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
-    enter(d, now_ms);
-    rv = submit_driver(d, RAFT_CHANGE, encoded.base, (uint32_t)encoded.len);
+    TRY(check_change(d, configuration, e));
+    TRY(configuration_encode(configuration, META_CONFIGURATION_MAX, &encoded, e));
+    begin_event(d, now_ms);
+    int rc = submit_and_follow_up(d, RAFT_CHANGE, encoded.base, (uint32_t)encoded.len);
     raft_free(encoded.base);
-    return driver_leave(d, rv, "configuration", e);
+    return end_event(d, rc, "configuration", e);
 }
 
 int driver_transfer(struct driver *d, uint64_t now_ms, uint64_t id, struct error *e)
 {
     struct raft_event event = {.type = RAFT_TRANSFER, .transfer = {.server_id = id}};
 
-    enter(d, now_ms);
-    return driver_leave(d, driver_run(d, &event), "transfer", e);
+    begin_event(d, now_ms);
+    return end_event(d, driver_run(d, &event), "transfer", e);
 }
 
 void driver_let_campaign(struct driver *d, enum driver_campaigns when)
@@ -938,7 +956,8 @@ void driver_let_campaign(struct driver *d, enum driver_campaigns when)
     d->campaigns = when;
 }
 
-/* A server follows a higher term in any message (Raft, figure 3.1), and no term is skipped. */
+/* Passes libraft a message of the next term: a server steps down when it sees a higher term (Raft, figure
+ * 3.1). */
 int driver_step_down(struct driver *d, uint64_t now_ms, struct error *e)
 {
     struct raft_message message = contact_result(&d->raft, d->raft.id, d->raft.address);
@@ -947,11 +966,11 @@ int driver_step_down(struct driver *d, uint64_t now_ms, struct error *e)
         return error_set(e, Q_NOT_LEADER, "step down: this node does not lead");
     }
     message.append_entries_result.term++;
-    enter(d, now_ms);
-    return driver_leave(d, dispatch(d, &message), "step down", e);
+    begin_event(d, now_ms);
+    return end_event(d, dispatch(d, &message), "step down", e);
 }
 
-/* libraft checks nothing of this. */
+/* libraft makes none of these checks. */
 static int check_catch_up(struct driver *d, uint64_t id, struct error *e)
 {
     const struct raft_server *server = configuration_find(&d->raft.configuration, id);
@@ -974,17 +993,16 @@ static int check_catch_up(struct driver *d, uint64_t id, struct error *e)
 int driver_catch_up(struct driver *d, uint64_t now_ms, uint64_t id, struct error *e)
 {
     struct raft_event event = {.type = RAFT_CATCH_UP, .catch_up = {.server_id = id}};
-    int rv = check_catch_up(d, id, e);
 
-    if (rv != 0) {
-        return rv;
+    TRY(check_catch_up(d, id, e));
+    begin_event(d, now_ms);
+    int rc = driver_run(d, &event);
+    /* libraft checks the member's progress only when it acknowledges an entry. A member that is up to date
+     * has nothing to acknowledge in an idle cluster, so append a barrier. */
+    if (rc == 0) {
+        rc = submit_and_follow_up(d, RAFT_BARRIER, NULL, 0);
     }
-    enter(d, now_ms);
-    rv = driver_run(d, &event);
-    /* libraft looks at the member only when it acknowledges something: one that has all may have nothing to
-     * acknowledge for long. */
-    rv = rv == 0 ? submit_driver(d, RAFT_BARRIER, NULL, 0) : rv;
-    return driver_leave(d, rv, "catch-up", e);
+    return end_event(d, rc, "catch-up", e);
 }
 
 int driver_catch_up_status(const struct driver *d, uint64_t id)

@@ -1,10 +1,11 @@
 #include "raft_glue/core/guards.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "raft_glue/core/configuration.h"
 
-/* The version and feature bits that the core itself puts into its results (its src/message.h). */
+/* The version and feature bits that libraft itself puts into its results (its src/message.h). */
 enum { RESULT_VERSION = 2, FEATURE_CAPACITY = 1 };
 
 void guards_init(struct guards *g, unsigned on)
@@ -26,6 +27,7 @@ unsigned guard_split(struct guards *g, const struct raft_append_entries *ae, uns
     unsigned left = ae->n_entries - from;
     unsigned n = 0;
 
+    assert(from <= ae->n_entries);
     while (n < left && ae->entries[from + n].type != RAFT_CHANGE) {
         n++;
     }
@@ -70,7 +72,7 @@ void guard_vote_expired(struct guards *g, struct raft *r)
 {
     if (r->state == RAFT_FOLLOWER && guard_acts(g, GUARD_VOTE, r->follower_state.current_leader.id != 0)) {
         r->follower_state.current_leader.id = 0;
-        raft_free(r->follower_state.current_leader.address); /* else results for nobody are sent */
+        raft_free(r->follower_state.current_leader.address); /* otherwise libraft sends results to id 0 */
         r->follower_state.current_leader.address = NULL;
     }
 }
@@ -104,8 +106,9 @@ void guard_oldae(struct guards *g, uint64_t commit, uint64_t commit_term, struct
         return;
     }
     uint64_t known = commit - ae->prev_log_index;
-    /* What is committed here is in the log of every later leader, so its message holds behind it just as
-     * well. Where it brings that entry itself, its term is kept: the core stops on a contradiction. */
+    /* Every later leader has the entries that are committed here, so its message is also valid after them. If
+     * the message contains the entry at COMMIT, that entry's term is used, so that libraft stops on a
+     * contradiction. */
     ae->prev_log_term = known <= ae->n_entries ? ae->entries[known - 1].term : commit_term;
     ae->prev_log_index = commit;
     unsigned n = known < ae->n_entries ? (unsigned)known : ae->n_entries;

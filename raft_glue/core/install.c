@@ -33,7 +33,7 @@ void install_close(struct install *i)
     i->state = INSTALL_IDLE;
 }
 
-static void take_sender(struct install *i, const struct raft_message *message)
+static void set_sender(struct install *i, const struct raft_message *message)
 {
     i->held.server_id = message->server_id;
     i->held.server_address = i->address;
@@ -49,7 +49,7 @@ void install_hold(struct install *i, const struct raft_message *message)
     assert(i->state != INSTALL_RUNNING);
     if (is_held(i) && i->held.install_snapshot.last_index >= new->last_index) {
         message_close(&given, false);
-        take_sender(i, message);
+        set_sender(i, message);
         return;
     }
     if (i->state == INSTALL_STAGED && i->snapshot.index < new->last_index) {
@@ -61,12 +61,13 @@ void install_hold(struct install *i, const struct raft_message *message)
         i->state = INSTALL_FETCHING;
     }
     i->held = given;
-    take_sender(i, message);
+    set_sender(i, message);
 }
 
 void install_staged(struct install *i, const struct raft_snapshot_metadata *snapshot, uint64_t known_in)
 {
-    assert(is_held(i) && snapshot->index >= i->held.install_snapshot.last_index);
+    assert(is_held(i));
+    assert(snapshot->index >= i->held.install_snapshot.last_index);
     drop_snapshot(i);
     i->snapshot = *snapshot;
     i->snapshot_known_in = known_in;
@@ -75,8 +76,8 @@ void install_staged(struct install *i, const struct raft_snapshot_metadata *snap
 
 bool install_due(const struct install *i, uint64_t term)
 {
-    uint64_t leads_in = i->held.install_snapshot.term;
-    return i->state == INSTALL_STAGED && leads_in >= term && leads_in >= i->snapshot_known_in;
+    uint64_t leader_term = i->held.install_snapshot.term;
+    return i->state == INSTALL_STAGED && leader_term >= term && leader_term >= i->snapshot_known_in;
 }
 
 struct raft_message install_take(struct install *i)

@@ -26,25 +26,26 @@ struct install {
     uint64_t snapshot_known_in; /* STAGED: a term in which the snapshot's entries were committed */
 };
 
-/* Frees what is held. A zeroed struct is INSTALL_IDLE. */
+/* Frees the held message and snapshot. A zeroed struct is INSTALL_IDLE. */
 void install_close(struct install *i);
-/* Holds MESSAGE (InstallSnapshot; its configuration is given) in place of an older one. What is held and
- * newer stays, since whatever is newer is committed too and just as good, and only gets the new sender and
- * term; a snapshot that is staged stays if it reaches as far. Not while RUNNING. */
+/* Holds MESSAGE (an InstallSnapshot; its configuration is given) instead of an older one. A held message with
+ * the same or a higher index stays, and only gets the new sender and term: its snapshot is committed too. A
+ * staged snapshot stays if it reaches MESSAGE's index. The state must not be RUNNING. */
 void install_hold(struct install *i, const struct raft_message *message);
-/* A snapshot that reaches as far as what is held is staged, in place of an earlier one. Its configuration is
- * given. KNOWN_IN: a term in which its entries were committed. Only while FETCHING or STAGED. */
+/* Records a staged SNAPSHOT, which replaces an earlier one and must reach the held message's index. Its
+ * configuration is given. KNOWN_IN is a term in which its entries were committed. The state must be FETCHING
+ * or STAGED. */
 void install_staged(struct install *i, const struct raft_snapshot_metadata *snapshot, uint64_t known_in);
-/* What is held is staged, of the current TERM, and from a leader that is sure to have the snapshot's entries:
- * a leader has what was committed in earlier terms and its own. A leader of an earlier term may have been
- * deposed, and the snapshot may contradict its log. */
+/* True if the snapshot is staged, and the held message is of the current TERM and from a leader that is
+ * certain to have the snapshot's entries. A leader has all entries that were committed in its term or
+ * earlier. A leader of an earlier term may have been deposed, and the snapshot may contradict its log. */
 bool install_due(const struct install *i, uint64_t term);
-/* Takes the held message out for delivery, with the snapshot's index, term and configuration: IDLE. The
+/* Returns the held message with the snapshot's index, term and configuration; the state becomes IDLE. The
  * configuration is given to the caller; the address stays valid until the next install_hold(). */
 struct raft_message install_take(struct install *i);
-/* Drops what is held: IDLE. */
+/* Drops the held message and snapshot, if there are any; the state then becomes IDLE. */
 void install_drop(struct install *i);
-/* The core begins, or has finished, to install. */
+/* Record that libraft has begun, or has finished, to install. */
 void install_begin(struct install *i);
 void install_finish(struct install *i);
 static inline bool install_running(const struct install *i)

@@ -9,7 +9,7 @@ enum { MESSAGE_VERSION = 1, FIELDS_MAX = 7, ENTRY_BYTES_MIN = 8 + 1 + 4, SERVER_
 
 /* One integer or bool of struct raft_message. */
 struct field {
-    size_t offset, size; /* SIZE 0: none */
+    size_t offset, size; /* SIZE 0 ends a list of fields */
     bool boolean;
 };
 
@@ -48,7 +48,7 @@ static const struct field schemas[][FIELDS_MAX + 1] = {
 
 enum { TYPES = sizeof schemas / sizeof schemas[0] };
 
-/* The host is little-endian or not: the value is built from the member's own type. */
+/* Reads the field through a variable of its own size, so that the host's byte order does not matter. */
 static uint64_t field_get(const struct raft_message *m, const struct field *f)
 {
     const char *at = (const char *)m + f->offset;
@@ -63,7 +63,7 @@ static uint64_t field_get(const struct raft_message *m, const struct field *f)
     }
 }
 
-/* False: the value does not fit. */
+/* Returns false if the value does not fit into the field. */
 static bool field_set(struct raft_message *m, const struct field *f, uint64_t value)
 {
     char *at = (char *)m + f->offset;
@@ -112,10 +112,7 @@ static int encode_entries(const struct raft_append_entries *ae, struct log *log,
     for (unsigned i = 0; i < ae->n_entries; i++) {
         struct log_entry entry;
         if (log != NULL) {
-            int rv = log_get(log, ae->prev_log_index + i + 1, &entry, e);
-            if (rv != 0) {
-                return rv;
-            }
+            TRY(log_get(log, ae->prev_log_index + i + 1, &entry, e));
         } else {
             const struct raft_entry *given = &ae->entries[i];
             entry = (struct log_entry){.term = given->term,
@@ -261,10 +258,11 @@ static int decode_message(struct cursor *c, struct raft_message *m, struct error
         return error_set(e, Q_CORRUPT, "message: unknown type %u", type);
     }
     m->type = (enum raft_message_type)type;
-    if (decode_fields(c, m, e) != 0 ||
-        (type == RAFT_APPEND_ENTRIES && decode_entries(c, &m->append_entries, e) != 0) ||
-        (type == RAFT_INSTALL_SNAPSHOT && decode_configuration(c, &m->install_snapshot, e) != 0)) {
-        return (int)e->code;
+    TRY(decode_fields(c, m, e));
+    if (type == RAFT_APPEND_ENTRIES) {
+        TRY(decode_entries(c, &m->append_entries, e));
+    } else if (type == RAFT_INSTALL_SNAPSHOT) {
+        TRY(decode_configuration(c, &m->install_snapshot, e));
     }
     if (cursor_left(c) > 0) {
         return error_set(e, Q_CORRUPT, "message: %zu bytes too many", cursor_left(c));

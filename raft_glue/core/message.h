@@ -18,19 +18,19 @@
 #include "raft_glue/log/log.h"
 
 enum {
-    MESSAGE_ENTRIES_MAX = 4096,           /* in one AppendEntries; a sender cuts, a reader refuses */
+    MESSAGE_ENTRIES_MAX = 4096,           /* in one AppendEntries; a sender splits, a receiver refuses more */
     MESSAGE_BYTES_MAX = 20 * 1024 * 1024, /* of one message */
 };
 
-/* Appends MESSAGE; failures to do so are B's sticky ones. The entries of an AppendEntries are those of LOG
- * after prev_log_index; with NULL, its own. Errors: as log_get(). */
+/* Appends MESSAGE to B; check B for failures. The entries of an AppendEntries are those of LOG after
+ * prev_log_index, or the message's own if LOG is NULL. Errors: as log_get(). */
 int message_encode(const struct raft_message *message, struct log *log, struct buf *b, struct error *e);
 /* Decodes; all lengths are checked first. server_id and server_address are set to FROM and ADDRESS
  * (borrowed). Entry payloads borrow from P; the entries array and the configuration are returned: free with
  * message_close(). Errors: Q_MISMATCH, Q_CORRUPT, Q_TOO_BIG, Q_NOMEM. */
 int message_decode(const void *p, size_t n, uint64_t from, const char *address,
                    struct raft_message *ret_message, struct error *e);
-/* Frees what message_decode() made, but the configuration if it was given away (then pass given_away). */
+/* Frees what message_decode() allocated. With GIVEN_AWAY, leaves the configuration, which has a new owner. */
 void message_close(struct raft_message *message, bool given_away);
 
 /* Messages to be sent, in this order. A zeroed struct is empty. */
@@ -38,7 +38,7 @@ struct message_list {
     struct raft_message *messages;
     unsigned n;
     size_t capacity;
-    bool failed; /* out of memory: a message is missing */
+    bool failed; /* true if a message was dropped for lack of memory */
 };
 /* Copies MESSAGE, but not what it points to. */
 void message_list_add(struct message_list *l, const struct raft_message *message);

@@ -28,7 +28,7 @@ static void follower_restart(struct follower *follower, uint64_t next)
     follower->window = 1;
 }
 
-/* There are as many places as members, so one is unused or belongs to a removed server. */
+/* There are as many slots as members at most, so one slot is unused or belongs to a removed server. */
 static struct follower *follower_add(struct progress *p, uint64_t id, uint64_t next)
 {
     struct follower *follower = follower_find(p, 0);
@@ -63,8 +63,8 @@ static struct raft_message message_for(const struct progress *p, const struct fo
     return m;
 }
 
-/* The log still holds the entry before the message, or its term. */
-static bool is_anchored(const struct raft_message *m)
+/* True if the term of the entry before the message is still known, or there is no such entry. */
+static bool has_prev_term(const struct raft_message *m)
 {
     return m->append_entries.prev_log_index == 0 || m->append_entries.prev_log_term != 0;
 }
@@ -96,15 +96,16 @@ static unsigned send_pending(struct progress *p, struct follower *follower, uint
     bool member = configuration_find(&p->raft->configuration, follower->id) != NULL;
     unsigned messages = 0;
 
+    assert(follower->window <= PROGRESS_MESSAGES);
     while (member && has_pending(follower) && follower->in_flight < follower->window) {
         struct raft_message m = message_for(p, follower);
-        unsigned n = is_anchored(&m) ? count_entries(p, follower, durable) : 0;
+        unsigned n = has_prev_term(&m) ? count_entries(p, follower, durable) : 0;
         if (n == 0) {
             break;
         }
         m.append_entries.n_entries = n;
         follower->next += n;
-        follower->flight[follower->in_flight++] = follower->next - 1;
+        follower->last_indexes[follower->in_flight++] = follower->next - 1;
         send(p, follower, now_ms, &m);
         messages++;
     }
@@ -116,9 +117,9 @@ static void send_heartbeat(struct progress *p, struct follower *follower, uint64
 {
     struct raft_message m = message_for(p, follower);
 
-    if (!is_anchored(&m)) {
-        /* The log was compacted past this follower. It will reject what libraft sends instead, and libraft
-         * will see that it needs a snapshot. */
+    if (!has_prev_term(&m)) {
+        /* The log was compacted past this follower. Send libraft's message instead: the follower rejects it,
+         * and libraft then sends a snapshot. */
         follower_restart(follower, wanted->append_entries.prev_log_index + 1);
         m = *wanted;
         m.append_entries.n_entries = 0;
@@ -164,7 +165,7 @@ void progress_tell_commit(struct progress *p, uint64_t now_ms, uint64_t id, uint
         return;
     }
     struct raft_message m = message_for(p, follower);
-    if (is_anchored(&m)) {
+    if (has_prev_term(&m)) {
         send(p, follower, now_ms, &m);
     }
 }
@@ -182,11 +183,12 @@ void progress_acked(struct progress *p, uint64_t from, uint64_t index)
         return;
     }
     follower->acked = index;
-    while (done < follower->in_flight && follower->flight[done] <= index) {
+    while (done < follower->in_flight && follower->last_indexes[done] <= index) {
         done++;
     }
     follower->in_flight -= done;
-    memmove(follower->flight, follower->flight + done, follower->in_flight * sizeof follower->flight[0]);
+    memmove(follower->last_indexes, follower->last_indexes + done,
+            follower->in_flight * sizeof follower->last_indexes[0]);
     follower->window = follower->window * 2 < PROGRESS_MESSAGES ? follower->window * 2 : PROGRESS_MESSAGES;
     if (follower->next <= index) {
         follower->next = index + 1;

@@ -1,11 +1,11 @@
 /* progress: the replication progress of each follower on the leader: which entries it was sent and has
  * acknowledged, and the AppendEntries messages that bring it the next ones.
  *
- * libraft names the entries of an AppendEntries by count alone, thousands at a time, and takes them for sent.
- * They are noted as pending and sent in an in-flight window: each message is limited in bytes and entries, at
- * most PROGRESS_MESSAGES of them are in flight to a follower, and each acknowledgement lets the next ones go.
- * So the bytes in flight are bounded, and a follower that is far behind catches up without waiting for
- * heartbeats.
+ * libraft gives only the number of entries of an AppendEntries, thousands at a time, and counts them as sent.
+ * This module records them as pending, and sends them in an in-flight window: each message is limited in
+ * bytes and entries, at most PROGRESS_MESSAGES are in flight to a follower, and each acknowledgement releases
+ * the next ones. So the bytes in flight are bounded, and a follower that is far behind catches up without
+ * waiting for heartbeats.
  *
  *       acknowledged        in flight         pending       not requested yet
  *     ---------------|--------------------|--------------|---------------------
@@ -22,13 +22,13 @@
 enum { PROGRESS_MESSAGES = 8 };
 
 struct follower {
-    uint64_t id;                        /* 0: unused */
-    uint64_t next, end;                 /* pending: next .. end; end is next - 1 when nothing is */
-    uint64_t acked;                     /* since the last restart; below everything in flight */
-    uint64_t flight[PROGRESS_MESSAGES]; /* last index of each message in flight, oldest first */
-    unsigned in_flight, window;         /* messages */
-    uint64_t commit;                    /* the commit index in the last message */
-    uint64_t sent_ms;                   /* when the last message was sent, an empty one too */
+    uint64_t id;                              /* 0: unused */
+    uint64_t next, end;                       /* next to end are pending; end is next - 1 if no entry is */
+    uint64_t acked;                           /* highest acknowledged index since the last restart */
+    uint64_t last_indexes[PROGRESS_MESSAGES]; /* of the messages in flight, oldest first */
+    unsigned in_flight, window;               /* messages */
+    uint64_t commit;                          /* the commit index in the last message */
+    uint64_t sent_ms;                         /* when the last message was sent, an empty one too */
 };
 
 struct progress {
@@ -36,29 +36,30 @@ struct progress {
     const struct raft *raft;
     struct guards *guards;
     const struct log *log;
-    struct message_list *out; /* takes the messages */
+    struct message_list *out; /* receives the messages */
     uint32_t message_bytes;   /* a message ends with the entry that passes this */
     unsigned heartbeat_ms;
-    /* Zeros. */
+    /* Private; zero at first. */
     struct follower follower[CONFIGURATION_SERVERS_MAX];
 };
 
-/* Forgets all followers: this node became leader, or ceased to be. */
+/* Forgets all followers. Call it when this node becomes leader or steps down. */
 void progress_reset(struct progress *p);
 /* Forgets ID, which rejected a message: libraft chooses where to continue. */
 void progress_forget(struct progress *p, uint64_t id);
 
-/* MESSAGE is an AppendEntries of libraft, of which only the count of entries is used. Sends what the window
- * allows; an empty message if that is nothing and a heartbeat is due. Entries above DURABLE may be sent,
- * configurations excepted. */
+/* MESSAGE is an AppendEntries of libraft, whose entries are only counted. Sends as many entries as the window
+ * allows. If it sends none and a heartbeat is due, sends an empty message. Entries above DURABLE may be sent,
+ * except configurations. */
 void progress_append(struct progress *p, uint64_t now_ms, uint64_t durable,
                      const struct raft_message *message);
-/* Sends follower ID an empty message if it has not been sent a commit index of at least INDEX, unless entries
- * are pending for it, whose messages will have one. */
+/* Sends follower ID an empty message if it has not been sent a commit index of at least INDEX. Does nothing
+ * if entries are pending for it, because their messages carry the commit index. */
 void progress_tell_commit(struct progress *p, uint64_t now_ms, uint64_t id, uint64_t index);
-/* Follower FROM acknowledged everything up to INDEX. */
+/* Records that follower FROM has acknowledged all entries up to INDEX. */
 void progress_acked(struct progress *p, uint64_t from, uint64_t index);
-/* Sends what the windows allow now: call after an acknowledgement, or when entries became durable. */
+/* Sends the entries that the windows allow. Call it after an acknowledgement, or when entries became
+ * durable. */
 void progress_continue(struct progress *p, uint64_t now_ms, uint64_t durable);
 
 #endif

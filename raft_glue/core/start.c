@@ -30,7 +30,8 @@ static int start_check(const struct start_state *c, uint64_t first, uint64_t las
     return 0;
 }
 
-/* Appends the payload of the configuration entry at INDEX to what is kept, and makes it the newest. */
+/* Appends the payload of the configuration entry at INDEX to PAYLOADS, and makes it the newest
+ * configuration. */
 static int load_configuration(struct start *s, const struct start_state *c, uint64_t index,
                               struct raft_entry *entry, struct error *e)
 {
@@ -41,9 +42,7 @@ static int load_configuration(struct start *s, const struct start_state *c, uint
         return error_wrap(e, "the configuration at %llu", (unsigned long long)index);
     }
     buf_put_bytes(&s->payloads, found.data, found.len);
-    if (buf_check(&s->payloads, "the configurations in the log", e) != 0) {
-        return (int)s->payloads.failed;
-    }
+    TRY(buf_check(&s->payloads, "the configurations in the log", e));
     if (configuration_decode(found.data, found.len, &configuration, e) != 0) {
         return error_wrap(e, "the entry at %llu", (unsigned long long)index);
     }
@@ -53,7 +52,7 @@ static int load_configuration(struct start *s, const struct start_state *c, uint
     return 0;
 }
 
-/* The payloads lie one behind the other, in memory that may have moved while it grew. */
+/* Sets the entries' pointers. The buffer of the payloads may have moved while it grew. */
 static void point_at_payloads(struct start *s)
 {
     uint8_t *at = s->payloads.data;
@@ -69,7 +68,7 @@ static void point_at_payloads(struct start *s)
 static int load_entries(struct start *s, const struct start_state *c, unsigned n, struct error *e)
 {
     uint64_t first = s->event.start.start_index;
-    void *batch = raft_malloc(1); /* the core wants one, and to free it if it fails */
+    void *batch = raft_malloc(1); /* libraft requires a batch, and frees it if it fails */
     struct raft_entry *entries = raft_calloc(n, sizeof *entries);
 
     s->event.start.entries = entries;
@@ -89,27 +88,30 @@ static int load_entries(struct start *s, const struct start_state *c, unsigned n
     return rv;
 }
 
-int start_load(struct start *s, const struct start_state *state, struct error *e)
+static int load_state(struct start *s, const struct start_state *state, struct error *e)
 {
     uint64_t first = log_first(state->log), last = log_last(state->log);
 
+    TRY(start_check(state, first, last, e));
+    if (state->snapshot != NULL) {
+        s->event.start.metadata = &s->snapshot;
+        s->snapshot = *state->snapshot;
+        raft_configuration_init(&s->snapshot.configuration);
+        TRY(configuration_copy(&state->snapshot->configuration, &s->snapshot.configuration, e));
+        TRY(configuration_copy(&state->snapshot->configuration, &s->configuration, e));
+    }
+    return last >= first ? load_entries(s, state, (unsigned)(last + 1 - first), e) : 0;
+}
+
+int start_load(struct start *s, const struct start_state *state, struct error *e)
+{
     memset(s, 0, sizeof *s);
     s->event.type = RAFT_START;
     s->event.start.term = state->term;
     s->event.start.voted_for = state->vote;
-    s->event.start.start_index = first;
+    s->event.start.start_index = log_first(state->log);
     buf_init(&s->payloads, SIZE_MAX);
-    int rv = start_check(state, first, last, e);
-    if (rv == 0 && state->snapshot != NULL) {
-        s->event.start.metadata = &s->snapshot;
-        s->snapshot = *state->snapshot;
-        raft_configuration_init(&s->snapshot.configuration);
-        rv = configuration_copy(&state->snapshot->configuration, &s->snapshot.configuration, e);
-        rv = rv == 0 ? configuration_copy(&state->snapshot->configuration, &s->configuration, e) : rv;
-    }
-    if (rv == 0 && last >= first) {
-        rv = load_entries(s, state, (unsigned)(last + 1 - first), e);
-    }
+    int rv = load_state(s, state, e);
     if (rv != 0) {
         start_close(s, false);
     }

@@ -14,7 +14,7 @@
 #include "raft_glue/log/segment_pool.h"
 
 enum { GROUP_BYTES_MAX = 1 << 20, MARK_SLOTS = 2, MARK_DELAY_US = 50 * 1000 };
-/* Of a segment with one entry: all but the payload and the padding. */
+/* The bytes of a segment with one entry, without its payload and padding. */
 enum { HEADERS_BYTES = ENV_BLOCK + FORMAT_GROUP_BYTES + FORMAT_RECORD_BYTES };
 
 #define LOG_MAGIC 0x6c6f6720u
@@ -26,14 +26,14 @@ struct group {
     uint8_t *bytes;
     size_t capacity;
     struct segment *segment;
-    bool busy;             /* its entries are not counted yet */
-    bool done;             /* written, but an earlier one is not */
+    bool busy;             /* true from the submission until its entries count as durable */
+    bool done;             /* true if it is written, but an earlier group is not */
     uint64_t last;         /* highest index that it makes durable, lowered by truncations */
-    struct format_mark at; /* what the mark says once it is durable */
+    struct format_mark at; /* the value of the durable mark once this group is durable */
 };
 
-/* The file `durable`. It is written after the log, with a delay: a mark that is behind only helps less to
- * distinguish damage from a torn tail. It is never ahead. A crash during a save leaves the other slot. */
+/* The file `durable`. It is written after the log, with a delay, and is never ahead of it. A mark that lags
+ * only distinguishes less damage from a torn tail. A crash during a save leaves the other slot intact. */
 struct mark {
     struct env_file *file;
     uint8_t *block;                       /* of the slot that is being written */
@@ -42,7 +42,7 @@ struct mark {
     struct env_write write;
     bool writing;
     struct env_timer *timer;
-    bool due; /* the timer runs */
+    bool due; /* true while the timer runs */
 };
 
 struct log {
@@ -55,8 +55,8 @@ struct log {
     void *ctx;
 
     struct log_table table;
-    struct segment_pool pool; /* its `stopped` is the log's, too */
-    uint64_t wiped_index;     /* the highest that log_wipe() has begun for */
+    struct segment_pool pool; /* its `stopped` also stops the log */
+    uint64_t wiped_index;     /* the highest index for which log_wipe() has begun */
     struct mark mark;
 
     struct list segments; /* in use, oldest first; groups are appended to the last */
@@ -65,16 +65,16 @@ struct log {
     uint64_t number, chain; /* of the last group made */
     uint64_t boot;
     uint64_t next;         /* index of the first entry that waits */
-    bool truncated;        /* a group must say that the entries from NEXT on are dropped */
-    struct format_mark at; /* behind the last durable group */
+    bool truncated;        /* true if the next group must record a truncation at NEXT */
+    struct format_mark at; /* the position after the last durable group */
     uint64_t writes, written_bytes;
 
     uint64_t durable;  /* highest index that is durable */
     uint64_t reported; /* highest index that was reported as durable */
-    bool failed;       /* it was reported */
-    bool closing;      /* log_close() waits for what is under way */
+    bool failed;       /* true if a fatal error was reported */
+    bool closing;      /* true after log_close(), until the I/O in progress has ended */
     bool damaged;      /* see log.h */
-    bool frozen;       /* damaged, or only to be read: no file is changed */
+    bool frozen;       /* true if damaged or read-only: no file is changed */
     uint8_t *cold;     /* the last record that was read back */
     size_t cold_bytes;
     uint64_t cold_reads;
@@ -101,7 +101,7 @@ static void free_log(struct log *l)
     free(l);
 }
 
-static bool under_way(const struct log *l)
+static bool has_io_in_progress(const struct log *l)
 {
     bool writes = false;
     for (unsigned i = 0; i < LOG_WRITES_MAX; i++) {
@@ -110,7 +110,7 @@ static bool under_way(const struct log *l)
     return writes || l->mark.writing || l->pool.job != POOL_IDLE;
 }
 
-/* Whether the process that the log belonged to is gone, and with it all callbacks. */
+/* True if the env has ended, so that no callback comes any more. */
 static bool env_is_gone(struct log *l)
 {
     uint64_t size;
@@ -119,7 +119,7 @@ static bool env_is_gone(struct log *l)
 
 static void close_if_last(struct log *l)
 {
-    if (l->closing && !under_way(l)) {
+    if (l->closing && !has_io_in_progress(l)) {
         free_log(l);
     }
 }
@@ -140,22 +140,22 @@ static unsigned newest_slot(const struct log *l)
     return l->mark.slots[1].version > l->mark.slots[0].version;
 }
 
-/* The slot that counts. */
+/* The slot with the higher version. */
 static const struct format_mark *newest_mark(const struct log *l)
 {
     return &l->mark.slots[newest_slot(l)];
 }
 
-/* The group that both slots have reached. */
+/* The number of the last group that both slots have reached. */
 static uint64_t covered(const struct log *l)
 {
     const struct format_mark *slots = l->mark.slots;
     return slots[0].number < slots[1].number ? slots[0].number : slots[1].number;
 }
 
-static void mark_saved(struct env_write *write, const struct error *failed);
+static void on_mark_saved(struct env_write *write, const struct error *failed);
 
-/* The write that puts AT in place of the older slot. */
+/* Prepares the write that stores AT in the older slot. */
 static void prepare_mark(struct log *l, const struct format_mark *at)
 {
     struct mark *m = &l->mark;
@@ -169,7 +169,7 @@ static void prepare_mark(struct log *l, const struct format_mark *at)
         .data = m->block,
         .len = ENV_BLOCK,
         .offset = slot * (uint64_t)ENV_BLOCK,
-        .done = mark_saved,
+        .done = on_mark_saved,
     };
 }
 
@@ -198,7 +198,7 @@ static void mark_timer_fired(void *owner)
     save_mark(l);
 }
 
-static void mark_follow(struct log *l)
+static void schedule_mark(struct log *l)
 {
     if (!l->mark.due && newest_mark(l)->number < l->at.number) {
         l->mark.due = true;
@@ -206,17 +206,18 @@ static void mark_follow(struct log *l)
     }
 }
 
-/* Old segments wait for the mark to pass them, in both slots. */
-static void mark_for_trim(struct log *l)
+/* Saves the mark now if old segments wait for both of its slots to pass them. */
+static void save_mark_for_trim(struct log *l)
 {
     if (segment_pool_waits_for_mark(&l->pool) && covered(l) < l->at.number) {
         save_mark(l);
     }
 }
 
-static void mark_saved(struct env_write *write, const struct error *failed)
+static void on_mark_saved(struct env_write *write, const struct error *failed)
 {
     struct log *l = CAST(struct log, CONTAINER_OF(write, struct log, mark.write), LOG_MAGIC);
+    assert(l->mark.writing);
     l->mark.writing = false;
     if (failed != NULL) {
         log_fail(l, failed);
@@ -224,8 +225,8 @@ static void mark_saved(struct env_write *write, const struct error *failed)
         l->mark.slots[write->offset / ENV_BLOCK] = l->mark.saving;
         l->pool.covered = covered(l);
         segment_pool_work(&l->pool);
-        mark_for_trim(l);
-        mark_follow(l);
+        save_mark_for_trim(l);
+        schedule_mark(l);
     }
     close_if_last(l);
 }
@@ -235,7 +236,7 @@ static void mark_path(const struct log *l, char *p)
     snprintf(p, SEGMENT_PATH_MAX, "%.*s/durable", SEGMENT_DIR_MAX, l->dir);
 }
 
-/* Reads the slots. *ret_found: whether one is valid; without one, make_mark() comes next. */
+/* Reads the slots. Sets *RET_FOUND if one is valid; otherwise make_mark() must follow. */
 static int open_mark(struct log *l, bool *ret_found, struct error *e)
 {
     struct mark *m = &l->mark;
@@ -245,16 +246,17 @@ static int open_mark(struct log *l, bool *ret_found, struct error *e)
         return error_set(e, Q_NOMEM, "out of memory for the log's durable mark");
     }
     mark_path(l, path);
-    int rc =
+    int rv =
         env_open(l->env, path, l->frozen ? ENV_DIRECT : ENV_WRITE | ENV_DURABLE | ENV_DIRECT, &m->file, e);
-    if (rc == Q_NOT_FOUND) {
+    if (rv == Q_NOT_FOUND) {
         return 0;
     }
-    for (unsigned i = 0; rc == 0 && i < MARK_SLOTS; i++) {
+    TRY(rv);
+    for (unsigned i = 0; i < MARK_SLOTS; i++) {
         size_t n = 0;
-        rc = env_read(l->env, m->file, (uint64_t)i * ENV_BLOCK, m->block, ENV_BLOCK, &n, e);
+        TRY(env_read(l->env, m->file, (uint64_t)i * ENV_BLOCK, m->block, ENV_BLOCK, &n, e));
         memset(m->block + n, 0, ENV_BLOCK - n); /* a shortened file may still have the slot's first bytes */
-        if (rc != 0 || !format_mark_get(m->block, &m->slots[i])) {
+        if (!format_mark_get(m->block, &m->slots[i])) {
             continue;
         }
         if (m->slots[i].cluster != l->cluster) {
@@ -262,23 +264,22 @@ static int open_mark(struct log *l, bool *ret_found, struct error *e)
         }
         *ret_found = true;
     }
-    return rc;
+    return 0;
 }
 
-/* Makes the file, if it is not there, with two slots that say nothing. */
+/* Creates the file if it is missing, and writes two empty slots. */
 static int make_mark(struct log *l, struct error *e)
 {
     struct format_mark nothing = {.cluster = l->cluster};
     char path[SEGMENT_PATH_MAX];
-    int rc = 0;
     mark_path(l, path);
     if (l->mark.file == NULL) {
-        rc = env_open(l->env, path, ENV_CREATE | ENV_WRITE | ENV_DURABLE | ENV_DIRECT, &l->mark.file, e);
+        TRY(env_open(l->env, path, ENV_CREATE | ENV_WRITE | ENV_DURABLE | ENV_DIRECT, &l->mark.file, e));
     }
-    for (unsigned i = 0; rc == 0 && i < MARK_SLOTS; i++) {
-        rc = save_mark_blocking(l, &nothing, e);
+    for (unsigned i = 0; i < MARK_SLOTS; i++) {
+        TRY(save_mark_blocking(l, &nothing, e));
     }
-    return rc != 0 ? rc : env_sync_dir(l->env, l->dir, e);
+    return env_sync_dir(l->env, l->dir, e);
 }
 
 void log_close(struct log *l)
@@ -294,22 +295,23 @@ void log_close(struct log *l)
     }
     l->pool.stopped = true;
     env_timer_stop(l->env, l->mark.timer);
-    if (!under_way(l) || env_is_gone(l)) {
+    if (!has_io_in_progress(l) || env_is_gone(l)) {
         free_log(l);
     }
 }
 
 /* Writing
  *
- * A group is everything that waited when a place for a write was free (GROUP_BYTES_MAX at most, or one larger
- * entry, and what is left of the segment). Up to LOG_WRITES_MAX writes are in flight; they may end in any
- * order, and count in the order of their numbers. A group that does not fit goes to the next segment; when
- * none is ready, writing waits for log_flush() to be called again.
+ * A group holds all entries that are waiting when a write can start, up to GROUP_BYTES_MAX (or one larger
+ * entry) and up to the rest of the segment. At most LOG_WRITES_MAX writes are in flight. They may complete in
+ * any order, but count as durable in the order of their numbers. A group that does not fit goes to the next
+ * segment; if none is ready, it waits for the next log_flush().
  *
- * An entry that is too large for a usual segment gets a larger one. That comes behind the segments that are
- * ready, and each of these gets a group without records: a reader does not look past an empty segment. */
+ * An entry that is too large for a normal segment gets a larger one. That segment follows those that are
+ * already prepared, and each of those gets a group without records, because a reader stops at an empty
+ * segment. */
 
-static void log_release(struct group *g)
+static void release_group(struct group *g)
 {
     g->busy = g->done = false;
     if (g->capacity > GROUP_BYTES_MAX) {
@@ -319,8 +321,8 @@ static void log_release(struct group *g)
     }
 }
 
-/* Goes on behind AT, whose segment is the last in use: everything in the table is durable. */
-static void continue_behind(struct log *l, const struct format_mark *at)
+/* Continues writing after AT, which is in the last segment in use. All entries in the table are durable. */
+static void continue_after(struct log *l, const struct format_mark *at)
 {
     l->at = *at;
     l->position = at->end;
@@ -331,19 +333,19 @@ static void continue_behind(struct log *l, const struct format_mark *at)
     l->durable = l->table.last;
     for (unsigned i = 0; i < LOG_WRITES_MAX; i++) {
         if (l->groups[i].done) {
-            log_release(&l->groups[i]); /* it waited for an earlier one, which no longer counts */
+            release_group(&l->groups[i]); /* it waited for an earlier one, which no longer counts */
         }
     }
 }
 
-static struct segment *active(struct log *l)
+static struct segment *active_segment(struct log *l)
 {
     return CONTAINER_OF(l->segments.prev, struct segment, link);
 }
 
-/* How many of the waiting entries the next group takes when it may have LIMIT bytes, and how many bytes that
- * is. The first is taken even if it alone passes GROUP_BYTES_MAX. */
-static uint32_t log_choose(const struct log *l, uint64_t limit, uint64_t *ret_bytes)
+/* Returns how many waiting entries fit into a group of at most LIMIT bytes, and the size of that group. The
+ * first entry may exceed GROUP_BYTES_MAX. */
+static uint32_t choose_records(const struct log *l, uint64_t limit, uint64_t *ret_bytes)
 {
     uint64_t bytes = FORMAT_GROUP_BYTES;
     uint32_t n = 0;
@@ -358,7 +360,7 @@ static uint32_t log_choose(const struct log *l, uint64_t limit, uint64_t *ret_by
     return n;
 }
 
-static bool make_room(struct group *g, size_t bytes)
+static bool reserve_group_buffer(struct group *g, size_t bytes)
 {
     if (bytes <= g->capacity) {
         return true;
@@ -370,9 +372,9 @@ static bool make_room(struct group *g, size_t bytes)
     return g->bytes != NULL;
 }
 
-static void encode(struct log *l, struct group *g, uint32_t records, uint64_t bytes)
+static void encode_group(struct log *l, struct group *g, uint32_t records, uint64_t bytes)
 {
-    struct segment *s = active(l);
+    struct segment *s = active_segment(l);
     struct format_group head = {
         .bytes = (uint32_t)bytes,
         .records = records,
@@ -383,6 +385,8 @@ static void encode(struct log *l, struct group *g, uint32_t records, uint64_t by
         .before_term = log_term(l, l->next - 1),
         .chain = l->chain,
     };
+    assert(!g->busy);
+    assert(bytes <= g->capacity);
     l->chain = format_group_put(&head, s->head.salt, g->bytes);
     l->number = head.number;
     size_t at = FORMAT_GROUP_BYTES;
@@ -402,12 +406,13 @@ static void encode(struct log *l, struct group *g, uint32_t records, uint64_t by
     l->truncated = false;
 }
 
-static void written(struct env_write *write, const struct error *failed);
+static void on_group_written(struct env_write *write, const struct error *failed);
 
-static void log_submit(struct log *l, struct group *g, uint64_t bytes)
+static void submit_group(struct log *l, struct group *g, uint64_t bytes)
 {
-    struct segment *s = active(l);
+    struct segment *s = active_segment(l);
     uint64_t last = l->next - 1;
+    assert(!l->pool.stopped);
     s->last_number = l->number;
     s->last_index = last > s->last_index ? last : s->last_index;
     s->writes++;
@@ -415,7 +420,7 @@ static void log_submit(struct log *l, struct group *g, uint64_t bytes)
     g->busy = true;
     g->last = last;
     g->write = (struct env_write){
-        .file = s->file, .data = g->bytes, .len = bytes, .offset = l->position, .done = written};
+        .file = s->file, .data = g->bytes, .len = bytes, .offset = l->position, .done = on_group_written};
     l->position += bytes;
     g->at = (struct format_mark){
         .cluster = l->cluster,
@@ -431,19 +436,19 @@ static void log_submit(struct log *l, struct group *g, uint64_t bytes)
     env_submit_write(l->env, &g->write);
 }
 
-/* Room for the first of what waits; false: no segment is ready. */
+/* Finds space for the next group, in a new segment if necessary. Returns false if no segment is ready. */
 static bool find_room(struct log *l, uint32_t *ret_records, uint64_t *ret_bytes)
 {
     for (;;) {
-        uint64_t rest = active(l)->head.bytes - l->position;
-        *ret_records = log_choose(l, rest, ret_bytes);
+        uint64_t rest = active_segment(l)->head.bytes - l->position;
+        *ret_records = choose_records(l, rest, ret_bytes);
         bool bare = l->truncated && l->next > l->table.last;
         if (*ret_bytes <= rest && (*ret_records > 0 || bare)) {
             l->pool.needed_bytes = 0;
             return true;
         }
-        if (l->position == ENV_BLOCK && !active(l)->head.begins) {
-            return true; /* too small for the entry, and must not stay empty */
+        if (l->position == ENV_BLOCK && !active_segment(l)->head.begins) {
+            return true; /* the segment is too small for the entry, but must not stay empty */
         }
         uint64_t len = bare ? 0 : log_table_at(&l->table, l->next)->len;
         struct segment *s = segment_pool_take(&l->pool, whole_blocks(HEADERS_BYTES + len));
@@ -455,7 +460,7 @@ static bool find_room(struct log *l, uint32_t *ret_records, uint64_t *ret_bytes)
     }
 }
 
-static struct group *free_group(struct log *l)
+static struct group *find_free_group(struct log *l)
 {
     for (unsigned i = 0; i < LOG_WRITES_MAX; i++) {
         if (!l->groups[i].busy) {
@@ -470,43 +475,49 @@ void log_flush(struct log *l)
     struct group *g;
     uint32_t records;
     uint64_t bytes;
-    while (!l->pool.stopped && (l->next <= l->table.last || l->truncated) && (g = free_group(l)) != NULL &&
-           find_room(l, &records, &bytes)) {
-        if (!make_room(g, bytes)) {
+    while (!l->pool.stopped && (l->next <= l->table.last || l->truncated) &&
+           (g = find_free_group(l)) != NULL && find_room(l, &records, &bytes)) {
+        if (!reserve_group_buffer(g, bytes)) {
             struct error e;
             error_set(&e, Q_NOMEM, "out of memory for a write of %" PRIu64 " bytes to the log", bytes);
             log_fail(l, &e);
             return;
         }
-        encode(l, g, records, bytes);
-        log_submit(l, g, bytes);
+        encode_group(l, g, records, bytes);
+        submit_group(l, g, bytes);
     }
 }
 
-/* Counts the groups that are done, in the order of their numbers: with each pass at least the next one. */
-static void count(struct log *l)
+/* Advances the durable index over the completed groups, in the order of their numbers. Otherwise:
+ * 1. Group 8 completes before group 7, and its entries are acknowledged.
+ * 2. The node crashes, and group 7 is torn.
+ * 3. The next start stops reading at group 7, and the acknowledged entries are gone. */
+static void count_done_groups(struct log *l)
 {
     for (unsigned i = 0; i < LOG_WRITES_MAX * LOG_WRITES_MAX; i++) {
         struct group *g = &l->groups[i % LOG_WRITES_MAX];
         if (g->done && g->at.number == l->at.number + 1) {
             l->at = g->at;
             l->durable = g->last > l->durable ? g->last : l->durable;
-            log_release(g);
+            release_group(g);
         }
     }
 }
 
-static void written(struct env_write *write, const struct error *failed)
+static void on_group_written(struct env_write *write, const struct error *failed)
 {
     struct group *g = CONTAINER_OF(write, struct group, write);
     struct log *l = CAST(struct log, g->log, LOG_MAGIC);
+    assert(g->busy);
+    assert(!g->done);
+    assert(g->segment->writes > 0);
     g->segment->writes--;
     if (failed != NULL || l->pool.stopped || g->at.number <= l->at.number) {
-        /* The last: the log has begun anew since this write was submitted. */
-        log_release(g);
+        /* The last condition: the log was reset after this write was submitted. */
+        release_group(g);
     } else {
         g->done = true;
-        count(l);
+        count_done_groups(l);
     }
     if (failed != NULL && !l->pool.stopped) {
         log_fail(l, failed);
@@ -514,7 +525,7 @@ static void written(struct env_write *write, const struct error *failed)
         log_flush(l);
         log_table_evict(&l->table, l->cache_bytes, l->durable);
         segment_pool_work(&l->pool);
-        mark_follow(l);
+        schedule_mark(l);
         if (l->durable > l->reported) {
             l->reported = l->durable;
             l->durable_call(l->ctx, l->reported);
@@ -523,7 +534,7 @@ static void written(struct env_write *write, const struct error *failed)
     close_if_last(l);
 }
 
-static void pool_ended(void *ctx, const struct error *failed)
+static void on_pool_job_done(void *ctx, const struct error *failed)
 {
     struct log *l = CAST(struct log, ctx, LOG_MAGIC);
     if (failed != NULL) {
@@ -570,7 +581,7 @@ static int new_log(const struct log_config *config, struct log **ret_log, struct
         .dir = l->dir,
         .bytes = config->segment_bytes,
         .cluster = l->cluster,
-        .ended = pool_ended,
+        .ended = on_pool_job_done,
         .ctx = l,
     };
     segment_pool_init(&l->pool);
@@ -596,13 +607,13 @@ static void retire_segments(struct log *l)
         segment_pool_retire(&l->pool, s);
     }
     segment_pool_work(&l->pool);
-    mark_for_trim(l);
-    mark_follow(l);
+    save_mark_for_trim(l);
+    schedule_mark(l);
 }
 
-static int begin_anew(struct log *l, uint64_t next, uint64_t before_term, struct error *e)
+static int restart_log(struct log *l, uint64_t next, uint64_t before_term, struct error *e)
 {
-    /* One number is left out: no mark that was made before speaks of the place where the log begins now. */
+    /* Skip one group number, so that no earlier mark refers to the new beginning of the log. */
     struct format_segment head = {.number = l->number + 2, .first = next, .before_term = before_term};
     struct segment *s;
     env_random(l->env, &head.chain, sizeof head.chain);
@@ -610,20 +621,20 @@ static int begin_anew(struct log *l, uint64_t next, uint64_t before_term, struct
     struct list *segments = &l->segments, *item;
     while ((item = list_pop(segments)) != NULL) {
         struct segment *before = CONTAINER_OF(item, struct segment, link);
-        before->last_number = 0; /* nothing asks for it any more */
+        before->last_number = 0; /* it need not wait for the mark */
         segment_pool_retire(&l->pool, before);
     }
     list_push(segments, &s->link);
     log_table_restart(&l->table, next, before_term);
-    continue_behind(l, &(struct format_mark){
-                           .cluster = l->cluster,
-                           .number = head.number - 1,
-                           .chain = head.chain,
-                           .index = next - 1,
-                           .term = before_term,
-                           .sequence = s->head.sequence,
-                           .end = ENV_BLOCK,
-                       });
+    continue_after(l, &(struct format_mark){
+                          .cluster = l->cluster,
+                          .number = head.number - 1,
+                          .chain = head.chain,
+                          .index = next - 1,
+                          .term = before_term,
+                          .sequence = s->head.sequence,
+                          .end = ENV_BLOCK,
+                      });
     l->reported = l->durable;
     return 0;
 }
@@ -647,7 +658,21 @@ static void on_damage(void *ctx, const struct error *what)
     }
 }
 
-/* Cuts what was read to what the snapshot leaves of it. */
+static int restart_after_snapshot(struct log *l, const struct log_config *config, struct error *e)
+{
+    if (l->damaged) {
+        return error_set(e, Q_CORRUPT,
+                         "%s: the log is damaged and does not fit to the snapshot at index %" PRIu64, l->dir,
+                         config->first_index - 1);
+    }
+    if (config->read_only) {
+        log_table_restart(&l->table, config->first_index, config->before_term);
+        return 0;
+    }
+    return restart_log(l, config->first_index, config->before_term, e);
+}
+
+/* Drops the entries that the snapshot replaces. Restarts the log if it does not match the snapshot. */
 static int fit_to_snapshot(struct log *l, const struct log_config *config, struct error *e)
 {
     struct log_table *t = &l->table;
@@ -655,26 +680,20 @@ static int fit_to_snapshot(struct log *l, const struct log_config *config, struc
     if (t->last + 1 < first || log_table_term(t, first - 1) != config->before_term) {
         struct log_slot *slot = log_table_at(t, first - 1);
         if (slot == NULL || slot->type != LOG_LOST || slot->term != 0) {
-            return l->damaged
-                       ? error_set(
-                             e, Q_CORRUPT,
-                             "%s: the log is damaged and does not fit to the snapshot at index %" PRIu64,
-                             l->dir, first - 1)
-                   : config->read_only ? (log_table_restart(t, first, config->before_term), 0)
-                                       : begin_anew(l, first, config->before_term, e);
+            return restart_after_snapshot(l, config, e);
         }
-        slot->term = config->before_term; /* it is what the snapshot was made of */
+        slot->term = config->before_term; /* the snapshot has the term of this lost entry */
     }
     log_table_trim(t, first);
     return 0;
 }
 
-/* Makes what was read the start of what comes. */
+/* Prepares the log for writing at the position where the scan ended. */
 static int continue_log(struct log *l, const struct log_scan *r, struct error *e)
 {
     TRY(segment_pool_keep_ready(&l->pool, &l->segments, r->end, e));
-    continue_behind(l, &r->at);
-    /* Also puts a damaged slot right. */
+    continue_after(l, &r->at);
+    /* This also repairs a damaged slot. */
     return covered(l) < r->at.number ? save_mark_blocking(l, &r->at, e) : 0;
 }
 
@@ -695,21 +714,18 @@ static int read_log(struct opening *o, struct error *e)
         .damage = on_damage,
         .ctx = o,
     };
-    int rc = log_scan(&r, e);
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(log_scan(&r, e));
     o->report.torn_bytes = r.torn_bytes;
     if (l->frozen) {
-        continue_behind(l, &r.at);
-    } else if ((rc = continue_log(l, &r, e)) != 0) {
-        return rc;
+        continue_after(l, &r.at);
+    } else {
+        TRY(continue_log(l, &r, e));
     }
     return fit_to_snapshot(l, o->config, e);
 }
 
-/* The directory holds no segments: a new log, unless there was one. */
-static int log_begin(struct opening *o, bool marked, struct error *e)
+/* Begins a log in a directory without segments. Fails if the mark shows that there was a log. */
+static int begin_empty_log(struct opening *o, bool marked, struct error *e)
 {
     struct log *l = o->log;
     if (marked && newest_mark(l)->number > 0) {
@@ -722,27 +738,32 @@ static int log_begin(struct opening *o, bool marked, struct error *e)
     if (l->frozen) {
         return 0;
     }
-    TRY(marked ? 0 : make_mark(l, e));
-    return begin_anew(l, o->config->first_index, o->config->before_term, e);
+    if (!marked) {
+        TRY(make_mark(l, e));
+    }
+    return restart_log(l, o->config->first_index, o->config->before_term, e);
 }
 
 static int log_load(struct opening *o, struct error *e)
 {
     struct log *l = o->log;
     bool marked = false;
-    TRY(l->frozen ? 0 : dir_make(l->env, l->dir, e));
+    if (!l->frozen) {
+        TRY(dir_make(l->env, l->dir, e));
+    }
     TRY(open_mark(l, &marked, e));
     TRY(segment_pool_load(&l->pool, l->frozen, &l->segments, on_damage, o, e));
     if (list_empty(&l->segments)) {
-        return log_begin(o, marked, e);
+        return begin_empty_log(o, marked, e);
     }
-    return marked
-               ? read_log(o, e)
-               : error_set(
-                     e, Q_CORRUPT,
-                     "%s/durable is missing or damaged: nothing tells how far the log was durable, so this "
-                     "node must not vote any more: " META_REPLACE_IT,
-                     l->dir);
+    if (!marked) {
+        return error_set(
+            e, Q_CORRUPT,
+            "%s/durable is missing or damaged: nothing tells how far the log was durable, so this "
+            "node must not vote any more: " META_REPLACE_IT,
+            l->dir);
+    }
+    return read_log(o, e);
 }
 
 static uint64_t count_list(const struct list *list)
@@ -774,14 +795,11 @@ int log_open(const struct log_config *config, struct log **ret_log, struct log_r
              struct error *e)
 {
     struct opening o = {.config = config};
-    int rc = new_log(config, &o.log, e);
-    if (rc != 0) {
-        return rc;
-    }
-    rc = log_load(&o, e);
-    if (rc != 0) {
+    TRY(new_log(config, &o.log, e));
+    int rv = log_load(&o, e);
+    if (rv != 0) {
         free_log(o.log);
-        return rc;
+        return rv;
     }
     o.log->reported = o.log->durable;
     report_log(&o);
@@ -848,7 +866,7 @@ uint64_t log_index_within(const struct log *l, uint64_t bytes)
     return index <= l->durable + 1 ? index : l->durable + 1;
 }
 
-static int cold_room(struct log *l, size_t bytes, struct error *e)
+static int reserve_cold_buffer(struct log *l, size_t bytes, struct error *e)
 {
     if (bytes > l->cold_bytes) {
         free(l->cold);
@@ -858,7 +876,7 @@ static int cold_room(struct log *l, size_t bytes, struct error *e)
     return l->cold != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory to read a log entry back");
 }
 
-/* The record of a slot, from its segment. */
+/* Reads and verifies the record of SLOT from its segment. */
 static int read_back(struct log *l, uint64_t index, const struct log_slot *slot, struct log_entry *ret_entry,
                      struct error *e)
 {
@@ -867,10 +885,8 @@ static int read_back(struct log *l, uint64_t index, const struct log_slot *slot,
     size_t bytes = (size_t)((end - from + ENV_BLOCK - 1) / ENV_BLOCK * ENV_BLOCK), n, skip;
     struct log_entry entry;
     uint64_t chain;
-    int rc = cold_room(l, bytes, e);
-    if (rc != 0 || (rc = env_read(l->env, slot->segment->file, from, l->cold, bytes, &n, e)) != 0) {
-        return rc;
-    }
+    TRY(reserve_cold_buffer(l, bytes, e));
+    TRY(env_read(l->env, slot->segment->file, from, l->cold, bytes, &n, e));
     l->cold_reads++;
     skip = (size_t)(slot->offset - from);
     if (n < bytes || format_record_get(l->cold + skip, n - skip, &entry, &chain) != FORMAT_RECORD_GOOD ||
@@ -912,7 +928,8 @@ int log_get(struct log *l, uint64_t index, struct log_entry *ret_entry, struct e
 int log_append(struct log *l, uint64_t term, enum log_entry_type type, const void *p, uint32_t len,
                struct error *e)
 {
-    assert(!l->frozen && type >= LOG_COMMANDS && type <= LOG_CONFIGURATION);
+    assert(!l->frozen);
+    assert(type >= LOG_COMMANDS && type <= LOG_CONFIGURATION);
     if (len > SEGMENT_BYTES_MAX - HEADERS_BYTES) {
         return error_set(e, Q_TOO_BIG, "a log entry of %" PRIu32 " bytes is too large (at most %d)", len,
                          SEGMENT_BYTES_MAX - HEADERS_BYTES);
@@ -923,7 +940,8 @@ int log_append(struct log *l, uint64_t term, enum log_entry_type type, const voi
 
 void log_truncate(struct log *l, uint64_t index)
 {
-    assert(!l->frozen && index >= l->table.first);
+    assert(!l->frozen);
+    assert(index >= l->table.first);
     if (index > l->table.last) {
         return;
     }
@@ -931,6 +949,10 @@ void log_truncate(struct log *l, uint64_t index)
         l->next = index;
         l->truncated = true;
     }
+    /* A write in flight no longer counts for the dropped indexes. Otherwise:
+     * 1. Entry 42 is being written, and a new leader replaces it.
+     * 2. The old write completes, and this node acknowledges the new entry 42.
+     * 3. The node crashes, and restarts with the old entry 42. */
     for (unsigned i = 0; i < LOG_WRITES_MAX; i++) {
         if (l->groups[i].last >= index) {
             l->groups[i].last = index - 1;
@@ -1009,7 +1031,8 @@ void log_lose(struct log *l, uint64_t index)
 void log_skip(struct log *l, uint64_t index, uint64_t term)
 {
     struct log_slot *slot = log_table_at(&l->table, index);
-    assert(l->damaged && slot != NULL);
+    assert(l->damaged);
+    assert(slot != NULL);
     slot->term = term;
     log_table_trim(&l->table, index + 1);
 }
@@ -1030,7 +1053,7 @@ int log_reset(struct log *l, uint64_t next, uint64_t before_term, struct error *
     if (l->failed) {
         return error_set(e, Q_CLOSED, "the log has failed");
     }
-    TRY(begin_anew(l, next, before_term, e));
+    TRY(restart_log(l, next, before_term, e));
     retire_segments(l);
     return 0;
 }
@@ -1067,21 +1090,22 @@ enum log_wipe log_wipe(struct log *l, uint64_t index)
 
 bool log_idle(const struct log *l)
 {
-    return !under_way(l) && l->durable == l->table.last;
+    return !has_io_in_progress(l) && l->durable == l->table.last;
 }
 
 int log_seal(struct log *l, struct error *e)
 {
-    int rc = 0;
-    assert(log_idle(l) && !l->frozen && !l->failed);
-    while (rc == 0 && covered(l) < l->at.number) {
-        rc = save_mark_blocking(l, &l->at, e);
+    assert(log_idle(l));
+    assert(!l->frozen);
+    assert(!l->failed);
+    while (covered(l) < l->at.number) {
+        TRY(save_mark_blocking(l, &l->at, e));
     }
-    return rc;
+    return 0;
 }
 
-/* Of the slots on the disk the one that is behind. */
-static uint64_t marked(const struct log *l)
+/* The lower of the indexes in the two slots on disk. An index whose entry was replaced counts as 0. */
+static uint64_t marked_index(const struct log *l)
 {
     uint64_t least = UINT64_MAX;
     for (unsigned i = 0; i < MARK_SLOTS; i++) {
@@ -1112,7 +1136,7 @@ void log_stats(const struct log *l, struct log_stats *ret_stats)
         .cold_reads = l->cold_reads,
         .cached_from = l->table.cached_from,
         .reported = l->reported,
-        .marked = marked(l),
+        .marked = marked_index(l),
     };
 }
 

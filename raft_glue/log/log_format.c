@@ -12,7 +12,7 @@ enum { SEGMENT_VERSION = 1, SEGMENT_BEGINS = 1, GROUP_HASHED = 64, RECORD_CHAINE
 
 static const char segment_magic[8] = "QRTSEGMT", mark_magic[8] = "QRTMARK1", group_magic[4] = "QRTG";
 
-/* The N fields of STRUCT_ from OFFSET on, all of them u64: log_format.h has them in the order of the disk. */
+/* Encodes N u64 fields of STRUCT_, from OFFSET on. log_format.h declares them in the order of the disk. */
 static void put_u64s(uint8_t *to, const void *struct_, size_t offset, unsigned n)
 {
     for (unsigned i = 0; i < n; i++) {

@@ -9,40 +9,39 @@
 
 /* Groups and records of one segment, whether they belong to the log or not */
 
-/* A group whose header is whole, or, if not PROVED, looks like one: its segment has lost its salt. */
+/* A group with a whole header. If its segment has lost its salt, the header's hash cannot be verified. */
 struct found_group {
     struct format_group head;
-    uint64_t chain; /* behind the header */
+    uint64_t chain; /* the chain after the header */
     const uint8_t *bytes;
     struct segment *segment;
     uint64_t offset;
-    bool proved;
+    bool is_verified;
 };
 
-/* The records of a group, one after the other. */
+/* An iterator over the records of a group. */
 struct records {
     const struct found_group *found;
-    uint32_t at;     /* how many have passed */
-    uint64_t offset; /* of the next one, in the segment */
-    uint64_t chain;  /* behind those that have passed */
-    bool blind;      /* it is not known: the next record was found by searching */
+    uint32_t at;           /* number of records that were read */
+    uint64_t offset;       /* of the next one, in the segment */
+    uint64_t chain;        /* the chain after those records */
+    bool is_chain_unknown; /* true if the next record was found by a search */
 };
 
-/* From the best one on. */
+/* Ordered from best to worst. */
 enum record_state {
     RECORD_END,
     RECORD_GOOD, /* checksums are good, and the chain is that of the records before */
-    /* The payload is damaged. What the header says is right if the chain behind all records is: it is part of
-       it. */
+    /* The payload is damaged. The header is part of the chain, so it is right if the chain after all records
+     * is. */
     RECORD_BAD,
-    RECORD_LOST, /* nothing of it is known, nor of what follows in this group */
+    RECORD_LOST, /* the header is damaged; the later records of the group are unknown too */
 };
 
-/* Reads S into memory, in the place of the segment before. What the file does not have any more is zeros. */
-static int log_scan_load(struct log_scan *r, struct segment *s, struct error *e)
+/* Reads S into the buffer, which holds one segment at a time. Bytes that the file lacks read as zeros. */
+static int load_segment(struct log_scan *r, struct segment *s, struct error *e)
 {
     size_t n = 0;
-    int rc = 0;
     if (r->loaded == s) {
         return 0;
     }
@@ -52,21 +51,18 @@ static int log_scan_load(struct log_scan *r, struct segment *s, struct error *e)
             return error_set(e, Q_NOMEM, "out of memory to read a segment of %" PRIu64 " bytes",
                              s->head.bytes);
         }
-        rc = env_read(r->env, s->file, 0, r->bytes, s->head.bytes, &n, e);
-        if (rc != 0) {
-            return rc;
-        }
+        TRY(env_read(r->env, s->file, 0, r->bytes, s->head.bytes, &n, e));
         memset(r->bytes + n, 0, s->head.bytes - n);
     }
     r->loaded = s;
     return 0;
 }
 
-/* Whether a group's header stands at OFFSET of the segment that was loaded last. */
+/* True if there is a group's header at OFFSET of the loaded segment. */
 static bool group_at(const struct log_scan *r, uint64_t offset, struct found_group *ret_found)
 {
     struct segment *s = r->loaded;
-    struct found_group found = {.segment = s, .offset = offset, .proved = !s->damaged};
+    struct found_group found = {.segment = s, .offset = offset, .is_verified = !s->damaged};
     if (offset >= s->head.bytes) {
         return false;
     }
@@ -85,34 +81,34 @@ static struct records records_of(const struct found_group *found)
         .found = found, .offset = found->offset + FORMAT_GROUP_BYTES, .chain = found->chain};
 }
 
-/* Fills RET_ENTRY, which borrows from the segment, for GOOD and BAD ones, and RET_OFFSET, where the record is
- * in its segment, but for the END. After LOST or END comes nothing more. */
+/* Reads the next record. Fills RET_ENTRY, which borrows from the segment, for GOOD and BAD. Fills RET_OFFSET,
+ * the record's offset in its segment, except for END. The iterator does not advance after LOST or END. */
 static enum record_state next_record(struct records *records, struct log_entry *ret_entry,
                                      uint64_t *ret_offset)
 {
     const struct found_group *found = records->found;
-    uint64_t at = records->offset - found->offset, said;
+    uint64_t at = records->offset - found->offset, stored_chain;
     struct log_entry entry;
     if (records->at == found->head.records) {
         return RECORD_END;
     }
     *ret_offset = records->offset;
     enum format_record_state state =
-        format_record_get(found->bytes + at, found->head.bytes - at, &entry, &said);
+        format_record_get(found->bytes + at, found->head.bytes - at, &entry, &stored_chain);
     if (state == FORMAT_RECORD_LOST || entry.index != found->head.first + records->at ||
-        (state == FORMAT_RECORD_GOOD && !records->blind &&
-         format_record_chain(&entry, records->chain) != said)) {
+        (state == FORMAT_RECORD_GOOD && !records->is_chain_unknown &&
+         format_record_chain(&entry, records->chain) != stored_chain)) {
         return RECORD_LOST;
     }
-    records->blind = false;
+    records->is_chain_unknown = false;
     records->at++;
     records->offset += FORMAT_RECORD_BYTES + entry.len;
-    records->chain = said;
+    records->chain = stored_chain;
     *ret_entry = entry;
     return state == FORMAT_RECORD_GOOD ? RECORD_GOOD : RECORD_BAD;
 }
 
-/* Passes the records up to one that is worse than WORST; false if there is one. */
+/* Reads records until one is worse than WORST. Returns true if none is. */
 static bool walk(struct records *records, enum record_state worst)
 {
     struct log_entry entry;
@@ -124,45 +120,45 @@ static bool walk(struct records *records, enum record_state worst)
     return state == RECORD_END;
 }
 
-/* Whether the records that come lead to CHAIN: then what BAD ones say is right. */
-static bool lead_to(struct records records, uint64_t chain)
+/* True if the remaining records lead to CHAIN. The headers of BAD records are then right. */
+static bool records_lead_to(struct records records, uint64_t chain)
 {
     return walk(&records, RECORD_BAD) && records.chain == chain;
 }
 
-/* Moves behind what is damaged here, to the next place from which the records lead to CHAIN. False: none. A
- * client cannot imitate a record with its payload: it would have to say the chain that the one after it was
- * made with. */
+/* Skips the damage at the current position, up to the next record from which the records lead to CHAIN.
+ * Returns false if there is none. A client cannot imitate a record with its payload: it would have to know
+ * the chain from which the following record was computed. */
 static bool find_record(struct records *records, uint64_t chain)
 {
     const struct found_group *found = records->found;
     uint64_t end = found->offset + found->head.bytes;
     for (uint64_t offset = records->offset + 1; offset + FORMAT_RECORD_BYTES <= end; offset++) {
         struct log_entry entry;
-        uint64_t said;
+        uint64_t stored_chain;
         const uint8_t *p = found->bytes + (offset - found->offset);
-        if (format_record_get(p, end - offset, &entry, &said) != FORMAT_RECORD_GOOD ||
+        if (format_record_get(p, end - offset, &entry, &stored_chain) != FORMAT_RECORD_GOOD ||
             entry.index <= found->head.first + records->at ||
             entry.index >= found->head.first + found->head.records) {
             continue;
         }
-        struct records behind = {
+        struct records following = {
             .found = found,
             .at = (uint32_t)(entry.index - found->head.first) + 1,
             .offset = offset + FORMAT_RECORD_BYTES + entry.len,
-            .chain = said,
+            .chain = stored_chain,
         };
-        if (lead_to(behind, chain)) {
-            records->at = behind.at - 1;
+        if (records_lead_to(following, chain)) {
+            records->at = following.at - 1;
             records->offset = offset;
-            records->blind = true;
+            records->is_chain_unknown = true;
             return true;
         }
     }
     return false;
 }
 
-/* What belongs to the log */
+/* Groups that belong to the log */
 
 static void report_damage(struct log_scan *r, const struct segment *s, uint64_t offset, const char *what)
 {
@@ -179,20 +175,20 @@ static struct segment *segment_after(const struct log_scan *r, const struct segm
     return s->link.next == r->segments ? NULL : CONTAINER_OF(s->link.next, struct segment, link);
 }
 
-/* Whether FOUND continues what was read so far. */
+/* True if FOUND continues the groups that were read so far. */
 static bool is_next(const struct log_scan *r, const struct found_group *found)
 {
     return found->head.number == r->at.number + 1 && found->head.chain == r->at.chain;
 }
 
-/* Whether the term of an entry may be TERM: it is, or it is lost. */
+/* True if the entry at INDEX has TERM, or its term is lost. */
 static bool may_have_term(const struct log_table *t, uint64_t index, uint64_t term)
 {
     const struct log_slot *slot = log_table_at(t, index);
     return log_table_term(t, index) == term || (slot != NULL && slot->type == LOG_LOST && slot->term == 0);
 }
 
-/* What a later group says of the term of an entry that is lost. */
+/* Sets the term of a lost entry, if that term is unknown. */
 static void learn_term(struct log_table *t, uint64_t index, uint64_t term)
 {
     struct log_slot *slot = log_table_at(t, index);
@@ -201,7 +197,10 @@ static void learn_term(struct log_table *t, uint64_t index, uint64_t term)
     }
 }
 
-/* Whether the next group is known to have been durable. */
+/* True if the next group is known to have been durable. Such a group is never cut off. Otherwise:
+ * 1. The leader and this node have entry 42 durably, and its write is acknowledged.
+ * 2. The entry is damaged here. The next start takes it for a torn tail, and cuts it off.
+ * 3. This node votes for the third node, which lacks entry 42, and the write is lost. */
 static bool next_was_durable(const struct log_scan *r)
 {
     const struct log_table *t = r->table;
@@ -209,8 +208,8 @@ static bool next_was_durable(const struct log_scan *r)
     return r->durable > r->at.number || !known;
 }
 
-/* A group that fits into the log as the table has it. What is not even that was never written. */
-static bool fits(const struct log_scan *r, const struct format_group *head)
+/* True if the group continues or truncates the entries in the table. The log never wrote any other group. */
+static bool fits_table(const struct log_scan *r, const struct format_group *head)
 {
     const struct log_table *t = r->table;
     return head->first > 0 && head->first <= t->last + 1 &&
@@ -219,14 +218,14 @@ static bool fits(const struct log_scan *r, const struct format_group *head)
 
 static int push_lost_below(struct log_table *t, uint64_t index, struct error *e)
 {
-    int rc = 0;
-    while (rc == 0 && t->last + 1 < index) {
-        rc = log_table_push_lost(t, 0, e);
+    while (t->last + 1 < index) {
+        TRY(log_table_push_lost(t, 0, e));
     }
-    return rc;
+    return 0;
 }
 
-static int join(struct log_scan *r, uint64_t index, uint64_t term, struct error *e)
+/* Makes the table end with entry INDEX of TERM. Entries that it lacks up to there become a hole. */
+static int continue_table_at(struct log_scan *r, uint64_t index, uint64_t term, struct error *e)
 {
     struct log_table *t = r->table;
     uint64_t from = t->last + 1;
@@ -239,7 +238,7 @@ static int join(struct log_scan *r, uint64_t index, uint64_t term, struct error 
         bool same = log_table_term(t, index) == term && (slot == NULL || slot->type != LOG_LOST);
         log_table_truncate(t, index + 1);
         if (same) {
-            return 0; /* what was lost had been replaced since, or ended here */
+            return 0; /* the lost groups were replaced since, or they ended here */
         }
         log_table_truncate(t, index);
         from = index;
@@ -248,11 +247,11 @@ static int join(struct log_scan *r, uint64_t index, uint64_t term, struct error 
     if (t->last < index) {
         TRY(log_table_push_lost(t, term, e));
     }
-    log_table_at(t, from)->detached = from > t->first; /* what is before the log is committed */
+    log_table_at(t, from)->detached = from > t->first; /* entries before the log are committed */
     return 0;
 }
 
-/* What stands in a group that is next: entries, or the holes that they have left. */
+/* Adds the records of the next group to the table: entries, or holes for damaged ones. */
 static int take_records(struct log_scan *r, const struct found_group *found, const uint64_t *end_chain,
                         struct error *e)
 {
@@ -261,11 +260,10 @@ static int take_records(struct log_scan *r, const struct found_group *found, con
     struct log_entry entry;
     uint64_t offset;
     enum record_state state;
-    int rc = 0;
-    for (; rc == 0 && (state = next_record(&records, &entry, &offset)) != RECORD_END; before = records) {
+    for (; (state = next_record(&records, &entry, &offset)) != RECORD_END; before = records) {
         if (state == RECORD_GOOD) {
-            rc = log_table_push(t, &entry, e);
-            struct log_slot *slot = rc == 0 ? log_table_at(t, entry.index) : NULL;
+            TRY(log_table_push(t, &entry, e));
+            struct log_slot *slot = log_table_at(t, entry.index);
             if (slot != NULL) {
                 slot->segment = found->segment;
                 slot->offset = offset;
@@ -275,22 +273,22 @@ static int take_records(struct log_scan *r, const struct found_group *found, con
         char what[64];
         snprintf(what, sizeof what, "the record of index %" PRIu64 " is damaged", t->last + 1);
         report_damage(r, found->segment, offset, what);
-        if (state == RECORD_BAD && end_chain != NULL && lead_to(records, *end_chain)) {
-            rc = log_table_push_lost(t, entry.term, e);
+        if (state == RECORD_BAD && end_chain != NULL && records_lead_to(records, *end_chain)) {
+            TRY(log_table_push_lost(t, entry.term, e));
             continue;
         }
         records = before;
         if (end_chain == NULL || !find_record(&records, *end_chain)) {
             break;
         }
-        rc = push_lost_below(t, found->head.first + records.at, e);
+        TRY(push_lost_below(t, found->head.first + records.at, e));
     }
-    return rc != 0 ? rc : push_lost_below(t, found->head.first + found->head.records, e);
+    return push_lost_below(t, found->head.first + found->head.records, e);
 }
 
-/* Takes a group that is next into the table. CHAIN is the one behind its last record, if that is KNOWN. */
-static int log_scan_take(struct log_scan *r, const struct found_group *found, bool known, uint64_t chain,
-                         struct error *e)
+/* Adds the next group to the table. If KNOWN, CHAIN is the chain after its last record. */
+static int take_group(struct log_scan *r, const struct found_group *found, bool known, uint64_t chain,
+                      struct error *e)
 {
     const struct format_group *head = &found->head;
     struct log_table *t = r->table;
@@ -321,28 +319,28 @@ static int log_scan_take(struct log_scan *r, const struct found_group *found, bo
     return 0;
 }
 
-/* Whether the records of a group, as far as they are there, lead to CHAIN. */
-static bool leads_to(const struct found_group *found, uint64_t chain)
+/* True if the readable records of a group lead to CHAIN. */
+static bool group_leads_to(const struct found_group *found, uint64_t chain)
 {
     struct records records = records_of(found);
     return walk(&records, RECORD_BAD) ? records.chain == chain : find_record(&records, chain);
 }
 
-/* The chain after a group that has lost records, from the next group or the mark. */
-static int chain_behind(struct log_scan *r, const struct found_group *found, uint64_t *ret_chain,
-                        bool *ret_known, struct error *e)
+/* Finds the chain after a group that has lost records, in the next group or the mark. */
+static int find_chain_after(struct log_scan *r, const struct found_group *found, uint64_t *ret_chain,
+                            bool *ret_known, struct error *e)
 {
     uint64_t end = found->offset + found->head.bytes, number = found->head.number;
     struct segment *s = found->segment, *after = segment_after(r, s);
     struct found_group next;
-    int rc = 0;
     bool known = group_at(r, end, &next) && next.head.number == number + 1;
     if (!known && after != NULL && after->head.sequence == s->head.sequence + 1) {
-        rc = log_scan_load(r, after, e);
-        known = rc == 0 && group_at(r, ENV_BLOCK, &next) && next.head.number == number + 1;
-        rc = rc != 0 ? rc : log_scan_load(r, s, e);
-        /* It may be left over from a write that did not count, unless it says or shows that it follows. */
-        known = rc == 0 && known && (next.head.durable == number || leads_to(found, next.head.chain));
+        TRY(load_segment(r, after, e));
+        known = group_at(r, ENV_BLOCK, &next) && next.head.number == number + 1;
+        TRY(load_segment(r, s, e));
+        /* That group may be left from a write that never counted, unless its durable field or its chain shows
+         * that it follows FOUND. */
+        known = known && (next.head.durable == number || group_leads_to(found, next.head.chain));
     }
     if (known) {
         *ret_chain = next.head.chain;
@@ -351,18 +349,18 @@ static int chain_behind(struct log_scan *r, const struct found_group *found, uin
         known = true;
     }
     *ret_known = known;
-    return rc;
+    return 0;
 }
 
-/* Whether a group may be taken for one: in a segment without salt there must be records, and all of them lead
- * on from the header. */
+/* True if FOUND is credible as a group. In a segment without salt it must have records, and all of them must
+ * continue the chain of its header. */
 static bool is_consistent(const struct found_group *found)
 {
     struct records records = records_of(found);
-    return found->proved || (found->head.records > 0 && walk(&records, RECORD_GOOD));
+    return found->is_verified || (found->head.records > 0 && walk(&records, RECORD_GOOD));
 }
 
-/* The place before a group, as its header says it. */
+/* The position before a group, according to its header. */
 static struct format_mark before_group(const struct found_group *found)
 {
     return (struct format_mark){
@@ -376,9 +374,9 @@ static struct format_mark before_group(const struct found_group *found)
     };
 }
 
-/* Where the log starts: r->at, r->end and the table. Only a segment in which it does not begin anew needs its
- * first group for that. */
-static int log_scan_start(struct log_scan *r, struct error *e)
+/* Sets r->at, r->end and the table to the start of the log. Reads the first group only if neither the
+ * segment's header nor the mark has that position. */
+static int find_start(struct log_scan *r, struct error *e)
 {
     struct segment *s = CONTAINER_OF(r->segments->next, struct segment, link);
     const struct format_segment *head = &s->head;
@@ -396,12 +394,9 @@ static int log_scan_start(struct log_scan *r, struct error *e)
         r->at.sequence = head->sequence;
         r->at.end = ENV_BLOCK;
     } else {
-        int rc = log_scan_load(r, s, e);
-        if (rc != 0) {
-            return rc;
-        }
+        TRY(load_segment(r, s, e));
         if (!group_at(r, ENV_BLOCK, &found) || found.head.first == 0 || !is_consistent(&found)) {
-            /* Where it starts is lost with it; the snapshot says what is needed. */
+            /* The start is lost with this group. The log is needed from the end of the snapshot on. */
             r->at.index = r->table->first - 1;
             r->at.term = r->table->before_term;
             return 0;
@@ -413,62 +408,62 @@ static int log_scan_start(struct log_scan *r, struct error *e)
         snprintf(what, sizeof what, "the entries %" PRIu64 " to %" PRIu64 " before this segment are missing",
                  r->table->first, r->at.index);
         report_damage(r, s, 0, what);
-        return join(r, r->at.index, r->at.term, e);
+        return continue_table_at(r, r->at.index, r->at.term, e);
     }
     log_table_restart(r->table, r->at.index + 1, r->at.term);
     return 0;
 }
 
-/* Looks for the next group at OFFSET of S. What is not whole is a tear if it was not known to be durable. */
-static int log_scan_look(struct log_scan *r, struct segment *s, uint64_t offset, bool *ret_taken,
-                         struct error *e)
+/* Looks for the next group at OFFSET of S. An incomplete group is torn, unless it is known to have been
+ * durable. */
+static int try_next_group(struct log_scan *r, struct segment *s, uint64_t offset, bool *ret_taken,
+                          struct error *e)
 {
     struct found_group found;
-    int rc = log_scan_load(r, s, e);
     *ret_taken = false;
-    if (rc != 0 || !group_at(r, offset, &found) || !is_next(r, &found) || !is_consistent(&found)) {
-        return rc;
+    TRY(load_segment(r, s, e));
+    if (!group_at(r, offset, &found) || !is_next(r, &found) || !is_consistent(&found)) {
+        return 0;
     }
     struct records records = records_of(&found);
     bool whole = walk(&records, RECORD_GOOD), known = whole;
     uint64_t chain = whole ? records.chain : 0;
-    *ret_taken = fits(r, &found.head) && (whole || next_was_durable(r));
+    *ret_taken = fits_table(r, &found.head) && (whole || next_was_durable(r));
     if (!*ret_taken) {
+        assert(r->n_torn < sizeof r->torn / sizeof r->torn[0]);
         r->torn[r->n_torn++] = (struct log_torn){.segment = s, .offset = offset};
         return 0;
     }
-    rc = whole ? 0 : chain_behind(r, &found, &chain, &known, e);
-    return rc == 0 ? log_scan_take(r, &found, known, chain, e) : rc;
+    if (!whole) {
+        TRY(find_chain_after(r, &found, &chain, &known, e));
+    }
+    return take_group(r, &found, known, chain, e);
 }
 
-/* Reads groups until neither place holds the next one. */
+/* Reads groups until the next one is neither after the last one nor at the start of the next segment. */
 static int read_groups(struct log_scan *r, struct error *e)
 {
     bool taken;
-    int rc;
     do {
         struct segment *s = r->end, *next = segment_after(r, s);
         r->n_torn = 0;
-        rc = log_scan_look(r, s, r->at.end, &taken, e);
-        if (rc == 0 && !taken && next != NULL) {
-            rc = log_scan_look(r, next, ENV_BLOCK, &taken, e);
+        TRY(try_next_group(r, s, r->at.end, &taken, e));
+        if (!taken && next != NULL) {
+            TRY(try_next_group(r, next, ENV_BLOCK, &taken, e));
         }
-    } while (rc == 0 && taken);
-    return rc;
+    } while (taken);
+    return 0;
 }
 
-/* Whole group headers after the end say how far the log was durable. */
+/* Reads the group headers after the end. Their durable fields show how far the log was durable. */
 static int read_claims(struct log_scan *r, struct error *e)
 {
     uint64_t offset = r->at.end;
     for (struct segment *s = r->end; s != NULL; s = segment_after(r, s), offset = ENV_BLOCK) {
-        int rc = log_scan_load(r, s, e);
-        if (rc != 0) {
-            return rc;
-        }
+        TRY(load_segment(r, s, e));
         for (; offset < s->head.bytes; offset += ENV_BLOCK) {
             struct found_group found;
-            if (group_at(r, offset, &found) && found.proved) {
+            if (group_at(r, offset, &found) && found.is_verified) {
                 if (found.head.durable > r->durable) {
                     r->durable = found.head.durable;
                     r->claim = found.head;
@@ -480,7 +475,7 @@ static int read_claims(struct log_scan *r, struct error *e)
     return 0;
 }
 
-/* Says where the next group should be, which was durable. */
+/* Reports the position of the next group, which was durable and is lost. */
 static void report_lost_group(struct log_scan *r)
 {
     struct segment *s = r->end, *next = segment_after(r, s);
@@ -496,8 +491,8 @@ static void report_lost_group(struct log_scan *r)
     report_damage(r, s, offset, what);
 }
 
-/* If the entries of a term stand on both sides of a hole, the leader of that term had them all: so they are
- * of that term, and what is below belongs to what is above. */
+/* If the entries on both sides of a hole have the same term, the leader of that term had them all. So the
+ * lost entries have that term too, and the hole is not detached. */
 static void learn_from_neighbours(struct log_table *t)
 {
     for (uint64_t from = t->first, to; t->lost > 0 && from <= t->last; from = to + 1) {
@@ -522,40 +517,41 @@ static void learn_from_neighbours(struct log_table *t)
 
 static_assert(LOG_WRITES_MAX == 2, "of groups in flight, all but the first may stay behind a cut");
 
-/* Whether FOUND is known to have counted: see resync(). */
-static int counts(struct log_scan *r, const struct found_group *found, bool *ret_counts, struct error *e)
+/* Sets *RET_COUNTED if FOUND is known to have been part of the log: see resync(). */
+static int check_group_counted(struct log_scan *r, const struct found_group *found, bool *ret_counted,
+                               struct error *e)
 {
     struct segment *s = found->segment, *after = segment_after(r, s);
     struct found_group next;
     uint64_t end = found->offset + found->head.bytes;
-    int rc = 0;
-    *ret_counts = found->head.number == found->head.durable + 1 ||
-                  (found->head.number == r->mark->number && s->head.sequence == r->mark->sequence &&
-                   end == r->mark->end);
-    for (uint64_t offset = end; !*ret_counts && offset < s->head.bytes; offset += ENV_BLOCK) {
-        *ret_counts = group_at(r, offset, &next) && next.proved && next.head.number > found->head.number;
+    *ret_counted = found->head.number == found->head.durable + 1 ||
+                   (found->head.number == r->mark->number && s->head.sequence == r->mark->sequence &&
+                    end == r->mark->end);
+    for (uint64_t offset = end; !*ret_counted && offset < s->head.bytes; offset += ENV_BLOCK) {
+        *ret_counted =
+            group_at(r, offset, &next) && next.is_verified && next.head.number > found->head.number;
     }
     struct records records = records_of(found);
-    if (!*ret_counts && after != NULL && walk(&records, RECORD_BAD)) {
-        rc = log_scan_load(r, after, e); /* in the place of what FOUND points to */
-        *ret_counts = rc == 0 && group_at(r, ENV_BLOCK, &next) &&
-                      next.head.number == found->head.number + 1 && next.head.chain == records.chain;
-        rc = rc != 0 ? rc : log_scan_load(r, s, e);
+    if (!*ret_counted && after != NULL && walk(&records, RECORD_BAD)) {
+        TRY(load_segment(r, after, e)); /* overwrites the bytes that FOUND points to */
+        *ret_counted = group_at(r, ENV_BLOCK, &next) && next.head.number == found->head.number + 1 &&
+                       next.head.chain == records.chain;
+        TRY(load_segment(r, s, e));
     }
-    return rc;
+    return 0;
 }
 
 static int continue_before(struct log_scan *r, const struct found_group *found, struct error *e)
 {
     r->at = before_group(found);
     r->end = found->segment;
-    return join(r, r->at.index, r->at.term, e);
+    return continue_table_at(r, r->at.index, r->at.term, e);
 }
 
 static int continue_at_mark(struct log_scan *r, struct error *e)
 {
     r->at = *r->mark;
-    /* The last segment that is not behind it; of an earlier one than the mark's nothing is left to read. */
+    /* Find the last segment up to the mark's. If it is an earlier one, nothing in it is left to read. */
     LIST_EACH (r->segments, item) {
         struct segment *s = CONTAINER_OF(item, struct segment, link);
         if (s->head.sequence <= r->mark->sequence) {
@@ -563,47 +559,42 @@ static int continue_at_mark(struct log_scan *r, struct error *e)
         }
     }
     r->at.end = r->end->head.sequence == r->mark->sequence ? r->mark->end : r->end->head.bytes;
-    return join(r, r->at.index, r->at.term, e);
+    return continue_table_at(r, r->at.index, r->at.term, e);
 }
 
-static bool behind_mark(const struct log_scan *r, const struct segment *s, uint64_t offset)
+static bool is_after_mark(const struct log_scan *r, const struct segment *s, uint64_t offset)
 {
     return r->mark->number > r->at.number &&
            (s->head.sequence > r->mark->sequence ||
             (s->head.sequence == r->mark->sequence && offset >= r->mark->end));
 }
 
-/* The next group of R is lost, and it was durable. Sets `at` and `end` to the place before the next group
- * that is known to be of this log, or to the mark, whichever comes first. Errors: Q_IO, Q_NOMEM.
+/* The next group of R is lost, and it was durable. Sets `at` and `end` to the position before the next group
+ * that is known to be part of this log, or to the mark, whichever comes first. Errors: Q_IO, Q_NOMEM.
  *
- * Behind the place where a log was cut once there may stand a group that never counted: it was written at the
- * same time as one that tore. It has a good header and a number that was given again. Such a group
- *   - was made while the one before it was not durable (it says so itself),
- *   - has no neighbour that its chain leads to: the one before was overwritten with zeros, and there are at
- *     most LOG_WRITES_MAX in flight,
- *   - is the last in its segment: the log went on before it, and would have overwritten it otherwise.
- * A group of which one of the three is not true counts. */
+ * After a position where the log was once cut, there may be a group that never counted: it was written at the
+ * same time as a group that tore. It has a good header, and its number was used again. Such a group
+ *   - was made while the previous group was not durable (its durable field shows that),
+ *   - has no neighbour that its chain leads to: the previous group was overwritten with zeros, and at most
+ *     LOG_WRITES_MAX are in flight,
+ *   - is the last in its segment: the log continued before it, and would have overwritten it otherwise.
+ * A group counts if one of these three statements is false for it. */
 static int resync(struct log_scan *r, struct error *e)
 {
     struct found_group found, last = {0};
     bool good = false, claimed = false;
     uint64_t offset = r->at.end;
-    int rc = 0;
     for (struct segment *s = r->end; s != NULL; s = segment_after(r, s), offset = ENV_BLOCK) {
-        if ((rc = log_scan_load(r, s, e)) != 0) {
-            return rc;
-        }
+        TRY(load_segment(r, s, e));
         for (; offset < s->head.bytes; offset += ENV_BLOCK) {
-            if (behind_mark(r, s, offset)) {
+            if (is_after_mark(r, s, offset)) {
                 return continue_at_mark(r, e);
             }
-            if (!group_at(r, offset, &found) || !found.proved || found.head.number <= r->at.number + 1 ||
+            if (!group_at(r, offset, &found) || !found.is_verified || found.head.number <= r->at.number + 1 ||
                 found.head.first == 0) {
                 continue;
             }
-            if ((rc = counts(r, &found, &good, e)) != 0) {
-                return rc;
-            }
+            TRY(check_group_counted(r, &found, &good, e));
             if (good) {
                 return continue_before(r, &found, e);
             }
@@ -617,78 +608,87 @@ static int resync(struct log_scan *r, struct error *e)
         return continue_at_mark(r, e);
     }
     if (r->durable <= r->at.number) {
-        return join(r, r->known_index, r->known_term, e);
+        return continue_table_at(r, r->known_index, r->known_term, e);
     }
-    /* Whether the one that says so counted or not: it says, too, how far the log went then. It may stand in a
-     * place that is not its own, and not behind this one. */
+    /* Use the header that showed the loss, whether its group counted or not: it also shows where the log
+     * ended at that time. The loop has not found it if it was written to a wrong place, before this
+     * position. */
     if (claimed) {
         return continue_before(r, &last, e);
     }
     r->at.number = r->claim.number - 1;
     r->at.chain = r->claim.chain;
-    return join(r, r->claim.first - 1, r->claim.before_term, e);
+    return continue_table_at(r, r->claim.first - 1, r->claim.before_term, e);
 }
 
-/* What a killed process wrote may be read back although it is not on the disk, and a sync would not show
- * that: if an earlier one has failed, the pages count as clean (Rebello et al., "Can Applications Recover
- * from fsync Failures?", ATC'20). So nothing that was read counts before it is written again. What the mark
- * had reached was durable already. */
+/* Writes the groups after the mark again; those up to the mark were already durable. A sync is not enough:
+ * after a failed sync the pages count as clean (Rebello et al., "Can Applications Recover from fsync
+ * Failures?", ATC'20). Otherwise:
+ * 1. The write of entry 42 fails, but stays in the page cache. The process stops.
+ * 2. The next start reads entry 42 from the cache, and acknowledges it.
+ * 3. The machine loses power, and the entry is gone. */
 static int write_again(struct log_scan *r, struct error *e)
 {
-    int rc = 0;
     LIST_EACH (r->segments, item) {
         struct segment *s = CONTAINER_OF(item, struct segment, link);
         uint64_t from = s->head.sequence == r->mark->sequence ? r->mark->end : ENV_BLOCK;
         uint64_t to = s->head.sequence == r->at.sequence ? r->at.end : s->head.bytes;
-        if (rc != 0 || s->head.sequence > r->at.sequence) {
+        if (s->head.sequence > r->at.sequence) {
             break;
         }
         if (s->head.sequence >= r->mark->sequence && from < to) {
-            rc = log_scan_load(r, s, e);
-            rc = rc == 0 ? env_write(r->env, s->file, from, r->bytes + from, to - from, e) : rc;
+            TRY(load_segment(r, s, e));
+            TRY(env_write(r->env, s->file, from, r->bytes + from, to - from, e));
         }
     }
-    return rc;
+    return 0;
 }
 
-/* A torn group at the end must not become whole later, when an equal write to the same place tears in turn:
- * its header goes for good. */
+/* Makes the entries that were read durable, and erases the headers of torn groups. A torn group could
+ * otherwise become whole later, when an equal write to the same place tears too. */
 static int make_durable(struct log_scan *r, struct error *e)
 {
     alignas(ENV_BLOCK) static const uint8_t zeros[ENV_BLOCK];
-    int rc = write_again(r, e);
-    for (unsigned i = 0; rc == 0 && i < r->n_torn; i++) {
-        rc = env_write(r->env, r->torn[i].segment->file, r->torn[i].offset, zeros, ENV_BLOCK, e);
+    assert(!r->frozen);
+    assert(!r->damaged);
+    TRY(write_again(r, e));
+    for (unsigned i = 0; i < r->n_torn; i++) {
+        TRY(env_write(r->env, r->torn[i].segment->file, r->torn[i].offset, zeros, ENV_BLOCK, e));
     }
-    return rc;
+    return 0;
+}
+
+/* Reads groups up to the end of the log, and continues after each lost group. */
+static int read_to_end(struct log_scan *r, struct error *e)
+{
+    TRY(find_start(r, e));
+    TRY(read_groups(r, e));
+    TRY(read_claims(r, e));
+    TRY(read_groups(r, e)); /* the claims may show that an incomplete group was durable */
+    while (next_was_durable(r)) {
+        report_lost_group(r);
+        TRY(resync(r, e));
+        TRY(read_groups(r, e));
+    }
+    return 0;
 }
 
 int log_scan(struct log_scan *r, struct error *e)
 {
-    bool looked = false;
     LIST_EACH (r->segments, item) {
         uint64_t bytes = CONTAINER_OF(item, struct segment, link)->head.bytes;
         r->largest = bytes > r->largest ? bytes : r->largest;
     }
     r->durable = r->mark->number;
-    int rc = log_scan_start(r, e);
-    while (rc == 0 && (rc = read_groups(r, e)) == 0) {
-        if (!looked) {
-            looked = true;
-            rc = read_claims(r, e);
-        } else if (next_was_durable(r)) {
-            report_lost_group(r);
-            rc = resync(r, e);
-        } else {
-            break;
-        }
-    }
+    int rv = read_to_end(r, e);
     learn_term(r->table, r->known_index, r->known_term);
     if (r->damaged) {
-        r->torn_bytes = 0; /* it cannot be distinguished from damage */
+        r->torn_bytes = 0; /* a torn tail cannot be distinguished from damage */
         learn_from_neighbours(r->table);
     }
-    rc = rc == 0 && !r->frozen && !r->damaged ? make_durable(r, e) : rc;
+    if (rv == 0 && !r->frozen && !r->damaged) {
+        rv = make_durable(r, e);
+    }
     free(r->bytes);
-    return rc;
+    return rv;
 }

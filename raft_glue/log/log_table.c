@@ -77,8 +77,8 @@ int log_table_push(struct log_table *t, const struct log_entry *entry, struct er
 {
     uint8_t *payload = NULL;
     assert(entry->index == t->last + 1);
-    if (t->last + 1 - t->first == t->capacity && log_table_grow(t, e) != 0) {
-        return Q_NOMEM;
+    if (t->last + 1 - t->first == t->capacity) {
+        TRY(log_table_grow(t, e));
     }
     if (entry->len > 0) {
         payload = malloc(entry->len);
@@ -102,9 +102,7 @@ int log_table_push(struct log_table *t, const struct log_entry *entry, struct er
 int log_table_push_lost(struct log_table *t, uint64_t term, struct error *e)
 {
     struct log_entry entry = {.index = t->last + 1, .term = term, .type = LOG_LOST};
-    if (log_table_push(t, &entry, e) != 0) {
-        return Q_NOMEM;
-    }
+    TRY(log_table_push(t, &entry, e));
     t->lost++;
     return 0;
 }
@@ -112,7 +110,9 @@ int log_table_push_lost(struct log_table *t, uint64_t term, struct error *e)
 void log_table_lose(struct log_table *t, uint64_t index)
 {
     struct log_slot *slot = log_table_at(t, index);
-    assert(slot != NULL && slot->type != LOG_LOST && index < t->cached_from);
+    assert(slot != NULL);
+    assert(slot->type != LOG_LOST);
+    assert(index < t->cached_from);
     slot->type = LOG_LOST;
     t->lost++;
 }
@@ -150,7 +150,10 @@ struct log_slot *log_table_at(const struct log_table *t, uint64_t index)
 uint64_t log_table_term(const struct log_table *t, uint64_t index)
 {
     const struct log_slot *slot = log_table_at(t, index);
-    return slot != NULL ? slot->term : index == t->first - 1 ? t->before_term : 0;
+    if (slot != NULL) {
+        return slot->term;
+    }
+    return index == t->first - 1 ? t->before_term : 0;
 }
 
 uint64_t log_table_bytes_from(const struct log_table *t, uint64_t index)

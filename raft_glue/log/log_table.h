@@ -1,5 +1,5 @@
 /* log_table: the entries of the log in memory: term, size and place of each, and the payload of the newest.
- * The caller says which payloads may be dropped. An entry that the disk has lost has the type LOG_LOST. */
+ * The caller decides which payloads may be dropped. An entry that the disk has lost has the type LOG_LOST. */
 #ifndef QUORATE_RAFT_GLUE_LOG_LOG_TABLE_H
 #define QUORATE_RAFT_GLUE_LOG_LOG_TABLE_H
 
@@ -13,7 +13,7 @@ struct log_slot {
     uint64_t offset;         /* of its record in the segment */
     uint32_t len;
     enum log_entry_type type;
-    bool detached; /* LOG_LOST: entries below may have been replaced before this one came */
+    bool detached; /* LOG_LOST: true if a lost group may have replaced the entries below this one */
 };
 
 struct log_table {
@@ -24,7 +24,7 @@ struct log_table {
     uint64_t before_sum;
     uint64_t cached_from; /* payloads are here from this index on; at most last + 1 */
     uint64_t cached_bytes;
-    uint64_t lost; /* slots of LOG_LOST */
+    uint64_t lost; /* number of slots of type LOG_LOST */
 };
 
 void log_table_init(struct log_table *t, uint64_t first, uint64_t before_term);
@@ -36,13 +36,13 @@ void log_table_restart(struct log_table *t, uint64_t first, uint64_t before_term
 int log_table_push(struct log_table *t, const struct log_entry *entry, struct error *e);
 /* Appends a slot for an entry that the disk has lost; TERM 0: its term is lost, too. Errors: Q_NOMEM. */
 int log_table_push_lost(struct log_table *t, uint64_t term, struct error *e);
-/* The entry at INDEX, whose payload is not cached, cannot be read back. */
+/* Marks the entry at INDEX as lost. Its payload must not be cached. */
 void log_table_lose(struct log_table *t, uint64_t index);
 /* Drops the entries from INDEX on; INDEX is at least first. */
 void log_table_truncate(struct log_table *t, uint64_t index);
 /* Drops the entries below FIRST, which is at most last + 1. */
 void log_table_trim(struct log_table *t, uint64_t first);
-/* Forgets the oldest payloads up to UP_TO as long as more than LIMIT bytes are cached. */
+/* Drops the oldest payloads, up to index UP_TO, while more than LIMIT bytes are cached. */
 void log_table_evict(struct log_table *t, uint64_t limit, uint64_t up_to);
 
 /* NULL for an index outside first to last. */

@@ -26,8 +26,8 @@ struct meta {
     struct env *env;
     struct env_file *file;
     struct meta_state state;
-    struct meta_peer known[META_PEERS_MAX]; /* as the peers of STATE, with what was observed since */
-    bool observed;                          /* something was */
+    struct meta_peer known[META_PEERS_MAX]; /* the peers of STATE, with later observations */
+    bool observed;                          /* true if KNOWN has unsaved changes */
     uint64_t version;
     bool read_only;
     alignas(ENV_BLOCK) uint8_t slot[META_SLOT_BYTES], back[META_SLOT_BYTES];
@@ -38,8 +38,10 @@ enum slot_kind { SLOT_GOOD, SLOT_DAMAGED, SLOT_UNKNOWN };
 static int encode(const struct meta_state *s, uint64_t version, uint8_t *slot, struct error *e)
 {
     struct buf b;
-    assert(s->configuration_len <= META_CONFIGURATION_MAX && s->peers <= META_PEERS_MAX);
-    assert(s->log_first > 0 && s->log_first <= s->snapshot_index + 1);
+    assert(s->configuration_len <= META_CONFIGURATION_MAX);
+    assert(s->peers <= META_PEERS_MAX);
+    assert(s->log_first > 0);
+    assert(s->log_first <= s->snapshot_index + 1);
     buf_init(&b, META_SLOT_BYTES);
     buf_put_bytes(&b, magic, sizeof magic);
     buf_put_u64(&b, version);
@@ -91,8 +93,7 @@ static int encode(const struct meta_state *s, uint64_t version, uint8_t *slot, s
     return rv;
 }
 
-/* What format 1 did not have. */
-static void decode_life(struct cursor *c, struct meta_state *s)
+static void decode_format_2_fields(struct cursor *c, struct meta_state *s)
 {
     s->boots = cursor_u64(c);
     for (uint32_t i = 0; i < META_MARKS; i++) {
@@ -114,8 +115,8 @@ static void decode_life(struct cursor *c, struct meta_state *s)
     }
 }
 
-/* What format 2 did not have. */
-static bool decode_snapshots(struct cursor *c, struct meta_state *s)
+/* Returns false if a value is out of range. */
+static bool decode_format_3_fields(struct cursor *c, struct meta_state *s)
 {
     uint32_t flags = cursor_u32(c);
     const uint8_t *origin = cursor_bytes(c, META_ORIGIN_BYTES);
@@ -175,9 +176,9 @@ static enum slot_kind meta_decode(const uint8_t *slot, struct meta_state *ret_st
     s.log_first = s.snapshot_index + 1;
     s.log_before_term = s.snapshot_term;
     if (format >= 2) {
-        decode_life(&c, &s);
+        decode_format_2_fields(&c, &s);
     }
-    if (format >= 3 && !decode_snapshots(&c, &s)) {
+    if (format >= 3 && !decode_format_3_fields(&c, &s)) {
         return SLOT_DAMAGED;
     }
     if (c.bad || s.fence > META_FENCE_HISTORY || s.log_first == 0 || s.log_first > s.snapshot_index + 1) {
@@ -201,36 +202,45 @@ const struct meta_state *meta_state(const struct meta *m)
     return &m->state;
 }
 
-static void take_state(struct meta *m, const struct meta_state *state)
+static void set_state(struct meta *m, const struct meta_state *state)
 {
     m->state = *state;
     memcpy(m->known, state->peer, sizeof m->known);
     m->observed = false;
 }
 
-/* Writes both slots, one after the other, FIRST at first: while it is written, the other one must be good.
- * Each is read back, since a disk that lies is better found out now. */
+/* Writes m->slot to both slots, slot FIRST first, and reads each back to detect a misdirected write. The
+ * other slot must be good while one is written. Otherwise:
+ * 1. Slot 1 is damaged, and this node overwrites slot 0 first.
+ * 2. It crashes, and that write is torn.
+ * 3. Both slots are damaged, and term and vote are lost. */
+static int write_slots(struct meta *m, unsigned first, struct error *e)
+{
+    for (unsigned i = 0; i < META_SLOTS; i++) {
+        uint64_t at = (first + i) % META_SLOTS * (uint64_t)META_SLOT_BYTES;
+        size_t n = 0;
+        TRY(env_write(m->env, m->file, at, m->slot, META_SLOT_BYTES, e));
+        TRY(env_read(m->env, m->file, at, m->back, META_SLOT_BYTES, &n, e));
+        if (n < META_SLOT_BYTES || memcmp(m->slot, m->back, META_SLOT_BYTES) != 0) {
+            return error_set(e, Q_IO, "the node's metadata reads back differently than it was written");
+        }
+    }
+    return 0;
+}
+
+/* FIRST: as in write_slots(). */
 static int save(struct meta *m, const struct meta_state *state, unsigned first, struct error *e)
 {
     struct meta_state next = *state;
+    assert(!m->read_only);
     if (m->observed) {
         memcpy(next.peer, m->known, m->state.peers * sizeof next.peer[0]);
     }
-    int rc = encode(&next, m->version + 1, m->slot, e);
-    for (unsigned i = 0; rc == 0 && i < META_SLOTS; i++) {
-        uint64_t at = (first + i) % META_SLOTS * (uint64_t)META_SLOT_BYTES;
-        size_t n = 0;
-        rc = env_write(m->env, m->file, at, m->slot, META_SLOT_BYTES, e);
-        rc = rc == 0 ? env_read(m->env, m->file, at, m->back, META_SLOT_BYTES, &n, e) : rc;
-        if (rc == 0 && (n < META_SLOT_BYTES || memcmp(m->slot, m->back, META_SLOT_BYTES) != 0)) {
-            rc = error_set(e, Q_IO, "the node's metadata reads back differently than it was written");
-        }
-    }
-    if (rc != 0) {
+    if (encode(&next, m->version + 1, m->slot, e) != 0 || write_slots(m, first, e) != 0) {
         return error_wrap(e, "meta");
     }
     m->version++;
-    take_state(m, &next);
+    set_state(m, &next);
     return 0;
 }
 
@@ -246,14 +256,11 @@ static int read_slots(struct meta *m, const char *path, struct error *e)
     for (unsigned i = 0; i < META_SLOTS; i++) {
         struct meta_state state;
         size_t n;
-        int rc = env_read(m->env, m->file, i * (uint64_t)META_SLOT_BYTES, m->slot, META_SLOT_BYTES, &n, e);
-        if (rc != 0) {
-            return rc;
-        }
+        TRY(env_read(m->env, m->file, i * (uint64_t)META_SLOT_BYTES, m->slot, META_SLOT_BYTES, &n, e));
         switch (n < META_SLOT_BYTES ? SLOT_DAMAGED : meta_decode(m->slot, &state, &versions[i])) {
         case SLOT_GOOD:
             if (good == 0 || versions[i] > m->version) {
-                take_state(m, &state);
+                set_state(m, &state);
                 m->version = versions[i];
                 newest = i;
             }
@@ -270,26 +277,31 @@ static int read_slots(struct meta *m, const char *path, struct error *e)
             "more: " META_REPLACE_IT,
             path);
     }
-    bool healed = good == META_SLOTS && versions[0] == versions[1];
-    return healed || m->read_only ? 0 : save(m, &m->state, newest + 1, e);
+    bool are_both_current = good == META_SLOTS && versions[0] == versions[1];
+    return are_both_current || m->read_only ? 0 : save(m, &m->state, newest + 1, e);
+}
+
+static int load(struct meta *m, const char *dir, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    unsigned flags = m->read_only ? ENV_DIRECT : ENV_WRITE | ENV_DURABLE | ENV_DIRECT;
+    TRY(whole_file_path(dir, "meta", path, e));
+    TRY(env_open(m->env, path, flags, &m->file, e));
+    return read_slots(m, path, e);
 }
 
 static int open_file(struct env *env, const char *dir, bool read_only, struct meta **ret_meta,
                      struct error *e)
 {
-    char path[WHOLE_FILE_PATH_MAX];
-    int rc = whole_file_path(dir, "meta", path, e);
     struct meta *m = aligned_alloc(alignof(struct meta), sizeof *m);
     if (m == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for the node's metadata");
     }
     *m = (struct meta){.env = env, .read_only = read_only};
-    unsigned flags = read_only ? ENV_DIRECT : ENV_WRITE | ENV_DURABLE | ENV_DIRECT;
-    rc = rc == 0 ? env_open(env, path, flags, &m->file, e) : rc;
-    rc = rc == 0 ? read_slots(m, path, e) : rc;
-    if (rc != 0) {
+    int rv = load(m, dir, e);
+    if (rv != 0) {
         meta_close(m);
-        return rc;
+        return rv;
     }
     *ret_meta = m;
     return 0;
@@ -314,23 +326,24 @@ int meta_create(struct env *env, const char *dir, const struct meta_state *state
 {
     uint8_t slots[META_SLOTS][META_SLOT_BYTES];
     char path[WHOLE_FILE_PATH_MAX];
-    struct env_file *there;
-    int rc = whole_file_path(dir, "meta", path, e);
-    rc = rc == 0 ? env_open(env, path, 0, &there, e) : rc;
-    if (rc == 0) {
-        env_close(env, there);
+    struct env_file *existing;
+    TRY(whole_file_path(dir, "meta", path, e));
+    int rv = env_open(env, path, 0, &existing, e);
+    if (rv == 0) {
+        env_close(env, existing);
         return error_set(e, Q_CONFLICT, "%s exists", path);
     }
-    rc = rc == Q_NOT_FOUND ? encode(state, 1, slots[0], e) : rc;
-    if (rc == 0) {
-        memcpy(slots[1], slots[0], META_SLOT_BYTES);
-        rc = whole_file_write(env, dir, "meta", slots, sizeof slots, e);
+    if (rv != Q_NOT_FOUND) {
+        return rv;
     }
-    rc = rc == 0 ? env_sync_dir(env, dir, e) : rc;
-    return rc == 0 ? meta_open(env, dir, ret_meta, e) : rc;
+    TRY(encode(state, 1, slots[0], e));
+    memcpy(slots[1], slots[0], META_SLOT_BYTES);
+    TRY(whole_file_write(env, dir, "meta", slots, sizeof slots, e));
+    TRY(env_sync_dir(env, dir, e));
+    return meta_open(env, dir, ret_meta, e);
 }
 
-/* What is known of the peers */
+/* The records of the peers */
 
 const struct meta_peer *meta_find_peer(const struct meta *m, uint64_t id)
 {

@@ -2,9 +2,9 @@
  * is known of its peers. It is saved before any message that depends on it is sent.
  *
  * File DIR/meta, two slots of META_SLOT_BYTES at offsets 0 and META_SLOT_BYTES. A save overwrites both, one
- * after the other, each durably, and reads them back: so one slot that goes bad later never takes the last
- * vote with it. The valid slot with the higher version counts; the other one is repaired first, so that one
- * is good at any time.
+ * after the other, each durably, and reads them back. So later damage to one slot never loses the last vote.
+ * The valid slot with the higher version counts; the other slot is repaired first, so that one slot is good
+ * at any time.
  *
  * Slot, little-endian:
  *    8 bytes  "QRTMETA3"
@@ -46,40 +46,40 @@
 enum { META_SLOT_BYTES = 8192, META_CONFIGURATION_MAX = 4096, META_PEERS_MAX = 64, META_MARKS = 32 };
 enum { CLUSTER_ID_BYTES = 16, META_ORIGIN_BYTES = 32 };
 
-/* For the operator of a node that has forgotten what it promised. ID: a text, or a conversion of printf(). */
+/* Advice for the operator of a node that has lost its term, vote or log. ID is a text or a printf()
+ * conversion. */
 #define META_REPLACE(id)                                                                                     \
     "keep its directory, which may be the last copy of some data, and replace it: quorate setup DIR "        \
     "--replace " id ", or quorated --join HOST:PORT --replace " id " --dir NEW"
 #define META_REPLACE_IT META_REPLACE("ID")
-/* Where two directories claim one id. */
+/* Advice for the case that two directories claim one id. */
 #define META_KEEP_BOTH "Delete neither: one may be the last copy of older data (docs/run/recovery.md)"
-/* The same where the node itself may be well, and this a copy that was started beside it. Takes its id twice.
- */
+/* Advice for an old copy of a disk. The node itself may be healthy, and this copy started beside it. Takes
+ * the node's id twice. */
 #define META_OLD_COPY                                                                                        \
     "it must not vote any more. If that node runs elsewhere, leave that one alone. If not, put its newest "  \
     "disk back, or " META_REPLACE("%" PRIu64)
 
-/* Why the database of this node is not served any more, at the index where it was found wrong. The numbers
- * are on disk. */
+/* The reason why this node's database is not served any more. The numbers are stored on disk. */
 enum meta_fence {
     META_NO_FENCE = 0,
     META_FENCE_MAJORITY = 1, /* a majority of the members has another digest there */
     META_FENCE_LEADER = 2,   /* the leader has another digest, and it is not known yet which is right */
-    META_FENCE_SCAN = 3,     /* a scan found content that its own digest does not name */
-    META_FENCE_PAGE = 4,     /* it cannot be read: a page fails its checksum, or worse */
-    /* The others have lost entries that were applied here. On disk it is META_FENCE_LEADER, which older
-     * releases know, with HISTORY_BIT in the index. */
+    META_FENCE_SCAN = 3,     /* a scan found content that does not match this node's digest */
+    META_FENCE_PAGE = 4,     /* the database cannot be read, e.g. a page fails its checksum */
+    /* The other members have lost entries that were applied here. On disk this is META_FENCE_LEADER, which
+     * older releases know, with HISTORY_BIT in the index. */
     META_FENCE_HISTORY,
 };
 
-/* A snapshot that is taking the database's place. The numbers are on disk. */
+/* The kind of snapshot install that is in progress. The numbers are stored on disk. */
 enum meta_installing {
     META_NOT_INSTALLING = 0,
-    META_INSTALLING_LOG = 1,      /* and the log begins anew behind it: it is the snapshot named above */
-    META_INSTALLING_DATABASE = 2, /* and the log stays, from the first index that it keeps on */
+    META_INSTALLING_LOG = 1,      /* the log restarts after the snapshot at snapshot_index */
+    META_INSTALLING_DATABASE = 2, /* only the database is replaced; the log stays from log_first on */
 };
 
-/* The most that is known of one life of a node: see consensus_describe(). */
+/* The latest known state of one incarnation of a node: see consensus_describe(). */
 struct meta_peer {
     uint64_t id, incarnation;
     uint64_t boots;
@@ -101,13 +101,14 @@ struct meta_state {
     bool retired;
     enum meta_fence fence;
     uint64_t fence_index;
-    bool founder; /* began with the first configuration; else it came to a cluster that existed */
-    bool begun;   /* no founder: its log has held an entry durably, so an empty one is a lost one */
-    bool removed; /* from its cluster: it takes part in nothing any more */
-    /* A member remembers an earlier directory of this node. This one is new, and takes no part: see
-     * bootstrap.h. */
+    bool founder; /* true if the node began with the first configuration, false if it joined */
+    /* True if a node that joined has had a durable entry, so that an empty log means a lost log. */
+    bool begun;
+    bool removed; /* true if the node was removed from its cluster, and no longer takes part in Raft */
+    /* True if a member remembers an earlier directory of this node. This new directory does not take part in
+     * Raft: see bootstrap.h. */
     bool superseded;
-    uint8_t origin[META_ORIGIN_BYTES]; /* what its cluster was restored from; zeros */
+    uint8_t origin[META_ORIGIN_BYTES]; /* the source that the cluster was restored from, or zeros */
     uint64_t log_first, log_before_term;
     enum meta_installing installing;
     uint64_t installing_index, installing_term;
@@ -116,37 +117,38 @@ struct meta_state {
 
 struct meta;
 
-/* Blocking. Opens the file and reads the state. A slot that is damaged, or behind, is repaired from the
- * other. Errors: Q_NOT_FOUND there is no file; Q_CORRUPT both slots are damaged (the node must not vote any
- * more: it has to be replaced as a new member); Q_MISMATCH unknown format; Q_IO. */
+/* Blocking. Opens the file and reads the state. A damaged or outdated slot is repaired from the other.
+ * Errors: Q_NOT_FOUND there is no file; Q_CORRUPT both slots are damaged (the node must not vote any more: it
+ * has to be replaced as a new member); Q_MISMATCH unknown format; Q_IO. */
 int meta_open(struct env *env, const char *dir, struct meta **ret_meta, struct error *e);
-/* The same, but nothing is repaired and the file is left alone. */
+/* Reads the state like meta_open(), but does not change the file. */
 int meta_read(struct env *env, const char *dir, struct meta_state *ret_state, struct error *e);
 /* Blocking. Makes the file, both slots and its directory entry durable. Errors: Q_CONFLICT it exists; Q_IO,
  * Q_NO_SPACE. */
 int meta_create(struct env *env, const char *dir, const struct meta_state *state, struct meta **ret_meta,
                 struct error *e);
-void meta_close(struct meta *m); /* NULL is fine */
+void meta_close(struct meta *m); /* accepts NULL */
 
 /* The current state; change it through meta_save() only. */
 const struct meta_state *meta_state(const struct meta *m);
-/* Makes STATE durable, with what was observed of the peers; on return it is the current one. An error is
- * final, as in all that save: the caller stops the process. */
+/* Makes STATE durable, together with the observed state of the peers; on return it is the current state. An
+ * error of this or any other save is final: the caller stops the process. */
 int meta_save(struct meta *m, const struct meta_state *state, struct error *e);
 
-/* What this node observes of the other members: start count, term and durable entries. They use it to tell a
- * member that its disk is an old copy. */
-/* With what is not saved yet. NULL: never met. */
+/* This node records the start count, term and durable entries of the other members. A member compares that
+ * record with its disk, to detect an old copy. */
+
+/* Returns the record of member ID, with unsaved observations. NULL if ID was never admitted. */
 const struct meta_peer *meta_find_peer(const struct meta *m, uint64_t id);
-/* Raises what is known of SEEN->id to what SEEN says; it is durable with the next save. Zeros say nothing;
- * the incarnation is not looked at. */
+/* Advances the record of SEEN->id to the values in SEEN; it becomes durable with the next save. Zeros and the
+ * incarnation are ignored. */
 void meta_observe(struct meta *m, const struct meta_peer *seen);
-/* Saves what was observed since the last save, if there is something. */
+/* Saves the observations since the last save, if there are any. */
 int meta_save_observed(struct meta *m, struct error *e);
-/* Makes durable that member ID has the directory INCARNATION. Errors: Q_CONFLICT it has another one;
- * Q_TOO_BIG there is no place; those of a save. */
+/* Records durably that member ID has the directory INCARNATION. Errors: Q_CONFLICT it has another one;
+ * Q_TOO_BIG the table of peers is full; those of a save. */
 int meta_admit(struct meta *m, uint64_t id, uint64_t incarnation, struct error *e);
-/* Drops what is known of ID, durably. */
+/* Drops the record of ID, durably. */
 int meta_forget(struct meta *m, uint64_t id, struct error *e);
 
 #endif

@@ -25,7 +25,7 @@ static void spare_path(const char *dir, uint64_t number, char *p)
     snprintf(p, SEGMENT_PATH_MAX, "%.*s/%s%" PRIu64, SEGMENT_DIR_MAX, dir, spare_prefix, number);
 }
 
-/* Whether NAME is the last part of what PATH_OF makes of a number: no other spelling of it is taken. */
+/* Parses the number in a file's NAME. Accepts only the exact spelling that PATH_OF produces. */
 static bool name_parse(const char *name, const char *prefix, int base,
                        void (*path_of)(const char *dir, uint64_t number, char *p), uint64_t *ret_number)
 {
@@ -46,35 +46,41 @@ void *segment_memory(size_t bytes)
     return posix_memalign(&p, ENV_BLOCK, bytes) == 0 ? p : NULL;
 }
 
+static int fill_with_zeros(struct env *env, struct env_file *file, const uint8_t *zeros, uint64_t bytes,
+                           struct error *e)
+{
+    for (uint64_t at = 0; at < bytes; at += ZERO_CHUNK) {
+        size_t n = bytes - at < ZERO_CHUNK ? (size_t)(bytes - at) : ZERO_CHUNK;
+        TRY(env_write(env, file, at, zeros, n, e));
+    }
+    return env_sync(env, file, e);
+}
+
 static int write_zeros(struct env *env, const char *path, uint64_t bytes, struct error *e)
 {
     uint8_t *zeros = calloc(1, ZERO_CHUNK);
     struct env_file *file;
-    int rc = zeros != NULL ? env_open(env, path, ENV_CREATE | ENV_WRITE, &file, e)
-                           : error_set(e, Q_NOMEM, "out of memory for a zero-filled segment");
-    if (rc == 0) {
-        for (uint64_t at = 0; rc == 0 && at < bytes; at += ZERO_CHUNK) {
-            size_t n = bytes - at < ZERO_CHUNK ? (size_t)(bytes - at) : ZERO_CHUNK;
-            rc = env_write(env, file, at, zeros, n, e);
-        }
-        rc = rc == 0 ? env_sync(env, file, e) : rc;
+    if (zeros == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for a zero-filled segment");
+    }
+    int rv = env_open(env, path, ENV_CREATE | ENV_WRITE, &file, e);
+    if (rv == 0) {
+        rv = fill_with_zeros(env, file, zeros, bytes, e);
         env_close(env, file);
     }
     free(zeros);
-    return rc;
+    return rv;
 }
 
 static int write_header(struct env *env, const char *path, const struct format_segment *head, struct error *e)
 {
     uint8_t block[ENV_BLOCK];
     struct env_file *file;
-    int rc = env_open(env, path, ENV_WRITE | ENV_DURABLE, &file, e);
-    if (rc == 0) {
-        format_segment_put(head, block);
-        rc = env_write(env, file, 0, block, sizeof block, e);
-        env_close(env, file);
-    }
-    return rc;
+    TRY(env_open(env, path, ENV_WRITE | ENV_DURABLE, &file, e));
+    format_segment_put(head, block);
+    int rv = env_write(env, file, 0, block, sizeof block, e);
+    env_close(env, file);
+    return rv;
 }
 
 static void segment_free(struct env *env, struct segment *s)
@@ -105,27 +111,42 @@ static struct segment *segment_new(const struct format_segment *head, struct err
     return s;
 }
 
-/* Gives a spare, which has to be made first if ZERO (RENEW: in place of one), the header HEAD and the name of
- * its segment, durably, and opens it. */
+/* The rename is durable before an entry is written to the segment. Otherwise:
+ * 1. The log writes entry 42 to the segment, and acknowledges it.
+ * 2. The machine loses power, and the file has the name of a spare again.
+ * 3. The next start reads no spares, and entry 42 is gone. */
+static int spare_to_segment(struct segment_pool *p, const char *from, bool zero, bool renew,
+                            struct segment *s, struct error *e)
+{
+    char path[SEGMENT_PATH_MAX];
+    segment_path(p->dir, s->head.sequence, path);
+    if (renew) {
+        TRY(env_unlink(p->env, from, e));
+    }
+    if (zero) {
+        TRY(write_zeros(p->env, from, s->head.bytes, e));
+    }
+    TRY(write_header(p->env, from, &s->head, e));
+    TRY(env_rename(p->env, from, path, e));
+    TRY(env_sync_dir(p->env, p->dir, e));
+    /* Open the file under its new name, so that later errors name a file that exists. */
+    return env_open(p->env, path, ENV_WRITE | ENV_DURABLE | ENV_DIRECT, &s->file, e);
+}
+
+/* Turns a spare into an open segment with the header HEAD, durably. If ZERO, creates the spare first. If
+ * RENEW, unlinks the existing spare before that. */
 static int segment_pool_prepare(struct segment_pool *p, uint64_t spare, bool zero, bool renew,
                                 const struct format_segment *head, struct segment **ret_segment,
                                 struct error *e)
 {
-    char from[SEGMENT_PATH_MAX], path[SEGMENT_PATH_MAX];
+    char from[SEGMENT_PATH_MAX];
     struct segment *s = segment_new(head, e);
     if (s == NULL) {
         return Q_NOMEM;
     }
     spare_path(p->dir, spare, from);
-    segment_path(p->dir, head->sequence, path);
-    int rc = renew ? env_unlink(p->env, from, e) : 0;
-    rc = rc == 0 && zero ? write_zeros(p->env, from, head->bytes, e) : rc;
-    rc = rc == 0 ? write_header(p->env, from, head, e) : rc;
-    rc = rc == 0 ? env_rename(p->env, from, path, e) : rc;
-    rc = rc == 0 ? env_sync_dir(p->env, p->dir, e) : rc;
-    /* Opened again under its own name, so that errors do not speak of a file that is not there any more. */
-    rc = rc == 0 ? env_open(p->env, path, ENV_WRITE | ENV_DURABLE | ENV_DIRECT, &s->file, e) : rc;
-    if (rc == 0) {
+    int rv = spare_to_segment(p, from, zero, renew, s, e);
+    if (rv == 0) {
         *ret_segment = s;
         return 0;
     }
@@ -133,29 +154,26 @@ static int segment_pool_prepare(struct segment_pool *p, uint64_t spare, bool zer
         env_unlink(p->env, from, NULL); /* the next attempt makes another */
     }
     segment_free(p->env, s);
-    return rc;
+    return rv;
 }
 
-/* A header that is damaged, or does not fit to the file, makes a damaged segment. */
+/* Reads the header of S. Marks S as damaged if the header is damaged or does not match the file. */
 static int header_read(struct env *env, struct segment *s, struct error *e)
 {
     alignas(ENV_BLOCK) uint8_t block[ENV_BLOCK];
     struct format_segment head = {0};
     uint64_t size;
     size_t n;
-    int rc = env_read(env, s->file, 0, block, sizeof block, &n, e);
-    rc = rc == 0 ? env_size(env, s->file, &size, e) : rc;
-    if (rc != 0) {
-        return rc;
+    TRY(env_read(env, s->file, 0, block, sizeof block, &n, e));
+    TRY(env_size(env, s->file, &size, e));
+    int rv = n < sizeof block ? Q_CORRUPT : format_segment_get(block, &head, e);
+    if (rv == 0 && head.cluster != s->head.cluster) {
+        rv = error_set(e, Q_MISMATCH, "the segment belongs to another cluster");
     }
-    rc = n < sizeof block ? Q_CORRUPT : format_segment_get(block, &head, e);
-    if (rc == 0 && head.cluster != s->head.cluster) {
-        rc = error_set(e, Q_MISMATCH, "the segment belongs to another cluster");
+    if (rv == Q_MISMATCH) {
+        return rv;
     }
-    if (rc == Q_MISMATCH) {
-        return rc;
-    }
-    s->damaged = rc != 0 || head.bytes != size || size % ENV_BLOCK != 0 || size > SEGMENT_BYTES_MAX ||
+    s->damaged = rv != 0 || head.bytes != size || size % ENV_BLOCK != 0 || size > SEGMENT_BYTES_MAX ||
                  head.sequence != s->head.sequence;
     if (s->damaged) {
         s->head.bytes = size < SEGMENT_BYTES_MAX ? size / ENV_BLOCK * ENV_BLOCK : SEGMENT_BYTES_MAX;
@@ -174,20 +192,20 @@ static int segment_open(struct segment_pool *p, uint64_t sequence, bool read_onl
         return Q_NOMEM;
     }
     segment_path(p->dir, sequence, path);
-    int rc =
+    int rv =
         env_open(p->env, path, read_only ? ENV_DIRECT : ENV_WRITE | ENV_DURABLE | ENV_DIRECT, &s->file, e);
-    if (rc == 0 && (rc = header_read(p->env, s, e)) != 0) {
+    if (rv == 0 && (rv = header_read(p->env, s, e)) != 0) {
         error_wrap(e, "%s", path);
     }
-    if (rc != 0) {
+    if (rv != 0) {
         segment_free(p->env, s);
-        return rc;
+        return rv;
     }
     *ret_segment = s;
     return 0;
 }
 
-/* Takes the name of S away, durably. The open file stays the segment's. */
+/* Renames the file of S to spare NUMBER, durably. S keeps the file open. */
 static int to_spare(struct segment_pool *p, const struct segment *s, uint64_t number, struct error *e)
 {
     char path[SEGMENT_PATH_MAX], spare[SEGMENT_PATH_MAX];
@@ -217,21 +235,18 @@ void segment_pool_close(struct segment_pool *p)
     p->magic = 0;
 }
 
-/* A file that was found. One of a wrong size, or a surplus one, is unlinked. */
+/* Adds an existing file to the spares. Unlinks it instead if its size is wrong, or there are enough
+ * spares. */
 static int take_spare(struct segment_pool *p, uint64_t number, struct error *e)
 {
     char path[SEGMENT_PATH_MAX];
     struct env_file *file;
     uint64_t size;
     spare_path(p->dir, number, path);
-    int rc = env_open(p->env, path, 0, &file, e);
-    if (rc == 0) {
-        rc = env_size(p->env, file, &size, e);
-        env_close(p->env, file);
-    }
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(env_open(p->env, path, 0, &file, e));
+    int rv = env_size(p->env, file, &size, e);
+    env_close(p->env, file);
+    TRY(rv);
     if (number >= p->next_spare) {
         p->next_spare = number + 1;
     }
@@ -242,16 +257,18 @@ static int take_spare(struct segment_pool *p, uint64_t number, struct error *e)
     return 0;
 }
 
-/* S, the last ready one, loses its name. */
+/* Turns S, the last ready segment, into a spare. */
 static int back_to_spare(struct segment_pool *p, struct segment *s, struct error *e)
 {
+    assert(p->ready_count > 0);
     uint64_t number = p->next_spare++;
     p->clean_spare = s->head.sequence < p->clean_sequence ? p->next_spare : p->clean_spare;
     list_remove(&s->link);
     p->ready_count--;
-    int rc = to_spare(p, s, number, e);
+    int rv = to_spare(p, s, number, e);
     segment_free(p->env, s);
-    return rc != 0 ? rc : take_spare(p, number, e);
+    TRY(rv);
+    return take_spare(p, number, e);
 }
 
 struct found {
@@ -281,7 +298,7 @@ static void list_name(void *ctx, const char *name)
     }
 }
 
-/* Segments come first. */
+/* Sorts segments before spares, each by number. */
 static int compare(const void *a, const void *b)
 {
     const struct found *x = a, *y = b;
@@ -301,8 +318,8 @@ static int load_segment(struct segment_pool *p, uint64_t sequence, bool read_onl
     return 0;
 }
 
-/* Tells of segments that cannot be read, and of those that are not there, between those that are. Returns
- * whether there are any. */
+/* Calls DAMAGE for each damaged segment and each gap in the sequence. Returns true if there is any. Also sets
+ * next_sequence. */
 static bool check_segments(struct segment_pool *p, const struct list *in_use,
                            void (*damage)(void *ctx, const struct error *what), void *ctx)
 {
@@ -331,25 +348,36 @@ static bool check_segments(struct segment_pool *p, const struct list *in_use,
     return damaged;
 }
 
+static int load_files(struct segment_pool *p, struct listing *l, bool read_only, struct list *in_use,
+                      void (*damage)(void *ctx, const struct error *what), void *ctx, struct error *e)
+{
+    size_t i = 0;
+    TRY(env_list_dir(p->env, p->dir, list_name, l, e));
+    if (l->failed) {
+        return error_set(e, Q_NOMEM, "out of memory to list %s", p->dir);
+    }
+    if (l->n > 0) {
+        qsort(l->files, l->n, sizeof *l->files, compare);
+    }
+    for (; i < l->n && !l->files[i].spare; i++) {
+        TRY(load_segment(p, l->files[i].number, read_only, in_use, e));
+    }
+    if (check_segments(p, in_use, damage, ctx) || read_only) {
+        return 0; /* no file may change */
+    }
+    for (; i < l->n; i++) {
+        TRY(take_spare(p, l->files[i].number, e));
+    }
+    return 0;
+}
+
 int segment_pool_load(struct segment_pool *p, bool read_only, struct list *in_use,
                       void (*damage)(void *ctx, const struct error *what), void *ctx, struct error *e)
 {
     struct listing l = {.n = 0};
-    size_t i = 0;
-    int rc = env_list_dir(p->env, p->dir, list_name, &l, e);
-    rc = rc == 0 && l.failed ? error_set(e, Q_NOMEM, "out of memory to list %s", p->dir) : rc;
-    if (l.n > 0) {
-        qsort(l.files, l.n, sizeof *l.files, compare);
-    }
-    for (; rc == 0 && i < l.n && !l.files[i].spare; i++) {
-        rc = load_segment(p, l.files[i].number, read_only, in_use, e);
-    }
-    bool changes = rc == 0 && !check_segments(p, in_use, damage, ctx) && !read_only;
-    for (; rc == 0 && changes && i < l.n; i++) {
-        rc = take_spare(p, l.files[i].number, e);
-    }
+    int rv = load_files(p, &l, read_only, in_use, damage, ctx, e);
     free(l.files);
-    return rc;
+    return rv;
 }
 
 int segment_pool_keep_ready(struct segment_pool *p, struct list *in_use, const struct segment *end,
@@ -357,7 +385,6 @@ int segment_pool_keep_ready(struct segment_pool *p, struct list *in_use, const s
 {
     unsigned fit = 0;
     bool all_fit = true;
-    int rc = 0;
     while (in_use->prev != &end->link) {
         struct list *item = in_use->prev;
         list_remove(item);
@@ -368,13 +395,13 @@ int segment_pool_keep_ready(struct segment_pool *p, struct list *in_use, const s
         all_fit = all_fit && CONTAINER_OF(item, struct segment, link)->head.bytes == p->bytes;
         fit += all_fit;
     }
-    while (rc == 0 && p->ready_count > fit) {
+    while (p->ready_count > fit) {
         struct segment *s = CONTAINER_OF(p->ready.prev, struct segment, link);
         /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each turn removes the last item of the list */
         p->next_sequence = s->head.sequence;
-        rc = back_to_spare(p, s, e);
+        TRY(back_to_spare(p, s, e));
     }
-    return rc;
+    return 0;
 }
 
 static void fill_head(struct segment_pool *p, uint64_t bytes, struct format_segment *head)
@@ -385,7 +412,7 @@ static void fill_head(struct segment_pool *p, uint64_t bytes, struct format_segm
     env_random(p->env, &head->salt, sizeof head->salt);
 }
 
-/* The one that has waited longest: each still holds what it had, until it is written anew. */
+/* Chooses the oldest spare, because each spare keeps its old bytes until it is used again. */
 static void choose_spare(struct segment_pool *p, uint64_t *ret_spare, bool *ret_zero, bool *ret_renew)
 {
     *ret_renew = segment_pool_has_dirty_spare(p);
@@ -398,7 +425,8 @@ static void choose_spare(struct segment_pool *p, uint64_t *ret_spare, bool *ret_
     }
 }
 
-/* A full disk may not hold one more file, so take one that was ready; the last, to leave no hole. */
+/* A full disk may have no space for a new file, so turn a ready segment into a spare. Takes the last one, to
+ * leave no gap. */
 static int ready_to_spare(struct segment_pool *p, struct error *e)
 {
     if (p->spare_count > 0 || p->ready_count == 0 || p->job == POOL_PREPARE) {
@@ -437,6 +465,7 @@ struct segment *segment_pool_take(struct segment_pool *p, uint64_t bytes)
     p->again = p->again || (item == NULL && !p->wanted);
     p->wanted = item == NULL;
     if (item != NULL) {
+        assert(p->ready_count > 0);
         p->ready_count--;
     }
     segment_pool_work(p);
@@ -445,6 +474,7 @@ struct segment *segment_pool_take(struct segment_pool *p, uint64_t bytes)
 
 void segment_pool_retire(struct segment_pool *p, struct segment *s)
 {
+    assert(list_empty(&s->link));
     list_push(&p->old, &s->link);
 }
 
@@ -464,28 +494,28 @@ static void segment_pool_run(struct env_work *work)
     struct segment_pool *p =
         CAST(struct segment_pool, CONTAINER_OF(work, struct segment_pool, work), POOL_MAGIC);
     if (p->job == POOL_PREPARE) {
-        p->rc = segment_pool_prepare(p, p->spare, p->zero, p->renew, &p->head, &p->segment, &p->error);
+        p->rv = segment_pool_prepare(p, p->spare, p->zero, p->renew, &p->head, &p->segment, &p->error);
         return;
     }
-    p->rc = to_spare(p, p->segment, p->spare, &p->error);
-    if (p->rc == 0 && p->drop) {
+    p->rv = to_spare(p, p->segment, p->spare, &p->error);
+    if (p->rv == 0 && p->drop) {
         char path[SEGMENT_PATH_MAX];
         spare_path(p->dir, p->spare, path);
-        p->rc = env_unlink(p->env, path, &p->error);
+        p->rv = env_unlink(p->env, path, &p->error);
     }
-    /* Closing an unlinked file frees its blocks: not on the loop. */
+    /* Closing an unlinked file frees its blocks, which is too slow for the loop. */
     segment_free(p->env, p->segment);
     p->segment = NULL;
 }
 
-static void prepare_done(struct segment_pool *p)
+static void finish_prepare(struct segment_pool *p)
 {
-    if (p->rc != 0) {
-        /* The same sequence again: a hole would look like a lost segment. */
+    if (p->rv != 0) {
+        /* Use this sequence number again: a gap would look like a lost segment. */
         if (p->next_sequence == p->head.sequence + 1) {
             p->next_sequence = p->head.sequence;
         }
-        p->no_room = p->rc == Q_NO_SPACE;
+        p->no_room = p->rv == Q_NO_SPACE;
         return;
     }
     p->no_room = false;
@@ -493,37 +523,41 @@ static void prepare_done(struct segment_pool *p)
         list_push(&p->ready, &p->segment->link);
         p->ready_count++;
     } else {
-        /* The log has begun anew behind it in the meantime. It goes before what it precedes. */
+        /* The log was reset meanwhile, into a later segment. This segment is retired first. */
         list_push(p->old.next, &p->segment->link);
     }
     p->segment = NULL;
 }
 
-static void done(struct env_work *work)
+static void on_job_done(struct env_work *work)
 {
     struct segment_pool *p =
         CAST(struct segment_pool, CONTAINER_OF(work, struct segment_pool, work), POOL_MAGIC);
     bool prepared = p->job == POOL_PREPARE;
+    assert(p->job != POOL_IDLE);
     if (prepared) {
-        prepare_done(p);
-    } else if (p->rc == 0 && !p->drop) {
+        finish_prepare(p);
+    } else if (p->rv == 0 && !p->drop) {
+        assert(p->spare_count < POOL_SPARES);
         p->spares[p->spare_count++] = p->spare;
     }
     p->job = POOL_IDLE;
-    /* A disk that has no room for one more file is no failure: the log waits until there is some. One that
-     * has none for a file that is there already is. */
-    bool failed = p->rc != 0 && (p->rc != Q_NO_SPACE || !prepared || !p->zero) && !p->stopped;
+    /* A full disk is no failure if the job had to create a file: the log waits for space. It is a failure if
+     * the file already existed. */
+    bool failed = p->rv != 0 && (p->rv != Q_NO_SPACE || !prepared || !p->zero) && !p->stopped;
     p->stopped = p->stopped || failed;
     p->ended(p->ctx, failed ? &p->error : NULL);
 }
 
 static void segment_pool_start(struct segment_pool *p, enum pool_job job)
 {
+    assert(p->job == POOL_IDLE);
+    assert(!p->stopped);
     p->job = job;
-    p->rc = 0;
+    p->rv = 0;
     p->work.thread = ENV_WORKER;
     p->work.run = segment_pool_run;
-    p->work.done = done;
+    p->work.done = on_job_done;
     env_run(p->env, &p->work);
 }
 

@@ -7,17 +7,18 @@
  *       +------------------------------------------------------------------------+
  *                        new header, next sequence number
  *
- * A file changes its role by a rename, which is made durable. A full disk only means waiting: no new file is
- * made until a segment comes back, the log asks for one for the first time, or segment_pool_retry() is
+ * A file changes its role by a durable rename. A full disk is no error, the log only waits: no new file is
+ * created until a segment is retired, the log begins to wait for a segment, or segment_pool_retry() is
  * called. A failed attempt leaves no file.
  *
- * One piece of work is under way at a time. Old segments go in the order of their sequence numbers, each
- * durably before the next, so that a crash never leaves a hole.
+ * One job runs at a time. Old segments are retired in the order of their sequence numbers, each durably
+ * before the next, so that a crash never leaves a gap.
  *
- * A segment has `bytes`, unless the log needs a larger one for one entry. Such a file is not recycled.
+ * A segment has the size `bytes`, unless the log needs a larger one for one entry. Such a file is not
+ * recycled.
  *
- * A recycled file keeps its old bytes wherever no new entry takes their place. From segment_pool_wipe() on,
- * each file that was there is unlinked when its turn comes, in place of being recycled.
+ * A recycled file keeps its old bytes wherever no new entry overwrites them. After segment_pool_wipe(), each
+ * file that existed at that time is unlinked instead of being recycled.
  *
  * Threads: loop only; RUN of the embedded work is on the worker thread. */
 #ifndef QUORATE_RAFT_GLUE_LOG_SEGMENT_POOL_H
@@ -38,10 +39,10 @@ enum {
 struct segment {
     struct format_segment head;
     struct env_file *file; /* ENV_WRITE|ENV_DURABLE|ENV_DIRECT */
-    bool damaged; /* of the header only sequence, cluster and bytes are known, and the last is the file's size
-                   */
+    /* True if the header is damaged: only sequence, cluster and bytes (the file's size) are known. */
+    bool damaged;
     /* Set by the log: */
-    uint64_t last_number; /* of its last group; what the mark must have reached before it may go */
+    uint64_t last_number; /* of its last group; the mark must reach it before the segment is retired */
     uint64_t last_index;  /* highest index that it holds, dropped entries included; 0: none */
     unsigned writes;      /* in flight */
     struct list link;
@@ -49,9 +50,9 @@ struct segment {
 
 /* P has SEGMENT_PATH_MAX bytes, DIR at most SEGMENT_DIR_MAX. */
 void segment_path(const char *dir, uint64_t sequence, char *p);
-/* BYTES of memory, aligned as ENV_DIRECT wants it; free(). NULL when there is none. */
+/* Allocates BYTES, aligned for ENV_DIRECT; release with free(). Returns NULL if out of memory. */
 void *segment_memory(size_t bytes);
-/* Closes the files of LIST, and empties it; no write is in flight. */
+/* Closes and frees the SEGMENTS, and empties the list. No write may be in flight. */
 void segments_free(struct env *env, struct list *segments);
 
 enum pool_job { POOL_IDLE, POOL_PREPARE, POOL_RETIRE };
@@ -76,61 +77,61 @@ struct segment_pool {
     struct segment *segment; /* that the job makes or retires */
     struct format_segment head;
     uint64_t spare; /* number of the file that the job begins or ends with */
-    bool zero;      /* the job has to make that file */
-    bool renew;     /* it unlinks the file of that name first */
-    bool drop;      /* the job unlinks it */
-    int rc;
+    bool zero;      /* true if the job must create that file */
+    bool renew;     /* true if the job first unlinks the file of that name */
+    bool drop;      /* true if the job unlinks the retired file */
+    int rv;
     struct error error;
 
-    uint64_t
-        needed_bytes; /* of the segment that the log has asked for and not got; cleared by the log, too */
+    /* The size of the segment that the log has requested and not received. The log clears it too. */
+    uint64_t needed_bytes;
 
-    bool wanted;  /* the log waits for a segment */
-    bool no_room; /* the disk was full: a new file is made only on AGAIN */
-    bool again;   /* one attempt is due in spite of it */
-    bool stopped; /* nothing more is begun; set by the log, too */
-    void (*ended)(void *ctx,
-                  const struct error *failed); /* a job: there may be a segment; or the pool stops */
+    bool wanted;  /* true while the log waits for a segment */
+    bool no_room; /* true if the disk was full; a new file is then created only if AGAIN */
+    bool again;   /* true if one attempt is due in spite of NO_ROOM */
+    bool stopped; /* true if no further job starts; the log sets it too */
+    /* Called after each job; a segment may be ready now. If FAILED is set, the pool has stopped. */
+    void (*ended)(void *ctx, const struct error *failed);
     void *ctx;
 };
 
 /* ENV, DIR, BYTES, CLUSTER and the callback are filled by the caller. */
 void segment_pool_init(struct segment_pool *p);
-/* Frees what it holds. No job is under way, or the env is gone. */
+/* Frees the pool's segments. No job may be running, unless the env has ended. */
 void segment_pool_close(struct segment_pool *p);
 
-/* Blocking, at first: opens all segments. Those from the one in which the log starts go to IN_USE, in their
- * order; older ones are old. One with a damaged header, or of another size than it says, is opened as
- * `damaged`. DAMAGE is called for each of these, and for each that is missing between others. If there is no
- * damage, and not READ_ONLY, spares of a wrong size and surplus ones are unlinked. Errors: Q_MISMATCH another
- * cluster's, or unknown version; Q_IO, Q_NOMEM. */
+/* Blocking; call it first. Opens all segments. Those from the one in which the log starts go to IN_USE, in
+ * order; earlier ones become old. A segment whose header is damaged or does not match the file's size is
+ * opened as `damaged`. DAMAGE is called for each of these, and for each gap in the sequence. Unless there is
+ * damage or READ_ONLY is set, surplus spares and spares of a wrong size are unlinked. Errors: Q_MISMATCH
+ * another cluster's segment, or an unknown version; Q_IO, Q_NOMEM. */
 int segment_pool_load(struct segment_pool *p, bool read_only, struct list *in_use,
                       void (*damage)(void *ctx, const struct error *what), void *ctx, struct error *e);
-/* Blocking: the segments of IN_USE behind END, where the log ends, are ready for use, unless the size of
- * segments has been changed. */
+/* Blocking: moves the segments after END, where the log ends, from IN_USE to the ready list. From the first
+ * one of a wrong size on, they become spares instead. */
 int segment_pool_keep_ready(struct segment_pool *p, struct list *in_use, const struct segment *end,
                             struct error *e);
-/* Blocking: makes the segment in which the log begins anew, as HEAD's four last fields say; the others are
- * filled in. Everything ready before is older and has to go: it becomes old. */
+/* Blocking: creates the segment in which the log restarts. The caller sets the last four fields of HEAD, and
+ * this sets the others. All ready segments have lower sequence numbers, and become old. */
 int segment_pool_begin(struct segment_pool *p, struct format_segment *head, struct segment **ret_segment,
                        struct error *e);
 
-/* The next segment, or NULL: then ENDED is called when there is one. Given to the log. If it has less than
- * BYTES, one of the following segments has that many. */
+/* Gives the next segment to the log. Returns NULL if none is ready; ENDED is then called when one is. If the
+ * segment is smaller than BYTES, one of the following segments has that size. */
 struct segment *segment_pool_take(struct segment_pool *p, uint64_t bytes);
-/* S is given: it goes when the mark covers it and its writes are done. */
+/* Takes S over. It is recycled or unlinked once the mark covers it and its writes have completed. */
 void segment_pool_retire(struct segment_pool *p, struct segment *s);
-/* Whether an old segment waits for the mark. */
+/* True if an old segment waits for the mark. */
 bool segment_pool_waits_for_mark(const struct segment_pool *p);
-/* Starts the next job, if there is one to do and none under way. Call when something changed. */
+/* Starts the next job, if one is due and none is running. Call it after each change. */
 void segment_pool_work(struct segment_pool *p);
 /* Begins to wipe all files that exist now. */
 void segment_pool_wipe(struct segment_pool *p);
-/* Whether a spare is still to be wiped. That takes one more segment for each. */
+/* True if a spare still has to be wiped. The log must take one more segment for each such spare. */
 bool segment_pool_has_dirty_spare(const struct segment_pool *p);
-/* Whether an old segment is still to be wiped, or a job is under way. */
+/* True if an old segment still has to be wiped, or a job is running. */
 bool segment_pool_is_wiping(const struct segment_pool *p);
-/* After NO_ROOM: there may be room now. */
+/* Allows one more attempt to create a file after NO_ROOM. */
 void segment_pool_retry(struct segment_pool *p);
 
 #endif

@@ -30,7 +30,11 @@ bool bootstrap_poll(struct bootstrap *b, uint64_t now_ms, uint64_t delay_ms, boo
     if (!b->waits) {
         return false;
     }
-    b->begins_ms = !majority ? 0 : b->begins_ms != 0 ? b->begins_ms : now_ms + delay_ms;
+    if (!majority) {
+        b->begins_ms = 0;
+    } else if (b->begins_ms == 0) {
+        b->begins_ms = now_ms + delay_ms;
+    }
     b->waits = others < b->count && (!majority || now_ms < b->begins_ms);
     return b->waits;
 }

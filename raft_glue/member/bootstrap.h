@@ -2,8 +2,8 @@
  *
  * A machine that lost its disk and is started with its old command line looks like a member of a new cluster.
  * Two such machines of three are a majority, and would begin an empty cluster beside the third, which has the
- * data. So a new node first connects to the others. Each says in the handshake how far it is, and which
- * directory (incarnation) it remembers of this node:
+ * data. So a new node first connects to the other members. In the handshake, each reports its progress, and
+ * which directory (incarnation) of this node it remembers:
  *
  *     all others are new as well                    take part
  *     one has applied more, and remembers no other
@@ -12,8 +12,8 @@
  *     one remembers another directory of this node  superseded: this node lost its disk. It waits, also after
  *                                                   a restart, until all others are new
  *
- * Until then there is no driver: the node does not vote, and ignores messages. The caller keeps `superseded`
- * in meta. */
+ * While the node waits it has no driver: it does not vote, and ignores messages. The caller keeps
+ * `superseded` in meta. */
 #ifndef QUORATE_RAFT_GLUE_MEMBER_BOOTSTRAP_H
 #define QUORATE_RAFT_GLUE_MEMBER_BOOTSTRAP_H
 
@@ -22,23 +22,23 @@
 struct raft_configuration;
 
 struct bootstrap {
-    bool waits; /* the caller ends it when there is a leader, so the cluster has begun */
+    bool waits; /* true while the node waits; the caller clears it when it sees a leader */
     struct bootstrap_member {
         uint64_t id;
-        bool is_new; /* it is connected, and new as well */
+        bool is_new; /* true if the member is connected, and is new too */
     } others[META_PEERS_MAX];
     unsigned count;
-    uint64_t by;        /* remembers another directory of this node; 0: no member since the start */
+    uint64_t by; /* the member that remembers another directory of this node; 0: none since the start */
     uint64_t begins_ms; /* env_now_ms() when the delay ends; 0: there is no majority */
 };
 
-/* A zeroed struct does not wait. Waits for the other MEMBERS. */
+/* Begins to wait for the other MEMBERS. A zeroed struct does not wait. */
 void bootstrap_begin(struct bootstrap *b, const struct raft_configuration *members, uint64_t self);
-/* Whether to wait further: until B->begins_ms, or, if that is 0, for another member. */
+/* True if the node must keep waiting: until B->begins_ms, or for another member if that is 0. */
 bool bootstrap_poll(struct bootstrap *b, uint64_t now_ms, uint64_t delay_ms, bool superseded);
-/* Member ID is connected, and new or not. */
+/* Records that member ID is connected, and whether it is new. */
 void bootstrap_connected(struct bootstrap *b, uint64_t id, bool is_new, bool superseded);
-/* Member BY remembers another directory of this node, which is superseded now. */
+/* Records that member BY remembers another directory of this node, which is therefore superseded. */
 void bootstrap_superseded(struct bootstrap *b, uint64_t by);
 
 #endif

@@ -32,6 +32,9 @@ int compaction_plan(const struct compaction *c, uint64_t index, uint64_t keep_fr
     return 0;
 }
 
+/* Meta is saved before the log is trimmed. Otherwise:
+ * 1. The log recycles its oldest segments, and the node crashes before the save.
+ * 2. The next start expects those entries, and finds the log damaged. */
 int compaction_commit(struct compaction *c, const struct compaction_plan *plan, struct error *e)
 {
     TRY(meta_save(c->files->meta, &plan->state, e));
@@ -44,9 +47,10 @@ int compaction_last(struct compaction *c, uint64_t term, struct consensus_snapsh
 {
     const struct meta_state *state = meta_state(c->files->meta);
 
-    return state->snapshot_index > 0 && !member_files_installing(c->files)
-               ? snapshot_meta_encode(state, term, &c->configuration, ret_snapshot, e)
-               : error_set(e, Q_NOT_FOUND, "nothing was compacted");
+    if (state->snapshot_index == 0 || member_files_installing(c->files)) {
+        return error_set(e, Q_NOT_FOUND, "nothing was compacted");
+    }
+    return snapshot_meta_encode(state, term, &c->configuration, ret_snapshot, e);
 }
 
 int compaction_at(struct compaction *c, uint64_t index, uint64_t term,
@@ -72,6 +76,8 @@ int compaction_alone(struct compaction *c, uint64_t index, uint64_t term,
     TRY(compaction_plan(c, index, index + 1, &plan, e));
     unsigned members = plan.metadata.configuration.n;
     raft_configuration_close(&plan.metadata.configuration);
-    return members == 1 ? snapshot_meta_encode(&plan.state, term, &c->configuration, ret_snapshot, e)
-                        : error_set(e, Q_CONFLICT, "there are %u members", members);
+    if (members != 1) {
+        return error_set(e, Q_CONFLICT, "there are %u members", members);
+    }
+    return snapshot_meta_encode(&plan.state, term, &c->configuration, ret_snapshot, e);
 }

@@ -1,8 +1,8 @@
-/* compaction: lets the log drop entries that the database holds durably, and describes the snapshot that
- * stands for them.
+/* compaction: drops the log entries that the database holds durably, and describes the snapshot that replaces
+ * them.
  *
  *   1. compaction_plan() finds the term and the configuration at the index, and the first entry that stays.
- *   2. The caller tells the driver, which may refuse.
+ *   2. The caller calls driver_compacted(), which may refuse.
  *   3. compaction_commit() saves the new beginning in meta, and only then trims the log. A crash in between
  *      leaves a log that is longer than meta says, which the next start trims.
  *
@@ -23,14 +23,14 @@ struct compaction {
 struct compaction_plan {
     struct raft_snapshot_metadata metadata; /* the caller closes its configuration */
     uint64_t trailing;                      /* entries up to the index that stay */
-    struct meta_state state;                /* afterwards */
+    struct meta_state state;                /* meta after the compaction */
 };
 
 void compaction_init(struct compaction *c, struct member_files *files);
 void compaction_close(struct compaction *c);
 
-/* A compaction at INDEX, a committed one, that keeps the entries from KEEP_FROM on. Changes nothing. Errors:
- * as snapshot_meta_set(). */
+/* Plans a compaction at the committed INDEX that keeps the entries from KEEP_FROM on. Changes nothing.
+ * Errors: as snapshot_meta_set(). */
 int compaction_plan(const struct compaction *c, uint64_t index, uint64_t keep_from,
                     struct compaction_plan *ret_plan, struct error *e);
 /* Blocking. Meta must not have changed since the plan. Errors: those of meta_save(). */

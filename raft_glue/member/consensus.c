@@ -22,14 +22,14 @@ enum {
     CONSENSUS_MAGIC = 0x51c0de01,
     CONSENSUS_DIR_MAX = 4096,
     INFLIGHT_MAX = 8192, /* entries sent to one follower and not acknowledged */
-    /* Of entries in one AppendEntries message: it is cut after the entry that passes this, so the largest one
-     * has to fit into what a message may have besides. */
+    /* The payload limit of one AppendEntries. A message ends after the entry that passes it, so
+     * MESSAGE_BYTES_MAX must also have space for the largest entry. */
     CONSENSUS_APPEND_BYTES = 1024 * 1024,
     CONSENSUS_HEADERS_BYTES = 64 * 1024, /* of a message and its entries */
     CONSENSUS_ENTRY_MAX = MESSAGE_BYTES_MAX - CONSENSUS_APPEND_BYTES - CONSENSUS_HEADERS_BYTES,
 };
 
-/* consensus.h draws them. */
+/* consensus.h has the diagram of the phases. */
 enum consensus_phase { PHASE_OPENED, PHASE_STARTING, PHASE_RUNNING, PHASE_FAILED };
 
 struct consensus {
@@ -44,21 +44,24 @@ struct consensus {
     struct snapshot_install install;
     struct driver *driver; /* NULL before PHASE_RUNNING */
     struct bootstrap bootstrap;
-    uint64_t word_due_ms; /* until then a sole voter waits for others to know its disk; 0: it does not */
-    uint64_t applied;     /* what the database held at consensus_start() */
+    /* Until then a sole voter waits for another node to confirm its disk; 0: it does not wait. */
+    uint64_t disk_check_until_ms;
+    uint64_t applied; /* the last entry in the database at consensus_start() */
     struct env_timer *timer;
     struct read_index reads;
     uint64_t read_deadline_ms;
     struct buf out;
-    struct driver_fetch fetch; /* for the callback; index 0: nothing */
-    bool removed;              /* as meta says; it takes part in nothing */
+    struct driver_fetch fetch; /* the pending call of config.fetch(); index 0: none */
+    bool removed;              /* a copy of the flag in meta */
     enum consensus_claim claim;
-    bool campaigns_fenced; /* consensus_let_campaign() */
+    bool may_campaign_fenced; /* consensus_let_campaign() */
     /* State of the callbacks. */
     void (*on_applicable)(void *ctx);
     void *applicable_ctx;
-    bool advanced; /* only consensus_applicable() has changed */
-    bool dirty, settling, unsettled;
+    bool advanced;    /* true if consensus_applicable() has changed */
+    bool has_changes; /* true if config.changed() is due */
+    bool settling;    /* true inside consensus_settle() */
+    bool unsettled;   /* true if it must repeat its loop */
     enum consensus_role role;
     uint64_t term, leader;
     struct metric counters[CONSENSUS_COUNTERS];
@@ -74,13 +77,13 @@ static bool has_failed(const struct consensus *c)
     return c->phase == PHASE_FAILED;
 }
 
-/* Runs, and was neither removed nor has failed. */
+/* True if the member is running, and was not removed. */
 static bool takes_part(const struct consensus *c)
 {
     return c->phase == PHASE_RUNNING && !c->removed;
 }
 
-/* Tells the owner, once, that the process must stop. */
+/* Stops the log, and notifies the owner, once, that the process must stop. */
 static void die(struct consensus *c, const struct error *why)
 {
     if (!has_failed(c)) {
@@ -93,7 +96,7 @@ static void die(struct consensus *c, const struct error *why)
     }
 }
 
-/* E is that of RV, which may be 0. */
+/* Calls die() with E unless RV is 0. */
 static void die_if(struct consensus *c, int rv, const struct error *e)
 {
     if (rv != 0) {
@@ -104,12 +107,17 @@ static void die_if(struct consensus *c, int rv, const struct error *e)
 /* Call when the fence or the claim has changed. */
 static void permit_campaigns(struct consensus *c)
 {
-    bool trusted = meta_state(c->files.meta)->fence == META_NO_FENCE || c->campaigns_fenced;
+    bool trusted = meta_state(c->files.meta)->fence == META_NO_FENCE || c->may_campaign_fenced;
 
-    if (c->driver != NULL) {
-        driver_let_campaign(c->driver, !trusted                             ? DRIVER_CAMPAIGNS_NEVER
-                                       : c->claim == CONSENSUS_FOLLOWS_ONLY ? DRIVER_CAMPAIGNS_IF_ASKED
-                                                                            : DRIVER_CAMPAIGNS_ALWAYS);
+    if (c->driver == NULL) {
+        return;
+    }
+    if (!trusted) {
+        driver_let_campaign(c->driver, DRIVER_CAMPAIGNS_NEVER);
+    } else if (c->claim == CONSENSUS_FOLLOWS_ONLY) {
+        driver_let_campaign(c->driver, DRIVER_CAMPAIGNS_IF_ASKED);
+    } else {
+        driver_let_campaign(c->driver, DRIVER_CAMPAIGNS_ALWAYS);
     }
 }
 
@@ -133,6 +141,8 @@ static void send(struct consensus *c, const struct raft_message *message)
 {
     struct error e;
 
+    assert(!has_failed(c)); /* the message may depend on a save that failed */
+    assert(!c->removed);
     buf_clear(&c->out);
     buf_put_u8(&c->out, ENVELOPE_CORE);
     int rv = message_encode(message, c->files.log, &c->out, &e);
@@ -144,7 +154,7 @@ static void send(struct consensus *c, const struct raft_message *message)
     }
 }
 
-static void take_fetch(struct consensus *c, const struct driver_fetch *fetch)
+static void request_fetch(struct consensus *c, const struct driver_fetch *fetch)
 {
     struct error e;
 
@@ -159,12 +169,18 @@ static void take_fetch(struct consensus *c, const struct driver_fetch *fetch)
     die(c, &e);
 }
 
-static void take_role(struct consensus *c)
+static enum consensus_role role_of(int state)
 {
-    int state = driver_state(c->driver);
-    enum consensus_role role = state == RAFT_LEADER      ? CONSENSUS_LEADER
-                               : state == RAFT_CANDIDATE ? CONSENSUS_CANDIDATE
-                                                         : CONSENSUS_FOLLOWER;
+    switch (state) {
+    case RAFT_LEADER: return CONSENSUS_LEADER;
+    case RAFT_CANDIDATE: return CONSENSUS_CANDIDATE;
+    default: return CONSENSUS_FOLLOWER;
+    }
+}
+
+static void update_role(struct consensus *c)
+{
+    enum consensus_role role = role_of(driver_state(c->driver));
     uint64_t term = driver_term(c->driver), leader = driver_leader(c->driver);
 
     metric_add(&c->counters[C_ELECTIONS], role == CONSENSUS_LEADER && c->role != CONSENSUS_LEADER);
@@ -173,10 +189,11 @@ static void take_role(struct consensus *c)
     c->role = role;
     c->term = term;
     c->leader = leader;
-    c->dirty = true;
+    c->has_changes = true;
 }
 
-/* Call after each event of the driver, which returned RV: does what it asks for, and returns RV. */
+/* Does the work that the driver's last event requires. Call it after each event. Returns RV, the event's
+ * code. */
 static int do_work(struct consensus *c, int rv)
 {
     const struct driver_ready *work = driver_ready(c->driver);
@@ -185,6 +202,10 @@ static int do_work(struct consensus *c, int rv)
     if (work->replaced != 0 && c->config.replaced != NULL) {
         c->config.replaced(c->config.ctx, work->replaced);
     }
+    /* The vote is durable before any message is sent. Otherwise:
+     * 1. This node votes for A in term 5, and crashes before the write.
+     * 2. It restarts without the vote, and votes for B in term 5.
+     * 3. A and B both lead term 5. */
     if (work->save_vote) {
         save_vote(c, work->term, work->vote);
     }
@@ -198,10 +219,10 @@ static int do_work(struct consensus *c, int rv)
         log_flush(c->files.log);
     }
     if (work->fetch.index != 0 && !has_failed(c)) {
-        take_fetch(c, &work->fetch);
+        request_fetch(c, &work->fetch);
     }
     if (work->changed && !has_failed(c) && !c->removed) {
-        take_role(c);
+        update_role(c);
     }
     c->advanced = c->advanced || (work->advanced && !has_failed(c) && !c->removed);
     return rv;
@@ -214,7 +235,7 @@ static bool leads(const struct consensus *c)
     return takes_part(c) && driver_state(c->driver) == RAFT_LEADER;
 }
 
-static void view(const struct consensus *c, struct read_index_view *v)
+static void get_read_view(const struct consensus *c, struct read_index_view *v)
 {
     const struct raft_configuration *members = driver_configuration(c->driver);
     *v = (struct read_index_view){
@@ -231,7 +252,7 @@ static void view(const struct consensus *c, struct read_index_view *v)
     }
 }
 
-static void arm(struct consensus *c)
+static void start_timer(struct consensus *c)
 {
     uint64_t at = c->removed ? UINT64_MAX : driver_deadline(c->driver);
     at = c->read_deadline_ms < at ? c->read_deadline_ms : at;
@@ -247,8 +268,8 @@ static void settle_soon(struct consensus *c)
     env_timer_start(c->config.env, c->timer, 0);
 }
 
-/* Tells the owner what the core asked for. */
-static void tell_snapshots(struct consensus *c)
+/* Calls the owner's fetch() and install(), if they are due. */
+static void notify_snapshots(struct consensus *c)
 {
     if (c->fetch.index != 0) {
         struct driver_fetch fetch = c->fetch;
@@ -261,12 +282,12 @@ static void tell_snapshots(struct consensus *c)
     }
 }
 
-static void tell_changes(struct consensus *c)
+static void notify_changes(struct consensus *c)
 {
-    bool dirty = c->dirty, advanced = c->advanced;
+    bool has_changes = c->has_changes, advanced = c->advanced;
 
-    c->dirty = c->advanced = false;
-    if (dirty || (advanced && c->on_applicable == NULL)) {
+    c->has_changes = c->advanced = false;
+    if (has_changes || (advanced && c->on_applicable == NULL)) {
         c->config.changed(c->config.ctx);
     } else if (advanced) {
         c->on_applicable(c->applicable_ctx);
@@ -276,7 +297,7 @@ static void tell_changes(struct consensus *c)
 static void consensus_settle(struct consensus *c)
 {
     struct read_index_view v;
-    c->unsettled = true; /* in an inner call: the outer one goes round again */
+    c->unsettled = true; /* a nested call makes the outer one repeat its loop */
     if (c->settling || has_failed(c)) {
         return;
     }
@@ -284,24 +305,25 @@ static void consensus_settle(struct consensus *c)
     consensus_counters_update(c->counters, c->driver, c->files.log, leads(c));
     do {
         c->unsettled = false;
-        view(c, &v);
+        get_read_view(c, &v);
         c->read_deadline_ms = read_index_poll(&c->reads, &v, env_now_ms(c->config.env),
                                               c->config.heartbeat_ms, c->config.send, c->config.ctx);
-        tell_snapshots(c);
-        tell_changes(c);
-    } while ((c->dirty || c->advanced || c->unsettled || c->install.due || c->fetch.index != 0) &&
+        notify_snapshots(c);
+        notify_changes(c);
+    } while ((c->has_changes || c->advanced || c->unsettled || c->install.due || c->fetch.index != 0) &&
              !has_failed(c));
     c->settling = false;
     if (!has_failed(c)) {
-        arm(c);
+        start_timer(c);
     }
 }
 
-/* Where the owner must not be called, it is called from the timer. */
+/* SOON is for callers inside which the owner's callbacks must not run: the timer runs them. */
 enum when { NOW, SOON };
 
-/* After a call of the driver that must not fail: settles, or dies with E. */
-static void must(struct consensus *c, int rv, struct error *e, const char *what, enum when when)
+/* After a call of the driver that must not fail: settles if RV is 0, and otherwise stops the member with
+ * E. */
+static void settle_or_die(struct consensus *c, int rv, struct error *e, const char *what, enum when when)
 {
     if (rv != 0) {
         error_wrap(e, "consensus core, %s", what);
@@ -331,8 +353,8 @@ static void save_superseded(struct consensus *c, bool superseded)
     }
 }
 
-/* Whether the driver must not start yet; sets the timer. */
-static bool wait_for_members(struct consensus *c)
+/* True if the driver must not start yet. Sets the timer. */
+static bool waits_for_members(struct consensus *c)
 {
     struct bootstrap *b = &c->bootstrap;
 
@@ -352,8 +374,8 @@ static bool wait_for_members(struct consensus *c)
     return true;
 }
 
-/* A new member of the first configuration first connects to the others (bootstrap.h). A sole voter waits for
- * a member that knows its disk: sets word_due_ms. */
+/* A new member of the first configuration first connects to the others (bootstrap.h). A sole voter first
+ * waits for a member that confirms its disk, until disk_check_until_ms. */
 static int begin_waiting(struct consensus *c, struct error *e)
 {
     struct meta_state state = *meta_state(c->files.meta);
@@ -368,12 +390,10 @@ static int begin_waiting(struct consensus *c, struct error *e)
     if (rv == Q_BUSY && !first) {
         return 0; /* no leader has sent the members yet */
     }
-    rv = rv == 0 ? snapshot_meta_get(&state, &newest, e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
+    TRY(snapshot_meta_get(&state, &newest, e));
     if (knows_others && configuration_sole_voter(&newest.configuration, c->config.id)) {
-        c->word_due_ms = env_now_ms(c->config.env) + c->config.election_ms;
+        c->disk_check_until_ms = env_now_ms(c->config.env) + c->config.election_ms;
     }
     if (first) {
         bootstrap_begin(&c->bootstrap, &newest.configuration, c->config.id);
@@ -382,10 +402,10 @@ static int begin_waiting(struct consensus *c, struct error *e)
     return 0;
 }
 
-static int make_driver(struct consensus *c, struct error *e)
+/* Creates the driver, and does the work of its first event. The caller closes METADATA's configuration. */
+static int create_driver(struct consensus *c, struct raft_snapshot_metadata *metadata, struct error *e)
 {
     const struct meta_state *state = meta_state(c->files.meta);
-    struct raft_snapshot_metadata metadata;
     struct driver_config config = {
         .id = c->config.id,
         .election_ms = c->config.election_ms,
@@ -397,46 +417,51 @@ static int make_driver(struct consensus *c, struct error *e)
         .guards = GUARD_ALL,
     };
     char address[32];
-    int rv = 0;
 
     snprintf(address, sizeof address, "%" PRIu64, c->config.id);
     config.address = address;
     env_random(c->config.env, &config.seed, sizeof config.seed);
-    raft_configuration_init(&metadata.configuration);
     if (state->snapshot_index > 0) {
-        rv = snapshot_meta_get(state, &metadata, e);
-        config.state.snapshot = &metadata;
+        TRY(snapshot_meta_get(state, metadata, e));
+        config.state.snapshot = metadata;
     }
-    rv = rv == 0 ? driver_new(&config, &c->driver, e) : rv;
-    if (rv == 0) {
-        do_work(c, 0);
-        rv = has_failed(c) ? error_copy(e, &c->cause) : 0;
-    }
+    TRY(driver_new(&config, &c->driver, e));
+    do_work(c, 0);
+    return has_failed(c) ? error_copy(e, &c->cause) : 0;
+}
+
+static int start_driver(struct consensus *c, struct error *e)
+{
+    struct raft_snapshot_metadata metadata;
+
+    raft_configuration_init(&metadata.configuration);
+    int rv = create_driver(c, &metadata, e);
     raft_configuration_close(&metadata.configuration);
     if (rv != 0) {
         return error_wrap(e, "consensus core, start");
     }
     permit_campaigns(c);
     c->phase = PHASE_RUNNING;
-    c->dirty = true;
+    c->has_changes = true;
     settle_soon(c);
     return 0;
 }
 
-/* Makes the driver if all that it waits for has come. */
-static int boot(struct consensus *c, struct error *e)
+/* Starts the driver, unless the member still has to wait for its log or for other members. */
+static int try_start_driver(struct consensus *c, struct error *e)
 {
+    assert(c->phase != PHASE_OPENED);
     if (log_durable(c->files.log) < log_last(c->files.log)) {
-        return 0; /* the first entry of a new cluster may still be on its way to the disk */
+        return 0; /* the first entry of a new cluster may not be durable yet */
     }
-    if (wait_for_members(c)) {
+    if (waits_for_members(c)) {
         return 0;
     }
-    if (env_now_ms(c->config.env) < c->word_due_ms) {
-        env_timer_start(c->config.env, c->timer, c->word_due_ms * 1000);
+    if (env_now_ms(c->config.env) < c->disk_check_until_ms) {
+        env_timer_start(c->config.env, c->timer, c->disk_check_until_ms * 1000);
         return 0;
     }
-    return make_driver(c, e);
+    return start_driver(c, e);
 }
 
 int consensus_start(struct consensus *c, uint64_t applied, uint64_t applied_term, struct error *e)
@@ -446,7 +471,7 @@ int consensus_start(struct consensus *c, uint64_t applied, uint64_t applied_term
     c->applied = applied;
     c->phase = has_failed(c) ? PHASE_FAILED : PHASE_STARTING;
     TRY(begin_waiting(c, e));
-    return boot(c, e);
+    return try_start_driver(c, e);
 }
 
 static void on_timer(void *owner)
@@ -459,18 +484,21 @@ static void on_timer(void *owner)
         return;
     }
     if (c->phase == PHASE_OPENED) {
-        tell_snapshots(c); /* recovering */
+        notify_snapshots(c); /* the member is recovering */
     } else if (c->phase == PHASE_STARTING) {
-        die_if(c, boot(c, &e), &e);
+        die_if(c, try_start_driver(c, &e), &e);
     } else if (!c->removed && now >= driver_deadline(c->driver)) {
-        must(c, do_work(c, driver_timeout(c->driver, now, &e)), &e, "timeout", NOW);
+        settle_or_die(c, do_work(c, driver_timeout(c->driver, now, &e)), &e, "timeout", NOW);
     } else {
         consensus_settle(c);
     }
 }
 
-/* Saved before the first entry of a new log is acknowledged. */
-static void note_begun(struct consensus *c)
+/* A node that joined saves `begun` before it acknowledges its first entry. Otherwise:
+ * 1. This node acknowledges entry 42, which is then committed.
+ * 2. It loses its log directory, and restarts as a node that never had an entry.
+ * 3. It votes for a candidate that lacks entry 42, and the entry is lost. */
+static void save_begun(struct consensus *c)
 {
     struct meta_state state = *meta_state(c->files.meta);
     struct error e;
@@ -487,11 +515,11 @@ static void on_durable(void *ctx, uint64_t index)
     struct error e;
 
     if (takes_part(c)) {
-        note_begun(c);
+        save_begun(c);
         int rv = driver_durable(c->driver, env_now_ms(c->config.env), index, &e);
-        must(c, do_work(c, rv), &e, "durable entries", NOW);
+        settle_or_die(c, do_work(c, rv), &e, "durable entries", NOW);
     } else if (c->phase == PHASE_STARTING) {
-        die_if(c, boot(c, &e), &e);
+        die_if(c, try_start_driver(c, &e), &e);
     }
 }
 
@@ -522,7 +550,8 @@ int consensus_recover(struct consensus *c, struct error *e)
 
 int consensus_skip(struct consensus *c, const struct consensus_snapshot *snapshot, struct error *e)
 {
-    assert(consensus_recovering(c) && !consensus_installing(c));
+    assert(consensus_recovering(c));
+    assert(!consensus_installing(c));
     return log_recovery_skip(&c->recovery, snapshot, e);
 }
 
@@ -579,22 +608,23 @@ int consensus_compact(struct consensus *c, uint64_t index, uint64_t keep_from, s
     if (!takes_part(c) || consensus_installing(c)) {
         return error_set(e, Q_BUSY, "not while a snapshot is being installed, nor after the end");
     }
-    assert(index <= driver_applicable(c->driver) && keep_from > 0 && keep_from <= index + 1);
-    if (index == 1) { /* the core cannot do it (driver_compacted()), and meta may not be ahead of the core */
+    assert(index <= driver_applicable(c->driver));
+    assert(keep_from > 0);
+    assert(keep_from <= index + 1);
+    if (index == 1) { /* driver_compacted() refuses this, and meta must not be ahead of libraft */
         return error_set(e, Q_BUSY, "the first entry is not compacted alone");
     }
-    int rv = compaction_plan(&c->compaction, index, keep_from, &plan, e);
-    if (rv != 0) {
-        return rv;
-    }
-    rv = do_work(
+    TRY(compaction_plan(&c->compaction, index, keep_from, &plan, e));
+    int rv = do_work(
         c, driver_compacted(c->driver, env_now_ms(c->config.env), &plan.metadata, plan.trailing, &failed));
     raft_configuration_close(&plan.metadata.configuration);
     if (rv == Q_BUSY) {
         return error_set(e, Q_BUSY, "%s", failed.text);
     }
-    rv = rv == 0 ? compaction_commit(&c->compaction, &plan, &failed) : rv;
-    must(c, rv, &failed, "compaction", NOW);
+    if (rv == 0) {
+        rv = compaction_commit(&c->compaction, &plan, &failed);
+    }
+    settle_or_die(c, rv, &failed, "compaction", NOW);
     return 0;
 }
 
@@ -668,7 +698,7 @@ static int stage_running(struct consensus *c, const struct raft_snapshot_metadat
     if (rv == Q_INVALID || rv == Q_BUSY) {
         return error_copy(e, &failed);
     }
-    must(c, rv, &failed, "snapshot staged", SOON);
+    settle_or_die(c, rv, &failed, "snapshot staged", SOON);
     return 0;
 }
 
@@ -683,10 +713,8 @@ int consensus_staged(struct consensus *c, const struct consensus_snapshot *snaps
     if (consensus_installing(c)) {
         return error_set(e, Q_BUSY, "a snapshot is being installed");
     }
-    int rv = snapshot_meta_decode(snapshot, &metadata, &known_in, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(snapshot_meta_decode(snapshot, &metadata, &known_in, e));
+    int rv = 0;
     if (consensus_recovering(c)) {
         rv = stage_recovering(c, &metadata, known_in, e);
     } else if (c->driver != NULL) {
@@ -703,11 +731,8 @@ int consensus_rebuild(struct consensus *c, const struct consensus_snapshot *snap
         return error_set(e, Q_BUSY, "the log is not durable up to the snapshot at index %" PRIu64 " now",
                          snapshot->index);
     }
-    int rv = snapshot_install_check_beside(&c->install, snapshot, e);
-    if (rv != 0) {
-        return rv;
-    }
-    rv = snapshot_install_begin_beside(&c->install, snapshot, e);
+    TRY(snapshot_install_check_beside(&c->install, snapshot, e));
+    int rv = snapshot_install_begin_beside(&c->install, snapshot, e);
     die_if(c, rv, e);
     return rv;
 }
@@ -715,12 +740,9 @@ int consensus_rebuild(struct consensus *c, const struct consensus_snapshot *snap
 static int end_install_running(struct consensus *c, struct error *e)
 {
     struct raft_snapshot_metadata metadata;
-    int rv = snapshot_meta_get(meta_state(c->files.meta), &metadata, e);
 
-    if (rv != 0) {
-        return rv;
-    }
-    rv = snapshot_install_end(&c->install, e);
+    TRY(snapshot_meta_get(meta_state(c->files.meta), &metadata, e));
+    int rv = snapshot_install_end(&c->install, e);
     if (rv == 0) {
         rv = do_work(c, driver_snapshot_installed(c->driver, env_now_ms(c->config.env), &metadata, e));
     }
@@ -728,25 +750,35 @@ static int end_install_running(struct consensus *c, struct error *e)
     return rv;
 }
 
+static int end_install(struct consensus *c, bool keeps_log, struct error *e)
+{
+    if (keeps_log) {
+        return snapshot_install_end_beside(&c->install, e);
+    }
+    if (c->driver == NULL) {
+        return snapshot_install_end_damaged(&c->install, e);
+    }
+    return end_install_running(c, e);
+}
+
 int consensus_installed(struct consensus *c, struct error *e)
 {
-    bool beside =
+    bool keeps_log =
         meta_state(c->files.meta)->installing == META_INSTALLING_DATABASE && !log_damaged(c->files.log);
 
     assert(consensus_installing(c));
     if (has_failed(c)) {
         return error_copy(e, &c->cause);
     }
-    int rv = beside              ? snapshot_install_end_beside(&c->install, e)
-             : c->driver == NULL ? snapshot_install_end_damaged(&c->install, e)
-                                 : end_install_running(c, e);
+    int rv = end_install(c, keeps_log, e);
     if (rv != 0) {
-        error_wrap(e, "%s", beside ? "the fence of a rebuilt database" : "the log of an installed snapshot");
+        error_wrap(e, "%s",
+                   keeps_log ? "the fence of a rebuilt database" : "the log of an installed snapshot");
         die(c, e);
         return rv;
     }
     permit_campaigns(c); /* the fence is lifted */
-    c->dirty = true;
+    c->has_changes = true;
     if (c->driver != NULL) {
         settle_soon(c);
     }
@@ -771,12 +803,33 @@ static void init_parts(struct consensus *c)
     c->install = (struct snapshot_install){.files = &c->files, .recovery = &c->recovery};
 }
 
+/* The caller frees C after an error. */
+static int open_member(struct consensus *c, const struct consensus_config *config,
+                       struct log_report *ret_report, struct error *e)
+{
+    if ((size_t)snprintf(c->dir, sizeof c->dir, "%s", config->dir) >= sizeof c->dir) {
+        return error_set(e, Q_INVALID, "the directory's name is longer than %zu bytes", sizeof c->dir - 1);
+    }
+    c->timer = env_timer_new(c->config.env, on_timer, c);
+    if (c->timer == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for a timer");
+    }
+    c->config.dir = c->dir;
+    TRY(consensus_seed_open(&c->config, &c->files.meta, e));
+    c->removed = meta_state(c->files.meta)->removed;
+    TRY(snapshot_install_resume(&c->install, &c->config, e));
+    if (config->applied != NULL) {
+        TRY(config->applied(config->ctx, &c->files.config.known_index, &c->files.config.known_term, e));
+    }
+    TRY(member_files_open_log(&c->files, ret_report, e));
+    return member_files_begin_log(&c->files, c->config.members, c->config.count, e);
+}
+
 int consensus_open(const struct consensus_config *config, struct consensus **ret_consensus,
                    struct log_report *ret_report, struct error *e)
 {
     struct consensus *c = calloc(1, sizeof *c);
     struct log_report report;
-    int rv;
 
     if (c == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for the consensus member");
@@ -789,38 +842,16 @@ int consensus_open(const struct consensus_config *config, struct consensus **ret
     c->read_deadline_ms = UINT64_MAX;
     buf_init(&c->out, MESSAGE_BYTES_MAX + 1);
     init_parts(c);
-    if ((size_t)snprintf(c->dir, sizeof c->dir, "%s", config->dir) >= sizeof c->dir) {
-        rv = error_set(e, Q_INVALID, "the directory's name is longer than %zu bytes", sizeof c->dir - 1);
-        goto fail;
-    }
-    c->timer = env_timer_new(c->config.env, on_timer, c);
-    if (c->timer == NULL) {
-        rv = error_set(e, Q_NOMEM, "out of memory for a timer");
-        goto fail;
-    }
-    c->config.dir = c->dir;
-    rv = consensus_seed_open(&c->config, &c->files.meta, e);
-    if (rv == 0) {
-        c->removed = meta_state(c->files.meta)->removed;
-        rv = snapshot_install_resume(&c->install, &c->config, e);
-    }
-    if (rv == 0 && config->applied != NULL) {
-        rv = config->applied(config->ctx, &c->files.config.known_index, &c->files.config.known_term, e);
-    }
-    rv = rv == 0 ? member_files_open_log(&c->files, &report, e) : rv;
-    rv = rv == 0 ? member_files_begin_log(&c->files, c->config.members, c->config.count, e) : rv;
+    int rv = open_member(c, config, &report, e);
     if (rv != 0) {
-        goto fail;
+        consensus_free(c);
+        return rv;
     }
     c->config.members = NULL;
     c->config.count = 0;
     *ret_report = report;
     *ret_consensus = c;
     return 0;
-
-fail:
-    consensus_free(c);
-    return rv;
 }
 
 void consensus_watch_applicable(struct consensus *c, void (*advanced)(void *ctx), void *ctx)
@@ -853,18 +884,15 @@ static int receive_core(struct consensus *c, uint64_t from, const uint8_t *bytes
     char address[32];
 
     snprintf(address, sizeof address, "%" PRIu64, from);
-    int rv = message_decode(bytes, n, from, address, &message, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(message_decode(bytes, n, from, address, &message, e));
     peer_memory_note_message(&c->files, &message);
-    rv = do_work(c, driver_receive(c->driver, env_now_ms(c->config.env), &message, &failed));
+    int rv = do_work(c, driver_receive(c->driver, env_now_ms(c->config.env), &message, &failed));
     if (rv == 0 && driver_state(c->driver) == RAFT_LEADER) {
         uint64_t match = driver_match(c->driver, from), commit = driver_commit(c->driver);
         peer_memory_note_index(&c->files, from, match < commit ? match : commit);
     }
     message_close(&message, true);
-    must(c, rv, &failed, "message", NOW);
+    settle_or_die(c, rv, &failed, "message", NOW);
     return 0;
 }
 
@@ -876,7 +904,7 @@ static void end_bootstrap(struct consensus *c)
     }
 }
 
-/* There is a leader, so the cluster has begun. */
+/* Ends the bootstrap if the message is from a leader: the cluster has then begun. */
 static void look_for_leader(struct consensus *c, uint64_t from, const uint8_t *bytes, size_t n)
 {
     struct raft_message message;
@@ -906,7 +934,7 @@ int consensus_receive(struct consensus *c, uint64_t from, const uint8_t *bytes, 
         if (c->bootstrap.waits && kind == ENVELOPE_CORE) {
             look_for_leader(c, from, bytes + 1, n - 1);
         }
-        return 0; /* as if lost */
+        return 0; /* the message counts as lost */
     }
     metric_add(&c->counters[C_MESSAGES_RECEIVED], 1);
     if (kind == ENVELOPE_CORE) {
@@ -955,14 +983,14 @@ bool consensus_settled(const struct consensus *c)
     return consensus_leads(c) && driver_settled(c->driver);
 }
 
-/* What the driver said of a request: an error that changed nothing, or the end. */
-static int consensus_answer(struct consensus *c, int rv, struct error *failed, const char *what,
-                            enum when when, struct error *e)
+/* Handles the driver's code RV for a request. Returns a soft error; any other error stops the member. */
+static int finish_request(struct consensus *c, int rv, struct error *failed, const char *what, enum when when,
+                          struct error *e)
 {
     if (rv == Q_NOT_LEADER || rv == Q_BUSY || rv == Q_INVALID || rv == Q_TOO_BIG || rv == Q_NOT_FOUND) {
         return error_copy(e, failed);
     }
-    must(c, rv, failed, what, when);
+    settle_or_die(c, rv, failed, what, when);
     return 0;
 }
 
@@ -974,13 +1002,10 @@ int consensus_change(struct consensus *c, enum consensus_change what, uint64_t i
     if (!consensus_leads(c)) {
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
-    int rv = voters_change(driver_configuration(c->driver), what, id, &next, e);
-    if (rv != 0) {
-        return rv;
-    }
-    rv = do_work(c, driver_change(c->driver, env_now_ms(c->config.env), &next, &failed));
+    TRY(voters_change(driver_configuration(c->driver), what, id, &next, e));
+    int rv = do_work(c, driver_change(c->driver, env_now_ms(c->config.env), &next, &failed));
     raft_configuration_close(&next);
-    return consensus_answer(c, rv, &failed, "change of members", SOON, e);
+    return finish_request(c, rv, &failed, "change of members", SOON, e);
 }
 
 int consensus_catch_up(struct consensus *c, uint64_t id, struct error *e)
@@ -991,7 +1016,7 @@ int consensus_catch_up(struct consensus *c, uint64_t id, struct error *e)
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
     int rv = do_work(c, driver_catch_up(c->driver, env_now_ms(c->config.env), id, &failed));
-    return consensus_answer(c, rv, &failed, "catch-up", SOON, e);
+    return finish_request(c, rv, &failed, "catch-up", SOON, e);
 }
 
 enum consensus_catch_up consensus_catch_up_state(const struct consensus *c, uint64_t id)
@@ -1004,7 +1029,9 @@ void consensus_forget_member(struct consensus *c, uint64_t id)
 {
     struct error e;
 
-    die_if(c, has_failed(c) ? 0 : meta_forget(c->files.meta, id, &e), &e);
+    if (!has_failed(c)) {
+        die_if(c, meta_forget(c->files.meta, id, &e), &e);
+    }
 }
 
 bool consensus_removed(const struct consensus *c)
@@ -1029,7 +1056,7 @@ void consensus_retire_removed(struct consensus *c)
     c->removed = true;
     c->role = CONSENSUS_FOLLOWER;
     c->leader = 0;
-    c->dirty = true;
+    c->has_changes = true;
     if (c->timer != NULL) {
         settle_soon(c);
     }
@@ -1043,7 +1070,7 @@ int consensus_submit(struct consensus *c, enum log_entry_type type, const void *
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
     int rv = do_work(c, driver_submit(c->driver, env_now_ms(c->config.env), type, p, len, &failed));
-    return consensus_answer(c, rv, &failed, "submit", NOW, e);
+    return finish_request(c, rv, &failed, "submit", NOW, e);
 }
 
 int consensus_transfer(struct consensus *c, uint64_t to, struct error *e)
@@ -1055,13 +1082,14 @@ int consensus_transfer(struct consensus *c, uint64_t to, struct error *e)
     if (leads(c) && driver_transferring(c->driver)) {
         return error_set(e, Q_BUSY, "leadership is being transferred already");
     }
-    if (consensus_leads(c) && to != 0 &&
-        voters_check_successor(driver_configuration(c->driver), c->config.id, to, e)) {
-        return (int)e->code;
+    if (consensus_leads(c) && to != 0) {
+        TRY(voters_check_successor(driver_configuration(c->driver), c->config.id, to, e));
     }
     int rv = do_work(c, driver_transfer(c->driver, env_now_ms(c->config.env), to, &failed));
-    return rv == Q_NOT_FOUND ? error_set(e, Q_NOT_FOUND, "no other voter can lead")
-                             : consensus_answer(c, rv, &failed, "transfer", NOW, e);
+    if (rv == Q_NOT_FOUND) {
+        return error_set(e, Q_NOT_FOUND, "no other voter can lead");
+    }
+    return finish_request(c, rv, &failed, "transfer", NOW, e);
 }
 
 bool consensus_read_with(struct consensus *c, uint64_t id, uint64_t term)
@@ -1071,7 +1099,7 @@ bool consensus_read_with(struct consensus *c, uint64_t id, uint64_t term)
     if (!leads(c)) {
         return false;
     }
-    view(c, &v);
+    get_read_view(c, &v);
     bool confirmed = read_index_is_witness(&v, id, term);
     metric_add(&c->counters[C_READS], confirmed);
     return confirmed;
@@ -1080,16 +1108,16 @@ bool consensus_read_with(struct consensus *c, uint64_t id, uint64_t term)
 void consensus_read(struct consensus *c, struct consensus_read *read)
 {
     read_index_add(&c->reads, read);
-    /* A round that cannot finish at once may start now; everything else is answered from the timer, not in
-     * here. */
+    /* A round that cannot finish at once may start now. The timer answers all other reads, because DONE must
+     * not be called inside this function. */
     if (c->phase == PHASE_RUNNING) {
         struct read_index_view v;
-        view(c, &v);
+        get_read_view(c, &v);
         if (v.leads && v.count > 1 && list_empty(&c->reads.running)) {
             consensus_settle(c);
         } else {
             c->read_deadline_ms = v.leads && v.count > 1 ? c->read_deadline_ms : 0;
-            arm(c);
+            start_timer(c);
         }
     }
 }
@@ -1109,7 +1137,7 @@ void consensus_forget(struct consensus_read *read)
     list_remove(&read->link);
 }
 
-/* What this node promises, and remembers of others */
+/* The durable state of this node, and its records of other members */
 
 int consensus_admit(struct consensus *c, uint64_t id, uint64_t incarnation, struct error *e)
 {
@@ -1127,10 +1155,12 @@ void consensus_fence(struct consensus *c, enum meta_fence why, uint64_t index)
     struct meta_state state = *meta_state(c->files.meta);
     struct error e;
 
-    bool doubt = state.fence == META_FENCE_LEADER || state.fence == META_FENCE_HISTORY;
-    bool doubts = why == META_FENCE_LEADER || why == META_FENCE_HISTORY;
-    bool worse = doubt && (!doubts || (state.fence == META_FENCE_LEADER && why == META_FENCE_HISTORY));
-    if ((state.fence != META_NO_FENCE) == (why != META_NO_FENCE) && !worse) {
+    bool was_unconfirmed = state.fence == META_FENCE_LEADER || state.fence == META_FENCE_HISTORY;
+    bool is_unconfirmed = why == META_FENCE_LEADER || why == META_FENCE_HISTORY;
+    bool replaces_fence =
+        was_unconfirmed &&
+        (!is_unconfirmed || (state.fence == META_FENCE_LEADER && why == META_FENCE_HISTORY));
+    if ((state.fence != META_NO_FENCE) == (why != META_NO_FENCE) && !replaces_fence) {
         return;
     }
     state.fence = why;
@@ -1139,7 +1169,7 @@ void consensus_fence(struct consensus *c, enum meta_fence why, uint64_t index)
         error_wrap(&e, "the fence at index %" PRIu64, index);
         die(c, &e);
     }
-    c->campaigns_fenced = false;
+    c->may_campaign_fenced = false;
     permit_campaigns(c);
 }
 
@@ -1161,14 +1191,14 @@ void consensus_set_min_read(struct consensus *c, uint64_t index, uint64_t term)
 
 void consensus_let_campaign(struct consensus *c, bool may)
 {
-    c->campaigns_fenced = may;
+    c->may_campaign_fenced = may;
     permit_campaigns(c);
 }
 
 void consensus_set_claim(struct consensus *c, enum consensus_claim claim)
 {
     if (claim != c->claim && leads(c)) {
-        c->dirty = true;
+        c->has_changes = true;
         settle_soon(c);
     }
     c->claim = claim;
@@ -1181,7 +1211,7 @@ void consensus_step_down(struct consensus *c)
     int rv = takes_part(c) ? driver_step_down(c->driver, env_now_ms(c->config.env), &failed) : Q_NOT_LEADER;
 
     if (rv != Q_NOT_LEADER) {
-        must(c, do_work(c, rv), &failed, "step down", NOW);
+        settle_or_die(c, do_work(c, rv), &failed, "step down", NOW);
     }
 }
 
@@ -1189,7 +1219,9 @@ void consensus_save_peer_state(struct consensus *c)
 {
     struct error e;
 
-    die_if(c, has_failed(c) ? 0 : meta_save_observed(c->files.meta, &e), &e);
+    if (!has_failed(c)) {
+        die_if(c, meta_save_observed(c->files.meta, &e), &e);
+    }
 }
 
 void consensus_describe(struct consensus *c, uint64_t id, struct meta_peer *ret_own,
@@ -1201,8 +1233,8 @@ void consensus_describe(struct consensus *c, uint64_t id, struct meta_peer *ret_
     *ret_seen = seen != NULL ? *seen : (struct meta_peer){.id = id};
 }
 
-/* The directory of member LIFE->id is new, or not, and so is the cluster. */
-static void tell_bootstrap(struct consensus *c, const struct meta_peer *life)
+/* Passes on to the bootstrap whether the directory of member LIFE->id is new. */
+static void update_bootstrap(struct consensus *c, const struct meta_peer *life)
 {
     const struct meta_state *state = meta_state(c->files.meta);
 
@@ -1219,14 +1251,14 @@ void consensus_remember(struct consensus *c, const struct meta_peer *life)
 {
     const struct meta_peer *known = meta_find_peer(c->files.meta, life->id);
 
-    tell_bootstrap(c, life);
+    update_bootstrap(c, life);
     if (known != NULL && known->incarnation == life->incarnation) {
         meta_observe(c->files.meta, life);
     }
 }
 
-/* FLOOR is about the members in the leader's configuration. It is the committed one here, unless that is
- * newer than FLOOR: then a member that was added since may lack these entries. */
+/* FLOOR applies to the members of the leader's configuration. That is the committed configuration here,
+ * unless the committed one is newer than FLOOR: a member that was added since may lack these entries. */
 void consensus_remember_floor(struct consensus *c, uint64_t floor)
 {
     uint64_t since;
@@ -1268,8 +1300,8 @@ int consensus_recognise(struct consensus *c, uint64_t from, const struct meta_pe
                          c->config.id, from, seen->incarnation, state->incarnation);
     }
     if (peer_memory_check(&c->files, consensus_term(c), from, seen, e) == 0) {
-        if (c->phase == PHASE_STARTING && c->word_due_ms > 0) {
-            c->word_due_ms = 0;
+        if (c->phase == PHASE_STARTING && c->disk_check_until_ms > 0) {
+            c->disk_check_until_ms = 0;
             settle_soon(c);
         }
         return 0;
@@ -1305,7 +1337,7 @@ bool consensus_leads(const struct consensus *c)
 
 uint64_t consensus_term(const struct consensus *c)
 {
-    /* Of a member that has failed, only the term that was saved counts. */
+    /* After a failure, only the term that was saved counts. */
     return c->phase == PHASE_RUNNING ? driver_term(c->driver) : meta_state(c->files.meta)->term;
 }
 

@@ -25,7 +25,7 @@ enum consensus_counter {
 };
 
 void consensus_counters_init(struct metric ret_counters[CONSENSUS_COUNTERS]);
-/* Sets those that DRIVER and LOG count themselves. */
+/* Updates the metrics whose values DRIVER and LOG keep. */
 void consensus_counters_update(struct metric counters[CONSENSUS_COUNTERS], const struct driver *driver,
                                const struct log *log, bool leads);
 

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { PAST_MAX = 64 };
+enum { OLD_NAME_MAX = 64 };
 
 /* The member with the lowest id above AFTER; NULL if there is none. */
 static const struct consensus_server *next_member(const struct consensus_server *members, unsigned count,
@@ -21,28 +21,29 @@ static const struct consensus_server *next_member(const struct consensus_server 
     return next;
 }
 
-/* In the order of their ids, whatever order they were given in. */
+/* Sorts the members by id, so that every founder encodes the same bytes. */
 int consensus_seed_members(const struct consensus_server *members, unsigned count,
                            struct raft_buffer *ret_bytes, struct error *e)
 {
     struct raft_configuration list;
     const struct consensus_server *member = next_member(members, count, 0);
-    int rv = 0;
+    int rc = 0;
 
     raft_configuration_init(&list);
-    for (; member != NULL && rv == 0; member = next_member(members, count, member->id)) {
-        rv = raft_configuration_add(&list, member->id, member->address, RAFT_VOTER);
+    for (; member != NULL && rc == 0; member = next_member(members, count, member->id)) {
+        rc = raft_configuration_add(&list, member->id, member->address, RAFT_VOTER);
     }
-    if (rv == 0 && list.n < count) {
-        rv = RAFT_DUPLICATEID;
+    if (rc == 0) {
+        rc = list.n < count ? RAFT_DUPLICATEID : raft_configuration_encode(&list, ret_bytes);
     }
-    rv = rv == 0 ? raft_configuration_encode(&list, ret_bytes) : rv;
     raft_configuration_close(&list);
-    if (rv == RAFT_NOMEM) {
+    if (rc == RAFT_NOMEM) {
         return error_set(e, Q_NOMEM, "out of memory for the member list");
     }
-    return rv == 0 ? 0
-                   : error_set(e, Q_INVALID, "the member list is refused: an id or address is there twice");
+    if (rc != 0) {
+        return error_set(e, Q_INVALID, "the member list is refused: an id or address is there twice");
+    }
+    return 0;
 }
 
 static int consensus_seed_check(const struct consensus_seed *seed, struct error *e)
@@ -62,15 +63,13 @@ static int consensus_seed_check(const struct consensus_seed *seed, struct error 
     return 0;
 }
 
-/* The list stands for the configuration as of the database's own index, as after a compaction there. */
+/* Stores the members as the configuration at the database's index, as a compaction at that index would. */
 static int put_members(const struct consensus_seed *seed, struct meta_state *state, struct error *e)
 {
     struct raft_buffer bytes;
-    int rv = consensus_seed_members(seed->members, seed->count, &bytes, e);
+    int rv = 0;
 
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(consensus_seed_members(seed->members, seed->count, &bytes, e));
     if (bytes.len > sizeof state->configuration) {
         rv = error_set(e, Q_TOO_BIG, "the member list takes %zu bytes, and meta holds %zu", bytes.len,
                        sizeof state->configuration);
@@ -83,7 +82,7 @@ static int put_members(const struct consensus_seed *seed, struct meta_state *sta
     return rv;
 }
 
-/* The first boot of a directory; STATE lacks only what is the same for all. */
+/* Completes STATE with the fields that every new directory gets, and creates meta for the first start. */
 static int consensus_seed_create(struct env *env, const char *dir, struct meta_state *state,
                                  const uint8_t *cluster_id, const uint8_t *origin, struct meta **ret_meta,
                                  struct error *e)
@@ -117,20 +116,20 @@ int consensus_seed(const struct consensus_seed *seed, struct error *e)
     return 0;
 }
 
-/* What is made only after meta was durable. */
-static void look_for_past(void *ctx, const char *name)
+/* Copies NAME to CTX if it is a file that is created only after meta is durable. */
+static void find_old_file(void *ctx, const char *name)
 {
     static const char *const made[] = {"log", "db.sqlite"};
-    char *seed = ctx;
+    char *old_name = ctx;
 
     for (unsigned i = 0; i < sizeof made / sizeof made[0]; i++) {
         if (strncmp(name, made[i], strlen(made[i])) == 0) {
-            snprintf(seed, PAST_MAX, "%s", name);
+            snprintf(old_name, OLD_NAME_MAX, "%s", name);
         }
     }
 }
 
-/* A directory without meta is a new one, or one that has lost it. */
+/* A directory without meta is new, or has lost its meta. The second case is refused. */
 static int create_meta(struct consensus_config *config, struct meta **ret_meta, struct error *e)
 {
     struct meta_state state = {
@@ -140,25 +139,25 @@ static int create_meta(struct consensus_config *config, struct meta **ret_meta, 
         .founder = config->founder,
         .log_first = 1,
     };
-    char past[PAST_MAX] = "";
-    int rv = env_list_dir(config->env, config->dir, look_for_past, past, e);
+    char old_name[OLD_NAME_MAX] = "";
 
-    if (rv == 0 && past[0] != '\0') {
+    TRY(env_list_dir(config->env, config->dir, find_old_file, old_name, e));
+    if (old_name[0] != '\0') {
         return error_set(
             e, Q_CORRUPT,
             "%s/meta is missing, but %s/%s is there: who this node is, its term and its vote are lost, "
             "and it must not vote any more: " META_REPLACE_IT,
-            config->dir, config->dir, past);
+            config->dir, config->dir, old_name);
     }
-    if (rv == 0 && config->id == 0) {
-        rv = error_set(e, Q_INVALID, "%s is a new directory: the node has no id", config->dir);
+    if (config->id == 0) {
+        return error_set(e, Q_INVALID, "%s is a new directory: the node has no id", config->dir);
     }
-    return rv == 0 ? consensus_seed_create(config->env, config->dir, &state, config->cluster_id,
-                                           config->origin, ret_meta, e)
-                   : rv;
+    return consensus_seed_create(config->env, config->dir, &state, config->cluster_id, config->origin,
+                                 ret_meta, e);
 }
 
-/* Durable before it is sent, so no two starts of this node have the same number and mark. */
+/* The start count is durable before it is sent, so no two starts of this node have the same number and
+ * mark. */
 static int count_boot(struct env *env, struct meta *meta, struct error *e)
 {
     struct meta_state state = *meta_state(meta);

@@ -1,11 +1,11 @@
-/* consensus_types: the structs of consensus.h that the modules behind it use, too. */
+/* consensus_types: the structs of consensus.h that the other modules of this folder use too. */
 #ifndef QUORATE_RAFT_GLUE_MEMBER_CONSENSUS_TYPES_H
 #define QUORATE_RAFT_GLUE_MEMBER_CONSENSUS_TYPES_H
 
 #include "base/list.h"
 #include "raft_glue/log/meta.h"
 
-/* How far a member takes part in leading. */
+/* The extent to which a member may lead. */
 enum consensus_claim {
     CONSENSUS_MAY_LEAD,
     CONSENSUS_REPLICATES_ONLY, /* it campaigns, but as a leader it takes no writes */
@@ -24,8 +24,8 @@ struct consensus_server {
     const char *address;
 };
 
-/* A snapshot of the database at INDEX, with what a log has to know of the entries that it replaces.
- * CONFIGURATION is opaque; borrowed. */
+/* A snapshot of the database at INDEX, with the facts that a log needs about the entries that it replaces.
+ * CONFIGURATION is opaque, and borrowed. */
 struct consensus_snapshot {
     uint64_t index, term, configuration_index;
     const void *configuration;
@@ -35,15 +35,16 @@ struct consensus_snapshot {
 struct consensus_config {
     struct env *env;
     const char *dir; /* must exist; copied */
-    uint64_t id;     /* 0: what meta says, for a directory that exists */
+    uint64_t id;     /* 0: take the id from the meta of an existing directory */
     uint8_t cluster_id[CLUSTER_ID_BYTES];
-    /* A directory that exists is opened with the cluster id that its meta holds, whatever the one above. */
+    /* True if an existing directory is opened with the cluster id in its meta, regardless of CLUSTER_ID. */
     bool any_cluster;
-    /* For a new directory; they are saved in it. FOUNDER: it begins with the first configuration, MEMBERS.
-     * Else it is empty, belongs to a cluster that exists, and waits for a leader that adds it. */
+    /* These fields are saved in a new directory. FOUNDER is true if the node begins with the first
+     * configuration, MEMBERS. Otherwise it joins an existing cluster with an empty log, and waits until a
+     * leader adds it. */
     bool founder;
-    uint64_t incarnation;              /* 0: made here, at random */
-    uint8_t origin[META_ORIGIN_BYTES]; /* of a cluster that was restored: what from; zeros */
+    uint64_t incarnation;              /* 0: generate a random one */
+    uint8_t origin[META_ORIGIN_BYTES]; /* the source that the cluster was restored from, or zeros */
     /* The first configuration; borrowed until consensus_open() returns. */
     const struct consensus_server *members;
     unsigned count;
@@ -54,22 +55,21 @@ struct consensus_config {
     uint64_t bootstrap_ms;
     unsigned election_ms, heartbeat_ms;
     uint64_t segment_bytes, cache_bytes;
-    /* Part of consensus_open(), before APPLIED: a crash has interrupted an install of SNAPSHOT (index and
-     * term). Puts the staged database in its place. It may be called again for the same snapshot. NULL:
-     * snapshots are not used.
-     */
+    /* Called inside consensus_open(), before APPLIED, if a crash has interrupted the install of SNAPSHOT
+     * (index and term). Replaces the database with the staged one. It may be called again for the same
+     * snapshot. NULL: snapshots are not used. */
     int (*swap)(void *ctx, const struct consensus_snapshot *snapshot, struct error *e);
     /* Opens the database, and returns the last entry that it has applied. Called once, after meta and before
      * the log is opened. NULL: not known. consensus_open() returns its error. */
     int (*applied)(void *ctx, uint64_t *ret_index, uint64_t *ret_term, struct error *e);
-    /* Sends BYTES (borrowed) to another member. Messages may be lost, doubled, reordered or late. */
+    /* Sends BYTES (borrowed) to another member. Messages may be lost, duplicated, reordered or late. */
     void (*send)(void *ctx, uint64_t to, const uint8_t *bytes, size_t n);
     /* Role, term, leader, the members or consensus_applicable() has changed. Called at the end of
      * consensus_receive() or from the loop, never inside another call. It may call any function. */
     void (*changed)(void *ctx);
-    /* The leader's log has other entries from INDEX on, though this node's were committed and perhaps
-     * applied. Comes before that is durable, and inside other calls: it may only call consensus_fence(). May
-     * be NULL. */
+    /* The leader's entries replace, from INDEX on, entries that were committed here and perhaps applied.
+     * Called before that is durable, and inside other calls, so it may only call consensus_fence(). May be
+     * NULL. */
     void (*replaced)(void *ctx, uint64_t index);
     /* This node needs a snapshot at INDEX, an entry of TERM, or later: fetch it from member FROM or any
      * other, stage it, and call consensus_staged(). Repeated while it is needed, and INDEX may grow. Never
@@ -85,10 +85,10 @@ struct consensus_config {
     void *ctx;
 };
 
-/* A linearizable read's question: which index must be applied before it may be answered? */
+/* The request of a linearizable read for the index that must be applied before it is answered. */
 struct consensus_read {
-    /* FAILED NULL: wait until INDEX is applied, then read. Q_NOT_LEADER: ask the leader. Never called inside
-     * consensus_read(). */
+    /* If FAILED is NULL, wait until INDEX is applied, then read. After Q_NOT_LEADER, ask the leader. Never
+     * called inside consensus_read(). */
     void (*done)(struct consensus_read *, uint64_t index, const struct error *failed);
     struct list link; /* private */
 };

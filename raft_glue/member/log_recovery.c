@@ -1,20 +1,21 @@
 #include "raft_glue/member/log_recovery.h"
 
+#include <assert.h>
 #include <inttypes.h>
 
 #include "raft_glue/member/snapshot_meta.h"
 #include "raft_glue/repair/log_swap.h"
 
-/* Blocking: the damaged log begins behind the snapshot of STATE. */
-static int begin_behind(struct member_files *f, const struct meta_state *state, struct error *e)
+/* Blocking: saves STATE, and drops the entries of the damaged log up to its snapshot. */
+static int begin_after_snapshot(struct member_files *f, const struct meta_state *state, struct error *e)
 {
     TRY(meta_save(f->meta, state, e));
     log_skip(f->log, state->snapshot_index, state->snapshot_term);
     return 0;
 }
 
-/* Entries that the log kept only for other members are not worth a repair. */
-static int drop_kept(struct member_files *f, struct error *e)
+/* Entries that the log kept only for other members need no repair. */
+static int drop_trailing_entries(struct member_files *f, struct error *e)
 {
     struct meta_state state = *meta_state(f->meta);
 
@@ -29,12 +30,12 @@ static int drop_kept(struct member_files *f, struct error *e)
     }
     state.log_first = state.snapshot_index + 1;
     state.log_before_term = state.snapshot_term;
-    return begin_behind(f, &state, e);
+    return begin_after_snapshot(f, &state, e);
 }
 
 int log_recovery_begin(struct log_recovery *r, struct error *e)
 {
-    TRY(drop_kept(r->files, e));
+    TRY(drop_trailing_entries(r->files, e));
     if (r->repair != NULL) {
         return log_repair_restart(r->repair, e);
     }
@@ -52,13 +53,11 @@ int log_recovery_skip(struct log_recovery *r, const struct consensus_snapshot *s
         return error_set(e, Q_INVALID, "the log ends at index %" PRIu64 ", before %" PRIu64, last,
                          snapshot->index);
     }
-    int rv = snapshot_meta_decode(snapshot, &metadata, &known_in, e);
-    if (rv != 0) {
-        return rv;
-    }
-    rv = snapshot_meta_put(&state, &metadata, e);
+    TRY(snapshot_meta_decode(snapshot, &metadata, &known_in, e));
+    int rv = snapshot_meta_put(&state, &metadata, e);
     raft_configuration_close(&metadata.configuration);
-    return rv == 0 ? begin_behind(r->files, &state, e) : rv;
+    TRY(rv);
+    return begin_after_snapshot(r->files, &state, e);
 }
 
 int log_recovery_adopt(struct log_recovery *r, struct log_report *ret_report, uint64_t *ret_given,
@@ -66,6 +65,7 @@ int log_recovery_adopt(struct log_recovery *r, struct log_report *ret_report, ui
 {
     struct log *damaged = r->files->log;
     uint64_t given = log_repair_added(r->repair);
+    assert(log_repair_done(r->repair));
     TRY(log_swap_finish(r->files->config.env, r->files->config.dir, e));
     TRY(member_files_open_log(r->files, ret_report, e));
     log_recovery_end(r);

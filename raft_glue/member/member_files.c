@@ -23,13 +23,10 @@ int member_files_open_log(struct member_files *f, struct log_report *ret_report,
     struct log_config config = member_files_log_config(f);
     struct log_report report;
     struct log *log;
-    int rv = log_swap_recover(config.env, config.dir, e);
 
-    rv = rv == 0 ? log_open(&config, &log, &report, e) : rv;
-    if (rv != 0) {
-        return rv;
-    }
-    rv = report.damaged ? 0 : log_swap_forget(config.env, config.dir, e);
+    TRY(log_swap_recover(config.env, config.dir, e));
+    TRY(log_open(&config, &log, &report, e));
+    int rv = report.damaged ? 0 : log_swap_forget(config.env, config.dir, e);
     if (rv != 0) {
         log_close(log);
         return rv;
@@ -45,9 +42,9 @@ void member_files_close(struct member_files *f)
     meta_close(f->meta);
 }
 
-/* Every founder writes the same bytes, so they need not agree on it first. A founder that has voted had it
- * once: there its absence is damage. Any other node waits for a leader to send it, and may vote before that.
- */
+/* Every founder writes the same bytes, so the founders need not agree on the entry first. A founder that has
+ * voted once had the entry, so its absence is damage. Any other node waits for a leader to send the entry,
+ * and may vote before that. */
 int member_files_begin_log(struct member_files *f, const struct consensus_server *members, unsigned count,
                            struct error *e)
 {
@@ -74,11 +71,8 @@ int member_files_begin_log(struct member_files *f, const struct consensus_server
             "needed once again",
             f->config.dir);
     }
-    int rv = consensus_seed_members(members, count, &bytes, e);
-    if (rv != 0) {
-        return rv;
-    }
-    rv = log_append(f->log, 1, LOG_CONFIGURATION, bytes.base, (uint32_t)bytes.len, e);
+    TRY(consensus_seed_members(members, count, &bytes, e));
+    int rv = log_append(f->log, 1, LOG_CONFIGURATION, bytes.base, (uint32_t)bytes.len, e);
     raft_free(bytes.base);
     log_flush(f->log);
     return rv;

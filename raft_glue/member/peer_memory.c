@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-/* Not the term that a candidate asks for, nor the echo of it: those are sent before they are durable. */
+/* Ignores the term of a vote request and of its echo: a pre-vote sends that term before it is durable. */
 void peer_memory_note_message(struct member_files *f, const struct raft_message *message)
 {
     struct meta_peer sender = {.id = message->server_id};
@@ -41,7 +41,7 @@ struct meta_peer peer_memory_describe(const struct member_files *f, uint64_t ter
     };
 }
 
-static bool can_be_true(const struct member_files *f, uint64_t term, const struct meta_peer *seen)
+static bool matches_record(const struct member_files *f, uint64_t term, const struct meta_peer *seen)
 {
     const struct meta_state *own = meta_state(f->meta);
 
@@ -53,7 +53,7 @@ static bool can_be_true(const struct member_files *f, uint64_t term, const struc
         return false;
     }
     if (log_damaged(f->log)) {
-        return true; /* the lost entries come from the others before this node votes again */
+        return true; /* other members supply the lost entries before this node votes again */
     }
     uint64_t entry_term = log_term(f->log, seen->durable_index); /* 0: compacted */
     return seen->durable_index <= log_durable(f->log) &&
@@ -65,7 +65,7 @@ int peer_memory_check(const struct member_files *f, uint64_t term, uint64_t from
 {
     const struct meta_state *own = meta_state(f->meta);
 
-    if (can_be_true(f, term, seen)) {
+    if (matches_record(f, term, seen)) {
         return 0;
     }
     return error_set(e, Q_CONFLICT,

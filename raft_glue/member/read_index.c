@@ -12,6 +12,10 @@ void read_index_init(struct read_index *r, struct metric *rounds, struct metric 
     list_init(&r->running);
 }
 
+/* A read never joins the running round. Otherwise:
+ * 1. A round begins with commit index 41.
+ * 2. Entry 42 is committed and acknowledged, and its client then reads.
+ * 3. The read gets index 41, and may miss that write. */
 void read_index_add(struct read_index *r, struct consensus_read *read)
 {
     list_push(&r->waiting, &read->link);
@@ -27,9 +31,9 @@ void read_index_put(uint8_t bytes[READ_INDEX_BYTES], uint8_t kind, uint64_t term
 
 static void read_index_finish(struct list *reads, uint64_t index, const struct error *failed)
 {
-    struct list mine, *link;
-    list_take(&mine, reads); /* reads that the callbacks add wait for a round of their own */
-    while ((link = list_pop(&mine)) != NULL) {
+    struct list pending, *link;
+    list_take(&pending, reads); /* reads that the callbacks add wait for a round of their own */
+    while ((link = list_pop(&pending)) != NULL) {
         struct consensus_read *read = CONTAINER_OF(link, struct consensus_read, link);
         read->done(read, index, failed);
     }
@@ -43,7 +47,7 @@ static void fail_all(struct read_index *r)
     read_index_finish(&r->waiting, 0, &why);
 }
 
-static bool majority(const struct read_index *r)
+static bool has_majority(const struct read_index *r)
 {
     unsigned yes = 0;
     for (unsigned i = 0; i < r->count; i++) {
@@ -67,6 +71,8 @@ static void read_index_ask(struct read_index *r, uint64_t now_ms,
 
 static void start_round(struct read_index *r, const struct read_index_view *view)
 {
+    assert(list_empty(&r->running));
+    assert(view->leads);
     list_take(&r->running, &r->waiting);
     r->round++;
     r->term = view->term;
@@ -85,7 +91,7 @@ uint64_t read_index_poll(struct read_index *r, const struct read_index_view *vie
 {
     if (!view->may_lead || (!list_empty(&r->running) && view->term != r->term)) {
         fail_all(r);
-        return list_empty(&r->waiting) ? UINT64_MAX : now_ms; /* callbacks may have asked again */
+        return list_empty(&r->waiting) ? UINT64_MAX : now_ms; /* callbacks may have added reads */
     }
     for (;;) {
         if (list_empty(&r->running)) {
@@ -95,7 +101,7 @@ uint64_t read_index_poll(struct read_index *r, const struct read_index_view *vie
             start_round(r, view);
             read_index_ask(r, now_ms, send, ctx);
         }
-        if (!majority(r)) {
+        if (!has_majority(r)) {
             if (now_ms >= r->asked_ms + repeat_ms) {
                 read_index_ask(r, now_ms, send, ctx);
             }

@@ -1,5 +1,6 @@
 #include "raft_glue/member/snapshot_install.h"
 
+#include <assert.h>
 #include <inttypes.h>
 
 #include "raft_glue/member/snapshot_meta.h"
@@ -7,6 +8,10 @@
 
 /* The commit point */
 
+/* Meta records the install before the database is replaced. Otherwise:
+ * 1. The snapshot at index 900 replaces the database, and the node crashes.
+ * 2. The log still ends at index 500, and nothing shows that an install was in progress.
+ * 3. The next start finds the database ahead of the log, and refuses the directory. */
 static int commit(struct snapshot_install *i, enum meta_installing kind,
                   const struct raft_snapshot_metadata *metadata, struct meta_state *state, struct error *e)
 {
@@ -16,8 +21,10 @@ static int commit(struct snapshot_install *i, enum meta_installing kind,
     state->installing = kind;
     state->installing_index = metadata->index;
     state->installing_term = metadata->term;
-    rv = rv == 0 ? meta_save(i->files->meta, state, e) : rv;
-    return rv == 0 ? 0 : error_wrap(e, "the snapshot at index %" PRIu64, state->installing_index);
+    if (rv != 0 || meta_save(i->files->meta, state, e) != 0) {
+        return error_wrap(e, "the snapshot at index %" PRIu64, state->installing_index);
+    }
+    return 0;
 }
 
 int snapshot_install_begin(struct snapshot_install *i, const struct raft_snapshot_metadata *metadata,
@@ -28,9 +35,9 @@ int snapshot_install_begin(struct snapshot_install *i, const struct raft_snapsho
     return commit(i, META_INSTALLING_LOG, metadata, &state, e);
 }
 
-/* Entries that were durable here may have been acknowledged, so they may be committed: the snapshot has to
- * reach as far as the losses. Entries behind it stay, unless they are of another history than the snapshot:
- * then they were never committed. */
+/* Entries that were durable here may have been acknowledged, so they may be committed: the snapshot must
+ * cover all lost entries. Entries after the snapshot stay, unless they are of another history: those were
+ * never committed. */
 int snapshot_install_begin_damaged(struct snapshot_install *i, const struct raft_snapshot_metadata *metadata,
                                    uint64_t known_in, struct error *e)
 {
@@ -38,8 +45,9 @@ int snapshot_install_begin_damaged(struct snapshot_install *i, const struct raft
     struct meta_state state = *meta_state(i->files->meta);
     uint64_t term = known_in > metadata->term ? known_in : metadata->term;
     uint64_t losses = log_recovery_losses(i->recovery);
-    bool goes_on = metadata->index < log_last(log) && log_term(log, metadata->index) == metadata->term;
+    bool keeps_log = metadata->index < log_last(log) && log_term(log, metadata->index) == metadata->term;
 
+    assert(!member_files_installing(i->files));
     if (metadata->index < losses) {
         return error_set(e, Q_INVALID,
                          "the snapshot is of index %" PRIu64
@@ -50,10 +58,10 @@ int snapshot_install_begin_damaged(struct snapshot_install *i, const struct raft
         return 0;
     }
     if (term > state.term) {
-        state.term = term; /* no log has entries of a later term than its owner's */
+        state.term = term; /* a log never has entries of a later term than its node */
         state.vote = 0;
     }
-    return commit(i, goes_on ? META_INSTALLING_DATABASE : META_INSTALLING_LOG, metadata, &state, e);
+    return commit(i, keeps_log ? META_INSTALLING_DATABASE : META_INSTALLING_LOG, metadata, &state, e);
 }
 
 int snapshot_install_check_beside(const struct snapshot_install *i, const struct consensus_snapshot *snapshot,
@@ -76,6 +84,7 @@ int snapshot_install_begin_beside(struct snapshot_install *i, const struct conse
 {
     struct meta_state state = *meta_state(i->files->meta);
 
+    assert(!member_files_installing(i->files));
     state.installing = META_INSTALLING_DATABASE;
     state.installing_index = snapshot->index;
     state.installing_term = snapshot->term;
@@ -88,6 +97,7 @@ int snapshot_install_end_beside(struct snapshot_install *i, struct error *e)
 {
     struct meta_state state = *meta_state(i->files->meta);
 
+    assert(member_files_installing(i->files));
     state.installing = META_NOT_INSTALLING;
     state.installing_index = state.installing_term = 0;
     state.fence = META_NO_FENCE;
@@ -102,7 +112,7 @@ int snapshot_install_end(struct snapshot_install *i, struct error *e)
     return snapshot_install_end_beside(i, e);
 }
 
-/* Removes the files of the log: the next one that is opened begins behind the snapshot. */
+/* Removes the files of the log, so that the next log_open() begins after the snapshot. */
 static int end_without_log(struct snapshot_install *i, struct error *e)
 {
     const struct log_config *config = &i->files->config;

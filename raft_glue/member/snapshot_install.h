@@ -1,10 +1,10 @@
-/* snapshot_install: keeps meta and log right while a snapshot of another member replaces the database.
+/* snapshot_install: keeps meta and log consistent while a snapshot of another member replaces the database.
  *
- *   1. The commit point: meta says durably which snapshot is installed, and whether the log goes with the old
- *      database (META_INSTALLING_LOG) or stays (META_INSTALLING_DATABASE).
+ *   1. The commit point: meta records durably which snapshot is installed, and whether the log is dropped
+ *      with the old database (META_INSTALLING_LOG) or stays (META_INSTALLING_DATABASE).
  *   2. The owner of the database swaps it.
- *   3. A log that goes is emptied, and begins behind the snapshot.
- *   4. Meta says that the install has ended, and lifts the fence.
+ *   3. A log that is dropped is emptied, and restarts after the snapshot.
+ *   4. Meta records that the install has ended, and the fence is lifted.
  *
  * After a crash between 1 and 4, snapshot_install_resume() repeats steps 2 to 4. Step 1 has three forms:
  *
@@ -14,7 +14,7 @@
  *
  * An error that a comment does not call soft is final: the process must stop.
  *
- * Threads: loop only. All functions block for small durable writes, but snapshot_install_check_beside(). */
+ * Threads: loop only. All functions except snapshot_install_check_beside() block for small durable writes. */
 #ifndef QUORATE_RAFT_GLUE_MEMBER_SNAPSHOT_INSTALL_H
 #define QUORATE_RAFT_GLUE_MEMBER_SNAPSHOT_INSTALL_H
 
@@ -22,33 +22,33 @@
 
 #include "raft_glue/member/log_recovery.h"
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner allocates it, sets the first group of fields, and zeroes the rest. */
 struct snapshot_install {
     struct member_files *files;
     struct log_recovery *recovery;
 
-    bool due; /* step 1 is done; the owner clears this when it asks for step 2 */
+    bool due; /* true after step 1; the owner clears it when it requests step 2 */
 };
 
 /* METADATA is that of driver_ready.install. */
 int snapshot_install_begin(struct snapshot_install *i, const struct raft_snapshot_metadata *metadata,
                            struct error *e);
-/* KNOWN_IN as in snapshot_meta_decode(). Begins nothing if the log can do without. Soft: Q_INVALID the
- * snapshot does not reach as far as the losses. */
+/* KNOWN_IN is the term from snapshot_meta_decode(). Does nothing if the log has lost no entry. Soft:
+ * Q_INVALID the snapshot does not cover the lost entries. */
 int snapshot_install_begin_damaged(struct snapshot_install *i, const struct raft_snapshot_metadata *metadata,
                                    uint64_t known_in, struct error *e);
-/* Soft: Q_CONFLICT the log does not go on behind SNAPSHOT. */
+/* Soft: Q_CONFLICT the log does not continue SNAPSHOT. */
 int snapshot_install_check_beside(const struct snapshot_install *i, const struct consensus_snapshot *snapshot,
                                   struct error *e);
-/* Its caller does step 2 without being asked. */
+/* Does not set DUE: the caller does step 2 itself. */
 int snapshot_install_begin_beside(struct snapshot_install *i, const struct consensus_snapshot *snapshot,
                                   struct error *e);
 
-/* Steps 3 and 4, of a log that a driver works with. */
+/* Steps 3 and 4, for a log that a driver uses. */
 int snapshot_install_end(struct snapshot_install *i, struct error *e);
 /* The same without a driver. A damaged log that stays may still have to be repaired. */
 int snapshot_install_end_damaged(struct snapshot_install *i, struct error *e);
-/* Step 4 alone: the log stays as it is. */
+/* Only step 4: the log stays unchanged. */
 int snapshot_install_end_beside(struct snapshot_install *i, struct error *e);
 
 /* Before the log is opened: completes an interrupted install, if there is one, with CONFIG's swap(). */

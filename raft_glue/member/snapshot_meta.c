@@ -6,8 +6,8 @@
 
 #include "raft_glue/core/configuration.h"
 
-/* Of the configuration in struct consensus_snapshot: u64 term, then the configuration as libraft encodes it.
- */
+/* The configuration in struct consensus_snapshot is a u64 term, then the configuration as libraft encodes
+ * it. */
 enum { TERM_BYTES = 8 };
 
 static void set_position(struct meta_state *state, uint64_t index, uint64_t term)
@@ -32,17 +32,15 @@ int snapshot_meta_set(struct meta_state *state, struct log *log, uint64_t index,
                    ? 0
                    : error_set(e, Q_BUSY, "the members as of index %" PRIu64 " are not known", index);
     }
-    int rv = log_get(log, i, &entry, e);
-    if (rv == 0 && entry.len > sizeof state->configuration) {
-        rv = error_set(e, Q_TOO_BIG, "the configuration of %" PRIu32 " bytes is over the limit of %zu",
-                       entry.len, sizeof state->configuration);
+    TRY(log_get(log, i, &entry, e));
+    if (entry.len > sizeof state->configuration) {
+        return error_set(e, Q_TOO_BIG, "the configuration of %" PRIu32 " bytes is over the limit of %zu",
+                         entry.len, sizeof state->configuration);
     }
-    if (rv == 0) {
-        memcpy(state->configuration, entry.data, entry.len);
-        state->configuration_len = entry.len;
-        state->configuration_index = i;
-    }
-    return rv;
+    memcpy(state->configuration, entry.data, entry.len);
+    state->configuration_len = entry.len;
+    state->configuration_index = i;
+    return 0;
 }
 
 int snapshot_meta_put(struct meta_state *state, const struct raft_snapshot_metadata *metadata,

@@ -1,6 +1,6 @@
-/* snapshot_meta: what stands for the entries that a log no longer has: index, term and members of a snapshot.
- * It converts between the three forms: in meta, as libraft takes it, and as a snapshot carries it to other
- * nodes. It writes nothing: STATE is a copy that the caller saves. */
+/* snapshot_meta: the index, term and members of a snapshot, which replace the entries that a log has dropped.
+ * It converts between three forms: in meta, for libraft, and in a snapshot that is sent to other nodes. It
+ * writes nothing: STATE is a copy that the caller saves. */
 #ifndef QUORATE_RAFT_GLUE_MEMBER_SNAPSHOT_META_H
 #define QUORATE_RAFT_GLUE_MEMBER_SNAPSHOT_META_H
 
@@ -10,11 +10,11 @@
 #include "raft_glue/log/log.h"
 #include "raft_glue/member/consensus_types.h"
 
-/* STATE gets a snapshot at INDEX, a committed index that is not before its own snapshot, or the last one of
- * the log, with the newest configuration up to there; the log begins after it. Errors: Q_BUSY the
- * configuration is not known; Q_TOO_BIG; those of log_get(). */
+/* Sets the snapshot of STATE to INDEX, with the newest configuration up to there; the log begins after it.
+ * INDEX is a committed index that is not before STATE's snapshot, or the last index of the log. Errors:
+ * Q_BUSY the configuration is not known; Q_TOO_BIG; those of log_get(). */
 int snapshot_meta_set(struct meta_state *state, struct log *log, uint64_t index, struct error *e);
-/* STATE gets all of METADATA, whose configuration is at most META_CONFIGURATION_MAX long. Errors: Q_NOMEM. */
+/* Copies METADATA into STATE. Its encoded configuration must fit META_CONFIGURATION_MAX. Errors: Q_NOMEM. */
 int snapshot_meta_put(struct meta_state *state, const struct raft_snapshot_metadata *metadata,
                       struct error *e);
 /* The snapshot of STATE. Close its configuration. Errors: Q_CORRUPT. */

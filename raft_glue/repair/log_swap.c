@@ -9,30 +9,30 @@ static const char log_name[] = "log", new_name[] = LOG_SWAP_NEW, repaired_name[]
                   damaged_name[] = "log.damaged";
 
 struct presence {
-    bool log, made, repaired, damaged;
+    bool log, new_log, repaired, damaged;
 };
 
-static void see(void *ctx, const char *name)
+static void note_name(void *ctx, const char *name)
 {
     struct presence *p = ctx;
     p->log |= strcmp(name, log_name) == 0;
-    p->made |= strcmp(name, new_name) == 0;
+    p->new_log |= strcmp(name, new_name) == 0;
     p->repaired |= strcmp(name, repaired_name) == 0;
     p->damaged |= strcmp(name, damaged_name) == 0;
 }
 
-static bool log_swap_drop(void *any, UNUSED const char *name)
+static bool keep_no_file(void *any, UNUSED const char *name)
 {
     *(bool *)any = true;
     return false;
 }
 
-static int empty(struct env *env, const char *dir, const char *name, struct error *e)
+static int empty_dir(struct env *env, const char *dir, const char *name, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
     bool any = false;
     TRY(whole_file_path(dir, name, path, e));
-    TRY(dir_list(env, path, false, log_swap_drop, &any, e));
+    TRY(dir_list(env, path, false, keep_no_file, &any, e));
     if (any) {
         return env_sync_dir(env, path, e);
     }
@@ -42,19 +42,19 @@ static int empty(struct env *env, const char *dir, const char *name, struct erro
 int log_swap_recover(struct env *env, const char *dir, struct error *e)
 {
     struct presence p = {0};
-    TRY(env_list_dir(env, dir, see, &p, e));
+    TRY(env_list_dir(env, dir, note_name, &p, e));
     if (!p.log && p.repaired) {
         return dir_rename(env, dir, repaired_name, log_name, e);
     }
-    if (!p.log && (p.made || p.damaged)) {
+    if (!p.log && (p.new_log || p.damaged)) {
         return error_set(e, Q_CORRUPT, "%s: there is a %s, but no %s: it is lost", dir,
                          p.damaged ? damaged_name : new_name, log_name);
     }
-    if (p.made) {
-        TRY(empty(env, dir, new_name, e));
+    if (p.new_log) {
+        TRY(empty_dir(env, dir, new_name, e));
     }
     if (p.repaired) {
-        return empty(env, dir, repaired_name, e);
+        return empty_dir(env, dir, repaired_name, e);
     }
     return 0;
 }
@@ -62,7 +62,7 @@ int log_swap_recover(struct env *env, const char *dir, struct error *e)
 int log_swap_under_way(struct env *env, const char *dir, bool *ret_under_way, struct error *e)
 {
     struct presence p = {0};
-    TRY(env_list_dir(env, dir, see, &p, e));
+    TRY(env_list_dir(env, dir, note_name, &p, e));
     *ret_under_way = !p.log && p.repaired;
     return 0;
 }
@@ -72,7 +72,7 @@ int log_swap_prepare(struct env *env, const char *dir, struct error *e)
     char path[WHOLE_FILE_PATH_MAX];
     TRY(whole_file_path(dir, new_name, path, e));
     TRY(dir_make(env, path, e));
-    return empty(env, dir, new_name, e);
+    return empty_dir(env, dir, new_name, e);
 }
 
 int log_swap_finish(struct env *env, const char *dir, struct error *e)
@@ -85,15 +85,15 @@ int log_swap_finish(struct env *env, const char *dir, struct error *e)
 
 int log_swap_clear(struct env *env, const char *dir, struct error *e)
 {
-    return empty(env, dir, log_name, e);
+    return empty_dir(env, dir, log_name, e);
 }
 
 int log_swap_forget(struct env *env, const char *dir, struct error *e)
 {
     struct presence p = {0};
-    TRY(env_list_dir(env, dir, see, &p, e));
+    TRY(env_list_dir(env, dir, note_name, &p, e));
     if (p.damaged) {
-        return empty(env, dir, damaged_name, e);
+        return empty_dir(env, dir, damaged_name, e);
     }
     return 0;
 }

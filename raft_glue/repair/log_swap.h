@@ -2,15 +2,15 @@
  *
  * The names in the node's directory:
  *     log            the log
- *     log.new        one that is being made; unfinished, whatever it looks like
+ *     log.new        a log that is being built; it always counts as unfinished
  *     log.mended     complete and durable, and about to become `log`
- *     log.damaged    what it replaced
+ *     log.damaged    the log that was replaced
  * Three renames, each durable before the next: log.new to log.mended, log to log.damaged, log.mended to log.
- * So a start finds one of these:
- *     `log` is there                nothing else counts: what another name holds is cleared
- *     it is not, `log.mended` is    the swap was under way: the last rename is done
- *     neither is, another one is    refused: this does not come about by itself
- *     none is                       a new node
+ * So a start finds one of these states:
+ *     `log` exists                     it is the log; log.new and log.mended are emptied
+ *     no `log`, but `log.mended`       the swap was interrupted: the start does the last rename
+ *     neither, but another name        refused: no crash leaves this state
+ *     none of the names                a new node
  * Directories are emptied, not removed: a rename may replace an empty one.
  *
  * Threads: loop only; all calls block. */
@@ -22,18 +22,19 @@
 #define LOG_SWAP_NEW      "log.new"
 #define LOG_SWAP_REPAIRED "log.mended"
 
-/* Before a log in DIR is opened: finishes a swap that was under way, or clears what is unfinished. Errors:
- * Q_CORRUPT there is no log, but what is left of one; Q_IO, Q_NOMEM. */
+/* Call it before a log in DIR is opened. Finishes an interrupted swap, or empties an unfinished log. Errors:
+ * Q_CORRUPT there is no log, but the remains of one; Q_IO, Q_NOMEM. */
 int log_swap_recover(struct env *env, const char *dir, struct error *e);
-/* Whether the log stands under LOG_SWAP_REPAIRED, since a swap was under way. Changes nothing. */
+/* Sets *RET_UNDER_WAY if a swap was interrupted, so that the log is in LOG_SWAP_REPAIRED. Changes nothing. */
 int log_swap_under_way(struct env *env, const char *dir, bool *ret_under_way, struct error *e);
-/* An empty directory for the new log. */
+/* Creates an empty directory for the new log. */
 int log_swap_prepare(struct env *env, const char *dir, struct error *e);
-/* The new log is closed, complete and durable: it becomes `log`, and what was there `log.damaged`. */
+/* Renames the new log to `log`, and the old one to `log.damaged`. The new log must be closed, complete and
+ * durable. */
 int log_swap_finish(struct env *env, const char *dir, struct error *e);
-/* Nothing in `log` counts any more: it is emptied, durably. */
+/* Empties `log`, durably. */
 int log_swap_clear(struct env *env, const char *dir, struct error *e);
-/* The log is whole and open: what was damaged is not needed any more. */
+/* Empties `log.damaged`. Call it when an undamaged log has been opened. */
 int log_swap_forget(struct env *env, const char *dir, struct error *e);
 
 #endif

@@ -9,9 +9,9 @@
 #include "raft_glue/repair/log_swap.h"
 #include "storage/command/batch.h"
 
-enum { SEGMENT_BYTES = 1 << 20 }; /* any that log_open() takes */
+enum { SEGMENT_BYTES = 1 << 20 }; /* any size that log_open() accepts */
 
-/* Opens the log of which log_swap_recover() would make the log. CONFIG has what is not in META. */
+/* Opens the directory that log_swap_recover() would make the log. CONFIG has the fields that META lacks. */
 static int open_log(struct log_config config, const struct meta_state *meta, struct log **ret_log,
                     struct log_report *ret_report, struct error *e)
 {
@@ -26,8 +26,8 @@ static int open_log(struct log_config config, const struct meta_state *meta, str
     return log_open(&config, ret_log, ret_report, e);
 }
 
-/* Behind a damaged entry nothing can be applied. A group that is lost may have replaced the entries before
- * it, too: then only what the database has is certain. */
+/* No entry after a damaged one can be applied. A lost group may also have replaced the entries before it;
+ * then only the entries in the database are certain. */
 static void find_end(struct offline *o, uint64_t known_index, uint64_t known_term)
 {
     struct log_hole hole;
@@ -55,48 +55,49 @@ static int take_voters(struct offline *o, const void *p, size_t n, struct error 
     return 0;
 }
 
-/* From the newest entry back to the first: one with commands, and one with the members. */
+/* Searches backwards from o->index for the newest batch and the newest configuration. */
 static int read_back(struct offline *o, struct error *e)
 {
     struct log_entry entry;
     struct batch batch;
-    int rv = 0;
 
-    for (uint64_t i = o->index; rv == 0 && i >= log_first(o->log) && (o->time_ms == 0 || o->voters == 0);
-         i--) {
+    for (uint64_t i = o->index; i >= log_first(o->log) && (o->time_ms == 0 || o->voters == 0); i--) {
         enum log_entry_type type = log_type(o->log, i);
 
         if (type == LOG_CONFIGURATION && o->voters == 0) {
-            rv = log_get(o->log, i, &entry, e);
-            rv = rv == 0 ? take_voters(o, entry.data, entry.len, e) : rv;
+            TRY(log_get(o->log, i, &entry, e));
+            TRY(take_voters(o, entry.data, entry.len, e));
         } else if (type == LOG_COMMANDS && o->time_ms == 0) {
-            rv = log_get(o->log, i, &entry, e);
-            rv = rv == 0 ? batch_decode(entry.data, entry.len, &batch, e) : rv;
-            o->time_ms = rv == 0 ? batch.time_ms : 0;
+            TRY(log_get(o->log, i, &entry, e));
+            TRY(batch_decode(entry.data, entry.len, &batch, e));
+            o->time_ms = batch.time_ms;
         }
     }
-    if (rv == 0 && o->voters == 0 && o->meta.configuration_len > 0) {
-        rv = take_voters(o, o->meta.configuration, o->meta.configuration_len, e);
+    if (o->voters == 0 && o->meta.configuration_len > 0) {
+        return take_voters(o, o->meta.configuration, o->meta.configuration_len, e);
     }
-    return rv;
+    return 0;
+}
+
+static int load(struct offline *o, struct log_config config, struct error *e)
+{
+    TRY(meta_read(config.env, config.dir, &o->meta, e));
+    TRY(open_log(config, &o->meta, &o->log, &o->report, e));
+    find_end(o, config.known_index, config.known_term);
+    return read_back(o, e);
 }
 
 int offline_open(struct env *env, const char *dir, uint64_t known_index, uint64_t known_term,
                  struct offline **ret_offline, struct error *e)
 {
+    const struct log_config config = {
+        .env = env, .dir = dir, .known_index = known_index, .known_term = known_term};
     struct offline *o = calloc(1, sizeof *o);
-    int rv = o != NULL ? meta_read(env, dir, &o->meta, e)
-                       : error_set(e, Q_NOMEM, "out of memory to read the log of a node");
 
-    if (rv == 0) {
-        const struct log_config config = {
-            .env = env, .dir = dir, .known_index = known_index, .known_term = known_term};
-        rv = open_log(config, &o->meta, &o->log, &o->report, e);
+    if (o == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory to read the log of a node");
     }
-    if (rv == 0) {
-        find_end(o, known_index, known_term);
-        rv = read_back(o, e);
-    }
+    int rv = load(o, config, e);
     if (rv != 0) {
         offline_close(o);
         return rv;
@@ -113,39 +114,48 @@ void offline_close(struct offline *o)
     }
 }
 
+static int lock_directory(struct env *env, const char *dir, struct env_file **ret_lock, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX], lock_path[WHOLE_FILE_PATH_MAX];
+    struct env_file *meta;
+
+    TRY(whole_file_path(dir, "meta", path, e));
+    TRY(whole_file_path(dir, "lock", lock_path, e));
+    /* env_lock() creates its file, so check first that this is a node's directory. */
+    int rv = env_open(env, path, 0, &meta, e);
+    if (rv == Q_NOT_FOUND) {
+        return error_set(e, Q_NOT_FOUND, "%s is not the directory of a node: it has no file meta", dir);
+    }
+    TRY(rv);
+    env_close(env, meta);
+    return env_lock(env, lock_path, ret_lock, e);
+}
+
+static int report_holes(struct log_config config, void (*hole)(void *ctx, const struct log_hole *hole),
+                        struct log_report *ret_report, struct error *e)
+{
+    struct log_hole lost = {0};
+    struct meta_state meta;
+    struct log *l;
+
+    TRY(meta_read(config.env, config.dir, &meta, e));
+    TRY(open_log(config, &meta, &l, ret_report, e));
+    for (uint64_t i = 0; log_hole(l, i, &lost); i = lost.last + 1) {
+        hole(config.ctx, &lost);
+    }
+    log_close(l);
+    return 0;
+}
+
 int log_verify(struct env *env, const char *dir, void (*damage)(void *ctx, const struct error *what),
                void (*hole)(void *ctx, const struct log_hole *hole), void *ctx, struct log_report *ret_report,
                struct error *e)
 {
     const struct log_config config = {.env = env, .dir = dir, .damage = damage, .ctx = ctx};
-    char path[WHOLE_FILE_PATH_MAX], lock_path[WHOLE_FILE_PATH_MAX];
-    struct log_hole lost = {0};
     struct env_file *lock;
-    struct meta_state meta;
-    struct log *l;
-    int rv = whole_file_path(dir, "meta", path, e);
 
-    rv = rv == 0 ? whole_file_path(dir, "lock", lock_path, e) : rv;
-    /* The lock's file would be made where there is none: only in a node's directory. */
-    rv = rv == 0 ? env_open(env, path, 0, &lock, e) : rv;
-    if (rv == Q_NOT_FOUND) {
-        return error_set(e, Q_NOT_FOUND, "%s is not the directory of a node: it has no file meta", dir);
-    }
-    if (rv == 0) {
-        env_close(env, lock);
-        rv = env_lock(env, lock_path, &lock, e);
-    }
-    if (rv != 0) {
-        return rv;
-    }
-    rv = meta_read(env, dir, &meta, e);
-    rv = rv == 0 ? open_log(config, &meta, &l, ret_report, e) : rv;
-    if (rv == 0) {
-        for (uint64_t i = 0; log_hole(l, i, &lost); i = lost.last + 1) {
-            hole(ctx, &lost);
-        }
-        log_close(l);
-    }
+    TRY(lock_directory(env, dir, &lock, e));
+    int rv = report_holes(config, hole, ret_report, e);
     env_close(env, lock);
     return rv;
 }
