@@ -1,5 +1,6 @@
 #include "cluster/integrity/content_check.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -8,35 +9,40 @@
 #include "storage/command/abilities.h"
 
 enum {
-    AGAIN_MS = 30 * 1000, /* the first time, then twice as long each time: */
-    AGAIN_MAX_MS = 60 * 60 * 1000,
-    /* The wait for an entry that counts tables. Its request may get lost, and the check holds up a vacuum. */
+    RETRY_MS = 30 * 1000, /* before the first retry; the delay doubles each time */
+    RETRY_MAX_MS = 60 * 60 * 1000,
+    /* Timeout of a recount entry. Its request may get lost, and a running check blocks a vacuum. */
     WAIT_MS = 30 * 1000,
-    WAIT_SCANS = 20, /* and so many times as long as the scan of all tables took */
+    WAIT_SCANS = 20, /* the timeout grows by this multiple of the duration of the last scan */
 };
 
 #define OLDER_MEMBER "a member is of an older release, or was not met yet: it may not know how to count anew"
 
 /* ---- the end ---- */
 
-static void content_check_end(struct content_check *c, enum replica_verdict verdict, const char *why)
+static uint64_t next_retry_delay_ms(uint64_t delay_ms)
 {
-    static const char *const words[] = {
+    if (delay_ms == 0) {
+        return RETRY_MS;
+    }
+    return delay_ms < RETRY_MAX_MS ? 2 * delay_ms : RETRY_MAX_MS;
+}
+
+static void end_correction(struct content_check *c, enum replica_verdict verdict, const char *why)
+{
+    static const char *const events[] = {
         [REPLICA_CONTENT_RIGHT] = "digest_corrected",
         [REPLICA_CONTENT_WRONG] = "content_wrong",
         [REPLICA_CONTENT_OPEN] = "digest_unproven",
     };
     struct replica_check *check = c->check;
 
-    c->step = CORRECTION_NOT;
+    c->step = CORRECTION_IDLE;
     c->check = NULL;
-    c->delay_ms = verdict != REPLICA_CONTENT_OPEN ? 0
-                  : c->delay_ms == 0              ? AGAIN_MS
-                  : c->delay_ms < AGAIN_MAX_MS    ? 2 * c->delay_ms
-                                                  : AGAIN_MAX_MS;
-    c->again_ms = c->delay_ms != 0 ? env_now_ms(c->context->env) + c->delay_ms : 0;
+    c->delay_ms = verdict == REPLICA_CONTENT_OPEN ? next_retry_delay_ms(c->delay_ms) : 0;
+    c->retry_at_ms = c->delay_ms != 0 ? env_now_ms(c->context->env) + c->delay_ms : 0;
     if (verdict != c->logged || verdict != REPLICA_CONTENT_OPEN) {
-        context_log(c->context, "%s differing=\"%s\" reason=\"%s\"", words[verdict], c->differing, why);
+        context_log(c->context, "%s differing=\"%s\" reason=\"%s\"", events[verdict], c->differing, why);
     }
     c->logged = verdict;
     if (check != NULL) {
@@ -48,20 +54,21 @@ static void content_check_end(struct content_check *c, enum replica_verdict verd
 
 /* ---- the entries ---- */
 
-static void answered(struct replica_request *request, const struct replica_answer *answer)
+static void on_entry_done(struct replica_request *request, const struct replica_answer *answer)
 {
     struct content_check *c = CONTAINER_OF(request, struct content_check, request);
 
     c->index = answer->index;
     if (answer->error.code != Q_OK) {
-        content_check_end(c, REPLICA_CONTENT_OPEN, answer->error.text);
+        end_correction(c, REPLICA_CONTENT_OPEN, answer->error.text);
     } else {
         c->step = c->step == CORRECTION_RAISING ? CORRECTION_RAISED : CORRECTION_COUNTED;
     }
 }
 
-static void content_check_submit(struct content_check *c, enum correction_step step)
+static void submit_entry(struct content_check *c, enum correction_step step)
 {
+    assert(step == CORRECTION_RAISING || step == CORRECTION_COUNTING);
     c->step = step;
     buf_close(&c->command);
     buf_init(&c->command, 4096);
@@ -74,32 +81,32 @@ static void content_check_submit(struct content_check *c, enum correction_step s
     c->request = (struct replica_request){.command = c->command.data,
                                           .len = c->command.len,
                                           .timeout_ms = WAIT_MS + c->delay_ms + WAIT_SCANS * c->scan_ms,
-                                          .done = answered};
+                                          .done = on_entry_done};
     requests_submit(c->context->requests, &c->request);
 }
 
-static void begin_content_check(struct content_check *c)
+static void begin_correction(struct content_check *c)
 {
     if (command_version_has(applier_position(c->context->applier)->command_version, ABILITY_RECOUNT)) {
-        content_check_submit(c, CORRECTION_COUNTING);
+        submit_entry(c, CORRECTION_COUNTING);
     } else if (command_version_has(command_version_next(c->context), ABILITY_RECOUNT)) {
-        content_check_submit(c, CORRECTION_RAISING);
+        submit_entry(c, CORRECTION_RAISING);
     } else {
-        content_check_end(c, REPLICA_CONTENT_OPEN, OLDER_MEMBER);
+        end_correction(c, REPLICA_CONTENT_OPEN, OLDER_MEMBER);
     }
 }
 
-static void content_check_go_on(struct content_check *c)
+static void continue_correction(struct content_check *c)
 {
     bool applied = applier_position(c->context->applier)->index >= c->index;
 
     if (c->wrong != NULL) {
-        content_check_end(c, REPLICA_CONTENT_WRONG, c->wrong);
+        end_correction(c, REPLICA_CONTENT_WRONG, c->wrong);
     } else if (c->step == CORRECTION_RAISED && applied) {
         if (command_version_has(applier_position(c->context->applier)->command_version, ABILITY_RECOUNT)) {
-            content_check_submit(c, CORRECTION_COUNTING);
+            submit_entry(c, CORRECTION_COUNTING);
         } else {
-            content_check_end(c, REPLICA_CONTENT_OPEN, OLDER_MEMBER);
+            end_correction(c, REPLICA_CONTENT_OPEN, OLDER_MEMBER);
         }
     } else if (c->step == CORRECTION_COUNTED && applied) {
         uint8_t digest[DIGEST_BYTES];
@@ -109,22 +116,21 @@ static void content_check_go_on(struct content_check *c)
             c->step = CORRECTION_COMPARING;
         }
     } else if (c->step == CORRECTION_COMPARING && !divergence_compares(c->context->divergence)) {
-        content_check_end(c, c->agreed ? REPLICA_CONTENT_RIGHT : REPLICA_CONTENT_OPEN,
-                          c->agreed ? "the content is that of the others"
-                                    : "no majority has the same content");
+        end_correction(c, c->agreed ? REPLICA_CONTENT_RIGHT : REPLICA_CONTENT_OPEN,
+                       c->agreed ? "the content is that of the others" : "no majority has the same content");
     }
 }
 
 void content_check_abandon(struct content_check *c)
 {
-    if (c->step != CORRECTION_NOT) {
-        content_check_end(c, REPLICA_CONTENT_OPEN, "this node is stopping");
+    if (c->step != CORRECTION_IDLE) {
+        end_correction(c, REPLICA_CONTENT_OPEN, "this node is stopping");
     }
 }
 
-static void own_done(UNUSED struct replica_check *check, UNUSED const struct error *failed)
+static void on_own_check_done(UNUSED struct replica_check *check, UNUSED const struct error *failed)
 {
-    /* the log has it all */
+    /* The result is already in the node's log. */
 }
 
 void content_check_tick(struct content_check *c)
@@ -132,17 +138,17 @@ void content_check_tick(struct content_check *c)
     uint64_t now = env_now_ms(c->context->env);
     struct error ignored;
 
-    if (c->context->stopping && c->step != CORRECTION_NOT && c->step != CORRECTION_RAISING &&
+    if (c->context->stopping && c->step != CORRECTION_IDLE && c->step != CORRECTION_RAISING &&
         c->step != CORRECTION_COUNTING) {
-        content_check_end(c, REPLICA_CONTENT_OPEN, "this node is stopping");
-    } else if (c->step != CORRECTION_NOT) {
-        content_check_go_on(c);
+        end_correction(c, REPLICA_CONTENT_OPEN, "this node is stopping");
+    } else if (c->step != CORRECTION_IDLE) {
+        continue_correction(c);
     } else if (c->context->stopping || c->busy) {
         return;
-    } else if (c->again_ms != 0 && now >= c->again_ms) {
-        begin_content_check(c);
+    } else if (c->retry_at_ms != 0 && now >= c->retry_at_ms) {
+        begin_correction(c);
     } else if (c->wanted && consensus_leader(c->context->consensus) != 0) {
-        c->own.done = own_done;
+        c->own.done = on_own_check_done;
         c->wanted = content_check_begin(c, &c->own, &ignored) != 0;
     }
 }
@@ -162,6 +168,8 @@ static void check_done(struct env_work *work)
     struct content_check *c = check->owner;
     bool failed = check->error.code != Q_OK;
 
+    assert(c->busy);
+    assert(c->check == NULL);
     c->scan_ms = env_now_ms(c->context->env) - c->scan_began_ms;
     context_log(c->context, "checked index=%" PRIu64 " ok=%d differing=\"%s\"%s%s", check->found.index,
                 check->found.ok, check->found.differing, failed ? " error=" : "",
@@ -177,15 +185,15 @@ static void check_done(struct env_work *work)
         c->recount = check->found.recount;
         memcpy(c->differing, check->found.differing, sizeof c->differing);
         if (c->wrong != NULL) {
-            content_check_end(c, REPLICA_CONTENT_WRONG, c->wrong);
+            end_correction(c, REPLICA_CONTENT_WRONG, c->wrong);
         } else if (c->context->stopping) {
-            content_check_end(c, REPLICA_CONTENT_OPEN, "this node is stopping");
+            end_correction(c, REPLICA_CONTENT_OPEN, "this node is stopping");
         } else {
-            begin_content_check(c);
+            begin_correction(c);
         }
         return;
     }
-    c->again_ms = failed ? c->again_ms : 0;
+    c->retry_at_ms = failed ? c->retry_at_ms : 0;
     c->busy = false;
     check->verdict = failed || check->found.ok ? REPLICA_CONTENT_RIGHT : REPLICA_CONTENT_OPEN;
     check->done(check, failed ? &check->error : NULL);
@@ -194,7 +202,7 @@ static void check_done(struct env_work *work)
 int content_check_begin(struct content_check *c, struct replica_check *check, struct error *e)
 {
     TRY(context_check(c->context, e));
-    if (c->busy || c->step != CORRECTION_NOT) {
+    if (c->busy || c->step != CORRECTION_IDLE) {
         return error_set(e, Q_BUSY, "the database is being checked already");
     }
     c->busy = true;
@@ -209,8 +217,8 @@ int content_check_begin(struct content_check *c, struct replica_check *check, st
 
 void content_check_disputed(struct content_check *c, uint64_t index)
 {
-    c->miscounted = c->noted.asked && c->noted.wrong && c->noted.index == index;
-    c->scan = c->miscounted ? SCAN_WRONG : SCAN_NOT;
+    c->miscounted = c->last_recount.asked && c->last_recount.wrong && c->last_recount.index == index;
+    c->scan = c->miscounted ? SCAN_WRONG : SCAN_PENDING;
     c->scan_from = index;
     c->wanted = !c->miscounted;
 }
@@ -218,21 +226,21 @@ void content_check_disputed(struct content_check *c, uint64_t index)
 void content_check_settled(struct content_check *c)
 {
     c->miscounted = false;
-    c->scan = SCAN_NOT;
+    c->scan = SCAN_PENDING;
     c->scan_from = 0;
 }
 
-/* ---- recounts that entries of the log have made ---- */
+/* ---- recounts that log entries have applied ---- */
 
 void content_check_applied(struct content_check *c)
 {
     struct store_recount last;
 
     store_last_recount(c->context->store, &last);
-    if (last.index == c->noted.index) {
+    if (last.index == c->last_recount.index) {
         return;
     }
-    c->noted = last;
+    c->last_recount = last;
     c->miscounted |= last.asked && last.wrong && c->context->divergence->disputed;
     if (last.index != 0 && last.wrong) {
         divergence_corrected(c->context->divergence);
@@ -246,16 +254,17 @@ enum divergence_count content_check_counted(void *ctx, uint64_t index)
 {
     const struct content_check *c = ((struct context *)ctx)->check;
 
-    if (index != c->noted.index || !c->noted.asked) {
+    if (index != c->last_recount.index || !c->last_recount.asked) {
         return DIVERGENCE_NOT_COUNTED;
     }
-    if (c->noted.wrong) {
+    if (c->last_recount.wrong) {
         return DIVERGENCE_WRONG;
     }
     if (!c->context->divergence->disputed) {
         return DIVERGENCE_RIGHT;
     }
-    return c->miscounted || c->scan == SCAN_WRONG ? DIVERGENCE_WRONG
-           : c->scan == SCAN_NOT                  ? DIVERGENCE_COUNTING
-                                                  : DIVERGENCE_RIGHT;
+    if (c->miscounted || c->scan == SCAN_WRONG) {
+        return DIVERGENCE_WRONG;
+    }
+    return c->scan == SCAN_PENDING ? DIVERGENCE_COUNTING : DIVERGENCE_RIGHT;
 }

@@ -1,16 +1,18 @@
-/* content_check: reads the whole database, and finds out which side is wrong if its digest names other rows.
+/* content_check: scans the whole database. If the digest does not match the rows, it finds out which of the
+ * two is wrong.
  *
  *     scan -- ok ------------------------------------------------------------------- done
- *       +-- differs -- rules in force? -- count anew (an entry) -- compare digests --+-- done, corrected
- *                            +-- an empty entry first                                +-- done, fenced
+ *       +-- differs -- [empty entry] -- recount entry -- compare digests --+-- done, corrected
+ *                                                                          +-- done, fenced
  *
- * A scan shows that rows and digest differ, not which of them is wrong. So this node goes on serving, and
- * lets all members count the tables in question anew at one entry. If that cannot be decided now, since no
- * majority is reached or a member is of an older release, it is tried again later.
+ * A scan shows that rows and digest differ, but not which of them is wrong. So this node continues to serve,
+ * and submits a recount: a log entry at which all members compute the digests of these tables again. If the
+ * command version in force has no recount, an empty entry raises the version first. If no majority answers,
+ * or a member runs an older release, the check is repeated later.
  *
- * While members have different content and none of them is a majority (divergence.h), each of them reads its
- * whole database in this way. If its digest does not name a table's rows, all members count it anew; a node
- * that has found nothing of the kind can vouch for its content then.
+ * While the content is disputed (divergence.h), each member in the dispute scans its whole database in this
+ * way. If its digest does not match the rows of a table, all members recount that table. A node whose scan
+ * found no mismatch can then vouch for its content.
  *
  * Threads: loop only; it scans on ENV_SCAN. */
 #ifndef QUORATE_CLUSTER_INTEGRITY_CONTENT_CHECK_H
@@ -25,15 +27,14 @@
 struct content_check;
 
 enum replica_verdict {
-    REPLICA_CONTENT_RIGHT, /* and so is the digest now; if FOUND is not ok, it has been corrected on all
-                              members */
-    REPLICA_CONTENT_WRONG, /* the others have shown it: this node is fenced, and gets theirs */
-    REPLICA_CONTENT_OPEN,  /* no majority has answered yet: this node goes on, and asks again */
+    REPLICA_CONTENT_RIGHT, /* if FOUND is not ok, the digest was corrected on all members */
+    REPLICA_CONTENT_WRONG, /* this node is fenced, and fetches the database of another member */
+    REPLICA_CONTENT_OPEN,  /* no majority has answered yet; this node serves, and retries later */
 };
 
 /* One check; see replica_check(). */
 struct replica_check {
-    /* FAILED NULL: FOUND and VERDICT are there. Comes once, not inside replica_check(). */
+    /* Called once, never inside replica_check(). If FAILED is NULL, FOUND and VERDICT are set. */
     void (*done)(struct replica_check *, const struct error *failed);
     struct store_check found;
     enum replica_verdict verdict;
@@ -43,59 +44,59 @@ struct replica_check {
     struct error error;
 };
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner allocates this struct zeroed, and sets the first group of fields. */
 struct content_check {
     struct context *context;
-    const char *wrong; /* as the fence knows: why this node's content is wrong; NULL: it is not known to be */
+    const char *wrong; /* set by the fence: why the content is wrong; NULL: not known to be wrong */
     void (*page_bad)(void *ctx, const struct error *why);
 
-    /* Set by others, too. */
-    bool wanted; /* a check of this node's own accord, once there is a leader */
-    bool agreed; /* a majority has one digest, as the last inquiry found */
+    /* Other modules also set these fields. */
+    bool wanted; /* true if this node starts a check itself as soon as a leader is known */
+    bool agreed; /* true if the last inquiry found a majority with one digest */
 
-    bool busy; /* to be read: a replica_check is under way */
+    bool busy; /* read-only for other modules: true while a replica_check runs */
     /* Private. */
-    struct store_recount noted; /* the last recount of an entry that was logged */
+    struct store_recount last_recount; /* the last recount that was applied and logged */
     enum correction_step {
-        CORRECTION_NOT,
-        CORRECTION_RAISING, /* an empty entry, so that newer rules are in force */
+        CORRECTION_IDLE,
+        CORRECTION_RAISING, /* an empty entry is submitted, to raise the command version */
         CORRECTION_RAISED,
-        CORRECTION_COUNTING, /* the entry that counts anew */
+        CORRECTION_COUNTING, /* the recount entry is submitted */
         CORRECTION_COUNTED,
         CORRECTION_COMPARING,
     } step;
-    struct replica_check *check; /* that waits for the verdict; NULL: none */
+    struct replica_check *check; /* the check that waits for the verdict, or NULL */
     struct recount_command recount;
     char differing[STORE_CHECK_NAMES_MAX];
     struct replica_request request;
     struct buf command;              /* freed by the owner */
-    uint64_t index;                  /* of the entry */
-    uint64_t again_ms;               /* it was not decided: try again then; 0: not */
+    uint64_t index;                  /* of the submitted entry */
+    uint64_t retry_at_ms;            /* when to repeat an undecided check; 0: never */
     uint64_t scan_began_ms, scan_ms; /* of the last scan */
     enum replica_verdict logged;
-    struct replica_check own; /* that is WANTED */
-    uint64_t delay_ms;        /* before it is tried again */
-    /* While the content is disputed: what a scan of all of it has shown, as of SCAN_FROM or later; and
-     * whether this node's digest did not name its rows before it was corrected. */
-    enum { SCAN_NOT, SCAN_RIGHT, SCAN_WRONG } scan;
+    struct replica_check own; /* the check that WANTED starts */
+    uint64_t delay_ms;        /* current delay between retries */
+    /* During a dispute: the result of a full scan at index SCAN_FROM or later. MISCOUNTED is true if this
+     * node's digest did not match its rows before a recount corrected it. */
+    enum { SCAN_PENDING, SCAN_RIGHT, SCAN_WRONG } scan;
     uint64_t scan_from;
     bool miscounted;
 };
 
-/* As replica_check(). */
+/* Implements replica_check(). */
 int content_check_begin(struct content_check *c, struct replica_check *check, struct error *e);
 void content_check_tick(struct content_check *c);
-/* Ends a check whose verdict will not come. */
+/* Ends a check that waits for its verdict, because the node stops. */
 void content_check_abandon(struct content_check *c);
-/* Entries were applied: one of them may have counted anew. */
+/* Call it after entries were applied: one of them may be a recount. */
 void content_check_applied(struct content_check *c);
 
-/* The content is disputed since INDEX: whether this node can vouch for its own, only a scan of all of it
- * tells. */
+/* Call it when a dispute begins at INDEX. It schedules a full scan, without which this node cannot vouch for
+ * its content. */
 void content_check_disputed(struct content_check *c, uint64_t index);
-/* It is disputed no more, or this node has another database. */
+/* Call it when the dispute ends, or the database was replaced. */
 void content_check_settled(struct content_check *c);
-/* As struct divergence's counted(). */
+/* The callback counted() of struct divergence. */
 enum divergence_count content_check_counted(void *ctx, uint64_t index);
 
 #endif

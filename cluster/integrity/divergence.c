@@ -1,5 +1,6 @@
 #include "cluster/integrity/divergence.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,25 +22,25 @@ static const struct metric counter_table[DIVERGENCE_COUNTERS] = {
                        "Log entries that corrected a wrong digest."},
 };
 
-static struct member_digest *statement_of(struct divergence *d, uint64_t id)
+static struct member_digest *find_member_digest(struct divergence *d, uint64_t id)
 {
     for (unsigned i = 0; i < d->count; i++) {
-        if (d->statements[i].id == id) {
-            return &d->statements[i];
+        if (d->digests[i].id == id) {
+            return &d->digests[i];
         }
     }
     return NULL;
 }
 
-/* Whether ID counts in a majority: while its log is damaged this node does not know the configuration, and
- * counts every member. */
-static bool votes(const struct divergence *d, uint64_t id)
+/* True if member ID counts in a majority. While its log is damaged, this node does not know the
+ * configuration, and counts every member. */
+static bool counts_as_voter(const struct divergence *d, uint64_t id)
 {
     return consensus_recovering(d->context->consensus) ? members_in(d->context->members, id) != NULL
                                                        : consensus_is_voter(d->context->consensus, id);
 }
 
-/* Also those that are not in the member list yet. */
+/* Includes voters that are not in the member list yet. */
 static unsigned count_voters(const struct divergence *d)
 {
     struct consensus_member all[PEERS_MAX];
@@ -51,28 +52,28 @@ static unsigned count_voters(const struct divergence *d)
     return consensus_recovering(d->context->consensus) ? members_count(d->context->members) : voters;
 }
 
-static void state_own(struct divergence *d, uint64_t index, struct member_digest *ret_statement)
+static void get_own_digest(struct divergence *d, uint64_t index, struct member_digest *ret_own)
 {
-    *ret_statement = (struct member_digest){.id = d->context->id, .spoke = true, .known = NOT_KNOWN};
-    if (applier_digest(d->context->applier, index, ret_statement->digest)) {
-        ret_statement->known = d->counted(d->context, index) == DIVERGENCE_RIGHT ? VOUCHED : KNOWN;
+    *ret_own = (struct member_digest){.id = d->context->id, .has_answered = true, .known = NOT_KNOWN};
+    if (applier_digest(d->context->applier, index, ret_own->digest)) {
+        ret_own->known = d->counted(d->context, index) == DIVERGENCE_RIGHT ? VOUCHED : KNOWN;
     } else if (index > applier_position(d->context->applier)->index && !d->fenced) {
-        ret_statement->known = NOT_YET;
+        ret_own->known = NOT_YET;
     }
 }
 
-static bool same(const struct member_digest *a, const struct member_digest *b)
+static bool is_same_digest(const struct member_digest *a, const struct member_digest *b)
 {
     return memcmp(a->digest, b->digest, DIGEST_BYTES) == 0;
 }
 
 static bool has_digest(const struct member_digest *s)
 {
-    return s->spoke && (s->known == KNOWN || s->known == VOUCHED);
+    return s->has_answered && (s->known == KNOWN || s->known == VOUCHED);
 }
 
-static void send(struct divergence *d, uint64_t to, enum kind kind, uint64_t index,
-                 const struct member_digest *own)
+static void send_digest(struct divergence *d, uint64_t to, enum kind kind, uint64_t index,
+                        const struct member_digest *own)
 {
     uint8_t body[DIVERGENCE_FRAME_BYTES] = {DIGEST_FRAME_VERSION, (uint8_t)kind, (uint8_t)own->known};
 
@@ -81,27 +82,28 @@ static void send(struct divergence *d, uint64_t to, enum kind kind, uint64_t ind
     context_send(d->context, to, PEERS_BULK, FRAME_DIGEST, body, sizeof body);
 }
 
-static void ask_divergence(struct divergence *d)
+static void ask_members(struct divergence *d)
 {
+    assert(d->is_open);
     d->asked_ms = env_now_ms(d->context->env);
-    state_own(d, d->index, &d->statements[0]); /* it may vouch by now */
+    get_own_digest(d, d->index, &d->digests[0]); /* this node may vouch by now */
     for (unsigned i = 1; i < d->count; i++) {
-        if (!d->statements[i].spoke) {
-            send(d, d->statements[i].id, KIND_ASK, d->index, &d->statements[0]);
+        if (!d->digests[i].has_answered) {
+            send_digest(d, d->digests[i].id, KIND_ASK, d->index, &d->digests[0]);
         }
     }
 }
 
-/* The voters that state the digest of WITH, and those that state another. */
-static void count(const struct divergence *d, const struct member_digest *with, struct divergence_verdict *v)
+/* Sorts the voters that have reported a digest into V: those that agree with WITH, and those that differ. */
+static void tally(const struct divergence *d, const struct member_digest *with, struct divergence_verdict *v)
 {
     v->agree = v->differ = 0;
     for (unsigned i = 0; i < d->count; i++) {
-        const struct member_digest *s = &d->statements[i];
-        if (!has_digest(s) || !votes(d, s->id)) {
+        const struct member_digest *s = &d->digests[i];
+        if (!has_digest(s) || !counts_as_voter(d, s->id)) {
             continue;
         }
-        if (same(s, with)) {
+        if (is_same_digest(s, with)) {
             v->members[v->agree++] = s->id;
         } else {
             v->others[v->differ++] = s->id;
@@ -109,55 +111,55 @@ static void count(const struct divergence *d, const struct member_digest *with, 
     }
 }
 
-/* A statement that a majority makes, with V filled; NULL: there is none. */
+/* Returns the digest that a majority has reported and fills V, or returns NULL. */
 static const struct member_digest *find_majority(const struct divergence *d, struct divergence_verdict *v)
 {
     unsigned voters = count_voters(d);
 
     for (unsigned i = 0; i < d->count; i++) {
-        if (has_digest(&d->statements[i])) {
-            count(d, &d->statements[i], v);
+        if (has_digest(&d->digests[i])) {
+            tally(d, &d->digests[i], v);
             if (v->agree > voters / 2) {
-                return &d->statements[i];
+                return &d->digests[i];
             }
         }
     }
     return NULL;
 }
 
-/* The digest of a member that has just recounted its rows and found it right, with V filled; NULL: none, or
- * they contradict each other. */
+/* Returns the digest that a member vouches for after a recount, and fills V. Returns NULL if no member
+ * vouches, or if two members vouch for different digests. */
 static const struct member_digest *find_vouched(const struct divergence *d, struct divergence_verdict *v)
 {
     const struct member_digest *found = NULL;
 
     for (unsigned i = 0; i < d->count; i++) {
-        const struct member_digest *s = &d->statements[i];
-        if (!s->spoke || s->known != VOUCHED) {
+        const struct member_digest *s = &d->digests[i];
+        if (!s->has_answered || s->known != VOUCHED) {
             continue;
         }
-        if (found != NULL && !same(found, s)) {
+        if (found != NULL && !is_same_digest(found, s)) {
             return NULL;
         }
         found = s;
     }
     if (found != NULL) {
-        count(d, found, v);
+        tally(d, found, v);
     }
     return found;
 }
 
-static bool all_spoke(const struct divergence *d)
+static bool have_all_voters_answered(const struct divergence *d)
 {
     for (unsigned i = 0; i < d->count; i++) {
-        if (!d->statements[i].spoke && votes(d, d->statements[i].id)) {
+        if (!d->digests[i].has_answered && counts_as_voter(d, d->digests[i].id)) {
             return false;
         }
     }
     return true;
 }
 
-/* ID has another content than this node, or not any more. */
+/* Adds member ID to the voters that differ from this node, or removes it. */
 static void set_against(struct divergence *d, uint64_t id, bool against)
 {
     unsigned i = 0;
@@ -172,17 +174,18 @@ static void set_against(struct divergence *d, uint64_t id, bool against)
     }
 }
 
-/* Whether this node is contradicted, by what the members have said; a silent member keeps its statement. */
+/* Updates the list of differing voters from the answers; a member that has not answered keeps its place. True
+ * if a voter differs, or if this node is suspect and no member has answered. */
 static bool is_contradicted(struct divergence *d)
 {
-    const struct member_digest *self = &d->statements[0];
-    bool heard = false;
+    const struct member_digest *self = &d->digests[0];
+    bool has_any_answer = false;
 
     for (unsigned i = 1; i < d->count; i++) {
-        const struct member_digest *s = &d->statements[i];
-        if (s->spoke) {
-            set_against(d, s->id, has_digest(s) && votes(d, s->id) && !same(s, self));
-            heard = true;
+        const struct member_digest *s = &d->digests[i];
+        if (s->has_answered) {
+            set_against(d, s->id, has_digest(s) && counts_as_voter(d, s->id) && !is_same_digest(s, self));
+            has_any_answer = true;
         }
     }
     for (unsigned i = d->against_count; i-- > 0;) {
@@ -190,7 +193,7 @@ static bool is_contradicted(struct divergence *d)
             set_against(d, d->against[i], false);
         }
     }
-    return d->against_count > 0 || (d->suspect && !heard);
+    return d->against_count > 0 || (d->suspect && !has_any_answer);
 }
 
 static void set_disputed(struct divergence *d, bool disputed)
@@ -202,7 +205,7 @@ static void set_disputed(struct divergence *d, bool disputed)
 
 void divergence_settle(struct divergence *d)
 {
-    d->open = d->suspect = d->comparing = false;
+    d->is_open = d->suspect = d->comparing = false;
     d->settled_index = d->index;
     set_disputed(d, false);
 }
@@ -218,27 +221,36 @@ static bool is_late(const struct divergence *d)
 static void decide(struct divergence *d)
 {
     struct divergence_verdict v = {.index = d->index};
-    const struct member_digest *self = &d->statements[0], *most = find_vouched(d, &v);
+    const struct member_digest *self = &d->digests[0], *winner = find_vouched(d, &v);
     bool late = is_late(d), was_disputed = d->disputed;
 
-    if (most == NULL && d->counted(d->context, d->index) != DIVERGENCE_NOT_COUNTED && !all_spoke(d) &&
-        !late) {
+    assert(d->is_open);
+    if (winner == NULL && d->counted(d->context, d->index) != DIVERGENCE_NOT_COUNTED &&
+        !have_all_voters_answered(d) && !late) {
         return; /* a member that has not answered yet may be the one whose digest was right */
     }
-    most = most != NULL ? most : find_majority(d, &v);
-    most = most != NULL && d->keeps && !same(most, self) ? NULL : most;
-    v.majority = most != NULL;
-    if (v.majority && !same(most, self)) {
+    if (winner == NULL) {
+        winner = find_majority(d, &v);
+    }
+    /* No majority outvotes a node that has applied entries which the others have lost. Otherwise:
+     * 1. This node applies acknowledged writes, and the other members lose them.
+     * 2. A new member copies their database, so a majority has a digest without these writes.
+     * 3. This node is fenced, and the last copy of the writes is replaced. */
+    if (winner != NULL && d->keeps && !is_same_digest(winner, self)) {
+        winner = NULL;
+    }
+    v.majority = winner != NULL;
+    if (v.majority && !is_same_digest(winner, self)) {
         divergence_settle(d);
         divergence_set_fenced(d, true);
         d->odd(d->context, &v);
         return;
     }
-    if (!v.majority && !all_spoke(d) && !late) {
+    if (!v.majority && !have_all_voters_answered(d) && !late) {
         return;
     }
     if (!v.majority) {
-        count(d, self, &v);
+        tally(d, self, &v);
     }
     if (v.majority || !is_contradicted(d)) {
         divergence_settle(d);
@@ -252,24 +264,24 @@ static void decide(struct divergence *d)
     }
 }
 
-/* False: this node cannot say what it has there. */
+/* Returns false if this node is fenced, or does not know its digest at INDEX. */
 static bool open_inquiry(struct divergence *d, uint64_t index)
 {
     struct member_digest own;
 
-    state_own(d, index, &own);
+    get_own_digest(d, index, &own);
     if (d->fenced || !has_digest(&own)) {
         return false;
     }
-    d->statements[0] = own;
+    d->digests[0] = own;
     d->count = 1;
     for (unsigned i = 0; i < members_count(d->context->members); i++) {
         uint64_t id = members_at(d->context->members, i)->id;
         if (id != d->context->id && d->count < PEERS_MAX) {
-            d->statements[d->count++] = (struct member_digest){.id = id};
+            d->digests[d->count++] = (struct member_digest){.id = id};
         }
     }
-    d->open = true;
+    d->is_open = true;
     d->suspect = d->suspect && d->disputed;
     d->comparing = false;
     d->index = index;
@@ -282,28 +294,28 @@ void divergence_differs(struct divergence *d, uint64_t index)
 {
     uint64_t leader = consensus_leader(d->context->consensus);
 
-    if (d->disputed || (d->open && d->index == index)) {
-        d->suspect = true; /* a member that was asked about it sees it in a header, too */
+    if (d->disputed || (d->is_open && d->index == index)) {
+        d->suspect = true; /* an ASK may have opened the inquiry before the batch header arrived */
         return;
     }
-    if (d->open || !open_inquiry(d, index)) {
-        return; /* one after the other: what differs now will differ then */
+    if (d->is_open || !open_inquiry(d, index)) {
+        return; /* one inquiry at a time: a later header shows the difference again */
     }
     d->suspect = true;
     if (leader != 0 && leader != d->context->id) {
         set_against(d, leader, true);
     }
-    ask_divergence(d);
+    ask_members(d);
     decide(d);
 }
 
 bool divergence_compare(struct divergence *d, uint64_t index)
 {
-    if ((d->open && !d->disputed) || !open_inquiry(d, index)) {
+    if ((d->is_open && !d->disputed) || !open_inquiry(d, index)) {
         return false;
     }
     d->comparing = true;
-    ask_divergence(d);
+    ask_members(d);
     decide(d);
     return true;
 }
@@ -312,49 +324,49 @@ void divergence_ask(struct divergence *d, uint64_t to, uint64_t index)
 {
     struct member_digest own;
 
-    state_own(d, index, &own);
-    send(d, to, KIND_ASK, index, &own);
+    get_own_digest(d, index, &own);
+    send_digest(d, to, KIND_ASK, index, &own);
 }
 
 bool divergence_compares(const struct divergence *d)
 {
-    return d->open && (d->comparing || !d->disputed);
+    return d->is_open && (d->comparing || !d->disputed);
 }
 
-static void note(struct divergence *d, const struct member_digest *said)
+static void record_answer(struct divergence *d, const struct member_digest *reported)
 {
-    struct member_digest *place = statement_of(d, said->id);
+    struct member_digest *place = find_member_digest(d, reported->id);
 
-    if (said->known != NOT_YET && place != NULL) {
-        *place = *said;
+    if (reported->known != NOT_YET && place != NULL) {
+        *place = *reported;
         decide(d);
     }
 }
 
-static void on_ask(struct divergence *d, uint64_t index, const struct member_digest *said)
+static void on_ask(struct divergence *d, uint64_t index, const struct member_digest *reported)
 {
     struct member_digest own;
 
-    state_own(d, index, &own);
-    if (d->fenced && has_digest(&own) && has_digest(said) && !same(&own, said)) {
-        own = (struct member_digest){.id = own.id, .spoke = true, .known = NOT_KNOWN};
+    get_own_digest(d, index, &own);
+    if (d->fenced && has_digest(&own) && has_digest(reported) && !is_same_digest(&own, reported)) {
+        own = (struct member_digest){.id = own.id, .has_answered = true, .known = NOT_KNOWN};
     }
     if (d->counted(d->context, index) == DIVERGENCE_COUNTING) {
-        own = (struct member_digest){.id = own.id, .spoke = true, .known = NOT_YET};
+        own = (struct member_digest){.id = own.id, .has_answered = true, .known = NOT_YET};
     }
-    send(d, said->id, KIND_SAY, index, &own);
-    if (d->fenced || !has_digest(&own) || !has_digest(said) || same(&own, said)) {
+    send_digest(d, reported->id, KIND_SAY, index, &own);
+    if (d->fenced || !has_digest(&own) || !has_digest(reported) || is_same_digest(&own, reported)) {
         return;
     }
-    if ((!d->open || (d->disputed && own.known == VOUCHED && d->index != index)) &&
+    if ((!d->is_open || (d->disputed && own.known == VOUCHED && d->index != index)) &&
         index != d->settled_index && open_inquiry(d, index)) {
-        if (statement_of(d, said->id) != NULL) {
-            *statement_of(d, said->id) = *said;
+        if (find_member_digest(d, reported->id) != NULL) {
+            *find_member_digest(d, reported->id) = *reported;
         }
-        ask_divergence(d);
+        ask_members(d);
     }
-    if (d->open && d->index == index) {
-        note(d, said);
+    if (d->is_open && d->index == index) {
+        record_answer(d, reported);
     }
 }
 
@@ -364,7 +376,7 @@ int divergence_received(struct divergence *d, uint64_t from, const uint8_t *body
     uint8_t version = cursor_u8(&c), kind = cursor_u8(&c), known = cursor_u8(&c);
     uint64_t index = cursor_u64(&c);
     const uint8_t *digest = cursor_bytes(&c, DIGEST_BYTES);
-    struct member_digest said = {.id = from, .spoke = true, .known = known};
+    struct member_digest reported = {.id = from, .has_answered = true, .known = known};
 
     if (!c.bad && version != DIGEST_FRAME_VERSION) {
         return error_set(e, Q_MISMATCH, "a statement about a digest of version %u, this node knows %d",
@@ -374,33 +386,33 @@ int divergence_received(struct divergence *d, uint64_t from, const uint8_t *body
         index == 0 || from == d->context->id || members_in(d->context->members, from) == NULL) {
         return error_set(e, Q_CORRUPT, "a statement about a digest of %zu bytes is not understood", n);
     }
-    memcpy(said.digest, digest, DIGEST_BYTES);
+    memcpy(reported.digest, digest, DIGEST_BYTES);
     if (d->heard != NULL) {
-        d->heard(d->context, kind == KIND_ASK, index, &said);
+        d->heard(d->context, kind == KIND_ASK, index, &reported);
     }
     if (kind == KIND_ASK) {
-        on_ask(d, index, &said);
-    } else if (d->open && index == d->index) {
-        note(d, &said);
+        on_ask(d, index, &reported);
+    } else if (d->is_open && index == d->index) {
+        record_answer(d, &reported);
     }
     return 0;
 }
 
 void divergence_tick(struct divergence *d)
 {
-    if (d->open && env_now_ms(d->context->env) - d->asked_ms >= DIVERGENCE_REPEAT_MS) {
-        ask_divergence(d);
+    if (d->is_open && env_now_ms(d->context->env) - d->asked_ms >= DIVERGENCE_REPEAT_MS) {
+        ask_members(d);
         decide(d);
     }
-    if (d->disputed && !d->comparing && (!d->open || is_late(d)) &&
+    if (d->disputed && !d->comparing && (!d->is_open || is_late(d)) &&
         open_inquiry(d, applier_position(d->context->applier)->index)) {
-        ask_divergence(d);
+        ask_members(d);
     }
 }
 
 void divergence_set_fenced(struct divergence *d, bool fenced)
 {
-    d->open = d->suspect = d->comparing = false;
+    d->is_open = d->suspect = d->comparing = false;
     d->fenced = fenced;
     set_disputed(d, false);
     metric_set(&d->counters[G_FENCED], fenced);

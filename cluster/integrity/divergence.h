@@ -9,17 +9,18 @@
  *
  *   No digest has a majority when all voters have answered, or after DIVERGENCE_PATIENCE_MS: the content is
  *   disputed. No node counts as wrong, because the node that differs from the leader may have the only good
- *   copy. Each node that differs from a voter goes on asking, about newer indexes. That ends when a majority
+ *   copy. Each node that differs from a voter continues to ask about newer indexes. That ends when a majority
  *   has one digest (a voter came back), a member vouches (below), or the differing nodes have lost their
  *   content.
  *
- * Kept digests are compared. A digest can be wrong although the rows are right, so a log entry makes all
- * nodes compute the digests of these tables again (COMMAND_RECOUNT). A node whose new digest equals its old
- * one vouches for it. That node is right whatever the majority has, because wrong content can be copied from
- * node to node. So a majority counts only after all members have answered. While the content is disputed, a
- * node vouches only after it has also checked all its other tables; until then it answers "not yet".
+ * Nodes compare their stored digests. A digest can be wrong although the rows are right, so a log entry makes
+ * all nodes compute the digests of these tables again (COMMAND_RECOUNT). A node whose new digest equals its
+ * old one vouches for it. That node is right whatever the majority has, because wrong content can be copied
+ * from node to node. So a majority counts only after all members have answered. While the content is
+ * disputed, a node vouches only after it has also checked all its other tables; until then it answers "not
+ * yet".
  *
- * A fenced node does not tell a digest that differs from the asker's, so that it causes no doubt.
+ * A fenced node does not report a digest that differs from the asker's, so that it starts no dispute.
  *
  * A node keeps digests for some time, and not over a restart; it answers "not known" for an older index. That
  * loses nothing: different contents stay different, and the next header raises the question again. Until the
@@ -48,59 +49,59 @@ enum {
 
 struct divergence_verdict {
     uint64_t index;
-    bool majority; /* a majority of the voters has one digest; false: there is none, or not enough have spoken
-                    */
+    bool majority;               /* true if a majority of the voters has reported the same digest */
     unsigned agree;              /* voters that have the majority's digest or, without one, this node's */
     uint64_t members[PEERS_MAX]; /* their ids */
     unsigned differ;             /* voters that are known to have another */
     uint64_t others[PEERS_MAX];
 };
 
-/* Whether an entry has counted rows anew, and what that showed. */
+/* Whether an entry was a recount, and its result on this node. */
 enum divergence_count {
     DIVERGENCE_NOT_COUNTED,
-    DIVERGENCE_RIGHT, /* the digest had named them */
+    DIVERGENCE_RIGHT, /* the digest matched the rows */
     DIVERGENCE_WRONG,
-    DIVERGENCE_COUNTING, /* it had, and the other tables are still being read */
+    DIVERGENCE_COUNTING, /* the digest matched, but the scan of the other tables has not ended */
 };
 
-/* What one member has at the index in question. */
+/* The digest of one member at the index of an inquiry. */
 struct member_digest {
     uint64_t id;
-    bool spoke;
+    bool has_answered;
     enum { NOT_KNOWN, KNOWN, NOT_YET, VOUCHED } known;
     uint8_t digest[DIGEST_BYTES];
 };
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner allocates this struct zeroed, and sets the first group of fields. */
 struct divergence {
     struct context *context;
-    enum divergence_count (*counted)(void *ctx, uint64_t index); /* by the entry INDEX, here */
-    /* This node has wrong data and must be fenced. It asks nothing after that. */
+    enum divergence_count (*counted)(void *ctx, uint64_t index); /* local result of the entry at INDEX */
+    /* This node has wrong data and must be fenced. It starts no inquiry after that. */
     void (*odd)(void *ctx, const struct divergence_verdict *verdict);
-    /* Another one is, or no node has another content any more. */
+    /* Another node has wrong data, or no node has different content any more. */
     void (*settled)(void *ctx, const struct divergence_verdict *verdict);
-    /* The content is disputed from now on. ODD or SETTLED comes later. */
+    /* A dispute begins. ODD or SETTLED is called when it ends. */
     void (*undecided)(void *ctx, const struct divergence_verdict *verdict);
-    /* Optional. A member states its digest at INDEX, in a question (ASKS) or in an answer. */
-    void (*heard)(void *ctx, bool asks, uint64_t index, const struct member_digest *said);
+    /* Optional. A member has reported its digest at INDEX, in an ASK (ASKS is true) or in a SAY. */
+    void (*heard)(void *ctx, bool asks, uint64_t index, const struct member_digest *reported);
 
-    /* Set by the owner: this node has applied what the others' log has lost. However many agree, that does
-     * not show that its content is wrong. */
+    /* Set by the owner. True if this node has applied entries that the other members have lost. Then no
+     * majority proves that its content is wrong. */
     bool keeps;
-    /* To be read. */
-    bool suspect;  /* it differs from the leader, and it is not known yet which is wrong */
-    bool disputed; /* since UNDECIDED */
+    /* Read-only for other modules. */
+    bool suspect;  /* true if this node differs from the leader, and there is no verdict yet */
+    bool disputed; /* true from the call of UNDECIDED until the dispute ends */
 
     /* Private. */
-    bool open, fenced;
-    bool comparing; /* the inquiry is one of divergence_compare() */
-    uint64_t against[PEERS_MAX];
+    bool is_open; /* true while an inquiry collects digests */
+    bool fenced;
+    bool comparing;              /* true if divergence_compare() opened the inquiry */
+    uint64_t against[PEERS_MAX]; /* voters whose last digest differed from this node's */
     unsigned against_count;
     uint64_t index, since_ms, asked_ms;
     uint64_t settled_index; /* of the last inquiry */
-    struct member_digest
-        statements[PEERS_MAX]; /* of the nodes that were members when it was opened, this node first */
+    /* One for each node that was a member when the inquiry was opened. This node is first. */
+    struct member_digest digests[PEERS_MAX];
     unsigned count;
     struct metric counters[DIVERGENCE_COUNTERS];
 };
@@ -109,29 +110,29 @@ void divergence_init(struct divergence *d);
 /* Counts a digest that was replaced. */
 void divergence_corrected(struct divergence *d);
 
-/* A leader's digest at INDEX is not this node's. ODD or SETTLED may come inside. */
+/* Call it when the leader's digest at INDEX differs from this node's. May call ODD or SETTLED. */
 void divergence_differs(struct divergence *d, uint64_t index);
-/* Asks all members what they have at INDEX, which no node doubts yet. ODD or SETTLED comes, maybe inside.
- * False: not now, as another inquiry is under way, or this node is fenced or does not know its own digest
- * there. */
+/* Opens an inquiry about INDEX, although no difference is known. ODD or SETTLED follows, possibly inside this
+ * call. Returns false if another inquiry is open, if this node is fenced, or if it does not know its own
+ * digest at INDEX. */
 bool divergence_compare(struct divergence *d, uint64_t index);
-/* Asks member TO once what it has at INDEX, without an inquiry here. The answer goes to HEARD. */
+/* Asks member TO once for its digest at INDEX, without opening an inquiry. HEARD gets the answer. */
 void divergence_ask(struct divergence *d, uint64_t to, uint64_t index);
-/* An inquiry is under way that ends soon. */
+/* True if an inquiry is open that ends soon, unlike the repeated inquiries of a dispute. */
 bool divergence_compares(const struct divergence *d);
-/* A frame of member FROM. Errors: Q_CORRUPT, Q_MISMATCH (a newer version). */
+/* Handles a frame from member FROM. Errors: Q_CORRUPT, Q_MISMATCH (a newer version). */
 int divergence_received(struct divergence *d, uint64_t from, const uint8_t *body, size_t n, struct error *e);
 /* Call about every 50 ms. */
 void divergence_tick(struct divergence *d);
-/* FENCED: this node's content is known to be wrong: it asks no more, but still answers. Else it has another
- * content now, that of the others. */
+/* FENCED true: this node's content is known to be wrong; it stops asking, but still answers. False: its
+ * database was replaced by that of another member. */
 void divergence_set_fenced(struct divergence *d, bool fenced);
-/* The voters that had another content when they were last heard, while it is disputed; returns how many. */
+/* During a dispute, lists the voters whose last digest differed from this node's. Returns their number. */
 unsigned divergence_against(const struct divergence *d, uint64_t ret_ids[PEERS_MAX]);
-/* An earlier process knew that the content is disputed, and that this node differs from the leader. */
+/* Sets the state "disputed, and different from the leader" without an inquiry, as after a restart. */
 void divergence_remember(struct divergence *d);
-/* This node's content is right, as the operator may say, too: it is not disputed any more, until a member
- * that has other content is heard again. */
+/* Ends the inquiry and any dispute, as when an operator declares this node's content right. A new dispute
+ * begins if a member reports a different digest again. */
 void divergence_settle(struct divergence *d);
 
 #endif

@@ -1,10 +1,11 @@
 #include "cluster/integrity/fence.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 
 enum {
-    TELL_DISPUTE_MS = 10 * 60 * 1000,
+    LOG_DISPUTE_MS = 10 * 60 * 1000,
     LEADERLESS_ELECTIONS = 10, /* election timeouts without a leader before a doubted node campaigns */
 };
 
@@ -12,12 +13,12 @@ static const char *const reasons[] = {
     [META_NO_FENCE] = "",
     [META_FENCE_MAJORITY] = "the content of the other members was found right",
     [META_FENCE_LEADER] = "the leader has another content, and nobody can say yet who is right",
-    [META_FENCE_SCAN] = "a scan found content that its own digest does not name", /* by the first release */
+    [META_FENCE_SCAN] = "a scan found content that its own digest does not name", /* first release only */
     [META_FENCE_PAGE] = "it cannot be read",
     [META_FENCE_HISTORY] = "the other members have lost entries that were applied here",
 };
 
-static struct fence *of(void *ctx)
+static struct fence *fence_of(void *ctx)
 {
     return ((struct context *)ctx)->fence;
 }
@@ -27,6 +28,7 @@ const char *fence_reason(const struct fence *f)
     return reasons[consensus_meta(f->context->consensus)->fence];
 }
 
+/* True if this node is not fenced, but a dispute is recorded against its content. */
 static bool is_doubted(const struct fence *f)
 {
     enum meta_fence fence = consensus_meta(f->context->consensus)->fence;
@@ -36,13 +38,13 @@ static bool is_doubted(const struct fence *f)
 
 bool fence_leader_reads(void *ctx)
 {
-    const struct fence *f = of(ctx);
+    const struct fence *f = fence_of(ctx);
     bool leads = consensus_role(f->context->consensus) == CONSENSUS_LEADER;
 
     return is_doubted(f) || (!f->raised && !leads && f->context->divergence->suspect);
 }
 
-static void list_ids(char *text, size_t size, const uint64_t *ids, unsigned count)
+static void format_ids(char *text, size_t size, const uint64_t *ids, unsigned count)
 {
     size_t at = 0;
 
@@ -62,8 +64,9 @@ bool fence_agrees(const struct fence *f, uint64_t id)
     return agrees;
 }
 
-static void set_right(struct fence *f, const uint64_t *ids, unsigned count)
+static void set_right_members(struct fence *f, const uint64_t *ids, unsigned count)
 {
+    assert(count <= PEERS_MAX);
     f->right.count = count;
     for (unsigned i = 0; i < count; i++) {
         f->right.ids[i] = ids[i];
@@ -80,14 +83,18 @@ static void leave_leadership(struct fence *f)
     }
 }
 
-/* What becomes of it. */
-static const char *rebuild_of(const struct fence *f)
+/* Returns the value of "rebuild=" in log events. */
+static const char *rebuild_source(const struct fence *f)
 {
     return members_count(f->context->members) == 1 ? "needed" : "from_others";
 }
 
-/* Before the database is replaced. A lost one does not say what it had applied, but that was durable in the
- * log; and a damaged log can end before the database. */
+/* Records the index from which this node may answer reads again, before the database is replaced. Otherwise:
+ * 1. A client deletes a row at index 100, and reads on this node that the row is gone.
+ * 2. A snapshot of index 90 replaces the database.
+ * 3. The client reads on this node again, and sees the row.
+ * The index is the later of the log's end and the applied position: a lost database has no position, but its
+ * entries were durable in the log; and a damaged log can end before the database. */
 static void remember_applied(struct fence *f)
 {
     struct consensus *consensus = f->context->consensus;
@@ -101,8 +108,8 @@ static void remember_applied(struct fence *f)
     }
 }
 
-/* The end of the log need not be committed, and the index may never be reached. But then a leader of a later
- * term commits an entry, which comes behind all that was committed before. */
+/* The recorded end of the log may be uncommitted, so its index may never be reached. In that case a leader of
+ * a later term commits an entry, which follows all entries that were committed before. */
 bool fence_catches_up(const struct fence *f)
 {
     const struct meta_state *meta = consensus_meta(f->context->consensus);
@@ -111,7 +118,7 @@ bool fence_catches_up(const struct fence *f)
     return at->index < meta->min_read_index && at->term <= meta->min_read_term;
 }
 
-static int refuse_older(const struct fence *f, struct error *e)
+static int refuse_catching_up(const struct fence *f, struct error *e)
 {
     return error_set(e, Q_BUSY,
                      "node %" PRIu64 " has a rebuilt database at index %" PRIu64
@@ -129,19 +136,20 @@ static void set_raised(struct fence *f, enum meta_fence why)
     divergence_set_fenced(f->context->divergence, true);
 }
 
-/* IDS: members that are not known to be wrong; none: any. */
+/* IDS are the members that are not known to be wrong. COUNT 0: any member may be right. */
 static void raise_fence(struct fence *f, enum meta_fence why, uint64_t index, const uint64_t *ids,
                         unsigned count)
 {
+    assert(why != META_NO_FENCE);
     if (f->raised || f->context->dead) {
         return;
     }
     set_raised(f, why);
     f->dispute.index = 0;
-    set_right(f, ids, count);
+    set_right_members(f, ids, count);
     consensus_fence(f->context->consensus, why, index);
     context_log(f->context, "%s index=%" PRIu64 " action=fenced reason=\"%s\" rebuild=%s",
-                why == META_FENCE_PAGE ? "page_bad" : "diverged", index, reasons[why], rebuild_of(f));
+                why == META_FENCE_PAGE ? "page_bad" : "diverged", index, reasons[why], rebuild_source(f));
     batcher_abandon(f->context->batcher);
     snapshots_cancel(f->context->snapshots, true);
     if (consensus_role(f->context->consensus) == CONSENSUS_LEADER) {
@@ -151,12 +159,12 @@ static void raise_fence(struct fence *f, enum meta_fence why, uint64_t index, co
 
 void fence_odd(void *ctx, const struct divergence_verdict *verdict)
 {
-    struct fence *f = of(ctx);
+    struct fence *f = fence_of(ctx);
 
     raise_fence(f, META_FENCE_MAJORITY, verdict->index, verdict->members, verdict->agree);
 }
 
-/* This node's content counts again as good as any. */
+/* Afterwards this node's content is trusted like that of any member. */
 static void end_dispute(struct fence *f, const char *why)
 {
     if (f->dispute.index == 0) {
@@ -165,7 +173,7 @@ static void end_dispute(struct fence *f, const char *why)
     context_log(f->context, "dispute_ended index=%" PRIu64 " reason=\"%s\"", f->dispute.index, why);
     f->dispute.index = f->dispute.leaderless_ms = 0;
     f->transfer_ms = 0;
-    set_right(f, NULL, 0);
+    set_right_members(f, NULL, 0);
     content_check_settled(f->context->check);
     f->context->divergence->keeps = false;
     if (is_doubted(f)) {
@@ -175,26 +183,26 @@ static void end_dispute(struct fence *f, const char *why)
 
 void fence_settled(void *ctx, const struct divergence_verdict *verdict)
 {
-    struct fence *f = of(ctx);
+    struct fence *f = fence_of(ctx);
     char others[200];
 
     f->context->check->agreed = verdict->majority;
-    list_ids(others, sizeof others, verdict->others, verdict->differ);
+    format_ids(others, sizeof others, verdict->others, verdict->differ);
     context_log(f->context, "digests_differ index=%" PRIu64 " majority=%s others=%s", verdict->index,
                 verdict->majority ? "here" : "none", others);
     end_dispute(f, verdict->majority ? "this node's content was found right"
                                      : "no member has other content any more");
 }
 
-static void tell_dispute(struct fence *f)
+static void log_dispute(struct fence *f)
 {
     bool keeps = f->context->divergence->keeps;
     uint64_t ids[PEERS_MAX];
     unsigned count = divergence_against(f->context->divergence, ids);
     char others[200];
 
-    list_ids(others, sizeof others, ids, count);
-    f->dispute.told_ms = env_now_ms(f->context->env);
+    format_ids(others, sizeof others, ids, count);
+    f->dispute.logged_ms = env_now_ms(f->context->env);
     context_log(
         f->context, "content_disputed index=%" PRIu64 " others=%s served_here=%s reason=\"%s\" cure=\"%s\"",
         f->dispute.index, others, f->context->divergence->suspect ? "no" : "yes",
@@ -208,7 +216,7 @@ static void tell_dispute(struct fence *f)
 
 void fence_replaced(void *ctx, uint64_t index)
 {
-    struct fence *f = of(ctx);
+    struct fence *f = fence_of(ctx);
 
     if (f->raised || f->context->divergence->keeps) {
         return;
@@ -217,23 +225,23 @@ void fence_replaced(void *ctx, uint64_t index)
     f->dispute.index = index;
     consensus_fence(f->context->consensus, META_FENCE_HISTORY, index);
     divergence_remember(f->context->divergence);
-    tell_dispute(f);
+    log_dispute(f);
 }
 
-/* Nothing that may be needed later is destroyed. The leader's content is what clients were told of, so it
- * is served meanwhile, and no other. */
+/* A dispute discards no content, because any member may have the only good copy. Clients got their results
+ * from the leader's content, so only that content is served during the dispute. */
 void fence_undecided(void *ctx, const struct divergence_verdict *verdict)
 {
-    struct fence *f = of(ctx);
+    struct fence *f = fence_of(ctx);
 
     f->dispute.index = verdict->index;
     if (f->context->divergence->suspect) {
         uint64_t leader = consensus_leader(f->context->consensus);
-        set_right(f, &leader, leader != 0); /* also if another one leads later */
+        set_right_members(f, &leader, leader != 0); /* even if the leader changes later */
         consensus_fence(f->context->consensus, META_FENCE_LEADER, verdict->index);
-        batcher_abandon(f->context->batcher); /* it may have begun to lead meanwhile */
+        batcher_abandon(f->context->batcher); /* this node may be the leader by now */
     }
-    tell_dispute(f);
+    log_dispute(f);
     content_check_disputed(f->context->check, verdict->index);
 }
 
@@ -265,7 +273,7 @@ int fence_judge(struct fence *f, bool right, bool has_source, struct error *e)
 
 void fence_differs(void *ctx, uint64_t index)
 {
-    struct fence *f = of(ctx);
+    struct fence *f = fence_of(ctx);
 
     if (!f->raised) {
         divergence_differs(f->context->divergence, index);
@@ -274,11 +282,11 @@ void fence_differs(void *ctx, uint64_t index)
 
 void fence_page_bad(void *ctx, const struct error *why)
 {
-    struct fence *f = of(ctx);
+    struct fence *f = fence_of(ctx);
 
     f->bad_pages = store_bad_pages(f->context->store);
     if (members_count(f->context->members) == 1) {
-        if (!f->context->dead) { /* so that the next start reads the whole database */
+        if (!f->context->dead) { /* the next start then reads the whole database */
             consensus_fence(f->context->consensus, META_FENCE_PAGE,
                             applier_position(f->context->applier)->index);
         }
@@ -291,10 +299,10 @@ void fence_page_bad(void *ctx, const struct error *why)
 
 void fence_apply_failed(void *ctx, const struct error *why)
 {
-    struct fence *f = of(ctx);
+    struct fence *f = fence_of(ctx);
 
     if (f->raised) {
-        context_log(f->context, "apply_stopped error=\"%s\"", why->text); /* it is not needed to vote */
+        context_log(f->context, "apply_stopped error=\"%s\"", why->text); /* voting needs no database */
     } else if (why->code == Q_CORRUPT) {
         fence_page_bad(f->context, why);
     } else {
@@ -302,8 +310,8 @@ void fence_apply_failed(void *ctx, const struct error *why)
     }
 }
 
-/* A doubted node lets others lead. But if there is no leader for long, it may have what they lack: it leads
- * until they have its log. */
+/* A doubted node does not campaign. But if there is no leader for a long time, it may have entries that the
+ * other members lack. It then campaigns, and leads until they have its log. */
 static void tick_doubted(struct fence *f, uint64_t now)
 {
     if (consensus_leader(f->context->consensus) != 0) {
@@ -324,15 +332,15 @@ void fence_tick(struct fence *f)
 {
     uint64_t now = env_now_ms(f->context->env);
 
-    if (f->dispute.index != 0 && now - f->dispute.told_ms >= TELL_DISPUTE_MS) {
-        tell_dispute(f);
+    if (f->dispute.index != 0 && now - f->dispute.logged_ms >= LOG_DISPUTE_MS) {
+        log_dispute(f);
     }
     if (is_doubted(f)) {
         tick_doubted(f, now);
     }
 
     if (store_bad_pages(f->context->store) > f->bad_pages && !f->installing) {
-        struct error bad; /* a reader met it, and has served nothing of it */
+        struct error bad; /* a reader found the page, and returned no data from it */
         error_set(&bad, Q_CORRUPT, "a page of %s fails its checksum", f->context->database);
         fence_page_bad(f->context, &bad);
     }
@@ -343,7 +351,7 @@ void fence_tick(struct fence *f)
     if ((!f->raised && !is_doubted(f)) || consensus_role(f->context->consensus) != CONSENSUS_LEADER) {
         f->transfer_ms = 0;
     } else if (f->transfer_ms == 0) {
-        leave_leadership(f); /* an election that was under way was won */
+        leave_leadership(f); /* this node won an election that had already begun */
     } else if (now - f->transfer_ms >= 2 * (uint64_t)f->context->config->election_ms) {
         f->transfer_ms = 0;
         if (f->raised) {
@@ -357,29 +365,39 @@ bool fence_is_unfit(struct fence *f)
     uint64_t applied = applier_position(f->context->applier)->index,
              first = consensus_first(f->context->consensus);
 
-    if (!f->unfit && applied + 1 < first && members_count(f->context->members) > 1) {
-        f->unfit = true;
+    if (!f->is_unfit && applied + 1 < first && members_count(f->context->members) > 1) {
+        f->is_unfit = true;
         error_set(&f->unfit_why, Q_CORRUPT,
                   "the database is at index %" PRIu64 " but the log begins at %" PRIu64, applied, first);
     }
-    if (f->unfit && !f->raised) {
+    if (f->is_unfit && !f->raised) {
         set_raised(f, META_FENCE_PAGE);
         consensus_fence(f->context->consensus, META_FENCE_PAGE, 0);
-        context_log(f->context, "page_bad error=\"%s\" rebuild=%s", f->unfit_why.text, rebuild_of(f));
+        context_log(f->context, "page_bad error=\"%s\" rebuild=%s", f->unfit_why.text, rebuild_source(f));
     }
-    return f->unfit;
+    return f->is_unfit;
 }
 
-/* A database that was made anew from the whole log is not the one that was fenced. */
+/* Returns why the durable FENCE no longer applies at the start, or NULL if it still applies. */
+static const char *reason_to_lift(const struct fence *f, enum meta_fence fence, uint64_t applied)
+{
+    if (applied == 0) { /* the new database is not the one that was fenced */
+        return "the database is rebuilt from the log";
+    }
+    if (fence == META_FENCE_SCAN) {
+        return "the saved digest is of other content: it is computed again";
+    }
+    if (fence == META_FENCE_PAGE && f->is_verified) {
+        return "the whole database was read and is undamaged";
+    }
+    return NULL;
+}
+
 void fence_start(struct fence *f)
 {
     const struct meta_state *meta = consensus_meta(f->context->consensus);
     uint64_t applied = applier_position(f->context->applier)->index;
-    const char *lifted =
-        applied == 0                     ? "the database is rebuilt from the log"
-        : meta->fence == META_FENCE_SCAN ? "the saved digest is of other content: it is computed again"
-        : meta->fence == META_FENCE_PAGE && f->sound ? "the whole database was read and is undamaged"
-                                                     : NULL;
+    const char *lifted = reason_to_lift(f, meta->fence, applied);
 
     if (applied == 0 && consensus_last(f->context->consensus) > 1) {
         remember_applied(f); /* the database may have been removed; a new log has entry 1 */
@@ -397,18 +415,18 @@ void fence_start(struct fence *f)
         f->context->divergence->keeps = meta->fence == META_FENCE_HISTORY;
         f->dispute.index = meta->fence_index;
         divergence_remember(f->context->divergence);
-        tell_dispute(f);
+        log_dispute(f);
         content_check_disputed(f->context->check, applied);
     } else {
         set_raised(f, meta->fence);
         context_log(f->context, "fenced index=%" PRIu64 " reason=\"%s\" rebuild=%s", meta->fence_index,
-                    reasons[meta->fence], rebuild_of(f));
+                    reasons[meta->fence], rebuild_source(f));
     }
 }
 
 bool fence_may_answer(void *ctx, struct error *why)
 {
-    const struct fence *f = of(ctx);
+    const struct fence *f = fence_of(ctx);
 
     if (f->context->dead) {
         error_set(why, Q_CLOSED, "this node has stopped");
@@ -427,7 +445,7 @@ bool fence_may_answer(void *ctx, struct error *why)
                   "level=none",
                   f->context->id);
     } else if (fence_catches_up(f)) {
-        refuse_older(f, why);
+        refuse_catching_up(f, why);
     } else {
         return true;
     }
@@ -436,7 +454,7 @@ bool fence_may_answer(void *ctx, struct error *why)
 
 int fence_may_copy_at(void *ctx, uint64_t index, struct error *e)
 {
-    const struct fence *f = of(ctx);
+    const struct fence *f = fence_of(ctx);
     uint64_t id = f->context->id, applied = applier_position(f->context->applier)->index;
 
     if (f->raised) {
@@ -460,14 +478,17 @@ int fence_may_copy_at(void *ctx, uint64_t index, struct error *e)
 int fence_may_copy(struct context *c, struct error *e)
 {
     TRY(context_check(c, e));
-    if (consensus_removed(c->consensus)) { /* what it has is old */
+    if (consensus_removed(c->consensus)) { /* its database is out of date */
         return members_refuse_removed(c->id, e);
     }
     TRY(fence_may_copy_at(c, 1, e));
-    return fence_catches_up(c->fence) ? refuse_older(c->fence, e) : 0;
+    return fence_catches_up(c->fence) ? refuse_catching_up(c->fence, e) : 0;
 }
 
-/* A node that gets a copy of a disputed content would count as a witness for it. */
+/* Disputed content is not copied to a member that has taken no side. Otherwise:
+ * 1. A and B have different content, and only B's is right. C has lost its database.
+ * 2. C installs a snapshot from A.
+ * 3. A and C are a majority, so B is fenced and the only good copy is replaced. */
 int fence_may_give(void *ctx, uint64_t to, struct error *e)
 {
     const struct context *c = ctx;
@@ -476,34 +497,34 @@ int fence_may_give(void *ctx, uint64_t to, struct error *e)
 
     for (unsigned i = 0; i < count; i++) {
         if (against[i] == to) {
-            return 0; /* it gives up its own */
+            return 0; /* that member discards its own content */
         }
     }
-    return !c->divergence->disputed
-               ? 0
-               : error_set(e, Q_CONFLICT,
-                           "node %" PRIu64
-                           " gives no snapshot while its content is disputed: see quorate status",
-                           c->id);
+    if (!c->divergence->disputed) {
+        return 0;
+    }
+    return error_set(e, Q_CONFLICT,
+                     "node %" PRIu64 " gives no snapshot while its content is disputed: see quorate status",
+                     c->id);
 }
 
 void fence_opened(struct fence *f, const struct error *absent, bool sound, uint64_t bad_pages)
 {
-    f->unfit = absent != NULL;
+    f->is_unfit = absent != NULL;
     if (absent != NULL) {
         f->unfit_why = *absent;
     }
-    f->sound = sound;
+    f->is_verified = sound;
     f->bad_pages = bad_pages;
 }
 
 void fence_lift(struct fence *f)
 {
-    f->raised = f->unfit = false;
+    f->raised = f->is_unfit = false;
     f->context->check->wrong = NULL;
     f->bad_pages = store_bad_pages(f->context->store);
     f->transfer_ms = 0;
-    set_right(f, NULL, 0);
+    set_right_members(f, NULL, 0);
     f->dispute.index = f->dispute.leaderless_ms = 0;
     content_check_settled(f->context->check);
     divergence_set_fenced(f->context->divergence, false);

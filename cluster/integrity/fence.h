@@ -1,15 +1,15 @@
-/* fence: what a node does when its database is wrong, or differs from the leader's.
+/* fence: stops a node from serving a database that is wrong, or that differs from the leader's.
  *
- * - Fenced: the database is damaged, or a majority has other content. The node answers nothing out of it
- * until it has another one, but goes on voting and keeping the log, which are as good as ever. It lets others
- * lead.
- * - Disputed: members have different content, and no majority can say which is right. A node whose content is
- *   not the leader's keeps its database, and has the leader read for its clients.
- * - Catching up: the database that replaces a wrong or lost one can be older. The node answers nothing out of
- * it until it has applied all that its log had before, so that no client sees deleted data again. It votes
- * and leads as usual.
+ * - Fenced: the database is damaged, or a majority has other content. The node answers no request from it
+ *   until it is replaced, and avoids leadership. It continues to vote and to store the log, which are not
+ *   affected.
+ * - Disputed: members have different content, and no majority can decide which is right. A node whose content
+ *   differs from the leader's keeps its database, and sends the reads of its clients to the leader.
+ * - Catching up: the database that replaces a wrong or lost one can be older. The node answers no request
+ *   from it until it has applied all entries that its log had before, so that no client sees deleted data
+ *   again. It votes and leads as usual.
  *
- * All are durable (consensus_fence(), consensus_set_min_read()). divergence.h finds differences,
+ * All three states are durable (consensus_fence(), consensus_set_min_read()). divergence.h finds differences;
  * content_check.h looks for their cause.
  *
  * Threads: loop only. */
@@ -20,67 +20,68 @@
 #include "cluster/disk/snapshots.h"
 #include "cluster/integrity/content_check.h"
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner allocates this struct zeroed, and sets the first group of fields. */
 struct fence {
     struct context *context;
-    int (*transfer)(void *ctx, struct error *e); /* leadership to another member */
+    int (*transfer)(void *ctx, struct error *e); /* transfers leadership to another member */
 
-    bool installing;    /* set by installer.h: another database takes the place of this one */
-    uint64_t bad_pages; /* of the store, as far as they were acted on; set by the part that has rewritten it,
-                           too */
-    /* To be read. */
+    bool installing;    /* true while installer.h replaces the database */
+    uint64_t bad_pages; /* value of store_bad_pages() that was handled; a vacuum also sets it */
+    /* Read-only for other modules. */
     bool raised;
     struct {
-        uint64_t index;         /* where it was found; 0: there is none */
-        uint64_t told_ms;       /* when the operator was told last */
-        uint64_t leaderless_ms; /* since when there is no leader; 0: there is one */
+        uint64_t index;         /* where the difference was found; 0: no dispute */
+        uint64_t logged_ms;     /* when the dispute was last logged */
+        uint64_t leaderless_ms; /* when the leader was lost; 0: a leader is known */
     } dispute;
     /* Private. */
-    bool unfit; /* there is no database that the log goes on behind: nothing is applied */
+    bool is_unfit; /* true if the log does not continue the database; nothing is applied */
     struct error unfit_why;
-    bool sound; /* the database was read as a whole when it was opened */
-    struct {    /* members whose content is right, as far as this node knows */
+    bool is_verified; /* true if the whole database was verified when it was opened */
+    struct {          /* members whose content is right, as far as this node knows */
         uint64_t ids[PEERS_MAX];
-        unsigned count; /* 0: any may be */
+        unsigned count; /* 0: any member may be right */
     } right;
-    uint64_t transfer_ms; /* leading all the same: since when it tries to; 0: not */
+    uint64_t transfer_ms; /* when this fenced or doubted leader began a transfer; 0: none */
 };
 
-/* The store was opened. ABSENT: why it has no database; NULL: it has one. SOUND: all of it was read. */
+/* Records how the store was opened. ABSENT: why it has no database; NULL if it has one. SOUND: the whole
+ * database was read without an error. */
 void fence_opened(struct fence *f, const struct error *absent, bool sound, uint64_t bad_pages);
-/* Once all parts are there, before consensus starts. */
+/* Restores or lifts the durable fence. Call it after all modules are open, before consensus starts. */
 void fence_start(struct fence *f);
 void fence_tick(struct fence *f);
-/* The database came from another member: nothing is known against it. */
+/* Ends any fence or dispute, after the database of another member was installed. */
 void fence_lift(struct fence *f);
 
-/* The content of member ID is not known to be wrong. */
+/* True unless the content of member ID is known to be wrong. */
 bool fence_agrees(const struct fence *f, uint64_t id);
-/* There is no database that the log goes on behind: one that could not be opened, that was taken away, or
- * that stayed behind. Then this node is fenced. */
+/* True if the log does not continue the database: the database could not be opened, was deleted, or ends
+ * before the log begins. In that case this call also fences the node. */
 bool fence_is_unfit(struct fence *f);
 const char *fence_reason(const struct fence *f); /* "" without a fence */
-/* The database may be older than one that this node has answered from. */
+/* True if the database may be older than one from which this node has answered requests. */
 bool fence_catches_up(const struct fence *f);
-/* False: WHY this node answers nothing out of its database. */
+/* True if this node may answer requests from its database. Otherwise it sets WHY. */
 bool fence_may_answer(void *ctx, struct error *why);
-/* Whether the database may be copied as a whole: 0 or why not; fence_may_copy_at(): if it has INDEX, for a
- * member. Q_CLOSED, Q_CONFLICT, Q_BUSY, Q_NOT_FOUND, Q_NO_LEADER this node was removed. */
+/* Return 0 if the whole database may be copied. fence_may_copy_at() is for a copy to another member, and
+ * requires that INDEX is applied. Errors: Q_CLOSED, Q_CONFLICT, Q_BUSY, Q_NOT_FOUND; Q_NO_LEADER this node
+ * was removed. */
 int fence_may_copy(struct context *c, struct error *e);
 int fence_may_copy_at(void *ctx, uint64_t index, struct error *e);
-/* Whether member TO may have a copy: 0 or Q_CONFLICT. */
+/* Returns 0 if member TO may receive a copy of the database, else Q_CONFLICT. */
 int fence_may_give(void *ctx, uint64_t to, struct error *e);
-/* Only the leader's content counts, and this node has another. */
+/* True if reads must go to the leader, because this node's content differs from the leader's. */
 bool fence_leader_reads(void *ctx);
-/* As replica_judge(); HAS_SOURCE: another member is connected that could give its database. */
+/* Implements replica_judge(). HAS_SOURCE: a connected member could send its database. */
 int fence_judge(struct fence *f, bool right, bool has_source, struct error *e);
 
-/* The leader's log has other entries from INDEX on than those that were committed here. The content is
- * disputed from then on, and stays here until it equals the others' or an operator discards it. */
+/* Call it when the leader's log differs, from INDEX on, from entries that were committed here. The content is
+ * then disputed, and is kept until it equals that of the other members or an operator discards it. */
 void fence_replaced(void *ctx, uint64_t index);
-/* A page of the database is bad, or it cannot be read at all. */
+/* Call it when a page is damaged, or the database cannot be read at all. */
 void fence_page_bad(void *ctx, const struct error *why);
-/* Callbacks of the applier and of divergence: see there. */
+/* Callbacks; applier.h and divergence.h describe them. */
 void fence_apply_failed(void *ctx, const struct error *why);
 void fence_differs(void *ctx, uint64_t index);
 void fence_odd(void *ctx, const struct divergence_verdict *verdict);

@@ -1,5 +1,6 @@
 #include "cluster/integrity/repair.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,15 +26,18 @@ void repair_init(struct repair *r)
     env_random(r->context->env, &r->last.session, sizeof r->last.session);
 }
 
-/* ---- what is lost for good ---- */
+/* ---- entries that no member has any more ---- */
 
-/* What is lost is compacted elsewhere, so every member had it; it is not needed if the database holds it
- * durably. */
+/* The other members have compacted the lost entries. This node can skip them if its database has applied
+ * them. The checkpoint comes before the skip. Otherwise:
+ * 1. The log drops its entries up to index 100, which the database has applied but not synced.
+ * 2. The power fails, and the database falls back to index 90.
+ * 3. Neither the log nor the database has the entries 91 to 100. */
 
 static void checkpoint_on_thread(struct env_work *work)
 {
     struct repair *r = CONTAINER_OF(work, struct repair, skip.work);
-    r->skip.rc = store_checkpoint(r->context->store, &r->skip.durable, &r->skip.error);
+    r->skip.rv = store_checkpoint(r->context->store, &r->skip.durable, &r->skip.error);
 }
 
 /* A member's answer may be late, and the log may change during the checkpoint. */
@@ -45,33 +49,41 @@ static bool is_in_log(const struct repair *r, const struct consensus_snapshot *s
            snapshot->index <= consensus_last(consensus);
 }
 
+/* Restarts the log after the snapshot, unless the checkpoint fell short or the skip is no longer needed. */
+static int skip_if_durable(struct repair *r, struct error *e)
+{
+    struct consensus *consensus = r->context->consensus;
+
+    if (r->skip.durable < r->skip.snapshot.index || !is_in_log(r, &r->skip.snapshot) ||
+        consensus_wanted(consensus) == NULL || consensus_installing(consensus)) {
+        return 0;
+    }
+    TRY(consensus_skip(consensus, &r->skip.snapshot, e));
+    context_log(r->context,
+                "log_skipped last=%" PRIu64
+                " reason=\"no member has these entries, and the database has what they did\"",
+                r->skip.snapshot.index);
+    return consensus_recover(consensus, e);
+}
+
 static void checkpoint_done(struct env_work *work)
 {
     struct repair *r = CONTAINER_OF(work, struct repair, skip.work);
-    int rv = r->skip.rc;
+
+    assert(r->skip.busy);
     r->skip.busy = false;
     if (r->context->dead || r->context->stopping) {
         return;
     }
-    if (rv == 0 && r->skip.durable >= r->skip.snapshot.index && is_in_log(r, &r->skip.snapshot) &&
-        consensus_wanted(r->context->consensus) != NULL && !consensus_installing(r->context->consensus)) {
-        rv = consensus_skip(r->context->consensus, &r->skip.snapshot, &r->skip.error);
-        if (rv == 0) {
-            context_log(r->context,
-                        "log_skipped last=%" PRIu64
-                        " reason=\"no member has these entries, and the database has what they did\"",
-                        r->skip.snapshot.index);
-            rv = consensus_recover(r->context->consensus, &r->skip.error);
-        }
-    }
-    if (rv != 0) {
+    if (r->skip.rv != 0 || skip_if_durable(r, &r->skip.error) != 0) {
         r->context->fatal(r->context, &r->skip.error);
     }
 }
 
-/* SNAPSHOT stands for what is wanted. Borrowed. */
-static void be_compacted(struct repair *r, const struct log_want *want,
-                         const struct consensus_snapshot *snapshot)
+/* SNAPSHOT (borrowed) covers the wanted entries. Starts the checkpoint for a skip if the database has applied
+ * them; otherwise this node needs a snapshot. */
+static void skip_compacted(struct repair *r, const struct log_want *want,
+                           const struct consensus_snapshot *snapshot)
 {
     uint64_t applied = applier_position(r->context->applier)->index;
     if (r->skip.busy || r->context->stopping) {
@@ -98,8 +110,8 @@ static void be_compacted(struct repair *r, const struct log_want *want,
     env_run(r->context->env, &r->skip.work);
 }
 
-/* A node that is alone needs nothing of the log that its database holds. */
-static bool skip_alone(struct repair *r, const struct log_want *want)
+/* The only member of a cluster skips the lost entries that its database has applied. */
+static bool skip_if_single_node(struct repair *r, const struct log_want *want)
 {
     struct consensus_snapshot snapshot;
     struct error ignored;
@@ -111,15 +123,14 @@ static bool skip_alone(struct repair *r, const struct log_want *want)
         consensus_compaction_alone(r->context->consensus, index, &snapshot, &ignored) != 0) {
         return false;
     }
-    be_compacted(r, want, &snapshot);
+    skip_compacted(r, want, &snapshot);
     return true;
 }
 
-/* All members that are reached were asked twice, and none has what is lost. Comes again after each round.
- */
-static void be_stuck(struct repair *r, const struct log_want *want)
+/* Called after each round from the second on, if no connected member has the lost entries. */
+static void handle_no_source(struct repair *r, const struct log_want *want)
 {
-    if (skip_alone(r, want)) {
+    if (skip_if_single_node(r, want)) {
         return;
     }
     if (!r->logged) {
@@ -133,8 +144,8 @@ static void be_stuck(struct repair *r, const struct log_want *want)
 
 /* ---- asking ---- */
 
-/* The beginning of what is wanted, up to the first entry whose term is known. */
-static struct log_want narrowed(const struct repair *r, const struct log_want *want)
+/* Returns the beginning of WANT, up to the first entry whose term is known. */
+static struct log_want narrow_range(const struct repair *r, const struct log_want *want)
 {
     struct log_want narrow = *want;
     for (uint64_t i = want->from; i < want->to; i++) {
@@ -151,6 +162,8 @@ static struct log_want narrowed(const struct repair *r, const struct log_want *w
 static bool repair_ask(struct repair *r, uint64_t to)
 {
     const struct log_want *q = &r->question;
+
+    assert(r->asked == 0);
     buf_clear(&r->body);
     r->last.number++;
     rpc_put_head(&r->body, r->last);
@@ -161,7 +174,7 @@ static bool repair_ask(struct repair *r, uint64_t to)
            context_send(r->context, to, PEERS_BULK, FRAME_REPAIR_QUESTION, r->body.data, r->body.len);
 }
 
-/* No member could help: all over again a little later. */
+/* No member could help. The next round begins after REPAIR_AGAIN_MS. */
 static void end_round(struct repair *r, const struct log_want *want, uint64_t now)
 {
     r->declined = 0;
@@ -169,10 +182,10 @@ static void end_round(struct repair *r, const struct log_want *want, uint64_t no
     r->asked = 0;
     r->deadline_ms = now + REPAIR_AGAIN_MS;
     if (r->offered.index != 0) {
-        be_compacted(r, want, &r->offered);
+        skip_compacted(r, want, &r->offered);
         r->offered.index = 0;
     } else if (++r->rounds > 1) {
-        be_stuck(r, want);
+        handle_no_source(r, want);
     }
 }
 
@@ -194,8 +207,8 @@ void repair_poll(struct repair *r)
     if (want == NULL || now < r->deadline_ms) {
         return;
     }
-    r->declined += r->asked != 0; /* it has not answered in time */
-    r->question = r->narrow ? narrowed(r, want) : *want;
+    r->declined += r->asked != 0; /* that member has not answered in time */
+    r->question = r->narrow ? narrow_range(r, want) : *want;
     for (r->asked = 0; r->asked == 0 && r->declined < count; r->declined += r->asked == 0) {
         uint64_t id = members_at(r->context->members, r->next++ % count)->id;
         if (id != r->context->id && repair_ask(r, id)) {
@@ -209,7 +222,7 @@ void repair_poll(struct repair *r)
     }
 }
 
-/* *RET_HELPED: something else is wanted now than was asked for. */
+/* Sets *RET_HELPED if the first wanted entry is no longer the one that was asked for. */
 static int take_entries(struct repair *r, enum log_proof proof, uint64_t before_term, uint32_t n,
                         struct cursor *c, bool *ret_helped, struct error *e)
 {
@@ -240,14 +253,14 @@ static int take_entries(struct repair *r, enum log_proof proof, uint64_t before_
         return error_set(e, Q_CORRUPT, "entry %" PRIu64 " is not of the term that was asked for",
                          r->question.to);
     }
-    int rv = consensus_add_missing(r->context->consensus, proof, before_term, r->entries, n, &taken, e);
-    metric_add(&r->counters[C_REPAIRED], rv == 0 ? taken : 0);
+    TRY(consensus_add_missing(r->context->consensus, proof, before_term, r->entries, n, &taken, e));
+    metric_add(&r->counters[C_REPAIRED], taken);
     want = consensus_wanted(r->context->consensus);
-    *ret_helped = rv == 0 && (want == NULL || want->from != from);
-    return rv;
+    *ret_helped = want == NULL || want->from != from;
+    return 0;
 }
 
-/* Of several the lowest: the database holds that at the soonest. */
+/* Keeps the compaction with the lowest index, because the database reaches that index first. */
 static int take_compaction(struct repair *r, struct cursor *c, struct error *e)
 {
     struct consensus_snapshot snapshot = {.index = cursor_u64(c), .term = cursor_u64(c)};
@@ -275,7 +288,7 @@ static int take_answer(struct repair *r, uint64_t from, const uint8_t *body, siz
     uint8_t verdict = cursor_u8(&c);
     bool helped = false;
     int rv = 0;
-    cursor_u64(&c); /* where its log begins */
+    cursor_u64(&c); /* first index of the source's log */
     uint64_t before_term = cursor_u64(&c);
     uint32_t entries = cursor_u32(&c);
     if (c.bad) {
@@ -294,7 +307,7 @@ static int take_answer(struct repair *r, uint64_t from, const uint8_t *body, siz
     }
     if (helped) {
         r->declined = r->rounds = 0;
-        r->next--; /* it is a good one to ask */
+        r->next--; /* ask the same member again */
     } else {
         r->declined++;
     }
@@ -302,7 +315,7 @@ static int take_answer(struct repair *r, uint64_t from, const uint8_t *body, siz
     return rv;
 }
 
-/* ---- until the log is whole ---- */
+/* ---- opening and replacing the log ---- */
 
 void repair_opened(struct repair *r, const struct log_report *report)
 {
@@ -317,41 +330,37 @@ void repair_opened(struct repair *r, const struct log_report *report)
     r->report = *report;
 }
 
-/* The new log is complete. */
-static void adopt(struct repair *r)
+/* Replaces the damaged log by the complete new one, and starts consensus. */
+static int adopt_repaired_log(struct repair *r, struct error *e)
 {
     struct log_report report;
-    struct error e;
     uint64_t given;
-    int rv = consensus_adopt(r->context->consensus, &report, &given, &e);
-    if (rv == 0) {
-        context_log(r->context, "log_repaired entries=%" PRIu64 " first=%" PRIu64 " last=%" PRIu64, given,
-                    r->report.lost_first, r->report.lost_last);
-        repair_opened(r, &report);
-        rv = r->run(r->context, &e);
-    }
-    if (rv != 0) {
-        r->context->fatal(r->context, &e);
-    }
+
+    TRY(consensus_adopt(r->context->consensus, &report, &given, e));
+    context_log(r->context, "log_repaired entries=%" PRIu64 " first=%" PRIu64 " last=%" PRIu64, given,
+                r->report.lost_first, r->report.lost_last);
+    repair_opened(r, &report);
+    return r->run(r->context, e);
 }
 
 void repair_recovering(void *ctx)
 {
     struct repair *r = ((struct context *)ctx)->repair;
+    struct error e;
 
     if (r->context->dead || r->context->stopping || consensus_installing(r->context->consensus)) {
-        return; /* a snapshot was faster: what it leaves to be repaired is begun anew behind it */
+        return; /* after an install, the repair of any remaining damage begins again */
     }
-    if (consensus_repaired(r->context->consensus)) {
-        adopt(r);
-    } else {
+    if (!consensus_repaired(r->context->consensus)) {
         repair_poll(r);
+    } else if (adopt_repaired_log(r, &e) != 0) {
+        r->context->fatal(r->context, &e);
     }
 }
 
 /* ---- answering ---- */
 
-static enum repair_verdict repair_judge(const struct repair *r, const struct log_want *want)
+static enum repair_verdict choose_verdict(const struct repair *r, const struct log_want *want)
 {
     struct consensus *consensus = r->context->consensus;
     struct log_entry entry;
@@ -368,7 +377,7 @@ static enum repair_verdict repair_judge(const struct repair *r, const struct log
     return consensus_commit(consensus) >= want->to ? REPAIR_COMMITTED : REPAIR_NOT_HERE;
 }
 
-/* Puts in what there is without a gap. */
+/* Appends the wanted entries up to the first gap or a limit. Returns their number. */
 static uint32_t put_entries(struct repair *r, const struct log_want *want)
 {
     size_t from = r->body.len;
@@ -394,7 +403,7 @@ static void put_compaction(struct repair *r, const struct consensus_snapshot *sn
     buf_put_blob(&r->body, snapshot->configuration, snapshot->configuration_len);
 }
 
-static int give_answer(struct repair *r, uint64_t from, const uint8_t *body, size_t n, struct error *e)
+static int answer_question(struct repair *r, uint64_t from, const uint8_t *body, size_t n, struct error *e)
 {
     struct cursor c = cursor_of(body, n);
     struct rpc_head head = rpc_get_head(&c);
@@ -405,7 +414,7 @@ static int give_answer(struct repair *r, uint64_t from, const uint8_t *body, siz
     if (c.bad || cursor_left(&c) != 0 || want.from == 0 || want.from > want.to) {
         return error_set(e, Q_CORRUPT, "a question of %zu bytes for entries is not understood", n);
     }
-    enum repair_verdict verdict = repair_judge(r, &want);
+    enum repair_verdict verdict = choose_verdict(r, &want);
     struct consensus_snapshot snapshot;
     struct error why;
     if (verdict == REPAIR_COMPACTED && consensus_compaction(r->context->consensus, &snapshot, &why) != 0) {
@@ -418,12 +427,12 @@ static int give_answer(struct repair *r, uint64_t from, const uint8_t *body, siz
     buf_put_u64(&r->body, first);
     buf_put_u64(&r->body, consensus_term_at(r->context->consensus,
                                             (verdict == REPAIR_COMPACTED ? first : want.from) - 1));
-    size_t place = r->body.len;
+    size_t count_offset = r->body.len;
     buf_put_u32(&r->body, 0);
     if (verdict == REPAIR_ENTRIES || verdict == REPAIR_COMMITTED) {
         uint32_t entries = put_entries(r, &want);
         if (r->body.failed == Q_OK) {
-            buf_set_u32(&r->body, place, entries);
+            buf_set_u32(&r->body, count_offset, entries);
             metric_add(&r->counters[C_LENT], entries);
         }
     }
@@ -439,6 +448,6 @@ static int give_answer(struct repair *r, uint64_t from, const uint8_t *body, siz
 int repair_received(struct repair *r, uint64_t from, uint8_t type, const uint8_t *body, size_t n,
                     struct error *e)
 {
-    return type == FRAME_REPAIR_QUESTION ? give_answer(r, from, body, n, e)
+    return type == FRAME_REPAIR_QUESTION ? answer_question(r, from, body, n, e)
                                          : take_answer(r, from, body, n, e);
 }
