@@ -1,5 +1,6 @@
 #include "cluster/membership/changes.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,24 +11,24 @@
 #include "storage/command/result.h"
 
 enum {
-    AGAIN_MS = 100,    /* between two attempts */
-    WITHDRAW_MS = 100, /* that the leader has to say what became of one that was given up */
+    RETRY_MS = 100,    /* between two attempts */
+    WITHDRAW_MS = 100, /* wait for the leader's reply after a change was withdrawn */
     SERVED_MS = 3000,  /* longest wait of a change that another node has sent */
     SERVED_MAX = 64,   /* requests of other nodes at once */
     BODY_MAX = 512,
     COMMAND_MAX = 4096,
 };
 
-/* As the leader. */
+/* ---- proposals, on the leader ---- */
 
-static void on_soon(void *owner)
+static void on_poll_timer(void *owner)
 {
     changes_poll(owner);
 }
 
-static void soon(struct changes *cs)
+static void schedule_poll(struct changes *cs)
 {
-    env_timer_start(cs->context->env, cs->soon, 0);
+    env_timer_start(cs->context->env, cs->poll_timer, 0);
 }
 
 /* P may be freed by its callback. */
@@ -35,9 +36,10 @@ static void end_proposal(struct proposal *p, const struct error *failed)
 {
     struct changes *cs = p->owner;
 
+    assert(!list_empty(&p->link));
     list_remove(&p->link);
     buf_close(&p->bytes);
-    soon(cs);
+    schedule_poll(cs);
     p->done(p, failed);
 }
 
@@ -48,6 +50,7 @@ static void on_written(struct batcher_command *writing, const struct batcher_ans
     enum result_kind kind;
     struct error failed = answer->error, e;
 
+    assert(p->running);
     if (failed.code == Q_OK && result_decode(&c, &kind, &failed, &e) != 0) {
         failed = e;
     }
@@ -55,7 +58,8 @@ static void on_written(struct batcher_command *writing, const struct batcher_ans
     end_proposal(p, failed.code != Q_OK ? &failed : NULL);
 }
 
-static int write(struct proposal *p, const struct member_change *changes, unsigned count, struct error *e)
+static int write_proposal(struct proposal *p, const struct member_change *changes, unsigned count,
+                          struct error *e)
 {
     buf_init(&p->bytes, COMMAND_MAX);
     command_put_member(&p->bytes, changes, count);
@@ -65,31 +69,31 @@ static int write(struct proposal *p, const struct member_change *changes, unsign
     return batcher_push(p->owner->context->batcher, &p->writing, e);
 }
 
-/* RET_RUNNING: the command is on its way into the log, and on_written() comes. */
-static int check_and_write(struct proposal *p, const struct policy_view *view, bool *ret_running,
-                           struct error *e)
+/* Sets p->running if a command was submitted; on_written() then follows. */
+static int check_and_write(struct proposal *p, const struct policy_view *view, struct error *e)
 {
     struct member_plan plan = {.count = 1, .changes = {p->change}, .id = p->change.id};
 
-    if (p->count == 0 && policy_check(view, &p->request, &plan, e) != 0) {
-        return (int)e->code;
+    assert(!p->running);
+    if (p->count == 0) {
+        TRY(policy_check(view, &p->request, &plan, e));
     }
     p->member = plan.id;
     p->index = plan.changed;
     if (plan.count == 0) {
         return 0;
     }
-    *ret_running = true;
-    return write(p, plan.changes, plan.count, e);
+    TRY(write_proposal(p, plan.changes, plan.count, e));
+    p->running = true;
+    return 0;
 }
 
 void changes_poll(struct changes *cs)
 {
     const struct policy_view *view;
-    bool running = false;
     struct error e;
 
-    while (!list_empty(&cs->proposals) && !running) {
+    while (!list_empty(&cs->proposals)) {
         struct proposal *p = CONTAINER_OF(cs->proposals.next, struct proposal, link);
 
         if (p->running) {
@@ -99,12 +103,13 @@ void changes_poll(struct changes *cs)
         if (rv == Q_BUSY && env_now_ms(cs->context->env) < p->deadline_ms) {
             return;
         }
-        rv = rv == 0 ? check_and_write(p, view, &running, &e) : rv;
-        running = running && rv == 0;
-        p->running = running;
-        if (!running) {
-            end_proposal(p, rv != 0 ? &e : NULL);
+        if (rv == 0) {
+            rv = check_and_write(p, view, &e);
         }
+        if (rv == 0 && p->running) {
+            return;
+        }
+        end_proposal(p, rv != 0 ? &e : NULL);
     }
 }
 
@@ -114,12 +119,12 @@ void changes_propose(struct changes *cs, struct proposal *p)
     p->running = false;
     buf_init(&p->bytes, COMMAND_MAX);
     list_push(&cs->proposals, &p->link);
-    soon(cs);
+    schedule_poll(cs);
 }
 
-/* DONE is not called any more, and the memory is free. Returns Q_TIMEOUT if nothing was done, nor will be, or
- * Q_UNKNOWN: the change may be made all the same. */
-static int take_back(struct proposal *p, struct error *e)
+/* Cancels P without calling DONE; the caller may reuse its memory. Returns Q_TIMEOUT if the change will never
+ * be made, or Q_UNKNOWN if it may still be made. */
+static int cancel_proposal(struct proposal *p, struct error *e)
 {
     int rv = Q_TIMEOUT;
 
@@ -133,7 +138,7 @@ static int take_back(struct proposal *p, struct error *e)
     return rv;
 }
 
-/* This node asks. */
+/* ---- changes that this node requests ---- */
 
 static void on_ended(struct rpc_call *call, const struct rpc_reply *reply)
 {
@@ -142,31 +147,33 @@ static void on_ended(struct rpc_call *call, const struct rpc_reply *reply)
     change->done(change, reply->error.code != Q_OK ? &change->ended : NULL);
 }
 
-static void end_changes(struct replica_change *change)
+static void end_change(struct replica_change *change)
 {
+    assert(!list_empty(&change->link));
     change->phase = CHANGE_ENDED;
     list_remove(&change->link);
     change->call.done = on_ended;
     rpc_end(change->owner->context->rpc, &change->call, &change->ended);
 }
 
-/* What is to be told of a change that did not come to an end: ENDED is the last trouble. */
-static void conclude(struct replica_change *change)
+/* Ends a change that got no final answer. If the outcome is known and a leader was found, the error of the
+ * last attempt stays. */
+static void end_unanswered(struct replica_change *change)
 {
     if (change->unknown) {
         error_set(&change->ended, Q_UNKNOWN, "no answer came in time: the change may or may not be made");
     } else if (change->leaderless_ms != 0) {
         error_set(&change->ended, Q_NO_LEADER, "leader not found");
     }
-    end_changes(change);
+    end_change(change);
 }
 
-/* An attempt ended. */
-static void tried(struct replica_change *change, const struct error *failed)
+/* Ends the change, or schedules a retry. FAILED is NULL if the attempt has succeeded. */
+static void end_attempt(struct replica_change *change, const struct error *failed)
 {
     if (failed == NULL) {
         change->ended = (struct error){.code = Q_OK};
-        end_changes(change);
+        end_change(change);
         return;
     }
     uint64_t now = env_now_ms(change->owner->context->env);
@@ -175,22 +182,27 @@ static void tried(struct replica_change *change, const struct error *failed)
     change->ended = *failed;
     change->unknown = change->unknown || failed->code == Q_UNKNOWN;
     change->phase = CHANGE_WAITING;
-    change->again_ms = now + AGAIN_MS;
-    change->leaderless_ms = !leaderless ? 0 : change->leaderless_ms != 0 ? change->leaderless_ms : now;
+    change->retry_at_ms = now + RETRY_MS;
+    if (!leaderless) {
+        change->leaderless_ms = 0;
+    } else if (change->leaderless_ms == 0) {
+        change->leaderless_ms = now;
+    }
     if (!error_needs_next_leader(failed->code) && failed->code != Q_TIMEOUT) {
-        end_changes(change);
+        end_change(change);
     } else if (change->withdrawn) {
-        conclude(change);
+        end_unanswered(change);
     }
 }
 
-static void on_decided(struct proposal *d, const struct error *failed)
+static void on_decided(struct proposal *p, const struct error *failed)
 {
-    struct replica_change *change = CONTAINER_OF(d, struct replica_change, proposal);
+    struct replica_change *change = CONTAINER_OF(p, struct replica_change, proposal);
 
-    change->index = d->index;
-    change->member = d->member;
-    tried(change, failed);
+    assert(change->phase == CHANGE_HERE);
+    change->index = p->index;
+    change->member = p->member;
+    end_attempt(change, failed);
 }
 
 static void on_answer(struct rpc_call *call, const struct rpc_reply *answer)
@@ -198,14 +210,15 @@ static void on_answer(struct rpc_call *call, const struct rpc_reply *answer)
     struct replica_change *change = CONTAINER_OF(call, struct replica_change, call);
     struct error e;
 
+    assert(change->phase == CHANGE_FORWARDED);
     if (answer->error.code == Q_OK && answer->len != 8) {
         error_set(&e, Q_UNKNOWN, "the leader's answer of %zu bytes is not understood", answer->len);
-        tried(change, &e);
+        end_attempt(change, &e);
         return;
     }
     change->index = answer->index;
     change->member = answer->error.code == Q_OK ? get_le64(answer->result) : 0;
-    tried(change, answer->error.code != Q_OK ? &answer->error : NULL);
+    end_attempt(change, answer->error.code != Q_OK ? &answer->error : NULL);
 }
 
 static struct member_request member_request_of(const struct replica_change *change)
@@ -217,7 +230,7 @@ static struct member_request member_request_of(const struct replica_change *chan
                                    .incarnation = change->incarnation};
 }
 
-static void ask_here(struct replica_change *change)
+static void propose_locally(struct replica_change *change)
 {
     change->phase = CHANGE_HERE;
     change->proposal = (struct proposal){
@@ -247,7 +260,7 @@ static bool forward_member_request(struct changes *cs, uint64_t to,
     return asked;
 }
 
-static bool ask_there(struct replica_change *change, uint64_t to)
+static bool forward_change(struct replica_change *change, uint64_t to)
 {
     struct member_request member_request = member_request_of(change);
 
@@ -257,7 +270,7 @@ static bool ask_there(struct replica_change *change, uint64_t to)
 }
 
 /* The next connected member after the one that was asked last; 0: none. */
-static uint64_t any_member(struct changes *cs)
+static uint64_t next_connected_member(struct changes *cs)
 {
     const struct members *members = cs->context->members;
     uint64_t first = 0, next = 0;
@@ -274,21 +287,21 @@ static uint64_t any_member(struct changes *cs)
     return cs->asked;
 }
 
-static void ask_changes(struct replica_change *change)
+static void start_attempt(struct replica_change *change)
 {
     struct changes *cs = change->owner;
     uint64_t leader = consensus_leader(cs->context->consensus);
-    uint64_t to = leader != 0 ? leader : any_member(cs);
+    uint64_t to = leader != 0 ? leader : next_connected_member(cs);
     struct error e;
 
     if (consensus_removed(cs->context->consensus)) {
         members_refuse_removed(cs->context->id, &change->ended);
-        end_changes(change);
+        end_change(change);
     } else if (leader == cs->context->id) {
-        ask_here(change);
-    } else if (to == 0 || !ask_there(change, to)) {
+        propose_locally(change);
+    } else if (to == 0 || !forward_change(change, to)) {
         error_set(&e, Q_NO_LEADER, "leader not found");
-        tried(change, &e);
+        end_attempt(change, &e);
     }
 }
 
@@ -301,19 +314,20 @@ void changes_ask(struct changes *cs, struct replica_change *change)
     change->leaderless_ms = 0;
     list_push(&cs->under_way, &change->link);
     if (context_check(cs->context, &change->ended) != 0) {
-        end_changes(change);
+        end_change(change);
     } else {
-        ask_changes(change);
+        start_attempt(change);
     }
 }
 
-/* Gives the attempt up that is under way. */
-static void changes_give_up(struct replica_change *change)
+/* Cancels the running attempt, if any, and records whether it may still succeed. */
+static void cancel_attempt(struct replica_change *change)
 {
     if (change->phase == CHANGE_FORWARDED) {
         rpc_forget(&change->call);
         change->unknown = true;
-    } else if (change->phase == CHANGE_HERE && take_back(&change->proposal, &change->ended) == Q_UNKNOWN) {
+    } else if (change->phase == CHANGE_HERE &&
+               cancel_proposal(&change->proposal, &change->ended) == Q_UNKNOWN) {
         change->unknown = true;
     }
 }
@@ -328,18 +342,18 @@ static void expire(struct replica_change *change)
         change->deadline_ms = env_now_ms(cs->context->env) + WITHDRAW_MS;
         return;
     }
-    changes_give_up(change);
-    conclude(change);
+    cancel_attempt(change);
+    end_unanswered(change);
 }
 
-/* Whether CHANGE, which is not on its way, has waited long enough for a leader. */
-static bool finds_no_leader(const struct replica_change *change, uint64_t now)
+/* True if CHANGE is between two attempts, and has waited PATIENCE_MS for a leader. */
+static bool is_leader_overdue(const struct replica_change *change, uint64_t now)
 {
     return change->phase == CHANGE_WAITING && change->patience_ms != 0 && change->leaderless_ms != 0 &&
            !change->unknown && now >= change->leaderless_ms + change->patience_ms;
 }
 
-static bool is_for_nobody(const struct replica_change *change)
+static bool is_abandoned(const struct replica_change *change)
 {
     return !change->withdrawn && change->abandoned != NULL && change->abandoned(change);
 }
@@ -350,33 +364,33 @@ void changes_tick(struct changes *cs)
 
     LIST_EACH_SAFE (&cs->under_way, item) {
         struct replica_change *change = CONTAINER_OF(item, struct replica_change, link);
-        if (now >= change->deadline_ms || finds_no_leader(change, now) || is_for_nobody(change)) {
+        if (now >= change->deadline_ms || is_leader_overdue(change, now) || is_abandoned(change)) {
             expire(change);
-        } else if (change->phase == CHANGE_WAITING && now >= change->again_ms) {
-            ask_changes(change);
+        } else if (change->phase == CHANGE_WAITING && now >= change->retry_at_ms) {
+            start_attempt(change);
         }
     }
     changes_poll(cs);
 }
 
-/* Another node sends one. */
+/* ---- changes that other nodes send ---- */
 
 struct sent_change {
     struct rpc_request request;
     struct proposal proposal;
     char address[MEMBER_ADDRESS_MAX + 1];
-    bool relayed;           /* by another node: not to be passed on */
-    struct rpc_call passed; /* on to the leader */
-    bool passing;
+    bool relayed;               /* true if another node has relayed it; it is not relayed again */
+    struct rpc_call relay_call; /* relays the change to the leader */
+    bool is_relaying;
 };
 
-static void on_served(struct proposal *d, const struct error *failed)
+static void on_served(struct proposal *p, const struct error *failed)
 {
-    struct sent_change *sent = CONTAINER_OF(d, struct sent_change, proposal);
-    struct rpc_reply reply = {.index = d->index};
+    struct sent_change *sent = CONTAINER_OF(p, struct sent_change, proposal);
+    struct rpc_reply reply = {.index = p->index};
     uint8_t id[8];
 
-    put_le64(id, d->member);
+    put_le64(id, p->member);
     if (failed != NULL) {
         reply.error = *failed;
     } else {
@@ -386,9 +400,9 @@ static void on_served(struct proposal *d, const struct error *failed)
     rpc_reply(&sent->request, &reply);
 }
 
-static void on_passed(struct rpc_call *call, const struct rpc_reply *reply)
+static void on_relayed(struct rpc_call *call, const struct rpc_reply *reply)
 {
-    rpc_reply(&CONTAINER_OF(call, struct sent_change, passed)->request, reply);
+    rpc_reply(&CONTAINER_OF(call, struct sent_change, relay_call)->request, reply);
 }
 
 static int read_member_request(struct sent_change *sent, struct error *e)
@@ -420,14 +434,15 @@ static void serve(void *ctx, struct rpc_request *request)
     uint64_t leader = consensus_leader(cs->context->consensus);
     struct rpc_reply refused = {.result = NULL};
 
-    sent->passed.done = on_passed;
-    if (read_member_request(sent, &refused.error)) {
+    sent->relay_call.done = on_relayed;
+    if (read_member_request(sent, &refused.error) != 0) {
         rpc_reply(request, &refused);
         return;
     }
-    bool pass = leader != 0 && leader != cs->context->id && leader != request->from && !sent->relayed;
-    if (pass && forward_member_request(cs, leader, &sent->proposal.request, true, &sent->passed)) {
-        sent->passing = true;
+    bool should_relay = leader != 0 && leader != cs->context->id && leader != request->from && !sent->relayed;
+    if (should_relay &&
+        forward_member_request(cs, leader, &sent->proposal.request, true, &sent->relay_call)) {
+        sent->is_relaying = true;
         return;
     }
     sent->proposal.deadline_ms = env_now_ms(cs->context->env) + SERVED_MS;
@@ -441,10 +456,10 @@ static void withdraw(void *ctx, struct rpc_request *request)
     struct sent_change *sent = CONTAINER_OF(request, struct sent_change, request);
     struct rpc_reply reply = {.result = NULL};
 
-    if (sent->passing) {
-        rpc_withdraw(cs->context->rpc, &sent->passed); /* its reply is passed back */
+    if (sent->is_relaying) {
+        rpc_withdraw(cs->context->rpc, &sent->relay_call); /* on_relayed() returns the leader's reply */
     } else {
-        take_back(&sent->proposal, &reply.error);
+        cancel_proposal(&sent->proposal, &reply.error);
         rpc_reply(request, &reply);
     }
 }
@@ -453,10 +468,10 @@ void changes_stop(struct changes *cs)
 {
     LIST_EACH_SAFE (&cs->under_way, item) {
         struct replica_change *change = CONTAINER_OF(item, struct replica_change, link);
-        changes_give_up(change);
+        cancel_attempt(change);
         error_set(&change->ended, change->unknown ? Q_UNKNOWN : Q_CLOSED, "this node is stopping%s",
                   change->unknown ? ": the change may or may not be made" : "");
-        end_changes(change);
+        end_change(change);
     }
 }
 
@@ -470,19 +485,19 @@ int changes_serve(struct changes *cs, struct error *e)
                                      .serve = serve,
                                      .withdraw = withdraw,
                                      .ctx = cs});
-    cs->soon = env_timer_new(cs->context->env, on_soon, cs);
-    return cs->soon != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for changes of the members");
+    cs->poll_timer = env_timer_new(cs->context->env, on_poll_timer, cs);
+    return cs->poll_timer != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for changes of the members");
 }
 
 void changes_drop(struct changes *cs)
 {
     LIST_EACH_SAFE (&cs->under_way, item) {
-        changes_give_up(CONTAINER_OF(item, struct replica_change, link));
+        cancel_attempt(CONTAINER_OF(item, struct replica_change, link));
     }
     LIST_EACH_SAFE (&cs->proposals, item) {
-        take_back(CONTAINER_OF(item, struct proposal, link), NULL);
+        cancel_proposal(CONTAINER_OF(item, struct proposal, link), NULL);
     }
-    env_timer_free(cs->context->env, cs->soon);
+    env_timer_free(cs->context->env, cs->poll_timer);
 }
 
 const char *changes_check_state(const struct changes *cs)

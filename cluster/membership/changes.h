@@ -1,15 +1,15 @@
-/* changes: membership changes on their way from any node to the leader, which are sent again until there is
- * one. A change that is made already succeeds, so sending it twice does no harm.
+/* changes: sends membership changes from any node to the leader, and retries until a leader takes them. A
+ * change that is already made succeeds, so sending it twice does no harm.
  *
- * The leader writes them into the log one after the other: each is a proposal, which is checked (policy.h)
- * when its turn comes, since it has to see what the one before it has changed.
+ * The leader writes one change at a time into the log. Each is a proposal, which is checked (policy.h) only
+ * when it is first in the queue, because the check must see the result of the previous proposal.
  *
- * A node that knows no leader sends the change to any member that it reaches, which passes it on to its
- * leader: so a node whose new address the leader does not know yet can report it.
+ * A node that knows no leader sends the change to any member that it reaches, which relays it to its leader.
+ * So a node whose new address the leader does not know yet can report it.
  *
  * Body of an RPC_MEMBER, little-endian: u8 enum replica_verb, u64 id, u64 with, u64 incarnation, blob
- * address, u8 1 if a member passes it on for another node (then it is not passed on again). The reply's
- * result: u64 id of the member that was changed.
+ * address, u8 1 if a member relays it for another node (then it is not relayed again). The reply's result:
+ * u64 id of the member that was changed.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_MEMBERSHIP_CHANGES_H
@@ -22,16 +22,16 @@
 
 struct changes;
 
-/* The caller embeds it, sets the first part and leaves it alone until DONE. */
+/* The caller embeds this struct, sets the first group of fields, and does not touch it until DONE. */
 struct proposal {
-    struct member_request request; /* its address is borrowed until the end */
-    /* Instead of the request, if COUNT is 1: this change, unchecked. */
+    struct member_request request; /* its address is borrowed until DONE */
+    /* If COUNT is 1, CHANGE is written without a check, and REQUEST is ignored. */
     struct member_change change;
     unsigned count;
     uint64_t deadline_ms;
-    /* FAILED NULL: it is in the log and applied here, or was so already: INDEX and MEMBER are set. Borrowed.
-     * Never inside changes_propose(). Errors: those of policy_check(), Q_NOT_LEADER, Q_TIMEOUT (nothing was
-     * done); Q_UNKNOWN. */
+    /* Never called inside changes_propose(). FAILED is borrowed. If it is NULL, the change is applied on this
+     * node or was already made, and INDEX and MEMBER are set. Errors: those of policy_check(), Q_NOT_LEADER,
+     * Q_TIMEOUT (nothing was done); Q_UNKNOWN. */
     void (*done)(struct proposal *, const struct error *failed);
     uint64_t index;  /* of the entry that fulfilled it */
     uint64_t member; /* as in struct member_plan */
@@ -44,25 +44,26 @@ struct proposal {
     bool running;
 };
 
-/* One request. The asker embeds it, fills the first part and leaves it alone until DONE, which comes exactly
- * once, never inside the function that started it. */
+/* A request for one membership change. The caller embeds this struct, sets the first group of fields, and
+ * does not touch it until DONE. DONE is called exactly once, never inside the function that started the
+ * change. */
 struct replica_change {
     enum replica_verb verb;
     uint64_t id, with;
-    char address[PEERS_ADDRESS_MAX +
-                 1];      /* of REPLICA_ADD, REPLICA_MOVE, and REPLICA_REPLACE by a new member */
-    uint64_t incarnation; /* of a node that joins, or that says itself where it is; else 0 */
+    /* For REPLICA_ADD, REPLICA_MOVE, and REPLICA_REPLACE by a new member. */
+    char address[PEERS_ADDRESS_MAX + 1];
+    uint64_t incarnation; /* of a node that joins, or that reports its own address; else 0 */
     uint64_t timeout_ms;
-    uint64_t patience_ms; /* without any leader, then Q_NO_LEADER; 0: as long as TIMEOUT_MS */
-    /* Optional: whether its client has left. Then it is taken back, if it has not begun. */
+    uint64_t patience_ms; /* time without a leader before Q_NO_LEADER; 0: TIMEOUT_MS */
+    /* Optional. True if the client has left. The change is then withdrawn, unless it has begun. */
     bool (*abandoned)(const struct replica_change *);
-    /* FAILED is NULL when the leader has it in the log, or it was so already; borrowed. The reconciler goes
-     * on from there: watch the status. Q_INVALID, Q_NOT_FOUND; Q_CONFLICT with the reason and the safe order;
-     * Q_BUSY the same for one that joins, which may come again; Q_NO_LEADER, Q_TIMEOUT: nothing was done;
-     * Q_UNKNOWN; Q_CLOSED. */
+    /* FAILED is borrowed. It is NULL if the change is in the leader's log, or was already made. The
+     * reconciler then changes the raft configuration; the status shows its progress. Errors: Q_INVALID,
+     * Q_NOT_FOUND; Q_CONFLICT with the reason and the safe order; Q_BUSY the same for a joining node, which
+     * may retry; Q_NO_LEADER, Q_TIMEOUT: nothing was done; Q_UNKNOWN; Q_CLOSED. */
     void (*done)(struct replica_change *, const struct error *failed);
-    uint64_t index;  /* of the entry that made it so; 0: the first list */
-    uint64_t member; /* the node that it was about: the new one of an addition or a replacement */
+    uint64_t index;  /* of the entry that made the change; 0: the first member list */
+    uint64_t member; /* the affected member; the new member for an addition or a replacement */
 
     /* Private. */
     struct list link;
@@ -70,43 +71,43 @@ struct replica_change {
     enum change_phase { CHANGE_WAITING, CHANGE_FORWARDED, CHANGE_HERE, CHANGE_ENDED } phase;
     struct rpc_call call;
     struct proposal proposal;
-    uint64_t deadline_ms, again_ms;
+    uint64_t deadline_ms, retry_at_ms;
     uint64_t leaderless_ms; /* since when no leader was found; 0: one was */
-    struct error ended;     /* or the last trouble */
-    bool unknown;           /* an attempt may have been done */
-    bool withdrawn;         /* the leader was asked not to begin any more */
+    struct error ended;     /* the result, or the error of the last attempt */
+    bool unknown;           /* true if an attempt may have succeeded */
+    bool withdrawn;         /* true if the leader was asked not to begin the change */
 };
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner allocates this struct zeroed, and sets the first group of fields. */
 struct changes {
     struct context *context;
     /* The members as this leader sees them, for REQUEST (NULL: for the next step); valid until the next call.
-     * Errors: Q_NOT_LEADER; Q_BUSY not all that was decided earlier is visible yet: ask again. */
+     * Errors: Q_NOT_LEADER; Q_BUSY earlier changes are not visible yet: retry. */
     int (*view)(void *ctx, const struct member_request *request, const struct policy_view **ret_view,
                 struct error *e);
 
     /* Private. */
-    uint64_t asked;        /* the member that was last asked for the leader */
-    struct list under_way; /* struct replica_change: that wait for the leader */
+    uint64_t asked;        /* the member that was last asked to relay a change */
+    struct list under_way; /* struct replica_change: changes that have not ended */
     struct list proposals; /* struct proposal; the first one may be running */
-    struct env_timer *soon;
+    struct env_timer *poll_timer;
 };
 
 /* Answers RPC_MEMBER from now on. Errors: Q_NOMEM. */
 int changes_serve(struct changes *cs, struct error *e);
-/* What waits gets no callback. */
+/* Drops all pending changes and proposals without calling their callbacks. */
 void changes_drop(struct changes *cs);
 
 void changes_ask(struct changes *cs, struct replica_change *change);
-/* As the leader. */
+/* Queues a proposal. It fails unless this node is the leader. */
 void changes_propose(struct changes *cs, struct proposal *p);
 /* Call when an entry was applied, and when leadership changed. */
 void changes_poll(struct changes *cs);
-/* Asks again, and ends what has waited long enough. Call about every 50 ms. */
+/* Retries changes, and ends those that have timed out. Call about every 50 ms. */
 void changes_tick(struct changes *cs);
-/* This node stops: ends all with Q_CLOSED. */
+/* Call it when this node stops. Ends each pending change with Q_CLOSED, or Q_UNKNOWN if it may be made. */
 void changes_stop(struct changes *cs);
-/* Between two events: the invariant that is broken, as a static text; NULL: all hold. */
+/* Call it between two events. Returns the violated invariant as a static text, or NULL. */
 const char *changes_check_state(const struct changes *cs);
 
 #endif

@@ -1,5 +1,6 @@
 #include "cluster/membership/join.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +19,7 @@
 enum {
     JOIN_MAGIC = 0x51c0de21,
     DECIDE_MS = 7000, /* for the leader to make the change */
-    SEE_MS = 2000,    /* more, until this node's list has the new member */
+    APPLY_MS = 2000,  /* further wait, until this node's member list has the new member */
 };
 
 struct join {
@@ -26,16 +27,16 @@ struct join {
     struct join_config config;
     char addresses[JOIN_ADDRESSES_MAX][PEERS_ADDRESS_MAX + 1];
     struct join_ask ask;
-    struct peers peers; /* a guest's */
+    struct peers peers; /* in guest mode */
     struct session session;
-    struct env_timer *timer; /* no session: to dial, or to end; else the deadline */
-    unsigned next;           /* address */
-    bool over;               /* done() is all that is left to come */
+    struct env_timer *timer; /* with a session: the deadline; without: dials or finishes */
+    unsigned next;           /* counts attempts, and so selects the next address */
+    bool is_over;            /* true if only the call of done() remains */
     struct join_answer answer;
-    struct error attempt;      /* why this one does not succeed, if it ends now */
-    struct error trouble;      /* what is told; Q_OK: nothing went wrong yet, or it is a member */
-    unsigned trouble_at;       /* the address that it is of */
-    void (*closed)(void *ctx); /* is all that is left to come; NULL: done() is */
+    struct error attempt;      /* the result of the current attempt, if it ended now */
+    struct error last_error;   /* the error to report; Q_OK: none yet, or the node has joined */
+    unsigned last_error_at;    /* index of the address that caused LAST_ERROR */
+    void (*closed)(void *ctx); /* set by join_close(); called instead of done() */
 };
 
 static bool is_final(enum error_code code)
@@ -85,26 +86,27 @@ static void on_refused(void *owner, const struct error *why)
     error_wrap(&j->attempt, "%s", j->session.address);
 }
 
-/* The last trouble counts, but an address that was silent does not hide what another address said. */
-static void note_trouble(struct join *j)
+/* Keeps the latest error, except that an unreachable address does not replace the refusal from another
+ * address. */
+static void record_error(struct join *j)
 {
     unsigned at = (j->next - 1) % j->config.count;
-    bool said = j->trouble.code != Q_OK && j->trouble.code != Q_CLOSED;
+    bool has_refusal = j->last_error.code != Q_OK && j->last_error.code != Q_CLOSED;
 
-    if (j->attempt.code != Q_CLOSED || !said || at == j->trouble_at) {
-        j->trouble = j->attempt;
-        j->trouble_at = at;
+    if (j->attempt.code != Q_CLOSED || !has_refusal || at == j->last_error_at) {
+        j->last_error = j->attempt;
+        j->last_error_at = at;
     }
 }
 
-/* What comes next comes in a round of its own: the session that ends is a part of J. */
+/* The next step runs from the timer, because it may free J, which contains the session that is ending. */
 static void on_ended(void *owner, UNUSED bool was_ready)
 {
     struct join *j = CAST(struct join, owner, JOIN_MAGIC);
 
-    note_trouble(j);
-    j->over = j->attempt.code == Q_OK || j->config.once || is_final(j->attempt.code);
-    start_timer(j, j->over || j->closed != NULL ? 0 : env_now_ms(j->peers.env) + JOIN_AGAIN_MS);
+    record_error(j);
+    j->is_over = j->attempt.code == Q_OK || j->config.once || is_final(j->attempt.code);
+    start_timer(j, j->is_over || j->closed != NULL ? 0 : env_now_ms(j->peers.env) + JOIN_AGAIN_MS);
 }
 
 static const struct session_callbacks session_callbacks = {
@@ -118,41 +120,44 @@ static void dial(struct join *j)
 {
     const char *address = j->addresses[j->next++ % j->config.count];
 
+    assert(!j->is_over);
+    assert(j->closed == NULL);
     error_set(&j->attempt, Q_CLOSED, "%s cannot be reached", address);
     if (session_dial(&j->session, &j->peers, 0, address, &session_callbacks, j, &j->attempt) == 0) {
         start_timer(j, UINT64_MAX);
     } else {
-        note_trouble(j);
+        record_error(j);
         start_timer(j, env_now_ms(j->peers.env) + JOIN_AGAIN_MS);
     }
 }
 
-/* Everything has ended: the last callback, in which J may be freed. */
+/* Calls the last callback, which may free J. */
 static void join_finish(struct join *j)
 {
     void (*closed)(void *) = j->closed;
     void *ctx = j->config.ctx;
 
+    assert(j->session.state == SESSION_NONE);
     if (closed != NULL) {
         join_free(j);
         closed(ctx);
         return;
     }
-    if (!j->over) {
-        error_wrap(&j->trouble, "no answer in time");
-        j->trouble.code = Q_TIMEOUT;
+    if (!j->is_over) {
+        error_wrap(&j->last_error, "no answer in time");
+        j->last_error.code = Q_TIMEOUT;
     }
-    j->config.done(ctx, &j->answer, j->trouble.code != Q_OK ? &j->trouble : NULL);
+    j->config.done(ctx, &j->answer, j->last_error.code != Q_OK ? &j->last_error : NULL);
 }
 
-static void on_time(void *owner)
+static void on_timer(void *owner)
 {
     struct join *j = CAST(struct join, owner, JOIN_MAGIC);
     bool late = env_now_ms(j->peers.env) >= j->config.deadline_ms;
 
     if (j->session.state != SESSION_NONE) {
-        session_close(&j->session); /* too late: ended() comes */
-    } else if (j->over || j->closed != NULL || late) {
+        session_close(&j->session); /* the deadline has passed; on_ended() follows */
+    } else if (j->is_over || j->closed != NULL || late) {
         join_finish(j);
     } else {
         dial(j);
@@ -181,13 +186,8 @@ static int join_check(const struct join_config *c, struct error *e)
 
 int join_new(const struct join_config *config, struct join **ret_join, struct error *e)
 {
-    struct join *j;
-    int rv = join_check(config, e);
-
-    if (rv != 0) {
-        return rv;
-    }
-    j = calloc(1, sizeof *j);
+    TRY(join_check(config, e));
+    struct join *j = calloc(1, sizeof *j);
     if (j == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for a node that joins");
     }
@@ -198,8 +198,8 @@ int join_new(const struct join_config *config, struct join **ret_join, struct er
     for (unsigned i = 0; i < config->count; i++) {
         snprintf(j->addresses[i], sizeof j->addresses[i], "%s", config->addresses[i]);
     }
-    rv = transport_init_guest(&j->peers, config->env, config->certificates, config->secrets, e);
-    if (rv == 0 && (j->timer = env_timer_new(config->env, on_time, j)) == NULL) {
+    int rv = transport_init_guest(&j->peers, config->env, config->certificates, config->secrets, e);
+    if (rv == 0 && (j->timer = env_timer_new(config->env, on_timer, j)) == NULL) {
         rv = error_set(e, Q_NOMEM, "out of memory for a timer");
     }
     if (rv != 0) {
@@ -213,7 +213,7 @@ int join_new(const struct join_config *config, struct join **ret_join, struct er
 
 const char *join_trouble(const struct join *j)
 {
-    return j->trouble.text;
+    return j->last_error.text;
 }
 
 void join_close(struct join *j, void (*closed)(void *ctx))
@@ -245,7 +245,7 @@ struct join_request {
     uint64_t guest;
     struct join_ask ask;
     struct replica_change change;
-    bool decided;
+    bool is_decided;
     uint64_t deadline_ms;
 };
 
@@ -257,8 +257,8 @@ static void answer_join(struct join_request *q, const struct error *failed)
     if (joined != NULL) { /* else the node asks again */
         joined->error = failed != NULL ? *failed : (struct error){.code = Q_OK};
         if (joined->error.code == Q_NOT_FOUND) {
-            joined->error.code =
-                Q_CONFLICT; /* the member that it is to replace: asking again does not help */
+            /* The member to replace does not exist. Q_CONFLICT stops the node from retrying. */
+            joined->error.code = Q_CONFLICT;
         }
         joined->id = q->change.member;
         memcpy(joined->cluster_id, s->context->cluster_id, sizeof joined->cluster_id);
@@ -291,12 +291,13 @@ static void on_decided(struct replica_change *change, const struct error *failed
 {
     struct join_request *q = CONTAINER_OF(change, struct join_request, change);
 
+    assert(!q->is_decided);
     if (failed != NULL) {
         log_and_answer(q, failed);
         return;
     }
-    q->decided = true;
-    q->deadline_ms = env_now_ms(q->server->context->env) + SEE_MS;
+    q->is_decided = true;
+    q->deadline_ms = env_now_ms(q->server->context->env) + APPLY_MS;
     join_server_poll(q->server);
 }
 
@@ -308,9 +309,9 @@ void join_server_poll(struct join_server *s)
     error_set(&late, Q_BUSY, "node %" PRIu64 " lags behind the leader: ask again", s->context->id);
     LIST_EACH_SAFE (&s->requests, item) {
         struct join_request *q = CONTAINER_OF(item, struct join_request, link);
-        if (q->decided && members_in(s->context->members, q->change.member) != NULL) {
+        if (q->is_decided && members_in(s->context->members, q->change.member) != NULL) {
             log_and_answer(q, NULL);
-        } else if (q->decided && now >= q->deadline_ms) {
+        } else if (q->is_decided && now >= q->deadline_ms) {
             log_and_answer(q, &late);
         }
     }
@@ -338,7 +339,7 @@ static int check_fits(const struct join_server *s, const struct join_ask *ask, s
     return 0;
 }
 
-/* Reasons that are not this operator's concern: the node asks twice a second, and tells its own. */
+/* These refusals are not logged here: the joining node retries twice a second, and logs them itself. */
 static int check_can_help(const struct join_server *s, struct join_request *q, struct error *e)
 {
     const struct join_ask *ask = &q->ask;
@@ -371,13 +372,13 @@ void join_server_asked(struct join_server *s, uint64_t guest, const struct join_
     q->guest = guest;
     q->ask = *ask;
     list_push(&s->requests, &q->link);
-    if (check_can_help(s, q, &e)) {
+    if (check_can_help(s, q, &e) != 0) {
         answer_join(q, &e);
         return;
     }
     context_log(s->context, "join_asked address=%s id=%" PRIu64 " replaces=%" PRIu64, ask->address, ask->id,
                 ask->replaces);
-    if (check_fits(s, ask, &e)) {
+    if (check_fits(s, ask, &e) != 0) {
         log_and_answer(q, &e);
         return;
     }

@@ -1,5 +1,6 @@
 #include "cluster/membership/membership.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,17 +12,17 @@
 #include "cluster/integrity/fence.h"
 
 enum {
-    CLOSE_ENTRIES = 1000, /* that a log may be behind and still count as close */
-    MOVE_AGAIN_MS = 1000,
+    CLOSE_ENTRIES = 1000, /* a log that lacks fewer entries counts as close */
+    MOVE_RETRY_MS = 1000,
     MOVE_TIMEOUT_MS = 10000,
-    SAVE_AGAIN_MS = 1000,
-    ID_HOLDER_AGAIN_MS = 5000,
+    SAVE_RETRY_MS = 1000,
+    ID_HOLDER_RETRY_MS = 5000,
     ID_HOLDER_TIMEOUT_MS = 2000,
 };
 
-#define INTRODUCED UINT64_MAX /* the incarnation of a member that this node knows only by its own word */
+#define INTRODUCED UINT64_MAX /* incarnation of a member that is known only from a handshake */
 
-static struct membership *of(void *ctx)
+static struct membership *membership_of(void *ctx)
 {
     return ((struct context *)ctx)->membership;
 }
@@ -40,10 +41,10 @@ bool membership_is_close(const struct membership *m, uint64_t id)
     return id == m->context->id || consensus_match(consensus, id) + CLOSE_ENTRIES > consensus_last(consensus);
 }
 
-/* A member that was silent for longer does not answer. An operator's request is not refused for a moment's
- * silence: two pings and two elections. A step of the reconciler is only put off, and must not rely on a
- * member that has just died: leaders hear from the whole configuration several times in an election timeout.
- */
+/* Returns how long a member may be silent and still count as answering. For a request this is two pings and
+ * two elections, so that a short silence does not refuse it. For a step of the reconciler it is one election
+ * timeout, in which every member answers the leader several times. Such a step can be retried, and must not
+ * rely on a member that has just died. */
 static uint64_t patience_ms(const struct membership *m, bool requested)
 {
     uint64_t election_ms = m->context->config->election_ms;
@@ -53,9 +54,9 @@ static uint64_t patience_ms(const struct membership *m, bool requested)
 static bool answers(const struct membership *m, uint64_t id, uint64_t silent_ms)
 {
     struct peers *peers = m->context->peers;
-    uint64_t heard = peers_last_received_ms(peers, id);
+    uint64_t received_ms = peers_last_received_ms(peers, id);
 
-    return id == m->context->id || (peers_connected(peers, id) && heard + silent_ms > now_ms(m));
+    return id == m->context->id || (peers_connected(peers, id) && received_ms + silent_ms > now_ms(m));
 }
 
 bool membership_answers(const struct membership *m, uint64_t id)
@@ -65,10 +66,10 @@ bool membership_answers(const struct membership *m, uint64_t id)
 
 static bool member_answers(void *ctx, uint64_t id)
 {
-    return membership_answers(of(ctx), id);
+    return membership_answers(membership_of(ctx), id);
 }
 
-/* Of the table, or as the member said when it was met. */
+/* Returns the incarnation from the table, or else the one from the member's handshake. */
 static uint64_t incarnation_of(const struct membership *m, const struct member *member)
 {
     struct meta_peer own, seen;
@@ -88,7 +89,7 @@ static void add_to_view(struct membership *m, const struct member *member, uint6
         (member->changed == 0 && member->incarnation == INTRODUCED)) {
         return;
     }
-    m->seen[m->view.members_count++] = (struct policy_member){
+    m->view_members[m->view.members_count++] = (struct policy_member){
         .id = member->id,
         .incarnation = incarnation_of(m, member),
         .address = member->address,
@@ -105,9 +106,9 @@ static void add_to_view(struct membership *m, const struct member *member, uint6
     };
 }
 
-/* Of the removed members, only one that REQUEST is about, or that is in the configuration all the same. */
-static bool matters(const struct membership *m, const struct member *member,
-                    const struct member_request *request)
+/* A removed member is in the view only if REQUEST names it, or if it is still in the configuration. */
+static bool belongs_in_view(const struct membership *m, const struct member *member,
+                            const struct member_request *request)
 {
     bool named =
         request != NULL && (member->id == request->id || member->id == request->with ||
@@ -117,8 +118,8 @@ static bool matters(const struct membership *m, const struct member *member,
            reconciler_role(m->context->consensus, member->id) != ROLE_OUT;
 }
 
-/* Whether the list has all that was ever decided about the members. */
-static bool sees_all(const struct membership *m)
+/* True if the member list includes every change of earlier terms, and every applied change. */
+static bool is_list_current(const struct membership *m)
 {
     return applier_position(m->context->applier)->term == consensus_term(m->context->consensus) &&
            !m->reading.busy && m->read_version == store_members_version(m->context->store);
@@ -135,10 +136,10 @@ static const struct policy_view *make_view(struct membership *m, const struct me
         .next_id = members_next_id(members),
         .count = members_count(members),
         .max = PEERS_MAX,
-        .members = m->seen,
+        .members = m->view_members,
     };
     for (unsigned i = 0; i < members_known(members); i++) {
-        if (matters(m, members_known_at(members, i), request)) {
+        if (belongs_in_view(m, members_known_at(members, i), request)) {
             add_to_view(m, members_known_at(members, i), silent_ms);
         }
     }
@@ -147,7 +148,7 @@ static const struct policy_view *make_view(struct membership *m, const struct me
 
 uint64_t membership_next_leader(void *ctx)
 {
-    struct membership *m = of(ctx);
+    struct membership *m = membership_of(ctx);
     const struct policy_member *next = policy_next_leader(make_view(m, NULL, patience_ms(m, true)));
 
     return next != NULL ? next->id : 0;
@@ -156,10 +157,12 @@ uint64_t membership_next_leader(void *ctx)
 static int check_successor(struct membership *m, uint64_t to, struct error *e)
 {
     if (!consensus_is_voter(m->context->consensus, to)) {
-        return 0; /* consensus says why not */
+        return 0; /* consensus_transfer() reports the error */
     }
-    return membership_answers(m, to) ? sqlite_versions_check_leader(m->context->sqlite_versions, to, e)
-                                     : error_set(e, Q_CONFLICT, "node %" PRIu64 " does not answer", to);
+    if (!membership_answers(m, to)) {
+        return error_set(e, Q_CONFLICT, "node %" PRIu64 " does not answer", to);
+    }
+    return sqlite_versions_check_leader(m->context->sqlite_versions, to, e);
 }
 
 int membership_transfer(struct membership *m, uint64_t to, struct error *e)
@@ -179,10 +182,10 @@ int membership_hand_over(struct membership *m, uint64_t to, struct error *e)
 {
     const struct context *c = m->context;
     uint64_t next = to == 0 && consensus_leads(c->consensus) ? membership_next_leader(m->context) : to;
-    bool can = consensus_leads(c->consensus) && next != c->id && consensus_is_voter(c->consensus, next) &&
-               check_successor(m, next, e) == 0;
+    bool can_transfer = consensus_leads(c->consensus) && next != c->id &&
+                        consensus_is_voter(c->consensus, next) && check_successor(m, next, e) == 0;
 
-    if (!can || handover_may_begin(c)) {
+    if (!can_transfer || handover_may_begin(c)) {
         return membership_transfer(m, to, e);
     }
     m->planned.term = consensus_term(c->consensus);
@@ -205,16 +208,16 @@ static void continue_hand_over(struct membership *m)
     }
 }
 
-/* As in struct changes. */
-static int view_members(void *ctx, const struct member_request *request, const struct policy_view **ret_view,
-                        struct error *e)
+/* The callback view() of struct changes. */
+static int get_view(void *ctx, const struct member_request *request, const struct policy_view **ret_view,
+                    struct error *e)
 {
-    struct membership *m = of(ctx);
+    struct membership *m = membership_of(ctx);
 
     if (!consensus_leads(m->context->consensus)) {
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
-    if (!sees_all(m)) {
+    if (!is_list_current(m)) {
         return error_set(e, Q_BUSY, "the leader has not yet seen all that is decided about the members");
     }
     *ret_view = make_view(m, request, patience_ms(m, request != NULL));
@@ -250,19 +253,20 @@ static void connect_members(const struct membership *m)
     }
 }
 
-/* A node that was away for long may know none of the present members: one of them that dials it brings it up
- * to date. Nothing else relies on such a member (INTRODUCED), and the table has the last word. */
+/* A node that was offline for a long time may know none of the current members. It adds a member that
+ * connects to it, so that it can catch up. Nothing else relies on such a member (INTRODUCED), and its row in
+ * the table replaces it. */
 void membership_introduced(void *ctx, uint64_t id, const char *address)
 {
-    struct membership *m = of(ctx);
+    struct membership *m = membership_of(ctx);
     struct members *members = m->context->members;
     struct member member = {.id = id, .incarnation = INTRODUCED, .state = MEMBER_AUTO};
-    struct cursor said = cursor_of(address, strlen(address));
+    struct cursor address_text = cursor_of(address, strlen(address));
     struct error e;
 
     if (consensus_leader(m->context->consensus) != 0 || members_find(members, id) != NULL ||
         consensus_removed(m->context->consensus) || members_count(members) == PEERS_MAX ||
-        !member_address_ok(&said)) {
+        !member_address_ok(&address_text)) {
         return;
     }
     snprintf(member.address, sizeof member.address, "%s", address);
@@ -288,10 +292,11 @@ void membership_log_removed(const struct membership *m)
     }
 }
 
-/* By the entry at INDEX, as member BY says, or this node's own database. */
+/* The entry at INDEX has removed this node. BY is the member that reported it, or this node if its own table
+ * did. */
 void membership_told_removed(void *ctx, uint64_t by, uint64_t index)
 {
-    const struct membership *m = of(ctx);
+    const struct membership *m = membership_of(ctx);
 
     if (!consensus_removed(m->context->consensus)) {
         context_log(m->context, "removed by=%" PRIu64 " index=%" PRIu64, by, index);
@@ -310,7 +315,7 @@ static void check_own_row(struct membership *m)
     }
 }
 
-/* ---- the table into the list ---- */
+/* ---- merging the table into the member list ---- */
 
 static void log_change(const struct membership *m, const struct member *row)
 {
@@ -322,7 +327,7 @@ static void log_change(const struct membership *m, const struct member *row)
         return;
     }
     if (known == NULL && row->state == MEMBER_REMOVED) {
-        return; /* it came and went before this node heard of it */
+        return; /* the member was added and removed before this node learned of it */
     }
     if (known == NULL && row->state != MEMBER_LEAVING) {
         context_log(context, "member_added id=%" PRIu64 " address=%s index=%" PRIu64, row->id, row->address,
@@ -339,7 +344,7 @@ static void log_change(const struct membership *m, const struct member *row)
     }
 }
 
-/* What consensus remembers of removed members would take the place of others in time. */
+/* Consensus has a limited number of records of other nodes. Removed members would use them up. */
 static void forget_removed(const struct membership *m)
 {
     const struct members *members = m->context->members;
@@ -353,7 +358,7 @@ static void forget_removed(const struct membership *m)
     }
 }
 
-/* What cannot be saved for lack of room is saved later. */
+/* If the list cannot be saved, as on a full disk, membership_tick() retries. */
 static void merge_rows(struct membership *m)
 {
     struct error e;
@@ -370,7 +375,7 @@ static void merge_rows(struct membership *m)
         connect_members(m);
     }
     forget_removed(m);
-    m->save_again_ms = rv != 0 ? now_ms(m) + SAVE_AGAIN_MS : 0;
+    m->save_retry_ms = rv != 0 ? now_ms(m) + SAVE_RETRY_MS : 0;
 }
 
 static void read_on_thread(struct env_work *work)
@@ -385,6 +390,7 @@ static void read_done(struct env_work *work)
 {
     struct membership *m = CONTAINER_OF(work, struct membership, reading.work);
 
+    assert(m->reading.busy);
     m->reading.busy = false;
     if (m->context->dead) {
         return;
@@ -430,14 +436,15 @@ static int read_table(struct membership *m, struct error *e)
     return rv;
 }
 
-/* ---- a node that was started at another address asks for the change until all know ---- */
+/* ---- a node with a new address requests a move until the table has that address ---- */
 
 static void on_moved(struct replica_change *change, const struct error *failed)
 {
     struct membership *m = CONTAINER_OF(change, struct membership, move);
 
+    assert(m->moving);
     m->moving = false;
-    m->move_again_ms = now_ms(m) + MOVE_AGAIN_MS;
+    m->move_retry_ms = now_ms(m) + MOVE_RETRY_MS;
     if (failed != NULL && !m->context->dead) {
         context_log(m->context, "move_failed to=%s error=\"%s\"", change->address, failed->text);
     }
@@ -451,7 +458,7 @@ static void move_if_needed(struct membership *m)
 
     if (address == NULL || m->moving || m->context->stopping || self == NULL ||
         consensus_removed(m->context->consensus) || self->state == MEMBER_LEAVING ||
-        strcmp(self->address, address) == 0 || now_ms(m) < m->move_again_ms) {
+        strcmp(self->address, address) == 0 || now_ms(m) < m->move_retry_ms) {
         return;
     }
     consensus_describe(m->context->consensus, self->id, &own, &seen);
@@ -465,14 +472,15 @@ static void move_if_needed(struct membership *m)
     changes_ask(&m->changes, &m->move);
 }
 
-/* ---- a node whose id is taken: does the other one run, or did this one lose its disk? ---- */
+/* ---- a node whose id is taken: does the other node run, or did this node lose its disk? ---- */
 
 static void on_id_holder(void *ctx, const struct join_answer *answer, UNUSED const struct error *failed)
 {
-    static const uint8_t nobody[CLUSTER_ID_BYTES];
-    struct membership *m = of(ctx);
+    static const uint8_t no_cluster[CLUSTER_ID_BYTES];
+    struct membership *m = membership_of(ctx);
 
-    if (memcmp(answer->cluster_id, nobody, sizeof nobody) != 0) {
+    assert(m->id_holder.question != NULL);
+    if (memcmp(answer->cluster_id, no_cluster, sizeof no_cluster) != 0) {
         m->id_holder.runs = answer->id == m->context->id;
     }
     m->id_holder.asked = true;
@@ -482,7 +490,7 @@ static void on_id_holder(void *ctx, const struct join_answer *answer, UNUSED con
 
 static void on_question_closed(void *ctx)
 {
-    of(ctx)->id_holder.question = NULL;
+    membership_of(ctx)->id_holder.question = NULL;
 }
 
 /* The next member that is not new; NULL: none is known. */
@@ -499,7 +507,7 @@ static const struct member *next_to_ask(struct membership *m)
     return NULL;
 }
 
-/* The question is a guest's, as the members refuse any other connection of this node. */
+/* Asks as a guest, because the members refuse any other connection from this node. */
 static void ask_for_id_holder(struct membership *m)
 {
     const struct replica_config *config = m->context->config;
@@ -520,7 +528,8 @@ static void ask_for_id_holder(struct membership *m)
     };
     struct error e;
 
-    m->id_holder.again_ms = now_ms(m) + ID_HOLDER_AGAIN_MS;
+    assert(m->id_holder.question == NULL);
+    m->id_holder.retry_at_ms = now_ms(m) + ID_HOLDER_RETRY_MS;
     if (address == NULL || join_new(&question, &m->id_holder.question, &e) != 0) {
         m->id_holder.asked = true;
     }
@@ -528,7 +537,7 @@ static void ask_for_id_holder(struct membership *m)
 
 static void check_id_holder(struct membership *m)
 {
-    bool due = now_ms(m) >= m->id_holder.again_ms;
+    bool due = now_ms(m) >= m->id_holder.retry_at_ms;
 
     if (m->context->stopping && m->id_holder.question != NULL && !m->id_holder.closing) {
         m->id_holder.closing = true;
@@ -543,7 +552,7 @@ static void check_id_holder(struct membership *m)
 
 void membership_asked_to_join(void *ctx, uint64_t guest, const struct join_ask *ask)
 {
-    join_server_asked(&of(ctx)->join_server, guest, ask);
+    join_server_asked(&membership_of(ctx)->join_server, guest, ask);
 }
 
 void membership_tick(struct membership *m)
@@ -560,8 +569,8 @@ void membership_tick(struct membership *m)
     move_if_needed(m);
     check_id_holder(m);
     reconciler_tick(&m->reconciler);
-    if (m->save_again_ms != 0 && now_ms(m) >= m->save_again_ms) {
-        m->save_again_ms = members_save(m->context->members, &e) != 0 ? now_ms(m) + SAVE_AGAIN_MS : 0;
+    if (m->save_retry_ms != 0 && now_ms(m) >= m->save_retry_ms) {
+        m->save_retry_ms = members_save(m->context->members, &e) != 0 ? now_ms(m) + SAVE_RETRY_MS : 0;
     }
     continue_hand_over(m);
 }
@@ -591,7 +600,7 @@ int membership_open(struct membership *m, struct error *e)
     if (m->reading.rows == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for the members");
     }
-    m->changes = (struct changes){.context = m->context, .view = view_members};
+    m->changes = (struct changes){.context = m->context, .view = get_view};
     m->reconciler = (struct reconciler){.context = m->context, .changes = &m->changes};
     m->join_server =
         (struct join_server){.context = m->context, .changes = &m->changes, .answers = member_answers};

@@ -1,6 +1,5 @@
-/* membership: a replica's part in the membership of its cluster. It keeps the member list as the table
- * quorate_members has it, connects to these members, tells the others where this node is, answers nodes that
- * join, and as the leader makes the changes that were requested.
+/* membership: keeps the member list equal to the table quorate_members, connects to these members, reports a
+ * new address of this node, and answers nodes that join. On the leader it also makes the requested changes.
  *
  *     a request -> changes (finds the leader; policy allows it; the log) -> the table on all
  *     nodes -> members (the list, the file, the connections); on the leader: reconciler -> raft configuration
@@ -17,18 +16,18 @@
 #include "cluster/membership/reconciler.h"
 #include "raft_glue/applier.h"
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. All pointers are borrowed for as
- * long as the membership lives. */
+/* The owner allocates this struct zeroed, and sets the first group of fields. All pointers are borrowed for
+ * as long as the membership lives. */
 struct membership {
     struct context *context;
-    void (*changed)(void *ctx); /* the member list may have; CTX is the context */
+    void (*changed)(void *ctx); /* the member list may have changed; CTX is the context */
 
     struct changes changes;       /* for requests of this node and of others */
-    struct reconciler reconciler; /* on the leader; to be read */
+    struct reconciler reconciler; /* works on the leader; read-only for other modules */
     /* Private. */
     struct join_server join_server;
 
-    struct policy_member seen[POLICY_MEMBERS_MAX]; /* of VIEW */
+    struct policy_member view_members[POLICY_MEMBERS_MAX]; /* the members of VIEW */
     struct policy_view view;
 
     uint64_t read_version; /* of the table, as it was merged into the list; 0: never */
@@ -41,55 +40,55 @@ struct membership {
         int rv;
         struct error error;
     } reading;
-    uint64_t save_again_ms; /* the list is not durable: try again then; 0: it is */
+    uint64_t save_retry_ms; /* when to retry saving the list; 0: it is durable */
 
-    struct {               /* of membership_hand_over() */
+    struct {               /* the transfer that membership_hand_over() has postponed */
         uint64_t term, to; /* TERM 0: none */
     } planned;
 
     struct replica_change move; /* of this node to another address */
     bool moving;
-    uint64_t move_again_ms;
-    bool disconnected; /* this node was removed, and dials no member any more */
+    uint64_t move_retry_ms;
+    bool disconnected; /* true if this node was removed, and dials no member any more */
 
-    struct { /* a node whose id is taken asks a member whether the node that has it runs; to be read */
+    struct {                   /* if this node's id is taken: asks whether the other node runs; read-only */
         struct join *question; /* NULL: none is under way */
-        uint64_t again_ms;
-        unsigned next; /* of the members that know the other directory */
+        uint64_t retry_at_ms;
+        unsigned next; /* selects the next of the members that know the other node */
         bool closing;
-        bool asked; /* at least one question has ended */
-        bool runs;  /* as a member has answered */
+        bool asked; /* true if at least one question has ended */
+        bool runs;  /* true if a member has reported that the other node runs */
     } id_holder;
 };
 
 /* Blocking: reads the table of the open database. Errors: Q_NOMEM, those of store_members(). */
 int membership_open(struct membership *m, struct error *e);
-void membership_close(struct membership *m); /* also of one that was never opened */
-/* Entries were applied: the table may have changed. */
+void membership_close(struct membership *m); /* M may never have been opened */
+/* Call it after entries were applied: the table may have changed. */
 void membership_applied(struct membership *m);
 void membership_tick(struct membership *m); /* about every 50 ms */
-/* No read of the table is under way, and every change that this node asked for has had its DONE. */
+/* True if the table is not being read, and no change or question of this node is pending. */
 bool membership_idle(const struct membership *m);
-/* Between two events: the invariant that is broken, as a static text; NULL: all hold. */
+/* Call it between two events. Returns the violated invariant as a static text, or NULL. */
 const char *membership_check_state(const struct membership *m);
 
-/* Whether ID is this node, or was heard a moment ago. */
+/* True if ID is this node, or a connected member that sent a frame recently. */
 bool membership_answers(const struct membership *m, uint64_t id);
-/* On the leader: whether the log of member ID is nearly this node's. */
+/* On the leader: true if the log of member ID is nearly as long as this node's. */
 bool membership_is_close(const struct membership *m, uint64_t id);
 /* On the leader: policy_next_leader(); 0: none. CTX is the context. */
 uint64_t membership_next_leader(void *ctx);
 /* Transfers leadership to member TO; 0: to the next leader, or, if there is none, to the voter with the
  * longest log. Q_CONFLICT: TO does not answer; others as consensus_transfer(). */
 int membership_transfer(struct membership *m, uint64_t to, struct error *e);
-/* The same, after open transactions have had their time (handover.h). A failure of that later transfer is
+/* The same, but after the grace period of open transactions (handover.h). A failure of that later transfer is
  * only logged. */
 int membership_hand_over(struct membership *m, uint64_t to, struct error *e);
 static inline bool membership_will_transfer(const struct membership *m)
 {
     return m->planned.term != 0;
 }
-/* Tells the operator of a node that was removed what to do with it. */
+/* If this node was removed, logs what the operator should do with it. */
 void membership_log_removed(const struct membership *m);
 
 /* The members to connect to; returns how many. */

@@ -1,5 +1,6 @@
 #include "cluster/membership/policy.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -34,13 +35,14 @@ static unsigned count_voters(const struct policy_view *view)
     return n;
 }
 
-/* Whether a majority of the voters without ID answers. KEEPS: voters that are to lose their vote count. */
-static bool majority_answers_without(const struct policy_view *view, uint64_t id, bool keeps,
+/* True if a majority of the voters other than ID answers. COUNTS_ALL: include voters that are about to lose
+ * their vote. */
+static bool majority_answers_without(const struct policy_view *view, uint64_t id, bool counts_all,
                                      unsigned *ret_voters, unsigned *ret_answer)
 {
     *ret_voters = *ret_answer = 0;
     for (EACH(m, view)) {
-        bool stays = keeps || (m->wanted != MEMBER_LEAVING && m->wanted != MEMBER_STANDBY);
+        bool stays = counts_all || (m->wanted != MEMBER_LEAVING && m->wanted != MEMBER_STANDBY);
         if (m->role == ROLE_VOTER && m->id != id && stays) {
             (*ret_voters)++;
             *ret_answer += m->answers;
@@ -51,7 +53,8 @@ static bool majority_answers_without(const struct policy_view *view, uint64_t id
 
 /* Requests. */
 
-/* For a node that asks to join as a member that exists. Takes the id of that member twice. */
+/* Advice for a joining node that conflicts with an existing member. The format takes that member's id
+ * twice. */
 #define LOST_FILES                                                                                           \
     "If this machine has lost the files of that node, run quorate setup DIR --replace %" PRIu64              \
     ", or start it with --replace %" PRIu64 " and without --id"
@@ -62,20 +65,21 @@ struct check {
     struct member_plan plan;
 };
 
-static void change(struct check *c, enum member_change_kind kind, const struct policy_member *m,
-                   enum member_state state, const char *address)
+static void add_change(struct check *c, enum member_change_kind kind, const struct policy_member *m,
+                       enum member_state state, const char *address)
 {
+    assert(c->plan.count < MEMBER_CHANGES_MAX);
     c->plan.changes[c->plan.count++] = (struct member_change){
         .kind = kind, .id = m->id, .state = state, .address = cursor_of(address, strlen(address))};
 }
 
-static int fulfilled(struct check *c, const struct policy_member *m)
+static int plan_no_change(struct check *c, const struct policy_member *m)
 {
     c->plan.changed = m->changed;
     return 0;
 }
 
-/* Member ID, which must not be leaving. */
+/* Finds member ID. Fails if it is unknown, leaving or removed. */
 static int find_staying(const struct check *c, uint64_t id, const struct policy_member **ret_member,
                         struct error *e)
 {
@@ -98,8 +102,8 @@ static int find_staying(const struct check *c, uint64_t id, const struct policy_
     return 0;
 }
 
-/* No voter is added while another one is down. A node that takes the place of the dead voter REPLACED adds
- * none: of two dead voters either can be replaced first. */
+/* No member is added while a voter is down. Replacing the dead voter REPLACED is an exception, because it
+ * adds no voter; so either of two dead voters can be replaced first. */
 static int check_voters_answer(const struct check *c, uint64_t replaced, struct error *e)
 {
     const struct policy_member *old = policy_find(c->view, replaced);
@@ -168,10 +172,10 @@ static int check_remove(struct check *c, uint64_t id, struct error *e)
         return error_set(e, Q_NOT_FOUND, "no member has the id %" PRIu64, id);
     }
     if (is_leaving(m)) {
-        return fulfilled(c, m);
+        return plan_no_change(c, m);
     }
     TRY(check_may_lose_vote(c, m, "remove", e));
-    change(c, MEMBER_STATE, m, MEMBER_LEAVING, m->address);
+    add_change(c, MEMBER_STATE, m, MEMBER_LEAVING, m->address);
     return 0;
 }
 
@@ -185,7 +189,7 @@ static const struct policy_member *find_incarnation(const struct policy_view *vi
     return NULL;
 }
 
-/* Whether the node that asks, or that an operator adds, may be the known member M. */
+/* Checks that the node which joins, or which an operator adds, can be the known member M. */
 static int check_same_node(const struct check *c, const struct policy_member *m, struct error *e)
 {
     uint64_t incarnation = c->request->incarnation;
@@ -203,7 +207,7 @@ static int check_same_node(const struct check *c, const struct policy_member *m,
     return 0;
 }
 
-/* A new member with ID (0: any), in the place of REPLACED (0: of none). */
+/* Plans a new member with ID (0: any free id) that replaces the member REPLACED (0: none). */
 static int check_add(struct check *c, uint64_t id, uint64_t replaced, struct error *e)
 {
     const struct member_request *request = c->request;
@@ -213,14 +217,18 @@ static int check_add(struct check *c, uint64_t id, uint64_t replaced, struct err
         return error_set(e, Q_CONFLICT, "the node that asks for id %" PRIu64 " is member %" PRIu64, id,
                          m->id);
     }
-    m = m != NULL || id == 0 ? m : policy_find(c->view, id);
-    if (m != NULL && check_same_node(c, m, e)) {
-        return (int)e->code;
+    if (m == NULL && id != 0) {
+        m = policy_find(c->view, id);
     }
-    c->plan.id = m != NULL ? m->id : id != 0 ? id : c->view->next_id;
+    if (m != NULL) {
+        TRY(check_same_node(c, m, e));
+        c->plan.id = m->id;
+    } else {
+        c->plan.id = id != 0 ? id : c->view->next_id;
+    }
     if (m != NULL && strcmp(m->address, request->address) == 0 &&
         (request->incarnation == 0 || m->incarnation == request->incarnation)) {
-        return fulfilled(c, m);
+        return plan_no_change(c, m);
     }
     if (m == NULL && id > MEMBER_ID_MAX) {
         return error_set(e, Q_INVALID,
@@ -242,8 +250,8 @@ static int check_add(struct check *c, uint64_t id, uint64_t replaced, struct err
     return 0;
 }
 
-/* Whether a standby other than ID answers, which could become a voter with it. */
-static bool another_could_vote(const struct policy_view *view, uint64_t id)
+/* True if a standby other than ID answers, so that both could become voters together. */
+static bool has_other_standby(const struct policy_view *view, uint64_t id)
 {
     for (EACH(m, view)) {
         if (m->id != id && m->role == ROLE_STANDBY && m->answers && !is_leaving(m)) {
@@ -259,19 +267,19 @@ static int check_promote(struct check *c, uint64_t id, struct error *e)
 
     TRY(find_staying(c, id, &m, e));
     if (m->wanted == MEMBER_VOTER || (m->wanted == MEMBER_AUTO && m->role == ROLE_VOTER)) {
-        return fulfilled(c, m);
+        return plan_no_change(c, m);
     }
-    if (m->role != ROLE_VOTER && count_voters(c->view) == 1 && !another_could_vote(c->view, id)) {
+    if (m->role != ROLE_VOTER && count_voters(c->view) == 1 && !has_other_standby(c->view, id)) {
         return error_set(
             e, Q_CONFLICT,
             "a cluster of two voters stops when either fails: add another standby first, then node %" PRIu64
             " and that one become voters together",
             id);
     }
-    if (m->role != ROLE_VOTER && check_voters_answer(c, 0, e)) {
-        return (int)e->code;
+    if (m->role != ROLE_VOTER) {
+        TRY(check_voters_answer(c, 0, e));
     }
-    change(c, MEMBER_STATE, m, MEMBER_VOTER, m->address);
+    add_change(c, MEMBER_STATE, m, MEMBER_VOTER, m->address);
     return 0;
 }
 
@@ -281,10 +289,10 @@ static int check_demote(struct check *c, uint64_t id, struct error *e)
 
     TRY(find_staying(c, id, &m, e));
     if (m->wanted == MEMBER_STANDBY) {
-        return fulfilled(c, m);
+        return plan_no_change(c, m);
     }
     TRY(check_may_lose_vote(c, m, "demote", e));
-    change(c, MEMBER_STATE, m, MEMBER_STANDBY, m->address);
+    add_change(c, MEMBER_STATE, m, MEMBER_STANDBY, m->address);
     return 0;
 }
 
@@ -295,39 +303,39 @@ static int check_move(struct check *c, uint64_t id, struct error *e)
     TRY(find_staying(c, id, &m, e));
     TRY(check_address(c, id, 0, e));
     if (strcmp(m->address, c->request->address) == 0) {
-        return fulfilled(c, m);
+        return plan_no_change(c, m);
     }
     if (m->answers && c->request->incarnation == 0) {
         return error_set(e, Q_CONFLICT,
                          "node %" PRIu64 " runs: stop it first, or restart it with --advertise %s", id,
                          c->request->address);
     }
-    change(c, MEMBER_MOVE, m, MEMBER_AUTO, c->request->address);
+    add_change(c, MEMBER_MOVE, m, MEMBER_AUTO, c->request->address);
     return 0;
 }
 
-/* Whether WITH can take the place of OLD, as an operator requests. */
+/* Checks an operator's request that WITH replaces OLD. */
 static int check_successor(const struct check *c, uint64_t old, uint64_t with, struct error *e)
 {
-    const struct policy_member *leaver = policy_find(c->view, old);
-    const struct policy_member *comer = with != 0 ? policy_find(c->view, with) : NULL;
+    const struct policy_member *old_member = policy_find(c->view, old);
+    const struct policy_member *successor = with != 0 ? policy_find(c->view, with) : NULL;
 
-    if (with != 0 && comer == NULL && c->request->address[0] == '\0') {
+    if (with != 0 && successor == NULL && c->request->address[0] == '\0') {
         return error_set(e, Q_NOT_FOUND, "no member has the id %" PRIu64, with);
     }
-    if (comer != NULL && find_staying(c, with, &comer, e)) {
-        return (int)e->code;
+    if (successor != NULL) {
+        TRY(find_staying(c, with, &successor, e));
     }
-    if (leaver == NULL || is_leaving(leaver)) {
+    if (old_member == NULL || is_leaving(old_member)) {
         return 0;
     }
-    if (comer != NULL && comer->role == ROLE_VOTER) {
+    if (successor != NULL && successor->role == ROLE_VOTER) {
         return error_set(e, Q_CONFLICT,
                          "node %" PRIu64
                          " is a voter already and cannot replace another: remove node %" PRIu64 " instead",
                          with, old);
     }
-    if (!leaver->answers || (comer != NULL && comer->answers)) {
+    if (!old_member->answers || (successor != NULL && successor->answers)) {
         return 0;
     }
     if (with == 0) {
@@ -336,7 +344,7 @@ static int check_successor(const struct check *c, uint64_t old, uint64_t with, s
                          "replace %" PRIu64 " NEW), or remove it",
                          old, old);
     }
-    if (comer == NULL) {
+    if (successor == NULL) {
         return error_set(e, Q_CONFLICT,
                          "node %" PRIu64 " answers, and node %" PRIu64
                          ", which is to take its place, is no member yet: let it join first",
@@ -358,17 +366,18 @@ static int check_replace(struct check *c, uint64_t old, uint64_t with, struct er
     }
     if (joins && policy_find(c->view, old) == NULL) {
         /* A recovered cluster has forgotten its lost members, and lacks their votes. */
-        return count_voters(c->view) < c->view->target
-                   ? check_add(c, with, 0, e)
-                   : error_set(
-                         e, Q_NOT_FOUND,
+        if (count_voters(c->view) < c->view->target) {
+            return check_add(c, with, 0, e);
+        }
+        return error_set(e, Q_NOT_FOUND,
                          "no member has the id %" PRIu64
                          ": set replace to an id in quorate member list, or leave it out to add this machine",
                          old);
     }
-    if ((!joins && check_successor(c, old, with, e)) || check_remove(c, old, e)) {
-        return (int)e->code;
+    if (!joins) {
+        TRY(check_successor(c, old, with, e));
     }
+    TRY(check_remove(c, old, e));
     if (with == 0 && !joins) {
         return 0; /* the next node that joins becomes a voter, as there is room for one */
     }
@@ -377,7 +386,7 @@ static int check_replace(struct check *c, uint64_t old, uint64_t with, struct er
         return check_add(c, with, old, e);
     }
     if (m->role != ROLE_VOTER && m->wanted != MEMBER_VOTER) {
-        change(c, MEMBER_STATE, m, MEMBER_VOTER, m->address);
+        add_change(c, MEMBER_STATE, m, MEMBER_VOTER, m->address);
     }
     return 0;
 }
@@ -407,13 +416,14 @@ int policy_check(const struct policy_view *view, const struct member_request *re
 
 /* Steps. */
 
-static void set(struct policy_step *step, enum policy_step_kind kind, uint64_t id)
+static void set_step(struct policy_step *step, enum policy_step_kind kind, uint64_t id)
 {
+    assert(step->kind == POLICY_NO_STEP);
     step->kind = kind;
     step->id = id;
 }
 
-/* Of several reasons the first is reported. */
+/* Only the first reason is reported. */
 static void __attribute__((format(printf, 2, 3))) wait_for(struct policy_step *step, const char *format, ...)
 {
     va_list args;
@@ -429,7 +439,7 @@ static void record_removed(const struct policy_view *view, struct policy_step *s
 {
     for (EACH(m, view)) {
         if (m->wanted == MEMBER_LEAVING && m->role == ROLE_OUT) {
-            set(step, POLICY_RECORD, m->id);
+            set_step(step, POLICY_RECORD, m->id);
             return;
         }
     }
@@ -455,68 +465,76 @@ const struct policy_member *policy_next_leader(const struct policy_view *view)
     const struct policy_member *best = NULL;
 
     for (EACH(m, view)) {
-        bool may = m->role == ROLE_VOTER && m->id != view->leader && m->answers && !is_leaving(m) &&
-                   m->wanted != MEMBER_STANDBY && !m->other_sqlite;
-        if (may && (best == NULL || is_better_leader(view, m, best))) {
+        bool is_candidate = m->role == ROLE_VOTER && m->id != view->leader && m->answers && !is_leaving(m) &&
+                            m->wanted != MEMBER_STANDBY && !m->other_sqlite;
+        if (is_candidate && (best == NULL || is_better_leader(view, m, best))) {
             best = m;
         }
     }
     return best;
 }
 
-/* A member that is catching up, and may take a voter's place then; NULL: none. */
-static const struct policy_member *catching_up(const struct policy_view *view)
+/* Returns a member that is catching up and may then replace a voter, or NULL. */
+static const struct policy_member *find_catching_up(const struct policy_view *view)
 {
     for (EACH(m, view)) {
         bool may_vote = m->wanted == MEMBER_AUTO || m->wanted == MEMBER_VOTER;
-        bool comes = m->role == ROLE_OUT || (m->role == ROLE_STANDBY && m->answers && !m->close);
-        if (may_vote && comes) {
+        bool is_coming = m->role == ROLE_OUT || (m->role == ROLE_STANDBY && m->answers && !m->close);
+        if (may_vote && is_coming) {
             return m;
         }
     }
     return NULL;
 }
 
-/* Takes its vote from M, by KIND. */
+/* Chooses the step that takes the vote from M: KIND, or first a transfer if M is the leader. A voter that
+ * answers stays until its successor has caught up. Otherwise:
+ * 1. Of the voters A, B and C, an operator replaces B and C at the same time.
+ * 2. B and C are removed while their successors are still empty.
+ * 3. The disk of A fails, and no member has the data. */
 static void end_vote(const struct policy_view *view, const struct policy_member *m,
                      enum policy_step_kind kind, struct policy_step *step)
 {
     unsigned voters, answer;
 
+    assert(m->role == ROLE_VOTER);
     if (!majority_answers_without(view, m->id, true, &voters, &answer)) {
         wait_for(step, "node %" PRIu64 " stays a voter as long as only %u of the other %u answer", m->id,
                  answer, voters);
-    } else if (m->answers && catching_up(view) != NULL) {
+    } else if (m->answers && find_catching_up(view) != NULL) {
         wait_for(step, "node %" PRIu64 " stays a voter until node %" PRIu64 " has caught up", m->id,
-                 catching_up(view)->id);
+                 find_catching_up(view)->id);
     } else if (m->id != view->leader) {
-        set(step, kind, m->id);
+        set_step(step, kind, m->id);
     } else if (policy_next_leader(view) != NULL) {
-        set(step, POLICY_TRANSFER, policy_next_leader(view)->id);
+        set_step(step, POLICY_TRANSFER, policy_next_leader(view)->id);
     } else {
         wait_for(step, "node %" PRIu64 " leads, and no other voter can", m->id);
     }
 }
 
-/* Standbys are removed first, then voters that do not answer, those that do, and the leader. */
+/* Removal order: standbys, voters that do not answer, voters that answer, the leader. */
 static unsigned removal_order(const struct policy_view *view, const struct policy_member *m)
 {
     if (m->role == ROLE_STANDBY) {
         return 0;
     }
-    return m->id == view->leader ? 3 : m->answers ? 2 : 1;
+    if (m->id == view->leader) {
+        return 3;
+    }
+    return m->answers ? 2 : 1;
 }
 
 static void remove_leaving(const struct policy_view *view, struct policy_step *step)
 {
-    for (unsigned now = 0; now <= 3; now++) {
+    for (unsigned order = 0; order <= 3; order++) {
         for (EACH(m, view)) {
-            if (!is_leaving(m) || m->role == ROLE_OUT || removal_order(view, m) != now ||
+            if (!is_leaving(m) || m->role == ROLE_OUT || removal_order(view, m) != order ||
                 step->kind != POLICY_NO_STEP) {
                 continue;
             }
             if (m->role == ROLE_STANDBY) {
-                set(step, POLICY_REMOVE, m->id);
+                set_step(step, POLICY_REMOVE, m->id);
             } else {
                 end_vote(view, m, POLICY_REMOVE, step);
             }
@@ -524,18 +542,18 @@ static void remove_leaving(const struct policy_view *view, struct policy_step *s
     }
 }
 
-static void policy_add(const struct policy_view *view, struct policy_step *step)
+static void add_new(const struct policy_view *view, struct policy_step *step)
 {
     for (EACH(m, view)) {
         if (m->role == ROLE_OUT && !is_leaving(m)) {
-            set(step, POLICY_ADD, m->id);
+            set_step(step, POLICY_ADD, m->id);
             return;
         }
     }
 }
 
-/* Whether standby M is to become a voter once there are N of them. */
-static bool is_to_vote(const struct policy_view *view, const struct policy_member *m, unsigned n)
+/* True if M is a standby that should become a voter when the cluster has N voters. */
+static bool should_vote(const struct policy_view *view, const struct policy_member *m, unsigned n)
 {
     return m->role == ROLE_STANDBY &&
            (m->wanted == MEMBER_VOTER || (m->wanted == MEMBER_AUTO && n < view->target));
@@ -546,22 +564,23 @@ static bool is_ready(const struct policy_member *m)
     return m->answers && m->close;
 }
 
-/* A ready standby other than BUT that is to vote; those that an operator promoted first; NULL: none. */
+/* Returns a ready standby other than EXCLUDED that should vote, or NULL. Prefers a standby that an operator
+ * has promoted. */
 static const struct policy_member *next_voter(const struct policy_view *view, unsigned n,
-                                              const struct policy_member *but)
+                                              const struct policy_member *excluded)
 {
     const struct policy_member *next = NULL;
 
     for (EACH(m, view)) {
-        bool first = next == NULL || (m->wanted == MEMBER_VOTER && next->wanted != MEMBER_VOTER);
-        if (m != but && is_to_vote(view, m, n) && is_ready(m) && first) {
+        bool is_preferred = next == NULL || (m->wanted == MEMBER_VOTER && next->wanted != MEMBER_VOTER);
+        if (m != excluded && should_vote(view, m, n) && is_ready(m) && is_preferred) {
             next = m;
         }
     }
     return next;
 }
 
-static const struct policy_member *silent_voter(const struct policy_view *view)
+static const struct policy_member *find_silent_voter(const struct policy_view *view)
 {
     for (EACH(m, view)) {
         if (m->role == ROLE_VOTER && !m->answers) {
@@ -573,15 +592,15 @@ static const struct policy_member *silent_voter(const struct policy_view *view)
 
 static void promote(const struct policy_view *view, struct policy_step *step)
 {
-    const struct policy_member *silent = silent_voter(view);
+    const struct policy_member *silent = find_silent_voter(view);
     unsigned n = count_voters(view);
     const struct policy_member *next = next_voter(view, n, NULL);
 
     for (EACH(m, view)) {
-        if (is_to_vote(view, m, n) && silent != NULL) {
+        if (should_vote(view, m, n) && silent != NULL) {
             wait_for(step, "node %" PRIu64 " becomes no voter as long as voter %" PRIu64 " does not answer",
                      m->id, silent->id);
-        } else if (is_to_vote(view, m, n) && !is_ready(m)) {
+        } else if (should_vote(view, m, n) && !is_ready(m)) {
             wait_for(step, "node %" PRIu64 " %s", m->id, m->answers ? "is catching up" : "does not answer");
         }
     }
@@ -593,10 +612,10 @@ static void promote(const struct policy_view *view, struct policy_step *step)
             step,
             "node %" PRIu64 " waits for a third, since a cluster of two voters stops when either fails: %s",
             next->id,
-            another_could_vote(view, next->id) ? "promote another standby, too" : "let another machine join");
+            has_other_standby(view, next->id) ? "promote another standby, too" : "let another machine join");
         return;
     }
-    set(step, next->caught_up ? POLICY_PROMOTE : POLICY_CATCH_UP, next->id);
+    set_step(step, next->caught_up ? POLICY_PROMOTE : POLICY_CATCH_UP, next->id);
 }
 
 static void demote(const struct policy_view *view, struct policy_step *step)
@@ -610,8 +629,8 @@ static void demote(const struct policy_view *view, struct policy_step *step)
 
 void policy_next_step(const struct policy_view *view, struct policy_step *ret_step)
 {
-    void (*const stages[])(const struct policy_view *, struct policy_step *) = {
-        record_removed, remove_leaving, policy_add, promote, demote};
+    void (*const stages[])(const struct policy_view *,
+                           struct policy_step *) = {record_removed, remove_leaving, add_new, promote, demote};
     struct policy_step step = {.kind = POLICY_NO_STEP};
 
     for (unsigned i = 0; i < sizeof stages / sizeof stages[0] && step.kind == POLICY_NO_STEP; i++) {

@@ -7,11 +7,11 @@
  *
  * policy_next_step() returns one step at a time, in this order: record members that have left the
  * configuration, remove those that are leaving (dead ones first, which makes room), add new ones as standbys,
- * promote, demote. A leader that has to go transfers leadership first, and its successor removes it. No step
+ * promote, demote. A leader that is leaving transfers leadership first, and its successor removes it. No step
  * may cost the majority:
  * - No member becomes a voter while another voter does not answer.
- * - One voter never becomes two, which would both have to live, unless a third is ready to follow at once.
- * - No voter goes that the others need for a majority that answers.
+ * - One voter never becomes two unless a third is ready, because two voters tolerate no failure.
+ * - A voter stays if the other voters that answer would not be a majority.
  * - A voter that answers and is leaving stays until its successor, if there is one, has caught up: two
  *   replacements at once do not leave the data on one machine. */
 #ifndef QUORATE_CLUSTER_MEMBERSHIP_POLICY_H
@@ -34,18 +34,18 @@ struct policy_member {
     enum member_role role;
     enum member_state wanted;
     uint64_t changed; /* index of the entry that changed WANTED or the address; 0: the first member list */
-    bool answers;     /* the leader itself, or it was heard a moment ago */
-    bool close;       /* its log lacks at most the leader's last entries */
-    bool caught_up;   /* consensus_catch_up() has finished */
+    bool answers;     /* true for the leader, and for a member that sent a frame recently */
+    bool close;       /* true if its log lacks at most the leader's last entries */
+    bool caught_up;   /* true if consensus_catch_up() has finished */
     uint64_t match;
-    bool other_sqlite; /* than the one that may lead (cluster/context/sqlite_versions.h) */
-    bool agrees;       /* its content is not known to be wrong */
-    bool has_room;     /* for writes, on its disk */
+    bool other_sqlite; /* true if its SQLite version may not lead (cluster/context/sqlite_versions.h) */
+    bool agrees;       /* true unless its content is known to be wrong */
+    bool has_room;     /* true if its disk has room for writes */
 };
 
 struct policy_view {
     uint64_t leader;
-    unsigned target;                     /* voters */
+    unsigned target;                     /* wanted number of voters */
     uint64_t next_id;                    /* for a node that joins without one */
     unsigned count, max;                 /* members that are not removed, and how many there may be */
     const struct policy_member *members; /* borrowed; removed ones only where their ids matter */
@@ -54,7 +54,7 @@ struct policy_view {
 
 enum replica_verb {
     REPLICA_ADD,     /* ID at ADDRESS becomes a member */
-    REPLICA_REMOVE,  /* ID leaves for good */
+    REPLICA_REMOVE,  /* ID leaves permanently */
     REPLICA_PROMOTE, /* ID becomes a voter */
     REPLICA_DEMOTE,  /* ID becomes a standby, and stays one */
     REPLICA_MOVE,    /* ID, which does not answer or asks itself, is now at ADDRESS */
@@ -66,19 +66,20 @@ struct member_request {
     enum replica_verb verb;
     uint64_t id, with;
     const char *address; /* "" where none is needed; borrowed */
-    /* Of the node that joins or has moved, which may leave its new id 0: any; 0: an operator's request. */
+    /* Incarnation of the node that joins or has moved. Such a node may give 0 as its new id, to get any free
+     * id. 0: the request comes from an operator. */
     uint64_t incarnation;
 };
 
 struct member_plan {
     unsigned count; /* of CHANGES, to be written as one command; 0: the request is fulfilled already */
     struct member_change changes[MEMBER_CHANGES_MAX];
-    uint64_t id;      /* of the member in question; the new one of REPLICA_ADD and REPLICA_REPLACE */
+    uint64_t id;      /* the affected member; the new member for REPLICA_ADD and REPLICA_REPLACE */
     uint64_t changed; /* COUNT 0: index of the entry that fulfilled the request */
 };
 
 /* The plan borrows addresses from REQUEST and VIEW. Errors: Q_INVALID; Q_NOT_FOUND no such member; Q_CONFLICT
- * not allowed now; Q_BUSY the same for a node that joins, which should ask again. */
+ * not allowed now; Q_BUSY not allowed now, for a joining node, which should retry. */
 int policy_check(const struct policy_view *view, const struct member_request *request,
                  struct member_plan *ret_plan, struct error *e);
 
@@ -102,15 +103,14 @@ struct policy_step {
 /* For a leader that has committed an entry of its term and has no configuration change under way. */
 void policy_next_step(const struct policy_view *view, struct policy_step *ret_step);
 
-/* The member that leads next when the leader transfers leadership, whatever the reason: an operator's
- * request, a stop, a removal, wrong content, a full disk, a write that hangs. It is a voter that answers,
- * keeps its vote and has the leading SQLite; NULL: there is none. Of several, the first of these rules that
- * tells them apart decides:
+/* Chooses the next leader for every leadership transfer: an operator's request, a stop, a removal, wrong
+ * content, a full disk, a write that hangs. A candidate is a voter that answers, keeps its vote and has a
+ * SQLite version that may lead. Returns NULL if there is none. Among several candidates, the first criterion
+ * that differs decides:
  *     1. Its content agrees with the majority's.
  *     2. Its disk has room.
  *     3. Its log is the longest.
- *     4. Its id follows the leader's, so trouble that moves with leadership does not return at once.
- */
+ *     4. Its id follows the leader's, so trouble that moves with leadership does not return at once. */
 const struct policy_member *policy_next_leader(const struct policy_view *view);
 
 #endif

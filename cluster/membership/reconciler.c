@@ -1,12 +1,13 @@
 #include "cluster/membership/reconciler.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "cluster/context/handover.h"
 
-enum { AGAIN_MS = 500 /* after a step that failed */, RECORD_MS = 5000 };
+enum { RETRY_MS = 500 /* after a step that failed */, RECORD_MS = 5000 };
 
 static const char *const step_names[] = {"rest", "record",   "remove",  "hand_over",
                                          "add",  "catch_up", "promote", "demote"};
@@ -28,15 +29,15 @@ enum member_role reconciler_role(const struct consensus *c, uint64_t id)
     return role_in(members, consensus_members(c, members, PEERS_MAX), id);
 }
 
-static void log_role(const struct reconciler *r, uint64_t id, enum member_role is)
+static void log_role(const struct reconciler *r, uint64_t id, enum member_role role)
 {
     static const char *const names[] = {"out", "standby", "voter"};
     enum member_role was = role_in(r->logged, r->logged_count, id);
 
-    if (was != is) {
+    if (was != role) {
         context_log(r->context, "%s id=%" PRIu64 " role=%s was=%s",
-                    was == ROLE_STANDBY && is == ROLE_VOTER ? "member_promoted" : "member_role", id,
-                    names[is], names[was]);
+                    was == ROLE_STANDBY && role == ROLE_VOTER ? "member_promoted" : "member_role", id,
+                    names[role], names[was]);
     }
 }
 
@@ -61,6 +62,7 @@ static void on_recorded(struct proposal *p, const struct error *failed)
 {
     struct reconciler *r = CONTAINER_OF(p, struct reconciler, record);
 
+    assert(r->recording);
     r->recording = false;
     if (failed != NULL && !r->context->dead) {
         context_log(r->context, "steward_failed step=record id=%" PRIu64 " error=\"%s\"", p->change.id,
@@ -73,6 +75,7 @@ static void record_removed(struct reconciler *r, uint64_t id)
 {
     const struct member *m = members_find(r->context->members, id);
 
+    assert(!r->recording);
     if (m == NULL) {
         return;
     }
@@ -117,7 +120,7 @@ void reconciler_tick(struct reconciler *r)
         r->waits[0] = '\0';
         return;
     }
-    if (r->context->stopping || now < r->again_ms || r->recording ||
+    if (r->context->stopping || now < r->retry_at_ms || r->recording ||
         !consensus_settled(r->context->consensus) || r->changes->view(r->context, NULL, &view, &e) != 0) {
         return;
     }
@@ -128,7 +131,7 @@ void reconciler_tick(struct reconciler *r)
     }
     int rv = take_step(r, &step, &e);
     if (rv != 0) {
-        r->again_ms = now + AGAIN_MS;
+        r->retry_at_ms = now + RETRY_MS;
         context_log(r->context, "steward_failed step=%s id=%" PRIu64 " error=\"%s\"", step_names[step.kind],
                     step.id, e.text);
     } else if (step.kind != POLICY_NO_STEP) {

@@ -11,18 +11,18 @@
 #include "cluster/membership/changes.h"
 #include "raft_glue/member/consensus.h"
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner allocates this struct zeroed, and sets the first group of fields. */
 struct reconciler {
     struct context *context;
     struct changes *changes;
 
-    char waits[256]; /* to be read: on the leader, which change waits for what; "" if none does */
+    char waits[256]; /* read-only: on the leader, why a change is waiting; "" if none is */
     /* Private. */
-    struct proposal record; /* that a member is removed */
+    struct proposal record; /* marks a member as removed */
     char record_address[MEMBER_ADDRESS_MAX + 1];
     bool recording;
-    uint64_t again_ms;
-    struct consensus_member logged[PEERS_MAX]; /* the configuration, as the log has it */
+    uint64_t retry_at_ms;
+    struct consensus_member logged[PEERS_MAX]; /* the configuration that was last written to the node's log */
     unsigned logged_count;
 };
 
