@@ -11,7 +11,7 @@
 #include "base/whole_file.h"
 #include "storage/engine/store.h"
 
-/* The default limit of instructions is left out: so it was before there was a limit. */
+/* The default instruction limit is omitted, so the text equals that of releases without a limit. */
 void cluster_semantics(bool foreign_keys, uint64_t instructions_max, char ret_text[CLUSTER_SEMANTICS_MAX])
 {
     int n = snprintf(ret_text, CLUSTER_SEMANTICS_MAX, "foreign-keys=%s", foreign_keys ? "on" : "off");
@@ -52,7 +52,7 @@ void cluster_semantics_differ(const char *one, const char *other, char ret_one[C
             n += snprintf(ret[i] + n, CLUSTER_SEMANTICS_MAX - (size_t)n, "%ssql-instructions=%" PRIu64,
                           n > 0 ? "," : "", instructions[i]);
         }
-        if (n == 0) { /* something that this version does not know */
+        if (n == 0) { /* the texts differ in an option that this release does not know */
             snprintf(ret[i], CLUSTER_SEMANTICS_MAX, "%s", texts[i]);
         }
     }
@@ -105,7 +105,7 @@ enum { FILE_MAX = 1024 };
 static const char file_name[] = "charter";
 static const char file_magic[8] = {'Q', 'R', 'T', 'C', 'H', 'A', 'R', '1'};
 
-/* A blob as a text; false if it is too long, or holds a zero byte. */
+/* Reads a blob as a string. Returns false if it is too long, or contains a zero byte. */
 static bool take_text(struct cursor *c, char *to, size_t size)
 {
     struct cursor text = cursor_blob(c);
@@ -138,25 +138,40 @@ static int cluster_info_decode(const uint8_t *p, size_t n, struct cluster_info *
     return 0;
 }
 
+static int read_and_decode(struct env *env, const char *path, struct buf *b,
+                           struct cluster_info *ret_cluster_info, struct error *e)
+{
+    int rv = whole_file_read(env, path, b, e);
+
+    if (rv == Q_TOO_BIG) {
+        error_set(e, Q_CORRUPT, "it is too large");
+        return error_wrap(e, "%.200s", path);
+    }
+    TRY(rv);
+    if (cluster_info_decode(b->data, b->len, ret_cluster_info, e) != 0) {
+        return error_wrap(e, "%.200s", path);
+    }
+    return 0;
+}
+
 int cluster_info_load(struct env *env, const char *dir, struct cluster_info *ret_cluster_info,
                       struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
     struct buf b;
-    int rv = whole_file_path(dir, file_name, path, e);
 
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(whole_file_path(dir, file_name, path, e));
     buf_init(&b, FILE_MAX);
-    rv = whole_file_read(env, path, &b, e);
-    if (rv == 0 || rv == Q_TOO_BIG) {
-        rv = rv == 0 ? cluster_info_decode(b.data, b.len, ret_cluster_info, e)
-                     : error_set(e, Q_CORRUPT, "it is too large");
-        rv = rv == 0 ? 0 : error_wrap(e, "%.200s", path);
-    }
+    int rv = read_and_decode(env, path, &b, ret_cluster_info, e);
     buf_close(&b);
     return rv;
+}
+
+static int write_durably(struct env *env, const char *dir, const struct buf *b, struct error *e)
+{
+    TRY(buf_check(b, "the charter", e));
+    TRY(whole_file_write(env, dir, file_name, b->data, b->len, e));
+    return env_sync_dir(env, dir, e);
 }
 
 int cluster_info_save(struct env *env, const char *dir, const struct cluster_info *cluster_info,
@@ -171,9 +186,7 @@ int cluster_info_save(struct env *env, const char *dir, const struct cluster_inf
     if (b.failed == Q_OK) {
         buf_put_u32(&b, crc32c(0, b.data, b.len));
     }
-    int rv = buf_check(&b, "the charter", e);
-    rv = rv == 0 ? whole_file_write(env, dir, file_name, b.data, b.len, e) : rv;
-    rv = rv == 0 ? env_sync_dir(env, dir, e) : rv;
+    int rv = write_durably(env, dir, &b, e);
     buf_close(&b);
     return rv;
 }

@@ -1,16 +1,16 @@
-/* cluster_info: to which cluster a node belongs, what that is called, and by which rules its commands give
- * their results: a node with other rules would come to another content than the rest.
+/* cluster_info: the id, name and semantics of a node's cluster. The semantics are the options that affect the
+ * results of commands: a node with other semantics would compute different content.
  *
- * The id, under which the members know each other, is the first 16 bytes of the SHA-256 of the cluster's
- * name, of the rules, of its first list of members in the order of their ids, and of what it was restored
- * from. Nodes that were given different ones are different clusters and refuse each other.
+ * The cluster id is the first 16 bytes of the SHA-256 of the cluster's name, its semantics, its first member
+ * list in the order of the ids, and its origin. Nodes that differ in any of these belong to different
+ * clusters, and refuse each other.
  *
- * A node that starts without the list of the first members cannot compute name and rules. The file
+ * A node that starts without the list of the first members cannot compute name and semantics. The file
  * DIR/charter stores both, little-endian:
- *     8 bytes  "QRTCHAR1"; another layout would have another one
+ *     8 bytes  "QRTCHAR1"; another layout would have another magic
  *     blob     the cluster's name (u32 length, bytes), at most CLUSTER_INFO_NAME_MAX
- *     blob     its rules, as cluster_semantics() writes them
- *     u32      CRC32C of what is before
+ *     blob     its semantics, as cluster_semantics() writes them
+ *     u32      CRC32C of the preceding bytes
  * Written under another name, synced, renamed, and the directory synced. */
 #ifndef QUORATE_CLUSTER_DIRECTORY_CLUSTER_INFO_H
 #define QUORATE_CLUSTER_DIRECTORY_CLUSTER_INFO_H
@@ -18,19 +18,19 @@
 #include "base/env.h"
 #include "cluster/transport/peers_config.h"
 
-/* What decides results and must be the same on all members, as a text such as "foreign-keys=on". */
+/* Formats the options that affect results, which must be equal on all members: "foreign-keys=on". */
 enum { CLUSTER_SEMANTICS_MAX = 128 };
 void cluster_semantics(bool foreign_keys, uint64_t instructions_max, char ret_text[CLUSTER_SEMANTICS_MAX]);
-/* Of two such texts only what differs, with defaults written out: "sql-instructions=1000000000" and
- * "sql-instructions=5000000". */
+/* Reduces two such texts to the options that differ, with defaults written out: "sql-instructions=1000000000"
+ * and "sql-instructions=5000000". */
 void cluster_semantics_differ(const char *one, const char *other, char ret_one[CLUSTER_SEMANTICS_MAX],
                               char ret_other[CLUSTER_SEMANTICS_MAX]);
 
-/* What such a text says; a default number is 0. */
+/* Parses such a text. A default instruction limit is returned as 0. */
 void cluster_semantics_read(const char *text, bool *ret_foreign_keys, uint64_t *ret_instructions_max);
 
-/* Names what a cluster was restored from: so it is another one than that which it came from, and than one
- * that begins empty. Zeros: it began empty. */
+/* The origin identifies what a cluster was restored from. It makes the cluster id differ from that of the
+ * source cluster, and from that of a cluster that begins empty. All zeros: the cluster began empty. */
 enum { CLUSTER_ORIGIN_BYTES = 32 };
 
 /* SEMANTICS: such as "foreign-keys=on,sql-instructions=5000000". COUNT at most PEERS_MAX. Errors: Q_NOMEM;

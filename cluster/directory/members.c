@@ -32,7 +32,7 @@ struct members {
     char dir[PATH_BYTES];
     struct member *all; /* by id */
     unsigned known;
-    const struct member *in[PEERS_MAX]; /* of ALL, those that were not removed */
+    const struct member *in[PEERS_MAX]; /* the members of ALL that are not removed */
     unsigned count;
     bool saved;
     struct error damage;
@@ -55,7 +55,7 @@ static int check_member(const struct member *m, struct error *e)
     return 0;
 }
 
-static struct member *find_members(struct member *all, unsigned known, uint64_t id)
+static struct member *find_member(struct member *all, unsigned known, uint64_t id)
 {
     for (unsigned i = 0; i < known; i++) {
         if (all[i].id == id) {
@@ -71,7 +71,7 @@ static int by_id(const void *a, const void *b)
     return (x->id > y->id) - (x->id < y->id);
 }
 
-static unsigned count_in(const struct member *all, unsigned known)
+static unsigned count_active(const struct member *all, unsigned known)
 {
     unsigned in = 0;
     for (unsigned i = 0; i < known; i++) {
@@ -80,8 +80,8 @@ static unsigned count_in(const struct member *all, unsigned known)
     return in;
 }
 
-/* ALL, given and in any order, takes the place of the list. */
-static void adopt(struct members *m, struct member *all, unsigned known)
+/* Replaces the list by ALL (given), which need not be sorted. */
+static void replace_list(struct members *m, struct member *all, unsigned known)
 {
     qsort(all, known, sizeof *all, by_id);
     free(m->all);
@@ -90,33 +90,45 @@ static void adopt(struct members *m, struct member *all, unsigned known)
     m->count = 0;
     for (unsigned i = 0; i < known; i++) {
         if (all[i].state != MEMBER_REMOVED) {
+            assert(m->count < PEERS_MAX);
             m->in[m->count++] = &all[i];
         }
     }
 }
 
-static int take_first(struct members *m, const struct peers_member *first, unsigned count, struct error *e)
+/* Checks the COUNT members of FIRST, and copies them into ALL. */
+static int copy_first_list(const struct peers_member *first, unsigned count, struct member *all,
+                           struct error *e)
 {
-    struct member *all = calloc(count, sizeof *all);
-    int rv = all != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for %u members", count);
-
-    for (unsigned i = 0; i < count && rv == 0; i++) {
+    for (unsigned i = 0; i < count; i++) {
         all[i] = (struct member){.id = first[i].id, .state = MEMBER_AUTO};
         memcpy(all[i].address, first[i].address, sizeof all[i].address);
-        rv = check_member(&all[i], e);
-        for (unsigned j = 0; j < i && rv == 0; j++) {
+        TRY(check_member(&all[i], e));
+        for (unsigned j = 0; j < i; j++) {
             if (all[j].id == all[i].id || strcmp(all[j].address, all[i].address) == 0) {
-                rv =
-                    error_set(e, Q_INVALID, "members %u and %u have the same id or address (%" PRIu64 ", %s)",
-                              j + 1, i + 1, all[i].id, all[i].address);
+                return error_set(e, Q_INVALID,
+                                 "members %u and %u have the same id or address (%" PRIu64 ", %s)", j + 1,
+                                 i + 1, all[i].id, all[i].address);
             }
         }
     }
+    return 0;
+}
+
+static int use_first_list(struct members *m, const struct peers_member *first, unsigned count,
+                          struct error *e)
+{
+    struct member *all = calloc(count, sizeof *all);
+
+    if (all == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for %u members", count);
+    }
+    int rv = copy_first_list(first, count, all, e);
     if (rv != 0) {
         free(all);
         return rv;
     }
-    adopt(m, all, count);
+    replace_list(m, all, count);
     return 0;
 }
 
@@ -129,7 +141,7 @@ static bool is_zero(const uint8_t *p, size_t n)
     return n == 0;
 }
 
-/* One copy. RET_ALL is returned. */
+/* Decodes one copy of the record. The caller frees *RET_ALL. */
 static int members_decode(const uint8_t *p, size_t n, struct member **ret_all, unsigned *ret_known,
                           struct error *e)
 {
@@ -155,7 +167,7 @@ static int members_decode(const uint8_t *p, size_t n, struct member **ret_all, u
         join_member_get(&in, &all[i]);
         rv = in.bad || (i > 0 && all[i].id <= all[i - 1].id) ? (int)Q_CORRUPT : 0;
     }
-    if (rv != 0 || cursor_left(&in) != 0 || count_in(all, known) > PEERS_MAX) {
+    if (rv != 0 || cursor_left(&in) != 0 || count_active(all, known) > PEERS_MAX) {
         free(all);
         return error_set(e, Q_CORRUPT, "its list of members is not valid");
     }
@@ -164,31 +176,33 @@ static int members_decode(const uint8_t *p, size_t n, struct member **ret_all, u
     return 0;
 }
 
-/* Into BYTES, all of it. */
+/* Reads the whole file into BYTES. */
 static int read_file(struct members *m, struct buf *bytes, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
     int rv = whole_file_path(m->dir, "members", path, e);
 
-    rv = rv == 0 ? whole_file_read(m->env, path, bytes, e) : rv;
+    if (rv == 0) {
+        rv = whole_file_read(m->env, path, bytes, e);
+    }
     if (rv == 0 && bytes->len == 0) {
         return error_set(e, Q_CORRUPT, "it is empty");
     }
     return rv == Q_TOO_BIG ? error_set(e, Q_CORRUPT, "it has more than %zu bytes", bytes->max) : rv;
 }
 
-/* Q_CORRUPT: no copy is whole. */
+/* Returns Q_CORRUPT if both copies are damaged. */
 static int members_load(struct members *m, struct error *e)
 {
     struct member *all = NULL, *copy = NULL;
-    unsigned known = 0, copy_known = 0, whole = 0;
+    unsigned known = 0, copy_known = 0, valid_copies = 0;
     struct buf bytes;
 
     buf_init(&bytes, 2 * (size_t)COPY_MAX);
     int rv = read_file(m, &bytes, e);
     for (unsigned i = 0; i < 2 && (rv == 0 || (i > 0 && rv == Q_CORRUPT)); i++) {
         rv = members_decode(bytes.data + i * (bytes.len / 2), bytes.len / 2, &copy, &copy_known, &m->damage);
-        if (rv == 0 && whole++ == 0) {
+        if (rv == 0 && valid_copies++ == 0) {
             all = copy;
             known = copy_known;
         } else if (rv == 0) {
@@ -196,11 +210,11 @@ static int members_load(struct members *m, struct error *e)
         }
     }
     buf_close(&bytes);
-    if (whole == 0) {
+    if (valid_copies == 0) {
         return rv;
     }
-    m->saved = whole == 2;
-    adopt(m, all, known);
+    m->saved = valid_copies == 2;
+    replace_list(m, all, known);
     return 0;
 }
 
@@ -219,7 +233,7 @@ int members_open(struct env *env, const char *dir, const struct peers_member *fi
     int rv = members_load(m, &m->damage);
     if ((rv == Q_NOT_FOUND || rv == Q_CORRUPT) && count > 0) {
         m->damage.code = rv == Q_CORRUPT ? Q_CORRUPT : Q_OK;
-        rv = take_first(m, first, count, e);
+        rv = use_first_list(m, first, count, e);
     } else if (rv != 0 && e != NULL) {
         *e = m->damage;
         error_wrap(e, "the list of members %.*s/members", PATH_BYTES - 32, m->dir);
@@ -263,6 +277,13 @@ static void encode(const struct members *m, struct buf *out)
     }
 }
 
+static int write_file(const struct members *m, const struct buf *bytes, struct error *e)
+{
+    TRY(buf_check(bytes, "the list of members", e));
+    TRY(whole_file_write(m->env, m->dir, "members", bytes->data, bytes->len, e));
+    return env_sync_dir(m->env, m->dir, e);
+}
+
 int members_save(struct members *m, struct error *e)
 {
     struct buf bytes;
@@ -273,34 +294,49 @@ int members_save(struct members *m, struct error *e)
     buf_init(&bytes, 2 * (size_t)COPY_MAX);
     encode(m, &bytes);
     encode(m, &bytes);
-    int rv = buf_check(&bytes, "the list of members", e);
-    rv = rv == 0 ? whole_file_write(m->env, m->dir, "members", bytes.data, bytes.len, e) : rv;
-    rv = rv == 0 ? env_sync_dir(m->env, m->dir, e) : rv;
+    int rv = write_file(m, &bytes, e);
     buf_close(&bytes);
     m->saved = rv == 0;
     return rv;
 }
 
-static bool same(const struct member *a, const struct member *b)
+static bool is_same_row(const struct member *a, const struct member *b)
 {
     return a->incarnation == b->incarnation && a->state == b->state && a->changed == b->changed &&
            strcmp(a->address, b->address) == 0;
 }
 
-/* Into ALL, which has room. */
+/* Merges ROW into ALL, which has room for it. True if that changed ALL. */
 static bool merge(struct member *all, unsigned *known, const struct member *row)
 {
-    struct member *old = find_members(all, *known, row->id);
+    struct member *old = find_member(all, *known, row->id);
 
     if (old == NULL) {
         all[(*known)++] = *row;
         return true;
     }
-    if (row->changed < old->changed || same(row, old)) {
+    if (row->changed < old->changed || is_same_row(row, old)) {
         return false;
     }
     *old = *row;
     return true;
+}
+
+/* Checks the COUNT ROWS, and merges them into ALL, which has room for them. Sets *CHANGED if ALL changes. */
+static int merge_all(struct member *all, unsigned *known, const struct member *rows, unsigned count,
+                     bool *changed, struct error *e)
+{
+    for (unsigned i = 0; i < count; i++) {
+        TRY(check_member(&rows[i], e));
+        if (merge(all, known, &rows[i])) {
+            *changed = true;
+        }
+    }
+    if (*known > MEMBERS_KNOWN_MAX || count_active(all, *known) > PEERS_MAX) {
+        return error_set(e, Q_TOO_BIG, "more than %d members at once, or %d ever", PEERS_MAX,
+                         MEMBERS_KNOWN_MAX);
+    }
+    return 0;
 }
 
 int members_set(struct members *m, const struct member *rows, unsigned count, struct error *e)
@@ -308,25 +344,24 @@ int members_set(struct members *m, const struct member *rows, unsigned count, st
     struct member *all = calloc(m->known + count + 1, sizeof *all);
     unsigned known = m->known;
     bool changed = false;
-    int rv = all != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for %u members", known + count);
 
-    for (unsigned i = 0; i < known && rv == 0; i++) {
+    if (all == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for %u members", known + count);
+    }
+    for (unsigned i = 0; i < known; i++) {
         all[i] = m->all[i];
     }
-    for (unsigned i = 0; i < count && rv == 0; i++) {
-        rv = check_member(&rows[i], e);
-        changed = (rv == 0 && merge(all, &known, &rows[i])) || changed;
-    }
-    if (rv == 0 && (known > MEMBERS_KNOWN_MAX || count_in(all, known) > PEERS_MAX)) {
-        rv =
-            error_set(e, Q_TOO_BIG, "more than %d members at once, or %d ever", PEERS_MAX, MEMBERS_KNOWN_MAX);
-    }
-    if (rv != 0 || !changed) {
+    int rv = merge_all(all, &known, rows, count, &changed, e);
+    if (rv != 0) {
         free(all);
-        return rv != 0 ? rv : members_save(m, e);
+        return rv;
     }
-    adopt(m, all, known);
-    m->saved = false;
+    if (changed) {
+        replace_list(m, all, known);
+        m->saved = false;
+    } else {
+        free(all);
+    }
     return members_save(m, e);
 }
 
@@ -354,7 +389,7 @@ const struct member *members_known_at(const struct members *m, unsigned i)
 
 const struct member *members_find(const struct members *m, uint64_t id)
 {
-    return find_members(m->all, m->known, id);
+    return find_member(m->all, m->known, id);
 }
 
 const struct member *members_in(const struct members *m, uint64_t id)
@@ -391,7 +426,7 @@ struct word {
     size_t n;
 };
 
-/* What stands at *AT up to a comma, without the blanks around it. *AT moves behind the comma. */
+/* Returns the text from *AT to the next comma, without surrounding blanks. Moves *AT past the comma. */
 static struct word next_word(const char **at)
 {
     struct word w = {.p = *at, .n = strcspn(*at, ",")};
@@ -439,16 +474,15 @@ int members_parse(const char *text, int (*check)(const char *address, struct err
                   struct peers_member members[PEERS_MAX], unsigned *ret_count, struct error *e)
 {
     unsigned count = 0;
-    int rv = 0;
 
-    for (; *text != 0 && rv == 0; count++) {
-        rv = count == PEERS_MAX ? error_set(e, Q_INVALID, "more than %d members", PEERS_MAX)
-                                : take_member(next_word(&text), check, &members[count], e);
+    for (; *text != 0; count++) {
+        if (count == PEERS_MAX) {
+            return error_set(e, Q_INVALID, "more than %d members", PEERS_MAX);
+        }
+        TRY(take_member(next_word(&text), check, &members[count], e));
     }
-    if (rv == 0) {
-        *ret_count = count;
-    }
-    return rv;
+    *ret_count = count;
+    return 0;
 }
 
 int members_parse_addresses(const char *text, int (*check)(const char *address, struct error *e),
@@ -456,14 +490,13 @@ int members_parse_addresses(const char *text, int (*check)(const char *address, 
                             struct error *e)
 {
     unsigned count = 0;
-    int rv = 0;
 
-    for (; *text != 0 && rv == 0; count++) {
-        rv = count == max ? error_set(e, Q_INVALID, "more than %u members", max)
-                          : take_address(next_word(&text), check, addresses[count], e);
+    for (; *text != 0; count++) {
+        if (count == max) {
+            return error_set(e, Q_INVALID, "more than %u members", max);
+        }
+        TRY(take_address(next_word(&text), check, addresses[count], e));
     }
-    if (rv == 0) {
-        *ret_count = count;
-    }
-    return rv;
+    *ret_count = count;
+    return 0;
 }

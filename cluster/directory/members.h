@@ -5,15 +5,15 @@
  * The file has two copies of one record, so that either may be damaged; each takes half of the file, padded
  * with zeros to whole blocks of 4096 bytes; little-endian:
  *
- *   8 bytes   magic "QURBOOK1"; another layout would have another one
+ *   8 bytes   magic "QURBOOK1"; another layout would have another magic
  *   u32       length of the record, checksum included, without the zeros
  *   u32       number of members, at most MEMBERS_KNOWN_MAX
  *   members   in the order of their ids: u64 id (not 0), u64 incarnation, u64 changed, u8 state,
  *             {u32 length, bytes} address
- *   u32       CRC32C of what is before
+ *   u32       CRC32C of the preceding bytes
  *
- * It is written under another name, synced, renamed, and the directory synced. A reader takes the first copy
- * that is whole, then the first list; without either it reports the file as damaged.
+ * It is written under another name, synced, renamed, and the directory synced. A reader takes the first
+ * undamaged copy, or else the list of the first start; without either it reports the file as damaged.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_DIRECTORY_MEMBERS_H
@@ -33,11 +33,11 @@ enum { MEMBERS_KNOWN_MAX = 1024 }; /* removed ones included; at most PEERS_MAX a
 int members_open(struct env *env, const char *dir, const struct peers_member *first, unsigned count,
                  struct members **ret_members, struct error *e);
 void members_free(struct members *m); /* NULL is fine */
-/* What was wrong with the file, for the operator; "" if nothing was. */
+/* Describes damage of the file, for the operator; "" if there was none. */
 const char *members_damage(const struct members *m);
 
 /* Makes the list durable if it is not. Blocks for small writes. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM; the list
- * is as good as before, and the next call tries again. */
+ * in memory stays valid, and the next call tries again. */
 int members_save(struct members *m, struct error *e);
 
 /* Merges the COUNT members at ALL into the list, and saves it if that changed it. A member whose CHANGED is
@@ -51,15 +51,16 @@ const struct member *members_at(const struct members *m, unsigned i);
 /* All members, removed ones included. */
 unsigned members_known(const struct members *m);
 const struct member *members_known_at(const struct members *m, unsigned i);
-const struct member *members_find(const struct members *m, uint64_t id); /* of all; NULL: none */
+const struct member *members_find(const struct members *m, uint64_t id); /* also finds removed members */
 const struct member *members_in(const struct members *m, uint64_t id);   /* NULL also for a removed one */
-/* An id that was never used: one more than the highest, but for those above MEMBER_ID_MAX. */
+/* Returns an id that was never used: one more than the highest, ignoring ids above MEMBER_ID_MAX. */
 uint64_t members_next_id(const struct members *m);
-/* What node ID, which was removed, answers to requests. Returns Q_NO_LEADER. */
+/* Sets the error with which the removed node ID answers requests. Returns Q_NO_LEADER. */
 int members_refuse_removed(uint64_t id, struct error *e);
 
 /* Reads "1=db1:7001, 2=db2:7001"; blanks around an item are ignored. CHECK says whether an address is valid.
- * Errors: Q_INVALID, also for more than PEERS_MAX; CHECK's. MEMBERS holds anything then. */
+ * Errors: Q_INVALID, also for more than PEERS_MAX; those of CHECK. After an error the content of MEMBERS is
+ * undefined. */
 int members_parse(const char *text, int (*check)(const char *address, struct error *e),
                   struct peers_member members[PEERS_MAX], unsigned *ret_count, struct error *e);
 /* The same for addresses alone, at most MAX: "db1:7001, db2:7001". */

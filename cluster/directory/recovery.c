@@ -1,5 +1,6 @@
 #include "cluster/directory/recovery.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,16 +37,17 @@ static bool holds_meta(struct env *env, const char *dir, const char *name)
 
 int recovery_check(struct env *env, const char *dir, struct error *e)
 {
-    return holds_meta(env, dir, RECOVERY_DONE)
-               ? error_set(e, Q_CONFLICT,
-                           "a recovery of %.200s was interrupted: complete it with: quorate recover %.200s",
-                           dir, dir)
-               : 0;
+    if (holds_meta(env, dir, RECOVERY_DONE)) {
+        return error_set(e, Q_CONFLICT,
+                         "a recovery of %.200s was interrupted: complete it with: quorate recover %.200s",
+                         dir, dir);
+    }
+    return 0;
 }
 
-/* ---- what a directory holds ---- */
+/* ---- inspecting a directory ---- */
 
-/* 0 where there is no such file. */
+/* The size is 0 if the file does not exist. */
 static int size_of(const struct recovery *r, const char *name, uint64_t *ret_size, struct error *e)
 {
     char path[PATH_BYTES];
@@ -62,22 +64,21 @@ static int size_of(const struct recovery *r, const char *name, uint64_t *ret_siz
     return rv;
 }
 
-static int look_at_database(struct recovery *r, struct error *e)
+static int inspect_database(struct recovery *r, struct error *e)
 {
     char path[PATH_BYTES];
     struct store_position at;
     uint64_t bytes, wal;
-    int rv = size_of(r, database_files[0], &bytes, e);
 
-    rv = rv == 0 ? size_of(r, database_files[1], &wal, e) : rv;
-    if (rv != 0 || bytes + wal == 0) {
-        return rv;
+    TRY(size_of(r, database_files[0], &bytes, e));
+    TRY(size_of(r, database_files[1], &wal, e));
+    if (bytes + wal == 0) {
+        return 0;
     }
     r->bytes = bytes + wal;
     r->needed = r->bytes + SPARE_BYTES;
     path_of(r->dir, database_files[0], path);
-    rv = store_peek(path, r->vfs, wal > 0, &at, NULL, e);
-    if (rv != 0) {
+    if (store_peek(path, r->vfs, wal > 0, &at, NULL, e) != 0) {
         return error_wrap(e, "its database cannot be read");
     }
     r->applied = at.index;
@@ -99,7 +100,7 @@ static const char *fence_reason(enum meta_fence fence)
     }
 }
 
-/* What makes its content unfit. */
+/* Fails if the node's content is not fit for a recovery. */
 static int check_state(const struct recovery *r, struct error *e)
 {
     const struct meta_state *meta = &r->log->meta;
@@ -130,7 +131,7 @@ static int check_state(const struct recovery *r, struct error *e)
     return 0;
 }
 
-/* Where the members are now: the list on the disk is newer than the addresses in the configuration. */
+/* Lists the voters. Addresses in the member list are newer than those in the configuration, so they win. */
 static void take_members(struct recovery *r)
 {
     struct members *members = NULL;
@@ -156,15 +157,17 @@ static void take_members(struct recovery *r)
     members_free(members);
 }
 
-static int recovery_look(struct recovery *r, struct error *e)
+static int inspect_directory(struct recovery *r, struct error *e)
 {
     int rv = cluster_info_load(r->env, r->dir, &r->cluster_info, e);
 
     if (rv != 0 && rv != Q_NOT_FOUND) {
         return rv;
     }
-    rv = look_at_database(r, e);
-    rv = rv == 0 ? offline_open(r->env, r->dir, r->applied, r->applied_term, &r->log, e) : rv;
+    rv = inspect_database(r, e);
+    if (rv == 0) {
+        rv = offline_open(r->env, r->dir, r->applied, r->applied_term, &r->log, e);
+    }
     if (rv == Q_NOT_FOUND && r->applied > 0) { /* the log is made at the first start */
         return error_set(
             e, Q_CONFLICT,
@@ -186,8 +189,8 @@ static int recovery_look(struct recovery *r, struct error *e)
     return check_state(r, e);
 }
 
-/* The lock's file would be made where there is none: only in a node's directory. */
-static int lock(struct recovery *r, struct error *e)
+/* Locking creates the lock file, so this first checks that DIR is the directory of a node. */
+static int lock_directory(struct recovery *r, struct error *e)
 {
     char path[PATH_BYTES];
     struct env_file *f;
@@ -208,20 +211,39 @@ static int lock(struct recovery *r, struct error *e)
                : rv;
 }
 
-/* What an interrupted attempt has left makes room for the next one. */
-static int find_room(struct recovery *r, struct error *e)
+/* The files of an interrupted attempt count as free space, because the next attempt removes them. */
+static int measure_free_space(struct recovery *r, struct error *e)
 {
-    int rv = env_space(r->env, r->dir, &r->free, e);
-
-    for (unsigned i = 0; rv == 0 && i < sizeof database_files / sizeof database_files[0]; i++) {
+    TRY(env_space(r->env, r->dir, &r->free, e));
+    for (unsigned i = 0; i < sizeof database_files / sizeof database_files[0]; i++) {
         char name[64];
         uint64_t bytes;
 
         snprintf(name, sizeof name, RECOVERY_NEW "/%s", database_files[i]);
-        rv = size_of(r, name, &bytes, e);
-        r->free += rv == 0 && r->free < UINT64_MAX - bytes ? bytes : 0;
+        TRY(size_of(r, name, &bytes, e));
+        r->free += r->free < UINT64_MAX - bytes ? bytes : 0;
     }
-    return rv;
+    return 0;
+}
+
+/* A defect of the data is not an error: it is described in r->problem. */
+static int lock_and_inspect(struct recovery *r, struct error *e)
+{
+    struct error why;
+
+    TRY(lock_directory(r, e));
+    if (r->under_way) {
+        return 0;
+    }
+    int rv = inspect_directory(r, &why);
+    if (rv == Q_IO || rv == Q_NOMEM) {
+        *e = why;
+        return rv;
+    }
+    if (rv != 0) {
+        snprintf(r->problem, sizeof r->problem, "%s", why.text);
+    }
+    return measure_free_space(r, e);
 }
 
 int recovery_open(struct env *env, const char *dir, const char *vfs, struct recovery *ret_recovery,
@@ -229,19 +251,8 @@ int recovery_open(struct env *env, const char *dir, const char *vfs, struct reco
 {
     struct recovery r = {
         .env = env, .dir = dir, .vfs = vfs, .under_way = holds_meta(env, dir, RECOVERY_DONE)};
-    struct error why;
-    int rv = lock(&r, e);
+    int rv = lock_and_inspect(&r, e);
 
-    if (rv == 0 && !r.under_way) {
-        rv = recovery_look(&r, &why);
-        if (rv == Q_IO || rv == Q_NOMEM) {
-            *e = why;
-        } else if (rv != 0) {
-            snprintf(r.problem, sizeof r.problem, "%s", why.text);
-            rv = 0;
-        }
-        rv = rv == 0 ? find_room(&r, e) : rv;
-    }
     if (rv != 0) {
         recovery_close(&r);
         return rv;
@@ -288,23 +299,37 @@ struct copying {
     uint64_t copied;
 };
 
-static int copy_bytes(struct copying *c, struct env_file *from, struct env_file *to, struct error *e)
+/* P is a buffer of COPY_BYTES. */
+static int copy_blocks(struct copying *c, struct env_file *from, struct env_file *to, uint8_t *p,
+                       struct error *e)
 {
     struct env *env = c->recovery->env;
-    uint8_t *p = malloc(COPY_BYTES);
     size_t n = COPY_BYTES;
-    int rv = p != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory to copy a database");
 
-    for (uint64_t at = 0; rv == 0 && n == COPY_BYTES; at += n) {
-        rv = env_read(env, from, at, p, COPY_BYTES, &n, e);
-        rv = rv == 0 && n > 0 ? env_write(env, to, at, p, n, e) : rv;
+    for (uint64_t at = 0; n == COPY_BYTES; at += n) {
+        TRY(env_read(env, from, at, p, COPY_BYTES, &n, e));
+        if (n > 0) {
+            TRY(env_write(env, to, at, p, n, e));
+        }
         c->copied += n;
-        if (rv == 0 && c->options->copied != NULL) {
+        if (c->options->copied != NULL) {
             c->options->copied(c->options->ctx, c->copied, c->recovery->bytes);
         }
     }
+    return 0;
+}
+
+static int copy_bytes(struct copying *c, struct env_file *from, struct env_file *to, struct error *e)
+{
+    uint8_t *p = malloc(COPY_BYTES);
+
+    if (p == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory to copy a database");
+    }
+    int rv = copy_blocks(c, from, to, p, e);
     free(p);
-    return rv == 0 ? env_sync(env, to, e) : rv;
+    TRY(rv);
+    return env_sync(c->recovery->env, to, e);
 }
 
 static int copy_file(struct copying *c, const char *name, struct error *e)
@@ -328,26 +353,36 @@ static int copy_file(struct copying *c, const char *name, struct error *e)
     return rv;
 }
 
-/* Everything in the log behind the database, as it would be applied if it were committed. */
-static int apply_log(const struct recovery *r, struct store *s, struct error *e)
+/* Applies all entries after the database's index, as if they were committed. Otherwise:
+ * 1. The leader commits entry 100 with this node's copy, and acknowledges the write.
+ * 2. The other members are lost before this node learns that entry 100 is committed.
+ * 3. The new cluster begins without the write. */
+static int replay_entries(const struct recovery *r, struct replayer *replay, struct error *e)
 {
     struct log_entry entry;
-    struct replayer *replay = NULL;
-    int rv = replay_new(s, false, &replay, e); /* no other copy is left, whatever the leader's digest was */
 
-    for (uint64_t i = r->applied + 1; rv == 0 && i <= r->index; i++) {
-        rv =
-            log_get(r->log->log, i, &entry, e) == 0
-                ? replay_add(replay, i, entry.term, entry.data, entry.type == LOG_COMMANDS ? entry.len : 0, e)
-                : error_wrap(e, "entry %" PRIu64, i);
+    for (uint64_t i = r->applied + 1; i <= r->index; i++) {
+        if (log_get(r->log->log, i, &entry, e) != 0) {
+            return error_wrap(e, "entry %" PRIu64, i);
+        }
+        TRY(replay_add(replay, i, entry.term, entry.data, entry.type == LOG_COMMANDS ? entry.len : 0, e));
     }
-    rv = rv == 0 ? replay_finish(replay, e) : rv;
+    return replay_finish(replay, e);
+}
+
+/* Digests are not compared: no other copy is left, whatever the leader's digest was. */
+static int apply_log(const struct recovery *r, struct store *s, struct error *e)
+{
+    struct replayer *replay;
+
+    TRY(replay_new(s, false, &replay, e));
+    int rv = replay_entries(r, replay, e);
     replay_free(replay);
     return rv;
 }
 
-static void take_command_version(const struct recovery *r, const struct recovery_options *options,
-                                 struct found_config *ret_config)
+static void choose_semantics(const struct recovery *r, const struct recovery_options *options,
+                             struct found_config *ret_config)
 {
     bool known = r->cluster_info.name[0] != '\0';
 
@@ -363,12 +398,10 @@ static void take_command_version(const struct recovery *r, const struct recovery
 static int bring_up_to_date(const struct recovery *r, const struct found_config *config, struct error *e)
 {
     struct store *s;
-    int rv = seed_open_store(config, true, &s, e); /* no other node has it, if it is damaged */
 
-    if (rv == 0) {
-        rv = apply_log(r, s, e);
-        store_close(s);
-    }
+    TRY(seed_open_store(config, true, &s, e)); /* checks all pages: no other node could repair one later */
+    int rv = apply_log(r, s, e);
+    store_close(s);
     return rv;
 }
 
@@ -387,7 +420,16 @@ static int recovery_prepare(const struct recovery *r, char ret_dir[PATH_BYTES], 
     return env_sync_dir(r->env, r->dir, e);
 }
 
-static int make(const struct recovery *r, const struct recovery_options *options, struct error *e)
+/* Copies the database into the new directory, and applies the log to the copy. */
+static int build_database(struct copying *c, const struct found_config *config, struct error *e)
+{
+    for (unsigned i = 0; i < sizeof database_files / sizeof database_files[0]; i++) {
+        TRY(copy_file(c, database_files[i], e));
+    }
+    return bring_up_to_date(c->recovery, config, e);
+}
+
+static int build_new_state(const struct recovery *r, const struct recovery_options *options, struct error *e)
 {
     char dir[PATH_BYTES];
     struct copying copying = {.recovery = r, .options = options, .to = dir};
@@ -402,33 +444,36 @@ static int make(const struct recovery *r, const struct recovery_options *options
         .scan = true,
     };
     struct store_position at;
+
+    assert(!r->under_way);
     int rv = recovery_prepare(r, dir, e);
 
-    take_command_version(r, options, &config);
-    /* So that it is another cluster than the old one, and than one made of another survivor. */
+    choose_semantics(r, options, &config);
+    /* A random origin makes the cluster id differ from the old one, and from that of any other recovery. */
     env_random(r->env, config.origin, sizeof config.origin);
-    for (unsigned i = 0; rv == 0 && i < sizeof database_files / sizeof database_files[0]; i++) {
-        rv = copy_file(&copying, database_files[i], e);
+    if (rv == 0) {
+        rv = build_database(&copying, &config, e);
     }
-    rv = rv == 0 ? bring_up_to_date(r, &config, e) : rv;
     if (rv == Q_CORRUPT) {
         error_wrap(
             e, "%.200s is damaged, and nothing in it was changed: recover another node, or restore a backup",
             r->dir);
     }
-    rv = rv == 0 ? seed_make(&config, &at, e) : rv;
-    return rv == 0 ? env_sync_dir(r->env, dir, e) : rv;
+    TRY(rv);
+    TRY(seed_make(&config, &at, e));
+    return env_sync_dir(r->env, dir, e);
 }
 
-/* ---- the new state takes the place of the old one ---- */
+/* ---- replacing the old state ---- */
 
-static void collect(void *ctx, const char *name)
+static void collect_name(void *ctx, const char *name)
 {
     buf_put_bytes(ctx, name, strlen(name) + 1);
 }
 
-/* Stays where it is: `lock` is held, the others are as good for the new state, and `meta` goes last. */
-static bool stays(const char *name)
+/* True if the file does not move with the others: `lock` is held, `meta` moves last, and the new state uses
+ * the rest unchanged. */
+static bool stays_in_place(const char *name)
 {
     static const char *const names[] = {"lock",   "ballast",    "events",      "meta",      "keys",
                                         "keys.2", RECOVERY_NEW, RECOVERY_DONE, RECOVERY_OLD};
@@ -452,60 +497,79 @@ static int move(struct env *env, const char *from, const char *to, const char *n
 
 static int sync_both(struct env *env, const char *a, const char *b, struct error *e)
 {
-    return env_sync_dir(env, a, e) == 0 ? env_sync_dir(env, b, e) : (int)e->code;
+    TRY(env_sync_dir(env, a, e));
+    return env_sync_dir(env, b, e);
 }
 
-/* All but what stays, and `meta` when the rest is durable. Files that move are not listed at the same time:
- * their names are collected first. */
+/* Collects the names in NAMES first, so that the directory does not change while it is listed. */
+static int move_files(struct env *env, const char *from, const char *to, struct buf *names, struct error *e)
+{
+    TRY(env_list_dir(env, from, collect_name, names, e));
+    TRY(buf_check(names, "the names of a node's files", e));
+    for (size_t at = 0; at < names->len; at += strlen((char *)names->data + at) + 1) {
+        const char *name = (char *)names->data + at;
+
+        if (!stays_in_place(name)) {
+            TRY(move(env, from, to, name, e));
+        }
+    }
+    return 0;
+}
+
+/* Moves a whole state. `meta` moves only when the other moves are durable. Otherwise:
+ * 1. The power fails. The move of the new `meta` is on the disk, but the move of the new database is not.
+ * 2. `recovered` has no `meta`, so the recovery counts as complete.
+ * 3. The node starts without its database. */
 static int move_all(struct env *env, const char *from, const char *to, struct error *e)
 {
     struct buf names;
 
     buf_init(&names, NAMES_MAX);
-    int rv = env_list_dir(env, from, collect, &names, e);
-    rv = rv == 0 ? buf_check(&names, "the names of a node's files", e) : rv;
-    for (size_t at = 0; rv == 0 && at < names.len; at += strlen((char *)names.data + at) + 1) {
-        const char *name = (char *)names.data + at;
-
-        rv = stays(name) ? 0 : move(env, from, to, name, e);
-    }
+    int rv = move_files(env, from, to, &names, e);
     buf_close(&names);
-    rv = rv == 0 ? sync_both(env, to, from, e) : rv;
-    rv = rv == 0 ? move(env, from, to, "meta", e) : rv;
-    return rv == 0 ? sync_both(env, to, from, e) : rv;
+    TRY(rv);
+    TRY(sync_both(env, to, from, e));
+    TRY(move(env, from, to, "meta", e));
+    return sync_both(env, to, from, e);
 }
 
-/* What is complete in DIR/recovered; again after a crash. */
-static int swap(struct env *env, const char *dir, struct error *e)
+/* Replaces the old state by the complete state in DIR/recovered. May be repeated after a crash. */
+static int swap_states(struct env *env, const char *dir, struct error *e)
 {
     char done[PATH_BYTES], old[PATH_BYTES];
 
     path_of(dir, RECOVERY_DONE, done);
     path_of(dir, RECOVERY_OLD, old);
-    int rv = env_make_dir(env, old, e);
-    rv = rv == 0 ? env_sync_dir(env, dir, e) : rv;
-    if (rv == 0 && !holds_meta(env, dir, RECOVERY_OLD)) {
-        rv = move_all(env, dir, old, e);
+    TRY(env_make_dir(env, old, e));
+    TRY(env_sync_dir(env, dir, e));
+    if (!holds_meta(env, dir, RECOVERY_OLD)) {
+        TRY(move_all(env, dir, old, e));
     }
-    return rv == 0 ? move_all(env, done, dir, e) : rv;
+    return move_all(env, done, dir, e);
+}
+
+/* Empties DIR/recovery after a failure. Files that cannot be removed stay. */
+static void discard_new_state(const struct recovery *r)
+{
+    char dir[PATH_BYTES];
+
+    path_of(r->dir, RECOVERY_NEW, dir);
+    dir_list(r->env, dir, false, NULL, NULL, NULL);
 }
 
 int recovery_run(struct recovery *r, const struct recovery_options *options, struct error *e)
 {
-    int rv = 0;
-
     if (!r->under_way) {
         if (r->problem[0] != '\0') {
             return error_set(e, Q_CONFLICT, "node %" PRIu64 " cannot be recovered: %s", r->id, r->problem);
         }
-        rv = make(r, options, e);
-        if (rv != 0) { /* what cannot be removed stays */
-            char made[PATH_BYTES];
-            path_of(r->dir, RECOVERY_NEW, made);
-            dir_list(r->env, made, false, NULL, NULL, NULL);
+        int rv = build_new_state(r, options, e);
+        if (rv != 0) {
+            discard_new_state(r);
+            return rv;
         }
-        rv = rv == 0 ? dir_rename(r->env, r->dir, RECOVERY_NEW, RECOVERY_DONE, e) : rv;
-        r->under_way = rv == 0;
+        TRY(dir_rename(r->env, r->dir, RECOVERY_NEW, RECOVERY_DONE, e));
+        r->under_way = true;
     }
-    return rv == 0 ? swap(r->env, r->dir, e) : rv;
+    return swap_states(r->env, r->dir, e);
 }

@@ -1,11 +1,12 @@
 #include "cluster/directory/replay.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 enum {
-    RUN_ENTRIES = 64, /* that wait at most */
+    RUN_ENTRIES = 64, /* limit of the entries that wait to be applied together */
     RUN_BYTES = 1024 * 1024,
     POSITIONS = 1024, /* how far back the leader's digest may lie */
     WAL_BYTES = 32 * 1024 * 1024,
@@ -16,7 +17,7 @@ struct replayer {
     bool compares;
     struct store_entry run[RUN_ENTRIES]; /* the entries that wait */
     unsigned count;
-    struct buf payloads; /* theirs, one behind the other */
+    struct buf payloads; /* the payloads of RUN, concatenated */
     struct buf results;
     struct store_position confirmed;
     struct store_position own[POSITIONS]; /* by index modulo POSITIONS */
@@ -71,35 +72,41 @@ const struct store_position *replay_confirmed(const struct replayer *r)
     return &r->confirmed;
 }
 
-static int note_applied(struct replayer *r, const struct store_entry *entry, struct error *e)
+static int compare_entry(struct replayer *r, const struct store_entry *entry, struct error *e)
 {
     struct batch batch;
-    int rv = 0;
 
-    if (entry->n > 0) {
-        rv = batch_decode(entry->p, entry->n, &batch, e);
-        rv = rv == 0 ? replay_compare(r, &batch, e) : rv;
+    if (entry->n == 0) {
+        return 0;
     }
+    TRY(batch_decode(entry->p, entry->n, &batch, e));
+    return replay_compare(r, &batch, e);
+}
+
+static int note_applied(struct replayer *r, const struct store_entry *entry, struct error *e)
+{
+    int rv = compare_entry(r, entry, e);
+
     r->own[entry->index % POSITIONS] = entry->after;
     return rv;
 }
 
-/* The entry at *NEXT, and those that can share its transaction. */
+/* Applies the entry at *NEXT, and the following entries that can share its transaction. */
 static int apply_some(struct replayer *r, unsigned *next, struct error *e)
 {
     struct store_entry *first = &r->run[*next];
     unsigned applied = 0;
-    int rv = 0;
 
+    assert(*next < r->count);
     buf_clear(&r->results);
     if (store_apply_some(r->store, first, r->count - *next, &r->results, &applied, e) != 0) {
         return error_wrap(e, "entry %" PRIu64, first->index);
     }
-    for (unsigned i = 0; rv == 0 && i < applied; i++) {
-        rv = note_applied(r, &first[i], e);
+    for (unsigned i = 0; i < applied; i++) {
+        TRY(note_applied(r, &first[i], e));
     }
     *next += applied;
-    return rv;
+    return 0;
 }
 
 int replay_finish(struct replayer *r, struct error *e)
@@ -117,11 +124,13 @@ int replay_finish(struct replayer *r, struct error *e)
     }
     r->count = 0;
     buf_clear(&r->payloads);
-    return rv == 0 && store_wal_bytes(r->store) >= WAL_BYTES ? store_checkpoint(r->store, &durable, e) : rv;
+    TRY(rv);
+    return store_wal_bytes(r->store) >= WAL_BYTES ? store_checkpoint(r->store, &durable, e) : 0;
 }
 
 int replay_add(struct replayer *r, uint64_t index, uint64_t term, const void *p, size_t n, struct error *e)
 {
+    assert(r->count < RUN_ENTRIES);
     if (n > 0) {
         buf_put_bytes(&r->payloads, p, n);
     }

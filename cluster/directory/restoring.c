@@ -17,30 +17,35 @@ int restoring_begin(struct env *env, const char *dir, struct error *e)
 int restoring_end(struct env *env, const char *dir, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
-    int rv = whole_file_path(dir, RESTORING_NAME, path, e);
 
-    rv = rv == 0 ? env_unlink(env, path, e) : rv;
-    return rv == 0 || rv == Q_NOT_FOUND ? env_sync_dir(env, dir, e) : rv;
+    TRY(whole_file_path(dir, RESTORING_NAME, path, e));
+    int rv = env_unlink(env, path, e);
+    if (rv != 0 && rv != Q_NOT_FOUND) {
+        return rv;
+    }
+    return env_sync_dir(env, dir, e);
 }
 
-static void restoring_look(void *ctx, const char *name)
+static void match_mark(void *ctx, const char *name)
 {
     bool *found = ctx;
 
     *found = *found || strcmp(name, RESTORING_NAME) == 0;
 }
 
-/* Not by opening it: it may be another user's. */
+/* Lists the directory instead of opening the file, which may belong to another user. */
 int restoring_check(struct env *env, const char *dir, struct error *e)
 {
-    struct error ignored; /* opening or making the directory says what is wrong with it */
+    struct error ignored; /* the caller gets this error when it opens or creates the directory */
     bool found = false;
 
-    env_list_dir(env, dir, restoring_look, &found, &ignored);
-    return found ? error_set(e, Q_CONFLICT,
-                             "%s/" RESTORING_NAME
-                             " is there: a restore works in this directory, or was broken off in it. If none "
-                             "runs, remove the directory and restore again",
-                             dir)
-                 : 0;
+    env_list_dir(env, dir, match_mark, &found, &ignored);
+    if (!found) {
+        return 0;
+    }
+    return error_set(e, Q_CONFLICT,
+                     "%s/" RESTORING_NAME
+                     " is there: a restore works in this directory, or was broken off in it. If none "
+                     "runs, remove the directory and restore again",
+                     dir);
 }

@@ -1,7 +1,7 @@
-/* restoring: the mark of a directory that a restore is at work in, or was when it was killed. No node starts
- * there: it would begin a cluster without the content.
+/* restoring: marks a directory in which a restore runs, or was killed. No node starts there, because it would
+ * begin a cluster without the restored content.
  *
- * File DIR/restoring: empty; that it is there says all.
+ * The mark is the empty file DIR/restoring.
  *
  * Threads: any; blocks. */
 #ifndef QUORATE_CLUSTER_DIRECTORY_RESTORING_H
@@ -11,10 +11,11 @@
 
 #define RESTORING_NAME "restoring"
 
-/* Before anything else is made in DIR, which must exist; durable when it returns. Errors: Q_CONFLICT it is
- * marked already; Q_TOO_BIG the name is too long; Q_IO, Q_NO_SPACE, Q_NOMEM. */
+/* Marks DIR, which must exist, durably. Call it before any other file is created there. Errors: Q_CONFLICT it
+ * is marked already; Q_TOO_BIG the name is too long; Q_IO, Q_NO_SPACE, Q_NOMEM. */
 int restoring_begin(struct env *env, const char *dir, struct error *e);
-/* When all else is durable, or gone. Not marked is fine. Errors: as above. */
+/* Removes the mark, if there is one. Call it when all other files are durable or deleted. Errors: as
+ * above. */
 int restoring_end(struct env *env, const char *dir, struct error *e);
 /* Call it before starting a node in DIR, which need not exist. Q_CONFLICT: it is marked; the text says what
  * to do. */

@@ -23,13 +23,11 @@ static int check_list(const struct found_config *config, struct error *e)
     return error_set(e, Q_INVALID, "node id %" PRIu64 " is not in the list of members", config->id);
 }
 
-/* A store whose digest is that of its content, without members and history, and durable. */
-static int seed_settle(const struct found_config *config, struct store *s, struct store_position *ret_at,
-                       struct error *e)
+/* Corrects the digest if config->scan is set, and fills the notes. */
+static int check_digest(const struct found_config *config, struct store *s, struct error *e)
 {
     struct store_recount counted = {.wrong = false};
     struct store_position at;
-    uint64_t durable;
     int rv = 0;
 
     store_position(s, &at);
@@ -41,11 +39,20 @@ static int seed_settle(const struct found_config *config, struct store *s, struc
             config->digest != NULL && memcmp(config->digest, at.digest, sizeof at.digest) != 0;
         memcpy(config->notes->differing, counted.tables, sizeof counted.tables);
     }
-    rv = rv == 0 ? store_leave_cluster(s, e) : rv;
-    rv = rv == 0 && config->forgets_keys ? store_forget_keys(s, e) : rv;
-    rv = rv == 0 ? store_checkpoint(s, &durable, e) : rv;
-    store_position(s, ret_at);
     return rv;
+}
+
+/* Deletes the members and the history of the old cluster from the store, and makes it durable. */
+static int reset_store(const struct found_config *config, struct store *s, struct error *e)
+{
+    uint64_t durable;
+
+    TRY(check_digest(config, s, e));
+    TRY(store_leave_cluster(s, e));
+    if (config->forgets_keys) {
+        TRY(store_forget_keys(s, e));
+    }
+    return store_checkpoint(s, &durable, e);
 }
 
 int seed_open_store(const struct found_config *config, bool doubted, struct store **ret_store,
@@ -60,7 +67,7 @@ int seed_open_store(const struct found_config *config, bool doubted, struct stor
         .foreign_keys = config->foreign_keys,
         .instructions_max = config->instructions_max,
         .doubted = doubted,
-        .adopt_sqlite = true, /* no member has worked with the other one in this cluster */
+        .adopt_sqlite = true, /* the new cluster has never used another SQLite version */
     };
 
     if ((size_t)snprintf(path, sizeof path, "%s/db.sqlite", config->dir) >= sizeof path) {
@@ -72,40 +79,37 @@ int seed_open_store(const struct found_config *config, bool doubted, struct stor
 static int prepare_database(const struct found_config *config, struct store_position *ret_at, struct error *e)
 {
     struct store *s;
-    int rv = seed_open_store(config, false, &s, e);
 
-    if (rv == 0) {
-        rv = seed_settle(config, s, ret_at, e);
-        store_close(s);
-    }
+    TRY(seed_open_store(config, false, &s, e));
+    int rv = reset_store(config, s, e);
+    store_position(s, ret_at);
+    store_close(s);
     return rv;
 }
 
-/* SQLite has synced what it wrote itself; the file may be older than that, and its name. */
+/* SQLite has synced only its own writes. The earlier content of the file, and its name, may not be
+ * durable. */
 static int sync_database(const struct found_config *config, struct error *e)
 {
     char path[PATH_BYTES];
     struct env_file *f;
 
     snprintf(path, sizeof path, "%s/db.sqlite", config->dir);
-    int rv = env_open(config->env, path, ENV_WRITE, &f, e);
-    if (rv == 0) {
-        rv = env_sync(config->env, f, e);
-        env_close(config->env, f);
-    }
-    return rv == 0 ? env_sync_dir(config->env, config->dir, e) : rv;
+    TRY(env_open(config->env, path, ENV_WRITE, &f, e));
+    int rv = env_sync(config->env, f, e);
+    env_close(config->env, f);
+    TRY(rv);
+    return env_sync_dir(config->env, config->dir, e);
 }
 
-/* So that a start needs no list. */
+/* With this file the node can start without a member list in its options. */
 static int save_members(const struct found_config *config, struct error *e)
 {
     struct members *members;
-    int rv = members_open(config->env, config->dir, config->members, config->count, &members, e);
 
-    if (rv == 0) {
-        rv = members_save(members, e);
-        members_free(members);
-    }
+    TRY(members_open(config->env, config->dir, config->members, config->count, &members, e));
+    int rv = members_save(members, e);
+    members_free(members);
     return rv;
 }
 
@@ -113,7 +117,7 @@ static int make_meta(const struct found_config *config, const struct cluster_inf
                      const struct store_position *at, struct error *e)
 {
     struct consensus_server servers[PEERS_MAX];
-    struct consensus_seed found = {
+    struct consensus_seed seed = {
         .env = config->env,
         .dir = config->dir,
         .id = config->id,
@@ -123,30 +127,33 @@ static int make_meta(const struct found_config *config, const struct cluster_inf
         .term = at->term,
     };
 
-    memcpy(found.origin, config->origin, sizeof found.origin);
+    memcpy(seed.origin, config->origin, sizeof seed.origin);
     for (unsigned i = 0; i < config->count; i++) {
         servers[i] = (struct consensus_server){config->members[i].id, config->members[i].address};
     }
     TRY(cluster_id_make(config->cluster_name, config->members, config->count, info->semantics, config->origin,
-                        found.cluster_id, e));
-    return consensus_seed(&found, e);
+                        seed.cluster_id, e));
+    return consensus_seed(&seed, e);
 }
 
 int seed_make(const struct found_config *config, struct store_position *ret_at, struct error *e)
 {
     struct store_position at;
     struct cluster_info info;
-    int rv = check_list(config, e);
 
+    TRY(check_list(config, e));
     snprintf(info.name, sizeof info.name, "%s", config->cluster_name);
     cluster_semantics(config->foreign_keys, config->instructions_max, info.semantics);
-    rv = rv == 0 ? prepare_database(config, &at, e) : rv;
-    rv = rv == 0 ? save_members(config, e) : rv;
-    rv = rv == 0 ? cluster_info_save(config->env, config->dir, &info, e) : rv;
-    rv = rv == 0 ? sync_database(config, e) : rv;
-    rv = rv == 0 ? make_meta(config, &info, &at, e) : rv;
-    if (rv == 0 && ret_at != NULL) {
+    TRY(prepare_database(config, &at, e));
+    TRY(save_members(config, e));
+    TRY(cluster_info_save(config->env, config->dir, &info, e));
+    /* The database is durable before meta is written. Otherwise:
+     * 1. The power fails after meta is durable, and a part of the database is lost.
+     * 2. A node starts here. Its log begins after the database's index, so it cannot rebuild that part. */
+    TRY(sync_database(config, e));
+    TRY(make_meta(config, &info, &at, e));
+    if (ret_at != NULL) {
         *ret_at = at;
     }
-    return rv;
+    return 0;
 }

@@ -1,9 +1,9 @@
-/* seed: makes the directory of a node of a new cluster around a database that is there already, as a restore
- * does.
+/* seed: turns a directory with an existing database into the directory of a node of a new cluster, as a
+ * restore does.
  *
- * The new cluster is another one than that from which the database came: its id is made of an origin, too,
- * and the members that its database knew of are forgotten. Nodes that are founded with the same list and
- * settings on the same database are members of one cluster; its log begins behind the database's index.
+ * The new cluster differs from the database's source cluster: its id includes an origin, and the old members
+ * are deleted from the database. Nodes that are seeded with the same member list, settings and database form
+ * one cluster. Its log begins after the database's index.
  *
  * Threads: any; blocks. */
 #ifndef QUORATE_CLUSTER_DIRECTORY_SEED_H
@@ -12,11 +12,10 @@
 #include "cluster/directory/cluster_info.h"
 #include "storage/engine/store.h"
 
-/* What the database's own checks say, which stops nothing: its pages and chunks were verified. */
+/* Results of the database's own checks. They cause no error, because its pages and chunks were verified. */
 struct seed_notes {
-    bool other_digest;                     /* the database keeps another digest than config.digest */
-    char differing[STORE_CHECK_NAMES_MAX]; /* tables whose rows its digest did not name, as in struct
-                                              store_check */
+    bool other_digest;                     /* true if the stored digest differs from config.digest */
+    char differing[STORE_CHECK_NAMES_MAX]; /* tables whose digest was wrong; see struct store_check */
 };
 
 struct found_config {
@@ -28,21 +27,21 @@ struct found_config {
     unsigned count;
     const char *cluster_name;
     bool foreign_keys;
-    bool forgets_keys; /* FOREIGN_KEYS counts, also if the database names another default */
+    bool forgets_keys; /* true if FOREIGN_KEYS overrides a default that the database stores */
     uint64_t instructions_max;
-    uint64_t result_max;                  /* as the nodes have it */
+    uint64_t result_max;                  /* as configured on the nodes */
     uint8_t origin[CLUSTER_ORIGIN_BYTES]; /* the same on all members */
-    const uint8_t *digest;                /* that the backup names; NULL: none */
-    bool scan;                            /* read all of it, so that its digest is right whatever it was */
+    const uint8_t *digest;                /* the digest that the backup records; NULL: none */
+    bool scan;                            /* true: compute the digest again from all rows */
     struct seed_notes *notes;             /* filled; may be NULL */
 };
 
 /* Opens the database as a node would. DOUBTED: as in struct store_config. */
 int seed_open_store(const struct found_config *config, bool doubted, struct store **ret_store,
                     struct error *e);
-/* Opens the database once, as a node would, and closes it. Nothing makes DIR a node's before all else is
- * durable. RET_AT, if not NULL: what the new cluster begins with. Errors: as store_open(); Q_INVALID the
- * list; as consensus_seed(). */
+/* Prepares the database, and writes the node's other files. The file meta, which makes DIR the directory of a
+ * node, is written when all others are durable. RET_AT, if not NULL, gets the position at which the new
+ * cluster begins. Errors: as store_open(); Q_INVALID the list; as consensus_seed(). */
 int seed_make(const struct found_config *config, struct store_position *ret_at, struct error *e);
 
 #endif
