@@ -59,12 +59,14 @@ static int check_header(const struct frame_decoder *d, const uint8_t *h, struct 
     return 0;
 }
 
-/* Takes bytes from IN until D holds N of the frame. False: IN is used up, or there is no memory. */
+/* Takes bytes from IN until D holds N bytes of the frame. Returns false if IN is used up, or memory is
+ * short. */
 static bool hold(struct frame_decoder *d, struct cursor *in, size_t n)
 {
     size_t missing = n > d->held.len ? n - d->held.len : 0;
     size_t taken = cursor_left(in) < missing ? cursor_left(in) : missing;
-    bool has_body = d->held.len + taken > FRAME_HEADER_BYTES; /* a header alone takes no memory for it */
+    bool has_body =
+        d->held.len + taken > FRAME_HEADER_BYTES; /* a header alone reserves no memory for the body */
 
     d->held.max = n > d->held.max ? n : d->held.max;
     if (buf_reserve(&d->held, has_body ? missing : taken) != NULL && taken > 0) {
@@ -77,11 +79,10 @@ int frame_decode(struct frame_decoder *d, struct cursor *in, struct frame *ret_f
                  struct error *e)
 {
     const uint8_t *h = in->p;
-    int rc;
 
     *ret_whole = false;
-    if (d->given) { /* the last frame is not borrowed any more */
-        d->given = false;
+    if (d->is_returned) { /* the last frame is not borrowed any more */
+        d->is_returned = false;
         d->held.len = 0;
         if (d->held.cap > KEEP_BYTES) {
             buf_close(&d->held);
@@ -93,15 +94,13 @@ int frame_decode(struct frame_decoder *d, struct cursor *in, struct frame *ret_f
         }
         h = d->held.data;
     }
-    if ((rc = check_header(d, h, e)) != 0) {
-        return rc;
-    }
+    TRY(check_header(d, h, e));
     size_t len = get_le32(h + AT_LEN);
     if (d->held.len == 0 && cursor_left(in) >= FRAME_HEADER_BYTES + len) {
         cursor_bytes(in, FRAME_HEADER_BYTES + len); /* all of it is here: no copy */
     } else if (hold(d, in, FRAME_HEADER_BYTES + len)) {
         h = d->held.data;
-        d->given = true;
+        d->is_returned = true;
     } else {
         return buf_check(&d->held, "a frame", e);
     }

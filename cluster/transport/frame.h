@@ -1,4 +1,4 @@
-/* frame: how messages are cut out of a byte stream, and how damage is noticed.
+/* frame: splits a byte stream into messages, and detects damage.
  *
  * A frame is a header of FRAME_HEADER_BYTES and a body. Integers are little-endian:
  *
@@ -11,10 +11,10 @@
  *       12      4  CRC32C of the bytes 0 to 11
  *
  * A reader first collects the header, checks its checksum, magic, flags and length (against a limit of its
- * own), and only then takes memory for the body. A frame is given out when its body matches its checksum.
+ * own), and only then allocates memory for the body. A frame is returned when its body matches its checksum.
  * There are no sequence numbers: each frame stands alone, so a lost or doubled one does not harm its
  * neighbours. After any error the place in the stream is lost and the connection must be closed. Another
- * layout would have another magic; a reader that meets it says so and closes. */
+ * layout would have another magic; a reader reports that as an error. */
 #ifndef QUORATE_CLUSTER_TRANSPORT_FRAME_H
 #define QUORATE_CLUSTER_TRANSPORT_FRAME_H
 
@@ -35,8 +35,8 @@ void frame_write(uint8_t *to, uint8_t type, uint8_t flags, const void *body, siz
 
 struct frame_decoder {
     size_t max;
-    struct buf held; /* of a frame that came in pieces */
-    bool given;      /* it is whole, and was given out */
+    struct buf held;  /* the bytes of a frame that arrives in pieces */
+    bool is_returned; /* true if HELD is a whole frame that was returned */
 };
 
 /* MAX is the largest body in bytes. No memory is taken before a frame arrives in pieces. */
@@ -45,10 +45,9 @@ void frame_decoder_init(struct frame_decoder *d, size_t max);
 void frame_decoder_close(struct frame_decoder *d);
 
 /* Takes bytes from IN, at most up to the end of one frame. If that frame is whole now, *ret_whole is true and
- * RET_FRAME is filled; its body is borrowed until the next call for D or until the bytes of IN go. If not,
- * *ret_whole is false and IN is used up.
- * Errors: Q_CORRUPT (not a frame, or a checksum differs), Q_TOO_BIG (the body would pass the limit), Q_NOMEM.
- * After one D can only be closed. */
+ * RET_FRAME is filled; its body is borrowed until the next call for D or until the bytes of IN are freed. If
+ * not, *ret_whole is false and IN is used up. Errors: Q_CORRUPT (not a frame, or a checksum differs),
+ * Q_TOO_BIG (the body would pass the limit), Q_NOMEM. After an error D can only be closed. */
 int frame_decode(struct frame_decoder *d, struct cursor *in, struct frame *ret_frame, bool *ret_whole,
                  struct error *e);
 

@@ -40,7 +40,8 @@ void handshake_init(struct handshake *h, const struct peers_self *self, enum han
     memcpy(h->nonce, nonce, sizeof h->nonce);
 }
 
-/* Which node the other side's certificate is for. Certificates of one CA may be those of several clusters. */
+/* Returns the node id in the other side's certificate, or 0 if the certificate is not accepted. One CA may
+ * sign the certificates of several clusters. */
 static uint64_t read_certificate(struct env_protection *p)
 {
     struct node_identity own, other;
@@ -91,8 +92,8 @@ static void put_message(struct buf *out, enum handshake_type type, struct buf *b
     buf_close(body);
 }
 
-/* Our own hello, into its place in the transcript. A guest, and a node that answers one, says nothing of
- * itself. */
+/* Writes this node's hello into the transcript. The hello of a guest, or for a guest, contains no
+ * identity. */
 static void make_hello(struct handshake *h, uint64_t wanted)
 {
     const struct peers_self *self = h->self;
@@ -122,7 +123,7 @@ void handshake_start(struct handshake *h, struct buf *out)
     put_message(out, HANDSHAKE_HELLO, &body);
 }
 
-/* The key for MACs on a connection with a binding. */
+/* Derives the key for the MACs of an encrypted connection from KEY and the binding. */
 static bool bind_key(const struct handshake *h, const uint8_t *key, size_t key_len,
                      uint8_t ret_bound[HANDSHAKE_MAC_BYTES])
 {
@@ -133,13 +134,13 @@ static bool bind_key(const struct handshake *h, const uint8_t *key, size_t key_l
            len == HANDSHAKE_MAC_BYTES;
 }
 
-/* Whether this node can prove anything on this connection. */
+/* True if this node has a key for the MACs of this connection. */
 static bool has_key(const struct handshake *h)
 {
     return h->mutual || h->self->secrets->count > 0;
 }
 
-/* With secret number SECRET of this node. */
+/* Computes a MAC with this node's secret number SECRET. */
 static int make_mac_with(const struct handshake *h, unsigned secret, const char *label, uint64_t index,
                          uint8_t mac[HANDSHAKE_MAC_BYTES], struct error *e)
 {
@@ -169,14 +170,14 @@ static int make_mac_with(const struct handshake *h, unsigned secret, const char 
     buf_put_blob(&text, h->hello[HANDSHAKE_DIALLER], h->hello_len[HANDSHAKE_DIALLER]);
     buf_put_blob(&text, h->hello[HANDSHAKE_ACCEPTOR], h->hello_len[HANDSHAKE_ACCEPTOR]);
     buf_put_u64(&text, index);
-    int rc = buf_check(&text, "a handshake", e);
-    if (rc == 0 && (HMAC(EVP_sha256(), key, (int)key_len, text.data, text.len, mac, &len) == NULL ||
+    int rv = buf_check(&text, "a handshake", e);
+    if (rv == 0 && (HMAC(EVP_sha256(), key, (int)key_len, text.data, text.len, mac, &len) == NULL ||
                     len != HANDSHAKE_MAC_BYTES)) {
-        rc = error_set(e, Q_NOMEM, "the crypto library could not make an HMAC-SHA256");
+        rv = error_set(e, Q_NOMEM, "the crypto library could not make an HMAC-SHA256");
     }
     buf_close(&text);
     explicit_bzero(bound, sizeof bound);
-    return rc;
+    return rv;
 }
 
 static int make_mac(const struct handshake *h, const char *label, uint64_t index,
@@ -185,27 +186,29 @@ static int make_mac(const struct handshake *h, const char *label, uint64_t index
     return make_mac_with(h, h->secret, label, index, mac, e);
 }
 
-/* Whether MAC is made with one of this node's secrets, which is the one for the rest of the handshake. */
+/* Sets *RET_VALID if MAC was made with one of this node's secrets. The rest of the handshake uses that
+ * secret. */
 static int check_mac(struct handshake *h, const char *label, uint64_t index, const uint8_t *mac,
-                     bool *ret_right, struct error *e)
+                     bool *ret_valid, struct error *e)
 {
     uint8_t wanted[HANDSHAKE_MAC_BYTES];
 
-    *ret_right = false;
+    *ret_valid = false;
     if (!has_key(h)) {
         return 0;
     }
-    for (unsigned i = 0; i < (h->mutual ? 1 : h->self->secrets->count) && !*ret_right; i++) {
+    for (unsigned i = 0; i < (h->mutual ? 1 : h->self->secrets->count) && !*ret_valid; i++) {
         TRY(make_mac_with(h, i, label, index, wanted, e));
         if (CRYPTO_memcmp(wanted, mac, sizeof wanted) == 0) {
             h->secret = i;
-            *ret_right = true;
+            *ret_valid = true;
         }
     }
     return 0;
 }
 
-/* Where an acceptor remembers which secret it proves to the node that calls itself h->other.id. */
+/* Returns the slot in which an acceptor remembers the secret to prove to the node that claims h->other.id, or
+ * NULL. */
 static uint8_t *next_secret(const struct handshake *h)
 {
     return h->self->next_secret != NULL && h->self->secrets->count > 0
@@ -213,14 +216,14 @@ static uint8_t *next_secret(const struct handshake *h)
                : NULL;
 }
 
-/* The refusal is not for the other side. Returns RC. */
-static int in_silence(struct handshake *h, int rc)
+/* Marks the refusal as not to be sent to the other side. Returns RV. */
+static int refuse_silently(struct handshake *h, int rv)
 {
     h->silent = true;
-    return rc;
+    return rv;
 }
 
-/* The other side was removed at INDEX: it is told so in a way that it can believe. */
+/* The other side was removed at INDEX. Sends REMOVED with a MAC, so that it can trust the message. */
 static int refuse_removed(struct handshake *h, uint64_t index, struct buf *out, struct error *e)
 {
     uint8_t mac[HANDSHAKE_MAC_BYTES];
@@ -234,7 +237,7 @@ static int refuse_removed(struct handshake *h, uint64_t index, struct buf *out, 
         error_set(e, Q_DENIED, "node %" PRIu64 " was removed from this cluster at index %" PRIu64,
                   h->other.id, index);
     }
-    return in_silence(h, (int)e->code);
+    return refuse_silently(h, (int)e->code);
 }
 
 static void hex_id(const uint8_t id[CLUSTER_ID_BYTES], char ret_text[HEX_ID_BYTES])
@@ -255,7 +258,7 @@ static int check_listed(const struct handshake *h, uint64_t id, struct error *e)
     return 0;
 }
 
-/* Version, cluster and ids of a hello: what may be told before any proof. */
+/* Checks the cluster and the id in a hello. These errors may be sent before any proof. */
 static int check_identity(const struct handshake *h, const struct hello *hello, struct error *e)
 {
     const struct peers_self *self = h->self;
@@ -280,21 +283,20 @@ static int check_identity(const struct handshake *h, const struct hello *hello, 
     return 0;
 }
 
-/* The dialler sees to it that it got the node that it wants: an acceptor cannot know which other it would
- * like to meet.
- */
+/* Only the dialler checks that it has reached the wanted node. An acceptor expects no particular node. */
 static int check_wanted(const struct handshake *h, struct error *e)
 {
-    return h->role == HANDSHAKE_ACCEPTOR || h->other.id == h->wanted
-               ? 0
-               : error_set(e, Q_MISMATCH,
-                           "node %" PRIu64 " looks for node %" PRIu64 HANDSHAKE_MEETS_ANOTHER "%" PRIu64,
-                           h->self->id, h->wanted, h->other.id);
+    if (h->role == HANDSHAKE_ACCEPTOR || h->other.id == h->wanted) {
+        return 0;
+    }
+    return error_set(e, Q_MISMATCH,
+                     "node %" PRIu64 " looks for node %" PRIu64 HANDSHAKE_MEETS_ANOTHER "%" PRIu64,
+                     h->self->id, h->wanted, h->other.id);
 }
 
-static int malformed(struct handshake *h, enum handshake_type type, struct error *e)
+static int refuse_malformed(struct handshake *h, enum handshake_type type, struct error *e)
 {
-    return in_silence(h, error_set(e, Q_CORRUPT, "a malformed %s came", type_names[type]));
+    return refuse_silently(h, error_set(e, Q_CORRUPT, "a malformed %s came", type_names[type]));
 }
 
 /* Reads and checks the other side's hello, which came in a message of TYPE, and keeps it for the
@@ -304,15 +306,15 @@ static int take_hello(struct handshake *h, enum handshake_type type, struct curs
     enum handshake_role other = h->role == HANDSHAKE_DIALLER ? HANDSHAKE_ACCEPTOR : HANDSHAKE_DIALLER;
     size_t len = cursor_left(&in);
     struct hello hello;
-    int rc = hello_read(in.p, len, &hello, e);
+    int rv = hello_read(in.p, len, &hello, e);
 
-    if (rc == Q_MISMATCH) {
+    if (rv == Q_MISMATCH) {
         struct error why = *e;
         return h->self->guest ? error_set(e, Q_MISMATCH, "this node %s", why.text)
                               : error_set(e, Q_MISMATCH, "node %" PRIu64 " %s", h->self->id, why.text);
     }
-    if (rc != 0 || (h->role == HANDSHAKE_DIALLER && hello_is_guest(&hello) != h->self->guest)) {
-        return malformed(h, type, e);
+    if (rv != 0 || (h->role == HANDSHAKE_DIALLER && hello_is_guest(&hello) != h->self->guest)) {
+        return refuse_malformed(h, type, e);
     }
     h->guest = hello_is_guest(&hello);
     h->other = hello;
@@ -323,8 +325,8 @@ static int take_hello(struct handshake *h, enum handshake_type type, struct curs
     return h->guest ? 0 : check_identity(h, &hello, e);
 }
 
-/* The other side has proved that it knows the secret: is it a member, in the life that we know, and in ours?
- */
+/* The other side has proved the secret. Checks that it is a member with the known incarnation, and that this
+ * node's disk is not an old copy. */
 static int admit(struct handshake *h, struct buf *out, struct error *e)
 {
     const struct peers_self *self = h->self;
@@ -335,14 +337,14 @@ static int admit(struct handshake *h, struct buf *out, struct error *e)
     }
     if (check_listed(h, h->other.id, e) != 0) {
         struct error old;
-        /* It came after our time; or our disk is from before its time. */
+        /* The other node joined while this node was offline, or this node's disk is an old copy. */
         if (self->check(self->ctx, h->other.id, &h->other.seen, &old) != 0) {
             *e = old;
         } else {
             if (!self->closing) {
                 self->introduced(self->ctx, h->other.id, h->other.address);
             }
-            check_wanted(h, e); /* if so, that is the better reason */
+            check_wanted(h, e); /* if it fails, its error is the more useful one */
         }
         return (int)e->code;
     }
@@ -355,7 +357,7 @@ static int admit(struct handshake *h, struct buf *out, struct error *e)
                          : self->check(self->ctx, h->other.id, &h->other.seen, e);
 }
 
-/* How errors name a side, whose id is 0 while it wants to join. */
+/* The name of one side in error messages. A guest has no id yet. */
 struct side_name {
     char text[24];
 };
@@ -373,7 +375,7 @@ static struct side_name name_of(const struct handshake *h, bool own)
     return name;
 }
 
-/* Why the certificates alone do not suffice. */
+/* Writes why the certificates alone do not authenticate this connection. */
 static void explain_certificates(const struct handshake *h, char to[ENV_REFUSAL_MAX])
 {
     struct side_name own = name_of(h, true), other = name_of(h, false);
@@ -387,7 +389,8 @@ static void explain_certificates(const struct handshake *h, char to[ENV_REFUSAL_
     }
 }
 
-/* What the other side has shown, and whether that or the secret can prove its identity. */
+/* Checks the other side's certificate, and that either the certificates or a secret can prove its
+ * identity. */
 static int check_certificate(const struct handshake *h, struct error *e)
 {
     struct side_name own = name_of(h, true);
@@ -414,11 +417,11 @@ static bool proves_nothing(const uint8_t *mac)
     return memcmp(mac, nothing, sizeof nothing) == 0;
 }
 
-/* The other side's MAC, in ROLE, then its identity. */
+/* Checks the MAC of the other side, which has ROLE, and then its identity. */
 static int authenticate(struct handshake *h, enum handshake_role role, const uint8_t *mac, struct buf *out,
                         struct error *e)
 {
-    bool right;
+    bool is_valid;
 
     TRY(check_certificate(h, e));
     if (!h->mutual && proves_nothing(mac)) {
@@ -427,10 +430,10 @@ static int authenticate(struct handshake *h, enum handshake_role role, const uin
         explain_certificates(h, why);
         return error_set(e, Q_DENIED, "%s has no secret, and %s", name_of(h, false).text, why);
     }
-    if (check_mac(h, role_labels[role], 0, mac, &right, e) != 0) {
-        return in_silence(h, (int)e->code);
+    if (check_mac(h, role_labels[role], 0, mac, &is_valid, e) != 0) {
+        return refuse_silently(h, (int)e->code);
     }
-    if (!right) {
+    if (!is_valid) {
         if (h->guest) {
             return error_set(e, Q_DENIED,
                              "the node that wants to join and the member do not have the same secret");
@@ -452,13 +455,15 @@ static int on_hello(struct handshake *h, struct cursor in, struct buf *out, stru
 {
     uint8_t mac[HANDSHAKE_MAC_BYTES];
     struct buf body;
+
+    assert(h->role == HANDSHAKE_ACCEPTOR);
     TRY(take_hello(h, HANDSHAKE_HELLO, in, e));
     make_hello(h, h->other.id);
     if (next_secret(h) != NULL) {
         h->secret = *next_secret(h) % h->self->secrets->count;
     }
     if (make_mac(h, role_labels[HANDSHAKE_ACCEPTOR], 0, mac, e) != 0) {
-        return in_silence(h, (int)e->code);
+        return refuse_silently(h, (int)e->code);
     }
     buf_init(&body, HANDSHAKE_READ_MAX);
     buf_put_blob(&body, h->hello[h->role], h->hello_len[h->role]);
@@ -474,17 +479,15 @@ static int on_answer(struct handshake *h, struct cursor in, struct buf *out, str
     struct buf body;
     struct cursor hello = cursor_blob(&in);
     const uint8_t *mac = cursor_bytes(&in, HANDSHAKE_MAC_BYTES);
-    int rc;
 
+    assert(h->role == HANDSHAKE_DIALLER);
     if (in.bad || cursor_left(&in) != 0) {
-        return malformed(h, HANDSHAKE_ANSWER, e);
+        return refuse_malformed(h, HANDSHAKE_ANSWER, e);
     }
-    if ((rc = take_hello(h, HANDSHAKE_ANSWER, hello, e)) != 0 ||
-        (rc = authenticate(h, HANDSHAKE_ACCEPTOR, mac, out, e)) != 0) {
-        return rc;
-    }
+    TRY(take_hello(h, HANDSHAKE_ANSWER, hello, e));
+    TRY(authenticate(h, HANDSHAKE_ACCEPTOR, mac, out, e));
     if (make_mac(h, role_labels[HANDSHAKE_DIALLER], 0, proof, e) != 0) {
-        return in_silence(h, (int)e->code);
+        return refuse_silently(h, (int)e->code);
     }
     buf_init(&body, HANDSHAKE_READ_MAX);
     buf_put_bytes(&body, proof, sizeof proof);
@@ -495,6 +498,7 @@ static int on_answer(struct handshake *h, struct cursor in, struct buf *out, str
 
 static void handshake_finish(struct handshake *h)
 {
+    assert(h->state == HANDSHAKE_GOING);
     h->state = HANDSHAKE_DONE;
     if (!h->guest && !h->self->closing) {
         h->self->met(h->self->ctx, h->other.id, &h->other.life);
@@ -505,14 +509,12 @@ static int on_proof(struct handshake *h, struct cursor in, struct buf *out, stru
 {
     struct buf nothing = {.len = 0};
     const uint8_t *mac = cursor_bytes(&in, HANDSHAKE_MAC_BYTES);
-    int rc;
 
+    assert(h->role == HANDSHAKE_ACCEPTOR);
     if (in.bad || cursor_left(&in) != 0) {
-        return malformed(h, HANDSHAKE_PROOF, e);
+        return refuse_malformed(h, HANDSHAKE_PROOF, e);
     }
-    if ((rc = authenticate(h, HANDSHAKE_DIALLER, mac, out, e)) != 0) {
-        return rc;
-    }
+    TRY(authenticate(h, HANDSHAKE_DIALLER, mac, out, e));
     put_message(out, HANDSHAKE_WELCOME, &nothing);
     handshake_finish(h);
     return 0;
@@ -527,7 +529,7 @@ static int on_refused(struct handshake *h, struct cursor in, struct error *e)
     char clean[ERROR_TEXT_MAX];
 
     if (in.bad || cursor_left(&in) != 0 || n >= sizeof clean || code == Q_OK || code >= Q_CODES) {
-        return malformed(h, HANDSHAKE_REFUSED, e);
+        return refuse_malformed(h, HANDSHAKE_REFUSED, e);
     }
     for (size_t i = 0; i < n; i++) {
         clean[i] = text.p[i] >= ' ' && text.p[i] <= '~' ? (char)text.p[i] : '?';
@@ -537,7 +539,7 @@ static int on_refused(struct handshake *h, struct cursor in, struct error *e)
     if (h->expected == HANDSHAKE_PROOF && code == Q_DENIED && next_secret(h) != NULL) {
         *next_secret(h) = (uint8_t)((h->secret + 1) % h->self->secrets->count);
     }
-    if (code == Q_DENIED && h->protection.refusal[0] != '\0') { /* which the other side may not know */
+    if (code == Q_DENIED && h->protection.refusal[0] != '\0') { /* the other side may not know this cause */
         return error_set(e, Q_DENIED, "refused by the other side: %s (%s)", clean, h->protection.refusal);
     }
     return error_set(e, (enum error_code)code, "refused by the other side: %s", clean);
@@ -547,20 +549,20 @@ static int on_removed(struct handshake *h, struct cursor in, struct error *e)
 {
     uint64_t index = cursor_u64(&in);
     const uint8_t *mac = cursor_bytes(&in, HANDSHAKE_MAC_BYTES);
-    bool right;
+    bool is_valid;
 
     /* Before both hellos are known, neither side can have proved anything. */
     if (in.bad || cursor_left(&in) != 0 || index == 0 || h->guest || h->other.id == 0) {
-        return malformed(h, HANDSHAKE_REMOVED, e);
+        return refuse_malformed(h, HANDSHAKE_REMOVED, e);
     }
-    if (check_mac(h, removed_label, index, mac, &right, e) != 0) {
-        return in_silence(h, (int)e->code);
+    if (check_mac(h, removed_label, index, mac, &is_valid, e) != 0) {
+        return refuse_silently(h, (int)e->code);
     }
-    if (!right) {
-        return in_silence(h, error_set(e, Q_DENIED,
-                                       "a peer that claims to be node %" PRIu64 " said that node %" PRIu64
-                                       " was removed, and could not prove it",
-                                       h->other.id, h->self->id));
+    if (!is_valid) {
+        return refuse_silently(h, error_set(e, Q_DENIED,
+                                            "a peer that claims to be node %" PRIu64
+                                            " said that node %" PRIu64 " was removed, and could not prove it",
+                                            h->other.id, h->self->id));
     }
     h->state = HANDSHAKE_REFUSED_THERE;
     error_set(e, Q_DENIED,
@@ -576,10 +578,10 @@ static int take_message(struct handshake *h, const struct frame *f, struct buf *
 
     if ((f->flags & FRAME_CONTROL) == 0 ||
         (f->type != h->expected && f->type != HANDSHAKE_REFUSED && f->type != HANDSHAKE_REMOVED)) {
-        return in_silence(h,
-                          error_set(e, Q_CORRUPT, "%s was expected, but a %s frame of type %u came",
-                                    type_names[h->expected],
-                                    (f->flags & FRAME_CONTROL) != 0 ? "control" : "data", (unsigned)f->type));
+        return refuse_silently(h, error_set(e, Q_CORRUPT, "%s was expected, but a %s frame of type %u came",
+                                            type_names[h->expected],
+                                            (f->flags & FRAME_CONTROL) != 0 ? "control" : "data",
+                                            (unsigned)f->type));
     }
     switch ((enum handshake_type)f->type) {
     case HANDSHAKE_HELLO: return on_hello(h, in, out, e);
@@ -587,7 +589,7 @@ static int take_message(struct handshake *h, const struct frame *f, struct buf *
     case HANDSHAKE_PROOF: return on_proof(h, in, out, e);
     case HANDSHAKE_WELCOME:
         if (f->len != 0) {
-            return malformed(h, HANDSHAKE_WELCOME, e);
+            return refuse_malformed(h, HANDSHAKE_WELCOME, e);
         }
         handshake_finish(h);
         return 0;
@@ -604,11 +606,11 @@ int handshake_receive(struct handshake *h, const struct frame *f, struct buf *ou
     struct buf body;
 
     assert(h->state == HANDSHAKE_GOING);
-    int rc = take_message(h, f, out, e);
-    if (rc == 0 && buf_check(out, "a handshake message", e) != 0) {
-        rc = in_silence(h, (int)e->code);
+    int rv = take_message(h, f, out, e);
+    if (rv == 0 && buf_check(out, "a handshake message", e) != 0) {
+        rv = refuse_silently(h, (int)e->code);
     }
-    if (rc != 0 && h->state != HANDSHAKE_REFUSED_THERE) {
+    if (rv != 0 && h->state != HANDSHAKE_REFUSED_THERE) {
         h->state = HANDSHAKE_REFUSED_HERE;
         if (!h->silent) {
             buf_init(&body, HANDSHAKE_READ_MAX);
@@ -617,5 +619,5 @@ int handshake_receive(struct handshake *h, const struct frame *f, struct buf *ou
             put_message(out, HANDSHAKE_REFUSED, &body);
         }
     }
-    return rc;
+    return rv;
 }

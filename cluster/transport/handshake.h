@@ -23,9 +23,9 @@
  *   MAC = HMAC-SHA256(secret, {u32 length, role}, {u32 length, hello of the dialler},
  *                             {u32 length, hello of the acceptor}, u64 index)
  *
- * where role is "quorate acceptor", "quorate dialler" or "quorate removed", and index is 0 but in REMOVED.
+ * where role is "quorate acceptor", "quorate dialler" or "quorate removed", and index is 0 except in REMOVED.
  * The fresh nonces of both sides make a recorded MAC useless later, the role makes a reflected one useless at
- * once, and all that a hello says is covered.
+ * once, and the MAC covers both hellos completely.
  *
  * If the other side remembers this node in a later state, this node's disk is an old copy, and it stops at
  * once (check). The other side records this node's state only after the handshake (met), so an old copy
@@ -45,14 +45,15 @@
  * Two secrets. While the secret of a cluster is changed, a node knows the old one and the new one. It accepts
  * a proof with either. An acceptor proves its secret first, so it cannot know which one the dialler has: it
  * begins with its first one, and when the dialler refuses that, it takes the next one at the next attempt. A
- * dialler answers with the secret that the acceptor has proved. So a node that knows one of them alone, also
- * one of an older version, is met after a few attempts at most.
+ * dialler answers with the secret that the acceptor has proved. So a node that knows only one of the secrets,
+ * even with an older release, connects after a few attempts.
  *
- * A node that finds another version in a hello reads no further, says which one it speaks and refuses.
+ * A node that finds another version in a hello reads no further, and refuses with an error that names its own
+ * version.
  *
- * Every refusal is one sentence that names what was expected and what came. The other side is told it when
- * it reveals nothing but version, cluster and ids, or that the secrets differ, or when the other side has
- * proved to know the secret. Bytes that are no message of the handshake get no answer.
+ * Every refusal is one sentence that names the expected and the received value. It is sent to the other side
+ * if that side has proved the secret, or if it reveals only version, cluster, ids, or that the secrets
+ * differ. Bytes that are not a handshake message get no answer.
  *
  * An encrypted connection has a binding, 32 bytes that only its two ends know. The key of its MACs is
  * HMAC-SHA256(secret, binding) instead of the secret, so a man in the middle, whose two connections have
@@ -60,7 +61,7 @@
  *
  * A node that can encrypt, on a connection that is plain, ends its nonce with HANDSHAKE_COULD_ENCRYPT. If
  * both do, TLS was prevented, by an accident or by an attacker: the connection is refused, and the next one
- * begins with TLS again. So only nodes of older releases are talked to without it.
+ * begins with TLS again. So only connections to older releases stay plain.
  *
  * Certificates. On an encrypted connection whose certificates are those of a CA, each side compares the other
  * one's (node_identity.h) with its own, for the cluster, and with the hello, for the id. A node that accepts
@@ -69,9 +70,9 @@
  * demands certificates refuses those that it does not accept. An acceptor answers in any case, so that a
  * command can ask which nodes run; if it can prove nothing, its MAC is all zeros.
  *
- * What it does not do: without encryption the MAC proves which node opened the connection, not which wrote
- * the later bytes. An acceptor's MAC can be had by any process that reaches the port, so the secret must be
- * random, not a word. */
+ * Limits: without encryption the MAC proves which node opened the connection, not which node wrote the later
+ * bytes. Any process that reaches the port can obtain an acceptor's MAC, so the secret must be random, not a
+ * word. */
 #ifndef QUORATE_CLUSTER_TRANSPORT_HANDSHAKE_H
 #define QUORATE_CLUSTER_TRANSPORT_HANDSHAKE_H
 
@@ -83,13 +84,14 @@ enum {
     HANDSHAKE_NONCE_BYTES = HELLO_NONCE_BYTES,
     HANDSHAKE_MAC_BYTES = 32,
     HANDSHAKE_NEXT = 64,
-    HANDSHAKE_READ_MAX = 1536, /* bytes that one side may send before it is done */
+    HANDSHAKE_READ_MAX = 1536, /* bytes that one side may send before the handshake is done */
 };
 
-/* The last 8 bytes of such a nonce: "can TLS\n". Another nonce ends so once in 2^64 times. */
+/* The last 8 bytes of the nonce of a node that could encrypt a plain connection: "can TLS\n". A random nonce
+ * has this ending once in 2^64 times. */
 #define HANDSHAKE_COULD_ENCRYPT UINT64_C(0x0a534c54206e6163)
 
-/* The same on an encrypted one: "cert ok\n". */
+/* The last 8 bytes of the nonce of a node that accepts the other side's certificate: "cert ok\n". */
 #define HANDSHAKE_ACCEPTED UINT64_C(0x0a6b6f2074726563)
 
 /* Types of the control frames of a connection. */
@@ -112,7 +114,7 @@ enum handshake_state {
     HANDSHAKE_REFUSED_THERE, /* the other side refused */
 };
 
-/* Part of the error with which a dialler refuses another node than the one that it wants. */
+/* Part of the error text with which a dialler refuses a node other than the wanted one. */
 #define HANDSHAKE_MEETS_ANOTHER " there, but meets node "
 
 struct handshake {
@@ -120,28 +122,28 @@ struct handshake {
     enum handshake_role role;
     enum handshake_state state;
     enum handshake_type expected; /* the next message */
-    bool silent;                  /* the other side is not told why it is refused */
+    bool silent;                  /* true if the refusal is not sent to the other side */
     uint64_t wanted;              /* dialler: the node that it wants to reach */
     uint8_t nonce[HANDSHAKE_NONCE_BYTES];
     uint8_t hello[2][HELLO_MAX]; /* by enum handshake_role */
     size_t hello_len[2];
     struct env_protection protection; /* of the connection */
-    bool could_encrypt;               /* the other side, on a plain connection */
-    uint64_t certified;               /* the node that its certificate is for; 0: it is not accepted */
-    bool mutual;                      /* both accept the other's certificate: no secret is needed */
-    bool guest;                       /* one of the two is a guest */
-    unsigned secret;                  /* number of the one that is proved */
-    struct hello other; /* what the other side says of itself; an id of 0: nothing yet. True only in
-                           HANDSHAKE_DONE */
+    bool could_encrypt;               /* true if the other side could encrypt this plain connection */
+    uint64_t certified;               /* node id in the other side's certificate; 0: not accepted */
+    bool mutual;                      /* true if both accept the other's certificate: no secret is needed */
+    bool guest;                       /* true if either side is a guest */
+    unsigned secret;                  /* index of the secret that is proved */
+    /* The other side's hello; id 0: none yet, or a guest's. It is authenticated only in HANDSHAKE_DONE. */
+    struct hello other;
 };
 
-/* WANTED is the id that a dialler wants to reach; not looked at for an acceptor. NONCE is fresh random
- * bytes, copied. SELF is kept. No memory is taken. */
+/* WANTED is the id that a dialler wants to reach; an acceptor ignores it. NONCE is fresh random bytes,
+ * copied. SELF is kept. Allocates no memory. */
 void handshake_init(struct handshake *h, const struct peers_self *self, enum handshake_role role,
                     uint64_t wanted, const uint8_t nonce[HANDSHAKE_NONCE_BYTES]);
 
-/* Once, before the first message is made or received. Without it the connection is plain and cannot be
- * anything else. */
+/* Call it once, before the first message is sent or received. Without this call the connection counts as
+ * plain, and as unable to encrypt. */
 void handshake_protect(struct handshake *h, const struct env_protection *protection);
 
 /* Dialler: appends the first message to OUT. Failure is sticky in OUT. */
@@ -149,10 +151,10 @@ void handshake_start(struct handshake *h, struct buf *out);
 
 /* Takes a frame while the state is HANDSHAKE_GOING, and appends the frame that answers it, if any, to OUT.
  * 0: the state is HANDSHAKE_GOING or HANDSHAKE_DONE. Otherwise it is one of the refused ones, E says why,
- * and OUT may hold what the other side is to be told before the connection is closed.
- * E is not NULL. Errors: Q_MISMATCH (version, cluster, ids), Q_DENIED (the secrets differ), what admit says,
- * Q_CORRUPT (not a message of the handshake), Q_NOMEM, and any code that the other side refused with. A node
- * that was removed gets Q_DENIED, on both sides. */
+ * and OUT may hold a refusal to send before the connection is closed. E is not NULL. Errors: Q_MISMATCH
+ * (version, cluster, ids), Q_DENIED (the secrets differ), those of admit(), Q_CORRUPT (not a message of the
+ * handshake), Q_NOMEM, and any code that the other side refused with. A node that was removed gets Q_DENIED,
+ * on both sides. */
 int handshake_receive(struct handshake *h, const struct frame *f, struct buf *out, struct error *e);
 
 #endif

@@ -1,19 +1,19 @@
-/* hello: what each of two nodes says of itself at the beginning of a connection. It does not know which node
- * is believed, nor what comes next (handshake.h).
+/* hello: the message in which each of two nodes identifies itself at the start of a connection. handshake.h
+ * authenticates it.
  *
  * Little-endian:
  *
  *   u32 magic 0x50525551 ("QURP"), u16 protocol version,
  *   16 bytes cluster id, u64 sender's node id, u64 wanted node id, u64 sender's incarnation,
- *   the sender's life: u64 boots, u32 mark, u64 term, u64 index, u64 term of that entry,
- *   what it remembers of the receiver's: u64 incarnation (0: nothing), and the same five,
+ *   the sender's state: u64 boots, u32 mark, u64 term, u64 index, u64 term of that entry,
+ *   the receiver's, as the sender remembers it: u64 incarnation (0: nothing), and the same five,
  *   32 bytes nonce, {u32 length, bytes} URL of the sender's HTTP port,
  *   {u32 length, bytes} address at which the sender's peers reach it
  *
- * A guest's, and the one that answers it, is all zeros and empty but for magic, version and nonce.
+ * In a guest's hello, and in the answer to it, all fields except magic, version and nonce are zero or empty.
  *
  * Magic and version keep their place in all versions; a node that finds another version reads no further.
- * Version 1 had no lives, version 2 no peer address and no guests. */
+ * Version 1 had no node states, version 2 no peer address and no guests. */
 #ifndef QUORATE_CLUSTER_TRANSPORT_HELLO_H
 #define QUORATE_CLUSTER_TRANSPORT_HELLO_H
 
@@ -32,24 +32,24 @@ enum {
 struct hello {
     uint8_t cluster_id[CLUSTER_ID_BYTES];
     uint64_t id, wanted;
-    struct meta_peer life, seen; /* the sender's own, and what it remembers of the receiver's */
+    struct meta_peer life, seen; /* the sender's state, and the receiver's as the sender remembers it */
     uint8_t nonce[HELLO_NONCE_BYTES];
     char api_address[PEERS_ADDRESS_MAX + 1], address[PEERS_ADDRESS_MAX + 1];
 };
 
-/* A URL or host:port that may be passed on: printable ASCII without blanks, at most PEERS_ADDRESS_MAX bytes;
- * may be empty. */
+/* True for a URL or host:port that may be sent to other nodes: printable ASCII without blanks, at most
+ * PEERS_ADDRESS_MAX bytes; may be empty. */
 bool hello_address_ok(const char *address, size_t n);
 
-/* Reads one, with its length before it. One that may not be passed on makes IN bad. */
+/* Reads an address with its length prefix. An address that fails hello_address_ok() makes IN bad. */
 void hello_get_address(struct cursor *in, char ret_address[PEERS_ADDRESS_MAX + 1]);
 
-/* Whether it is a guest's: nothing but the secret counts then. */
+/* True for the hello of a guest, of which only the secret is checked. */
 bool hello_is_guest(const struct hello *h);
 
-/* Both addresses pass hello_address_ok(). Returns the length. */
+/* Encodes H, whose two addresses must pass hello_address_ok(). Returns the length. */
 size_t hello_write(const struct hello *h, uint8_t ret_bytes[HELLO_MAX]);
-/* All of the N bytes. Errors: Q_MISMATCH (another version), Q_CORRUPT. */
+/* Decodes exactly N bytes. Errors: Q_MISMATCH (another version), Q_CORRUPT. */
 int hello_read(const void *p, size_t n, struct hello *ret_hello, struct error *e);
 
 #endif

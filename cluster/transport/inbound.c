@@ -10,18 +10,18 @@
 
 enum { INBOUND_MAGIC = 0x1b0a0d01 };
 
-/* Answers that the dialler does not read are not piled up. */
+/* No further PONG is sent while this many bytes are unsent. */
 enum { UNREAD_PONGS_MAX = 64 * FRAME_HEADER_BYTES };
 
 struct inbound {
     OBJECT_MAGIC;
     struct peers *peers;
     struct list link;
-    struct peer *member; /* NULL until authenticated, for a guest, and when it is gone */
-    uint64_t guest;      /* its number until it is answered; 0: none */
-    bool asked;          /* the guest has */
-    bool heard;          /* a frame of the member has come */
-    uint64_t pong_ms;    /* when it got its last PONG */
+    struct peer *member; /* NULL until authenticated, for a guest, and after the member was removed */
+    uint64_t guest;      /* the guest's number until it is answered; else 0 */
+    bool has_asked;      /* true if the guest has sent its JOIN */
+    bool has_received;   /* true if a frame from the member has arrived */
+    uint64_t pong_ms;    /* when the last PONG was sent */
     struct session session;
 };
 
@@ -41,34 +41,35 @@ static void pong(struct inbound *i)
     }
 }
 
-/* But for BUT. */
-static void close_of(const struct peer *member, const struct inbound *but)
+/* Closes the connections from MEMBER, other than EXCEPT. */
+static void close_connections_of(const struct peer *member, const struct inbound *except)
 {
     LIST_EACH (&member->peers->inbounds, item) {
         struct inbound *i = CONTAINER_OF(item, struct inbound, link);
-        if (i->member == member && i != but) {
+        if (i->member == member && i != except) {
             i->member = NULL;
             session_close(&i->session);
         }
     }
 }
 
-static void inbound_answer(struct inbound *i, const struct join_answer *with)
+static void inbound_answer(struct inbound *i, const struct join_answer *answer)
 {
     struct buf body;
 
     buf_init(&body, JOIN_ANSWER_BYTES_MAX);
-    join_answer_put(&body, with);
+    join_answer_put(&body, answer);
     i->guest = 0;
     session_say(&i->session, SESSION_JOINED, &body, true);
 }
 
-static void welcome_guest(struct inbound *newest)
+static void admit_guest(struct inbound *newest)
 {
     struct peers *peers = newest->peers;
     struct join_answer busy = {.count = 0};
     unsigned guests = 0;
 
+    assert(newest->guest == 0);
     transport_count(peers, TRANSPORT_GUESTS, 1);
     newest->guest = ++peers->last_guest;
     LIST_EACH (&peers->inbounds, item) {
@@ -85,27 +86,27 @@ static int check_asked_id(const struct inbound *i, const struct join_ask *ask, s
 {
     uint64_t certified = i->session.handshake.certified;
 
-    return certified == 0 || ask->incarnation == 0 || ask->id == certified
-               ? 0
-               : error_set(e, Q_DENIED,
-                           "the new node has the certificate of node %" PRIu64
-                           " and asks for the id %" PRIu64,
-                           certified, ask->id);
+    if (certified == 0 || ask->incarnation == 0 || ask->id == certified) {
+        return 0;
+    }
+    return error_set(e, Q_DENIED,
+                     "the new node has the certificate of node %" PRIu64 " and asks for the id %" PRIu64,
+                     certified, ask->id);
 }
 
-/* One question is heard, and nothing else. */
-static void hear_guest(struct inbound *i, const struct frame *f)
+/* A guest may send one JOIN, and no other frame. */
+static void on_guest_frame(struct inbound *i, const struct frame *f)
 {
     struct peers *peers = i->peers;
     struct join_ask ask;
     struct error e;
 
-    if (f->flags != FRAME_CONTROL || f->type != SESSION_JOIN || i->asked) {
+    if (f->flags != FRAME_CONTROL || f->type != SESSION_JOIN || i->has_asked) {
         session_stray_frame(&i->session, f);
     } else if (join_ask_get(f->body, f->len, &ask, &e) != 0) {
         session_bad_frame(&i->session, &e);
     } else {
-        i->asked = true;
+        i->has_asked = true;
         if (check_asked_id(i, &ask, &e) != 0) {
             inbound_answer(i, &(struct join_answer){.error = e});
             return;
@@ -119,25 +120,26 @@ static void on_ready(void *owner)
     struct inbound *i = CAST(struct inbound, owner, INBOUND_MAGIC);
     struct peers *peers = i->peers;
 
+    assert(i->member == NULL);
     if (i->session.handshake.guest) {
-        welcome_guest(i);
+        admit_guest(i);
         return;
     }
     i->member = transport_member(peers, i->session.handshake.other.id);
-    if (i->member == NULL) { /* gone during its handshake */
+    if (i->member == NULL) { /* it was removed during its handshake */
         session_close(&i->session);
         return;
     }
-    close_of(i->member, i);
+    close_connections_of(i->member, i);
     i->pong_ms = env_now_ms(peers->env);
-    bool news = peer_heard(i->member, &i->session.handshake);
+    bool has_moved = peer_record_handshake(i->member, &i->session.handshake);
     transport_count(peers, TRANSPORT_UP_ACCEPTED, 1);
-    if (news) {
+    if (has_moved) {
         peer_redial(i->member, false);
     } else {
         peer_dial(i->member); /* a member that reaches us can probably be reached */
     }
-    peer_tell_moved(i->member);
+    peer_notify_moved(i->member);
 }
 
 static void on_frame(void *owner, const struct frame *f)
@@ -146,11 +148,11 @@ static void on_frame(void *owner, const struct frame *f)
     struct peers *peers = i->peers;
 
     if (i->session.handshake.guest) {
-        hear_guest(i, f);
+        on_guest_frame(i, f);
         return;
     }
-    if (!i->heard) {
-        i->heard = true;
+    if (!i->has_received) {
+        i->has_received = true;
         peers->config.reconnected(peers->self.ctx, i->member->id);
         if (i->member == NULL || peers->self.closing) {
             return;
@@ -167,7 +169,8 @@ static void on_frame(void *owner, const struct frame *f)
     }
 }
 
-/* A frame may take longer to come than the dialler waits for an answer to its ping behind it. */
+/* A PING can be queued behind a large frame for longer than the dialler waits. So a PONG is also sent while
+ * bytes arrive. */
 static void on_progress(void *owner)
 {
     struct inbound *i = CAST(struct inbound, owner, INBOUND_MAGIC);
@@ -237,26 +240,27 @@ void inbounds_accept(struct peers *peers, struct env_conn *conn)
 
 void inbounds_leave(const struct peer *m)
 {
-    close_of(m, NULL);
+    close_connections_of(m, NULL);
 }
 
 void inbounds_keep_secrets(struct peers *peers, const unsigned now[PEERS_SECRETS_MAX])
 {
     LIST_EACH (&peers->inbounds, item) {
         struct inbound *i = CONTAINER_OF(item, struct inbound, link);
-        bool ends = i->session.state == SESSION_LINGERING; /* its last words are still to be read */
-        if (!ends && !session_keeps_secret(&i->session, now)) {
+        bool is_lingering =
+            i->session.state == SESSION_LINGERING; /* its last frame is still being delivered */
+        if (!is_lingering && !session_keeps_secret(&i->session, now)) {
             session_close(&i->session);
         }
     }
 }
 
-void inbounds_answer_guest(struct peers *peers, uint64_t guest, const struct join_answer *with)
+void inbounds_answer_guest(struct peers *peers, uint64_t guest, const struct join_answer *answer)
 {
     LIST_EACH (&peers->inbounds, item) {
         struct inbound *i = CONTAINER_OF(item, struct inbound, link);
         if (i->guest == guest) {
-            inbound_answer(i, with);
+            inbound_answer(i, answer);
             return;
         }
     }

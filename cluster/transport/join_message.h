@@ -1,24 +1,23 @@
-/* join_message: what a node that wants to join says, and what it is answered.
+/* join_message: the request of a node that wants to join, and the answer to it.
  *
  * Both are bodies of control frames on a connection of a guest (handshake.h); little-endian, strings as
  * {u32 length, bytes}:
  *
  *   JOIN     u8 version (1), u64 id, u64 incarnation, u64 id of the member that it replaces, string address,
- *            string "rules=N", the highest rules that it knows (storage/command/batch.h), string cluster's
- *            name,
- *            string semantics
+ *            string "rules=N" with the highest command version that it knows (storage/command/batch.h),
+ *            string cluster's name, string semantics
  *   JOINED   u8 version (1), u16 error code, string text of the error, u64 id, 16 bytes cluster id,
  *            string cluster's name, u32 number of members, and of each
  *            {u64 id, u64 incarnation, u64 changed, u8 state, string address}
  *
- * A node without an incarnation asks to be let in nowhere, needs no address, and only wants to know which
- * cluster this is: it is refused, and a refusal names the cluster, too. If it says which member it replaces,
- * it asks whether that one answers: the refusal has this member's id if it does, and else 0, as has that of a
- * member of an older release.
+ * A JOIN with incarnation 0 only asks which cluster this is, and needs no address. It is refused, and every
+ * refusal names the cluster. If it names a member to replace, it also asks whether that member answers. The
+ * id in the refusal is then that member's id if it answers, and otherwise 0. Older releases always send 0.
  *
- * In place of its rules, a node of the first release says the URL of its HTTP port, which no release reads.
+ * Instead of its command version, a node of the first release sends the URL of its HTTP port, which no
+ * release reads.
  *
- * Every length is checked; a node that finds another version says so. */
+ * Every length is checked; another version is an error. */
 #ifndef QUORATE_CLUSTER_TRANSPORT_JOIN_MESSAGE_H
 #define QUORATE_CLUSTER_TRANSPORT_JOIN_MESSAGE_H
 
@@ -37,35 +36,35 @@ enum {
 
 struct join_ask {
     uint64_t id;          /* 0: any that is free */
-    uint64_t incarnation; /* 0: it only asks whose cluster this is */
+    uint64_t incarnation; /* 0: the node only asks which cluster this is */
     uint64_t replaces;    /* a member that is to leave; 0: none */
     char address[PEERS_ADDRESS_MAX + 1], command_version[PEERS_ADDRESS_MAX + 1];
     char cluster_name[JOIN_NAME_MAX + 1], semantics[JOIN_SEMANTICS_MAX + 1];
 };
 
-/* With an error, nothing but that and the cluster's id and name counts, and ID as above. */
+/* With an error, only ERROR, the cluster's id and name, and ID (see above) are valid. */
 struct join_answer {
-    struct error error; /* Q_OK: it is a member */
+    struct error error; /* Q_OK: the node is a member */
     uint64_t id;
     uint8_t cluster_id[CLUSTER_ID_BYTES];
     char cluster_name[JOIN_NAME_MAX + 1];
-    unsigned count; /* of the members, the new one among them */
+    unsigned count; /* number of members, including the new one */
     struct member members[PEERS_MAX];
 };
 
 void join_ask_set_command_version(struct join_ask *ask, uint8_t command_version);
-uint8_t join_ask_command_version(
-    const struct join_ask *ask); /* COMMAND_VERSION_0 for a node of the first release */
+/* Returns COMMAND_VERSION_0 for a node of the first release. */
+uint8_t join_ask_command_version(const struct join_ask *ask);
 
-/* Bodies, appended to OUT; failure is sticky in it. */
+/* Append a body to OUT. Failure is sticky in OUT. */
 void join_ask_put(struct buf *out, const struct join_ask *ask);
 void join_answer_put(struct buf *out, const struct join_answer *answer);
 
-/* The N bytes of a body. Errors: Q_MISMATCH (another version), Q_CORRUPT. */
+/* Decode a body of N bytes. Errors: Q_MISMATCH (another version), Q_CORRUPT. */
 int join_ask_get(const void *p, size_t n, struct join_ask *ret_ask, struct error *e);
 int join_answer_get(const void *p, size_t n, struct join_answer *ret_answer, struct error *e);
 
-/* One member, as the file of members has it, too. What is not valid makes C bad. */
+/* Encode and decode one member; the file DIR/members uses the same layout. An invalid member makes C bad. */
 void join_member_put(struct buf *out, const struct member *m);
 void join_member_get(struct cursor *c, struct member *ret_member);
 

@@ -5,7 +5,7 @@
 
 enum { DIGITS_MAX = 18 };
 
-/* It ends up in logs. */
+/* True if TEXT is not empty, and safe to write into a log line. */
 static bool is_word(const char *text, size_t n)
 {
     for (size_t i = 0; i < n; i++) {

@@ -16,8 +16,7 @@ struct node_identity {
     uint64_t id; /* from 1 */
 };
 
-/* False: TEXT is no such name, or CLUSTER has blanks, quotes or
- * characters that are not ASCII. */
+/* Returns false if TEXT is not such a name, or if CLUSTER has blanks, quotes or non-ASCII characters. */
 bool node_identity_read(const char *text, struct node_identity *ret_identity);
 bool node_identity_same_cluster(const struct node_identity *a, const struct node_identity *b);
 

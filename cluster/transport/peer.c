@@ -1,5 +1,6 @@
 #include "cluster/transport/peer.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +18,7 @@ static void dial_later(struct peer *p)
     uint64_t half_us = (uint64_t)p->delay_ms * 500;
     uint32_t random;
 
+    assert(p->session.state == SESSION_NONE);
     env_random(p->peers->env, &random, sizeof random);
     start_timer(p, half_us + random % (half_us + 1));
     p->delay_ms = p->delay_ms * 2 < PEER_DELAY_MAX_MS ? p->delay_ms * 2 : PEER_DELAY_MAX_MS;
@@ -27,33 +29,33 @@ bool peer_up(const struct peer *p)
     return p->session.state == SESSION_READY;
 }
 
-bool peer_heard(struct peer *p, const struct handshake *h)
+bool peer_record_handshake(struct peer *p, const struct handshake *h)
 {
-    const char *told = strcmp(h->other.address, p->address) != 0 ? h->other.address : "";
-    bool news = told[0] != '\0' && strcmp(told, p->told) != 0;
+    const char *address = strcmp(h->other.address, p->address) != 0 ? h->other.address : "";
+    bool is_new = address[0] != '\0' && strcmp(address, p->reported_address) != 0;
 
     memcpy(p->api_address, h->other.api_address, sizeof p->api_address);
-    snprintf(p->told, sizeof p->told, "%s", told);
+    snprintf(p->reported_address, sizeof p->reported_address, "%s", address);
     p->refusal[0] = '\0';
-    return news;
+    return is_new;
 }
 
-void peer_tell_moved(const struct peer *p)
+void peer_notify_moved(const struct peer *p)
 {
-    char told[PEERS_ADDRESS_MAX + 1]; /* the owner may change the member's */
+    char reported_address[PEERS_ADDRESS_MAX + 1]; /* a copy, because the callback may change P */
 
-    if (p->told[0] != '\0' && !p->gone && !p->peers->self.closing) {
-        memcpy(told, p->told, sizeof told);
-        p->peers->config.moved(p->peers->self.ctx, p->id, told);
+    if (p->reported_address[0] != '\0' && !p->gone && !p->peers->self.closing) {
+        memcpy(reported_address, p->reported_address, sizeof reported_address);
+        p->peers->config.moved(p->peers->self.ctx, p->id, reported_address);
     }
 }
 
 static unsigned first_place(const struct peer *p)
 {
-    return p->told[0] != '\0' ? PEER_AT_TOLD : PEER_AT_KNOWN;
+    return p->reported_address[0] != '\0' ? PEER_AT_REPORTED : PEER_AT_KNOWN;
 }
 
-/* It was not reached at p->place. */
+/* Returns the place to dial after an attempt at p->place has failed. */
 static unsigned next_place(const struct peer *p)
 {
     const struct peers *peers = p->peers;
@@ -89,7 +91,7 @@ static void ping(struct peer *p)
     start_timer(p, PEER_PING_US);
 }
 
-/* With N 1 or -1. */
+/* Adds N, which is 1 or -1, to the gauges of connected members. */
 static void count_connected(struct peer *p, int n)
 {
     struct metric *metrics = p->peers->metrics;
@@ -104,17 +106,17 @@ static void on_ready(void *owner)
     struct peer *p = CAST(struct peer, owner, PEER_MAGIC);
 
     p->delay_ms = PEER_DELAY_MIN_MS;
-    peer_heard(p, &p->session.handshake); /* it is reached: where else it may be can wait */
+    peer_record_handshake(p, &p->session.handshake); /* connected, so a new address needs no redial */
     transport_count(p->peers, TRANSPORT_UP_DIALLED, 1);
     count_connected(p, 1);
-    ping(p); /* it hears that it is connected */
+    ping(p); /* the first frame makes the other side call reconnected() */
     p->peers->config.up(p->peers->self.ctx, p->id);
     if (peer_up(p)) {
-        peer_tell_moved(p);
+        peer_notify_moved(p);
     }
 }
 
-/* On a connection that we dialled, nothing but the answer to our pings may come. */
+/* On an outgoing connection, only PONG frames may arrive. */
 static void on_frame(void *owner, const struct frame *f)
 {
     struct peer *p = CAST(struct peer, owner, PEER_MAGIC);
@@ -131,15 +133,16 @@ static void on_drained(void *owner)
     send_waiting(CAST(struct peer, owner, PEER_MAGIC));
 }
 
-/* The last connection to a member that is gone. */
+/* Frees a former member after its last connection has ended. */
 static void peer_end(struct peer *p, bool was_ready)
 {
     struct peers *peers = p->peers;
     uint64_t id = p->id;
-    const struct peer *again = transport_member(peers, id);
+    const struct peer *readded = transport_member(peers, id);
 
+    assert(p->gone);
     peer_free(p);
-    if (was_ready && (again == NULL || !peer_up(again))) {
+    if (was_ready && (readded == NULL || !peer_up(readded))) {
         peers->config.down(peers->self.ctx, id);
     }
 }
@@ -186,7 +189,7 @@ const char *peer_address(const struct peer *p)
     if (p->place >= PEER_ELSEWHERE) {
         return p->peers->config.elsewhere[p->place - PEER_ELSEWHERE];
     }
-    return p->place == PEER_AT_TOLD && p->told[0] != '\0' ? p->told : p->address;
+    return p->place == PEER_AT_REPORTED && p->reported_address[0] != '\0' ? p->reported_address : p->address;
 }
 
 void peer_dial(struct peer *p)
@@ -215,7 +218,7 @@ void peer_redial(struct peer *p, bool close_up)
     peer_dial(p);
 }
 
-static void on_time(void *owner)
+static void on_timer(void *owner)
 {
     struct peer *p = CAST(struct peer, owner, PEER_MAGIC);
 
@@ -243,7 +246,7 @@ int peer_new(struct peers *peers, const struct peers_member *member, struct list
     send_queue_init(&p->send_queue[PEERS_BULK], PEERS_QUEUE_MAX);
     list_init(&p->link);
     list_push(list, &p->link);
-    p->timer = env_timer_new(peers->env, on_time, p);
+    p->timer = env_timer_new(peers->env, on_timer, p);
     return p->timer != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a timer");
 }
 

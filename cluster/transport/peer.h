@@ -1,18 +1,18 @@
-/* peer: our connection to one other member: dialled, kept alive, dialled again, and the frames that wait for
- * it.
+/* peer: the outgoing connection to one other member, and the frames queued for it. This module dials, sends
+ * pings, and dials again after a failure.
  *
  *   WAITING --- the delay is over ---> dialling (session.h) --- handshake done ---> up
  *      ^                                          |                                  |
  *      +----- the delay doubles, up to 1 s -------+---- the delay is 50 ms again ----+
  *
- * A member that says in a handshake that it is somewhere else is dialled there; when that fails, in turn
- * there and where it is known to be; and, as long as no member at all is reached, at the places that the
- * owner has named besides. What waits when the connection breaks is dropped.
+ * If a member reports a new address in a handshake, it is dialled there. If that fails, the reported and the
+ * known address are tried in turn. While no member at all is connected, the addresses in
+ * peers_config.elsewhere are tried too. Queued frames are dropped when the connection breaks.
  *
- * A frame leaves at once when the network holds nothing of ours. Otherwise it gathers in its send queue with
- * those that follow, until a piece (send_queue.h) is full or the network has taken everything; so a burst of
- * small ones leaves in a few pieces, and none waits for a timer. Urgent ones go first, and nothing goes while
- * the network holds PEERS_WINDOW_BYTES.
+ * A frame is sent at once if the connection has no unsent bytes. Otherwise it waits in its send queue until a
+ * piece (send_queue.h) is full or the network has taken all bytes. So a burst of small frames is sent in a
+ * few pieces, and no frame waits for a timer. Urgent frames go first. No frame is sent while the connection
+ * has PEERS_WINDOW_BYTES unsent.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_TRANSPORT_PEER_H
@@ -25,53 +25,55 @@
 enum { PEER_DELAY_MIN_MS = 50, PEER_DELAY_MAX_MS = 1000, PEER_PING_US = 1000000 };
 
 enum peer_place {
-    PEER_AT_TOLD,  /* where it says that it is, if that is somewhere else than */
-    PEER_AT_KNOWN, /* where it is known to be */
-    PEER_ELSEWHERE /* and more: at the first of the other places, the second, ... */
+    PEER_AT_REPORTED, /* the address that the member has reported, if it differs from the known one */
+    PEER_AT_KNOWN,    /* the address in the member list */
+    PEER_ELSEWHERE    /* PEER_ELSEWHERE + i is peers_config.elsewhere[i] */
 };
 
-/* One of the other members, or one that is gone and whose last connection has not ended yet. */
+/* Another member, or a former member whose last connection has not ended yet. */
 struct peer {
     OBJECT_MAGIC;
     struct list link;
     struct peers *peers;
     uint64_t id;
     char address[PEERS_ADDRESS_MAX + 1];
-    char told[PEERS_ADDRESS_MAX + 1]; /* the address that it says is its own, if that is another one; or "" */
-    char api_address[PEERS_ADDRESS_MAX + 1]; /* what it told last */
-    char refusal[ERROR_TEXT_MAX];            /* why the last connection was refused; "": it was not */
+    char reported_address[PEERS_ADDRESS_MAX + 1]; /* from its handshake if it differs from ADDRESS; else "" */
+    char api_address[PEERS_ADDRESS_MAX + 1];      /* from its last handshake */
+    char refusal[ERROR_TEXT_MAX];                 /* why the last connection was refused; "": it was not */
     uint64_t last_received_ms;
     struct transport_reports reports;
     bool gone;
-    struct session session;  /* our connection to it */
+    struct session session;  /* the outgoing connection */
     struct env_timer *timer; /* WAITING: dial; up: ping */
     unsigned delay_ms;
     unsigned place;                  /* enum peer_place: where it is dialled next */
-    bool redial;                     /* at once, when this session has ended */
+    bool redial;                     /* true: dial at once when this session has ended */
     struct send_queue send_queue[2]; /* by enum peers_queue */
 };
 
 /* Adds MEMBER to LIST. Errors: Q_NOMEM. */
 int peer_new(struct peers *peers, const struct peers_member *member, struct list *list, struct error *e);
-/* After its session or the world has ended. Leaves its list. */
+/* Frees P and removes it from its list. Its session must have ended, or the env must not call back any
+ * more. */
 void peer_free(struct peer *p);
 
-/* Dials now if it waits to dial. Also the first time. */
+/* Dials now, unless P has a session or is closed. Also starts the first attempt. */
 void peer_dial(struct peer *p);
-/* The member is somewhere else: dials it there, now. What is up is closed first only if CLOSE_UP. */
+/* Dials again now, starting with the first address. An established connection is closed first if CLOSE_UP is
+ * true; otherwise it stays, and nothing is dialled. */
 void peer_redial(struct peer *p, bool close_up);
-/* Drops what waits and closes; it does not dial again (peers->self.closing is set, or the member is
- * gone). True if there is nothing to wait for. */
+/* Drops the queued frames and closes the connection. P does not dial again, because peers->self.closing or
+ * GONE is set. True if P has no session whose end must be awaited. */
 bool peer_close(struct peer *p);
 
-/* A handshake with it has succeeded, dialled by either side: keeps what it told. True if it says that it is
- * at an address that was not known. */
-bool peer_heard(struct peer *p, const struct handshake *h);
-/* Tells the owner, if it says that it is somewhere else than it is known to be. */
-void peer_tell_moved(const struct peer *p);
+/* Records the addresses from a successful handshake, dialled by either side. True if the member has reported
+ * a peer address that was not known. */
+bool peer_record_handshake(struct peer *p, const struct handshake *h);
+/* Calls moved() if the member has reported an address that differs from the member list. */
+void peer_notify_moved(const struct peer *p);
 
 bool peer_up(const struct peer *p);
-/* Where it is dialled, the next time at the latest. */
+/* Returns the address of the current or the next attempt. */
 const char *peer_address(const struct peer *p);
 /* As peers_send(). */
 bool peer_send(struct peer *p, enum peers_queue queue, uint8_t type, const void *body, size_t n);

@@ -40,7 +40,7 @@ static bool is_member(const void *peers, uint64_t id)
 
 /* ---- this node's identity ---- */
 
-/* Whether COUNT members can be those of one cluster. Errors: Q_INVALID. */
+/* Checks that the COUNT members form a valid list. Errors: Q_INVALID. */
 static int check_members(const struct peers_member *members, unsigned count, struct error *e)
 {
     if (count > PEERS_MAX) {
@@ -78,7 +78,7 @@ static int check_secret(const struct peers_secrets *secrets, bool certificates, 
     return 0;
 }
 
-static int check_told(const char *what, const char *address, struct error *e)
+static int check_own_address(const char *what, const char *address, struct error *e)
 {
     if (!hello_address_ok(address, strlen(address))) {
         return error_set(e, Q_INVALID,
@@ -116,24 +116,23 @@ int transport_init_guest(struct peers *p, struct env *env, bool certificates,
     return 0;
 }
 
-/* Checks C and copies what it says, but for the members. */
+/* Checks C, and copies all of it except the members. */
 static int configure(struct peers *p, const struct peers_config *c, struct error *e)
 {
     const char *own = c->self.address;
-    int rc = check_secret(c->self.secrets, c->self.certificates, e);
 
-    rc = rc == 0 ? check_told("API", c->self.api_address, e) : rc;
-    rc = rc == 0 ? check_members(c->members, c->count, e) : rc;
-    for (unsigned i = 0; i < c->count && rc == 0; i++) {
-        own = c->members[i].id == c->self.id && own == NULL ? c->members[i].address : own;
+    TRY(check_secret(c->self.secrets, c->self.certificates, e));
+    TRY(check_own_address("API", c->self.api_address, e));
+    TRY(check_members(c->members, c->count, e));
+    for (unsigned i = 0; i < c->count && own == NULL; i++) {
+        if (c->members[i].id == c->self.id) {
+            own = c->members[i].address;
+        }
     }
-    if (rc == 0 && own == NULL) {
-        rc = error_set(e, Q_INVALID, "this node's id %" PRIu64 " is not in the member list", c->self.id);
+    if (own == NULL) {
+        return error_set(e, Q_INVALID, "this node's id %" PRIu64 " is not in the member list", c->self.id);
     }
-    rc = rc == 0 ? check_told("advertised", own, e) : rc;
-    if (rc != 0) {
-        return rc;
-    }
+    TRY(check_own_address("advertised", own, e));
     p->config = *c;
     p->self = c->self;
     snprintf(p->api_address, sizeof p->api_address, "%s", c->self.api_address);
@@ -146,7 +145,7 @@ static int configure(struct peers *p, const struct peers_config *c, struct error
     return 0;
 }
 
-/* ---- their life ---- */
+/* ---- opening and closing ---- */
 
 static void free_all(struct list *peers)
 {
@@ -174,11 +173,13 @@ static void on_end(void *owner)
     void (*closed)(void *) = p->closed;
     void *ctx = p->self.ctx;
 
+    assert(p->self.closing);
     peers_free(p);
     closed(ctx);
 }
 
-/* After the last session. The end comes in a round of its own, because this may be inside peers_close(). */
+/* Finishes closing after the last session has ended. It uses a timer, because CLOSED must not be called
+ * inside peers_close(). */
 static void end_if_idle(struct peers *p)
 {
     if (p->self.closing && p->sessions == 0) {
@@ -198,6 +199,21 @@ static void on_accepted(void *owner, struct env_conn *conn)
     inbounds_accept(CAST(struct peers, owner, PEERS_MAGIC), conn);
 }
 
+static int start(struct peers *p, const struct peers_config *config, struct error *e)
+{
+    TRY(configure(p, config, e));
+    p->end = env_timer_new(p->env, on_end, p);
+    if (p->end == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for a timer");
+    }
+    int rv = env_listen(p->env, config->listen, on_accepted, p, &p->listener, e);
+    if (rv != 0) {
+        error_wrap(e, "peers: cannot listen on %s", config->listen);
+        return rv;
+    }
+    return peers_set_members(p, config->members, config->count, e);
+}
+
 int peers_open(const struct peers_config *config, struct peers **ret_peers, struct error *e)
 {
     struct peers *p = malloc(sizeof *p);
@@ -206,17 +222,10 @@ int peers_open(const struct peers_config *config, struct peers **ret_peers, stru
         return error_set(e, Q_NOMEM, "out of memory for the peers");
     }
     init(p, config->env);
-    int rc = configure(p, config, e);
-    if (rc == 0 && (p->end = env_timer_new(p->env, on_end, p)) == NULL) {
-        rc = error_set(e, Q_NOMEM, "out of memory for a timer");
-    }
-    if (rc == 0 && (rc = env_listen(p->env, config->listen, on_accepted, p, &p->listener, e)) != 0) {
-        error_wrap(e, "peers: cannot listen on %s", config->listen);
-    }
-    rc = rc == 0 ? peers_set_members(p, config->members, config->count, e) : rc;
-    if (rc != 0) {
+    int rv = start(p, config, e);
+    if (rv != 0) {
         peers_free(p);
-        return rc;
+        return rv;
     }
     *ret_peers = p;
     return 0;
@@ -250,6 +259,7 @@ static const struct peers_member *peers_find(const struct peers_member *members,
 
 static void peers_leave(struct peer *peer)
 {
+    assert(!peer->gone);
     list_remove(&peer->link);
     list_push(&peer->peers->gone, &peer->link);
     peer->gone = true;
@@ -259,33 +269,35 @@ static void peers_leave(struct peer *peer)
     }
 }
 
-/* What it said of itself counts no more, unless it is the same. */
-static void move(struct peer *peer, const char *address)
+/* Sets a new ADDRESS from the member list, and forgets the address that the member has reported. A connection
+ * that already goes to ADDRESS stays open. */
+static void move_peer(struct peer *peer, const char *address)
 {
-    bool there = strcmp(peer_address(peer), address) == 0;
+    bool is_same_address = strcmp(peer_address(peer), address) == 0;
 
     memcpy(peer->address, address, sizeof peer->address);
-    peer->told[0] = '\0';
-    peer_redial(peer, !there);
+    peer->reported_address[0] = '\0';
+    peer_redial(peer, !is_same_address);
 }
 
 int peers_set_members(struct peers *p, const struct peers_member *members, unsigned count, struct error *e)
 {
     struct list fresh, *link;
-    int rc = 0;
+    int rv = 0;
 
-    if (p->self.closing || (rc = check_members(members, count, e)) != 0) {
-        return rc;
+    if (p->self.closing) {
+        return 0;
     }
+    TRY(check_members(members, count, e));
     list_init(&fresh);
-    for (unsigned i = 0; i < count && rc == 0; i++) {
+    for (unsigned i = 0; i < count && rv == 0; i++) {
         if (members[i].id != p->self.id && transport_member(p, members[i].id) == NULL) {
-            rc = peer_new(p, &members[i], &fresh, e);
+            rv = peer_new(p, &members[i], &fresh, e);
         }
     }
-    if (rc != 0) {
+    if (rv != 0) {
         free_all(&fresh);
-        return rc;
+        return rv;
     }
     LIST_EACH_SAFE (&p->members, item) {
         struct peer *peer = CONTAINER_OF(item, struct peer, link);
@@ -293,7 +305,7 @@ int peers_set_members(struct peers *p, const struct peers_member *members, unsig
         if (now == NULL) {
             peers_leave(peer);
         } else if (strcmp(now->address, peer->address) != 0) {
-            move(peer, now->address);
+            move_peer(peer, now->address);
         }
     }
     while ((link = list_pop(&fresh)) != NULL) {
@@ -305,7 +317,7 @@ int peers_set_members(struct peers *p, const struct peers_member *members, unsig
 
 /* ---- secrets ---- */
 
-/* The number of SECRET among SECRETS. */
+/* Returns the index of SECRET in SECRETS, or TRANSPORT_SECRET_GONE. */
 static unsigned find_secret(const struct peers_secret *secret, const struct peers_secrets *secrets)
 {
     for (unsigned i = 0; i < secrets->count; i++) {
@@ -317,7 +329,7 @@ static unsigned find_secret(const struct peers_secret *secret, const struct peer
     return TRANSPORT_SECRET_GONE;
 }
 
-/* NOW: what the number of each old secret is now; TRANSPORT_SECRET_GONE: it is none. */
+/* NOW maps the index of each old secret to its new index, or to TRANSPORT_SECRET_GONE. */
 static void keep_secrets(struct peers *p, const unsigned now[PEERS_SECRETS_MAX])
 {
     LIST_EACH (&p->members, item) {
@@ -358,6 +370,11 @@ void peers_retry_certificates(struct peers *p)
 
 /* ---- refusals ---- */
 
+static uint64_t doubled_wait_ms(uint64_t wait_ms)
+{
+    return wait_ms < TRANSPORT_REPORT_MAX_MS / 2 ? 2 * wait_ms : TRANSPORT_REPORT_MAX_MS;
+}
+
 void transport_refused(struct peers *p, enum handshake_role role, enum transport_metric by,
                        const char *address, uint64_t id, const struct error *why)
 {
@@ -367,7 +384,7 @@ void transport_refused(struct peers *p, enum handshake_role role, enum transport
     uint64_t now = env_now_ms(p->env);
     uint32_t text = crc32c(0, why->text, strlen(why->text));
     bool same = text == last->text && last->wait_ms != 0;
-    struct error told = *why;
+    struct error report = *why;
 
     transport_count(p, by, 1);
     if (member != NULL) {
@@ -379,15 +396,13 @@ void transport_refused(struct peers *p, enum handshake_role role, enum transport
         return;
     }
     if (same && last->times > 1) {
-        error_set(&told, why->code, "%s (%u times)", why->text, last->times);
+        error_set(&report, why->code, "%s (%u times)", why->text, last->times);
     }
-    last->wait_ms = !same                                         ? TRANSPORT_REPORT_MS
-                    : last->wait_ms < TRANSPORT_REPORT_MAX_MS / 2 ? 2 * last->wait_ms
-                                                                  : TRANSPORT_REPORT_MAX_MS;
+    last->wait_ms = same ? doubled_wait_ms(last->wait_ms) : TRANSPORT_REPORT_MS;
     last->at_ms = now;
     last->text = text;
     last->times = 0;
-    p->config.refused(p->self.ctx, address, id, &told);
+    p->config.refused(p->self.ctx, address, id, &report);
 }
 
 /* ---- sending ---- */
@@ -423,7 +438,9 @@ struct peers_protection peers_protection(const struct peers *p, uint64_t id)
     if (peer != NULL && peer_up(peer)) {
         const struct handshake *h = &peer->session.handshake;
 
-        now.encryption = !h->protection.possible ? "" : h->protection.encrypted ? "tls" : "none";
+        if (h->protection.possible) {
+            now.encryption = h->protection.encrypted ? "tls" : "none";
+        }
         now.proof = h->mutual ? "certificate" : "secret";
         now.refusal = h->protection.refusal;
     }

@@ -15,16 +15,16 @@ enum { SEND_QUEUE_PIECE_BYTES = 64 * 1024 };
 
 struct send_queue {
     struct list pieces;
-    size_t bytes, max; /* waiting, headers too */
+    size_t bytes, max; /* queued bytes, including headers, and their limit */
 };
 
 /* MAX is in bytes. */
 void send_queue_init(struct send_queue *o, size_t max);
-/* Drops what waits; the send queue may be used again. */
+/* Drops all frames. The queue may be used again. */
 void send_queue_clear(struct send_queue *o);
-/* False, and nothing is changed, if it would pass the maximum or memory is short. */
+/* Queues a frame. Returns false, with nothing changed, if the queue would exceed MAX or memory is short. */
 bool send_queue_put(struct send_queue *o, uint8_t type, uint8_t flags, const void *body, size_t n);
-/* The first piece (returned, free with free()); NULL if nothing waits. */
+/* The first piece (returned, free with free()); NULL if the queue is empty. */
 uint8_t *send_queue_take(struct send_queue *o, size_t *ret_len);
 
 #endif

@@ -31,7 +31,7 @@ void session_send(struct session *s, uint8_t *bytes, size_t n)
     env_send(s->peers->env, s->conn, bytes, n);
 }
 
-/* ID: which node the other side is or claims to be; 0: it has not said. */
+/* Reports a refusal. ID is the wanted or the claimed id of the other side; 0 if there is none. */
 static void session_report(struct session *s, enum transport_metric by, const struct error *why)
 {
     enum handshake_role role = s->handshake.role;
@@ -69,20 +69,21 @@ void session_drop(struct session *s)
     }
 }
 
-/* The last words: they are to be read before the connection ends. */
+/* Sends the last frames, and waits for the other side to read them and close. */
 static void linger(struct session *s, uint8_t *bytes, size_t n)
 {
+    assert(s->state == SESSION_SHAKING || s->state == SESSION_READY);
     session_send(s, bytes, n);
     s->state = SESSION_LINGERING;
     start_timer(s, SESSION_LINGER_MS);
 }
 
-/* Leaves the handshake. TELL are whole frames for the other side (given), NULL for none. */
-static void refuse_session(struct session *s, enum transport_metric by, uint8_t *tell, size_t n,
+/* Ends the session and reports WHY. REFUSAL is whole frames for the other side (given), or NULL. */
+static void refuse_session(struct session *s, enum transport_metric by, uint8_t *refusal, size_t n,
                            const struct error *why)
 {
-    if (tell != NULL) {
-        linger(s, tell, n);
+    if (refusal != NULL) {
+        linger(s, refusal, n);
     } else {
         session_close(s);
     }
@@ -127,21 +128,22 @@ static size_t frame_max(const struct session *s)
     return acceptor ? PEERS_FRAME_MAX : HANDSHAKE_READ_MAX;
 }
 
-static void shake(struct session *s, const struct frame *f)
+static void on_handshake_frame(struct session *s, const struct frame *f)
 {
     struct error e;
     struct buf out;
     size_t n;
 
+    assert(s->state == SESSION_SHAKING);
     buf_init(&out, HANDSHAKE_READ_MAX);
-    int rc = handshake_receive(&s->handshake, f, &out, &e);
+    int rv = handshake_receive(&s->handshake, f, &out, &e);
     if (out.failed != Q_OK) {
         buf_close(&out);
     }
     uint8_t *bytes = buf_detach(&out, &n);
-    if (s->state == SESSION_CLOSING) { /* the owner closed it when it was asked to admit */
+    if (s->state == SESSION_CLOSING) { /* the owner has closed it in a handshake callback */
         free(bytes);
-    } else if (rc != 0) {
+    } else if (rv != 0) {
         refuse_session(s,
                        s->handshake.state == HANDSHAKE_REFUSED_THERE ? TRANSPORT_REFUSED_THERE
                                                                      : TRANSPORT_REFUSED_HERE,
@@ -161,7 +163,7 @@ static void shake(struct session *s, const struct frame *f)
     }
 }
 
-/* Before the first message: how the connection is protected is known by now. */
+/* Passes the connection's protection to the handshake. It is known just before the first message. */
 static void protect(struct session *s)
 {
     struct env_protection protection;
@@ -193,7 +195,7 @@ static void on_opened(void *owner)
     session_send(s, bytes, n);
 }
 
-/* True if the bytes may be looked at. */
+/* Counts N unauthenticated bytes. Ends the session and returns false if they exceed the limit. */
 static bool within_limit(struct session *s, size_t n)
 {
     struct error e;
@@ -241,7 +243,7 @@ static void on_received(void *owner, const uint8_t *bytes, size_t n)
             break;
         }
         if (s->state == SESSION_SHAKING) {
-            shake(s, &f);
+            on_handshake_frame(s, &f);
         } else {
             s->callbacks->frame(s->owner, &f);
         }
@@ -259,15 +261,16 @@ static void on_drained(void *owner)
     }
 }
 
-/* Whether the end of the connection before the first message was the other side's TLS, or the lack of it. */
+/* True if the connection ended before the first message because of the other side's TLS, or its lack of
+ * TLS. */
 static bool is_tls_failure(const struct session *s, const struct error *why)
 {
     return why != NULL && (why->code == Q_DENIED || why->code == Q_MISMATCH ||
                            (why->code == Q_INVALID && s->handshake.role == HANDSHAKE_ACCEPTOR));
 }
 
-/* Whether the end of the connection is reported. That a member is away is not, nor that a program looked
- * whether the port is open. */
+/* True if the end of the connection is reported as a failed handshake. A member that is down is not reported,
+ * nor is a program that only probes the port. */
 static bool ended_early(const struct session *s, const struct error *why)
 {
     if (s->state == SESSION_CONNECTING) {
@@ -298,7 +301,7 @@ static void on_closed(void *owner, const struct error *why)
     transport_session_ended(peers);
 }
 
-static void on_time(void *owner)
+static void on_timer(void *owner)
 {
     struct session *s = CAST(struct session, owner, SESSION_MAGIC);
     struct error e;
@@ -331,7 +334,7 @@ static int session_start(struct session *s, struct peers *peers, enum handshake_
 
     assert(s->state == SESSION_NONE);
     *s = (struct session){.magic = SESSION_MAGIC, .peers = peers, .callbacks = callbacks, .owner = owner};
-    s->timer = env_timer_new(peers->env, on_time, s);
+    s->timer = env_timer_new(peers->env, on_timer, s);
     if (s->timer == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for a timer");
     }
@@ -363,11 +366,11 @@ int session_dial(struct session *s, struct peers *peers, uint64_t wanted, const 
 int session_accept(struct session *s, struct peers *peers, struct env_conn *conn,
                    const struct session_callbacks *callbacks, void *owner, struct error *e)
 {
-    int rc = session_start(s, peers, HANDSHAKE_ACCEPTOR, 0, callbacks, owner, e);
+    int rv = session_start(s, peers, HANDSHAKE_ACCEPTOR, 0, callbacks, owner, e);
 
-    if (rc != 0) {
+    if (rv != 0) {
         env_conn_close(peers->env, conn);
-        return rc;
+        return rv;
     }
     s->conn = conn;
     env_conn_peer(peers->env, conn, s->address, sizeof s->address);

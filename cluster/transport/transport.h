@@ -10,7 +10,7 @@
 #include "cluster/transport/handshake.h"
 #include "cluster/transport/peers_config.h"
 
-/* All metrics: X(ID, kind, name, labels, help). Those of one name stand together. */
+/* All metrics: X(ID, kind, name, labels, help). Metrics with the same name must be adjacent. */
 #define TRANSPORT_METRICS(X)                                                                                 \
     X(CONNECTED, METRIC_GAUGE, "quorate_peers_connected", NULL, "Members that this node is connected to.")   \
     X(ENCRYPTED, METRIC_GAUGE, "quorate_peers_encrypted", NULL,                                              \
@@ -50,19 +50,19 @@ enum transport_metric {
 
 enum { TRANSPORT_SECRET_GONE = 255 };
 
-/* Between two reports of one cause: twice as long each time, as nodes go on trying for ever. */
+/* Interval between two reports of one cause. It doubles each time, because nodes retry forever. */
 enum { TRANSPORT_REPORT_MS = 1000, TRANSPORT_REPORT_MAX_MS = 60000 };
 
-/* What was reported last of refusals of each code, by the role in which we had them. */
+/* The last reported refusal, by this node's handshake role and by error code. */
 struct transport_reports {
     struct transport_report {
-        uint64_t at_ms, wait_ms; /* until it is reported again; 0: it never was */
-        uint32_t text;           /* its checksum */
-        unsigned times;          /* it came since */
+        uint64_t at_ms, wait_ms; /* time of the report, and interval until the next (0: never reported) */
+        uint32_t text;           /* checksum of the error text */
+        unsigned times;          /* refusals since the report */
     } of[2][Q_CODES];
 };
 
-/* What all connections of one node share. A guest's has neither members nor a listener. */
+/* The state that all connections of one node share. A guest has neither members nor a listener. */
 struct peers {
     OBJECT_MAGIC;
     struct env *env;
@@ -71,31 +71,30 @@ struct peers {
     uint8_t next_secret[HANDSHAKE_NEXT];
     char api_address[PEERS_ADDRESS_MAX + 1], address[PEERS_ADDRESS_MAX + 1];
     struct list members;  /* struct peer */
-    struct list gone;     /* as well: members no more, whose last connection has not ended yet */
+    struct list gone;     /* struct peer: former members whose last connection has not ended yet */
     struct list inbounds; /* struct inbound */
-    uint64_t last_guest;  /* number of the last one */
+    uint64_t last_guest;  /* number of the latest guest */
     struct transport_reports stranger_reports;
-    struct peers_config config; /* for its callbacks and ELSEWHERE; the rest is gone */
-    unsigned sessions;          /* that have not ended */
+    struct peers_config config; /* only its callbacks and ELSEWHERE stay valid */
+    unsigned sessions;          /* number of sessions that have not ended */
     struct env_listener *listener;
-    struct env_timer *end; /* brings the last callback */
+    struct env_timer *end; /* calls CLOSED */
     void (*closed)(void *ctx);
     struct metric metrics[TRANSPORT_METRICS_COUNT];
 };
 
-/* Peers of a node that is no member and wants to be one, in the memory of the caller. Errors: Q_INVALID (the
- * secret). */
+/* Initialises P, in the caller's memory, for a node that wants to join. Errors: Q_INVALID (the secret). */
 int transport_init_guest(struct peers *p, struct env *env, bool certificates,
                          const struct peers_secrets *secrets, struct error *e);
 
 /* NULL if ID is not another member. */
 struct peer *transport_member(const struct peers *p, uint64_t id);
-/* A session has ended, which was counted in SESSIONS since its start. */
+/* Call it when a session ends that is counted in SESSIONS. */
 void transport_session_ended(struct peers *p);
 
-/* Counts a refusal by BY, and reports it to the owner unless one of that code, ROLE and node ID (0: it did
- * not say; strangers count as one) was reported less than TRANSPORT_REPORT_MS ago; one with the same text,
- * with growing pauses. ROLE is ours. */
+/* Counts a refusal in the metric BY, and reports it to the owner. ROLE is this node's. Reports with the same
+ * code, ROLE and member ID are at least TRANSPORT_REPORT_MS apart; the interval grows while the text stays
+ * the same. All nodes that are not members, or gave no id (0), count as one. */
 void transport_refused(struct peers *p, enum handshake_role role, enum transport_metric by,
                        const char *address, uint64_t id, const struct error *why);
 
