@@ -9,7 +9,7 @@
 #include "storage/command/command.h"
 #include "storage/command/result.h"
 
-enum { WITHIN_MS = 10000 /* how long a command may wait whose client does not say it */ };
+enum { WITHIN_MS = 10000 /* the timeout of a command that arrives without one */ };
 
 struct forwarded_command {
     struct rpc_request request;
@@ -30,8 +30,8 @@ struct forwarded_query {
 
 /* Commands. */
 
-/* A write that passed a limit when it was tried: as the failed statement that it is, which nodes of the first
- * release understand as well. */
+/* Reports a write that exceeded a limit in its trial as a failed statement, which nodes of the first release
+ * also understand. */
 static void reply_refused(struct forwarded_command *q, const struct error *why)
 {
     struct rpc_reply reply = {.index = consensus_commit(q->context->consensus)};
@@ -94,8 +94,8 @@ static void withdraw_command(void *ctx, struct rpc_request *request)
 
 /* Reads. */
 
-/* The follower can apply INDEX only when it knows that it is committed, which it would otherwise learn with
- * the next heartbeat. */
+/* The follower can apply INDEX only when it knows that INDEX is committed. Without a notification, it would
+ * wait for the next heartbeat. */
 static void reply_index(const struct context *c, struct rpc_request *request, uint64_t index)
 {
     consensus_tell_commit(c->consensus, request->from, index);
@@ -159,7 +159,7 @@ static void serve_query(void *ctx, struct rpc_request *request)
     reading->timeout_ms = cursor_u64(&body);
     reading->sql_timeout_ms = cursor_u64(&body);
     reading->command = body.p;
-    reading->len = body.bad ? 0 : cursor_left(&body); /* no command is refused as a malformed one */
+    reading->len = body.bad ? 0 : cursor_left(&body); /* an empty command is refused as malformed */
     reading->only_here = true;
     reading->done = on_read;
     requests_submit(c->requests, reading);

@@ -1,12 +1,12 @@
-/* forwarded: the leader's answers to what other nodes forward to it: commands for the log, reads that need
- * its index, and the reads of a follower that is behind.
+/* forwarded: the leader's side of requests that other nodes forward: commands for the log, requests for a
+ * read index, and the reads of a follower that lags.
  *
  *     a command              goes to trials.h like the leader's own, and is never forwarded again
  *     a weak read            gets the commit index at once
- *     a linearizable read    gets it when a majority has confirmed the leader; the asker may count for that
+ *     a linearizable read    gets it when a majority has confirmed the leader; the sender may count for that
  *     a whole read           becomes a request of this node (requests.h)
  *
- * With an index the asker is told that it is committed, so it need not wait for a heartbeat.
+ * The leader also notifies the sender that the index is committed, so that it need not wait for a heartbeat.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_REQUESTS_FORWARDED_H
@@ -14,8 +14,8 @@
 
 #include "cluster/context/context.h"
 
-/* Answers RPC_COMMAND, RPC_READ_LINEARIZABLE and RPC_READ_WEAK from now on. C stays until its rpc is freed.
- */
+/* Registers the handlers of RPC_COMMAND, RPC_READ_LINEARIZABLE, RPC_READ_WEAK and RPC_QUERY. C is kept until
+ * its rpc is freed. */
 void forwarded_serve(struct context *c);
 
 #endif

@@ -1,14 +1,17 @@
 #include "cluster/requests/key_clock.h"
 
+#include <assert.h>
+
 #include "cluster/context/command_version.h"
 #include "cluster/requests/requests.h"
 
 enum { TIMEOUT_MS = 60000 };
 
-/* COMMAND is given. After a failure the keys only stay for one more interval. */
+/* COMMAND is given. A failure only keeps the keys for one more interval. */
 static void key_clock_send(struct key_clock *k, struct buf *command, enum read_level level,
                            void (*done)(struct replica_request *, const struct replica_answer *))
 {
+    assert(!k->busy);
     k->busy = command->failed == Q_OK;
     if (k->busy) {
         memcpy(k->command, command->data, command->len);
@@ -51,7 +54,8 @@ static void on_keys_read(struct replica_request *request, const struct replica_a
         struct buf command = key_clock_command(k, COMMAND_SQL_REQUEST, "SELECT 1");
 
         command_put_key(&command, &(struct command_key){.only_rows = false});
-        command_add_sender(&command, "", 0); /* it is the leader's own, and has no row in the audit */
+        /* An empty sender keeps the leader's own write out of the audit. */
+        command_add_sender(&command, "", 0);
         key_clock_send(k, &command, READ_STRONG, on_tick_written);
     }
 }

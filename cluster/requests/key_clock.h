@@ -1,5 +1,5 @@
-/* key_clock: lets idempotency keys grow old while no writes with keys come. A long gap between two entries
- * does not count for their age, because a wrong clock makes such a gap, too. So a leader whose database has
+/* key_clock: ages idempotency keys while no writes with keys arrive. A long gap between two entries does not
+ * count for the age of a key, because a wrong clock also causes such a gap. So a leader whose database has
  * keys writes a tick (storage/execute/idempotency.h) at intervals of its monotonic clock.
  *
  * Threads: loop only. */
@@ -8,10 +8,10 @@
 
 #include "cluster/requests/request.h"
 
-/* 63 ticks end a key, within a day. */
+/* A key expires after 63 ticks, which take less than a day. */
 enum { KEY_CLOCK_INTERVAL_MS = 20 * 60 * 1000 };
 
-/* Memory of the owner; it begins as zeros, and needs no close. */
+/* The owner provides the memory. It starts zeroed, and needs no close. */
 struct key_clock {
     struct context *context;
     uint64_t due_ms;
@@ -20,7 +20,7 @@ struct key_clock {
     uint8_t command[128];
 };
 
-/* About every 50 ms. */
+/* Call about every 50 ms. */
 void key_clock_tick(struct key_clock *k, struct context *context);
 
 #endif

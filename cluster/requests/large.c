@@ -1,5 +1,6 @@
 #include "cluster/requests/large.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "base/object.h"
@@ -16,20 +17,20 @@ struct slot {
 
 struct large {
     OBJECT_MAGIC;
-    struct list link; /* in the requests */
+    struct list link; /* in the caller's list */
     const struct request_sender *by;
-    struct replica_request *whole; /* NULL: it has been answered */
+    struct replica_request *whole; /* NULL once it has been answered */
     void (*done)(struct replica_request *whole, const struct replica_answer *answer);
     uint64_t timeout_ms;
     enum read_level level;
-    uint64_t load, parts; /* its number; how many were sent */
+    uint64_t load, parts; /* the id of the load, and how many parts were sent */
     size_t part_bytes, at;
     uint64_t progress_ms;
-    struct error failed; /* the first reason */
+    struct error failed; /* the first error */
     struct slot slot[LARGE_WINDOW];
 };
 
-static void large_go_on(struct large *l);
+static void large_continue(struct large *l);
 static void on_run(struct replica_request *request, const struct replica_answer *answer);
 
 static bool is_abandoned(const struct replica_request *request)
@@ -44,6 +45,7 @@ static void large_submit(struct slot *s,
 {
     struct large *l = s->owner;
 
+    assert(!s->busy);
     s->busy = true;
     s->request = (struct replica_request){
         .command = s->command.data,
@@ -72,11 +74,12 @@ static void send_step(struct slot *s, enum load_step step, uint64_t number, cons
     large_submit(s, done);
 }
 
-static struct slot *slot_of(struct replica_request *request)
+static struct slot *release_slot(struct replica_request *request)
 {
     struct slot *s = CONTAINER_OF(request, struct slot, request);
 
     CAST(struct large, s->owner, LARGE_MAGIC);
+    assert(s->busy);
     s->busy = false;
     return s;
 }
@@ -91,22 +94,23 @@ static void large_end(struct large *l)
     free(l);
 }
 
-static void dropped(struct replica_request *request, const struct replica_answer *answer)
+static void on_dropped(struct replica_request *request, const struct replica_answer *answer)
 {
-    (void)answer; /* if they are still there, they go later */
-    large_end(slot_of(request)->owner);
+    (void)answer; /* parts that could not be dropped now are removed later */
+    large_end(release_slot(request)->owner);
 }
 
 static void answer_whole(struct large *l, const struct replica_answer *answer)
 {
     struct replica_request *whole = l->whole;
 
+    assert(whole != NULL);
     l->whole = NULL;
     l->done(whole, answer);
 }
 
-/* Whether a step that was answered did what it should; else the first reason is kept. */
-static bool succeeded(struct large *l, const struct replica_answer *answer)
+/* True if a step has succeeded. Otherwise keeps its error, unless there is an earlier one. */
+static bool check_step(struct large *l, const struct replica_answer *answer)
 {
     struct cursor c = cursor_of(answer->result, answer->len);
     struct error why = answer->error, e;
@@ -123,33 +127,33 @@ static bool succeeded(struct large *l, const struct replica_answer *answer)
 
 static void on_run(struct replica_request *request, const struct replica_answer *answer)
 {
-    struct slot *s = slot_of(request);
+    struct slot *s = release_slot(request);
     struct large *l = s->owner;
     struct replica_answer kept = *answer;
-    bool done = succeeded(l, answer);
+    bool done = check_step(l, answer);
 
     answer_whole(l, &kept);
     if (done) {
         large_end(l);
     } else {
-        send_step(s, LOAD_DROP, 0, NULL, 0, dropped);
+        send_step(s, LOAD_DROP, 0, NULL, 0, on_dropped);
     }
 }
 
 static void on_part(struct replica_request *request, const struct replica_answer *answer)
 {
-    struct slot *s = slot_of(request);
+    struct slot *s = release_slot(request);
     struct large *l = s->owner;
     uint64_t now = env_now_ms(l->by->context->env);
 
     if (answer->error.code == Q_UNKNOWN && now < l->progress_ms + l->timeout_ms && l->failed.code == Q_OK) {
-        large_submit(s, on_part); /* it may come twice */
+        large_submit(s, on_part); /* a part may safely arrive twice */
         return;
     }
-    if (succeeded(l, answer)) {
+    if (check_step(l, answer)) {
         l->progress_ms = now;
     }
-    large_go_on(l);
+    large_continue(l);
 }
 
 static bool is_idle(const struct large *l)
@@ -162,19 +166,20 @@ static bool is_idle(const struct large *l)
     return true;
 }
 
-/* Nothing of it was done. */
+/* The command has not run, so the outcome is never unknown. */
 static void large_give_up(struct large *l)
 {
     struct replica_answer answer = {.error = l->failed};
 
+    assert(is_idle(l));
     if (answer.error.code == Q_UNKNOWN) {
         error_set(&answer.error, Q_TIMEOUT, "the write did not get into the log in time: nothing was done");
     }
     answer_whole(l, &answer);
-    send_step(&l->slot[0], LOAD_DROP, 0, NULL, 0, dropped);
+    send_step(&l->slot[0], LOAD_DROP, 0, NULL, 0, on_dropped);
 }
 
-static void large_go_on(struct large *l)
+static void large_continue(struct large *l)
 {
     size_t len = l->whole->len;
 
@@ -186,7 +191,7 @@ static void large_go_on(struct large *l)
             l->parts++;
             send_step(&l->slot[i], LOAD_PART, l->parts, l->whole->command + l->at - n, n, on_part);
             if (l->parts == 1) {
-                return; /* it makes room for the others */
+                return; /* the first part makes room for the others */
             }
         }
     }
@@ -240,6 +245,6 @@ int large_send(struct list *larges, const struct request_sender *by, struct repl
     l->load |= 1; /* 0 is none */
     list_init(&l->link);
     list_push(larges, &l->link);
-    large_go_on(l);
+    large_continue(l);
     return 0;
 }

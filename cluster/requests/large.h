@@ -1,8 +1,8 @@
-/* large: a write that is too large for one entry of the log, on its way in parts (storage/command/parts.h):
- * each part is a request of its own, a few at a time, and the last one runs the whole.
+/* large: sends a write that is too large for one log entry in parts (storage/command/parts.h). Each part is a
+ * request of its own, and a few are in progress at a time. A last request runs the whole command.
  *
  *     parts 1 to N -> run -> done
- *          `-----------`--> done, and the parts are thrown away
+ *          `-----------`--> done with an error, and the parts are dropped
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_REQUESTS_LARGE_H
@@ -11,19 +11,19 @@
 #include "cluster/requests/request.h"
 
 enum {
-    LARGE_WINDOW = 4, /* parts on their way */
+    LARGE_WINDOW = 4, /* parts in progress at a time */
 };
 
-/* Sends WHOLE's command; its other fields hold for each request that this takes, so that it goes on as long
- * as it makes progress. PART_BYTES: of a part at most. DONE comes once, not inside this function, with what
- * is to be told of WHOLE. It is in LARGES until it has ended. Q_NOMEM: nothing was sent, and no DONE follows.
- */
+/* Sends WHOLE's command in parts of at most PART_BYTES. WHOLE's other fields, such as the timeout, apply to
+ * each part, so the write continues as long as it makes progress. DONE is called once with the answer for
+ * WHOLE, never inside this function. The write is in LARGES until it has ended. Errors: Q_NOMEM; nothing was
+ * sent, and DONE is not called. */
 int large_send(struct list *larges, const struct request_sender *by, struct replica_request *whole,
                size_t part_bytes,
                void (*done)(struct replica_request *whole, const struct replica_answer *answer),
                struct error *e);
 
-/* Those of a list that are not done get no DONE. */
+/* Frees all writes in LARGES without calling their DONE. */
 void large_forget(struct list *larges);
 
 #endif

@@ -1,4 +1,4 @@
-/* request: one client's command on its way through a node, from replica_submit() to its answer. */
+/* request: the state of one client command on a node, from replica_submit() to its answer. */
 #ifndef QUORATE_CLUSTER_REQUESTS_REQUEST_H
 #define QUORATE_CLUSTER_REQUESTS_REQUEST_H
 
@@ -10,27 +10,27 @@
 #include "storage/command/result.h"
 
 enum read_level {
-    READ_NONE,         /* what this node has, at once */
-    READ_WEAK,         /* what the node that thinks it leads has */
-    READ_LINEARIZABLE, /* nothing older than the request: leadership confirmed by a majority */
-    READ_STRONG,       /* through the log */
+    READ_NONE,         /* reads this node's database at once */
+    READ_WEAK,         /* sees the commit index of the node that believes it is the leader */
+    READ_LINEARIZABLE, /* sees all writes that ended before the request: a majority confirms the leader */
+    READ_STRONG,       /* goes through the log */
 };
 
 struct replica_answer {
-    struct error error; /* Q_OK: there is a result. Q_SQL: a write passed a limit when it was tried, or a long
-                           read was ended; Q_NO_LEADER, Q_BUSY, Q_TIMEOUT, Q_TOO_BIG: nothing was done.
-                           Q_UNKNOWN: a write that may or may not be applied later. Q_CONFLICT with a REPLAY:
-                           there is no answer for this idempotency key */
+    /* Q_OK: there is a result. Q_SQL: a write exceeded a limit in its trial, or a long read was stopped.
+     * Q_NO_LEADER, Q_BUSY, Q_TIMEOUT, Q_TOO_BIG: nothing was done. Q_UNKNOWN: the write may or may not be
+     * applied later. Q_CONFLICT with REPLAY set: there is no answer for this idempotency key. */
+    struct error error;
     /* storage/command/result.h; borrowed until done returns. NULL if FORMAT was called instead. */
     const uint8_t *result;
     size_t len;
     uint64_t index;     /* the log index that the answer reflects */
     enum replay replay; /* the request's idempotency key was used before, at INDEX */
-    bool logged;        /* it went through the log */
+    bool logged;        /* true if the command went through the log */
     uint64_t served_by; /* node id: where the command ran or the read index came from */
 };
 
-/* Where a request is:
+/* The phases of a request:
  *
  *   submit -> CLASSIFY (SQL of any mix: does it only read?)
  *      |         |   .--> SEEKING (no leader is known: it waits for an election, and comes back here)
@@ -45,12 +45,13 @@ struct replica_answer {
  *                        v                                          |
  *                     READING (on a reader) ------------------------+
  *
- * A read that would wait in CATCHING_UP for long is sent to the leader, in ASKING.
+ * A read that would wait in CATCHING_UP for long is sent to the leader, and returns to ASKING.
  *
- * A write that is too large for one entry of the log is IN_PARTS (large.h), each of which is a request.
+ * A write that is too large for one log entry is IN_PARTS (large.h). Each part is a request of its own.
  *
- * WRITING, ASKING, SEEKING and CATCHING_UP end at the deadline; FORWARDED a moment later, when the leader has
- * said whether it had begun; CLASSIFY and READING end when the reader does, which the deadline stops. */
+ * WRITING, ASKING, SEEKING and CATCHING_UP end at the deadline. FORWARDED ends a moment later, so that the
+ * leader can report whether the write had begun. CLASSIFY and READING end when the reader thread returns;
+ * the deadline stops its statement. */
 enum request_phase {
     REQUEST_CLASSIFY,
     REQUEST_WRITING,
@@ -64,36 +65,42 @@ enum request_phase {
     REQUEST_ANSWERED,
 };
 
-/* One request. The caller embeds it, fills the first part and leaves it alone until DONE, which comes exactly
- * once on the loop, never inside replica_submit(). */
+/* The caller embeds a request, fills the first part, and does not touch it until DONE. DONE is called exactly
+ * once, on the loop, and never inside replica_submit(). */
 struct replica_request {
     const uint8_t *command; /* storage/command/command.h, already checked; kept until DONE */
     size_t len;
-    enum read_level level; /* of commands that read */
-    uint64_t freshness_us; /* READ_NONE on a follower: Q_CONFLICT "stale read" if the leader was last heard of
-                              longer ago; 0: any age */
-    bool freshness_strict; /* also if committed entries wait here, and the last one that was applied came that
-                              much later than the leader took it */
-    /* Until DONE, but for REQUESTS_WITHDRAW_MS; a statement on a reader is stopped then ("query timeout"). */
+    enum read_level level; /* for commands that read */
+    /* For READ_NONE on a follower: the read fails with Q_CONFLICT ("stale read") if the last contact with the
+     * leader is older than this. 0: no limit. */
+    uint64_t freshness_us;
+    /* True if the read also fails when committed entries are not yet applied here, and the last entry was
+     * applied more than FRESHNESS_US after the leader accepted it. */
+    bool freshness_strict;
+    /* The time until DONE, which may come REQUESTS_WITHDRAW_MS later. A statement that is still running on a
+     * reader is stopped ("query timeout"). */
     uint64_t timeout_ms;
-    uint64_t index_timeout_ms; /* READ_LINEARIZABLE: until the reading begins, if that is less; 0: not */
-    uint64_t sql_timeout_ms;   /* of each reading statement, if that is less; 0: not */
-    bool only_index; /* of a read that does not go through the log: it ends when this node may read, without a
-                        result, and INDEX is applied here */
-    bool version_0; /* the command is right by COMMAND_VERSION_0 alone: it does not say what its sender may do
-                     */
-    bool only_here; /* Q_NOT_LEADER instead of forwarding to the leader (the caller redirects) */
-    /* Optional. For answers computed on a reader: called there with the result, so that turning rows into
-     * reply bytes is not the loop's work. */
+    uint64_t index_timeout_ms; /* READ_LINEARIZABLE: a shorter limit until reading begins; 0: none */
+    uint64_t sql_timeout_ms;   /* a shorter limit for each reading statement; 0: none */
+    /* For a read that does not go through the log. True if the request ends without a result as soon as this
+     * node could read. The INDEX of the answer is then applied here. */
+    bool only_index;
+    /* True if the command is valid only under COMMAND_VERSION_0, because it lacks its sender's rights. */
+    bool version_0;
+    bool only_here; /* true: fail with Q_NOT_LEADER instead of forwarding, so that the caller can redirect */
+    /* Optional. Called on the reader thread with a result that was computed there, so that the loop does not
+     * have to turn rows into reply bytes. */
     void (*format)(struct replica_request *, const uint8_t *result, size_t n);
-    /* Optional, with FORMAT: takes the rows of a large read on the reader (result_spill.h). A read whose
-     * result is too large for the log is repeated at READ_LINEARIZABLE, which promises the same. */
+    /* Optional, with FORMAT: receives the rows of a large read on the reader thread (result_spill.h). A read
+     * whose result is too large for the log is repeated at READ_LINEARIZABLE, which has the same
+     * guarantee. */
     struct result_spill *spill;
     void (*done)(struct replica_request *, const struct replica_answer *);
-    /* Optional: whether its client has left. What has not begun then is taken back, and ends
+    /* Optional: returns true if the client has left. A request that has not begun is then withdrawn, and ends
      * with Q_CLOSED or Q_TIMEOUT. */
     bool (*abandoned)(const struct replica_request *);
-    /* Optional, of a command in parts: takes the STEP that runs it, and calls the DONE of that step. */
+    /* Optional, for a command in parts: submits the STEP that runs the command, and calls that step's
+     * DONE. */
     void (*submit_last_step)(struct replica_request *, struct replica_request *step);
 
     /* Private to requests.c and origin.c. */
@@ -101,19 +108,21 @@ struct replica_request {
     enum request_phase phase;
     struct requests *owner;
     uint64_t deadline_ms, index_deadline_ms, seek_until_ms;
-    bool withdrawn;      /* FORWARDED: the leader was asked not to begin any more */
-    bool sent_to_leader; /* to be read there; once is enough */
-    struct {             /* the read that runs while the index is asked for */
+    bool withdrawn;      /* FORWARDED: true if the leader was asked not to begin the write */
+    bool sent_to_leader; /* true if the whole read was sent to the leader, which happens at most once */
+    struct {             /* the read that runs while the read index is requested */
         bool begun;
-        enum request_phase asking; /* the phase before and after it */
-        uint64_t index;            /* of its result; 0: there is none */
-        bool answered;             /* while it ran */
-        uint64_t needed;           /* the index of that answer; 0: it had none */
+        enum request_phase asking; /* the phase before and after the early read */
+        uint64_t index;            /* the index of its result; 0: no result */
+        bool answered;             /* true if the read index request was answered during the early read */
+        uint64_t needed;           /* the read index in that answer; 0: none */
     } early;
     struct command decoded;
-    bool is_decoded; /* by origin_apply(), for the next submit */
-    bool reads;      /* without the log */
-    bool only_reads; /* also if it goes through the log; of SQL of any mix known only with a SPILL */
+    bool is_decoded; /* true if origin_apply() has filled DECODED for the next submit */
+    bool reads;      /* true if the request is a read that does not go through the log */
+    /* True if the command only reads, even if it goes through the log. For mixed SQL at READ_STRONG, this is
+     * determined only if there is a SPILL. */
+    bool only_reads;
     struct trials_command writing;
     struct rpc_call call;
     struct consensus_read asking;
@@ -124,10 +133,11 @@ struct replica_request {
 
 /* A wait for the end of a vacuum (cluster/vacuum/vacuum.h). */
 struct vacuum_wait {
-    /* FAILED NULL: the view of the replica says how it ended for each node. Comes once, not inside
-     * replica_vacuum(). Q_NO_LEADER: no leader gives the turn; Q_BUSY another node has it; Q_CLOSED. */
+    /* Called once, never inside replica_vacuum(). If FAILED is NULL, the replica's view has the outcome for
+     * each node. Errors: Q_NO_LEADER there is no leader to grant the turn; Q_BUSY another node has the turn;
+     * Q_CLOSED. */
     void (*done)(struct vacuum_wait *, const struct error *failed);
-    /* Of the first member whose file could not be rewritten; NULL: there is none. Borrowed in DONE. */
+    /* The error of the first member whose file could not be rewritten, or NULL. Borrowed during DONE. */
     const char *failure;
     struct list link; /* private */
 };

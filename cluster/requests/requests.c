@@ -62,20 +62,24 @@ static uint64_t applied(const struct requests *rs)
     return applier_position(rs->context->applier)->index;
 }
 
-/* All members know how a command comes in parts (storage/command/parts.h), and idempotency keys. */
-static bool takes_parts(const struct requests *rs)
+/* True if all members support commands in parts (storage/command/parts.h) and idempotency keys. */
+static bool supports_parts(const struct requests *rs)
 {
     return command_version_has(command_version_next(rs->context), ABILITY_PARTS);
 }
 
 /* Ending. */
 
-static enum request_counter failures_of(const struct replica_request *q)
+static enum request_counter failure_counter_of(const struct replica_request *q)
 {
-    return !q->reads               ? C_FAILED_WRITES
-           : q->level == READ_NONE ? C_FAILED_NONE
-           : q->level == READ_WEAK ? C_FAILED_WEAK
-                                   : C_FAILED_LINEARIZABLE;
+    if (!q->reads) {
+        return C_FAILED_WRITES;
+    }
+    switch (q->level) {
+    case READ_NONE: return C_FAILED_NONE;
+    case READ_WEAK: return C_FAILED_WEAK;
+    default: return C_FAILED_LINEARIZABLE;
+    }
 }
 
 static void complete_request(struct replica_request *q)
@@ -83,14 +87,17 @@ static void complete_request(struct replica_request *q)
     struct requests *rs = q->owner;
     struct buf result = q->result;
 
-    if (q->answer.error.code != Q_OK && q->answer.error.code != Q_NOT_LEADER) { /* that is a redirect */
-        metric_add(&rs->counters[failures_of(q)], 1);
+    assert(q->phase == REQUEST_ANSWERED);
+    assert(rs->count > 0);
+    /* Q_NOT_LEADER is a redirect, not a failure. */
+    if (q->answer.error.code != Q_OK && q->answer.error.code != Q_NOT_LEADER) {
+        metric_add(&rs->counters[failure_counter_of(q)], 1);
     }
     rs->count--;
     metric_set(&rs->counters[G_UNDER_WAY], rs->count);
     buf_init(&q->result, 0);
     list_remove(&q->link);
-    q->done(q, &q->answer); /* Q's memory is its owner's again */
+    q->done(q, &q->answer); /* Q belongs to the caller again */
     buf_close(&result);
 }
 
@@ -99,7 +106,7 @@ static void requests_finish(struct replica_request *q)
     struct requests *rs = q->owner;
     q->phase = REQUEST_ANSWERED;
     list_remove(&q->link);
-    if (rs->submitting) {
+    if (rs->defers_answers) {
         list_push(&rs->answered, &q->link);
         env_timer_start(rs->context->env, rs->soon, 0);
     } else {
@@ -117,7 +124,7 @@ static void finish_error(struct replica_request *q, const struct error *why)
     }
     q->answer = (struct replica_answer){.error = *why, .index = applied(rs)};
     if (why->code == Q_UNKNOWN && command_reads(q->decoded.op)) {
-        /* What only reads has no outcome, also when it went through the log. */
+        /* A read changes nothing, so its outcome is never unknown, even if it went through the log. */
         error_set(&q->answer.error, Q_TIMEOUT, "the read was not answered: try again");
     }
     requests_finish(q);
@@ -139,10 +146,10 @@ static void finish_code(struct replica_request *q, enum error_code code, const c
 
 void requests_tell(struct requests *rs)
 {
-    struct list mine;
-    list_take(&mine, &rs->answered);
-    while (!list_empty(&mine)) {
-        complete_request(CONTAINER_OF(mine.next, struct replica_request, link));
+    struct list pending;
+    list_take(&pending, &rs->answered);
+    while (!list_empty(&pending)) {
+        complete_request(CONTAINER_OF(pending.next, struct replica_request, link));
     }
 }
 
@@ -153,7 +160,7 @@ static void on_soon(void *owner)
 
 /* Reading. */
 
-/* A statement has the time that its request has left, or less if the client says so. */
+/* The time limit of a statement: the rest of the request's timeout, or sql_timeout_ms if that is less. */
 static uint64_t time_left_ms(const struct replica_request *q)
 {
     uint64_t now = env_now_ms(q->owner->context->env);
@@ -193,13 +200,14 @@ static void read_done(struct env_work *work)
     struct replica_request *q = CONTAINER_OF(work, struct replica_request, work);
     struct error why;
 
+    assert(q->phase == REQUEST_READING);
     if (q->answer.error.code == Q_SQL) {
         metric_add(&q->owner->counters[C_READS_ENDED], 1);
     }
     if (may_answer(q->owner, &why)) {
         requests_finish(q);
     } else {
-        finish_error(q, &why); /* found out while it was read */
+        finish_error(q, &why); /* the node was fenced during the read */
     }
 }
 
@@ -226,7 +234,7 @@ static void start_reading(struct replica_request *q)
 
 /* A node that is behind. */
 
-/* For how long something that the leader has committed is not applied here. */
+/* How long this node has lagged behind a commit index of the leader. */
 static uint64_t behind_ms(const struct requests *rs)
 {
     return applied(rs) < rs->goal ? env_now_ms(rs->context->env) - rs->goal_ms : 0;
@@ -242,14 +250,14 @@ static void note_goal(struct requests *rs)
     }
 }
 
-/* A moment without room is normal: the ballast is given up then. */
+/* A short lack of disk space is normal: it lasts until the ballast is deleted. */
 static bool waits_for_room(const struct requests *rs)
 {
     return (applier_lacks_room(rs->context->applier) || consensus_lacks_room(rs->context->consensus)) &&
            behind_ms(rs) >= REQUESTS_BEHIND_MS;
 }
 
-/* A leader that applies a long write stays ready: no other node is further. */
+/* A leader that applies a long write stays ready, because no other node is ahead of it. */
 const char *requests_why_behind(const struct requests *rs)
 {
     if (waits_for_room(rs)) {
@@ -262,10 +270,11 @@ const char *requests_why_behind(const struct requests *rs)
 
 static void read_at(struct replica_request *q, uint64_t index);
 
-static void leader_has_read(struct rpc_call *call, const struct rpc_reply *reply)
+static void on_leader_read(struct rpc_call *call, const struct rpc_reply *reply)
 {
     struct replica_request *q = CONTAINER_OF(call, struct replica_request, call);
 
+    assert(q->phase == REQUEST_ASKING_LEADER);
     if (reply->error.code == Q_OK) {
         q->answer = (struct replica_answer){
             .result = reply->result, .len = reply->len, .index = reply->index, .served_by = call->to};
@@ -273,11 +282,11 @@ static void leader_has_read(struct rpc_call *call, const struct rpc_reply *reply
     } else if (reply->error.code == Q_SQL) {
         finish_error(q, &reply->error);
     } else {
-        read_at(q, q->answer.index); /* such as a result that is too large for a reply */
+        read_at(q, q->answer.index); /* for example, the result is too large for a reply */
     }
 }
 
-/* False: Q stays as it is. */
+/* Sends the whole read to the leader. Returns false if it was not sent: Q then keeps its phase. */
 static bool send_to_leader(struct replica_request *q)
 {
     struct requests *rs = q->owner;
@@ -295,22 +304,23 @@ static bool send_to_leader(struct replica_request *q)
     buf_put_u64(&body, q->sql_timeout_ms);
     buf_put_bytes(&body, q->command, q->len);
     q->sent_to_leader = true;
-    q->call.done = leader_has_read;
+    q->call.done = on_leader_read;
     bool sent = body.failed == Q_OK &&
                 rpc_send(rs->context->rpc, leader, RPC_QUERY, 0, body.data, body.len, &q->call);
     buf_close(&body);
     if (sent) {
         q->phase = REQUEST_ASKING_LEADER;
-        q->index_deadline_ms =
-            q->deadline_ms + REQUESTS_WITHDRAW_MS; /* the leader says "query timeout" first */
+        /* Wait a moment longer, so that the leader's "query timeout" arrives first. */
+        q->index_deadline_ms = q->deadline_ms + REQUESTS_WITHDRAW_MS;
         list_remove(&q->link);
         list_push(&rs->under_way, &q->link);
     }
     return sent;
 }
 
-/* Q is CATCHING_UP: it does not go on waiting for a node that is behind, if there is a way. */
-static void help_waiting(struct replica_request *q)
+/* Q is CATCHING_UP. If this node has lagged for long, sends Q to the leader. If that is not possible and the
+ * disk is full, fails Q. */
+static void redirect_if_behind(struct replica_request *q)
 {
     const struct requests *rs = q->owner;
     struct error why;
@@ -325,7 +335,9 @@ static void help_waiting(struct replica_request *q)
     }
 }
 
-/* The answer must not be older than INDEX. */
+/* The read starts only when INDEX is applied. Otherwise:
+ * 1. The leader acknowledges a write at INDEX, which this node has not applied yet.
+ * 2. The client reads from this node, and does not find its write. */
 static void read_at(struct replica_request *q, uint64_t index)
 {
     struct requests *rs = q->owner;
@@ -338,7 +350,7 @@ static void read_at(struct replica_request *q, uint64_t index)
     list_remove(&q->link);
     list_push(&rs->catching_up, &q->link);
     applier_need(rs->context->applier, index);
-    help_waiting(q);
+    redirect_if_behind(q);
 }
 
 void requests_advanced(struct requests *rs)
@@ -354,14 +366,15 @@ void requests_advanced(struct requests *rs)
     }
 }
 
-/* Nothing was done. An election takes moments, and a client that waits for it notices nothing. */
-static void no_leader(struct replica_request *q)
+/* Nothing was done for Q. It waits for a leader: an election is short, and the client does not notice it. */
+static void wait_for_leader(struct replica_request *q)
 {
     struct requests *rs = q->owner;
     uint64_t now = env_now_ms(rs->context->env);
 
-    q->seek_until_ms =
-        q->seek_until_ms != 0 ? q->seek_until_ms : now + 2 * (uint64_t)rs->context->config->election_ms;
+    if (q->seek_until_ms == 0) {
+        q->seek_until_ms = now + 2 * (uint64_t)rs->context->config->election_ms;
+    }
     if (now >= q->seek_until_ms) {
         finish_code(q, Q_NO_LEADER, "leader not found");
         return;
@@ -371,21 +384,21 @@ static void no_leader(struct replica_request *q)
     list_push(&rs->seeking, &q->link);
 }
 
-/* ASKED did nothing because it does not lead: go where the leader is now, if that is somewhere else. */
+/* Node ASKED did nothing because it is not the leader. Routes Q again if another leader is known. */
 static void follow_leader(struct replica_request *q, uint64_t asked)
 {
     uint64_t leader = consensus_leader(q->owner->context->consensus);
     if (leader == 0 || leader == asked) {
-        no_leader(q);
+        wait_for_leader(q);
     } else {
         route(q);
     }
 }
 
-/* Asking for the index. A node that has nothing else to do reads meanwhile, for a moment. That early result
- * is the answer if it is not older than the index. */
+/* Requesting the read index. An otherwise idle node runs the read meanwhile, with a short time limit. This
+ * early result is the answer if it is not older than the read index. */
 
-static void give_up_requests(struct replica_request *q);
+static void abort_request(struct replica_request *q);
 
 static void drop_early_result(struct replica_request *q)
 {
@@ -414,7 +427,7 @@ static void read_early_on_thread(struct env_work *work)
     struct error ignored;
 
     q->decoded.spill = q->spill;
-    if (work->brief_ms > 0 || /* that thread must not be held up */
+    if (work->brief_ms > 0 || /* this thread must not be blocked */
         store_try_read(q->owner->context->store, &q->decoded, time_left_ms(q), REQUESTS_EARLY_MS, &q->result,
                        &q->early.index, &ignored) != 0) {
         q->early.index = 0;
@@ -426,6 +439,7 @@ static void early_read_done(struct env_work *work)
     struct replica_request *q = CONTAINER_OF(work, struct replica_request, work);
     struct error why;
 
+    assert(q->phase == REQUEST_READING);
     q->phase = q->early.asking;
     if (q->early.answered && q->early.needed != 0) {
         take_index(q, q->early.needed);
@@ -433,7 +447,7 @@ static void early_read_done(struct env_work *work)
         drop_early_result(q);
         route(q);
     } else if (requests_check(q->owner->context, &why) != 0) {
-        give_up_requests(q);
+        abort_request(q);
     }
 }
 
@@ -453,8 +467,9 @@ static void read_early(struct replica_request *q)
     }
 }
 
-/* The answer of node BY. False: it has no index, and the caller decides how Q goes on. */
-static bool take_answer(struct replica_request *q, uint64_t by, bool has_index, uint64_t index)
+/* Handles node BY's answer to the read index request. Returns false if the answer has no index and the caller
+ * must decide how Q continues. */
+static bool take_index_answer(struct replica_request *q, uint64_t by, bool has_index, uint64_t index)
 {
     q->answer.served_by = by;
     if (q->phase == REQUEST_READING) {
@@ -470,18 +485,18 @@ static bool take_answer(struct replica_request *q, uint64_t by, bool has_index, 
     return has_index;
 }
 
-static void asked_here(struct consensus_read *read, uint64_t index, const struct error *failed)
+static void on_local_index(struct consensus_read *read, uint64_t index, const struct error *failed)
 {
     struct replica_request *q = CONTAINER_OF(read, struct replica_request, asking);
-    if (!take_answer(q, q->owner->context->id, failed == NULL, index)) {
+    if (!take_index_answer(q, q->owner->context->id, failed == NULL, index)) {
         route(q);
     }
 }
 
-static void asked_leader(struct rpc_call *call, const struct rpc_reply *answer)
+static void on_leader_index(struct rpc_call *call, const struct rpc_reply *answer)
 {
     struct replica_request *q = CONTAINER_OF(call, struct replica_request, call);
-    if (take_answer(q, call->to, answer->error.code == Q_OK, answer->index)) {
+    if (take_index_answer(q, call->to, answer->error.code == Q_OK, answer->index)) {
         return;
     }
     if (error_lacks_leader(answer->error.code)) {
@@ -491,8 +506,8 @@ static void asked_leader(struct rpc_call *call, const struct rpc_reply *answer)
     }
 }
 
-/* From the leader's taking to the applying here of the last entry that was applied; 0 if all that is known to
- * be committed is applied. */
+/* The time from when the leader accepted the last applied entry until this node applied it. 0 if all entries
+ * that are known to be committed are applied. */
 static uint64_t lag_us(const struct requests *rs)
 {
     const struct store_position *at = applier_position(rs->context->applier);
@@ -531,7 +546,7 @@ static void route_read(struct replica_request *q)
     } else if (leads) {
         metric_add(&rs->counters[C_READS_LINEARIZABLE], 1);
         q->phase = REQUEST_ASKING_HERE;
-        q->asking.done = asked_here;
+        q->asking.done = on_local_index;
         consensus_read(consensus, &q->asking);
         read_early(q);
     } else if (q->only_here) {
@@ -539,17 +554,17 @@ static void route_read(struct replica_request *q)
                     leader ? "this node does not lead" : "leader not found");
     } else {
         enum rpc_kind kind = q->level == READ_WEAK ? RPC_READ_WEAK : RPC_READ_LINEARIZABLE;
-        bool says_term = kind == RPC_READ_LINEARIZABLE &&
-                         command_version_has(command_version_next(rs->context), ABILITY_READ_HELP);
+        bool sends_term = kind == RPC_READ_LINEARIZABLE &&
+                          command_version_has(command_version_next(rs->context), ABILITY_READ_HELP);
         uint8_t term[8];
 
         metric_add(&rs->counters[q->level == READ_WEAK ? C_READS_WEAK : C_READS_LINEARIZABLE], 1);
         q->phase = REQUEST_ASKING_LEADER;
-        q->call.done = asked_leader;
+        q->call.done = on_leader_index;
         put_le64(term, consensus_term(consensus));
         if (leader == 0 ||
-            !rpc_send(rs->context->rpc, leader, kind, 0, term, says_term ? sizeof term : 0, &q->call)) {
-            no_leader(q);
+            !rpc_send(rs->context->rpc, leader, kind, 0, term, sends_term ? sizeof term : 0, &q->call)) {
+            wait_for_leader(q);
             return;
         }
         metric_add(&rs->counters[C_FORWARDED], 1);
@@ -559,8 +574,9 @@ static void route_read(struct replica_request *q)
 
 /* Writing. */
 
-/* Whether a strong read has no result since that is too large, or did not come back from the leader. */
-static bool reads_again(const struct replica_request *q, const struct error *error, struct cursor result)
+/* True if a strong read must be repeated, because its result was too large or was lost on the way from the
+ * leader. */
+static bool must_read_again(const struct replica_request *q, const struct error *error, struct cursor result)
 {
     struct error why = *error, ignored;
     enum result_kind kind;
@@ -574,13 +590,13 @@ static bool reads_again(const struct replica_request *q, const struct error *err
     return why.code == Q_TOO_BIG || why.code == Q_UNKNOWN;
 }
 
-/* ERROR Q_OK: RESULT is that of the write. */
+/* If ERROR is Q_OK, RESULT is the result of the write. */
 static void end_write(struct replica_request *q, const struct error *error, const uint8_t *result, size_t n,
                       uint64_t index, uint64_t served_by)
 {
     struct cursor first = cursor_of(result, n);
 
-    if (reads_again(q, error, first)) {
+    if (must_read_again(q, error, first)) {
         q->level = READ_LINEARIZABLE;
         q->reads = true;
         route(q);
@@ -601,21 +617,27 @@ static void end_write(struct replica_request *q, const struct error *error, cons
     requests_finish(q);
 }
 
-static void written(struct trials_command *command, const struct batcher_answer *answer)
+static void on_write_done(struct trials_command *command, const struct batcher_answer *answer)
 {
     struct replica_request *q = CONTAINER_OF(command, struct replica_request, writing);
 
+    assert(q->phase == REQUEST_WRITING);
     if (answer->error.code == Q_NOT_LEADER) {
-        route(q); /* nothing was done: try where the leader is now */
+        route(q); /* nothing was done: try the current leader */
     } else {
         end_write(q, &answer->error, answer->result, answer->len, answer->index, q->owner->context->id);
     }
 }
 
-static void forwarded(struct rpc_call *call, const struct rpc_reply *answer)
+/* Only Q_NOT_LEADER allows a write to be sent again. Otherwise:
+ * 1. The leader commits the write, and its reply is lost.
+ * 2. This node sends the write to the next leader.
+ * 3. The write is applied twice. */
+static void on_forward_done(struct rpc_call *call, const struct rpc_reply *answer)
 {
     struct replica_request *q = CONTAINER_OF(call, struct replica_request, call);
 
+    assert(q->phase == REQUEST_FORWARDED);
     if (answer->error.code == Q_NOT_LEADER && q->withdrawn) {
         finish_code(q, Q_TIMEOUT, "the request waited too long: nothing was done");
     } else if (answer->error.code == Q_NOT_LEADER) {
@@ -625,12 +647,13 @@ static void forwarded(struct rpc_call *call, const struct rpc_reply *answer)
     }
 }
 
-static void came_in_parts(struct replica_request *q, const struct replica_answer *answer)
+static void on_parts_done(struct replica_request *q, const struct replica_answer *answer)
 {
+    assert(q->phase == REQUEST_IN_PARTS);
     end_write(q, &answer->error, answer->result, answer->len, answer->index, answer->served_by);
 }
 
-/* What one command may have in an entry of the log. */
+/* The maximum size of one command in a log entry. */
 static size_t whole_max(const struct requests *rs)
 {
     size_t max = consensus_entry_max(rs->context->consensus) - BATCH_HEADER_BYTES - 4;
@@ -656,7 +679,8 @@ int requests_send_in_parts(struct requests *rs, struct replica_request *whole,
     return large_send(&rs->large, &rs->sender, whole, whole_max(rs) / 2, done, e);
 }
 
-/* What no database may have: else every node would write it first, and refuse it then. */
+/* True if a value or statement exceeds the database's limit. Without this check, every node would store the
+ * command in its log and only then refuse it. */
 static bool has_too_large_value(const struct command *command)
 {
     struct cursor next = command->statement, name;
@@ -680,19 +704,19 @@ static void submit_part(void *ctx, struct replica_request *request)
     requests_submit(((struct context *)ctx)->requests, request);
 }
 
-/* One part after the other. */
+/* Sends Q as several requests, one at a time (split.h). */
 static void send_split(struct replica_request *q)
 {
     struct error e;
 
     q->phase = REQUEST_IN_PARTS;
-    if (split_send(&q->owner->splits, &q->owner->sender, q, whole_max(q->owner) / 2, came_in_parts, &e) !=
+    if (split_send(&q->owner->splits, &q->owner->sender, q, whole_max(q->owner) / 2, on_parts_done, &e) !=
         0) {
         finish_error(q, &e);
     }
 }
 
-/* False: it goes as it is after all. */
+/* Returns false if Q must be sent whole after all. */
 static bool send_in_parts(struct replica_request *q)
 {
     const struct requests *rs = q->owner;
@@ -702,7 +726,7 @@ static bool send_in_parts(struct replica_request *q)
         send_split(q);
         return true;
     }
-    if (!takes_parts(rs)) {
+    if (!supports_parts(rs)) {
         if (q->decoded.statements <= COMMAND_STATEMENTS_ENTRY_MAX) {
             return false;
         }
@@ -711,7 +735,7 @@ static bool send_in_parts(struct replica_request *q)
         return true;
     }
     q->phase = REQUEST_IN_PARTS;
-    if (requests_send_in_parts(q->owner, q, came_in_parts, &e) != 0) {
+    if (requests_send_in_parts(q->owner, q, on_parts_done, &e) != 0) {
         finish_error(q, &e);
     }
     return true;
@@ -722,15 +746,15 @@ static bool forward_command(struct replica_request *q, uint64_t leader)
     const struct requests *rs = q->owner;
     uint64_t now = env_now_ms(rs->context->env), left = q->deadline_ms > now ? q->deadline_ms - now : 1;
 
-    left = takes_parts(rs) || q->version_0 ? left : 0; /* the leader knows the rules that came with this */
+    left = supports_parts(rs) || q->version_0 ? left : 0; /* 0 if the leader may not support a timeout */
     return rpc_send(rs->context->rpc, leader, q->version_0 ? RPC_COMMAND_VERSION_0 : RPC_COMMAND, left,
                     q->command, q->len, &q->call);
 }
 
-/* False: it is answered. */
-static bool may_be_dry(struct replica_request *q)
+/* Returns false if the dry run is refused: Q is then answered. */
+static bool admit_dry_run(struct replica_request *q)
 {
-    bool known = takes_parts(q->owner);
+    bool known = supports_parts(q->owner);
 
     if (!known) {
         finish_because(q, Q_BUSY, REASON_OLD_MEMBER,
@@ -741,16 +765,16 @@ static bool may_be_dry(struct replica_request *q)
     return known && !is_large(q);
 }
 
-/* The rules of the cluster may only be unknown here, as in its first seconds. True: Q waits, or has failed
- * for lack of a leader. */
+/* This node may not know the cluster's command version yet, for example in its first seconds. Returns true if
+ * Q now waits, or has failed for lack of a leader. */
 static bool waits_for_version(struct replica_request *q, uint64_t leader)
 {
     const struct context *c = q->owner->context;
     bool has_time = q->seek_until_ms == 0 || env_now_ms(c->env) < q->seek_until_ms;
-    bool waits = !takes_parts(q->owner) && (leader == 0 || (has_time && command_version_is_unknown(c)));
+    bool waits = !supports_parts(q->owner) && (leader == 0 || (has_time && command_version_is_unknown(c)));
 
     if (waits) {
-        no_leader(q);
+        wait_for_leader(q);
     }
     return waits;
 }
@@ -765,17 +789,17 @@ static void route_write(struct replica_request *q)
         waits_for_version(q, leader)) {
         return;
     }
-    if ((q->decoded.flags & COMMAND_KEYED) != 0 && !takes_parts(rs)) {
+    if ((q->decoded.flags & COMMAND_KEYED) != 0 && !supports_parts(rs)) {
         finish_because(q, Q_BUSY, REASON_OLD_MEMBER,
                        "idempotency keys need all members of the cluster to run this release: nothing "
                        "was done");
         return;
     }
-    if (q->version_0 && takes_parts(rs)) {
+    if (q->version_0 && supports_parts(rs)) {
         finish_code(q, Q_BUSY, BATCHER_OTHER_VERSION);
         return;
     }
-    if ((q->decoded.flags & COMMAND_DRY) != 0 && !may_be_dry(q)) {
+    if ((q->decoded.flags & COMMAND_DRY) != 0 && !admit_dry_run(q)) {
         return;
     }
     if (q->len > DETERMINISM_LENGTH_MAX && has_too_large_value(&q->decoded)) {
@@ -790,7 +814,7 @@ static void route_write(struct replica_request *q)
                                          .len = q->len,
                                          .deadline_ms = q->deadline_ms,
                                          .version_0 = q->version_0,
-                                         .done = written};
+                                         .done = on_write_done};
     q->phase = REQUEST_WRITING;
     int rv = trials_push(rs->context->trials, &q->writing, &q->decoded, &e);
     if (rv == 0) {
@@ -799,7 +823,7 @@ static void route_write(struct replica_request *q)
     if (rv != Q_NOT_LEADER) {
         finish_error(q, &e);
     } else if (leader == 0 || leader == rs->context->id) {
-        no_leader(q);
+        wait_for_leader(q);
     } else if (q->only_here) {
         finish_code(q, Q_NOT_LEADER, "this node does not lead");
     } else if (q->version_0 && !command_version_has_announced(rs->context->versions, leader)) {
@@ -808,9 +832,9 @@ static void route_write(struct replica_request *q)
             "the leader runs the first release, which knows no accounts: upgrade it; nothing was done");
     } else {
         q->phase = REQUEST_FORWARDED;
-        q->call.done = forwarded;
+        q->call.done = on_forward_done;
         if (!forward_command(q, leader)) {
-            no_leader(q);
+            wait_for_leader(q);
             return;
         }
         metric_add(&rs->counters[C_FORWARDED], 1);
@@ -860,14 +884,17 @@ static void classify_on_thread(struct env_work *work)
     q->reads = q->only_reads && q->level != READ_STRONG;
 }
 
-static void classified(struct env_work *work)
+static void on_classified(struct env_work *work)
 {
-    route(CONTAINER_OF(work, struct replica_request, work));
+    struct replica_request *q = CONTAINER_OF(work, struct replica_request, work);
+
+    assert(q->phase == REQUEST_CLASSIFY);
+    route(q);
 }
 
 void requests_submit(struct requests *rs, struct replica_request *q)
 {
-    bool submitting = rs->submitting; /* a request in parts submits from anywhere */
+    bool was_deferring = rs->defers_answers; /* calls nest: a request in parts submits its parts */
     bool is_decoded = q->is_decoded;
     struct error e;
 
@@ -889,7 +916,7 @@ void requests_submit(struct requests *rs, struct replica_request *q)
     rs->count++;
     metric_set(&rs->counters[G_UNDER_WAY], rs->count);
 
-    rs->submitting = true;
+    rs->defers_answers = true;
     if (context_check(rs->context, &e) != 0 ||
         (!is_decoded && command_decode(q->command, q->len, &q->decoded, &e) != 0)) {
         finish_error(q, &e);
@@ -899,14 +926,14 @@ void requests_submit(struct requests *rs, struct replica_request *q)
         send_split(q);
     } else if (q->decoded.op == COMMAND_SQL_REQUEST && (q->level != READ_STRONG || q->spill != NULL)) {
         q->phase = REQUEST_CLASSIFY;
-        q->work = (struct env_work){.run = classify_on_thread, .done = classified, .thread = ENV_REQUEST};
+        q->work = (struct env_work){.run = classify_on_thread, .done = on_classified, .thread = ENV_REQUEST};
         env_run(rs->context->env, &q->work);
     } else {
         q->only_reads = command_reads(q->decoded.op);
         q->reads = q->only_reads && q->level != READ_STRONG;
         route(q);
     }
-    rs->submitting = submitting;
+    rs->defers_answers = was_deferring;
 }
 
 /* Deadlines. */
@@ -917,15 +944,16 @@ static bool can_be_ended(const struct replica_request *q)
            q->phase != REQUEST_ANSWERED;
 }
 
-/* Of a write on its way to its end; of a read until it runs. */
+/* The deadline for the end of a write, or for the start of a read. */
 static uint64_t deadline_of(const struct replica_request *q)
 {
     return q->reads ? q->index_deadline_ms : q->deadline_ms;
 }
 
-/* Takes it back from the batcher or the leader, and says in RET_WHY what that means for the client. */
+/* Withdraws Q from the batcher or the leader, and sets RET_WHY to the error for the client. */
 static void withdraw(struct replica_request *q, struct error *ret_why)
 {
+    assert(can_be_ended(q));
     switch (q->phase) {
     case REQUEST_WRITING: trials_give_up(&q->writing, ret_why); return;
     case REQUEST_FORWARDED:
@@ -965,8 +993,8 @@ static void expire(struct replica_request *q)
     finish_error(q, &why);
 }
 
-/* This node is stopping, or was removed. */
-static void give_up_requests(struct replica_request *q)
+/* Ends Q because this node is stopping or was removed. */
+static void abort_request(struct replica_request *q)
 {
     struct error left, why;
 
@@ -978,39 +1006,39 @@ static void give_up_requests(struct replica_request *q)
     finish_error(q, left.code == Q_UNKNOWN ? &left : &why);
 }
 
-/* Whether the client of Q has left, and it can be taken back with certainty, or the leader be asked to. */
-static bool is_for_nobody(const struct replica_request *q)
+/* True if Q's client has left, and Q can be withdrawn safely or the leader can be asked to withdraw it. */
+static bool should_abandon(const struct replica_request *q)
 {
     bool begun = q->phase == REQUEST_WRITING && trials_has_begun(&q->writing);
 
     return !begun && !q->withdrawn && q->abandoned != NULL && q->abandoned(q);
 }
 
-/* Ends with END what is past its deadline at NOW, or abandoned, and can be ended. Answers are told after the
- * walk, so that their callbacks cannot disturb it. */
+/* Calls END for each request that can be ended and is abandoned or past its deadline at NOW. The answers are
+ * deferred, so that their callbacks cannot change the lists during the traversal. */
 static void end_all(struct requests *rs, uint64_t now, void (*end)(struct replica_request *q))
 {
     struct list *const lists[] = {&rs->under_way, &rs->catching_up, &rs->seeking};
 
-    rs->submitting = true;
+    rs->defers_answers = true;
     for (unsigned i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         LIST_EACH_SAFE (lists[i], item) {
             struct replica_request *q = CONTAINER_OF(item, struct replica_request, link);
-            if (can_be_ended(q) && (now >= deadline_of(q) || is_for_nobody(q))) {
+            if (can_be_ended(q) && (now >= deadline_of(q) || should_abandon(q))) {
                 end(q);
             }
         }
     }
-    rs->submitting = false;
+    rs->defers_answers = false;
 }
 
-/* Those that seek a leader look again; each is looked at once. */
-static void seek(struct requests *rs)
+/* Routes each request that waits for a leader again, once. */
+static void route_seeking(struct requests *rs)
 {
-    struct list mine, *link;
+    struct list pending, *link;
 
-    list_take(&mine, &rs->seeking);
-    while ((link = list_pop(&mine)) != NULL) {
+    list_take(&pending, &rs->seeking);
+    while ((link = list_pop(&pending)) != NULL) {
         list_push(&rs->under_way, link);
         route(CONTAINER_OF(link, struct replica_request, link));
     }
@@ -1022,22 +1050,22 @@ void requests_tick(struct requests *rs)
         requests_give_up(rs); /* no member answers this node any more */
     }
     end_all(rs, env_now_ms(rs->context->env), expire);
-    rs->submitting = true; /* no answer comes while those that wait are walked through */
+    rs->defers_answers = true; /* callbacks must not change the lists during the traversal */
     split_tick(&rs->splits);
-    seek(rs);
+    route_seeking(rs);
     note_goal(rs);
     LIST_EACH_SAFE (&rs->catching_up, item) {
-        help_waiting(CONTAINER_OF(item, struct replica_request, link));
+        redirect_if_behind(CONTAINER_OF(item, struct replica_request, link));
     }
-    rs->submitting = false;
+    rs->defers_answers = false;
 }
 
 void requests_give_up(struct requests *rs)
 {
-    end_all(rs, UINT64_MAX, give_up_requests);
+    end_all(rs, UINT64_MAX, abort_request);
 }
 
-/* Life. */
+/* Lifecycle. */
 
 int requests_open(struct requests *rs, struct error *e)
 {
@@ -1086,10 +1114,12 @@ void requests_count_read(struct requests *rs)
 
 static const struct list *list_of(const struct requests *rs, enum request_phase phase)
 {
-    return phase == REQUEST_CATCHING_UP ? &rs->catching_up
-           : phase == REQUEST_SEEKING   ? &rs->seeking
-           : phase == REQUEST_ANSWERED  ? &rs->answered
-                                        : &rs->under_way;
+    switch (phase) {
+    case REQUEST_CATCHING_UP: return &rs->catching_up;
+    case REQUEST_SEEKING: return &rs->seeking;
+    case REQUEST_ANSWERED: return &rs->answered;
+    default: return &rs->under_way;
+    }
 }
 
 const char *requests_check_state(const struct requests *rs)
@@ -1117,5 +1147,5 @@ const char *requests_check_state(const struct requests *rs)
     if (count != rs->count) {
         return "requests: the count is that of the lists";
     }
-    return rs->submitting ? "requests: answers are put off only inside a call" : NULL;
+    return rs->defers_answers ? "requests: answers are put off only inside a call" : NULL;
 }

@@ -1,15 +1,15 @@
-/* requests: the state machine of all requests under way on this node: which way each goes (writer, leader,
- * reader) and when it has waited long enough. route() decides, and again whenever the leader has changed.
+/* requests: the state machine of all requests in progress on this node. It routes each request (to the log,
+ * the leader or a reader) and enforces its deadline. route() decides, and runs again after a leader change.
  *
  * A write:
- *   1. If it is larger than a log entry, it goes in parts (split.h, large.h), each of which is a write.
- *   2. At the leader, trials.h takes it to the log. Another node forwards it (rpc.h, forwarded.h).
- *   3. "Not the leader" means that nothing was done: it is routed again. If the answer is lost, the
- *      outcome is unknown, and it is never sent again.
+ *   1. If it is larger than a log entry, it is sent in parts (split.h, large.h). Each part is a write.
+ *   2. On the leader, trials.h passes it to the log. Any other node forwards it (rpc.h, forwarded.h).
+ *   3. "Not the leader" means that nothing was done, so the write is routed again. If the answer is lost, the
+ *      outcome is unknown, and the write is never sent again.
  *
  * A read:
- *   1. It gets the index that it must see: none at level none; else the leader's commit index, which for a
- *      linearizable read a majority has confirmed since the read began.
+ *   1. It gets the index that it must see: none at level none, otherwise the leader's commit index. For a
+ *      linearizable read, a majority must have confirmed the leader since the read began.
  *   2. It waits until this node has applied that index. A follower that stays behind sends it to the leader.
  *   3. A reader thread runs it. An idle node does so already during step 1, and keeps the result if that
  *      is not older than the index.
@@ -23,71 +23,74 @@
 #include "cluster/requests/request.h"
 #include "storage/engine/store.h"
 
-/* How long the leader has to say what became of a write that was given up. */
+/* How long the leader has to report the outcome of a withdrawn write. */
 enum { REQUESTS_WITHDRAW_MS = 100 };
-/* How long a read may take that runs before its index is known. */
+/* The time limit of a read that runs before its read index is known. */
 enum { REQUESTS_EARLY_MS = 2 };
-/* A follower that is behind for so long lets the leader answer its reads; for so long, it is not ready. */
+/* A follower that lags for BEHIND_MS sends its reads to the leader. After FAR_BEHIND_MS it is not ready. */
 enum { REQUESTS_BEHIND_MS = 1000, REQUESTS_FAR_BEHIND_MS = 5000 };
-/* A command that is larger than this, or than an entry of the log, goes in parts. */
+/* A command that is larger than REQUESTS_WHOLE_MAX, or than a log entry, is sent in parts. */
 enum { REQUESTS_WHOLE_MAX = 8 * 1024 * 1024, REQUESTS_COUNTERS = 13 };
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner provides the memory and sets the first part; the rest starts zeroed. */
 struct requests {
     struct context *context;
-    /* Of fence.h and vacuum.h, which need this module. */
+    /* Functions of fence.h and vacuum.h. They are callbacks because those modules depend on this one. */
     bool (*may_answer)(void *ctx, struct error *why);
     bool (*leader_reads)(void *ctx);
     int (*vacuum)(void *ctx, struct vacuum_wait *wait, struct error *e);
 
     /* Private. */
-    struct list under_way;   /* struct replica_request */
-    struct list catching_up; /* as well, in no order of index */
-    struct list seeking;     /* as well: a leader */
-    struct list large;       /* of large.h: writes that go in parts */
-    struct list splits;      /* of split.h: long requests that go one part after the other */
+    struct list under_way;   /* struct replica_request, as in the next two lists */
+    struct list catching_up; /* reads that wait for an index, unsorted */
+    struct list seeking;     /* requests that wait for a leader */
+    struct list large;       /* writes that are sent in parts (large.h) */
+    struct list splits;      /* long requests that are sent one part at a time (split.h) */
     struct request_sender sender;
-    struct list answered; /* to be told from the timer, because they ended inside requests_submit() */
+    struct list answered; /* ended requests whose DONE the timer will call */
     struct env_timer *soon;
-    bool submitting;
+    bool defers_answers;  /* true inside requests_submit() and while a list is traversed */
     uint64_t advanced_ms; /* env_wall_ms() when an entry was last applied; 0: not yet */
-    uint64_t goal,
-        goal_ms; /* the next commit index that this node has to apply, and since when it knows it */
+    uint64_t goal;        /* the next commit index that this node has to apply */
+    uint64_t goal_ms;     /* when this node learned of GOAL */
     unsigned count;
     struct metric counters[REQUESTS_COUNTERS];
 };
 
 int requests_open(struct requests *rs, struct error *e); /* Q_NOMEM */
-void requests_close(struct requests *rs);                /* also of those that were never opened */
+void requests_close(struct requests *rs);                /* also safe if RS was never opened */
 
-/* Whether this node takes requests at all, also reads: what a removed one has is too old. Whether its content
- * may be shown is for fence_may_answer(). Errors: Q_CLOSED; Q_NO_LEADER; Q_BUSY. */
+/* Checks that this node accepts requests at all. This includes reads: the data of a removed node is too old.
+ * fence_may_answer() decides whether the content may be shown. Errors: Q_CLOSED; Q_NO_LEADER; Q_BUSY. */
 int requests_check(const struct context *c, struct error *e);
-/* Whether this node would serve a read from its own database now. */
+/* True if this node would serve a read from its own database now. */
 bool requests_may_read(const struct requests *rs);
-/* As replica_submit() says. */
+/* See replica_submit(). */
 void requests_submit(struct requests *rs, struct replica_request *request);
-/* Whether COMMAND, which has LEN bytes, is too large for one entry. */
+/* True if COMMAND, which has LEN bytes, is too large for one entry. */
 bool requests_need_parts(const struct requests *rs, const struct command *command, size_t len);
-/* As large_send(). */
+/* See large_send(). */
 int requests_send_in_parts(struct requests *rs, struct replica_request *whole,
                            void (*done)(struct replica_request *, const struct replica_answer *),
                            struct error *e);
-/* More was applied: requests that wait for an index may go on. */
+/* Call after entries were applied: starts the reads that waited for them. */
 void requests_advanced(struct requests *rs);
-/* Ends what is past its deadline; sends on what has waited for a leader. Call about every 50 ms. */
+/* Ends requests that are past their deadline, and routes those that wait for a leader again. Call about every
+ * 50 ms. */
 void requests_tick(struct requests *rs);
-/* Ends whatever waits for others: it is too late to hear from them. What a reader works on ends by itself. */
+/* Ends all requests that wait for other nodes, because their replies would come too late. A request that is
+ * on a reader thread ends by itself. */
 void requests_give_up(struct requests *rs);
-/* Tells those that have ended, instead of the timer that does so soon. Not inside another call. */
+/* Calls DONE of the ended requests now, without waiting for the timer. Do not call it inside another function
+ * of this module. */
 void requests_tell(struct requests *rs);
 /* Why this node cannot answer reads from its own database in time, as a static text; NULL: it can. */
 const char *requests_why_behind(const struct requests *rs);
-/* No request is under way. */
+/* True if no request is in progress. */
 bool requests_idle(const struct requests *rs);
-/* A read of READ_NONE that did not come here. Any thread. */
+/* Counts a READ_NONE read that bypassed this module. Any thread. */
 void requests_count_read(struct requests *rs);
-/* Between two events: the invariant that is broken, as a static text; NULL: all hold. */
+/* Call between two events. Returns the broken invariant as a static text, or NULL if all hold. */
 const char *requests_check_state(const struct requests *rs);
 
 #endif

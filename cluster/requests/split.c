@@ -1,5 +1,6 @@
 #include "cluster/requests/split.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -13,19 +14,19 @@ enum { SPLIT_MAGIC = 0x51c0de31, RESULT_HEAD_BYTES = 2 };
 
 struct split {
     OBJECT_MAGIC;
-    struct list link; /* in the requests */
+    struct list link; /* in the caller's list */
     const struct request_sender *by;
     struct replica_request *whole;
     void (*done)(struct replica_request *whole, const struct replica_answer *answer);
-    struct replica_request request; /* the one that is on its way */
+    struct replica_request request; /* the part that is in progress */
     struct buf command;
-    uint32_t count; /* its statements */
+    uint32_t count; /* the statements in that part */
     struct cursor next;
     uint32_t finished;    /* statements that were answered */
-    uint64_t timeout_ms;  /* from PROGRESS_MS on */
-    uint64_t progress_ms; /* when statements were answered last; with a VACUUM, when the request came */
+    uint64_t timeout_ms;  /* counts from PROGRESS_MS */
+    uint64_t progress_ms; /* when a part was last answered; with a VACUUM, when the request arrived */
     size_t part_bytes;
-    bool vacuums;            /* VACUUM is one of its statements, and works */
+    bool vacuums;            /* true if the request has a VACUUM that will run */
     struct vacuum_wait wait; /* in a list while the vacuum is under way */
 };
 
@@ -49,7 +50,7 @@ bool split_may(const struct command *command)
     return true;
 }
 
-/* The statements of WHOLE from FROM to S->next as a command of the same sender. */
+/* Encodes the statements of WHOLE from FROM to S->next as a command of the same sender. */
 static void put_part(struct split *s, const struct command *whole, const uint8_t *from)
 {
     struct buf *b = &s->command;
@@ -74,9 +75,9 @@ static void split_end(struct split *s)
     free(s);
 }
 
-static void split_answer(struct split *s, const struct replica_answer *with)
+static void split_answer(struct split *s, const struct replica_answer *answer)
 {
-    s->done(s->whole, with);
+    s->done(s->whole, answer);
     split_end(s);
 }
 
@@ -87,7 +88,7 @@ static bool is_abandoned(const struct replica_request *request)
     return whole->abandoned != NULL && whole->abandoned(whole);
 }
 
-static void on_done(struct replica_request *request, const struct replica_answer *with);
+static void on_done(struct replica_request *request, const struct replica_answer *answer);
 
 static void split_submit(struct split *s)
 {
@@ -107,19 +108,20 @@ static void split_submit(struct split *s)
     s->by->submit(s->by->context, &s->request);
 }
 
-static void stop(struct split *s, const struct error *why)
+static void split_fail(struct split *s, const struct error *why)
 {
-    struct replica_answer with = {.error = *why};
+    struct replica_answer answer = {.error = *why};
 
     if (s->finished > 0) {
-        error_set(&with.error, Q_UNKNOWN, "%" PRIu32 " of %" PRIu32 " statements were done, then: %.300s",
+        error_set(&answer.error, Q_UNKNOWN, "%" PRIu32 " of %" PRIu32 " statements were done, then: %.300s",
                   s->finished, s->whole->decoded.statements, why->text);
     }
-    split_answer(s, &with);
+    split_answer(s, &answer);
 }
 
-/* The statements that come next as a command of their own. Up to a VACUUM none is cut off, since a PRAGMA
- * counts until the end of its request: the receiver of that command takes it apart if need be. */
+/* Sends the next statements as a command of their own. In a request with a VACUUM, a part ends only at a
+ * VACUUM, because a PRAGMA applies until the end of its request. The part is split again later if
+ * necessary. */
 static void send_part(struct split *s)
 {
     const struct command *whole = &s->whole->decoded;
@@ -139,7 +141,7 @@ static void send_part(struct split *s)
     }
     put_part(s, whole, from);
     if (buf_check(&s->command, "a part of the request", &e) != 0) {
-        stop(s, &e);
+        split_fail(s, &e);
     } else {
         split_submit(s);
     }
@@ -157,21 +159,22 @@ static void send_next(struct split *s)
     s->next = behind;
     s->count = 1;
     if (s->by->vacuum(s->by->context, &s->wait, &e) != 0) {
-        stop(s, &e);
+        split_fail(s, &e);
     }
 }
 
 /* ITEMS: the results of the last S->count statements. */
-static void split_go_on(struct split *s, struct cursor items, uint64_t index, uint64_t served_by)
+static void split_continue(struct split *s, struct cursor items, uint64_t index, uint64_t served_by)
 {
     struct buf *results = &s->whole->result;
     struct error why;
 
+    assert(s->finished + s->count <= s->whole->decoded.statements);
     s->finished += s->count;
     s->progress_ms = s->vacuums ? s->progress_ms : env_now_ms(s->by->context->env);
     buf_put_bytes(results, items.p, cursor_left(&items));
     if (buf_check(results, "the result", &why) != 0) {
-        stop(s, &why);
+        split_fail(s, &why);
     } else if (s->finished < s->whole->decoded.statements) {
         send_next(s);
     } else {
@@ -189,7 +192,7 @@ static void on_vacuumed(struct vacuum_wait *wait, const struct error *failed)
     struct buf item;
 
     if (failed != NULL) {
-        stop(s, failed);
+        split_fail(s, failed);
         return;
     }
     buf_init(&item, SIZE_MAX);
@@ -198,8 +201,8 @@ static void on_vacuumed(struct vacuum_wait *wait, const struct error *failed)
     } else {
         result_put_write(&item, 0, 0, 0);
     }
-    split_go_on(s, cursor_of(item.data, item.len), applier_position(s->by->context->applier)->index,
-                s->by->context->id);
+    split_continue(s, cursor_of(item.data, item.len), applier_position(s->by->context->applier)->index,
+                   s->by->context->id);
     buf_close(&item);
 }
 
@@ -211,11 +214,11 @@ static bool may_try_again(const struct split *s, const struct error *e)
            env_now_ms(s->by->context->env) < s->progress_ms + s->timeout_ms;
 }
 
-static void on_done(struct replica_request *request, const struct replica_answer *with)
+static void on_done(struct replica_request *request, const struct replica_answer *answer)
 {
     struct split *s = CAST(struct split, CONTAINER_OF(request, struct split, request), SPLIT_MAGIC);
-    struct cursor items = cursor_of(with->result, with->len);
-    struct error why = with->error, e;
+    struct cursor items = cursor_of(answer->result, answer->len);
+    struct error why = answer->error, e;
     enum result_kind kind;
 
     if (may_try_again(s, &why)) {
@@ -226,9 +229,9 @@ static void on_done(struct replica_request *request, const struct replica_answer
         why = e;
     }
     if (why.code != Q_OK) {
-        stop(s, &why);
+        split_fail(s, &why);
     } else {
-        split_go_on(s, items, with->index, with->served_by);
+        split_continue(s, items, answer->index, answer->served_by);
     }
 }
 
@@ -243,7 +246,7 @@ void split_tick(struct list *splits)
     LIST_EACH_SAFE (splits, item) {
         struct split *s = CONTAINER_OF(item, struct split, link);
         if (!list_empty(&s->wait.link) && env_now_ms(s->by->context->env) >= s->progress_ms + s->timeout_ms) {
-            stop(s, &late);
+            split_fail(s, &late);
         }
     }
 }

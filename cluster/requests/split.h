@@ -1,6 +1,6 @@
-/* split: a long SQL request whose statements are each done or not done by themselves, on its way as several
- * requests, one after the other, so that those of other clients get their turn between them. The statement
- * VACUUM changes no content, so it does not go through the log, but between two parts:
+/* split: sends a long SQL request whose statements succeed or fail independently as several requests, one at
+ * a time, so that other clients get their turn in between. VACUUM changes no content, so it does not go
+ * through the log. It runs between two parts:
  *
  *     INSERT ..., DELETE ...  ->  VACUUM  ->  INSERT ...
  *
@@ -10,19 +10,20 @@
 
 #include "cluster/requests/request.h"
 
-enum { SPLIT_BYTES = 512 * 1024 }; /* of one of them, but for a longer statement */
+enum { SPLIT_BYTES = 512 * 1024 }; /* the limit of a part, unless it is one longer statement */
 
-/* Whether COMMAND may be taken apart: it is no transaction, has no idempotency key, and no statement changes
- * how later ones run. */
+/* True if COMMAND may be split: it is not a transaction, has no idempotency key, and none of its statements
+ * changes how later ones run. */
 bool split_may(const struct command *command);
-/* As large_send() (large.h). An error with statements done before it is Q_UNKNOWN, and says how many. */
+/* Like large_send() (large.h). If statements were done before an error, the error is Q_UNKNOWN, and its text
+ * gives their number. */
 int split_send(struct list *splits, const struct request_sender *by, struct replica_request *whole,
                size_t part_bytes,
                void (*done)(struct replica_request *whole, const struct replica_answer *answer),
                struct error *e);
-/* Ends those that wait for a vacuum for too long. Call about every 50 ms. */
+/* Ends the requests that have waited too long for a vacuum. Call about every 50 ms. */
 void split_tick(struct list *splits);
-/* Those of a list that are not done get no DONE. */
+/* Frees all requests in SPLITS without calling their DONE. */
 void split_forget(struct list *splits);
 
 #endif

@@ -1,5 +1,6 @@
 #include "cluster/requests/trials.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,17 +16,17 @@
 enum {
     TRIALS_MAGIC = 0x51c0de21,
     RUN_COMMANDS = 32,
-    RUN_BYTES = 1024 * 1024,           /* or one larger command */
-    RUN_US = 10000,                    /* after that the rest of a run waits for the next */
-    LONG_US = 50000,                   /* a try that takes so long, or writes so much, is a large one: */
-    LARGE_BYTES = 16 * 1024 * 1024,    /* the next is tried when its write is done */
-    COUNTED_BELOW = 256 * 1024 * 1024, /* with less room than this every byte of a write counts */
-    MEMORY_MAX = 512 * 1024 * 1024,    /* of one try, if the settings do not say */
+    RUN_BYTES = 1024 * 1024,           /* the limit of a run, unless it is one larger command */
+    RUN_US = 10000,                    /* after this time, the remaining commands wait for the next run */
+    LONG_US = 50000,                   /* a transaction that ran this long needs a trial */
+    LARGE_BYTES = 16 * 1024 * 1024,    /* the next long trial waits until a write of this size is done */
+    COUNTED_BELOW = 256 * 1024 * 1024, /* with less disk space, the bytes of a write are counted exactly */
+    MEMORY_MAX = 512 * 1024 * 1024,    /* the default limit of one trial */
     BOUNDED_MAX = 4096,                /* shapes that are remembered */
-    INSTRUCTIONS_PER_BYTE = 64,        /* of a bounded command */
+    INSTRUCTIONS_PER_BYTE = 64,        /* the budget of a bounded command */
     MINUTE_MS = 60000,
-    PROPOSED_MINUTES_MIN = 10,      /* of the timeout that a message proposes */
-    PROPOSED_MINUTES_MAX = 24 * 60, /* the most that the command line takes */
+    PROPOSED_MINUTES_MIN = 10,      /* the least timeout that an error message proposes */
+    PROPOSED_MINUTES_MAX = 24 * 60, /* the most that the command line accepts */
 };
 
 enum counter { C_TRIED, C_BOUNDED, C_REFUSED, C_AGAIN, G_WAITING, H_TIME, TRIALS_COUNTERS };
@@ -42,24 +43,24 @@ static const struct metric counter_table[TRIALS_COUNTERS] = {
     [H_TIME] = {METRIC_HISTOGRAM, "quorate_try_seconds", NULL, "Time of one try."},
 };
 
-/* Several commands on the thread, one after the other, each taken back by itself. */
+/* Commands that the apply thread tries one after the other. Each is rolled back before the next. */
 struct trials_run {
     struct env_work work;
     struct trials *owner;
     bool on_thread;
-    bool is_long; /* it is one long try */
+    bool is_long; /* true if the run is one long trial */
     unsigned count;
-    atomic_uint tried; /* the thread's: the others had no time */
-    uint64_t until_ms; /* it hangs then */
+    atomic_uint tried; /* set by the thread: how many commands it has tried */
+    uint64_t until_ms; /* after this time, the run counts as hanging */
     struct {
-        struct trials_command *command; /* NULL: it was taken back */
+        struct trials_command *command; /* NULL if it was withdrawn */
         size_t at, len;                 /* in BYTES */
         struct trial_limits limits;
         atomic_bool ends;
         struct trial trial;
     } of[RUN_COMMANDS];
     struct buf bytes, results;
-    int rc;
+    int rv;
     struct error error;
 };
 
@@ -69,16 +70,16 @@ struct trials {
     void (*fatal)(void *ctx, const struct error *why);
     void (*hangs)(void *ctx);
     struct list waiting, waiting_long; /* struct trials_command */
-    uint64_t count;                    /* of them */
-    struct trials_command *large;      /* on its way through the log */
-    uint64_t term, from_index;         /* in which this node leads, and what it had to apply then */
-    uint64_t next_long_us;             /* no long try before */
+    uint64_t count;                    /* the commands in both lists */
+    struct trials_command *large;      /* the large write that is in the batcher, or NULL */
+    uint64_t term, from_index; /* the term in which this node leads, and its last index at the start */
+    uint64_t next_long_us;     /* no long trial starts before this time */
     struct env_timer *timer;
     struct {
         struct batcher_command writing;
         struct buf bytes;
         bool is_pending;
-        uint8_t command_version; /* the last that it was sent for, in this term */
+        uint8_t command_version; /* the last version for which it was sent in this term */
     } raising;                   /* see waits_for_version() */
     struct trials_run run;
     uint64_t bounded[BOUNDED_MAX]; /* shapes, mixed with the version of the schema */
@@ -100,8 +101,8 @@ static void end_ids(const struct trials *t, struct trials_command *c)
     }
 }
 
-/* Ends C: its memory is its asker's. */
-static void trials_tell(struct trials *t, struct trials_command *c, const struct batcher_answer *answer)
+/* Afterwards C belongs to the caller again. */
+static void trials_complete(struct trials *t, struct trials_command *c, const struct batcher_answer *answer)
 {
     take_out(t, c);
     turn_leave(t->context->turn, &c->ticket);
@@ -113,10 +114,10 @@ static void trials_fail(struct trials *t, struct trials_command *c, const struct
 {
     const struct batcher_answer answer = {.error = *why};
 
-    trials_tell(t, c, &answer);
+    trials_complete(t, c, &answer);
 }
 
-/* ---- What surely takes little ---- */
+/* ---- Shapes of writes that are always cheap ---- */
 
 static uint64_t *place_of(struct trials *t, uint64_t shape, uint64_t *ret_key)
 {
@@ -124,7 +125,7 @@ static uint64_t *place_of(struct trials *t, uint64_t shape, uint64_t *ret_key)
     return &t->bounded[(*ret_key >> 1) % BOUNDED_MAX];
 }
 
-static bool is_known(struct trials *t, uint64_t shape)
+static bool is_known_bounded(struct trials *t, uint64_t shape)
 {
     uint64_t key;
 
@@ -140,7 +141,7 @@ static void remember(struct trials *t, uint64_t shape, bool bounded)
     }
 }
 
-/* The exponent of a power of two that is at least the least budget and N more. */
+/* The exponent of the smallest power of two that covers the least budget plus N. */
 static uint8_t budget_for(uint64_t n)
 {
     uint8_t budget = BATCH_BUDGET_LEAST;
@@ -156,25 +157,26 @@ static uint8_t budget_for(uint64_t n)
 
 static void count_waiting(struct trials *t, int more)
 {
+    assert(more > 0 || t->count > 0);
     t->count += (uint64_t)(int64_t)more;
     metric_set(&t->counters[G_WAITING], (int64_t)t->count);
 }
 
-static void wait_for_a_try(struct trials *t, struct trials_command *c)
+static void wait_for_trial(struct trials *t, struct trials_command *c)
 {
     c->stage = TRIALS_WAITING;
     list_push(c->is_long ? &t->waiting_long : &t->waiting, &c->link);
     count_waiting(t, 1);
 }
 
-static bool took_too_much(const struct batcher_answer *answer)
+static bool exceeded_budget(const struct batcher_answer *answer)
 {
     struct cursor result = cursor_of(answer->result, answer->len);
     enum result_kind kind;
-    struct error said, ignored;
+    struct error result_error, ignored;
 
-    return answer->error.code == Q_OK && result_decode(&result, &kind, &said, &ignored) == 0 &&
-           kind == RESULT_ERROR && said.code == Q_BUSY;
+    return answer->error.code == Q_OK && result_decode(&result, &kind, &result_error, &ignored) == 0 &&
+           kind == RESULT_ERROR && result_error.code == Q_BUSY;
 }
 
 static void on_written(struct batcher_command *writing, const struct batcher_answer *answer)
@@ -182,20 +184,21 @@ static void on_written(struct batcher_command *writing, const struct batcher_ans
     struct trials_command *c = CONTAINER_OF(writing, struct trials_command, writing);
     struct trials *t = CAST(struct trials, c->owner, TRIALS_MAGIC);
 
-    if (writing->budget > 0 && took_too_much(answer)) {
+    assert(c->stage == TRIALS_WRITING);
+    if (writing->budget > 0 && exceeded_budget(answer)) {
         metric_add(&t->counters[C_AGAIN], 1);
         remember(t, c->shape, false);
         take_out(t, c);
         end_ids(t, c);
         c->again = true;
-        wait_for_a_try(t, c);
+        wait_for_trial(t, c);
     } else {
-        trials_tell(t, c, answer);
+        trials_complete(t, c, answer);
     }
     trials_poll(t);
 }
 
-/* While transactions run side by side, a single write takes no row id that one of them has reserved. */
+/* While concurrent transactions are open, a single write must not use a row id that they have reserved. */
 static void take_ids(const struct trials *t, struct trials_command *c)
 {
     struct row_ids *ids = store_row_ids(t->context->store);
@@ -203,6 +206,7 @@ static void take_ids(const struct trials *t, struct trials_command *c)
     struct cursor bytes = cursor_of(c->bytes, c->len);
     struct command command;
 
+    assert(c->ids == NULL);
     if (row_ids_watches(ids) && command_decode(c->bytes, c->len, &command, NULL) == 0) {
         c->ids = row_ids_begin_write(ids, &command, bytes, entry / 2, &bytes);
     }
@@ -223,10 +227,10 @@ static int write(struct trials *t, struct trials_command *c, struct error *e)
     return 0;
 }
 
-/* Whether the run of its transaction can stand for a try. A bulk load would take a third longer with one, so
- * it is enough that the disk has ROOM for its rows, their changes in the feed, and the same again in the WAL.
- */
-static bool has_shown_enough(const struct trials_command *c, uint64_t room)
+/* True if the run of C's transaction can replace a trial. A trial would make a bulk load a third slower, so
+ * for a bulk load it is enough that the disk has ROOM for the rows, for their changes in the feed, and for
+ * both again in the WAL. */
+static bool can_skip_trial(const struct trials_command *c, uint64_t room)
 {
     if (c->runs_commit) {
         return room >= COUNTED_BELOW + 8 * c->ran.bytes;
@@ -244,20 +248,20 @@ static int admit(struct trials *t, struct trials_command *c, struct error *e)
     }
     TRY(batcher_may(t->context->batcher, &c->writing, e));
     uint64_t room = capacity_for_write(t->context, &full);
-    if (c->tried == TRIALS_BY_SHAPE && !full && is_known(t, c->shape)) {
+    if (c->tried == TRIALS_BY_SHAPE && !full && is_known_bounded(t, c->shape)) {
         metric_add(&t->counters[C_BOUNDED], 1);
         c->writing.budget = budget_for(c->len * INSTRUCTIONS_PER_BYTE);
         return write(t, c, e);
     }
-    if (c->tried == TRIALS_BY_RUN && !full && has_shown_enough(c, room)) {
+    if (c->tried == TRIALS_BY_RUN && !full && can_skip_trial(c, room)) {
         c->writing.budget = budget_for(c->ran.instructions * 4);
         return write(t, c, e);
     }
     if (t->count >= t->context->config->queue_commands) {
         return error_set(e, Q_BUSY, "%" PRIu64 " writes wait to be tried: try again later", t->count);
     }
-    wait_for_a_try(t, c);
-    env_timer_start(t->context->env, t->timer, 0); /* not at once: those that come together share a run */
+    wait_for_trial(t, c);
+    env_timer_start(t->context->env, t->timer, 0); /* later: writes that arrive together share a run */
     return 0;
 }
 
@@ -267,29 +271,40 @@ static void on_turn(struct turn_ticket *ticket, bool has)
     struct trials *t = CAST(struct trials, c->owner, TRIALS_MAGIC);
     struct error e = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};
 
+    assert(c->stage == TRIALS_BEFORE_TURN);
     if (!has || admit(t, c, &e) != 0) {
         trials_fail(t, c, &e);
     }
 }
 
-/* Errors: as trials_push(). */
+/* Errors: see trials_push(). */
+static int admit_or_queue(struct trials *t, struct trials_command *c, const struct command *decoded,
+                          struct error *e)
+{
+    struct turn *turn = t->context->turn;
+
+    if (c->runs_commit || turn_take_for(turn, &c->ticket, decoded)) {
+        return admit(t, c, e);
+    }
+    if (turn_waiting(turn) > t->context->config->queue_commands) {
+        return error_set(e, Q_BUSY,
+                         TURN_LOCKED ": too many writes wait for an open transaction: try again later");
+    }
+    return batcher_may(t->context->batcher, &c->writing, e);
+}
+
 static int take_turn(struct trials *t, struct trials_command *c, const struct command *decoded,
                      struct error *e)
 {
-    struct turn *turn = t->context->turn;
-    bool of_leader = (decoded->flags & COMMAND_SENT) != 0 && cursor_left(&decoded->sender) == 0;
+    bool is_from_leader = (decoded->flags & COMMAND_SENT) != 0 && cursor_left(&decoded->sender) == 0;
 
-    c->ticket = (struct turn_ticket){.called = on_turn, .patient = of_leader};
+    c->ticket = (struct turn_ticket){.called = on_turn, .patient = is_from_leader};
     c->stage = TRIALS_BEFORE_TURN;
-    int rc = c->runs_commit || turn_take_for(turn, &c->ticket, decoded) ? admit(t, c, e)
-             : turn_waiting(turn) > t->context->config->queue_commands
-                 ? error_set(e, Q_BUSY,
-                             TURN_LOCKED ": too many writes wait for an open transaction: try again later")
-                 : batcher_may(t->context->batcher, &c->writing, e);
-    if (rc != 0) {
-        turn_leave(turn, &c->ticket);
+    int rv = admit_or_queue(t, c, decoded, e);
+    if (rv != 0) {
+        turn_leave(t->context->turn, &c->ticket);
     }
-    return rc;
+    return rv;
 }
 
 int trials_push(struct trials *t, struct trials_command *c, const struct command *decoded, struct error *e)
@@ -308,10 +323,15 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
                                           .budget = sql || parts ? 0 : BATCH_BUDGET_LEAST,
                                           .version_0 = c->version_0,
                                           .company = c->company};
-    c->tried = (!sql && !parts) || t->context->config->first_release        ? TRIALS_NEVER
-               : (decoded->flags & COMMAND_RECORDED) != 0 || c->runs_commit ? TRIALS_BY_RUN
-               : sql && !c->dry                                             ? TRIALS_BY_SHAPE
-                                                                            : TRIALS_ALWAYS;
+    if ((!sql && !parts) || t->context->config->first_release) {
+        c->tried = TRIALS_NEVER;
+    } else if ((decoded->flags & COMMAND_RECORDED) != 0 || c->runs_commit) {
+        c->tried = TRIALS_BY_RUN;
+    } else if (sql && !c->dry) {
+        c->tried = TRIALS_BY_SHAPE;
+    } else {
+        c->tried = TRIALS_ALWAYS;
+    }
     list_init(&c->link);
     if ((decoded->flags & COMMAND_KEYED) != 0 && !idempotency_can_keep(decoded)) {
         return error_set(e, Q_INVALID,
@@ -336,17 +356,17 @@ static void run_on_thread(struct env_work *work)
     struct trials *t = run->owner;
     uint64_t began_us = env_now_us(t->context->env);
 
-    for (unsigned i = 0; i < run->count && run->rc == 0; i++) {
+    for (unsigned i = 0; i < run->count && run->rv == 0; i++) {
         if (i > 0 && env_now_us(t->context->env) - began_us > RUN_US) {
             break;
         }
-        run->rc = store_try(t->context->store, &run->of[i].limits, run->bytes.data + run->of[i].at,
+        run->rv = store_try(t->context->store, &run->of[i].limits, run->bytes.data + run->of[i].at,
                             run->of[i].len, &run->of[i].trial, &run->error);
         atomic_store(&run->tried, i + 1);
     }
 }
 
-/* Half of what is left: the write itself takes as long again. */
+/* The time limit of a trial: half of the remaining time, because applying the write takes as long again. */
 static uint64_t time_for(const struct trials *t, const struct trials_command *c)
 {
     uint64_t now = env_now_ms(t->context->env), left = c->deadline_ms > now ? (c->deadline_ms - now) / 2 : 1;
@@ -356,7 +376,7 @@ static uint64_t time_for(const struct trials *t, const struct trials_command *c)
                : left;
 }
 
-/* C needs more time than it had: which limit that was, and how to raise it. */
+/* C has exceeded its time limit. Sets RET_WHY to a message that names the limit and how to raise it. */
 static void explain_too_long(const struct trials *t, const struct trials_command *c, struct error *ret_why)
 {
     uint64_t minutes = 20 * c->allowed_ms / MINUTE_MS; /* ten times its timeout */
@@ -380,7 +400,7 @@ static void explain_too_long(const struct trials *t, const struct trials_command
               c->allowed_ms, minutes, minutes, minutes * MINUTE_MS);
 }
 
-/* What the try has answered is all that was asked for. */
+/* Answers a dry run with the result of its trial. */
 static void answer_dry(struct trials *t, struct trials_command *c, const struct trial *trial)
 {
     struct batcher_answer answer = {.len = trial->result_len,
@@ -390,21 +410,22 @@ static void answer_dry(struct trials *t, struct trials_command *c, const struct 
         answer.error.code = Q_OK;
         answer.result = t->run.results.data + trial->result;
     }
-    trials_tell(t, c, &answer);
+    trials_complete(t, c, &answer);
 }
 
-/* C was tried: the way goes on to the log, to a longer try, or back to its asker. */
+/* After its trial, C goes to the log, waits for another trial, or is answered. */
 static void trials_settle(struct trials *t, struct trials_command *c, const struct trial *trial)
 {
     bool needs_time = trial->too_long && !c->is_long && time_for(t, c) > TRIALS_SHORT_MS;
     bool needs_room = trial->end == TRIAL_REFUSED && trial->why.code == Q_NO_SPACE && !c->saves;
     struct error e;
 
+    assert(c->stage == TRIALS_RUNNING);
     if (needs_time || needs_room) {
         list_remove(&c->link);
         c->is_long = c->is_long || needs_time;
         c->saves = c->saves || needs_room;
-        wait_for_a_try(t, c);
+        wait_for_trial(t, c);
         return;
     }
     if (trial->end == TRIAL_REFUSED) {
@@ -444,8 +465,9 @@ static void run_done(struct env_work *work)
     struct trials *t = CAST(struct trials, run->owner, TRIALS_MAGIC);
     struct error lost;
 
+    assert(run->on_thread);
     run->on_thread = false;
-    if (run->rc != 0) {
+    if (run->rv != 0) {
         t->fatal(t->context, &run->error);
     }
     error_set(&lost, Q_NOT_LEADER, "this node does not lead any more");
@@ -455,13 +477,13 @@ static void run_done(struct env_work *work)
         if (c == NULL) {
             continue;
         }
-        if (!consensus_leads(t->context->consensus) || run->rc != 0) {
+        if (!consensus_leads(t->context->consensus) || run->rv != 0) {
             trials_fail(t, c, &lost);
         } else if (i < atomic_load(&run->tried)) {
             trials_settle(t, c, &run->of[i].trial);
         } else {
             list_remove(&c->link);
-            wait_for_a_try(t, c);
+            wait_for_trial(t, c);
         }
     }
     if (run->is_long) {
@@ -477,6 +499,8 @@ static void trials_add(struct trials *t, struct trials_run *run, struct trials_c
     uint64_t until_ms = env_now_ms(t->context->env) + time_ms + TRIALS_HANG_MS;
     bool full = false;
 
+    assert(i < RUN_COMMANDS);
+    assert(c->stage == TRIALS_WAITING);
     c->allowed_ms = time_ms;
     run->until_ms = until_ms > run->until_ms ? until_ms : run->until_ms;
     time_ms = c->is_long || time_ms < TRIALS_SHORT_MS ? time_ms : TRIALS_SHORT_MS;
@@ -506,10 +530,11 @@ static void start_run(struct trials *t, struct list *waiting)
 {
     struct trials_run *run = &t->run;
 
+    assert(!run->on_thread);
     run->is_long = waiting == &t->waiting_long;
     run->count = 0;
     run->until_ms = 0;
-    run->rc = 0;
+    run->rv = 0;
     atomic_store(&run->tried, 0);
     buf_clear(&run->bytes);
     buf_clear(&run->results);
@@ -527,8 +552,8 @@ static void start_run(struct trials *t, struct list *waiting)
     env_run(t->context->env, &run->work);
 }
 
-/* Whether other writes wait for the apply thread, on which command AT of the run hangs. */
-static bool holds_up_others(const struct trials *t, unsigned at)
+/* True if other writes wait for the apply thread, on which command AT of the run hangs. */
+static bool blocks_other_writes(const struct trials *t, unsigned at)
 {
     bool waits =
         t->count > 0 || applier_position(t->context->applier)->index < consensus_last(t->context->consensus);
@@ -539,8 +564,8 @@ static bool holds_up_others(const struct trials *t, unsigned at)
     return waits;
 }
 
-/* A try hangs in a single instruction of SQLite that computes for long, or while it is rolled back. Its asker
- * is told that nothing was done, so that it is not tried elsewhere. */
+/* A trial can hang in a single long instruction of SQLite, or while it is rolled back. Its caller gets a
+ * definite refusal, so that the write is not tried on another node. */
 void trials_tick(struct trials *t)
 {
     struct trials_run *run = &t->run;
@@ -560,26 +585,26 @@ void trials_tick(struct trials *t)
         explain_too_long(t, c, &why);
         trials_fail(t, c, &why);
     }
-    if (holds_up_others(t, at)) {
+    if (blocks_other_writes(t, at)) {
         t->hangs(t->context);
     }
 }
 
-/* Callbacks may push new commands: only what waits now is failed. */
+/* Callbacks may push new commands. Only the commands that wait now are failed. */
 static void fail_waiting(struct trials *t, struct list *waiting)
 {
     struct error lost;
-    struct list mine;
+    struct list pending;
 
     error_set(&lost, Q_NOT_LEADER, "this node does not lead any more");
-    list_take(&mine, waiting);
-    while (!list_empty(&mine)) {
+    list_take(&pending, waiting);
+    while (!list_empty(&pending)) {
         count_waiting(t, -1);
-        trials_fail(t, CONTAINER_OF(mine.next, struct trials_command, link), &lost);
+        trials_fail(t, CONTAINER_OF(pending.next, struct trials_command, link), &lost);
     }
 }
 
-/* Whether the database has all that was in the log when this node began to lead. */
+/* True if this node has applied all entries that were in its log when it became the leader. */
 static bool has_caught_up(struct trials *t)
 {
     uint64_t term = consensus_term(t->context->consensus);
@@ -596,7 +621,7 @@ static void on_version_raised(struct batcher_command *writing, const struct batc
 {
     struct trials *t = CONTAINER_OF(writing, struct trials, raising.writing);
 
-    (void)answer; /* after a failure the dry run tells what the old rules lack */
+    (void)answer; /* after a failure, the dry run reports what the old command version lacks */
     t->raising.is_pending = false;
     trials_poll(t);
 }
@@ -611,7 +636,8 @@ static bool has_dry_run(const struct list *waiting)
     return false;
 }
 
-/* Newer rules begin with an entry, and a dry run makes none. So a write that does nothing goes first. */
+/* A new command version takes effect with a log entry, and a dry run appends none. So a write that changes
+ * nothing goes first. */
 static bool waits_for_version(struct trials *t)
 {
     static const char nothing[] = "SELECT 1";
@@ -626,7 +652,7 @@ static bool waits_for_version(struct trials *t)
     buf_clear(bytes);
     command_put_sql(bytes, COMMAND_SQL_EXECUTE, 0, 1);
     command_put_statement(bytes, nothing, sizeof nothing - 1, 0);
-    command_add_sender(bytes, "", 0); /* no sender: it is not in the audit */
+    command_add_sender(bytes, "", 0); /* an empty sender keeps it out of the audit */
     t->raising.command_version = next;
     t->raising.writing =
         (struct batcher_command){.bytes = bytes->data, .len = bytes->len, .done = on_version_raised};
@@ -662,7 +688,7 @@ static void on_timer(void *owner)
     trials_poll(CAST(struct trials, owner, TRIALS_MAGIC));
 }
 
-/* ---- The rest ---- */
+/* ---- Withdrawal, lifecycle and status ---- */
 
 int trials_give_up(struct trials_command *c, struct error *e)
 {
@@ -678,12 +704,13 @@ int trials_give_up(struct trials_command *c, struct error *e)
                          waited);
     case TRIALS_WRITING: {
         turn_wait_for_log(t->context->turn);
-        int rc = batcher_give_up(t->context->batcher, &c->writing, e);
+        int rv = batcher_give_up(t->context->batcher, &c->writing, e);
         end_ids(t, c);
-        return rc;
+        return rv;
     }
     case TRIALS_WAITING: count_waiting(t, -1); break;
     case TRIALS_RUNNING:
+        assert(t->run.of[c->place].command == c);
         t->run.of[c->place].command = NULL;
         atomic_store(&t->run.of[c->place].ends, true);
         break;

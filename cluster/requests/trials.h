@@ -1,29 +1,29 @@
-/* trials: the leader tries a write before it goes into the log, because every node must apply what is there,
- * and again after each restart. What passes a limit is refused, and no other node hears of it. It does not
- * know how a write is run (storage/command/store_types.h), nor where it came from.
+/* trials: the leader tries a write before it appends the write to the log, because every node must apply all
+ * entries, and again after each restart. A write that exceeds a limit is refused, and reaches no other node.
+ * The store runs the trial (storage/command/store_types.h).
  *
- *     push ── surely takes little ─────────────────> log ──> done
+ *     push ── known to be cheap ───────────────────> log ──> done
  *       `───> waits ──> is tried ──> passes ─────────^  |
  *               ^          `──> refused ──> done        |
- *               `── it takes more than it did then <────'
+ *               `── exceeds its budget when applied <───'
  *
  * Before all that, a write waits for its turn if a transaction is open (turn.h).
  *
- * Whether a write surely takes little is remembered by the shape of its text, so ordinary writes are not
- * tried at all. Each entry of the log says how much its commands may take, by what their tries took: so
- * nothing that others do in between can make an endless write of a short one.
+ * The module remembers by the shape of its text that a write is always cheap (bounded), so ordinary writes
+ * are not tried at all. Each log entry has a budget for its commands, derived from their trials. So other
+ * writes between the trial and the entry cannot turn a short write into an endless one.
  *
- * What the disk has no room for is tried once more with BATCH_SAVES (storage/command/batch.h): so that a
- * table can always be dropped.
+ * A write for which the disk has no room is tried once more with BATCH_SAVES (storage/command/batch.h), so
+ * that a table can always be dropped.
  *
- * A new leader tries nothing before it has applied what was in its log: a write could fail there only because
- * its table is still to come.
+ * A new leader starts no trial before it has applied the entries that were in its log. Otherwise a write
+ * could fail in its trial only because its table does not exist yet.
  *
- * A try takes turns with the entries that are applied. So that a long one holds up no short one, each first
- * has TRIALS_SHORT_MS; those that need more go one by one, when no other waits, and after each as much time
- * is the others'.
+ * Trials alternate with the applying of entries. So that a long trial delays no short one, each write first
+ * gets TRIALS_SHORT_MS. Writes that need more are tried one at a time, when no other write waits. After each
+ * long trial, the next long one waits for the same length of time.
  *
- * Threads: loop only; the tries run on the apply thread. */
+ * Threads: loop only; the trials run on the apply thread. */
 #ifndef QUORATE_CLUSTER_REQUESTS_TRIALS_H
 #define QUORATE_CLUSTER_REQUESTS_TRIALS_H
 
@@ -36,62 +36,65 @@ struct trials;
 
 enum {
     TRIALS_SHORT_MS = 50,
-    TRIALS_HANG_MS = 1000, /* beyond the time that it might have: then a try hangs */
+    TRIALS_HANG_MS = 1000, /* a trial hangs if it exceeds its time limit by this much */
 };
 
-/* A command on its way into the log. The asker embeds it, fills the first part and leaves it alone until
- * DONE, which never comes inside trials_push(). */
+/* A command on its way into the log. The caller embeds it, fills the first part, and does not touch it until
+ * DONE. DONE is never called inside trials_push(). */
 struct trials_command {
     const uint8_t *bytes; /* kept until DONE */
     size_t len;
-    uint64_t deadline_ms; /* when its asker stops waiting */
-    bool version_0;       /* as in struct batcher_command, as is the next */
+    uint64_t deadline_ms; /* when the caller stops waiting */
+    bool version_0;       /* this and COMPANY: see struct batcher_command */
     uint32_t company;
-    bool runs_commit; /* it is the last step of a COMMAND_RECORDED in parts, whose transaction has the turn */
+    /* True for the last step of a COMMAND_RECORDED in parts, whose transaction has the turn. */
+    bool runs_commit;
     struct {
         uint64_t instructions, elapsed_ns, bytes;
-    } ran; /* of a COMMAND_RECORDED: what its transaction took. If that is little, it is not tried again */
-    /* As that of the batcher. Besides, from a try: Q_SQL the write passed a limit; Q_NO_SPACE, Q_NOMEM and
-     * the like. Nothing was done then, and another node need not be asked. */
+    } ran; /* for a COMMAND_RECORDED: the cost of its transaction. A cheap one needs no trial */
+    /* Like the batcher's DONE, with further errors from a trial: Q_SQL the write exceeded a limit;
+     * Q_NO_SPACE, Q_NOMEM and the like. Nothing was done then, and there is no point in asking another
+     * node. */
     void (*done)(struct trials_command *, const struct batcher_answer *);
     /* Private. */
     struct trials *owner;
     struct list link;
     struct turn_ticket ticket;
     enum { TRIALS_BEFORE_TURN, TRIALS_WAITING, TRIALS_RUNNING, TRIALS_WRITING } stage;
-    unsigned place; /* RUNNING: in the run */
-    bool again;     /* it was in the log, and took more than it might */
-    bool is_long;   /* it needs more than a short try */
-    bool saves;     /* the disk has no room for it but with BATCH_SAVES */
-    bool dry;       /* it is only tried */
-    enum { TRIALS_NEVER, TRIALS_BY_SHAPE, TRIALS_BY_RUN, TRIALS_ALWAYS } tried; /* how that is decided */
+    unsigned place; /* RUNNING: its position in the run */
+    bool again;     /* true if it was in the log and exceeded its budget */
+    bool is_long;   /* true if it needs more than a short trial */
+    bool saves;     /* true if the disk has room for it only with BATCH_SAVES */
+    bool dry;       /* true if it is only tried, and never appended */
+    enum { TRIALS_NEVER, TRIALS_BY_SHAPE, TRIALS_BY_RUN, TRIALS_ALWAYS } tried; /* when it needs a trial */
     uint64_t shape, since_us;
-    uint64_t allowed_ms;       /* for its last try, if that is a long one */
-    struct row_ids_write *ids; /* has the bytes of WRITING, if they are others */
+    uint64_t allowed_ms;       /* the time limit of its last trial, if that is a long one */
+    struct row_ids_write *ids; /* owns the bytes of WRITING if they differ from BYTES */
     struct batcher_command writing;
 };
 
-/* FATAL: the database is damaged. HANGS: a try did not end at its limit, and other writes wait for it:
- * another node should lead. At most once a second. */
+/* FATAL is called if the database is damaged. HANGS is called, at most once a second, if a trial did not end
+ * at its limit and other writes wait for it: another node should then become the leader. */
 int trials_new(struct context *context, void (*fatal)(void *ctx, const struct error *why),
                void (*hangs)(void *ctx), struct trials **ret_trials, struct error *e);
-/* Pending commands get no callback. Idle, or the world has crashed. NULL is fine. */
+/* Pending commands get no callback. T must be idle, unless the simulator has crashed the node. Accepts
+ * NULL. */
 void trials_free(struct trials *t);
 
-/* DECODED is what C's bytes are. Errors (nothing was taken): those of batcher_push(). */
+/* DECODED is the decoded form of C's bytes. Errors: those of batcher_push(); C was then not accepted. */
 int trials_push(struct trials *t, struct trials_command *c, const struct command *decoded, struct error *e);
-/* As batcher_give_up(). */
+/* See batcher_give_up(). */
 int trials_give_up(struct trials_command *c, struct error *e);
-/* Whether C may be in the log. */
+/* True if C may be in the log. */
 bool trials_has_begun(const struct trials_command *c);
 
-/* After a change of leadership, and when more was applied. */
+/* Call after a change of leadership, and after entries were applied. */
 void trials_poll(struct trials *t);
 /* Call about every 50 ms. */
 void trials_tick(struct trials *t);
-/* Nothing is on the apply thread. */
+/* True if no trial is on the apply thread. */
 bool trials_idle(const struct trials *t);
-/* Between two events: the invariant that is broken, as a static text; NULL: all hold. */
+/* Call between two events. Returns the broken invariant as a static text, or NULL if all hold. */
 const char *trials_check_state(const struct trials *t);
 void trials_metrics(struct trials *t, struct metrics *metrics);
 

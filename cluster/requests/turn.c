@@ -1,13 +1,15 @@
 #include "cluster/requests/turn.h"
 
+#include <assert.h>
+
 #include "raft_glue/applier.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/stores.h"
 
 enum {
-    TURN_MS = 5000,         /* if the settings do not say */
-    LONG_SHARE = 5,         /* of a turn: others have waited for long */
-    COMMITS_REST_US = 8000, /* at most */
+    TURN_MS = 5000,         /* the default time limit of a turn */
+    LONG_SHARE = 5,         /* a wait counts as long from one fifth of that limit */
+    COMMITS_REST_US = 8000, /* the longest time for which COMMITs let single writes pass */
 };
 
 enum counter { G_WAITING, H_WAITED };
@@ -35,9 +37,9 @@ static struct turn_ticket *ticket_of(const struct list *link)
     return CONTAINER_OF(link, struct turn_ticket, link);
 }
 
-/* ---- which commands need it ---- */
+/* ---- which commands need the turn ---- */
 
-static bool leaves_clients_alone(const struct token_statement *statement)
+static bool is_read_or_store_call(const struct token_statement *statement)
 {
     struct stores_procedure procedure;
     struct call_statement call;
@@ -47,7 +49,7 @@ static bool leaves_clients_alone(const struct token_statement *statement)
             stores_find(call.name, call.name_len, &procedure));
 }
 
-/* Whether each statement only reads, or calls a procedure of a store. */
+/* True if each statement only reads, or calls a procedure of a store. */
 static bool is_for_stores(const struct command *command)
 {
     struct cursor next = command->statement;
@@ -58,7 +60,7 @@ static bool is_for_stores(const struct command *command)
         struct token_statement statement;
 
         while (token_next_statement(&at, (const char *)sql.end, &statement)) {
-            if (!leaves_clients_alone(&statement)) {
+            if (!is_read_or_store_call(&statement)) {
                 return false;
             }
         }
@@ -66,7 +68,7 @@ static bool is_for_stores(const struct command *command)
     return command_is_sql(command->op);
 }
 
-/* As far as its kind tells. A COMMIT comes from the transaction that has the turn. */
+/* Decides by the kind of command alone. A COMMIT needs no turn, because its transaction already has it. */
 static bool may_need_turn(const struct command *command)
 {
     enum load_step step = command->load.step;
@@ -86,16 +88,16 @@ static bool lets_writes_pass(const struct turn *t)
     return t->passing > 0 && now_us(t) < t->passing_until_us;
 }
 
-static bool rests(const struct turn *t, const struct turn_ticket *ticket)
+static bool is_resting(const struct turn *t, const struct turn_ticket *ticket)
 {
     return ticket->of_commits ? lets_writes_pass(t) : ticket->not_before_us > now_us(t);
 }
 
-/* The transaction that has waited longest, of those that do not rest; NULL: there is none. */
+/* The transaction that has waited longest and does not rest, or NULL. */
 static struct turn_ticket *next_transaction(const struct turn *t)
 {
     LIST_EACH (&t->transactions, link) {
-        if (!rests(t, ticket_of(link))) {
+        if (!is_resting(t, ticket_of(link))) {
             return ticket_of(link);
         }
     }
@@ -104,12 +106,14 @@ static struct turn_ticket *next_transaction(const struct turn *t)
 
 static void count_waiting(struct turn *t, int more)
 {
+    assert(more > 0 || t->waiting > 0);
     t->waiting += (uint64_t)(int64_t)more;
     metric_set(&t->counters[G_WAITING], (int64_t)t->waiting);
 }
 
 static void join_queue(struct turn *t, struct turn_ticket *ticket)
 {
+    assert(ticket->state == TICKET_OUT);
     ticket->state = TICKET_WAITS;
     ticket->since_us = now_us(t);
     list_push(ticket->alone ? &t->transactions : &t->writes, &ticket->link);
@@ -122,7 +126,7 @@ bool turn_take_for(struct turn *t, struct turn_ticket *ticket, const struct comm
         return true;
     }
     if (t->holder == NULL && list_empty(&t->writes) && next_transaction(t) == NULL) {
-        ticket->state = TICKET_HAS; /* to look at its statements would cost more */
+        ticket->state = TICKET_HAS; /* cheaper than parsing its statements */
         t->writing++;
         t->passing -= t->passing > 0;
         return true;
@@ -134,7 +138,8 @@ bool turn_take_for(struct turn *t, struct turn_ticket *ticket, const struct comm
     return false;
 }
 
-/* A new leader may have a shorter log than this node had. */
+/* True if all earlier writes are applied. The log may end before INDEX: a new leader may have truncated
+ * it. */
 static bool is_settled(const struct turn *t)
 {
     uint64_t applied = applier_position(t->context->applier)->index;
@@ -161,11 +166,12 @@ void turn_wait(struct turn *t, struct turn_ticket *ticket)
 bool turn_take(struct turn *t, struct turn_ticket *ticket)
 {
     find_rest(t, ticket);
-    if (t->holder != NULL || t->waiting > 0 || rests(t, ticket) || !is_settled(t) ||
+    if (t->holder != NULL || t->waiting > 0 || is_resting(t, ticket) || !is_settled(t) ||
         !consensus_leads(t->context->consensus)) {
         turn_wait(t, ticket);
         return false;
     }
+    assert(ticket->state == TICKET_OUT);
     histogram_add(&t->waited, 0);
     ticket->state = TICKET_HAS;
     ticket->since_us = now_us(t);
@@ -175,12 +181,14 @@ bool turn_take(struct turn *t, struct turn_ticket *ticket)
 
 void turn_share(struct turn *t, struct turn_ticket *ticket)
 {
+    assert(t->holder != NULL);
+    assert(ticket->state == TICKET_OUT);
     *ticket = (struct turn_ticket){.state = TICKET_HAS};
     t->writing++;
 }
 
-/* Since when a ticket in QUEUE waits that is not patient, nor of PARTY if that is not 0; UINT64_MAX: none
- * does. */
+/* When the oldest ticket in QUEUE began to wait; UINT64_MAX if there is none. Ignores patient tickets and,
+ * unless PARTY is 0, the tickets of PARTY. */
 static uint64_t wanted_since_us(const struct list *queue, uint64_t party)
 {
     LIST_EACH (queue, link) {
@@ -217,7 +225,8 @@ static void let_holder_rest(struct turn *t)
     t->rest[oldest].until_us = now + (now - since < turn_us(t) ? now - since : turn_us(t));
 }
 
-/* Else each client of single writes would get only one into the log between two rounds of COMMITs. */
+/* Without this, each client that sends single writes would get only one write into the log between two rounds
+ * of COMMITs. */
 void turn_let_writes_pass(struct turn *t, uint64_t commits)
 {
     uint64_t writes = 0;
@@ -240,10 +249,12 @@ void turn_leave(struct turn *t, struct turn_ticket *ticket)
         list_remove(&ticket->link);
         count_waiting(t, -1);
     } else if (ticket->alone) {
+        assert(t->holder == ticket);
         let_holder_rest(t);
         t->holder = NULL;
         t->writes_first = true;
     } else {
+        assert(t->writing > 0);
         t->writing--;
     }
     ticket->state = TICKET_OUT;
@@ -269,16 +280,18 @@ bool turn_is_over(const struct turn *t)
            others_wait_since_us(t, 0) != UINT64_MAX;
 }
 
-/* ---- giving it ---- */
+/* ---- granting the turn ---- */
 
-static void call(struct turn *t, struct turn_ticket *ticket, bool has)
+static void notify_ticket(struct turn *t, struct turn_ticket *ticket, bool has)
 {
+    assert(ticket->state == TICKET_WAITS);
     list_remove(&ticket->link);
     count_waiting(t, -1);
     histogram_add(&t->waited, now_us(t) - ticket->since_us);
     ticket->state = has ? TICKET_HAS : TICKET_OUT;
     ticket->since_us = now_us(t);
     if (has && ticket->alone) {
+        assert(t->holder == NULL);
         t->holder = ticket;
     } else if (has) {
         t->writing++;
@@ -286,14 +299,14 @@ static void call(struct turn *t, struct turn_ticket *ticket, bool has)
     ticket->called(ticket, has);
 }
 
-/* Callbacks may bring new tickets: these wait on. */
-static void call_all(struct turn *t, struct list *queue, bool has)
+/* Tickets that the callbacks add stay in the queue. */
+static void notify_queue(struct turn *t, struct list *queue, bool has)
 {
-    struct list mine;
+    struct list pending;
 
-    list_take(&mine, queue);
-    while (!list_empty(&mine)) {
-        call(t, ticket_of(mine.next), has);
+    list_take(&pending, queue);
+    while (!list_empty(&pending)) {
+        notify_ticket(t, ticket_of(pending.next), has);
     }
 }
 
@@ -304,16 +317,16 @@ void turn_poll(struct turn *t)
         return;
     }
     if (!consensus_leads(t->context->consensus)) {
-        call_all(t, &t->writes, false);
-        call_all(t, &t->transactions, false);
+        notify_queue(t, &t->writes, false);
+        notify_queue(t, &t->transactions, false);
         return;
     }
     if (t->holder == NULL && (t->writes_first || next_transaction(t) == NULL)) {
         t->writes_first = false;
-        call_all(t, &t->writes, true);
+        notify_queue(t, &t->writes, true);
     }
     if (t->holder == NULL && is_settled(t) && next_transaction(t) != NULL) {
-        call(t, next_transaction(t), true);
+        notify_ticket(t, next_transaction(t), true);
     } else if (t->holder == NULL && list_empty(&t->writes) && lets_writes_pass(t)) {
         env_timer_start(t->context->env, t->soon, t->passing_until_us);
     }

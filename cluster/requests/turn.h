@@ -1,12 +1,12 @@
-/* turn: what may change the tables of clients, at the leader: one exclusive transaction, the COMMITs of
- * concurrent ones (cluster/streams/commits.h), or any number of single writes.
+/* turn: the leader's lock on the clients' tables. It is held by one exclusive transaction, by the COMMITs of
+ * concurrent transactions (cluster/streams/commits.h), or by any number of single writes.
  *
- * A transaction gets the turn when the writes before it are applied, so it never conflicts with one. When it
- * ends, all single writes that wait go first, and then the transaction that has waited longest. So a single
- * write waits for one transaction at most.
+ * A transaction gets the turn when the writes before it are applied, so it never conflicts with a write. When
+ * it ends, all waiting single writes go first, and then the transaction that has waited longest. So a single
+ * write waits for at most one transaction.
  *
- * A party (an account, or a stream without one) that has made others wait for long rests for as long
- * afterwards: its next transaction lets all others pass until then.
+ * A party is an account, or a stream without an account. A party that has made others wait for long must rest
+ * for the same time afterwards: until then, all others go before its next transaction.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_REQUESTS_TURN_H
@@ -20,15 +20,16 @@
 
 enum { TURN_RESTS_MAX = 8, TURN_COUNTERS = 2 };
 
-/* The asker embeds it, fills the first part, and keeps it until turn_leave(). The rest begins as zeros. */
+/* The caller embeds a ticket, fills the first part, and keeps it until turn_leave(). The rest starts
+ * zeroed. */
 struct turn_ticket {
-    /* HAS: the turn; else this node does not lead, and the ticket has left. Never inside a function of this
-     * module but turn_poll(). */
+    /* HAS is true if the ticket now has the turn. If it is false, this node is not the leader, and the ticket
+     * has left the queue. Called only inside turn_poll(). */
     void (*called)(struct turn_ticket *, bool has);
-    bool alone;      /* of a transaction */
-    bool of_commits; /* ALONE: it stands for the COMMITs of concurrent transactions */
-    bool patient;    /* no transaction is ended for it */
-    uint64_t party;  /* ALONE */
+    bool alone;      /* true if the ticket needs the turn exclusively, as a transaction does */
+    bool of_commits; /* with ALONE: true if it stands for the COMMITs of concurrent transactions */
+    bool patient;    /* true if no transaction is ended because this ticket waits */
+    uint64_t party;  /* with ALONE: identifies the account or stream */
 
     /* Private. */
     enum { TICKET_OUT, TICKET_WAITS, TICKET_HAS } state;
@@ -36,17 +37,17 @@ struct turn_ticket {
     uint64_t since_us, not_before_us;
 };
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner provides the memory and sets the first part; the rest starts zeroed. */
 struct turn {
     struct context *context;
 
     /* Private. */
-    struct list writes, transactions; /* that wait */
+    struct list writes, transactions; /* the waiting tickets */
     uint64_t waiting, writing;        /* how many tickets wait; how many single writes have the turn */
-    struct turn_ticket *holder;       /* the transaction that has it */
+    struct turn_ticket *holder;       /* the transaction that has the turn */
     bool writes_first;
     uint64_t passing, passing_until_us; /* single writes that may still go before the next COMMITs */
-    uint64_t index;                     /* a write that was given up may be in the log up to here */
+    uint64_t index;                     /* a withdrawn write may be in the log up to this index */
     struct {
         uint64_t party, until_us;
     } rest[TURN_RESTS_MAX];
@@ -56,38 +57,40 @@ struct turn {
 };
 
 int turn_open(struct turn *t, struct error *e); /* Q_NOMEM */
-void turn_close(struct turn *t);                /* also of one that was never opened */
+void turn_close(struct turn *t);                /* also safe if T was never opened */
 
-/* The ticket of a single write. True: it may go on now, because it has the turn, or needs none: it changes
- * only keys, members or the tables of stores. */
+/* Requests the turn for a single write. Returns true if the write may proceed now: it has the turn, or needs
+ * none because it changes only keys, members or the tables of stores. */
 bool turn_take_for(struct turn *t, struct turn_ticket *ticket, const struct command *command);
-/* That of a transaction. */
+/* Requests the turn for a transaction. */
 void turn_wait(struct turn *t, struct turn_ticket *ticket);
-/* The same, but true if it has the turn at once, without a callback. */
+/* Like turn_wait(), but returns true, without a callback, if the ticket gets the turn at once. */
 bool turn_take(struct turn *t, struct turn_ticket *ticket);
-/* For the holder: TICKET, which has left, becomes that of a single write with the turn. */
+/* For the holder: turns TICKET, which must be unused, into the ticket of a single write that has the turn. */
 void turn_share(struct turn *t, struct turn_ticket *ticket);
-/* For the holder, before it leaves with so many COMMITS. If over half as many single writes wait, as many
- * further ones may go before the next COMMITs, if they come within some milliseconds. */
+/* For the holder, before it leaves with COMMITS commits. If more than half as many single writes are waiting,
+ * the same number of further writes may go before the next COMMITs, provided that they arrive within some
+ * milliseconds. */
 void turn_let_writes_pass(struct turn *t, uint64_t commits);
 static inline bool turn_is_asked_by(const struct turn_ticket *ticket)
 {
     return ticket->state != TICKET_OUT;
 }
-/* In any state. */
+/* Releases the turn or leaves the queue. The ticket may be in any state. */
 void turn_leave(struct turn *t, struct turn_ticket *ticket);
-/* A write that has left may still be applied. */
+/* Call when a write leaves although it may still be applied. The next transaction then waits until the
+ * current log is applied. */
 void turn_wait_for_log(struct turn *t);
 
-/* After a change of leadership, when more was applied, and about every 50 ms. */
+/* Call after a change of leadership, after entries were applied, and about every 50 ms. */
 void turn_poll(struct turn *t);
 static inline uint64_t turn_waiting(const struct turn *t)
 {
     return t->waiting;
 }
-/* How long an exclusive transaction has had the turn; UINT64_MAX: none has it. */
+/* How long an exclusive transaction has had the turn; UINT64_MAX if none has it. */
 uint64_t turn_held_ms(const struct turn *t);
-/* Whether the transaction that has the turn has had it for too long, and a write waits. */
+/* True if a transaction has had the turn for too long, and a write is waiting. */
 bool turn_is_over(const struct turn *t);
 
 #endif
