@@ -10,23 +10,23 @@
 #include "storage/command/token.h"
 
 enum {
-    SPACE_FRAME_BYTES = 9,   /* u8 full, u64 bytes that deletes may take */
-    SPACE_TELL_MS = 1000,    /* a full member says so again and again */
-    SPACE_BELIEVE_MS = 5000, /* and is believed for so long */
-    KEY_BYTES =
-        13 * 1024 * 1024, /* a delete of one key takes at most: the largest value, and what leads there */
-    WAL_IDLE_BYTES = 1024 * 1024,  /* of WAL that a full disk may keep between checkpoints */
-    REMOVAL_BYTES_MAX = 64 * 1024, /* of a command that only deletes: it has to find room in the log, too */
+    SPACE_FRAME_BYTES = 9,    /* u8 full, u64 bytes that deletes may use */
+    SPACE_ANNOUNCE_MS = 1000, /* the interval at which a member announces a full disk */
+    SPACE_VALID_MS = 5000,    /* how long an announcement is valid */
+    /* The most space that deleting one key uses: the largest value, and the pages that lead to it. */
+    KEY_BYTES = 13 * 1024 * 1024,
+    WAL_IDLE_BYTES = 1024 * 1024,  /* the WAL that a full disk may keep between checkpoints */
+    REMOVAL_BYTES_MAX = 64 * 1024, /* the largest command that counts as a delete: the log needs room, too */
 };
 
 enum removal {
-    REMOVAL_NONE, /* it may write something new, or is too large */
+    REMOVAL_NONE, /* the command may write new data, or is too large */
     REMOVAL_KEY,  /* deletes one key */
     REMOVAL_ROWS, /* SQL: each statement begins with DELETE or DROP */
 };
 
-/* A transaction around it changes nothing. */
-static bool deletes(const struct token *first)
+/* True for a statement that deletes, and for the transaction control around it. */
+static bool is_delete_statement(const struct token *first)
 {
     static const char *const words[] = {"DELETE", "DROP", "BEGIN", "COMMIT", "END"};
 
@@ -44,7 +44,7 @@ static bool only_deletes(struct cursor text)
     struct token_statement statement;
 
     while (token_next_statement(&sql, end, &statement)) {
-        if (!deletes(&statement.word[0])) {
+        if (!is_delete_statement(&statement.word[0])) {
             return false;
         }
     }
@@ -75,14 +75,13 @@ static enum removal removal_of(const uint8_t *command, size_t n)
     return REMOVAL_ROWS;
 }
 
-/* What stays free whatever is deleted. */
+/* The bytes that no delete may use. */
 static uint64_t reserve(const struct capacity *c)
 {
     return (space_needed_bytes(c->space) - c->context->config->ballast_bytes) / 2;
 }
 
-/* Bytes that deletes may take on this disk now: free ones, and those of the WAL's file that it does not use.
- */
+/* The bytes that deletes may use on this disk now: the free space, and the unused part of the WAL file. */
 static uint64_t room_for_deletes(const struct capacity *c)
 {
     uint64_t room = c->space->free + c->space->wal;
@@ -91,15 +90,19 @@ static uint64_t room_for_deletes(const struct capacity *c)
     return room > taken ? room - taken : 0;
 }
 
-/* The most that this one takes. Of SQL the leader tries it, and asks again. */
+/* The most space that a delete uses. For SQL, the leader tries the command, and asks again with the cost
+ * TRIED. */
 static uint64_t cost_of(const struct capacity *c, enum removal removal, uint64_t tried)
 {
     uint64_t content = c->space->content + store_wal_bytes(c->context->store);
 
-    return removal == REMOVAL_ROWS ? tried : content > KEY_BYTES ? KEY_BYTES : content;
+    if (removal == REMOVAL_ROWS) {
+        return tried;
+    }
+    return content > KEY_BYTES ? KEY_BYTES : content;
 }
 
-static void capacity_tell(struct capacity *c, uint64_t to)
+static void announce_to(struct capacity *c, uint64_t to)
 {
     uint8_t body[SPACE_FRAME_BYTES];
 
@@ -110,10 +113,10 @@ static void capacity_tell(struct capacity *c, uint64_t to)
     }
 }
 
-static void tell_all(struct capacity *c)
+static void announce_to_all(struct capacity *c)
 {
     for (unsigned i = 0; i < members_count(c->context->members); i++) {
-        capacity_tell(c, members_at(c->context->members, i)->id);
+        announce_to(c, members_at(c->context->members, i)->id);
     }
     c->told_ms = env_now_ms(c->context->env);
 }
@@ -133,17 +136,17 @@ void capacity_changed(void *ctx)
     } else {
         context_log(c->context, "disk_ok free=%" PRIu64, c->space->free);
     }
-    tell_all(c);
+    announce_to_all(c);
 }
 
 void capacity_up(struct capacity *c, uint64_t id)
 {
     if (c->space->full) {
-        capacity_tell(c, id);
+        announce_to(c, id);
     }
 }
 
-/* In the place that ID has, or that of one that has room by now. */
+/* Uses the slot of member ID, or else the slot that expires first. */
 static void remember(struct capacity *c, uint64_t id, uint64_t until_ms, uint64_t room)
 {
     unsigned place = 0;
@@ -163,11 +166,11 @@ int capacity_received(struct capacity *c, uint64_t from, const uint8_t *body, si
     if (n != SPACE_FRAME_BYTES || body[0] > 1) {
         return error_set(e, Q_CORRUPT, "a frame of %zu bytes about the room on a disk is not understood", n);
     }
-    remember(c, from, body[0] ? env_now_ms(c->context->env) + SPACE_BELIEVE_MS : 0, get_le64(body + 1));
+    remember(c, from, body[0] ? env_now_ms(c->context->env) + SPACE_VALID_MS : 0, get_le64(body + 1));
     return 0;
 }
 
-/* Whether member ID has room for a delete that takes COST; UINT64_MAX: for any write. */
+/* True if member ID has room for a delete of COST bytes. A COST of UINT64_MAX stands for any write. */
 static bool has_room(const struct capacity *c, uint64_t id, uint64_t cost)
 {
     if (id == c->context->id) {
@@ -186,39 +189,39 @@ bool capacity_member_is_full(const struct capacity *c, uint64_t id)
     return !has_room(c, id, UINT64_MAX);
 }
 
-/* How many voters there are, and how many of them have room for COST. */
-static unsigned count_able(const struct capacity *c, uint64_t cost, unsigned *ret_voters)
+/* Returns how many voters have room for COST. RET_VOTERS is the number of all voters. */
+static unsigned count_voters_with_room(const struct capacity *c, uint64_t cost, unsigned *ret_voters)
 {
-    unsigned able = 0, voters = 0;
+    unsigned with_room = 0, voters = 0;
 
     for (unsigned i = 0; i < members_count(c->context->members); i++) {
         uint64_t id = members_at(c->context->members, i)->id;
         if (consensus_is_voter(c->context->consensus, id)) {
             voters++;
-            able += has_room(c, id, cost);
+            with_room += has_room(c, id, cost);
         }
     }
     *ret_voters = voters;
-    return able;
+    return with_room;
 }
 
 int capacity_refuses(void *ctx, const struct batcher_command *command, struct error *e)
 {
     struct capacity *c = ((struct context *)ctx)->capacity;
-    unsigned voters, able = count_able(c, UINT64_MAX, &voters);
-    char cure[256];
+    unsigned voters, with_room = count_voters_with_room(c, UINT64_MAX, &voters);
+    char remedy[256];
 
-    if (!c->space->full && able > voters / 2) {
+    if (!c->space->full && with_room > voters / 2) {
         return 0;
     }
     enum removal removal = command != NULL ? removal_of(command->bytes, command->len) : REMOVAL_NONE;
-    if (removal != REMOVAL_NONE) { /* a majority has to have room for it, this node among them */
+    if (removal != REMOVAL_NONE) { /* a majority that includes this node must have room for it */
         uint64_t cost = cost_of(c, removal, command->cost);
-        if (count_able(c, cost, &voters) > voters / 2 && has_room(c, c->context->id, cost)) {
+        if (count_voters_with_room(c, cost, &voters) > voters / 2 && has_room(c, c->context->id, cost)) {
             return 0;
         }
     }
-    snprintf(cure, sizeof cure, "%s. Free room there, or start with a smaller --space-min-bytes",
+    snprintf(remedy, sizeof remedy, "%s. Free room there, or start with a smaller --space-min-bytes",
              removal == REMOVAL_NONE ? "reads, deletes, dumps and backups go on"
                                      : "this delete needs more than that: delete less at once");
     if (c->space->full && c->space->free >= space_needed_bytes(c->space)) {
@@ -233,11 +236,11 @@ int capacity_refuses(void *ctx, const struct batcher_command *command, struct er
                          "the disk of node %" PRIu64 " is full: %" PRIu64 " bytes are free, %" PRIu64
                          " are needed in %.150s: %s",
                          c->context->id, c->space->free, space_needed_bytes(c->space),
-                         c->context->config->dir, cure);
+                         c->context->config->dir, remedy);
     }
     return error_set(e, Q_NO_SPACE,
                      "the disks of %u of %u members are full: no majority has room for a write: %s",
-                     voters - able, voters, cure);
+                     voters - with_room, voters, remedy);
 }
 
 uint64_t capacity_for_write(void *ctx, bool *ret_full)
@@ -251,11 +254,11 @@ uint64_t capacity_for_write(void *ctx, bool *ret_full)
     return max > 0 && max < room ? max : room;
 }
 
-/* To a member that has room; not if a majority has none, since writes need that. */
+/* Transfers leadership to a member that has room. That helps only if a majority has room. */
 static void transfer_leadership(struct capacity *c)
 {
-    unsigned voters, able = count_able(c, UINT64_MAX, &voters);
-    bool helps = consensus_leads(c->context->consensus) && able > voters / 2;
+    unsigned voters, with_room = count_voters_with_room(c, UINT64_MAX, &voters);
+    bool helps = consensus_leads(c->context->consensus) && with_room > voters / 2;
     uint64_t to = helps ? c->next_leader(c->context) : 0;
     struct error e;
 
@@ -274,7 +277,7 @@ uint64_t capacity_spare_bytes(const struct capacity *c, bool saves)
     return c->space->full && saves ? reserve(c) : space_spare_bytes(c->space);
 }
 
-static bool anybody_is_full(struct capacity *c)
+static bool is_any_member_full(struct capacity *c)
 {
     for (unsigned i = 0; i < members_count(c->context->members); i++) {
         if (capacity_member_is_full(c, members_at(c->context->members, i)->id)) {
@@ -284,15 +287,15 @@ static bool anybody_is_full(struct capacity *c)
     return false;
 }
 
-/* A long read must not fill the disk, which would stop writes: it may take half of the room that they have.
- */
+/* A long read must not fill the disk, which would stop writes. So the WAL may use half of the room for
+ * writes. */
 static uint64_t wal_max(const struct capacity *c)
 {
     uint64_t max = c->context->config->wal_max > 0 ? c->context->config->wal_max : UINT64_MAX;
     uint64_t spare = space_spare_bytes(c->space), free = c->space->free;
     uint64_t half = store_wal_bytes(c->context->store) / 2 + (free > spare ? free - spare : 0) / 2;
 
-    half = half > WAL_FLUSH_KEPT_BYTES ? half : WAL_FLUSH_KEPT_BYTES; /* the file has them anyway */
+    half = half > WAL_FLUSH_KEPT_BYTES ? half : WAL_FLUSH_KEPT_BYTES; /* the file keeps that size anyway */
     return half < max ? half : max;
 }
 
@@ -300,10 +303,10 @@ void capacity_tick(struct capacity *c)
 {
     space_tick(c->space);
     store_limit_wal(c->context->store, wal_max(c));
-    store_save_room(c->context->store, anybody_is_full(c));
+    store_save_room(c->context->store, is_any_member_full(c));
     if (c->space->full && !c->context->stopping &&
-        env_now_ms(c->context->env) >= c->told_ms + SPACE_TELL_MS) {
-        tell_all(c);
+        env_now_ms(c->context->env) >= c->told_ms + SPACE_ANNOUNCE_MS) {
+        announce_to_all(c);
         transfer_leadership(c);
         if (store_wal_bytes(c->context->store) > WAL_IDLE_BYTES) {
             compactor_make_room(c->context->compactor, applier_floor(c->context->applier));

@@ -1,11 +1,12 @@
-/* capacity: whether the disks of a majority have room for writes. While its own disk is full (space.h), a
- * node tells the others so once a second (FRAME_SPACE: u8 1 if full, u64 bytes that deletes may take). A
- * leader refuses writes then, and transfers leadership to a member that has room. Reads, votes and forwarding
- * go on, and what was accepted before waits for room.
+/* capacity: decides whether the disks of a majority have room for writes. While its own disk is full
+ * (space.h), a node announces that once a second (FRAME_SPACE: u8 1 if full, u64 bytes that deletes may use).
+ * A leader with a full disk refuses writes, and transfers leadership to a member that has room. Reads, votes
+ * and forwarding continue, and writes that were accepted earlier wait for room.
  *
- * Deletes go on in what the ballast gave up: the leader tries them (trials.h), and takes those that leave the
- * reserve, half of the space that writes need: a committed entry must always find room to be applied. So that
- * a DROP TABLE needs little, SQLite does not overwrite the pages that it frees then.
+ * Deletes continue in the space that the ballast has freed. The leader tries them (trials.h), and accepts
+ * those that leave the reserve free, which is half of the space that writes need: there must always be room
+ * to apply a committed entry. So that a DROP TABLE needs little space, SQLite does not overwrite freed pages
+ * while a disk is full.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_DISK_CAPACITY_H
@@ -17,33 +18,33 @@
 #include "raft_glue/batcher.h"
 #include "storage/engine/store.h"
 
-/* Memory of the owner, which sets the first part; the rest begins as zeros. */
+/* The owner provides the memory and sets the first part; the rest starts zeroed. */
 struct capacity {
     struct context *context;
     struct space *space;
-    uint64_t (*next_leader)(void *ctx); /* to which this node would transfer leadership; 0: none */
+    uint64_t (*next_leader)(void *ctx); /* the target of a leadership transfer; 0: none */
 
     /* Private. */
-    uint64_t told_ms; /* when the members were last told of this node's disk */
+    uint64_t told_ms; /* when this node last announced the state of its disk */
     struct {
         uint64_t id, until_ms, room;
-    } full[PEERS_MAX]; /* members whose disk is full, as they said, for so long; ROOM: for deletes */
+    } full[PEERS_MAX]; /* members that announced a full disk, valid until UNTIL_MS; ROOM is for deletes */
 };
 
-void capacity_tick(struct capacity *c); /* about every 50 ms */
-/* space->full has changed: tells the operator and the members. */
+void capacity_tick(struct capacity *c); /* call about every 50 ms */
+/* Call when space->full has changed: logs the change and announces it to the members. */
 void capacity_changed(void *ctx);
 void capacity_up(struct capacity *c, uint64_t id); /* member ID has connected */
-/* FRAME_SPACE. Errors: Q_CORRUPT. */
+/* Handles a FRAME_SPACE. Errors: Q_CORRUPT. */
 int capacity_received(struct capacity *c, uint64_t from, const uint8_t *body, size_t n, struct error *e);
 
 bool capacity_member_is_full(const struct capacity *c, uint64_t id);
-/* As struct batcher_config's refuses(): 0 or Q_NO_SPACE; COMMAND NULL: any write. */
+/* The refuses() of struct batcher_config. Returns 0 or Q_NO_SPACE. A NULL COMMAND stands for any write. */
 int capacity_refuses(void *ctx, const struct batcher_command *command, struct error *e);
-/* Bytes that one write may take; RET_FULL: only deletes are allowed. */
+/* Returns the bytes that one write may use. RET_FULL is true if only deletes are allowed. */
 uint64_t capacity_for_write(void *ctx, bool *ret_full);
-/* Bytes of the disk that a copy of the database has to leave free. On a full disk no writes need them, and a
- * copy that an operator requests (SAVES), to save the data, may take what the ballast gave up. */
+/* The bytes of the disk that a copy of the database must leave free. On a full disk no writes need them, so a
+ * copy that an operator requests to save the data (SAVES) may use the space that the ballast has freed. */
 uint64_t capacity_spare_bytes(const struct capacity *c, bool saves);
 
 #endif

@@ -1,10 +1,11 @@
 #include "cluster/disk/compactor.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "cluster/disk/drain.h"
 
-enum { AGAIN_MS = 200 }; /* after a checkpoint that has left the WAL full */
+enum { AGAIN_MS = 200 }; /* the pause after a checkpoint that has left the WAL full */
 
 static void checkpoint_on_thread(struct env_work *work)
 {
@@ -12,22 +13,22 @@ static void checkpoint_on_thread(struct env_work *work)
     c->failed = store_checkpoint(c->context->store, &c->durable, &c->error) != 0;
 }
 
-/* The entries behind it take at most BYTES. */
-static uint64_t before_last(struct compactor *c, uint64_t bytes)
+/* The lowest index after which the log has at most BYTES. */
+static uint64_t index_before_tail(struct compactor *c, uint64_t bytes)
 {
     return consensus_index_within(c->context->consensus, bytes) - 1;
 }
 
-/* Entries that no member needs any more, or that cost too much to keep. */
-static uint64_t spare_index(struct compactor *c)
+/* The index up to which no member needs the entries any more, or keeping them costs too much. */
+static uint64_t removable_index(struct compactor *c)
 {
     uint64_t limit = c->limit(c->context), last = c->last(c->context);
     uint64_t spare = c->floor < limit ? c->floor : limit;
 
     if (consensus_log_bytes(c->context->consensus) > c->keep_bytes) {
-        uint64_t within = before_last(c, c->keep_bytes);
+        uint64_t within = index_before_tail(c, c->keep_bytes);
         if (limit < within) {
-            uint64_t most = before_last(c, 2 * c->keep_bytes);
+            uint64_t most = index_before_tail(c, 2 * c->keep_bytes);
             within = most > limit ? most : limit;
         }
         spare = within > spare ? within : spare;
@@ -35,9 +36,13 @@ static uint64_t spare_index(struct compactor *c)
     return spare < last ? spare : last;
 }
 
+/* Only entries that the database holds durably are removed. Otherwise:
+ * 1. Entry 100 is applied, but its pages are not synced yet.
+ * 2. The log is compacted up to entry 100, and the power fails.
+ * 3. Neither the database nor the log of this node has entry 100. */
 static void compact(struct compactor *c)
 {
-    uint64_t spare = spare_index(c);
+    uint64_t spare = removable_index(c);
     uint64_t index = c->durable < spare ? c->durable : spare;
     uint64_t applicable = consensus_applicable(c->context->consensus);
     struct error e;
@@ -68,6 +73,7 @@ static void checkpoint_done(struct env_work *work)
 {
     struct compactor *c = CONTAINER_OF(work, struct compactor, work);
 
+    assert(c->busy);
     c->busy = false;
     drain_done(c->context->drain, work);
     /* Most of the WAL is copied now, so the transactions wait only for the rest. */
@@ -81,7 +87,7 @@ static void checkpoint_done(struct env_work *work)
         compact(c);
     }
     if (c->finished != NULL && !c->is_last && !c->failed) {
-        compactor_start(c); /* what was applied meanwhile is not in this one */
+        compactor_start(c); /* the last checkpoint lacks the entries that were applied meanwhile */
     } else if (c->finished != NULL) {
         c->finished(c->finished_ctx);
     } else if (c->drains) {

@@ -1,9 +1,13 @@
 #include "cluster/disk/drain.h"
 
-enum { REST_MS = 1000 }; /* after a transaction has outlasted a drain */
+#include <assert.h>
+
+enum { REST_MS = 1000 }; /* no drain starts for this long after a transaction has outlasted one */
 
 static void start_work(struct drain *d)
 {
+    assert(d->waiting != NULL);
+    assert(d->running == NULL);
     d->running = d->waiting;
     d->waiting = NULL;
     env_timer_start(d->context->env, d->timer, d->since_us + DRAIN_HOLD_MS * UINT64_C(1000));
@@ -68,6 +72,7 @@ bool drain_enter(struct drain *d)
 
 void drain_leave(struct drain *d)
 {
+    assert(d->open > 0);
     if (--d->open == 0 && d->waiting != NULL) {
         start_work(d);
     }

@@ -1,5 +1,6 @@
 #include "cluster/disk/snapshots.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,10 +12,10 @@
 
 enum {
     SNAPSHOTS_MAGIC = 0x51c0de11,
-    STEP_CHUNKS = 4, /* in one piece of work: others wait for the worker thread, too */
+    STEP_CHUNKS = 4, /* per piece of work, because others also wait for the worker thread */
     AGAIN_MS = 100,
-    INSIST_MS = 2000, /* a snapshot waits so long for long queries; then they begin again */
-    LEFT_MS = 60000,  /* what a start finds is kept for so long */
+    INSIST_MS = 2000, /* how long a snapshot waits for long queries; then they are restarted */
+    LEFT_MS = 60000,  /* how long snapshots that are found at startup are kept */
 };
 
 enum counter { C_TAKEN, C_FAILED, C_CHUNKS_NEW, C_SWEPT, C_DAMAGED };
@@ -31,7 +32,7 @@ static const struct metric counter_table[SNAPSHOTS_COUNTERS] = {
                    "Snapshots found damaged on the disk."},
 };
 
-/* What is kept. */
+/* Kept snapshots. */
 
 const struct kept_snapshot *snapshots_find(const struct snapshots *s, uint64_t index)
 {
@@ -78,19 +79,20 @@ bool snapshots_keep(struct snapshots *s, uint64_t index, uint64_t term, uint64_t
     return snapshot != NULL;
 }
 
-static uint64_t end_of(const struct kept_snapshot *snapshot)
+static uint64_t expiry_of(const struct kept_snapshot *snapshot)
 {
     return snapshot->sent_until_ms > snapshot->kept_until_ms ? snapshot->sent_until_ms
                                                              : snapshot->kept_until_ms;
 }
 
-static void let_go(struct snapshots *s, struct kept_snapshot *snapshot)
+static void drop_kept(struct snapshots *s, struct kept_snapshot *snapshot)
 {
+    assert(s->kept.count > 0);
     *snapshot = s->kept.of[--s->kept.count];
     s->unswept = true;
 }
 
-/* One of the same index and term is there already: that one stays. */
+/* Does nothing if a snapshot with the same index and term is already kept. */
 static void snapshots_add(struct snapshots *s, const struct kept_snapshot *snapshot)
 {
     struct kept_snapshot *first = s->kept.of;
@@ -100,9 +102,9 @@ static void snapshots_add(struct snapshots *s, const struct kept_snapshot *snaps
     }
     if (s->kept.count == SNAPSHOTS_KEPT_MAX) {
         for (struct kept_snapshot *i = first + 1; i < s->kept.of + s->kept.count; i++) {
-            first = end_of(i) < end_of(first) ? i : first;
+            first = expiry_of(i) < expiry_of(first) ? i : first;
         }
-        let_go(s, first);
+        drop_kept(s, first);
     }
     s->kept.of[s->kept.count++] = *snapshot;
 }
@@ -114,7 +116,7 @@ void snapshots_damaged(struct snapshots *s, uint64_t index, uint64_t term, const
 
     metric_add(&s->counters[C_DAMAGED], 1);
     if (snapshot != NULL) {
-        let_go(s, snapshot);
+        drop_kept(s, snapshot);
     }
     if (name != NULL && s->damaged_count < SNAPSHOTS_DAMAGED_MAX) {
         s->damaged[s->damaged_count++] = *name;
@@ -126,7 +128,7 @@ void snapshots_damaged(struct snapshots *s, uint64_t index, uint64_t term, const
 bool snapshots_drop(struct snapshots *s)
 {
     while (s->kept.count > 0) {
-        let_go(s, s->kept.of);
+        drop_kept(s, s->kept.of);
     }
     return !s->unswept && s->phase != SNAPSHOTS_SWEEPING;
 }
@@ -147,37 +149,35 @@ static void hold_on_thread(struct snapshots *s)
 {
     bool insists = env_now_ms(s->context->env) >= s->since_ms + INSIST_MS;
 
-    s->rc = store_hold(s->context->store, insists, &s->held, &s->error);
-    s->holds = s->rc == 0;
+    s->rv = store_hold(s->context->store, insists, &s->held, &s->error);
+    s->holds = s->rv == 0;
 }
 
-/* Room for the next step, and for what others write meanwhile. */
+/* Checks that there is room for the next step, and for the writes that happen meanwhile. */
 static int check_room(struct snapshots *s)
 {
     uint64_t free;
-    int rc = env_space(s->context->env, s->context->config->dir, &free, &s->error);
 
-    if (rc == 0 && free < s->spare + (uint64_t)STEP_CHUNKS * CHUNK_BYTES) {
-        rc = error_set(&s->error, Q_NO_SPACE,
-                       "the disk of node %" PRIu64 " has no room for a snapshot of the database: %" PRIu64
-                       " bytes of it stay free for writes",
-                       s->context->id, s->spare);
+    TRY(env_space(s->context->env, s->context->config->dir, &free, &s->error));
+    if (free < s->spare + (uint64_t)STEP_CHUNKS * CHUNK_BYTES) {
+        return error_set(&s->error, Q_NO_SPACE,
+                         "the disk of node %" PRIu64 " has no room for a snapshot of the database: %" PRIu64
+                         " bytes of it stay free for writes",
+                         s->context->id, s->spare);
     }
-    return rc;
+    return 0;
 }
 
-static void copy_on_thread(struct snapshots *s)
+static int copy_on_thread(struct snapshots *s)
 {
-    s->rc = check_room(s);
-    if (s->rc == 0 && s->take == NULL) {
-        s->rc = take_new(&s->take_config, &s->take, &s->error);
+    TRY(check_room(s));
+    if (s->take == NULL) {
+        TRY(take_new(&s->take_config, &s->take, &s->error));
     }
-    if (s->rc == 0) {
-        s->rc = take_step(s->take, STEP_CHUNKS, &s->copied, &s->error);
-    }
+    return take_step(s->take, STEP_CHUNKS, &s->copied, &s->error);
 }
 
-static bool is_to_keep(const struct snapshots *s, const struct catalog_entry *entry)
+static bool should_keep(const struct snapshots *s, const struct catalog_entry *entry)
 {
     bool keep = false;
 
@@ -192,47 +192,53 @@ static void sweep_on_thread(struct snapshots *s)
 {
     struct sweep sweep = {.store = s->chunks, .whole = true};
 
-    s->rc = 0;
-    for (unsigned i = 0; i < s->keep.count && s->rc == 0; i++) {
+    s->rv = 0;
+    for (unsigned i = 0; i < s->keep.count && s->rv == 0; i++) {
         struct manifest m;
-        s->rc = catalog_load(s->catalog, s->keep.of[i].index, s->keep.of[i].term, &m, &s->error);
-        s->lost[i] = chunk_store_is_damage(s->rc);
-        if (s->rc == 0) {
-            s->rc = sweep_keep(&sweep, &m, &s->error);
+        s->rv = catalog_load(s->catalog, s->keep.of[i].index, s->keep.of[i].term, &m, &s->error);
+        s->lost[i] = chunk_store_is_damage(s->rv);
+        if (s->rv == 0) {
+            s->rv = sweep_keep(&sweep, &m, &s->error);
             manifest_close(&m);
         }
-        s->rc = s->lost[i] ? 0 : s->rc;
+        s->rv = s->lost[i] ? 0 : s->rv;
     }
-    for (unsigned i = s->catalog->count; i > 0 && s->rc == 0; i--) {
+    for (unsigned i = s->catalog->count; i > 0 && s->rv == 0; i--) {
         struct catalog_entry entry = s->catalog->entry[i - 1];
-        s->rc = is_to_keep(s, &entry) ? 0 : catalog_remove(s->catalog, entry.index, entry.term, &s->error);
+        s->rv = should_keep(s, &entry) ? 0 : catalog_remove(s->catalog, entry.index, entry.term, &s->error);
     }
-    s->rc = sweep_end(&sweep, s->rc, &s->swept_chunks, &s->swept_bytes, &s->error);
+    s->rv = sweep_end(&sweep, s->rv, &s->swept_chunks, &s->swept_bytes, &s->error);
+}
+
+static int remove_damaged_chunks(struct snapshots *s)
+{
+    for (; s->remove_count > 0; s->remove_count--) {
+        TRY(chunk_store_remove(s->chunks, &s->remove[s->remove_count - 1], &s->error));
+    }
+    return 0;
 }
 
 static void on_thread(struct env_work *work)
 {
     struct snapshots *s = CONTAINER_OF(work, struct snapshots, work);
 
-    for (s->rc = 0; s->remove_count > 0 && s->rc == 0; s->remove_count -= s->rc == 0) {
-        s->rc = chunk_store_remove(s->chunks, &s->remove[s->remove_count - 1], &s->error);
-    }
-    if (s->rc != 0) {
+    s->rv = remove_damaged_chunks(s);
+    if (s->rv != 0) {
         return;
     }
     switch (s->phase) {
     case SNAPSHOTS_IDLE:
     case SNAPSHOTS_LENT: break;
     case SNAPSHOTS_HOLDING: hold_on_thread(s); break;
-    case SNAPSHOTS_COPYING: copy_on_thread(s); break;
-    case SNAPSHOTS_FINISHING: s->rc = take_finish(s->take, s->catalog, &s->error); break;
+    case SNAPSHOTS_COPYING: s->rv = copy_on_thread(s); break;
+    case SNAPSHOTS_FINISHING: s->rv = take_finish(s->take, s->catalog, &s->error); break;
     case SNAPSHOTS_SWEEPING: sweep_on_thread(s); break;
     }
 }
 
 /* On the loop. */
 
-static void go(struct snapshots *s, enum snapshots_phase phase)
+static void start_phase(struct snapshots *s, enum snapshots_phase phase)
 {
     while (s->phase == SNAPSHOTS_IDLE && s->damaged_count > 0 && s->remove_count < SNAPSHOTS_DAMAGED_MAX) {
         s->remove[s->remove_count++] = s->damaged[--s->damaged_count];
@@ -260,10 +266,10 @@ static void ignore(UNUSED struct file_loan *loan, UNUSED const struct error *fai
 {
 }
 
-/* In the place of a loan that is given back before the file is held. */
-static struct file_loan given_back = {.ready = ignore};
+/* Stands in for a loan that is returned before the file is held. */
+static struct file_loan returned_loan = {.ready = ignore};
 
-/* True if it was no snapshot that was wanted. */
+/* Returns true if a loan was pending, and false if a snapshot was wanted. */
 static bool refuse_loan(struct snapshots *s, const struct error *why)
 {
     struct file_loan *loan = s->loan;
@@ -281,7 +287,7 @@ static void snapshots_end(struct snapshots *s, const struct error *failed)
     take_free(s->take);
     s->take = NULL;
     s->phase = SNAPSHOTS_IDLE;
-    s->called_off = false;
+    s->is_cancelled = false;
     if (refuse_loan(s, failed)) {
         return;
     }
@@ -314,9 +320,11 @@ static void lend(struct snapshots *s)
 {
     struct file_loan *loan = s->loan;
 
+    assert(s->phase == SNAPSHOTS_HOLDING);
+    assert(s->holds);
     s->context->compactor->held = true;
     s->phase = SNAPSHOTS_LENT;
-    if (loan == &given_back) {
+    if (loan == &returned_loan) {
         snapshots_return(s, loan);
         return;
     }
@@ -326,7 +334,10 @@ static void lend(struct snapshots *s)
     loan->ready(loan, NULL);
 }
 
-/* The file is what it is at HELD.POSITION, and stays so. */
+/* The file is held at HELD.POSITION until the last chunk is copied. Otherwise:
+ * 1. The first chunks are copied at index 100.
+ * 2. A checkpoint writes the pages of index 200 into the file.
+ * 3. The snapshot mixes both states, and a node that installs it has a corrupt database. */
 static void begin_copying(struct snapshots *s)
 {
     const struct store_position *at = &s->held.position;
@@ -334,17 +345,19 @@ static void begin_copying(struct snapshots *s)
     struct manifest *m = &config->manifest;
     struct consensus_snapshot snapshot;
 
+    assert(s->phase == SNAPSHOTS_HOLDING);
+    assert(s->holds);
     s->context->compactor->held = true;
-    s->rc = consensus_snapshot_at(s->context->consensus, at->index, &snapshot, &s->error);
-    if (s->rc == Q_BUSY) {
+    s->rv = consensus_snapshot_at(s->context->consensus, at->index, &snapshot, &s->error);
+    if (s->rv == Q_BUSY) {
         try_again(s);
         return;
     }
-    if (s->rc == 0 && snapshot.configuration_len > MANIFEST_CONFIGURATION_MAX) {
-        s->rc = error_set(&s->error, Q_TOO_BIG, "the configuration of %" PRIu32 " bytes fits no manifest",
+    if (s->rv == 0 && snapshot.configuration_len > MANIFEST_CONFIGURATION_MAX) {
+        s->rv = error_set(&s->error, Q_TOO_BIG, "the configuration of %" PRIu32 " bytes fits no manifest",
                           snapshot.configuration_len);
     }
-    if (s->rc != 0) {
+    if (s->rv != 0) {
         snapshots_fail(s);
         return;
     }
@@ -366,15 +379,16 @@ static void begin_copying(struct snapshots *s)
     snprintf(m->cluster_name, sizeof m->cluster_name, "%s", s->context->info.name);
     snprintf(m->semantics, sizeof m->semantics, "%s", s->context->info.semantics);
     s->copied = false;
-    go(s, SNAPSHOTS_COPYING);
+    start_phase(s, SNAPSHOTS_COPYING);
 }
 
-static void finished(struct snapshots *s)
+static void on_taken(struct snapshots *s)
 {
     const struct manifest *m = &s->take->config.manifest;
     uint64_t now = env_now_ms(s->context->env);
     const struct take_progress *progress = &s->take->progress;
 
+    assert(s->phase == SNAPSHOTS_FINISHING);
     snapshots_add(s, &(struct kept_snapshot){.index = m->index,
                                              .term = m->term,
                                              .bytes = m->snapshot_bytes,
@@ -389,16 +403,16 @@ static void finished(struct snapshots *s)
     snapshots_end(s, NULL);
 }
 
-static void swept(struct snapshots *s)
+static void on_swept(struct snapshots *s)
 {
     struct error why = s->error;
 
     s->phase = SNAPSHOTS_IDLE;
-    if (s->rc == Q_IO) {
+    if (s->rv == Q_IO) {
         s->context->fatal(s->context, &why);
         return;
     }
-    s->unswept = s->unswept || s->rc != 0;
+    s->unswept = s->unswept || s->rv != 0;
     s->again_ms = env_now_ms(s->context->env) + AGAIN_MS;
     for (unsigned i = 0; i < s->keep.count; i++) {
         if (s->lost[i]) {
@@ -415,15 +429,17 @@ static void thread_done(struct env_work *work)
 {
     struct snapshots *s = CAST(struct snapshots, CONTAINER_OF(work, struct snapshots, work), SNAPSHOTS_MAGIC);
 
+    assert(s->phase != SNAPSHOTS_IDLE);
+    assert(s->phase != SNAPSHOTS_LENT);
     drain_done(s->context->drain, work);
     if (s->phase == SNAPSHOTS_SWEEPING) {
-        swept(s);
-    } else if (s->called_off && s->rc != Q_IO) {
+        on_swept(s);
+    } else if (s->is_cancelled && s->rv != Q_IO) {
         error_set(&s->error, Q_CLOSED, "the snapshot was cancelled");
         snapshots_fail(s);
-    } else if (s->phase == SNAPSHOTS_HOLDING && s->rc == Q_BUSY) {
+    } else if (s->phase == SNAPSHOTS_HOLDING && s->rv == Q_BUSY) {
         try_again(s);
-    } else if (s->rc != 0) {
+    } else if (s->rv != 0) {
         snapshots_fail(s);
     } else if (s->phase == SNAPSHOTS_HOLDING && s->loan != NULL) {
         lend(s);
@@ -431,12 +447,12 @@ static void thread_done(struct env_work *work)
         begin_copying(s);
     } else if (s->phase == SNAPSHOTS_COPYING && !s->copied) {
         s->progress = s->take->progress;
-        go(s, SNAPSHOTS_COPYING);
+        start_phase(s, SNAPSHOTS_COPYING);
     } else if (s->phase == SNAPSHOTS_COPYING) {
         snapshots_release(s);
-        go(s, SNAPSHOTS_FINISHING);
+        start_phase(s, SNAPSHOTS_FINISHING);
     } else {
-        finished(s);
+        on_taken(s);
     }
 }
 
@@ -445,8 +461,8 @@ void snapshots_tick(struct snapshots *s)
     uint64_t now = env_now_ms(s->context->env);
 
     for (unsigned i = s->kept.count; i > 0; i--) {
-        if (end_of(&s->kept.of[i - 1]) <= now) {
-            let_go(s, &s->kept.of[i - 1]);
+        if (expiry_of(&s->kept.of[i - 1]) <= now) {
+            drop_kept(s, &s->kept.of[i - 1]);
         }
     }
     if (s->phase != SNAPSHOTS_IDLE || context_ends(s->context) || now < s->again_ms) {
@@ -455,13 +471,13 @@ void snapshots_tick(struct snapshots *s)
     if (s->wanted) {
         s->wanted = false;
         s->progress = (struct take_progress){.bytes_all = 0};
-        go(s, SNAPSHOTS_HOLDING);
+        start_phase(s, SNAPSHOTS_HOLDING);
     } else if (s->unswept) {
         s->unswept = false;
         s->keep = s->kept;
         memset(s->lost, 0, sizeof s->lost);
         s->swept_chunks = 0;
-        go(s, SNAPSHOTS_SWEEPING);
+        start_phase(s, SNAPSHOTS_SWEEPING);
     }
 }
 
@@ -503,13 +519,13 @@ void snapshots_return(struct snapshots *s, struct file_loan *loan)
         snapshots_release(s);
         s->phase = SNAPSHOTS_IDLE;
     } else {
-        s->loan = &given_back;
+        s->loan = &returned_loan;
     }
 }
 
 void snapshots_cancel(struct snapshots *s, bool everything)
 {
-    s->called_off =
+    s->is_cancelled =
         s->phase == SNAPSHOTS_HOLDING || s->phase == SNAPSHOTS_COPYING || s->phase == SNAPSHOTS_FINISHING;
     if (s->phase == SNAPSHOTS_LENT) {
         struct file_loan *loan = s->loan;
@@ -530,8 +546,8 @@ void snapshots_cancel(struct snapshots *s, bool everything)
     }
 }
 
-/* A shipment may go on that was under way when this node stopped. */
-static void keep_what_is_left(struct snapshots *s)
+/* A transfer that was in progress when this node stopped may resume. */
+static void keep_found_snapshots(struct snapshots *s)
 {
     for (unsigned i = s->catalog->count; i > 0 && s->kept.count < SNAPSHOTS_KEPT_MAX; i--) {
         const struct catalog_entry *entry = &s->catalog->entry[i - 1];
@@ -557,12 +573,14 @@ int snapshots_open(const struct snapshots_config *config, struct snapshots **ret
     s->work = (struct env_work){.run = on_thread, .done = thread_done, .thread = ENV_WORKER};
     memcpy(s->counters, counter_table, sizeof counter_table);
     int rv = chunk_store_open(s->context->env, s->context->config->dir, false, &s->chunks, e);
-    rv = rv == 0 ? catalog_open(s->context->env, s->context->config->dir, false, &s->catalog, e) : rv;
+    if (rv == 0) {
+        rv = catalog_open(s->context->env, s->context->config->dir, false, &s->catalog, e);
+    }
     if (rv != 0) {
         snapshots_free(s);
         return rv;
     }
-    keep_what_is_left(s);
+    keep_found_snapshots(s);
     *ret_snapshots = s;
     return 0;
 }

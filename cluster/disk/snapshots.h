@@ -1,24 +1,25 @@
-/* snapshots: the snapshots of this node's database that can be had from it: takes them, keeps what a receiver
- * needs, and sweeps the rest.
+/* snapshots: the snapshots that this node offers of its database. It takes them, keeps those that a receiver
+ * needs, and deletes (sweeps) the rest.
  *
  *                 snapshots_want()
  *     IDLE --------------------------> HOLDING: no checkpoint touches the database file from here on
  *      | ^                                |
  *      | | Q_BUSY: again in a moment      v
- *      | +----------------------------  COPYING: chunk after chunk, in steps; then checkpoints may go on
+ *      | +----------------------------  COPYING: chunk after chunk, in steps; then checkpoints may resume
  *      | |                                |
  *      | +----------------------------  FINISHING: chunk names and manifest durable; the snapshot is kept
  *      |
- *      +-- something is not kept any more, or damaged --> SWEEPING --> IDLE
+ *      +-- a snapshot has expired or is damaged --> SWEEPING --> IDLE
  *
- * With snapshots_lend() HOLDING leads to LENT: the file itself is read by the borrower, until
+ * After snapshots_lend(), HOLDING leads to LENT: the borrower reads the database file itself, until
  * snapshots_return().
  *
- * What is kept is there for others: a disk that cannot read it costs the snapshot, and the node goes on.
+ * Kept snapshots serve only others. If the disk cannot read one, it is dropped, and the node continues.
  *
- * A snapshot is kept for two reasons, each until a time of its own: because a shipment of it is under way,
- * which asks for chunks and so moves that time (and keeps the log behind it, see snapshots_log_limit()); and
- * because a caller took it for its own use. What a start finds is kept for a while, as a shipment may go on.
+ * A snapshot is kept for two reasons, each with its own expiry. A transfer may be in progress: each request
+ * for chunks extends its expiry, and the log after the snapshot is kept, too (snapshots_log_limit()). Or a
+ * caller took it for its own use. Snapshots that are found at startup are kept for a while, because a
+ * transfer may resume.
  *
  * Threads: loop only; the work is done on the worker thread, a few chunks at a time. */
 #ifndef QUORATE_CLUSTER_DISK_SNAPSHOTS_H
@@ -33,8 +34,8 @@
 #include "storage/engine/store.h"
 
 enum {
-    SNAPSHOTS_SEND_MS = 30000, /* a shipment that asks for nothing for so long is over */
-    SNAPSHOTS_KEPT_MAX = 8,    /* at once; the one that would go first makes room */
+    SNAPSHOTS_SEND_MS = 30000, /* a transfer is over when it has requested nothing for this long */
+    SNAPSHOTS_KEPT_MAX = 8,    /* beyond this number, the snapshot that expires first is dropped */
     SNAPSHOTS_DAMAGED_MAX = 16,
     SNAPSHOTS_COUNTERS = 5,
 };
@@ -44,17 +45,17 @@ struct kept_snapshot {
     uint32_t chunks;
     /* Private. */
     uint64_t sent_until_ms, kept_until_ms;
-    uint64_t keep_ms; /* what a touch adds */
+    uint64_t keep_ms; /* how far snapshots_keep() extends the expiry */
 };
 
-/* The database file as it is at one index, lent to a reader that needs all of it. Unlike a snapshot it takes
- * no room on the disk, but no checkpoint is made meanwhile: for a disk that is full. One at a time. */
+/* The database file at one index, lent to a reader that needs all of it. Unlike a snapshot, a loan needs no
+ * disk space, so it suits a full disk; but no checkpoint runs meanwhile. There is one loan at a time. */
 struct file_loan {
-    /* FAILED NULL: the file at PATH, of BYTES, is the database at INDEX until it is given back. Comes once.
-     */
+    /* Called once. If FAILED is NULL, the file at PATH has BYTES, and is the database at INDEX until it is
+     * returned. */
     void (*ready)(struct file_loan *, const struct error *failed);
-    /* The file changes from now on, as the database is replaced: what was read since is worth nothing. It is
-     * given back. */
+    /* Called when the database is about to be replaced. Data that is read from now on is invalid, and the
+     * file counts as returned. */
     void (*ended)(struct file_loan *);
     const char *path;
     uint64_t bytes, index;
@@ -62,12 +63,14 @@ struct file_loan {
 };
 
 struct snapshots_config {
-    struct context *context; /* of these callbacks, too */
-    /* Bytes of the disk that are for others: a take ends with Q_NO_SPACE before fewer are free. */
+    struct context *context; /* also the argument of these callbacks */
+    /* The bytes of the disk that must stay free. Taking a snapshot fails with Q_NO_SPACE before it uses
+     * them. */
     uint64_t (*spare)(void *ctx);
-    /* A take has ended. FAILED: NULL, or why; Q_CLOSED: it was called off. */
+    /* Called when taking a snapshot has ended. FAILED is NULL on success, and Q_CLOSED after a
+     * cancellation. */
     void (*done)(void *ctx, const struct error *failed);
-    void (*corrupt)(void *ctx, const struct error *why); /* a page of the database is bad; DONE has come */
+    void (*corrupt)(void *ctx, const struct error *why); /* called after DONE if a database page is bad */
 };
 
 enum snapshots_phase {
@@ -86,73 +89,74 @@ struct kept_snapshots {
 
 struct snapshots {
     OBJECT_MAGIC;
-    /* To be read. When the node stops, wait until it is IDLE and nothing is WANTED. */
+    /* Read-only. When the node stops, wait until PHASE is IDLE and WANTED is false. */
     enum snapshots_phase phase;
     bool wanted;
-    struct chunk_store *chunks;    /* the worker thread's */
-    struct take_progress progress; /* as of the last step of the take */
+    struct chunk_store *chunks;    /* used on the worker thread */
+    struct take_progress progress; /* as of the last copy step */
     struct metric counters[SNAPSHOTS_COUNTERS];
     /* Private. */
     struct snapshots_config config;
     struct context *context;
-    struct catalog *catalog; /* the worker thread's */
+    struct catalog *catalog; /* used on the worker thread */
     struct kept_snapshots kept;
 
-    bool called_off;
-    struct file_loan *loan; /* the file is, or is to be, lent; NULL: not */
-    bool unswept;           /* something may be there that is not kept */
+    bool is_cancelled;
+    struct file_loan *loan; /* the pending or active loan, or NULL */
+    bool unswept;           /* true if the disk may have files of snapshots that are not kept */
     uint64_t again_ms, since_ms;
 
-    /* What is on the thread. */
+    /* Used by the work on the thread. */
     struct env_work work;
     struct take *take;
     struct take_config take_config;
     uint64_t spare; /* bytes that stay free */
     struct store_snapshot held;
     bool holds, copied;
-    struct kept_snapshots keep;                      /* what the sweep keeps */
-    struct chunk_name remove[SNAPSHOTS_DAMAGED_MAX]; /* before anything is taken again */
+    struct kept_snapshots keep;                      /* the snapshots that the sweep keeps */
+    struct chunk_name remove[SNAPSHOTS_DAMAGED_MAX]; /* deleted before the next snapshot is taken */
     unsigned remove_count;
-    bool lost[SNAPSHOTS_KEPT_MAX]; /* of KEEP: its manifest cannot be read */
+    bool lost[SNAPSHOTS_KEPT_MAX]; /* for each of KEEP: true if its manifest cannot be read */
     uint64_t swept_chunks, swept_bytes;
-    int rc;
+    int rv;
     struct error error;
 
-    struct chunk_name damaged[SNAPSHOTS_DAMAGED_MAX]; /* to be removed */
+    struct chunk_name damaged[SNAPSHOTS_DAMAGED_MAX]; /* chunks that wait to be deleted */
     unsigned damaged_count;
 };
 
-/* Blocking: reads the names of the chunks and the manifests that are there. Errors: Q_IO, Q_NOMEM. */
+/* Blocks while it reads the names of the existing chunks and manifests. Errors: Q_IO, Q_NOMEM. */
 int snapshots_open(const struct snapshots_config *config, struct snapshots **ret_snapshots, struct error *e);
-/* Idle, or the world has crashed. NULL is fine. */
+/* S must be idle, unless the simulator has crashed the node. Accepts NULL. */
 void snapshots_free(struct snapshots *s);
 
-/* Takes a snapshot of what is applied; if one is being taken already, that goes on. DONE comes. */
+/* Takes a snapshot of the applied state, unless one is already being taken. DONE is called at its end. */
 void snapshots_want(struct snapshots *s);
-bool snapshots_taking(const struct snapshots *s); /* or lending */
-/* Lends the database file; LOAN is kept until it is over. Errors, without READY: Q_BUSY a snapshot is being
- * taken or the file is lent already; Q_CLOSED. */
+bool snapshots_taking(const struct snapshots *s); /* also true during a loan */
+/* Lends the database file. LOAN is kept until the loan ends. Errors (READY is not called): Q_BUSY a snapshot
+ * is being taken or the file is already lent; Q_CLOSED. */
 int snapshots_lend(struct snapshots *s, struct file_loan *loan, struct error *e);
-/* It is over, also before READY came. Nothing if it has ended already. */
+/* Ends the loan, even before READY was called. Does nothing if the loan has already ended. */
 void snapshots_return(struct snapshots *s, struct file_loan *loan);
-/* The newest one that is kept, is not older than INDEX, and behind which the log goes on here; NULL: none.
+/* The newest kept snapshot that is not older than INDEX and from which this node's log continues, or NULL.
  * Borrowed until the next call. */
 const struct kept_snapshot *snapshots_find(const struct snapshots *s, uint64_t index);
 struct kept_snapshot *snapshots_find_exact(struct snapshots *s, uint64_t index, uint64_t term);
-/* Keeps it: for a shipment for SNAPSHOTS_SEND_MS from now on, or for KEEP_MS (0: for what it was kept for
- * before). False: it is not kept (any more). */
+/* Extend the expiry of a snapshot: for a transfer, to SNAPSHOTS_SEND_MS from now; or to KEEP_MS from now (0:
+ * the same duration as before). They return false if the snapshot is not kept. */
 bool snapshots_send(struct snapshots *s, uint64_t index, uint64_t term);
 bool snapshots_keep(struct snapshots *s, uint64_t index, uint64_t term, uint64_t keep_ms);
-/* It is not what it was: the manifest or, with a NAME, that chunk, which must not pass for stored any more.
- */
+/* Drops a snapshot whose manifest is damaged or, if NAME is set, whose chunk is. That chunk is deleted, so
+ * that it no longer counts as stored. */
 void snapshots_damaged(struct snapshots *s, uint64_t index, uint64_t term, const struct chunk_name *name,
                        const struct error *why);
-/* The database is not what it should be, or is about to be replaced: calls off the take under way. With
- * EVERYTHING nothing that was taken of it is kept either. */
+/* Cancels the snapshot that is being taken, because the database is wrong or about to be replaced. With
+ * EVERYTHING, also drops all kept snapshots. */
 void snapshots_cancel(struct snapshots *s, bool everything);
-/* Lets go of all that are kept; a take under way goes on. True: no file of them is left. */
+/* Drops all kept snapshots. A snapshot that is being taken continues. Returns true if their files are
+ * gone. */
 bool snapshots_drop(struct snapshots *s);
-/* Up to where shipments let the log go; UINT64_MAX: none is under way. */
+/* The index up to which transfers allow the log to be compacted; UINT64_MAX if none is in progress. */
 uint64_t snapshots_log_limit(const struct snapshots *s);
 
 /* Call about every 50 ms. */

@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 enum {
-    MARGIN_BYTES = 256 * 1024 * 1024, /* of the disk, beyond what writes need: no answer may stop them */
-    EXPORT_FACTOR = 8,                /* rows ÷ database: a number has 9 bytes here, and 1 or more there */
+    MARGIN_BYTES = 256 * 1024 * 1024, /* stays free beyond what writes need: no answer may stop them */
+    EXPORT_FACTOR = 8, /* rows ÷ database: a number has 9 bytes in a row, and at least 1 in the database */
 };
 
 int spill_dir_clear(struct env *env, const char *dir, struct error *e)
@@ -37,17 +37,17 @@ int spill_file_append(const struct spill_dir *d, struct spill_file *f, const voi
                       struct error *e)
 {
     uint64_t free_bytes, spare = d->disk_needed + MARGIN_BYTES;
-    int rv = env_space(d->env, d->dir, &free_bytes, e);
 
-    if (rv == 0 && free_bytes < spare + n) {
-        rv = error_set(e, Q_NO_SPACE,
-                       "the disk has %" PRIu64 " MiB free, and keeps %" PRIu64 " MiB for writes",
-                       free_bytes >> 20, spare >> 20);
+    TRY(env_space(d->env, d->dir, &free_bytes, e));
+    if (free_bytes < spare + n) {
+        return error_set(e, Q_NO_SPACE,
+                         "the disk has %" PRIu64 " MiB free, and keeps %" PRIu64 " MiB for writes",
+                         free_bytes >> 20, spare >> 20);
     }
-    rv = rv == 0 ? open_once(d, f, ENV_CREATE | ENV_WRITE, e) : rv;
-    rv = rv == 0 ? env_write(d->env, f->file, f->bytes, p, n, e) : rv;
-    f->bytes += rv == 0 ? n : 0;
-    return rv;
+    TRY(open_once(d, f, ENV_CREATE | ENV_WRITE, e));
+    TRY(env_write(d->env, f->file, f->bytes, p, n, e));
+    f->bytes += n;
+    return 0;
 }
 
 int spill_file_read(const struct spill_dir *d, struct spill_file *f, uint64_t at, size_t n, struct buf *to,
@@ -65,7 +65,7 @@ int spill_file_read(const struct spill_dir *d, struct spill_file *f, uint64_t at
     return 0;
 }
 
-/* 0 if it is not known. */
+/* Returns 0 if the size is not known. */
 static uint64_t database_bytes(const struct spill_dir *d)
 {
     char path[WHOLE_FILE_PATH_MAX];

@@ -1,5 +1,5 @@
 /* spill_file: a file in DIR/spool for an answer that is too large for memory. It leaves room on the disk for
- * writes. What a crash leaves there goes at the next start.
+ * writes. Files that a crash leaves behind are deleted at the next start.
  *
  * Threads: any thread, one at a time for each file; calls block. */
 #ifndef QUORATE_CLUSTER_DISK_SPILL_FILE_H
@@ -11,16 +11,16 @@
 #include "base/env.h"
 #include "base/whole_file.h"
 
-/* What the files of one owner share. Pointers are borrowed. */
+/* The settings that the files of one owner share. Pointers are borrowed. */
 struct spill_dir {
     struct env *env;
-    const char *dir;           /* the node's */
-    const char *prefix;        /* of the names */
-    _Atomic uint64_t *numbers; /* counts the names */
+    const char *dir;           /* the node's data directory */
+    const char *prefix;        /* the start of each file name */
+    _Atomic uint64_t *numbers; /* the counter that numbers the files */
     uint64_t disk_needed;      /* bytes, as in the replica's status */
 };
 
-/* Begins as zeros. */
+/* Starts zeroed. */
 struct spill_file {
     uint64_t number;       /* 0: it has no name yet */
     struct env_file *file; /* NULL: it is not open */
@@ -28,7 +28,7 @@ struct spill_file {
     uint64_t export_bytes; /* see spill_file_renews() */
 };
 
-/* Makes DIR/spool, and empties it. Errors: the disk's. */
+/* Creates DIR/spool, and empties it. Errors: those of the disk. */
 int spill_dir_clear(struct env *env, const char *dir, struct error *e);
 
 /* Gives F a name if it has none. Another module may then write the file. */
@@ -36,13 +36,13 @@ void spill_file_name(const struct spill_dir *d, struct spill_file *f, char ret_p
 /* Errors: Q_NO_SPACE, also if writes need the room; Q_IO. */
 int spill_file_append(const struct spill_dir *d, struct spill_file *f, const void *p, size_t n,
                       struct error *e);
-/* N bytes, in place of what TO holds. Errors: Q_IO, Q_NOMEM. */
+/* Replaces the content of TO with N bytes from offset AT. Errors: Q_IO, Q_NOMEM. */
 int spill_file_read(const struct spill_dir *d, struct spill_file *f, uint64_t at, size_t n, struct buf *to,
                     struct error *e);
-/* Whether the time limit of the statement that fills F begins again: its rows are not much larger than the
- * database. So a whole table can be read, and a query without an end is stopped. */
+/* True if the time limit of the statement that fills F starts again, which it does while the rows are not
+ * much larger than the database. So a whole table can be read, but an endless query is stopped. */
 bool spill_file_renews(const struct spill_dir *d, struct spill_file *f);
-/* F is zeros afterwards. */
+/* F is zeroed afterwards. */
 void spill_file_remove(const struct spill_dir *d, struct spill_file *f);
 
 #endif

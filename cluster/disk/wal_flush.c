@@ -1,8 +1,10 @@
 #include "cluster/disk/wal_flush.h"
 
+#include <assert.h>
+
 #include "base/object.h"
 
-/* Of pages, whose file is larger by the headers of their frames. */
+/* Counts only the pages. The file is larger by the headers of their frames. */
 enum { LARGE_BYTES = WAL_FLUSH_KEPT_BYTES / 100 * 99 };
 
 static void sync_on_thread(struct env_work *work)
@@ -25,6 +27,7 @@ static void on_done(struct env_work *work)
 {
     struct wal_flush *f = CONTAINER_OF(work, struct wal_flush, work);
 
+    assert(f->running);
     f->running = false;
     if (f->error.code != Q_OK) {
         f->context->fatal(f->context, &f->error);
@@ -33,6 +36,7 @@ static void on_done(struct env_work *work)
 
 static void wal_flush_start(struct wal_flush *f, void (*run)(struct env_work *work))
 {
+    assert(!f->running);
     f->running = true;
     f->work = (struct env_work){.run = run, .done = on_done, .thread = ENV_WORKER};
     env_run(f->context->env, &f->work);
@@ -42,7 +46,7 @@ void wal_flush_poll(struct wal_flush *f, uint64_t applied)
 {
     uint64_t wal = store_wal_bytes(f->context->store);
 
-    if (wal < f->synced) { /* it began anew */
+    if (wal < f->synced) { /* the WAL has restarted */
         f->synced = 0;
         f->synced_index = applied;
     }
